@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { CompletionContext, type CompletionResult } from '@codemirror/autocomplete';
 import { LRLanguage } from '@codemirror/language';
 import { EditorState } from '@codemirror/state';
 import { parser } from '@prometheus-io/lezer-promql';
 import { completing, type Server } from './complete';
+
+// CodeMirror stops parsing after 20 ms, which a busy machine may take. So the clock stands still.
+mock.timers.enable({ apis: ['Date'] });
 
 /** complete asks for what may come at the | of a text. It returns the result, and what the server was asked. */
 async function complete(text: string, answers: Partial<Server> = {}) {
