@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -148,33 +146,4 @@ func (t *trash) remove(e trashEntry, reason string) error {
 	t.metrics.removed.WithLabelValues(reason).Inc()
 	t.logger.Info("trash removed", "entry", e.name, "made", e.made.UTC(), "reason", reason)
 	return nil
-}
-
-// freeBytes returns the bytes that this process can still write to a file system.
-func freeBytes(dir string) (int64, error) {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0, err
-	}
-	return int64(st.Bavail) * int64(st.Bsize), nil //nolint:unconvert // their types differ between systems
-}
-
-// DiskSize returns the size of the file system of a directory in bytes, or 0 if the operating
-// system does not tell.
-func DiskSize(dir string) uint64 {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0
-	}
-	return uint64(st.Blocks) * uint64(st.Bsize) //nolint:unconvert // their types differ between systems
-}
-
-// DiskUsed returns which part of the file system of a directory is in use, or NaN if the
-// operating system does not tell.
-func DiskUsed(dir string) float64 {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil || st.Blocks == 0 {
-		return math.NaN()
-	}
-	return 1 - float64(st.Bavail)/float64(st.Blocks)
 }
