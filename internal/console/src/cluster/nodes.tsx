@@ -7,6 +7,7 @@ import { Icon } from '../parts/icon';
 import { type Column, Table } from '../parts/table';
 import { mayChange } from '../tenant';
 import type { Node } from './answers';
+import { namesHaveNumbers } from './numbers';
 
 interface Props {
   nodes: Node[];
@@ -21,6 +22,7 @@ interface Props {
 /** NodeTable lists the nodes, and what each of them does. */
 export function NodeTable({ nodes, silent, only, pick, changed }: Props) {
   const [drained, setDrained] = useState<Node>();
+  const numbered = namesHaveNumbers(nodes);
   const some = (known: (n: Node) => unknown, column: Column<Node>) => (nodes.some(known) ? [column] : []);
   return (
     <>
@@ -35,7 +37,7 @@ export function NodeTable({ nodes, silent, only, pick, changed }: Props) {
             </span>
           ),
         },
-        ...some(n => !n.name.endsWith(String(n.number)), { head: 'Number', number: true, cell: n => n.number, sort: n => n.number }),
+        ...some(() => !numbered, { head: 'Number', number: true, cell: n => n.number, sort: n => n.number }),
         ...some(n => n.zone, { head: 'Zone', cell: n => n.zone || '–', sort: n => n.zone }),
         { head: 'Heard of', cell: n => <span class={silent.has(n.name) ? 'warn-ink' : ''}>{n.heard_at ? ago(Date.parse(n.heard_at)) : n.heard ?? 'unknown'}</span> },
         ...some(n => n.writes_per_second !== undefined, { head: 'Writes/s', number: true, cell: n => known(n.writes_per_second, short), sort: n => n.writes_per_second ?? -1 }),

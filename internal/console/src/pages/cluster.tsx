@@ -6,6 +6,7 @@ import { SetCard } from '../cluster/card';
 import { type Layout, layout, urgencyOf, type View } from '../cluster/cells';
 import { has, SetGrid } from '../cluster/grid';
 import { NodeTable } from '../cluster/nodes';
+import { numbersOf } from '../cluster/numbers';
 import { bytes, many } from '../format';
 import { useLive } from '../live';
 import { now } from '../now';
@@ -47,7 +48,7 @@ export function Cluster() {
   const first = useRef(0); // stays while somebody looks at it, even if another one becomes more urgent
   if (laid && !laid.cells.some(c => has(c, first.current))) first.current = urgent(laid);
   const chosen = Number(query.get('set')) || first.current;
-  const numbers = JSON.stringify(nodes.data?.map(n => [n.name, n.number]) ?? []);
+  const numbers = JSON.stringify(numbersOf(nodes.data ?? []));
   // Drawn again only if it changes: there are thousands of cells.
   const grid = useMemo(() => laid && (
     <SetGrid layout={laid} view={view} numbers={new Map(JSON.parse(numbers))} silent={away} chosen={chosen} only={only} choose={choose} />
