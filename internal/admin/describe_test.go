@@ -40,6 +40,22 @@ func allWell(d admin.SetDetails) bool {
 	return len(d.Replicas) == 3 && (d.State == "sealed" || leaders == 1)
 }
 
+// measures returns nil if a node knows the load of node-2, and the size and lag of a set.
+func measures(t *testing.T, n *server, id quorate.ReplicaSetID) error {
+	t.Helper()
+	node := get[admin.NodeDetails](t, n, "describe/node?node=node-2")
+	if node.HeardAt.IsZero() || node.WritesPerSecond == nil || node.CPU == nil || node.MemoryBytes == 0 || node.DiskBytes < node.FreeBytes {
+		return fmt.Errorf("%s has heard of node-2 %+v", n.name, node.Node)
+	}
+	sets := get[[]admin.MeasuredSet](t, n, "cluster/sets?detail=1")
+	for _, set := range sets {
+		if set.Set.Set == id && len(set.Lag) == 2 && set.Samples != nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s does not measure set %d: %+v", n.name, id, sets)
+}
+
 func TestEverythingAboutAClusterIsShownAtAnyNode(t *testing.T) {
 	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
 	nodes[0].WriteJobs(t, time.Now(), 1)
@@ -53,14 +69,7 @@ func TestEverythingAboutAClusterIsShownAtAnyNode(t *testing.T) {
 		if node.Name != "node-2" || node.State != "active" || len(node.Sets) != node.Replicas || node.Replicas == 0 {
 			t.Errorf("%s shows node-2 as %+v", n.name, node)
 		}
-		if node.HeardAt.IsZero() || node.WritesPerSecond == nil || node.CPU == nil || node.MemoryBytes == 0 || node.DiskBytes < node.FreeBytes {
-			t.Errorf("%s has heard of node-2 %+v", n.name, node.Node)
-		}
-		for _, set := range get[[]admin.MeasuredSet](t, n, "cluster/sets?detail=1") {
-			if set.Set.Set == id && (len(set.Lag) != 2 || set.Samples == nil) {
-				t.Errorf("%s measures set %d as %+v", n.name, id, set)
-			}
-		}
+		testwait.Until(t, "a heartbeat and a leader", func() error { return measures(t, n, id) })
 		for _, r := range node.Sets {
 			if r.Node != "node-2" {
 				t.Errorf("replica %+v is listed on node-2", r)

@@ -6,11 +6,13 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/admin"
+	"github.com/quorate/quorate/internal/queries"
 	"github.com/quorate/quorate/internal/testserver"
 	"github.com/quorate/quorate/internal/testwait"
 )
@@ -56,6 +58,8 @@ func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 		t.Errorf("the query is answered %s", got)
 	}
 	all = get[admin.ClusterQueries](t, nodes[2], "cluster/queries")
+	// The first query may have taken longer, if it had to wait for leaders.
+	slices.SortFunc(all.Ended, func(a, b queries.Ended) int { return len(b.Query) - len(a.Query) })
 	if len(all.Running) > 0 || len(all.Ended) != 2 || all.Ended[0].Runs != 1 || all.Ended[0].Failed != 1 || all.Ended[0].Seconds == 0 || all.Busiest.Of == 0 {
 		t.Errorf("afterwards there are %+v", all)
 	}

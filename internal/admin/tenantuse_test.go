@@ -40,7 +40,6 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 		}
 	}
 	testwait.Until(t, "the limit at all nodes", func() error {
-		refuse()
 		for _, n := range nodes {
 			if l := get[[]admin.Limit](t, n, "tenants/limits?tenant=full"); len(l) != 2 {
 				return fmt.Errorf("%+v", l)
@@ -48,20 +47,25 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 		}
 		return nil
 	})
+	refuse()
 	clock.Move(61 * time.Second)
 	refuse()
-	list := get[[]admin.TenantUse](t, nodes[1], "tenants?detail=1")
-	if len(list) != 2 {
-		t.Fatalf("%+v", list)
-	}
-	full, other := list[1], list[0]
-	if full.Name != "full" || full.Series < 2 || full.KeptFor != "1w" || full.Bytes == 0 && full.Limits.Series != 2 || full.Limits.SamplesPerSecond != 1000 || full.SeriesBefore != nil {
+	var full, other admin.TenantUse
+	testwait.Until(t, "the series to be counted", func() error { // by leaders, which may just move
+		list := get[[]admin.TenantUse](t, nodes[1], "tenants?detail=1")
+		if len(list) != 2 || list[0].Series != 1 || list[1].Series < 2 {
+			return fmt.Errorf("%+v", list)
+		}
+		other, full = list[0], list[1]
+		return nil
+	})
+	if full.Name != "full" || full.KeptFor != "1w" || full.Limits.Series != 2 || full.Limits.SamplesPerSecond != 1000 || full.SeriesBefore != nil {
 		t.Errorf("%+v", full)
 	}
 	if len(full.Exceeded) != 1 || full.Exceeded[0].Limit != "max_global_series_per_user" || full.Exceeded[0].PerSecond == 0 {
-		t.Errorf("the exceeded limits are %+v", full.Exceeded)
+		t.Fatalf("the exceeded limits are %+v", full.Exceeded)
 	}
-	if other.Series != 1 || other.KeptFor != "30d" || other.Limits != (admin.UseLimits{}) || other.Exceeded != nil {
+	if other.KeptFor != "30d" || other.Limits != (admin.UseLimits{}) || other.Exceeded != nil {
 		t.Errorf("%+v", other)
 	}
 	awaitProblems := func(want int) {
