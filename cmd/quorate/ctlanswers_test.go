@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -104,6 +105,10 @@ func TestCtlAsksNodesOfEarlierVersionsForTheirQueries(t *testing.T) {
 		if err := run(t.Context(), append([]string{"ctl", "queries"}, strings.Fields(command+" --url="+node.URL)...), &out, &errs, exitInTest); err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: %q, %v", command, out.String(), err)
 		}
+	}
+	var out bytes.Buffer
+	if err := run(t.Context(), []string{"ctl", "queries", "top", "--url=" + node.URL}, &out, &out, exitInTest); !errors.Is(err, errOnlyOwnQueries) {
+		t.Errorf("top: %q, %v", &out, err)
 	}
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -19,9 +20,18 @@ type ctlQueries struct {
 type ctlQueriesList struct{ adminFlags }
 
 func (c *ctlQueriesList) run(ctx context.Context, p process) error {
-	return c.ofCluster(ctx, p, func(all clusterQueries) json.RawMessage { return all.Running },
-		column{"id", "id"}, column{"tenant", "tenant"}, column{"seconds", "seconds"}, column{"start", "start"}, column{"end", "end"}, column{"step", "step"},
-		column{"query", "query"}, column{"node", "node"}, column{"from", "from"})
+	columns := []column{
+		{"id", "id"}, {"tenant", "tenant"}, {"seconds", "seconds"}, {"start", "start"}, {"end", "end"}, {"step", "step"},
+		{"query", "query"}, {"node", "node"}, {"from", "from"},
+	}
+	err := c.ofCluster(ctx, p, func(all clusterQueries) json.RawMessage { return all.Running }, columns...)
+	if !errors.Is(err, errOnlyOwnQueries) {
+		return err
+	}
+	if _, err := fmt.Fprintln(p.stderr, errOnlyOwnQueries); err != nil {
+		return err
+	}
+	return c.list(ctx, p, "queries", nil, columns...)
 }
 
 type ctlQueriesTop struct{ adminFlags }
@@ -38,6 +48,8 @@ type clusterQueries struct {
 	Missing        []string
 }
 
+var errOnlyOwnQueries = errors.New("the node has an earlier version, and knows only its own running queries")
+
 // ofCluster prints one of the lists, and names the nodes whose queries are not in it.
 func (f *adminFlags) ofCluster(ctx context.Context, p process, list func(clusterQueries) json.RawMessage, columns ...column) error {
 	answer, err := f.exchange(ctx, http.MethodGet, "cluster/queries", nil)
@@ -45,10 +57,7 @@ func (f *adminFlags) ofCluster(ctx context.Context, p process, list func(cluster
 		return err
 	}
 	if answer.isUnknown() {
-		if _, err := fmt.Fprintln(p.stderr, "the node has an earlier version, so these are only its own running queries"); err != nil {
-			return err
-		}
-		return f.list(ctx, p, "queries", nil, columns...)
+		return errOnlyOwnQueries
 	}
 	data, err := answer.data(p)
 	if err != nil {
