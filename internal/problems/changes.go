@@ -65,7 +65,7 @@ func bucketChanges(from, to []*metasvc.Bucket) (list []string) {
 		was := before[b.ID]
 		delete(before, b.ID)
 		if is := sealed(b); is == len(b.Sets) && was != nil && sealed(was) < is {
-			list = append(list, nameOf(b)+" was sealed, and the copies of each set are equal")
+			list = append(list, nameOf(b)+" was sealed")
 		}
 	}
 	for _, b := range from {

@@ -45,7 +45,7 @@ func TestChangesOfTheMapBecomeEvents(t *testing.T) {
 	}
 	slices.Sort(got)
 	want := []string{
-		"Policy default: retention 30d → 40d", "The bucket of 1970-01-01 was sealed, and the copies of each set are equal",
+		"Policy default: retention 30d → 40d", "The bucket of 1970-01-01 was sealed",
 		"n2 is being emptied", "n3 leads the metadata, after n1", "n4 joined the cluster",
 	}
 	if !slices.Equal(got, want) {

@@ -109,7 +109,12 @@ func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time
 
 // days writes a duration as people say it.
 func days(d time.Duration) string {
-	if d < 48*time.Hour {
+	switch {
+	case d < time.Hour:
+		return "less than an hour"
+	case d < 2*time.Hour:
+		return "an hour"
+	case d < 48*time.Hour:
 		return fmt.Sprintf("%d hours", int(d.Hours()))
 	}
 	return fmt.Sprintf("%d days", int(d.Hours())/24)
@@ -120,7 +125,7 @@ func (f *finder) limits(n *metasvc.Node, r Report) {
 		f.add(Problem{
 			ID: "filling/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
 			What:   fmt.Sprintf("The disk of %s will be full in %s", n.ID.Name, days(left)),
-			Effect: "Nobody notices it yet. It has filled at this speed for a day.",
+			Effect: "Nobody notices it yet. This follows from how it has filled in the last 6 to 24 hours.",
 			Todo:   "Find what fills it. Then free space, add a node, or shorten the retention.", Command: "quorate ctl tenants top --by disk",
 		})
 	}
