@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/problems"
+	"github.com/quorate/quorate/internal/waiting"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -51,9 +52,6 @@ type watcher struct {
 	lost   time.Time // since when nobody is known to lead the metadata
 	looked time.Time
 	found  []problems.Problem
-	// costsAsked is when the nodes had answered what tenants cost, and costsTook how long it took.
-	costsAsked time.Time
-	costsTook  time.Duration
 }
 
 func newWatcher(a *API) *watcher {
@@ -66,14 +64,17 @@ func newWatcher(a *API) *watcher {
 func (a *API) WatchProblems(ctx context.Context) {
 	a.watcher.begun.Store(true)
 	a.watcher.remember(ctx)
+	var costs sync.WaitGroup
+	costs.Go(func() { a.watcher.followCosts(ctx) })
 	a.watcher.run(ctx)
+	costs.Wait()
 }
 
 func (w *watcher) run(ctx context.Context) {
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
 	wasBlind := false
-	w.looked, w.costsAsked = time.Now(), time.Now() // the first seconds of a node say little
+	w.looked = time.Now() // the first seconds of a node say little
 	for {
 		select {
 		case <-ctx.Done():
@@ -86,19 +87,35 @@ func (w *watcher) run(ctx context.Context) {
 			answer <- w.found
 		case <-second.C:
 			w.noteLeader()
-			pause, costs := lookEvery, costsEvery
-			if time.Since(time.Unix(0, w.asked.Load())) < askedLately {
-				pause, costs = lookWhileAsked, costsWhileAsked
-			}
-			if time.Since(w.costsAsked) >= max(costs, costsShare*w.costsTook) {
-				w.askCosts(ctx)
-			}
 			blind := !w.lost.IsZero() && time.Since(w.lost) > electionTakes
-			if time.Since(w.looked) >= pause || blind != wasBlind {
+			if time.Since(w.looked) >= w.pause(lookEvery, lookWhileAsked) || blind != wasBlind {
 				w.look(ctx)
 				wasBlind = blind
 			}
 		}
+	}
+}
+
+// pause returns the usual pause, or the shorter one if somebody has asked for problems lately.
+func (w *watcher) pause(usual, whileAsked time.Duration) time.Duration {
+	if time.Since(time.Unix(0, w.asked.Load())) < askedLately {
+		return whileAsked
+	}
+	return usual
+}
+
+// followCosts keeps the tenants' use of their limits fresh. It runs beside the looks, which would
+// otherwise wait for each node that hangs.
+func (w *watcher) followCosts(ctx context.Context) {
+	asked, took := time.Now(), time.Duration(0)
+	for waiting.For(ctx, time.Second) == nil {
+		if time.Since(asked) < max(w.pause(costsEvery, costsWhileAsked), costsShare*took) {
+			continue
+		}
+		if begun := time.Now(); w.askCosts(ctx) { // a timeout says nothing about the work
+			took = time.Since(begun)
+		}
+		asked = time.Now()
 	}
 }
 
@@ -131,22 +148,24 @@ func (w *watcher) limited() []problems.Tenant {
 	return nil
 }
 
-// askCosts asks the nodes what tenants cost.
-func (w *watcher) askCosts(ctx context.Context) {
-	begun := time.Now()
-	w.api.gatherCosts(ctx)
+// askCosts asks the nodes what tenants cost, and reports whether all have answered.
+func (w *watcher) askCosts(ctx context.Context) bool {
+	_, missing := w.api.gatherCosts(ctx)
 	if known := w.api.known.Load(); known != nil {
 		limited := w.api.limited(ctx, known.total)
 		w.tenants.Store(&limited)
 	}
-	w.costsAsked, w.costsTook = time.Now(), time.Since(begun)
+	return len(missing) == 0
 }
 
 // remember takes over what another node knows, since this one has just started.
 func (w *watcher) remember(ctx context.Context) {
 	for _, node := range w.api.others() {
 		var memory problems.Memory
-		if err := w.api.askShown(ctx, node, methodMemory, &emptypb.Empty{}, &memory); err == nil {
+		asking, cancel := context.WithTimeout(ctx, askTimeout)
+		err := w.api.askShown(asking, node, methodMemory, &emptypb.Empty{}, &memory)
+		cancel()
+		if err == nil {
 			w.memory.Adopt(memory)
 			return
 		}
