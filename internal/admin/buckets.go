@@ -18,6 +18,8 @@ type Bucket struct {
 	Sets     int              `json:"sets"`
 	Sealed   int              `json:"sealed"`
 	Overlays int              `json:"overlays"`
+	// Replicas is how many the policy wants of each set.
+	Replicas int `json:"replicas"`
 	// Samples is null if no replica of an open set responds.
 	Samples *uint64 `json:"samples"`
 }
@@ -27,7 +29,7 @@ type Bucket struct {
 func listBucket(p *metasvc.Policy, b *metasvc.Bucket, open map[quorate.ReplicaSetID]uint64) Bucket {
 	l := Bucket{
 		Bucket: b.ID, Policy: p.Name, Start: quorate.FormatTime(b.Range.Start), End: quorate.FormatTime(b.Range.End),
-		State: b.State.String(), Sets: len(b.Sets),
+		State: b.State.String(), Sets: len(b.Sets), Replicas: p.Replicas,
 	}
 	samples, known := uint64(0), true
 	count := func(set *metasvc.ReplicaSet) {

@@ -25,6 +25,8 @@ type Vitals struct {
 	Series map[string]vitals.Series `json:"series"`
 	// Missing are nodes that did not answer.
 	Missing []string `json:"missing,omitempty"`
+	// PartialUntil is the time before which the values lack nodes that have started since.
+	PartialUntil time.Time `json:"partial_until,omitzero"`
 }
 
 func (a *API) vitals(r *http.Request) (any, error) {
@@ -40,8 +42,11 @@ func (a *API) vitals(r *http.Request) (any, error) {
 	answer := Vitals{Start: start, Step: int(vitals.Step.Seconds())}
 	request := &nodeproto.VitalsRequest{FromMs: from.UnixMilli(), Values: uint32(count)}
 	nodes, missing := askNodes[map[string]vitals.Series](r.Context(), a, a.others(), methodVitals, request)
-	answer.Missing = missing
-	answer.Series = vitals.Join(append([]map[string]vitals.Series{own}, nodes...)) // the first has all signals
+	nodes = append([]map[string]vitals.Series{own}, nodes...) // the first has all signals
+	answer.Series, answer.Missing = vitals.Join(nodes), missing
+	if step, partial := vitals.WholeFrom(nodes); partial {
+		answer.PartialUntil = start.Add(time.Duration(step) * vitals.Step)
+	}
 	if short := a.ShortSets(); !math.IsNaN(short) {
 		vitals.Correct(answer.Series["short"], short)
 	}

@@ -71,6 +71,16 @@ func TestADiskThatFillsHasAnEnd(t *testing.T) {
 	}
 }
 
+func TestSumsArePartialUntilAllNodesRun(t *testing.T) {
+	nan := math.NaN()
+	for want, other := range map[int]Series{1: {nan, 0, 0}, 2: {nan, nan, 0}, 3: {nan, nan, nan}} {
+		step, partial := WholeFrom([]map[string]Series{{"written": {nan, 1, 1}}, {"written": other}})
+		if step != want || partial != (want > 1) {
+			t.Errorf("beside %v, the sums are whole from step %d, and partial before: %v", other, step, partial)
+		}
+	}
+}
+
 func TestJoinAddsWhatNodesShare(t *testing.T) {
 	nan := math.NaN()
 	joined := Join([]map[string]Series{

@@ -111,3 +111,17 @@ func Join(nodes []map[string]Series) map[string]Series {
 	}
 	return all
 }
+
+// WholeFrom returns the first step of which all nodes know, if some know of earlier ones. The sums of
+// those lack a node, since a node forgets its values when it restarts.
+func WholeFrom(nodes []map[string]Series) (step int, partialBefore bool) {
+	earliest := math.MaxInt
+	for _, node := range nodes {
+		values, first := node[names[written].name], 0
+		for first < len(values) && math.IsNaN(values[first]) {
+			first++
+		}
+		step, earliest = max(step, first), min(earliest, first)
+	}
+	return step, earliest < step
+}
