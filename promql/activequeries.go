@@ -30,6 +30,7 @@ type activeQueries struct {
 type activeQuery struct {
 	number       uint64
 	tenant, text string
+	tenantIDs    []quorate.TenantID
 	start, end   time.Time
 	step         time.Duration
 	since        time.Time
@@ -53,7 +54,7 @@ func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs,
 	samples, request := int64(0), ctx
 	r, ok := requestOf(ctx)
 	if ok {
-		q.tenant, q.from, q.read = r.name, r.sender(ctx), &r.read
+		q.tenant, q.tenantIDs, q.from, q.read = r.name, r.tenants, r.sender(ctx), &r.read
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -67,7 +68,7 @@ func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs,
 			queried.charge(r, took, samples)
 		}
 		a.ended.Note(queries.Run{
-			Tenant: q.tenant, Query: q.text, From: q.from, Ended: time.Now(), Took: took, Samples: samples,
+			Tenant: q.tenant, TenantIDs: q.tenantIDs, Query: q.text, From: q.from, Ended: time.Now(), Took: took, Samples: samples,
 			Failed: err != nil && !errors.Is(request.Err(), context.Canceled),
 		})
 	}()
@@ -136,9 +137,21 @@ func (q *activeQuery) id() string { return strconv.FormatUint(q.number, 16) }
 
 func (q *activeQuery) describe() activeQueryJSON {
 	return activeQueryJSON{
-		ID: q.id(), Tenant: q.tenant, Query: q.text, Start: q.start.UTC(), End: q.end.UTC(),
+		ID: q.id(), Tenant: q.tenant, Query: q.text, Start: withinJSON(q.start), End: withinJSON(q.end),
 		Step: q.step.Seconds(), Seconds: time.Since(q.since).Round(time.Millisecond).Seconds(),
 	}
+}
+
+// withinJSON returns the nearest time that JSON can have. A client that sends milliseconds for
+// seconds asks about the year 58,000, and no list with its query could be encoded.
+func withinJSON(t time.Time) time.Time {
+	if first := time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC); t.Before(first) {
+		return first
+	}
+	if last := time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC); t.After(last) {
+		return last
+	}
+	return t.UTC()
 }
 
 // serveActiveQueries lists the waiting and running queries of this node: those of the
@@ -177,13 +190,13 @@ func nameOf(r *http.Request) string {
 }
 
 // Queries describes the queries of this process.
-func (a *API) Queries(covers func(tenant string) bool) queries.Report {
+func (a *API) Queries(covers queries.Covers) queries.Report {
 	now := time.Now()
 	report := queries.Report{
 		Ended:  a.active.ended.Costliest(now, covers),
 		Places: queries.Places{Taken: a.turns.queue.Taken(), Of: a.turns.queue.Most(), Waiting: a.turns.queue.Waiting() + a.memory.queue()},
 	}
-	all := slices.DeleteFunc(a.active.of("", true), func(q *activeQuery) bool { return !covers(q.tenant) })
+	all := slices.DeleteFunc(a.active.of("", true), func(q *activeQuery) bool { return !covers(q.tenantIDs...) })
 	for _, q := range all[:min(len(all), queries.Shown)] { // the oldest
 		report.Running = append(report.Running, q.running(now))
 	}
@@ -205,7 +218,7 @@ func (a *API) CancelQuery(id string) *queries.Running {
 
 func (q *activeQuery) running(now time.Time) queries.Running {
 	r := queries.Running{
-		ID: q.id(), Tenant: q.tenant, Query: queries.Cut(q.text), Start: q.start.UTC(), End: q.end.UTC(), Step: q.step.Seconds(),
+		ID: q.id(), Tenant: q.tenant, Query: queries.Cut(q.text), Start: withinJSON(q.start), End: withinJSON(q.end), Step: q.step.Seconds(),
 		Since: q.since.UTC(), Seconds: now.Sub(q.since).Seconds(), From: q.from,
 	}
 	if q.read != nil {

@@ -115,6 +115,24 @@ func TestRunningQueriesAreListedAndCancelled(t *testing.T) {
 	}
 }
 
+func TestQueriesAboutAnyTimeAreListed(t *testing.T) {
+	asked := make(chan struct{})
+	s, public := newServer(t, multiTenant, func(c *promql.Config) { c.Queryable = unanswering{c.Queryable, asked} })
+	for seconds, year := range map[string]int{"1798165000": 2026, "1798165000000": 9999, "-1798165000000": 0} {
+		answered := make(chan struct{})
+		go func() {
+			defer close(answered)
+			send(t, public, http.MethodGet, "/api/v1/query?query=up&time="+seconds, "green")
+		}()
+		<-asked
+		q := s.api.CancelQuery(activeQueries(t, public, "/api/v1/status/active_queries", "green")[0].ID)
+		if _, err := json.Marshal(q); err != nil || q.Start.Year() != year {
+			t.Errorf("a query at %s is listed as %+v: %v", seconds, q, err)
+		}
+		<-answered
+	}
+}
+
 // A query that waits for its turn is listed like running ones.
 func TestWaitingQueriesAreListedAndCancelled(t *testing.T) {
 	asked := make(chan struct{})

@@ -35,6 +35,8 @@ type Config struct {
 	// Confirm returns nil when the metadata have everything that was committed before
 	// the call.
 	Confirm func(context.Context) error
+	// AdminAPI means that the listener serves all admin endpoints.
+	AdminAPI bool
 	// Tenancy configures how requests name their tenant.
 	Tenancy    tenancy.Config
 	Now        func() time.Time
@@ -85,6 +87,9 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	if !known {
 		return from, refuse(quorate.Forbidden, reasonScope, "%s is not open to anybody", r.URL.Path)
 	}
+	if need == AdminCluster && c.boundByHeader(from) {
+		return from, refuse(quorate.Forbidden, reasonScope, "%s concerns all tenants: it needs a token with the scope admin for all tenants, http.enable_admin_api, or admin.listen", r.URL.Path)
+	}
 	if from.token == nil {
 		return from, nil
 	}
@@ -97,6 +102,12 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 		err = c.authorize(r, from.token, needed)
 	}
 	return from, err
+}
+
+// boundByHeader reports whether a sender may know only about the tenants in its request's header. A
+// proxy may set the header to keep tenants apart, so a sender without a token need not be an operator.
+func (c *Control) boundByHeader(from sender) bool {
+	return from.token == nil && c.config.Tenancy.Enabled && !c.config.AdminAPI
 }
 
 // authorize returns an error of kind Forbidden if a token lacks what a request needs.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -18,31 +19,43 @@ type Rights struct {
 	// that it may name.
 	AllTenants bool     `json:"all_tenants"`
 	Tenants    []string `json:"tenants"`
+	// TenantIDs are those of Tenants, as far as they exist.
+	TenantIDs []quorate.TenantID `json:"-"`
+	// ByHeader means that the sender sees the problems and queries of only those tenants that a
+	// request names. If this request names some, they are in Tenants.
+	ByHeader bool `json:"by_header,omitempty"`
 	// Header is the request header that names the tenant. Without multi-tenancy it is empty.
 	Header string `json:"header,omitempty"`
 	// AdminAPI means that this address also serves the requests that change the cluster.
 	AdminAPI bool `json:"admin_api"`
 }
 
-// RightsOf returns what the sender of a request may do. Its errors are those of Identify.
+// RightsOf returns what the sender of a request may do. Its errors are those of Identify, and of an
+// invalid tenant header.
 func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 	from, err := c.identify(r)
 	if err != nil {
 		return Rights{}, err
 	}
-	rights := Rights{User: from.name, AllTenants: from.token == nil || from.token.AllTenants, Tenants: []string{}}
+	rights := Rights{User: from.name, AllTenants: from.token == nil || from.token.AllTenants, Tenants: []string{}, AdminAPI: c.config.AdminAPI}
 	if c.config.Tenancy.Enabled {
 		rights.Header = c.config.Tenancy.HeaderName()
 	}
 	scopes := metasvc.AllScopes
 	if from.token != nil {
-		scopes = from.token.Scopes
+		scopes, rights.TenantIDs = from.token.Scopes, from.token.Tenants
 		for _, id := range from.token.Tenants {
 			if name, found := c.config.Metadata().TenantName(id); found {
 				rights.Tenants = append(rights.Tenants, name)
 			}
 		}
 		slices.Sort(rights.Tenants)
+	}
+	if c.boundByHeader(from) {
+		scopes &^= metasvc.ScopeAdmin
+		if err := c.bindToHeader(r, &rights); err != nil {
+			return Rights{}, err
+		}
 	}
 	for _, s := range []struct {
 		name string
@@ -56,4 +69,27 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 		}
 	}
 	return rights, nil
+}
+
+// bindToHeader limits rights to the tenants that a request names.
+func (c *Control) bindToHeader(r *http.Request, rights *Rights) error {
+	rights.ByHeader = true
+	if r.Header.Get(rights.Header) == "" {
+		return nil
+	}
+	names, err := c.config.Tenancy.ForRead(r)
+	if err != nil {
+		return err
+	}
+	rights.AllTenants, rights.Tenants = false, names
+	for _, name := range names {
+		tenant, found, err := c.config.Metadata().Tenant(r.Context(), name)
+		if err != nil {
+			return err
+		}
+		if found {
+			rights.TenantIDs = append(rights.TenantIDs, tenant.ID)
+		}
+	}
+	return nil
 }

@@ -18,7 +18,7 @@ const SecretPrefix = "qrt_"
 type sender struct {
 	// kind is token, user or certificate.
 	kind, name string
-	// token limits the rights. Without one, the sender may do everything.
+	// token limits the rights. Without one, the sender may name every tenant.
 	token *metasvc.Token
 }
 

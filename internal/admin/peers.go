@@ -67,7 +67,7 @@ func (a *API) handlePeers() {
 		return shown(a.watcher.memory.Memory(), nil)
 	}))
 	a.peers.Handle(methodQueries, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.QueriesRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.localQueries(Scope{All: r.GetAll(), Tenants: r.GetTenants()}), nil)
+		return shown(a.localQueries(r), nil)
 	}))
 	a.peers.Handle(methodCancelQuery, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.CancelQueryRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.cancelHere(r.GetId()), nil)

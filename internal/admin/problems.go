@@ -2,9 +2,7 @@ package admin
 
 import (
 	"net/http"
-	"slices"
 	"strconv"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/problems"
@@ -14,15 +12,14 @@ import (
 const usualEvents = 50
 
 func (a *API) problems(r *http.Request) (any, error) {
-	scope, limited := scopeOf(r.Context())
-	if !limited {
-		found, err := a.watcher.latest(r.Context())
-		return append([]problems.Problem{}, found...), err
+	found, err := a.watcher.latest(r.Context())
+	if err != nil {
+		return nil, err
 	}
-	a.watcher.asked.Store(time.Now().UnixNano()) // so that what tenants use is soon known
-	own := slices.DeleteFunc(slices.Clone(a.watcher.limited()), func(t problems.Tenant) bool { return !scope.Covers(t.Name) })
-	found := problems.OfTenants(problems.Picture{Now: a.now(), Tenants: own, Knows: a.watcher.memory.Knows})
-	return append([]problems.Problem{}, a.watcher.memory.Recall(found)...), nil
+	if scope, limited := scopeOf(r.Context()); limited {
+		return problems.ForTenants(found, scope.Covers), nil
+	}
+	return problems.ForOperators(found), nil
 }
 
 func (a *API) events(r *http.Request) (any, error) {
@@ -35,8 +32,9 @@ func (a *API) events(r *http.Request) (any, error) {
 	}
 	var wanted func(problems.Event) bool
 	if scope, limited := scopeOf(r.Context()); limited {
-		wanted = func(e problems.Event) bool { return e.Tenant != "" && scope.Covers(e.Tenant) }
-	} else if _, err := a.watcher.latest(r.Context()); err != nil {
+		wanted = func(e problems.Event) bool { return e.TenantID != 0 && scope.Covers(e.TenantID) }
+	}
+	if _, err := a.watcher.latest(r.Context()); err != nil {
 		return nil, err
 	}
 	return append([]problems.Event{}, a.watcher.memory.Events(limit, wanted)...), nil

@@ -18,7 +18,7 @@ import (
 // Queries gives access to the queries of this node.
 type Queries interface {
 	// Queries describes those of some tenants, without the node's name.
-	Queries(covers func(tenant string) bool) queries.Report
+	Queries(covers queries.Covers) queries.Report
 	// CancelQuery cancels a query and returns it, or nil if there is none with that ID.
 	CancelQuery(id string) *queries.Running
 }
@@ -40,8 +40,12 @@ func (a *API) clusterQueries(r *http.Request) (any, error) {
 	if !limited {
 		scope.All = true
 	}
-	reports, missing := askNodes[queries.Report](r.Context(), a, a.others(), methodQueries, &nodeproto.QueriesRequest{All: scope.All, Tenants: scope.Tenants})
-	all := queries.Join(append(reports, a.localQueries(scope)))
+	request := &nodeproto.QueriesRequest{All: scope.All}
+	for _, tenant := range scope.Tenants {
+		request.Tenants = append(request.Tenants, uint64(tenant))
+	}
+	reports, missing := askNodes[queries.Report](r.Context(), a, a.others(), methodQueries, request)
+	all := queries.Join(append(reports, a.localQueries(request)))
 	if limited {
 		all.Places = queries.Places{}
 	}
@@ -49,7 +53,11 @@ func (a *API) clusterQueries(r *http.Request) (any, error) {
 }
 
 // localQueries describes the queries of this node.
-func (a *API) localQueries(of Scope) queries.Report {
+func (a *API) localQueries(r *nodeproto.QueriesRequest) queries.Report {
+	of := Scope{All: r.GetAll()}
+	for _, tenant := range r.GetTenants() {
+		of.Tenants = append(of.Tenants, quorate.TenantID(tenant))
+	}
 	report := a.queries.Queries(of.Covers)
 	report.Places.Node = a.self.Name
 	for i := range report.Running {

@@ -3,19 +3,22 @@ package admin
 import (
 	"context"
 	"slices"
-	"strings"
+
+	"github.com/quorate/quorate"
 )
 
-// Scope has the tenants that a sender may know about.
+// Scope has the tenants that a sender may know about. They are IDs, because a name may pass to
+// another tenant.
 type Scope struct {
 	All     bool
-	Tenants []string
+	Tenants []quorate.TenantID
 }
 
-// Covers reports whether a sender may know about a tenant. The name of several tenants, as queries
-// over them have it, has a | between them.
-func (s Scope) Covers(name string) bool {
-	return s.All || !slices.ContainsFunc(strings.Split(name, "|"), func(tenant string) bool { return !slices.Contains(s.Tenants, tenant) })
+// Covers reports whether a sender may know about what belongs to some tenants together, such as a
+// query over them. What belongs to none is only for a sender who may know about all.
+func (s Scope) Covers(tenants ...quorate.TenantID) bool {
+	foreign := func(tenant quorate.TenantID) bool { return !slices.Contains(s.Tenants, tenant) }
+	return s.All || len(tenants) > 0 && !slices.ContainsFunc(tenants, foreign)
 }
 
 type scopeKey struct{}

@@ -6,7 +6,7 @@ import "github.com/quorate/quorate/internal/queries"
 type ownQueries struct{ node *Node }
 
 // Queries describes the queries of some tenants.
-func (n ownQueries) Queries(covers func(tenant string) bool) queries.Report {
+func (n ownQueries) Queries(covers queries.Covers) queries.Report {
 	if edges := n.node.edges.Load(); edges != nil {
 		return edges.queries.Queries(covers)
 	}

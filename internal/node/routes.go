@@ -44,9 +44,10 @@ func (n *Node) newAccess() (*access.Control, error) {
 			}
 			return nil
 		},
-		Confirm: confirmations.confirm,
-		Tenancy: tenancyOf(&n.settings),
-		Now:     n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+		Confirm:  confirmations.confirm,
+		AdminAPI: n.settings.HTTP.EnableAdminAPI,
+		Tenancy:  tenancyOf(&n.settings),
+		Now:      n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }
 
@@ -213,7 +214,7 @@ func (n *Node) scoped(next http.Handler) http.Handler {
 			return
 		}
 		if !slices.Contains(rights.May, "admin") {
-			r = r.WithContext(admin.WithScope(r.Context(), admin.Scope{All: rights.AllTenants, Tenants: rights.Tenants}))
+			r = r.WithContext(admin.WithScope(r.Context(), admin.Scope{All: rights.AllTenants && !rights.ByHeader, Tenants: rights.TenantIDs}))
 		}
 		next.ServeHTTP(w, r)
 	})
@@ -226,7 +227,6 @@ func (n *Node) serveRights(w http.ResponseWriter, r *http.Request) {
 		httperror.Refuse(w, err)
 		return
 	}
-	rights.AdminAPI = n.settings.HTTP.EnableAdminAPI
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(map[string]any{"status": "success", "data": rights}) // fails only if the client is gone
 }

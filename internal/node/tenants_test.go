@@ -309,7 +309,7 @@ func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
 
 	gauge("0")
 	logged("nothing of the tenants file is applied")
-	if _, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/problems", nil); !strings.Contains(text, "The tenants file of "+s.NodeName+" is not in effect") {
+	if _, text := n.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/problems", nil); !strings.Contains(text, "The tenants file of "+s.NodeName+" is not in effect") {
 		t.Errorf("the problems are %s", text)
 	}
 	write("policies: {safe: {replicas: 3}}\ntenants: {a: {retention: 1y}}")

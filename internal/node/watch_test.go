@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,9 +21,11 @@ func TestSendersLearnTheirRights(t *testing.T) {
 		t.Fatalf("%d %s", status, text)
 	}
 	reader := n.createToken(t, "grafana", "read", "tenant=acme")
+	operator := n.createToken(t, "operator", "read,write,admin", "all_tenants=true")
 	for token, want := range map[string]string{
-		"":     `{"user":"","may":["query","write","change","admin"],"all_tenants":true,"tenants":[],"header":"X-Scope-OrgID","admin_api":false}`,
-		reader: `{"user":"grafana","may":["query"],"all_tenants":false,"tenants":["acme"],"header":"X-Scope-OrgID","admin_api":false}`,
+		"":       `{"user":"","may":["query","write"],"all_tenants":true,"tenants":[],"by_header":true,"header":"X-Scope-OrgID","admin_api":false}`,
+		operator: `{"user":"operator","may":["query","write","change","admin"],"all_tenants":true,"tenants":[],"header":"X-Scope-OrgID","admin_api":false}`,
+		reader:   `{"user":"grafana","may":["query"],"all_tenants":false,"tenants":["acme"],"header":"X-Scope-OrgID","admin_api":false}`,
 	} {
 		var headers []string
 		if token != "" {
@@ -37,7 +38,7 @@ func TestSendersLearnTheirRights(t *testing.T) {
 		if status != http.StatusOK || !strings.Contains(text, `"data":[]`) {
 			t.Errorf("problems for %q: %d %s", token, status, text)
 		}
-		if status, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/nodes", nil, headers...); (status == http.StatusOK) != (token == "") {
+		if status, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/nodes", nil, headers...); (status == http.StatusOK) != (token == operator) {
 			t.Errorf("nodes for %q: %d %s", token, status, text)
 		}
 	}
@@ -53,7 +54,6 @@ func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	all := "admin"
 	for _, tenant := range []string{"acme", "globex"} {
 		n.client().Operate(t, http.MethodPost, "tenants/create?tenant="+tenant, nil)
 		n.client().Operate(t, http.MethodPost, "tenants/limits?tenant="+tenant+"&limit=max_global_series_per_user=1", nil)
@@ -61,28 +61,42 @@ func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 			t.Fatalf("%d %s", status, text)
 		}
 	}
-	token := n.createToken(t, "acme", "read", "tenant=acme")
 	for _, tenant := range []string{"acme", "globex"} {
 		n.client().Request(t, http.MethodGet, "/api/v1/query?query=of_"+tenant, nil, "X-Scope-OrgID", tenant)
 	}
-	if _, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/cluster/queries", nil, "Authorization", "Bearer "+token); !strings.Contains(text, "of_acme") || strings.Contains(text, "of_globex") {
-		t.Errorf("the queries of acme are %s", text)
-	}
-	for sender, want := range map[string][]string{all: {"acme", "globex"}, token: {"acme"}} {
-		var headers []string
-		if sender != all {
-			headers = []string{"Authorization", "Bearer " + sender}
-		}
-		testwait.Until(t, "the problems", func() error {
-			_, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/problems", nil, headers...)
-			for _, tenant := range []string{"acme", "globex"} {
-				if strings.Contains(text, "Tenant "+tenant+" is near its limit") != slices.Contains(want, tenant) {
-					return fmt.Errorf("want those of %v: %s", want, text)
+	sees := func(want string, headers ...string) {
+		t.Helper()
+		for _, path := range []string{"problems", "events", "cluster/queries"} {
+			testwait.Until(t, path, func() error {
+				status, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/"+path, nil, headers...)
+				for _, tenant := range []string{"acme", "globex"} {
+					if shown := strings.Contains(text, tenant); shown && !strings.Contains(want, tenant) {
+						t.Fatalf("%q sees the %s of %s: %s", headers, path, tenant, text)
+					} else if status != http.StatusOK || !shown && strings.Contains(want, tenant) {
+						return fmt.Errorf("%q does not see those of %s: %d %s", headers, tenant, status, text)
+					}
 				}
-			}
-			return nil
-		})
+				return nil
+			})
+		}
 	}
+	reader := "Bearer " + n.createToken(t, "reader", "read", "tenant=acme")
+	sees("acme globex", "Authorization", "Bearer "+n.createToken(t, "operator", "admin", "all_tenants=true"))
+	sees("acme", "Authorization", reader, "X-Scope-OrgID", "globex")
+
+	// A proxy may set the header for senders without a token.
+	sees("globex", "X-Scope-OrgID", "globex")
+	sees("acme globex", "X-Scope-OrgID", "acme|globex")
+	sees("", "X-Scope-OrgID", "unknown")
+	sees("")
+
+	// A name does not pass what it has done on to another tenant.
+	for _, change := range []string{"rename?tenant=acme&to=acme2", "unalias?tenant=acme", "create?tenant=acme"} {
+		n.client().Operate(t, http.MethodPost, "tenants/"+change, nil)
+	}
+	sees("", "Authorization", "Bearer "+n.createToken(t, "heir", "read", "tenant=acme"))
+	sees("", "X-Scope-OrgID", "acme")
+	sees("acme", "Authorization", reader)
 }
 
 func TestVitalsAreThoseOfTheWholeCluster(t *testing.T) {

@@ -235,7 +235,7 @@ func (x *VitalsRequest) GetValues() uint32 {
 type QueriesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	All           bool                   `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"`
-	Tenants       []string               `protobuf:"bytes,2,rep,name=tenants,proto3" json:"tenants,omitempty"`
+	Tenants       []uint64               `protobuf:"varint,2,rep,packed,name=tenants,proto3" json:"tenants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -277,7 +277,7 @@ func (x *QueriesRequest) GetAll() bool {
 	return false
 }
 
-func (x *QueriesRequest) GetTenants() []string {
+func (x *QueriesRequest) GetTenants() []uint64 {
 	if x != nil {
 		return x.Tenants
 	}
@@ -507,7 +507,7 @@ const file_internal_nodeproto_admin_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x01(\rR\x06values\"<\n" +
 	"\x0eQueriesRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x18\n" +
-	"\atenants\x18\x02 \x03(\tR\atenants\"$\n" +
+	"\atenants\x18\x02 \x03(\x04R\atenants\"$\n" +
 	"\x12CancelQueryRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"8\n" +
 	"\x0eControlRequest\x12\x12\n" +

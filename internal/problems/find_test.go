@@ -136,7 +136,7 @@ func TestTenantsAtTheirLimits(t *testing.T) {
 		p := picture(t)
 		p.Tenants, p.Knows = tenants, func(id string) bool { return known[id] }
 		list, _ := Find(p)
-		for _, f := range list {
+		for _, f := range ForOperators(list) {
 			if f.Tenant != "" || strings.HasSuffix(f.ID, "/more") {
 				found = append(found, f)
 			}
@@ -147,7 +147,7 @@ func TestTenantsAtTheirLimits(t *testing.T) {
 	one := limited(now, 1, 0)[0]
 	got := find(one)
 	if want := (Problem{
-		ID: "excess/1/max_global_series_per_user", Level: Attention, What: "New series of tenant t1 are refused", Tenant: "t1", Since: now.Add(-time.Hour),
+		ID: "excess/1/max_global_series_per_user", Level: Attention, What: "New series of tenant t1 are refused", Tenant: "t1", TenantID: 1, Since: now.Add(-time.Hour),
 		Effect:  "They are over the limit max_global_series_per_user of 100. 12.3 samples a second are refused. Known series go on.",
 		Todo:    "Send less, or raise the limit, for example to twice its value.",
 		Command: "quorate ctl tenants limits t1 max_global_series_per_user=200",
@@ -175,16 +175,15 @@ func TestTenantsAtTheirLimits(t *testing.T) {
 		t.Errorf("the command is %s", got[0].Command)
 	}
 
-	known["excess/9/max_global_series_per_user"] = true
-	got = find(limited(now, 500, 500)...)
+	got = find(limited(now, 500, 499)...)
 	var ids []string
 	for _, p := range got {
 		ids = append(ids, strings.TrimSuffix(p.ID, "/"+seriesLimit))
 	}
-	if want := "[excess/1 excess/2 excess/3 excess/4 excess/more excess/9 near/501 near/502 near/503 near/504 near/505 near/more]"; fmt.Sprint(ids) != want {
-		t.Errorf("of 1,000 tenants: %v, want %s", ids, want)
+	if want := "[excess/1 excess/2 excess/3 excess/4 excess/5 excess/more near/501 near/502 near/503 near/504 near/505 near/more]"; fmt.Sprint(ids) != want {
+		t.Errorf("of 999 tenants: %v, want %s", ids, want)
 	}
-	if what := got[4].What; what != "Samples of 495 more tenants are refused" {
+	if what := got[5].What; what != "Samples of 495 more tenants are refused" {
 		t.Error(what)
 	}
 }
@@ -246,4 +245,8 @@ func TestAProblemThatGetsWorseBeginsAgain(t *testing.T) {
 	if events := w.Events(9, nil); len(events) != 2 || events[0].Text != string(Broken) {
 		t.Errorf("the events are %+v", events)
 	}
+}
+
+func has(list []Problem, id string) bool {
+	return slices.ContainsFunc(list, func(p Problem) bool { return p.ID == id })
 }

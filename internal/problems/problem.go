@@ -42,7 +42,8 @@ type Problem struct {
 	Nodes []string               `json:"nodes,omitempty"`
 	Sets  []quorate.ReplicaSetID `json:"sets,omitempty"`
 	// Tenant is the name of the one that it is about.
-	Tenant string `json:"tenant,omitempty"`
+	Tenant   string           `json:"tenant,omitempty"`
+	TenantID quorate.TenantID `json:"tenant_id,omitempty"`
 }
 
 // Picture is what a node knows about the cluster at one moment.
@@ -88,25 +89,15 @@ func Find(p Picture) (list []Problem, short int) {
 	f.reports()
 	f.forwarders()
 	f.tenants()
-	return f.sorted(), f.short
+	return sorted(f.list), f.short
 }
 
-// OfTenants returns only what concerns the tenants of a picture, which needs nothing else. It is for
-// people who cannot change limits.
-func OfTenants(p Picture) []Problem {
-	f := finder{Picture: p}
-	f.tenants()
-	for i := range f.list {
-		f.list[i].Todo, f.list[i].Command = "Send less, or ask an operator for a higher limit.", ""
-	}
-	return f.sorted()
-}
-
-func (f *finder) sorted() []Problem {
-	slices.SortStableFunc(f.list, func(a, b Problem) int {
+// sorted sorts problems, the most urgent first.
+func sorted(list []Problem) []Problem {
+	slices.SortStableFunc(list, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(urgency(a.Level), urgency(b.Level)), a.Since.Compare(b.Since), cmp.Compare(a.ID, b.ID))
 	})
-	return f.list
+	return list
 }
 
 func urgency(l Level) int { return slices.Index([]Level{Broken, Attention, Mending}, l) }

@@ -1,10 +1,8 @@
 package problems
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -39,56 +37,35 @@ const (
 	// nearSeries is the part of its limit of series from which on a tenant is near it, and
 	// notNearSeries the part below which it is no longer.
 	nearSeries, notNearSeries = 0.9, 0.85
-	// mostTenants is the number of problems of each kind that name a tenant. One more problem
-	// counts the others.
-	mostTenants = 5
+	// These begin the IDs of the problems of tenants.
+	excessPrefix, nearPrefix = "excess/", "near/"
 	// seriesLimit is the name of the limit of active series.
 	seriesLimit = "max_global_series_per_user"
 )
 
 // tenants adds those whose samples are refused because of a limit, and those near one.
 func (f *finder) tenants() {
-	var refused, near []Problem
 	for _, t := range f.Tenants {
 		full := false
 		for _, r := range t.Refused {
 			if r.Last.Sub(r.Since) >= burst || r.Limit == seriesLimit { // of new series, there are no bursts that end by themselves
-				refused = append(refused, f.refused(t, r))
+				f.add(f.refused(t, r))
 				full = full || r.Limit == seriesLimit
 			}
 		}
 		if p := almostFull(t); !full && t.MaxSeries > 0 && t.Series > 0 {
 			part := float64(t.Series) / float64(t.MaxSeries)
 			if part >= nearSeries || part >= notNearSeries && f.Knows != nil && f.Knows(p.ID) {
-				near = append(near, p)
+				f.add(p)
 			}
 		}
 	}
-	f.addSome(refused, func(left int) Problem {
-		return Problem{
-			ID: "excess/more", Level: Attention, What: "Samples of " + moreTenants(left) + " are refused", Effect: "They are over limits of their own.",
-			Todo: "Find out why they send so much, or raise their limits.", Command: "quorate ctl tenants top --by refused",
-		}
-	})
-	f.addSome(near, func(left int) Problem {
-		return Problem{
-			ID: "near/more", Level: Mending, What: "Near their limit of series: " + moreTenants(left), Effect: "Nobody notices it yet.",
-			Todo: "Raise their limits if they need more.", Command: "quorate ctl tenants top --by series",
-		}
-	})
-}
-
-func moreTenants(n int) string {
-	if n == 1 {
-		return "1 more tenant"
-	}
-	return fmt.Sprintf("%d more tenants", n)
 }
 
 // refused describes samples that are over a limit.
 func (f *finder) refused(t Tenant, r Refused) Problem {
 	p := Problem{
-		ID: fmt.Sprintf("excess/%d/%s", t.ID, r.Limit), Level: Attention, Tenant: t.Name, Since: r.Since, What: "Samples",
+		ID: fmt.Sprintf("%s%d/%s", excessPrefix, t.ID, r.Limit), Level: Attention, Tenant: t.Name, TenantID: t.ID, Since: r.Since, What: "Samples",
 		Todo: "Send less, or raise the limit, for example to twice its value.", Command: raise(t, r.Limit, r.Value),
 	}
 	unit, lost := " a second", "Senders that do not repeat them lose them."
@@ -112,7 +89,7 @@ func (f *finder) refused(t Tenant, r Refused) Problem {
 // almostFull describes a tenant that has almost as many series as it may have.
 func almostFull(t Tenant) Problem {
 	p := Problem{
-		ID: fmt.Sprintf("near/%d", t.ID), Level: Mending, Tenant: t.Name, What: "Tenant " + t.Name + " is near its limit of series",
+		ID: fmt.Sprintf("%s%d", nearPrefix, t.ID), Level: Mending, Tenant: t.Name, TenantID: t.ID, What: "Tenant " + t.Name + " is near its limit of series",
 		Effect: fmt.Sprintf("Nobody notices it yet. It has %d active series of %d. Above that, new series are not stored.", t.Series, t.MaxSeries),
 		Todo:   "Raise the limit if it needs more, for example to twice its value.", Command: raise(t, seriesLimit, float64(t.MaxSeries)),
 	}
@@ -136,26 +113,3 @@ func raise(t Tenant, limit string, value float64) string {
 
 // number writes a number with one decimal at most.
 func number(v float64) string { return strconv.FormatFloat(math.Round(10*v)/10, 'f', -1, 64) }
-
-// addSome adds the problems of a few tenants, and one that stands for all others. Those that
-// were known before come first: a list whose members changed places all the time would tell of
-// problems that end and begin.
-func (f *finder) addSome(list []Problem, rest func(left int) Problem) {
-	known := func(p Problem) int {
-		if f.Knows != nil && f.Knows(p.ID) {
-			return 0
-		}
-		return 1
-	}
-	slices.SortStableFunc(list, func(a, b Problem) int {
-		return cmp.Or(cmp.Compare(known(a), known(b)), a.Since.Compare(b.Since))
-	})
-	for _, p := range list[:min(len(list), mostTenants)] {
-		f.add(p)
-	}
-	if left := len(list) - mostTenants; left > 0 {
-		p := rest(left)
-		p.Since = list[mostTenants].Since
-		f.add(p)
-	}
-}

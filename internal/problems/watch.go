@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -10,7 +11,8 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// maxEvents is the number of events that are remembered.
+// maxEvents is the number of events that are remembered of the cluster, and of all tenants. They
+// count apart, so that many tenants cannot displace what has happened to a node.
 const maxEvents = 500
 
 // Event is something that has changed in the cluster.
@@ -20,9 +22,10 @@ type Event struct {
 	Kind string `json:"kind"`
 	Text string `json:"text"`
 	// Problem is the ID of the problem, or empty.
-	Problem string   `json:"problem"`
-	Tenant  string   `json:"tenant,omitempty"`
-	Nodes   []string `json:"nodes,omitempty"`
+	Problem  string           `json:"problem"`
+	Tenant   string           `json:"tenant,omitempty"`
+	TenantID quorate.TenantID `json:"tenant_id,omitempty"`
+	Nodes    []string         `json:"nodes,omitempty"`
 }
 
 // The kinds of events.
@@ -35,9 +38,10 @@ const (
 // Watch remembers problems and changes. Each node has one, so that a new metadata leader changes
 // nothing about what is known. The zero value is ready to use. It is safe for concurrent use.
 type Watch struct {
-	mu     sync.Mutex
-	known  []Problem
-	events []Event // in order
+	mu    sync.Mutex
+	known map[string]Problem // by ID
+	// The events, in the order in which they were noted.
+	ofCluster, ofTenants []Event
 	// seen and leader are what the last events were found by.
 	seen   *metasvc.Map
 	leader quorate.NodeID
@@ -53,14 +57,17 @@ type Memory struct {
 func (w *Watch) Memory() Memory {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Memory{slices.Clone(w.known), slices.Clone(w.events)}
+	return Memory{slices.Collect(maps.Values(w.known)), slices.Concat(w.ofCluster, w.ofTenants)}
 }
 
 // Adopt takes over what another node remembers.
 func (w *Watch) Adopt(m Memory) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.known, w.events = m.Known, m.Events[max(0, len(m.Events)-maxEvents):]
+	w.known, w.ofCluster, w.ofTenants = byID(m.Known), nil, nil
+	for _, e := range m.Events {
+		w.event(e)
+	}
 }
 
 // See notes what has changed since the last call: in the map, and who leads the metadata. The
@@ -89,22 +96,24 @@ func (w *Watch) Note(now time.Time, found []Problem, unheard ...string) []Proble
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, p := range found {
-		at := slices.IndexFunc(w.known, func(known Problem) bool { return known.ID == p.ID })
-		if at >= 0 && urgency(p.Level) >= urgency(w.known[at].Level) {
-			found[i].Since = w.known[at].Since
+		if was, known := w.known[p.ID]; known && urgency(p.Level) >= urgency(was.Level) {
+			found[i].Since = was.Since
 			continue
 		}
-		w.event(Event{At: p.Since, Kind: Begun, Text: p.What, Problem: p.ID, Tenant: p.Tenant, Nodes: p.Nodes}) // or it got worse
+		w.event(p.event(Begun, p.Since)) // or it got worse
 	}
-	known, blind := slices.Clone(found), has(found, withoutMetadata)
-	for _, p := range w.known {
-		ofUnheard := len(p.Nodes) == 1 && slices.Contains(unheard, p.Nodes[0]) && !strings.HasPrefix(p.ID, silentPrefix)
+	known := byID(found)
+	_, blind := known[withoutMetadata]
+	for _, id := range slices.Sorted(maps.Keys(w.known)) {
+		p := w.known[id]
+		_, lasts := known[id]
+		ofUnheard := len(p.Nodes) == 1 && slices.Contains(unheard, p.Nodes[0]) && !strings.HasPrefix(id, silentPrefix)
 		switch {
-		case has(found, p.ID):
+		case lasts:
 		case blind || ofUnheard:
-			known = append(known, p)
+			known[id] = p
 		default:
-			w.event(Event{At: now, Kind: Ended, Text: p.What, Problem: p.ID, Tenant: p.Tenant, Nodes: p.Nodes})
+			w.event(p.event(Ended, now))
 		}
 	}
 	w.known = known
@@ -115,18 +124,28 @@ func (w *Watch) Note(now time.Time, found []Problem, unheard ...string) []Proble
 func (w *Watch) Knows(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return has(w.known, id)
+	_, known := w.known[id]
+	return known
 }
 
-func has(list []Problem, id string) bool {
-	return slices.ContainsFunc(list, func(p Problem) bool { return p.ID == id })
+func byID(list []Problem) map[string]Problem {
+	all := make(map[string]Problem, len(list))
+	for _, p := range list {
+		all[p.ID] = p
+	}
+	return all
+}
+
+func (p Problem) event(kind string, at time.Time) Event {
+	return Event{At: at, Kind: kind, Text: p.What, Problem: p.ID, Tenant: p.Tenant, TenantID: p.TenantID, Nodes: p.Nodes}
 }
 
 func (w *Watch) event(e Event) {
-	w.events = append(w.events, e)
-	if over := len(w.events) - maxEvents; over > 0 {
-		w.events = slices.Delete(w.events, 0, over)
+	list := &w.ofCluster
+	if e.TenantID != 0 {
+		list = &w.ofTenants
 	}
+	*list = append((*list)[max(0, len(*list)+1-maxEvents):], e)
 }
 
 // Events returns the last events that are wanted, the newest first. Nil wants all. A problem is
@@ -134,26 +153,11 @@ func (w *Watch) event(e Event) {
 func (w *Watch) Events(limit int, wanted func(Event) bool) (last []Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, e := range slices.Backward(w.events) {
-		if len(last) == limit {
-			break
-		}
+	for _, e := range slices.Backward(slices.Concat(w.ofTenants, w.ofCluster)) {
 		if wanted == nil || wanted(e) {
 			last = append(last, e)
 		}
 	}
 	slices.SortStableFunc(last, func(a, b Event) int { return b.At.Compare(a.At) })
-	return last
-}
-
-// Recall returns problems with the times since when they exist. Unlike Note, it remembers nothing.
-func (w *Watch) Recall(found []Problem) []Problem {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for i := range found {
-		if at := slices.IndexFunc(w.known, func(p Problem) bool { return p.ID == found[i].ID }); at >= 0 {
-			found[i].Since = w.known[at].Since
-		}
-	}
-	return found
+	return last[:min(len(last), limit)]
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate"
 )
 
 const (
@@ -21,9 +23,13 @@ const (
 	groupBytes = 768
 )
 
+// Covers reports whether somebody may know about a query over some tenants.
+type Covers func(tenants ...quorate.TenantID) bool
+
 // Run is a query that has ended.
 type Run struct {
 	Tenant, Query, From string
+	TenantIDs           []quorate.TenantID // of those that Tenant names
 	Ended               time.Time
 	Took                time.Duration
 	Samples             int64
@@ -41,8 +47,9 @@ type Log struct {
 type key struct{ tenant, query string }
 
 type group struct {
-	from  string
-	slots [slots]slot
+	tenants []quorate.TenantID
+	from    string
+	slots   [slots]slot
 }
 
 // slot has the runs of five minutes.
@@ -54,7 +61,9 @@ type slot struct {
 
 func numberOf(at time.Time) int64 { return at.UnixNano() / int64(slotTime) }
 
-func (k key) bytes(g *group) int { return groupBytes + len(k.tenant) + len(k.query) + len(g.from) }
+func (k key) bytes(g *group) int {
+	return groupBytes + len(k.tenant) + len(k.query) + len(g.from) + 8*len(g.tenants)
+}
 
 // Note adds a run.
 func (l *Log) Note(r Run) {
@@ -62,8 +71,13 @@ func (l *Log) Note(r Run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g := l.groups[k]
+	if g != nil && !slices.Equal(g.tenants, r.TenantIDs) { // the name has passed to another tenant
+		l.bytes -= k.bytes(g)
+		delete(l.groups, k)
+		g = nil
+	}
 	if g == nil {
-		g = &group{from: strings.Clone(r.From)}
+		g = &group{tenants: slices.Clone(r.TenantIDs), from: strings.Clone(r.From)}
 		k = key{strings.Clone(k.tenant), strings.Clone(k.query)} // they may be parts of a whole request
 		if l.bytes += k.bytes(g); l.bytes > MaxBytes {
 			l.forget(r.Ended)
@@ -129,12 +143,12 @@ func (g *group) sum(now time.Time) (sum slot) {
 }
 
 // Costliest returns the queries of some tenants that have taken the most time in the last hour.
-func (l *Log) Costliest(now time.Time, covers func(tenant string) bool) []Ended {
+func (l *Log) Costliest(now time.Time, covers Covers) []Ended {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := make([]Ended, 0, len(l.groups))
 	for k, g := range l.groups {
-		if s := g.sum(now); s.runs > 0 && covers(k.tenant) {
+		if s := g.sum(now); s.runs > 0 && covers(g.tenants...) {
 			list = append(list, Ended{
 				Query: k.query, Tenant: k.tenant, From: g.from, Runs: s.runs, Seconds: s.took.Seconds(),
 				Longest: s.longest.Seconds(), Samples: s.samples, Failed: s.failed,

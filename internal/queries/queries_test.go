@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate"
 )
 
 var noon = time.Date(2026, 12, 23, 12, 0, 0, 0, time.UTC)
@@ -34,6 +36,17 @@ func TestALogAddsUpTheRunsOfAnHour(t *testing.T) {
 		if got := l.Costliest(noon.Add(time.Duration(minute)*time.Minute), everyone); !reflect.DeepEqual(got, want) {
 			t.Errorf("after %d minutes there are\n%+v, want\n%+v", minute, got, want)
 		}
+	}
+}
+
+func TestANameDoesNotPassItsRunsOn(t *testing.T) {
+	var l Log
+	l.Note(Run{Tenant: "a", TenantIDs: []quorate.TenantID{1}, Query: "secret", Ended: noon})
+	l.Note(Run{Tenant: "a", TenantIDs: []quorate.TenantID{1}, Query: "up", Ended: noon})
+	l.Note(Run{Tenant: "a", TenantIDs: []quorate.TenantID{2}, Query: "up", Ended: noon})
+	got := l.Costliest(noon, func(tenants ...quorate.TenantID) bool { return tenants[0] == 2 })
+	if want := []Ended{{Tenant: "a", Query: "up", Runs: 1}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("the second tenant of that name has %+v, want %+v", got, want)
 	}
 }
 
@@ -95,4 +108,4 @@ func BenchmarkNote(b *testing.B) {
 	}
 }
 
-func everyone(string) bool { return true }
+func everyone(...quorate.TenantID) bool { return true }

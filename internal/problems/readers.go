@@ -1,0 +1,90 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+)
+
+// mostTenants is the number of problems of each kind that name a tenant. One more problem counts
+// the others.
+const mostTenants = 5
+
+// ForOperators returns the problems as an operator reads them: the most urgent first, and only the
+// oldest of many tenants.
+func ForOperators(found []Problem) []Problem {
+	list := sorted(append([]Problem{}, found...))
+	list = abridge(list, excessPrefix, func(left int) Problem {
+		return Problem{
+			What: "Samples of " + moreTenants(left) + " are refused", Effect: "They are over limits of their own.",
+			Todo: "Find out why they send so much, or raise their limits.", Command: "quorate ctl tenants top --by refused",
+		}
+	})
+	return abridge(list, nearPrefix, func(left int) Problem {
+		return Problem{
+			What: "Near their limit of series: " + moreTenants(left), Effect: "Nobody notices it yet.",
+			Todo: "Raise their limits if they need more.", Command: "quorate ctl tenants top --by series",
+		}
+	})
+}
+
+// ForTenants returns the problems as the users of some tenants read them. They cannot change limits.
+// Of the cluster they learn only whether something does not work.
+func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Problem {
+	var own, broken []Problem
+	for _, p := range found {
+		switch {
+		case p.TenantID != 0 && covers(p.TenantID):
+			own = append(own, p)
+		case p.TenantID == 0 && p.Level == Broken:
+			broken = append(broken, p)
+		}
+	}
+	own = ForOperators(own)
+	for i := range own {
+		own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""
+	}
+	if len(broken) == 0 {
+		return own
+	}
+	return slices.Insert(own, 0, Problem{
+		ID: "cluster", Level: Broken, What: "A part of the cluster does not work", Since: sorted(broken)[0].Since,
+		Effect: "Your writes and queries may fail. Prometheus keeps fresh samples and sends them again.",
+		Todo:   "Tell an operator, who can see the cause.",
+	})
+}
+
+// abridge keeps the first problems whose IDs have a prefix, and replaces the others by one.
+func abridge(list []Problem, prefix string, rest func(tenants int) Problem) []Problem {
+	kept, named, left := list[:0], 0, make(map[quorate.TenantID]bool)
+	var first Problem // of the others
+	for _, p := range list {
+		switch {
+		case !strings.HasPrefix(p.ID, prefix):
+			kept = append(kept, p)
+		case named < mostTenants:
+			kept = append(kept, p)
+			named++
+		default:
+			if len(left) == 0 {
+				first = p
+			}
+			left[p.TenantID] = true
+		}
+	}
+	if len(left) == 0 {
+		return kept
+	}
+	p := rest(len(left))
+	p.ID, p.Level, p.Since = prefix+"more", first.Level, first.Since
+	return sorted(append(kept, p))
+}
+
+func moreTenants(n int) string {
+	if n == 1 {
+		return "1 more tenant"
+	}
+	return fmt.Sprintf("%d more tenants", n)
+}
