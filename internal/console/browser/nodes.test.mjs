@@ -77,7 +77,7 @@ async function freeze(victim) {
       console.log(`${name} was named after ${((Date.now() - frozen) / 1000).toFixed(1)} s`);
       assert.match(await problem.innerText(), /a replica less[^]*Since[^]*To do[^]*Look at the machine/);
       await page.getByRole('link', { name: 'Show its sets' }).click();
-      await page.getByRole('heading', { name: /a replica that cannot be used/ }).waitFor();
+      await page.getByRole('heading', { name: /lacks? a replica/ }).waitFor();
       await page.goBack();
     } finally {
       nodes[victim].thaw();

@@ -528,7 +528,7 @@ test('whoever may read one tenant sees how that one does, and nothing of the clu
   const answer = await fetch(tenants.base + 'api/v1/admin/tokens/create?name=acme&scopes=read&tenant=acme', { method: 'POST' });
   const token = (await answer.json()).data.secret;
   await visit(tenants.base + 'ui/', async page => {
-    await page.getByRole('heading', { name: 'Nothing is wrong with your samples.' }).waitFor();
+    await page.getByRole('heading', { name: 'The cluster works, and you are within your limits.' }).waitFor();
     const names = await page.locator('#pages a').allInnerTexts();
     assert.deepEqual(names.map(name => name.replace(/\d+$/, '').trim()), ['Overview', 'Query', 'Metrics', 'Queries', 'Alerts']);
     await page.locator('#pages').getByRole('link', { name: 'Queries' }).click();

@@ -25,8 +25,9 @@ export interface Answer<T> {
 const longest = 2000;
 
 /** usualHeaders tell the server, among others, who asks: lists of queries name the console. */
-function usualHeaders(): Record<string, string> {
-  return { Accept: 'application/json', 'X-Quorate-Console': '1', ...tenantHeaders() };
+function usualHeaders(path: string): Record<string, string> {
+  // Without a tenant, whoami tells whether a proxy adds one.
+  return { Accept: 'application/json', 'X-Quorate-Console': '1', ...path !== 'whoami' && tenantHeaders() };
 }
 
 /** patience returns how long an answer may take, in ms. A server that hangs would never answer, and never refuse. */
@@ -56,7 +57,7 @@ export async function change<T>(path: string, form: Record<string, string> | str
 async function reach<A>(path: string, init: RequestInit, reader: (response: Response) => Promise<A>, signal?: AbortSignal): Promise<A> {
   const late = AbortSignal.timeout(patience(path));
   try {
-    const response = await fetch('../api/v1/' + path, { ...init, headers: usualHeaders(), signal: signal ? AbortSignal.any([signal, late]) : late });
+    const response = await fetch('../api/v1/' + path, { ...init, headers: usualHeaders(path), signal: signal ? AbortSignal.any([signal, late]) : late });
     correct(response);
     return await reader(response);
   } catch (error) {

@@ -7,7 +7,7 @@ import { type Live, useCommon } from './live';
 import { all, open, type Page } from './pages';
 import { Keys, listen } from './parts/keys';
 import { Blank, Opening } from './parts/notice';
-import { TenantChoice, TenantQuestion, useNamed } from './parts/tenantchoice';
+import { forOperators, TenantChoice, TenantQuestion, useNamed } from './parts/tenantchoice';
 import { type Sender, sender, tenant, tenants } from './tenant';
 
 /** useSender asks who the sender is. */
@@ -68,12 +68,13 @@ export function Frame() {
 
 function Body({ page, who, list }: { page?: Page; who: Live<unknown>; list: Live<unknown> }) {
   if (!sender.value) return <Opening name={page?.name ?? 'Quorate'} of={who} what="the console" />;
-  if (page?.ofTenant && sender.value.header && !tenant.value) {
+  if (page && (page.ofTenant || sender.value.by_header) && sender.value.header && !tenant.value) {
     return seesTenants(sender.value) && !list.data && !list.error ? <Opening name={page.name} of={list} what="the tenants" /> : <TenantQuestion />;
   }
   if (!open().length) return <Blank alone title="You may not see any page">The token “{sender.value.user}” is only for writing. An operator can give you another one.</Blank>;
   if (!page && all.some(p => p.path === place.value.page)) {
-    return <Blank alone title="You may not see this page" acts={<a class="button" href={to('')}>Overview</a>}>The token “{sender.value.user}” does not allow it. An operator can give you another one.</Blank>;
+    const why = sender.value.by_header ? forOperators : `The token “${sender.value.user}” does not allow it. An operator can give you another one.`;
+    return <Blank alone title="You may not see this page" acts={<a class="button" href={to('')}>Overview</a>}>{why}</Blank>;
   }
   return page ? <page.body /> : <Blank alone title="No such page" acts={<a class="button" href={to('')}>Overview</a>}>The address may have been cut off.</Blank>;
 }

@@ -10,6 +10,8 @@ export interface Sender {
   all_tenants: boolean;
   tenants: string[];
   header?: string;
+  /** by_header means that the sender sees the problems and queries of only the tenant that it names. */
+  by_header?: boolean;
   /** admin_api means that this address also takes requests that change the cluster. */
   admin_api?: boolean;
 }
@@ -37,6 +39,8 @@ const chosen = signal(recall());
 /** tenant is the tenant of the address, or else the one chosen last. It is empty without multi-tenancy. */
 export const tenant = computed(() => {
   if (!sender.value?.header) return '';
+  // A proxy names the tenant, whatever the console asks for.
+  if (sender.value.by_header && !sender.value.all_tenants) return sender.value.tenants.join('|');
   return place.value.query.get('tenant') || chosen.value || (tenants.value.length === 1 ? tenants.value[0]! : '');
 });
 

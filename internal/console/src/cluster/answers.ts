@@ -56,6 +56,8 @@ export interface Bucket {
   sets: number;
   sealed: number;
   overlays: number;
+  /** replicas is how many the policy wants of each set. */
+  replicas?: number;
   /** samples is null if nobody knows. */
   samples: number | null;
 }
@@ -65,6 +67,10 @@ export interface Vitals {
   /** step is the time between two values, in seconds. */
   step: number;
   series: Record<string, (number | null)[]>;
+  /** missing are nodes that did not answer. */
+  missing?: string[];
+  /** partial_until is the time before which the values lack nodes that have started since. */
+  partial_until?: string;
 }
 
 /** silent returns the names of the nodes that do not answer. Without an answer, or without a leader of the metadata, nobody knows them. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bucket, ReplicaSet } from './answers';
-import { describe, layout } from './cells';
+import { describe, layout, troublesOf } from './cells';
 
 const day = (n: number) => new Date(Date.UTC(2026, 11, n)).toISOString();
 const bucket = (id: number, sets = 1): Bucket => ({ bucket: id, policy: 'default', start: day(id), end: day(id + 1), state: 'open', sets, sealed: 0, overlays: 0, samples: 0 });
@@ -45,4 +45,14 @@ test('the shade of a cell says whether its shard is even, or how long ago it was
   const levels = (view: 'size' | 'checked') => layout([bucket(1, 6)], [...sets, set(9, 'sealed', { bucket: 1, shard: 5 })], new Set(), Date.parse(day(8)), view).cells.map(c => c.level);
   assert.deepEqual(levels('size'), [3, 3, 5, 1, 1, 0]);
   assert.deepEqual(levels('checked'), [1, 2, 3, 5, 5, 0]);
+});
+
+test('no trouble is hidden: in another policy, in late samples, or as a replica that is gone', () => {
+  const buckets = [{ ...bucket(1), replicas: 3 }, bucket(2), { ...bucket(3), replicas: 3, state: 'dropping' }, { ...bucket(4), policy: 'year' }];
+  const sets = [set(1, 'sealed'), set(2, 'sealed'), set(90, 'disputed', { bucket: 2, base: 2 }), set(3, 'sealed'), set(4, 'open', { broken: ['1@n1: no disk'] })];
+  const silent = new Set<string>();
+  assert.deepEqual(troublesOf(buckets, sets, silent), { differ: 1, short: 2, policies: ['default', 'year'] });
+  const { cells } = layout(buckets.slice(0, 3), sets, silent, Date.parse(day(9)));
+  assert.deepEqual(cells.map(c => [c.set.set, c.mark, c.short]), [[1, 'sealed', true], [90, 'differs', false], [3, 'sealed', false]]);
+  assert.equal(describe(cells[0]!, silent, 0), 'Set 1, 2026-12-01, shard 0: sealed on n1, n2, 1 replica is missing');
 });

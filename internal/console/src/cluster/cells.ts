@@ -15,8 +15,10 @@ export interface Cell {
   /** others are the other sets of the cell. */
   others: ReplicaSet[];
   mark: Mark;
-  /** short means that a replica is broken, or that its node does not answer. */
+  /** short means that a replica is missing or broken, or that its node does not answer. */
   short: boolean;
+  /** missing is how many more replicas the policy wants. */
+  missing: number;
   /** late means that the sealed set takes late samples. */
   late: boolean;
   /** behind is how many entries the last follower lacks, if that is too many. */
@@ -43,10 +45,8 @@ export interface Layout {
   /** shards is the number of shards in a row. */
   shards: number;
   cells: Cell[];
-  /** sets is the number of sets in the cells. Of these, some differ, and some lack a replica. */
+  /** sets is the number of sets in the cells. */
   sets: number;
-  differ: number;
-  short: number;
 }
 
 /** mostCells and mostRows are how many are drawn at once. */
@@ -64,28 +64,55 @@ export function layout(buckets: Bucket[], sets: ReplicaSet[], silent: Set<string
   const shards = Math.ceil(all / mostRows);
   const height = Math.ceil(all / shards);
   const columns = columnsOf(buckets, Math.floor(mostCells / height), now);
-  const places = new Map(columns.flatMap((column, i) => column.buckets.map(bucket => [bucket.bucket, i] as const)));
-  const late = new Set(sets.map(set => set.base));
+  const places = new Map(columns.flatMap((column, i) => column.buckets.map(bucket => [bucket.bucket, { bucket, place: i }] as const)));
+  const over = new Map(sets.map(set => [set.base, set]));
   // A set over another one takes late samples. When both are merged, it stays alone.
   const there = new Set(sets.map(set => set.set));
   const main = sets.filter(set => !set.base || !there.has(set.base));
   const usual = averages(main);
   const rows: (Cell | undefined)[][] = Array.from({ length: height }, () => Array(columns.length).fill(undefined));
-  const count = { sets: 0, differ: 0, short: 0 };
+  let count = 0;
   for (const set of main) {
-    const place = places.get(set.bucket);
-    if (place === undefined) continue;
+    if (!places.has(set.bucket)) continue;
+    const { bucket, place } = places.get(set.bucket)!;
     columns[place]!.bytes += set.bytes ?? 0;
-    const cell = cellOf(set, columns[place]!.when === 'ahead', late.has(set.set), silent);
-    count.sets++;
-    if (cell.mark === 'differs') count.differ++;
-    if (cell.short) count.short++;
+    const late = over.get(set.set);
+    const cell = cellOf(set, bucket, columns[place]!.when === 'ahead', !!late, silent);
+    count++;
     if (view === 'size' && set.bytes !== undefined) cell.level = levelOf(set.bytes / usual.get(set.bucket)!);
     if (view === 'checked' && set.checked_at) cell.level = Math.min(levels, 1 + Math.floor((now - Date.parse(set.checked_at)) / week * levels));
     const row = rows[Math.floor(set.shard / shards)]!;
     row[place] = worse(row[place], cell);
+    if (late && (differs(late) || isShort(late, bucket, silent))) row[place] = worse(row[place], cellOf(late, bucket, false, true, silent));
   }
-  return { columns, rows, shards, cells: rows.flat().filter(cell => cell !== undefined), ...count };
+  return { columns, rows, shards, cells: rows.flat().filter(cell => cell !== undefined), sets: count };
+}
+
+/** Troubles are how many sets have copies that differ, how many lack a replica, and the policies of both. */
+export interface Troubles { differ: number; short: number; policies: string[] }
+
+/** troublesOf looks at all sets, whichever the grid shows. */
+export function troublesOf(buckets: Bucket[], sets: ReplicaSet[], silent: Set<string>): Troubles {
+  const byID = new Map(buckets.map(bucket => [bucket.bucket, bucket]));
+  const placed = sets.filter(set => byID.has(set.bucket));
+  const differing = placed.filter(differs);
+  const lacking = placed.filter(set => isShort(set, byID.get(set.bucket)!, silent));
+  const policies = new Set([...differing, ...lacking].map(set => byID.get(set.bucket)!.policy));
+  return { differ: differing.length, short: lacking.length, policies: [...policies] };
+}
+
+function differs(set: ReplicaSet): boolean {
+  return set.state === 'disputed' || !!set.differing?.length;
+}
+
+/** missing returns how many more replicas the policy wants of a set. */
+function missing(set: ReplicaSet, bucket: Bucket): number {
+  const passing = set.state === 'forming' || set.state === 'dropping' || bucket.state === 'dropping';
+  return passing ? 0 : Math.max(0, (bucket.replicas ?? 0) - set.members.length);
+}
+
+function isShort(set: ReplicaSet, bucket: Bucket, silent: Set<string>): boolean {
+  return missing(set, bucket) > 0 || !!set.broken?.length || set.members.some(member => silent.has(nodeOf(member)));
 }
 
 /** averages returns the average size of the sets of each bucket. */
@@ -134,13 +161,13 @@ function worse(a: Cell | undefined, b: Cell): Cell {
   return { ...first, others: [...first.others, second.set, ...second.others], level: Math.max(a.level, b.level) };
 }
 
-function cellOf(set: ReplicaSet, ahead: boolean, late: boolean, silent: Set<string>): Cell {
+function cellOf(set: ReplicaSet, bucket: Bucket, ahead: boolean, late: boolean, silent: Set<string>): Cell {
   const nodes = set.members.map(nodeOf);
   const behind = Math.max(0, ...Object.values(set.lag ?? {}));
   return {
     set, others: [], late, nodes, level: 0,
-    mark: set.state === 'disputed' || set.differing?.length ? 'differs' : set.state === 'sealed' ? 'sealed' : ahead ? 'planned' : 'open',
-    short: !!set.broken?.length || nodes.some(node => silent.has(node)),
+    mark: differs(set) ? 'differs' : set.state === 'sealed' ? 'sealed' : ahead ? 'planned' : 'open',
+    short: isShort(set, bucket, silent), missing: missing(set, bucket),
     behind: behind > farBehind ? behind : 0,
   };
 }
@@ -151,6 +178,7 @@ export function describe(cell: Cell, silent: Set<string>, now: number): string {
   const away = nodes.filter(node => silent.has(node));
   const words = [`${cell.mark === 'planned' ? 'planned' : set.state} on ${nodes.join(', ')}`];
   if (set.differing?.length) words.push(many(set.differing.length, 'replica differs', 'replicas differ'));
+  if (cell.missing) words.push(many(cell.missing, 'replica is missing', 'replicas are missing'));
   if (away.length) words.push(`${away.join(' and ')} ${away.length === 1 ? 'does' : 'do'} not answer`);
   if (set.broken?.length) words.push(`broken: ${set.broken.join('; ')}`);
   if (cell.behind) words.push(`a follower is ${whole(cell.behind)} entries behind`);

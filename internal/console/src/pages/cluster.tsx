@@ -3,7 +3,7 @@ import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { go, place, to } from '../address';
 import { answering, type Bucket, type Node, type Problem, type ReplicaSet, silent } from '../cluster/answers';
 import { SetCard } from '../cluster/card';
-import { type Layout, layout, urgencyOf, type View } from '../cluster/cells';
+import { type Layout, layout, type Troubles, troublesOf, urgencyOf, type View } from '../cluster/cells';
 import { has, SetGrid } from '../cluster/grid';
 import { NodeTable } from '../cluster/nodes';
 import { numbersOf } from '../cluster/numbers';
@@ -44,6 +44,7 @@ export function Cluster() {
     performance.mark('sets arrived');
     return layout(buckets.data.filter(b => b.policy === policy), sets.data, away, now(), view);
   }, [asked, buckets.data, sets.data, away, policy, view]);
+  const troubles = useMemo(() => troublesOf(buckets.data ?? [], sets.data ?? [], away), [buckets.data, sets.data, away]);
   useDrawn(nodes.data && laid);
   const first = useRef(0); // stays while somebody looks at it, even if another one becomes more urgent
   if (laid && !laid.cells.some(c => has(c, first.current))) first.current = urgent(laid);
@@ -58,7 +59,7 @@ export function Cluster() {
   const cell = laid.cells.find(c => has(c, chosen));
   return (
     <>
-      <Sentence laid={laid} sure={!!known && !!sets.fresh} nodes={answering(nodes.data, known)} />
+      <Sentence laid={laid} troubles={troubles} policy={policy} sure={!!known && !!sets.fresh} nodes={answering(nodes.data, known)} />
       <Age of={[problems, nodes, buckets].find(live => live.data && !live.fresh) ?? sets} />
       <section>
         <div class="head"><h2>Nodes</h2><Copy text="quorate ctl nodes list" /></div>
@@ -109,15 +110,16 @@ function urgent({ cells }: Layout): number {
   return cells.findLast(c => urgencyOf(c) === most)?.set.set ?? 0;
 }
 
-function Sentence({ laid, sure, nodes }: { laid: Layout; sure: boolean; nodes: string }) {
-  const { differ, short } = laid;
+function Sentence({ laid, troubles, policy, sure, nodes }: { laid: Layout; troubles: Troubles; policy: string; sure: boolean; nodes: string }) {
+  const { differ, short, policies } = troubles;
   const text = differ ? `${many(differ, 'set has', 'sets have')} copies that differ.`
-    : short ? `${many(short, 'set has a replica', 'sets have a replica')} that cannot be used.`
+    : short ? `${many(short, 'set lacks', 'sets lack')} a replica.`
       : sure ? 'All replicas can be used.' : 'It is not known whether all replicas can be used.';
   return (
     <>
       <h1>{text}</h1>
       <p class="lead">{nodes} {many(laid.sets, 'set')} in {many(laid.columns.reduce((sum, c) => sum + c.buckets.length, 0), 'bucket')}.</p>
+      {policies.filter(other => other !== policy).map(other => <p key={other}><a href={to('cluster', { policy: other })}>Sets of the policy {other} need a look.</a></p>)}
     </>
   );
 }
@@ -127,7 +129,7 @@ function Key({ laid: { cells, columns, rows, sets }, view }: { laid: Layout; vie
   const marks: [string, string, string, boolean][] = view === 'state' ? [
     ['cell sealed', '', 'sealed', cells.some(c => c.mark === 'sealed')],
     ['cell open', '', 'waits to be sealed', rows.some(row => row.some((c, i) => c?.mark === 'open' && columns[i]!.when === 'past'))],
-    ['cell sealed short', '', 'a replica cannot be used', cells.some(c => c.short)],
+    ['cell sealed short', '', 'lacks a replica', cells.some(c => c.short)],
     ['cell differs', '≠', 'copies differ', cells.some(c => c.mark === 'differs')],
     ['cell sealed late', '', 'takes late samples', cells.some(c => c.late)],
   ] : [

@@ -22,9 +22,10 @@ test('a tenant near its limit is not mended', () => {
   assert.equal(verdict([problem('mending', 'near/7'), problem('mending')]).text, 'Everything works. 1 thing is being mended.');
 });
 
-test('who sees only some tenants reads nothing about the cluster', () => {
-  assert.equal(verdict([], false).text, 'Nothing is wrong with your samples.');
+test('who sees only some tenants reads about those, and whether the cluster works', () => {
+  assert.equal(verdict([], false).text, 'The cluster works, and you are within your limits.');
   assert.equal(verdict([problem('attention', 'excess/1/ingestion_rate')], false).text, '1 thing needs you.');
+  assert.equal(verdict([problem('broken', 'cluster'), problem('attention')], false).kind, 'bad');
 });
 
 test('nodes that do not answer are known by their problems, or nobody knows them', () => {

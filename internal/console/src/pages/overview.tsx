@@ -43,9 +43,9 @@ export function verdict(problems: Problem[], cluster = true): { kind: Kind; text
   const count = (level: Problem['level']) => problems.filter(p => p.level === level).length;
   const broken = count('broken');
   const attention = count('attention');
-  if (!cluster && !problems.length) return { kind: 'good', text: 'Nothing is wrong with your samples.' };
-  if (!cluster && attention) return { kind: 'warn', text: `${many(attention, 'thing needs', 'things need')} you.` };
   if (broken) return { kind: 'bad', text: `${many(broken, 'thing does', 'things do')} not work.` };
+  if (!cluster && !problems.length) return { kind: 'good', text: 'The cluster works, and you are within your limits.' };
+  if (!cluster && attention) return { kind: 'warn', text: `${many(attention, 'thing needs', 'things need')} you.` };
   if (attention) return { kind: 'warn', text: `Samples are written and read. ${many(attention, 'thing needs', 'things need')} you.` };
   const near = problems.filter(p => p.id.startsWith('near/')).length; // a limit, which does not mend itself
   if (near && near === problems.length) return { kind: 'good', text: `Everything works. ${near > 1 ? 'Some tenants are' : 'A tenant is'} near a limit.` };

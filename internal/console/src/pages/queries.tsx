@@ -19,7 +19,7 @@ export function Queries() {
       <h1>{sentence(running)}</h1>
       {ended[0] && <p class="lead">The costliest query of the last hour took {span(ended[0].seconds * SECOND)} in {many(ended[0].runs, 'run')}.</p>}
       <Age of={live} />
-      {missing.length > 0 && <Notice kind="warn">{missing.join(', ')} {missing.length === 1 ? 'does' : 'do'} not answer. Queries there are missing here.</Notice>}
+      {missing.length > 0 && <Notice kind="warn">{missing.join(', ')} {missing.length === 1 ? 'does' : 'do'} not answer, or {missing.length === 1 ? 'has' : 'have'} an earlier version. Queries there are missing here.</Notice>}
       <section>
         <div class="head">
           <h2>Running now</h2>

@@ -20,7 +20,7 @@ const signals: Signal[] = [
   { series: 'write_p99', name: 'Write time, p99', text: seconds },
   { series: 'queries', name: 'Queries', text: rate },
   { series: 'query_p99', name: 'Query time, p99', text: seconds },
-  { series: 'failed', name: 'Queries that failed', text: rate, bad: some },
+  { series: 'failed', name: 'Requests that failed', text: rate, bad: some },
   { series: 'short', name: 'Sets that lack a replica', text: short, bad: some },
   { series: 'disk', name: 'Fullest disk', text: v => Math.round(v * 100) + ' %' }, // a problem says when it is too full
 ];
@@ -41,11 +41,21 @@ export function known(vitals: Vitals): Vitals {
   };
 }
 
-/** dayBefore returns the values of a day before. Those come from an answer of its own, which may be older. */
+/** dayBefore returns the values of a day before. Those come from an answer of its own, which may be older. Partial sums are left out. */
 export function dayBefore(vitals: Vitals, earlier: Vitals): Vitals['series'] {
   const step = vitals.step * SECOND;
   const shift = Math.round((Date.parse(vitals.start) - DAY - Date.parse(earlier.start)) / step);
-  return Object.fromEntries(Object.entries(vitals.series).map(([name, values]) => [name, values.map((_, i) => earlier.series[name]?.[i + shift] ?? null)]));
+  const whole = earlier.missing?.length ? Infinity : (Date.parse(earlier.partial_until ?? earlier.start) - Date.parse(earlier.start)) / step;
+  const value = (name: string, i: number) => (i < whole ? null : earlier.series[name]?.[i] ?? null);
+  return Object.fromEntries(Object.entries(vitals.series).map(([name, values]) => [name, values.map((_, i) => value(name, i + shift))]));
+}
+
+/** lacking says what the values leave out, or nothing. */
+export function lacking({ missing = [], partial_until: until }: Vitals): string {
+  const sentences = [];
+  if (missing.length) sentences.push(`The figures lack ${missing.join(', ')}, also in the past.`);
+  if (until) sentences.push(`Before ${clock(Date.parse(until))}, the figures lack nodes that have started since.`);
+  return sentences.join(' ');
 }
 
 /** Signals are small lines over one axis of time, over those of the day before. Under the pointer, all say their values of that moment. */
@@ -77,6 +87,7 @@ export function Signals({ vitals: all, before: earlier, marks }: { vitals: Vital
           )}
         </p>
       </div>
+      {lacking(vitals) && <p class={vitals.missing?.length ? 'small warn-ink' : 'small quiet'}>{lacking(vitals)}</p>}
       <dl class="signals" onPointerMove={point} onPointerLeave={() => setAt(undefined)}>
         {signals.filter(s => vitals.series[s.series]).map(s => {
           const values = vitals.series[s.series]!;

@@ -3,6 +3,9 @@ import { go, place, to } from '../address';
 import { choose, sender, tenant, tenants } from '../tenant';
 import { Notice } from './notice';
 
+/** forOperators tells a sender without a token how to see more than one tenant. */
+export const forOperators = 'The pages about the whole cluster need an admin token, or the setting http.enable_admin_api.';
+
 /** pick changes the tenant, here and for the next visit. */
 function pick(name: string) {
   choose(name);
@@ -33,6 +36,7 @@ export function TenantChoice() {
       <span class="quiet wide-only">Tenant</span>
       <select aria-label="Tenant" value={tenant.value} onChange={event => pick(event.currentTarget.value)}>
         {names.map(name => <option key={name} value={name}>{name}</option>)}
+        {sender.value.all_tenants && !tenants.value.length && <option value="">Another …</option>}
       </select>
     </label>
   );
@@ -52,7 +56,7 @@ export function TenantQuestion() {
   return (
     <form class="blank" onSubmit={submit}>
       <h1>Which tenant?</h1>
-      <p>This cluster keeps the samples of its tenants apart.</p>
+      <p>This cluster keeps the samples of its tenants apart. {sender.value?.by_header && forOperators}</p>
       <div class="row">
         <input type="text" name="tenant" aria-label="Tenant" list="tenants" required autocomplete="off" data-find />
         <datalist id="tenants">{tenants.value.map(name => <option key={name} value={name} />)}</datalist>
