@@ -14,8 +14,11 @@ export function launch() {
 }
 
 /** visit opens an address, takes the steps, and fails if the browser reports an error: what the policy refuses is one. */
-export async function visit(browser, address, steps, { width = 1280, dark = false, token } = {}) {
-  const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme: dark ? 'dark' : 'light', bypassCSP: false, extraHTTPHeaders: token && { Authorization: 'Bearer ' + token } });
+export async function visit(browser, address, steps, { width = 1280, dark = false, token, password } = {}) {
+  const context = await browser.newContext({
+    viewport: { width, height: 900 }, colorScheme: dark ? 'dark' : 'light', bypassCSP: false,
+    extraHTTPHeaders: token && { Authorization: 'Bearer ' + token }, httpCredentials: password && { username: 'anybody', password },
+  });
   const page = await context.newPage();
   const errors = [];
   page.on('pageerror', error => errors.push(error.stack));

@@ -19,5 +19,5 @@ export async function startCluster(settings = '', buckets = '') {
 node_name: node-${i + 1}
 cluster: {join: "${peers.join(',')}", expect: 3}
 buckets: {replicas: 3${buckets}}
-${settings}`, peer)));
+${settings}`, { peer })));
 }

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** start runs the program QUORATE on free ports. */
-export async function start(settings = '', peer = '127.0.0.1:0') {
+export async function start(settings = '', { peer = '127.0.0.1:0', adminAPI = true } = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'console-browser-'));
   writeFileSync(join(dir, 'quorate.yml'), `
-http: {listen: "127.0.0.1:0", enable_admin_api: true}
+http: {listen: "127.0.0.1:0", enable_admin_api: ${adminAPI}}
 admin: {listen: "127.0.0.1:0"}
 peer: {listen: "${peer}"}
 data_dir: ${dir}/data
@@ -17,17 +17,18 @@ ${settings}`);
   const server = spawn(process.env.QUORATE ?? 'quorate', ['--config.file', join(dir, 'quorate.yml')], { stdio: ['ignore', 'ignore', 'pipe'] });
   const ended = new Promise(done => server.once('close', done));
   let log = '';
-  const base = await new Promise((found, failed) => {
+  const [base, admin] = await new Promise((found, failed) => {
     server.stderr.on('data', data => {
       log += data;
-      const listening = /msg=listening http=(\S+)/.exec(log);
-      if (listening) found(`http://${listening[1]}/`);
+      const listening = /msg=listening http=(\S+).* admin=(\S+)\s/.exec(log);
+      if (listening) found(listening.slice(1).map(address => `http://${address}/`));
     });
     server.once('error', failed);
     ended.then(() => failed(new Error('the server ended:\n' + log)));
   });
   return {
     base,
+    admin,
     /** freeze has the server stand still, as on a machine that hangs; thaw lets it go on. */
     freeze: () => server.kill('SIGSTOP'),
     thaw: () => server.kill('SIGCONT'),

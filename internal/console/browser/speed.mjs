@@ -2,11 +2,11 @@
 //
 //   QUORATE=…/quorate node speed.mjs [RUNS]
 //
-// The samples are made up, so that only the browser's work counts. Other work on the machine
+// The samples and sets are made up, so that only the browser's work counts. Other work on the machine
 // makes all figures larger: compare them only with those of the same minute.
-import { execFileSync } from 'node:child_process';
 import { loadavg } from 'node:os';
-import { chromium } from 'playwright-core';
+import { launch } from './browser.mjs';
+import { showManySets } from './manysets.mjs';
 import { start } from './server.mjs';
 
 const runs = Number(process.argv[2] ?? 9);
@@ -46,7 +46,10 @@ function watch() {
   }).observe(document, { childList: true, subtree: true });
 }
 
-async function measure(browser, base) {
+/** between returns the ms from one event of a trace to another, and for how many of them the page's thread had a processor. */
+const between = (from, to) => [(to.ts - from.ts) / 1000, (to.tts - from.tts) / 1000];
+
+async function measureGraph(browser, base) {
   const context = await browser.newContext({ viewport: { width: 1280, height: 900 } }); // with an empty cache
   const page = await context.newPage();
   await page.addInitScript(watch);
@@ -63,24 +66,39 @@ async function measure(browser, base) {
     return [startTime, 1 + performance.getEntriesByType('resource').filter(r => r.responseEnd < startTime).length];
   });
   await context.close();
-  // ts is the time of an event, and tts that in which the page's thread had a processor, both in µs.
   const [answered, drawn, painted] = ['answer', 'drawn', 'firstContentfulPaint'].map(name => traceEvents.find(event => event.name === name));
   const loading = traceEvents.filter(({ name, pid, tid, ts }) => name === 'ThreadControllerImpl::RunTask' && pid === drawn.pid && tid === drawn.tid
     && ts > painted.ts - paint * 1000 && ts < painted.ts);
   return {
     'first paint': [paint, loading.reduce((sum, task) => sum + task.tdur / 1000, 0)],
-    'answer drawn': [(drawn.ts - answered.ts) / 1000, (drawn.tts - answered.tts) / 1000],
     'requests before the first paint': [requests],
+    [`${series} series of ${points} points`]: between(answered, drawn),
   };
 }
 
-const executablePath = process.env.CHROMIUM ?? execFileSync('sh', ['-c', 'command -v chromium chromium-browser google-chrome'], { encoding: 'utf8' }).split('\n')[0];
+async function measureGrid(browser, base, days, shards) {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
+  await showManySets(page, days, shards);
+  await page.goto(base + 'ui/');
+  await page.locator('h1').waitFor();
+  await browser.startTracing(page, { categories: ['blink.user_timing'] });
+  await page.getByRole('link', { name: 'Cluster' }).click();
+  await page.waitForFunction(() => performance.getEntriesByName('sets drawn').length > 0);
+  const { traceEvents } = JSON.parse(await browser.stopTracing());
+  await page.close();
+  const [arrived, drawn] = ['sets arrived', 'sets drawn'].map(name => traceEvents.find(event => event.name === name));
+  return { [`${days * shards} sets`]: between(arrived, drawn) };
+}
+
 const server = await start();
-const browser = await chromium.launch({ executablePath });
+const browser = await launch();
 try {
   const all = [];
-  for (let i = 0; i < runs; i++) all.push(await measure(browser, server.base));
-  console.log(`${series} series of ${points} points, median of ${runs} runs, load ${loadavg()[0].toFixed(1)}`);
+  const { base } = server;
+  for (let i = 0; i < runs; i++) {
+    all.push({ ...await measureGraph(browser, base), ...await measureGrid(browser, base, 60, 16), ...await measureGrid(browser, base, 156, 64) });
+  }
+  console.log(`median of ${runs} runs, load ${loadavg()[0].toFixed(1)}`);
   const median = values => Math.round(values.sort((a, b) => a - b)[runs >> 1]);
   for (const name of Object.keys(all[0])) {
     const [value, busy] = all[0][name].map((_, i) => median(all.map(figures => figures[name][i])));

@@ -1,0 +1,98 @@
+// The console behind proxies: one serves it below a path, another one names the tenant.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import { after, before, test } from 'node:test';
+import { launch, visit } from './browser.mjs';
+import { start, write } from './server.mjs';
+
+const prefix = '/tools/quorate/';
+
+let browser;
+let server;
+let proxy;
+let base;
+let password;
+
+/** pass does what the manual's example for nginx does. */
+function pass(asked, answer) {
+  if (!asked.url.startsWith(prefix)) return answer.writeHead(404).end();
+  const passed = request(server.base + asked.url.slice(prefix.length), { method: asked.method, headers: asked.headers });
+  passed.on('response', got => got.pipe(answer.writeHead(got.statusCode, got.headers))).on('error', () => answer.destroy());
+  asked.pipe(passed);
+}
+
+before(async () => {
+  browser = await launch();
+  server = await start('access: {required: true}');
+  proxy = createServer(pass).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  base = `http://127.0.0.1:${proxy.address().port}${prefix}`;
+  const answer = await fetch(server.admin + 'api/v1/admin/tokens/create?name=operator&scopes=read,admin&all_tenants=true', { method: 'POST' });
+  const { data, error } = await answer.json();
+  assert.ok(answer.ok, error);
+  password = data.secret;
+});
+
+after(async () => {
+  await browser?.close();
+  proxy?.close();
+  await server?.stop();
+});
+
+test('a browser without a token is asked for a password', async () => {
+  const answer = await fetch(base + 'ui/', { headers: { Accept: 'text/html' } });
+  assert.equal(answer.status, 401);
+  assert.match(answer.headers.get('WWW-Authenticate'), /Basic/);
+});
+
+test('every page works with a token as the password', () => visit(browser, base, async page => {
+  const links = page.locator('#pages a');
+  await links.filter({ hasText: 'Tenants' }).waitFor();
+  const addresses = await links.evaluateAll(all => all.map(link => link.href));
+  assert.equal(addresses.length, 7);
+  for (const address of addresses) {
+    assert.ok(address.startsWith(base + 'ui/'), address);
+    await page.goto(address, { waitUntil: 'networkidle' });
+    assert.equal(await page.getByRole('alert').count(), 0, await page.locator('main').innerText());
+  }
+}, { password }));
+
+test("Prometheus' links and the editor stay below the path", () => visit(browser, base + 'graph?g0.expr=vector(4711)&g0.tab=1', async page => {
+  await page.getByRole('cell', { name: /4,?711/ }).waitFor();
+  await page.locator('.cm-content').waitFor();
+}, { password }));
+
+test('the cluster is changed through the proxy', () => visit(browser, base + 'ui/cluster', async page => {
+  await page.getByRole('button', { name: /^Drain/ }).click();
+  await page.getByRole('button', { name: 'Drain it' }).click();
+  await page.getByRole('button', { name: /^Undrain/ }).waitFor();
+}, { password }));
+
+test('without a token, the header says whose queries are shown', async t => {
+  const apart = await start('multi_tenancy: {enabled: true}', { adminAPI: false });
+  t.after(apart.stop);
+  for (const tenant of ['acme', 'globex']) {
+    await write(apart.base, tenant);
+    await (await fetch(`${apart.base}api/v1/query?query=of_${tenant}`, { headers: { 'X-Scope-OrgID': tenant } })).text();
+  }
+  await visit(browser, apart.base + 'ui/queries', async page => {
+    const showsOnly = async tenant => {
+      await page.locator('code.query', { hasText: 'of_' + tenant }).waitFor();
+      assert.equal(await page.locator('code.query').count(), 1);
+      assert.equal(await page.locator('header select').inputValue(), tenant);
+    };
+    for (const tenant of ['acme', 'globex']) {
+      await page.locator('input[name=tenant]').fill(tenant);
+      await page.keyboard.press('Enter');
+      await showsOnly(tenant);
+      await page.locator('header select').selectOption('Another …');
+    }
+    await page.goto(apart.base + 'ui/cluster');
+    await page.getByText('need an admin token').waitFor();
+
+    await page.route('**/api/**', (route, asked) => route.continue({ headers: { ...asked.headers(), 'x-scope-orgid': 'acme' } })); // as a proxy does
+    await page.goto(apart.base + 'ui/queries?tenant=globex');
+    await showsOnly('acme');
+  });
+});
