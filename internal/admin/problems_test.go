@@ -31,23 +31,20 @@ func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
 			return nil
 		})
 	}
-	other := servers[(leader+1)%3]
-	well(other)
-	start := time.Now()
-	for range 100 { // clients that go away
-		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+other.Admin+"/api/v1/admin/problems", nil)
-		if err != nil {
-			t.Fatal(err)
+	testwait.Until(t, "clients that go away to cause no event", func() error { // an election may cause one meanwhile
+		other := servers[(leader+1)%3]
+		well(other)
+		start := time.Now()
+		testwait.For(t, "several looks", func() bool {
+			askAndLeave(t, other)
+			return time.Since(start) > 2*time.Second
+		})
+		events := get[[]problems.Event](t, other, "events")
+		if slices.ContainsFunc(events, func(e problems.Event) bool { return e.Kind != problems.Changed && e.At.After(start) }) {
+			return fmt.Errorf("there are %+v", events)
 		}
-		if response, err := http.DefaultClient.Do(request); err == nil {
-			_ = response.Body.Close()
-		}
-		cancel()
-	}
-	if events := get[[]problems.Event](t, other, "events"); slices.ContainsFunc(events, func(e problems.Event) bool { return e.Kind != problems.Changed && e.At.After(start) }) {
-		t.Errorf("clients that went away caused %+v", events)
-	}
+		return nil
+	})
 	for _, at := range []int{(leader + 1) % 3, leader} {
 		other := servers[(leader+2)%3]
 		well(other)
@@ -79,5 +76,19 @@ func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
 			}
 			return nil
 		})
+	}
+}
+
+// askAndLeave asks for the problems, and hardly waits for the answer.
+func askAndLeave(t *testing.T, n *server) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/api/v1/admin/problems", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if response, err := http.DefaultClient.Do(request); err == nil {
+		_ = response.Body.Close()
 	}
 }

@@ -24,6 +24,16 @@ func slowQuery() string {
 	return "vector(0)" + strings.Repeat(" + sum_over_time(vector(1)[1h:1s])", 400)
 }
 
+// queriesOfAll asks for the queries until every node has answered in time.
+func queriesOfAll(t *testing.T, n *server) (all admin.ClusterQueries) {
+	t.Helper()
+	testwait.For(t, "all nodes to answer", func() bool {
+		all = get[admin.ClusterQueries](t, n, "cluster/queries")
+		return len(all.Missing) == 0
+	})
+	return all
+}
+
 func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 	nodes := startNodes(t, time.Now, testserver.Founders(t, 3)...)
 	nodes[0].WriteJobs(t, time.Now(), 1)
@@ -37,13 +47,13 @@ func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 	}()
 	var all admin.ClusterQueries
 	testwait.Until(t, "the query to be seen", func() error {
-		if all = get[admin.ClusterQueries](t, nodes[0], "cluster/queries"); len(all.Running) == 0 {
+		if all = queriesOfAll(t, nodes[0]); len(all.Running) == 0 {
 			return errors.New("no query runs")
 		}
 		return nil
 	})
 	q := all.Running[0]
-	if q.Query[:9] != "vector(0)" || q.Node != nodes[1].name || q.From != "Grafana, dashboard abc" || q.Step != 2 || q.End.Sub(q.Start) != time.Hour || len(all.Missing) > 0 {
+	if q.Query[:9] != "vector(0)" || q.Node != nodes[1].name || q.From != "Grafana, dashboard abc" || q.Step != 2 || q.End.Sub(q.Start) != time.Hour {
 		t.Errorf("there are %+v", all)
 	}
 	for path, want := range map[string]int{"": http.StatusBadRequest, "?id=1": http.StatusNotFound, "?node=nobody&id=" + q.ID: http.StatusNotFound, "?node=" + nodes[0].name + "&id=" + q.ID: http.StatusNotFound} {
@@ -57,7 +67,7 @@ func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 	if got := <-answered; !strings.Contains(got, "cancelled by an operator") {
 		t.Errorf("the query is answered %s", got)
 	}
-	all = get[admin.ClusterQueries](t, nodes[2], "cluster/queries")
+	all = queriesOfAll(t, nodes[2])
 	// The first query may have taken longer, if it had to wait for leaders.
 	slices.SortFunc(all.Ended, func(a, b queries.Ended) int { return len(b.Query) - len(a.Query) })
 	if len(all.Running) > 0 || len(all.Ended) != 2 || all.Ended[0].Runs != 1 || all.Ended[0].Failed != 1 || all.Ended[0].Seconds == 0 || all.Busiest.Of == 0 {

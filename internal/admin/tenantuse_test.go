@@ -52,9 +52,9 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	refuse()
 	var full, other admin.TenantUse
 	testwait.Until(t, "the series to be counted", func() error { // by leaders, which may just move
-		list := get[[]admin.TenantUse](t, nodes[1], "tenants?detail=1")
-		if len(list) != 2 || list[0].Series != 1 || list[1].Series < 2 {
-			return fmt.Errorf("%+v", list)
+		list, warnings := tenantUses(t, nodes[1])
+		if len(warnings) > 0 || len(list) != 2 || list[0].Series != 1 || list[1].Series < 2 {
+			return fmt.Errorf("%+v, %q", list, warnings)
 		}
 		other, full = list[0], list[1]
 		return nil
@@ -85,18 +85,30 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	if err := nodes[2].Close(); err != nil {
 		t.Fatal(err)
 	}
-	status, text := nodes[1].RequestAdmin(t, http.MethodGet, "/api/v1/admin/tenants?detail=1", nil)
+	testwait.Until(t, "only that node to be missing", func() error {
+		if list, warnings := tenantUses(t, nodes[1]); len(list) != 2 || len(warnings) != 1 || !strings.HasPrefix(warnings[0], nodes[2].name) {
+			return fmt.Errorf("%+v, %q", list, warnings)
+		}
+		return nil
+	})
+}
+
+func tenantUses(t *testing.T, n *server) (list []admin.TenantUse, warnings []string) {
+	t.Helper()
+	status, text := n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/tenants?detail=1", nil)
 	var answer struct {
 		Data     []admin.TenantUse
 		Warnings []string
 	}
-	if err := json.Unmarshal([]byte(text), &answer); err != nil || status != http.StatusOK || len(answer.Data) != 2 || len(answer.Warnings) != 1 || !strings.HasPrefix(answer.Warnings[0], nodes[2].name) {
-		t.Errorf("without a node: %d %s, %v", status, text, err)
+	if err := json.Unmarshal([]byte(text), &answer); err != nil || status != http.StatusOK {
+		t.Fatalf("%d %s, %v", status, text, err)
 	}
+	return answer.Data, answer.Warnings
 }
 
 func TestTheGrowthOfATenantIsThatOfADay(t *testing.T) {
 	var clock testserver.Clock
+	clock.Move(time.Until(time.Now().Truncate(time.Hour).Add(61 * time.Minute))) // series are noted by the hour
 	n := startNode(t, testserver.Settings(t.TempDir()), clock.Now)
 	for _, name := range []string{"a", "b"} {
 		if status, text := n.Write(t, "", map[string]string{"__name__": name}, prompb.Sample{Timestamp: clock.Now().UnixMilli(), Value: 1}); status != http.StatusNoContent {
