@@ -30,8 +30,8 @@ const (
 	reportWithin = 3 * time.Second
 	// costsEvery is how often a node asks the others what tenants cost, and costsWhileAsked the same
 	// while somebody asks for problems. With many tenants it is less often: the pause is at least
-	// costsShare times as long as the last answers took.
-	costsEvery, costsWhileAsked, costsShare = 5 * time.Minute, 10 * time.Second, 50
+	// costsEach for each tenant on each node.
+	costsEvery, costsWhileAsked, costsEach = 5 * time.Minute, 10 * time.Second, time.Millisecond
 )
 
 // watcher looks for problems. All looks are in one goroutine, which requests ask: a client that
@@ -107,15 +107,12 @@ func (w *watcher) pause(usual, whileAsked time.Duration) time.Duration {
 // followCosts keeps the tenants' use of their limits fresh. It runs beside the looks, which would
 // otherwise wait for each node that hangs.
 func (w *watcher) followCosts(ctx context.Context) {
-	asked, took := time.Now(), time.Duration(0)
+	asked, least := time.Now(), time.Duration(0)
 	for waiting.For(ctx, time.Second) == nil {
-		if time.Since(asked) < max(w.pause(costsEvery, costsWhileAsked), costsShare*took) {
-			continue
+		if time.Since(asked) >= max(w.pause(costsEvery, costsWhileAsked), least) {
+			tenants := w.askCosts(ctx)
+			asked, least = time.Now(), costsEach*time.Duration(tenants*(1+len(w.api.others())))
 		}
-		if begun := time.Now(); w.askCosts(ctx) { // a timeout says nothing about the work
-			took = time.Since(begun)
-		}
-		asked = time.Now()
 	}
 }
 
@@ -148,14 +145,14 @@ func (w *watcher) limited() []problems.Tenant {
 	return nil
 }
 
-// askCosts asks the nodes what tenants cost, and reports whether all have answered.
-func (w *watcher) askCosts(ctx context.Context) bool {
-	_, missing := w.api.gatherCosts(ctx)
+// askCosts asks the nodes what tenants cost, and returns how many tenants there are.
+func (w *watcher) askCosts(ctx context.Context) int {
+	total, _ := w.api.gatherCosts(ctx)
 	if known := w.api.known.Load(); known != nil {
 		limited := w.api.limited(ctx, known.total)
 		w.tenants.Store(&limited)
 	}
-	return len(missing) == 0
+	return len(total)
 }
 
 // remember takes over what another node knows, since this one has just started.
