@@ -29,7 +29,7 @@ func TestEachOfManyTenantsKnowsSinceWhen(t *testing.T) {
 	if events := w.Events(9, func(e Event) bool { return e.TenantID == 777 }); len(events) != 1 {
 		t.Errorf("its events are %+v", events)
 	}
-	if !slices.ContainsFunc(w.Events(10*maxEvents, nil), func(e Event) bool { return e.Problem == "disputed" }) {
+	if events := w.Events(50, nil); len(events) != 50 || !slices.ContainsFunc(events, func(e Event) bool { return e.Problem == "unsealed" }) {
 		t.Error("the tenants have displaced an event of the cluster")
 	}
 }

@@ -148,16 +148,24 @@ func (w *Watch) event(e Event) {
 	*list = append((*list)[max(0, len(*list)+1-maxEvents):], e)
 }
 
-// Events returns the last events that are wanted, the newest first. Nil wants all. A problem is
-// noted after it has begun, so their order is not that in which they were noted.
-func (w *Watch) Events(limit int, wanted func(Event) bool) (last []Event) {
+// Events returns the events that were noted last, the newest first. A nil wanted wants all. Those of
+// tenants leave half of the limit to those of the cluster.
+func (w *Watch) Events(limit int, wanted func(Event) bool) []Event {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, e := range slices.Backward(slices.Concat(w.ofTenants, w.ofCluster)) {
-		if wanted == nil || wanted(e) {
+	ofCluster := lastOf(w.ofCluster, limit, wanted)
+	ofTenants := lastOf(w.ofTenants, max(limit/2, limit-len(ofCluster)), wanted)
+	last := slices.Concat(ofCluster[:min(len(ofCluster), limit-len(ofTenants))], ofTenants)
+	slices.SortStableFunc(last, func(a, b Event) int { return b.At.Compare(a.At) }) // a problem is noted after it has begun
+	return last
+}
+
+// lastOf returns the last wanted events of a list, the last one first.
+func lastOf(events []Event, limit int, wanted func(Event) bool) (last []Event) {
+	for _, e := range slices.Backward(events) {
+		if len(last) < limit && (wanted == nil || wanted(e)) {
 			last = append(last, e)
 		}
 	}
-	slices.SortStableFunc(last, func(a, b Event) int { return b.At.Compare(a.At) })
-	return last[:min(len(last), limit)]
+	return last
 }
