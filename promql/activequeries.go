@@ -54,7 +54,10 @@ func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs,
 	samples, request := int64(0), ctx
 	r, ok := requestOf(ctx)
 	if ok {
-		q.tenant, q.tenantIDs, q.from, q.read = r.name, r.tenants, r.sender(ctx), &r.read
+		q.tenant, q.from, q.read = r.name, r.sender(ctx), &r.read
+		if !r.namesUnknown { // else no tenant's users may see the query
+			q.tenantIDs = r.tenants
+		}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

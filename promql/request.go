@@ -33,6 +33,8 @@ type request struct {
 	limits *limits.Limits // the tenant's, or nil
 	// tenants are the numbers of all tenants that are read.
 	tenants []quorate.TenantID
+	// namesUnknown means that the request also names a tenant that does not exist.
+	namesUnknown bool
 	// several means that source reads them as one, and tenant has no number.
 	several     bool
 	source      Queryable
@@ -214,7 +216,7 @@ func (a *API) find(ctx context.Context, req *request, names []string, consistenc
 			req.warn(t.Warnings)
 		}
 	}
-	req.name = strings.Join(known, "|")
+	req.name, req.namesUnknown = strings.Join(known, "|"), len(req.tenants) < len(known)
 	if len(names) > 1 {
 		req.source, req.several = all, true
 		req.tenant = Tenant{Found: len(all.tenants) > 0}

@@ -87,8 +87,8 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	if !known {
 		return from, refuse(quorate.Forbidden, reasonScope, "%s is not open to anybody", r.URL.Path)
 	}
-	if need == AdminCluster && c.boundByHeader(from) {
-		return from, refuse(quorate.Forbidden, reasonScope, "%s concerns all tenants: it needs a token with the scope admin for all tenants, http.enable_admin_api, or admin.listen", r.URL.Path)
+	if c.boundByHeader(from) && (need == AdminCluster || need == Watch && r.Header.Get(c.config.Tenancy.HeaderName()) == "") {
+		return from, refuse(quorate.Forbidden, reasonScope, "this request for %s concerns all tenants: send it to admin.listen, or with an admin token for all tenants", r.URL.Path)
 	}
 	if from.token == nil {
 		return from, nil

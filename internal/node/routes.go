@@ -214,7 +214,7 @@ func (n *Node) scoped(next http.Handler) http.Handler {
 			return
 		}
 		if !slices.Contains(rights.May, "admin") {
-			r = r.WithContext(admin.WithScope(r.Context(), admin.Scope{All: rights.AllTenants && !rights.ByHeader, Tenants: rights.TenantIDs}))
+			r = r.WithContext(admin.WithScope(r.Context(), admin.Scope{All: rights.AllTenants, Tenants: rights.TenantIDs}))
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -35,7 +35,7 @@ func TestSendersLearnTheirRights(t *testing.T) {
 			t.Errorf("%d %s, want %s", status, text, want)
 		}
 		status, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/problems", nil, headers...)
-		if status != http.StatusOK || !strings.Contains(text, `"data":[]`) {
+		if want := map[bool]int{false: http.StatusOK, true: http.StatusForbidden}[token == ""]; status != want { // no tenant is named
 			t.Errorf("problems for %q: %d %s", token, status, text)
 		}
 		if status, text := n.client().Request(t, http.MethodGet, "/api/v1/admin/nodes", nil, headers...); (status == http.StatusOK) != (token == operator) {
@@ -64,6 +64,7 @@ func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 	for _, tenant := range []string{"acme", "globex"} {
 		n.client().Request(t, http.MethodGet, "/api/v1/query?query=of_"+tenant, nil, "X-Scope-OrgID", tenant)
 	}
+	n.client().Request(t, http.MethodGet, "/api/v1/query?query=up", nil, "X-Scope-OrgID", "acme|globex-to-come")
 	sees := func(want string, headers ...string) {
 		t.Helper()
 		for _, path := range []string{"problems", "events", "cluster/queries"} {
@@ -88,7 +89,6 @@ func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 	sees("globex", "X-Scope-OrgID", "globex")
 	sees("acme globex", "X-Scope-OrgID", "acme|globex")
 	sees("", "X-Scope-OrgID", "unknown")
-	sees("")
 
 	// A name does not pass what it has done on to another tenant.
 	for _, change := range []string{"rename?tenant=acme&to=acme2", "unalias?tenant=acme", "create?tenant=acme"} {

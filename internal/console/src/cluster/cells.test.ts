@@ -52,6 +52,7 @@ test('no trouble is hidden: in another policy, in late samples, or as a replica 
   const sets = [set(1, 'sealed'), set(2, 'sealed'), set(90, 'disputed', { bucket: 2, base: 2 }), set(3, 'sealed'), set(4, 'open', { broken: ['1@n1: no disk'] })];
   const silent = new Set<string>();
   assert.deepEqual(troublesOf(buckets, sets, silent), { differ: 1, short: 2, policies: ['default', 'year'] });
+  assert.equal(troublesOf(buckets, sets, new Set(['n2'])).short, 4);
   const { cells } = layout(buckets.slice(0, 3), sets, silent, Date.parse(day(9)));
   assert.deepEqual(cells.map(c => [c.set.set, c.mark, c.short]), [[1, 'sealed', true], [90, 'differs', false], [3, 'sealed', false]]);
   assert.equal(describe(cells[0]!, silent, 0), 'Set 1, 2026-12-01, shard 0: sealed on n1, n2, 1 replica is missing');

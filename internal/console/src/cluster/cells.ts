@@ -98,7 +98,9 @@ export function troublesOf(buckets: Bucket[], sets: ReplicaSet[], silent: Set<st
   const differing = placed.filter(differs);
   const lacking = placed.filter(set => isShort(set, byID.get(set.bucket)!, silent));
   const policies = new Set([...differing, ...lacking].map(set => byID.get(set.bucket)!.policy));
-  return { differ: differing.length, short: lacking.length, policies: [...policies] };
+  // A set and the one for its late samples count as one.
+  const count = (list: ReplicaSet[]) => new Set(list.map(set => `${set.bucket} ${set.shard}`)).size;
+  return { differ: count(differing), short: count(lacking), policies: [...policies] };
 }
 
 function differs(set: ReplicaSet): boolean {

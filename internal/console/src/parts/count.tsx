@@ -7,7 +7,8 @@ const SLOW = 30_000;
 
 /** ProblemCount is the number of problems that need somebody, beside the name of the overview. */
 export function ProblemCount() {
-  const { fresh } = useLive<Problem[]>('admin/problems', {}, SLOW);
+  const known = !sender.value?.by_header || tenant.value;
+  const { fresh } = useLive<Problem[]>(known ? 'admin/problems' : '', {}, SLOW);
   return <Count of={fresh?.filter(p => p.level !== 'mending').length} />;
 }
 

@@ -4,7 +4,7 @@ import { choose, sender, tenant, tenants } from '../tenant';
 import { Notice } from './notice';
 
 /** forOperators tells a sender without a token how to see more than one tenant. */
-export const forOperators = 'The pages about the whole cluster need an admin token, or the setting http.enable_admin_api.';
+export const forOperators = 'The pages about the whole cluster need an admin token. Where all senders are operators, the setting http.enable_admin_api opens them, too.';
 
 /** pick changes the tenant, here and for the next visit. */
 function pick(name: string) {
