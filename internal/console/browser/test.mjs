@@ -192,6 +192,15 @@ test('a graph of a month ends now, also with infinite values', () => visit(full.
   assert.match(await entry.innerText(), /^\+Inf\s+–\s+–\s/);
 }));
 
+test('a first sample is drawn before the next step', async t => {
+  const fresh = await start();
+  t.after(fresh.stop);
+  const step = Math.floor(Date.now() / 60_000 - 1) * 60_000;
+  assert.ok((await fetch(fresh.base + 'api/v1/import/prometheus', { method: 'POST', body: `first 21.5 ${step + 2000}` })).ok);
+  const end = new Date(step + 5000).toISOString().slice(0, 19).replace('T', '+');
+  await visit(`${fresh.base}ui/query?g0.expr=first&g0.end_input=${end}`, page => page.locator('.entries .entry', { hasText: '21.5' }).waitFor());
+});
+
 test('a part of a graph is chosen, and Back returns', () => visit(full.base + many, async page => {
   const box = await page.locator('.u-over').boundingBox();
   await page.mouse.move(box.x + 300, box.y + 80);

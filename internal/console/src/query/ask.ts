@@ -60,7 +60,11 @@ async function send(panel: Panel, view: View, signal: AbortSignal): Promise<Answ
   const steps = stepsOf(view, at);
   const { start, end, step } = steps;
   const range = call<Result>('query_range', { ...query, start: String(start / SECOND), end: String(end / SECOND), step: String(step / SECOND) }, signal);
-  const [answer, newest] = await Promise.all([range, steps.newest ? instant() : undefined]);
+  let [answer, newest] = await Promise.all([range, steps.newest ? instant() : undefined]);
+  if (!newest && !answer.data.result.length && at > end) { // the first samples may be younger than the last step
+    newest = await instant();
+    steps.newest = at;
+  }
   if (newest) addNewest(answer.data, newest.data);
   const both = (of: 'warnings' | 'infos') => [...new Set([...answer[of], ...newest?.[of] ?? []])];
   return { data: answer.data, warnings: both('warnings'), infos: both('infos'), times: timesOf(steps) };
