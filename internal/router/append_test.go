@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -148,14 +149,16 @@ func TestTimesOutsideTheBoundsAreRefusedAndTheRestIsWritten(t *testing.T) {
 }
 
 func TestABucketThatCannotBeOpenedIsUnavailableAndTheRestIsWritten(t *testing.T) {
-	// Nothing forms the sets of buckets made on demand here.
-	r := newRig(t, func(c *metasvc.ClientConfig) { c.FormTimeout = 50 * time.Millisecond })
-	l := labels.FromStrings("__name__", "m")
-	result, _, err := r.write(t, metric{l, []float{{at(-5 * 3600), 1}, {at(-10), 2}}})
-	if quorate.KindOf(err) != quorate.Unavailable || result.Floats != 1 {
-		t.Fatalf("got %+v, %v; want one row stored and Unavailable", result, err)
-	}
-	expect(t, r.read(t, named("m")), `{__name__="m"}: -10=2`)
+	synctest.Test(t, func(t *testing.T) {
+		// Nothing forms the sets of buckets made on demand here.
+		r := newRig(t, func(c *metasvc.ClientConfig) { c.FormTimeout = 50 * time.Millisecond })
+		l := labels.FromStrings("__name__", "m")
+		result, _, err := r.write(t, metric{l, []float{{at(-5 * 3600), 1}, {at(-10), 2}}})
+		if quorate.KindOf(err) != quorate.Unavailable || result.Floats != 1 {
+			t.Fatalf("got %+v, %v; want one row stored and Unavailable", result, err)
+		}
+		expect(t, r.read(t, named("m")), `{__name__="m"}: -10=2`)
+	})
 }
 
 func TestASetThatOpensWithinTheDeadlineIsLatencyNotAnError(t *testing.T) {
@@ -270,20 +273,22 @@ func TestAnUnknownTenantIsNotFoundByAQueryAndUnavailableToAWrite(t *testing.T) {
 }
 
 func TestALargeRequestOfHistogramsIsSplitIntoCommandsThatRaftTakes(t *testing.T) {
-	r := newRig(t)
-	h := &histogram.Histogram{PositiveSpans: []histogram.Span{{Length: 4096}}, PositiveBuckets: make([]int64, 4096)}
-	encoded := wire.AppendHistogram(nil, h)
-	s := &sent{metrics: []metric{{labels: labels.FromStrings("__name__", "m")}}}
-	in := s.request()
-	const rows = 5000 // 20 MB for one set
-	for i := range int64(rows) {
-		in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: at(-1200) + i, Encoded: encoded})
-	}
-	in.Series[0].HistogramEnd = rows
-	result, err := r.Append(t.Context(), r.tenant, in)
-	if err != nil || result.Histograms != rows {
-		t.Fatalf("stored %+v, %v; want %d histograms", result, err, rows)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		h := &histogram.FloatHistogram{PositiveSpans: []histogram.Span{{Length: 4096}}, PositiveBuckets: make([]float64, 4096)}
+		encoded := wire.AppendFloatHistogram(nil, h) // the most bytes for the least work
+		s := &sent{metrics: []metric{{labels: labels.FromStrings("__name__", "m")}}}
+		in := s.request()
+		const rows = 600 // 20 MB for one set
+		for i := range int64(rows) {
+			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: at(-1200) + i, Encoded: encoded})
+		}
+		in.Series[0].HistogramEnd = rows
+		result, err := r.Append(t.Context(), r.tenant, in)
+		if err != nil || result.Histograms != rows {
+			t.Fatalf("stored %+v, %v; want %d histograms", result, err, rows)
+		}
+	})
 }
 
 func TestWhetherARowIsTooOldDoesNotDependOnTheRowsBeforeIt(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -205,26 +206,28 @@ func TestADeletionOnABaseIsNotLostToTheSealOfItsOverlay(t *testing.T) {
 }
 
 func TestADeletionIsInALogOnceHoweverOftenItIsTried(t *testing.T) {
-	r := newRig(t)
-	r.writeTimeout = partTimeout
-	sets := r.client.Map().Bucket(1, at(0)).Sets
-	there, err := r.replicas.Get(sets[0].ID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.replicas.Remove(sets[1].ID)
-	view, err := there.View(t.Context(), nil) // brings the entries that every leader begins with
-	if err != nil {
-		t.Fatal(err)
-	}
-	view.Close()
-	before := there.Group().Status().AppliedIndex
-	if err := r.DeleteSeries(t.Context(), r.tenant, at(-10), at(0), named("m")); quorate.KindOf(err) != quorate.Unavailable {
-		t.Fatalf("got %v, want Unavailable", err)
-	}
-	if got := there.Group().Status().AppliedIndex; got != before+1 {
-		t.Errorf("the log of the set that is there grew by %d entries, want one", got-before)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.writeTimeout = partTimeout
+		sets := r.client.Map().Bucket(1, at(0)).Sets
+		there, err := r.replicas.Get(sets[0].ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.replicas.Remove(sets[1].ID)
+		view, err := there.View(t.Context(), nil) // brings the entries that every leader begins with
+		if err != nil {
+			t.Fatal(err)
+		}
+		view.Close()
+		before := there.Group().Status().AppliedIndex
+		if err := r.DeleteSeries(t.Context(), r.tenant, at(-10), at(0), named("m")); quorate.KindOf(err) != quorate.Unavailable {
+			t.Fatalf("got %v, want Unavailable", err)
+		}
+		if got := there.Group().Status().AppliedIndex; got != before+1 {
+			t.Errorf("the log of the set that is there grew by %d entries, want one", got-before)
+		}
+	})
 }
 
 func TestDeletionsThatBreakARuleAreInvalid(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -47,31 +48,33 @@ func TestAWriteToOtherNodesIsAnsweredAsOneHere(t *testing.T) {
 
 // A node that is away for a while is latency.
 func TestAWriteWaitsForANodeThatIsAway(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(20, at(-10))...)
-	for _, node := range r.nodes {
-		r.network.setDown(node, true)
-	}
-	done := make(chan error, 1)
-	go func() {
-		_, err := r.Append(t.Context(), r.tenant, (&sent{metrics: manySeries(20, at(-5))}).request())
-		done <- err
-	}()
-	testwait.For(t, "a few tries", func() bool { return testutil.ToFloat64(r.metrics.retries) > 3 })
-	r.network.setDown(r.nodes[0], false)
-	r.network.setDown(r.nodes[1], false)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	if n := len(r.read(t, named("m"))); n != 20 {
-		t.Errorf("%d series are read, want 20", n)
-	}
-	r.writeTimeout = partTimeout
-	r.network.setDown(r.nodes[0], true)
-	result, _, err := r.write(t, manySeries(20, at(-1))...)
-	if quorate.KindOf(err) != quorate.Unavailable || result.Floats == 0 || result.Floats == 20 {
-		t.Errorf("with one node away got %+v, %v; want the other's rows stored, and Unavailable", result, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigOf(t, 2)
+		r.mustWrite(t, manySeries(20, at(-10))...)
+		for _, node := range r.nodes {
+			r.network.setDown(node, true)
+		}
+		done := make(chan error, 1)
+		go func() {
+			_, err := r.Append(t.Context(), r.tenant, (&sent{metrics: manySeries(20, at(-5))}).request())
+			done <- err
+		}()
+		testwait.For(t, "a few tries", func() bool { return testutil.ToFloat64(r.metrics.retries) > 3 })
+		r.network.setDown(r.nodes[0], false)
+		r.network.setDown(r.nodes[1], false)
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		if n := len(r.read(t, named("m"))); n != 20 {
+			t.Errorf("%d series are read, want 20", n)
+		}
+		r.writeTimeout = partTimeout
+		r.network.setDown(r.nodes[0], true)
+		result, _, err := r.write(t, manySeries(20, at(-1))...)
+		if quorate.KindOf(err) != quorate.Unavailable || result.Floats == 0 || result.Floats == 20 {
+			t.Errorf("with one node away got %+v, %v; want the other's rows stored, and Unavailable", result, err)
+		}
+	})
 }
 
 // An answer that is lost leaves the outcome unknown; the retry finds it done.

@@ -29,8 +29,8 @@ import (
 
 const hour = int64(time.Hour / time.Millisecond)
 
-// partTimeout is that of a request of which one part succeeds, on the busiest machine,
-// and another runs into it.
+// partTimeout is that of a request of which one part succeeds and another runs into it.
+// Such a test needs virtual time: on a busy machine, no real time is enough for the first.
 const partTimeout = 3 * time.Second
 
 // now is where the harness' clock stands: in the middle of a bucket.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -38,58 +39,60 @@ func (r *rig) begin(t testing.TB) (storage.Querier, storage.SeriesSet) {
 }
 
 func TestAQueryOfANodeThatGoesAwayIsAnErrorAndNeverShort(t *testing.T) {
-	r := newRigOf(t, 2)
-	request := manySeries(1000, at(-100))
-	for n := range request { // long labels fill several frames
-		request[n].labels = labels.FromStrings("__name__", "m", "i", strings.Repeat(fmt.Sprintf("%04d", n), 3000))
-	}
-	r.mustWrite(t, request...)
-	_, set := r.begin(t)
-	n := 1
-	r.network.setDown(r.nodes[1], true)
-	for set.Next() {
-		n++
-	}
-	// What was on the way may still come, all of it if need be; less than all
-	// is an error.
-	if err := set.Err(); err == nil && n != 1000 || err != nil && quorate.KindOf(err) != quorate.Unavailable {
-		t.Errorf("%d series of 1000 came, %v", n, err)
-	}
-	// Before it has begun.
-	r.queryTimeout = 100 * time.Millisecond
-	if _, err := r.Querier(t.Context(), r.tenant, at(-3000), at(0)); quorate.KindOf(err) != quorate.Unavailable || !strings.Contains(err.Error(), "read shard 1") {
-		t.Errorf("got %v, want Unavailable that names the shard", err)
-	}
-	r.network.setDown(r.nodes[1], false)
-	r.queryTimeout = testwait.Deadline
-	if got := len(r.read(t, named("m"))); got != 1000 {
-		t.Errorf("%d series are read, want 1000", got)
-	}
-	// The connection breaks at each frame in turn.
-	for broken := range 8 {
-		r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, n int) error {
-			if method == methodSelect && n == broken {
-				return errCut
-			}
-			return nil
-		})
-		q, err := r.Querier(t.Context(), r.tenant, at(-3000), at(0))
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigOf(t, 2)
+		request := manySeries(1000, at(-100))
+		for n := range request { // long labels fill several frames
+			request[n].labels = labels.FromStrings("__name__", "m", "i", strings.Repeat(fmt.Sprintf("%04d", n), 3000))
 		}
-		set := q.Select(t.Context(), true, nil, named("m"))
-		n := 0
+		r.mustWrite(t, request...)
+		_, set := r.begin(t)
+		n := 1
+		r.network.setDown(r.nodes[1], true)
 		for set.Next() {
 			n++
 		}
-		if set.Err() == nil && n != 1000 {
-			t.Errorf("broken at message %d: %d series, %v", broken, n, set.Err())
+		// What was on the way may still come, all of it if need be; less than all
+		// is an error.
+		if err := set.Err(); err == nil && n != 1000 || err != nil && quorate.KindOf(err) != quorate.Unavailable {
+			t.Errorf("%d series of 1000 came, %v", n, err)
 		}
-		if broken < 3 && quorate.KindOf(set.Err()) != quorate.Unavailable {
-			t.Errorf("a connection that broke at message %d: got %v, want Unavailable", broken, set.Err())
+		// Before it has begun.
+		r.queryTimeout = 100 * time.Millisecond
+		if _, err := r.Querier(t.Context(), r.tenant, at(-3000), at(0)); quorate.KindOf(err) != quorate.Unavailable || !strings.Contains(err.Error(), "read shard 1") {
+			t.Errorf("got %v, want Unavailable that names the shard", err)
 		}
-		q.Close()
-	}
+		r.network.setDown(r.nodes[1], false)
+		r.queryTimeout = testwait.Deadline
+		if got := len(r.read(t, named("m"))); got != 1000 {
+			t.Errorf("%d series are read, want 1000", got)
+		}
+		// The connection breaks at each frame in turn.
+		for broken := range 8 {
+			r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, n int) error {
+				if method == methodSelect && n == broken {
+					return errCut
+				}
+				return nil
+			})
+			q, err := r.Querier(t.Context(), r.tenant, at(-3000), at(0))
+			if err != nil {
+				t.Fatal(err)
+			}
+			set := q.Select(t.Context(), true, nil, named("m"))
+			n := 0
+			for set.Next() {
+				n++
+			}
+			if set.Err() == nil && n != 1000 {
+				t.Errorf("broken at message %d: %d series, %v", broken, n, set.Err())
+			}
+			if broken < 3 && quorate.KindOf(set.Err()) != quorate.Unavailable {
+				t.Errorf("a connection that broke at message %d: got %v, want Unavailable", broken, set.Err())
+			}
+			q.Close()
+		}
+	})
 }
 
 func TestAViewThatIsLostIsUnavailable(t *testing.T) {

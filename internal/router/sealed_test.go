@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -120,18 +121,20 @@ func (r *rig) appliedIn(t testing.TB, ts int64) (sum uint64) {
 }
 
 func TestAWriteGivesUpOnASealAtItsDeadline(t *testing.T) {
-	r := newRig(t)
-	k := r.keep(t)
-	k.stop("judge", true)
-	r.askForSeal(t, at(-3600))
-	testwait.For(t, "the shards to be sealed in their logs", func() bool {
-		return !slices.ContainsFunc(r.client.Map().Bucket(1, at(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		k := r.keep(t)
+		k.stop("judge", true)
+		r.askForSeal(t, at(-3600))
+		testwait.For(t, "the shards to be sealed in their logs", func() bool {
+			return !slices.ContainsFunc(r.client.Map().Bucket(1, at(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
+		})
+		r.writeTimeout = partTimeout
+		result, _, err := r.write(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}, {at(0), 2}}})
+		if quorate.KindOf(err) != quorate.Unavailable || result.Floats != 1 {
+			t.Errorf("got %+v, %v; want the current row stored and Unavailable", result, err)
+		}
 	})
-	r.writeTimeout = partTimeout
-	result, _, err := r.write(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}, {at(0), 2}}})
-	if quorate.KindOf(err) != quorate.Unavailable || result.Floats != 1 {
-		t.Errorf("got %+v, %v; want the current row stored and Unavailable", result, err)
-	}
 }
 
 func TestAQueryThatWasBegunFinishesOnWhatWasReplaced(t *testing.T) {
