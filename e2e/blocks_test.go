@@ -35,11 +35,6 @@ func makeBlocks(t *testing.T, promtool string) (dir string, w window) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "blocks")
 	w.end = time.Now().Add(-blocksAge).Truncate(time.Minute)
-	if w.end.Minute() == 1 {
-		// The last histograms would begin a remote read, which drops their counter reset hint. They
-		// would then conflict with those of the blocks, as docs/moving/prometheus.md says.
-		w.end = w.end.Add(time.Minute)
-	}
 	w.start = w.end.Add(-blocksSpan)
 	text := filepath.Join(t.TempDir(), "text")
 	if err := os.WriteFile(text, openMetrics(w.start), 0o600); err != nil {

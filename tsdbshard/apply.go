@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -317,7 +315,7 @@ func (w *batchWriter) histograms() error {
 	for i, row := range b.HistogramSeries {
 		ref := w.ref(row)
 		encoded, decoded := b.Histograms[i], w.decoded[i]
-		s := newestSample{time: b.HistogramTimestamps[i], bits: xxhash.Sum64(encoded), kind: kindHistogram}
+		s := newestSample{time: b.HistogramTimestamps[i], bits: wire.HistogramIdentity(encoded), kind: kindHistogram}
 		if len(b.HistogramStartTimestamps) > 0 {
 			s.start = b.HistogramStartTimestamps[i]
 		}
@@ -330,6 +328,9 @@ func (w *batchWriter) histograms() error {
 		}
 		decoded.T, decoded.ST = s.time, s.start
 		newest := w.st.table.newestOf(ref)
+		if newest.kind == kindHistogram && s.time == newest.time && s.bits != newest.bits && wire.HasIdentityButForHint(encoded, newest.bits) {
+			s.bits = newest.bits
+		}
 		var err error
 		switch w.judgeSample(wire.SectionHistograms, i, &newest, &s) {
 		case inOrder:

@@ -32,6 +32,11 @@ func float(st int64, v float64) string { return describe(sample{ST: st, V: v}) }
 
 func TestSamplesAreJudgedByTheNewestOfTheirSeries(t *testing.T) {
 	h := testHistograms()[0].H
+	hinted := func(hint histogram.CounterResetHint) *batchBuilder {
+		other := h.Copy()
+		other.CounterResetHint = hint
+		return batchOf(1, 1).histogram(metricA(), 10, 0, other, nil)
+	}
 	conflict := func(row int) *wire.BatchResult {
 		return &wire.BatchResult{Refused: 1, First: wire.RefusedRow{Section: wire.SectionFloats, Row: row, Reason: wire.RowConflict}}
 	}
@@ -82,6 +87,22 @@ func TestSamplesAreJudgedByTheNewestOfTheirSeries(t *testing.T) {
 			says:  "the identical histogram is a duplicate",
 			first: batchOf(1, 1).histogram(metricA(), 10, 0, h, nil), then: batchOf(1, 1).histogram(metricA(), 10, 0, h, nil),
 			want: &wire.BatchResult{Histograms: 1, Duplicates: 1}, kept: map[int64]string{10: describe(sample{H: h})},
+		},
+		{
+			says:  "a histogram that gained a counter reset hint is a duplicate",
+			first: hinted(histogram.UnknownCounterReset), then: hinted(histogram.NotCounterReset),
+			want: &wire.BatchResult{Histograms: 1, Duplicates: 1}, kept: map[int64]string{10: describe(sample{H: h})},
+		},
+		{
+			says:  "a histogram that lost its counter reset hint is a duplicate",
+			first: hinted(histogram.CounterReset), then: hinted(histogram.UnknownCounterReset),
+			want: &wire.BatchResult{Histograms: 1, Duplicates: 1}, kept: map[int64]string{10: describe(sample{H: h})},
+		},
+		{
+			says:  "the gauge histogram of the same counts is another sample",
+			first: hinted(histogram.NotCounterReset), then: hinted(histogram.GaugeType),
+			want: &wire.BatchResult{Refused: 1, First: wire.RefusedRow{Section: wire.SectionHistograms, Reason: wire.RowConflict}},
+			kept: map[int64]string{10: describe(sample{H: h})},
 		},
 		{
 			says:  "the float histogram of the same counts is another sample",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 
@@ -149,7 +150,7 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 		var err error
 		s.H, s.FH, err = wire.DecodeHistogram(b.Histograms[i])
 		require.NoError(t, err)
-		store(wire.SectionHistograms, i, of(row), s.T, fmt.Sprintf("h %d %x", s.ST, b.Histograms[i]), describe(s), &res.Histograms)
+		store(wire.SectionHistograms, i, of(row), s.T, histogramIdentity(s), describe(s), &res.Histograms)
 	}
 	for i, row := range b.ExemplarSeries {
 		if !m.bounds.Range.Contains(b.ExemplarTimestamps[i]) {
@@ -170,6 +171,18 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 		m.meta[b.Tenant][md.Family] = md
 	}
 	return res
+}
+
+// histogramIdentity is all of a histogram but what it says of a counter reset.
+func histogramIdentity(s sample) string {
+	if s.H != nil {
+		h := *s.H
+		h.CounterResetHint = histogram.UnknownCounterReset
+		return fmt.Sprintf("h %d %t %x", s.ST, s.H.CounterResetHint == histogram.GaugeType, wire.AppendHistogram(nil, &h))
+	}
+	h := *s.FH
+	h.CounterResetHint = histogram.UnknownCounterReset
+	return fmt.Sprintf("h %d %t %x", s.ST, s.FH.CounterResetHint == histogram.GaugeType, wire.AppendFloatHistogram(nil, &h))
 }
 
 // keep stores a sample if its timestamp is absent.

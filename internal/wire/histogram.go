@@ -1,10 +1,12 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/prometheus/model/histogram"
 )
 
@@ -17,6 +19,27 @@ const (
 	histogramHintMask  = 3 << histogramHintShift
 	histogramKnown     = histogramFloat | histogramCustom | histogramHintMask
 )
+
+// HistogramIdentity returns the hash by which a shard knows an encoded histogram again.
+// Blocks store it.
+func HistogramIdentity(encoded []byte) uint64 { return xxhash.Sum64(encoded) }
+
+// HasIdentityButForHint reports whether a valid encoded counter histogram has an identity
+// with one of the counter reset hints. The hint depends on where a reader of a chunk began,
+// so two copies of one sample may differ in it.
+func HasIdentityButForHint(encoded []byte, identity uint64) bool {
+	if histogram.CounterResetHint(encoded[0]&histogramHintMask>>histogramHintShift) == histogram.GaugeType {
+		return false
+	}
+	other := bytes.Clone(encoded)
+	for _, hint := range []histogram.CounterResetHint{histogram.UnknownCounterReset, histogram.CounterReset, histogram.NotCounterReset} {
+		other[0] = other[0]&^histogramHintMask | byte(hint)<<histogramHintShift
+		if HistogramIdentity(other) == identity {
+			return true
+		}
+	}
+	return false
+}
 
 // AppendHistogram appends an integer native histogram: flags, varint schema, zero
 // threshold, uvarint zero count, uvarint count, sum, spans and bucket deltas of both
