@@ -5,7 +5,7 @@ import 'uplot/dist/uPlot.min.css';
 import { clock, date, DAY, MINUTE, moment, SECOND, short } from '../format';
 import { Labels } from './labels';
 import { drawMarks, marks } from './marks';
-import type { Line, Metric } from './result';
+import { dotsOf, few, type Line, type Metric } from './result';
 
 /** coloured is the number of lines with a colour of their own: not every eye tells more apart. */
 export const coloured = 6;
@@ -73,7 +73,7 @@ export function Chart({ lines, times, shown, hot, but, order, zoom }: Props) {
         { stroke: colour('--quiet'), font: axisFont, grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false }, size: 56, values: (_, at) => at.map(short) },
       ],
       series: [{}, ...lines.map((line, i) => ({
-        stroke: colours[Math.min(i, coloured)], width: i < coloured ? 1.5 : 1, show: shown[i], points: pointsOf(line), paths, auto: false,
+        stroke: colours[Math.min(i, coloured)], width: i < coloured ? 1.5 : 1, show: shown[i], points: pointsOf(line, colours[Math.min(i, coloured)]), paths, auto: false,
       })).reverse()],
       hooks: {
         setSeries: [(_, series, options) => { if ('focus' in options) hot.value = index(series); }],
@@ -176,12 +176,9 @@ function paths(u: uPlot, series: number, from: number, to: number): uPlot.Series
   return { stroke, fill: null, clip: null, flags: 0 };
 }
 
-/** pointsOf has values drawn as points that have no neighbour to draw a line to. */
-function pointsOf({ values, whole }: Line): uPlot.Series.Points {
-  if (whole) return { show: false };
-  const alone: number[] = [];
-  values.forEach((v, i) => { if (v !== null && values[i - 1] == null && values[i + 1] == null) alone.push(i); });
-  return alone.length ? { show: true, size: 4, filter: () => alone } : { show: false };
+function pointsOf(line: Line, fill?: string): uPlot.Series.Points {
+  const dots = dotsOf(line);
+  return dots.length ? { show: true, size: dots.length > few ? 4 : 8, fill, filter: () => dots } : { show: false };
 }
 
 /** useDark reports whether the system is dark. A canvas does not follow it by itself. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addNewest, common, linesOf, rowsOf, type Series, telling } from './result';
+import { addNewest, common, dotsOf, linesOf, rowsOf, type Series, telling } from './result';
 
 test('lines have a value for each step, the largest first', () => {
   const lines = linesOf([
@@ -20,6 +20,14 @@ test('the last value is the real one, also where the chart has a gap', () => {
   assert.deepEqual([mixed.values, mixed.last, mixed.mean, mixed.largest, mixed.smallest], [[4, null, 2, null, null], Infinity, 3, 4, 2]);
   assert.deepEqual([infinite.last, Number.isFinite(infinite.mean), Number.isFinite(infinite.largest)], [Infinity, false, false]);
   assert.deepEqual([undefinedRatio.last, undefinedRatio.until], [NaN, undefined]);
+});
+
+test('what is too short for a line is drawn as dots', () => {
+  const times = Array.from({ length: 10 }, (_, i) => i * 1000);
+  const dots = (...steps: number[]) => dotsOf(linesOf([{ metric: {}, values: steps.map(i => [i, '0']) }], times)[0]!);
+  assert.deepEqual(dots(8, 9), [8, 9]);
+  assert.deepEqual(dots(0, 2, 3, 4, 5, 7, 9), [0, 7, 9]);
+  assert.deepEqual(dots(0, 1, 2, 3, 4, 5, 6, 7, 8, 9), []);
 });
 
 test('the newest moment is added to the steps before it', () => {

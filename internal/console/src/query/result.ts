@@ -91,6 +91,17 @@ function lineOf(series: Series, times: number[]): Line {
   };
 }
 
+/** few is the number of values up to which a line is too short to be noticed. */
+export const few = 5;
+
+/** dotsOf returns the steps that are drawn as dots: all of a short line, else those without a neighbour to draw a line to. */
+export function dotsOf({ values, whole }: Line): number[] {
+  if (whole) return [];
+  const known: number[] = [];
+  values.forEach((value, i) => { if (value !== null) known.push(i); });
+  return known.length <= few ? known : known.filter(i => values[i - 1] == null && values[i + 1] == null);
+}
+
 export function parseValue(text: string): number {
   return text === '+Inf' ? Infinity : text === '-Inf' ? -Infinity : Number(text);
 }
