@@ -2,9 +2,10 @@
 //
 //   QUORATE=…/quorate node speed.mjs [RUNS]
 //
-// The samples and sets are made up, so that only the browser's work counts. Other work on the machine
-// makes all figures larger: compare them only with those of the same minute.
-import { loadavg } from 'node:os';
+// The samples and sets are made up, so that only the browser's work counts. Each measurement
+// begins on an idle machine. Compare figures only with those of the same minute.
+import { cpus } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
 import { launch } from './browser.mjs';
 import { showManySets } from './manysets.mjs';
 import { start } from './server.mjs';
@@ -46,6 +47,25 @@ function watch() {
   }).observe(document, { childList: true, subtree: true });
 }
 
+/** expect has a page report a mark. Playwright's own ways to wait run scripts in the page, which would count as its work. */
+async function expect(page, name) {
+  await page.addInitScript(wanted => {
+    new PerformanceObserver(marks => marks.getEntriesByName(wanted).length && console.debug(wanted)).observe({ type: 'mark' });
+  }, name);
+  return { marked: page.waitForEvent('console', message => message.text() === name) };
+}
+
+/** idle waits until the machine rests. Chromium works for a second after it has opened or closed a window, and takes a core from the page. */
+async function idle() {
+  const worked = () => cpus().reduce((ms, { times }) => ms + times.user + times.nice + times.sys, 0);
+  for (let look = 0; look < 40; look++) {
+    const before = worked();
+    await setTimeout(250);
+    if (worked() - before <= 50) return;
+  }
+  console.warn('the machine is busy: the figures are too large');
+}
+
 /** between returns the ms from one event of a trace to another, and for how many of them the page's thread had a processor. */
 const between = (from, to) => [(to.ts - from.ts) / 1000, (to.tts - from.tts) / 1000];
 
@@ -53,13 +73,16 @@ async function measureGraph(browser, base) {
   const context = await browser.newContext({ viewport: { width: 1280, height: 900 } }); // with an empty cache
   const page = await context.newPage();
   await page.addInitScript(watch);
+  const { marked } = await expect(page, 'drawn');
   const asked = new Promise(done => page.route('**/query_range?*', done));
   await browser.startTracing(page, { categories: ['blink.user_timing', 'loading', 'toplevel'] });
+  await idle();
   await page.goto(`${base}ui/query?g0.expr=http_requests_total&g0.range_input=1h`);
   const route = await asked;
   await page.locator('.cm-content').waitFor(); // the editor takes time from the first chart only
+  await idle();
   await route.fulfill({ json: answer(route.request().url()) });
-  await page.waitForFunction(() => performance.getEntriesByName('drawn').length > 0);
+  await marked;
   const { traceEvents } = JSON.parse(await browser.stopTracing());
   const [paint, requests] = await page.evaluate(() => {
     const { startTime } = performance.getEntriesByName('first-contentful-paint')[0];
@@ -79,11 +102,13 @@ async function measureGraph(browser, base) {
 async function measureGrid(browser, base, days, shards) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
   await showManySets(page, days, shards);
+  const { marked } = await expect(page, 'sets drawn');
   await page.goto(base + 'ui/');
   await page.locator('h1').waitFor();
   await browser.startTracing(page, { categories: ['blink.user_timing'] });
+  await idle();
   await page.getByRole('link', { name: 'Cluster' }).click();
-  await page.waitForFunction(() => performance.getEntriesByName('sets drawn').length > 0);
+  await marked;
   const { traceEvents } = JSON.parse(await browser.stopTracing());
   await page.close();
   const [arrived, drawn] = ['sets arrived', 'sets drawn'].map(name => traceEvents.find(event => event.name === name));
@@ -98,7 +123,7 @@ try {
   for (let i = 0; i < runs; i++) {
     all.push({ ...await measureGraph(browser, base), ...await measureGrid(browser, base, 60, 16), ...await measureGrid(browser, base, 156, 64) });
   }
-  console.log(`median of ${runs} runs, load ${loadavg()[0].toFixed(1)}`);
+  console.log(`median of ${runs} runs`);
   const median = values => Math.round(values.sort((a, b) => a - b)[runs >> 1]);
   for (const name of Object.keys(all[0])) {
     const [value, busy] = all[0][name].map((_, i) => median(all.map(figures => figures[name][i])));
