@@ -24,12 +24,16 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/router"
 	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testzstd"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	defer testzstd.Keep()()
+	goleak.VerifyTestMain(m)
+}
 
 // clock is where the harness' clock stands: an hour past the end of its bucket.
 var clock = time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)

@@ -21,11 +21,17 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testzstd"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
+
+func TestMain(m *testing.M) {
+	defer testzstd.Keep()()
+	m.Run()
+}
 
 const hour = int64(time.Hour / time.Millisecond)
 

@@ -9,9 +9,14 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/internal/testzstd"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	defer testzstd.Keep()()
+	goleak.VerifyTestMain(m)
+}
 
 const (
 	defaultSeeds   = 2
@@ -58,7 +63,6 @@ func directory(t *testing.T) string {
 func simulate(t *testing.T, seed uint64, length time.Duration, m mutant) (report *Report, err error) {
 	t.Helper()
 	dir := directory(t)
-	defer keepCodecs(t)()
 	synctest.Test(t, func(t *testing.T) {
 		report, err = Run(t.Context(), Config{Seed: seed, Dir: dir, Length: length, Settle: synctest.Wait, mutant: m})
 	})
