@@ -16,6 +16,7 @@ func TestAllNodesKnowWhatOneHasJustCreated(t *testing.T) {
 		settings[i].MultiTenancy.Enabled = true
 	}
 	nodes := startNodes(t, time.Now, settings...)
+	awaitVoters(t, nodes, 3)
 	for round := range 4 {
 		at := func(step int) *server { return nodes[(round+step)%3] }
 		policy, tenant, token := fmt.Sprint("p", round), fmt.Sprint("t", round), fmt.Sprint("k", round)

@@ -57,7 +57,10 @@ func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 		t.Errorf("there are %+v", all)
 	}
 	for path, want := range map[string]int{"": http.StatusBadRequest, "?id=1": http.StatusNotFound, "?node=nobody&id=" + q.ID: http.StatusNotFound, "?node=" + nodes[0].name + "&id=" + q.ID: http.StatusNotFound} {
-		if status, text := nodes[2].RequestAdmin(t, http.MethodPost, "/api/v1/admin/cluster/queries/cancel"+path, nil); status != want {
+		status, text := testserver.Retry(t, "all nodes to answer", func() (int, string) {
+			return nodes[2].RequestAdmin(t, http.MethodPost, "/api/v1/admin/cluster/queries/cancel"+path, nil)
+		})
+		if status != want {
 			t.Errorf("cancel%s is answered %d %s, want %d", path, status, text, want)
 		}
 	}

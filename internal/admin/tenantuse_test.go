@@ -19,6 +19,7 @@ import (
 // A tenant fills its limit of series, and goes on sending new ones through all nodes.
 func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	var clock testserver.Clock
+	clock.MoveToNoon()
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true
@@ -26,7 +27,10 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	nodes := startNodes(t, clock.Now, settings...)
 	write := func(at int, tenant, name string) {
 		t.Helper()
-		if status, text := nodes[at].Write(t, tenant, map[string]string{"__name__": name}, prompb.Sample{Timestamp: clock.Now().UnixMilli(), Value: 1}); status != http.StatusNoContent && status != http.StatusBadRequest {
+		status, text := testserver.Retry(t, "a write", func() (int, string) {
+			return nodes[at].Write(t, tenant, map[string]string{"__name__": name}, prompb.Sample{Timestamp: clock.Now().UnixMilli(), Value: 1})
+		})
+		if status != http.StatusNoContent && status != http.StatusBadRequest {
 			t.Fatalf("write: %d %s", status, text)
 		}
 	}

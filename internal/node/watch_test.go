@@ -53,11 +53,13 @@ func TestSendersLearnTheirRights(t *testing.T) {
 func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
-	n := startNode(t, s)
+	var clock testserver.Clock
+	clock.MoveToNoon()
+	n := startNodeAt(t, s, clock.Now)
 	for _, tenant := range []string{"acme", "globex"} {
 		n.client().Operate(t, http.MethodPost, "tenants/create?tenant="+tenant, nil)
 		n.client().Operate(t, http.MethodPost, "tenants/limits?tenant="+tenant+"&limit=max_global_series_per_user=1", nil)
-		if status, text := n.client().Write(t, tenant, map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli()}); status != http.StatusNoContent {
+		if status, text := n.client().Write(t, tenant, map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: clock.Now().UnixMilli()}); status != http.StatusNoContent {
 			t.Fatalf("%d %s", status, text)
 		}
 	}

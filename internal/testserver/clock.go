@@ -14,3 +14,10 @@ func (c *Clock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Lo
 
 // Move sets the clock ahead.
 func (c *Clock) Move(by time.Duration) { c.ahead.Add(int64(by)) }
+
+// MoveToNoon sets the clock ahead to noon, UTC, so that no daily bucket ends during a test.
+func (c *Clock) MoveToNoon() {
+	const day = 24 * time.Hour
+	now := c.Now()
+	c.Move(now.Round(day).Add(day / 2).Sub(now))
+}

@@ -56,11 +56,24 @@ func request(t testing.TB, address, method, path string, body io.Reader, headers
 	return answer.StatusCode, string(text)
 }
 
-// Operate sends a request to an endpoint below /api/v1/admin/, expects it to
-// succeed, and decodes the data of the answer.
+// Retry repeats a request while it is answered with 503, as clients do, and returns the
+// last status and body. On a busy machine, a cluster may elect a leader at any time.
+func Retry(t testing.TB, what string, request func() (int, string)) (status int, text string) {
+	t.Helper()
+	testwait.Until(t, what, func() error {
+		if status, text = request(); status == http.StatusServiceUnavailable {
+			return errors.New(text)
+		}
+		return nil
+	})
+	return status, text
+}
+
+// Operate sends a request to an endpoint below /api/v1/admin/ with Retry, expects it
+// to succeed, and decodes the data of the answer.
 func (s Server) Operate(t testing.TB, method, path string, data any) {
 	t.Helper()
-	status, text := s.RequestAdmin(t, method, "/api/v1/admin/"+path, nil)
+	status, text := Retry(t, method+" "+path, func() (int, string) { return s.RequestAdmin(t, method, "/api/v1/admin/"+path, nil) })
 	if status != http.StatusOK {
 		t.Fatalf("%s %s: %d %s", method, path, status, text)
 	}
@@ -107,17 +120,12 @@ func (s Server) Send(t testing.TB, path string, series []prompb.TimeSeries, head
 func (s Server) WriteJobs(t testing.TB, at time.Time, value float64) {
 	t.Helper()
 	for _, job := range []string{"a", "b", "c", "d"} {
-		testwait.Until(t, "a write", func() error {
-			status, text := s.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
-			switch status {
-			case http.StatusNoContent:
-				return nil
-			case http.StatusServiceUnavailable:
-				return errors.New(text)
-			}
-			t.Fatalf("write at %v: %d %s", at, status, text)
-			return nil
+		status, text := Retry(t, "a write", func() (int, string) {
+			return s.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
 		})
+		if status != http.StatusNoContent {
+			t.Fatalf("write at %v: %d %s", at, status, text)
+		}
 	}
 }
 
