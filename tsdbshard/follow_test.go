@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
@@ -82,6 +83,17 @@ func TestProtocol23AFollowerGetsWhatWasStored(t *testing.T) {
 	got, unjudged = r.followed(1)
 	require.Equal(t, []string{`{__name__="a"} 20 1`}, got)
 	require.Equal(t, TimeSpan{5, 1000}, unjudged)
+}
+
+func TestAFollowerGetsDuplicatesAndNoConflicts(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 1000))
+	for _, hint := range []histogram.CounterResetHint{histogram.UnknownCounterReset, histogram.NotCounterReset, histogram.GaugeType} {
+		h := testHistograms()[0].H
+		h.CounterResetHint = hint
+		r.write(&batchOf(1, 1).histogram(metricA(), 10, 0, h, nil).Batch)
+	}
+	got, _ := r.followed(1)
+	require.Equal(t, []string{"histogram 10", "histogram 10"}, got)
 }
 
 func TestRefusalsAreForgottenByWholeEntries(t *testing.T) {
