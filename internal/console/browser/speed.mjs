@@ -52,7 +52,7 @@ async function expect(page, name) {
   await page.addInitScript(wanted => {
     new PerformanceObserver(marks => marks.getEntriesByName(wanted).length && console.debug(wanted)).observe({ type: 'mark' });
   }, name);
-  return { marked: page.waitForEvent('console', message => message.text() === name) };
+  return { marked: page.waitForEvent('console', { predicate: message => message.text() === name, timeout: 120_000 }) };
 }
 
 /** idle waits until the machine rests. Chromium works for a second after it has opened or closed a window, and takes a core from the page. */
@@ -63,7 +63,7 @@ async function idle() {
     await setTimeout(250);
     if (worked() - before <= 50) return;
   }
-  console.warn('the machine is busy: the figures are too large');
+  throw new Error('the machine has been busy for ten seconds; measure when nothing else runs');
 }
 
 /** between returns the ms from one event of a trace to another, and for how many of them the page's thread had a processor. */
