@@ -19,7 +19,8 @@ import (
 // activeQueries lists the waiting and running PromQL queries of this process, so that
 // operators can see and cancel expensive ones. It remembers those of the last hour.
 type activeQueries struct {
-	ended queries.Log
+	ended    queries.Log
+	answered func(took time.Duration) // or nil
 
 	mu   sync.Mutex
 	last uint64 // number of the newest query
@@ -41,8 +42,8 @@ type activeQuery struct {
 
 // newActiveQueries starts the query numbers at a random number, so that they differ
 // from those of other nodes and of earlier runs of this one.
-func newActiveQueries() *activeQueries {
-	return &activeQueries{last: uint64(rand.Uint32()) << 32, all: make(map[uint64]*activeQuery)}
+func newActiveQueries(answered func(time.Duration)) *activeQueries {
+	return &activeQueries{answered: answered, last: uint64(rand.Uint32()) << 32, all: make(map[uint64]*activeQuery)}
 }
 
 // errCanceledByHand is the cause of a query that an operator cancelled.
@@ -66,6 +67,9 @@ func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs,
 	defer func() {
 		a.remove(q)
 		took := time.Since(q.since)
+		if a.answered != nil {
+			a.answered(took)
+		}
 		if ok {
 			took -= time.Duration(r.waited.Swap(0))
 			queried.charge(r, took, samples)

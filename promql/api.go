@@ -69,7 +69,7 @@ func New(config Config) (*API, error) {
 		turns:   newTurns(config.Engine.Concurrency, m.waiting),
 		exports: newTurns(config.Read.Concurrency, m.waiting),
 		memory:  newMemory(config.Engine, m.waiting),
-		active:  newActiveQueries(),
+		active:  newActiveQueries(config.Answered),
 		known:   &familyCache{},
 		started: time.Now(),
 	}

@@ -59,6 +59,9 @@ type Config struct {
 	// Queried is told what a query cost a tenant. Of several tenants, each is told an equal
 	// part. It may be nil.
 	Queried func(tenant quorate.TenantID, took time.Duration, samples int64)
+	// Answered is told once how long each query took for its sender, with all waiting. It may
+	// be nil, and WithConfig does not change it.
+	Answered func(took time.Duration)
 	// Tenancy configures how requests name their tenant.
 	Tenancy tenancy.Config
 	// Now returns the current time, which federation reads at. Nil means time.Now.

@@ -17,9 +17,11 @@ import (
 
 func TestAQueryOverSeveralTenants(t *testing.T) {
 	paid := make(map[quorate.TenantID]int64)
+	answered := 0
 	s := serve(t, func(c *promql.Config) {
 		multiTenant(c)
 		c.Queried = func(tenant quorate.TenantID, _ time.Duration, samples int64) { paid[tenant] += samples }
+		c.Answered = func(time.Duration) { answered++ }
 	})
 	both := []string{"X-Scope-OrgID", "green|anonymous|missing"}
 	for query, want := range map[string]string{
@@ -49,6 +51,9 @@ func TestAQueryOverSeveralTenants(t *testing.T) {
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s gives %v, want %s", query, got, want)
 		}
+	}
+	if answered != 4 {
+		t.Errorf("4 queries count as %d", answered)
 	}
 	if len(paid) != 2 {
 		t.Errorf("the queries cost %v, want equal parts of two tenants", paid)

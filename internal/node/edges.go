@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/otlptranslator"
@@ -160,19 +159,17 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 		Consistent:   func(c quorate.Consistency) promql.Queryable { return n.router.Reads(c) },
 		Tenants:      n.tenantNames(),
 		TenantLimits: n.limits.of,
-		Queried: func(tenant quorate.TenantID, took time.Duration, samples int64) {
-			n.costs.Meter.Queried(tenant, took, samples)
-			n.vitals.Query(took)
-		},
-		Admin:       n.router,
-		EnableAdmin: s.HTTP.EnableAdminAPI,
-		CORSOrigin:  s.HTTP.CORSOrigin,
-		Tenancy:     tenancyOf(s),
-		Now:         n.options.Now,
-		Logger:      n.logger,
-		Registerer:  n.options.Registry,
-		Gatherer:    n.options.Registry,
-		Build:       promql.Build{Version: n.options.Version},
+		Queried:      n.costs.Meter.Queried,
+		Answered:     n.vitals.Query,
+		Admin:        n.router,
+		EnableAdmin:  s.HTTP.EnableAdminAPI,
+		CORSOrigin:   s.HTTP.CORSOrigin,
+		Tenancy:      tenancyOf(s),
+		Now:          n.options.Now,
+		Logger:       n.logger,
+		Registerer:   n.options.Registry,
+		Gatherer:     n.options.Registry,
+		Build:        promql.Build{Version: n.options.Version},
 		Engine: promql.EngineConfig{
 			Timeout:        s.Query.Timeout,
 			MaxSamples:     s.Query.MaxSamples,
