@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -90,5 +93,93 @@ func askAndLeave(t *testing.T, n *server) {
 	}
 	if response, err := http.DefaultClient.Do(request); err == nil {
 		_ = response.Body.Close()
+	}
+}
+
+// awaitProblem waits until the most urgent problem has an ID, and returns it.
+func awaitProblem(t *testing.T, s *server, id string) (found problems.Problem) {
+	t.Helper()
+	testwait.Until(t, "the problem "+id, func() error {
+		list := get[[]problems.Problem](t, s, "problems")
+		if len(list) == 0 || list[0].ID != id {
+			return fmt.Errorf("%+v", list)
+		}
+		found = list[0]
+		return nil
+	})
+	return found
+}
+
+func TestTheLastNodeNamesTheOthers(t *testing.T) {
+	servers := startNodes(t, nil, testserver.Founders(t, 3)...)
+	awaitVoters(t, servers, 3)
+	servers[0].WriteJobs(t, time.Now(), 1)
+	for _, s := range servers[1:] {
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testwait.Until(t, "both to be named", func() error {
+		p := awaitProblem(t, servers[0], problems.WithoutMetadata)
+		if !slices.Equal(slices.Sorted(slices.Values(p.Nodes)), []string{servers[1].name, servers[2].name}) || !strings.HasPrefix(p.Effect, "Writes and queries fail") {
+			return fmt.Errorf("%+v", p)
+		}
+		return nil
+	})
+}
+
+// A file of a single node rots. The test then does what the problem says.
+func TestTheOnlyCopyIsDamagedAndRestored(t *testing.T) {
+	var clock testserver.Clock
+	settings := testserver.HourlySettings(t.TempDir())
+	s := startNode(t, settings, clock.Now)
+	start := clock.Now().Truncate(time.Hour)
+	s.WriteJobs(t, start.Add(time.Second), 1)
+	clock.Move(time.Hour)
+	s.Seal(t, start, nil)
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	backup := make(map[string][]byte)
+	if err := filepath.WalkDir(settings.DataDir, func(path string, _ fs.DirEntry, err error) error {
+		if err == nil && filepath.Ext(path) == ".qblock" {
+			backup[path], err = os.ReadFile(path)
+		}
+		return err
+	}); err != nil || len(backup) == 0 {
+		t.Fatalf("%d sealed files: %v", len(backup), err)
+	}
+	put := func(change func(file []byte)) {
+		for path, file := range backup {
+			file = slices.Clone(file)
+			change(file)
+			f, err := os.OpenFile(path, os.O_WRONLY, 0) // not truncated, since the node has it open
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := f.Write(file); errors.Join(err, f.Close()) != nil {
+				t.Fatalf("%s was not written: %v", path, err)
+			}
+		}
+	}
+
+	settings.Storage.ScrubEvery = time.Second
+	s = startNode(t, settings, clock.Now)
+	s.Query(t, "", "m", start.Add(time.Minute).UnixMilli()) // the files are open
+	put(func(file []byte) { file[len(file)/2] ^= 1 })
+	if p := awaitProblem(t, s, "damage/lost"); p.Level != problems.Broken || !strings.Contains(p.Effect, ".qblock") {
+		t.Errorf("the problem is %+v", p)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	put(func([]byte) {})
+	s = startNode(t, settings, clock.Now)
+	if got := s.Query(t, "", "m", start.Add(time.Minute).UnixMilli()); len(got) != 4 {
+		t.Errorf("the restored files have %v", got)
+	}
+	if list := get[[]problems.Problem](t, s, "problems"); slices.ContainsFunc(list, func(p problems.Problem) bool { return p.Level == problems.Broken }) {
+		t.Errorf("with the restored files: %+v", list)
 	}
 }

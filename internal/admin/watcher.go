@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,9 +18,10 @@ import (
 
 const (
 	// lookEvery is how often a node looks for problems, so that it knows since when they exist.
-	// While somebody asks for them, it looks more often.
-	lookEvery, lookWhileAsked = time.Minute, 5 * time.Second
-	askedLately               = 5 * time.Minute
+	// Each look costs the metadata leader an answer. So while nobody asks, the pause grows by
+	// lookPerNode with the size of the cluster, up to lookAtLeast.
+	lookEvery, lookPerNode, lookAtLeast = 5 * time.Second, 500 * time.Millisecond, time.Minute
+	askedLately                         = 5 * time.Minute
 	// lookAgain is how old a look may be that answers a request.
 	lookAgain = time.Second
 	// electionTakes is how long the metadata group may be without a leader before that is a
@@ -52,6 +54,8 @@ type watcher struct {
 	lost   time.Time // since when nobody is known to lead the metadata
 	looked time.Time
 	found  []problems.Problem
+	// leaderless has since when sets have had no leader.
+	leaderless map[quorate.ReplicaSetID]time.Time
 }
 
 func newWatcher(a *API) *watcher {
@@ -80,6 +84,10 @@ func (w *watcher) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case answer := <-w.wanted:
+			if !w.wasAskedLately() { // the costs may be minutes old
+				w.askCosts(ctx)
+				w.found = nil
+			}
 			w.asked.Store(time.Now().UnixNano())
 			if w.found == nil || time.Since(w.looked) > lookAgain {
 				w.look(ctx)
@@ -87,8 +95,8 @@ func (w *watcher) run(ctx context.Context) {
 			answer <- w.found
 		case <-second.C:
 			w.noteLeader()
-			blind := !w.lost.IsZero() && time.Since(w.lost) > electionTakes
-			if time.Since(w.looked) >= w.pause(lookEvery, lookWhileAsked) || blind != wasBlind {
+			blind := w.isBlind()
+			if time.Since(w.looked) >= w.lookPause() || blind != wasBlind {
 				w.look(ctx)
 				wasBlind = blind
 			}
@@ -96,12 +104,16 @@ func (w *watcher) run(ctx context.Context) {
 	}
 }
 
-// pause returns the usual pause, or the shorter one if somebody has asked for problems lately.
-func (w *watcher) pause(usual, whileAsked time.Duration) time.Duration {
-	if time.Since(time.Unix(0, w.asked.Load())) < askedLately {
-		return whileAsked
+func (w *watcher) wasAskedLately() bool {
+	return time.Since(time.Unix(0, w.asked.Load())) < askedLately
+}
+
+// lookPause returns the time between two looks that no request causes.
+func (w *watcher) lookPause() time.Duration {
+	if w.wasAskedLately() {
+		return lookEvery
 	}
-	return usual
+	return min(max(lookEvery, lookPerNode*time.Duration(len(w.api.others()))), lookAtLeast)
 }
 
 // followCosts keeps the tenants' use of their limits fresh. It runs beside the looks, which would
@@ -109,7 +121,11 @@ func (w *watcher) pause(usual, whileAsked time.Duration) time.Duration {
 func (w *watcher) followCosts(ctx context.Context) {
 	asked, least := time.Now(), time.Duration(0)
 	for waiting.For(ctx, time.Second) == nil {
-		if time.Since(asked) >= max(w.pause(costsEvery, costsWhileAsked), least) {
+		pause := costsEvery
+		if w.wasAskedLately() {
+			pause = costsWhileAsked
+		}
+		if time.Since(asked) >= max(pause, least) {
 			tenants := w.askCosts(ctx)
 			asked, least = time.Now(), costsEach*time.Duration(tenants*(1+len(w.api.others())))
 		}
@@ -178,40 +194,62 @@ func (w *watcher) noteLeader() {
 	}
 }
 
+// isBlind reports whether nobody has led the metadata for longer than an election takes.
+func (w *watcher) isBlind() bool { return !w.lost.IsZero() && time.Since(w.lost) > electionTakes }
+
+// askLeader adds to a picture what the metadata leader knows, and reports whether it answers.
+func (w *watcher) askLeader(ctx context.Context, p *problems.Picture) bool {
+	a := w.api
+	leader := a.metadata.Leader()
+	led, known := a.leaderSince(ctx)
+	if !known {
+		return false
+	}
+	since, beats := a.now().Add(-led), a.clusterBeats(ctx)
+	if len(beats) == 0 && len(a.others()) > 0 || a.metadata.Leader() != leader { // it was elected or lost just now
+		return false
+	}
+	p.Leader, p.LeadingSince, p.Beats = leader, since, beats
+	return true
+}
+
+// awaitLeader is askLeader with patience: an ordinary election is no problem.
+func (w *watcher) awaitLeader(ctx context.Context, p *problems.Picture) bool {
+	if w.isBlind() || w.memory.Knows(problems.WithoutMetadata) {
+		return w.askLeader(ctx, p)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout+electionTakes)
+	defer cancel()
+	return waiting.Until(ctx, electionTakes/10, func() bool { return w.askLeader(ctx, p) }) == nil
+}
+
 // look finds the present problems.
 func (w *watcher) look(ctx context.Context) {
 	a := w.api
 	if w.tenants.Load() == nil { // else the problems of tenants would seem to be over
 		w.askCosts(ctx)
 	}
-	now := a.now()
-	p := problems.Picture{Now: now, Map: a.client.Map(), ReplaceAfter: a.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows}
-	if led, known := a.leaderSince(ctx); known {
-		p.Leader, p.LeadingSince = a.metadata.Leader(), now.Add(-led)
-		if beats := a.clusterBeats(ctx); len(beats) > 0 || len(p.Map.Nodes()) == 1 {
-			p.Beats = beats // else the leader was lost just now
-			p.Reports = a.reports(ctx, beats)
+	began := a.now()
+	p := problems.Picture{Self: a.self, ReplaceAfter: a.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows, Leaderless: w.leaderless}
+	led := w.awaitLeader(ctx, &p)
+	p.Now, p.Map = a.now(), a.client.Map()
+	if led {
+		p.Reports = a.reports(ctx, a.heardLately(p.Beats))
+		w.memory.See(p.Now, p.Map, p.Leader)
+	} else {
+		p.Reports, p.LostSince = a.reports(ctx, a.others()), began
+		if !w.lost.IsZero() {
+			p.LostSince = a.now().Add(-time.Since(w.lost))
 		}
-		w.memory.See(now, p.Map, p.Leader)
-	} else if w.noteLeader(); !w.lost.IsZero() {
-		p.LostSince = now.Add(-time.Since(w.lost))
 	}
+	p.Leaderless = problems.Leaderless(p)
 	found, short := problems.Find(p)
 	if ctx.Err() != nil {
 		return // this node stops, so that no answer means anything
 	}
 	w.short.Store(int64(short))
-	w.found, w.looked = append([]problems.Problem{}, w.memory.Note(now, found, unheard(p)...)...), time.Now()
-}
-
-// unheard returns the names of the nodes that did not say how they are.
-func unheard(p problems.Picture) (names []string) {
-	for _, n := range p.Map.Nodes() {
-		if _, told := p.Reports[n.ID]; !told && n.State != metasvc.NodeRemoved {
-			names = append(names, n.ID.Name)
-		}
-	}
-	return names
+	w.leaderless = p.Leaderless
+	w.found, w.looked = append([]problems.Problem{}, w.memory.Note(p.Now, found, p.Unheard()...)...), time.Now()
 }
 
 // ShortSets returns how many sets lack a usable replica, as of the last look, or NaN if that is not
@@ -223,17 +261,22 @@ func (a *API) ShortSets() float64 {
 	return math.NaN()
 }
 
-// reports asks the nodes that answer what they say about themselves.
-func (a *API) reports(ctx context.Context, beats map[quorate.NodeID]metasvc.Heartbeat) map[quorate.NodeID]problems.Report {
+// heardLately returns the other nodes that can be expected to answer.
+func (a *API) heardLately(beats map[quorate.NodeID]metasvc.Heartbeat) []quorate.NodeID {
+	return slices.DeleteFunc(a.others(), func(node quorate.NodeID) bool {
+		beat, heard := beats[node]
+		return node != a.metadata.Leader() && (!heard || a.now().Sub(beat.Received) > reportWithin)
+	})
+}
+
+// reports returns what this node and some others say about themselves, as far as they answer.
+func (a *API) reports(ctx context.Context, nodes []quorate.NodeID) map[quorate.NodeID]problems.Report {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	all := map[quorate.NodeID]problems.Report{a.self: a.report()}
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	for _, node := range a.others() {
-		if beat, heard := beats[node]; node != a.metadata.Leader() && (!heard || a.now().Sub(beat.Received) > reportWithin) {
-			continue
-		}
+	for _, node := range nodes {
 		asked.Go(func() {
 			var of problems.Report
 			err := a.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of)

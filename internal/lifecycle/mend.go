@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/router"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -30,6 +31,20 @@ func (m *Manager) noteDamage(r *replica, err error) {
 		m.logger.Error("a file of a replica is damaged", "set", r.set, "replica", r.id, "err", err)
 		m.notify()
 	}
+}
+
+// Damaged returns the sets of which this node has a damaged file that is not replaced yet,
+// and what is wrong with it.
+func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	damaged := make(map[quorate.ReplicaSetID]string)
+	for set, r := range m.replicas {
+		if r.damage != nil {
+			damaged[set] = r.damage.Error()
+		}
+	}
+	return damaged
 }
 
 // damageDueLocked reports whether a replica's damage must still be examined. A set's

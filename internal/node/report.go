@@ -21,7 +21,7 @@ func (n *Node) report() problems.Report {
 		starting = err.Error()
 	}
 	r := problems.Report{
-		Starting:   starting,
+		Starting: starting, Damaged: n.replicas.Damaged(),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(), Certificates: make(map[string]time.Time),
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(),
 	}

@@ -17,9 +17,13 @@ import (
 // picture is a cluster whose nodes all answer, with sets in all parts of their lives. n1 leads
 // the metadata.
 func picture(t *testing.T) Picture {
-	now := time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
+	return pictureOf(clusterstate.MapOf(metatest.RichState(t).Snapshot()), time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC))
+}
+
+// pictureOf has all nodes of a map answer. The first member of each set leads it.
+func pictureOf(m *metasvc.Map, now time.Time) Picture {
 	p := Picture{
-		Now: now, Map: clusterstate.MapOf(metatest.RichState(t).Snapshot()), Leader: metatest.Node("n1", 1), LeadingSince: now.Add(-time.Hour),
+		Now: now, Map: m, Leader: metatest.Node("n1", 1), LeadingSince: now.Add(-time.Hour),
 		Beats: make(map[quorate.NodeID]metasvc.Heartbeat), ReplaceAfter: 10 * time.Minute,
 	}
 	for _, n := range p.Map.Nodes() {
@@ -44,7 +48,12 @@ func TestFind(t *testing.T) {
 	}{
 		"all is well": {func(*Picture) {}, nil},
 		"no leader of the metadata": {
-			func(p *Picture) { p.Leader = quorate.NodeID{} },
+			func(p *Picture) {
+				p.Leader, p.Reports = quorate.NodeID{}, make(map[quorate.NodeID]Report)
+				for node := range p.Beats {
+					p.Reports[node] = Report{}
+				}
+			},
 			[]string{"broken metadata: The metadata have no leader that answers"},
 		},
 		"a silent node": {
@@ -71,7 +80,7 @@ func TestFind(t *testing.T) {
 				"broken space/n1/01000000000000000000000000000000: The disk of n1 is full",
 				"attention clock/n2/01000000000000000000000000000000: The clock of n2 is 1m0s behind",
 				"attention space/n2/01000000000000000000000000000000: The disk of n2 is almost full",
-				"mending damage/1/3: The copy of set 1 on n2 is broken",
+				"mending damage/n2/01000000000000000000000000000000: The copy of set 1 on n2 is damaged",
 			},
 		},
 		"what nodes say about themselves": {
@@ -202,7 +211,7 @@ func TestWatchRemembersSinceWhen(t *testing.T) {
 	if found := at(1, "a", "b"); !found[0].Since.Equal(start) || !found[1].Since.Equal(start.Add(time.Minute)) {
 		t.Errorf("the problems begin at %v and %v", found[0].Since, found[1].Since)
 	}
-	at(2, withoutMetadata) // nobody knows about the others
+	at(2, WithoutMetadata) // nobody knows about the others
 	if found := at(3, "b"); !found[0].Since.Equal(start.Add(time.Minute)) {
 		t.Errorf("after a time without metadata, a problem begins at %v", found[0].Since)
 	}

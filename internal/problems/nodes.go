@@ -11,28 +11,8 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// withoutMetadata is the ID of the problem that nobody leads the metadata group.
-const withoutMetadata = "metadata"
-
 // silentPrefix begins the IDs of problems with nodes that do not answer.
 const silentPrefix = "silent/"
-
-func (p Picture) metadata() Problem {
-	var members []string
-	for _, m := range p.Map.Cluster.Meta {
-		members = append(members, m.Node.Name)
-	}
-	since := p.LostSince
-	if since.IsZero() {
-		since = p.Now
-	}
-	return Problem{
-		ID: withoutMetadata, Level: Broken, What: "The metadata have no leader that answers", Since: since, Nodes: members,
-		Effect: "Samples are written and read as long as the sets keep their leaders. New tenants, new buckets and all changes have to wait.",
-		Self:   "A new leader is elected within seconds if a majority of " + and(members) + " runs.",
-		Todo:   "Start those of these nodes that are down, and look at the network between them.", Command: "quorate ctl nodes list",
-	}
-}
 
 // and joins names as in a sentence.
 func and(names []string) string {
@@ -71,20 +51,24 @@ func (f *finder) silence(n *metasvc.Node) bool {
 	if n.ID == f.Leader {
 		return false
 	}
-	heard := f.LeadingSince
-	if beat := f.Beats[n.ID]; beat.Received.After(heard) {
-		heard = beat.Received
+	id, heard := silentPrefix+n.ID.String(), f.Beats[n.ID].Received
+	still := false // it was silent under the leader before, too
+	if !heard.After(f.LeadingSince) {
+		heard, still = f.LeadingSince, f.knows(id)
 	}
-	if f.Now.Sub(heard) < silentAfter {
+	if !still && f.Now.Sub(heard) < silentAfter {
 		return false
 	}
 	f.silent[n.ID] = heard
-	replicas := 0
-	for range f.Map.SetsOn(n.ID) {
+	replicas, alone := 0, 0
+	for set := range f.Map.SetsOn(n.ID) {
 		replicas++
+		if len(set.Members) == 1 {
+			alone++
+		}
 	}
 	p := Problem{
-		ID: silentPrefix + n.ID.String(), Level: Attention, What: n.ID.Name + " does not answer", Since: heard, Nodes: []string{n.ID.Name},
+		ID: id, Level: Attention, What: n.ID.Name + " does not answer", Since: heard, Nodes: []string{n.ID.Name},
 		Effect:  "Nothing is lost. " + setsHave(replicas) + " a replica less.",
 		Todo:    "Look at the machine and its network (" + n.Address + "). If it comes back, nothing else is to be done.",
 		Command: "quorate ctl nodes describe " + n.ID.Name,
@@ -92,6 +76,8 @@ func (f *finder) silence(n *metasvc.Node) bool {
 	switch left := heard.Add(f.ReplaceAfter).Sub(f.Now); {
 	case replicas == 0:
 		p.Effect = "No samples are on it."
+	case alone > 0:
+		p.Effect = setsHave(alone) + " no other replica. Their samples are lost if its disk is."
 	case !f.hasRoom(n):
 		p.Self = "There is no other node that could take its replicas, so they wait for it."
 	case left > 0:
@@ -161,13 +147,17 @@ func (f *finder) space(n *metasvc.Node, beat metasvc.Heartbeat) {
 // clockOff is how much a clock may differ from the others.
 const clockOff = 10 * time.Second
 
-// clocks returns how far each node's clock is ahead of the median.
+// clocks returns how far each node's clock is ahead of the median. Heartbeats are dated by the
+// clock of the node that looks, which may be the wrong one.
 func (f *finder) clocks() map[quorate.NodeID]time.Duration {
-	ahead := map[quorate.NodeID]time.Duration{f.Leader: 0}
+	ahead := make(map[quorate.NodeID]time.Duration)
 	for id, beat := range f.Beats {
-		if id != f.Leader && f.Now.Sub(beat.Received) < silentAfter && !beat.Clock.IsZero() {
+		if f.Now.Sub(beat.Received) < silentAfter && !beat.Clock.IsZero() {
 			ahead[id] = beat.Clock.Round(0).Sub(beat.Received.Round(0))
 		}
+	}
+	if len(ahead) == 0 {
+		return nil
 	}
 	median := slices.Sorted(maps.Values(ahead))[len(ahead)/2]
 	for id := range ahead {

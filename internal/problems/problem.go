@@ -49,7 +49,9 @@ type Problem struct {
 // Picture is what a node knows about the cluster at one moment.
 type Picture struct {
 	Now time.Time
-	Map *metasvc.Map
+	// Self is the node that looks.
+	Self quorate.NodeID
+	Map  *metasvc.Map
 	// Leader leads the metadata group. It is zero if nobody is known to.
 	Leader quorate.NodeID
 	// LeadingSince is when it began to. Heartbeats from before do not count.
@@ -60,6 +62,8 @@ type Picture struct {
 	Beats map[quorate.NodeID]metasvc.Heartbeat
 	// Reports are what nodes say about themselves.
 	Reports map[quorate.NodeID]Report
+	// Leaderless is the result of the function Leaderless.
+	Leaderless map[quorate.ReplicaSetID]time.Time
 	// Tenants are those that have limits.
 	Tenants []Tenant
 	// Knows reports whether a problem existed a moment ago. Nil means that none did.
@@ -67,6 +71,18 @@ type Picture struct {
 	// ReplaceAfter is how long a node may be silent before its replicas are replaced.
 	ReplaceAfter time.Duration
 }
+
+// Unheard returns the names of the nodes that did not say how they are.
+func (p Picture) Unheard() (names []string) {
+	for _, n := range p.Map.Nodes() {
+		if _, told := p.Reports[n.ID]; !told && n.State != metasvc.NodeRemoved {
+			names = append(names, n.ID.Name)
+		}
+	}
+	return names
+}
+
+func (p Picture) knows(id string) bool { return p.Knows != nil && p.Knows(id) }
 
 // silentAfter is how long a node is silent before that is a problem. Nodes send a heartbeat
 // each second.
@@ -82,6 +98,7 @@ func Find(p Picture) (list []Problem, short int) {
 		return []Problem{p.metadata()}, -1 // without heartbeats, nobody knows more
 	}
 	f := finder{Picture: p, silent: make(map[quorate.NodeID]time.Time)}
+	f.broken = f.brokenReplicas()
 	f.nodes()
 	f.sets()
 	f.few()
@@ -108,6 +125,8 @@ type finder struct {
 	list []Problem
 	// silent are the nodes that do not answer, with the time of their last heartbeat.
 	silent map[quorate.NodeID]time.Time
+	// broken has why replicas do not run.
+	broken map[replicaOn]string
 	// short is the number of sets that lack a usable replica.
 	short int
 }

@@ -16,6 +16,8 @@ type Report struct {
 	Starting string `json:"starting,omitempty"`
 	// Forwarders are those of the node that send nothing, and why.
 	Forwarders map[metasvc.ForwarderID]string `json:"forwarders,omitempty"`
+	// Damaged are the sets of which the node has a damaged file, and what is wrong with it.
+	Damaged map[quorate.ReplicaSetID]string `json:"damaged,omitempty"`
 	// Certificates has, for each listener with TLS, when its certificate expires. It is the zero
 	// time if the files cannot be read.
 	Certificates map[string]time.Time `json:"certificates,omitempty"`
@@ -149,7 +151,7 @@ func (f *finder) limits(n *metasvc.Node, r Report) {
 
 // isNear reports whether so much of a limit is in use that the problem exists, or goes on.
 func (f *finder) isNear(part float64, id string) bool {
-	return part > nearLimit || part > notNearLimit && f.Knows != nil && f.Knows(id)
+	return part > nearLimit || part > notNearLimit && f.knows(id)
 }
 
 // forwarders adds those that send nothing.

@@ -55,7 +55,7 @@ func (f *finder) tenants() {
 		}
 		if p := almostFull(t); !full && t.MaxSeries > 0 && t.Series > 0 {
 			part := float64(t.Series) / float64(t.MaxSeries)
-			if part >= nearSeries || part >= notNearSeries && f.Knows != nil && f.Knows(p.ID) {
+			if part >= nearSeries || part >= notNearSeries && f.knows(p.ID) {
 				f.add(p)
 			}
 		}

@@ -26,6 +26,8 @@ type Event struct {
 	Tenant   string           `json:"tenant,omitempty"`
 	TenantID quorate.TenantID `json:"tenant_id,omitempty"`
 	Nodes    []string         `json:"nodes,omitempty"`
+	// Set is the set that the problem is about, if it is about one.
+	Set quorate.ReplicaSetID `json:"set,omitempty"`
 }
 
 // The kinds of events.
@@ -103,7 +105,7 @@ func (w *Watch) Note(now time.Time, found []Problem, unheard ...string) []Proble
 		w.event(p.event(Begun, p.Since)) // or it got worse
 	}
 	known := byID(found)
-	_, blind := known[withoutMetadata]
+	_, blind := known[WithoutMetadata]
 	for _, id := range slices.Sorted(maps.Keys(w.known)) {
 		p := w.known[id]
 		_, lasts := known[id]
@@ -137,7 +139,11 @@ func byID(list []Problem) map[string]Problem {
 }
 
 func (p Problem) event(kind string, at time.Time) Event {
-	return Event{At: at, Kind: kind, Text: p.What, Problem: p.ID, Tenant: p.Tenant, TenantID: p.TenantID, Nodes: p.Nodes}
+	e := Event{At: at, Kind: kind, Text: p.What, Problem: p.ID, Tenant: p.Tenant, TenantID: p.TenantID, Nodes: p.Nodes}
+	if len(p.Sets) == 1 {
+		e.Set = p.Sets[0]
+	}
+	return e
 }
 
 func (w *Watch) event(e Event) {

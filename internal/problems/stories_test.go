@@ -1,0 +1,192 @@
+package problems
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+// story is a cluster of three nodes that a test lives through, second by second. Set 1 is
+// sealed and set 2 open, both on all nodes. n1 leads the metadata and set 2.
+type story struct {
+	Picture
+	t     *testing.T
+	watch Watch
+	down  map[string]bool
+}
+
+func node(name string) quorate.NodeID { return metatest.Node(name, 1) }
+
+func newStory(t *testing.T) *story {
+	leader := metatest.NewCluster(t)
+	leader.Must(t, clusterstate.AdmitNode{Node: metatest.NodeSpec("n2", "b")}, clusterstate.AdmitNode{Node: metatest.NodeSpec("n3", "c")},
+		metatest.PlanOn(metatest.Hours(0, 24), "n1", "n2", "n3"), metatest.PlanOn(metatest.Hours(24, 48), "n1", "n2", "n3"))
+	var sealed []quorate.ReplicaID
+	for _, set := range clusterstate.MapOf(leader.Machine.Snapshot()).Sets() {
+		for _, m := range set.Members {
+			leader.Must(t, clusterstate.ReportFormed{Set: set.ID, Replica: m.Replica})
+			if set.ID == 1 {
+				sealed = append(sealed, m.Replica)
+			}
+		}
+	}
+	leader.Must(t, metatest.SealedAs(1, 1, metatest.SealOf(), sealed...)...)
+	s := &story{t: t, down: make(map[string]bool)}
+	s.Picture = pictureOf(clusterstate.MapOf(leader.Machine.Snapshot()), time.UnixMilli(30*metatest.Hour))
+	s.Self, s.Knows = node("n1"), s.watch.Knows
+	s.Reports = map[quorate.NodeID]Report{node("n1"): {}, node("n2"): {}, node("n3"): {}}
+	s.says()
+	return s
+}
+
+// pass lets time pass, in which the nodes that are not down send heartbeats.
+func (s *story) pass(d time.Duration) {
+	s.Now = s.Now.Add(d)
+	for id, beat := range s.Beats {
+		if !s.down[id.Name] {
+			beat.Received, beat.Clock = beat.Received.Add(d), beat.Clock.Add(d)
+			s.Beats[id] = beat
+		}
+	}
+}
+
+func (s *story) stop(names ...string) {
+	for _, name := range names {
+		s.down[name] = true
+		delete(s.Reports, node(name))
+	}
+}
+
+// replica returns what a node's heartbeat says about its replica of a set.
+func (s *story) replica(set quorate.ReplicaSetID, on string) *metasvc.SetBeat {
+	sets := s.Beats[node(on)].Sets
+	return &sets[slices.IndexFunc(sets, func(b metasvc.SetBeat) bool { return b.Set == set })]
+}
+
+// says looks for problems, and expects these.
+func (s *story) says(want ...string) []Problem {
+	s.t.Helper()
+	s.Leaderless = Leaderless(s.Picture)
+	found, _ := Find(s.Picture)
+	found = s.watch.Note(s.Now, found, s.Unheard()...)
+	var got []string
+	for _, p := range found {
+		got = append(got, string(p.Level)+": "+p.What)
+	}
+	if !slices.Equal(got, want) {
+		s.t.Fatalf("the problems are %q, want %q", got, want)
+	}
+	return found
+}
+
+func TestANodeStaysSilentUnderANewMetadataLeader(t *testing.T) {
+	s := newStory(t)
+	s.stop("n3")
+	s.pass(time.Hour)
+	since := s.says("attention: n3 does not answer")[0].Since
+	last := s.Beats[node("n3")]
+	s.Leader, s.LeadingSince = node("n2"), s.Now
+	delete(s.Beats, node("n3"))
+	for range 10 {
+		if p := s.says("attention: n3 does not answer")[0]; !p.Since.Equal(since) {
+			t.Fatalf("it is silent since %v, want %v", p.Since, since)
+		}
+		s.pass(time.Second)
+	}
+	if events := s.watch.Events(9, nil); len(events) != 1 {
+		t.Errorf("the events are %+v", events)
+	}
+	last.Received, last.Clock = s.Now, s.Now
+	s.Beats[node("n3")] = last
+	s.says()
+}
+
+func TestOnlyALongElectionIsAProblem(t *testing.T) {
+	s := newStory(t)
+	s.replica(2, "n1").Leads = false
+	s.says()
+	s.pass(time.Second)
+	s.replica(2, "n2").Leads = true
+	s.says()
+
+	s.pass(time.Minute)
+	s.replica(2, "n2").Leads = false
+	began := s.Now
+	s.says()
+	s.pass(electionTakes)
+	if p := s.says("broken: Set 2 has no leader")[0]; !p.Since.Equal(began) || strings.Contains(p.Todo, "Start") {
+		t.Errorf("while all nodes answer: %+v", p)
+	}
+	s.Leader, s.LeadingSince = node("n2"), s.Now.Add(-2*time.Second)
+	s.says("broken: Set 2 has no leader")
+}
+
+func TestTheWrongClockIsNamedOnEveryNode(t *testing.T) {
+	for _, wrong := range []string{"n1", "n2", "n3"} {
+		for _, self := range []string{"n1", "n2", "n3"} {
+			s := newStory(t)
+			for id, beat := range s.Beats {
+				if id.Name == wrong {
+					beat.Clock = beat.Clock.Add(5 * time.Minute)
+				}
+				if self == wrong {
+					beat.Received = beat.Received.Add(5 * time.Minute)
+				}
+				s.Beats[id] = beat
+			}
+			if self == wrong {
+				s.Now = s.Now.Add(5 * time.Minute)
+			}
+			s.says("attention: The clock of " + wrong + " is 5m0s ahead")
+		}
+	}
+}
+
+func TestDamageIsAsBadAsTheCopiesThatAreLeft(t *testing.T) {
+	s := newStory(t)
+	s.Reports[node("n1")] = Report{Damaged: map[quorate.ReplicaSetID]string{1: "page 3 has a wrong checksum"}}
+	s.says("mending: The copy of set 1 on n1 is damaged")
+	s.Reports[node("n1")].Damaged[2] = "page 7 has a wrong checksum"
+	s.says("mending: 2 copies on n1 are damaged")
+	delete(s.Reports[node("n1")].Damaged, 2)
+	s.replica(1, "n2").Broken = true
+	s.says("mending: The copy of set 1 on n1 is damaged", "mending: The copy of set 1 on n2 is damaged")
+	s.replica(1, "n3").Broken = true
+	if p := s.says("broken: Set 1 has no whole copy")[0]; len(p.Nodes) != 3 || !strings.Contains(p.Todo, "backup") {
+		t.Errorf("without a whole copy: %+v", p)
+	}
+	if e := s.watch.Events(9, func(e Event) bool { return e.Problem == "damage/lost" }); len(e) != 1 || e[0].Set != 1 {
+		t.Errorf("the events are %+v", e)
+	}
+	s.stop("n3")
+	s.pass(time.Minute)
+	if p := s.says("broken: Set 1 has no whole copy that answers", "attention: n3 does not answer")[0]; p.Todo != "Start n3." {
+		t.Errorf("while a node is away: %+v", p)
+	}
+}
+
+func TestBrokenReplicasAreNoMajority(t *testing.T) {
+	s := newStory(t)
+	s.replica(2, "n2").Broken, s.replica(2, "n3").Broken = true, true
+	s.says("broken: Set 2 has no leader", "mending: The copy of set 2 on n2 is damaged", "mending: The copy of set 2 on n3 is damaged")
+}
+
+func TestWithoutAMajorityTheMissingNodesAreNamed(t *testing.T) {
+	s := newStory(t)
+	s.Leader, s.Beats = quorate.NodeID{}, nil
+	s.stop("n3")
+	if p := s.says("broken: n3 does not answer, and the metadata have no leader")[0]; len(p.Sets) != 0 {
+		t.Errorf("with two nodes: %+v", p)
+	}
+	s.stop("n2")
+	p := s.says("broken: n2 and n3 do not answer, and the metadata have no leader")[0]
+	if !strings.HasPrefix(p.Effect, "Writes and queries fail: 1 set has no majority.") || !strings.HasPrefix(p.Todo, "Start n2 and n3") {
+		t.Errorf("with one node: %+v", p)
+	}
+}
