@@ -358,6 +358,9 @@ func (n *Node) serve() error {
 	}
 	n.starting.Store(nil)
 	n.logger.Info("listening", "http", n.HTTPAddr(), "admin", n.AdminAddr(), "peer", n.port.Address())
+	if s := &n.settings; s.HTTP.EnableAdminAPI && s.HTTP.AllowedHosts == "" && !s.Access.Required && s.HTTP.WebConfigFile == "" {
+		n.logger.Warn("http.listen serves the admin API without credentials, under any host name; set http.allowed_hosts or access.required")
+	}
 	return nil
 }
 
