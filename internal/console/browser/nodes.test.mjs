@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setInterval } from 'node:timers/promises';
-import { launch, visit } from './browser.mjs';
+import { launch, violations, visit } from './browser.mjs';
 import { startCluster } from './cluster.mjs';
 import { write } from './server.mjs';
 
@@ -93,12 +93,12 @@ test('a frozen node that follows is named within 15 s', async () => freeze((awai
 
 test('a frozen leader of the metadata is named within 15 s', async () => freeze(await metadataLeader()));
 
-test('while two nodes are frozen, nobody knows which nodes answer', () => visit(browser, nodes[0].base, async page => {
+test('while two nodes are frozen, the third names them', () => visit(browser, nodes[0].base, async page => {
   nodes[1].freeze();
   nodes[2].freeze();
   try {
     await page.getByRole('heading', { name: '1 thing does not work.' }).waitFor({ timeout: 30_000 });
-    await page.getByText('Nobody knows which nodes answer.').waitFor({ timeout: 15_000 });
+    await page.getByRole('article').filter({ hasText: /node-[23] and node-[23] do not answer.*Writes and queries fail/ }).waitFor({ timeout: 15_000 });
     await page.locator('#pages').getByRole('link', { name: 'Cluster' }).click();
     await page.getByRole('heading', { name: 'It is not known whether all replicas can be used.' }).waitFor();
   } finally {
@@ -108,15 +108,26 @@ test('while two nodes are frozen, nobody knows which nodes answer', () => visit(
   await page.getByText('3 of 3 nodes answer').waitFor({ timeout: 30_000 });
 }));
 
-test('every page works under load', () => visit(browser, nodes[0].base, async page => {
-  const links = page.locator('#pages a');
-  const names = await links.allInnerTexts();
-  assert.ok(names.length >= 5, `only ${names}`);
-  for (const [i, name] of names.entries()) {
-    await links.nth(i).click();
-    await page.locator('h1').first().waitFor();
-    await page.waitForLoadState('networkidle');
-    assert.equal(await page.getByRole('alert').count(), 0, `${name}: ${await page.locator('main').innerText()}`);
-  }
-  assert.ok(load.done.writes > 50 && load.done.queries > 50, `there was little load: ${JSON.stringify(load.done)}`);
-}));
+/** contents has, for each page, something that it shows only with the answers of the cluster. */
+const contents = {
+  Query: page => page.getByRole('button', { name: 'http_requests_total' }),
+  Metrics: page => page.getByRole('button', { name: /^load / }),
+  Cluster: page => page.getByRole('heading', { name: /^Set \d+: / }),
+  Tenants: page => page.getByRole('row', { name: /anonymous/ }),
+  Queries: page => page.getByText('sum(rate(load[5m]))').first(),
+  Alerts: page => page.getByText('There are no rules'),
+  Overview: page => page.getByText('Samples written'),
+};
+
+for (const dark of [false, true]) {
+  test(`every page works under load, ${dark ? 'dark' : 'light'}`, () => visit(browser, nodes[0].base, async page => {
+    assert.equal(await page.locator('#pages a').count(), Object.keys(contents).length);
+    for (const [name, content] of Object.entries(contents)) {
+      await page.locator('#pages').getByRole('link', { name }).click();
+      await content(page).waitFor();
+      assert.equal(await page.getByRole('alert').count(), 0, `${name}: ${await page.locator('main').innerText()}`);
+      assert.deepEqual(await violations(page), [], name);
+    }
+    assert.ok(load.done.writes > 50 && load.done.queries > 50, `there was little load: ${JSON.stringify(load.done)}`);
+  }, { dark }));
+}

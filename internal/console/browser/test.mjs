@@ -1,6 +1,7 @@
 // Uses the console as people do, in a real Chromium. QUORATE is the program of the server. With
 // PICTURES=DIR, it keeps a picture of each page there.
 import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -62,6 +63,15 @@ test('an empty cluster shows how to send samples', () => visit(empty.base, async
   await page.getByText('Ready for the first samples').waitFor();
   assert.match(await page.locator('main').innerText(), new RegExp(`url: ${empty.base}api/v1/write`));
 }));
+
+test('the command of an empty cluster with tenants works as it stands', async t => {
+  const fresh = await start('multi_tenancy: {enabled: true}');
+  t.after(fresh.stop);
+  await visit(fresh.base, async page => {
+    execSync(await page.locator('code', { hasText: /^curl/ }).innerText() + ' --fail --silent');
+    await page.getByText(/with 1 sample\./).waitFor();
+  });
+});
 
 test('the keys are listed, and lead to pages', () => visit(full.base + 'ui/nothing', async page => {
   await page.keyboard.press('?');
@@ -233,6 +243,9 @@ test('the legend is searched, and shows one series alone', () => visit(full.base
   await answered;
   await page.locator('[aria-busy=true]').waitFor({ state: 'detached' });
   assert.equal(await shown.count(), 1);
+  const alone = await shown.getAttribute('title');
+  await page.reload(); // as for whoever gets the address
+  assert.equal(await shown.getAttribute('title'), alone);
   await shown.click();
   assert.equal(await page.locator('.entries .entry[aria-pressed=false]').count(), 0);
 }));
@@ -290,6 +303,21 @@ test('an error has the words of the server', async () => {
   const page = await browser.newPage();
   await page.goto(full.base + 'ui/query?g0.expr=sum(up');
   assert.match(await page.getByRole('alert').innerText(), /1:7: parse error: unclosed left parenthesis/);
+  await page.close();
+});
+
+test('what cannot be read is left out on request, and then asked for again', async () => {
+  const page = await browser.newPage();
+  await page.route('**/query_range?*', async route => {
+    if (!route.request().url().includes('partial=allow')) return route.fulfill({ status: 503, json: { status: 'error', error: 'set 7 has no leader' } });
+    return route.fulfill({ json: { ...await (await route.fetch()).json(), warnings: ['partial_answer: it lacks shard 3'] } });
+  });
+  await page.goto(full.base + many);
+  await page.getByRole('button', { name: 'Leave out what cannot be read' }).click();
+  await page.getByText('it lacks shard 3').waitFor();
+  await page.getByRole('img', { name: /^60 series/ }).waitFor();
+  await page.getByRole('button', { name: 'Ask for the whole' }).click();
+  await page.getByRole('alert').getByText('set 7 has no leader').waitFor();
   await page.close();
 });
 
@@ -395,6 +423,15 @@ test('a limit is set in a dialog, and the tenant comes first', () => visit(tenan
   await page.getByRole('link', { name: /Metrics.*globex/ }).click();
   await page.getByRole('button', { name: 'http_requests_total' }).waitFor();
   assert.equal(await page.getByLabel('Tenant').inputValue(), 'globex');
+}));
+
+test('a retention is shortened in a dialog', () => visit(tenants.base + 'ui/tenants', async page => {
+  await page.getByRole('button', { name: /Retention .*globex/ }).click();
+  await page.getByLabel('Keep samples for').fill('9d');
+  await page.getByText('quorate ctl tenants retention globex 9d').waitFor();
+  assert.deepEqual(await violations(page), []);
+  await page.keyboard.press('Enter');
+  await page.getByRole('row', { name: /globex.* 9d / }).waitFor();
 }));
 
 test('whoever changes a limit of the tenants file is warned', async () => {

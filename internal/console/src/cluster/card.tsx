@@ -86,6 +86,7 @@ function useChecksums(id: number) {
 function Trouble({ set }: { set: SetDetails }) {
   const differing = set.replicas.filter(r => r.differs).length;
   if (set.state === 'disputed') return <Notice kind="bad"><b>The replicas differ, and no majority agrees.</b> The set is read from its log until somebody decides which replica stays.</Notice>;
+  if (differing && differing === set.replicas.length) return <Notice kind="bad"><b>No replica is whole.</b> The overview says what to do.</Notice>;
   if (differing) return <Notice kind="warn"><b>{differing === 1 ? 'One replica differs.' : `${differing} replicas differ.`}</b> It is replaced by a copy from another node.</Notice>;
   return null;
 }

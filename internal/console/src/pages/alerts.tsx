@@ -2,6 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import { go, place, to } from '../address';
 import { type Alert, entriesOf, type Entry, type Group, type Status, verdictOf } from '../alerts';
+import { curl } from '../commands';
 import { moment, promSpan, SECOND, short, when } from '../format';
 import { useLive } from '../live';
 import { Copy, Segments } from '../parts/controls';
@@ -45,7 +46,7 @@ export function Alerts() {
 
 function Without() {
   return (
-    <Blank title="There are no rules" acts={<Copy text={`curl --data-binary @rules.yml ${new URL('../config/v1/rules/rules.yml', location.href)}`} />}>
+    <Blank title="There are no rules" acts={<Copy text={curl(new URL('../config/v1/rules/rules.yml', location.href), '@rules.yml')} />}>
       This server evaluates the rule files of Prometheus. Send one:
     </Blank>
   );

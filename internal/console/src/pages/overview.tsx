@@ -23,7 +23,8 @@ export function Overview() {
   // The first hours of this are those of the day before, which do not change.
   const before = useLive<Vitals>(ofCluster('admin/vitals'), { window: '27h' }, HOUR);
   if (!problems.data) return <Opening name="Overview" of={problems} what="the state of the cluster"><Copy text="quorate ctl status" /></Opening>;
-  const answers = nodes.data ? answering(nodes.data, silent(problems.fresh, nodes.data)) : '';
+  const named = problems.fresh?.some(p => p.id === 'metadata'); // that problem says which nodes are missing
+  const answers = nodes.data && !named ? answering(nodes.data, silent(problems.fresh, nodes.data)) : '';
   if (buckets.data && isEmpty(buckets.data) && !problems.data.length) return <Welcome nodes={answers} />;
   return (
     <>

@@ -7,7 +7,7 @@ import { Segments } from '../parts/controls';
 import { useMarks } from '../query/marks';
 import { Panel } from '../query/panel';
 import { idsOf } from '../query/panels';
-import { newPanel, type Panel as Shown, queryOf, stepOf, type View, viewOf, zoomed } from '../query/view';
+import { newPanel, type Panel as Shown, queryOf, questionOf, stepOf, type View, viewOf, zoomed } from '../query/view';
 import { tenant } from '../tenant';
 
 const ranges = [15 * MINUTE, HOUR, 3 * HOUR, 12 * HOUR, DAY, 7 * DAY, 30 * DAY].map(promSpan);
@@ -22,7 +22,10 @@ export function Query() {
   known.current = { panels: view.panels, ids };
   const drafts = useRef(new Map<number, string>());
   /** typed returns the panels with what is in their fields. Whatever has them run again runs that. */
-  const typed = () => view.panels.map((panel, i) => ({ ...panel, expr: drafts.current.get(ids[i]!) ?? panel.expr }));
+  const typed = () => view.panels.map((panel, i) => {
+    const expr = drafts.current.get(ids[i]!) ?? panel.expr;
+    return expr === panel.expr ? panel : { ...panel, expr, choice: undefined };
+  });
   const change = (next: Partial<View>, replace = false) => {
     const panels = typed();
     known.current = { panels, ids };
@@ -31,7 +34,7 @@ export function Query() {
   };
   useEffect(() => { // the tenant was changed, or somebody went back
     if (typed().some(({ expr }, i) => view.panels[i]!.expr && view.panels[i]!.expr !== expr)) change({}, true);
-  }, [place.value, tenant.value]);
+  }, [view.panels.map(questionOf).join(), view.range, view.end, view.step, tenant.value]);
   return (
     <>
       <h1 class="hidden">Query</h1>
@@ -40,6 +43,7 @@ export function Query() {
         <Panel key={ids[i]} panel={panel} view={view} index={i} run={run}
           typed={expr => drafts.current.set(ids[i]!, expr)}
           change={next => change({ panels: typed().map((old, j) => (j === i ? { ...old, ...next } : old)) })}
+          choose={choice => go(to('query', queryOf({ ...view, panels: view.panels.with(i, { ...panel, choice }) }, tenant.value)), true)}
           remove={view.panels.length > 1 ? () => change({ panels: typed().toSpliced(i, 1) }) : undefined}
           zoom={(from, until) => change(zoomed(view, from, until))} />
       ))}

@@ -9,6 +9,7 @@ import { Age, Blank, Notice, Opening } from '../parts/notice';
 import { type Column, Table } from '../parts/table';
 import { mayChange, sender } from '../tenant';
 import { LimitsDialog } from '../tenants/dialog';
+import { RetentionDialog } from '../tenants/retention';
 import { growth, near, nearestFirst, reasonOf, sentence, type TenantUse, used } from '../tenants/use';
 
 /** few is the number of tenants that need no search. */
@@ -30,6 +31,7 @@ export function Tenants() {
   const shown = find ? sorted.filter(t => t.name.toLowerCase().includes(find.toLowerCase())) : sorted;
   const alone = !sender.value?.header && sorted.length === 1;
   const limits = mayChange() && query.get('limits');
+  const retention = mayChange() && sorted.find(t => t.name === query.get('retention'));
   return (
     <>
       <h1>{sentence(sorted, alone)}</h1>
@@ -46,14 +48,18 @@ export function Tenants() {
             <span class="quiet small">{find && `${shown.length} of ${sorted.length}`}</span>
           </div>
         )}
-        {shown.length ? <Table rows={shown} id={t => t.id} columns={columns(shown, name => set('limits', name))} /> : <p class="quiet">No tenant has “{find}” in its name.</p>}
+        {shown.length ? <Table rows={shown} id={t => t.id} columns={columns(shown, set)} /> : <p class="quiet">No tenant has “{find}” in its name.</p>}
       </section>
       {limits && <LimitsDialog key={limits} tenant={limits} changed={live.again} close={() => set('limits', '')} />}
+      {retention && <RetentionDialog key={retention.id} tenant={retention} changed={live.again} close={() => set('retention', '')} />}
     </>
   );
 }
 
-function columns(shown: TenantUse[], open: (name: string) => void): Column<TenantUse>[] {
+/** Open opens a dialog about a tenant. */
+type Open = (dialog: 'limits' | 'retention', tenant: string) => void;
+
+function columns(shown: TenantUse[], open: Open): Column<TenantUse>[] {
   const grown = shown.some(t => t.series_before !== undefined);
   return [
     { head: 'Tenant', cell: t => <Name of={t} />, sort: t => t.name },
@@ -105,13 +111,14 @@ function Refused({ of: t }: { of: TenantUse }) {
   return <span class="quiet">none</span>;
 }
 
-function Acts({ of: t, open }: { of: TenantUse; open: (name: string) => void }) {
+function Acts({ of: t, open }: { of: TenantUse; open: Open }) {
   if (t.state !== 'active') return null;
   const of = <span class="hidden">: {t.name}</span>;
   return (
     <span class="acts">
       {sender.value?.may.includes('query') && <a class="button low" href={to('metrics', sender.value.header ? { tenant: t.name } : {})}>Metrics{of}</a>}
-      {mayChange() && <button type="button" class="button low" onClick={() => open(t.name)}>Limits …{of}</button>}
+      {mayChange() && <button type="button" class="button low" onClick={() => open('limits', t.name)}>Limits …{of}</button>}
+      {mayChange() && <button type="button" class="button low" onClick={() => open('retention', t.name)}>Retention …{of}</button>}
     </span>
   );
 }

@@ -4,7 +4,7 @@ import { SECOND } from '../format';
 import { now } from '../now';
 import { tenant } from '../tenant';
 import { addNewest, type Result } from './result';
-import { type Panel, stepsOf, timesOf, type View } from './view';
+import { type Panel, questionOf, stepsOf, timesOf, type View } from './view';
 
 /** Asked is an answer with what was asked. */
 export interface Asked extends Answer<Result> {
@@ -29,7 +29,7 @@ export interface State {
 export function useAnswer(panel: Panel, view: View, run: number): State {
   const [state, setState] = useState<Omit<State, 'cancel'>>({});
   const running = useRef<AbortController | null>(null);
-  const question = JSON.stringify([panel, view.range, view.end, view.step, tenant.value]);
+  const question = JSON.stringify([questionOf(panel), view.range, view.end, view.step, tenant.value]);
   useEffect(() => {
     if (!panel.expr.trim()) {
       setState({});
@@ -54,6 +54,7 @@ export function useAnswer(panel: Panel, view: View, run: number): State {
 async function send(panel: Panel, view: View, signal: AbortSignal): Promise<Answer<Result> & { times: number[] }> {
   const query: Record<string, string> = { query: panel.expr, stats: 'all' };
   if (panel.consistency) query.consistency = panel.consistency;
+  if (panel.partial) query.partial = 'allow';
   const at = Math.round(view.end ?? now());
   const instant = () => call<Result>('query', { ...query, time: String(at / SECOND) }, signal);
   if (panel.table) return { ...await instant(), times: [at] };

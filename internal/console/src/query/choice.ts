@@ -1,4 +1,5 @@
 // Which lines of a graph are drawn. A choice is kept by labels, so that it holds for the next answer too.
+import { keyOf, type Metric } from './result';
 
 export interface Choice {
   /** only means that the lines with these keys are drawn, and no others. Else they are hidden. */
@@ -7,6 +8,14 @@ export interface Choice {
 }
 
 export const everything: Choice = { only: false, keys: [] };
+
+/** shortKeyOf is a hash (FNV-1a) of a series' labels, which fits into an address. */
+export function shortKeyOf(metric: Metric): string {
+  const text = keyOf(metric);
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
+  return (hash >>> 0).toString(36);
+}
 
 /** shownOf says of each line whether it is drawn. If the choice leaves none, all are. */
 export function shownOf({ only, keys }: Choice, lines: string[]): boolean[] {

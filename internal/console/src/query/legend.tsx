@@ -3,9 +3,9 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { clock, date, short } from '../format';
 import { now } from '../now';
 import { coloured, colourOf } from './chart';
-import { type Choice, picked, toggled } from './choice';
+import { type Choice, picked, shortKeyOf, toggled } from './choice';
 import { Labels } from './labels';
-import { keyOf, type Line, type Metric } from './result';
+import type { Line, Metric } from './result';
 
 /** height is that of a row, and room that of the list, in px. Only visible rows are drawn. */
 const height = 29;
@@ -48,7 +48,7 @@ export function Legend({ lines, shown, choice, choose, hot, but, order }: Props)
   const click = (event: MouseEvent, i: number) => {
     const next = event.shiftKey || event.ctrlKey || event.metaKey ? toggled : picked;
     setStop(i);
-    choose(next(choice, lines.map(line => keyOf(line.metric)), keyOf(lines[i]!.metric)));
+    choose(next(choice, lines.map(line => shortKeyOf(line.metric)), shortKeyOf(lines[i]!.metric)));
   };
   const press = (event: KeyboardEvent) => {
     const by = steps[event.key];

@@ -6,11 +6,11 @@ import { Blank, Failed, Notice } from '../parts/notice';
 import { Table } from '../parts/table';
 import { type Asked, type State, useAnswer } from './ask';
 import { Chart } from './chart';
-import { type Choice, everything, shownOf } from './choice';
+import { type Choice, everything, shortKeyOf, shownOf } from './choice';
 import { Editor } from './editor';
 import { Labels } from './labels';
 import { Legend } from './legend';
-import { common, keyOf, linesOf, rowsOf, type Series, telling } from './result';
+import { common, linesOf, rowsOf, type Series, telling } from './result';
 import { Start } from './start';
 import type { Consistency, Panel as Shown, View } from './view';
 
@@ -24,6 +24,8 @@ interface Props {
   typed: (expr: string) => void;
   /** change runs what is in the field, with a part of the panel changed. */
   change: (panel: Partial<Shown>) => void;
+  /** choose changes which lines are drawn, and runs nothing. */
+  choose: (choice: Choice) => void;
   remove?: () => void;
   zoom: (from: number, to: number) => void;
 }
@@ -31,7 +33,7 @@ interface Props {
 const readings: [Consistency, string][] = [['', 'all that was acknowledged'], ['strong', 'the same, or fail if in doubt'], ['stale', 'what the nearest replica has']];
 
 /** Panel is one query with its answer. */
-export function Panel({ panel, view, index, run, typed, change, remove, zoom }: Props) {
+export function Panel({ panel, view, index, run, typed, change, choose, remove, zoom }: Props) {
   const state = useAnswer(panel, view, run);
   const section = useRef<HTMLElement>(null);
   // What was pressed may vanish. The focus would then be lost.
@@ -62,7 +64,7 @@ export function Panel({ panel, view, index, run, typed, change, remove, zoom }: 
           {remove && <button type="button" class="button bare" onClick={leave}>Remove</button>}
         </div>
       </div>
-      <Answer panel={panel} state={state} change={stay(change)} zoom={zoom} />
+      <Answer panel={panel} state={state} change={stay(change)} choose={choose} zoom={zoom} />
     </section>
   );
 }
@@ -89,14 +91,14 @@ function Said({ asked: { data } }: { asked: Asked }) {
   );
 }
 
-function Answer({ panel, state: { asked, error, since }, change, zoom }: { panel: Shown; state: State } & Pick<Props, 'change' | 'zoom'>) {
-  const [chosen, choose] = useState({ expr: '', choice: everything });
+function Answer({ panel, state: { asked, error, since }, change, choose, zoom }: { panel: Shown; state: State } & Pick<Props, 'change' | 'choose' | 'zoom'>) {
   if (error) {
     return (
       <Failed error={error} again={error.status === 400 ? undefined : () => change({})}>
         {error.status === 503 && panel.consistency !== 'stale' && (
           <button type="button" class="button low" onClick={() => change({ consistency: 'stale' })}>Read what the nearest replica has</button>
         )}
+        {error.status === 503 && !panel.partial && <button type="button" class="button low" onClick={() => change({ partial: true })}>Leave out what cannot be read</button>}
       </Failed>
     );
   }
@@ -105,9 +107,14 @@ function Answer({ panel, state: { asked, error, since }, change, zoom }: { panel
   if (!asked) return <div class="frame" aria-busy="true" />;
   return (
     <div class={since ? 'old' : ''} aria-busy={!!since}>
-      {asked.warnings.map(text => <Notice key={text} kind="warn"><span class="words">{text}</span></Notice>)}
+      {asked.warnings.map(text => (
+        <Notice key={text} kind="warn">
+          <span class="words">{text}</span>
+          {text.startsWith('partial_answer') && <div class="row"><button type="button" class="button low" onClick={() => change({ partial: false })}>Ask for the whole</button></div>}
+        </Notice>
+      ))}
       {asked.infos.map(text => <Notice key={text}><span class="words">{text}</span></Notice>)}
-      {asked.table ? <Rows asked={asked} /> : <Graph asked={asked} zoom={zoom} choice={chosen.expr === asked.expr ? chosen.choice : everything} choose={choice => choose({ expr: asked.expr, choice })} />}
+      {asked.table ? <Rows asked={asked} /> : <Graph asked={asked} zoom={zoom} choice={panel.choice ?? everything} choose={choose} />}
     </div>
   );
 }
@@ -138,7 +145,7 @@ function Graph({ asked, zoom, choice, choose }: { asked: Asked; zoom: Props['zoo
   const lines = useMemo(() => linesOf(series, asked.times), [asked]);
   const but = useMemo(() => common(lines.map(line => line.metric)), [lines]);
   const order = useMemo(() => telling(lines.map(line => line.metric)), [lines]);
-  const shown = useMemo(() => shownOf(choice, lines.map(line => keyOf(line.metric))), [choice, lines]);
+  const shown = useMemo(() => (choice.keys.length ? shownOf(choice, lines.map(line => shortKeyOf(line.metric))) : lines.map(() => true)), [choice, lines]);
   const hot = useSignal<number | null>(null);
   const histograms = series.length - lines.length;
   if (!series.length) return <Nothing />;

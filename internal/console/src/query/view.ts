@@ -1,6 +1,7 @@
 // What the query page shows, as its address says it. The names are those of Prometheus, so that
 // its links work here, and ours there.
 import { DAY, HOUR, MINUTE, moment, parseMoment, parseSpan, promSpan, SECOND } from '../format';
+import type { Choice } from './choice';
 
 export type Consistency = '' | 'strong' | 'stale';
 
@@ -8,6 +9,15 @@ export interface Panel {
   expr: string;
   table: boolean;
   consistency: Consistency;
+  /** partial means that the answer may lack sets that cannot be read. */
+  partial?: boolean;
+  /** choice is which lines of the graph are drawn. It is no part of the question. */
+  choice?: Choice;
+}
+
+/** questionOf is a text that differs between panels that ask the server for different things. */
+export function questionOf({ expr, table, consistency, partial }: Panel): string {
+  return JSON.stringify([expr, table, consistency, !!partial]);
 }
 
 export interface View {
@@ -31,10 +41,14 @@ export function viewOf(query: URLSearchParams): View {
   const panels: Panel[] = [];
   for (let i = 0; query.has(`g${i}.expr`); i++) {
     const consistency = query.get(`g${i}.consistency`) ?? '';
+    const only = query.get(`g${i}.only`);
+    const keys = only || query.get(`g${i}.hide`);
     panels.push({
       expr: query.get(`g${i}.expr`)!,
       table: /^(1|table)$/.test(query.get(`g${i}.tab`) ?? ''),
       consistency: consistency === 'strong' || consistency === 'stale' ? consistency : '',
+      ...query.get(`g${i}.partial`) === 'allow' && { partial: true },
+      ...keys && { choice: { only: !!only, keys: keys.split('.') } },
     });
   }
   return {
@@ -51,6 +65,8 @@ export function queryOf(view: View, tenant = ''): URLSearchParams {
     query.set(`g${i}.expr`, panel.expr);
     query.set(`g${i}.tab`, panel.table ? '1' : '0');
     if (panel.consistency) query.set(`g${i}.consistency`, panel.consistency);
+    if (panel.partial) query.set(`g${i}.partial`, 'allow');
+    if (panel.choice?.keys.length) query.set(`g${i}.${panel.choice.only ? 'only' : 'hide'}`, panel.choice.keys.join('.'));
   });
   query.set('g0.range_input', promSpan(view.range));
   if (view.end) query.set('g0.end_input', moment(view.end));

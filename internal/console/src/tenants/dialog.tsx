@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks';
 import { change } from '../api';
+import { ctlOfTenant } from '../commands';
 import { useLive } from '../live';
 import { Confirm } from '../parts/confirm';
 import { Failed, Notice } from '../parts/notice';
-import { changesOf, command, type Limit, rowsOf, usual } from './limits';
+import { changesOf, type Limit, rowsOf, usual } from './limits';
 
 const never = 2 ** 31 - 1;
 
@@ -20,7 +21,7 @@ export function LimitsDialog({ tenant, changed, close }: { tenant: string; chang
     changed();
   };
   return (
-    <Confirm title={`Limits of ${tenant}`} act="Change the limits" command={command(tenant, changes)} run={run} close={close}>
+    <Confirm title={`Limits of ${tenant}`} act="Change the limits" command={ctlOfTenant('limits', tenant, ...changes)} run={run} close={close}>
       <p>A change acts on all nodes within two seconds. An empty field means that the value for all tenants applies.</p>
       {limits.warnings.map(text => <Notice key={text} kind="warn">{text}</Notice>)}
       {limits.error && !limits.data && <Failed error={limits.error} again={limits.again} />}

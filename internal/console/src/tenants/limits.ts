@@ -39,13 +39,3 @@ export function changesOf(rows: Row[], typed: Record<string, string>, more = '')
   const changes = rows.filter(row => (typed[row.name] ?? row.own).trim() !== row.own).map(row => `${row.name}=${typed[row.name]!.trim()}`);
   return more.trim() ? [...changes, more.trim()] : changes;
 }
-
-/** shell quotes a text as one argument of a command. */
-function shell(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
-}
-
-/** command is what does the same in a terminal. */
-export function command(tenant: string, changes: string[]): string {
-  return ['quorate ctl tenants limits', ...tenant.startsWith('-') ? ['--'] : [], ...[tenant, ...changes].map(shell)].join(' ');
-}

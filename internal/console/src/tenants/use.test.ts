@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changesOf, command, rowsOf, textOf } from './limits';
+import { ctlOfTenant } from '../commands';
+import { changesOf, rowsOf, textOf } from './limits';
 import { growth, nearestFirst, sentence, type TenantUse } from './use';
 
 const tenant = (name: string, use: Partial<TenantUse> = {}): TenantUse => ({
@@ -34,6 +35,6 @@ test('only what differs is changed, and the command does the same', () => {
   ]);
   const changes = changesOf(rows, { max_global_series_per_user: ' 100', ingestion_rate: '', drop_labels: "['a']", max_query_duration: '' }, 'request_rate=5 ');
   assert.deepEqual(changes, ['max_global_series_per_user=100', "drop_labels=['a']", 'max_query_duration=', 'request_rate=5']);
-  assert.equal(command("-it's", changes.slice(1, 3)), `quorate ctl tenants limits -- '-it'\\''s' 'drop_labels=['\\''a'\\'']' max_query_duration=`);
+  assert.equal(ctlOfTenant('limits', "-it's", ...changes.slice(1, 3)), `quorate ctl tenants limits -- '-it'\\''s' 'drop_labels=['\\''a'\\'']' max_query_duration=`);
   assert.deepEqual(['true', '7', 'a: b', '1h30m'].map(textOf), ['"true"', '"7"', '"a: b"', '1h30m']);
 });
