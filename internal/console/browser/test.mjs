@@ -425,8 +425,11 @@ test('a limit is set in a dialog, and the tenant comes first', () => visit(tenan
   assert.equal(await page.getByLabel('Tenant').inputValue(), 'globex');
 }));
 
-test('a retention is shortened in a dialog', () => visit(tenants.base + 'ui/tenants', async page => {
+test('a retention is shortened in a dialog, which warns of one that is too long', () => visit(tenants.base + 'ui/tenants', async page => {
   await page.getByRole('button', { name: /Retention .*globex/ }).click();
+  await page.getByLabel('Keep samples for').fill('90d');
+  await page.keyboard.press('Enter');
+  await page.getByRole('dialog').getByRole('status').filter({ hasText: /It is changed.*policy/ }).waitFor();
   await page.getByLabel('Keep samples for').fill('9d');
   await page.getByText('quorate ctl tenants retention globex 9d').waitFor();
   assert.deepEqual(await violations(page), []);

@@ -49,8 +49,8 @@ function ask<A>(path: string, query: Record<string, string>, reader: (response: 
 }
 
 /** change asks the server to change something. */
-export async function change<T>(path: string, form: Record<string, string> | string[][]): Promise<T> {
-  return (await reach(path, { method: 'POST', body: new URLSearchParams(form) }, read<T>)).data;
+export function change<T>(path: string, form: Record<string, string> | string[][]): Promise<Answer<T>> {
+  return reach(path, { method: 'POST', body: new URLSearchParams(form) }, read<T>);
 }
 
 /** reach sends a request and reads the answer. Only who has given the signal gets another error than a Refusal. */

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Refusal } from '../api';
 import { Copy } from './controls';
-import { Failed } from './notice';
+import { Failed, Notice } from './notice';
 
 interface Props {
   title: string;
@@ -10,8 +10,8 @@ interface Props {
   act: string;
   /** command does the same in a terminal. */
   command: string;
-  /** run does it. If that fails, the dialog stays and shows why. */
-  run: () => Promise<unknown>;
+  /** run does it. If that fails or returns warnings, the dialog stays and shows them. */
+  run: () => Promise<string[] | void>;
   close: () => void;
   /** children say what will happen, and may have fields. */
   children: ComponentChildren;
@@ -24,6 +24,7 @@ export function Confirm({ title, act, command, run, close, children }: Props) {
   const leave = useRef<HTMLButtonElement>(null);
   const [running, setRunning] = useState(false);
   const [error, setError] = useState<Refusal>();
+  const [warnings, setWarnings] = useState<string[]>([]);
   useEffect(() => {
     dialog.current!.showModal();
     const field = said.current!.querySelector<HTMLElement>('input:enabled, select:enabled, textarea:enabled');
@@ -33,13 +34,15 @@ export function Confirm({ title, act, command, run, close, children }: Props) {
     event.preventDefault();
     setRunning(true);
     setError(undefined);
+    setWarnings([]);
     try {
-      await run();
-      dialog.current?.close();
+      const heard = await run();
+      if (heard?.length) setWarnings(heard);
+      else dialog.current?.close();
     } catch (refusal) {
       setError(refusal as Refusal);
-      setRunning(false);
     }
+    setRunning(false);
   };
   return (
     <dialog ref={dialog} aria-labelledby="confirm" onClose={close}>
@@ -49,8 +52,9 @@ export function Confirm({ title, act, command, run, close, children }: Props) {
         <p class="quiet small">The same in a terminal:</p>
         <Copy text={command} />
         {error && <Failed error={error} />}
+        {warnings.length > 0 && <Notice kind="warn"><b>It is changed.</b>{warnings.map(text => <p key={text} class="words">{text}</p>)}</Notice>}
         <div class="row end">
-          <button ref={leave} type="button" class="button" onClick={() => dialog.current!.close()}>Leave it</button>
+          <button ref={leave} type="button" class="button" onClick={() => dialog.current!.close()}>{warnings.length ? 'Close' : 'Leave it'}</button>
           <button class="button main" disabled={running}>{act}</button>
         </div>
       </form>

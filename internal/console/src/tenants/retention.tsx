@@ -9,8 +9,9 @@ export function RetentionDialog({ tenant, changed, close }: { tenant: TenantUse;
   const [text, setText] = useState('');
   const retention = text.trim();
   const run = async () => {
-    await change('admin/tenants/retention', { tenant: tenant.name, retention });
+    const { data, warnings } = await change<{ warning?: string }>('admin/tenants/retention', { tenant: tenant.name, retention });
     changed();
+    return data.warning ? [data.warning, ...warnings] : warnings;
   };
   return (
     <Confirm title={`Retention of ${tenant.name}`} act="Change the retention" command={ctlOfTenant('retention', tenant.name, retention || 'DURATION')} run={run} close={close}>
