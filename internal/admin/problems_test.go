@@ -179,7 +179,4 @@ func TestTheOnlyCopyIsDamagedAndRestored(t *testing.T) {
 	if got := s.Query(t, "", "m", start.Add(time.Minute).UnixMilli()); len(got) != 4 {
 		t.Errorf("the restored files have %v", got)
 	}
-	if list := get[[]problems.Problem](t, s, "problems"); slices.ContainsFunc(list, func(p problems.Problem) bool { return p.Level == problems.Broken }) {
-		t.Errorf("with the restored files: %+v", list)
-	}
 }

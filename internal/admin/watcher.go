@@ -56,10 +56,12 @@ type watcher struct {
 	found  []problems.Problem
 	// leaderless has since when sets have had no leader.
 	leaderless map[quorate.ReplicaSetID]time.Time
+	// damaged has the damaged files of each node, as of its last report.
+	damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
 }
 
 func newWatcher(a *API) *watcher {
-	w := &watcher{api: a, wanted: make(chan chan []problems.Problem)}
+	w := &watcher{api: a, wanted: make(chan chan []problems.Problem), damaged: make(map[quorate.NodeID]map[quorate.ReplicaSetID]string)}
 	w.short.Store(-1)
 	return w
 }
@@ -84,8 +86,7 @@ func (w *watcher) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case answer := <-w.wanted:
-			if !w.wasAskedLately() { // the costs may be minutes old
-				w.askCosts(ctx)
+			if !w.wasAskedLately() && w.refreshCosts(ctx) {
 				w.found = nil
 			}
 			w.asked.Store(time.Now().UnixNano())
@@ -110,6 +111,9 @@ func (w *watcher) wasAskedLately() bool {
 
 // lookPause returns the time between two looks that no request causes.
 func (w *watcher) lookPause() time.Duration {
+	if len(w.leaderless) > 0 && !w.memory.Knows(problems.WithoutLeader) {
+		return lookAgain // else two short elections might look like a long one
+	}
 	if w.wasAskedLately() {
 		return lookEvery
 	}
@@ -161,12 +165,22 @@ func (w *watcher) limited() []problems.Tenant {
 	return nil
 }
 
+// refreshCosts asks for the costs of tenants, which are minutes old while nobody asks for problems.
+// It gives up soon if a node hangs, and reports whether it got them.
+func (w *watcher) refreshCosts(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout/4)
+	defer cancel()
+	w.askCosts(ctx)
+	return ctx.Err() == nil
+}
+
 // askCosts asks the nodes what tenants cost, and returns how many tenants there are.
 func (w *watcher) askCosts(ctx context.Context) int {
 	total, _ := w.api.gatherCosts(ctx)
 	if known := w.api.known.Load(); known != nil {
-		limited := w.api.limited(ctx, known.total)
-		w.tenants.Store(&limited)
+		if limited := w.api.limited(ctx, known.total); ctx.Err() == nil { // else some may be missing
+			w.tenants.Store(&limited)
+		}
 	}
 	return len(total)
 }
@@ -242,7 +256,10 @@ func (w *watcher) look(ctx context.Context) {
 			p.LostSince = a.now().Add(-time.Since(w.lost))
 		}
 	}
-	p.Leaderless = problems.Leaderless(p)
+	for node, report := range p.Reports {
+		w.damaged[node] = report.Damaged
+	}
+	p.Damaged, p.Leaderless = w.damaged, problems.Leaderless(p)
 	found, short := problems.Find(p)
 	if ctx.Err() != nil {
 		return // this node stops, so that no answer means anything

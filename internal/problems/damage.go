@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -19,6 +20,9 @@ type copies struct {
 
 // running returns how many replicas can vote.
 func (c copies) running() int { return len(c.whole) + len(c.damaged) }
+
+// bad returns the nodes whose replicas have to be replaced.
+func (c copies) bad() []quorate.NodeID { return slices.Concat(c.broken, c.damaged) }
 
 // replicaOn names the replica of a set on a node.
 type replicaOn struct {
@@ -43,7 +47,7 @@ func (f *finder) copiesOf(set *metasvc.ReplicaSet) (c copies) {
 	for _, m := range set.Members {
 		_, silent := f.silent[m.Node]
 		_, broken := f.broken[replicaOn{set.ID, m.Node}]
-		_, damaged := f.Reports[m.Node].Damaged[set.ID]
+		_, damaged := f.Damaged[m.Node][set.ID]
 		switch {
 		case silent:
 			c.silent = append(c.silent, m.Node)
@@ -60,74 +64,95 @@ func (f *finder) copiesOf(set *metasvc.ReplicaSet) (c copies) {
 
 // reason says why a replica is broken or damaged.
 func (f *finder) reason(set quorate.ReplicaSetID, node quorate.NodeID) string {
-	if why, broken := f.broken[replicaOn{set, node}]; broken {
-		return why
-	}
-	return f.Reports[node].Damaged[set]
+	return node.Name + " says: " + cmp.Or(f.broken[replicaOn{set, node}], f.Damaged[node][set])
 }
 
 // damage collects the sets with replicas that are broken or damaged. A bad disk has
 // hundreds, which are one problem.
 type damage struct {
-	// mending has, for each node, the sets whose replica there can be copied from another.
+	// mending has, for each node, the sets whose replica there can be replaced.
 	mending map[quorate.NodeID][]quorate.ReplicaSetID
-	// waiting are sets that have other replicas only on nodes that do not answer.
+	// waiting are sets that cannot be mended until a node is back.
 	waiting []quorate.ReplicaSetID
-	// lost are sets without a whole replica, and lostOn the nodes of the first one.
-	lost   []quorate.ReplicaSetID
-	lostOn []quorate.NodeID
+	// stuck are open sets that have a whole replica, but no majority to replace the others.
+	stuck []quorate.ReplicaSetID
+	// lost are sets without a whole replica.
+	lost []quorate.ReplicaSetID
+	// unread means that a set in waiting has no whole replica that answers.
+	unread bool
 }
 
-func (d *damage) note(set quorate.ReplicaSetID, c copies) {
-	bad := slices.Concat(c.broken, c.damaged)
-	switch {
-	case len(bad) == 0:
-	case len(c.whole) > 0:
+func (d *damage) note(set *metasvc.ReplicaSet, c copies) {
+	needed := len(set.Members)/2 + 1 // whole replicas, to replace another
+	if set.State == metasvc.ReplicaSetSealed {
+		needed = 1
+	}
+	switch bad := c.bad(); {
+	case len(bad) == 0 || set.State == metasvc.ReplicaSetForming: // it has no samples, and is planned again
+	case len(c.whole) >= needed:
 		if d.mending == nil {
 			d.mending = make(map[quorate.NodeID][]quorate.ReplicaSetID)
 		}
 		for _, node := range bad {
-			d.mending[node] = append(d.mending[node], set)
+			d.mending[node] = append(d.mending[node], set.ID)
 		}
 	case len(c.silent) > 0:
-		d.waiting = append(d.waiting, set)
+		d.waiting, d.unread = append(d.waiting, set.ID), d.unread || len(c.whole) == 0
+	case len(c.whole) > 0:
+		d.stuck = append(d.stuck, set.ID)
 	default:
-		if d.lost = append(d.lost, set); len(d.lost) == 1 {
-			d.lostOn = bad
-		}
+		d.lost = append(d.lost, set.ID)
 	}
 }
 
 func (f *finder) damage(d damage) {
-	const fail = "Queries that read the damaged samples fail."
 	for node, sets := range d.mending {
-		what := fmt.Sprintf("The copy of set %d on %s is damaged", sets[0], node.Name)
+		what := fmt.Sprintf("The copy of set %d on %s cannot be used", sets[0], node.Name)
 		if len(sets) > 1 {
-			what = fmt.Sprintf("%d copies on %s are damaged", len(sets), node.Name)
+			what = fmt.Sprintf("%d copies on %s cannot be used", len(sets), node.Name)
 		}
 		f.add(Problem{
 			ID: "damage/" + node.String(), Level: Mending, What: what, Sets: sets, Nodes: []string{node.Name},
 			Effect: "No sample is lost. Another node has a whole copy.",
-			Self:   "A new copy is made from that one. The node says: " + f.reason(sets[0], node),
-			Todo:   "Nothing. If it happens again on this node, replace its disk.", Command: describe(sets),
+			Self:   "A new copy is made from that one. " + f.reason(sets[0], node),
+			Todo:   "Nothing. If it happens again on this node, check its disk.", Command: describe(sets),
 		})
 	}
 	if len(d.waiting) > 0 {
 		silent := f.silentOf(d.waiting)
-		f.add(Problem{
-			ID: "damage/waiting", Level: Broken, What: have(d.waiting) + " no whole copy that answers", Sets: d.waiting, Nodes: silent,
-			Effect: fail, Self: "The damaged copies are replaced when a node with a whole one is back.",
+		p := Problem{
+			ID: damageWaits, Level: Attention, What: have(d.waiting) + " a damaged copy, and too few others that answer", Sets: d.waiting, Nodes: silent,
+			Effect: "Queries that read the damaged copy may fail.", Self: "It is replaced when enough whole copies are back.",
 			Todo: "Start " + and(silent) + ".", Command: describe(d.waiting),
+		}
+		if d.unread {
+			p.Level, p.Effect = Broken, "Queries that read the damaged samples fail."
+		}
+		f.add(p)
+	}
+	if len(d.stuck) > 0 {
+		f.beyondRepair(d.stuck, Problem{
+			ID: "damage/stuck", Level: Attention, What: have(d.stuck) + " too few whole copies to replace the others",
+			Effect: "Queries that read a damaged copy may fail.",
+			Todo:   "Keep all files. Remove the cause that the node names, and restart it.",
 		})
 	}
 	if len(d.lost) > 0 {
-		f.add(Problem{
-			ID: "damage/lost", Level: Broken, What: have(d.lost) + " no whole copy", Sets: d.lost, Nodes: namesOf(d.lostOn),
-			Effect:  fail + " " + d.lostOn[0].Name + " says: " + f.reason(d.lost[0], d.lostOn[0]),
-			Todo:    "Keep the damaged files, and check the disk. The file of a sealed set never changes: stop the node, put the file back from a backup, and start the node.",
-			Command: describe(d.lost),
+		f.beyondRepair(d.lost, Problem{
+			ID: "damage/lost", Level: Broken, What: have(d.lost) + " no whole copy",
+			Effect: "Queries that read the damaged samples fail.",
+			Todo: "Keep all files, and remove the cause that the node names. The file of a sealed set never changes: stop the node, " +
+				"put the file back from a backup, and check it with quorate verify.",
 		})
 	}
+}
+
+// beyondRepair adds a problem with damage that the cluster cannot mend, and its cause in the first set.
+func (f *finder) beyondRepair(sets []quorate.ReplicaSetID, p Problem) {
+	bad := f.copiesOf(f.Map.Set(sets[0])).bad()
+	p.Sets, p.Nodes, p.Command = sets, namesOf(bad), describe(sets)
+	p.Effect += " " + f.reason(sets[0], bad[0])
+	f.add(p)
 }
 
 func namesOf(nodes []quorate.NodeID) []string {

@@ -67,11 +67,11 @@ func TestFind(t *testing.T) {
 				"attention draining/n5/01000000000000000000000000000000: n5 cannot be emptied",
 			},
 		},
-		"disks, clocks and damage": {
+		"disks and clocks; a set that cannot form is no damage": {
 			func(p *Picture) {
 				beat := p.Beats[n2]
 				beat.Space, beat.Clock = metasvc.SpaceLow, beat.Clock.Add(-time.Minute)
-				beat.Sets[0].Broken, beat.Sets[0].Why = true, "page 3 has a wrong checksum"
+				beat.Sets[0].Broken, beat.Sets[0].Why = true, "the disk is full"
 				p.Beats[n2] = beat
 				beat = p.Beats[n1]
 				beat.Space = metasvc.SpaceFull
@@ -80,7 +80,6 @@ func TestFind(t *testing.T) {
 				"broken space/n1/01000000000000000000000000000000: The disk of n1 is full",
 				"attention clock/n2/01000000000000000000000000000000: The clock of n2 is 1m0s behind",
 				"attention space/n2/01000000000000000000000000000000: The disk of n2 is almost full",
-				"mending damage/n2/01000000000000000000000000000000: The copy of set 1 on n2 is damaged",
 			},
 		},
 		"what nodes say about themselves": {

@@ -8,9 +8,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// WithoutMetadata is the ID of the problem that nobody leads the metadata group.
-const WithoutMetadata = "metadata"
-
 // electionTakes is how long a set may seem to have no leader. Even when the lead is handed
 // over, the heartbeat of the old leader may say so a second before that of the new one.
 const electionTakes = 4 * time.Second
@@ -18,8 +15,10 @@ const electionTakes = 4 * time.Second
 // Leaderless returns since when each open set has had no leader. It continues p.Leaderless,
 // which is its result for the picture before.
 func Leaderless(p Picture) map[quorate.ReplicaSetID]time.Time {
-	if p.Beats == nil {
-		return p.Leaderless
+	// A new metadata leader starts without heartbeats. Until it has all, only a known problem goes on.
+	heardAll := p.Beats != nil && p.Now.Sub(p.LeadingSince) >= silentAfter
+	if !heardAll && !p.knows(WithoutLeader) {
+		return nil
 	}
 	leads := make(map[quorate.ReplicaSetID]bool)
 	for _, beat := range p.Beats {
@@ -29,7 +28,6 @@ func Leaderless(p Picture) map[quorate.ReplicaSetID]time.Time {
 			}
 		}
 	}
-	heardAll := p.Now.Sub(p.LeadingSince) >= silentAfter // a new metadata leader starts without heartbeats
 	since := make(map[quorate.ReplicaSetID]time.Time)
 	for _, set := range p.Map.Sets() {
 		switch at, known := p.Leaderless[set.ID]; {
@@ -51,7 +49,7 @@ func (f *finder) lacksLeader(set *metasvc.ReplicaSet, c copies) bool {
 
 func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 	p := Problem{
-		ID: "leaderless", Level: Broken, What: have(sets) + " no leader", Sets: sets, Nodes: f.silentOf(sets), Since: f.silentSince(sets),
+		ID: WithoutLeader, Level: Broken, What: have(sets) + " no leader", Sets: sets, Nodes: f.silentOf(sets), Since: f.silentSince(sets),
 		Effect: "Their samples are neither written nor read. Senders keep fresh samples and send them again.",
 		Self:   "A leader is elected within seconds when a majority of a set's replicas answers.",
 		Todo:   "Look at the network between their nodes, and whether their replicas are broken.", Command: describe(sets),

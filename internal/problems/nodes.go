@@ -11,9 +11,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// silentPrefix begins the IDs of problems with nodes that do not answer.
-const silentPrefix = "silent/"
-
 // and joins names as in a sentence.
 func and(names []string) string {
 	if len(names) < 2 {

@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -21,6 +22,22 @@ const (
 	// Mending means that the cluster mends it without help.
 	Mending Level = "mending"
 )
+
+// The IDs of the problems that name nodes because these do not answer.
+const (
+	// WithoutMetadata means that nobody leads the metadata group.
+	WithoutMetadata = "metadata"
+	// WithoutLeader means that sets have no leader.
+	WithoutLeader = "leaderless"
+	unreadable    = "unreadable"
+	damageWaits   = "damage/waiting"
+	silentPrefix  = "silent/"
+)
+
+// namesSilent reports whether an ID is one of those.
+func namesSilent(id string) bool {
+	return id == WithoutMetadata || id == WithoutLeader || id == unreadable || id == damageWaits || strings.HasPrefix(id, silentPrefix)
+}
 
 // Problem is one thing that is wrong.
 type Problem struct {
@@ -62,6 +79,8 @@ type Picture struct {
 	Beats map[quorate.NodeID]metasvc.Heartbeat
 	// Reports are what nodes say about themselves.
 	Reports map[quorate.NodeID]Report
+	// Damaged is the field of that name in the last report of each node, however old.
+	Damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
 	// Leaderless is the result of the function Leaderless.
 	Leaderless map[quorate.ReplicaSetID]time.Time
 	// Tenants are those that have limits.

@@ -27,7 +27,7 @@ func (f *finder) sets() {
 		case set.State == metasvc.ReplicaSetSealed && len(c.silent) == len(set.Members):
 			gone = append(gone, set.ID)
 		}
-		damaged.note(set.ID, c)
+		damaged.note(set, c)
 		if bucket.Sets[set.Shard] == set && set.State != metasvc.ReplicaSetForming && len(c.whole) < max(len(set.Members), f.Map.Policy(bucket.Policy).Replicas) {
 			f.short++
 		}
@@ -38,7 +38,7 @@ func (f *finder) sets() {
 	}
 	if len(gone) > 0 {
 		f.add(Problem{
-			ID: "unreadable", Level: Broken, What: have(gone) + " no copy that answers", Sets: gone, Nodes: f.silentOf(gone), Since: f.silentSince(gone),
+			ID: unreadable, Level: Broken, What: have(gone) + " no copy that answers", Sets: gone, Nodes: f.silentOf(gone), Since: f.silentSince(gone),
 			Effect: "Queries over their time fail, or leave them out with a warning if partial=allow is set.",
 			Todo:   "Start " + and(f.silentOf(gone)) + ".", Command: describe(gone),
 		})

@@ -115,8 +115,13 @@ func TestOnlyALongElectionIsAProblem(t *testing.T) {
 	s.replica(2, "n2").Leads = true
 	s.says()
 
-	s.pass(time.Minute)
 	s.replica(2, "n2").Leads = false
+	s.says()
+	s.pass(electionTakes)
+	s.LeadingSince = s.Now.Add(-2 * time.Second) // and the heartbeat that knows better has not come yet
+	s.says()
+
+	s.pass(time.Minute)
 	began := s.Now
 	s.says()
 	s.pass(electionTakes)
@@ -150,13 +155,13 @@ func TestTheWrongClockIsNamedOnEveryNode(t *testing.T) {
 
 func TestDamageIsAsBadAsTheCopiesThatAreLeft(t *testing.T) {
 	s := newStory(t)
-	s.Reports[node("n1")] = Report{Damaged: map[quorate.ReplicaSetID]string{1: "page 3 has a wrong checksum"}}
-	s.says("mending: The copy of set 1 on n1 is damaged")
-	s.Reports[node("n1")].Damaged[2] = "page 7 has a wrong checksum"
-	s.says("mending: 2 copies on n1 are damaged")
-	delete(s.Reports[node("n1")].Damaged, 2)
+	s.Damaged = map[quorate.NodeID]map[quorate.ReplicaSetID]string{node("n1"): {1: "page 3 has a wrong checksum"}}
+	s.says("mending: The copy of set 1 on n1 cannot be used")
+	s.Damaged[node("n1")][2] = "page 7 has a wrong checksum"
+	s.says("mending: 2 copies on n1 cannot be used")
+	delete(s.Damaged[node("n1")], 2)
 	s.replica(1, "n2").Broken = true
-	s.says("mending: The copy of set 1 on n1 is damaged", "mending: The copy of set 1 on n2 is damaged")
+	s.says("mending: The copy of set 1 on n1 cannot be used", "mending: The copy of set 1 on n2 cannot be used")
 	s.replica(1, "n3").Broken = true
 	if p := s.says("broken: Set 1 has no whole copy")[0]; len(p.Nodes) != 3 || !strings.Contains(p.Todo, "backup") {
 		t.Errorf("without a whole copy: %+v", p)
@@ -166,15 +171,35 @@ func TestDamageIsAsBadAsTheCopiesThatAreLeft(t *testing.T) {
 	}
 	s.stop("n3")
 	s.pass(time.Minute)
-	if p := s.says("broken: Set 1 has no whole copy that answers", "attention: n3 does not answer")[0]; p.Todo != "Start n3." {
+	if p := s.says("broken: Set 1 has a damaged copy, and too few others that answer", "attention: n3 does not answer")[0]; p.Todo != "Start n3." {
 		t.Errorf("while a node is away: %+v", p)
 	}
 }
 
-func TestBrokenReplicasAreNoMajority(t *testing.T) {
+func TestAnOpenSetIsMendedByAMajorityOnly(t *testing.T) {
 	s := newStory(t)
 	s.replica(2, "n2").Broken, s.replica(2, "n3").Broken = true, true
-	s.says("broken: Set 2 has no leader", "mending: The copy of set 2 on n2 is damaged", "mending: The copy of set 2 on n3 is damaged")
+	s.says("broken: Set 2 has no leader", "attention: Set 2 has too few whole copies to replace the others")
+
+	s = newStory(t)
+	s.Damaged = map[quorate.NodeID]map[quorate.ReplicaSetID]string{node("n2"): {2: "page 3 has a wrong checksum"}}
+	s.stop("n3")
+	s.pass(time.Minute)
+	s.says("attention: n3 does not answer", "attention: Set 2 has a damaged copy, and too few others that answer")
+}
+
+func TestTheMetadataHaveALeaderAgainWhileANodeStaysDown(t *testing.T) {
+	s := newStory(t)
+	s.stop("n3")
+	s.pass(time.Minute)
+	leader, beats := s.Leader, s.Beats
+	s.Leader, s.Beats = quorate.NodeID{}, nil
+	s.says("broken: n3 does not answer, and the metadata have no leader")
+	s.Leader, s.Beats = leader, beats
+	s.says("attention: n3 does not answer")
+	if over := s.watch.Events(9, func(e Event) bool { return e.Kind == Ended }); len(over) != 1 || over[0].Problem != WithoutMetadata {
+		t.Errorf("over are %+v", over)
+	}
 }
 
 func TestWithoutAMajorityTheMissingNodesAreNamed(t *testing.T) {

@@ -3,7 +3,6 @@ package problems
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -109,7 +108,7 @@ func (w *Watch) Note(now time.Time, found []Problem, unheard ...string) []Proble
 	for _, id := range slices.Sorted(maps.Keys(w.known)) {
 		p := w.known[id]
 		_, lasts := known[id]
-		ofUnheard := len(p.Nodes) == 1 && slices.Contains(unheard, p.Nodes[0]) && !strings.HasPrefix(id, silentPrefix)
+		ofUnheard := len(p.Nodes) == 1 && slices.Contains(unheard, p.Nodes[0]) && !namesSilent(id)
 		switch {
 		case lasts:
 		case blind || ofUnheard:
