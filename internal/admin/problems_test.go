@@ -96,15 +96,16 @@ func askAndLeave(t *testing.T, n *server) {
 	}
 }
 
-// awaitProblem waits until the most urgent problem has an ID, and returns it.
+// awaitProblem waits until there is a problem with an ID, and returns it.
 func awaitProblem(t *testing.T, s *server, id string) (found problems.Problem) {
 	t.Helper()
 	testwait.Until(t, "the problem "+id, func() error {
 		list := get[[]problems.Problem](t, s, "problems")
-		if len(list) == 0 || list[0].ID != id {
+		at := slices.IndexFunc(list, func(p problems.Problem) bool { return p.ID == id })
+		if at < 0 {
 			return fmt.Errorf("%+v", list)
 		}
-		found = list[0]
+		found = list[at]
 		return nil
 	})
 	return found
@@ -120,8 +121,8 @@ func TestTheLastNodeNamesTheOthers(t *testing.T) {
 		}
 	}
 	testwait.Until(t, "both to be named", func() error {
-		p := awaitProblem(t, servers[0], problems.WithoutMetadata)
-		if !slices.Equal(slices.Sorted(slices.Values(p.Nodes)), []string{servers[1].name, servers[2].name}) || !strings.HasPrefix(p.Effect, "Writes and queries fail") {
+		p := awaitProblem(t, servers[0], problems.WithoutLeader)
+		if !slices.Equal(p.Nodes, []string{servers[1].name, servers[2].name}) {
 			return fmt.Errorf("%+v", p)
 		}
 		return nil

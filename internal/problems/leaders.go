@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -62,50 +61,27 @@ func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 	f.add(p)
 }
 
-// metadata describes a metadata group without a leader. There are no heartbeats then, so
-// the reports say which nodes are missing, and what that means for the samples.
-func (p Picture) metadata() Problem {
-	const waits = "New tenants, new buckets and all changes have to wait."
-	var members []string
-	for _, m := range p.Map.Cluster.Meta {
-		members = append(members, m.Node.Name)
+// withoutMetadata finds what can be known while the metadata group has no leader. There are no
+// heartbeats then, so the reports say which nodes answer.
+func (f *finder) withoutMetadata() {
+	since := f.LostSince
+	if since.IsZero() {
+		since = f.Now
 	}
-	problem := Problem{
-		ID: WithoutMetadata, Level: Broken, What: "The metadata have no leader that answers", Since: p.LostSince, Nodes: members,
-		Effect: "Samples are written and read as long as the sets keep their leaders. " + waits,
-		Self:   "A new leader is elected within seconds if a majority of " + and(members) + " runs.",
-		Todo:   "Start those of these nodes that are down, and look at the network between them.", Command: "quorate ctl nodes list",
-	}
-	if problem.Since.IsZero() {
-		problem.Since = p.Now
-	}
-	missing := p.Unheard()
-	if len(missing) == 0 {
-		return problem
-	}
-	verb := " do"
-	if len(missing) == 1 {
-		verb = " does"
-	}
-	problem.Nodes, problem.What = missing, and(missing)+verb+" not answer, and the metadata have no leader"
-	problem.Todo = "Start " + and(missing) + ", or look at the network from " + p.Self.Name + " to there."
-	if stuck := p.withoutMajority(); len(stuck) > 0 {
-		problem.Sets = stuck
-		problem.Effect = "Writes and queries fail: " + setsHave(len(stuck)) + " no majority. Senders keep fresh samples and send them again. " + waits
-	}
-	return problem
-}
-
-// withoutMajority returns the open sets of whose nodes at most half have sent a report.
-func (p Picture) withoutMajority() (sets []quorate.ReplicaSetID) {
-	for _, set := range p.Map.Sets() {
-		answering := slices.DeleteFunc(slices.Clone(set.Members), func(m metasvc.Member) bool {
-			_, told := p.Reports[m.Node]
-			return !told
-		})
-		if set.Writable() && 2*len(answering) <= len(set.Members) {
-			sets = append(sets, set.ID)
+	for _, n := range f.Map.Nodes() {
+		if _, told := f.Reports[n.ID]; !told && n.State != metasvc.NodeRemoved {
+			f.addSilent(n, since)
 		}
 	}
-	return sets
+	f.sets()
+	var members []string
+	for _, m := range f.Map.Cluster.Meta {
+		members = append(members, m.Node.Name)
+	}
+	f.add(Problem{
+		ID: WithoutMetadata, Level: Broken, What: "The metadata have no leader that answers", Since: since, Nodes: members,
+		Effect: "New tenants, new buckets and all changes have to wait. A set that loses its leader takes no writes.",
+		Self:   "A new leader is elected within seconds if a majority of " + and(members) + " runs.",
+		Todo:   "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network.",
+	})
 }

@@ -48,14 +48,19 @@ func (f *finder) silence(n *metasvc.Node) bool {
 	if n.ID == f.Leader {
 		return false
 	}
-	id, heard := silentPrefix+n.ID.String(), f.Beats[n.ID].Received
+	heard := f.Beats[n.ID].Received
 	still := false // it was silent under the leader before, too
 	if !heard.After(f.LeadingSince) {
-		heard, still = f.LeadingSince, f.knows(id)
+		heard, still = f.LeadingSince, f.knows(silentPrefix+n.ID.String())
 	}
 	if !still && f.Now.Sub(heard) < silentAfter {
 		return false
 	}
+	f.addSilent(n, heard)
+	return true
+}
+
+func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 	f.silent[n.ID] = heard
 	replicas, alone := 0, 0
 	for set := range f.Map.SetsOn(n.ID) {
@@ -65,7 +70,7 @@ func (f *finder) silence(n *metasvc.Node) bool {
 		}
 	}
 	p := Problem{
-		ID: id, Level: Attention, What: n.ID.Name + " does not answer", Since: heard, Nodes: []string{n.ID.Name},
+		ID: silentPrefix + n.ID.String(), Level: Attention, What: n.ID.Name + " does not answer", Since: heard, Nodes: []string{n.ID.Name},
 		Effect:  "Nothing is lost. " + setsHave(replicas) + " a replica less.",
 		Todo:    "Look at the machine and its network (" + n.Address + "). If it comes back, nothing else is to be done.",
 		Command: "quorate ctl nodes describe " + n.ID.Name,
@@ -75,6 +80,7 @@ func (f *finder) silence(n *metasvc.Node) bool {
 		p.Effect = "No samples are on it."
 	case alone > 0:
 		p.Effect = setsHave(alone) + " no other replica. Their samples are lost if its disk is."
+	case f.Beats == nil: // nothing is replaced without the metadata
 	case !f.hasRoom(n):
 		p.Self = "There is no other node that could take its replicas, so they wait for it."
 	case left > 0:
@@ -83,7 +89,6 @@ func (f *finder) silence(n *metasvc.Node) bool {
 		p.Self = "Its replicas are copied to other nodes, as far as these have room."
 	}
 	f.add(p)
-	return true
 }
 
 // hasRoom reports whether another node could get a replica that a node has.

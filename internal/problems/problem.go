@@ -113,10 +113,11 @@ func Find(p Picture) (list []Problem, short int) {
 	if p.Map.Cluster == nil {
 		return nil, -1
 	}
-	if p.Leader == (quorate.NodeID{}) || p.Beats == nil {
-		return []Problem{p.metadata()}, -1 // without heartbeats, nobody knows more
-	}
 	f := finder{Picture: p, silent: make(map[quorate.NodeID]time.Time)}
+	if p.Leader == (quorate.NodeID{}) || p.Beats == nil {
+		f.withoutMetadata()
+		return sorted(f.list), f.short
+	}
 	f.broken = f.brokenReplicas()
 	f.nodes()
 	f.sets()

@@ -188,30 +188,33 @@ func TestAnOpenSetIsMendedByAMajorityOnly(t *testing.T) {
 	s.says("attention: n3 does not answer", "attention: Set 2 has a damaged copy, and too few others that answer")
 }
 
-func TestTheMetadataHaveALeaderAgainWhileANodeStaysDown(t *testing.T) {
+func TestTwoNodesGoAndOneComesBack(t *testing.T) {
+	const blind = "broken: The metadata have no leader that answers"
 	s := newStory(t)
-	s.stop("n3")
-	s.pass(time.Minute)
-	leader, beats := s.Leader, s.Beats
-	s.Leader, s.Beats = quorate.NodeID{}, nil
-	s.says("broken: n3 does not answer, and the metadata have no leader")
-	s.Leader, s.Beats = leader, beats
-	s.says("attention: n3 does not answer")
-	if over := s.watch.Events(9, func(e Event) bool { return e.Kind == Ended }); len(over) != 1 || over[0].Problem != WithoutMetadata {
-		t.Errorf("over are %+v", over)
-	}
-}
-
-func TestWithoutAMajorityTheMissingNodesAreNamed(t *testing.T) {
-	s := newStory(t)
-	s.Leader, s.Beats = quorate.NodeID{}, nil
-	s.stop("n3")
-	if p := s.says("broken: n3 does not answer, and the metadata have no leader")[0]; len(p.Sets) != 0 {
-		t.Errorf("with two nodes: %+v", p)
-	}
 	s.stop("n2")
-	p := s.says("broken: n2 and n3 do not answer, and the metadata have no leader")[0]
-	if !strings.HasPrefix(p.Effect, "Writes and queries fail: 1 set has no majority.") || !strings.HasPrefix(p.Todo, "Start n2 and n3") {
-		t.Errorf("with one node: %+v", p)
+	s.pass(time.Minute)
+	s.says("attention: n2 does not answer")
+	s.stop("n3")
+	beats, lost := s.Beats, s.Now
+	s.Leader, s.Beats, s.LostSince = quorate.NodeID{}, nil, lost
+	s.pass(time.Minute)
+	found := s.says("broken: Set 2 has no leader", blind, "attention: n2 does not answer", "attention: n3 does not answer")
+	if found[0].Todo != "Start n2 and n3." {
+		t.Errorf("with one node: %+v", found[0])
+	}
+
+	s.Reports[node("n2")] = Report{}
+	s.says(blind, "attention: n3 does not answer")
+	delete(beats, node("n3"))
+	s.Leader, s.LeadingSince, s.Beats = node("n2"), s.Now, beats
+	if p := s.says("attention: n3 does not answer")[0]; !p.Since.Equal(lost) {
+		t.Errorf("n3 is silent since %v, want %v", p.Since, lost)
+	}
+	var over []string
+	for _, e := range s.watch.Events(9, func(e Event) bool { return e.Kind == Ended }) {
+		over = append(over, e.Text)
+	}
+	if want := []string{"The metadata have no leader that answers", "Set 2 has no leader", "n2 does not answer"}; !slices.Equal(over, want) {
+		t.Errorf("over are %q, want %q", over, want)
 	}
 }

@@ -3,6 +3,7 @@ package problems
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -92,7 +93,7 @@ func (w *Watch) See(now time.Time, m *metasvc.Map, leader quorate.NodeID) {
 
 // Note takes the problems of one moment. It returns them with the times since when they exist.
 // Unheard are the names of nodes that did not say how they are, so that problems of theirs may or
-// may not be over. Without the metadata, that is so for all.
+// may not be over. Without the metadata, that is so for all problems but silence.
 func (w *Watch) Note(now time.Time, found []Problem, unheard ...string) []Problem {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -111,7 +112,7 @@ func (w *Watch) Note(now time.Time, found []Problem, unheard ...string) []Proble
 		ofUnheard := len(p.Nodes) == 1 && slices.Contains(unheard, p.Nodes[0]) && !namesSilent(id)
 		switch {
 		case lasts:
-		case blind || ofUnheard:
+		case blind && !strings.HasPrefix(id, silentPrefix) || ofUnheard:
 			known[id] = p
 		default:
 			w.event(p.event(Ended, now))
