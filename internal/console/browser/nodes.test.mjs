@@ -97,10 +97,11 @@ test('while two nodes are frozen, the third names them', () => visit(browser, no
   nodes[1].freeze();
   nodes[2].freeze();
   try {
-    await page.getByRole('heading', { name: '1 thing does not work.' }).waitFor({ timeout: 30_000 });
-    await page.getByRole('article').filter({ hasText: /node-[23] and node-[23] do not answer.*Writes and queries fail/ }).waitFor({ timeout: 15_000 });
+    await page.getByRole('heading', { name: /no leader: writes and queries fail there/ }).waitFor({ timeout: 30_000 });
+    await page.getByText('Start node-2 and node-3.').waitFor();
     await page.locator('#pages').getByRole('link', { name: 'Cluster' }).click();
-    await page.getByRole('heading', { name: 'It is not known whether all replicas can be used.' }).waitFor();
+    await page.getByText('1 of 3 nodes answer').waitFor();
+    await page.getByRole('heading', { name: /lack a replica/ }).waitFor();
   } finally {
     nodes[1].thaw();
     nodes[2].thaw();

@@ -47,6 +47,7 @@ for (const [name, path] of Object.entries(pages)) {
       test(`${name}, ${dark ? 'dark' : 'light'}, ${width} wide`, () => visit(full.base + path, async page => {
         await page.waitForLoadState('networkidle');
         assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
+        assert.ok(await page.locator('.scroll').evaluateAll(all => all.every(table => table.scrollWidth <= table.clientWidth)), 'a table is cut off');
         if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${dark ? 'dark' : 'light'}-${width}.png`), fullPage: true });
         assert.deepEqual(await violations(page), []);
       }, { width, dark }));
@@ -471,7 +472,7 @@ for (const width of [1280, 390]) {
     await page.route('**/admin/tenants?detail=1', route => route.fulfill({ json: { status: 'success', data: crowd, warnings: ['node-3 does not answer'] } }));
     await page.keyboard.press('g');
     await page.keyboard.press('t');
-    await page.getByRole('heading', { name: '1 tenant is refused samples, and 132 more are near a limit.' }).waitFor();
+    await page.getByRole('heading', { name: '1 tenant is over a limit, and 132 more are near one.' }).waitFor();
     await page.getByText('node-3 does not answer').waitFor();
     assert.equal(await page.locator('main img').count(), 0);
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
@@ -485,7 +486,7 @@ for (const width of [1280, 390]) {
 test('on a phone, a table is ordered by a choice above it', () => visit(full.base + 'ui/query?g0.expr=room_celsius&g0.tab=1', async page => {
   const first = page.locator('tbody tr').first();
   await first.getByText('attic').waitFor();
-  await page.getByRole('button', { name: 'Turn round' }).click();
+  await page.getByRole('button', { name: 'Reverse' }).click();
   await first.getByText('cellar').waitFor();
   await page.getByLabel('Order by').selectOption({ index: 0 });
   await first.getByText('attic').waitFor();
@@ -549,6 +550,8 @@ test('the tenant is asked for once', () => visit(tenants.base + 'ui/query?g0.exp
   await page.getByRole('button', { name: 'http_requests_total' }).waitFor();
   assert.equal(await page.getByLabel('Tenant').inputValue(), 'acme');
 }));
+
+test('a mistyped tenant in an address is named', () => visit(tenants.base + 'ui/query?g0.expr=markup&tenant=acmee', page => page.getByText('The tenant acmee is not in the list').waitFor()));
 
 test('a link leads to no other tenant', () => visit(tenants.base + 'ui/metrics', async page => {
   await page.getByRole('combobox', { name: 'Tenant' }).fill('acme');

@@ -91,7 +91,7 @@ function Bar({ pages, page, help }: { pages: Page[]; page?: Page; help: () => vo
         </nav>
         <div class="right">
           <TenantChoice />
-          <button type="button" class="button bare wide-only" onClick={help}>Keys</button>
+          <button type="button" class="button bare wide-only" onClick={help}>Shortcuts</button>
           <button type="button" class="button menu" aria-expanded={unfolded} aria-controls="pages" onClick={() => setUnfolded(!unfolded)}>Menu</button>
         </div>
       </div>

@@ -73,9 +73,9 @@ export interface Vitals {
   partial_until?: string;
 }
 
-/** silent returns the names of the nodes that do not answer. Without an answer, or without a leader of the metadata, nobody knows them. */
+/** silent returns the names of the nodes that do not answer. Nobody knows them without an answer, or if the metadata have lost their leader since then. */
 export function silent(problems?: Problem[], nodes: Node[] = []): Set<string> | undefined {
-  if (!problems || problems.some(p => p.id === 'metadata') || nodes.some(n => n.heard === 'unknown')) return undefined;
+  if (!problems || nodes.some(n => n.heard === 'unknown') && !problems.some(p => p.id === 'metadata')) return undefined;
   return new Set(problems.filter(p => p.id.startsWith('silent/')).flatMap(p => p.nodes ?? []));
 }
 

@@ -11,6 +11,7 @@ import { Age, Blank, Notice, Opening } from '../parts/notice';
 import { Table } from '../parts/table';
 import { Labels } from '../query/labels';
 import { parseValue } from '../query/result';
+import { sender } from '../tenant';
 
 const shown: Record<Status, { word: string; kind?: Kind }> = {
   firing: { word: 'fires', kind: 'bad' },
@@ -47,7 +48,7 @@ export function Alerts() {
 function Without() {
   return (
     <Blank title="There are no rules" acts={<Copy text={curl(new URL('../config/v1/rules/rules.yml', location.href), '@rules.yml')} />}>
-      This server evaluates the rule files of Prometheus. Send one:
+      This server evaluates the rule files of Prometheus. Send one{sender.value?.user && ', with a token that has the scope admin as the password'}:
     </Blank>
   );
 }

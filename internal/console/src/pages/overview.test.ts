@@ -38,7 +38,7 @@ test('nodes that do not answer are known by their problems, or nobody knows them
     [away, nodes, '1 of 2 nodes answer.'],
     [[], [node('n1', '1s ago')], '1 of 1 node answers.'],
     [[], blind, 'Nobody knows which nodes answer.'],
-    [[problem('broken', 'metadata')], nodes, 'Nobody knows which nodes answer.'],
+    [[problem('broken', 'metadata'), ...away], blind, '1 of 2 nodes answer.'],
     [undefined, nodes, 'Nobody knows which nodes answer.'],
   ];
   for (const [problems, list, text] of want) assert.equal(answering(list, silent(problems, list)), text);

@@ -23,8 +23,7 @@ export function Overview() {
   // The first hours of this are those of the day before, which do not change.
   const before = useLive<Vitals>(ofCluster('admin/vitals'), { window: '27h' }, HOUR);
   if (!problems.data) return <Opening name="Overview" of={problems} what="the state of the cluster"><Copy text="quorate ctl status" /></Opening>;
-  const named = problems.fresh?.some(p => p.id === 'metadata'); // that problem says which nodes are missing
-  const answers = nodes.data && !named ? answering(nodes.data, silent(problems.fresh, nodes.data)) : '';
+  const answers = nodes.data ? answering(nodes.data, silent(problems.fresh, nodes.data)) : '';
   if (buckets.data && isEmpty(buckets.data) && !problems.data.length) return <Welcome nodes={answers} />;
   return (
     <>
@@ -44,6 +43,8 @@ export function verdict(problems: Problem[], cluster = true): { kind: Kind; text
   const count = (level: Problem['level']) => problems.filter(p => p.level === level).length;
   const broken = count('broken');
   const attention = count('attention');
+  const stuck = problems.find(p => p.id === 'leaderless');
+  if (stuck) return { kind: 'bad', text: `${stuck.what}: writes and queries fail there.` };
   if (broken) return { kind: 'bad', text: `${many(broken, 'thing does', 'things do')} not work.` };
   if (!cluster && !problems.length) return { kind: 'good', text: 'The cluster works, and you are within your limits.' };
   if (!cluster && attention) return { kind: 'warn', text: `${many(attention, 'thing needs', 'things need')} you.` };

@@ -68,15 +68,15 @@ function columns(shown: TenantUse[], open: Open): Column<TenantUse>[] {
     ...grown ? [{ head: 'Series since yesterday', number: true, cell: (t: TenantUse) => <Growth of={t} />, sort: (t: TenantUse) => t.series / (t.series_before || 1) }] : [],
     { head: 'Refused', number: true, cell: t => <Refused of={t} />, sort: t => t.refused_per_second },
     { head: 'Retention', number: true, cell: t => t.kept_for },
-    { head: 'Disk', number: true, cell: t => bytes(t.bytes), sort: t => t.bytes },
-    { head: 'More', cell: t => <Acts of={t} open={open} /> },
+    { head: 'In files', number: true, cell: t => bytes(t.bytes), sort: t => t.bytes },
+    { head: 'More', wide: true, cell: t => <Acts of={t} open={open} /> },
   ];
 }
 
 function Name({ of: t }: { of: TenantUse }) {
   return (
     <span class="named">
-      {t.exceeded ? <Icon kind="warn" label="Is refused samples" /> : t.state === 'active' && used(t) >= near && <Icon kind="warn" label="Near a limit" />}
+      {t.exceeded ? <Icon kind="warn" label="Over a limit" /> : t.state === 'active' && used(t) >= near && <Icon kind="warn" label="Near a limit" />}
       <b><bdi class="words">{t.name}</bdi></b>
       {t.state !== 'active' && <span class="tag">{t.state}</span>}
     </span>

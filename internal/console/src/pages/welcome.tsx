@@ -15,9 +15,16 @@ export function Welcome({ nodes }: { nodes: string }) {
           <p class="lead">{nodes} Nothing has been written yet.</p>
         </div>
       </div>
+      {sender.value?.user && (
+        <section>
+          <h2>Create a token for writing</h2>
+          <p class="lead">Put its secret into the file quorate-token.txt for Prometheus. Give it to curl as the password.</p>
+          <Copy text="quorate ctl tokens create prometheus --scopes=write --all-tenants" />
+        </section>
+      )}
       <section>
         <h2>Let a Prometheus write here</h2>
-        <p class="lead">Add this to its configuration and reload it. Its samples can be queried after the next scrape.{sender.value?.user && ' The file has a token with the scope write.'}</p>
+        <p class="lead">Add this to its configuration and reload it. Its samples can be queried after the next scrape.</p>
         <Copy text={remoteWrite(new URL('write', api))} />
       </section>
       <section>

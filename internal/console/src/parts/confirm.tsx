@@ -46,7 +46,7 @@ export function Confirm({ title, act, command, run, close, children }: Props) {
   };
   return (
     <dialog ref={dialog} aria-labelledby="confirm" onClose={close}>
-      <form onSubmit={submit}>
+      <form onSubmit={submit} onInput={() => setWarnings([])}>
         <h2 id="confirm">{title}</h2>
         <div ref={said} class="said">{children}</div>
         <p class="quiet small">The same in a terminal:</p>

@@ -13,7 +13,7 @@ export function Keys({ pages, close }: { pages: Page[]; close: () => void }) {
   return (
     <dialog ref={dialog} aria-labelledby="keys" onClose={close}>
       <form method="dialog">
-        <h2 id="keys">Keys</h2>
+        <h2 id="keys">Keyboard shortcuts</h2>
         <dl class="keys">{keys.map(([key, does]) => <div key={key}><dt><kbd>{key}</kbd></dt><dd>{does}</dd></div>)}</dl>
         <div class="row end"><button class="button">Close</button></div>
       </form>

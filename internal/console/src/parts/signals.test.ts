@@ -14,6 +14,6 @@ test('sums that lack a node say so, and are no measure for the next day', () => 
   const whole = hour(24, [1, 2, 3]);
   const restarted = { ...whole, partial_until: hour(26, []).start };
   const away = { ...whole, missing: ['n3'] };
-  assert.deepEqual([whole, restarted, away].map(lacking), ['', 'Before 02:00, the figures lack nodes that have started since.', 'The figures lack n3, also in the past.']);
+  assert.deepEqual([whole, restarted, away].map(lacking), ['', 'Before 02:00, the figures lack nodes that have started since.', 'These lines leave out what n3 measured.']);
   assert.deepEqual([restarted, away].map(earlier => dayBefore(hour(48, [9, 9, 9]), earlier).written), [[null, null, 3], [null, null, null]]);
 });

@@ -53,7 +53,7 @@ export function dayBefore(vitals: Vitals, earlier: Vitals): Vitals['series'] {
 /** lacking says what the values leave out, or nothing. */
 export function lacking({ missing = [], partial_until: until }: Vitals): string {
   const sentences = [];
-  if (missing.length) sentences.push(`The figures lack ${missing.join(', ')}, also in the past.`);
+  if (missing.length) sentences.push(`These lines leave out what ${missing.join(', ')} measured.`);
   if (until) sentences.push(`Before ${clock(Date.parse(until))}, the figures lack nodes that have started since.`);
   return sentences.join(' ');
 }

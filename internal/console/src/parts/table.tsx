@@ -67,7 +67,7 @@ function Order<T>({ columns, by, pick }: { columns: Column<T>[]; by: number; pic
           {columns.map(({ head, sort }, i) => sort && <option key={i} value={i}>{head}</option>)}
         </select>
       </label>
-      <button type="button" class="button" disabled={by < 0} onClick={() => pick(by)}>Turn round</button>
+      <button type="button" class="button" disabled={by < 0} onClick={() => pick(by)}>Reverse</button>
     </div>
   );
 }

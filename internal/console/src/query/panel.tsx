@@ -4,6 +4,7 @@ import { many, moment, SECOND, short, span } from '../format';
 import { Segments } from '../parts/controls';
 import { Blank, Failed, Notice } from '../parts/notice';
 import { Table } from '../parts/table';
+import { tenant, tenants } from '../tenant';
 import { type Asked, type State, useAnswer } from './ask';
 import { Chart } from './chart';
 import { type Choice, everything, shortKeyOf, shownOf } from './choice';
@@ -82,10 +83,11 @@ function Running({ since, cancel }: { since: number; cancel: () => void }) {
 
 function Said({ asked: { data } }: { asked: Asked }) {
   const { stats } = data;
+  const read = stats?.samples.totalQueryableSamples ?? 0;
   const series = data.resultType === 'matrix' || data.resultType === 'vector' ? many(data.result.length, 'series', 'series') : data.resultType;
   return (
     <span class="quiet small" role="status">
-      {series}{stats && `, ${span(stats.timings.execTotalTime * SECOND)}, read ${short(stats.samples.totalQueryableSamples)} samples`}
+      {series}{stats && `, ${span(stats.timings.execTotalTime * SECOND)}, read ${short(read)} ${read === 1 ? 'sample' : 'samples'}`}
       {stats?.sets && ` from ${many(stats.sets.read, 'set')} on ${many(stats.sets.nodes, 'node')}`}
     </span>
   );
@@ -120,6 +122,8 @@ function Answer({ panel, state: { asked, error, since }, change, choose, zoom }:
 }
 
 function Nothing() {
+  const unknown = tenants.value.length > 0 && tenant.value.split('|').find(name => !tenants.value.includes(name));
+  if (unknown) return <Blank title="No series">The tenant <b class="words">{unknown}</b> is not in the list of tenants. Is its name right?</Blank>;
   return <Blank title="No series">Nothing matches at this time. Is the name right, and were there samples?</Blank>;
 }
 

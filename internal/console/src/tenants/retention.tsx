@@ -17,7 +17,7 @@ export function RetentionDialog({ tenant, changed, close }: { tenant: TenantUse;
     <Confirm title={`Retention of ${tenant.name}`} act="Change the retention" command={ctlOfTenant('retention', tenant.name, retention || 'DURATION')} run={run} close={close}>
       <p>
         Its samples are kept for {tenant.kept_for} now. With a shorter time, older samples disappear from queries at once, and <b>for good</b> when their day is sealed or merged.
-        The policy {tenant.policy} says how long they are kept at most; 0s means as long as that.
+        Its policy, “{tenant.policy}”, says how long they are kept at most; 0s means as long as that.
       </p>
       <div class="fields">
         <label>

@@ -15,7 +15,7 @@ test('the nearest to a limit come first', () => {
     tenant('refused', { exceeded, series: 1 }),
   ];
   assert.deepEqual(nearestFirst(list).map(t => t.name), ['refused', 'fast', 'half', 'free', 'gone']);
-  assert.equal(sentence(list), '1 tenant is refused samples, and 1 more is near a limit.');
+  assert.equal(sentence(list), '1 tenant is over a limit, and 1 more is near one.');
   assert.equal(sentence(list.slice(0, 3)), 'No tenant is near a limit.');
   assert.equal(sentence([tenant('free', { limits: {} })]), 'No tenant has a limit of series or samples.');
   assert.equal(sentence([tenant('anonymous')], true), 'No limit is near.');

@@ -44,8 +44,8 @@ export function sentence(list: TenantUse[], alone = false): string {
   const limited = active.some(t => t.limits.series || t.limits.samples_per_second);
   if (alone) return refused ? 'Samples are refused over a limit.' : close ? 'A limit is near.' : limited ? 'No limit is near.' : 'There is no limit of series or samples.';
   const tenants = (n: number) => (n === 1 ? '1 tenant is' : `${n.toLocaleString('en-US')} tenants are`);
-  if (refused && close) return `${tenants(refused)} refused samples, and ${close.toLocaleString('en-US')} more ${close === 1 ? 'is' : 'are'} near a limit.`;
-  if (refused) return `${tenants(refused)} refused samples.`;
+  if (refused && close) return `${tenants(refused)} over a limit, and ${close.toLocaleString('en-US')} more ${close === 1 ? 'is' : 'are'} near one.`;
+  if (refused) return `${tenants(refused)} over a limit.`;
   if (close) return `${tenants(close)} near a limit.`;
   return limited ? 'No tenant is near a limit.' : 'No tenant has a limit of series or samples.';
 }
