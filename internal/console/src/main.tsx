@@ -4,4 +4,6 @@ import { Frame } from './frame';
 import './console.css';
 
 follow();
-render(<Frame />, document.getElementById('console')!);
+const root = document.getElementById('console')!;
+root.replaceChildren(); // the bar that is painted while this script loads
+render(<Frame />, root);

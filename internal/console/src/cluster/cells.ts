@@ -1,6 +1,6 @@
 // The sets of a cluster as cells of a grid: a column for each bucket, a row for each shard.
 // Where that would be too many, a cell stands for several sets and shows the worst of them.
-import { bytes, date, many, SECOND, short, span, whole } from '../format';
+import { bytes, many, SECOND, short, span, whole } from '../format';
 import { type Bucket, nodeOf, type ReplicaSet } from './answers';
 
 /** View is what the cells show. */
@@ -165,7 +165,7 @@ function worse(a: Cell | undefined, b: Cell): Cell {
 
 function cellOf(set: ReplicaSet, bucket: Bucket, ahead: boolean, late: boolean, silent: Set<string>): Cell {
   const nodes = set.members.map(nodeOf);
-  const behind = Math.max(0, ...Object.values(set.lag ?? {}));
+  const behind = set.lag ? Math.max(0, ...Object.values(set.lag)) : 0;
   return {
     set, others: [], late, nodes, level: 0,
     mark: differs(set) ? 'differs' : set.state === 'sealed' ? 'sealed' : ahead ? 'planned' : 'open',
@@ -188,5 +188,5 @@ export function describe(cell: Cell, silent: Set<string>, now: number): string {
   if (set.change) words.push(set.change);
   if (set.bytes) words.push(bytes(set.bytes));
   if (set.checked_at) words.push(`checked ${span(Math.max(0, now - Date.parse(set.checked_at)))} ago`);
-  return `Set ${set.set}, ${date(Date.parse(set.start))}, shard ${set.shard}: ${words.join(', ')}${others.length ? `; and ${short(others.length)} more` : ''}`;
+  return `Set ${set.set}, ${set.start.slice(0, 10)}, shard ${set.shard}: ${words.join(', ')}${others.length ? `; and ${short(others.length)} more` : ''}`;
 }

@@ -10,7 +10,7 @@ import type { Line, Metric } from './result';
 /** height is that of a row, and room that of the list, in px. Only visible rows are drawn. */
 const height = 29;
 const room = 304;
-const spare = 6;
+const spare = 2;
 
 /** searched is the number of series from which on the legend has a search. */
 const searched = 12;
