@@ -36,9 +36,12 @@ export function patience(path: string): number {
   return /^(search|status|label)/.test(path) ? 2 * MINUTE : 10 * SECOND; // the former read samples
 }
 
+/** Parser reads JSON, and throws if it is none. */
+type Parser = (text: string) => unknown;
+
 /** call asks an endpoint below api/v1/. */
-export function call<T>(path: string, query: Record<string, string> = {}, signal?: AbortSignal): Promise<Answer<T>> {
-  return ask(path, query, read<T>, signal);
+export function call<T>(path: string, query: Record<string, string> = {}, signal?: AbortSignal, parse?: Parser): Promise<Answer<T>> {
+  return ask(path, query, response => read<T>(response, parse), signal);
 }
 
 function ask<A>(path: string, query: Record<string, string>, reader: (response: Response) => Promise<A>, signal?: AbortSignal): Promise<A> {
@@ -67,11 +70,11 @@ async function reach<A>(path: string, init: RequestInit, reader: (response: Resp
 }
 
 /** read returns the data of an answer, and throws a Refusal if it has none. */
-export async function read<T>(response: Response): Promise<Answer<T>> {
+export async function read<T>(response: Response, parse: Parser = JSON.parse): Promise<Answer<T>> {
   const text = await response.text();
   let body: { status?: string; data?: T; error?: string; errorType?: string; warnings?: string[]; infos?: string[] };
   try {
-    body = JSON.parse(text);
+    body = parse(text) as typeof body;
   } catch {
     const plain = response.headers.get('Content-Type')?.startsWith('text/plain') ? text.trim() : '';
     throw new Refusal(response.status, 'unreadable', plain || `The answer is not JSON (status ${response.status}).`);

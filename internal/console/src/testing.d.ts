@@ -8,6 +8,7 @@ declare module 'node:assert/strict' {
     equal(actual: unknown, expected: unknown, message?: string): void;
     deepEqual(actual: unknown, expected: unknown, message?: string): void;
     rejects(promise: Promise<unknown>, expected: (error: Error) => boolean): Promise<void>;
+    throws(run: () => unknown, expected: SyntaxErrorConstructor): void;
   };
   export default assert;
 }

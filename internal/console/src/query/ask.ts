@@ -3,6 +3,7 @@ import { type Answer, call, Refusal } from '../api';
 import { SECOND } from '../format';
 import { now } from '../now';
 import { tenant } from '../tenant';
+import { parseMatrix } from './matrix';
 import { addNewest, type Result } from './result';
 import { type Panel, questionOf, stepsOf, timesOf, type View } from './view';
 
@@ -60,7 +61,7 @@ async function send(panel: Panel, view: View, signal: AbortSignal): Promise<Answ
   if (panel.table) return { ...await instant(), times: [at] };
   const steps = stepsOf(view, at);
   const { start, end, step } = steps;
-  const range = call<Result>('query_range', { ...query, start: String(start / SECOND), end: String(end / SECOND), step: String(step / SECOND) }, signal);
+  const range = call<Result>('query_range', { ...query, start: String(start / SECOND), end: String(end / SECOND), step: String(step / SECOND) }, signal, parseMatrix);
   let [answer, newest] = await Promise.all([range, steps.newest ? instant() : undefined]);
   if (!newest && !answer.data.result.length && at > end) { // the first samples may be younger than the last step
     newest = await instant();

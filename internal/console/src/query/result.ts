@@ -8,6 +8,8 @@ export interface Series {
   metric: Metric;
   value?: Point;
   values?: Point[];
+  /** samples are the values of a range query, as parseMatrix has them. */
+  samples?: number[];
   histogram?: [number, Histogram];
   histograms?: [number, Histogram][];
 }
@@ -49,14 +51,14 @@ export function addNewest(all: Result, { resultType, result, stats }: Result): v
   for (const { metric, value, histogram } of newest) {
     let one = known.get(keyOf(metric));
     if (!one) series.push(one = { metric });
-    if (value) (one.values ??= []).push(value);
+    if (value) (one.samples ??= []).push(value[0], parseValue(value[1]));
     if (histogram) (one.histograms ??= []).push(histogram);
   }
 }
 
 /** linesOf returns the series of a graph by their mean, the largest first. Times are in ms. */
 export function linesOf(result: Series[], times: number[]): Line[] {
-  return result.filter(s => s.values).map(s => lineOf(s, times)).sort((a, b) => b.mean - a.mean || 0);
+  return result.filter(s => s.samples).map(s => lineOf(s, times)).sort((a, b) => b.mean - a.mean || 0);
 }
 
 function lineOf(series: Series, times: number[]): Line {
@@ -68,13 +70,12 @@ function lineOf(series: Series, times: number[]): Line {
   let known = 0;
   let largest = -Infinity;
   let smallest = Infinity;
-  const points = series.values!;
-  for (let at = 0; at < points.length; at++) {
-    const point = points[at]!;
-    const time = Math.round(point[0] * 1000);
+  const samples = series.samples!;
+  for (let at = 0; at < samples.length; at += 2) {
+    const time = Math.round(samples[at]! * 1000);
     while (times[values.length]! < time) values.push(null);
     if (times[values.length] !== time) continue;
-    last = parseValue(point[1]);
+    last = samples[at + 1]!;
     until = values.length;
     const value = Number.isFinite(last) ? last : null;
     values.push(value);
