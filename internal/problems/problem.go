@@ -79,9 +79,9 @@ type Picture struct {
 	Beats map[quorate.NodeID]metasvc.Heartbeat
 	// Reports are what nodes say about themselves.
 	Reports map[quorate.NodeID]Report
-	// Damaged is the field of that name in the last report of each node, however old.
+	// Damaged has the damaged files of each node, as of its last report, however old that is.
 	Damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
-	// Leaderless is the result of the function Leaderless.
+	// Leaderless has since when open sets have had no leader. The function Leaderless computes it.
 	Leaderless map[quorate.ReplicaSetID]time.Time
 	// Tenants are those that have limits.
 	Tenants []Tenant
