@@ -35,6 +35,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 6, Entry: 1, Shard: 3}
 	case 4:
 		return Versions{Metadata: 7, Entry: 1, Shard: 3}
+	case 5:
+		return Versions{Metadata: 8, Entry: 2, Shard: 3}
 	}
 	return nextVersions
 }

@@ -4,6 +4,6 @@ package quorate
 
 // NewestFormat is the format after the newest. It differs from it by its versions alone:
 // tests upgrade clusters to it.
-const NewestFormat Format = 5
+const NewestFormat Format = 6
 
-var nextVersions = Versions{Metadata: 8, Entry: 2, Shard: 4}
+var nextVersions = Versions{Metadata: 9, Entry: 3, Shard: 4}

@@ -155,7 +155,7 @@ func TestEntryDecodeRefuses(t *testing.T) {
 	}{
 		"nothing":                            {nil, ErrCorrupt},
 		"another magic":                      {seal([5]byte{'Q', 'F', 1, 1, 0}, 0), ErrCorrupt},
-		"a newer version":                    {seal([5]byte{'Q', 'E', 2, 1, 0}, 0), ErrUnknownVersion},
+		"a newer version":                    {seal([5]byte{'Q', 'E', 200, 1, 0}, 0), ErrUnknownVersion},
 		"kind 0":                             {seal([5]byte{'Q', 'E', 1, 0, 0}, 0), ErrUnknownKind},
 		"a newer kind":                       {seal([5]byte{'Q', 'E', 1, 7, 0}, 0), ErrUnknownKind},
 		"unknown flags":                      {seal([5]byte{'Q', 'E', 1, 1, 2}, 0), ErrCorrupt},
