@@ -28,7 +28,7 @@ func clusterSettings(c *Config) []setting {
 			textValue{&p.CAFile, "path", "a PEM file, or empty", anyText}},
 		{"cluster.join", "The `peer` addresses of other nodes, separated by commas. This node's own may be among them, and a name may stand for several nodes. A node uses them to find its cluster at the first start, and again if all nodes have new addresses. Empty founds a cluster of one node, which others can join.",
 			list{textValue{&m.Join, "addresses", "`host:port,host:port,…`, or empty", checkAddresses}}},
-		{"cluster.expect", "The number of nodes, including this one, that must see each other before they found a cluster. All need the same `cluster.join`. It must be more than half of the nodes that `cluster.join` names, counting all nodes behind one name. 0 joins an existing cluster.",
+		{"cluster.expect", "The number of nodes, including this one, that must see each other before they found a cluster. All need the same `cluster.join`. To found a cluster, it must be more than half of the nodes that `cluster.join` names, counting all nodes behind one name. A node that finds an existing cluster joins it, whatever the number. 0 never founds one.",
 			countValue{&m.Expect, 0, 9}},
 		{"cluster.zone", "The failure domain of the node (rack, availability zone). The replicas of a set are spread over as many zones as possible.",
 			textValue{&m.Zone, "name", "up to 63 letters, digits, `-`, `_` and `.`, or empty", checkZone}},

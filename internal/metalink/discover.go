@@ -36,8 +36,8 @@ type DiscoverConfig struct {
 	// nodes. Nil uses each address as it is.
 	Lookup func(ctx context.Context, address string) []string
 	// Expect is the number of nodes, including this one, that must be waiting for a
-	// cluster before one is founded. It must be more than half of the nodes that
-	// Addresses names. 0 means that this node founds no cluster, unless Addresses
+	// cluster before one is founded. Founding also needs it to be more than half of the
+	// nodes that Addresses names; joining does not. 0 means that this node founds no cluster, unless Addresses
 	// is empty too.
 	Expect int
 	// Every is the interval at which the addresses are asked. Zero means 250 ms.
@@ -62,9 +62,13 @@ type Decision struct {
 // until enough nodes without state have promised to wait for this node's cluster.
 // In the second case, this node has the smallest name of all that it sees.
 //
+// Expect must be a majority of all nodes at the addresses, including the silent ones.
+// So nodes that are added to a cluster with its old settings wait for it while it is
+// unreachable, however many they are.
+//
 // It returns an error when ctx ends, or when the answers or settings must be wrong:
-// Expect is no majority, two nodes have the same name, or there are two clusters.
-// The latter errors are of kind Invalid.
+// all nodes answer without a cluster and Expect is no majority, two nodes have the
+// same name, or there are two clusters. The latter errors are of kind Invalid.
 func Discover(ctx context.Context, cfg DiscoverConfig) (Decision, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -80,14 +84,12 @@ func Discover(ctx context.Context, cfg DiscoverConfig) (Decision, error) {
 			return Decision{Found: found}, err
 		}
 	}
-	if n := len(cfg.Addresses); cfg.Expect > 0 && 2*cfg.Expect <= n {
-		return Decision{}, notMajority(cfg.Expect, n)
-	}
+	most := make([]int, len(cfg.Addresses))
 	tick := time.NewTicker(cfg.Every)
 	defer tick.Stop()
 	said := time.Now().Add(cfg.Every - sayEvery)
 	for {
-		round := ask(ctx, cfg)
+		round := ask(ctx, cfg, most)
 		// If ctx has ended, a missing answer does not mean that a node is gone.
 		if ctx.Err() == nil {
 			decision, done, err := round.decide(cfg)
@@ -98,6 +100,9 @@ func Discover(ctx context.Context, cfg DiscoverConfig) (Decision, error) {
 		if now := time.Now(); now.Sub(said) >= sayEvery {
 			said = now
 			cfg.Logger.Info("waiting for a cluster", "expect", cfg.Expect, "seen", round.names(), "promised_to", cfg.Greeter.promise().Name, "errors", errors.Join(round.errs...))
+			if cfg.Expect > 0 && 2*cfg.Expect <= round.nodes {
+				cfg.Logger.Warn("this node only joins an existing cluster: cluster.expect is not more than half of the nodes that cluster.join has named since the start", "expect", cfg.Expect, "nodes", round.nodes)
+			}
 		}
 		select {
 		case <-tick.C:
@@ -117,15 +122,17 @@ type round struct {
 	self quorate.NodeID
 	// selfSeen is true if one of the addresses is this node's own.
 	selfSeen bool
-	// nodes is the number of nodes at the addresses.
+	// nodes is the number of nodes that the addresses stand for, including this one.
 	nodes  int
 	hellos []Hello // from other nodes, one per node
 	at     map[quorate.NodeID]string
 	errs   []error
 }
 
-// ask asks all addresses in parallel.
-func ask(ctx context.Context, cfg DiscoverConfig) round {
+// ask asks all addresses in parallel. It updates most, the largest number of nodes that
+// each address has stood for. A node counts even after DNS has dropped it, because it may
+// belong to a cluster and be restarting.
+func ask(ctx context.Context, cfg DiscoverConfig, most []int) round {
 	r := round{self: cfg.Greeter.cfg.Self, at: make(map[quorate.NodeID]string)}
 	promise := cfg.Greeter.promise()
 	seeks := cfg.Expect > 0 && !cfg.Greeter.cfg.State && (promise == quorate.NodeID{} || promise == r.self)
@@ -135,13 +142,28 @@ func ask(ctx context.Context, cfg DiscoverConfig) round {
 		group.Go(func() { answers[i] = greetAll(ctx, cfg, address, seeks) })
 	}
 	group.Wait()
-	for _, a := range answers {
-		r.nodes += nodesBehind(a)
+	for i, a := range answers {
+		most[i] = max(most[i], nodesBehind(a))
+		r.nodes += most[i] - r.counted(a)
 		for _, one := range a {
 			r.add(one)
 		}
 	}
+	if !r.selfSeen {
+		r.nodes++
+	}
 	return r
+}
+
+// counted returns how many of the answering nodes have answered at an earlier address.
+func (r *round) counted(answers []answered) int {
+	again := make(map[quorate.NodeID]bool)
+	for _, a := range answers {
+		if _, seen := r.at[a.hello.Node]; a.err == nil && (seen || r.selfSeen && a.hello.Node == r.self) {
+			again[a.hello.Node] = true
+		}
+	}
+	return len(again)
 }
 
 func (r *round) add(a answered) {
@@ -239,6 +261,12 @@ func (r *round) decide(cfg DiscoverConfig) (d Decision, done bool, err error) {
 	if cfg.Expect == 0 || cfg.Greeter.cfg.State {
 		return Decision{}, false, nil
 	}
+	if 2*cfg.Expect <= r.nodes {
+		if len(r.errs) == 0 && len(r.hellos)+1 == r.nodes {
+			return Decision{}, false, notMajority(cfg.Expect, r.nodes)
+		}
+		return Decision{}, false, nil // a silent node may belong to a cluster
+	}
 	promised := 1
 	for _, h := range r.hellos {
 		switch {
@@ -251,13 +279,6 @@ func (r *round) decide(cfg DiscoverConfig) (d Decision, done bool, err error) {
 	}
 	if promised < cfg.Expect {
 		return Decision{}, false, nil
-	}
-	nodes := r.nodes
-	if !r.selfSeen {
-		nodes++
-	}
-	if 2*cfg.Expect <= nodes {
-		return Decision{}, false, notMajority(cfg.Expect, nodes)
 	}
 	found, err := cfg.Greeter.found()
 	return Decision{Found: found}, found, err

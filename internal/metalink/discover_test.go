@@ -309,6 +309,100 @@ func TestProtocol16ANodeWithStateFoundsNothing(t *testing.T) {
 	})
 }
 
+// waitingNodes adds nodes without a cluster that answer and promise.
+func waitingNodes(net *network, names ...string) {
+	for _, name := range names {
+		fresh(net, nodeID(name), 0)
+	}
+}
+
+// behindNames has a node find the others by names that resolve differently over time.
+func (f *founder) behindNames(resolve func(name string) []string, names ...string) {
+	f.config.Addresses = names
+	f.config.Lookup = func(_ context.Context, name string) (addresses []string) {
+		for _, node := range resolve(name) {
+			addresses = append(addresses, address(node))
+		}
+		return addresses
+	}
+}
+
+func TestProtocol16AddedNodesWaitForTheirUnreachableCluster(t *testing.T) {
+	all := []string{"n1", "n2", "n3", "n4", "n5", "n6"}
+	for name, configure := range map[string]func(f *founder, away func() bool){
+		"a list": func(f *founder, _ func() bool) {
+			f.behindNames(func(name string) []string { return []string{name} }, all...)
+		},
+		"one name": func(f *founder, _ func() bool) { f.behindOneName(all...) },
+		"one name that drops the old nodes": func(f *founder, away func() bool) {
+			began := time.Now()
+			f.behindNames(func(string) []string {
+				if away() && time.Since(began) > 0 {
+					return all[3:]
+				}
+				return all
+			}, "all")
+		},
+		"the founders, and a name that never had them": func(f *founder, _ func() bool) {
+			f.behindNames(func(name string) []string {
+				if name == "all" {
+					return all[3:]
+				}
+				return []string{name}
+			}, "n1", "n2", "n3", "all")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				net := newNetwork()
+				back := time.Now().Add(time.Minute)
+				var group sync.WaitGroup
+				var added []*founder
+				for _, name := range all[3:] {
+					f := fresh(net, nodeID(name), 3)
+					configure(f, func() bool { return time.Now().Before(back) })
+					added = append(added, f)
+				}
+				for _, f := range added {
+					group.Go(func() {
+						if _, founded, err := f.decide(t.Context(), 0); founded || err != nil {
+							t.Errorf("%s: founded a cluster: %v; error: %v", f.self.Name, founded, err)
+						}
+					})
+				}
+				pass(time.Minute)
+				old := fresh(net, nodeID("n1"), 3)
+				old.found()
+				group.Wait()
+				for _, f := range added {
+					if f.Cluster() != old.Cluster() {
+						t.Errorf("%s is in cluster %s, want %s", f.self.Name, f.Cluster(), old.Cluster())
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestANodeBehindTwoNamesCountsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNetwork()
+		waitingNodes(net, "n2", "n3")
+		n1 := fresh(net, nodeID("n1"), 3)
+		n1.behindNames(func(name string) []string {
+			if name == "all" {
+				return []string{"n1", "n2", "n3"}
+			}
+			return []string{name}
+		}, "n1", "n2", "n3", "all")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if d, err := Discover(ctx, n1.config); err != nil || !d.Found {
+			t.Errorf("got %+v, %v", d, err)
+		}
+	})
+}
+
 func TestSettingsThatCannotBe(t *testing.T) {
 	for _, test := range []struct {
 		name  string
@@ -316,14 +410,15 @@ func TestSettingsThatCannotBe(t *testing.T) {
 		setUp func(net *network) *founder
 	}{
 		{"half of the list is no majority", "at least 3", func(net *network) *founder {
+			waitingNodes(net, "n2", "n3", "n4")
 			return fresh(net, nodeID("n1"), 2, "n1", "n2", "n3", "n4")
 		}},
 		{"half of the list, this node added", "at least 3", func(net *network) *founder {
-			fresh(net, nodeID("n2"), 2, "n1", "n3", "n4").greeter.promised = nodeID("n1")
+			waitingNodes(net, "n2", "n3", "n4")
 			return fresh(net, nodeID("n1"), 2, "n2", "n3", "n4")
 		}},
 		{"half of those behind a name", "at least 3", func(net *network) *founder {
-			fresh(net, nodeID("n2"), 2).greeter.promised = nodeID("n1")
+			waitingNodes(net, "n2", "n3", "n4")
 			return fresh(net, nodeID("n1"), 2).behindOneName("n1", "n2", "n3", "n4")
 		}},
 		{"another node of this one's name", "n1/0100", func(net *network) *founder {
