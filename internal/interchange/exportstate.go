@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/volume"
 )
 
 const (
@@ -86,7 +87,7 @@ func openExportState(dir string, want *exportState) (*exportState, error) {
 // file, or an empty string. A temporary state file that a crash left behind counts as
 // the state file.
 func besideExportState(dir string) (string, error) {
-	entries, err := os.ReadDir(dir)
+	entries, err := volume.ReadDir(dir)
 	if err != nil {
 		return "", err
 	}

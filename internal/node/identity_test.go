@@ -84,6 +84,32 @@ func TestAnInterruptedMintIsMintedAgain(t *testing.T) {
 	}
 }
 
+func TestWhatAVolumeBringsIsNotForeign(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"lost+found", ".snapshot/hourly/raft"} {
+		if err := os.MkdirAll(filepath.Join(dir, name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := openIdentity(dir, "node-1"); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestProtocol16AForeignDirectoryKeepsItsFiles(t *testing.T) {
+	dir := t.TempDir()
+	theirs := filepath.Join(dir, "report.tmp")
+	if err := os.WriteFile(theirs, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := openIdentity(dir, "node-1"); err == nil || !strings.Contains(err.Error(), "report.tmp") {
+		t.Errorf("got %v", err)
+	}
+	if _, err := os.Stat(theirs); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestTheDataDirectoryHasOneOwner(t *testing.T) {
 	dir := t.TempDir()
 	lock, _, err := openDir(dir, "node-1")

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/lifecycle"
 	"github.com/quorate/quorate/internal/metalink"
 	"github.com/quorate/quorate/internal/tenants"
+	"github.com/quorate/quorate/internal/volume"
 	"github.com/quorate/quorate/internal/waiting"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -224,7 +225,7 @@ func (n *Node) formMeta(ctx context.Context) error {
 		return nil // it joined, and its directory was made from a seed
 	}
 	for _, trace := range []string{lifecycle.SetsDir, lifecycle.TrashDir, metaDirName} {
-		switch entries, err := os.ReadDir(filepath.Join(n.settings.DataDir, trace)); {
+		switch entries, err := volume.ReadDir(filepath.Join(n.settings.DataDir, trace)); {
 		case errors.Is(err, os.ErrNotExist):
 		case err != nil:
 			return err

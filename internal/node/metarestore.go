@@ -11,7 +11,9 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/durable"
+	idfile "github.com/quorate/quorate/internal/identity"
 	"github.com/quorate/quorate/internal/lifecycle"
+	"github.com/quorate/quorate/internal/volume"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -41,16 +43,12 @@ func DumpMeta(ctx context.Context, dir string) (*metasvc.Dump, MetaSource, error
 
 // openStopped locks a data directory that was used before.
 func openStopped(dir string) (*dirLock, identity, error) {
-	data, err := os.ReadFile(filepath.Join(dir, identityName))
-	if err != nil {
-		return nil, identity{}, fmt.Errorf("data directory %s: %w", dir, err)
-	}
-	id, err := decodeIdentity(data)
+	id, _, err := idfile.Read(dir)
 	if err != nil {
 		return nil, identity{}, fmt.Errorf("identity file of %s: %w", dir, err)
 	}
 	lock, err := lockDir(dir)
-	return lock, id, err
+	return lock, identity(id), err
 }
 
 func newestMeta(ctx context.Context, dir string, id identity) (newest *metasvc.Dump, source MetaSource, err error) {
@@ -247,7 +245,7 @@ func checkUnused(dir string, id identity) error {
 		return nil
 	}
 	for _, name := range []string{lifecycle.SetsDir, lifecycle.TrashDir, metaDirName} {
-		switch entries, err := os.ReadDir(filepath.Join(dir, name)); {
+		switch entries, err := volume.ReadDir(filepath.Join(dir, name)); {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
 			return err

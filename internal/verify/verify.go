@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/identity"
+	"github.com/quorate/quorate/internal/volume"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -32,7 +34,7 @@ const (
 	remedySealed   = "restore the file from a backup, or copy it from another node: its name is the hash of its content"
 	remedyMeta     = "the server does not start without its metadata; restore the whole data directory from a backup"
 	remedyVersion  = "a newer version of quorate wrote this; use that one"
-	remedyIdentity = "restore the file from a backup; it never changes, so any backup will do"
+	remedyIdentity = "restore the file from this node's newest backup, or replace the node: start it on an empty directory"
 	remedyGone     = "restore its directories below raft/ and sets/ from a backup"
 )
 
@@ -55,7 +57,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 type check struct {
 	cfg      Config
 	report   Report
-	identity identity // zero if it cannot be read
+	identity identity.Identity // zero if it cannot be read
 	records  records
 	// canonical are the replicas that have their canonical block, intact or not: the
 	// recorded one, or any if none is recorded.
@@ -110,13 +112,13 @@ func (c *check) problem(f Finding) { c.report.Problems = append(c.report.Problem
 func (c *check) note(f Finding)    { c.report.Notes = append(c.report.Notes, f) }
 
 func (c *check) readIdentity() {
-	id, err := readIdentity(c.cfg.Dir)
+	id, _, err := identity.Read(c.cfg.Dir)
 	if err != nil {
-		c.problem(Finding{File: identityName, Offset: -1, What: err.Error(), Remedy: remedyIdentity})
+		c.problem(Finding{File: identity.FileName, Offset: -1, What: err.Error(), Remedy: remedyIdentity})
 		return
 	}
 	c.identity = id
-	c.report.Cluster, c.report.Node = id.cluster.String(), id.node.String()
+	c.report.Cluster, c.report.Node = id.Cluster.String(), id.Node.String()
 }
 
 // list finds the directories of replicas. The metadata group's come first.
@@ -253,24 +255,24 @@ func (*check) finding(f found, p raftset.Finding, remedy string) Finding {
 
 // owner compares the identity with the records of the metadata group.
 func (c *check) owner() {
-	if c.identity == (identity{}) {
+	if c.identity == (identity.Identity{}) {
 		return
 	}
 	what := ""
 	switch known := c.records; {
-	case known.cluster != nil && known.cluster.ID != c.identity.cluster:
-		what = fmt.Sprintf("it names cluster %s, but the metadata belongs to %s", c.identity.cluster, known.cluster.ID)
-	case len(known.nodes) > 0 && !slices.Contains(known.nodes, c.identity.node):
-		what = fmt.Sprintf("it names node %s, which is not in the metadata", c.identity.node)
+	case known.cluster != nil && known.cluster.ID != c.identity.Cluster:
+		what = fmt.Sprintf("it names cluster %s, but the metadata belongs to %s", c.identity.Cluster, known.cluster.ID)
+	case len(known.nodes) > 0 && !slices.Contains(known.nodes, c.identity.Node):
+		what = fmt.Sprintf("it names node %s, which is not in the metadata", c.identity.Node)
 	default:
 		return
 	}
-	c.problem(Finding{File: identityName, Offset: -1, What: what, Remedy: remedyIdentity})
+	c.problem(Finding{File: identity.FileName, Offset: -1, What: what, Remedy: remedyIdentity})
 }
 
 // missing reports replicas that are recorded for this node but missing.
 func (c *check) missing(replicas []found) {
-	if c.identity == (identity{}) {
+	if c.identity == (identity.Identity{}) {
 		return
 	}
 	live, aside := map[replicaKey]bool{}, map[replicaKey]bool{}
@@ -282,7 +284,7 @@ func (c *check) missing(replicas []found) {
 		for _, m := range set.Members {
 			key := replicaKey{set.ID, m.Replica}
 			switch {
-			case m.Node != c.identity.node || !mustBeHere(set, m.Replica):
+			case m.Node != c.identity.Node || !mustBeHere(set, m.Replica):
 			case set.State == metasvc.ReplicaSetSealed && set.Sealed != nil:
 				c.missingBlock(set, key)
 			case live[key]:
@@ -348,7 +350,10 @@ func (c *check) advance(f found) {
 
 // directoryBytes returns the total size of the files that are checked.
 func directoryBytes(dir string) (n int64, err error) {
-	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if path != dir && d.IsDir() && volume.Owns(d.Name()) {
+			return fs.SkipDir
+		}
 		if err != nil || d.IsDir() {
 			if d != nil && (d.Name() == trashName || d.Name() == metaName) {
 				return fs.SkipDir

@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/identity"
 	"github.com/quorate/quorate/internal/node"
 	"github.com/quorate/quorate/internal/testwait"
 	"github.com/quorate/quorate/metasvc"
@@ -404,7 +405,7 @@ func TestASealedReplicaWithoutItsBlock(t *testing.T) {
 				Members: []metasvc.Member{{Node: here, Replica: 5}}, Reports: c.reports,
 			}
 			run := &check{
-				identity: identity{node: here}, sound: map[replicaKey]bool{key: c.sound}, canonical: map[replicaKey]bool{},
+				identity: identity.Identity{Node: here}, sound: map[replicaKey]bool{key: c.sound}, canonical: map[replicaKey]bool{},
 				records: records{sets: map[quorate.ReplicaSetID]*metasvc.ReplicaSet{5: set}},
 			}
 			run.missing([]found{{key: key, raft: "5-5", sets: "5-5"}})
@@ -444,17 +445,6 @@ func TestWhatIsNotTheServersIsNoted(t *testing.T) {
 		t.Errorf("problems %v, notes %v", report.Problems, report.Notes)
 	}
 }
-
-func FuzzIdentity(f *testing.F) {
-	f.Add([]byte(`{"version":1,"cluster_id":"571593a1bb04e1106ab68f6ef1f8675c","name":"node-1","incarnation":"8547333e6a92ba734077eab5cf11cec1"}`))
-	f.Add([]byte(`{"version":2}`))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		if id, err := decodeIdentity(data); err == nil && id.node.Name == "" {
-			t.Errorf("%q has no name", data)
-		}
-	})
-}
-
 func tree(t *testing.T, dir string) (all []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
