@@ -185,6 +185,7 @@ func (w *batchWriter) judge() wire.BatchStatus {
 		return wire.BatchStaleRoute
 	}
 	tn := w.st.table.byID[b.Tenant]
+	var check wire.RefCheck
 	for _, rows := range [3][]wire.RowSeries{b.Series, b.HistogramSeries, b.ExemplarSeries} {
 		for _, row := range rows {
 			if _, ok := row.Definition(); ok {
@@ -194,7 +195,11 @@ func (w *batchWriter) judge() wire.BatchStatus {
 			if ref >= w.st.table.next || tn == nil || w.st.table.tenantOf(ref) != tn.index {
 				return wire.BatchUnknownRef
 			}
+			check += w.st.table.row(ref).check
 		}
+	}
+	if b.Checked && check != b.Check {
+		return wire.BatchUnknownRef
 	}
 	return wire.BatchApplied
 }

@@ -260,7 +260,7 @@ func TestProtocol22EntriesThatStopTheReplica(t *testing.T) {
 	var enc wire.Encoder
 	good := oneFloat(1, 1).Append(nil)
 	newer := enc.Append(nil, wire.KindWrite, good)
-	newer[2]++ // its version
+	newer[2] = quorate.NewestFormat.Versions().Entry + 1
 	newer = newer[:len(newer)-4]
 	newer = binary.LittleEndian.AppendUint32(newer, crc32.Checksum(newer, crc32.MakeTable(crc32.Castagnoli)))
 	for says, data := range map[string][]byte{

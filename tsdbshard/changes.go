@@ -12,6 +12,8 @@ import (
 // changes records, for each slice of a set's time, the index of the last entry that
 // changed samples in it since the state was loaded.
 type changes struct {
+	origin *origin
+
 	start int64 // ms
 	width uint64
 	last  []uint64 // by slice; nil while nothing has changed
@@ -21,12 +23,16 @@ type changes struct {
 	from, to int64
 }
 
+// origin identifies one loaded state by its address. An index alone does not identify
+// samples: a replica that replaces a diverged one reaches the same indexes.
+type origin struct{ _ byte }
+
 // The slices are short, one minute of a day, so that little is evaluated again after
 // each scrape.
 const changeSlices = 1440
 
 func newChanges(r quorate.TimeRange) changes {
-	return changes{start: r.Start, width: uint64(r.End-r.Start)/changeSlices + 1} // the whole int64 range fits into a uint64
+	return changes{origin: new(origin), start: r.Start, width: uint64(r.End-r.Start)/changeSlices + 1} // the whole int64 range fits into a uint64
 }
 
 // slice returns the number of a time's slice. The first and the last slice include the
@@ -90,19 +96,21 @@ func (c *changes) after(index uint64) (times []quorate.TimeRange) {
 // SampleState identifies a state of a tenant's samples in a set. Equal states have
 // equal samples.
 type SampleState struct {
-	sealed bool
-	number uint64 // the applied index, or a hash of the IDs of the deletions since the seal
+	origin *origin // nil for a sealed set
+	number uint64  // the applied index, or a hash of the IDs of the deletions since the seal
 }
 
 // SampleState returns the state of the view's samples.
-func (v *View) SampleState(quorate.TenantID) SampleState { return SampleState{number: v.applied} }
+func (v *View) SampleState(quorate.TenantID) SampleState {
+	return SampleState{origin: v.st.changes.origin, number: v.applied}
+}
 
 // ChangedSince lists, in order, the time ranges in which the view's samples may differ
 // from those of another state.
 func (v *View) ChangedSince(_ quorate.TenantID, other SampleState) []quorate.TimeRange {
 	v.shard.mu.RLock()
 	defer v.shard.mu.RUnlock()
-	if other.sealed || other.number > v.st.applied || other.number < v.st.loadedIndex {
+	if other.origin != v.st.changes.origin {
 		return anyTime // the changes since then are not recorded
 	}
 	return v.st.changes.after(min(other.number, v.applied))
@@ -119,7 +127,7 @@ func (v *SealedView) Set() quorate.ReplicaSetID { return v.sealed.cfg.Set }
 // SampleState returns the state of the view's samples. Only deletions change the
 // samples of a sealed set.
 func (v *SealedView) SampleState(tenant quorate.TenantID) SampleState {
-	s := SampleState{sealed: true}
+	var s SampleState
 	if mask := v.masks.of(tenant); mask != nil {
 		var ids []byte
 		for i := range mask.deletions {

@@ -37,13 +37,14 @@ type newestSample struct {
 	kind  valueKind
 }
 
-// tableRow is the table's data of a series: its newest sample, its tenant, and the
-// position of its labels. Apply reads all of it for each sample.
+// tableRow is the table's data of a series: its newest sample, its tenant, its term in
+// check values, and the position of its labels. Apply reads all of it for each sample.
 type tableRow struct {
 	time   int64
 	bits   uint64
-	labels slabPos // uvarint tenant, uvarint count, uvarint label numbers; never changes
-	flags  uint32  // tenant << rowTenantShift | rowStarted | kind
+	check  wire.RefCheck // never changes
+	labels slabPos       // uvarint tenant, uvarint count, uvarint label numbers; never changes
+	flags  uint32        // tenant << rowTenantShift | rowStarted | kind
 }
 
 const (
@@ -227,7 +228,8 @@ func (t *table) define(tn *tenant, canonical []byte) (ref uint32, isNew bool, er
 	if int(ref>>pageBits) == len(t.rows) {
 		t.rows = append(t.rows, new([pageRows]tableRow))
 	}
-	*t.row(ref) = tableRow{labels: at, flags: tn.index << rowTenantShift}
+	check := wire.RefCheckOf(wire.SeriesRef(ref), wire.ShardHash(tn.id, canonical))
+	*t.row(ref) = tableRow{check: check, labels: at, flags: tn.index << rowTenantShift}
 	t.index.insert(hash, ref)
 	tn.series.append(&t.slab, ref)
 	t.next++

@@ -59,7 +59,7 @@ func (q *request) round(ctx context.Context) (err error) {
 		return err
 	}
 	if q.rounds++; q.rounds == 1 {
-		q.rollover = rolloverOf(&q.tenant, q.m, q.now)
+		q.rollover = rolloverOf(&q.tenant, q.m, &q.router.numbers, q.now)
 		q.placeTurn()
 	} else {
 		q.router.metrics.retries.Inc()
@@ -315,24 +315,24 @@ func (q *request) learn(p *part) {
 	}
 	q.cache.update(keys, func(i int, r *cachedRoute) {
 		r.hash = q.routes[p.defined[i]].hash
-		r.learn(p.set, p.result.Defined[i], q.rollover.keep(r.hash))
+		r.learn(p.number, p.result.Defined[i], q.rollover.keep(r.hash))
 	})
 }
 
-// forget drops the refs that a set refused, so that the labels are sent instead.
+// forget drops all refs of a set that has refused one, so that labels are sent instead.
+// A set refuses a ref only if it has lost log entries, and then no ref of it can be
+// trusted (PROTOCOL 20).
 func (q *request) forget(p *part) {
-	var keys []wire.SeriesKey
-	for _, rows := range p.rows {
+	byRef := 0
+	for _, rows := range [...][]wire.RowSeries{p.batch.Series, p.batch.HistogramSeries, p.batch.ExemplarSeries} {
 		for _, row := range rows {
-			if row.series < 0 {
-				continue // metadata belongs to no series
-			}
-			if _, known := q.routes[row.series].refIn(p.set); known {
-				q.routes[row.series].forget(p.set)
-				keys = append(keys, q.in.Series[row.series].Key)
+			if _, defined := row.Definition(); !defined {
+				byRef++
 			}
 		}
 	}
-	q.router.metrics.unknownRefs.Add(float64(len(keys)))
-	q.cache.update(keys, func(_ int, r *cachedRoute) { r.forget(p.set) })
+	q.router.metrics.unknownRefs.Add(float64(byRef))
+	if q.router.numbers.renumber(p.set, p.number) {
+		q.router.logger.Warn("a set refused cached refs, so it has lost log entries; its series are sent with their labels again", "set", p.set)
+	}
 }

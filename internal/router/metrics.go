@@ -65,7 +65,7 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 		}),
 		unknownRefs: f.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_router_unknown_refs_total",
-			Help: "Series references that a ReplicaSet refused; their labels were sent again.",
+			Help: "Series references in batches that a ReplicaSet refused because it had lost log entries; their labels were sent again.",
 		}),
 		cacheHits: f.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_router_route_cache_hits_total",

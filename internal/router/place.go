@@ -55,6 +55,7 @@ func (q *request) placeRow(r row) {
 	if !ok {
 		return
 	}
+	p.batch.Check += p.lastCheck
 	p.rows[r.section-wire.SectionFloats] = append(p.rows[r.section-wire.SectionFloats], r)
 	switch r.section {
 	case wire.SectionFloats:
@@ -112,19 +113,20 @@ func (q *request) nameIn(p *part, series int32) (wire.RowSeries, bool) {
 	if p.lastSeries == series {
 		return p.lastRow, true
 	}
-	ref, known := q.routes[series].refIn(p.set)
-	name := wire.ByRef(ref)
+	route := &q.routes[series]
+	ref, known := route.refIn(p.number)
+	name, check := wire.ByRef(ref), wire.RefCheckOf(ref, route.hash)
 	if !known {
 		labels, ok := q.labels(series)
 		if !ok {
 			return 0, false
 		}
-		name = wire.ByDefinition(len(p.batch.Definitions))
+		name, check = wire.ByDefinition(len(p.batch.Definitions)), 0
 		p.batch.Definitions = append(p.batch.Definitions, labels)
 		p.defined = append(p.defined, series)
 		q.fill(p, len(labels))
 	}
-	p.lastSeries, p.lastRow = series, name
+	p.lastSeries, p.lastRow, p.lastCheck = series, name, check
 	return name, true
 }
 
@@ -142,8 +144,9 @@ func (q *request) partFor(b *bucketParts, shard int) *part {
 		return nil
 	}
 	p := q.newPart()
-	p.set = set.ID
+	p.set, p.number = set.ID, q.router.numbers.of(q.m, set.ID)
 	p.batch.Reset(q.id, set.Bounds.Version)
+	p.batch.Checked = q.m.Format() >= wire.RefCheckFormat
 	b.chains[shard] = append(chain, p)
 	return p
 }

@@ -77,6 +77,7 @@ type bucketParts struct {
 // part is one batch for one set.
 type part struct {
 	set     quorate.ReplicaSetID
+	number  setNumber // of the set, when the part was begun
 	batch   wire.Batch
 	rows    [4][]row // by section, in batch order
 	defined []int32  // the series of each definition
@@ -84,7 +85,8 @@ type part struct {
 	// series, so the next row often needs it again.
 	lastSeries int32
 	lastRow    wire.RowSeries
-	bytes      int // see maxPartBytes
+	lastCheck  wire.RefCheck // what each row of it adds to the batch's check value
+	bytes      int           // see maxPartBytes
 
 	encoded []byte
 	result  *wire.BatchResult

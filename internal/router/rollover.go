@@ -1,11 +1,9 @@
 package router
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"math/bits"
-	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/value"
@@ -33,17 +31,19 @@ const (
 // rollover is what one turn of a write request knows about the change from the current
 // bucket to the next.
 type rollover struct {
+	m       *metasvc.Map
+	numbers *setNumbers
 	current *metasvc.Bucket // of the clock's time; nil where there is none
 	next    *metasvc.Bucket // nil unless series are to be made known to it now
 	due     uint64          // the largest shard hash of those whose instant has come
-	// The IDs of next's sets are first to first+sets-1. If they are not consecutive,
-	// sets is 0.
-	first, sets uint32
+	// The numbers of next's sets are first to first+sets-1. If they are not
+	// consecutive, sets is 0.
+	first, sets setNumber
 }
 
 // rolloverOf computes the state at a time (ms). It is called once per turn.
-func rolloverOf(tenant *metasvc.Tenant, m *metasvc.Map, now int64) rollover {
-	r := rollover{current: m.Bucket(tenant.PolicyAt(now), now)}
+func rolloverOf(tenant *metasvc.Tenant, m *metasvc.Map, numbers *setNumbers, now int64) rollover {
+	r := rollover{m: m, numbers: numbers, current: m.Bucket(tenant.PolicyAt(now), now)}
 	if r.current == nil {
 		return r
 	}
@@ -57,21 +57,18 @@ func rolloverOf(tenant *metasvc.Tenant, m *metasvc.Map, now int64) rollover {
 	if next == nil || next.State != metasvc.BucketOpen || !routable(next) {
 		return r
 	}
-	first, last := next.Sets[0].ID, next.Sets[len(next.Sets)-1].ID
-	if last > math.MaxUint32 {
-		return r // the route cache cannot name them: series would be made known over and over
-	}
 	r.next, r.due = next, math.MaxUint64
-	if last-first == quorate.ReplicaSetID(len(next.Sets)-1) && slices.IsSortedFunc(next.Sets, byID) {
-		r.first, r.sets = uint32(first), uint32(len(next.Sets))
+	r.first, r.sets = numbers.of(m, next.Sets[0].ID), setNumber(len(next.Sets))
+	for i, set := range next.Sets {
+		if numbers.of(m, set.ID) != r.first+setNumber(i) {
+			r.sets = 0
+		}
 	}
 	if spread := lasts - lasts/rolloverRest; elapsed < spread {
 		r.due, _ = bits.Div64(uint64(elapsed), 0, uint64(spread))
 	}
 	return r
 }
-
-func byID(a, b *metasvc.ReplicaSet) int { return cmp.Compare(a.ID, b.ID) }
 
 // knows reports whether a route has a ref in any set of the next bucket. It does not
 // compute which set that would be, because the division takes longer than everything
@@ -89,7 +86,7 @@ func (r *rollover) keep(hash uint64) (keep keepSets) {
 		}
 		shard := int(hash % uint64(len(b.Sets)))
 		if set := b.Writable(shard); set != nil {
-			keep[i] = set.ID
+			keep[i] = r.numbers.of(r.m, set.ID)
 		}
 	}
 	return keep
@@ -110,7 +107,8 @@ func (q *request) warmUp(ctx context.Context) {
 			continue
 		}
 		set := r.next.Sets[route.hash%shards]
-		if _, known := route.refIn(set.ID); known || !q.goesOn(int32(i)) {
+		number := r.numbers.of(r.m, set.ID)
+		if _, known := route.refIn(number); known || !q.goesOn(int32(i)) {
 			continue
 		}
 		labels, ok := q.labels(int32(i))
@@ -118,7 +116,7 @@ func (q *request) warmUp(ctx context.Context) {
 			continue
 		}
 		room := q.router.warmup.offer(ctx, warmSeries{
-			tenant: q.id, set: set, cache: q.cache,
+			tenant: q.id, set: set, number: number, cache: q.cache,
 			key: q.in.Series[i].Key, hash: route.hash, keep: r.keep(route.hash), labels: labels,
 		})
 		if !room {
@@ -149,6 +147,7 @@ func (q *request) goesOn(series int32) bool {
 type warmSeries struct {
 	tenant quorate.TenantID
 	set    *metasvc.ReplicaSet
+	number setNumber
 	cache  *routeCache
 	key    wire.SeriesKey
 	hash   uint64

@@ -222,6 +222,7 @@ func BenchmarkAppend(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			const n = 2000
 			r := newRig(b)
+			r.leader.do(b, metasvc.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
 			r.turnTo(clock)
 			s := &sent{metrics: r.scrape(n, 0)}
 			in := s.request()
@@ -270,7 +271,7 @@ func BenchmarkWarmUp(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				q.rollover = rolloverOf(&tenant, m, q.now)
+				q.rollover = rolloverOf(&tenant, m, &q.router.numbers, q.now)
 				q.warmUp(b.Context())
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "ns/series")

@@ -1,10 +1,8 @@
 package router
 
 import (
-	"math"
 	"sync"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -33,19 +31,18 @@ type cachedRoute struct {
 	refs [2]setRef
 }
 
-// setRef is a series' ref in one ReplicaSet; set 0 means none, since the
-// metadata group holds no series.
+// setRef is a series' ref in one ReplicaSet.
 type setRef struct {
-	set uint32
+	set setNumber
 	ref wire.SeriesRef
 }
 
 // refIn returns the series' ref in a set, if it is known.
-func (c *cachedRoute) refIn(set quorate.ReplicaSetID) (wire.SeriesRef, bool) {
-	switch uint64(set) {
-	case uint64(c.refs[0].set):
+func (c *cachedRoute) refIn(set setNumber) (wire.SeriesRef, bool) {
+	switch set {
+	case c.refs[0].set:
 		return c.refs[0].ref, true
-	case uint64(c.refs[1].set):
+	case c.refs[1].set:
 		return c.refs[1].ref, true
 	}
 	return 0, false
@@ -54,20 +51,15 @@ func (c *cachedRoute) refIn(set quorate.ReplicaSetID) (wire.SeriesRef, bool) {
 // keepSets are the sets whose refs a route keeps with priority: the series' set in the
 // current bucket and, at that bucket's end, in the next. 0 means none. Otherwise,
 // writes to older buckets and overlays would displace a ref that every scrape needs.
-type keepSets [2]quorate.ReplicaSetID
+type keepSets [2]setNumber
 
-func (k keepSets) has(set uint32) bool {
-	return set != 0 && (uint64(set) == uint64(k[0]) || uint64(set) == uint64(k[1]))
-}
+func (k keepSets) has(set setNumber) bool { return set != 0 && (set == k[0] || set == k[1]) }
 
 // learn stores the series' ref in a set. It uses a free slot, or replaces the older ref
 // or the one that need not be kept. If both must be kept, the new ref is not stored,
 // and the series is sent with its labels each time.
-func (c *cachedRoute) learn(set quorate.ReplicaSetID, ref wire.SeriesRef, keep keepSets) {
-	if set > math.MaxUint32 {
-		return // not cached: the series is sent with its labels each time
-	}
-	learned := setRef{set: uint32(set), ref: ref}
+func (c *cachedRoute) learn(set setNumber, ref wire.SeriesRef, keep keepSets) {
+	learned := setRef{set: set, ref: ref}
 	switch first, second := c.refs[0].set, c.refs[1].set; {
 	case second == learned.set:
 		c.refs[0], c.refs[1] = learned, c.refs[0]
@@ -77,15 +69,6 @@ func (c *cachedRoute) learn(set quorate.ReplicaSetID, ref wire.SeriesRef, keep k
 		c.refs[0], c.refs[1] = learned, c.refs[0]
 	case !keep.has(first):
 		c.refs[0] = learned
-	}
-}
-
-// forget drops the series' ref in a set.
-func (c *cachedRoute) forget(set quorate.ReplicaSetID) {
-	for i := range c.refs {
-		if uint64(c.refs[i].set) == uint64(set) {
-			c.refs[i] = setRef{}
-		}
 	}
 }
 
@@ -110,8 +93,7 @@ func (c *routeCache) lookup(series []wire.RequestSeries, routes []cachedRoute, m
 }
 
 // update applies change to the cached route of each series, or to a zero route if there
-// is none. It is called only when refs were learned or refused, so never in the steady
-// state.
+// is none. It is called only when refs were learned, so never in the steady state.
 func (c *routeCache) update(keys []wire.SeriesKey, change func(i int, r *cachedRoute)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

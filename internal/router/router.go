@@ -74,6 +74,7 @@ type Router struct {
 	metrics      *Metrics
 	warmup       *warmup
 	seals        sealWaits
+	numbers      setNumbers
 	workers      *workers.Pool
 	results      *resultcache.Cache
 

@@ -46,6 +46,7 @@ type warmup struct {
 type warmTarget struct {
 	tenant quorate.TenantID
 	set    quorate.ReplicaSetID
+	number setNumber
 }
 
 // warmBatch has the series of one tenant to register in one set.
@@ -79,7 +80,7 @@ func newWarmup(r *Router) *warmup {
 func (w *warmup) offer(ctx context.Context, s warmSeries) (room bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	target := warmTarget{s.tenant, s.set.ID}
+	target := warmTarget{s.tenant, s.set.ID, s.number}
 	b := w.waiting[target]
 	if b != nil {
 		if _, known := b.known[s.key]; known {
@@ -170,7 +171,7 @@ func (w *warmup) send(b *warmBatch) {
 	w.router.metrics.warmed.Add(float64(len(b.keys)))
 	b.cache.update(b.keys, func(i int, r *cachedRoute) {
 		r.hash = b.routes[i].hash
-		r.learn(b.set, result.Defined[i], b.routes[i].keep)
+		r.learn(b.number, result.Defined[i], b.routes[i].keep)
 	})
 }
 

@@ -36,13 +36,16 @@ func (s RowSeries) Ref() SeriesRef { return SeriesRef(s >> 1) }
 // Section numbers the kinds of rows of a batch.
 type Section uint8
 
-// The sections of batch format version 1, in encoding order.
+// The sections of a batch, in encoding order.
 const (
 	SectionFloats     Section = 1
 	SectionHistograms Section = 2
 	SectionExemplars  Section = 3
 	SectionMetadata   Section = 4
 )
+
+// sectionCheck is the number of the last section. It has a RefCheck instead of rows.
+const sectionCheck = 5
 
 // Batch contains the rows that one request of one tenant writes to one ReplicaSet. It
 // is the unit that the router sends, a log entry contains and Apply validates. All
@@ -71,6 +74,11 @@ type Batch struct {
 	ExemplarLabels     [][]byte // canonical, may be empty
 
 	Metadata []Metadata
+
+	// Check is the check value over the rows that name their series by ref. It is valid
+	// only if Checked is set, which needs RefCheckFormat.
+	Check   RefCheck
+	Checked bool
 }
 
 // Reset empties the batch and keeps its memory.
@@ -83,6 +91,7 @@ func (b *Batch) Reset(tenant quorate.TenantID, version quorate.BoundsVersion) {
 	b.ExemplarSeries, b.ExemplarTimestamps = b.ExemplarSeries[:0], b.ExemplarTimestamps[:0]
 	b.ExemplarValues, b.ExemplarLabels = b.ExemplarValues[:0], b.ExemplarLabels[:0]
 	b.Metadata = b.Metadata[:0]
+	b.Check, b.Checked = 0, false
 }
 
 // Rows counts the batch's rows of all sections.
@@ -134,6 +143,9 @@ func (b *Batch) Append(dst []byte) []byte {
 			dst = cursor.AppendBytes(dst, m.Unit)
 			dst = cursor.AppendBytes(dst, m.Help)
 		}
+	}
+	if b.Checked && b.Rows() > 0 {
+		dst = binary.LittleEndian.AppendUint64(append(dst, sectionCheck), uint64(b.Check))
 	}
 	return dst
 }
@@ -208,6 +220,11 @@ func (b *Batch) decodeSection(r *reader, s Section) error {
 				Family: string(r.Bytes()), Type: string(r.Bytes()), Unit: string(r.Bytes()), Help: string(r.Bytes()),
 			})
 		}
+	case sectionCheck:
+		if b.Rows() == 0 {
+			return fmt.Errorf("%w: batch has a check value and no rows", ErrCorrupt)
+		}
+		b.Check, b.Checked = RefCheck(r.U64()), true
 	default:
 		return fmt.Errorf("%w: batch section %d", ErrUnknownKind, s)
 	}

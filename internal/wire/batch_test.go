@@ -57,6 +57,7 @@ func difference(a, b *Batch) string {
 		{"exemplar values", equalFloats(a.ExemplarValues, b.ExemplarValues)},
 		{"exemplar labels", slices.EqualFunc(a.ExemplarLabels, b.ExemplarLabels, bytes.Equal)},
 		{"metadata", slices.Equal(a.Metadata, b.Metadata)},
+		{"check values", a.Checked == b.Checked && a.Check == b.Check},
 	} {
 		if !c.equal {
 			return c.column
@@ -201,6 +202,8 @@ func FuzzDecodeBatch(f *testing.F) {
 	b.ExemplarSeries, b.ExemplarTimestamps = b.Series[:1], []int64{6}
 	b.ExemplarValues, b.ExemplarLabels = []float64{0.5}, [][]byte{AppendLabel(nil, "trace_id", "abc")}
 	b.Metadata = []Metadata{{Family: "up", Type: "gauge", Help: "Whether the target is up."}}
+	f.Add(b.Append(nil))
+	b.Check, b.Checked = RefCheckOf(1, 2), true
 	f.Add(b.Append(nil))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -16,7 +16,8 @@ const (
 	// nothing of it was applied (PROTOCOL 5).
 	BatchStaleRoute
 	// BatchUnknownRef means that a row has a ref that this ReplicaSet never assigned to
-	// this tenant, and nothing of the batch was applied (PROTOCOL 20).
+	// this tenant, or to the series that the writer means. Nothing of the batch was
+	// applied (PROTOCOL 20).
 	BatchUnknownRef
 	// BatchSealed means that the set accepts no more writes (PROTOCOL 14).
 	BatchSealed
