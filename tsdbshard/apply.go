@@ -127,6 +127,7 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 	}
 	s.st.advance(index)
 	s.setMemcacheBytes(s.st.memcacheBytes())
+	s.setFootprint(s.st)
 	counts.addTo(s.metrics)
 	s.metrics.series.Add(float64(s.st.table.next - before))
 	return results, nil

@@ -18,6 +18,7 @@ const (
 type hashIndex struct {
 	directory []*hashSegment // by the upper depth bits of the hash
 	depth     uint
+	slots     int // of all segments
 }
 
 // hashSegment holds the hashes that share its upper depth bits. They are in ascending
@@ -80,10 +81,12 @@ func (p *hashProbe) next() (uint32, bool) {
 func (h *hashIndex) insert(hash, number uint32) {
 	if len(h.directory) == 0 {
 		h.directory = []*hashSegment{{slots: make([]uint64, minSlots)}}
+		h.slots = minSlots
 	}
 	s := h.directory[hash>>(32-h.depth)]
 	for 8*(s.used+1) > 7*len(s.slots) {
 		if s.used < maxSegment || s.depth == maxDepth {
+			h.slots += len(s.slots) / 2
 			s.grow()
 			continue
 		}
@@ -131,6 +134,7 @@ func (h *hashIndex) split(s *hashSegment, hash uint32) {
 		}
 		half.put(slot)
 	}
+	h.slots += len(low.slots) + len(high.slots) - len(s.slots)
 	// The segment's place in the directory is a run of entries.
 	first := int(hash>>(32-s.depth)) << (h.depth - s.depth)
 	half := 1 << (h.depth - depth)
@@ -141,12 +145,4 @@ func (h *hashIndex) split(s *hashSegment, hash uint32) {
 }
 
 // bytes returns the memory that the index takes.
-func (h *hashIndex) bytes() int64 {
-	n := int64(8 * len(h.directory))
-	for i, s := range h.directory {
-		if i == 0 || h.directory[i-1] != s {
-			n += int64(8*len(s.slots)) + 48
-		}
-	}
-	return n
-}
+func (h *hashIndex) bytes() int64 { return 8 * int64(len(h.directory)+h.slots) }

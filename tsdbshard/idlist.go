@@ -109,9 +109,14 @@ func (l *longList) append(slab *slab, id uint32) {
 	l.start, l.end = id, id+1
 }
 
+// bytes returns the memory of the list's slices.
+func (l *longList) bytes() int64 { return int64(cap(l.open)) + int64(cap(l.blocks))*listBlockSize }
+
 // closeRun moves the last run to the open block.
 func (l *longList) closeRun(slab *slab) {
 	n := l.end - l.start
+	before := l.bytes()
+	defer func() { slab.beside += l.bytes() - before }()
 	l.open = appendRun(l.open, l.openEnd, l.start, n)
 	l.openEnd = l.end
 	l.total += n

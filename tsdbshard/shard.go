@@ -32,6 +32,7 @@ type Shard struct {
 	refs       []uint32
 
 	memcacheBytes atomic.Int64
+	footprint     atomic.Pointer[Footprint]
 
 	// persisting is held while a Persist runs. Restore and Close wait on it for a
 	// Persist that they made void.
@@ -193,6 +194,7 @@ func (s *Shard) account(next *state) {
 		bytes = next.memcacheBytes()
 	}
 	s.setMemcacheBytes(bytes)
+	s.setFootprint(next)
 	s.setTombstones(tombstones)
 }
 

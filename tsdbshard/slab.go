@@ -25,6 +25,8 @@ type slab struct {
 	blocks [][]byte
 	used   int   // bytes used in the last block
 	bytes  int64 // sum of the lengths of all blocks
+	// beside is the memory that the slab's users have allocated outside of it.
+	beside int64
 }
 
 // alloc reserves n bytes. Callers must check regularly whether the slab is full.

@@ -110,8 +110,12 @@ func (st *state) touchTenant(tn *tenant) {
 // setMetadata stores the metadata of a family if it changes something, and reports
 // whether it did. The caller has called touchTenant.
 func (st *state) setMetadata(tn *tenant, m wire.Metadata) bool {
-	if old, ok := tn.info.metadata[m.Family]; ok && old == m {
+	old, known := tn.info.metadata[m.Family]
+	if known && old == m {
 		return false
+	}
+	if st.table.slab.beside += metadataBytes(m); known {
+		st.table.slab.beside -= metadataBytes(old)
 	}
 	shared := slices.ContainsFunc(st.views, func(v *View) bool { return v.epoch > tn.metadataEpoch })
 	switch {

@@ -73,6 +73,8 @@ type table struct {
 	next    uint32
 	tenants []*tenant
 	byID    map[quorate.TenantID]*tenant
+	// postings is the number of labels of all series together.
+	postings int64
 	// Scratch space.
 	ids    []uint32
 	record []byte
@@ -169,6 +171,7 @@ func (t *table) setStart(ref uint32, start int64) {
 	page := &t.starts[ref>>pageBits]
 	if *page == nil {
 		*page = new([pageRows]int64)
+		t.slab.beside += startsPageBytes
 	}
 	(*page)[ref&pageMask] = start
 }
@@ -232,6 +235,7 @@ func (t *table) define(tn *tenant, canonical []byte) (ref uint32, isNew bool, er
 	*t.row(ref) = tableRow{check: check, labels: at, flags: tn.index << rowTenantShift}
 	t.index.insert(hash, ref)
 	tn.series.append(&t.slab, ref)
+	t.postings += int64(len(t.ids))
 	t.next++
 	return ref, true, nil
 }

@@ -38,6 +38,9 @@ type Config struct {
 	Metadata func() *raftset.Group
 	// Series keeps the tenants' limits of active series. Nil means that there are none.
 	Series *serieslimit.Keeper
+	// SealBytes bounds the memory of the seals that run together. A larger seal runs alone. Zero
+	// means no bound.
+	SealBytes int64
 	// Replicas is where the router finds the open replicas.
 	Replicas *router.Replicas
 	// Flush says when to flush replicas.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate"
@@ -56,6 +57,7 @@ type Manager struct {
 	// openers run quick tasks. workers run tasks that read all samples of a set.
 	// fetchers run tasks that wait for other nodes.
 	openers, workers, fetchers *lane
+	sealMemory                 *semaphore.Weighted // of Config.SealBytes
 	// fetchSlots bounds how many files are fetched in parallel, by fetchers and for
 	// raftset.
 	fetchSlots chan struct{}
@@ -88,6 +90,7 @@ func New(cfg Config) (*Manager, error) {
 		replicas: make(map[setID]*replica), leaving: make(map[quorate.ReplicaID]*replica),
 	}
 	m.pages = block.NewCache(cfg.PageCacheBytes)
+	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
 	if m.shards, err = tsdbshard.NewMetrics(cfg.Registerer); err != nil {
 		return nil, err
 	}

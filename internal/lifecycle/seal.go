@@ -122,6 +122,11 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if r.seal.known && (r.seal.built != nil || !build) {
 		return nil
 	}
+	free, err := m.reserveSeal(ctx, shard)
+	if err != nil {
+		return err
+	}
+	defer free()
 	src, release, err := m.sources(set, shard, info)
 	if err != nil {
 		return err

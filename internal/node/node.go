@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/internal/peer"
 	"github.com/quorate/quorate/internal/router"
 	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/internal/serieslimit"
 	"github.com/quorate/quorate/internal/usage"
 	"github.com/quorate/quorate/internal/vitals"
 	"github.com/quorate/quorate/internal/waiting"
@@ -197,10 +198,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return fmt.Errorf("metadata replica that was removed: %w", err)
 	}
 	n.router = n.newRouter()
+	n.series.memory.serve()
 	n.vitals = vitals.New(n.options.Now, cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0)), func() float64 { return lifecycle.DiskUsed(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.client.TenantName}
-	if err := instruments.Register(n.options.Registry, n.costs); err != nil {
-		return fmt.Errorf("register the metrics of tenants: %w", err)
+	if err := instruments.Register(n.options.Registry, n.costs, n.series.memory); err != nil {
+		return fmt.Errorf("register the metrics of tenants and series: %w", err)
 	}
 	n.router.Register(n.port)
 	n.replicas.Register(n.port)
@@ -227,7 +229,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.listRules().Register() // its answers need the edges
-	for _, run := range []func(context.Context){n.rules.Run, n.forwarders.Run, n.operation.WatchProblems, n.vitals.Run} {
+	for _, run := range []func(context.Context){n.rules.Run, n.forwarders.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil
@@ -239,7 +241,8 @@ func (n *Node) newRouter() *router.Router {
 		Meta: router.ClientMeta{Client: n.meta.client}, Replicas: n.open, Compact: n.replicas.Compact,
 		Self: n.identity.Node, Peers: n.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
 		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Processors: n.options.Processors,
-		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+		RouteCacheBytes: serieslimit.RouteShare(n.memoryLimit()),
+		Now:             n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }
 
@@ -299,6 +302,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 			Age:                s.Flush.MaxAge,
 			ShutdownTimeout:    s.Flush.ShutdownTimeout,
 		},
+		SealBytes:      serieslimit.SealShare(n.memoryLimit()),
 		PageCacheBytes: int64(s.Storage.PageCacheBytes),
 		Trash:          lifecycle.TrashLimits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
 		Space: lifecycle.SpaceLimits{

@@ -23,7 +23,7 @@ func (n *Node) report() problems.Report {
 	r := problems.Report{
 		Starting: starting, Damaged: n.replicas.Damaged(),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(), Certificates: make(map[string]time.Time),
-		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(),
+		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.memory.report(),
 	}
 	certificates{n.settings}.each(func(listener string, expiry time.Time, err error) {
 		if err != nil {

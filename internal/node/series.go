@@ -28,12 +28,13 @@ type seriesLimits struct {
 	node   *Node
 	keeper *serieslimit.Keeper
 	lender *serieslimit.Lender
+	memory *seriesMemory
 }
 
 // newSeriesLimits returns the part of this node, and serves other nodes from then on.
 func (n *Node) newSeriesLimits() *seriesLimits {
-	s := &seriesLimits{node: n}
-	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: n.options.Now}
+	s := &seriesLimits{node: n, memory: n.newSeriesMemory()}
+	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: n.options.Now, Memory: s.memory.gate}
 	s.lender = &serieslimit.Lender{Sets: s.sets, Return: s.takeBack, Now: n.options.Now}
 	n.port.Handle(methodBorrow, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
 		share, err := s.lend(ctx, serieslimit.Loan{

@@ -29,6 +29,8 @@ type Report struct {
 	// Memory and OpenFiles are which part of the process's limits is in use.
 	Memory    float64 `json:"memory,omitempty"`
 	OpenFiles float64 `json:"open_files,omitempty"`
+	// Series is the memory of the node's series.
+	Series SeriesMemory `json:"series,omitzero"`
 }
 
 // RefusedFile is a file that a node has read, and does not follow.
@@ -72,6 +74,7 @@ func (f *finder) reports() {
 			})
 		}
 		f.limits(n, r)
+		f.seriesMemory(n, r.Series)
 	}
 }
 

@@ -246,9 +246,10 @@ func (q *request) collectRefusal(p *part) when {
 	return afterPause
 }
 
-// refuseExcess refuses the rows of the series for which the tenant has no room, and sends
-// the others again.
+// refuseExcess refuses the rows of the series for which the tenant or a node has no room,
+// and sends the others again.
 func (q *request) refuseExcess(p *part) {
+	q.crowded = true
 	excess := make(map[int32]bool, len(p.result.Excess))
 	for _, i := range p.result.Excess {
 		excess[p.defined[i]] = true
@@ -261,6 +262,10 @@ func (q *request) refuseExcess(p *part) {
 		for _, r := range rows {
 			if !excess[r.series] {
 				q.pending.add(atOnce, p.err, r)
+				continue
+			}
+			if p.result.NoMemory != "" {
+				q.refuseRow(r, "no_memory", func() error { return errors.New(p.result.NoMemory) })
 				continue
 			}
 			before := q.result.Refused

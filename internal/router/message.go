@@ -114,7 +114,7 @@ func batchResultMessage(r *wire.BatchResult) *nodeproto.BatchResult {
 			Section: uint32(r.First.Section), Row: uint32(r.First.Row), Reason: nodeproto.RefusedRow_Reason(r.First.Reason),
 		}
 	}
-	m.SeriesLimit, m.PerMetric = uint64(r.SeriesLimit), r.PerMetric
+	m.SeriesLimit, m.PerMetric, m.NoMemory = uint64(r.SeriesLimit), r.PerMetric, nodeproto.Text(r.NoMemory, maxRefusalText)
 	for _, i := range r.Excess {
 		m.Excess = append(m.Excess, uint32(i))
 	}
@@ -149,7 +149,7 @@ func readBatchResult(m *nodeproto.BatchResult) (*wire.BatchResult, error) {
 		}
 		r.First = wire.RefusedRow{Section: wire.Section(first.GetSection()), Row: int(first.GetRow()), Reason: wire.RowReason(first.GetReason())}
 	}
-	r.SeriesLimit, r.PerMetric = int(min(m.GetSeriesLimit(), math.MaxInt32)), m.GetPerMetric()
+	r.SeriesLimit, r.PerMetric, r.NoMemory = int(min(m.GetSeriesLimit(), math.MaxInt32)), m.GetPerMetric(), m.GetNoMemory()
 	for _, i := range m.GetExcess() {
 		r.Excess = append(r.Excess, int(i))
 	}

@@ -106,7 +106,9 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 			return nil, retriable(fmt.Errorf("set %v: %w", r.set, err))
 		}
 		if len(admission.Excess) > 0 {
-			return &wire.BatchResult{Status: wire.BatchTooManySeries, Excess: admission.Excess, SeriesLimit: admission.Limit, PerMetric: admission.PerMetric}, nil
+			return &wire.BatchResult{
+				Status: wire.BatchTooManySeries, Excess: admission.Excess, SeriesLimit: admission.Limit, PerMetric: admission.PerMetric, NoMemory: admission.NoMemory,
+			}, nil
 		}
 		result, err := propose[*wire.BatchResult](ctx, r, wire.KindWrite, batch)
 		admission.Done(err == nil && result.Status == wire.BatchApplied)

@@ -2,6 +2,7 @@ package router
 
 import (
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate"
@@ -25,6 +26,7 @@ type Replicas struct {
 	mu     sync.RWMutex
 	bySet  map[quorate.ReplicaSetID]*Replica
 	broken map[quorate.ReplicaSetID]brokenReplica
+	open   []*Replica // those of bySet with a shard; replaced, never changed in place
 }
 
 type brokenReplica struct {
@@ -42,6 +44,10 @@ func (rs *Replicas) Add(r *Replica) {
 		rs.bySet = make(map[quorate.ReplicaSetID]*Replica)
 	}
 	rs.bySet[r.set] = r
+	rs.forgetOpenLocked(r.set)
+	if r.shard != nil {
+		rs.open = append(slices.Clip(rs.open), r)
+	}
 	delete(rs.broken, r.set)
 }
 
@@ -56,6 +62,7 @@ func (rs *Replicas) Break(set quorate.ReplicaSetID, reason error, forGood bool) 
 	}
 	rs.broken[set] = brokenReplica{reason: reason, forGood: forGood}
 	delete(rs.bySet, set)
+	rs.forgetOpenLocked(set)
 }
 
 // Remove hides a set's replica from the router. Requests that already use it can
@@ -64,7 +71,19 @@ func (rs *Replicas) Remove(set quorate.ReplicaSetID) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	delete(rs.bySet, set)
+	rs.forgetOpenLocked(set)
 	delete(rs.broken, set)
+}
+
+func (rs *Replicas) forgetOpenLocked(set quorate.ReplicaSetID) {
+	rs.open = slices.DeleteFunc(slices.Clone(rs.open), func(r *Replica) bool { return r.set == set })
+}
+
+// Open returns the replicas that are not sealed. The caller must not change the slice.
+func (rs *Replicas) Open() []*Replica {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return rs.open
 }
 
 // Get returns the replica of a set on this node. The error names the set and, if known,

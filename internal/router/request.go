@@ -28,6 +28,8 @@ type request struct {
 	now    int64 // ms
 	// upToDate is the result of isUpToDate.
 	upToDate bool
+	// crowded means that a set had no room for some new series.
+	crowded bool
 
 	turn   turn // under way
 	rounds int  // that it has begun
@@ -97,7 +99,7 @@ func (q *request) begin(r *Router, tenant quorate.TenantID, in *wire.WriteReques
 	q.router, q.id, q.in = r, tenant, in
 	q.cache, q.rounds = r.routesOf(tenant), 0
 	q.now = r.now().UnixMilli()
-	q.upToDate = q.isUpToDate()
+	q.upToDate, q.crowded = q.isUpToDate(), false
 	n := len(in.Series)
 	if cap(q.routes) < n {
 		q.routes = make([]cachedRoute, n)

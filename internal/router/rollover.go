@@ -106,6 +106,9 @@ func (q *request) warmUp(ctx context.Context) {
 		if route.hash > r.due || r.knows(route) {
 			continue
 		}
+		if q.crowded && *route == (cachedRoute{hash: route.hash}) {
+			continue // it may have been refused; if not, its next sample registers it
+		}
 		set := r.next.Sets[route.hash%shards]
 		number := r.numbers.of(r.m, set.ID)
 		if _, known := route.refIn(number); known || !q.goesOn(int32(i)) {

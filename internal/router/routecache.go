@@ -18,11 +18,13 @@ import (
 //
 // Memory is bounded by two generations. When the young table has limit slots, it
 // becomes the old one. The old table still answers lookups, and an update copies the
-// entry to the young one. The next change drops the old table.
+// entry to the young one. The next change drops the old table. The caches of all
+// tenants together are also bounded in bytes (routeMemory).
 type routeCache struct {
 	mu         sync.RWMutex
 	young, old routeTable
 	limit      int // slots of the young table before it turns old
+	memory     *routeMemory
 }
 
 // cachedRoute is the route of one series.
@@ -72,7 +74,7 @@ func (c *cachedRoute) learn(set setNumber, ref wire.SeriesRef, keep keepSets) {
 	}
 }
 
-func newRouteCache(limit int) *routeCache { return &routeCache{limit: limit} }
+func newRouteCache(limit int) *routeCache { return &routeCache{limit: limit, memory: new(routeMemory)} }
 
 // lookup fills routes[i] for each series that it knows, and appends the positions of
 // the others to missing.
@@ -99,6 +101,7 @@ func (c *routeCache) update(keys []wire.SeriesKey, change func(i int, r *cachedR
 	defer c.mu.Unlock()
 	for i, key := range keys {
 		if c.young.used >= c.limit {
+			c.dropOldLocked()
 			c.old, c.young = c.young, routeTable{}
 		}
 		r := c.young.find(key)
@@ -107,7 +110,7 @@ func (c *routeCache) update(keys []wire.SeriesKey, change func(i int, r *cachedR
 			if before := c.old.find(key); before != nil {
 				fresh = *before
 			}
-			r = c.young.insert(key, fresh)
+			r = c.insertLocked(key, fresh)
 		}
 		change(i, r)
 	}
@@ -155,7 +158,7 @@ func (t *routeTable) find(key wire.SeriesKey) *cachedRoute {
 // insert adds a key that the table does not have and returns its route, which is valid
 // until the next insert.
 func (t *routeTable) insert(key wire.SeriesKey, route cachedRoute) *cachedRoute {
-	if 4*(t.used+1) > 3*len(t.slots) {
+	if t.full() {
 		t.grow()
 	}
 	t.used++
@@ -163,6 +166,9 @@ func (t *routeTable) insert(key wire.SeriesKey, route cachedRoute) *cachedRoute 
 	s.key, s.route = slotKey(key), route
 	return &s.route
 }
+
+// full reports whether the next insert needs a larger table.
+func (t *routeTable) full() bool { return 4*(t.used+1) > 3*len(t.slots) }
 
 func (t *routeTable) free(key wire.SeriesKey) *routeSlot {
 	mask := uint64(len(t.slots) - 1)

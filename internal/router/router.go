@@ -50,7 +50,9 @@ type Config struct {
 	// RouteCacheSeries bounds the series in a tenant's route cache. Each takes 40
 	// bytes. Zero means 4 Mi.
 	RouteCacheSeries int
-	Logger           *slog.Logger
+	// RouteCacheBytes bounds the route caches of all tenants together. Zero means no bound.
+	RouteCacheBytes int64
+	Logger          *slog.Logger
 	// Registerer registers the router's metrics; nil means that they are not exported.
 	Registerer prometheus.Registerer
 }
@@ -81,6 +83,8 @@ type Router struct {
 	mu     sync.RWMutex
 	caches map[quorate.TenantID]*routeCache
 
+	routeMemory routeMemory // of caches
+
 	requests sync.Pool // of *request
 }
 
@@ -103,6 +107,7 @@ func New(c Config) *Router {
 		workers: workers.New(cmp.Or(c.Processors, runtime.GOMAXPROCS(0))),
 		results: resultcache.New(c.ResultCacheBytes, c.Registerer),
 	}
+	r.routeMemory.most = c.RouteCacheBytes
 	r.SetMaxRemoteBytes(cmp.Or(c.MaxRemoteBytes, 512<<20))
 	if r.now == nil {
 		r.now = time.Now
@@ -149,6 +154,8 @@ func (r *Router) routesOf(tenant quorate.TenantID) *routeCache {
 	defer r.mu.Unlock()
 	if c = r.caches[tenant]; c == nil {
 		c = newRouteCache(r.cacheSeries / 2)
+		c.memory = &r.routeMemory
+		c.memory.caches.Add(1)
 		r.caches[tenant] = c
 	}
 	return c

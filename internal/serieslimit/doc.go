@@ -1,6 +1,8 @@
-// Package serieslimit keeps the number of a tenant's active series within its limit, exactly
-// and over all sets of the cluster.
+// Package serieslimit decides which new series a set admits: those within the limits of their
+// tenant, and within the memory of the nodes (Memory). Both are checked by the set's leader
+// before the log, because Apply must not depend on them.
 //
+// The limit of a tenant's active series holds exactly, over all sets of the cluster.
 // A series is active for 20 minutes after its newest sample. The sets of the current bucket
 // share the limit: the leader of the metadata lends each of them a part (Lender). The leader
 // of a set admits new series within that part, before they are written to the log (Keeper).

@@ -20,6 +20,8 @@ type Keeper struct {
 	Borrow func(ctx context.Context, loan Loan) (Share, error)
 	// Now is the clock.
 	Now func() time.Time
+	// Memory keeps the series of all tenants within the memory of the nodes. It may be nil.
+	Memory *Memory
 
 	metrics metrics
 
@@ -62,14 +64,20 @@ type Admission struct {
 	Limit  int
 	// PerMetric means that Limit is that of series with the same metric name.
 	PerMetric bool
-	done      func()
-	counted   func(written bool)
+	// NoMemory says which node has no memory for Excess. It is empty if they are over Limit.
+	NoMemory string
+	done     func()
+	counted  func(written bool)
+	release  func() // the memory
 }
 
 // Done must be called when an admitted batch is applied or has failed.
 func (a Admission) Done(applied bool) {
 	if a.done != nil {
 		a.done()
+	}
+	if a.release != nil {
+		a.release()
 	}
 	if a.counted != nil {
 		a.counted(applied)
@@ -82,11 +90,32 @@ var ErrUnshared = errors.New("the set does not share the tenant's limit")
 
 // Admit is called by the leader of a set before it proposes a batch. An error is of kind
 // Unavailable and passes.
-func (k *Keeper) Admit(ctx context.Context, set quorate.ReplicaSetID, term uint64, shard Shard, batch []byte) (admission Admission, err error) {
+func (k *Keeper) Admit(ctx context.Context, set quorate.ReplicaSetID, term uint64, shard Shard, batch []byte) (Admission, error) {
 	tenant, definitions, rows, err := wire.Definitions(batch)
-	if err != nil || !rows || len(definitions) == 0 {
-		return Admission{}, nil //nolint:nilerr // Apply judges the batch; one without rows only registers known series
+	if err != nil || len(definitions) == 0 {
+		return Admission{}, nil //nolint:nilerr // Apply judges the batch
 	}
+	var fits Admission
+	if k.Memory != nil {
+		if fits, err = k.Memory.admit(ctx, set, shard, tenant, definitions); err != nil || fits.Excess != nil {
+			return fits, err
+		}
+	}
+	if !rows {
+		return fits, nil // it only registers series that the tenant has
+	}
+	admission, err := k.admitToTenant(ctx, accountKey{set, tenant, term}, shard, definitions)
+	if err != nil || admission.Excess != nil {
+		fits.Done(false)
+		return admission, err
+	}
+	admission.release = fits.release
+	return admission, nil
+}
+
+// admitToTenant admits new series as far as the limits of their tenant allow.
+func (k *Keeper) admitToTenant(ctx context.Context, key accountKey, shard Shard, definitions [][]byte) (admission Admission, err error) {
+	tenant := key.tenant
 	limits, err := k.Limits(ctx, tenant)
 	if err != nil {
 		return Admission{}, quorate.Errorf(quorate.Unavailable, "the limit of active series is not known: %w", err)
@@ -94,7 +123,6 @@ func (k *Keeper) Admit(ctx context.Context, set quorate.ReplicaSetID, term uint6
 	if limits.Series == 0 && limits.PerMetric == 0 {
 		return Admission{}, nil
 	}
-	key := accountKey{set, tenant, term}
 	unknown := shard.Unknown(tenant, definitions)
 	var counted func(bool)
 	if limits.PerMetric > 0 && len(unknown) > 0 {

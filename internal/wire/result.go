@@ -102,4 +102,7 @@ type BatchResult struct {
 	Excess      []int
 	SeriesLimit int
 	PerMetric   bool
+	// NoMemory, unless it is empty, says which node has no memory for Excess. They are over no
+	// limit of the tenant then.
+	NoMemory string
 }

@@ -1,0 +1,206 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/instruments"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/problems"
+	"github.com/quorate/quorate/internal/serieslimit"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// methodMemory asks a node for the memory of its series; internal/nodeproto/node.proto lists
+// the messages.
+const methodMemory = "series.memory"
+
+// largestLasts is how long the tenant with the most series is not searched again.
+const largestLasts = time.Second
+
+// seriesMemory keeps the series within the memory of the nodes (PROTOCOL 38). It is the
+// serieslimit.Cluster of this node, and a collector of metrics.
+type seriesMemory struct {
+	node *Node
+	gate *serieslimit.Memory
+	// limit is the memory that the process may use; 0 means no limit.
+	limit int64
+
+	mu      sync.Mutex
+	largest map[quorate.NodeID]largestTenant
+}
+
+// largestTenant is the tenant with the most series on a node.
+type largestTenant struct {
+	id     quorate.TenantID
+	series int64
+	at     time.Time // when this node's was found
+}
+
+// memoryLimit returns the memory that the process may use, or 0 if it has no limit.
+func (n *Node) memoryLimit() int64 {
+	if n.settings.MemoryBytes > 0 {
+		return int64(n.settings.MemoryBytes)
+	}
+	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 { // a negative value only reads it
+		return limit
+	}
+	return 0
+}
+
+func (n *Node) newSeriesMemory() *seriesMemory {
+	s := &seriesMemory{node: n, limit: n.memoryLimit(), largest: make(map[quorate.NodeID]largestTenant)}
+	s.gate = serieslimit.NewMemory(n.identity.Node, s)
+	return s
+}
+
+// serve answers other nodes from now on. The router must be built.
+func (s *seriesMemory) serve() {
+	s.node.port.Handle(methodMemory, nodeproto.Answer(s.answer))
+	s.node.port.Handle(methodUnknown, nodeproto.Answer(s.answerUnknown))
+}
+
+// Usage returns the memory of the series on this node.
+func (s *seriesMemory) Usage() serieslimit.Usage {
+	u := serieslimit.Usage{Limit: s.limit, RouteBytes: s.node.router.RouteCacheBytes(), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
+	for _, r := range s.node.open.Open() {
+		u.Sets[r.Set()] = serieslimit.Footprint(r.Shard().Footprint())
+	}
+	return u
+}
+
+func (s *seriesMemory) answer(context.Context, quorate.NodeID, *nodeproto.MemoryRequest) (*nodeproto.MemoryResponse, error) {
+	u, largest := s.Usage(), s.largestOn(s.node.identity.Node)
+	m := &nodeproto.MemoryResponse{LimitBytes: uint64(u.Limit), RouteBytes: uint64(u.RouteBytes), LargestTenant: uint64(largest.id), LargestSeries: uint64(largest.series)}
+	for id, f := range u.Sets {
+		m.Sets = append(m.Sets, &nodeproto.SetMemory{Set: uint64(id), Series: uint64(f.Series), IndexBytes: uint64(f.IndexBytes), SealBytes: uint64(f.SealBytes)})
+	}
+	return m, nil
+}
+
+// Ask returns the usage of another node. A node of an older version does not answer.
+func (s *seriesMemory) Ask(ctx context.Context, node quorate.NodeID) (serieslimit.Usage, error) {
+	var m nodeproto.MemoryResponse
+	if err := nodeproto.Call(&nodeproto.MemoryRequest{}, &m, func(b []byte) ([]byte, error) { return s.node.port.Call(ctx, node, methodMemory, b) }); err != nil {
+		return serieslimit.Usage{}, err
+	}
+	u := serieslimit.Usage{Limit: int64(m.GetLimitBytes()), RouteBytes: int64(m.GetRouteBytes()), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
+	for _, set := range m.GetSets() {
+		u.Sets[quorate.ReplicaSetID(set.GetSet())] = serieslimit.Footprint{
+			Series: int64(set.GetSeries()), IndexBytes: int64(set.GetIndexBytes()), SealBytes: int64(set.GetSealBytes()),
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.largest[node] = largestTenant{id: quorate.TenantID(m.GetLargestTenant()), series: int64(m.GetLargestSeries())}
+	return u, nil
+}
+
+// Set returns the nodes and the age of an open set.
+func (s *seriesMemory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslimit.Age) {
+	m := s.node.meta.client.Map()
+	set := m.Set(id)
+	if set == nil {
+		return nil, serieslimit.Old
+	}
+	age := serieslimit.Old
+	if bucket := m.BucketOf(set); bucket != nil && set.Base == 0 {
+		if policy := m.Policy(bucket.Policy); policy != nil {
+			age = serieslimit.AgeOf(bucket.Range, policy.LateWindow, s.node.options.Now())
+		}
+	}
+	if !hasIndex(set) {
+		return nil, age
+	}
+	nodes := make([]quorate.NodeID, len(set.Members))
+	for i, member := range set.Members {
+		nodes[i] = member.Node
+	}
+	return nodes, age
+}
+
+// hasIndex reports whether the replicas of a set have its series in memory.
+func hasIndex(set *metasvc.ReplicaSet) bool {
+	return set.State != metasvc.ReplicaSetSealed && set.State != metasvc.ReplicaSetDropping
+}
+
+// Largest describes the tenant with the most series on a node.
+func (s *seriesMemory) Largest(node quorate.NodeID) string {
+	largest := s.largestOn(node)
+	if largest.series == 0 { // it was last heard when it was empty, and has this node's series by now
+		largest = s.largestOn(s.node.identity.Node)
+	}
+	return fmt.Sprintf("tenant %q has the most series there (%d)", s.nameOf(largest.id), largest.series)
+}
+
+func (s *seriesMemory) nameOf(tenant quorate.TenantID) string {
+	if name, found := s.node.meta.client.TenantName(tenant); found {
+		return name
+	}
+	return tenant.String() // it is deleted
+}
+
+func (s *seriesMemory) largestOn(node quorate.NodeID) largestTenant {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if node != s.node.identity.Node || time.Since(s.largest[node].at) < largestLasts {
+		return s.largest[node]
+	}
+	sums := make(map[quorate.TenantID]int64)
+	for _, r := range s.node.open.Open() {
+		r.Shard().SeriesByTenant(sums)
+	}
+	largest := largestTenant{at: time.Now()}
+	for id, series := range sums {
+		if series > largest.series {
+			largest.id, largest.series = id, series
+		}
+	}
+	s.largest[node] = largest
+	return largest
+}
+
+// report returns the memory of the series for the list of problems.
+func (s *seriesMemory) report() problems.SeriesMemory {
+	if s.limit == 0 {
+		return problems.SeriesMemory{}
+	}
+	largest := s.largestOn(s.node.identity.Node)
+	r := problems.SeriesMemory{Need: s.gate.Need(), Share: serieslimit.SeriesShare(s.limit), LargestSeries: largest.series}
+	if largest.series > 0 {
+		r.Largest = s.nameOf(largest.id)
+	}
+	return r
+}
+
+var (
+	seriesHeldBytes = prometheus.NewDesc("quorate_series_memory_bytes",
+		"Memory that the series hold now: the index of the open replicas, and the route caches.", nil, nil)
+	seriesNeedBytes = prometheus.NewDesc("quorate_series_memory_needed_bytes",
+		"Memory that the series need at their peak, when the next bucket has them too and a set is being sealed.", nil, nil)
+	seriesShareBytes = prometheus.NewDesc("quorate_series_memory_limit_bytes",
+		"The value of quorate_series_memory_needed_bytes from which on new series are rejected. It is absent if the process has no memory limit.", nil, nil)
+)
+
+// Describe sends the descriptions of the metrics.
+func (s *seriesMemory) Describe(to chan<- *prometheus.Desc) {
+	to <- seriesHeldBytes
+	to <- seriesNeedBytes
+	to <- seriesShareBytes
+}
+
+// Collect sends the metrics.
+func (s *seriesMemory) Collect(to chan<- prometheus.Metric) {
+	to <- instruments.Constant(seriesHeldBytes, prometheus.GaugeValue, float64(s.Usage().Held()))
+	to <- instruments.Constant(seriesNeedBytes, prometheus.GaugeValue, float64(s.gate.Need()))
+	if s.limit > 0 {
+		to <- instruments.Constant(seriesShareBytes, prometheus.GaugeValue, float64(serieslimit.SeriesShare(s.limit)))
+	}
+}

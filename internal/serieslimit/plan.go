@@ -1,0 +1,114 @@
+package serieslimit
+
+import (
+	"time"
+
+	"github.com/quorate/quorate"
+)
+
+// Usage is the memory of the series on one node.
+type Usage struct {
+	// Limit is the memory that the node's process may use, in bytes. 0 means no limit.
+	Limit int64
+	// RouteBytes is the memory of the router's caches.
+	RouteBytes int64
+	// Sets are the node's open replicas.
+	Sets map[quorate.ReplicaSetID]Footprint
+}
+
+// Footprint is the memory of the series of one open replica.
+type Footprint struct {
+	Series     int64
+	IndexBytes int64
+	// SealBytes is what the seal needs in addition while it runs.
+	SealBytes int64
+}
+
+// Held returns the memory that the series hold now.
+func (u Usage) Held() int64 {
+	held := u.RouteBytes
+	for _, f := range u.Sets {
+		held += f.IndexBytes
+	}
+	return held
+}
+
+const (
+	// baseBytes is the memory of a node without series and requests.
+	baseBytes = 32 << 20
+	// routeBytes is the mean memory of a series in a route cache.
+	routeBytes = 80
+)
+
+// usable returns the part of a limit that an idle node leaves.
+func usable(limit int64) int64 { return max(limit-baseBytes, limit/4) }
+
+// SeriesShare returns the part of a node's memory limit up to which new series are admitted.
+// The series take all of it only around the end of a bucket. The rest is for unflushed
+// samples, requests, caches and garbage.
+func SeriesShare(limit int64) int64 { return usable(limit) / 3 * 2 }
+
+// ceiling is SeriesShare for series that the bucket before has. Their memory is reserved, so
+// only a node that had more than its share before reaches the ceiling.
+func ceiling(limit int64) int64 { return usable(limit) / 20 * 17 }
+
+// RouteShare returns the part of a node's memory limit that the route caches may take.
+// SeriesShare includes it.
+func RouteShare(limit int64) int64 { return limit / 5 }
+
+// SealShare returns the part of a node's memory limit that small seals may take together. A
+// larger seal must run alone: SeriesShare includes only one.
+func SealShare(limit int64) int64 { return limit / 32 }
+
+// Age tells how the time of a set relates to the present.
+type Age uint8
+
+const (
+	// Old sets have late or imported samples. Nobody knows when they are sealed.
+	Old Age = iota
+	// Adjacent sets are of the next bucket, or of the one that waits for its seal. The
+	// current bucket never has both open with series.
+	Adjacent
+	// Current sets are of the present time. All their series may go on in the next bucket.
+	Current
+)
+
+// AgeOf returns the age of a set with a time range, whose policy has a late window.
+func AgeOf(of quorate.TimeRange, lateWindow time.Duration, now time.Time) Age {
+	switch {
+	case of.Contains(now.UnixMilli()):
+		return Current
+	case of.End > now.Add(-2*lateWindow).UnixMilli(): // the seal waits at most so long
+		return Adjacent
+	}
+	return Old
+}
+
+// plan sums up the sets of a node.
+type plan struct {
+	limit, routes int64
+	index         [Current + 1]int64 // by age
+	series        int64              // of the current sets
+	seal          int64              // the largest, since seals of that size take turns
+}
+
+func (p *plan) add(f Footprint, age Age) {
+	p.index[age] += f.IndexBytes
+	p.seal = max(p.seal, f.SealBytes)
+	if age == Current {
+		p.series += f.Series
+	}
+}
+
+// held returns the memory that the series need if no further one is added.
+func (p *plan) held() int64 {
+	return p.index[Old] + p.index[Adjacent] + p.index[Current] + p.routes + p.seal
+}
+
+// need returns the memory that the series need at their peak: the current and the next bucket
+// are open, both have all current series, a set is being sealed, and writes of all series
+// arrive at this node.
+func (p *plan) need() int64 {
+	routes := max(p.routes, min(p.series*routeBytes, RouteShare(p.limit)))
+	return p.index[Old] + p.index[Current] + max(p.index[Current], p.index[Adjacent]) + routes + p.seal
+}

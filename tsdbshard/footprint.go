@@ -1,0 +1,96 @@
+package tsdbshard
+
+import (
+	"unsafe"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// Footprint is the memory of a shard's series, without their samples. It grows until the
+// shard is closed. Replicas of a set have nearly the same at the same log index.
+type Footprint struct {
+	Series int64
+	// IndexBytes are the labels, the postings, the newest sample of each series, and the
+	// metadata.
+	IndexBytes int64
+	// SealBytes is what Seal needs in addition while it runs.
+	SealBytes int64
+}
+
+// Sizes for Footprint. TestTheFootprintIsWhatTheHeapHolds compares them with the heap.
+const (
+	seriesPageBytes = int64(unsafe.Sizeof([pageRows]tableRow{}))
+	startsPageBytes = int64(unsafe.Sizeof([pageRows]int64{}))
+	labelPageBytes  = int64(unsafe.Sizeof([labelPageRows]labelRow{}))
+	longListBytes   = int64(unsafe.Sizeof(longList{})) + 16
+	listBlockSize   = int64(unsafe.Sizeof(listBlock{}))
+	// nameBytes, tenantBytes and familyBytes include an entry of a map.
+	nameBytes   = int64(unsafe.Sizeof(labelName{})) + 64
+	tenantBytes = int64(unsafe.Sizeof(tenant{})) + 320
+	familyBytes = 144
+
+	// A seal sorts the series, numbers the labels, and builds the postings.
+	sealBytesPerSeries  = 40
+	sealBytesPerLabel   = 48
+	sealBytesPerPosting = 8
+)
+
+// Footprint returns the memory of the shard's series. It does not wait for Apply.
+func (s *Shard) Footprint() Footprint {
+	if f := s.footprint.Load(); f != nil {
+		return *f
+	}
+	return Footprint{}
+}
+
+// setFootprint publishes the footprint of a state, which is nil after Close.
+func (s *Shard) setFootprint(st *state) {
+	var f Footprint
+	if st != nil {
+		f = st.table.footprint()
+	}
+	if f != s.Footprint() {
+		changed := f // so that only a change allocates
+		s.footprint.Store(&changed)
+	}
+}
+
+func (t *table) footprint() Footprint {
+	l := &t.labels
+	return Footprint{
+		Series: int64(t.next),
+		IndexBytes: t.slab.bytes + t.slab.beside + t.index.bytes() + l.index.bytes() +
+			int64(len(t.rows))*seriesPageBytes + int64(len(l.pages))*labelPageBytes + int64(len(l.long))*longListBytes +
+			int64(len(l.names))*nameBytes + int64(len(t.tenants))*tenantBytes,
+		SealBytes: int64(t.next)*sealBytesPerSeries + int64(l.next)*sealBytesPerLabel + t.postings*sealBytesPerPosting,
+	}
+}
+
+func metadataBytes(m wire.Metadata) int64 {
+	return familyBytes + int64(len(m.Family)+len(m.Type)+len(m.Unit)+len(m.Help))
+}
+
+// SeriesByTenant adds the number of each tenant's series to sums.
+func (s *Shard) SeriesByTenant(sums map[quorate.TenantID]int64) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.st == nil {
+		return
+	}
+	for _, tn := range s.st.table.tenants {
+		sums[tn.id] += int64(tn.info.series)
+	}
+}
+
+// Describes reports whether the shard has metadata of a tenant's metric family.
+func (s *Shard) Describes(tenant quorate.TenantID, family string) (known bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.st != nil {
+		if tn := s.st.table.byID[tenant]; tn != nil {
+			_, known = tn.info.metadata[family]
+		}
+	}
+	return known
+}
