@@ -1,63 +1,104 @@
 package e2e
 
 import (
-	"strings"
+	"errors"
+	"math"
+	"reflect"
+	"slices"
 	"testing"
+	"time"
 
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/storage/remote"
 )
 
-// The kill test is worth as much as its check: it must see every way in which
+// The tests of faults are worth as much as their checker: it must see every way in which
 // samples can go wrong.
-func TestTheCheckSeesLossAndInvention(t *testing.T) {
-	type sample struct {
-		ts int64
-		v  float64
+func TestTheCheckerFindsEachKindOfViolation(t *testing.T) {
+	// Each tick has one series, and every other tick a new one. Tick n is sent at second
+	// 10n of the past, and answered a second later.
+	past := time.Now().Add(-time.Hour)
+	second := func(n int) time.Time { return past.Add(time.Duration(n) * time.Second) }
+	l := newLoad("", 2, time.UnixMilli(1000), "pear", "plum")
+	for _, w := range l.writers {
+		w.width, w.churn = 1, 2
+		for tick, o := range []outcome{acked, unknown, acked, unsent} {
+			w.ticks = append(w.ticks, attempt{o, period{second(10 * tick), second(10*tick + 1)}})
+		}
 	}
-	w := &writer{number: 3, start: 1000, outcomes: []outcome{acked, unknown, acked}}
-	at := func(tick int) sample { return sample{w.time(tick), w.value(5, tick)} }
+	w, other := l.writers[0], l.writers[1]
+	sample := func(of *writer, series int, ts int64, value float64) *prompb.TimeSeries {
+		return &prompb.TimeSeries{Labels: prompb.FromLabels(of.labels(series), nil), Samples: []prompb.Sample{{Timestamp: ts, Value: value}}}
+	}
+	tick := func(n int) *prompb.TimeSeries { return sample(w, n/2, w.time(n), sampleID{0, n / 2, n}.value()) }
+	type read = []*prompb.TimeSeries
+	all, firstOnly := read{tick(0), tick(1), tick(2)}, read{tick(0), tick(1)}
+	with := func(more *prompb.TimeSeries) []read { return []read{append(slices.Clone(all), more)} }
+	lossOf := func(from, to int) []loss { return []loss{{period{second(from), second(to)}, 0, math.MaxInt64}} }
+
 	for name, c := range map[string]struct {
-		samples        []sample
-		lost, invented int
-		says           string
+		reads  []read
+		losses []loss
+		want   readBack
 	}{
-		"all of it":                {[]sample{at(0), at(1), at(2)}, 0, 0, ""},
-		"without the unknown":      {[]sample{at(0), at(2)}, 0, 0, ""},
-		"the last one lost":        {[]sample{at(0), at(1)}, 1, 0, ""},
-		"everything lost":          {nil, 2, 0, ""},
-		"a sample twice":           {[]sample{at(0), at(0), at(1), at(2)}, 0, 1, "twice"},
-		"a wrong value":            {[]sample{at(0), at(1), {w.time(2), 17}}, 1, 1, "has the value 17"},
-		"another series' value":    {[]sample{at(0), at(1), {w.time(2), w.value(6, 2)}}, 1, 1, "has the value"},
-		"a sample never sent":      {[]sample{at(0), at(1), at(2), at(3)}, 0, 1, "never sent"},
-		"a sample between ticks":   {[]sample{at(0), {w.time(0) + 1, 1}, at(1), at(2)}, 0, 1, "never sent"},
-		"a sample before all time": {[]sample{{0, 1}, at(0), at(1), at(2)}, 0, 1, "never sent"},
+		"all of it":                      {reads: []read{all}},
+		"without the unknown":            {reads: []read{{tick(0), tick(2)}}},
+		"the unknown comes late":         {reads: []read{{tick(0), tick(2)}, all}},
+		"the last one lost":              {reads: []read{firstOnly, firstOnly}, want: readBack{lost: 1}},
+		"everything lost":                {reads: []read{{}}, want: readBack{lost: 2}},
+		"the unknown is shown, and gone": {reads: []read{all, {tick(0), tick(2)}}, want: readBack{lost: 1}},
+		"missed by one read":             {reads: []read{firstOnly, all}, want: readBack{stale: 1}},
+		"missed, back, and gone":         {reads: []read{firstOnly, all, firstOnly}, want: readBack{lost: 1}},
+
+		"a sample twice":           {reads: with(tick(0)), want: readBack{invented: 1}},
+		"a tick that was left out": {reads: with(tick(3)), want: readBack{invented: 1}},
+		"a tick that is not due":   {reads: with(tick(4)), want: readBack{invented: 1}},
+		"a sample at another time": {reads: with(sample(w, 0, 0, sampleID{0, 0, 0}.value())), want: readBack{invented: 1}},
+		"a series before its time": {reads: with(sample(w, 1, w.time(0), sampleID{0, 1, 0}.value())), want: readBack{invented: 1}},
+		"a wrong value":            {reads: []read{{tick(0), sample(w, 1, w.time(2), 0.5)}}, want: readBack{lost: 1, invented: 1}},
+		"read wrong twice":         {reads: append(with(tick(4)), with(tick(4))...), want: readBack{invented: 1}},
+
+		"in another series": {reads: []read{{tick(0), sample(w, 0, w.time(2), sampleID{0, 1, 2}.value())}}, want: readBack{lost: 1, misplaced: 1}},
+		"in another tenant": {reads: with(sample(other, 0, w.time(0), sampleID{1, 0, 0}.value())), want: readBack{misplaced: 1}},
+
+		"lost as announced":              {reads: []read{firstOnly}, losses: lossOf(15, 25), want: readBack{announced: 1}},
+		"acknowledged during a snapshot": {reads: []read{firstOnly}, losses: lossOf(21, 25), want: readBack{announced: 1}},
+		"announced, and not lost":        {reads: []read{all}, losses: lossOf(15, 25)},
+		"older than the snapshot":        {reads: []read{{}}, losses: lossOf(15, 25), want: readBack{announced: 1, lost: 1}},
+		"written after the disaster":     {reads: []read{firstOnly}, losses: lossOf(5, 15), want: readBack{lost: 1}},
+		"missed before the disaster":     {reads: []read{firstOnly}, losses: lossOf(15, 7200), want: readBack{lost: 1}},
+		"announced for another day":      {reads: []read{firstOnly}, losses: []loss{{period{second(15), second(25)}, 0, w.time(2)}}, want: readBack{lost: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			chunk := chunkenc.NewXORChunk()
-			app, err := chunk.Appender()
-			if err != nil {
-				t.Fatal(err)
+			checked := newChecker(l)
+			for _, series := range c.reads {
+				if err := checked.begin("node", "pear", 0, math.MaxInt64).finish(remote.FromQueryResult(false, &prompb.QueryResult{Timeseries: series})); err != nil {
+					t.Fatal(err)
+				}
 			}
-			for _, s := range c.samples {
-				app.Append(0, s.ts, s.v)
+			for _, l := range c.losses {
+				checked.announce(l)
 			}
-			var total readBack
-			ticks, err := w.checkSeries(5, chunk.Iterator(nil), &total)
-			seen := make([][]bool, seriesPerWriter)
-			for i := range seen {
-				seen[i] = []bool{true, true, true}
+			got := checked.verdict()
+			if len(got.problems) != c.want.violations() {
+				t.Errorf("the problems are %q, want %d", got.problems, c.want.violations())
 			}
-			seen[5] = ticks
-			lost, _ := w.lost(seen)
-			if lost != c.lost || total.invented != c.invented || total.samples != len(c.samples) {
-				t.Errorf("lost %d, invented %d of %d; want %d and %d of %d", lost, total.invented, total.samples, c.lost, c.invented, len(c.samples))
-			}
-			if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
-				t.Errorf("error %v, want %q", err, c.says)
+			if got.reads, got.samples, got.problems = 0, 0, nil; !reflect.DeepEqual(got, c.want) {
+				t.Errorf("found %+v, want %+v", got, c.want)
 			}
 		})
 	}
-	if lost, _ := w.lost(make([][]bool, seriesPerWriter)); lost != 2*seriesPerWriter {
-		t.Errorf("with no series there, %d are lost, want %d", lost, 2*seriesPerWriter)
-	}
+
+	t.Run("a refusal is no violation, and no load", func(t *testing.T) {
+		checked := newChecker(l)
+		err := checked.begin("node", "pear", 0, math.MaxInt64).finish(storage.ErrSeriesSet(errors.New("no leader")))
+		got := checked.verdict()
+		if err == nil || got.violations() != 0 || got.refused != 1 || got.tooLittle(1e6, time.Minute) == nil {
+			t.Errorf("error %v, found %+v", err, got)
+		}
+		if got.reads = 1000; got.tooLittle(1e6, time.Minute) != nil || got.tooLittle(10, time.Minute) == nil {
+			t.Error("the gate does not go by the acknowledged samples")
+		}
+	})
 }

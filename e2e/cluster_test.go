@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -137,11 +138,9 @@ func (c *cluster) writeURLs() []string {
 // adminData gets an answer's data from the admin listener of a node.
 func (s *server) adminData(t *testing.T, path string, data any) error {
 	t.Helper()
-	address := s.admin
-	if s.netns != "" {
-		address = s.address
-	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+"/api/v1/admin/"+path, nil)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Deadline)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.adminURL(path), nil)
 	if err != nil {
 		return err
 	}
@@ -176,39 +175,50 @@ type replicaChecksum struct {
 // and returns how many sets were compared. At one index it must not differ.
 func (c *cluster) awaitEqualReplicas(t *testing.T, replicas int) (sets int) {
 	t.Helper()
-	testwait.Until(t, "the replicas to be equal", every(100*time.Millisecond, func() error {
-		bySet := map[uint64][]replicaChecksum{}
-		for _, s := range c.nodes {
-			if s.hasExited() {
-				continue
-			}
-			var list []replicaChecksum
-			if err := s.adminData(t, "checksums", &list); err != nil {
-				return err
-			}
-			for _, r := range list {
-				bySet[r.Set] = append(bySet[r.Set], r)
-			}
+	testwait.Until(t, "the replicas to be equal", every(100*time.Millisecond, func() (err error) {
+		if sets, err = c.compareReplicas(t, replicas); errors.Is(err, errDiverged) {
+			t.Fatal(err)
 		}
-		for set, list := range bySet {
-			if len(list) != replicas {
-				return fmt.Errorf("set %d has %d replicas, want %d", set, len(list), replicas)
-			}
-			for _, r := range list[1:] {
-				if r.Applied == list[0].Applied && r.Checksum != list[0].Checksum {
-					t.Fatalf("set %d: replicas differ at index %d: %+v", set, r.Applied, list)
-				}
-				// One that was made from a manifest counts entries that hold no
-				// command; what it holds is what tells.
-				if r.Checksum != list[0].Checksum {
-					return fmt.Errorf("set %d: the replicas stand at %+v", set, list)
-				}
-			}
-		}
-		sets = len(bySet)
-		return nil
+		return err
 	}))
 	return sets
+}
+
+var errDiverged = errors.New("replicas differ at one index")
+
+// compareReplicas returns the number of sets if each has so many replicas with the same
+// checksum.
+func (c *cluster) compareReplicas(t *testing.T, replicas int) (sets int, err error) {
+	t.Helper()
+	bySet := map[uint64][]replicaChecksum{}
+	for _, s := range c.nodes {
+		if s.hasExited() {
+			continue
+		}
+		var list []replicaChecksum
+		if err := s.adminData(t, "checksums", &list); err != nil {
+			return 0, err
+		}
+		for _, r := range list {
+			bySet[r.Set] = append(bySet[r.Set], r)
+		}
+	}
+	for set, list := range bySet {
+		if len(list) != replicas {
+			return 0, fmt.Errorf("set %d has %d replicas, want %d", set, len(list), replicas)
+		}
+		for _, r := range list[1:] {
+			if r.Applied == list[0].Applied && r.Checksum != list[0].Checksum {
+				return 0, fmt.Errorf("set %d: %w: %+v", set, errDiverged, list)
+			}
+			// One that was made from a manifest counts entries that hold no
+			// command; what it holds is what tells.
+			if r.Checksum != list[0].Checksum {
+				return 0, fmt.Errorf("set %d: the replicas stand at %+v", set, list)
+			}
+		}
+	}
+	return len(bySet), nil
 }
 
 // check reads everything back from each node that runs and reports what is wrong.

@@ -145,7 +145,7 @@ func TestNewNodesTakeTheirShareFromACutOn(t *testing.T) {
 		}
 	}
 	for _, w := range live.writers {
-		if last := time.UnixMilli(w.time(len(w.outcomes) - 1)); whole && last.Before(cut) {
+		if last := time.UnixMilli(w.time(len(w.ticks) - 1)); whole && last.Before(cut) {
 			t.Errorf("writer %d sent nothing to the new bucket: its last sample is of %v, the cut of %v", w.number, last, cut)
 		}
 	}

@@ -21,7 +21,8 @@ import (
 // waits in the kernel, where not even SIGKILL ends it, and who reads does not. It
 // needs root, util-linux and e2fsprogs.
 type volume struct {
-	dir string // where it is mounted
+	image string
+	dir   string // where it is mounted
 }
 
 // newVolume makes a volume, which goes when the test ends.
@@ -36,10 +37,10 @@ func newVolume(t *testing.T) *volume {
 	if err := errors.Join(f.Truncate(size), f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	v := &volume{dir: t.TempDir()}
-	for _, args := range [][]string{{"mkfs.ext4", "-q", "-F", image}, {"mount", "-o", "loop", image, v.dir}} {
+	v := &volume{image: image, dir: t.TempDir()}
+	for _, args := range [][]string{{"mkfs.ext4", "-q", "-F", "-m", "0", image}, {"mount", "-o", "loop", image, v.dir}} {
 		if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s(this test hangs a file system: it needs root, util-linux and e2fsprogs)", args, err, out)
+			t.Fatalf("%v: %v\n%s(this test mounts a file system: it needs root, util-linux and e2fsprogs)", args, err, out)
 		}
 	}
 	t.Cleanup(func() {
@@ -132,7 +133,7 @@ func (c *cluster) lead(t *testing.T, s *server) {
 			}
 			for _, m := range set.Members {
 				if replica, ok := strings.CutSuffix(m, name); ok {
-					url := fmt.Sprintf("http://%s/api/v1/admin/sets/transfer?set=%d&replica=%s", s.admin, set.Set, replica)
+					url := s.adminURL(fmt.Sprintf("sets/transfer?set=%d&replica=%s", set.Set, replica))
 					status, body := post(t, url)
 					errs = append(errs, fmt.Errorf("set %d is led by %s; transfer: %d %s", set.Set, set.Leader, status, body))
 				}

@@ -7,13 +7,15 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
+	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/klauspost/compress/snappy"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate/internal/testwait"
@@ -28,32 +30,80 @@ const (
 	acked           // answered with 2xx
 )
 
+// period is the time from sending a request to its answer.
+type period struct{ from, to time.Time }
+
+// attempt is the last request that carried a tick. Its samples share their fate.
+type attempt struct {
+	outcome outcome
+	period  // it has an end once it is acknowledged
+}
+
 const (
 	seriesPerWriter = 250
 	// tickMillis lets the samples of a run spread over the better part of a
 	// day, so that they lie in two buckets for most of it.
 	tickMillis = 1000
+	// maxWriters and maxTicks are the room that a value has for them.
+	maxWriters, maxTicks = 100, 1_000_000
 )
 
+// shape says which samples a writer sends.
+type shape struct {
+	start int64 // time of tick 0, in ms
+	step  int64 // from one tick to the next, in ms
+	width int   // the number of series in a tick
+	churn int   // after so many ticks, a new series replaces the oldest; 0 for never
+}
+
+func (s shape) time(tick int) int64 { return s.start + int64(tick)*s.step }
+
+// oldest is the first of the series that a tick has.
+func (s shape) oldest(tick int) int {
+	if s.churn == 0 {
+		return 0
+	}
+	return tick / s.churn
+}
+
+// sampleID names a sample of a load. It is also the sample's value, so that a sample in
+// the wrong place is told from the right one.
+type sampleID struct{ writer, series, tick int }
+
+func (id sampleID) value() float64 {
+	return float64((id.series*maxWriters+id.writer)*maxTicks + id.tick)
+}
+
+// sampleOf is the inverse of sampleID.value.
+func sampleOf(value float64) (id sampleID, ok bool) {
+	if !(value >= 0 && value < 1<<53) {
+		return id, false
+	}
+	n := int(value)
+	id = sampleID{writer: n / maxTicks % maxWriters, series: n / maxTicks / maxWriters, tick: n % maxTicks}
+	return id, id.value() == value
+}
+
 // writer is one client with series of its own. Each of its requests carries one
-// tick: a sample of each of its series. All values are distinct, and a value
-// says which series and tick it belongs to, so that a sample in the wrong place
-// is told from the right one.
+// tick: a sample of each of its series.
 type writer struct {
-	number  int
-	tenant  string
-	urls    []string // of the nodes it may write to
-	at      int      // which of them it writes to
-	start   int64    // time of tick 0, in ms
-	live    bool     // no tick is sent before its time has come
+	shape
+	number int
+	tenant string
+	urls   []string // of the nodes it may write to
+	at     int      // which of them it writes to
+	// live sends each tick at its time, and leaves out those whose time has passed.
+	live bool
+	// patient goes on when its only node is gone.
+	patient bool
 	every   time.Duration
 	due     time.Time // when the next tick is sent at the earliest
 	random  *rand.Rand
 	pending int // the tick to send again; -1 for none
 
-	mu       sync.Mutex // guards what follows while run runs
-	outcomes []outcome  // by tick; the samples of a request share their fate
-	resent   int        // requests sent again after an unknown outcome
+	mu     sync.Mutex // guards what follows while run runs
+	ticks  []attempt
+	resent int // requests sent again after an unknown outcome
 	// requests counts those sent; refused those of them that a node answered
 	// with a 503, cutOff those that got no answer.
 	requests, refused, cutOff int
@@ -63,19 +113,48 @@ type writer struct {
 	slowest time.Duration
 }
 
-func (w *writer) time(tick int) int64 { return w.start + int64(tick)*tickMillis }
-
-func (w *writer) value(series, tick int) float64 {
-	return float64(w.number*seriesPerWriter+series)*1e6 + float64(tick)
+func (w *writer) labels(series int) labels.Labels {
+	return labels.FromStrings(
+		"__name__", "load",
+		"padding", "some text that makes the labels as long as labels are in life",
+		"series", fmt.Sprintf("w%d-s%d", w.number, series),
+	)
 }
 
-func (w *writer) seriesName(series int) string { return fmt.Sprintf("w%d-s%d", w.number, series) }
+// hasSent tells whether a sample was in a request.
+func (w *writer) hasSent(series, tick int) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return tick < len(w.ticks) && w.ticks[tick].outcome != unsent && series >= w.oldest(tick) && series < w.oldest(tick)+w.width
+}
+
+// between returns the history of the ticks from one time to another, both included,
+// and the number of the first.
+func (w *writer) between(from, to int64) (first int, ticks []attempt) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first = sort.Search(len(w.ticks), func(tick int) bool { return w.time(tick) >= from })
+	end := sort.Search(len(w.ticks), func(tick int) bool { return w.time(tick) > to })
+	return first, slices.Clone(w.ticks[first:end])
+}
+
+// ackedSince tells whether a request that was sent after a time is acknowledged.
+func (w *writer) ackedSince(since time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, r := range slices.Backward(w.ticks) {
+		if r.outcome == acked {
+			return r.from.After(since)
+		}
+	}
+	return false
+}
 
 // run sends ticks until the context ends, half of the time sending a request of
 // unknown outcome again, half of the time leaving it unknown for ever. Where
 // there are several nodes, it turns to the next when one fails; a lone one that
-// is gone ends the run. It returns an error for an answer that no healthy server
-// gives.
+// is gone ends the run, unless the writer is patient. It returns an error for an
+// answer that no healthy server gives.
 func (w *writer) run(ctx context.Context, client *http.Client, inFlight *atomic.Int64) error {
 	w.begin()
 	for ctx.Err() == nil {
@@ -96,11 +175,12 @@ func (w *writer) run(ctx context.Context, client *http.Client, inFlight *atomic.
 				w.pending = -1
 			}
 			w.at = (w.at + 1) % len(w.urls)
-			if len(w.urls) > 1 {
+			switch {
+			case w.patient:
+				pause(ctx, 100*time.Millisecond)
+			case len(w.urls) > 1:
 				pause(ctx, 10*time.Millisecond)
-				continue
-			}
-			if err != nil {
+			case err != nil:
 				// The server is gone; the round ends as soon as the test notices.
 				return nil //nolint:nilerr // an error of the connection is an unknown outcome, recorded above
 			}
@@ -117,17 +197,23 @@ func (w *writer) begin() {
 
 // next returns the tick to send: the pending one, or a new one once it is due.
 func (w *writer) next(ctx context.Context) int {
-	if w.pending < 0 {
-		w.await(ctx, len(w.outcomes))
+	tick := w.pending
+	if tick < 0 {
+		tick = len(w.ticks)
+		if w.live {
+			tick = max(tick, int((time.Now().UnixMilli()-w.start)/w.step))
+		}
+		w.await(ctx, tick)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.pending >= 0 {
 		w.resent++
-		return w.pending
+	} else {
+		w.ticks = append(w.ticks, make([]attempt, tick+1-len(w.ticks))...)
 	}
-	w.outcomes = append(w.outcomes, unknown)
-	return len(w.outcomes) - 1
+	w.ticks[tick] = attempt{unknown, period{from: time.Now()}}
+	return tick
 }
 
 // record notes the fate of a request: acknowledged, answered otherwise, or not
@@ -138,7 +224,7 @@ func (w *writer) record(tick int, acknowledged, answered, over bool) {
 	w.requests++
 	switch {
 	case acknowledged:
-		w.outcomes[tick] = acked
+		w.ticks[tick].outcome, w.ticks[tick].to = acked, time.Now()
 		w.slowest = max(w.slowest, time.Since(w.lastAck))
 		w.lastAck = time.Now()
 	case answered:
@@ -166,15 +252,12 @@ func (w *writer) await(ctx context.Context, tick int) {
 
 // send writes one tick. An error means that no answer came.
 func (w *writer) send(ctx context.Context, client *http.Client, tick int) (status int, text []byte, err error) {
-	message := prompb.WriteRequest{Timeseries: make([]prompb.TimeSeries, seriesPerWriter)}
+	message := prompb.WriteRequest{Timeseries: make([]prompb.TimeSeries, w.width)}
 	for i := range message.Timeseries {
+		id := sampleID{w.number, w.oldest(tick) + i, tick}
 		message.Timeseries[i] = prompb.TimeSeries{
-			Labels: []prompb.Label{
-				{Name: "__name__", Value: "load"},
-				{Name: "padding", Value: "some text that makes the labels as long as labels are in life"},
-				{Name: "series", Value: w.seriesName(i)},
-			},
-			Samples: []prompb.Sample{{Timestamp: w.time(tick), Value: w.value(i, tick)}},
+			Labels:  prompb.FromLabels(w.labels(id.series), nil),
+			Samples: []prompb.Sample{{Timestamp: w.time(tick), Value: id.value()}},
 		}
 	}
 	body, err := message.Marshal()
@@ -214,7 +297,8 @@ func newLoadOn(urls []string, writers int, start time.Time, tenants ...string) *
 	l := &load{}
 	for i := range writers {
 		l.writers = append(l.writers, &writer{
-			number: i, tenant: tenants[i%len(tenants)], urls: urls, at: i % len(urls), start: start.UnixMilli(),
+			shape:  shape{start: start.UnixMilli(), step: tickMillis, width: seriesPerWriter},
+			number: i, tenant: tenants[i%len(tenants)], urls: urls, at: i % len(urls),
 			random: rand.New(rand.NewPCG(uint64(i), 7)), pending: -1,
 		})
 	}
@@ -265,24 +349,41 @@ func (l *load) fates() (requests, refused, cutOff int) {
 // over or the server gone.
 func (l *load) during(t *testing.T, do func()) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
+	l.run(t.Context(), do, func(err error) { t.Error(err) })
+}
+
+// run is during for a caller that wants to hear of wrong answers itself.
+func (l *load) run(ctx context.Context, do func(), wrong func(error)) {
 	transport := &http.Transport{MaxIdleConnsPerHost: len(l.writers)}
 	defer transport.CloseIdleConnections()
 	client := &http.Client{Transport: transport, Timeout: 30 * time.Second}
 	var writing sync.WaitGroup
-	errs := make([]error, len(l.writers))
-	for i, w := range l.writers {
-		writing.Go(func() { errs[i] = w.run(ctx, client, &l.inFlight) })
+	defer writing.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for _, w := range l.writers {
+		writing.Go(func() {
+			if err := w.run(ctx, client, &l.inFlight); err != nil {
+				wrong(err)
+			}
+		})
 	}
 	do()
-	cancel()
-	writing.Wait()
-	for _, err := range errs {
-		if err != nil {
-			t.Error(err)
+}
+
+// tenants returns the tenants that are written to.
+func (l *load) tenants() (names []string) {
+	for _, w := range l.writers {
+		if !slices.Contains(names, w.tenant) {
+			names = append(names, w.tenant)
 		}
 	}
+	return names
+}
+
+// ackedSince tells whether any request that was sent after a time is acknowledged.
+func (l *load) ackedSince(since time.Time) bool {
+	return slices.ContainsFunc(l.writers, func(w *writer) bool { return w.ackedSince(since) })
 }
 
 // count returns the number of samples by outcome, and of requests sent again.
@@ -290,12 +391,12 @@ func (l *load) count() (ackedSamples, unknownSamples, resent int) {
 	for _, w := range l.writers {
 		w.mu.Lock()
 		resent += w.resent
-		for _, o := range w.outcomes {
-			switch o {
+		for _, r := range w.ticks {
+			switch r.outcome {
 			case acked:
-				ackedSamples += seriesPerWriter
+				ackedSamples += w.width
 			case unknown:
-				unknownSamples += seriesPerWriter
+				unknownSamples += w.width
 			case unsent:
 			}
 		}
@@ -314,11 +415,3 @@ func (l *load) awaitRound(t *testing.T) {
 		return now-before >= minRoundSamples
 	})
 }
-
-// parseSeriesName is the inverse of writer.seriesName.
-func parseSeriesName(name string) (writer, series int, err error) {
-	_, err = fmt.Sscanf(name, "w%d-s%d", &writer, &series)
-	return writer, series, err
-}
-
-func formatValue(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }

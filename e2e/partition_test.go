@@ -8,9 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -26,27 +24,36 @@ peer: {allow_insecure: true}
 // startClusterOn starts a cluster of one node a host.
 func startClusterOn(t *testing.T, h *hosts, settings string) *cluster {
 	t.Helper()
-	c := &cluster{}
-	var peers []string
-	for i := 1; i <= h.count; i++ {
-		peers = append(peers, h.address(i)+":9241")
+	c := newClusterOn(t, h, buildQuorate(t), settings, 1, 2, 3)
+	for _, s := range c.nodes {
+		s.start(t)
 	}
-	for i := 1; i <= h.count; i++ {
+	c.awaitWhole(t)
+	return c
+}
+
+// newClusterOn makes a cluster that is to be started, with a node on each of some hosts.
+func newClusterOn(t *testing.T, h *hosts, binary, settings string, on ...int) *cluster {
+	t.Helper()
+	var peers []string
+	for _, host := range on {
+		peers = append(peers, h.address(host)+":9241")
+	}
+	c := &cluster{join: strings.Join(peers, ",")}
+	for i, host := range on {
 		s := &server{
-			binary: buildQuorate(t), dir: t.TempDir(), netns: h.name(i),
-			address: h.address(i) + ":9240", admin: "127.0.0.1:9242", peer: peers[i-1],
+			binary: binary, dir: t.TempDir(), netns: h.name(host),
+			address: h.address(host) + ":9240", admin: "127.0.0.1:9242", peer: peers[i],
 			args: []string{
-				fmt.Sprintf("--node.name=node-%d", i), "--cluster.join=" + strings.Join(peers, ","),
-				fmt.Sprintf("--cluster.expect=%d", h.count), "--buckets.replicas=3",
+				fmt.Sprintf("--node.name=node-%d", i+1), "--cluster.join=" + c.join,
+				fmt.Sprintf("--cluster.expect=%d", len(on)), "--buckets.replicas=3",
 			},
 		}
 		if err := os.WriteFile(filepath.Join(s.dir, "quorate.yml"), []byte(settings), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		c.nodes = append(c.nodes, s)
-		s.start(t)
 	}
-	c.awaitWhole(t)
 	return c
 }
 
@@ -70,7 +77,7 @@ func partitionNodes(t *testing.T, settings string, some bool) {
 	h := newHosts(t, 3)
 	c := startClusterOn(t, h, settings)
 	l := clusterLoad(c)
-	var probed probes
+	checked := newChecker(l)
 	const split = "nobody sees anybody"
 	cuts := map[string]func(){
 		"node 1 cannot send": func() {
@@ -100,14 +107,15 @@ func partitionNodes(t *testing.T, settings string, some bool) {
 		}
 		t.Run(name, func(t *testing.T) {
 			l.during(t, func() {
+				defer checked.watch(t.Context(), c.nodes)()
 				let(t, time.Second)
 				cut()
 				let(t, 4*time.Second)
-				testwait.For(t, "a probe to be acknowledged where two nodes see each other", func() bool {
-					found := c.probe(t)
-					probed.add(found)
-					return found != probes{} || name == split
-				})
+				if since, before := time.Now(), checked.verdict().reads; name != split {
+					testwait.For(t, "a write and a read where two nodes see each other", func() bool {
+						return l.ackedSince(since) && checked.verdict().reads > before
+					})
+				}
 				h.heal(t)
 				l.awaitRound(t)
 			})
@@ -117,7 +125,9 @@ func partitionNodes(t *testing.T, settings string, some bool) {
 		})
 	}
 	report(t, c, l, nil)
-	t.Logf("probes: %d answers, %d stale, %d refusals", probed.answered, probed.stale, probed.refused)
+	found := checked.verdict()
+	found.report(t)
+	t.Logf("reads under way: %d answered, %d refused; %d samples stale", found.reads, found.refused, found.stale)
 }
 
 func isolate(t *testing.T, h *hosts, i int) {
@@ -128,59 +138,6 @@ func isolate(t *testing.T, h *hosts, i int) {
 			h.cut(t, j, i)
 		}
 	}
-}
-
-// probes counts what nodes answered when they were asked for acknowledged samples.
-type probes struct{ stale, refused, answered int }
-
-func (p *probes) add(other probes) {
-	p.stale, p.refused, p.answered = p.stale+other.stale, p.refused+other.refused, p.answered+other.answered
-}
-
-// probe has three clients at the same time write a sample by whichever node takes
-// it, and ask every node for it at once: a node may refuse to answer, but what it
-// answers has the sample.
-func (c *cluster) probe(t *testing.T) (found probes) {
-	t.Helper()
-	var clients sync.WaitGroup
-	var each [3]probes
-	for i := range each {
-		clients.Go(func() { each[i] = c.probeOnce(t, fmt.Sprintf("probe_%d_%d", time.Now().UnixNano(), i)) })
-	}
-	clients.Wait()
-	for _, one := range each {
-		found.add(one)
-	}
-	return found
-}
-
-func (c *cluster) probeOnce(t *testing.T, name string) (found probes) {
-	t.Helper()
-	now := time.Now()
-	body := write1(t, sample1(now, "__name__", name))
-	if !slices.ContainsFunc(c.nodes, func(s *server) bool {
-		status, answer := s.within(t, 3*time.Second, http.MethodPost, "/api/v1/write", body)
-		if status/100 != 2 {
-			t.Logf("%s does not take a probe: %d %s", s.args[0], status, answer)
-		}
-		return status/100 == 2
-	}) {
-		return found // nobody has a majority
-	}
-	for _, s := range c.nodes {
-		status, body := s.within(t, 3*time.Second, http.MethodGet, "/api/v1/query?"+params("query", name, "time", seconds(now)).Encode(), nil)
-		switch {
-		case status != http.StatusOK:
-			found.refused++
-		case strings.Contains(body, name):
-			found.answered++
-		default:
-			found.answered++
-			found.stale++
-			t.Errorf("%s does not have %s, which was acknowledged: %s", s.args[0], name, body)
-		}
-	}
-	return found
 }
 
 // within sends a request for tenant pear; status 0 is no answer in time.

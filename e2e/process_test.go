@@ -35,6 +35,20 @@ func startProcess(t *testing.T, name, dir, binary string, args ...string) *proce
 	if err != nil {
 		t.Fatal(err)
 	}
+	p := startLoggingTo(t, log, name, dir, binary, args...)
+	t.Cleanup(func() {
+		p.kill(t)
+		if t.Failed() {
+			t.Logf("the end of the log of %s:\n%s", name, p.logTail(t))
+		}
+	})
+	return p
+}
+
+// startLoggingTo is startProcess with a log file of the caller's, which it closes and
+// never shows.
+func startLoggingTo(t *testing.T, log *os.File, name, dir, binary string, args ...string) *process {
+	t.Helper()
 	// A test that runs into `go test -timeout` runs no cleanup; its children
 	// must not outlive it.
 	ctx, cancel := context.Background(), context.CancelFunc(func() {})
@@ -53,12 +67,7 @@ func startProcess(t *testing.T, name, dir, binary string, args ...string) *proce
 		// How it ended is judged by who ended it, from cmd.ProcessState.
 		_ = errors.Join(cmd.Wait(), log.Close())
 	}()
-	t.Cleanup(func() {
-		p.kill(t)
-		if t.Failed() {
-			t.Logf("the end of the log of %s:\n%s", name, p.logTail(t))
-		}
-	})
+	t.Cleanup(func() { p.kill(t) })
 	return p
 }
 

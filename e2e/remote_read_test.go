@@ -121,21 +121,7 @@ func sampleText(it chunkenc.Iterator, kind chunkenc.ValueType) string {
 // tenant header.
 func remoteRead(t *testing.T, base, tenant string, kind prompb.ReadRequest_ResponseType, from, to int64, matchers ...*labels.Matcher) storage.SeriesSet {
 	t.Helper()
-	u, err := url.Parse(base + "/api/v1/read")
-	if err != nil {
-		t.Fatal(err)
-	}
-	headers := map[string]string{}
-	if tenant != "" {
-		headers["X-Scope-OrgID"] = tenant
-	}
-	client, err := remote.NewReadClient("e2e", &remote.ClientConfig{
-		URL:                   &configutil.URL{URL: u},
-		Timeout:               model.Duration(2 * time.Minute),
-		ChunkedReadLimit:      1 << 30,
-		Headers:               headers,
-		AcceptedResponseTypes: []prompb.ReadRequest_ResponseType{kind},
-	})
+	client, err := newReadClient(base, tenant, kind)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,4 +134,22 @@ func remoteRead(t *testing.T, base, tenant string, kind prompb.ReadRequest_Respo
 		t.Fatalf("remote read of %s as %s: %v", base, strings.ToLower(kind.String()), err)
 	}
 	return set
+}
+
+func newReadClient(base, tenant string, kind prompb.ReadRequest_ResponseType) (remote.ReadClient, error) {
+	u, err := url.Parse(base + "/api/v1/read")
+	if err != nil {
+		return nil, err
+	}
+	headers := map[string]string{}
+	if tenant != "" {
+		headers["X-Scope-OrgID"] = tenant
+	}
+	return remote.NewReadClient("e2e", &remote.ClientConfig{
+		URL:                   &configutil.URL{URL: u},
+		Timeout:               model.Duration(2 * time.Minute),
+		ChunkedReadLimit:      1 << 30,
+		Headers:               headers,
+		AcceptedResponseTypes: []prompb.ReadRequest_ResponseType{kind},
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/testport"
 )
@@ -20,6 +21,9 @@ type server struct {
 	// netns is the network namespace that it runs in, empty for the test's own;
 	// its admin endpoints are asked at its public address then.
 	netns string
+	// logs is a folder that keeps the log of each process. Without one, a failed test
+	// shows their ends.
+	logs string
 }
 
 // startServer starts a server with the settings given as YAML and waits until
@@ -38,13 +42,36 @@ func startServer(t *testing.T, settings string) *server {
 // start starts a process on the data directory, which no other may be using.
 func (s *server) start(t *testing.T) {
 	t.Helper()
-	binary, args := s.binary, append([]string{
+	binary, args := s.command(append([]string{
 		"--config.file=quorate.yml", "--http.listen=" + s.address, "--admin.listen=" + s.admin, "--peer.listen=" + s.peer,
-	}, s.args...)
-	if s.netns != "" { // which becomes the binary, under the same number
-		binary, args = "ip", append([]string{"netns", "exec", s.netns, binary}, args...)
+	}, s.args...)...)
+	if s.logs == "" {
+		s.process = startProcess(t, "quorate", s.dir, binary, args...)
+		return
 	}
-	s.process = startProcess(t, "quorate", s.dir, binary, args...)
+	log, err := os.Create(filepath.Join(s.logs, time.Now().UTC().Format("20060102-150405.000.log")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.process = startLoggingTo(t, log, s.name(), s.dir, binary, args...)
+}
+
+// command returns what runs the server's binary in the server's network.
+func (s *server) command(args ...string) (string, []string) {
+	if s.netns == "" {
+		return s.binary, args
+	}
+	// nsenter becomes the binary, under the same number. "ip netns exec" would also copy
+	// all mounts, and so keep the volumes of other nodes in use.
+	return "nsenter", append([]string{"--net=/run/netns/" + s.netns, s.binary}, args...)
 }
 
 func (s *server) url(path string) string { return "http://" + s.address + path }
+
+// adminURL is where the test reaches an admin endpoint.
+func (s *server) adminURL(path string) string {
+	if s.netns != "" {
+		return s.url("/api/v1/admin/" + path)
+	}
+	return "http://" + s.admin + "/api/v1/admin/" + path
+}

@@ -1,0 +1,377 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/storage/remote"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+)
+
+// checker compares reads with the history of a load, while the load runs or afterwards.
+// It is safe for concurrent use.
+//
+// A sample is promised once its write is acknowledged, or once a read has shown it. Every
+// read that begins later must have it. If one does not, the sample is stale when a later
+// read has it, and lost otherwise. A read must have nothing that was not sent.
+type checker struct {
+	load *load
+
+	mu      sync.Mutex
+	clients map[[2]string]remote.ReadClient // by server and tenant
+	shown   map[sampleID]period             // samples of unknown outcome, with the first read that had them
+	missed  map[sampleID]*miss
+	strays  map[stray]bool
+	losses  []loss
+	found   readBack // what is counted as it comes
+}
+
+// miss is a promised sample that a read did not have.
+type miss struct {
+	promise   period    // the write or read that promised it
+	by        string    // the server that first answered without it
+	at        time.Time // when it did
+	back      bool      // the last read had it
+	announced bool
+}
+
+// stray is a sample that should not be where a read had it.
+type stray struct {
+	series string
+	time   int64
+}
+
+// loss announces that a disaster may have taken samples.
+type loss struct {
+	// period is when they were promised: from the age of the data that are left, to the
+	// disaster.
+	period
+	// start and end limit the samples' own times, in ms; end is excluded.
+	start, end int64
+}
+
+// covers tells whether the loss explains a miss of a sample of some time.
+func (l loss) covers(m *miss, ts int64) bool {
+	return ts >= l.start && ts < l.end && !m.promise.to.Before(l.from) && !m.promise.from.After(l.to) && m.at.After(l.to)
+}
+
+// readBack is what a checker has found. A wrong sample counts once, however often it is read.
+type readBack struct {
+	reads, refused, samples int
+	announced               int // samples that are lost as announced
+	// The violations:
+	lost, stale, invented, misplaced int
+	broken                           int // expectations of the test, other than of samples
+	problems                         []string
+}
+
+func (r *readBack) violations() int { return r.lost + r.stale + r.invented + r.misplaced + r.broken }
+
+// problem notes what is wrong, up to as much as a person wants to read.
+func (r *readBack) problem(format string, args ...any) {
+	const enough = 20
+	if len(r.problems) < enough {
+		r.problems = append(r.problems, fmt.Sprintf(format, args...))
+	}
+}
+
+// report fails the test with what was found wrong.
+func (r *readBack) report(t *testing.T) {
+	t.Helper()
+	for _, p := range r.problems {
+		t.Error(p)
+	}
+}
+
+// tooLittle returns an error if a run did so little that it proves nothing: a cluster that
+// refuses everything violates nothing.
+func (r *readBack) tooLittle(acked int, took time.Duration) error {
+	const samplesPerSecond, readsPerSecond = 100, 1
+	if s := took.Seconds(); float64(acked) < samplesPerSecond*s || float64(r.reads) < readsPerSecond*s {
+		return fmt.Errorf("too little load: %d samples acknowledged and %d reads answered in %v, want %d and %d a second",
+			acked, r.reads, took.Round(time.Second), samplesPerSecond, readsPerSecond)
+	}
+	return nil
+}
+
+func newChecker(l *load) *checker {
+	return &checker{
+		load: l, clients: map[[2]string]remote.ReadClient{},
+		shown: map[sampleID]period{}, missed: map[sampleID]*miss{}, strays: map[stray]bool{},
+	}
+}
+
+// check reads all that a server holds of the load's time, and compares it with what the
+// writers know.
+func (l *load) check(t *testing.T, base string) readBack {
+	t.Helper()
+	c := newChecker(l)
+	for _, tenant := range l.tenants() {
+		if err := c.read(t.Context(), base, tenant, l.writers[0].start-1, l.end()); err != nil {
+			t.Fatalf("read tenant %s from %s: %v", tenant, base, err)
+		}
+	}
+	return c.verdict()
+}
+
+// end is the time of the first tick that no writer has come to.
+func (l *load) end() (end int64) {
+	for _, w := range l.writers {
+		w.mu.Lock()
+		end = max(end, w.time(len(w.ticks)))
+		w.mu.Unlock()
+	}
+	return end
+}
+
+// watch reads the newest samples from each server again and again, until stop is called.
+// A server may refuse to answer.
+func (c *checker) watch(ctx context.Context, servers []*server) (stop func()) {
+	const (
+		samples = 3000 // of each writer
+		pace    = 400 * time.Millisecond
+		// patience is short, so that a node that is paused finds a fresh read when it goes on.
+		patience = 3 * time.Second
+	)
+	ctx, cancel := context.WithCancel(ctx)
+	tenants, first := c.load.tenants(), c.load.writers[0]
+	span := int64(samples/first.width) * first.step
+	var reading sync.WaitGroup
+	for _, s := range servers {
+		base := s.url("")
+		reading.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				one, done := context.WithTimeout(ctx, patience)
+				end := c.load.end()
+				_ = c.read(one, base, tenants[i%len(tenants)], end-span, end) // it counts refusals
+				done()
+				pause(ctx, pace)
+			}
+		})
+	}
+	return func() {
+		cancel()
+		reading.Wait()
+	}
+}
+
+// read checks what a server has of a tenant from one time to another, both included.
+func (c *checker) read(ctx context.Context, base, tenant string, from, to int64) error {
+	client, err := c.client(base, tenant)
+	if err != nil {
+		return err
+	}
+	query, err := remote.ToQuery(from, to, []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, labels.MetricName, ".+")}, nil)
+	if err != nil {
+		return err
+	}
+	r := c.begin(base, tenant, from, to)
+	set, err := client.Read(ctx, query, true)
+	if err != nil {
+		set = storage.ErrSeriesSet(err)
+	}
+	return r.finish(set)
+}
+
+func (c *checker) client(base, tenant string) (client remote.ReadClient, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	key := [2]string{base, tenant}
+	if c.clients[key] == nil {
+		c.clients[key], err = newReadClient(base, tenant, prompb.ReadRequest_STREAMED_XOR_CHUNKS)
+	}
+	return c.clients[key], err
+}
+
+// announce excuses the misses that a loss explains, earlier ones too.
+func (c *checker) announce(l loss) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.losses = append(c.losses, l)
+}
+
+// broke counts a broken expectation.
+func (c *checker) broke(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.found.broken++
+	c.found.problem("%v", err)
+}
+
+// verdict returns what the reads so far have shown.
+func (c *checker) verdict() readBack {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	found := c.found
+	found.problems = slices.Clone(found.problems)
+	for id, m := range c.missed {
+		ts := c.load.writers[id.writer].time(id.tick)
+		m.announced = m.announced || slices.ContainsFunc(c.losses, func(l loss) bool { return l.covers(m, ts) })
+		kind := "lost"
+		switch {
+		case m.announced && !m.back:
+			found.announced++
+			continue
+		case m.announced:
+			continue
+		case m.back:
+			kind = "stale"
+			found.stale++
+		default:
+			found.lost++
+		}
+		found.problem("%s: %+v was promised at %s, and %s answered without it at %s", kind, id, clockTime(m.promise.to), m.by, clockTime(m.at))
+	}
+	return found
+}
+
+func clockTime(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+// reading is one read under way.
+type reading struct {
+	*checker
+	base, tenant string
+	began        time.Time
+	windows      map[int]*ticksRead // by writer
+}
+
+// ticksRead is the history of a writer when a read began, and what the read has of it.
+type ticksRead struct {
+	first int
+	ticks []attempt
+	has   []bool // by tick, then series
+}
+
+// begin notes what a read has to have. The read is sent afterwards.
+func (c *checker) begin(base, tenant string, from, to int64) *reading {
+	r := &reading{checker: c, base: base, tenant: tenant, began: time.Now(), windows: map[int]*ticksRead{}}
+	for _, w := range c.load.writers {
+		if w.tenant == tenant {
+			first, ticks := w.between(from, to)
+			r.windows[w.number] = &ticksRead{first, ticks, make([]bool, len(ticks)*w.width)}
+		}
+	}
+	return r
+}
+
+// finish checks the answer. One that ends with an error may lack samples.
+func (r *reading) finish(set storage.SeriesSet) error {
+	samples, err := r.scan(set)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil {
+		r.found.refused++
+		return err
+	}
+	r.found.reads++
+	r.found.samples += samples
+	ended := time.Now()
+	for number, window := range r.windows {
+		w := r.load.writers[number]
+		for i, has := range window.has {
+			tick := window.first + i/w.width
+			r.judgeLocked(sampleID{number, w.oldest(tick) + i%w.width, tick}, window.ticks[i/w.width], has, ended)
+		}
+	}
+	return nil
+}
+
+// scan notes which samples an answer has, and returns their number.
+func (r *reading) scan(set storage.SeriesSet) (samples int, err error) {
+	var it chunkenc.Iterator
+	for set.Next() {
+		series := set.At().Labels()
+		w, number := r.owner(series)
+		it = set.At().Iterator(it)
+		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+			samples++
+			if kind != chunkenc.ValFloat {
+				r.stray(series, it.AtT(), false, fmt.Sprintf("a sample of type %v", kind))
+				continue
+			}
+			ts, value := it.At()
+			id, ok := sampleOf(value)
+			switch {
+			case !ok || id.writer >= len(r.load.writers) || !r.load.writers[id.writer].hasSent(id.series, id.tick):
+				r.stray(series, ts, false, fmt.Sprintf("the value %f, which was never sent", value))
+			case w == nil || id.writer != w.number || id.series != number:
+				r.stray(series, ts, true, fmt.Sprintf("%+v, of another series", id))
+			case ts != w.time(id.tick):
+				r.stray(series, ts, false, fmt.Sprintf("%+v, of another time", id))
+			case !r.windows[w.number].add(w, id):
+				r.stray(series, ts, false, fmt.Sprintf("%+v twice", id))
+			}
+		}
+		if err := it.Err(); err != nil {
+			return samples, err
+		}
+	}
+	return samples, set.Err()
+}
+
+// owner returns the writer of the read's tenant that has a series, or nil, and its number
+// for the series.
+func (r *reading) owner(series labels.Labels) (w *writer, number int) {
+	var writer int
+	if _, err := fmt.Sscanf(series.Get("series"), "w%d-s%d", &writer, &number); err != nil || r.windows[writer] == nil {
+		return nil, 0
+	}
+	if w = r.load.writers[writer]; !labels.Equal(series, w.labels(number)) {
+		return nil, 0
+	}
+	return w, number
+}
+
+// add notes that the read has a sample, and tells whether it is the first time.
+func (t *ticksRead) add(w *writer, id sampleID) bool {
+	if id.tick < t.first || id.tick >= t.first+len(t.ticks) {
+		return true // it was sent after the read began
+	}
+	i := (id.tick-t.first)*w.width + id.series - w.oldest(id.tick)
+	first := !t.has[i]
+	t.has[i] = true
+	return first
+}
+
+func (r *reading) stray(series labels.Labels, ts int64, misplaced bool, what string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	key := stray{r.tenant + series.String(), ts}
+	if r.strays[key] {
+		return
+	}
+	r.strays[key] = true
+	if misplaced {
+		r.found.misplaced++
+	} else {
+		r.found.invented++
+	}
+	r.found.problem("%s, tenant %s, series %s at %d: %s", r.base, r.tenant, series.Get("series"), ts, what)
+}
+
+// judgeLocked notes that a complete answer has a sample, or has not.
+func (r *reading) judgeLocked(id sampleID, sent attempt, has bool, ended time.Time) {
+	m := r.missed[id]
+	if m != nil {
+		m.back = has
+	}
+	promise, promised := sent.period, sent.outcome == acked
+	if !promised {
+		var shown bool
+		if promise, shown = r.shown[id]; has && !shown {
+			r.shown[id] = period{r.began, ended}
+		}
+		promised = shown && promise.to.Before(r.began)
+	}
+	// A write that is sent again after a loss makes a new promise.
+	if promised && !has && (m == nil || m.promise != promise) {
+		r.missed[id] = &miss{promise: promise, by: r.base, at: ended}
+	}
+}
