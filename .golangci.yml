@@ -7,6 +7,7 @@ version: "2"
 
 run:
   timeout: 10m
+  build-tags: [faults] # of `make faults`, which is too long for CI
 
 linters:
   default: none

@@ -4,15 +4,16 @@
 GO       ?= go
 BIN      ?= bin
 FUZZTIME ?= 6s
+DURATION ?= 3m
 
-.PHONY: help build console test-console packages test-packages run test race lint fuzz e2e bench prometheus ci soak clean
+.PHONY: help build console test-console packages test-packages run test race lint fuzz e2e faults mutants bench prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
 	@echo
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 	@echo
-	@echo 'variables: BIN=$(BIN) FUZZTIME=$(FUZZTIME)'
+	@echo 'variables: BIN=$(BIN) FUZZTIME=$(FUZZTIME) DURATION=$(DURATION) SEED=$(SEED) ONLY=$(ONLY)'
 
 build: ## build the server and the load generator into BIN
 	$(GO) build -o $(BIN)/ ./cmd/quorate ./benchmarks/loadgen
@@ -47,6 +48,15 @@ fuzz: ## every fuzz target for FUZZTIME
 
 e2e: ## end-to-end tests with a real Prometheus and vmagent (built first)
 	.ci/run e2e
+
+# Its mounts are in a namespace of its own, so that none outlives it.
+FAULTS = cd e2e && QUORATE_FAULTS_SEED='$(SEED)' $(GO) test -tags=faults -exec='unshare --mount' -count=1 -timeout=0 -v
+
+faults: ## a cluster under random faults for DURATION; needs root (docs/reliability.md)
+	export QUORATE_FAULTS_DURATION='$(DURATION)' QUORATE_FAULTS_ONLY='$(ONLY)'; $(FAULTS) -run='^TestFaults'
+
+mutants: ## expect the faults to find each guard that is switched off; needs root
+	$(FAULTS) -run='^TestMutants$$/$(ONLY)'
 
 bench: ## the load W1: 100k series x 100 rounds against a server built here
 	benchmarks/run-w1.sh

@@ -14,4 +14,13 @@
 //	QUORATE_COLLECTOR      a real OpenTelemetry collector; default: ../tools/collector/build.sh
 //	QUORATE_MIMIRTOOL      the real mimirtool; default: ../tools/mimirtool/build.sh
 //	QUORATE_SOAK           1 runs the long form of each test: more rounds, longer loads
+//
+// The tests with the build tag faults put a cluster under random faults; `make faults`
+// runs them (docs/reliability.md). They also read:
+//
+//	QUORATE_FAULTS_SEED      of the schedule; default: a random one
+//	QUORATE_FAULTS_DURATION  how long the run takes at least; default: 3m
+//	QUORATE_FAULTS_ROUNDS    how often it has each kind of fault at least; default: once in 3m
+//	QUORATE_FAULTS_ONLY      a regular expression that selects faults by "kind: form"
+//	QUORATE_FAULTS_LOGS      where a failed run leaves its folder; default: $TMPDIR
 package e2e

@@ -1,0 +1,286 @@
+//go:build faults
+
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	// faultSettings flush and cut the log all the time, and let a node whose clock is an hour
+	// behind take fresh samples.
+	faultSettings = `
+multi_tenancy: {enabled: true}
+flush: {max_memcache_bytes: 256KiB, max_age: 20s}
+raft: {segment_bytes: 256KiB}
+buckets: {shards: 2, future_bound: 2h}
+storage: {trash_keep: 1m}
+http: {allow_insecure: true, enable_admin_api: true}
+peer: {allow_insecure: true}
+`
+	faultShards = 2 // as in faultSettings
+	// nextFault marks the start of a fault in the schedule.
+	nextFault = "==="
+	// roundEvery says how many rounds a run has at least: 20 in an hour.
+	roundEvery = 3 * time.Minute
+)
+
+// fault is something that happens to a cluster that is whole.
+type fault struct {
+	kind, form string
+	// do brings the fault about and removes its cause. All nodes run when it returns.
+	do func(*trial)
+}
+
+func (f fault) String() string { return f.kind + ": " + f.form }
+
+// trial is a cluster under load and faults.
+type trial struct {
+	*cluster
+	t       *testing.T
+	random  *rand.Rand
+	folder  string // of logs and history
+	hosts   *hosts // 1 to 3 have the nodes, 4 to 6 their copies
+	disks   map[*server]*volume
+	load    *load
+	checker *checker
+	// wholeAt is a time before which all promised samples are on all nodes.
+	wholeAt time.Time
+	// mayEnd is a node that may end by itself under the current fault. It is started again.
+	mayEnd *server
+}
+
+// Three nodes go through faults in random order, while clients write and read. The run ends
+// at the first violation. docs/reliability.md describes it.
+func TestFaults(t *testing.T) {
+	seed := setting(t, "SEED", rand.Uint64N(1e9), func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) })
+	duration := setting(t, "DURATION", roundEvery, time.ParseDuration)
+	rounds := setting(t, "ROUNDS", max(1, int(duration/roundEvery)), strconv.Atoi)
+	only := setting(t, "ONLY", regexp.MustCompile(""), regexp.Compile)
+
+	faults := slices.DeleteFunc(allFaults(), func(f fault) bool { return !only.MatchString(f.String()) })
+	binary := os.Getenv("QUORATE_BINARY")
+	if binary == "" {
+		binary = buildEdited(t, clockEdits())
+	} else {
+		t.Log("the clock of QUORATE_BINARY cannot be set: that fault is left out")
+		faults = slices.DeleteFunc(faults, func(f fault) bool { return f.kind == wrongClock })
+	}
+	if len(faults) == 0 {
+		t.Fatalf("no fault matches %q", only)
+	}
+
+	r := newTrial(t, binary, seed)
+	t.Logf("seed %d; logs in %s", seed, r.folder)
+	table := newTable(seed, faults)
+	defer r.conclude(table)
+	cards := deck{faults: faults, random: rand.New(rand.NewPCG(seed, 0))}
+	for round := 0; round < rounds || time.Since(table.began) < duration; round++ {
+		for _, f := range cards.round() {
+			table.add(f.kind, r, func() { r.undergo(f) })
+		}
+	}
+	r.readFromAll(r.load.writers[0].start - 2*time.Hour.Milliseconds())
+	r.awaitEqual()
+}
+
+// setting returns the value of the variable QUORATE_FAULTS_<name>, if it has one.
+func setting[T any](t *testing.T, name string, otherwise T, parse func(string) (T, error)) T {
+	t.Helper()
+	text := os.Getenv("QUORATE_FAULTS_" + name)
+	if text == "" {
+		return otherwise
+	}
+	value, err := parse(text)
+	if err != nil {
+		t.Fatalf("%s=%s: %v", name, text, err)
+	}
+	return value
+}
+
+// buildEdited returns the path of a server that is built with edits.
+func buildEdited(t *testing.T, edits []edit) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "quorate")
+	build(t, "..", "go", "build", "-overlay", writeOverlay(t, edits), "-o", path, "./cmd/quorate")
+	return path
+}
+
+// deck deals each kind of fault once a round. It deals all forms of a kind before it
+// repeats one.
+type deck struct {
+	faults []fault
+	random *rand.Rand
+	left   []fault // not dealt yet, shuffled
+}
+
+func (d *deck) round() (hand []fault) {
+	for _, kind := range kindsOf(d.faults) {
+		ofKind := func(f fault) bool { return f.kind == kind }
+		if !slices.ContainsFunc(d.left, ofKind) {
+			forms := slices.DeleteFunc(slices.Clone(d.faults), func(f fault) bool { return !ofKind(f) })
+			d.left = append(d.left, shuffled(d.random, forms)...)
+		}
+		i := slices.IndexFunc(d.left, ofKind)
+		hand = append(hand, d.left[i])
+		d.left = slices.Delete(d.left, i, i+1)
+	}
+	return shuffled(d.random, hand)
+}
+
+func kindsOf(faults []fault) (kinds []string) {
+	for _, f := range faults {
+		kinds = append(kinds, f.kind)
+	}
+	return slices.Compact(kinds)
+}
+
+func shuffled[T any](random *rand.Rand, list []T) []T {
+	list = slices.Clone(list)
+	random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}
+
+// newTrial starts a cluster whose nodes each have a network and a disk of their own.
+func newTrial(t *testing.T, binary string, seed uint64) *trial {
+	t.Helper()
+	folder, err := os.MkdirTemp(os.Getenv("QUORATE_FAULTS_LOGS"), fmt.Sprintf("quorate-faults-%d-", seed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &trial{t: t, random: rand.New(rand.NewPCG(seed, 1)), folder: folder, hosts: newHosts(t, 6), disks: map[*server]*volume{}}
+	r.cluster = newClusterOn(t, r.hosts, binary, faultSettings, 1, 2, 3)
+	for _, s := range r.nodes {
+		r.disks[s] = newVolume(t)
+		s.args = append(s.args, "--data.dir="+r.dataDir(s))
+		r.keepLogs(s, s.name())
+		r.must(os.WriteFile(filepath.Join(s.dir, hoursOffFile), []byte{0}, 0o600))
+	}
+	r.start(r.nodes...)
+	r.cluster.awaitWhole(t)
+
+	// Each writer stays with its node, so that a node under a fault has clients too. Together
+	// they send 900 samples and 10 new series a second. A series lives for 18 s.
+	r.load = newLiveLoad(r.writeURLs(), 2*len(r.nodes), "pear", "plum")
+	for _, w := range r.load.writers {
+		w.urls, w.at, w.patient = w.urls[w.at:w.at+1], 0, true
+		w.step, w.width, w.churn = 200, 30, 3
+	}
+	r.checker = newChecker(r.load)
+	r.load.run(t.Context(), r.awaitHealed, r.checker.broke)
+	return r
+}
+
+func (r *trial) dataDir(s *server) string { return filepath.Join(r.disks[s].dir, "data") }
+
+func (r *trial) keepLogs(s *server, name string) {
+	s.logs = filepath.Join(r.folder, name)
+	r.must(os.MkdirAll(s.logs, 0o750))
+}
+
+// undergo has a fault happen under load, waits until the cluster is whole again, and checks it.
+func (r *trial) undergo(f fault) {
+	r.note("%s %v", nextFault, f)
+	began := time.Now()
+	r.load.run(r.t.Context(), func() {
+		defer r.checker.watch(r.t.Context(), r.nodes)()
+		f.do(r)
+		r.note("healing")
+		r.awaitHealed()
+	}, r.checker.broke)
+	r.mayEnd = nil
+	r.readFromAll(began.Add(-time.Minute).UnixMilli())
+	r.awaitEqual()
+}
+
+// readFromAll has each node answer with all samples from a time on, and ends the run if
+// anything has been violated.
+func (r *trial) readFromAll(from int64) {
+	for _, s := range r.nodes {
+		r.await(s.name()+" to answer a read", func() error { return r.readFrom(r.t.Context(), s, from) })
+	}
+	if found := r.checker.verdict(); found.violations() > 0 {
+		r.t.FailNow()
+	}
+}
+
+func (r *trial) awaitEqual() {
+	r.await("the replicas to be equal", func() error {
+		_, err := r.compareReplicas(r.t, len(r.nodes))
+		r.expect(!errors.Is(err, errDiverged), "%v", err)
+		return err
+	})
+}
+
+// await polls until the cluster does what is expected of it, and ends the run if it does not.
+func (r *trial) await(what string, attempt func() error) {
+	const patience = 2 * time.Minute
+	err := r.poll(patience, attempt)
+	r.expect(err == nil, "waited %v for %s: %v", patience, what, err)
+}
+
+// poll returns the last error of an attempt that did not succeed in time.
+func (r *trial) poll(patience time.Duration, attempt func() error) error {
+	for deadline := time.Now().Add(patience); ; let(r.t, 200*time.Millisecond) {
+		if err := attempt(); err == nil || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// expect ends the run with a broken expectation, unless it holds.
+func (r *trial) expect(holds bool, format string, args ...any) {
+	if !holds {
+		r.checker.broke(fmt.Errorf(format, args...))
+		r.t.FailNow()
+	}
+}
+
+// must ends the run with an error of the test itself, which is no violation.
+func (r *trial) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// note adds a line to the schedule, which is printed and kept with the logs.
+func (r *trial) note(format string, args ...any) {
+	line := clockTime(time.Now()) + " " + fmt.Sprintf(format, args...)
+	fmt.Println(line)
+	f, err := os.OpenFile(filepath.Join(r.folder, "schedule.txt"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	r.must(err)
+	_, err = fmt.Fprintln(f, line)
+	r.must(errors.Join(err, f.Close()))
+}
+
+// pick returns the nodes in random order.
+func (r *trial) pick() (a, b, c *server) {
+	nodes := shuffled(r.random, r.nodes)
+	return nodes[0], nodes[1], nodes[2]
+}
+
+// hold lets a random time pass, under load.
+func (r *trial) hold(least, most time.Duration) {
+	let(r.t, least+time.Duration(r.random.Int64N(int64(most-least)+1)))
+}
+
+func (r *trial) host(s *server) int { return slices.Index(r.nodes, s) + 1 }
+
+func names(nodes []*server) string {
+	var list []string
+	for _, s := range nodes {
+		list = append(list, s.name())
+	}
+	return strings.Join(list, ",")
+}
