@@ -108,11 +108,17 @@ func (c *Client) ReportFormed(ctx context.Context, set quorate.ReplicaSetID, rep
 // ConfirmBounds returns the newest bounds version that the metadata leader intends
 // for a set. It includes a cut that is not in the set's log yet. A new leader of
 // the set calls it before its first write (PROTOCOL 6), and must then wait for that
-// version in its own log. The error is of kind NotFound for an unknown set, and
+// version in its own log. From this call on, the set counts as one that may have
+// samples. The error is of kind NotFound for an unknown set, and
 // otherwise Unavailable.
 func (c *Client) ConfirmBounds(ctx context.Context, set quorate.ReplicaSetID) (quorate.BoundsVersion, error) {
 	if err := c.ConfirmMap(ctx); err != nil {
 		return 0, replication.Unavailable(err, "bounds of set %d", set)
+	}
+	if s := c.Map().Set(set); s != nil && s.Unwritten { // PROTOCOL 36
+		if err := c.changeSet(ctx, clusterstate.MarkWritten{Set: set}); err != nil {
+			return 0, err
+		}
 	}
 	m := c.Map()
 	s := m.Set(set)

@@ -41,6 +41,8 @@ type Replicas interface {
 	FlushAll(ctx context.Context) (lifecycle.FlushReport, error)
 	// Checksum returns the checksum of the samples in a set's replica.
 	Checksum(ctx context.Context, set *metasvc.ReplicaSet) (lifecycle.Checksum, error)
+	// Remains reads what is left of a replica, which may be broken.
+	Remains(ctx context.Context, set *metasvc.ReplicaSet, id quorate.ReplicaID) (lifecycle.Remains, error)
 	// TransferLeadership transfers the leadership of a set from this node to another
 	// replica. It returns nil when that replica leads.
 	TransferLeadership(ctx context.Context, set quorate.ReplicaSetID, to quorate.ReplicaID) error
@@ -167,6 +169,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/sets/repair":        a.repair,
 		"POST /api/v1/admin/sets/transfer":      a.transfer,
 		"POST /api/v1/admin/sets/members":       a.members,
+		"GET /api/v1/admin/recover":             a.recoverSets,
+		"POST /api/v1/admin/recover":            a.recoverSets,
 		"GET /api/v1/admin/replicas":            a.replicas,
 		"GET /api/v1/admin/checksums":           a.checksums,
 		"GET /api/v1/admin/meta":                a.showDump,

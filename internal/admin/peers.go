@@ -21,6 +21,7 @@ const (
 	methodTransfer    = "node.transfer"
 	methodChecksums   = "node.checksums"
 	methodReplicas    = "node.replicas"
+	methodRemains     = "node.remains"
 	methodControl     = "node.control"
 	methodCosts       = "node.costs"
 	methodVitals      = "node.vitals"
@@ -53,6 +54,9 @@ func (a *API) handlePeers() {
 	}))
 	a.peers.Handle(methodReplicas, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.replicaStatuses(r), nil)
+	}))
+	a.peers.Handle(methodRemains, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.AdminResponse, error) {
+		return shown(a.localRemains(ctx, r))
 	}))
 	a.peers.Handle(methodCosts, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.localCosts(), nil)

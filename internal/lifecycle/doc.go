@@ -41,6 +41,8 @@
 //     One that joins is served when all its files are here.
 //  7. A new member becomes a voter only when it runs and has caught up. Only then
 //     is the member that it replaces removed.
+//  8. A refounding only reads its source. The new replica runs only after the map has
+//     confirmed it, and only then do the old ones leave (PROTOCOL 36).
 //
 // # Files below the data directory
 //

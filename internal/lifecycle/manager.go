@@ -171,6 +171,7 @@ const (
 	workBounds     work = "change bounds"
 	workHandOver   work = "hand over"
 	workMend       work = "mend"
+	workRefound    work = "refound"
 )
 
 // task is one task for one replica.
@@ -222,6 +223,12 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 			r = newReplica(set.ID, id)
 			m.replicas[set.ID] = r
 		}
+		if set.Intent != nil && set.Intent.Kind == metasvc.IntentRefound {
+			if t, ok := m.refoundingLocked(set, r, now); ok && !current.Loaded() {
+				due = append(due, t)
+			}
+			continue
+		}
 		if r.id != id || m.isLeftLocked(set.ID) {
 			continue // an earlier replica of the set is here; it has to leave first
 		}
@@ -262,7 +269,7 @@ func (t *task) harmless() bool {
 		return !t.set.MayForm(t.r.id)
 	case workOpenSealed:
 		return true
-	case workSeal, workSwap, workClear, workDrop, workJoin, workFetch, workJoined, workLeave, workMembers, workBounds, workHandOver, workMend:
+	case workSeal, workSwap, workClear, workDrop, workJoin, workFetch, workJoined, workLeave, workMembers, workBounds, workHandOver, workMend, workRefound:
 	}
 	return false
 }
@@ -339,8 +346,8 @@ func (m *Manager) leadLocked(set *metasvc.ReplicaSet, t task) (task, bool) {
 		t.what, t.run = workMembers, m.changeMembers
 	case metasvc.IntentBounds:
 		t.what, t.run = workBounds, m.changeBounds
-	case metasvc.IntentSeal:
-		return t, false // see sealDueLocked
+	case metasvc.IntentSeal, metasvc.IntentRefound:
+		return t, false // see sealDueLocked and refoundingLocked
 	}
 	if set.Intent.ID < t.r.intent { // PROTOCOL 4
 		return t, false

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/metasvc"
@@ -22,10 +21,6 @@ const (
 	momentLogGone  moment = "the log is in the trash, the blocks are not"
 	momentCleared  moment = "the log and the blocks are in the trash"
 )
-
-// replayTimeout bounds how long a sealed replica without its file replays its log to
-// rebuild the file.
-const replayTimeout = 10 * time.Minute
 
 // errNoFile means that a sealed replica has no canonical file, cannot build it, and
 // gets it from no other node.
@@ -89,6 +84,10 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	select {
 	case <-r.group.Replayed():
 	default:
+		if r.group.Status().Leader.Replica == 0 && len(r.group.Configuration().Voters) > 1 {
+			// The others may be lost. A closed replica replays its log without them.
+			return fmt.Errorf("set %v: %w, and its log has no leader", r.set, errNoFile)
+		}
 		return errNotYet // the shard may not have its own seal again yet
 	}
 	return m.rebuild(ctx, set, r, r.shard)
@@ -182,27 +181,16 @@ func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	return nil
 }
 
-// rebuildFromLog is rebuild for a replica that is not open. Raft ends only with the
-// swap (PROTOCOL 14), so the log may be opened once more. The router does not see this
-// replica.
+// rebuildFromLog is rebuild for a replica that is not open.
 func (m *Manager) rebuildFromLog(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (err error) {
 	if m.differs(set, r) {
 		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
 	}
-	group, shard, err := m.openGroup(ctx, set, r)
+	shard, err := m.replayToSeal(ctx, set, r)
 	if err != nil {
-		return err
+		return fmt.Errorf("replay the log of set %v: %w", r.set, err)
 	}
-	defer func() { err = errors.Join(err, group.Close()) }()
-	ctx, cancel := context.WithTimeout(ctx, replayTimeout)
-	defer cancel()
-	select {
-	case <-group.Replayed():
-	case <-group.Failed():
-		return group.Status().Broken
-	case <-ctx.Done():
-		return fmt.Errorf("replay the log of set %v: %w", r.set, ctx.Err())
-	}
+	defer func() { err = errors.Join(err, shard.Close()) }()
 	return m.rebuild(ctx, set, r, shard)
 }
 

@@ -100,6 +100,7 @@ func (c ReportFormed) apply(s *State, _ uint64) any {
 		formed.Formed = WithID(set.Formed, c.Replica)
 		if set.State == ReplicaSetForming && len(formed.Formed) > len(formed.Members)/2 { // PROTOCOL 2: a majority
 			formed.State = ReplicaSetOpen
+			formed.Unwritten = s.Format() >= RecoveryFormat
 			if formed.Pending {
 				formed.Announced = s.Index
 			}

@@ -8,6 +8,7 @@ import "bytes"
 //	seal     the verdict on it (apply_seal.go)
 //	members  the set's leader, or the replica that has copied a sealed set's file (apply_members.go)
 //	bounds   the set's leader (apply_cut.go)
+//	refound  the set's only member (apply_recover.go)
 
 func (c BeginIntent) apply(s *State, term uint64) any {
 	set := s.Sets[c.Set]
@@ -79,6 +80,8 @@ func (c ConfirmIntent) apply(s *State, _ uint64) any {
 		return Refuse(ReasonInvalid, "set %d: a seal is confirmed by the reports of its replicas", c.Set)
 	case set.State == ReplicaSetSealed:
 		return Refuse(ReasonInvalid, "set %d is sealed: the replica that joins it reports that it has the file", c.Set)
+	case set.Intent.Kind == IntentRefound:
+		s.confirmRefounding(set, c.LogIndex)
 	case set.Intent.Kind == IntentBounds:
 		s.confirmBounds(set, c.LogIndex, c.Newest)
 	default:

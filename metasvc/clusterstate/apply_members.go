@@ -258,9 +258,13 @@ func (s *State) cancelMembers(set *ReplicaSet, term uint64) any {
 	return s.begin(&undone, IntentMembers, term, encodeMembers(Member{}, add))
 }
 
-// dropIntent removes the intent of a set that is dropped. A replica that was
-// joining may have files, so it counts as one that left.
+// dropIntent removes a set's intent. The replicas that only the intent names may have
+// files, so they count as ones that left.
 func (s *ReplicaSet) dropIntent() {
+	refounding, _ := s.Refounding()
+	for _, m := range refounding.Former {
+		s.Left = withMember(s.Left, m)
+	}
 	if add, remove, underWay := s.MemberChange(); underWay {
 		for _, m := range []Member{add, remove} {
 			if m.Replica != 0 && !s.HasMember(m.Replica) {

@@ -291,6 +291,9 @@ func (s *State) seal(set *ReplicaSet, record *SealRecord) *ReplicaSet {
 	sealed.Intent = nil
 	sealed.SealAsked = false
 	sealed.Sealed = record
+	if base := s.Sets[set.Base]; base != nil {
+		sealed.LostUntil = max(set.LostUntil, base.LostUntil)
+	}
 	s.putSet(&sealed)
 	if set.Base == 0 {
 		return &sealed

@@ -62,6 +62,9 @@ const (
 	TypeSetForwarder       CommandType = 53
 	TypeAssignForwarders   CommandType = 54
 	TypeNotePosition       CommandType = 55
+	TypeLoseNodes          CommandType = 56
+	TypeRefound            CommandType = 57
+	TypeMarkWritten        CommandType = 58
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

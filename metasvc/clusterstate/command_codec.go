@@ -71,6 +71,9 @@ var commandForms = [...]commandForm{
 	TypeSetForwarder:       {"set_forwarder", structcodec.For[SetForwarder]()},
 	TypeAssignForwarders:   {"assign_forwarders", structcodec.For[AssignForwarders]()},
 	TypeNotePosition:       {"note_position", structcodec.For[NotePosition]()},
+	TypeLoseNodes:          {"lose_nodes", structcodec.For[LoseNodes]()},
+	TypeRefound:            {"refound", structcodec.For[Refound]()},
+	TypeMarkWritten:        {"mark_written", structcodec.For[MarkWritten]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -92,6 +95,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= TypeLoseNodes:
+		return RecoveryFormat
 	case t >= TypeSetForwarder:
 		return 4
 	case t >= TypeSetOverrides:

@@ -206,6 +206,9 @@ type setView struct {
 	Reports       []reportView          `json:"seal_reports,omitempty"`
 	Sealed        *sealView             `json:"sealed,omitempty"`
 	Dropped       []quorate.ReplicaID   `json:"dropped,omitempty"`
+	Refoundings   int                   `json:"refoundings,omitempty"`
+	LostUntil     string                `json:"lost_until,omitempty"`
+	Unwritten     bool                  `json:"unwritten,omitempty"`
 	Changed       uint64                `json:"changed"`
 }
 
@@ -363,6 +366,10 @@ func viewSet(s *ReplicaSet) setView {
 		Start: quorate.FormatTime(s.Bounds.Range.Start), End: quorate.FormatTime(s.Bounds.Range.End), Members: viewMembers(s.Members),
 		Formed: s.Formed, Moved: s.Moved, Joined: s.Joined, Left: viewMembers(s.Left), Base: s.Base, Generation: s.Generation,
 		Pending: s.Pending, Announced: s.Announced, SealAsked: s.SealAsked, Dropped: s.Dropped, Changed: s.ModIndex,
+		Refoundings: s.Refoundings, Unwritten: s.Unwritten,
+	}
+	if s.LostUntil != 0 {
+		v.LostUntil = quorate.FormatTime(s.LostUntil)
 	}
 	if i := s.Intent; i != nil {
 		v.Intent = &intentView{ID: i.ID, Kind: i.Kind.String(), Term: i.Term, Payload: i.Payload}

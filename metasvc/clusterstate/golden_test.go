@@ -67,6 +67,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	add("state of many tenants", clusterstate.AppendState(nil, metatest.RichTenants(t, 3).Snapshot()))
 	add("state of many tenants in format 4", clusterstate.AppendState(nil, metatest.RichTenants(t, 4).Snapshot()))
 	states("state of format 4", 4)
+	states("state of format 5", 5)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

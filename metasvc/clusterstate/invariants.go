@@ -81,7 +81,7 @@ func (s *State) checkMeta() error {
 	last := quorate.ReplicaID(0)
 	for i, m := range members {
 		node := s.Nodes[m.Node]
-		if m.Replica <= last || uint64(m.Replica) > s.Last.Replica || node == nil || node.State == NodeRemoved ||
+		if m.Replica <= last || uint64(m.Replica) > s.Last.Replica || node == nil || node.State == NodeRemoved && s.Format() < RecoveryFormat ||
 			slices.ContainsFunc(members[:i], func(other Member) bool { return other.Node == m.Node }) {
 			return fmt.Errorf("the metadata group has replica %d on node %s, out of order, never minted, or on a node that is not there or stands twice", m.Replica, m.Node)
 		}

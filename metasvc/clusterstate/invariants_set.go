@@ -125,7 +125,8 @@ func (s *ReplicaSet) check() error {
 // this set (PROTOCOL 1).
 func (s *State) checkMinted(set *ReplicaSet, replicas map[uint64]bool, intents map[IntentID]bool) error {
 	add, remove, _ := set.MemberChange()
-	numbered := slices.Concat(set.Members, set.Left)
+	refounding, _ := set.Refounding()
+	numbered := slices.Concat(set.Members, set.Left, refounding.Former)
 	for _, m := range []Member{add, remove} {
 		if m.Replica != 0 && !set.HasMember(m.Replica) {
 			numbered = append(numbered, m)
@@ -135,7 +136,7 @@ func (s *State) checkMinted(set *ReplicaSet, replicas map[uint64]bool, intents m
 		switch node := s.Nodes[m.Node]; {
 		case node == nil:
 			return fmt.Errorf("it has a replica on node %s, which does not exist", m.Node)
-		case node.State == NodeRemoved && (set.State != ReplicaSetDropping || !slices.Contains(set.Dropped, m.Replica)):
+		case node.State == NodeRemoved && s.Format() < RecoveryFormat && (set.State != ReplicaSetDropping || !slices.Contains(set.Dropped, m.Replica)):
 			return fmt.Errorf("it has a replica on node %s, which was removed", m.Node)
 		}
 		r := uint64(m.Replica)
@@ -301,6 +302,9 @@ func (s *ReplicaSet) checkIntents() error {
 	if _, ok := i.Bounds(); i != nil && i.Kind == IntentBounds && !ok {
 		return fmt.Errorf("intent %d has no bounds", i.ID)
 	}
+	if _, ok := s.Refounding(); i != nil && i.Kind == IntentRefound && (!ok || len(s.Members) != 1) {
+		return fmt.Errorf("intent %d is no refounding, or it has %d members", i.ID, len(s.Members))
+	}
 	return nil
 }
 
@@ -345,7 +349,7 @@ func (s *ReplicaSet) intentIDs() (ids []IntentID) {
 	return ids
 }
 
-func (k IntentKind) known() bool { return IntentMembers <= k && k <= IntentSeal }
+func (k IntentKind) known() bool { return IntentMembers <= k && k <= IntentRefound }
 
 func (s *State) checkDeletions() error {
 	size, sets := 0, 0

@@ -102,8 +102,9 @@ const (
 	NodeActive NodeState = iota + 1
 	// NodeDraining takes no new replicas, and its replicas are moved away.
 	NodeDraining
-	// NodeRemoved has no replicas and never gets any again. If its machine comes
-	// back, it is a new node (PROTOCOL 1).
+	// NodeRemoved never gets replicas again. It has none, unless it was lost and they
+	// are not replaced yet (LoseNodes). If its machine comes back, it is a new node
+	// (PROTOCOL 1).
 	NodeRemoved
 )
 

@@ -109,6 +109,16 @@ type ReplicaSet struct {
 	// rising order.
 	Dropped  []quorate.ReplicaID
 	ModIndex uint64
+	// Refoundings counts how often the set was refounded (PROTOCOL 36). Founder is the
+	// replica with which it went on last, or 0. Lower replicas are from before that.
+	Refoundings int               `since:"8"`
+	Founder     quorate.ReplicaID `since:"8"`
+	// LostUntil is the time (ms) before which samples of the set are known to be lost,
+	// or 0 if none are. Queries that begin earlier get a warning.
+	LostUntil int64 `since:"8"`
+	// Unwritten is true from the opening of the set until its leader announces the first
+	// write; see KnownUnwritten.
+	Unwritten bool `since:"8"`
 }
 
 // MemberOn returns the set's member on a node.
@@ -218,6 +228,8 @@ const (
 	// IntentSeal is a seal. Its payload is an encoded wire.Seal whose Intent is 0.
 	// The executor inserts the intent's number there.
 	IntentSeal
+	// IntentRefound is a refounding; see ReplicaSet.Refounding.
+	IntentRefound
 )
 
 // String prints the kind's name.
@@ -229,6 +241,8 @@ func (k IntentKind) String() string {
 		return "bounds"
 	case IntentSeal:
 		return "seal"
+	case IntentRefound:
+		return "refound"
 	}
 	return fmt.Sprintf("IntentKind(%d)", uint8(k))
 }

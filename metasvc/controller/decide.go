@@ -34,6 +34,10 @@ func (c *Controller) Decide(ctx context.Context, command []byte) ([]byte, error)
 	}
 	switch decoded := decoded.(type) {
 	case clusterstate.CutBucket, clusterstate.AlterPolicy, clusterstate.BeginMembers, clusterstate.HideTenant:
+	case clusterstate.ActivateFormat:
+		if decoded.Term != 0 {
+			return command, nil // the format loop has decided it
+		}
 	case clusterstate.Elect:
 		if decoded.Round == 0 {
 			return command, nil // the first replica of a group needs no judgement
@@ -91,6 +95,9 @@ func (v view) complete(command clusterstate.Command) clusterstate.Command {
 			c.Term, c.Now = v.term, v.now.UnixMilli()
 			return c
 		}
+	case clusterstate.ActivateFormat:
+		c.Term = v.term
+		return c
 	case clusterstate.BeginMembers:
 		if c.Term == 0 {
 			c.Term = v.term

@@ -67,7 +67,7 @@ func planMeta(cfg Config, v view) ([]Action, error) {
 // joinMeta takes the next step for the replica that is joining.
 func (v view) joinMeta(cfg Config, joining clusterstate.Member, learns bool) []Action {
 	group := cfg.MetaGroup
-	if node := v.state.Nodes[joining.Node]; node.State != clusterstate.NodeActive || v.silence(joining.Node) > cfg.ReplaceAfter {
+	if node := v.state.Nodes[joining.Node]; node.State != clusterstate.NodeActive || v.gone(cfg, joining.Node) != "" {
 		if learns {
 			return one(onGroup(fmt.Sprintf("remove replica %d from the metadata group: its node %s is %s or silent", joining.Replica, joining.Node, node.State),
 				func(ctx context.Context) error { return group.Remove(ctx, joining.Replica) }))
@@ -94,9 +94,9 @@ func (v view) resizeMeta(cfg Config, voters []clusterstate.Member) ([]Action, er
 	well := make(map[quorate.ReplicaID]bool)
 	for _, m := range voters {
 		node := v.state.Nodes[m.Node]
-		well[m.Replica] = node != nil && node.State != clusterstate.NodeRemoved && !v.absent(m.Node)
+		well[m.Replica] = node != nil && !v.absent(m.Node)
 		switch {
-		case node == nil || node.State == clusterstate.NodeRemoved || node.Roles&clusterstate.RoleMeta == 0 || v.silence(m.Node) > cfg.ReplaceAfter:
+		case node == nil || node.Roles&clusterstate.RoleMeta == 0 || v.gone(cfg, m.Node) != "":
 			leaving = append(leaving, m)
 		case node.State == clusterstate.NodeActive:
 		case v.hasReplicas(m.Node):

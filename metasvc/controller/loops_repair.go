@@ -19,15 +19,19 @@ import (
 //   - An overlay follows its base, so that in the end both are on the same nodes. So
 //     a lost replica of an overlay is replaced by moving the base's replica on that
 //     node, too.
-//   - Sets with fewer replicas than their policy requires get more.
+//   - Sets with fewer replicas than their policy requires get more, open ones first.
+//   - A set without a majority is refounded if it is known to have no samples.
 func planRepair(cfg Config, v view) ([]Action, error) {
 	if v.state.Cluster == nil {
 		return nil, nil
 	}
-	if given := v.giveUp(cfg); len(given) > 0 {
+	if given := append(v.giveUp(cfg), v.forgetLost()...); len(given) > 0 {
 		return given, nil
 	}
 	m := newMoves(cfg, v)
+	if refounded := m.refoundUnwritten(cfg); len(refounded) > 0 {
+		return refounded, nil
+	}
 	var patients []patient
 	for _, b := range clusterstate.ByKey(v.state.Buckets) {
 		for shard, id := range b.SetIDs {
@@ -64,7 +68,8 @@ func planRepair(cfg Config, v view) ([]Action, error) {
 		}
 	}
 	actions = append(actions, m.followBases()...)
-	actions = append(actions, m.restore()...)
+	actions = append(actions, m.restore(clusterstate.ReplicaSetOpen)...)
+	actions = append(actions, m.restore(clusterstate.ReplicaSetSealed)...)
 	actions = append(actions, m.replan(cfg)...)
 	if len(actions) > 0 {
 		return actions, nil // what failed will fail again after these actions
@@ -93,8 +98,8 @@ func overlayMember(overlay *clusterstate.ReplicaSet, node quorate.NodeID) (clust
 
 // lost returns why a member must be replaced, or "" if it need not be.
 func (v view) lost(cfg Config, set *clusterstate.ReplicaSet, member clusterstate.Member) string {
-	if v.silence(member.Node) > cfg.ReplaceAfter {
-		return fmt.Sprintf("its node has been silent for more than %v", cfg.ReplaceAfter)
+	if why := v.gone(cfg, member.Node); why != "" {
+		return why
 	}
 	if why := v.sick[member]; why != "" {
 		return why
@@ -118,10 +123,9 @@ func (v view) giveUp(cfg Config) (actions []Action) {
 		if add.Replica == 0 {
 			continue
 		}
-		why := ""
+		why := v.gone(cfg, add.Node)
 		switch node := v.state.Nodes[add.Node]; {
-		case v.silence(add.Node) > cfg.ReplaceAfter:
-			why = fmt.Sprintf("its node has been silent for more than %v", cfg.ReplaceAfter)
+		case why != "":
 		case node.State != clusterstate.NodeActive:
 			why = "its node is " + node.State.String()
 		case v.joiningFor(set.Intent.ID) > joinWithin:
@@ -213,14 +217,14 @@ func (m *moves) mend(p patient) (Action, bool) {
 		p.sick, quorate.NodeID{}, p.ill.Replica), true
 }
 
-// restore adds replicas to sets that have fewer than their policy requires. Either
-// one was removed, or the policy's number was raised. Overlays follow.
-func (m *moves) restore() (actions []Action) {
+// restore adds replicas to the sets in a state that have fewer than their policy
+// requires. Either one was removed, or the policy's number was raised. Overlays follow.
+func (m *moves) restore(state clusterstate.ReplicaSetState) (actions []Action) {
 	for _, b := range clusterstate.ByKey(m.v.state.Buckets) {
 		want := m.v.state.Policies[b.Policy].Replicas
 		for _, id := range b.SetIDs {
 			set := m.v.state.Sets[id]
-			if set == nil || b.State == clusterstate.BucketDropping || len(set.Members) >= want || m.left <= 0 || !m.movable(set) || !m.able(set) {
+			if set == nil || set.State != state || b.State == clusterstate.BucketDropping || len(set.Members) >= want || m.left <= 0 || !m.movable(set) || !m.able(set) {
 				continue
 			}
 			to, possible := m.target(set, clusterstate.Member{})

@@ -23,6 +23,8 @@ type view struct {
 	// wrong with the replicas that their nodes report as broken. index fills both.
 	beatAt map[quorate.NodeID]int
 	sick   map[clusterstate.Member]string
+	// succeeded are the nodes whose names have passed to new nodes. index fills it.
+	succeeded map[quorate.NodeID]bool
 	// seen is when this leader first saw each node in the cluster. A node that has
 	// just joined does not count as silent yet.
 	seen map[quorate.NodeID]time.Time
@@ -63,6 +65,7 @@ func (v view) index() view {
 			}
 		}
 	}
+	v.succeeded = v.successions()
 	return v
 }
 
@@ -97,8 +100,11 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// absent reports whether a node has been silent for too long to wait for it.
-func (v view) absent(node quorate.NodeID) bool { return v.silence(node) > absentAfter }
+// absent reports whether a node has been silent for too long to wait for it, or is known
+// to be lost.
+func (v view) absent(node quorate.NodeID) bool {
+	return v.silence(node) > absentAfter || v.succeeded[node] || v.removed(node)
+}
 
 // knownEverywhere returns the lowest map version among all nodes that may hold a
 // map lease (PROTOCOL 8). A node that has not sent a heartbeat since this node

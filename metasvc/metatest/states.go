@@ -77,6 +77,9 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.SetForwarder{Tenant: 1, Name: "mirror", Text: "url: http://other/api/v1/write", Position: "7/3:12"},
 		clusterstate.AssignForwarders{Forwarders: []clusterstate.ForwarderAssignment{{Forwarder: 1, Node: Node("n2", 1)}, {Forwarder: 2}}, Term: 3},
 		clusterstate.NotePosition{Forwarder: 1, Node: Node("n2", 1), Before: "7/3:12", Position: "8/3:15"},
+		clusterstate.LoseNodes{Nodes: []quorate.NodeID{Node("n2", 1)}},
+		clusterstate.Refound{Set: 1, Version: 1, Node: Node("n1", 1), Source: 2, LostUntil: Hour},
+		clusterstate.MarkWritten{Set: 1},
 	}
 }
 

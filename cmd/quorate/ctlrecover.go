@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/admin"
+)
+
+type ctlRecover struct {
+	adminFlags
+	Lost []string `name:"lost" placeholder:"NODE" help:"The nodes whose disks are lost for ever, all at once."`
+	Sets []string `name:"set" placeholder:"ID" help:"Sets that cannot get a leader, or whose only replica is damaged."`
+	Yes  bool     `name:"yes" help:"Execute the plan. Without this flag, nothing is changed."`
+}
+
+// Help returns the detailed help.
+func (*ctlRecover) Help() string {
+	return `It prints a plan that says for each set what may be lost. With --yes, the lost nodes are
+removed for ever, and each set goes on from the best copy that is left. If the lost nodes can come
+back, start them instead: that loses nothing.
+
+The metadata must have a leader. If they have lost their majority too, run "quorate ctl meta
+restore" first. docs/recovery.md has all steps.`
+}
+
+func (c *ctlRecover) run(ctx context.Context, p process) error {
+	if len(c.Lost)+len(c.Sets) == 0 {
+		return usageError{errors.New("name the lost nodes with --lost, or a damaged set with --set; quorate ctl status shows both")}
+	}
+	request := c.get
+	if c.Yes {
+		request = c.post
+	}
+	data, err := request(ctx, p, "recover", url.Values{"lost": c.Lost, "set": c.Sets})
+	if err != nil {
+		return err
+	}
+	var plan admin.Recovery
+	if err := json.Unmarshal(data, &plan); err != nil {
+		return fmt.Errorf("read the response of %s: %w", c.URL.Host, err)
+	}
+	if c.Output == "json" {
+		err = printJSON(p.stdout, data)
+	} else {
+		_, err = fmt.Fprint(p.stdout, describeRecovery(plan))
+	}
+	if err == nil && plan.Unfinished != "" {
+		return fmt.Errorf("the recovery has begun and is not finished: %s", plan.Unfinished)
+	}
+	return err
+}
+
+// describeRecovery returns a plan as a text. Sealed sets that have survived are only counted,
+// because there may be thousands.
+func describeRecovery(plan admin.Recovery) string {
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	listed, copied, risky := 0, 0, 0
+	for _, s := range plan.Sets {
+		if s.Action == admin.ActionCopy {
+			copied++
+			continue
+		}
+		if listed++; listed == 1 {
+			_, _ = fmt.Fprintln(table, "SET\tPOLICY\tSHARD\tSTART\tEND\tSOURCE\tNEWEST SAMPLE\tLOSS\tWHY")
+		}
+		source, newest, loss := "-", "-", "none"
+		if s.Source != "" {
+			source = s.Source
+		}
+		if s.NewestSample != nil {
+			newest = quorate.FormatTime(*s.NewestSample)
+		}
+		if s.MayLoseWrites {
+			loss, risky = "possible", risky+1
+		}
+		_, _ = fmt.Fprintf(table, "%d\t%s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, s.Policy, s.Shard,
+			quorate.FormatTime(s.Start), quorate.FormatTime(s.End), source, newest, loss, strings.Join(strings.Fields(s.Why), " "))
+	}
+	_ = table.Flush() // a strings.Builder does not fail
+	if listed > 0 {
+		fmt.Fprintf(&text, "\nSets that are refounded: %d. Sets that may lose acknowledged writes: %d.\n", listed, risky)
+	} else {
+		text.WriteString("No set has to be refounded.\n")
+	}
+	if copied > 0 {
+		fmt.Fprintf(&text, "Sealed sets whose file has survived, and is copied: %d.\n", copied)
+	}
+	if len(plan.Lost) > 0 {
+		fmt.Fprintf(&text, "Nodes that are removed for ever: %s.\n", strings.Join(plan.Lost, ", "))
+	}
+	switch {
+	case !plan.Executed:
+		text.WriteString("Nothing was changed. Add --yes to execute this plan.\n")
+	case plan.Unfinished == "":
+		text.WriteString("The plan was executed. \"quorate ctl status\" shows which copies are still missing.\n")
+	}
+	return text.String()
+}

@@ -1,0 +1,170 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// The points between the steps of a refounding.
+const (
+	momentRescued   moment = "the new replica has its blocks and no manifest"
+	momentRefounded moment = "the new replica is complete and not confirmed"
+)
+
+// Each refounding begins at the next multiples of these powers of two. The lost replicas
+// may have been ahead of the source, but not that far.
+const (
+	refoundIndexShift = 40
+	refoundTermShift  = 32
+)
+
+var errRefounding = errors.New("its set is being refounded")
+
+// refoundingLocked returns the next task of the node that refounds a set. r is the new
+// replica, or an old one that must stop first.
+func (m *Manager) refoundingLocked(set *metasvc.ReplicaSet, r *replica, now time.Time) (t task, due bool) {
+	t = task{what: workRefound, lane: m.workers, set: set, r: r, run: m.refound}
+	if r.id != set.Founder {
+		t.lane, t.run = m.openers, m.giveWay
+		return t, !r.busy && r.users == 0
+	}
+	return t, !r.busy && !now.Before(r.again)
+}
+
+// giveWay stops the old replica of a set that is refounded here. Its files stay.
+func (m *Manager) giveWay(_ context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	m.cfg.Replicas.Break(r.set, errRefounding, false)
+	if err := m.stop(r); err != nil {
+		m.logger.Warn("closing a replica for a refounding failed", "set", r.set, "err", err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.replicas[r.set] = newReplica(r.set, set.Founder)
+	return nil
+}
+
+// refound creates the only replica of a refounded set, and confirms that (PROTOCOL 36).
+// The source stays as it is, so after a crash the task starts again. The old replicas
+// leave after the confirmation, and then the new one is opened like any other.
+func (m *Manager) refound(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if err := m.stillIntended(ctx, set); err != nil {
+		return err
+	}
+	made, err := m.cfg.Host.Exists(set.ID, set.Founder)
+	if err == nil && !made {
+		err = m.makeFounder(ctx, set)
+	}
+	if err != nil {
+		m.noteUnplanted(r, err)
+		return fmt.Errorf("refound set %v: %w", set.ID, err)
+	}
+	m.mu.Lock()
+	r.broken, r.brokenSince = nil, time.Time{}
+	m.mu.Unlock()
+	if err := m.cfg.moment(momentRefounded); err != nil {
+		return err
+	}
+	founder, err := m.cfg.Host.Remains(set.ID, set.Founder)
+	if err != nil {
+		return err
+	}
+	if err := m.cfg.Client.ConfirmIntent(ctx, set.ID, set.Intent.ID, founder.Index); err != nil {
+		return fmt.Errorf("confirm the refounding of set %v: %w", set.ID, err)
+	}
+	m.logger.Warn("set refounded", "set", set.ID, "replica", set.Founder, "range", set.Bounds.Range, "index", founder.Index)
+	return nil
+}
+
+// makeFounder writes the new replica's blocks, and then its manifest.
+func (m *Manager) makeFounder(ctx context.Context, set *metasvc.ReplicaSet) error {
+	if err := m.space.admits(0); err != nil {
+		return err
+	}
+	// Without a manifest, these files never were a replica's.
+	if err := os.RemoveAll(setDir(m.cfg.DataDir, set.ID, set.Founder)); err != nil {
+		return err
+	}
+	count := uint64(set.Refoundings) //nolint:gosec // not negative
+	start := raftset.Refounding{
+		Set: set.ID, Voter: raftset.Member{Node: m.cfg.Node, Replica: set.Founder},
+		Index: count << refoundIndexShift, Term: count << refoundTermShift, Payload: tsdbshard.GenesisPayload(set.Bounds),
+	}
+	if refounding, _ := set.Refounding(); refounding.Source != 0 {
+		if err := m.rescue(ctx, set, refounding, &start); err != nil {
+			return fmt.Errorf("read replica %v: %w", refounding.Source, err)
+		}
+	}
+	if err := m.cfg.moment(momentRescued); err != nil {
+		return err
+	}
+	return m.cfg.Host.Refound(ctx, start)
+}
+
+// rescue gives the new replica the source's blocks and its whole log. That includes entries
+// that the source does not know to be committed, because they may have been acknowledged.
+func (m *Manager) rescue(ctx context.Context, set *metasvc.ReplicaSet, from metasvc.Refounding, start *raftset.Refounding) (err error) {
+	remains, survey, err := m.survey(ctx, set.ID, from.Source)
+	if errors.Is(err, fs.ErrNotExist) && from.Partial {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	rescue, err := tsdbshard.NewRescue(ctx, survey, m.shardConfig(newReplica(set.ID, set.Founder)), set.ReadRange())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, rescue.Close()) }()
+	end, err := remains.ReadLog(ctx, survey.Index, rescue.Apply)
+	if err != nil {
+		return err
+	}
+	if damage := cmp.Or(remains.Damage, survey.Damage, end.Damage); damage != nil && !from.Partial {
+		return fmt.Errorf("it has damage that the plan did not announce; run quorate ctl recover --set=%d: %w", set.ID, damage)
+	}
+	start.Index = max(start.Index, (end.Index>>refoundIndexShift+1)<<refoundIndexShift)
+	start.Term = max(start.Term, (end.Term>>refoundTermShift+1)<<refoundTermShift)
+	start.Payload, err = rescue.Finish(ctx, set.Bounds, start.Index)
+	return err
+}
+
+// replayToSeal loads a closed replica of a sealed set, and applies its log up to the seal.
+// That needs no leader: the map says that the seal is committed, and the checksum shows
+// whether this log has the same entries. The caller closes the shard.
+func (m *Manager) replayToSeal(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (*tsdbshard.Shard, error) {
+	remains, err := m.cfg.Host.Remains(r.set, r.id)
+	if err == nil {
+		err = remains.Damage
+	}
+	if err != nil {
+		return nil, err
+	}
+	shard, err := tsdbshard.New(m.shardConfig(r))
+	if err != nil {
+		return nil, err
+	}
+	if err := shard.Open(ctx, remains.Payload, remains.Index); err != nil {
+		return nil, err
+	}
+	_, err = remains.ReadLog(ctx, remains.Index, func(e quorate.LogEntry, gap bool) error {
+		if gap || e.Index > set.Sealed.Index {
+			return nil
+		}
+		_, err := shard.ApplyBatch([]quorate.LogEntry{e})
+		return err
+	})
+	if err != nil {
+		return nil, errors.Join(err, shard.Close())
+	}
+	return shard, nil
+}

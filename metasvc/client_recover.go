@@ -1,0 +1,55 @@
+package metasvc
+
+import (
+	"context"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/replication"
+)
+
+type (
+	// Refound is documented in clusterstate.
+	Refound = clusterstate.Refound
+	// Refounding is documented in clusterstate.
+	Refounding = clusterstate.Refounding
+)
+
+// IntentRefound is documented in clusterstate.
+const IntentRefound = clusterstate.IntentRefound
+
+// RecoveryFormat is the first format in which LoseNodes and Refound work.
+const RecoveryFormat = clusterstate.RecoveryFormat
+
+// ActivateFormat activates a format without waiting for all nodes. A node that does not
+// support it stops for ever, so the caller must know that all nodes support it but those
+// that are lost. The error is of kind Unavailable.
+func (c *Client) ActivateFormat(ctx context.Context, format quorate.Format) error {
+	activated, err := replication.Propose[clusterstate.FormatResult](ctx, c.cfg.Leader, c.format(), clusterstate.ActivateFormat{Format: format})
+	if err != nil {
+		return err
+	}
+	_, err = c.awaitVersion(ctx, activated.Index)
+	return err
+}
+
+// LoseNodes removes nodes from the cluster for ever, although they have replicas. It may
+// be repeated. It returns the same errors as DrainNode.
+func (c *Client) LoseNodes(ctx context.Context, nodes []quorate.NodeID) error {
+	return c.changeNode(ctx, clusterstate.LoseNodes{Nodes: nodes})
+}
+
+// Refound begins to refound a set (PROTOCOL 36). It returns when the map has the intent.
+// The error is of kind Unavailable also if the set has changed since the decision.
+func (c *Client) Refound(ctx context.Context, command Refound) error {
+	return c.changeSet(ctx, command)
+}
+
+func (c *Client) changeSet(ctx context.Context, command Command) error {
+	changed, err := replication.Propose[IntentResult](ctx, c.cfg.Leader, c.format(), command)
+	if err != nil {
+		return err
+	}
+	_, err = c.awaitVersion(ctx, changed.Index)
+	return err
+}

@@ -1,0 +1,58 @@
+package clusterstate
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/structcodec"
+)
+
+// Refounding is the payload of IntentRefound. The set's only member executes it.
+type Refounding struct {
+	// Source is the replica on the member's node from whose files the set goes on, or 0
+	// if the set starts empty.
+	Source quorate.ReplicaID
+	// Partial is true if parts of the source may be unreadable.
+	Partial bool
+	// Former are the set's earlier replicas, by rising replica. They keep their files
+	// until the intent is confirmed, so that another one can be the source if this
+	// attempt fails.
+	Former []Member
+}
+
+var refoundingCodec = structcodec.For[Refounding]()
+
+// Refounding returns the refounding that is under way, and whether there is one.
+func (s *ReplicaSet) Refounding() (r Refounding, underWay bool) {
+	if s.Intent == nil || s.Intent.Kind != IntentRefound {
+		return Refounding{}, false
+	}
+	c := cursor.Cursor{B: s.Intent.Payload}
+	refoundingCodec.Read(&c, &r, payloadVersion)
+	if c.Finish(ErrCorrupt, "refounding") != nil {
+		return Refounding{}, false
+	}
+	return r, true
+}
+
+// Holders returns the replicas that may have samples of the set, by rising replica:
+// its members, the one that joins, and those that a refounding replaces.
+func (s *ReplicaSet) Holders() []Member {
+	refounding, _ := s.Refounding()
+	add, _, _ := s.MemberChange()
+	holders := refounding.Former
+	for _, m := range append(slices.Clip(s.Members), add) {
+		if m.Replica != 0 {
+			holders = withMember(holders, m)
+		}
+	}
+	return holders
+}
+
+// KnownUnwritten reports whether the metadata at an index prove that the set has never
+// accepted a write. Restored metadata prove nothing about older sets, because the
+// record of the first write may be among the lost entries.
+func (s *ReplicaSet) KnownUnwritten(index uint64) bool {
+	return s.Unwritten && uint64(s.ID)>>counterShift == Epoch(index)
+}
