@@ -7,6 +7,7 @@
 // unless the environment names them:
 //
 //	QUORATE_BINARY         the server; default: go build ../cmd/quorate
+//	QUORATE_NEXT_BINARY    the server that it is upgraded to, with a newer format; default: the same with -tags nextformat
 //	QUORATE_PROMETHEUS     the real Prometheus and
 //	QUORATE_PROMTOOL       its promtool; default: ../tools/prometheus/build.sh
 //	QUORATE_VMAGENT        the real vmagent; default: ../tools/vmagent/build.sh

@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -13,6 +14,9 @@ import (
 // buildNext returns the path of a binary that supports a further format.
 func buildNext(t *testing.T) string {
 	t.Helper()
+	if path := os.Getenv("QUORATE_NEXT_BINARY"); path != "" {
+		return path
+	}
 	path := filepath.Join(t.TempDir(), "quorate-next")
 	build(t, "..", "go", "build", "-tags", "nextformat", "-o", path, "./cmd/quorate")
 	return path
@@ -75,7 +79,7 @@ func TestARollingUpgradeLosesNothing(t *testing.T) {
 
 		c.restartAs(t, l, next, c.nodes[:2]...)
 		f := c.nodes[0].format(t)
-		if f.Active != active || f.Newest != active+1 || len(f.Waiting) != 1 || f.Waiting[0].Node != "node-3" {
+		if f.Active != active || f.Newest <= active || len(f.Waiting) != 1 || f.Waiting[0].Node != "node-3" {
 			t.Errorf("with one node of three left to upgrade, the format is %+v", f)
 		}
 		c.check(t, l) // each node of the mixed cluster has everything
@@ -84,8 +88,8 @@ func TestARollingUpgradeLosesNothing(t *testing.T) {
 
 		c.restartAs(t, l, next, c.nodes...)
 		upgraded := time.Now()
-		c.awaitFormat(t, active+1)
-		t.Logf("format %d is active %v after the last node was upgraded", active+1, time.Since(upgraded).Round(time.Millisecond))
+		c.awaitFormat(t, f.Newest)
+		t.Logf("format %d is active %v after the last node was upgraded", f.Newest, time.Since(upgraded).Round(time.Millisecond))
 		l.during(t, func() { let(t, time.Second) })
 		c.awaitEqualReplicas(t, 3)
 		report(t, c, l, nil)
