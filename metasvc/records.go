@@ -323,5 +323,8 @@ func HashToken(secret string) TokenHash { return clusterstate.HashToken(secret) 
 // ParseScopes is documented in clusterstate.
 func ParseScopes(text string) (Scopes, error) { return clusterstate.ParseScopes(text) }
 
+// EpochOfID is documented in clusterstate.
+func EpochOfID(id uint64) uint64 { return clusterstate.EpochOfID(id) }
+
 // Epoch is documented in clusterstate.
 func Epoch(index uint64) uint64 { return clusterstate.Epoch(index) }

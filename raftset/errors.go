@@ -34,6 +34,10 @@ var (
 	// earlier. Its directory was renamed, and it never starts again (PROTOCOL
 	// 16).
 	ErrQuarantined = errors.New("the replica is quarantined")
+	// ErrDiverged is wrapped by the reason of a quarantine if the replica has
+	// applied entries that its set does not have. Nobody else may have their
+	// samples, so its files are kept (PROTOCOL 37).
+	ErrDiverged = errors.New("the replica has diverged from its set")
 	// ErrDamaged is wrapped by every error about stored bytes that are not what
 	// was written: a failed checksum, a missing file, a log that ends before
 	// its low-water mark.

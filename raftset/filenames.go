@@ -23,6 +23,9 @@ const (
 	// service; reasonFile in it says why.
 	quarantineSuffix = ".quarantined"
 	reasonFile       = "reason"
+	// divergedFile is an empty file in such a directory if the reason wraps
+	// ErrDiverged.
+	divergedFile = "diverged"
 
 	// joiningSuffix ends the name of a directory that Join is still making.
 	joiningSuffix = ".joining"

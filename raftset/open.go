@@ -353,6 +353,11 @@ func (h *Host) quarantine(dir string, set quorate.ReplicaSetID, replica quorate.
 	if _, err := os.Stat(dir); err != nil {
 		return err
 	}
+	if errors.Is(reason, ErrDiverged) {
+		if err := durable.WriteFile(filepath.Join(dir, divergedFile), nil); err != nil {
+			return err
+		}
+	}
 	if err := durable.WriteFile(filepath.Join(dir, reasonFile), []byte(reason.Error()+"\n")); err != nil {
 		return err
 	}

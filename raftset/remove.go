@@ -32,6 +32,19 @@ func (h *Host) Exists(set quorate.ReplicaSetID, replica quorate.ReplicaID) (bool
 	return false, nil
 }
 
+// Diverged reports whether a replica was quarantined for a reason that wraps
+// ErrDiverged.
+func (h *Host) Diverged(set quorate.ReplicaSetID, replica quorate.ReplicaID) (bool, error) {
+	switch _, err := os.Lstat(filepath.Join(replicaDir(h.cfg.Dir, set, replica)+quarantineSuffix, divergedFile)); {
+	case err == nil:
+		return true, nil
+	case errors.Is(err, fs.ErrNotExist):
+		return false, nil
+	default:
+		return false, fmt.Errorf("look at set %d, replica %d: %w", set, replica, err)
+	}
+}
+
 // Quarantine takes a closed replica out of service for ever, because of damage
 // that was found outside its log. The replica never votes again (PROTOCOL 2).
 // Nothing is deleted. Quarantine is idempotent.

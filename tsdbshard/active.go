@@ -181,3 +181,18 @@ func (s *Shard) Unknown(tenant quorate.TenantID, definitions [][]byte) (unknown 
 	}
 	return unknown
 }
+
+// Tenants returns the tenants that have ever stored a sample in the shard, in any order.
+func (s *Shard) Tenants() (ids []quorate.TenantID) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.st == nil {
+		return nil
+	}
+	for _, tn := range s.st.table.tenants {
+		if tn.info.mint <= tn.info.maxt {
+			ids = append(ids, tn.id)
+		}
+	}
+	return ids
+}

@@ -4,9 +4,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 const (
@@ -28,6 +30,9 @@ const (
 // of a later epoch is newer than anything that the lost group wrote, and no ID of
 // the lost group is assigned again.
 func Epoch(index uint64) uint64 { return index >> epochShift }
+
+// EpochOfID returns the epoch in which an ID was assigned.
+func EpochOfID(id uint64) uint64 { return id >> counterShift }
 
 // Dump is the whole metadata at one index. It can be read, or used for a restore.
 type Dump struct {
@@ -151,3 +156,19 @@ func (d *Dump) Restore(node NodeSpec) (Restored, error) {
 
 // Node returns the dump's record of a node, or nil if there is none.
 func (d *Dump) Node(id quorate.NodeID) *Node { return d.state.Nodes[id] }
+
+// Set returns the dump's record of a set, or nil if there is none.
+func (d *Dump) Set(id quorate.ReplicaSetID) *ReplicaSet { return d.state.Sets[id] }
+
+// Tenant returns the dump's record of a tenant, or nil if there is none.
+func (d *Dump) Tenant(id quorate.TenantID) *Tenant { return d.state.Tenants[id] }
+
+// DeletionsOf returns the deletions that reads of a sealed set must apply, in any order.
+func (d *Dump) DeletionsOf(set quorate.ReplicaSetID) (list []wire.NumberedDeletion) {
+	for _, record := range d.state.Deletions {
+		if slices.Contains(record.Sets, set) {
+			list = append(list, record.Decode())
+		}
+	}
+	return list
+}

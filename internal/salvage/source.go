@@ -1,0 +1,183 @@
+package salvage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/metadata"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
+	"github.com/quorate/quorate/tsdbshard/block"
+)
+
+// cacheBytes is the size of the cache of pages. It holds the label values of a large tenant, to
+// which a walk over its series returns.
+const cacheBytes = 64 << 20
+
+// Series is what can be read of one series.
+type Series = tsdbshard.SalvagedSeries
+
+// Source is a sealed file, or the blocks and the log of an open replica.
+type Source struct {
+	// Path is the file, or the replica's directory.
+	Path    string
+	sealed  bool
+	replica Replica
+}
+
+// Sources returns the parts of a replica, the sealed files first.
+func (r Replica) Sources() (sources []Source) {
+	if r.Blocks != "" && !isDir(r.Blocks) {
+		return []Source{{Path: r.Blocks, sealed: true}}
+	}
+	names := namesIn(r.Blocks)
+	for _, name := range names {
+		whole, damaged := strings.CutSuffix(name, damagedSuffix)
+		if isSealedName(name) && (!damaged || !slices.Contains(names, whole)) {
+			sources = append(sources, Source{Path: filepath.Join(r.Blocks, name), sealed: true})
+		}
+	}
+	// A directory that cannot be listed is read as an open replica, which reports that.
+	if r.Log != "" || len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, deltaSuffix) }) {
+		sources = append(sources, Source{Path: r.Path(), replica: r})
+	}
+	return sources
+}
+
+// Content is an open Source. It belongs to one goroutine, and must be closed.
+type Content struct {
+	Set quorate.ReplicaSetID
+	// Sealed reports whether it is a sealed file. Deletions of its samples are in the metadata.
+	Sealed bool
+	// Version differs for different contents of one path.
+	Version string
+	// MinTime and MaxTime (ms) enclose the samples. MinTime is greater if there are none.
+	MinTime, MaxTime int64
+	// Tenants are those that have series, in ascending order.
+	Tenants []quorate.TenantID
+
+	reader
+}
+
+// reader reads one kind of source.
+type reader interface {
+	// Count returns the number of a tenant's series, and of its samples if that is known.
+	Count(id quorate.TenantID) (series, samples uint64)
+	// Metadata returns the metadata of a tenant's metrics, by family.
+	Metadata(id quorate.TenantID) map[string]metadata.Metadata
+	// Each calls visit with the series of a tenant, except for the first skip. The order is
+	// the same for the same files. It stops at an error of visit and returns it.
+	Each(id quorate.TenantID, skip uint32, visit func(*Series) error) error
+	// Close releases the memory and the files.
+	Close() error
+}
+
+// Open opens a source. It adds to losses what it cannot read, now and later. If that is all of
+// it, the content is nil. The error is the context's.
+func (s Source) Open(ctx context.Context, losses *Losses) (*Content, error) {
+	open := s.openReplica
+	if s.sealed {
+		open = s.openSealed
+	}
+	c, err := open(ctx, losses.add)
+	if err != nil && ctx.Err() == nil {
+		losses.add(fmt.Errorf("all of %s: %w", s.Path, err))
+		return nil, nil
+	}
+	return c, err
+}
+
+func (s Source) openReplica(ctx context.Context, lost func(error)) (_ *Content, err error) {
+	r := s.replica
+	if r.Set == 0 {
+		r.Set = setOfBlocks(r.Blocks)
+	}
+	if r.Blocks == "" {
+		r.Blocks = r.Log // where the blocks are found missing
+	}
+	shard, err := tsdbshard.NewSalvage(tsdbshard.Config{Dir: r.Blocks, Set: r.Set, Cache: block.NewCache(cacheBytes)}, lost)
+	if err != nil {
+		return nil, err
+	}
+	log := &lastEntry{Salvage: shard}
+	if r.Log != "" {
+		err = raftset.Salvage(ctx, r.Log, r.Set, r.ID, log, lost)
+	} else if _, err = log.Load(ctx, nil, 0); log.index > 1 {
+		lost(fmt.Errorf("%s has no directory below %s/: the samples after log entry %d are missing, and deletions are not known", s.Path, raftName, log.index))
+	}
+	c := &Content{Set: r.Set, Version: fmt.Sprintf("replica %d of set %d at entry %d", r.ID, r.Set, log.index), reader: openReplica{shard}}
+	var times tsdbshard.TimeSpan
+	if err == nil {
+		c.Tenants, times, err = shard.Finish()
+	}
+	if err != nil {
+		return nil, errors.Join(err, shard.Close())
+	}
+	c.MinTime, c.MaxTime = times.Min, times.Max
+	return c, nil
+}
+
+// lastEntry notes how far a replica was read.
+type lastEntry struct {
+	*tsdbshard.Salvage
+	index uint64
+}
+
+// Load implements raftset.Salvager.
+func (l *lastEntry) Load(ctx context.Context, payload []byte, index uint64) (_ uint64, err error) {
+	l.index, err = l.Salvage.Load(ctx, payload, index)
+	return l.index, err
+}
+
+// Apply implements raftset.Salvager.
+func (l *lastEntry) Apply(e quorate.LogEntry, gap bool) {
+	l.index = e.Index
+	l.Salvage.Apply(e, gap)
+}
+
+// openReplica is the reader of blocks and a log.
+type openReplica struct{ *tsdbshard.Salvage }
+
+// Count implements reader. Only reading all samples would tell their number.
+func (o openReplica) Count(id quorate.TenantID) (series, samples uint64) {
+	return o.Tenant(id).NumSeries(), 0
+}
+
+// Metadata implements reader.
+func (o openReplica) Metadata(id quorate.TenantID) map[string]metadata.Metadata {
+	found, _ := o.Tenant(id).Metadata("") // they are in memory
+	return found
+}
+
+// setOfBlocks returns the set that the delta blocks in a directory name.
+func setOfBlocks(dir string) quorate.ReplicaSetID {
+	for _, name := range namesIn(dir) {
+		if id, err := identify(filepath.Join(dir, name)); err == nil && id.Delta != nil {
+			return id.Delta.Set
+		}
+	}
+	return 0
+}
+
+func identify(path string) (_ block.Identity, err error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return block.Identity{}, err
+	}
+	if !info.Mode().IsRegular() { // opening a pipe would wait
+		return block.Identity{}, errors.New("not a regular file")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return block.Identity{}, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	return block.Identify(f, info.Size())
+}

@@ -1,0 +1,53 @@
+package block
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cursor"
+)
+
+// Identity is what a block says about itself. Exactly one of Delta and Canonical is set.
+type Identity struct {
+	Delta     *DeltaHeader
+	Canonical *CanonicalHeader
+	// Summary has no Hash.
+	Summary Summary
+}
+
+// Identify reads the footer and the directory of a block that no record describes. The
+// error wraps ErrDamaged or ErrFormat.
+func Identify(f io.ReaderAt, size int64) (Identity, error) {
+	dir, err := openDirectory(f, size)
+	if err != nil {
+		return Identity{}, err
+	}
+	h := dir.header
+	if h.kind == kindDelta {
+		return Identity{Delta: &h.delta, Summary: dir.summary}, nil
+	}
+	return Identity{Canonical: &h.canonical, Summary: dir.summary}, nil
+}
+
+// SalvageDefinitions is Definitions for a block that may be damaged. If a page cannot be
+// read or visit returns an error, it tells lost and goes on with the next page.
+func (d *Delta) SalvageDefinitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error, lost func(error)) {
+	for i, page := range d.dir.sections[pageDefinitions].pages {
+		ref := page.first
+		err := d.rowsOf(pageDefinitions, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
+			tenant, canonical := quorate.TenantID(c.Uvarint()), c.Bytes()
+			if c.Bad {
+				return fmt.Errorf("%w: definition of series %d", ErrDamaged, ref)
+			}
+			if err := d.checkRef(ref, -1); err != nil {
+				return err
+			}
+			ref++
+			return visit(ref-1, tenant, canonical)
+		})
+		if err != nil {
+			lost(fmt.Errorf("the labels of %d series, and so their samples: %w", page.rows, err))
+		}
+	}
+}
