@@ -19,13 +19,14 @@ import (
 // importCommand writes the samples of files and of other servers to a server.
 type importCommand struct {
 	endpointFlags
+	storedFlags
 
 	Match           []string `name:"match" sep:"none" placeholder:"SELECTOR" help:"Import only series that match, such as '{job=\"node\"}'. May be given several times; a series must match at least one."`
 	From            *instant `name:"from" placeholder:"TIME" help:"Import samples at or after this time (RFC 3339, or seconds since 1970)."`
 	To              *instant `name:"to" placeholder:"TIME" help:"Import samples before this time."`
 	ExternalLabels  string   `name:"external-labels" default:"all" placeholder:"NAME,..." help:"The external labels of Thanos' blocks to add to their series: all, none, or a list (default ${default})."`
 	ReplicaLabel    []string `name:"replica-label" placeholder:"NAME" help:"An external label to leave out because it only distinguishes copies of the same series. May be given several times."`
-	SourceTenant    string   `name:"source-tenant" placeholder:"NAME" help:"The tenant to read from a server, if it has another name there than --tenant."`
+	SourceTenant    string   `name:"source-tenant" placeholder:"NAME" help:"The tenant to read from a server or from Quorate's own files, if it has another name there than --tenant."`
 	AddLabel        []string `name:"add-label" sep:"none" placeholder:"NAME=VALUE" help:"Add this label to series that lack it, such as an external label, which the blocks of a Prometheus do not have. May be given several times."`
 	Replace         bool     `name:"replace" help:"Before writing a block, delete the server's samples of the block's series in the block's time range, so that the block's values replace them. Without this flag, the first value of a series at a timestamp stays. Requires --admin-url."`
 	AdminURL        *baseURL `name:"admin-url" placeholder:"URL" help:"The admin listener of the same server, such as http://127.0.0.1:9242, for --replace."`
@@ -36,7 +37,7 @@ type importCommand struct {
 	ContinueOnError bool     `name:"continue-on-error" help:"Skip and count samples that the server refuses."`
 	GiveUpAfter     duration `name:"give-up-after" default:"10m" placeholder:"DURATION" help:"How long to retry while the server is unreachable or overloaded (default ${default})."`
 
-	Paths []string `arg:"" name:"PATH" help:"A TSDB data directory with blocks, a single block, an OpenMetrics file, or the URL of a running Prometheus, such as http://127.0.0.1:9090."`
+	Paths []string `arg:"" name:"PATH" help:"A TSDB data directory with blocks, a single block, an OpenMetrics file, or the URL of a running Prometheus, such as http://127.0.0.1:9090. Or Quorate's own files: a data directory, a replica's directory, or a sealed file."`
 }
 
 // Help returns the detailed help.
@@ -46,6 +47,8 @@ func (*importCommand) Help() string {
 The samples of a running server (a URL) are read by remote read, two hours at a time, from its oldest sample until now. This includes the head. Prometheus adds its external labels. Run the command again later to import what has come since. Remote read has user and password from the URL, and the tenant in X-Scope-OrgID.
 
 An OpenMetrics file must have timestamps, and "# EOF" at its end, as for promtool tsdb create-blocks-from openmetrics. Each day of it is written to a temporary block first.
+
+Quorate's own files are never changed. They know tenants by number. Each tenant's samples go to its name in the metadata of their data directory, or of --metadata; --tenant reads only that tenant. A tenant without a name needs --tenant-id and --tenant. Exemplars and metadata of metrics are imported too. Damaged parts are listed and skipped, and the exit code is then 1.
 
 Floats, native histograms, staleness markers and start timestamps are imported exactly as they are in the blocks. An import can be repeated: samples that the server already has do no harm. If the server has another value of a series at the same timestamp, that value stays, unless --replace deletes it first.
 
@@ -70,8 +73,12 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	if err != nil {
 		return usageError{err}
 	}
+	stored, err := c.stored(c.SourceTenant)
+	if err != nil {
+		return usageError{err}
+	}
 	cfg := interchange.ImportConfig{
-		External: external, Replace: c.Replace, Admin: admin,
+		Stored: stored, External: external, Replace: c.Replace, Admin: admin,
 		Endpoint: c.endpoint(), Paths: paths, Servers: servers, Selection: interchange.Selection{From: timeOf(c.From), To: timeOf(c.To), Match: c.Match},
 		BatchSamples: c.BatchSamples, Concurrency: c.Concurrency, StateFile: c.State, DryRun: c.DryRun,
 		ContinueOnError: c.ContinueOnError, Patience: time.Duration(c.GiveUpAfter), Logger: screen.logger(),
@@ -82,6 +89,7 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	}
 	report, err := interchange.Import(ctx, cfg)
 	screen.close()
+	err = errors.Join(err, printStored(p.stdout, report))
 	if c.DryRun && err == nil {
 		return printPlan(p.stdout, report)
 	}
@@ -149,6 +157,9 @@ func printPlan(w io.Writer, report interchange.ImportReport) error {
 		case b.Earlier > 0:
 			state = fmt.Sprintf("%d done", b.Earlier)
 		}
+		if len(report.Tenants) > 0 {
+			b.ID = b.Dir
+		}
 		series += b.Series
 		samples += b.Samples
 		if _, err := fmt.Fprintf(w, "block=%s from=%s to=%s series=%d samples=%d state=%q\n",
@@ -156,7 +167,7 @@ func printPlan(w io.Writer, report interchange.ImportReport) error {
 			return err
 		}
 	}
-	_, err := fmt.Fprintf(w, "blocks=%d series=%d samples=%d (nothing was sent; if only a part of a block is selected, its numbers are estimates; a server's are not known before it is read)\n", len(report.Blocks), series, samples)
+	_, err := fmt.Fprintf(w, "blocks=%d series=%d samples=%d (nothing was sent; if only a part of a block is selected, its numbers are estimates; a server's, and the samples of an open replica, are not known before they are read)\n", len(report.Blocks), series, samples)
 	return err
 }
 

@@ -7,8 +7,11 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // mostBatchBytes is the maximum size of a batch, whatever its number of samples:
@@ -23,6 +26,11 @@ const (
 	tagSeriesRefs       = 1<<3 | 2
 	tagSeriesSample     = 2<<3 | 2
 	tagSeriesHistogram  = 3<<3 | 2
+	tagSeriesExemplar   = 4<<3 | 2
+	tagSeriesMetadata   = 5<<3 | 2
+	tagExemplarRefs     = 1<<3 | 2
+	tagExemplarValue    = 2<<3 | 1
+	tagExemplarTime     = 3 << 3
 	tagSampleValue      = 1<<3 | 1
 	tagSampleTime       = 2 << 3
 	tagSampleStart      = 3 << 3
@@ -40,6 +48,7 @@ type batch struct {
 	series  []byte // the series that are complete, as fields of the request
 	current []byte // the message of the series that may take more samples
 	counts  counts
+	extras  bool // it has exemplars or metadata
 	// refs are the labels of the current series. histogram is the kind of samples in
 	// its message, which is not started while current is empty.
 	refs      []uint32
@@ -132,6 +141,36 @@ func (b *batch) addHistogram(h writev2.Histogram) error {
 	return nil
 }
 
+// addExemplar adds an exemplar with canonical labels to the current series.
+func (b *batch) addExemplar(t int64, bits uint64, canonical []byte) {
+	var refs []byte
+	for it := wire.IterLabels(canonical); it.Next(); {
+		refs = binary.AppendUvarint(refs, uint64(b.symbols.Symbolize(string(it.Name()))))
+		refs = binary.AppendUvarint(refs, uint64(b.symbols.Symbolize(string(it.Value()))))
+	}
+	message := appendField(nil, tagExemplarRefs, refs)
+	message = binary.LittleEndian.AppendUint64(append(message, tagExemplarValue), bits)
+	b.addExtra(tagSeriesExemplar, binary.AppendUvarint(append(message, tagExemplarTime), uint64(t)))
+}
+
+// addMetadata describes the metric of the current series.
+func (b *batch) addMetadata(m metadata.Metadata) error {
+	field := writev2.Metadata{Type: writev2.FromMetadataType(m.Type), HelpRef: b.symbols.Symbolize(m.Help), UnitRef: b.symbols.Symbolize(m.Unit)}
+	message, err := field.Marshal()
+	if err != nil {
+		return fmt.Errorf("encode metadata: %w", err)
+	}
+	b.addExtra(tagSeriesMetadata, message)
+	return nil
+}
+
+func (b *batch) addExtra(tag byte, message []byte) {
+	if len(b.current) == 0 {
+		b.beginMessage(false)
+	}
+	b.current, b.extras = appendField(b.current, tag, message), true
+}
+
 // appendField appends a field with a length prefix.
 func appendField[T ~string | ~[]byte](dst []byte, tag byte, value T) []byte {
 	dst = binary.AppendUvarint(append(dst, tag), uint64(len(value)))
@@ -153,6 +192,6 @@ func (b *batch) encode() []byte {
 	}
 	message = append(message, b.series...)
 	b.symbols.Reset()
-	b.series, b.counts = b.series[:0], counts{}
+	b.series, b.counts, b.extras = b.series[:0], counts{}, false
 	return s2.EncodeSnappy(nil, message)
 }

@@ -37,6 +37,9 @@ type blockDir struct {
 	external labels.Labels
 	// opener opens the samples if they are not in a directory.
 	opener func(context.Context) (source, error)
+	// stored is set for Quorate's own files, and version tells their contents apart.
+	stored  *storedBlock
+	version string
 }
 
 func (b *blockDir) id() string { return b.meta.ULID.String() }

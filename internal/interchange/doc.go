@@ -28,6 +28,10 @@
 // becomes a temporary block. The IDs of both kinds follow from their origin and time, so a
 // later run finds them in the state file.
 //
+// Quorate's own files are read by internal/salvage. Each sealed file or open replica is a block
+// with several tenants, and has exemplars and metadata too. storedplan.go decides whose samples
+// go to which tenant.
+//
 // replace.go describes the order of deleting and writing in a replacing import,
 // deleter.go how few selectors distinguish the series of a block from others.
 //

@@ -98,14 +98,12 @@ func (e *Endpoint) post(ctx context.Context, path string, body io.Reader) (*http
 	}
 	req.Header.Set("User-Agent", "quorate")
 	if e.Tenant != "" {
-		header := e.TenantHeader
-		if header == "" {
-			header = tenancy.DefaultHeader
-		}
-		req.Header.Set(header, e.Tenant)
+		req.Header.Set(e.headerName(), e.Tenant)
 	}
 	return req, nil
 }
+
+func (e *Endpoint) headerName() string { return tenancy.Config{Header: e.TenantHeader}.HeaderName() }
 
 // StatusError is a response without success.
 type StatusError struct {

@@ -26,10 +26,12 @@ const (
 type ImportConfig struct {
 	// Endpoint is the server to write to.
 	Endpoint Endpoint
-	// Paths are TSDB data directories, single blocks and OpenMetrics files. Servers are read
-	// by remote read. At least one of either is required.
+	// Paths are TSDB data directories, single blocks and OpenMetrics files, or else Quorate's
+	// own files. Servers are read by remote read. At least one of either is required.
 	Paths   []string
 	Servers []Endpoint
+	// Stored is for Quorate's own files.
+	Stored StoredConfig
 	// Selection selects the samples to import.
 	Selection Selection
 	// External selects the external labels of Thanos' blocks that are added to series.
@@ -130,6 +132,11 @@ type ImportReport struct {
 	// of repeated ones, Bytes the size of their bodies.
 	Requests, Retries uint64
 	Bytes             uint64
+	// Tenants are those in Quorate's own files. Unreadable says what cannot be read of the
+	// files. WithoutDeletions is the number of sealed ones whose deletions are not known.
+	Tenants          []StoredTenant
+	Unreadable       []string
+	WithoutDeletions int
 	// Elapsed is the duration of the import.
 	Elapsed time.Duration
 }
@@ -172,6 +179,9 @@ func Import(ctx context.Context, cfg ImportConfig) (ImportReport, error) {
 	i := &importer{cfg: cfg, batch: newBatch(), builder: labels.NewBuilder(labels.EmptyLabels())}
 	err := i.run(ctx)
 	i.report.Series = i.seen.count()
+	if i.stored != nil {
+		i.report.Tenants, i.report.Unreadable = i.stored.list(), i.stored.losses.Lines()
+	}
 	i.report.Elapsed = time.Since(start)
 	if err != nil {
 		err = fmt.Errorf("import: %w", err)
@@ -185,6 +195,7 @@ type importer struct {
 	cfg       ImportConfig
 	selectors [][]*labels.Matcher
 	blocks    []blockDir
+	stored    *storedPlan // nil unless the blocks are Quorate's own
 	state     *importState
 	record    *importRecord
 	batch     *batch
@@ -242,12 +253,25 @@ func (i *importer) run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	i.out = newOutbox(cancel, i)
-	for _, group := range groups(i.report.Blocks) {
-		if err = i.sendGroup(ctx, d, group); err != nil {
-			break
+	if err := i.out.close(i.sendAll(ctx, d)); err != nil || i.stored == nil {
+		return err
+	}
+	return i.endStored()
+}
+
+// sendAll sends the rest of all blocks.
+func (i *importer) sendAll(ctx context.Context, d *deleter) error {
+	if i.stored != nil {
+		if err := i.checkTenancy(ctx); err != nil {
+			return err
 		}
 	}
-	return i.out.close(err)
+	for _, group := range groups(i.report.Blocks) {
+		if err := i.sendGroup(ctx, d, group); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // sendGroup sends the rest of a group of blocks that overlap in time.
@@ -261,7 +285,11 @@ func (i *importer) sendGroup(ctx context.Context, d *deleter, group []int) error
 		if i.report.Blocks[n].Done {
 			continue
 		}
-		if err := i.sendBlock(ctx, n); err != nil {
+		send := i.sendBlock
+		if i.blocks[n].stored != nil {
+			send = i.sendStored
+		}
+		if err := send(ctx, n); err != nil {
 			return err
 		}
 	}
@@ -290,7 +318,7 @@ func (i *importer) planBlock(ctx context.Context, b *blockDir) (BlockReport, err
 		return r, nil
 	}
 	share := float64(r.MaxTime-r.MinTime+1) / float64(meta.MaxTime-meta.MinTime)
-	if len(i.selectors) > 0 && meta.Stats.NumSeries > 0 {
+	if len(i.selectors) > 0 && meta.Stats.NumSeries > 0 && b.stored == nil {
 		reader, err := b.open(ctx)
 		if err != nil {
 			return r, err
@@ -341,7 +369,7 @@ func (i *importer) sendBlock(ctx context.Context, n int) (err error) {
 			return fmt.Errorf("block %s: %w", plan.ID, err)
 		}
 	}
-	return i.out.endBlock()
+	return i.out.endBlock(true)
 }
 
 // sendSlice sends the series of a slice after the position after.

@@ -16,6 +16,10 @@ const saveEvery = time.Second
 type request struct {
 	body   []byte
 	counts counts
+	// tenant, unless empty, replaces that of the endpoint.
+	tenant string
+	// extras means that the body has exemplars or metadata.
+	extras bool
 	// position is the position after the last series that is complete with this
 	// request.
 	position position
@@ -87,13 +91,14 @@ func (o *outbox) noteCleared(group []int) error {
 	return o.save()
 }
 
-// endBlock waits until all requests are acknowledged and records the block as finished.
-func (o *outbox) endBlock() error {
+// endBlock waits until all requests are acknowledged and records the block as finished, if
+// all of it could be read.
+func (o *outbox) endBlock(whole bool) error {
 	o.mu.Lock()
 	o.drainLocked()
 	err := o.err
 	if err == nil {
-		o.state.Done = true
+		o.state.Done = whole
 		o.state.Slice, o.state.Series = 0, 0
 		o.noteLocked()
 		o.progressLocked()
@@ -126,8 +131,8 @@ func (o *outbox) post(ctx context.Context, r request) error {
 	o.work.Go(func() {
 		var out outcome
 		var err error
-		if r.counts.samples() > 0 {
-			out, err = o.sender.send(ctx, r.body, r.counts)
+		if r.counts.samples() > 0 || r.extras {
+			out, err = o.sender.to(r.tenant).send(ctx, r.body, r.counts)
 		}
 		<-o.slots
 		o.settle(&r, out, err)
@@ -180,10 +185,14 @@ func (o *outbox) refusedLocked(r *request, out outcome) error {
 	report := &o.importer.report
 	refused := r.counts.samples() - out.written.samples()
 	block := fmt.Sprintf("block %s: %d of %d samples were refused", report.Blocks[o.block].ID, refused, r.counts.samples())
+	replace := ", or --replace to delete conflicting values on the server"
+	if o.importer.stored != nil {
+		block, replace = fmt.Sprintf("%s: %d of %d samples of tenant %s were refused", report.Blocks[o.block].Dir, refused, r.counts.samples(), r.tenant), ""
+	}
 	if !o.importer.cfg.ContinueOnError {
 		o.countLocked(r, out.written)
 		report.Refused += uint64(refused)
-		return fmt.Errorf("%s (the others of this request are stored; use --continue-on-error to skip refused samples, or --replace to delete conflicting values on the server): %w", block, out.refusal)
+		return fmt.Errorf("%s (the others of this request are stored; use --continue-on-error to skip refused samples%s): %w", block, replace, out.refusal)
 	}
 	report.Refused += uint64(refused)
 	if len(report.Refusals) < refusalsListed {

@@ -31,6 +31,28 @@ type sender struct {
 	retrier  *retrier
 }
 
+// to returns a sender for another tenant, or s if the name is empty.
+func (s *sender) to(tenant string) *sender {
+	if tenant == "" {
+		return s
+	}
+	endpoint := *s.endpoint
+	endpoint.Tenant = tenant
+	return &sender{endpoint: &endpoint, client: s.client, retrier: s.retrier}
+}
+
+// newWrite returns the request for a body of an import.
+func (e *Endpoint) newWrite(ctx context.Context, body []byte) (*http.Request, error) {
+	req, err := e.newRequest(ctx, writePath, body)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", writeContentType)
+	req.Header.Set(headerVersion, remoteWriteNumber)
+	req.Header.Set(quorate.ImportHeader, "1")
+	return req, nil
+}
+
 // outcome is the final result of a request.
 type outcome struct {
 	written counts
@@ -55,13 +77,10 @@ func (s *sender) send(ctx context.Context, body []byte, sent counts) (outcome, e
 func (s *sender) attempt(ctx context.Context, body []byte, sent counts) (outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	req, err := s.endpoint.newRequest(ctx, writePath, body)
+	req, err := s.endpoint.newWrite(ctx, body)
 	if err != nil {
 		return outcome{}, fmt.Errorf("%w: %w", errPermanent, err)
 	}
-	req.Header.Set("Content-Type", writeContentType)
-	req.Header.Set(headerVersion, remoteWriteNumber)
-	req.Header.Set(quorate.ImportHeader, "1")
 	resp, err := s.client.Do(req)
 	if err != nil {
 		return outcome{}, err

@@ -20,7 +20,8 @@ type position struct {
 type sliceWriter struct {
 	out     *outbox
 	batch   *batch
-	samples int // approximate number per batch
+	tenant  string // empty for the endpoint's
+	samples int    // approximate number per batch
 	// position is the position after the last series that is complete in the batch or
 	// before.
 	position position
@@ -39,30 +40,35 @@ func (w *sliceWriter) write(ctx context.Context, lset labels.Labels, series stor
 	w.chunkIterator = series.Iterator(w.chunkIterator)
 	for w.chunkIterator.Next() {
 		w.sampleIterator = w.chunkIterator.At().Chunk.Iterator(w.sampleIterator)
-		it := w.sampleIterator
-		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
-			if t := it.AtT(); t < mint || t > maxt {
-				continue
-			}
-			if err := w.batch.add(it, kind); err != nil {
-				return sent, err
-			}
-			sent = true
-			// If possible, end a batch at the end of a series: a batch that continues a
-			// series has to wait.
-			if w.batch.full(2 * w.samples) {
-				if err := w.flush(ctx); err != nil {
-					return sent, err
-				}
-				w.within = true
-				w.batch.begin(lset)
-			}
-		}
-		if err := it.Err(); err != nil {
+		some, err := w.writeSamples(ctx, lset, w.sampleIterator, mint, maxt)
+		if sent = sent || some; err != nil {
 			return sent, err
 		}
 	}
 	return sent, w.chunkIterator.Err()
+}
+
+// writeSamples is write for a part of the batch's current series.
+func (w *sliceWriter) writeSamples(ctx context.Context, lset labels.Labels, it chunkenc.Iterator, mint, maxt int64) (sent bool, err error) {
+	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+		if t := it.AtT(); t < mint || t > maxt {
+			continue
+		}
+		if err := w.batch.add(it, kind); err != nil {
+			return sent, err
+		}
+		sent = true
+		// If possible, end a batch at the end of a series: a batch that continues a
+		// series has to wait.
+		if w.batch.full(2 * w.samples) {
+			if err := w.flush(ctx); err != nil {
+				return sent, err
+			}
+			w.within = true
+			w.batch.begin(lset)
+		}
+	}
+	return sent, it.Err()
 }
 
 // endSeries records that the series with a reference is complete.
@@ -76,8 +82,8 @@ func (w *sliceWriter) endSeries(ctx context.Context, reference uint64) error {
 
 // flush passes the batch to the outbox, even if it only has a position.
 func (w *sliceWriter) flush(ctx context.Context) error {
-	counts := w.batch.counts
-	r := request{body: w.batch.encode(), counts: counts, position: w.position, continues: w.within}
+	counts, extras := w.batch.counts, w.batch.extras
+	r := request{body: w.batch.encode(), counts: counts, tenant: w.tenant, extras: extras, position: w.position, continues: w.within}
 	w.within = false
 	return w.out.post(ctx, r)
 }

@@ -35,8 +35,14 @@ func (b *blockDir) open(ctx context.Context) (source, error) {
 }
 
 // findSources lists what is imported in order of time: the blocks at the paths, and those
-// into which OpenMetrics files and the samples of servers are divided.
+// into which OpenMetrics files and the samples of servers are divided. Quorate's own files
+// are in the order of their sets.
 func (i *importer) findSources(ctx context.Context) ([]blockDir, error) {
+	if replicas, err := i.findStored(); err != nil {
+		return nil, err
+	} else if len(replicas) > 0 {
+		return i.storedBlocks(ctx, replicas)
+	}
 	var dirs []string
 	var all []blockDir
 	for _, path := range i.cfg.Paths {

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/interchange"
+)
+
+// storedFlags are the flags of an import of Quorate's own files.
+type storedFlags struct {
+	Unused   bool    `name:"unused" help:"Of a Quorate data directory, read only the replicas that its node does not serve."`
+	TenantID *uint64 `name:"tenant-id" placeholder:"NUMBER" help:"Of Quorate's own files, read only the tenant with this number, and write its samples to --tenant. --dry-run lists the numbers."`
+	Metadata string  `name:"metadata" placeholder:"FILE" help:"A dump of the metadata of the cluster that wrote the files. It names their tenants (default: the copy in their data directory)."`
+}
+
+func (f *storedFlags) stored(sourceTenant string) (cfg interchange.StoredConfig, err error) {
+	cfg = interchange.StoredConfig{Unused: f.Unused, TenantName: sourceTenant}
+	if f.TenantID != nil {
+		if cfg.TenantID = quorate.TenantID(*f.TenantID); cfg.TenantID == 0 {
+			return cfg, errors.New("--tenant-id=0: the numbers of tenants begin with 1")
+		}
+		if sourceTenant != "" {
+			return cfg, errors.New("give either --tenant-id or --source-tenant, not both")
+		}
+	}
+	if f.Metadata != "" {
+		if cfg.Metadata, err = readDump(f.Metadata); err != nil {
+			return cfg, fmt.Errorf("--metadata: %w", err)
+		}
+	}
+	return cfg, nil
+}
+
+// printStored prints the tenants of Quorate's own files, and what is not known or cannot be read.
+func printStored(w io.Writer, report interchange.ImportReport) error {
+	var text strings.Builder
+	for _, t := range report.Tenants {
+		to := "(left out)"
+		switch {
+		case t.Selected:
+			to = t.To
+		case t.Deleted:
+			to = "(left out: deleted)"
+		}
+		fmt.Fprintf(&text, "tenant-id=%d name=%s goes-to=%s series=%d from=%s to=%s example=%s\n",
+			t.ID, cmp.Or(t.Name, "(unknown)"), to, t.Series, quorate.FormatTime(t.MinTime), quorate.FormatTime(t.MaxTime), t.Example)
+	}
+	if report.WithoutDeletions > 0 {
+		fmt.Fprintf(&text, "note: no metadata describe %d of the sealed files, so samples that were deleted after their seal come back; repeat those deletions\n", report.WithoutDeletions)
+	}
+	for _, line := range report.Unreadable {
+		fmt.Fprintf(&text, "unreadable: %s\n", line)
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}
