@@ -33,6 +33,7 @@ type ctlCommand struct {
 	Sets        ctlSets        `cmd:"" help:"ReplicaSets: list, describe, transfer, add, remove, move, checksum, repair."`
 	Replicas    ctlReplicas    `cmd:"" help:"Replicas of the sets: list."`
 	Meta        ctlMeta        `cmd:"" help:"Metadata: show, dump, restore."`
+	Salvage     ctlSalvage     `cmd:"" help:"Samples that a node has and does not serve: discard."`
 	Queries     ctlQueries     `cmd:"" help:"Queries: list, top, cancel."`
 	Controllers ctlControllers `cmd:"" help:"Control loops of the cluster: list, pause, resume, plan."`
 }

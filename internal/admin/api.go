@@ -39,6 +39,8 @@ type Replicas interface {
 	Settled(set quorate.ReplicaSetID) bool
 	// FlushAll writes all data in memory to files, and waits for the result.
 	FlushAll(ctx context.Context) (lifecycle.FlushReport, error)
+	// DiscardUnserved gives up the samples that are here although no query finds them.
+	DiscardUnserved(ctx context.Context) (lifecycle.Unserved, error)
 	// Checksum returns the checksum of the samples in a set's replica.
 	Checksum(ctx context.Context, set *metasvc.ReplicaSet) (lifecycle.Checksum, error)
 	// Remains reads what is left of a replica, which may be broken.
@@ -119,6 +121,7 @@ func New(c Config) *API {
 	}
 	a.watcher = newWatcher(a)
 	a.handlePeers()
+	a.handleDiscard()
 	return a
 }
 
@@ -172,6 +175,7 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/recover":             a.recoverSets,
 		"POST /api/v1/admin/recover":            a.recoverSets,
 		"GET /api/v1/admin/replicas":            a.replicas,
+		"POST /api/v1/admin/salvage/discard":    a.discardUnserved,
 		"GET /api/v1/admin/checksums":           a.checksums,
 		"GET /api/v1/admin/meta":                a.showDump,
 		"GET /api/v1/admin/controllers":         a.fromLeader("list"),

@@ -35,6 +35,8 @@
 //  4. Only files in the trash are deleted. Only files that the map records as
 //     sealed (all but the canonical file), dropped or removed are moved to the
 //     trash (PROTOCOL 16). Unknown files are never deleted, not even in the trash.
+//     Files that may have the only copy of a sample go there only at an operator's
+//     command (PROTOCOL 37).
 //  5. A base is removed only when the set that replaces it is open here.
 //  6. Readers never find an incomplete replica. A sealed replica replaces the open
 //     one in router.Replicas in one step. A replica is hidden before it is closed.
@@ -51,4 +53,5 @@
 //	raft/<set>-<replica>/                    the group's, see raftset
 //	trash/<unix ms>-set-<set>-<replica>/     what was given up then:
 //	    sets/  raft/                         parts of these directories, or all
+//	salvage/<set>-<replica>/                 the same, if no other replica may have its samples
 package lifecycle

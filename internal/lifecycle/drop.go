@@ -29,7 +29,7 @@ func (m *Manager) drop(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.cfg.moment(momentHidden); err != nil {
 		return err
 	}
-	if err := m.discard(set, r, "dropped"); err != nil {
+	if err := m.discard(ctx, set, r, "dropped"); err != nil {
 		return fmt.Errorf("drop set %v, replica %v: %w", r.set, r.id, err)
 	}
 	if err := m.cfg.moment(momentMoved); err != nil {
@@ -71,9 +71,9 @@ func (m *Manager) DiscardMetadata(replica quorate.ReplicaID) error {
 	return nil
 }
 
-// discard moves all files of a replica to the trash. After a crash during the move, the
-// rest is moved to another entry.
-func (m *Manager) discard(set *metasvc.ReplicaSet, r *replica, why string) error {
+// discard moves all files of a replica to the trash, unless they are kept for salvage. After
+// a crash during a move to the trash, the rest is moved to another entry.
+func (m *Manager) discard(ctx context.Context, set *metasvc.ReplicaSet, r *replica, why string) error {
 	runs, err := m.cfg.Host.Exists(r.set, r.id)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (m *Manager) discard(set *metasvc.ReplicaSet, r *replica, why string) error
 	if err != nil || !runs && !has {
 		return err
 	}
-	entry, err := m.trash.newEntry(r.set, r.id)
+	entry, err := m.entryFor(ctx, set, r)
 	if err != nil {
 		return err
 	}

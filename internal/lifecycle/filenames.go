@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/salvage"
 )
 
 // setID abbreviates the key type of this package's maps.
@@ -20,8 +21,17 @@ const (
 	// TrashDir has the files that replicas gave up, until the trash is emptied.
 	TrashDir = "trash"
 
+	// SalvageDir has the files of replicas that were given up and may have samples that
+	// no other has. Only an operator empties it.
+	SalvageDir = salvage.KeptDir
+
 	// trashedSets is the part of a trash entry that came from SetsDir.
 	trashedSets = "sets"
+	// trashedLog is the part that has the log.
+	trashedLog = "raft"
+	// dismissedFile in SalvageDir has a line for each tenant without a record whose samples are
+	// no longer reported.
+	dismissedFile = "dismissed-tenants"
 	// damagedSuffix ends the name of a canonical file that does not match its hash and
 	// can be rebuilt.
 	damagedSuffix = ".damaged"
@@ -30,6 +40,12 @@ const (
 // setDir returns the directory of a replica's shard.
 func setDir(dataDir string, set setID, replica quorate.ReplicaID) string {
 	return filepath.Join(dataDir, SetsDir, fmt.Sprintf("%d-%d", set, replica))
+}
+
+// keptDir returns the directory for the files of a replica that are kept for salvage. It is
+// laid out like an entry of the trash.
+func keptDir(dataDir string, set setID, replica quorate.ReplicaID) string {
+	return filepath.Join(dataDir, SalvageDir, fmt.Sprintf("%d-%d", set, replica))
 }
 
 // trashName returns the name of a trash entry. The count distinguishes entries that one

@@ -45,7 +45,7 @@ func (m *Manager) isLeftLocked(set setID) bool {
 }
 
 // leave moves the files of a removed replica to the trash, also those of a quarantined
-// one, and reports it (PROTOCOL 16).
+// one unless they are kept for salvage, and reports it (PROTOCOL 16, 37).
 func (m *Manager) leave(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	if !m.takesPlace(r) {
 		m.cfg.Replicas.Remove(r.set)
@@ -56,7 +56,7 @@ func (m *Manager) leave(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	if err := m.cfg.moment(momentLeftHidden); err != nil {
 		return err
 	}
-	if err := m.discard(set, r, "removed from its set"); err != nil {
+	if err := m.discard(ctx, set, r, "removed from its set"); err != nil {
 		return fmt.Errorf("remove replica %v of set %v: %w", r.id, r.set, err)
 	}
 	if err := m.cfg.moment(momentLeftMoved); err != nil {

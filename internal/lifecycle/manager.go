@@ -51,6 +51,7 @@ type Manager struct {
 	flusher *flusher
 	trash   *trash
 	space   *space
+	strays  strays
 	// neighbours knows the free space of other nodes.
 	neighbours neighbours
 

@@ -289,12 +289,12 @@ func (m *Manager) besideFile(set *metasvc.ReplicaSet, r *replica) (names []strin
 // runs again (PROTOCOL 3), then its own blocks. The order matters if the node crashes
 // in between. A log without blocks looks like a replica that a restart could open, but
 // cannot. Blocks without a log do no harm.
-func (m *Manager) clear(_ context.Context, set *metasvc.ReplicaSet, r *replica) error {
+func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	names, err := m.besideFile(set, r)
 	if err != nil {
 		return err
 	}
-	entry, err := m.trash.newEntry(r.set, r.id)
+	entry, err := m.entryFor(ctx, set, r)
 	if err != nil {
 		return err
 	}

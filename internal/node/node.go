@@ -29,6 +29,7 @@ import (
 	"github.com/quorate/quorate/internal/metalink"
 	"github.com/quorate/quorate/internal/pairs"
 	"github.com/quorate/quorate/internal/peer"
+	"github.com/quorate/quorate/internal/problems"
 	"github.com/quorate/quorate/internal/router"
 	"github.com/quorate/quorate/internal/ruler"
 	"github.com/quorate/quorate/internal/serieslimit"
@@ -211,7 +212,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.operation = admin.New(admin.Config{
 		Node: n.identity.Node, Client: n.meta.client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
-		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: n.report, Now: n.options.Now, Logger: n.logger,
+		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
 		Queries: ownQueries{n}, TenantsFile: n.tenantsFile,
 	})
 	n.background.Go(func() { n.runMeta(background) })

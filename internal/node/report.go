@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
@@ -15,13 +16,13 @@ import (
 const startTakes = 2 * time.Minute
 
 // report returns what the node says about itself, for the list of problems.
-func (n *Node) report() problems.Report {
+func (n *Node) report(ctx context.Context) problems.Report {
 	starting := ""
 	if err := n.ready(); err != nil && !n.stop.begun() && time.Since(n.began) < startTakes { // later, other problems say what is wrong
 		starting = err.Error()
 	}
 	r := problems.Report{
-		Starting: starting, Damaged: n.replicas.Damaged(),
+		Starting: starting, Damaged: n.replicas.Damaged(), Unserved: n.unserved(ctx),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(), Certificates: make(map[string]time.Time),
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.memory.report(),
 	}

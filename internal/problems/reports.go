@@ -18,6 +18,8 @@ type Report struct {
 	Forwarders map[metasvc.ForwarderID]string `json:"forwarders,omitempty"`
 	// Damaged are the sets of which the node has a damaged file, and what is wrong with it.
 	Damaged map[quorate.ReplicaSetID]string `json:"damaged,omitempty"`
+	// Unserved are samples on the node's disk that no query finds.
+	Unserved *Unserved `json:"unserved,omitempty"`
 	// Certificates has, for each listener with TLS, when its certificate expires. It is the zero
 	// time if the files cannot be read.
 	Certificates map[string]time.Time `json:"certificates,omitempty"`
@@ -75,6 +77,7 @@ func (f *finder) reports() {
 		}
 		f.limits(n, r)
 		f.seriesMemory(n, r.Series)
+		f.unserved(n, r.Unserved)
 	}
 }
 

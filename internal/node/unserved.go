@@ -1,0 +1,33 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/quorate/quorate/internal/problems"
+)
+
+// unserved returns which samples the node has and does not serve, or nil if there are none.
+func (n *Node) unserved(ctx context.Context) *problems.Unserved {
+	found, err := n.replicas.Unserved(ctx)
+	if err == nil && len(found.Unknown)+len(found.Kept)+len(found.SealedSince)+len(found.Nameless) == 0 {
+		return nil
+	}
+	u := &problems.Unserved{Dir: n.settings.DataDir, Nameless: found.Nameless}
+	if err != nil {
+		u.Failure = err.Error()
+	}
+	if dir, err := filepath.Abs(u.Dir); err == nil {
+		u.Dir = dir
+	}
+	for _, r := range found.Unknown {
+		u.Unknown = append(u.Unknown, r.Set)
+	}
+	for _, r := range found.Kept {
+		u.Kept = append(u.Kept, r.Set)
+	}
+	for _, r := range found.SealedSince {
+		u.SealedSince = append(u.SealedSince, r.Set)
+	}
+	return u
+}
