@@ -10,7 +10,9 @@ type Config struct {
 	// MemoryBytes is the memory that the process may use; 0 means most of what there is.
 	MemoryBytes Bytes
 	// borrowable is set by ShareMemory.
-	borrowable   borrowable
+	borrowable borrowable
+	// spelled is set by Load.
+	spelled      spelled
 	HTTP         HTTP
 	Admin        Admin
 	Access       Access

@@ -40,6 +40,7 @@ func Load(path string, overrides ...Override) (Config, error) {
 	for _, o := range overrides {
 		l.set(o.Origin, o.Setting, o.Value)
 	}
+	l.noteSpelled()
 	l.checkTogether()
 	if len(l.errs) > 0 {
 		return Config{}, errors.Join(l.errs...)

@@ -188,6 +188,6 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 			MaxSubquerySteps:   s.Query.MaxSubquerySteps,
 			MaxSubquerySamples: s.Query.MaxSubquerySamples,
 		},
-		Retention: model.Duration(s.Buckets.Retention).String(),
+		Retention: model.Duration(n.retention()).String(),
 	}
 }

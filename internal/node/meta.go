@@ -203,6 +203,9 @@ func (n *Node) newController(s *metaService, group *raftset.Group, machine *meta
 		Now:           n.options.Now,
 		Logger:        n.logger,
 		Registerer:    metrics,
+
+		RetentionAbsent: n.settings.RetentionAbsent(),
+		ReplicasAbsent:  n.settings.ReplicasAbsent(),
 	})
 }
 

@@ -104,6 +104,8 @@ type Controller struct {
 	lapse time.Duration
 	// differing are the settings in the last warning.
 	differing []string
+	// kept are the stored values that were last logged as kept.
+	kept []string
 	// undecided are the sets that had no verdict in the last check.
 	undecided []quorate.ReplicaSetID
 
@@ -211,11 +213,11 @@ func (c *Controller) pass(ctx context.Context) error {
 		failed = errors.Join(failed, err)
 	}
 	var undecided []quorate.ReplicaSetID
-	var settings []string
+	var settings, kept []string
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
 		v := c.view(s, now, c.tenureNow())
 		undecided = v.undecided()
-		settings = differing(c.cfg.DefaultPolicy, s)
+		settings, kept = differing(c.cfg.DefaultPolicy, s), c.cfg.keptValues(s)
 		pending := hasPending(s)
 		c.soon = c.soon || pending || v.crowded() > 0
 		c.lapse = v.nextLapse()
@@ -223,6 +225,7 @@ func (c *Controller) pass(ctx context.Context) error {
 	})
 	c.noteUndecided(undecided)
 	c.noteDiffering(settings)
+	c.noteKept(kept)
 	c.cfg.Removed(c.tenureNow().search.tenants())
 	return failed
 }

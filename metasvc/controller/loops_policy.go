@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/prometheus/common/model"
+
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -12,7 +14,7 @@ import (
 // larger cluster, each node has its own file, and the file of whichever node leads
 // must not change the cluster's policy.
 func planPolicy(cfg Config, v view) []Action {
-	want := cfg.DefaultPolicy
+	want := cfg.wantedPolicy(v.state)
 	p := v.state.PolicyNamed(want.Name)
 	switch {
 	case v.state.Cluster == nil:
@@ -24,6 +26,51 @@ func planPolicy(cfg Config, v view) []Action {
 			clusterstate.AlterPolicy{ID: p.ID, Policy: want, Term: v.term, Now: v.now.UnixMilli()})}
 	}
 	return nil
+}
+
+// wantedPolicy returns the configured default policy, with the stored values that an
+// absent setting must not lower. Settings get lost with a mount or a unit file, and a
+// shorter retention deletes samples.
+func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
+	want := cfg.DefaultPolicy
+	stored := s.PolicyNamed(want.Name)
+	if stored == nil {
+		return want
+	}
+	if cfg.RetentionAbsent {
+		want.Retention = max(want.Retention, stored.Retention)
+	}
+	// A node that was always alone has no replicas to lose, and takes no writes until
+	// the number is 1.
+	if cfg.ReplicasAbsent && len(s.Nodes) > 1 {
+		want.Replicas = max(want.Replicas, stored.Replicas)
+	}
+	return want
+}
+
+// keptValues returns the stored values that the only node of a cluster keeps although
+// its defaults are lower, as lines of its settings.
+func (cfg Config) keptValues(s *clusterstate.State) (kept []string) {
+	if nodesInCluster(s) != 1 {
+		return nil
+	}
+	want := cfg.wantedPolicy(s)
+	if want.Retention != cfg.DefaultPolicy.Retention {
+		kept = append(kept, fmt.Sprintf("buckets.retention: %s", model.Duration(want.Retention)))
+	}
+	if want.Replicas != cfg.DefaultPolicy.Replicas {
+		kept = append(kept, fmt.Sprintf("buckets.replicas: %d", want.Replicas))
+	}
+	return kept
+}
+
+// noteKept logs one warning about values that stay although their settings are absent.
+func (c *Controller) noteKept(kept []string) {
+	if len(kept) > 0 && !slices.Equal(kept, c.kept) {
+		c.cfg.Logger.Warn("settings are absent, and the policy keeps its stored values instead of the lower defaults: set them to change them",
+			"kept", kept, "policy", c.cfg.DefaultPolicy.Name)
+	}
+	c.kept = kept
 }
 
 // nodesInCluster returns the number of nodes that were not removed.

@@ -1,0 +1,24 @@
+package config
+
+// spelled records which settings were given with exactly their default value. Any other
+// value shows by itself that it was given.
+type spelled struct{ retention, replicas bool }
+
+// noteSpelled must be called after all settings are read.
+func (l *loader) noteSpelled() {
+	c := l.config
+	_, retention := l.origins["buckets.retention"]
+	_, replicas := l.origins["buckets.replicas"]
+	c.spelled = spelled{retention: retention && c.RetentionAbsent(), replicas: replicas && c.ReplicasAbsent()}
+}
+
+// RetentionAbsent reports whether Buckets.Retention is only the default, which nobody has
+// asked for. It must then not shorten a stored retention.
+func (c *Config) RetentionAbsent() bool {
+	return !c.spelled.retention && c.Buckets.Retention == Default().Buckets.Retention
+}
+
+// ReplicasAbsent reports the same of Buckets.Replicas.
+func (c *Config) ReplicasAbsent() bool {
+	return !c.spelled.replicas && c.Buckets.Replicas == Default().Buckets.Replicas
+}
