@@ -5,10 +5,12 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/lifecycle"
 	"github.com/quorate/quorate/internal/waiting"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -42,7 +44,7 @@ type SealedSet struct {
 }
 
 // seal seals one bucket now, with all its open sets and overlays. It waits until the
-// map has them as sealed and this node serves the result. ?start= is a time in the
+// map has them as sealed and this node's replicas serve the result. ?start= is a time in the
 // bucket, &policy= the policy's name, and &timeout= the longest wait.
 func (a *API) seal(r *http.Request) (any, error) {
 	bucket, policy, err := a.bucketToSeal(r)
@@ -111,8 +113,8 @@ func (a *API) bucketToSeal(r *http.Request) (*metasvc.Bucket, *metasvc.Policy, e
 	return bucket, policy, nil
 }
 
-// awaitSealed waits until each set is sealed and served from its file here, or is
-// disputed, or does not exist any more.
+// awaitSealed waits until each set is sealed, and served from its file if this node has a
+// replica. It does not wait for a set that is disputed or does not exist any more.
 func (a *API) awaitSealed(ctx context.Context, sets []quorate.ReplicaSetID) error {
 	var left []string
 	if err := waiting.Until(ctx, sealPoll, func() bool {
@@ -137,7 +139,7 @@ func (a *API) unsealed(sets []quorate.ReplicaSetID) (waiting []string) {
 		}
 		switch set.State {
 		case metasvc.ReplicaSetSealed:
-			if !a.local.Settled(id) {
+			if !a.local.Settled(id) && a.willServe(id) {
 				waiting = append(waiting, fmt.Sprintf("set %v is sealed and about to be served from its file", id))
 			}
 		case metasvc.ReplicaSetForming, metasvc.ReplicaSetOpen:
@@ -146,6 +148,11 @@ func (a *API) unsealed(sets []quorate.ReplicaSetID) (waiting []string) {
 		}
 	}
 	return waiting
+}
+
+// willServe reports whether this node has a replica of a set that is not broken.
+func (a *API) willServe(set quorate.ReplicaSetID) bool {
+	return slices.ContainsFunc(a.local.Sets(), func(s lifecycle.SetStatus) bool { return s.Record.ID == set && s.Broken == nil })
 }
 
 func describeSealed(set *metasvc.ReplicaSet) SealedSet {
