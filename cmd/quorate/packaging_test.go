@@ -113,8 +113,9 @@ func TestTheServiceFitsTheServer(t *testing.T) {
 	if stop := time.Duration(seconds) * time.Second; stop < settings.Flush.ShutdownTimeout+stopTime {
 		t.Errorf("the service is killed after %v, while it still stops", stop)
 	}
-	if want := strconv.Itoa(exitUsage); unit["RestartPreventExitStatus"] != want {
-		t.Errorf("RestartPreventExitStatus=%s, want %s, the exit code for wrong arguments", unit["RestartPreventExitStatus"], want)
+	// Go exits with 2 after a panic, and a node with 1 when its disk hangs.
+	if unit["Restart"] != "on-failure" || unit["RestartPreventExitStatus"] != "" || unit["StartLimitIntervalSec"] != "0" {
+		t.Errorf("the service is not restarted after every failure: %v", unit)
 	}
 }
 
