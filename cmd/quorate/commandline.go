@@ -28,6 +28,8 @@ the arguments are wrong or verify could not check the directory.`
 const (
 	exitFailed = 1
 	exitUsage  = 2
+	// exitUnreplicated is only for ctl nodes ok-to-stop.
+	exitUnreplicated = 3
 )
 
 // usageError is an error of the arguments, not of the command's execution.
@@ -41,6 +43,9 @@ func exitCode(err error) int {
 	var usage usageError
 	if errors.As(err, &usage) {
 		return exitUsage
+	}
+	if errors.Is(err, errUnreplicated) {
+		return exitUnreplicated
 	}
 	return exitFailed
 }

@@ -22,7 +22,7 @@ type ctlCommand struct {
 	Status      ctlStatus      `cmd:"" help:"Say what is wrong in the cluster, and what to do about it."`
 	Ready       ctlReady       `cmd:"" help:"Check whether a node accepts writes and queries."`
 	Recover     ctlRecover     `cmd:"" help:"Go on after the loss of nodes, or with a damaged set."`
-	Nodes       ctlNodes       `cmd:"" help:"Nodes: list, describe, drain, undrain, remove."`
+	Nodes       ctlNodes       `cmd:"" help:"Nodes: list, describe, drain, undrain, remove, ok-to-stop."`
 	Format      ctlFormat      `cmd:"" help:"Show the format of stored data, and the nodes that hold back a newer one."`
 	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, describe, create, limits, retention, move, rename, unalias, delete, recover."`
 	Tokens      ctlTokens      `cmd:"" help:"Access tokens: list, create, revoke."`

@@ -21,6 +21,7 @@ type ctlNodes struct {
 	Drain    ctlNodesDrain    `cmd:"" help:"Move all replicas off a node and assign no new ones."`
 	Undrain  ctlNodesUndrain  `cmd:"" help:"Allow a drained node to have replicas again."`
 	Remove   ctlNodesRemove   `cmd:"" help:"Permanently remove a drained or dead node."`
+	OkToStop ctlNodesOkToStop `cmd:"" name:"ok-to-stop" help:"Check whether everything stays available if a node stops."`
 }
 
 type ctlNodesList struct{ adminFlags }

@@ -37,6 +37,10 @@ type Replicas interface {
 	Sets() []lifecycle.SetStatus
 	// Settled reports whether a sealed set is served from its file here.
 	Settled(set quorate.ReplicaSetID) bool
+	// Followers describes the Raft groups that this node leads.
+	Followers(ctx context.Context) []lifecycle.Followers
+	// Exhausted reports whether the disk is too full to store entries.
+	Exhausted() bool
 	// FlushAll writes all data in memory to files, and waits for the result.
 	FlushAll(ctx context.Context) (lifecycle.FlushReport, error)
 	// DiscardUnserved gives up the samples that are here although no query finds them.
@@ -79,6 +83,8 @@ type Config struct {
 	Position func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
 	// Report returns what this node says about itself.
 	Report func() problems.Report
+	// Stopping reports whether this node has begun to stop.
+	Stopping func() bool
 	// Vitals remembers how this node has done.
 	Vitals  *vitals.Recorder
 	Queries Queries
@@ -106,6 +112,8 @@ type API struct {
 	report       func() problems.Report
 	tenantsFile  func() string
 	watcher      *watcher
+	stopping     func() bool
+	reservation  reservation
 
 	limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
 	known  atomic.Pointer[knownCosts] // nil before the first look
@@ -117,11 +125,12 @@ func New(c Config) *API {
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: tenants.Registry{Client: c.Client}, metadata: c.Metadata, local: c.Replicas, peers: c.Peers,
 		costs: c.Costs, now: c.Now, logger: c.Logger, replaceAfter: c.ReplaceAfter, vital: c.Vitals, position: c.Position, report: c.Report,
-		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile,
+		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, stopping: c.Stopping,
 	}
 	a.watcher = newWatcher(a)
 	a.handlePeers()
 	a.handleDiscard()
+	a.handleStops()
 	return a
 }
 
@@ -139,6 +148,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/nodes/drain":        a.changeNode((*metasvc.Client).DrainNode, metasvc.NodeDraining),
 		"POST /api/v1/admin/nodes/undrain":      a.changeNode((*metasvc.Client).UndrainNode, metasvc.NodeActive),
 		"POST /api/v1/admin/nodes/remove":       a.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved),
+		"GET /api/v1/admin/nodes/ok-to-stop":    a.okToStop,
+		"POST /api/v1/admin/nodes/ok-to-stop":   a.okToStop,
 		"GET /api/v1/admin/tenants":             a.tenants,
 		"GET /api/v1/admin/tenants/top":         a.topTenants,
 		"GET /api/v1/admin/describe/tenant":     a.describeTenant,

@@ -28,6 +28,8 @@ const (
 	methodForwards    = "node.forwarders"
 	methodReport      = "node.report"
 	methodMemory      = "node.memory"
+	methodStanding    = "node.standing"
+	methodMayStop     = "node.maystop"
 	methodQueries     = "node.queries"
 	methodCancelQuery = "node.cancelquery"
 )

@@ -213,7 +213,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.operation = admin.New(admin.Config{
 		Node: n.identity.Node, Client: n.meta.client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: ownQueries{n}, TenantsFile: n.tenantsFile,
+		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, Stopping: n.stop.begun,
 	})
 	n.background.Go(func() { n.runMeta(background) })
 	n.startingWith("waiting for the cluster to admit this node")
