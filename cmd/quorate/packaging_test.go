@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -145,6 +146,12 @@ func TestTheImageFitsTheServer(t *testing.T) {
 	if ports, want := instruction("EXPOSE"), []int{portOf(t, settings.HTTP.Listen), portOf(t, settings.Peer.Listen)}; ports != strconv.Itoa(want[0])+" "+strconv.Itoa(want[1]) {
 		t.Errorf("the image exposes %s, but the server listens on %d", ports, want)
 	}
+	if roots := instruction("COPY ca-certificates.crt"); roots != "/etc/ssl/certs/ca-certificates.crt" {
+		t.Errorf("the root certificates are in %s, where Go does not look first", roots)
+	}
+	if !strings.Contains(text, "\nCOPY --chown="+instruction("USER")+" data /tmp\n") {
+		t.Error("the image has no /tmp of its user")
+	}
 	_, probe, _ := strings.Cut(instruction("HEALTHCHECK"), "CMD ")
 	asksReady(t, list(probe)[1:], settings)
 }
@@ -174,7 +181,7 @@ type podSpec struct {
 			Path string `yaml:"mountPath"`
 		} `yaml:"volumeMounts"`
 		Lifecycle struct {
-			PreStop struct{ Sleep struct{ Seconds int } } `yaml:"preStop"`
+			PreStop struct{ Exec struct{ Command []string } } `yaml:"preStop"`
 		}
 		Liveness  probe `yaml:"livenessProbe"`
 		Readiness probe `yaml:"readinessProbe"`
@@ -229,7 +236,7 @@ func TestThePodsFitTheServer(t *testing.T) {
 	for _, m := range pod.Mounts {
 		mounts = append(mounts, m.Path)
 	}
-	if want := []string{settings.DataDir, "/etc/quorate"}; !slices.Equal(mounts, want) {
+	if want := []string{settings.DataDir, "/etc/quorate", "/tmp"}; !slices.Equal(mounts, want) {
 		t.Errorf("the pod mounts %q, want %q", mounts, want)
 	}
 
@@ -240,7 +247,22 @@ func TestThePodsFitTheServer(t *testing.T) {
 	if peers := objects["Service "+name].Spec; peers.ClusterIP != "None" || !peers.Unready {
 		t.Errorf("cluster.join names %s, which is no headless service of pods that are not ready yet: %+v", name, peers)
 	}
-	grace := time.Duration(set.Template.Spec.Grace-pod.Lifecycle.PreStop.Sleep.Seconds) * time.Second
+	for i := range settings.Cluster.Expect {
+		if founder := fmt.Sprintf("quorate-%d.%s:%d", i, name, ports["peer"]); !slices.Contains(config.Split(settings.Cluster.Join), founder) {
+			t.Errorf("cluster.join lacks %s: added pods would not count it while it has no address", founder)
+		}
+	}
+
+	var line commandLine
+	command := pod.Lifecycle.PreStop.Exec.Command
+	if _, err := parse(&line, command[1:]); err != nil {
+		t.Fatal(err)
+	}
+	hook := line.Ctl.Nodes.OkToStop
+	if command[0] != "quorate" || !hook.Wait || hook.Node != "" || hook.URL.url().Host != settings.Admin.Listen {
+		t.Errorf("%q does not wait until the pod's own node may stop", command)
+	}
+	grace := time.Duration(set.Template.Spec.Grace)*time.Second - hook.Delay - hook.Timeout
 	if grace < settings.Flush.ShutdownTimeout+stopTime {
 		t.Errorf("a pod has %v to stop, which is too short", grace)
 	}

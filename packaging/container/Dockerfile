@@ -1,10 +1,14 @@
-# An image with nothing but the server. `make packages` makes its build context:
+# An image with the server and no shell. `make packages` makes its build context:
 #
 #	docker build -t quorate bin/packages/container
 FROM scratch
 ARG TARGETARCH
 COPY ${TARGETARCH}/quorate /usr/bin/quorate
 COPY quorate.yml /etc/quorate/quorate.yml
+# Forwarders, notifications and imports check HTTPS servers against these.
+COPY ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
+# quorate import converts text files here.
+COPY --chown=65532:65532 data /tmp
 # An empty directory, so that a new volume belongs to the server's user.
 COPY --chown=65532:65532 data /var/lib/quorate
 ENV PATH=/usr/bin

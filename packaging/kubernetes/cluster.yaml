@@ -44,7 +44,7 @@ spec:
   # No node is ready before three have found each other, so all must start at once. An
   # update still replaces one after the other.
   podManagementPolicy: Parallel
-  # A node that has just become ready may still lack the newest writes.
+  # Kubernetes before 1.34 ignores this with Parallel. The preStop hook does not need it.
   minReadySeconds: 30
   template:
     metadata:
@@ -52,7 +52,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      # The preStop hook takes up to 320 s of it.
+      terminationGracePeriodSeconds: 380
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -100,6 +101,7 @@ spec:
             path: /-/healthy
             port: http
           timeoutSeconds: 5
+          terminationGracePeriodSeconds: 60   # a server that hangs does not answer the hook
         readinessProbe:
           httpGet:
             path: /-/ready
@@ -108,9 +110,11 @@ spec:
           timeoutSeconds: 5
         lifecycle:
           preStop:
-            # Until the service sends nothing here any more.
-            sleep:
-              seconds: 5
+            # An update may stop this pod while another one is down or still catches up.
+            # The hook waits for that one, but cannot prevent the stop. Its delay lasts
+            # until the service sends nothing here any more.
+            exec:
+              command: [quorate, ctl, nodes, ok-to-stop, --wait, --timeout=5m, --delay=5s]
         # The server plans with nine tenths of the limit.
         resources:
           requests:
@@ -128,7 +132,11 @@ spec:
           mountPath: /var/lib/quorate
         - name: config
           mountPath: /etc/quorate
+        - name: tmp
+          mountPath: /tmp
       volumes:
+      - name: tmp
+        emptyDir: {}
       - name: config
         configMap:
           name: quorate

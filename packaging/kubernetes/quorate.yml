@@ -6,7 +6,13 @@ http:
 peer:
   allow_insecure: true   # the network policy admits only the cluster's own pods
 cluster:
-  join: quorate-peers:9241
+  # The first name stands for all pods that have an address. The others keep added pods from
+  # founding a second cluster while the first three have none.
+  join:
+  - quorate-peers:9241
+  - quorate-0.quorate-peers:9241
+  - quorate-1.quorate-peers:9241
+  - quorate-2.quorate-peers:9241
   expect: 3
 buckets:
   replicas: 3

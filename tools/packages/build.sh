@@ -78,6 +78,7 @@ version=$(go version -m "$tmp/linux-amd64/quorate" | awk '$1 == "mod" { sub(/^v/
 # The build context of the image.
 cp -r packaging/container packaging/kubernetes "$dir/"
 mkdir "$dir/container/data"
+go -C tools/packages run ./roots >"$dir/container/ca-certificates.crt"
 for arch in amd64 arm64; do
 	install -D "$tmp/linux-$arch/quorate" "$dir/container/$arch/quorate"
 	archive linux "$arch"

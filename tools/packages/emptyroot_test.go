@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -19,7 +20,12 @@ func TestTheArchiveAndTheImageRunOnAnEmptyRoot(t *testing.T) {
 		c.writeAndQuery(t)
 	})
 	t.Run("image", func(t *testing.T) {
-		unpackImage(t).writeAndQuery(t)
+		image := unpackImage(t)
+		roots, err := os.ReadFile(image.root + "/etc/ssl/certs/ca-certificates.crt")
+		if err != nil || !x509.NewCertPool().AppendCertsFromPEM(roots) {
+			t.Errorf("the image has no root certificates: %v", err)
+		}
+		image.writeAndQuery(t)
 	})
 }
 

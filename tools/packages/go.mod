@@ -9,6 +9,7 @@ tool (
 )
 
 require (
+	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
 	k8s.io/api v0.37.0
 	k8s.io/apimachinery v0.37.0
 )

@@ -102,7 +102,7 @@ func newPod(t *testing.T, c cluster, hub string, ordinal int) *pod {
 		if err := os.MkdirAll(p.root+m.MountPath, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if m.Name == c.nodes.Spec.VolumeClaimTemplates[0].Name {
+		if m.Name == c.nodes.Spec.VolumeClaimTemplates[0].Name || m.MountPath == "/tmp" {
 			if err := os.Chown(p.root+m.MountPath, user, user); err != nil {
 				t.Fatal(err)
 			}
@@ -148,6 +148,13 @@ func (p *pod) start(t *testing.T, address string) {
 	}
 }
 
+// preStop runs the hook that comes before a stop, and fails the test unless it agrees.
+func (p *pod) preStop(t *testing.T) {
+	t.Helper()
+	args := []string{"netns", "exec", p.namespace, "env", "PATH=/usr/bin:/usr/sbin", "chroot", fmt.Sprintf("--userspec=%d:%[1]d", user), p.root}
+	run(t, "ip", append(args, p.container.Lifecycle.PreStop.Exec.Command...)...)
+}
+
 // stop ends the server as Kubernetes does, and fails the test if it has not ended well.
 func (p *pod) stop(t *testing.T) {
 	t.Helper()
@@ -184,8 +191,8 @@ func (p *pod) awaitReady(t *testing.T) {
 func publish(t *testing.T, service string, pods []*pod, addresses []string) {
 	t.Helper()
 	hosts := "127.0.0.1 localhost\n"
-	for _, address := range addresses {
-		hosts += address + " " + service + "\n"
+	for i, address := range addresses {
+		hosts += fmt.Sprintf("%s %s %s.%[2]s\n", address, service, pods[i].name)
 	}
 	for _, p := range pods {
 		if err := os.WriteFile(p.root+"/etc/hosts", []byte(hosts), 0o644); err != nil {
@@ -235,6 +242,7 @@ func TestTheManifestsMakeAClusterThatSurvivesARollingUpdate(t *testing.T) {
 			written++
 		}
 		write()
+		pods[i].preStop(t)
 		pods[i].stop(t)
 		write()
 		addresses[i] = fmt.Sprintf("10.0.0.%d", 20+i)
