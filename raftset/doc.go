@@ -42,6 +42,11 @@
 //     ReplicaID that was never used, and does not vote until it has caught up.
 //  12. A manifest is installed on a member only after the files that it names
 //     have arrived there.
+//  13. A replica that starts compares its log with the other voters' before it
+//     takes part. One whose disk went back in time neither votes nor counts
+//     until it has caught up (PROTOCOL 33).
+//  14. A committed entry is never replaced. A replica whose log is contradicted
+//     stops with that log, and is quarantined (PROTOCOL 34).
 //
 // # A replica's directory
 //

@@ -24,6 +24,9 @@ var (
 	// ErrBroken is wrapped by calls on a group that has failed. The text has
 	// the reason. Kind Unavailable.
 	ErrBroken = quorate.Errorf(quorate.Unavailable, "the replica is broken")
+	// ErrHeld is wrapped by calls on a replica that must not lead yet, because
+	// its disk may have gone back in time (PROTOCOL 33). Kind Unavailable.
+	ErrHeld = quorate.Errorf(quorate.Unavailable, "the replica has not compared its log with the other replicas yet")
 
 	// ErrNotFormed is wrapped by Open if the replica was never formed.
 	ErrNotFormed = errors.New("the replica was never formed here")

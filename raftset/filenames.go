@@ -19,12 +19,19 @@ const (
 	lowWaterFile = logstore.MarkFile
 	logDir       = logstore.LogDir
 
+	// heldFile is there while a replica whose disk went back in time has not
+	// caught up. It is empty.
+	heldFile = "held"
+	// doubtedFile is there until a replica has compared its log with the others',
+	// after one of their disks went back in time. It is empty.
+	doubtedFile = "doubted"
+
 	// quarantineSuffix ends the name of a directory that was taken out of
 	// service; reasonFile in it says why.
 	quarantineSuffix = ".quarantined"
 	reasonFile       = "reason"
-	// divergedFile is an empty file in such a directory if the reason wraps
-	// ErrDiverged.
+	// divergedFile is in such a directory if the reason wraps ErrDiverged. In a
+	// directory in service it has the reason, and the next Open quarantines it.
 	divergedFile = "diverged"
 
 	// joiningSuffix ends the name of a directory that Join is still making.

@@ -93,8 +93,11 @@ func (h *Host) Form(ctx context.Context, gen Genesis) error {
 
 func (h *Host) form(first *manifest) error {
 	dir, old, err := h.made(first)
-	if err != nil || old != nil {
+	if err != nil {
 		return err
+	}
+	if old != nil {
+		return h.checkUnused(dir, old)
 	}
 	if err := durable.MkdirAll(filepath.Join(dir, logDir)); err != nil {
 		return err

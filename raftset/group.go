@@ -29,6 +29,8 @@ type Group struct {
 	news      *notice // of leadership, members, progress and applied entries
 	roster    *roster
 	progress  *progress
+	gate      *gate
+	seen      sightings
 	opened    time.Time
 	openedIn  uint64 // the term that the replica was in then
 
@@ -77,6 +79,9 @@ type Status struct {
 	LogBytes int64
 	// Broken is the reason why the replica failed, or nil.
 	Broken error
+	// Held says why the replica neither votes nor counts, or is empty. Its disk
+	// went back in time, and it has not caught up yet (PROTOCOL 33).
+	Held string
 }
 
 // Set returns the ReplicaSet of the group.
@@ -129,6 +134,7 @@ func (g *Group) Status() Status {
 		ManifestIndex: g.manifests.current().index,
 		LogBytes:      g.log.bytes.Load() - g.machine.flushed.Load(),
 		Broken:        g.guard.err(),
+		Held:          g.gate.reason(),
 		State:         StateStopped,
 	}
 	if !g.guard.over() {
@@ -291,6 +297,7 @@ func (g *Group) supervise() {
 func (g *Group) stop(reason error) {
 	g.proposer.close(reason)
 	g.cancel()
+	g.gate.close()
 	if err := g.transport.Close(); err != nil {
 		g.logger.Warn("failed to close the transport", "err", err)
 	}

@@ -28,6 +28,10 @@ type guardedLog struct {
 	catchUp *catchUp
 	// followed keeps the end of the log for those who read it (Group.Applied).
 	followed follows
+	// grown is set once an entry was stored since the replica opened. appends
+	// counts for the whole host.
+	grown   atomic.Bool
+	appends *atomic.Uint64
 }
 
 // GetLog implements raft.LogStore. An entry that cannot be read stops the
@@ -85,6 +89,8 @@ func (s *guardedLog) StoreLogs(logs []*raft.Log) error {
 	if err := s.append(func() error { return s.Log.StoreLogs(logs) }); err != nil {
 		return err
 	}
+	s.grown.Store(true)
+	s.appends.Add(1)
 	s.metrics.storeSeconds.Observe(time.Since(start).Seconds())
 	if err := s.roster.stored(logs); err != nil {
 		s.guard.fail(err)

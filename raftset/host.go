@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -23,6 +24,9 @@ type Host struct {
 	beat    *beat
 	// markTurn has the low-water marks of busy logs written one at a time.
 	markTurn sync.Mutex
+	appends  atomic.Uint64 // see Appends
+	// holding orders Hold and Doubt with the start of each replica's gate.
+	holding sync.Mutex
 
 	mu     sync.Mutex
 	closed bool
@@ -82,12 +86,15 @@ func (h *Host) Open(ctx context.Context, set quorate.ReplicaSetID, replica quora
 		return nil, fmt.Errorf("open set %d, replica %d: %w", set, replica, err)
 	}
 	g, err := h.open(ctx, set, replica, sm)
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	if err != nil {
-		delete(h.groups, set)
+		h.unreserve(set)
 		return nil, fmt.Errorf("open set %d, replica %d: %w", set, replica, err)
 	}
+	h.holding.Lock()
+	defer h.holding.Unlock()
+	g.gate.check(isMarked(g.dir(), heldFile), isMarked(g.dir(), doubtedFile))
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	h.groups[set] = g
 	h.metrics.groups.Inc()
 	return g, nil

@@ -39,6 +39,11 @@ func (h *Host) deliver(from quorate.NodeID, message []byte, answer func([]byte))
 		return nil
 	}
 	g, ok := h.Group(r.set)
+	if r.kind == askRollCall && (!ok || g.guard.over() || g.local.Replica != r.to) {
+		if diverged, err := h.Diverged(r.set, r.to); err == nil && diverged {
+			return refuse(refusedSetAside)
+		}
+	}
 	if !ok {
 		return refuse(refusedNotOpen)
 	}
@@ -81,6 +86,14 @@ func (t *peerTransport) receive(in inbound) error {
 	}
 	if (in.kind == askPrepare || in.kind == askInstall) && t.group.host.cfg.Exhausted() {
 		return refuse(refusedNoSpace)
+	}
+	t.group.gate.heardFrom(in.sender)
+	if in.kind == askRollCall {
+		// Not by the inbox, where it could wait for this replica's own roll call.
+		if !t.start(func() { in.answer(t.group.answerRollCall(in.request)) }) {
+			return refuse(refusedStopped)
+		}
+		return nil
 	}
 	if in.kind == askPrepare {
 		return t.fetches.take(in)
@@ -180,6 +193,9 @@ func (b *inbox) run() {
 // handle has the library handle one message.
 func (b *inbox) handle(in inbound) ([]byte, error) {
 	g := b.transport.group
+	if err := g.gate.admit(in.request); err != nil {
+		return nil, err
+	}
 	header := raft.RPCHeader{
 		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(in.sender.serverID()), Addr: []byte(in.sender.address()),
 	}
@@ -190,6 +206,9 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 			return nil, err
 		}
 		r.RPCHeader = header
+		if err := g.checkAppend(in.sender, r); err != nil {
+			return nil, err
+		}
 		g.clip(r)
 		return b.append(r)
 	case askPromise:
@@ -224,7 +243,7 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 		return b.feed(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}})
 	case askInstall:
 		return b.install(in, header)
-	case askPrepare, askTerms:
+	case askPrepare, askTerms, askRollCall:
 	}
 	return nil, fmt.Errorf("%w: kind %d", errMalformed, in.kind)
 }

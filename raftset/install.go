@@ -32,6 +32,11 @@ func (b *inbox) install(in inbound, header raft.RPCHeader) ([]byte, error) {
 	r.RPCHeader = header
 	g := b.transport.group
 	term := g.raft.CurrentTerm()
+	if r.Term >= term {
+		if err := g.checkCommitted(in.sender, position{term: r.LastLogTerm, index: r.LastLogIndex}); err != nil {
+			return nil, err
+		}
+	}
 	if r.Term >= term && g.has(r.LastLogIndex, r.LastLogTerm) {
 		b.watchInstall(r.LastLogIndex)
 		return reply(&raft.InstallSnapshotResponse{RPCHeader: header, Term: term, Success: true})

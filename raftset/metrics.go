@@ -14,6 +14,7 @@ type metrics struct {
 	groups      prometheus.Gauge
 	broken      prometheus.Gauge
 	quarantined prometheus.Counter
+	held        prometheus.Gauge
 
 	// Proposals by outcome.
 	applied, rejected, overloaded, unknown prometheus.Counter
@@ -48,6 +49,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		groups:      b.gauge("quorate_raft_groups", "Replicas that are open on this node, broken ones included."),
 		broken:      b.gauge("quorate_raft_broken_replicas", "Replicas that failed, were stopped, and have not been closed since."),
 		quarantined: b.counter("quorate_raft_quarantined_replicas_total", "Replicas whose directory was found damaged and renamed aside."),
+		held:        b.gauge("quorate_raft_held_replicas", "Open replicas that neither vote nor count, because their disk went back in time and they have not caught up yet."),
 
 		applied:        proposals.WithLabelValues("applied"),
 		rejected:       proposals.WithLabelValues("rejected"),

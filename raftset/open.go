@@ -47,10 +47,10 @@ func (h *Host) open(ctx context.Context, set quorate.ReplicaSetID, replica quora
 	return g, nil
 }
 
-// judge quarantines a replica whose directory is damaged. Other errors, of the
+// judge quarantines a replica that is damaged or has diverged. Other errors, of the
 // disk or of a newer version's files, leave it as it is.
 func (h *Host) judge(dir string, set quorate.ReplicaSetID, replica quorate.ReplicaID, err error) error {
-	if !errors.Is(err, ErrDamaged) {
+	if !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrDiverged) {
 		return err
 	}
 	return errors.Join(fmt.Errorf("%w: %w", ErrQuarantined, err), h.quarantine(dir, set, replica, err))
@@ -73,6 +73,9 @@ func (h *Host) openFiles(dir string, set quorate.ReplicaSetID, replica quorate.R
 		return nil, err
 	}
 	if err := checkFormed(dir, set, replica); err != nil {
+		return nil, err
+	}
+	if err := checkContradicted(dir); err != nil {
 		return nil, err
 	}
 	o = &files{guard: newGuard()}
@@ -245,6 +248,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 		stopped:  make(chan struct{}),
 		failed:   make(chan struct{}),
 	}
+	g.gate = newGate(g)
 	g.transport = h.cfg.newTransport(g)
 	brake := newReplay(0, g.guard.halted)
 	if len(book.latest().servers) == 1 {
@@ -254,7 +258,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 	behind := newCatchUp(o.tail, logger)
 	g.log = &guardedLog{
 		Log: o.log, guard: g.guard, append: h.writer(g.guard, m.set, m.replica, "append to the log"),
-		manifests: o.manifests, replay: brake, metrics: h.metrics, roster: book, catchUp: behind,
+		manifests: o.manifests, replay: brake, metrics: h.metrics, roster: book, catchUp: behind, appends: &h.appends,
 	}
 	g.log.bytes.Store(o.tail.bytes)
 	g.proposer = newProposer(g)

@@ -69,6 +69,7 @@ const (
 	askInstall  // take over the manifest
 	askTerms    // what are the current terms of these replicas
 	askPromise  // a heartbeat that asks for a promise
+	askRollCall // how far does your log reach, and what have you seen of mine
 )
 
 // errMalformed is wrapped by every error about a message's bytes.

@@ -22,6 +22,7 @@ const (
 	responseNoBackoff = 7
 	responsePromise   = 8
 	responseTerms     = 9
+	responseRollCall  = 10
 )
 
 // verdict says how a message was met. The numbers are those of
@@ -39,6 +40,8 @@ const (
 	refusedStale    // the message is of a term that is over
 	refusedFailed   // it was tried, and failed
 	refusedNoSpace  // its disk has no room for it
+	refusedHeld     // its disk went back in time
+	refusedSetAside // its log was contradicted
 )
 
 func (v verdict) String() string {
@@ -63,6 +66,10 @@ func (v verdict) String() string {
 		return "failed"
 	case refusedNoSpace:
 		return "no space"
+	case refusedHeld:
+		return "held"
+	case refusedSetAside:
+		return "set aside"
 	}
 	return fmt.Sprintf("verdict(%d)", uint8(v))
 }
@@ -78,6 +85,7 @@ type response struct {
 	noBackoff bool
 	promise   uint64 // in milliseconds
 	terms     []uint64
+	rollCall  []byte // an encoded nodeproto.RollCall
 }
 
 func (r *response) encode() []byte {
@@ -100,7 +108,7 @@ func (r *response) encode() []byte {
 			b = protowire.AppendVarint(b, term)
 		}
 	}
-	return sealMessage(b)
+	return sealMessage(nodeproto.AppendBytes(b, responseRollCall, r.rollCall))
 }
 
 // promised is the answer to a heartbeat that asks for a promise: span is for how
@@ -167,6 +175,8 @@ func openReply(message []byte) (*response, error) {
 			m.promise = r.Uint()
 		case responseTerms:
 			m.terms = r.AppendUints(m.terms)
+		case responseRollCall:
+			m.rollCall = r.Bytes()
 		default: // of a newer version
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"time"
 
@@ -188,11 +189,17 @@ func (t *peerTransport) noteAppend(id raft.ServerID, args *raft.AppendEntriesReq
 		match = args.PrevLogEntry + uint64(len(args.Entries))
 	}
 	t.group.progress.heard(args.Term, m.Replica, match)
+	if match > 0 {
+		t.group.seen.note(m.Replica, position{term: args.Term, index: match})
+	}
 }
 
 // AppendEntries implements raft.Transport.
 func (t *peerTransport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	*resp = raft.AppendEntriesResponse{}
+	if err := t.group.gate.mayLead(); err != nil {
+		return err
+	}
 	if isHeartbeat(args) && t.group.host.cfg.ReadLease {
 		return t.askPromise(id, args, resp)
 	}
@@ -226,6 +233,9 @@ func (t *peerTransport) pause() {
 // leader not to run does not, unless that leader's term has called for it; and
 // only then it tells the voters that it was called.
 func (t *peerTransport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if !t.group.gate.mayElect(args.Term, position{term: args.LastLogTerm, index: args.LastLogIndex}) {
+		return refuse(refusedHeld)
+	}
 	if !args.LeadershipTransfer || !t.promise.isCalled(args.Term) {
 		if t.promise.forbids(t.group.local, time.Now()) {
 			return errPromised
@@ -244,7 +254,9 @@ var errNoPreVote = errors.New("the member did not answer the pre-vote")
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *peerTransport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if t.promise.forbids(t.group.local, time.Now()) {
+	// The term is no reason to hold it back: the answers tell a replica the others' term.
+	last := position{term: args.LastLogTerm, index: args.LastLogIndex}
+	if t.promise.forbids(t.group.local, time.Now()) || !t.group.gate.mayElect(math.MaxUint64, last) {
 		return errNoPreVote
 	}
 	if err := t.call(id, t.control(t.to(id, askPreVote).preVoteRequest(args)), resp); err != nil {
@@ -274,6 +286,9 @@ func (t *peerTransport) control(message []byte) letter {
 // the library's own request go out, which takes as long as the state machine needs
 // to open what is on the follower's disk, and acknowledges that.
 func (t *peerTransport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	if err := t.group.gate.mayLead(); err != nil {
+		return err
+	}
 	payload, err := io.ReadAll(io.LimitReader(data, maxPayloadBytes+1))
 	if err != nil {
 		return fmt.Errorf("read the manifest at index %d: %w", args.LastLogIndex, err)

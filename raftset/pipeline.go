@@ -85,6 +85,9 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if err != nil {
 		return nil, err
 	}
+	if err := p.transport.group.gate.mayLead(); err != nil {
+		return nil, err
+	}
 	if p.lag(args) > maxPipelinedLag {
 		return nil, errTooFarBehind
 	}

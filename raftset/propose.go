@@ -94,6 +94,10 @@ func (p *proposer) propose(ctx context.Context, kind wire.Kind, command []byte) 
 		m.rejected.Inc()
 		return nil, g.refusal()
 	}
+	if err := g.gate.mayLead(); err != nil {
+		m.rejected.Inc()
+		return nil, err
+	}
 	// A fence is what confirms reads, which go on.
 	if kind != kindFence && g.host.cfg.Exhausted() {
 		m.rejected.Inc()

@@ -19,6 +19,9 @@ func (g *Group) ConfirmRead(ctx context.Context) (uint64, error) {
 	if !leader {
 		return 0, g.refusal()
 	}
+	if err := g.gate.mayLead(); err != nil {
+		return 0, err
+	}
 	if g.machine.term.Load() < term {
 		// Once a term and group: nothing of this term was applied yet.
 		if _, err := g.proposer.propose(ctx, kindFence, nil); err != nil {

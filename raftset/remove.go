@@ -32,17 +32,19 @@ func (h *Host) Exists(set quorate.ReplicaSetID, replica quorate.ReplicaID) (bool
 	return false, nil
 }
 
-// Diverged reports whether a replica was quarantined for a reason that wraps
-// ErrDiverged.
+// Diverged reports whether a replica has stopped for ever, for a reason that
+// wraps ErrDiverged. It reports that until the replica is removed.
 func (h *Host) Diverged(set quorate.ReplicaSetID, replica quorate.ReplicaID) (bool, error) {
-	switch _, err := os.Lstat(filepath.Join(replicaDir(h.cfg.Dir, set, replica)+quarantineSuffix, divergedFile)); {
-	case err == nil:
-		return true, nil
-	case errors.Is(err, fs.ErrNotExist):
-		return false, nil
-	default:
-		return false, fmt.Errorf("look at set %d, replica %d: %w", set, replica, err)
+	dir := replicaDir(h.cfg.Dir, set, replica)
+	for _, path := range []string{dir, dir + quarantineSuffix} {
+		switch _, err := os.Lstat(filepath.Join(path, divergedFile)); {
+		case err == nil:
+			return true, nil
+		case !errors.Is(err, fs.ErrNotExist):
+			return false, fmt.Errorf("look at set %d, replica %d: %w", set, replica, err)
+		}
 	}
+	return false, nil
 }
 
 // Quarantine takes a closed replica out of service for ever, because of damage

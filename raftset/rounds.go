@@ -94,7 +94,7 @@ func readRound(answer []byte, err error, n int) []uint64 {
 
 // terms answers another node's round. Raft sets a replica's term before it
 // grants a vote in it, so that a replica which is in a term here has voted in no
-// later one. One that does not run tells nothing.
+// later one. One that does not run, or may have forgotten a term, tells nothing.
 func (h *Host) terms(seats []seat) []uint64 {
 	terms := make([]uint64, len(seats))
 	for i, s := range seats {
@@ -103,7 +103,7 @@ func (h *Host) terms(seats []seat) []uint64 {
 			continue
 		}
 		term := g.raft.CurrentTerm()
-		if !g.guard.over() {
+		if !g.guard.over() && g.gate.isOpen() {
 			terms[i] = term
 		}
 	}

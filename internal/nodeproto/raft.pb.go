@@ -42,6 +42,9 @@ const (
 	RaftRequest_TERMS RaftRequest_Kind = 7
 	// A heartbeat that asks for a promise (RaftResponse.promise_ms).
 	RaftRequest_PROMISE RaftRequest_Kind = 8
+	// Tell how far the log reaches (RaftResponse.roll_call). A replica asks this when it
+	// starts, to learn whether a disk went back in time.
+	RaftRequest_ROLL_CALL RaftRequest_Kind = 9
 )
 
 // Enum value maps for RaftRequest_Kind.
@@ -56,17 +59,19 @@ var (
 		6: "INSTALL",
 		7: "TERMS",
 		8: "PROMISE",
+		9: "ROLL_CALL",
 	}
 	RaftRequest_Kind_value = map[string]int32{
-		"UNKNOWN":  0,
-		"APPEND":   1,
-		"VOTE":     2,
-		"PRE_VOTE": 3,
-		"RUN":      4,
-		"PREPARE":  5,
-		"INSTALL":  6,
-		"TERMS":    7,
-		"PROMISE":  8,
+		"UNKNOWN":   0,
+		"APPEND":    1,
+		"VOTE":      2,
+		"PRE_VOTE":  3,
+		"RUN":       4,
+		"PREPARE":   5,
+		"INSTALL":   6,
+		"TERMS":     7,
+		"PROMISE":   8,
+		"ROLL_CALL": 9,
 	}
 )
 
@@ -170,21 +175,27 @@ const (
 	RaftResponse_FAILED RaftResponse_Verdict = 8
 	// The disk has no room for it.
 	RaftResponse_NO_SPACE RaftResponse_Verdict = 9
+	// Its disk went back in time, and it takes no part yet.
+	RaftResponse_HELD RaftResponse_Verdict = 10
+	// To ROLL_CALL: its log was contradicted, and it never takes part again.
+	RaftResponse_SET_ASIDE RaftResponse_Verdict = 11
 )
 
 // Enum value maps for RaftResponse_Verdict.
 var (
 	RaftResponse_Verdict_name = map[int32]string{
-		0: "ANSWERED",
-		1: "MALFORMED",
-		2: "NOT_OPEN",
-		3: "OTHER_REPLICA",
-		4: "OTHER_SENDER",
-		5: "STOPPED",
-		6: "OVERLOADED",
-		7: "STALE",
-		8: "FAILED",
-		9: "NO_SPACE",
+		0:  "ANSWERED",
+		1:  "MALFORMED",
+		2:  "NOT_OPEN",
+		3:  "OTHER_REPLICA",
+		4:  "OTHER_SENDER",
+		5:  "STOPPED",
+		6:  "OVERLOADED",
+		7:  "STALE",
+		8:  "FAILED",
+		9:  "NO_SPACE",
+		10: "HELD",
+		11: "SET_ASIDE",
 	}
 	RaftResponse_Verdict_value = map[string]int32{
 		"ANSWERED":      0,
@@ -197,6 +208,8 @@ var (
 		"STALE":         7,
 		"FAILED":        8,
 		"NO_SPACE":      9,
+		"HELD":          10,
+		"SET_ASIDE":     11,
 	}
 )
 
@@ -241,7 +254,7 @@ type RaftRequest struct {
 	// The term of the leader, or of the candidate.
 	Term uint64 `protobuf:"varint,6,opt,name=term,proto3" json:"term,omitempty"`
 	// With APPEND of the entry before; with votes of the candidate's last entry; with
-	// PREPARE and INSTALL of the manifest.
+	// PREPARE and INSTALL of the manifest; with ROLL_CALL of the sender's last entry.
 	Index     uint64 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
 	IndexTerm uint64 `protobuf:"varint,8,opt,name=index_term,json=indexTerm,proto3" json:"index_term,omitempty"`
 	// With APPEND.
@@ -544,7 +557,9 @@ type RaftResponse struct {
 	PromiseMs uint64 `protobuf:"varint,8,opt,name=promise_ms,json=promiseMs,proto3" json:"promise_ms,omitempty"`
 	// To TERMS: the term of each replica in the order of the request, 0 for one that does
 	// not run there.
-	Terms         []uint64 `protobuf:"varint,9,rep,packed,name=terms,proto3" json:"terms,omitempty"`
+	Terms []uint64 `protobuf:"varint,9,rep,packed,name=terms,proto3" json:"terms,omitempty"`
+	// To ROLL_CALL.
+	RollCall      *RollCall `protobuf:"bytes,10,opt,name=roll_call,json=rollCall,proto3" json:"roll_call,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -642,11 +657,141 @@ func (x *RaftResponse) GetTerms() []uint64 {
 	return nil
 }
 
+func (x *RaftResponse) GetRollCall() *RollCall {
+	if x != nil {
+		return x.RollCall
+	}
+	return nil
+}
+
+// RollCall is a replica's answer to ROLL_CALL.
+type RollCall struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Leads bool                   `protobuf:"varint,1,opt,name=leads,proto3" json:"leads,omitempty"`
+	// Its own disk went back in time, and it has not caught up yet.
+	Held bool `protobuf:"varint,2,opt,name=held,proto3" json:"held,omitempty"`
+	// Its last entry, or its manifest if the log has nothing after that.
+	LastIndex uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	LastTerm  uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	// The term of its entry at the lower of the two last indexes. 0 if it is deleted.
+	CommonTerm uint64 `protobuf:"varint,5,opt,name=common_term,json=commonTerm,proto3" json:"common_term,omitempty"`
+	// xxhash64 of that entry's data, unless only the manifest stands for it.
+	CommonChecksum *uint64 `protobuf:"fixed64,6,opt,name=common_checksum,json=commonChecksum,proto3,oneof" json:"common_checksum,omitempty"`
+	// What it has seen of the asker: in this term, the asker's log reached this index.
+	SeenTerm  uint64 `protobuf:"varint,7,opt,name=seen_term,json=seenTerm,proto3" json:"seen_term,omitempty"`
+	SeenIndex uint64 `protobuf:"varint,8,opt,name=seen_index,json=seenIndex,proto3" json:"seen_index,omitempty"`
+	// Its latest configuration, in the form of the manifest, and the index of that.
+	Servers            []byte `protobuf:"bytes,9,opt,name=servers,proto3" json:"servers,omitempty"`
+	ConfigurationIndex uint64 `protobuf:"varint,10,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *RollCall) Reset() {
+	*x = RollCall{}
+	mi := &file_internal_nodeproto_raft_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollCall) ProtoMessage() {}
+
+func (x *RollCall) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_raft_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollCall.ProtoReflect.Descriptor instead.
+func (*RollCall) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_raft_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *RollCall) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
+}
+
+func (x *RollCall) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
+func (x *RollCall) GetLastIndex() uint64 {
+	if x != nil {
+		return x.LastIndex
+	}
+	return 0
+}
+
+func (x *RollCall) GetLastTerm() uint64 {
+	if x != nil {
+		return x.LastTerm
+	}
+	return 0
+}
+
+func (x *RollCall) GetCommonTerm() uint64 {
+	if x != nil {
+		return x.CommonTerm
+	}
+	return 0
+}
+
+func (x *RollCall) GetCommonChecksum() uint64 {
+	if x != nil && x.CommonChecksum != nil {
+		return *x.CommonChecksum
+	}
+	return 0
+}
+
+func (x *RollCall) GetSeenTerm() uint64 {
+	if x != nil {
+		return x.SeenTerm
+	}
+	return 0
+}
+
+func (x *RollCall) GetSeenIndex() uint64 {
+	if x != nil {
+		return x.SeenIndex
+	}
+	return 0
+}
+
+func (x *RollCall) GetServers() []byte {
+	if x != nil {
+		return x.Servers
+	}
+	return nil
+}
+
+func (x *RollCall) GetConfigurationIndex() uint64 {
+	if x != nil {
+		return x.ConfigurationIndex
+	}
+	return 0
+}
+
 var File_internal_nodeproto_raft_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\n" +
-	"\x1dinternal/nodeproto/raft.proto\x12\x0fquorate.node.v1\"\xe4\x04\n" +
+	"\x1dinternal/nodeproto/raft.proto\x12\x0fquorate.node.v1\"\xf4\x04\n" +
 	"\vRaftRequest\x12\x1f\n" +
 	"\bchecksum\x18\x01 \x01(\aH\x00R\bchecksum\x88\x01\x01\x125\n" +
 	"\x04kind\x18\x02 \x01(\x0e2!.quorate.node.v1.RaftRequest.KindR\x04kind\x12\x10\n" +
@@ -664,7 +809,7 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\apayload\x18\f \x01(\fR\apayload\x12\x18\n" +
 	"\aservers\x18\r \x01(\fR\aservers\x12/\n" +
 	"\x13configuration_index\x18\x0e \x01(\x04R\x12configurationIndex\x12+\n" +
-	"\x05seats\x18\x0f \x03(\v2\x15.quorate.node.v1.SeatR\x05seats\"r\n" +
+	"\x05seats\x18\x0f \x03(\v2\x15.quorate.node.v1.SeatR\x05seats\"\x81\x01\n" +
 	"\x04Kind\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\n" +
 	"\n" +
@@ -675,7 +820,8 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\aPREPARE\x10\x05\x12\v\n" +
 	"\aINSTALL\x10\x06\x12\t\n" +
 	"\x05TERMS\x10\a\x12\v\n" +
-	"\aPROMISE\x10\bB\v\n" +
+	"\aPROMISE\x10\b\x12\r\n" +
+	"\tROLL_CALL\x10\tB\v\n" +
 	"\t_checksum\"\xc0\x01\n" +
 	"\x05Entry\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
@@ -691,7 +837,7 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\rCONFIGURATION\x10\x05\"2\n" +
 	"\x04Seat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
-	"\areplica\x18\x02 \x01(\x04R\areplica\"\xd4\x03\n" +
+	"\areplica\x18\x02 \x01(\x04R\areplica\"\xa5\x04\n" +
 	"\fRaftResponse\x12\x1f\n" +
 	"\bchecksum\x18\x01 \x01(\aH\x00R\bchecksum\x88\x01\x01\x12?\n" +
 	"\averdict\x18\x02 \x01(\x0e2%.quorate.node.v1.RaftResponse.VerdictR\averdict\x12\x16\n" +
@@ -704,7 +850,9 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"no_backoff\x18\a \x01(\bR\tnoBackoff\x12\x1d\n" +
 	"\n" +
 	"promise_ms\x18\b \x01(\x04R\tpromiseMs\x12\x14\n" +
-	"\x05terms\x18\t \x03(\x04R\x05terms\"\x9b\x01\n" +
+	"\x05terms\x18\t \x03(\x04R\x05terms\x126\n" +
+	"\troll_call\x18\n" +
+	" \x01(\v2\x19.quorate.node.v1.RollCallR\brollCall\"\xb4\x01\n" +
 	"\aVerdict\x12\f\n" +
 	"\bANSWERED\x10\x00\x12\r\n" +
 	"\tMALFORMED\x10\x01\x12\f\n" +
@@ -717,8 +865,27 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\x05STALE\x10\a\x12\n" +
 	"\n" +
 	"\x06FAILED\x10\b\x12\f\n" +
-	"\bNO_SPACE\x10\tB\v\n" +
-	"\t_checksumB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
+	"\bNO_SPACE\x10\t\x12\b\n" +
+	"\x04HELD\x10\n" +
+	"\x12\r\n" +
+	"\tSET_ASIDE\x10\vB\v\n" +
+	"\t_checksum\"\xda\x02\n" +
+	"\bRollCall\x12\x14\n" +
+	"\x05leads\x18\x01 \x01(\bR\x05leads\x12\x12\n" +
+	"\x04held\x18\x02 \x01(\bR\x04held\x12\x1d\n" +
+	"\n" +
+	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x1b\n" +
+	"\tlast_term\x18\x04 \x01(\x04R\blastTerm\x12\x1f\n" +
+	"\vcommon_term\x18\x05 \x01(\x04R\n" +
+	"commonTerm\x12,\n" +
+	"\x0fcommon_checksum\x18\x06 \x01(\x06H\x00R\x0ecommonChecksum\x88\x01\x01\x12\x1b\n" +
+	"\tseen_term\x18\a \x01(\x04R\bseenTerm\x12\x1d\n" +
+	"\n" +
+	"seen_index\x18\b \x01(\x04R\tseenIndex\x12\x18\n" +
+	"\aservers\x18\t \x01(\fR\aservers\x12/\n" +
+	"\x13configuration_index\x18\n" +
+	" \x01(\x04R\x12configurationIndexB\x12\n" +
+	"\x10_common_checksumB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
 var (
 	file_internal_nodeproto_raft_proto_rawDescOnce sync.Once
@@ -733,7 +900,7 @@ func file_internal_nodeproto_raft_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_nodeproto_raft_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_internal_nodeproto_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_internal_nodeproto_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_internal_nodeproto_raft_proto_goTypes = []any{
 	(RaftRequest_Kind)(0),     // 0: quorate.node.v1.RaftRequest.Kind
 	(Entry_Type)(0),           // 1: quorate.node.v1.Entry.Type
@@ -742,6 +909,7 @@ var file_internal_nodeproto_raft_proto_goTypes = []any{
 	(*Entry)(nil),             // 4: quorate.node.v1.Entry
 	(*Seat)(nil),              // 5: quorate.node.v1.Seat
 	(*RaftResponse)(nil),      // 6: quorate.node.v1.RaftResponse
+	(*RollCall)(nil),          // 7: quorate.node.v1.RollCall
 }
 var file_internal_nodeproto_raft_proto_depIdxs = []int32{
 	0, // 0: quorate.node.v1.RaftRequest.kind:type_name -> quorate.node.v1.RaftRequest.Kind
@@ -749,11 +917,12 @@ var file_internal_nodeproto_raft_proto_depIdxs = []int32{
 	5, // 2: quorate.node.v1.RaftRequest.seats:type_name -> quorate.node.v1.Seat
 	1, // 3: quorate.node.v1.Entry.type:type_name -> quorate.node.v1.Entry.Type
 	2, // 4: quorate.node.v1.RaftResponse.verdict:type_name -> quorate.node.v1.RaftResponse.Verdict
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	7, // 5: quorate.node.v1.RaftResponse.roll_call:type_name -> quorate.node.v1.RollCall
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_raft_proto_init() }
@@ -763,13 +932,14 @@ func file_internal_nodeproto_raft_proto_init() {
 	}
 	file_internal_nodeproto_raft_proto_msgTypes[0].OneofWrappers = []any{}
 	file_internal_nodeproto_raft_proto_msgTypes[3].OneofWrappers = []any{}
+	file_internal_nodeproto_raft_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_raft_proto_rawDesc), len(file_internal_nodeproto_raft_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

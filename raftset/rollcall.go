@@ -1,0 +1,176 @@
+package raftset
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/nodeproto"
+)
+
+// position is a place in a log.
+type position struct{ term, index uint64 }
+
+// after tells whether a log that ends here is more up to date than one that ends
+// at other, as Raft orders logs for votes.
+func (p position) after(other position) bool {
+	return cmp.Or(cmp.Compare(p.term, other.term), cmp.Compare(p.index, other.index)) > 0
+}
+
+// String prints the position for a person.
+func (p position) String() string { return fmt.Sprintf("entry %d of term %d", p.index, p.term) }
+
+// sightings are what a replica has seen of the other members' disks: the latest
+// term in which it has exchanged entries with each, and how far that member's log
+// reached then. A member that is behind this has lost what it had fsynced.
+type sightings struct {
+	mu      sync.Mutex
+	members map[quorate.ReplicaID]position
+}
+
+func (s *sightings) note(member quorate.ReplicaID, p position) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.members == nil {
+		s.members = make(map[quorate.ReplicaID]position)
+	}
+	if p.after(s.members[member]) {
+		s.members[member] = p
+	}
+}
+
+func (s *sightings) of(member quorate.ReplicaID) position {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.members[member]
+}
+
+// entryDigest tells entries of one index apart. Its term is 0 if the entry is
+// deleted. Only the term is known of the entry at which a manifest ends.
+type entryDigest struct {
+	term     uint64
+	checksum *uint64
+}
+
+// digestAt returns the digest of the entry at an index.
+func (g *Group) digestAt(index uint64) entryDigest {
+	var l raft.Log
+	if g.log.Log.GetLog(index, &l) == nil {
+		// Not CRC32C: commands end with their own, so it would be the same for all.
+		return entryDigest{term: l.Term, checksum: new(xxhash.Sum64(l.Data))}
+	}
+	if m := g.manifests.current(); m.index == index {
+		return entryDigest{term: m.term}
+	}
+	return entryDigest{}
+}
+
+// end returns the position of the last entry, or of the manifest if the log has
+// nothing after it. It fails if the log's end is being cut.
+func (g *Group) end() (position, error) {
+	last, err := g.log.LastIndex()
+	if m := g.manifests.current(); err == nil && last <= m.index {
+		return position{term: m.term, index: m.index}, nil
+	}
+	var l raft.Log
+	if err == nil {
+		err = g.log.Log.GetLog(last, &l)
+	}
+	return position{term: l.Term, index: last}, err
+}
+
+// reaches tells whether the log is at least as up to date as one that ends at p.
+func (g *Group) reaches(p position) bool {
+	last, err := g.end()
+	return err == nil && !p.after(last)
+}
+
+// answerRollCall tells another member how far this replica's log reaches.
+func (g *Group) answerRollCall(r *request) []byte {
+	last, err := g.end()
+	if err != nil {
+		return refusal(err)
+	}
+	term, leads := g.Leadership()
+	common, seen, latest := g.digestAt(min(last.index, r.index)), g.seen.of(r.from), g.roster.latest()
+	b, err := proto.Marshal(&nodeproto.RollCall{
+		Leads: leads, Held: g.gate.isHeld(), LastIndex: last.index, LastTerm: last.term,
+		CommonTerm: common.term, CommonChecksum: common.checksum, SeenTerm: seen.term, SeenIndex: seen.index,
+		Servers: appendServers(nil, latest.servers), ConfigurationIndex: latest.index,
+	})
+	if err == nil && g.guard.over() {
+		err = refuse(refusedStopped)
+	}
+	if err != nil {
+		return refusal(err)
+	}
+	return (&response{term: term, rollCall: b}).encode()
+}
+
+// callRoll asks the members in parallel, and passes each answer to note as it
+// arrives. It returns when all have answered or failed, or when stop is closed.
+func (g *Group) callRoll(members []Member, stop <-chan struct{}, note func(Member, attendance)) {
+	last, err := g.end()
+	if err != nil {
+		return // the next roll call finds the log at rest
+	}
+	type result struct {
+		member Member
+		answer []byte
+		err    error
+	}
+	results := make(chan result, len(members))
+	for _, m := range members {
+		r := request{envelope: envelope{kind: askRollCall, set: g.set, to: m.Replica, from: g.local.Replica}, index: last.index, indexTerm: last.term}
+		g.host.cfg.Messenger.Send(m.Node, LaneControl, r.encode(), g.host.cfg.HeartbeatTimeout, func(answer []byte, err error) {
+			results <- result{m, answer, err}
+		})
+	}
+	for range members {
+		select {
+		case <-stop:
+			return
+		case r := <-results:
+			if r.err != nil {
+				continue
+			}
+			if a, ok := g.readAttendance(r.answer, last); ok {
+				note(r.member, a)
+			}
+		}
+	}
+}
+
+// readAttendance reads the answer to a roll call, and compares the member's log
+// with this replica's, which ended at own when it asked.
+func (g *Group) readAttendance(answer []byte, own position) (a attendance, ok bool) {
+	r, err := openReply(answer)
+	if refused := (*refusedError)(nil); errors.As(err, &refused) {
+		// An earlier version calls the question malformed.
+		a = attendance{setAside: refused.verdict == refusedSetAside, mute: refused.verdict == refusedMalformed}
+		return a, a.setAside || a.mute
+	}
+	var m nodeproto.RollCall
+	if err != nil || proto.Unmarshal(r.rollCall, &m) != nil {
+		return attendance{}, false
+	}
+	list := &cursor.Cursor{B: m.GetServers()}
+	a = attendance{
+		term: r.term, leads: m.GetLeads(), held: m.GetHeld(),
+		last:          position{term: m.GetLastTerm(), index: m.GetLastIndex()},
+		seen:          position{term: m.GetSeenTerm(), index: m.GetSeenIndex()},
+		configuration: generation{index: m.GetConfigurationIndex(), servers: readServers(list)},
+	}
+	a.behind = own.after(a.last)
+	a.lacks = a.leads && a.behind && own.term >= a.term
+	theirs := entryDigest{term: m.GetCommonTerm(), checksum: m.CommonChecksum}
+	a.likeness = compareLogs(own, a.last, g.digestAt(min(own.index, a.last.index)), theirs)
+	return a, list.Finish(errMalformed, "list of servers") == nil
+}
