@@ -36,6 +36,9 @@ func (m *Manager) join(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		return err
 	}
 	if !there {
+		if err := m.confirmNew(ctx, r, func(set *metasvc.ReplicaSet) bool { return joins(set, r) }); err != nil {
+			return err
+		}
 		if err := m.plant(ctx, set, r); err != nil {
 			m.noteUnplanted(r, err)
 			return err

@@ -17,6 +17,11 @@ import (
 // replica that cannot be opened is marked as broken until it can.
 func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	start := time.Now()
+	if set.MayForm(r.id) {
+		if err := m.confirmNew(ctx, r, func(set *metasvc.ReplicaSet) bool { return set.MayForm(r.id) }); err != nil {
+			return err
+		}
+	}
 	group, shard, err := m.openGroup(ctx, set, r)
 	if errors.Is(err, raftset.ErrNotFormed) && m.outdated(set) {
 		return errors.Join(errNotYet, err)
@@ -36,6 +41,21 @@ func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	status := group.Status()
 	m.logger.Info("replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "shard", set.Shard, "base", set.Base,
 		"index", status.ManifestIndex, "log_bytes", status.LogBytes, "took", time.Since(start))
+	return nil
+}
+
+// confirmNew returns nil if a current map says that a replica is still to be created. A
+// node whose disk went back in time passes through old maps while it catches up. They
+// would have it create a replica again that has voted since (PROTOCOL 2).
+func (m *Manager) confirmNew(ctx context.Context, r *replica, isNew func(*metasvc.ReplicaSet) bool) error {
+	if !m.cfg.Client.MapCurrent() {
+		if err := m.cfg.Client.ConfirmMap(ctx); err != nil {
+			return errors.Join(errNotYet, err)
+		}
+	}
+	if set := m.cfg.Client.Map().Set(r.set); set == nil || !isNew(set) {
+		return errNotYet
+	}
 	return nil
 }
 
