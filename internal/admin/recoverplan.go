@@ -92,7 +92,7 @@ func (w *wreck) server(set *metasvc.ReplicaSet) (metasvc.Member, bool) {
 
 // votes reports whether a replica takes part in elections, now or when its node is back.
 func (w *wreck) votes(m metasvc.Member) bool {
-	return !w.lost[m.Node] && w.remains[m].Broken == ""
+	return !w.lost[m.Node] && w.remains[m].Broken == "" && !w.remains[m].Held
 }
 
 // hasMajority reports whether an open set can get a leader without a recovery. The

@@ -19,6 +19,8 @@ import (
 type Remains struct {
 	// Broken is why the replica does not run and will not by itself, or "".
 	Broken string `json:"broken,omitempty"`
+	// Held means that it runs, and neither votes nor counts (PROTOCOL 33).
+	Held bool `json:"held,omitempty"`
 	// File means that the replica has its sealed set's file, or can build it.
 	File bool `json:"file,omitempty"`
 	// Log means that the replica has a manifest or a log. The following fields describe
@@ -48,6 +50,11 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 		// A flush of an open replica deletes files, which looks like damage.
 		if now, err := m.cfg.Host.Remains(set.ID, id); found.Damage == "" || err != nil || now.Index == index {
 			break
+		}
+	}
+	if g, open := m.cfg.Host.Group(set.ID); open && g.Replica() == id {
+		if why := g.Status().Held; why != "" {
+			found.Held, found.Doubt = true, why
 		}
 	}
 	m.mu.Lock()
