@@ -23,17 +23,27 @@ import (
 // the node would hang, too.
 func serve(ctx context.Context, settings *config.Live, hangups <-chan os.Signal, p process) error {
 	logger := newLogger(settings, p.stderr)
-	registry, err := newRegistry()
-	if err != nil {
-		return err
-	}
 	processors := runtime.GOMAXPROCS(0)
 	raiseGOMAXPROCS(os.Getenv("GOMAXPROCS"))
 	lowerGOGC(os.Getenv("GOGC"))
 	if memoryLimit() == math.MaxInt64 {
 		logger.Warn("memory limit not set: the memory of this machine is unknown")
 	}
+	for {
+		err := runNode(ctx, settings, hangups, p, logger, processors)
+		if !errors.Is(err, node.ErrRestart) || ctx.Err() != nil {
+			return err
+		}
+		logger.Warn("starting again", "reason", err)
+	}
+}
 
+// runNode runs a node from its start to its close.
+func runNode(ctx context.Context, settings *config.Live, hangups <-chan os.Signal, p process, logger *slog.Logger, processors int) error {
+	registry, err := newRegistry()
+	if err != nil {
+		return err
+	}
 	n, err := node.Start(ctx, *settings.Current(), node.Options{
 		Version:  version(),
 		Logger:   logger,

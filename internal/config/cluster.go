@@ -38,6 +38,8 @@ func clusterSettings(c *Config) []setting {
 			durationValue{&m.ReplaceAfter, time.Second, 30 * day}},
 		{"cluster.read_lease", "Lets the leaders on this node confirm reads without asking the other replicas, while a majority has promised to elect no other leader. The lease relies on clocks: leave it off if a virtual machine may be paused while none of its clocks go on. Other nodes need not have the setting. Turn it off on all nodes before one goes back to a version without it.",
 			boolValue{&m.ReadLease}},
+		{"cluster.restored_disk", "Lets an older copy of a data directory take its node's place at a new address. Set it for one start, when the original is lost for good. Without it, such a copy ends. The node's replicas neither vote nor count until they have caught up. A copy whose original answers ends in any case.",
+			boolValue{&m.RestoredDisk}},
 		{"cluster.hold_format", "The newest format of stored data that this node agrees to use. 0 agrees to each that it supports. The cluster activates a newer format when all nodes agree, and older versions cannot read it: set this before an upgrade to be able to go back. `quorate ctl format` shows the number in use.",
 			live{countValue{&m.HoldFormat, 0, int(quorate.NewestFormat)}}},
 	}

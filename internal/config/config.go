@@ -85,6 +85,8 @@ type Cluster struct {
 	ReplaceAfter time.Duration
 	// ReadLease lets leaders confirm reads with the promises of voters.
 	ReadLease bool
+	// RestoredDisk lets an older data directory take its node's place at a new address.
+	RestoredDisk bool
 	// HoldFormat is the newest format that the node agrees to. 0 means all that it supports.
 	HoldFormat int
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/lifecycle"
+	"github.com/quorate/quorate/internal/lineage"
 	"github.com/quorate/quorate/internal/metalink"
 	"github.com/quorate/quorate/internal/peer"
 	"github.com/quorate/quorate/metasvc"
@@ -32,6 +33,33 @@ func PeerTLS(p config.Peer) (*peer.TLS, error) {
 	return tls, nil
 }
 
+// meetCluster opens the port and the Raft host, finds the node's cluster, and greets the
+// nodes that answer. A copy ends here, before any replica opens. It returns the metadata
+// nodes that it found on the way.
+func (n *Node) meetCluster(ctx context.Context) ([]metalink.MetaNode, error) {
+	if err := n.openLineage(); err != nil {
+		return nil, err
+	}
+	if err := n.openPort(); err != nil {
+		return nil, fmt.Errorf("port between nodes: %w", err)
+	}
+	n.startingWith("looking for the other nodes of the cluster")
+	known, err := n.enterCluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	n.logger.Info("data directory opened", "dir", n.settings.DataDir, "cluster", n.identity.Cluster, "node", n.identity.Node)
+	if err := n.openHost(); err != nil {
+		return nil, fmt.Errorf("raft host: %w", err)
+	}
+	n.holdsMeta.Store(n.identity.MetaReplica != 0)
+	n.startingWith("checking that no other process runs this node")
+	if err := n.lineage.Start(ctx, n.port); err != nil {
+		return nil, err
+	}
+	return known, context.Cause(n.failed)
+}
+
 // openPort opens the port between nodes, and answers other nodes that ask for this
 // node's identity.
 func (n *Node) openPort() (err error) {
@@ -42,7 +70,7 @@ func (n *Node) openPort() (err error) {
 		return err
 	}
 	n.port, err = peer.Open(peer.Config{
-		Cluster: n.cluster, Self: n.identity.Node, Listener: n.peers, Resolve: n.addressOf, TLS: tls,
+		Cluster: n.cluster, Self: n.identity.Node, Listener: n.peers, Resolve: n.addressOf, Gate: n.lineage, TLS: tls,
 		Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
@@ -104,7 +132,7 @@ func (n *Node) joinAddresses() []string { return config.Split(n.settings.Cluster
 func (n *Node) spec() metasvc.NodeSpec {
 	spec := metasvc.NodeSpec{ID: n.identity.Node, Zone: n.settings.Cluster.Zone, Address: n.settings.Peer.Advertise}
 	if spec.Address == "" {
-		spec.Address = n.port.Address()
+		spec.Address = n.peers.Addr().String()
 	}
 	for _, role := range config.Split(n.settings.Cluster.Roles) {
 		switch strings.ToLower(role) {
@@ -146,7 +174,7 @@ func (n *Node) keepJoined(ctx context.Context) {
 		known := m.Node(n.identity.Node)
 		switch {
 		case known != nil && known.State == metasvc.NodeRemoved:
-			n.fail(fmt.Errorf("node %s was removed from the cluster; a new node needs an empty data directory", n.identity.Node))
+			n.fail(lineage.RemovedError(n.identity.Node))
 			return
 		case known != nil && known.NodeSpec == n.spec():
 			continue
@@ -205,7 +233,7 @@ func (n *Node) beat() metasvc.Heartbeat {
 		Formats:    n.formats(),
 		Free:       uint64(max(free, 0)),
 		Space:      space,
-		Sets:       n.replicas.Beats(n.removed.tenants()),
+		Sets:       append(n.replicas.Beats(n.removed.tenants()), n.meta.asideBeat()...),
 		Demands:    n.limits.rates.Report(),
 		Load: &metasvc.NodeLoad{
 			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: lifecycle.DiskSize(n.settings.DataDir),

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -67,7 +68,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 	change(other, "drain", leaves)
 	testwait.For(t, "the drained node to have no metadata replica", func() bool {
 		if !leaves.isUp() {
-			t.Fatalf("the drained node has ended: %v", leaves.failure)
+			t.Fatalf("the drained node has ended: %v", context.Cause(leaves.failed))
 		}
 		return leaves.meta.here.Load() == nil && leaves.meta.Controller() == nil
 	})
@@ -90,7 +91,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 		return leaves.hasMeta() && leaves.meta.here.Load().Replica() > group.Replica()
 	})
 	if !leaves.isUp() || !other.isUp() {
-		t.Errorf("a drained node has ended: %v, %v", leaves.failure, other.failure)
+		t.Errorf("a drained node has ended: %v, %v", context.Cause(leaves.failed), context.Cause(other.failed))
 	}
 }
 

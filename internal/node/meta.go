@@ -57,6 +57,8 @@ type metaService struct {
 	// left is the newest replica of this node that was removed from the group, or 0.
 	// Only run uses it, and the start before run.
 	left quorate.ReplicaID
+	// aside is this node's replica while it has diverged and is still a member, or 0.
+	aside atomic.Uint64
 }
 
 // metaReplica is a replica of the metadata group with its controller, which acts while
@@ -71,6 +73,9 @@ type metaReplica struct {
 // metadata nodes that were found while entering the cluster.
 func (n *Node) openMeta(ctx context.Context, known []metalink.MetaNode) (_ *metaService, err error) {
 	s := &metaService{beats: &metasvc.Heartbeats{Now: n.options.Now}}
+	if err := n.setMetaAside(s); err != nil {
+		return nil, err
+	}
 	machine := metasvc.NewStateMachine(metasvc.StateMachineConfig{})
 	var client atomic.Pointer[metasvc.Client] // the link and the client know each other
 	s.link, err = metalink.Open(metalink.Config{
@@ -81,7 +86,7 @@ func (n *Node) openMeta(ctx context.Context, known []metalink.MetaNode) (_ *meta
 			}
 			return nil
 		},
-		Meta: known, Addresses: n.joinAddresses(), Address: n.spec().Address, Formats: quorate.SupportedFormats(), Lookup: lookup, Beats: s.beats,
+		Meta: append(known, n.seenNodes()...), Addresses: n.joinAddresses(), Address: n.spec().Address, Formats: quorate.SupportedFormats(), Lookup: lookup, Beats: s.beats,
 		Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
@@ -111,7 +116,7 @@ func (n *Node) openMeta(ctx context.Context, known []metalink.MetaNode) (_ *meta
 // member.
 func (n *Node) openMetaReplica(ctx context.Context, s *metaService) error {
 	replica := n.identity.MetaReplica
-	if replica == 0 {
+	if replica == 0 || s.aside.Load() != 0 {
 		return nil
 	}
 	if n.metaReplicaRemoved(ctx, s) {
@@ -158,6 +163,7 @@ func (n *Node) startMetaReplica(ctx context.Context, s *metaService, replica quo
 	}
 	s.replica = &metaReplica{group: group, controller: controller, metrics: metrics}
 	s.here.Store(group)
+	n.holdsMeta.Store(true)
 	s.link.Attach(group, machine, controller)
 	return nil
 }
@@ -261,6 +267,12 @@ func (n *Node) runMeta(ctx context.Context) {
 	})
 	n.background.Go(func() { _ = s.link.Beat(ctx, beatEvery, n.beat, n.learn) }) // returns ctx's error
 	n.background.Go(func() { _ = s.link.Introduce(ctx, s.client.MapCurrent) })
+	if err := n.awaitMetaRemoval(ctx); err != nil {
+		if ctx.Err() == nil {
+			n.fail(fmt.Errorf("put the metadata replica away, which has diverged: %w", err))
+		}
+		return
+	}
 	for {
 		if s.replica == nil && !n.awaitMetaReplica(ctx) {
 			return // the context has ended
@@ -300,7 +312,11 @@ func (n *Node) runMetaReplica(ctx context.Context) (removed bool) {
 		case <-stopped:
 			return false
 		case <-replica.group.Failed():
-			n.fail(fmt.Errorf("metadata replica stopped: %w", replica.group.Status().Broken))
+			err := replica.group.Status().Broken
+			if errors.Is(err, raftset.ErrDiverged) {
+				err = fmt.Errorf("%w; %w", err, ErrRestart)
+			}
+			n.fail(fmt.Errorf("metadata replica stopped: %w", err))
 			return false
 		case <-tick.C:
 			if n.meta.link.Replaced() || replica.group.Status().Leader.Replica == 0 && n.metaReplicaRemoved(ctx, n.meta) {
@@ -318,6 +334,7 @@ func (n *Node) leaveMeta() error {
 	s.link.Detach()
 	s.controller.Store(nil)
 	s.here.Store(nil)
+	n.holdsMeta.Store(false)
 	err := s.replica.group.Close()
 	s.replica.metrics.UnregisterAll()
 	s.replica, s.left = nil, replica
@@ -372,6 +389,14 @@ func (n *Node) awaitMetaReplica(ctx context.Context) bool {
 // replica only when its files exist. After a crash before that, nothing has opened the
 // files, and they are created again if the group still wants the replica.
 func (n *Node) joinMeta(ctx context.Context, replica quorate.ReplicaID) error {
+	// A node whose disk went back in time passes through old maps. The replica that they
+	// want may have voted since.
+	if err := n.meta.client.ConfirmMap(ctx); err != nil {
+		return err
+	}
+	if joining := n.meta.client.Map().Cluster.MetaJoining; joining == nil || joining.Replica != replica {
+		return fmt.Errorf("the metadata group no longer wants replica %d", replica)
+	}
 	seed, err := n.meta.link.Seed(ctx)
 	if err != nil {
 		return err

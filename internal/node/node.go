@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/intake"
 	"github.com/quorate/quorate/internal/lifecycle"
 	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/lineage"
 	"github.com/quorate/quorate/internal/metalink"
 	"github.com/quorate/quorate/internal/pairs"
 	"github.com/quorate/quorate/internal/peer"
@@ -72,8 +73,10 @@ type Node struct {
 	logger   *slog.Logger
 	identity identity
 	entered  atomic.Pointer[quorate.ClusterID] // of identity, for whoever asks early
-	live     *config.Live
-	reloads  *reloadMetrics
+	// holdsMeta means that a metadata replica runs here, or is about to.
+	holdsMeta atomic.Bool
+	live      *config.Live
+	reloads   *reloadMetrics
 	// servesTLS reports whether the web configuration had certificates at the start.
 	servesTLS bool
 	// reloading is held while the edges are built or changed. Close waits for it.
@@ -85,6 +88,7 @@ type Node struct {
 	lock       *dirLock
 	peers      net.Listener // of port
 	port       *peer.Port
+	lineage    *lineage.Keeper
 	greeter    *metalink.Greeter
 	host       *raftset.Host
 	metaOf     atomic.Pointer[metaService] // meta, for whoever asks early
@@ -117,9 +121,9 @@ type Node struct {
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
 
-	failOnce sync.Once
-	failed   chan struct{}
-	failure  error // written before failed is closed
+	// fail makes the whole node fail, and ends failed. Close returns the first reason.
+	fail   context.CancelCauseFunc
+	failed context.Context
 
 	closeOnce sync.Once
 	closeErr  error
@@ -131,7 +135,8 @@ type Node struct {
 // takes writes. The context bounds only the start. If it ends early, Start returns its
 // error.
 func Start(ctx context.Context, settings config.Config, options Options) (*Node, error) {
-	n := &Node{settings: settings, options: options, logger: options.Logger, live: options.Live, began: time.Now(), stop: newStop(), failed: make(chan struct{})}
+	n := &Node{settings: settings, options: options, logger: options.Logger, live: options.Live, began: time.Now(), stop: newStop()}
+	n.failed, n.fail = context.WithCancelCause(context.WithoutCancel(ctx))
 	if n.live == nil {
 		n.live = config.NewLive(settings, nil)
 	}
@@ -150,7 +155,13 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	}
 	n.noteReload() // the settings have just been read
 	n.servesTLS = config.WebConfigHasTLS(settings.HTTP.WebConfigFile)
-	if err := n.start(ctx); err != nil {
+	// A failure, such as the news that this is a copy, ends whatever the start waits for.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(n.failed, cancel)() //nolint:contextcheck // the node's failure ends the start as well
+	if err = n.start(ctx); n.failed.Err() != nil {
+		return nil, n.Close()
+	} else if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
@@ -162,26 +173,17 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.serveHTTP(ctx)
-	dir := n.settings.DataDir
-	if n.lock, n.identity, err = openDir(dir, n.settings.NodeName); err != nil {
+	if n.lock, n.identity, err = openDir(n.settings.DataDir, n.settings.NodeName); err != nil {
 		return err
 	}
-	if err := n.openPort(); err != nil {
-		return fmt.Errorf("port between nodes: %w", err)
-	}
-	n.startingWith("looking for the other nodes of the cluster")
-	known, err := n.enterCluster(ctx)
+	known, err := n.meetCluster(ctx)
 	if err != nil {
 		return err
 	}
-	n.logger.Info("data directory opened", "dir", dir, "cluster", n.identity.Cluster, "node", n.identity.Node)
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stopBackground = stop
 	n.startingWith("opening the metadata")
-	if err := n.openHost(); err != nil {
-		return fmt.Errorf("raft host: %w", err)
-	}
 	if n.meta, err = n.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
 	}
@@ -334,14 +336,6 @@ func (n *Node) awaitMetadata(ctx context.Context) {
 	}
 }
 
-// fail makes the whole node fail. Close returns the reason.
-func (n *Node) fail(reason error) {
-	n.failOnce.Do(func() {
-		n.failure = reason
-		close(n.failed)
-	})
-}
-
 // bind binds all addresses. It comes first, so that the start reports a port in use
 // before it has created anything.
 func (n *Node) bind(ctx context.Context) (err error) {
@@ -378,14 +372,12 @@ func (n *Node) AdminAddr() string { return n.admin.Address() }
 
 // Failed is closed when the node cannot continue, because a listener or the metadata
 // replica stopped by itself. Close then returns the reason.
-func (n *Node) Failed() <-chan struct{} { return n.failed }
+func (n *Node) Failed() <-chan struct{} { return n.failed.Done() }
 
 // ready returns what the node still waits for before it can take writes, or nil.
 func (n *Node) ready() error {
-	select {
-	case <-n.failed:
-		return n.failure
-	default:
+	if err := context.Cause(n.failed); err != nil {
+		return err
 	}
 	if n.stop.begun() {
 		return errStopping

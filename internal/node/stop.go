@@ -169,11 +169,6 @@ func (n *Node) close() error {
 		n.stopBackground()
 	}
 	n.background.Wait()
-	select {
-	case <-n.failed:
-		errs = append(errs, n.failure)
-	default:
-	}
 	if n.queries != nil {
 		errs = append(errs, n.queries.Close())
 	}
@@ -185,6 +180,13 @@ func (n *Node) close() error {
 	}
 	if n.meta != nil {
 		errs = append(errs, n.meta.close())
+	}
+	if n.lineage != nil {
+		n.lineage.Close()
+	}
+	failure := context.Cause(n.failed)
+	if errs = append(errs, failure); errors.Is(failure, errMapAbandoned) {
+		errs = append(errs, n.forgetMap())
 	}
 	if n.host != nil {
 		errs = append(errs, n.host.Close())

@@ -8,6 +8,10 @@ import (
 	"github.com/quorate/quorate"
 )
 
+// MethodGreet is the method by which processes admit each other. Any process of a node
+// may call it.
+const MethodGreet = "node.greet"
+
 // Call has send carry an encoded request to another node, and reads the answer into
 // response. The error is that of send, or of kind Unavailable: the other node may have
 // done what was asked.

@@ -213,7 +213,12 @@ type Handshake struct {
 	// The node that the sender means. Not set when it knows the address alone.
 	To *NodeID `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
 	// Of a stream of Messages.
-	Lane          Lane `protobuf:"varint,5,opt,name=lane,proto3,enum=quorate.node.v1.Lane" json:"lane,omitempty"`
+	Lane Lane `protobuf:"varint,5,opt,name=lane,proto3,enum=quorate.node.v1.Lane" json:"lane,omitempty"`
+	// The sender's process, and the one that it means (Greeting.process). A node refuses
+	// a process that it has not admitted, and a request for another process, unless the
+	// method is node.greet. Versions without greetings set neither.
+	FromProcess   uint64 `protobuf:"fixed64,6,opt,name=from_process,json=fromProcess,proto3" json:"from_process,omitempty"`
+	ToProcess     uint64 `protobuf:"fixed64,7,opt,name=to_process,json=toProcess,proto3" json:"to_process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -281,6 +286,20 @@ func (x *Handshake) GetLane() Lane {
 		return x.Lane
 	}
 	return Lane_CONTROL
+}
+
+func (x *Handshake) GetFromProcess() uint64 {
+	if x != nil {
+		return x.FromProcess
+	}
+	return 0
+}
+
+func (x *Handshake) GetToProcess() uint64 {
+	if x != nil {
+		return x.ToProcess
+	}
+	return 0
 }
 
 // Frame is the messages, or the answers, that waited at the same time.
@@ -571,13 +590,16 @@ const file_internal_nodeproto_node_proto_rawDesc = "" +
 	"\x1dinternal/nodeproto/node.proto\x12\x0fquorate.node.v1\">\n" +
 	"\x06NodeID\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
-	"\vincarnation\x18\x02 \x01(\fR\vincarnation\"\xc2\x01\n" +
+	"\vincarnation\x18\x02 \x01(\fR\vincarnation\"\x84\x02\n" +
 	"\tHandshake\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12+\n" +
 	"\x04from\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04from\x12'\n" +
 	"\x02to\x18\x04 \x01(\v2\x17.quorate.node.v1.NodeIDR\x02to\x12)\n" +
-	"\x04lane\x18\x05 \x01(\x0e2\x15.quorate.node.v1.LaneR\x04lane\"=\n" +
+	"\x04lane\x18\x05 \x01(\x0e2\x15.quorate.node.v1.LaneR\x04lane\x12!\n" +
+	"\ffrom_process\x18\x06 \x01(\x06R\vfromProcess\x12\x1d\n" +
+	"\n" +
+	"to_process\x18\a \x01(\x06R\ttoProcess\"=\n" +
 	"\x05Frame\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.quorate.node.v1.MessageR\bmessages\"5\n" +
 	"\aMessage\x12\x16\n" +

@@ -97,7 +97,11 @@ func (p *Port) begin(ctx context.Context, client *grpc.ClientConn, to quorate.No
 	if len(request) > p.cfg.MaxMessageBytes {
 		return nil, notDone{quorate.Errorf(quorate.TooLarge, "request of %d bytes is over the limit of %d", len(request), p.cfg.MaxMessageBytes)}
 	}
-	header, err := hello{cluster: p.cfg.Cluster(), from: p.cfg.Self, to: to}.header()
+	h, err := p.hello(ctx, to, method)
+	if err != nil {
+		return nil, err
+	}
+	header, err := h.header()
 	if err != nil {
 		return nil, notDone{err}
 	}

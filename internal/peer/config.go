@@ -40,6 +40,8 @@ type Config struct {
 	// call and each attempt to connect, so that a node is found again after its
 	// address has changed.
 	Resolve func(quorate.NodeID) (address string, ok bool)
+	// Gate says which process of each node may take part. Nil admits all.
+	Gate Gate
 	// TLS is the node's own certificate, and the check of the other side's, on
 	// every connection. Nil means plaintext.
 	TLS *TLS
@@ -107,6 +109,9 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.HandshakeTimeout, DefaultHandshakeTimeout)
 	if c.Dial == nil {
 		c.Dial = dialTCP
+	}
+	if c.Gate == nil {
+		c.Gate = noGate{}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -21,6 +21,9 @@
 //  6. An error keeps its kind and RetryAfter across the wire. If there is no answer, the
 //     error is of kind Unavailable. Its method NotDone tells whether the other node
 //     certainly did nothing.
+//  7. Requests go to and come from only the process of a node that the Gate has
+//     admitted, never a copy of it (PROTOCOL 32). Greetings and the calls by which a
+//     node looks for its cluster are the exceptions.
 //
 // internal/nodeproto/node.proto defines the service. docs/format/rpc.md describes
 // how connections are used.

@@ -89,7 +89,7 @@ func decodeResponse(b []byte, node string) (body []byte, err error) {
 	}
 	err = &quorate.Error{Kind: failed.ErrorKind(), Err: &RemoteError{Node: node, Text: failed.GetText()}, RetryAfter: failed.RetryAfter()}
 	if failed.GetStarting() {
-		return nil, notDone{fmt.Errorf("%w: %w", ErrStarting, err)}
+		return nil, noHandler{notDone{fmt.Errorf("%w: %w", ErrStarting, err)}}
 	}
 	return nil, err
 }

@@ -41,6 +41,16 @@ func (e notDone) Unwrap() error { return e.error }
 // not be executed twice.
 func (e notDone) NotDone() bool { return true }
 
+// noHandler marks the error of a request whose method the other node does not handle.
+type noHandler struct{ error }
+
+// Unwrap returns the marked error.
+func (e noHandler) Unwrap() error { return e.error }
+
+// NoHandler reports that the other node runs a version without the method, or has
+// not registered its handler yet.
+func (e noHandler) NoHandler() bool { return true }
+
 // transportError converts an error of gRPC. The result is of kind Unavailable. The
 // outcome is unknown, unless notDone marks it.
 func transportError(ctx context.Context, err error) error {

@@ -28,6 +28,9 @@ type hello struct {
 	to quorate.NodeID
 	// lane is the lane of a stream of messages.
 	lane uint8
+	// fromProcess is the sender's process, and toProcess the one that it means. Both
+	// are 0 if the sender has no Gate.
+	fromProcess, toProcess uint64
 }
 
 var errHello = errors.New("damaged handshake")
@@ -40,7 +43,7 @@ func (h hello) message() *nodeproto.Handshake {
 	return &nodeproto.Handshake{
 		Protocol: protocolVersion,
 		Cluster:  nodeproto.OfCluster(h.cluster), From: nodeproto.OfNode(h.from), To: nodeproto.OfNode(h.to),
-		Lane: nodeproto.Lane(h.lane),
+		Lane: nodeproto.Lane(h.lane), FromProcess: h.fromProcess, ToProcess: h.toProcess,
 	}
 }
 
@@ -67,7 +70,7 @@ func decodeHello(b []byte) (h hello, err error) {
 	case lane < 0 || int(lane) >= int(laneCount):
 		return hello{}, fmt.Errorf("%w: lane %d is not known", errHello, lane)
 	default:
-		h.lane = uint8(lane)
+		h.lane, h.fromProcess, h.toProcess = uint8(lane), m.GetFromProcess(), m.GetToProcess()
 	}
 	return h, nil
 }

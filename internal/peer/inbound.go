@@ -24,6 +24,9 @@ func (p *Port) serveMessages(_ any, stream grpc.ServerStream) error {
 		p.metrics.refused.Inc()
 		return status.Error(codes.FailedPrecondition, "messages are not for nodes without a cluster")
 	}
+	if err := p.admit(h); err != nil {
+		return err
+	}
 	handle := p.messages.Load()
 	if handle == nil {
 		return status.Error(codes.Aborted, "nothing handles messages")
@@ -44,6 +47,10 @@ func (p *Port) serveMessages(_ any, stream grpc.ServerStream) error {
 			return nil
 		} else if err != nil {
 			return err
+		}
+		if err := p.cfg.Gate.Admits(h.from, h.fromProcess); err != nil {
+			// Not a refusal: earlier messages of the stream were handled.
+			return status.Error(codes.Unavailable, err.Error())
 		}
 		m.receivedBytes.Add(float64(len(in.b)))
 		for message, err := range frameMessages(in.b) {

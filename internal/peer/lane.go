@@ -300,7 +300,12 @@ func (l *lane) connected(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	header, err := hello{cluster: l.port.cfg.Cluster(), from: l.port.cfg.Self, to: l.to, lane: l.id}.header()
+	h, err := l.port.hello(ctx, l.to, "")
+	if err != nil {
+		return err
+	}
+	h.lane = l.id
+	header, err := h.header()
 	if err != nil {
 		return notDone{err}
 	}
@@ -316,7 +321,7 @@ func (l *lane) connected(ctx context.Context) error {
 	// function waits for it below.
 	go func() { //nolint:contextcheck // the stream has the context
 		defer close(ended)
-		broken = l.read(stream)
+		broken = l.read(stream, h.toProcess)
 	}()
 	l.write(stream, ended)
 	cancel()
@@ -347,14 +352,18 @@ func (l *lane) write(stream grpc.ClientStream, ended <-chan struct{}) {
 	}
 }
 
-// read passes on answers until the stream ends, and returns the reason.
-func (l *lane) read(stream grpc.ClientStream) error {
+// read passes on answers until the stream ends or another process takes the node's
+// place, and returns the reason.
+func (l *lane) read(stream grpc.ClientStream, process uint64) error {
 	for {
 		var in incoming
 		if err := stream.RecvMsg(&in); errors.Is(err, io.EOF) {
 			return fmt.Errorf("%w: it ended the stream", ErrUnreachable)
 		} else if err != nil {
 			return transportError(stream.Context(), err)
+		}
+		if err := l.port.cfg.Gate.Admits(l.to, process); err != nil {
+			return fmt.Errorf("%w: %w", ErrUnreachable, err)
 		}
 		l.metrics.receivedBytes.Add(float64(len(in.b)))
 		for a, err := range frameMessages(in.b) {

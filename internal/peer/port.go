@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 // Port is one node's end of all connections between nodes. It is safe for
@@ -83,7 +84,7 @@ func Open(cfg Config) (*Port, error) {
 		cfg:      cfg,
 		logger:   cfg.Logger,
 		address:  cfg.Listener.Addr().String(),
-		handlers: make(map[string]handler),
+		handlers: map[string]handler{nodeproto.MethodGreet: {handle: cfg.Gate.Greet}},
 		streams:  make(map[string]StreamHandler),
 		nodes:    make(map[quorate.NodeID]*node),
 	}

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 const (
@@ -199,6 +200,12 @@ func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ g
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	h, ok := p.handler(method)
+	// Whoever looks for a cluster knows only addresses, and has greeted nobody.
+	if looks := h.stranger && caller.to == (quorate.NodeID{}); !stranger && !looks && method != nodeproto.MethodGreet {
+		if err := p.admit(caller); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case !ok:
 		p.metrics.handled.WithLabelValues("unknown", outcomeStarting).Inc()
@@ -242,6 +249,9 @@ func (p *Port) serveStream(_ any, stream grpc.ServerStream) error {
 	if stranger {
 		p.metrics.refused.Inc()
 		return status.Error(codes.FailedPrecondition, "streams are not for nodes without a cluster")
+	}
+	if err := p.admit(caller); err != nil {
+		return err
 	}
 	var in incoming
 	if err := stream.RecvMsg(&in); err != nil {

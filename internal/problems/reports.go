@@ -20,6 +20,8 @@ type Report struct {
 	Damaged map[quorate.ReplicaSetID]string `json:"damaged,omitempty"`
 	// Unserved are samples on the node's disk that no query finds.
 	Unserved *Unserved `json:"unserved,omitempty"`
+	// Held are the sets whose replica on the node neither votes nor counts, and why.
+	Held map[quorate.ReplicaSetID]string `json:"held,omitempty"`
 	// Certificates has, for each listener with TLS, when its certificate expires. It is the zero
 	// time if the files cannot be read.
 	Certificates map[string]time.Time `json:"certificates,omitempty"`
@@ -75,6 +77,7 @@ func (f *finder) reports() {
 				Todo:   "Correct the file. The command names the line and the rule.", Command: "quorate config check FILE",
 			})
 		}
+		f.held(n, r)
 		f.limits(n, r)
 		f.seriesMemory(n, r.Series)
 		f.unserved(n, r.Unserved)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/identity"
+	"github.com/quorate/quorate/internal/lineage"
 	"github.com/quorate/quorate/internal/volume"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -35,6 +36,7 @@ const (
 	remedyMeta     = "the server does not start without its metadata; restore the whole data directory from a backup"
 	remedyVersion  = "a newer version of quorate wrote this; use that one"
 	remedyIdentity = "restore the file from this node's newest backup, or replace the node: start it on an empty directory"
+	remedyLineage  = "start the server: it begins the file anew, and its replicas catch up as after a restore"
 	remedyGone     = "restore its directories below raft/ and sets/ from a backup"
 )
 
@@ -88,6 +90,7 @@ func (c *check) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, held.Close()) }()
 	c.readIdentity()
+	c.readLineage()
 	replicas, err := c.list()
 	if err != nil {
 		return err
@@ -119,6 +122,13 @@ func (c *check) readIdentity() {
 	}
 	c.identity = id
 	c.report.Cluster, c.report.Node = id.Cluster.String(), id.Node.String()
+}
+
+// readLineage checks the history of the directory, which earlier versions did not write.
+func (c *check) readLineage() {
+	if err := lineage.Verify(c.cfg.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		c.problem(Finding{File: lineage.FileName, Offset: -1, What: err.Error(), Remedy: remedyLineage})
+	}
 }
 
 // list finds the directories of replicas. The metadata group's come first.

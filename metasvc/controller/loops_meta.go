@@ -94,9 +94,10 @@ func (v view) resizeMeta(cfg Config, voters []clusterstate.Member) ([]Action, er
 	well := make(map[quorate.ReplicaID]bool)
 	for _, m := range voters {
 		node := v.state.Nodes[m.Node]
-		well[m.Replica] = node != nil && !v.absent(m.Node)
+		_, broken := v.sick[m]
+		well[m.Replica] = node != nil && !v.absent(m.Node) && !broken
 		switch {
-		case node == nil || node.Roles&clusterstate.RoleMeta == 0 || v.gone(cfg, m.Node) != "":
+		case broken || node == nil || node.Roles&clusterstate.RoleMeta == 0 || v.gone(cfg, m.Node) != "":
 			leaving = append(leaving, m)
 		case node.State == clusterstate.NodeActive:
 		case v.hasReplicas(m.Node):
@@ -142,7 +143,7 @@ func (v view) resizeMeta(cfg Config, voters []clusterstate.Member) ([]Action, er
 	if others <= (len(voters)-1)/2 {
 		return nil, fmt.Errorf("replica %d of the metadata group on node %s is to leave, and the %d of %d others that are well are no majority", m.Replica, m.Node, others, len(voters)-1)
 	}
-	return one(onGroup(fmt.Sprintf("remove replica %d on node %s from the metadata group: its node leaves or is silent", m.Replica, m.Node),
+	return one(onGroup(fmt.Sprintf("remove replica %d on node %s from the metadata group: it is broken, or its node leaves or is silent", m.Replica, m.Node),
 		func(ctx context.Context) error { return cfg.MetaGroup.Remove(ctx, m.Replica) })), nil
 }
 
