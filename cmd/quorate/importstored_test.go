@@ -68,7 +68,10 @@ func (s *site) ctl(t *testing.T, args ...string) string {
 
 func (s *site) take(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	return tool(t, append([]string{"import", "--url=" + s.HTTP, "--state=" + filepath.Join(t.TempDir(), "state")}, args...)...)
+	if !strings.Contains(strings.Join(args, " "), "--state=") {
+		args = append(args, "--state=")
+	}
+	return tool(t, append([]string{"import", "--url=" + s.HTTP}, args...)...)
 }
 
 // awaitStatus waits until the status has a text or not, and returns it.
@@ -169,6 +172,38 @@ func TestProtocol37WhatRestoredMetadataDoNotKnowIsReportedAndTakenBack(t *testin
 	require.Equal(t, "[map[__name__:sealed of:early] 1]", s.has(t, "early", sealed))
 }
 
+func TestDaysThatWereSealedAfterTheDumpAreRecoveredAndTakenBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, false)
+	dir, dump := s.settings.DataDir, filepath.Join(t.TempDir(), "dump")
+	wasSealed, wasOpen := s.clock.Now().AddDate(0, 0, -2), s.clock.Now().AddDate(0, 0, -3)
+	s.write(t, "a", "base", wasSealed)
+	s.Seal(t, wasSealed, nil)
+	base := filepath.Dir(s.sealedFile(t))
+	s.write(t, "a", "open", wasOpen)
+	s.ctl(t, "meta", "dump", dump)
+	s.write(t, "a", "overlay", wasSealed)
+	s.Seal(t, wasSealed, nil)
+	s.Seal(t, wasOpen, nil)
+	testwait.For(t, "the overlay to replace its base", func() bool { _, err := os.Stat(base); return err != nil })
+	s.restore(t, dump)
+
+	s.awaitStatus(t, "no whole copy", true)
+	status := s.awaitStatus(t, "that the metadata take for open", true)
+	sealedSince := regexp.MustCompile(`(?s)take for open.*?\$ quorate ctl recover --set=(\d+)\n`).FindStringSubmatch(status)
+	require.NotNil(t, sealedSince, status)
+	replaced, _, _ := strings.Cut(filepath.Base(base), "-")
+	s.ctl(t, "recover", "--set="+sealedSince[1]+","+replaced, "--yes")
+	s.awaitStatus(t, "n1 has set aside its copy", true)
+
+	out, err := s.take(t, "--unused", dir)
+	require.NoError(t, err, out)
+	require.Equal(t, "[map[__name__:open of:a] 1]", s.has(t, "", wasOpen))
+	require.Equal(t, "[map[__name__:base of:a] 1 map[__name__:overlay of:a] 1]", s.has(t, "", wasSealed))
+	s.ctl(t, "salvage", "discard", "n1", "--yes")
+	s.awaitStatus(t, "docs/salvage.md", false)
+}
+
 func TestASealedFileIsImportedWithoutMetadata(t *testing.T) {
 	t.Parallel()
 	from := newSite(t, true)
@@ -223,6 +258,18 @@ func TestASealedFileIsImportedWithoutMetadata(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want, all(to, "a"))
 	require.Equal(t, all(from, "b"), all(to, "b"))
+
+	// An import that stops at the second tenant goes on there. One that is complete is forgotten.
+	state := "--state=" + filepath.Join(t.TempDir(), "state")
+	to.ctl(t, "tenants", "delete", "b", "--yes")
+	_, err = to.take(t, "--metadata="+dump, state, "--concurrency=1", file)
+	require.ErrorContains(t, err, "404")
+	to.ctl(t, "tenants", "recover", "b")
+	for _, sent := range []string{"series=1 samples=1 ", "series=3 samples=4 "} {
+		out, err = to.take(t, "--metadata="+dump, state, file)
+		require.NoError(t, err)
+		require.Contains(t, out, sent)
+	}
 
 	single := newSite(t, false)
 	_, err = single.take(t, "--metadata="+dump, file)
