@@ -115,6 +115,31 @@ groups:
       description: "Damaged files found on {{ $labels.instance }} within a day: {{ $value | printf \"%.0f\" }}. Its disk may be failing."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratefilesdamaged
 
+  - alert: QuorateReplicaOutvoted
+    expr: increase(quorate_node_differing_replicas_total[1d]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: A replica had other samples than the majority of its set.
+      description: "Replicas on {{ $labels.instance }} that differed within a day: {{ $value | printf \"%.0f\" }}. Its memory or disk may be failing."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratereplicaoutvoted
+
+  - alert: QuorateOpenReplicasDisagree
+    expr: quorate_node_disagreeing_replicas > 0
+    labels: {severity: warning}
+    annotations:
+      summary: Open replicas have different samples, and no majority agrees.
+      description: "Replicas on {{ $labels.instance }} that differ from another one: {{ $value }}. All are kept, and queries may be wrong."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateopenreplicasdisagree
+
+  - alert: QuorateDamageRemains
+    expr: quorate_node_damaged_replicas > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Damaged replicas are not mended.
+      description: "Replicas on {{ $labels.instance }} that are damaged and not replaced: {{ $value }}."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratedamageremains
+
   - alert: QuorateClockOff
     expr: max by (cluster, node) (abs(quorate_meta_node_clock_offset_seconds)) > 10
     for: 10m

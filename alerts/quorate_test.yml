@@ -213,6 +213,45 @@ tests:
         summary: Files of samples were damaged.
         description: "Damaged files found on a within a day: 1. Its disk may be failing."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratefilesdamaged
+- name: QuorateReplicaOutvoted
+  interval: 1m
+  input_series:
+  - {series: 'quorate_node_differing_replicas_total{instance="a"}', values: '0x10 1x20'}
+  alert_rule_test:
+  - alertname: QuorateReplicaOutvoted
+    eval_time: 30m
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: A replica had other samples than the majority of its set.
+        description: "Replicas on a that differed within a day: 1. Its memory or disk may be failing."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratereplicaoutvoted
+- name: QuorateOpenReplicasDisagree
+  interval: 1m
+  input_series:
+  - {series: 'quorate_node_disagreeing_replicas{instance="a"}', values: '0x10 1x20'}
+  alert_rule_test:
+  - alertname: QuorateOpenReplicasDisagree
+    eval_time: 30m
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: Open replicas have different samples, and no majority agrees.
+        description: "Replicas on a that differ from another one: 1. All are kept, and queries may be wrong."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateopenreplicasdisagree
+- name: QuorateDamageRemains
+  interval: 1m
+  input_series:
+  - {series: 'quorate_node_damaged_replicas{instance="a"}', values: '0x10 1x20'}
+  alert_rule_test:
+  - alertname: QuorateDamageRemains
+    eval_time: 30m
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: Damaged replicas are not mended.
+        description: "Replicas on a that are damaged and not replaced: 1."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratedamageremains
 - name: QuorateClockOff
   interval: 1m
   input_series:

@@ -11,8 +11,8 @@ import (
 
 // ApplyBatch applies committed entries in order. results[i][k] is the result of command
 // k of entries[i]: a *wire.BatchResult for a write, a *BoundsResult for a bounds
-// command, a *DeleteResult for a delete, a *SealResult for a seal. Entries at or below
-// the manifest's index have no results.
+// command, a *DeleteResult for a delete, a *SealResult for a seal, nil for a
+// comparison. Entries at or below the manifest's index have no results.
 //
 // An error (corrupt bytes, an unknown kind of entry) stops the shard permanently:
 // neither the bad entry nor any later one is applied.
@@ -54,6 +54,8 @@ func (s *Shard) applyEntry(e *quorate.LogEntry) ([]any, error) {
 		results, err = s.applySeals(e.Index, entry.Commands)
 	case wire.KindDelete:
 		results, err = s.applyDeletes(e.Index, entry.Commands)
+	case wire.KindCompare:
+		results, err = s.applyComparisons(e.Index, entry.Commands)
 	case wire.KindActivate, wire.KindMeta:
 		err = fmt.Errorf("%w: this version of the shard does not support %d", wire.ErrUnknownKind, entry.Kind)
 	default:

@@ -58,6 +58,8 @@ type Shard struct {
 	compactRequested, compacted uint64
 	// retired are files that no manifest lists any more but that views may still read.
 	retired []*blockFile
+	// marks wait for compare entries.
+	marks []*Mark
 	// tombstones and tombstoneBytes are this shard's share of the gauges.
 	tombstones     int
 	tombstoneBytes int64
@@ -136,6 +138,7 @@ func (s *Shard) load(ctx context.Context, payload []byte, index uint64, first bo
 	}
 	old := s.filesLocked()
 	s.account(st)
+	s.endMarksLocked()
 	s.st = st
 	s.broken = nil
 	s.mu.Unlock()
@@ -286,6 +289,7 @@ func (s *Shard) Close() error {
 	s.generation++
 	files := s.filesLocked()
 	s.account(nil)
+	s.endMarksLocked()
 	s.st = nil
 	s.broken = ErrNotOpen
 	s.mu.Unlock()

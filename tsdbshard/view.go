@@ -50,6 +50,10 @@ func (s *Shard) View() (*View, error) {
 	if s.st == nil {
 		return nil, fmt.Errorf("view shard of set %v: %w", s.cfg.Set, ErrNotOpen)
 	}
+	return s.viewLocked(), nil
+}
+
+func (s *Shard) viewLocked() *View {
 	st := s.st
 	st.epoch++
 	st.live.epoch = st.epoch
@@ -63,7 +67,7 @@ func (s *Shard) View() (*View, error) {
 	st.views = append(st.views, v)
 	st.live.views = append(st.live.views, v)
 	s.metrics.views.Inc()
-	return v, nil
+	return v
 }
 
 // Close releases the state. A second Close does nothing.

@@ -187,6 +187,8 @@ type Storage struct {
 	// The rate and the interval at which files of samples are read again for a check.
 	ScrubBytesPerSecond Bytes
 	ScrubEvery          time.Duration
+	// CompareEvery is the interval at which the replicas of open sets are compared.
+	CompareEvery time.Duration
 	// MaxOldSets is the maximum number of open sets for samples of past days; 0 derives
 	// it.
 	MaxOldSets int
@@ -255,7 +257,7 @@ func Default() Config {
 			MaxAge:                30 * time.Minute,
 			ShutdownTimeout:       4 * time.Second,
 		},
-		Storage: Storage{PageCacheBytes: 64 * MiB, TrashKeep: day, MinFreeBytes: 2 * GiB, LowSpaceBytes: GiB, FullSpaceBytes: 512 * MiB, ReserveSpaceBytes: 128 * MiB, ScrubBytesPerSecond: 4 * MiB, ScrubEvery: 7 * day},
+		Storage: Storage{PageCacheBytes: 64 * MiB, TrashKeep: day, MinFreeBytes: 2 * GiB, LowSpaceBytes: GiB, FullSpaceBytes: 512 * MiB, ReserveSpaceBytes: 128 * MiB, ScrubBytesPerSecond: 4 * MiB, ScrubEvery: 7 * day, CompareEvery: 3 * time.Minute},
 		Raft:    Raft{SegmentBytes: 8 * MiB},
 		Log:     Log{Level: "info", Format: "text"},
 	}

@@ -268,6 +268,8 @@ func storageSettings(c *Config) []setting {
 			bytesValue{&c.Storage.ScrubBytesPerSecond, 0, 16 * GiB}},
 		{"storage.scrub_every", "The time from the start of one background check of all files to the start of the next.",
 			durationValue{&c.Storage.ScrubEvery, time.Second, year}},
+		{"storage.compare_every", "How often the replicas of each open set are compared. A shorter time makes each comparison read less, so the cost stays at 1 % of a core. Use the same value on all nodes.",
+			durationValue{&c.Storage.CompareEvery, time.Second, time.Hour}},
 		{"storage.max_old_sets", "The maximum number of open sets for old samples: shards of past days that had no samples before, and overlays over sealed sets. Above it, the quietest are sealed early. 0 allows one for each MiB of `flush.max_total_memcache_bytes`, up to 1024. The limit is lower if a node has less than 32 MiB of free disk for each. In a cluster, the setting of the metadata leader counts.",
 			countValue{&c.Storage.MaxOldSets, 0, 100_000}},
 		{"raft.segment_bytes", "The size of one segment file of a ReplicaSet's log. The first one starts with 256 KiB and doubles as it fills; later ones are allocated whole.",

@@ -55,6 +55,9 @@ type Config struct {
 	// Scrub says how fast and how often to verify files of samples against their
 	// hashes. Default: never.
 	Scrub ScrubLimits
+	// CompareEvery is how often the replicas of the open sets that this node leads are
+	// compared. Default: never.
+	CompareEvery time.Duration
 	// PageCacheBytes is the memory for pages of blocks, shared by all replicas.
 	// Default: 64 MiB.
 	PageCacheBytes int64

@@ -45,12 +45,15 @@
 //     is the member that it replaces removed.
 //  8. A refounding only reads its source. The new replica runs only after the map has
 //     confirmed it, and only then do the old ones leave (PROTOCOL 36).
+//  9. A replica is given up for differing samples only if a majority of the voters has
+//     the same other ones at the same log index, twice (PROTOCOL 35).
 //
 // # Files below the data directory
 //
 //	sets/<set>-<replica>/                    the shard's, see tsdbshard
 //	    incoming/                            files of other nodes, not adopted yet
 //	raft/<set>-<replica>/                    the group's, see raftset
+//	findings                                 known damage, for the next start
 //	trash/<unix ms>-set-<set>-<replica>/     what was given up then:
 //	    sets/  raft/                         parts of these directories, or all
 //	salvage/<set>-<replica>/                 the same, if no other replica may have its samples

@@ -25,6 +25,9 @@ const (
 	// no other has. Only an operator empties it.
 	SalvageDir = salvage.KeptDir
 
+	// findingsFile has the known damage of the replicas.
+	findingsFile = "findings"
+
 	// trashedSets is the part of a trash entry that came from SetsDir.
 	trashedSets = "sets"
 	// trashedLog is the part that has the log.

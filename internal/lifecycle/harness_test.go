@@ -81,6 +81,8 @@ type rig struct {
 	free   func(string) (int64, error)
 	scrub  ScrubLimits
 	live   func(*metasvc.ReplicaSet) []quorate.ReplicaID
+	// compareEvery is 0 unless the nodes compare their replicas by themselves.
+	compareEvery time.Duration
 
 	// Of one life of the node.
 	metrics  *prometheus.Registry
@@ -191,7 +193,7 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 	}
 	r.manager, err = New(Config{
 		Peers: peers, DataDir: r.dir, Node: r.node, Host: r.host, Client: r.client, Replicas: r.open,
-		Trash: TrashLimits{Keep: time.Hour}, Space: r.limits, Free: r.free, Scrub: r.scrub, Now: r.now.now, Logger: logger, Registerer: r.metrics, moment: at,
+		Trash: TrashLimits{Keep: time.Hour}, Space: r.limits, Free: r.free, Scrub: r.scrub, CompareEvery: r.compareEvery, Now: r.now.now, Logger: logger, Registerer: r.metrics, moment: at,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/salvage"
@@ -34,6 +35,9 @@ func (m *Manager) mayBeUnique(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	if err != nil {
 		return false, err
 	}
+	m.mu.Lock()
+	diverged = diverged || errors.Is(r.damage, errOutvoted) // and not quarantined yet
+	m.mu.Unlock()
 	files := salvage.At(m.cfg.DataDir, r.set, r.id)
 	refounded := r.id < set.Founder && set.LostUntil != 0
 	return (diverged || refounded || files.IsSealedSince(set)) && !files.IsEmpty(ctx), nil

@@ -43,15 +43,16 @@ var errNotYet = errors.New("its time has not come")
 // ends. Then Close closes the open replicas. Between New and Close, the other methods
 // are safe for concurrent use.
 type Manager struct {
-	cfg     Config
-	logger  *slog.Logger
-	metrics *metrics
-	shards  *tsdbshard.Metrics
-	pages   *block.Cache // of all replicas
-	flusher *flusher
-	trash   *trash
-	space   *space
-	strays  strays
+	cfg      Config
+	logger   *slog.Logger
+	metrics  *metrics
+	shards   *tsdbshard.Metrics
+	pages    *block.Cache // of all replicas
+	flusher  *flusher
+	trash    *trash
+	space    *space
+	strays   strays
+	findings findings
 	// neighbours knows the free space of other nodes.
 	neighbours neighbours
 
@@ -101,6 +102,9 @@ func New(cfg Config) (*Manager, error) {
 	if m.trash, err = openTrash(cfg, m.metrics); err != nil {
 		return nil, err
 	}
+	if err := m.findings.load(cfg.DataDir); err != nil {
+		m.logger.Error("the record of known damage cannot be read; the damage has to be found again", "err", err)
+	}
 	m.space = &space{dir: cfg.DataDir, limits: cfg.Space, measure: cfg.Free, logger: cfg.Logger, metrics: m.metrics}
 	m.space.look()
 	m.flusher = newFlusher(cfg.Flush, m.flushTargets, cfg.Logger)
@@ -117,10 +121,12 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.restNowAndThen(ctx) })
 	parts.Go(func() { m.watchSpace(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
+	parts.Go(func() { m.compareNowAndThen(ctx) })
 	tick := time.NewTicker(reconcileEvery)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		m.reconcile(ctx, m.cfg.Client.Map())
+		m.recordFindings()
 		select {
 		case <-ctx.Done():
 		case <-m.wake:
@@ -131,6 +137,7 @@ func (m *Manager) Run(ctx context.Context) {
 	m.workers.wait.Wait()
 	m.fetchers.wait.Wait()
 	parts.Wait()
+	m.recordFindings()
 }
 
 // followMap wakes the loop when the map changes.
@@ -222,6 +229,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 		r := m.replicas[set.ID]
 		if r == nil {
 			r = newReplica(set.ID, id)
+			m.findings.recall(r)
 			m.replicas[set.ID] = r
 		}
 		if set.Intent != nil && set.Intent.Kind == metasvc.IntentRefound {
@@ -244,6 +252,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 		}
 	}
 	m.metrics.disputed.Set(float64(disputed))
+	m.findings.prune(current)
 	slices.SortFunc(due, func(a, b task) int {
 		if a.urgent() != b.urgent() {
 			if a.urgent() {

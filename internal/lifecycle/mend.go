@@ -33,8 +33,8 @@ func (m *Manager) noteDamage(r *replica, err error) {
 	}
 }
 
-// Damaged returns the sets of which this node has a damaged file that is not replaced yet,
-// and what is wrong with it.
+// Damaged returns the sets whose replica on this node has a damaged file or differs from a
+// majority, and what is wrong with it.
 func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -55,15 +55,24 @@ func (r *replica) damageDueLocked() bool { return r.damage != nil && !r.onlyCopy
 // that runs on its log is quarantined, so that the repair loop replaces it. Nothing is
 // given up if no other replica can stand in.
 func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	m.mu.Lock()
+	known := r.damage
+	m.mu.Unlock()
+	if errors.Is(known, errOutvoted) && r.sealed == nil {
+		// Its files may well match their hashes, and have samples that no other replica has.
+		return m.quarantine(ctx, r, fmt.Errorf("%w: %w", raftset.ErrDiverged, known))
+	}
 	found, err := m.examineFiles(ctx, r)
 	if err != nil {
 		return err
 	}
 	if found == nil {
 		// The error was in memory, or the disk can read the file again.
-		m.logger.Warn("a file of a replica was found damaged and reads well now", "set", r.set, "replica", r.id, "err", r.damage)
+		m.logger.Warn("a file of a replica was found damaged and reads well now", "set", r.set, "replica", r.id, "err", known)
 		m.mu.Lock()
-		r.damage = nil
+		if r.damage == known { //nolint:errorlint // it was not outvoted meanwhile
+			r.damage = nil
+		}
 		m.mu.Unlock()
 		return nil
 	}

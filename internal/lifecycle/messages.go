@@ -13,10 +13,12 @@ import (
 
 // The methods between managers; internal/nodeproto/node.proto lists their messages.
 const (
-	methodSeed  = "set.seed"
-	methodFile  = "set.file"
-	methodReady = "set.ready"
-	methodSpace = "node.space"
+	methodSeed    = "set.seed"
+	methodFile    = "set.file"
+	methodReady   = "set.ready"
+	methodCompare = "set.compare"
+	methodVerdict = "set.verdict"
+	methodSpace   = "node.space"
 )
 
 // Register registers the handlers for requests from the managers of other nodes.
@@ -24,7 +26,9 @@ func (m *Manager) Register(h router.Handlers) {
 	h.Handle(methodSeed, nodeproto.Answer(m.handleSeed))
 	h.Handle(methodReady, nodeproto.Answer(m.handleReady))
 	h.Handle(methodSpace, nodeproto.Answer(m.handleSpace))
+	h.Handle(methodVerdict, nodeproto.Answer(m.handleVerdict))
 	h.HandleStream(methodFile, m.handleFile)
+	h.HandleStream(methodCompare, m.handleCompare)
 }
 
 // ask sends a request to another node.

@@ -25,8 +25,12 @@ type metrics struct {
 	fetched, handovers    prometheus.Counter
 	// fetchedBytes came from other nodes, sentBytes went to them.
 	fetchedBytes, sentBytes prometheus.Counter
-	fetchFailures           *prometheus.CounterVec
-	removed                 *prometheus.CounterVec
+	// damagedReplicas and disagreeing count the findings.
+	damagedReplicas, disagreeing    prometheus.Gauge
+	comparisons                     *prometheus.CounterVec
+	comparedSamples, compareSeconds prometheus.Counter
+	fetchFailures                   *prometheus.CounterVec
+	removed                         *prometheus.CounterVec
 }
 
 func newMetrics() *metrics {
@@ -54,7 +58,19 @@ func newMetrics() *metrics {
 		dropped: counter("quorate_node_dropped_replicas_total",
 			"Replicas whose files went to the trash because their set was dropped, or they were removed from it."),
 		differing: counter("quorate_node_differing_replicas_total",
-			"Replicas whose own samples were not what their set was sealed as."),
+			"Replicas whose own samples were not those of a majority of their set, while it was open or at its seal."),
+		damagedReplicas: gauge("quorate_node_damaged_replicas",
+			"Replicas on this node that have a damaged file or differ from a majority of their set, and are not mended or replaced yet."),
+		disagreeing: gauge("quorate_node_disagreeing_replicas",
+			"Open replicas on this node that differ from another one while no majority has the same samples. All are kept."),
+		comparisons: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "quorate_node_comparisons_total",
+			Help: "Comparisons of the replicas of open sets that this node led, by outcome: equal, outvoted, disputed, or incomplete when a replica did not take part.",
+		}, []string{"outcome"}),
+		comparedSamples: counter("quorate_node_compared_samples_total",
+			"Samples that this node has read to compare open replicas."),
+		compareSeconds: counter("quorate_node_compare_seconds_total",
+			"Time that this node has spent reading samples to compare open replicas."),
 		damaged: counter("quorate_node_damaged_files_total",
 			"Times that a file of samples was found damaged."),
 		mended: counter("quorate_node_mended_files_total",
@@ -102,6 +118,7 @@ func (m *metrics) register(reg prometheus.Registerer) error {
 		m.differing, m.damaged, m.trashed, m.removed,
 		m.fetched, m.fetchedBytes, m.sentBytes, m.fetchFailures, m.handovers,
 		m.mended, m.scrubbed, m.scrubbedBytes, m.scrubPasses, m.scrubDone,
+		m.damagedReplicas, m.disagreeing, m.comparisons, m.comparedSamples, m.compareSeconds,
 		m.freeBytes, m.spaceLevel, m.refused, m.reliefs,
 	)
 }

@@ -55,8 +55,8 @@ type replica struct {
 	// differs means that the replica's own samples are not those that its set was
 	// sealed with.
 	differs bool
-	// damage is damage in a file of the replica that is not repaired yet. onlyCopy
-	// means that it cannot be repaired, because there is no other replica.
+	// damage is damage in a file of the replica, or a difference from a majority of its
+	// set, that is not repaired yet. onlyCopy means that it cannot be repaired, because there is no other replica.
 	damage   error
 	onlyCopy bool
 	// checked is when all files of the replica were last compared with their hashes, by
@@ -76,7 +76,8 @@ type replica struct {
 	// staging is held while files of another replica's manifest are fetched.
 	staging chan struct{}
 
-	seal sealing
+	seal     sealing
+	compared comparing
 }
 
 func newReplica(set setID, id quorate.ReplicaID) *replica {

@@ -30,7 +30,8 @@ func newThrottle(bytesPerSecond int64) *rate.Limiter {
 type present struct {
 	replica quorate.ReplicaID
 	group   *raftset.Group // nil unless the replica runs on its log
-	damaged bool
+	// damaged includes outvoted.
+	damaged, outvoted bool
 }
 
 func (m *Manager) holds(set setID) (h present, ok bool) {
@@ -40,7 +41,7 @@ func (m *Manager) holds(set setID) (h present, ok bool) {
 	if r == nil {
 		return h, false
 	}
-	return present{replica: r.id, group: r.group, damaged: r.damage != nil}, true
+	return present{replica: r.id, group: r.group, damaged: r.damage != nil, outvoted: errors.Is(r.damage, errOutvoted)}, true
 }
 
 func errNotHere(set setID) error {
@@ -51,7 +52,7 @@ func errNotHere(set setID) error {
 func (m *Manager) handleSeed(_ context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.SeedResponse, error) {
 	set := setID(r.GetSet())
 	h, ok := m.holds(set)
-	if !ok || h.group == nil || hasFailed(h.group) {
+	if !ok || h.group == nil || hasFailed(h.group) || h.outvoted {
 		return nil, errNotHere(set)
 	}
 	return &nodeproto.SeedResponse{Seed: h.group.Seed()}, nil

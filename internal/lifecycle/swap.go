@@ -236,8 +236,7 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 		err = m.obtain(ctx, set, r, logged)
 	case errors.Is(err, tsdbshard.ErrDamaged) && there:
 		// There is no other copy, so serve what can be read, and touch nothing else.
-		m.metrics.damaged.Inc()
-		m.logger.Error("canonical file is damaged", "set", r.set, "replica", r.id, "err", err)
+		m.noteDamage(r, err)
 		leftover, err = false, nil
 	}
 	if err != nil {

@@ -314,10 +314,11 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Scrub: lifecycle.ScrubLimits{
 			BytesPerSecond: int64(s.Storage.ScrubBytesPerSecond), Every: s.Storage.ScrubEvery,
 		},
-		Free:       n.options.Free,
-		Now:        n.options.Now,
-		Logger:     n.logger,
-		Registerer: n.options.Registry,
+		CompareEvery: s.Storage.CompareEvery,
+		Free:         n.options.Free,
+		Now:          n.options.Now,
+		Logger:       n.logger,
+		Registerer:   n.options.Registry,
 	})
 }
 

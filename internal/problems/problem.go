@@ -121,6 +121,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.broken = f.brokenReplicas()
 	f.nodes()
 	f.sets()
+	f.disagreements()
 	f.few()
 	f.seals()
 	f.reports()

@@ -18,6 +18,9 @@ type Report struct {
 	Forwarders map[metasvc.ForwarderID]string `json:"forwarders,omitempty"`
 	// Damaged are the sets of which the node has a damaged file, and what is wrong with it.
 	Damaged map[quorate.ReplicaSetID]string `json:"damaged,omitempty"`
+	// Disagreeing are the open sets whose replica on the node differs from another one, while no
+	// majority has the same samples.
+	Disagreeing []quorate.ReplicaSetID `json:"disagreeing,omitempty"`
 	// Unserved are samples on the node's disk that no query finds.
 	Unserved *Unserved `json:"unserved,omitempty"`
 	// Held are the sets whose replica on the node neither votes nor counts, and why.

@@ -14,7 +14,7 @@ import (
 // Kind is the type of a log entry's commands.
 type Kind uint8
 
-// The kinds of format version 1. Numbers are never reused. A replica that receives an
+// The kinds of entries. Numbers are never reused. A replica that receives an
 // unknown kind stops (PROTOCOL 22).
 const (
 	KindWrite    Kind = 1 // commands are write batches
@@ -23,6 +23,7 @@ const (
 	KindDelete   Kind = 4
 	KindActivate Kind = 5
 	KindMeta     Kind = 6 // commands are metadata commands
+	KindCompare  Kind = 7 // commands are Comparisons
 )
 
 const (
@@ -161,7 +162,7 @@ func CheckEntry(data []byte) error {
 	if oldest, newest := quorate.OldestFormat.Versions().Entry, quorate.NewestFormat.Versions().Entry; data[2] < oldest || data[2] > newest {
 		return fmt.Errorf("%w: entry version %d (this binary knows %d to %d)", ErrUnknownVersion, data[2], oldest, newest)
 	}
-	if k := Kind(data[3]); k < KindWrite || k > KindMeta {
+	if k := Kind(data[3]); k < KindWrite || k > KindCompare {
 		return fmt.Errorf("%w: %d", ErrUnknownKind, k)
 	}
 	return nil

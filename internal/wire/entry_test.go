@@ -110,7 +110,7 @@ func TestEntryComesBackAsItWent(t *testing.T) {
 		rapid.Map(rapid.IntRange(0, 5000), func(n int) []byte { return bytes.Repeat([]byte("abc"), n) }),
 	)
 	rapid.Check(t, func(t *rapid.T) {
-		kind := Kind(rapid.ByteRange(byte(KindWrite), byte(KindMeta)).Draw(t, "kind"))
+		kind := Kind(rapid.ByteRange(byte(KindWrite), byte(KindCompare)).Draw(t, "kind"))
 		commands := rapid.SliceOfN(command, 0, 4).Draw(t, "commands")
 		before := rapid.SliceOfN(rapid.Byte(), 0, 9).Draw(t, "dst")
 		data := e.Append(bytes.Clone(before), kind, commands...)
@@ -157,7 +157,7 @@ func TestEntryDecodeRefuses(t *testing.T) {
 		"another magic":                      {seal([5]byte{'Q', 'F', 1, 1, 0}, 0), ErrCorrupt},
 		"a newer version":                    {seal([5]byte{'Q', 'E', 200, 1, 0}, 0), ErrUnknownVersion},
 		"kind 0":                             {seal([5]byte{'Q', 'E', 1, 0, 0}, 0), ErrUnknownKind},
-		"a newer kind":                       {seal([5]byte{'Q', 'E', 1, 7, 0}, 0), ErrUnknownKind},
+		"a newer kind":                       {seal([5]byte{'Q', 'E', 1, 200, 0}, 0), ErrUnknownKind},
 		"unknown flags":                      {seal([5]byte{'Q', 'E', 1, 1, 2}, 0), ErrCorrupt},
 		"a command past the end":             {seal([5]byte{'Q', 'E', 1, 1, 0}, 1, 5, 'x'), ErrCorrupt},
 		"more commands than bytes":           {seal([5]byte{'Q', 'E', 1, 1, 0}, 100, 0), ErrCorrupt},

@@ -1,0 +1,308 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+)
+
+// The outcomes of a comparison, as its metric names them.
+const (
+	comparedEqual      = "equal"
+	comparedOutvoted   = "outvoted"
+	comparedDisputed   = "disputed"
+	comparedIncomplete = "incomplete"
+)
+
+// compareTimeout bounds one comparison. Reading a slice should take a hundredth of the
+// interval.
+func (m *Manager) compareTimeout() time.Duration { return 30*time.Second + m.cfg.CompareEvery/10 }
+
+// compareNowAndThen compares the replicas of the open sets that this node leads, one set
+// after the other, until the context ends (PROTOCOL 35).
+func (m *Manager) compareNowAndThen(ctx context.Context) {
+	if m.cfg.CompareEvery <= 0 || m.cfg.Peers == nil {
+		return
+	}
+	tick := time.NewTicker(m.cfg.CompareEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		current := m.cfg.Client.Map()
+		if current.Format() < wire.ComparisonFormat {
+			continue
+		}
+		for set := range current.SetsOn(m.cfg.Node) {
+			if set.State != metasvc.ReplicaSetOpen || set.Sealing() != nil {
+				continue // a seal compares everything
+			}
+			if err := m.compare(ctx, set.ID); err != nil && ctx.Err() == nil {
+				m.metrics.comparisons.WithLabelValues(comparedIncomplete).Inc()
+				m.logger.Info("replicas were not compared this time", "set", set.ID, "err", err)
+			}
+		}
+	}
+}
+
+// compare compares the next slice of a set, if this node leads it, and tells the replicas
+// that need to know the result.
+func (m *Manager) compare(ctx context.Context, set setID) error {
+	r, group, turn := m.nextTurn(set)
+	if r == nil {
+		return nil
+	}
+	if len(group.Configuration().Voters) == 1 {
+		m.settleDispute(r) // nobody is left to disagree
+		return nil
+	}
+	first, err := m.poll(ctx, r, group, func(p *poll) wire.Slice { return p.choose(turn) })
+	if err != nil || !first.slice.Valid() {
+		return err
+	}
+	last := first
+	if first.differs() && !first.repeats {
+		// One wrong bit while a slice is hashed must not cost a replica.
+		if last, err = m.poll(ctx, r, group, func(*poll) wire.Slice { return first.slice }); err != nil {
+			return err
+		}
+	}
+	m.metrics.comparisons.WithLabelValues(last.outcome()).Inc()
+	var errs []error
+	for _, b := range last.ballots {
+		verdict := last.verdictOf(b.member)
+		if verdict == nodeproto.Verdict_VERDICT_UNSPECIFIED || verdict != first.verdictOf(b.member) ||
+			verdict == nodeproto.Verdict_VERDICT_AGREES && b.disputed != last.slice {
+			continue
+		}
+		errs = append(errs, m.tell(ctx, b.member, &nodeproto.VerdictRequest{
+			Set: uint64(set), Replica: uint64(b.member.Replica), Verdict: verdict, Index: b.index, Slice: sliceMessage(last.slice),
+		}))
+	}
+	if err := errors.Join(errs...); err != nil {
+		m.logger.Warn("a replica was not told the result of a comparison", "set", set, "err", err)
+	}
+	return nil
+}
+
+// nextTurn returns this node's replica of a set if it leads, and the number of its next
+// comparison.
+func (m *Manager) nextTurn(set setID) (r *replica, group *raftset.Group, turn uint32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r = m.replicas[set]; r == nil || r.group == nil {
+		return nil, nil, 0
+	}
+	if _, leads := r.group.Leadership(); !leads {
+		return nil, nil, 0
+	}
+	if r.compared.turn == 0 {
+		r.compared.turn = rand.Uint32() // so that changing leaders do not all read the first slices
+	}
+	r.compared.turn++
+	return r, r.group, r.compared.turn
+}
+
+// poll has the voters of a set hash the slice that choose returns, at one log index. If
+// that slice is not valid, nothing is written to the log.
+func (m *Manager) poll(ctx context.Context, r *replica, group *raftset.Group, choose func(*poll) wire.Slice) (*poll, error) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	ctx, cancel := context.WithTimeout(ctx, m.compareTimeout())
+	defer cancel()
+	voters, round := group.Configuration().Voters, rand.Uint64()
+	p := &poll{voters: len(voters)}
+	for _, v := range voters {
+		if v.Replica != r.id && !isCaughtUp(group, v.Replica, time.Now()) {
+			continue
+		}
+		b := &ballot{member: v, steps: make(chan *nodeproto.CompareStep, 2)}
+		p.ballots = append(p.ballots, b)
+		calls.Go(func() {
+			defer close(b.steps)
+			request := &nodeproto.CompareRequest{Set: uint64(r.set), Replica: uint64(v.Replica), Round: round}
+			if err := m.askDigest(ctx, b, request); err != nil && ctx.Err() == nil {
+				m.logger.Debug("a replica gave no digest", "set", r.set, "replica", v.Replica, "err", err)
+			}
+		})
+	}
+	p.collect(ctx, readyTimeout, func(b *ballot, step *nodeproto.CompareStep) {
+		b.slices, b.disputed = step.GetSlices(), sliceOf(step.GetDisputed())
+	})
+	if len(p.ballots) < 2 {
+		return nil, fmt.Errorf("only %d of %d replicas take part", len(p.ballots), len(voters))
+	}
+	if p.slice = choose(p); !p.slice.Valid() {
+		return p, nil
+	}
+	if _, err := group.Propose(ctx, wire.KindCompare, wire.Comparison{Round: round, Slice: p.slice}.Append(nil)); err != nil {
+		return nil, err
+	}
+	p.collect(ctx, m.compareTimeout(), func(b *ballot, step *nodeproto.CompareStep) {
+		b.index, b.digest = step.GetIndex(), string(step.GetDigest())
+	})
+	return p, nil
+}
+
+// askDigest passes the two steps of a replica's answer to its ballot.
+func (m *Manager) askDigest(ctx context.Context, b *ballot, request *nodeproto.CompareRequest) error {
+	if b.member.Node == m.cfg.Node {
+		return m.takePart(ctx, request, func(step *nodeproto.CompareStep) error {
+			b.steps <- step
+			return nil
+		})
+	}
+	encoded, err := proto.Marshal(request)
+	if err != nil {
+		return err
+	}
+	recv, err := m.cfg.Peers.Stream(ctx, b.member.Node, methodCompare, encoded)
+	if err != nil {
+		return err
+	}
+	for range cap(b.steps) {
+		step := new(nodeproto.CompareStep)
+		if encoded, err = recv(); err != nil {
+			return err
+		}
+		if err := nodeproto.Read(encoded, step); err != nil {
+			return err
+		}
+		b.steps <- step
+	}
+	return nil
+}
+
+// tell sends a verdict to a replica.
+func (m *Manager) tell(ctx context.Context, to raftset.Member, verdict *nodeproto.VerdictRequest) error {
+	if to.Node == m.cfg.Node {
+		_, err := m.handleVerdict(ctx, m.cfg.Node, verdict)
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	return m.ask(ctx, to.Node, methodVerdict, verdict, new(emptypb.Empty))
+}
+
+// poll is one comparison of one slice.
+type poll struct {
+	voters  int       // of the set, also those that do not take part
+	ballots []*ballot // of those that have answered so far
+	slice   wire.Slice
+	// repeats means that an earlier comparison has found a difference in the slice.
+	repeats bool
+}
+
+// ballot has the answers of one replica.
+type ballot struct {
+	member raftset.Member
+	steps  chan *nodeproto.CompareStep
+
+	slices   uint32
+	disputed wire.Slice
+	index    uint64
+	digest   string
+}
+
+// collect takes the next step of each ballot, and drops those that have none in time.
+func (p *poll) collect(ctx context.Context, timeout time.Duration, take func(*ballot, *nodeproto.CompareStep)) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	p.ballots = slices.DeleteFunc(p.ballots, func(b *ballot) bool {
+		var step *nodeproto.CompareStep
+		select {
+		case step = <-b.steps:
+		case <-ctx.Done():
+			if len(b.steps) > 0 { // it was another replica that used up the time
+				step = <-b.steps
+			}
+		}
+		if step != nil {
+			take(b, step)
+		}
+		return step == nil
+	})
+}
+
+// choose returns the slice of a turn, as small as the busiest node wants it. It is not
+// valid if no replica has a series. A disputed slice is repeated until a majority
+// decides. If it has outgrown the nodes' share of the processor, it takes only some turns.
+func (p *poll) choose(turn uint32) wire.Slice {
+	var of uint32
+	for _, b := range p.ballots {
+		of = max(of, b.slices)
+	}
+	for _, b := range p.ballots {
+		if b.disputed.Valid() {
+			if p.repeats = true; turn%max(of/b.disputed.Of, 1) != 0 {
+				return wire.Slice{}
+			}
+			return b.disputed
+		}
+	}
+	return wire.Slice{Number: turn % max(of, 1), Of: of}
+}
+
+// differs reports whether any two digests differ.
+func (p *poll) differs() bool {
+	return slices.ContainsFunc(p.ballots, func(b *ballot) bool { return b.digest != p.ballots[0].digest })
+}
+
+// majority returns the digest of more than half of all voters, if there is one.
+func (p *poll) majority() (digest string, ok bool) {
+	count := make(map[string]int)
+	for _, b := range p.ballots {
+		if count[b.digest]++; count[b.digest] > p.voters/2 {
+			return b.digest, true
+		}
+	}
+	return "", false
+}
+
+func (p *poll) verdictOf(member raftset.Member) nodeproto.Verdict {
+	at := slices.IndexFunc(p.ballots, func(b *ballot) bool { return b.member == member })
+	switch agreed, ok := p.majority(); {
+	case at < 0 || !ok && !p.differs():
+		return nodeproto.Verdict_VERDICT_UNSPECIFIED
+	case !ok:
+		return nodeproto.Verdict_VERDICT_DISPUTED
+	case p.ballots[at].digest != agreed:
+		return nodeproto.Verdict_VERDICT_OUTVOTED
+	}
+	return nodeproto.Verdict_VERDICT_AGREES
+}
+
+func (p *poll) outcome() string {
+	switch _, ok := p.majority(); {
+	case p.differs() && ok:
+		return comparedOutvoted
+	case p.differs():
+		return comparedDisputed
+	case len(p.ballots) < p.voters:
+		return comparedIncomplete
+	}
+	return comparedEqual
+}
+
+func sliceMessage(s wire.Slice) *nodeproto.CompareSlice {
+	return &nodeproto.CompareSlice{Number: s.Number, Of: s.Of}
+}
+
+func sliceOf(m *nodeproto.CompareSlice) wire.Slice {
+	return wire.Slice{Number: m.GetNumber(), Of: m.GetOf()}
+}

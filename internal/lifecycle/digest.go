@@ -1,0 +1,201 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/bits"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// The work of a digest is counted in samples.
+const (
+	// compareShare is the part of one processor's time that a node gives to digests.
+	compareShare = 0.01
+	// seriesWork is the work for a series apart from its samples (BenchmarkDigest).
+	seriesWork = 32
+	// assumedNanos is the time for one sample until a replica has measured it.
+	assumedNanos = 100
+	// leastSliceWork is the work below which a set is not divided further. It takes a few
+	// milliseconds, and less cannot be measured well.
+	leastSliceWork = 1 << 16
+)
+
+// errOutvoted is wrapped by the damage of a replica that differs from a majority.
+var errOutvoted = errors.New("its samples differ from those of a majority of its set")
+
+// comparing is what this process knows about the comparisons of a replica.
+type comparing struct {
+	// turn numbers the comparisons that the replica has led.
+	turn uint32
+	// nanos is the time that its last digest took for each sample, or 0.
+	nanos float64
+	// disputed is valid while the replicas disagree on that slice without a majority.
+	disputed wire.Slice
+}
+
+// handleCompare takes part in a comparison that another node leads.
+func (m *Manager) handleCompare(ctx context.Context, _ quorate.NodeID, req []byte, send func([]byte) error) error {
+	request := new(nodeproto.CompareRequest)
+	if err := nodeproto.Read(req, request); err != nil {
+		return err
+	}
+	return m.takePart(ctx, request, func(step *nodeproto.CompareStep) error {
+		encoded, err := proto.Marshal(step)
+		if err != nil {
+			return err
+		}
+		return send(encoded)
+	})
+}
+
+// takePart says that a replica waits for the compare entry of a round. When the replica
+// has applied the entry, takePart sends the digest at that index.
+func (m *Manager) takePart(ctx context.Context, request *nodeproto.CompareRequest, send func(*nodeproto.CompareStep) error) error {
+	ctx, cancel := context.WithTimeout(ctx, m.compareTimeout()) // the leader may hang
+	defer cancel()
+	r, _, shard, err := m.running(setID(request.GetSet()), replicaID(request.GetReplica()))
+	if err != nil {
+		return err
+	}
+	mark := shard.Expect(request.GetRound())
+	defer mark.Close()
+	m.mu.Lock()
+	disputed := r.compared.disputed
+	m.mu.Unlock()
+	if err := send(&nodeproto.CompareStep{Slices: slicesFor(workOf(shard), m.digestLoad()), Disputed: sliceMessage(disputed)}); err != nil {
+		return err
+	}
+	view, slice, err := mark.Await(ctx)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	began := time.Now()
+	digest, err := view.Digest(ctx, slice)
+	took := time.Since(began)
+	m.metrics.compareSeconds.Add(took.Seconds())
+	if err != nil {
+		return err
+	}
+	m.metrics.comparedSamples.Add(float64(digest.Samples))
+	if work := digest.Samples + seriesWork*digest.Series; work >= leastSliceWork/4 {
+		m.mu.Lock()
+		r.compared.nanos = float64(took) / float64(work)
+		m.mu.Unlock()
+	}
+	return send(&nodeproto.CompareStep{Index: view.AppliedIndex(), Digest: digest.Sum[:]})
+}
+
+// running returns a replica that runs on its log.
+func (m *Manager) running(set setID, id replicaID) (*replica, *raftset.Group, *tsdbshard.Shard, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r := m.replicas[set]
+	if r == nil || r.id != id || r.group == nil || hasFailed(r.group) {
+		return nil, nil, nil, errNotHere(set)
+	}
+	return r, r.group, r.shard, nil
+}
+
+func workOf(shard *tsdbshard.Shard) uint64 { return shard.Samples() + seriesWork*shard.Series() }
+
+// digestLoad returns how many times its share of the processor this node would need to
+// hash all its open replicas completely in each interval.
+func (m *Manager) digestLoad() float64 {
+	nanos := make(map[*tsdbshard.Shard]float64)
+	m.mu.Lock()
+	for _, r := range m.replicas {
+		if r.shard != nil {
+			nanos[r.shard] = cmp.Or(r.compared.nanos, assumedNanos)
+		}
+	}
+	m.mu.Unlock()
+	total := 0.0
+	for shard, each := range nanos {
+		total += each * float64(workOf(shard))
+	}
+	return total / (compareShare * float64(max(m.cfg.CompareEvery, time.Second)))
+}
+
+// slicesFor returns into how many slices a replica is divided on a node with a load, or 0
+// if it is empty. The number is a power of two, so that a slice of a set that has grown
+// is a part of an earlier one.
+func slicesFor(work uint64, load float64) uint32 {
+	if work == 0 {
+		return 0
+	}
+	return 1 << bits.Len32(uint32(min(load, float64(work/leastSliceWork), 1<<30)))
+}
+
+// handleVerdict records the result of a comparison.
+func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodeproto.VerdictRequest) (*emptypb.Empty, error) {
+	r, group, _, err := m.running(setID(v.GetSet()), replicaID(v.GetReplica()))
+	if err != nil {
+		return nil, err
+	}
+	slice := sliceOf(v.GetSlice())
+	if !slice.Valid() || replicaOn(group.Configuration().Voters, from) == 0 {
+		return nil, fmt.Errorf("%w: a verdict on set %v needs a valid slice and a voter as its sender, not %v from %v", errMessage, r.set, slice, from)
+	}
+	defer m.notify()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch disputed := &r.compared.disputed; v.GetVerdict() {
+	case nodeproto.Verdict_VERDICT_AGREES:
+		if *disputed == slice {
+			*disputed = wire.Slice{}
+			m.logger.Info("a majority agrees with a replica that was in dispute", "set", r.set, "replica", r.id)
+		}
+	case nodeproto.Verdict_VERDICT_OUTVOTED:
+		if *disputed = (wire.Slice{}); !errors.Is(r.damage, errOutvoted) {
+			r.damage = fmt.Errorf("%w, in %v at log index %d", errOutvoted, slice, v.GetIndex())
+			m.metrics.differing.Inc()
+			m.logger.Error("replica differs from a majority of its set", "set", r.set, "replica", r.id, "slice", slice, "index", v.GetIndex())
+		}
+	case nodeproto.Verdict_VERDICT_DISPUTED:
+		if !disputed.Valid() {
+			*disputed = slice
+			m.logger.Error("replicas differ, and no majority agrees; all are kept", "set", r.set, "replica", r.id, "slice", slice, "index", v.GetIndex())
+		}
+	default:
+		return nil, fmt.Errorf("%w: verdict %v", errMessage, v.GetVerdict())
+	}
+	return new(emptypb.Empty), nil
+}
+
+// settleDispute ends the dispute of a replica.
+func (m *Manager) settleDispute(r *replica) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.compared.disputed = wire.Slice{}
+}
+
+// disagreesLocked reports whether a replica is in a dispute that still matters. A sealed
+// file has a majority.
+func (r *replica) disagreesLocked() bool {
+	return r.compared.disputed.Valid() && r.sealed == nil && !r.dropped
+}
+
+// Disagreeing returns the open sets whose replica on this node differs from another one,
+// while no majority has the same samples.
+func (m *Manager) Disagreeing() (sets []quorate.ReplicaSetID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for set, r := range m.replicas {
+		if r.disagreesLocked() {
+			sets = append(sets, set)
+		}
+	}
+	return sets
+}

@@ -1,0 +1,204 @@
+package tsdbshard
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/block"
+)
+
+// sliceRun is how many consecutive refs belong to the same slice. Neighbours share pages
+// of blocks. Short runs spread the series of one entry over many slices, so that most
+// slices show a skipped entry.
+const sliceRun = 8
+
+// Mark waits for the compare entry of one round (PROTOCOL 35). Apply pins a view only
+// for a Mark, so the compare entries in a replayed log cost nothing.
+type Mark struct {
+	shard   *Shard
+	round   uint64
+	reached chan markedView // has room for the one that Apply sends
+}
+
+type markedView struct {
+	view  *View
+	slice wire.Slice
+}
+
+// Expect returns a Mark for an entry that is not applied yet. The caller closes it.
+func (s *Shard) Expect(round uint64) *Mark {
+	m := &Mark{shard: s, round: round, reached: make(chan markedView, 1)}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.marks = append(s.marks, m)
+	if s.st == nil {
+		s.endMarksLocked()
+	}
+	return m
+}
+
+// Await returns a view at the index of the round's entry, and the slice that the entry
+// names. The caller closes the view. The error wraps ErrNotOpen if the shard was closed
+// or restored before that entry.
+func (m *Mark) Await(ctx context.Context) (*View, wire.Slice, error) {
+	select {
+	case at := <-m.reached:
+		if at.view == nil {
+			return nil, wire.Slice{}, fmt.Errorf("await the compare entry of set %v: %w", m.shard.cfg.Set, ErrNotOpen)
+		}
+		return at.view, at.slice, nil
+	case <-ctx.Done():
+		return nil, wire.Slice{}, fmt.Errorf("await the compare entry of set %v: %w", m.shard.cfg.Set, ctx.Err())
+	}
+}
+
+// Close stops waiting, and closes the view unless Await has returned it.
+func (m *Mark) Close() {
+	s := m.shard
+	s.mu.Lock()
+	s.marks = slices.DeleteFunc(s.marks, func(o *Mark) bool { return o == m })
+	s.mu.Unlock()
+	select {
+	case at := <-m.reached:
+		if at.view != nil {
+			at.view.Close()
+		}
+	default:
+	}
+}
+
+// endMarksLocked ends the waiting of all marks, because their state is closed or replaced.
+func (s *Shard) endMarksLocked() {
+	for _, m := range s.marks {
+		close(m.reached)
+	}
+	s.marks = nil
+}
+
+// applyComparisons applies a compare entry. Its commands have no results.
+func (s *Shard) applyComparisons(index uint64, commands [][]byte) ([]any, error) {
+	wanted := make(map[uint64]wire.Slice, len(commands))
+	for k, command := range commands {
+		c, err := wire.DecodeComparison(command)
+		if err != nil {
+			return nil, fmt.Errorf("command %d: %w", k, err)
+		}
+		wanted[c.Round] = c.Slice
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.st.advance(index)
+	s.marks = slices.DeleteFunc(s.marks, func(m *Mark) bool {
+		slice, reached := wanted[m.round]
+		if reached {
+			m.reached <- markedView{s.viewLocked(), slice}
+		}
+		return reached
+	})
+	return make([]any, len(commands)), nil
+}
+
+// Digest is the logical checksum of a slice of an open set. Replicas that have applied
+// the same log have the same digest, whenever they flushed or restarted.
+type Digest struct {
+	Sum [sha256.Size]byte
+	// Series and Samples count what was read.
+	Series, Samples uint64
+}
+
+// Digest reads a slice of the view as queries would, from blocks and memory.
+// docs/format/checksum.md specifies what it hashes.
+func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
+	d := digester{view: v, hash: newLogicalHash(), g: gatherAll()}
+	d.g.brief = true
+	v.shard.mu.RLock()
+	d.tenants = v.st.table.tenants // append-only
+	v.shard.mu.RUnlock()
+
+	d.hash.buf = binary.AppendUvarint(d.hash.buf, v.applied)
+	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.next))
+	d.hash.buf = AppendBoundsCommand(d.hash.buf, v.bounds)
+	for first := uint64(slice.Number) * sliceRun; first < uint64(v.next); first += uint64(slice.Of) * sliceRun {
+		if err := ctx.Err(); err != nil {
+			return Digest{}, err
+		}
+		if err := d.run(uint32(first), min(uint32(first)+sliceRun, v.next)); err != nil {
+			return Digest{}, fmt.Errorf("digest %v of set %v: %w", slice, v.shard.cfg.Set, err)
+		}
+	}
+	series := d.hash.records
+	for _, id := range v.tenantIDs() {
+		if uint64(id)%uint64(slice.Of) != uint64(slice.Number) {
+			continue
+		}
+		if err := d.metadata(id); err != nil {
+			return Digest{}, err
+		}
+	}
+	return Digest{Sum: d.hash.sum(), Series: series, Samples: d.hash.samples}, nil
+}
+
+// digester hashes series of a view in the order of their refs.
+type digester struct {
+	view    *View
+	tenants []*tenant
+	hash    *logicalHash
+	g       *gatherer
+	// Scratch space.
+	refs   []uint32
+	images []image
+	parts  []part
+	out    logicalSeries
+}
+
+// run hashes the series with refs in [first, end).
+func (d *digester) run(first, end uint32) error {
+	d.refs = d.refs[:0]
+	for ref := first; ref < end; ref++ {
+		d.refs = append(d.refs, ref)
+	}
+	d.images = d.view.liveImages(d.images[:0], d.refs)
+	for i, ref := range d.refs {
+		if err := d.series(ref, &d.images[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *digester) series(ref uint32, live *image) (err error) {
+	v, out := d.view, &d.out
+	out.tenant, out.labels = d.tenants[v.tenantOf(ref)].id, v.appendCanonical(out.labels[:0], ref)
+	if d.parts, err = v.appendParts(d.g, d.parts[:0], ref, live); err != nil {
+		return err
+	}
+	if out.samples, err = d.g.merge(out.samples, d.parts); err != nil {
+		return err
+	}
+	exemplars, err := v.exemplars(ref)
+	if err != nil {
+		return err
+	}
+	out.exemplars = out.exemplars[:0]
+	for _, e := range exemplars {
+		out.exemplars = append(out.exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
+	}
+	defer d.hash.flush() // a series without samples does not
+	return d.hash.series(out)
+}
+
+func (d *digester) metadata(id quorate.TenantID) error {
+	all := d.view.tenant(id).info.metadata
+	for _, family := range slices.Sorted(maps.Keys(all)) {
+		if err := d.hash.metadata(id, all[family]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
