@@ -167,7 +167,8 @@ func newTrial(t *testing.T, binary string, seed uint64) *trial {
 		r.must(os.WriteFile(filepath.Join(s.dir, hoursOffFile), []byte{0}, 0o600))
 	}
 	r.start(r.nodes...)
-	r.cluster.awaitWhole(t)
+	r.awaitWhole(t)
+	r.awaitFormat(t, r.nodes[0].format(t).Newest)
 
 	// Each writer stays with its node, so that a node under a fault has clients too. Together
 	// they send 900 samples and 10 new series a second. A series lives for 18 s.
