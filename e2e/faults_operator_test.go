@@ -19,6 +19,13 @@ import (
 // snapshot from its disk. The promise is for 3 s.
 const overtaken = 4 * time.Second
 
+// What the original does while its copy starts.
+const (
+	originalUp     = "up"
+	originalPaused = "paused" // since the snapshot, so that the copy lacks nothing
+	originalDown   = "down"   // after it has overtaken the copy
+)
+
 // operatorFaults lists what operators do to a cluster.
 func operatorFaults() []fault {
 	faults := []fault{
@@ -35,10 +42,10 @@ func operatorFaults() []fault {
 	}
 	for _, count := range []int{1, 3} {
 		for _, join := range []string{"old", "own"} {
-			for _, original := range []string{"up", "down"} {
+			for _, original := range []string{originalUp, originalPaused, originalDown} {
 				faults = append(faults, fault{
 					"copy started beside", fmt.Sprintf("%d of 3, %s join addresses, original %s", count, join, original),
-					func(r *trial) { r.startCopies(count, join == "own", original == "down") },
+					func(r *trial) { r.startCopies(count, join == "own", original) },
 				})
 			}
 		}
@@ -54,7 +61,13 @@ type snapshot struct {
 }
 
 // snapshot copies the data of nodes, all as of the same moment.
-func (r *trial) snapshot(nodes ...*server) (taken []snapshot) {
+func (r *trial) snapshot(nodes ...*server) []snapshot {
+	taken := r.pauseAndCopy(nodes...)
+	r.resume(nodes...)
+	return taken
+}
+
+func (r *trial) pauseAndCopy(nodes ...*server) (taken []snapshot) {
 	at := time.Now()
 	r.pause(nodes...)
 	for _, s := range nodes {
@@ -63,7 +76,6 @@ func (r *trial) snapshot(nodes ...*server) (taken []snapshot) {
 		mustRun(r.t, "", "cp", "-a", r.dataDir(s), dir)
 		taken = append(taken, snapshot{s, dir, at})
 	}
-	r.resume(nodes...)
 	return taken
 }
 
@@ -111,12 +123,12 @@ func (r *trial) move(count int) {
 }
 
 // startCopies starts copies of some nodes on other hosts. Each must end, say that it is a
-// copy, and acknowledge nothing. One original may be down, after it has overtaken its copy.
-func (r *trial) startCopies(count int, ownJoin, originalDown bool) {
+// copy, and acknowledge nothing.
+func (r *trial) startCopies(count int, ownJoin bool, original string) {
 	originals := shuffled(r.random, r.nodes)[:count]
 	beside := newClusterOn(r.t, r.hosts, originals[0].binary, faultSettings, 4, 5, 6)
 	var copies []*server
-	for _, taken := range r.snapshot(originals...) {
+	for _, taken := range r.pauseAndCopy(originals...) {
 		s := beside.nodes[r.host(taken.of)-1]
 		r.must(os.Rename(taken.dir, filepath.Join(s.dir, "data")))
 		r.keepLogs(s, "beside-"+s.name())
@@ -125,29 +137,37 @@ func (r *trial) startCopies(count int, ownJoin, originalDown bool) {
 		}
 		copies = append(copies, s)
 	}
-	if originalDown {
+	if original != originalPaused {
+		r.resume(originals...)
+	}
+	if original == originalDown {
 		let(r.t, overtaken)
 		r.kill(originals[0])
 	}
 	r.note("the copies:")
 	r.start(copies...)
 	body := write1(r.t, sample1(time.Now(), "__name__", "sent_to_a_copy"))
-	r.await("the copies to end", func() (err error) {
+	ended := func() (err error) {
 		for _, s := range copies {
-			status, _ := s.within(r.t, time.Second, http.MethodPost, "/api/v1/write", body)
+			status, _ := s.within(r.t, 2*time.Second, http.MethodPost, "/api/v1/write", body)
 			r.expect(status/100 != 2, "the copy of %s has acknowledged a write", s.name())
 			if !s.hasExited() {
 				err = fmt.Errorf("the copy of %s runs", s.name())
 			}
 		}
 		return err
-	})
+	}
+	if original == originalPaused {
+		_ = r.poll(6*time.Second, ended) // a copy may wait for a process that does not answer
+		r.resume(originals...)
+	}
+	r.await("the copies to end", ended)
 	for _, s := range copies {
 		words := s.lastWords(r.t)
 		r.expect(s.exitCode(r.t) != 0 && strings.Contains(words, "copy"), "the copy of %s has ended with %v: %s", s.name(), s.cmd.ProcessState, words)
 		r.must(os.RemoveAll(filepath.Join(s.dir, "data")))
 	}
-	if originalDown {
+	if original == originalDown {
 		r.start(originals[0])
 	}
 }
