@@ -75,6 +75,7 @@ func (m member) succeeds(t *testing.T, command string) string {
 }
 
 func TestOnlyOneOfThreeNodesMayStop(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	nodes := startMembers(t, settings...)
 	for _, s := range settings {
@@ -123,6 +124,7 @@ func TestOnlyOneOfThreeNodesMayStop(t *testing.T) {
 }
 
 func TestASingleNodeIsToldThatWaitingDoesNotHelp(t *testing.T) {
+	t.Parallel()
 	single := startMembers(t, testserver.Settings(t.TempDir()))[0]
 	single.answers(t, "nodes ok-to-stop --wait", exitUnreplicated, "it has the only replica")
 	single.answers(t, "nodes ok-to-stop --wait nobody", exitFailed, `no node "nobody"`)
@@ -131,7 +133,11 @@ func TestASingleNodeIsToldThatWaitingDoesNotHelp(t *testing.T) {
 
 // The node that is asked has no replica of any set, and none of the metadata.
 func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
+	for i := range settings {
+		settings[i].Buckets.Shards = 1
+	}
 	startMembers(t, settings...)
 	added := func(name, roles string) member {
 		s := testserver.Settings(t.TempDir())
