@@ -96,8 +96,9 @@ func (s *Survey) Add(e quorate.LogEntry) error {
 // (PROTOCOL 36). It only reads that replica's files.
 //
 // Refs follow from the order of definitions. After a definition may have been lost, the
-// refs of later ones are unknown. Rows with such refs are left out, because they might
-// land in other series. Rows with labels, and with earlier refs, are kept.
+// refs of later ones are unknown, and their rows might land in other series. From then on,
+// rows with refs are kept only if their batch's check value proves them or, in a batch
+// without one, if the refs are from before. Rows with labels are always kept.
 type Rescue struct {
 	shard *Shard
 	refs  refMap
@@ -158,10 +159,40 @@ func (r *Rescue) Apply(e quorate.LogEntry, gap bool) error {
 		if err := r.batch.Decode(command); err != nil {
 			return err
 		}
-		commands[k] = r.refs.translate(&r.batch, st.bounds.Version).Append(nil)
+		known := r.refs
+		if r.batch.Checked {
+			if known.end = 0; r.proves(&r.batch) {
+				known.end = math.MaxUint32
+			}
+		}
+		commands[k] = known.translate(&r.batch, st.bounds.Version).Append(nil)
 	}
 	_, err = r.shard.applyWrites(e.Index, commands)
 	return err
+}
+
+// proves reports whether a batch's check value shows that all its refs are translated to the
+// series that the writer meant. If not, none of them is trusted: the log also has batches
+// that Apply refused for their wrong refs.
+func (r *Rescue) proves(b *wire.Batch) bool {
+	all := refMap{end: math.MaxUint32, lost: r.refs.lost}
+	series := r.shard.st.table.catalog()
+	var check wire.RefCheck
+	var canonical []byte
+	for _, rows := range [...][]wire.RowSeries{b.Series, b.HistogramSeries, b.ExemplarSeries} {
+		for _, row := range rows {
+			if _, defined := row.Definition(); defined {
+				continue
+			}
+			ref, kept := all.of(uint32(row.Ref()))
+			if !kept || ref >= series.next {
+				return false
+			}
+			canonical = series.appendCanonical(canonical[:0], ref)
+			check += wire.RefCheckOf(row.Ref(), wire.ShardHash(b.Tenant, canonical))
+		}
+	}
+	return check == b.Check
 }
 
 // guessVersion takes the bounds version from the first batch. If another batch differs,

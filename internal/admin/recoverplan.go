@@ -80,10 +80,12 @@ func (w *wreck) hit(set *metasvc.ReplicaSet) bool {
 	return slices.ContainsFunc(set.Holders(), func(m metasvc.Member) bool { return w.lost[m.Node] })
 }
 
-// server returns a member that leads the set or serves its sealed file.
+// server returns a member that leads the set or serves its sealed file. A leader does not
+// count if the lost nodes leave it no majority, because it may not have noticed yet.
 func (w *wreck) server(set *metasvc.ReplicaSet) (metasvc.Member, bool) {
-	for _, m := range set.Members {
-		if s := w.status[m]; s.Serving == "file" || s.Leader && set.State != metasvc.ReplicaSetSealed {
+	left := slices.DeleteFunc(slices.Clone(set.Members), func(m metasvc.Member) bool { return w.lost[m.Node] })
+	for _, m := range left {
+		if s := w.status[m]; s.Serving == "file" || s.Leader && len(left) > len(set.Members)/2 && set.State != metasvc.ReplicaSetSealed {
 			return m, true
 		}
 	}

@@ -16,6 +16,8 @@ type copies struct {
 	silent []quorate.NodeID
 	// damaged still run, but a file of theirs cannot be read. broken do not run.
 	damaged, broken []quorate.NodeID
+	// removed counts those on nodes that are lost for ever.
+	removed int
 }
 
 // running returns how many replicas can vote.
@@ -49,6 +51,8 @@ func (f *finder) copiesOf(set *metasvc.ReplicaSet) (c copies) {
 		_, broken := f.broken[replicaOn{set.ID, m.Node}]
 		_, damaged := f.Damaged[m.Node][set.ID]
 		switch {
+		case f.isRemoved(m.Node):
+			c.removed++
 		case silent:
 			c.silent = append(c.silent, m.Node)
 		case broken:
@@ -123,7 +127,7 @@ func (f *finder) damage(d damage) {
 		p := Problem{
 			ID: damageWaits, Level: Attention, What: have(d.waiting) + " a damaged copy, and too few others that answer", Sets: d.waiting, Nodes: silent,
 			Effect: "Queries that read the damaged copy may fail.", Self: "It is replaced when enough whole copies are back.",
-			Todo: "Start " + and(silent) + ".", Command: describe(d.waiting),
+			Todo: "Start " + and(silent) + "." + ifLost, Command: recoverCommand(silent, d.waiting),
 		}
 		if d.unread {
 			p.Level, p.Effect = Broken, "Queries that read the damaged samples fail."
@@ -134,7 +138,7 @@ func (f *finder) damage(d damage) {
 		f.beyondRepair(d.stuck, Problem{
 			ID: "damage/stuck", Level: Attention, What: have(d.stuck) + " too few whole copies to replace the others",
 			Effect: "Queries that read a damaged copy may fail.",
-			Todo:   "Keep all files. Remove the cause that the node names, and restart it.",
+			Todo:   "Keep all files. Remove the cause that the node names, and restart it. If that fails, quorate ctl recover --set prints a plan (docs/recovery.md).",
 		})
 	}
 	if len(d.lost) > 0 {
@@ -142,7 +146,8 @@ func (f *finder) damage(d damage) {
 			ID: "damage/lost", Level: Broken, What: have(d.lost) + " no whole copy",
 			Effect: "Queries that read the damaged samples fail.",
 			Todo: "Keep all files, and remove the cause that the node names. The file of a sealed set never changes: stop the node, " +
-				"put the file back from a backup, and check it with quorate verify.",
+				"put the file back from a backup, and check it with quorate verify. For an open set, or without a backup, " +
+				recoverCommand(nil, d.lost) + " prints a plan that keeps what can be read (docs/recovery.md).",
 		})
 	}
 }

@@ -54,8 +54,9 @@ func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 		Todo:   "Look at the network between their nodes, and whether their replicas are broken.", Command: describe(sets),
 	}
 	if len(p.Nodes) > 0 {
-		p.Todo = "Start " + and(p.Nodes) + "."
+		p.Todo, p.Command = "Start "+and(p.Nodes)+"."+ifLost, recoverCommand(p.Nodes, sets)
 	} else {
+		p.Todo += " If too many are broken or lost, " + recoverCommand(nil, sets) + " prints a plan (docs/recovery.md)."
 		p.Since = f.Leaderless[sets[0]]
 	}
 	f.add(p)
@@ -82,6 +83,8 @@ func (f *finder) withoutMetadata() {
 		ID: WithoutMetadata, Level: Broken, What: "The metadata have no leader that answers", Since: since, Nodes: members,
 		Effect: "New tenants, new buckets and all changes have to wait. A set that loses its leader takes no writes.",
 		Self:   "A new leader is elected within seconds if a majority of " + and(members) + " runs.",
-		Todo:   "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network.",
+		Todo: "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. " +
+			"If a majority is lost for ever, stop a survivor, run quorate ctl meta restore --data.dir=DIR --cluster=" + f.Map.Cluster.ID.String() +
+			" --yes, start it, and run quorate ctl recover --lost=NODES (docs/recovery.md).",
 	})
 }

@@ -60,6 +60,9 @@ func (f *finder) silence(n *metasvc.Node) bool {
 	return true
 }
 
+// nothingLost begins the effect of a silent node, until weighSilence has checked it.
+const nothingLost = "Nothing is lost. "
+
 func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 	f.silent[n.ID] = heard
 	replicas, alone := 0, 0
@@ -71,7 +74,7 @@ func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 	}
 	p := Problem{
 		ID: silentPrefix + n.ID.String(), Level: Attention, What: n.ID.Name + " does not answer", Since: heard, Nodes: []string{n.ID.Name},
-		Effect:  "Nothing is lost. " + setsHave(replicas) + " a replica less.",
+		Effect:  nothingLost + setsHave(replicas) + " a replica less.",
 		Todo:    "Look at the machine and its network (" + n.Address + "). If it comes back, nothing else is to be done.",
 		Command: "quorate ctl nodes describe " + n.ID.Name,
 	}

@@ -24,7 +24,7 @@ func (f *finder) sets() {
 			disputed = append(disputed, set.ID)
 		case set.Writable() && f.lacksLeader(set, c):
 			stuck = append(stuck, set.ID)
-		case set.State == metasvc.ReplicaSetSealed && len(c.silent) == len(set.Members):
+		case set.State == metasvc.ReplicaSetSealed && len(c.silent) > 0 && len(c.silent)+c.removed == len(set.Members):
 			gone = append(gone, set.ID)
 		}
 		damaged.note(set, c)
@@ -32,6 +32,7 @@ func (f *finder) sets() {
 			f.short++
 		}
 	}
+	f.weighSilence()
 	f.damage(damaged)
 	if len(stuck) > 0 {
 		f.leaderless(stuck)
@@ -40,7 +41,7 @@ func (f *finder) sets() {
 		f.add(Problem{
 			ID: unreadable, Level: Broken, What: have(gone) + " no copy that answers", Sets: gone, Nodes: f.silentOf(gone), Since: f.silentSince(gone),
 			Effect: "Queries over their time fail, or leave them out with a warning if partial=allow is set.",
-			Todo:   "Start " + and(f.silentOf(gone)) + ".", Command: describe(gone),
+			Todo:   "Start " + and(f.silentOf(gone)) + "." + ifLost, Command: recoverCommand(f.silentOf(gone), gone),
 		})
 	}
 	if len(disputed) > 0 {

@@ -171,7 +171,7 @@ func TestDamageIsAsBadAsTheCopiesThatAreLeft(t *testing.T) {
 	}
 	s.stop("n3")
 	s.pass(time.Minute)
-	if p := s.says("broken: Set 1 has a damaged copy, and too few others that answer", "attention: n3 does not answer")[0]; p.Todo != "Start n3." {
+	if p := s.says("broken: Set 1 has a damaged copy, and too few others that answer", "attention: n3 does not answer")[0]; !strings.HasPrefix(p.Todo, "Start n3.") || !strings.HasPrefix(p.Command, "quorate ctl recover --lost=n") {
 		t.Errorf("while a node is away: %+v", p)
 	}
 }
@@ -199,7 +199,10 @@ func TestTwoNodesGoAndOneComesBack(t *testing.T) {
 	s.Leader, s.Beats, s.LostSince = quorate.NodeID{}, nil, lost
 	s.pass(time.Minute)
 	found := s.says("broken: Set 2 has no leader", blind, "attention: n2 does not answer", "attention: n3 does not answer")
-	if found[0].Todo != "Start n2 and n3." {
+	if !strings.Contains(found[1].Todo, "ctl meta restore") || !strings.Contains(found[2].Effect, "may be lost") {
+		t.Errorf("without a majority: %+v", found[1:3])
+	}
+	if !strings.HasPrefix(found[0].Todo, "Start n2 and n3.") || found[0].Command != "quorate ctl recover --lost=n2,n3" {
 		t.Errorf("with one node: %+v", found[0])
 	}
 

@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/lifecycle"
+	"github.com/quorate/quorate/metasvc"
+)
+
+func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
+	whole := func(term, index uint64) *lifecycle.Remains {
+		return &lifecycle.Remains{Log: true, Term: term, Index: index, Newest: new(int64)}
+	}
+	broken := func(r *lifecycle.Remains, damage, doubt string) *lifecycle.Remains {
+		r.Broken, r.Damage, r.Doubt = "quarantined", damage, doubt
+		return r
+	}
+	for name, c := range map[string]struct {
+		replicas         []*lifecycle.Remains // nil on a lost node
+		majority, hasAll bool
+		source           quorate.ReplicaID
+	}{
+		"one of three lost":     {[]*lifecycle.Remains{nil, whole(2, 9), whole(2, 8)}, true, true, 2},
+		"two of three lost":     {[]*lifecycle.Remains{nil, nil, whole(2, 9)}, false, false, 3},
+		"one of two lost":       {[]*lifecycle.Remains{whole(2, 9), nil}, false, true, 1},
+		"term before index":     {[]*lifecycle.Remains{nil, nil, nil, whole(2, 9), whole(3, 5)}, false, false, 5},
+		"one lost, one no vote": {[]*lifecycle.Remains{nil, broken(whole(2, 9), "", ""), whole(2, 8)}, false, true, 2},
+		"one lost, one damaged": {[]*lifecycle.Remains{nil, broken(whole(2, 9), "a block", ""), whole(2, 8)}, false, false, 3},
+		"alone, end in doubt":   {[]*lifecycle.Remains{broken(whole(2, 9), "", "no mark")}, false, false, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := &wreck{lost: make(map[quorate.NodeID]bool), remains: make(map[metasvc.Member]lifecycle.Remains)}
+			set := new(metasvc.ReplicaSet)
+			var voters []quorate.ReplicaID
+			for i := range c.replicas {
+				voters = append(voters, quorate.ReplicaID(i+1))
+			}
+			for i, r := range c.replicas {
+				m := metasvc.Member{Node: quorate.NodeID{Name: voters[i].String()}, Replica: voters[i]}
+				set.Members = append(set.Members, m)
+				if w.lost[m.Node] = r == nil; r != nil {
+					r.Voters = voters
+					w.remains[m] = *r
+				}
+			}
+			source := w.best(w.sources(set))
+			require.Equal(t, c.majority, w.hasMajority(set))
+			require.Equal(t, c.source, source.Replica)
+			require.Equal(t, c.hasAll, w.hasAll(set, source))
+		})
+	}
+}

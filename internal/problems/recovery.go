@@ -1,0 +1,69 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// ifLost follows the advice to start nodes. Its command is that of recoverCommand.
+const ifLost = " If their disks are lost for ever, the command prints a plan that says what a recovery may lose (docs/recovery.md)."
+
+// recoverCommand prints the plan for the loss of some nodes or, without any, for some sets.
+func recoverCommand(nodes []string, sets []quorate.ReplicaSetID) string {
+	if len(nodes) > 0 {
+		return "quorate ctl recover --lost=" + strings.Join(nodes, ",")
+	}
+	const most = 20
+	numbers := make([]string, min(len(sets), most))
+	for i := range numbers {
+		numbers[i] = fmt.Sprint(uint64(sets[i]))
+	}
+	return "quorate ctl recover --set=" + strings.Join(numbers, ",")
+}
+
+// isRemoved reports whether a node was removed. A lost node is removed before its replicas
+// are replaced.
+func (f *finder) isRemoved(node quorate.NodeID) bool {
+	n := f.Map.Node(node)
+	return n != nil && n.State == metasvc.NodeRemoved
+}
+
+// atRisk returns how many sets of a node may have acknowledged writes that no whole replica on
+// a node that answers has. An open set is safe if every majority includes such a replica.
+func (f *finder) atRisk(node quorate.NodeID) (sets int) {
+	for set := range f.Map.SetsOn(node) {
+		needed := len(set.Members) - len(set.Members)/2
+		switch set.State {
+		case metasvc.ReplicaSetSealed:
+			needed = 1
+		case metasvc.ReplicaSetForming, metasvc.ReplicaSetDropping:
+			needed = 0
+		default:
+		}
+		if len(f.copiesOf(set).whole) < needed {
+			sets++
+		}
+	}
+	return sets
+}
+
+// weighSilence corrects what the problems of silent nodes say about losses. That depends on
+// the other nodes, so it runs when all silent ones are known.
+func (f *finder) weighSilence() {
+	for node := range f.silent {
+		at := slices.IndexFunc(f.list, func(p Problem) bool { return p.ID == silentPrefix+node.String() })
+		if at < 0 || !strings.HasPrefix(f.list[at].Effect, nothingLost) {
+			continue
+		}
+		switch sets := f.atRisk(node); {
+		case sets > 0:
+			f.list[at].Effect = setsHave(sets) + " too few other whole replicas that answer. Acknowledged samples may be lost if its disk is."
+		case f.Beats == nil: // without heartbeats, broken replicas are unknown
+			f.list[at].Effect = strings.TrimPrefix(f.list[at].Effect, nothingLost)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+func TestProtocol36OnlySetsWithoutSamplesNeedNoOperator(t *testing.T) {
+	w := newWard(t, "a", "b", "c")
+	older := w.bucket(metatest.Hours(0, 24), "n1 n2 n3")[0]
+	w.Must(t, clusterstate.ActivateFormat{Format: clusterstate.RecoveryFormat, Term: 1})
+	sets := w.bucket(metatest.Hours(24, 48), "n1 n2 n3", "n1 n2 n3", "n1 n2 n3")
+	unwritten, written, rolledBack := sets[0], sets[1], sets[2]
+	w.Must(t, clusterstate.MarkWritten{Set: written})
+	w.sick["n1"] = []SetBeat{{Set: rolledBack, LastWrite: 7}}
+	w.silent["n2"], w.silent["n3"] = true, true
+	_, err := w.run(planRepair)
+	require.NoError(t, err)
+	require.Equal(t, "n1", w.on(unwritten))
+	for _, id := range []quorate.ReplicaSetID{older, written, rolledBack} {
+		require.Equal(t, "n1 n2 n3", w.on(id), "set %d", id)
+	}
+}
+
+func TestANewNodeWithTheNameOfASilentOneTakesItsPlace(t *testing.T) {
+	w := newWard(t, "a", "b", "c")
+	id := w.bucket(metatest.Hours(0, 24), "n1 n2 n3")[0]
+	old, next := metatest.NodeSpec("n3", "c"), metatest.NodeSpec("n3", "c")
+	next.ID = metatest.Node("n3", 2)
+	w.Must(t, clusterstate.AdmitNode{Node: next})
+	w.settle(planRepair)
+	_, member := w.state().Sets[id].MemberOn(old.ID)
+	require.True(t, member, "both nodes send heartbeats")
+
+	w.settle(func(cfg Config, v view) ([]Action, error) {
+		v.leadingSince = w.now.Add(-2 * succeededAfter)
+		v.beats = append(v.beats[:2:2], v.beats[3])
+		return planRepair(cfg, v.index())
+	})
+	_, member = w.state().Sets[id].MemberOn(next.ID)
+	require.True(t, member)
+	require.Equal(t, clusterstate.NodeRemoved, w.state().Nodes[old.ID].State)
+}
