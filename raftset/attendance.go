@@ -1,6 +1,8 @@
 package raftset
 
 import (
+	"slices"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate"
@@ -25,6 +27,7 @@ const (
 // compareLogs compares two logs by their ends, and by their entries at the lower
 // of the two last indexes.
 func compareLogs(a, b position, inA, inB entryDigest) likeness {
+	common := min(len(inA.hashes), len(inB.hashes))
 	switch {
 	case a.index <= b.index && a.term > b.term, b.index <= a.index && b.term > a.term:
 		return conflicting // terms never fall along a log
@@ -32,7 +35,7 @@ func compareLogs(a, b position, inA, inB entryDigest) likeness {
 		return unknownLikeness
 	case inA.term != inB.term:
 		return conflicting
-	case inA.checksum != nil && inB.checksum != nil && *inA.checksum != *inB.checksum:
+	case !slices.Equal(inA.hashes[:common], inB.hashes[:common]):
 		return colliding
 	}
 	return alike
@@ -46,6 +49,7 @@ type attendance struct {
 
 	term          uint64
 	leads, held   bool
+	led           bool // by itself or a third member
 	last          position
 	seen          position // of the asker
 	configuration generation
@@ -137,7 +141,14 @@ func (r *roll) contradicted() bool {
 // agreed tells whether no quorum can contradict this replica any more.
 func (r *roll) agreed() bool {
 	agrees := func(a attendance) bool {
-		return a.mute || a.likeness == alike && !a.lacks || !a.setAside && !a.behind && a.likeness != colliding && !r.doubted
+		switch {
+		case a.setAside, a.likeness == colliding:
+			return false
+		case a.behind:
+			// If it has a leader, that one may be writing other entries right now.
+			return a.likeness == alike && !a.led
+		}
+		return a.mute || a.likeness == alike || !r.doubted
 	}
 	return r.count(agrees)+1 >= r.quorum() || r.count(func(a attendance) bool { return a.leads && agrees(a) }) > 0
 }

@@ -47,7 +47,7 @@ func (g *Group) checkCommitted(leader Member, theirs position) error {
 		return nil
 	}
 	// Of an entry that is deleted, it is known that its term is at most the manifest's.
-	own := g.digestAt(theirs.index).term
+	own := g.termAt(theirs.index)
 	if m := g.manifests.current(); own == theirs.term || own == 0 && (theirs.term <= m.term || theirs.index > m.index) {
 		return nil
 	}

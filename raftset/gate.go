@@ -271,6 +271,7 @@ func (t *gate) note(r *roll, m Member, a attendance) {
 		}
 		return // the hold has begun a new roll
 	}
+	g.logger.Debug("roll call answered", "by", m.Node.Name, "term", a.term, "leads", a.leads, "last", a.last, "behind", a.behind, "likeness", a.likeness)
 	t.mu.Lock()
 	r.add(m.Replica, a)
 	if t.firstSign.IsZero() {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testwait"
 )
 
@@ -341,4 +342,19 @@ func TestADoubtedReplicaThatHasRunIsNotFormedAgain(t *testing.T) {
 			t.Errorf("it opens with %v", err)
 		}
 	})
+}
+
+// The two have a leader that has written nothing yet which the third lacks. The third
+// must not depose it with its later term, whichever of them answers first.
+func TestAFollowerThatIsBehindDoesNotSpeakForItsLeader(t *testing.T) {
+	servers := []server{{Member: member(1)}, {Member: member(2)}, {Member: member(3)}}
+	r := &roll{self: 1, configuration: generation{servers: servers}, answers: make(map[quorate.ReplicaID]attendance)}
+	r.add(2, attendance{term: 3, led: true, behind: true, likeness: alike})
+	if r.agreed() || r.contradicted() {
+		t.Errorf("after the follower's answer: agreed %v, contradicted %v", r.agreed(), r.contradicted())
+	}
+	r.add(3, attendance{term: 3, leads: true, led: true, behind: true, lacks: true, likeness: alike})
+	if r.agreed() || !r.contradicted() {
+		t.Errorf("after the leader's answer: agreed %v, contradicted %v", r.agreed(), r.contradicted())
+	}
 }

@@ -52,24 +52,39 @@ func (s *sightings) of(member quorate.ReplicaID) position {
 	return s.members[member]
 }
 
-// entryDigest tells entries of one index apart. Its term is 0 if the entry is
-// deleted. Only the term is known of the entry at which a manifest ends.
+// digestEntries is how many entries a digest covers. One is too few, because leaders of
+// two histories write the same fences, and often the same metadata.
+const digestEntries = 16
+
+// entryDigest tells logs apart at one index. Its term is 0 if the entry there is deleted.
 type entryDigest struct {
-	term     uint64
-	checksum *uint64
+	term uint64
+	// hashes are those of the entry and of the ones before it in its term, as far as
+	// the log has them.
+	hashes []uint64
 }
 
-// digestAt returns the digest of the entry at an index.
+// digestAt returns the digest of the log at an index.
 func (g *Group) digestAt(index uint64) entryDigest {
+	d := entryDigest{term: g.termAt(index)}
 	var l raft.Log
-	if g.log.Log.GetLog(index, &l) == nil {
+	for ; len(d.hashes) < digestEntries && g.log.Log.GetLog(index, &l) == nil && l.Term == d.term; index-- {
 		// Not CRC32C: commands end with their own, so it would be the same for all.
-		return entryDigest{term: l.Term, checksum: new(xxhash.Sum64(l.Data))}
+		d.hashes = append(d.hashes, xxhash.Sum64(l.Data))
 	}
+	return d
+}
+
+// termAt returns the term of the entry at an index, or 0 if it is deleted.
+func (g *Group) termAt(index uint64) uint64 {
 	if m := g.manifests.current(); m.index == index {
-		return entryDigest{term: m.term}
+		return m.term
 	}
-	return entryDigest{}
+	var l raft.Log
+	if g.log.Log.GetLog(index, &l) != nil {
+		return 0
+	}
+	return l.Term
 }
 
 // end returns the position of the last entry, or of the manifest if the log has
@@ -99,10 +114,14 @@ func (g *Group) answerRollCall(r *request) []byte {
 		return refusal(err)
 	}
 	term, leads := g.Leadership()
+	leader := g.leader().Replica
+	if leader == g.local.Replica && !leads {
+		leader = 0
+	}
 	common, seen, latest := g.digestAt(min(last.index, r.index)), g.seen.of(r.from), g.roster.latest()
 	b, err := proto.Marshal(&nodeproto.RollCall{
-		Leads: leads, Held: g.gate.isHeld(), LastIndex: last.index, LastTerm: last.term,
-		CommonTerm: common.term, CommonChecksum: common.checksum, SeenTerm: seen.term, SeenIndex: seen.index,
+		Leader: uint64(leader), Held: g.gate.isHeld(), LastIndex: last.index, LastTerm: last.term,
+		CommonTerm: common.term, CommonHashes: common.hashes, SeenTerm: seen.term, SeenIndex: seen.index,
 		Servers: appendServers(nil, latest.servers), ConfigurationIndex: latest.index,
 	})
 	if err == nil && g.guard.over() {
@@ -141,7 +160,7 @@ func (g *Group) callRoll(members []Member, stop <-chan struct{}, note func(Membe
 			if r.err != nil {
 				continue
 			}
-			if a, ok := g.readAttendance(r.answer, last); ok {
+			if a, ok := g.readAttendance(r.member.Replica, r.answer, last); ok {
 				note(r.member, a)
 			}
 		}
@@ -150,7 +169,7 @@ func (g *Group) callRoll(members []Member, stop <-chan struct{}, note func(Membe
 
 // readAttendance reads the answer to a roll call, and compares the member's log
 // with this replica's, which ended at own when it asked.
-func (g *Group) readAttendance(answer []byte, own position) (a attendance, ok bool) {
+func (g *Group) readAttendance(member quorate.ReplicaID, answer []byte, own position) (a attendance, ok bool) {
 	r, err := openReply(answer)
 	if refused := (*refusedError)(nil); errors.As(err, &refused) {
 		// An earlier version calls the question malformed.
@@ -162,15 +181,16 @@ func (g *Group) readAttendance(answer []byte, own position) (a attendance, ok bo
 		return attendance{}, false
 	}
 	list := &cursor.Cursor{B: m.GetServers()}
+	leader := quorate.ReplicaID(m.GetLeader())
 	a = attendance{
-		term: r.term, leads: m.GetLeads(), held: m.GetHeld(),
+		term: r.term, leads: leader == member, led: leader != 0 && leader != g.local.Replica, held: m.GetHeld(),
 		last:          position{term: m.GetLastTerm(), index: m.GetLastIndex()},
 		seen:          position{term: m.GetSeenTerm(), index: m.GetSeenIndex()},
 		configuration: generation{index: m.GetConfigurationIndex(), servers: readServers(list)},
 	}
 	a.behind = own.after(a.last)
 	a.lacks = a.leads && a.behind && own.term >= a.term
-	theirs := entryDigest{term: m.GetCommonTerm(), checksum: m.CommonChecksum}
+	theirs := entryDigest{term: m.GetCommonTerm(), hashes: m.GetCommonHashes()}
 	a.likeness = compareLogs(own, a.last, g.digestAt(min(own.index, a.last.index)), theirs)
 	return a, list.Finish(errMalformed, "list of servers") == nil
 }

@@ -667,7 +667,8 @@ func (x *RaftResponse) GetRollCall() *RollCall {
 // RollCall is a replica's answer to ROLL_CALL.
 type RollCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Leads bool                   `protobuf:"varint,1,opt,name=leads,proto3" json:"leads,omitempty"`
+	// The replica that it takes for the leader, itself included. 0 if it knows none.
+	Leader uint64 `protobuf:"varint,1,opt,name=leader,proto3" json:"leader,omitempty"`
 	// Its own disk went back in time, and it has not caught up yet.
 	Held bool `protobuf:"varint,2,opt,name=held,proto3" json:"held,omitempty"`
 	// Its last entry, or its manifest if the log has nothing after that.
@@ -675,8 +676,9 @@ type RollCall struct {
 	LastTerm  uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
 	// The term of its entry at the lower of the two last indexes. 0 if it is deleted.
 	CommonTerm uint64 `protobuf:"varint,5,opt,name=common_term,json=commonTerm,proto3" json:"common_term,omitempty"`
-	// xxhash64 of that entry's data, unless only the manifest stands for it.
-	CommonChecksum *uint64 `protobuf:"fixed64,6,opt,name=common_checksum,json=commonChecksum,proto3,oneof" json:"common_checksum,omitempty"`
+	// xxhash64 of the data of that entry and of those before it in the same term, the latest
+	// first. At most 16, and none that the log has deleted.
+	CommonHashes []uint64 `protobuf:"fixed64,6,rep,packed,name=common_hashes,json=commonHashes,proto3" json:"common_hashes,omitempty"`
 	// What it has seen of the asker: in this term, the asker's log reached this index.
 	SeenTerm  uint64 `protobuf:"varint,7,opt,name=seen_term,json=seenTerm,proto3" json:"seen_term,omitempty"`
 	SeenIndex uint64 `protobuf:"varint,8,opt,name=seen_index,json=seenIndex,proto3" json:"seen_index,omitempty"`
@@ -717,11 +719,11 @@ func (*RollCall) Descriptor() ([]byte, []int) {
 	return file_internal_nodeproto_raft_proto_rawDescGZIP(), []int{4}
 }
 
-func (x *RollCall) GetLeads() bool {
+func (x *RollCall) GetLeader() uint64 {
 	if x != nil {
-		return x.Leads
+		return x.Leader
 	}
-	return false
+	return 0
 }
 
 func (x *RollCall) GetHeld() bool {
@@ -752,11 +754,11 @@ func (x *RollCall) GetCommonTerm() uint64 {
 	return 0
 }
 
-func (x *RollCall) GetCommonChecksum() uint64 {
-	if x != nil && x.CommonChecksum != nil {
-		return *x.CommonChecksum
+func (x *RollCall) GetCommonHashes() []uint64 {
+	if x != nil {
+		return x.CommonHashes
 	}
-	return 0
+	return nil
 }
 
 func (x *RollCall) GetSeenTerm() uint64 {
@@ -869,23 +871,22 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\x04HELD\x10\n" +
 	"\x12\r\n" +
 	"\tSET_ASIDE\x10\vB\v\n" +
-	"\t_checksum\"\xda\x02\n" +
-	"\bRollCall\x12\x14\n" +
-	"\x05leads\x18\x01 \x01(\bR\x05leads\x12\x12\n" +
+	"\t_checksum\"\xbf\x02\n" +
+	"\bRollCall\x12\x16\n" +
+	"\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\bR\x04held\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x1b\n" +
 	"\tlast_term\x18\x04 \x01(\x04R\blastTerm\x12\x1f\n" +
 	"\vcommon_term\x18\x05 \x01(\x04R\n" +
-	"commonTerm\x12,\n" +
-	"\x0fcommon_checksum\x18\x06 \x01(\x06H\x00R\x0ecommonChecksum\x88\x01\x01\x12\x1b\n" +
+	"commonTerm\x12#\n" +
+	"\rcommon_hashes\x18\x06 \x03(\x06R\fcommonHashes\x12\x1b\n" +
 	"\tseen_term\x18\a \x01(\x04R\bseenTerm\x12\x1d\n" +
 	"\n" +
 	"seen_index\x18\b \x01(\x04R\tseenIndex\x12\x18\n" +
 	"\aservers\x18\t \x01(\fR\aservers\x12/\n" +
 	"\x13configuration_index\x18\n" +
-	" \x01(\x04R\x12configurationIndexB\x12\n" +
-	"\x10_common_checksumB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
+	" \x01(\x04R\x12configurationIndexB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
 var (
 	file_internal_nodeproto_raft_proto_rawDescOnce sync.Once
@@ -932,7 +933,6 @@ func file_internal_nodeproto_raft_proto_init() {
 	}
 	file_internal_nodeproto_raft_proto_msgTypes[0].OneofWrappers = []any{}
 	file_internal_nodeproto_raft_proto_msgTypes[3].OneofWrappers = []any{}
-	file_internal_nodeproto_raft_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
