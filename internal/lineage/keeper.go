@@ -161,10 +161,15 @@ func (k *Keeper) run(failure error) {
 	for n := 1; ; n++ {
 		select {
 		case <-k.running.Done():
-			return
 		case <-ticker.C:
 		}
 		nodes, missing := k.roster()
+		if k.running.Err() != nil {
+			if len(nodes) > 0 {
+				_ = k.tick() // for the last sightings; without them, the stop is like a crash
+			}
+			return
+		}
 		if len(nodes) == 0 && failure == nil {
 			continue // nobody could see a tick
 		}

@@ -43,7 +43,7 @@ func (k *Keeper) receive(ctx context.Context, id quorate.NodeID, g *nodeproto.Gr
 	v, lost := k.judge(ctx, id, g, seen, known || probed)
 	v.process = g.GetProcess()
 	if !v.isFavourable() && v != p.pending {
-		k.cfg.Logger.Warn("a process of another node is not admitted", "node", id.Name, "address", g.GetLineage().GetAddress(), "reason", v.reason)
+		k.cfg.Logger.Warn("a process of another node is not admitted", "other", id.Name, "address", g.GetLineage().GetAddress(), "reason", v.reason)
 	}
 	if !probed {
 		p.pending, p.pendingAt = v, time.Now()
@@ -63,7 +63,7 @@ func (k *Keeper) receive(ctx context.Context, id quorate.NodeID, g *nodeproto.Gr
 		return v, fmt.Errorf("node %s is not admitted: %s", id.Name, v.reason)
 	}
 	if lost {
-		k.cfg.Logger.Warn("the disk of another node went back in time", "node", id.Name)
+		k.cfg.Logger.Warn("the disk of another node went back in time", "other", id.Name)
 		if err := k.cfg.Node.Doubt(id); err != nil {
 			return verdict{kind: nodeproto.Greeting_WAIT, process: v.process, reason: err.Error()}, err
 		}
