@@ -2,7 +2,7 @@
 # Builds the server and runs it through the scenarios of benchmarks/scenarios,
 # those named or all: restart rollover idle history beside-queries neighbour limits
 # cluster-write cluster-idle. "history" needs the real Prometheus, of tools/prometheus or as built before in
-# PROMETHEUS=FILE.
+# PROMETHEUS=FILE. "explosion" needs root, and runs only if it is named.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

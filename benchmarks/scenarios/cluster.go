@@ -47,11 +47,17 @@ func (l *lab) startCluster(ctx context.Context, nodes int, settings ...string) (
 	g, waiting := errgroup.WithContext(ctx)
 	for i := range nodes {
 		s := &server{name: "node-" + strconv.Itoa(i+1), http: "http://" + address(i, 0), admin: "http://" + address(i, 2)}
-		if err := l.launch(ctx, s, l.quorate,
+		line := []string{
+			l.quorate,
 			"--config.file", config, "--data.dir", filepath.Join(dir, s.name), "--log.level", "warn",
 			"--node.name", s.name, "--http.listen", address(i, 0), "--peer.listen", peers[i], "--admin.listen", address(i, 2),
 			"--cluster.join", strings.Join(peers, ","), "--cluster.expect", strconv.Itoa(nodes),
-			"--buckets.replicas", "3"); err != nil {
+			"--buckets.replicas", "3",
+		}
+		if l.within != nil {
+			line = l.within(i, line...)
+		}
+		if err := l.launch(ctx, s, line[0], line[1:]...); err != nil {
 			return nil, errors.Join(err, g.Wait())
 		}
 		c.nodes = append(c.nodes, s)

@@ -26,6 +26,8 @@ type lab struct {
 	dir     string
 	port    int
 	running []*server
+	// within returns the command line that runs that of a cluster's node. Nil runs it as it is.
+	within func(node int, line ...string) []string
 
 	out      io.Writer
 	printing error // the first that out answered
@@ -40,12 +42,16 @@ func (l *lab) printf(format string, args ...any) {
 
 // close kills what still runs and removes the directory.
 func (l *lab) close() {
+	l.killAll()
+	os.RemoveAll(l.dir) //nolint:errcheck // a temporary directory
+}
+
+func (l *lab) killAll() {
 	for _, s := range l.running {
 		if s.command != nil {
 			s.kill()
 		}
 	}
-	os.RemoveAll(l.dir) //nolint:errcheck // a temporary directory
 }
 
 // server is one process.

@@ -36,6 +36,8 @@ type commandLine struct {
 
 	ClusterWrite clusterWrite `cmd:"" help:"W1 on a cluster of three nodes."`
 	ClusterIdle  clusterIdle  `cmd:"" help:"What Raft groups cost a cluster of three nodes that does nothing."`
+
+	Explosion explosion `cmd:"" help:"Three nodes in cgroups get more series than fit, and broad queries. Needs root."`
 }
 
 func main() {
@@ -59,7 +61,7 @@ type scenario interface {
 func (cl *commandLine) run(ctx context.Context, parsed *kong.Context, out io.Writer) error {
 	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History,
 		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits,
-		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle}
+		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion}
 	dir, err := os.MkdirTemp(cl.Dir, "quorate-scenario.")
 	if err != nil {
 		return err
