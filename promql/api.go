@@ -116,7 +116,9 @@ func (a *API) build() {
 		case "/query":
 			h = a.withDefaultRollup(h)
 		case "/search/metric_names":
-			h = a.described(h)
+			h = a.withLabelLists(a.described(h))
+		case "/labels", "/label/:name/values", "/search/label_names", "/search/label_values":
+			h = a.withLabelLists(h)
 		}
 		return a.endpoint(endpointName(pattern), h)
 	})

@@ -118,6 +118,9 @@ type EngineConfig struct {
 	// ProcessMemoryBytes is the maximum memory of the process. A query that needs more by
 	// itself is refused with a 422. Zero means Go's memory limit (GOMEMLIMIT).
 	ProcessMemoryBytes int64
+	// BesideBytes returns the part of ProcessMemoryBytes that no query can have now, such as the
+	// index. nil means none.
+	BesideBytes func() int64
 	// Lookback is how far before a step an instant selector looks for the newest
 	// sample. A request may override it with lookback_delta=.
 	Lookback time.Duration

@@ -56,7 +56,7 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports}
 		read.end = time.UnixMilli(min(e.maxt, a.config.Now().UnixMilli())) // the default end is later
 		err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
-			err := e.run(ctx)
+			err := e.run(answering.Streamed(ctx))
 			return e.samples, err
 		})
 		switch {

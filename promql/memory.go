@@ -31,7 +31,8 @@ import (
 type memory struct {
 	waiting prometheus.Gauge
 	atOnce  int
-	most    int64 // maximum for a single query
+	process int64        // the memory of the process
+	beside  func() int64 // is subtracted from process, or nil
 
 	mu      sync.Mutex
 	bytes   int64
@@ -60,7 +61,8 @@ func newMemory(c EngineConfig, waiting prometheus.Gauge) *memory {
 		waiting: waiting,
 		tenants: turns.NewLedger(),
 		atOnce:  cmp.Or(c.Processors, runtime.GOMAXPROCS(0)),
-		most:    cmp.Or(c.ProcessMemoryBytes, debug.SetMemoryLimit(-1)), // a negative value only reads the limit
+		beside:  c.BesideBytes,
+		process: cmp.Or(c.ProcessMemoryBytes, debug.SetMemoryLimit(-1)), // a negative value only reads the limit
 	}
 }
 
@@ -72,13 +74,22 @@ func (m *memory) resize(c EngineConfig) {
 	m.admit()
 }
 
+// mostForOne returns the maximum for a single query: what the process has left, but at least a
+// sixteenth of its memory.
+func (m *memory) mostForOne() int64 {
+	if m.beside == nil {
+		return m.process
+	}
+	return max(m.process-m.beside(), m.process/16)
+}
+
 // fits reports whether more memory is free.
 func (m *memory) fits(more int64) bool {
 	most := m.bytes
 	if m.spare != nil {
 		most += m.spare()
 	}
-	return m.taken+more <= most
+	return m.taken+more <= min(most, m.mostForOne())
 }
 
 // MemoryBytes returns the memory that queries have reserved.
@@ -244,7 +255,7 @@ func (s *share) take(series, steps int) error {
 		return nil
 	}
 	missing = max(missing, unreserved)
-	if s.taken > s.of.most || !s.of.tryTake(s.turn(), missing, s.held) {
+	if s.taken > s.of.mostForOne() || !s.of.tryTake(s.turn(), missing, s.held) {
 		s.crowded = true
 		return errCrowded
 	}
@@ -286,14 +297,15 @@ func (s *share) isCrowded() bool {
 // of its series. It refuses a query that needs more memory than the process may use.
 func (s *share) wait(ctx context.Context) error {
 	s.release()
+	most := s.of.mostForOne()
 	s.mu.Lock()
 	needed := s.taken
-	s.need = min(max(needed, 2*s.need), s.of.most)
+	s.need = min(max(needed, 2*s.need), most)
 	need := s.need
 	s.mu.Unlock()
-	if needed > s.of.most {
+	if needed > most {
 		return quorate.Errorf(quorate.TooLarge, "the query needs at least %d MiB of memory, but the server may use only %d MiB: select fewer series or a longer step",
-			needed>>20, s.of.most>>20)
+			needed>>20, most>>20)
 	}
 	if err := s.of.take(ctx, s.turn(), need); err != nil {
 		return err

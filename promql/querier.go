@@ -122,7 +122,9 @@ func (q *labelReads[Q]) LabelValues(ctx context.Context, name string, hints *sto
 	if err != nil {
 		return nil, nil, err
 	}
-	values, warnings, err := inner.LabelValues(ctx, name, hints, matchers...)
+	values, warnings, err := readLabels(ctx, hints, func(hints *storage.LabelHints) ([]string, annotations.Annotations, error) {
+		return inner.LabelValues(ctx, name, hints, matchers...)
+	})
 	return values, warnings, fromStorage(ctx, err)
 }
 
@@ -131,7 +133,9 @@ func (q *labelReads[Q]) LabelNames(ctx context.Context, hints *storage.LabelHint
 	if err != nil {
 		return nil, nil, err
 	}
-	names, warnings, err := inner.LabelNames(ctx, hints, matchers...)
+	names, warnings, err := readLabels(ctx, hints, func(hints *storage.LabelHints) ([]string, annotations.Annotations, error) {
+		return inner.LabelNames(ctx, hints, matchers...)
+	})
 	return names, warnings, fromStorage(ctx, err)
 }
 

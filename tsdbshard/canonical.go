@@ -39,8 +39,10 @@ type Sources struct {
 
 // logicalSeries is one series of a sealed set.
 type logicalSeries struct {
-	tenant    quorate.TenantID
-	labels    []byte // canonical
+	tenant quorate.TenantID
+	labels []byte // canonical
+	// values are those of labels, in the memory of the view. They are empty for a series of the base.
+	values    []string
 	samples   []sample
 	exemplars []block.Exemplar
 }
@@ -170,6 +172,7 @@ func (m *logicalMerger) tenant(id quorate.TenantID) error {
 			}
 		}
 		m.begin(id, canonical)
+		m.out.values = v.appendValues(m.out.values, ref)
 		if m.base != nil && m.base.more && m.base.compare(id, canonical) == 0 {
 			if err := m.addBase(); err != nil {
 				return err
@@ -201,7 +204,7 @@ func (m *logicalMerger) baseSeries() error {
 
 func (m *logicalMerger) begin(tenant quorate.TenantID, labels []byte) {
 	m.out.tenant, m.out.labels = tenant, append(m.out.labels[:0], labels...)
-	m.parts, m.rows = m.parts[:0], m.rows[:0]
+	m.out.values, m.parts, m.rows = m.out.values[:0], m.parts[:0], m.rows[:0]
 }
 
 // addBase adds the base's samples of the current series, without the deleted ones. They
@@ -333,7 +336,7 @@ func (c *canonicalSink) series(s *logicalSeries) error {
 	if c.chunks, err = c.enc.AppendChunks(c.chunks[:0], s.samples); err != nil {
 		return fmt.Errorf("series %v: %w", labelsOf(s.labels), err)
 	}
-	return c.w.Series(s.tenant, s.labels, c.chunks, s.exemplars)
+	return c.w.SeriesWithValues(s.tenant, s.labels, s.values, c.chunks, s.exemplars)
 }
 
 func (c *canonicalSink) metadata(tenant quorate.TenantID, m wire.Metadata) error {

@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -19,6 +20,9 @@ const (
 	fetchAhead = 256
 	// checkContextEvery is the number of label values between checks of the context.
 	checkContextEvery = 1024
+	// largeSort is the number of series from which on a sort needs a turn. It takes about 60 bytes
+	// for each.
+	largeSort = 32 << 10
 )
 
 // indexReader satisfies tsdb.IndexReader for one tenant of a view.
@@ -117,26 +121,45 @@ func (r *indexReader) Symbols() index.StringIter {
 // SortedLabelValues returns LabelValues in order.
 func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, error) {
 	// The limit applies to the sorted list, not to the one in order of appearance.
-	values, err := r.LabelValues(ctx, name, nil, matchers...)
+	first := smallest{limit: math.MaxInt}
+	if hints != nil && hints.Limit > 0 {
+		first.limit = hints.Limit
+	}
+	if len(matchers) == 0 {
+		return r.firstValues(ctx, name, first.limit)
+	}
+	ids, err := r.matchingValues(ctx, name, matchers)
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(values)
-	return limited(values, hints), nil
+	for _, id := range ids {
+		first.add(r.tv.view.value(id))
+	}
+	return first.sorted(), nil
+}
+
+// matchingValues returns the labels of a name that the matching series have.
+func (r *indexReader) matchingValues(ctx context.Context, name string, matchers []*labels.Matcher) ([]uint32, error) {
+	list := r.values(name)
+	ids := list.appendAll(make([]uint32, 0, list.count()))
+	if len(matchers) == 0 {
+		return ids, nil
+	}
+	selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
+	if err == nil {
+		ids, err = r.valuesOf(ctx, selected, ids, name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("values of label %q: %w", name, err)
+	}
+	return ids, nil
 }
 
 // LabelValues returns the values of a label over the series that match.
 func (r *indexReader) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, error) {
-	list := r.values(name)
-	ids := list.appendAll(nil)
-	if len(matchers) > 0 {
-		selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
-		if err != nil {
-			return nil, fmt.Errorf("values of label %q: %w", name, err)
-		}
-		if ids, err = r.valuesOf(ctx, selected, ids, name); err != nil {
-			return nil, fmt.Errorf("values of label %q: %w", name, err)
-		}
+	ids, err := r.matchingValues(ctx, name, matchers)
+	if err != nil {
+		return nil, err
 	}
 	if hints != nil && hints.Limit > 0 && len(ids) > hints.Limit {
 		ids = ids[:hints.Limit]
@@ -213,13 +236,6 @@ func (r *indexReader) intersecting(selected index.Postings, all []uint32) ([]uin
 	}
 	slices.Sort(found)
 	return found, err
-}
-
-func limited(values []string, hints *storage.LabelHints) []string {
-	if hints != nil && hints.Limit > 0 && len(values) > hints.Limit {
-		return values[:hints.Limit]
-	}
-	return values
 }
 
 // LabelNames returns the label names of the series that match, in order.
@@ -363,6 +379,10 @@ func (r *indexReader) SortedPostings(p index.Postings) index.Postings {
 	refs, err := r.expand(p, nil)
 	if err != nil {
 		return index.ErrPostings(fmt.Errorf("expand postings: %w", err))
+	}
+	if turns := r.tv.view.shard.cfg.LargeSorts; turns != nil && len(refs) > largeSort {
+		turns <- struct{}{} // a sort waits for nothing, so its turn ends soon
+		defer func() { <-turns }()
 	}
 	r.tv.view.sort(refs)
 	return &sortedList{refs: refs, at: -1, r: r}

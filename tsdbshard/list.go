@@ -2,9 +2,12 @@ package tsdbshard
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/listing"
@@ -30,11 +33,30 @@ var spareBlocks = sync.Pool{New: func() any { return new([listedPages]listedBloc
 // List sends the series of a tenant that match and have samples in [mint, maxt], ms.
 // Each page is valid until send returns.
 func (v *View) List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, pool *workers.Pool, send func(*listing.Page) error) error {
-	index := &indexReader{tv: v.tenant(tenant)}
-	refs, err := index.refsOf(ctx, matchers)
+	selected, err := tsdb.PostingsForMatchers(ctx, &indexReader{tv: v.tenant(tenant)}, slices.Clone(matchers)...)
 	if err != nil {
-		return err
+		return fmt.Errorf("select series: %w", err)
 	}
+	var refs []uint32
+	for more := true; more; {
+		refs = refs[:0]
+		for more && len(refs) < listedSeries*listedPages {
+			if more = selected.Next(); more {
+				refs = append(refs, uint32(selected.At()-1)) // see refList
+			}
+		}
+		if err := v.list(ctx, refs, mint, maxt, pool, send); err != nil {
+			return err
+		}
+	}
+	if err := selected.Err(); err != nil {
+		return fmt.Errorf("select series: %w", err)
+	}
+	return nil
+}
+
+// list sends those of some series that have samples in [mint, maxt].
+func (v *View) list(ctx context.Context, refs []uint32, mint, maxt int64, pool *workers.Pool, send func(*listing.Page) error) error {
 	write := func(blocks []listedBlock) error {
 		return workers.InBlocks(ctx, pool, len(blocks), func() (func(int) (struct{}, error), error) {
 			l := lister{view: v, gatherer: gatherer{mint: mint, maxt: maxt, brief: true}}

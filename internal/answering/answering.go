@@ -11,6 +11,7 @@ type key int
 const (
 	withoutCache key = iota
 	partially
+	streamed
 )
 
 func with(ctx context.Context, k key) context.Context { return context.WithValue(ctx, k, true) }
@@ -30,3 +31,10 @@ func Partially(ctx context.Context) context.Context { return with(ctx, partially
 
 // MayBePartial reports whether a context comes from Partially.
 func MayBePartial(ctx context.Context) bool { return has(ctx, partially) }
+
+// Streamed returns a context whose reader holds one series at a time. So there is no limit on
+// what it receives from other nodes.
+func Streamed(ctx context.Context) context.Context { return with(ctx, streamed) }
+
+// IsStreamed reports whether the context is of Streamed.
+func IsStreamed(ctx context.Context) bool { return has(ctx, streamed) }

@@ -41,6 +41,8 @@ type Config struct {
 	// SealBytes bounds the memory of the seals that run together. A larger seal runs alone. Zero
 	// means no bound.
 	SealBytes int64
+	// LargeSorts is how many selections of many series are sorted at a time. Zero means no bound.
+	LargeSorts int
 	// Replicas is where the router finds the open replicas.
 	Replicas *router.Replicas
 	// Flush says when to flush replicas.

@@ -60,6 +60,7 @@ type Manager struct {
 	// fetchers run tasks that wait for other nodes.
 	openers, workers, fetchers *lane
 	sealMemory                 *semaphore.Weighted // of Config.SealBytes
+	largeSorts                 chan struct{}       // nil without a bound
 	// fetchSlots bounds how many files are fetched in parallel, by fetchers and for
 	// raftset.
 	fetchSlots chan struct{}
@@ -93,6 +94,9 @@ func New(cfg Config) (*Manager, error) {
 	}
 	m.pages = block.NewCache(cfg.PageCacheBytes)
 	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
+	if cfg.LargeSorts > 0 {
+		m.largeSorts = make(chan struct{}, cfg.LargeSorts)
+	}
 	if m.shards, err = tsdbshard.NewMetrics(cfg.Registerer); err != nil {
 		return nil, err
 	}

@@ -55,3 +55,18 @@ func (n *Node) spareForQueries(s *config.Config) func() int64 {
 		return min(spare, int64(most))
 	}
 }
+
+// listPart is the part of the process's memory that a list of series may take.
+const listPart = 8
+
+// largeSorts returns how many selections of many series are sorted at a time: one for each GiB,
+// or 0 without a limit.
+func (n *Node) largeSorts() int {
+	return int((n.memoryLimit() + int64(config.GiB) - 1) / int64(config.GiB))
+}
+
+// besideQueries returns a function for the memory that no query can have.
+func (n *Node) besideQueries(s *config.Config) func() int64 {
+	samples := int64(s.Flush.MaxTotalMemcacheBytes + s.Storage.PageCacheBytes + s.Query.ResultCacheBytes)
+	return func() int64 { return samples + n.series.memory.Usage().Held() }
+}

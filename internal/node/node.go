@@ -244,8 +244,8 @@ func (n *Node) newRouter() *router.Router {
 		Meta: router.ClientMeta{Client: n.meta.client}, Replicas: n.open, Compact: n.replicas.Compact,
 		Self: n.identity.Node, Peers: n.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
 		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Processors: n.options.Processors,
-		RouteCacheBytes: serieslimit.RouteShare(n.memoryLimit()),
-		Now:             n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+		RouteCacheBytes: serieslimit.RouteShare(n.memoryLimit()), ListBytes: n.memoryLimit() / listPart,
+		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }
 
@@ -306,6 +306,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 			ShutdownTimeout:    s.Flush.ShutdownTimeout,
 		},
 		SealBytes:      serieslimit.SealShare(n.memoryLimit()),
+		LargeSorts:     n.largeSorts(),
 		PageCacheBytes: int64(s.Storage.PageCacheBytes),
 		Trash:          lifecycle.TrashLimits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
 		Space: lifecycle.SpaceLimits{

@@ -43,6 +43,12 @@ func (r *Router) stats(ctx context.Context, of reading, label string, limit int)
 		pairs.Add(s.IndexPostingStats.LabelValuePairsStats)
 		values.Add(s.IndexPostingStats.CardinalityLabelStats)
 	}
+	if sum.NumSeries > fewListed {
+		if err := r.lists.wait(ctx); err != nil {
+			return nil, nil, err
+		}
+		defer r.lists.end()
+	}
 	if err := pinned.countValues(ctx, of.tenant, values); err != nil {
 		return nil, nil, err
 	}

@@ -25,7 +25,9 @@ var _ lister = (*tsdbshard.View)(nil)
 // the selectors. It sends each series once. Pages are valid until send returns.
 func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selectors [][]*labels.Matcher, send func(*listing.Page) error) (annotations.Annotations, error) {
 	if len(selectors) > 1 || q.pinned.severalBuckets() {
-		send = onceEach(send)
+		var done func()
+		send, done = q.router.lists.onceEach(ctx, send)
+		defer done()
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -45,16 +47,6 @@ func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selector
 
 func (p *pinned) severalBuckets() bool {
 	return slices.ContainsFunc(p.shards, func(s pinnedShard) bool { return s.bucket != p.shards[0].bucket })
-}
-
-func onceEach(send func(*listing.Page) error) func(*listing.Page) error {
-	known := listing.NewOnce()
-	return func(page *listing.Page) error {
-		if known.Filter(page); len(page.Ends) == 0 {
-			return nil
-		}
-		return send(page)
-	}
 }
 
 // list returns a function that sends the series of a shard.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -58,6 +59,9 @@ func (p *pinning) pin(ctx context.Context, mint, maxt int64) error {
 	})
 	p.m, p.result = found.m, &pinned{shards: make([]pinnedShard, len(plan))}
 	p.result.remoteBytes.Store(r.remoteBytes.Load())
+	if answering.IsStreamed(ctx) {
+		p.result.remoteBytes.Store(math.MaxInt64)
+	}
 	for i, s := range plan {
 		p.result.shards[i] = pinnedShard{oldest: s.oldest, bucket: s.base.Bucket, times: s.base.ReadRange()}
 		p.want(s.base, &p.result.shards[i].base, false)

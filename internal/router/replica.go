@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/serieslimit"
@@ -29,6 +30,8 @@ type Replica struct {
 	admit func() error
 	// series limits the tenants' series. Nil admits all.
 	series *serieslimit.Keeper
+	// noMemory is when new series were last rejected for lack of memory, or nil.
+	noMemory atomic.Pointer[time.Time]
 
 	// fenced is the term in which this replica, as leader, has confirmed its bounds
 	// with the metadata service (PROTOCOL 6).
@@ -105,12 +108,15 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 		if err != nil {
 			return nil, retriable(fmt.Errorf("set %v: %w", r.set, err))
 		}
+		if admission.NoMemory != "" {
+			r.noteNoMemory()
+		}
 		if len(admission.Excess) > 0 {
 			return &wire.BatchResult{
 				Status: wire.BatchTooManySeries, Excess: admission.Excess, SeriesLimit: admission.Limit, PerMetric: admission.PerMetric, NoMemory: admission.NoMemory,
 			}, nil
 		}
-		result, err := propose[*wire.BatchResult](ctx, r, wire.KindWrite, batch)
+		result, err := propose[*wire.BatchResult](ctx, r, wire.KindWrite, r.withoutNewFamilies(batch))
 		admission.Done(err == nil && result.Status == wire.BatchApplied)
 		return result, err
 	}

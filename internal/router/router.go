@@ -52,7 +52,10 @@ type Config struct {
 	RouteCacheSeries int
 	// RouteCacheBytes bounds the route caches of all tenants together. Zero means no bound.
 	RouteCacheBytes int64
-	Logger          *slog.Logger
+	// ListBytes bounds the memory of a list of series over several buckets or selectors. Zero
+	// means no bound.
+	ListBytes int64
+	Logger    *slog.Logger
 	// Registerer registers the router's metrics; nil means that they are not exported.
 	Registerer prometheus.Registerer
 }
@@ -79,6 +82,7 @@ type Router struct {
 	numbers      setNumbers
 	workers      *workers.Pool
 	results      *resultcache.Cache
+	lists        largeLists
 
 	mu     sync.RWMutex
 	caches map[quorate.TenantID]*routeCache
@@ -107,7 +111,7 @@ func New(c Config) *Router {
 		workers: workers.New(cmp.Or(c.Processors, runtime.GOMAXPROCS(0))),
 		results: resultcache.New(c.ResultCacheBytes, c.Registerer),
 	}
-	r.routeMemory.most = c.RouteCacheBytes
+	r.routeMemory.most, r.lists = c.RouteCacheBytes, newLargeLists(c.ListBytes)
 	r.SetMaxRemoteBytes(cmp.Or(c.MaxRemoteBytes, 512<<20))
 	if r.now == nil {
 		r.now = time.Now

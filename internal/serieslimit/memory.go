@@ -39,8 +39,6 @@ const (
 	// askIdleEvery is how often nodes are asked if no new series arrive. So a replica that becomes
 	// the leader knows the memory of a node that has just gone.
 	askIdleEvery = 30 * time.Second
-	// rejectingFor is how long after a rejection a set counts as being without memory.
-	rejectingFor = time.Minute
 	// seriesOverhead bounds the memory of a new series besides the bytes of its labels, for series
 	// with one new label.
 	seriesOverhead = 96
@@ -56,9 +54,8 @@ type Memory struct {
 	mu     sync.Mutex
 	others map[quorate.NodeID]*other
 	// writing is the estimated memory of series that are admitted and not applied yet.
-	writing  map[quorate.ReplicaSetID]int64
-	rejected map[quorate.ReplicaSetID]time.Time // when last
-	closed   bool
+	writing map[quorate.ReplicaSetID]int64
+	closed  bool
 }
 
 // other is what this node knows about another.
@@ -77,7 +74,7 @@ type other struct {
 func NewMemory(self quorate.NodeID, cluster Cluster) *Memory {
 	return &Memory{
 		self: self, cluster: cluster, others: make(map[quorate.NodeID]*other),
-		writing: make(map[quorate.ReplicaSetID]int64), rejected: make(map[quorate.ReplicaSetID]time.Time),
+		writing: make(map[quorate.ReplicaSetID]int64),
 	}
 }
 
@@ -87,14 +84,6 @@ func (m *Memory) Need() int64 {
 	local := m.cluster.Usage()
 	p := m.planLocked(m.self, local, local, nil) // it reads nothing of m for this node
 	return p.need()
-}
-
-// Rejecting reports whether new series of a set were rejected a short while ago.
-func (m *Memory) Rejecting(set quorate.ReplicaSetID) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	at, ever := m.rejected[set]
-	return ever && time.Since(at) < rejectingFor
 }
 
 // admit admits all new series among the definitions of a batch or, if memory is short, only
@@ -122,9 +111,6 @@ func (m *Memory) admit(ctx context.Context, set quorate.ReplicaSetID, shard Shar
 		}
 		excess = unknown
 	}
-	m.mu.Lock()
-	m.rejected[set] = time.Now()
-	m.mu.Unlock()
 	return Admission{Excess: excess, NoMemory: fmt.Sprintf("node %s has no memory for new series: its series need %d MiB, and may take %d MiB of its %d MiB (memory_bytes); %s",
 		short.node.Name, short.need>>20, short.share>>20, short.limit>>20, m.cluster.Largest(short.node))}, nil
 }
@@ -289,14 +275,13 @@ func (m *Memory) Run(ctx context.Context) {
 	tick := time.NewTicker(askIdleEvery)
 	defer tick.Stop()
 	for {
-		local := m.cluster.Usage()
-		for id := range local.Sets {
+		for id := range m.cluster.Usage().Sets {
 			nodes, _ := m.cluster.Set(id)
 			for _, node := range nodes {
 				m.ask(ctx, node)
 			}
 		}
-		m.forget(local)
+		m.forget()
 		select {
 		case <-ctx.Done():
 			return
@@ -305,15 +290,10 @@ func (m *Memory) Run(ctx context.Context) {
 	}
 }
 
-// forget drops what is known about sets and nodes that this node has nothing to do with any more.
-func (m *Memory) forget(local Usage) {
+// forget drops what is known about nodes that share no set with this one any more.
+func (m *Memory) forget() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for id := range m.rejected {
-		if _, open := local.Sets[id]; !open {
-			delete(m.rejected, id)
-		}
-	}
 	for node, o := range m.others {
 		if o.answered == nil && time.Since(o.asked) > 2*askIdleEvery {
 			delete(m.others, node)

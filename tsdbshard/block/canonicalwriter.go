@@ -21,7 +21,7 @@ const namesTarget = 16 << 10
 const maxShapeMemory = 64 << 20
 
 // CanonicalWriter writes a canonical block in one pass over its series. It keeps
-// nothing that is passed to it. Samples are written immediately. In memory it holds the
+// no bytes that are passed to it. Samples are written immediately. In memory it holds the
 // index of one tenant at a time (DESIGN.md has bytes per series), up to 64 MiB of
 // shapes, one page of each kind and the directory. After an error, all calls return
 // that error.
@@ -62,6 +62,12 @@ func NewCanonicalWriter(w io.Writer, h CanonicalHeader) *CanonicalWriter {
 // tenant, of labels.Compare. The chunks must be in order of time, must not overlap and
 // must be in the header's range. The exemplars must be sorted. Both may be empty.
 func (w *CanonicalWriter) Series(tenant quorate.TenantID, canonical []byte, chunks []chunk.Chunk, exemplars []Exemplar) error {
+	return w.SeriesWithValues(tenant, canonical, nil, chunks, exemplars)
+}
+
+// SeriesWithValues is Series for a caller that has the values of the labels as strings, in their
+// order. The writer keeps these strings instead of copies.
+func (w *CanonicalWriter) SeriesWithValues(tenant quorate.TenantID, canonical []byte, values []string, chunks []chunk.Chunk, exemplars []Exemplar) error {
 	if w.f.err != nil {
 		return w.f.err
 	}
@@ -82,7 +88,7 @@ func (w *CanonicalWriter) Series(tenant quorate.TenantID, canonical []byte, chun
 		w.tenant.samples += uint64(c.Rows)
 		w.tenant.mint, w.tenant.maxt = min(w.tenant.mint, c.MinTime), max(w.tenant.maxt, c.MaxTime)
 	}
-	w.index.add(canonical, w.numbers)
+	w.index.add(canonical, values, w.numbers)
 	if len(chunks) > 0 {
 		w.samples.add(number, chunks)
 		w.summary.Rows++
@@ -209,13 +215,13 @@ func newIndexWriter(f *fileWriter) indexWriter {
 	return indexWriter{
 		series: newBlobWriter(f, pageSeries, seriesTarget), names: newBlobWriter(f, pageNames, namesTarget),
 		values: valuesWriter{f: f}, postings: newBlobWriter(f, pagePostings, postingsTarget),
-		table: pairTable{at: make(map[string]uint32)},
+		table: newPairTable(),
 	}
 }
 
 // add adds a series of the current tenant.
-func (w *indexWriter) add(canonical []byte, shapes []uint32) {
-	w.numbers = w.table.appendLabelNumbers(w.numbers[:0], canonical)
+func (w *indexWriter) add(canonical []byte, values []string, shapes []uint32) {
+	w.numbers = w.table.appendLabelNumbers(w.numbers[:0], canonical, values)
 	w.rows = binary.AppendUvarint(w.rows, uint64(len(w.numbers)))
 	for _, n := range w.numbers {
 		w.rows = binary.AppendUvarint(w.rows, uint64(n))
@@ -238,7 +244,7 @@ func (w *indexWriter) end(t *tenantEntry) {
 	at := uint32(0)
 	for i, n := range order {
 		ends[i] = at
-		at += w.table.pairs[n].series
+		at += w.table.pair(n).series
 	}
 	c := cursor.Cursor{B: w.rows}
 	for i := range w.n {
@@ -263,18 +269,18 @@ func (w *indexWriter) end(t *tenantEntry) {
 		}
 		from = to
 	}
-	clear(w.table.at)
-	w.table.pairs, w.rows, w.total, w.n = w.table.pairs[:0], w.rows[:0], 0, 0
+	w.table, w.rows, w.total, w.n = newPairTable(), nil, 0, 0
 }
 
 // writeValues writes the tenant's label names and their values.
 func (w *indexWriter) writeValues(t *tenantEntry, order []uint32) {
 	var names []nameEntry
 	for i, n := range order {
-		p := &w.table.pairs[n]
-		first := i == 0 || names[len(names)-1].name != p.name
+		p := w.table.pair(n)
+		name := w.table.names[p.name]
+		first := i == 0 || names[len(names)-1].name != name
 		if first {
-			names = append(names, nameEntry{name: p.name, first: uint32(i)})
+			names = append(names, nameEntry{name: name, first: uint32(i)})
 		}
 		names[len(names)-1].values++
 		w.values.add(p.value, p.series, first)

@@ -2,6 +2,7 @@ package block
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -123,48 +124,76 @@ func (r *indexReader) labelValues(ctx context.Context, name string, hints *stora
 		limit = min(limit, hints.Limit)
 	}
 	others := slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name != name })
-	var (
-		values  []string
-		numbers []uint32
-	)
+	matching := matchingValues{r: r, matchers: matchers}
+	var values []string
+	var failed error
 	err := r.eachValue(ctx, n, func(value string, number, _ uint32) bool {
-		if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == name && !m.Matches(value) }) {
-			return true
+		switch {
+		case slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == name && !m.Matches(value) }):
+		case !others:
+			values = append(values, value)
+		case matching.add(value, number):
+			values, failed = matching.appendTo(ctx, values)
 		}
-		values = append(values, value)
-		if others {
-			numbers = append(numbers, number)
-			return true
-		}
-		return len(values) < limit
+		return failed == nil && len(values) < limit
 	})
-	if err != nil || !others || len(values) == 0 {
-		return values, err
+	if err == nil && failed == nil {
+		values, failed = matching.appendTo(ctx, values)
 	}
-	return r.valuesOfMatching(ctx, values, numbers, limit, matchers)
+	return values[:min(limit, len(values))], errors.Join(err, failed)
 }
 
-// valuesOfMatching returns the values that matching series have.
-func (r *indexReader) valuesOfMatching(ctx context.Context, values []string, numbers []uint32, limit int, matchers []*labels.Matcher) ([]string, error) {
-	selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
+// valuesAtOnce is the number of label values whose lists of series are open at a time.
+const valuesAtOnce = 4096
+
+// matchingValues finds the values that matching series have, a batch at a time.
+type matchingValues struct {
+	r        *indexReader
+	matchers []*labels.Matcher
+	// selected are the matching series, once a full batch has needed them.
+	selected []storage.SeriesRef
+	expanded bool
+
+	values     []string
+	candidates []index.Postings
+}
+
+// add adds a value to the batch, and reports whether that is full.
+func (m *matchingValues) add(value string, number uint32) bool {
+	m.values, m.candidates = append(m.values, value), append(m.candidates, m.r.t.postings(number))
+	return len(m.values) == valuesAtOnce
+}
+
+// appendTo appends the values of the batch that matching series have, and empties the batch.
+func (m *matchingValues) appendTo(ctx context.Context, dst []string) ([]string, error) {
+	if len(m.values) == 0 {
+		return dst, nil
+	}
+	selected, err := m.selection(ctx)
 	if err != nil {
 		return nil, err
 	}
-	candidates := make([]index.Postings, len(values))
-	for i, number := range numbers {
-		candidates[i] = r.t.postings(number)
-	}
-	found, err := index.FindIntersectingPostings(selected, candidates)
-	if err != nil {
-		return nil, err
-	}
+	found, err := index.FindIntersectingPostings(selected, m.candidates)
 	slices.Sort(found)
-	found = found[:min(limit, len(found))]
-	matching := make([]string, len(found))
-	for i, at := range found {
-		matching[i] = values[at]
+	for _, at := range found {
+		dst = append(dst, strings.Clone(m.values[at])) // or a few values would keep all pages
 	}
-	return matching, nil
+	m.values, m.candidates = m.values[:0], m.candidates[:0]
+	return dst, err
+}
+
+func (m *matchingValues) selection(ctx context.Context) (index.Postings, error) {
+	if !m.expanded {
+		selected, err := tsdb.PostingsForMatchers(ctx, m.r, slices.Clone(m.matchers)...)
+		if err != nil || len(m.values) < valuesAtOnce { // the only batch
+			return selected, err
+		}
+		if m.selected, err = index.ExpandPostings(selected); err != nil {
+			return nil, err
+		}
+		m.expanded = true
+	}
+	return index.NewListPostings(m.selected), nil
 }
 
 // LabelNames returns the label names of the series that match, in order.

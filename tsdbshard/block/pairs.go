@@ -1,8 +1,8 @@
 package block
 
 import (
-	"cmp"
 	"encoding/binary"
+	"hash/maphash"
 	"slices"
 	"strings"
 
@@ -16,65 +16,115 @@ import (
 
 // pair is a label pair of the current tenant.
 type pair struct {
-	name, value string
-	series      uint32 // number of series with this pair
+	value  string
+	name   uint32 // number in pairTable.names
+	series uint32 // number of series with this pair
 }
 
-// pairTable numbers the label pairs of a tenant in the order of their first use.
+const (
+	pairPageBits = 10
+	pairPageMask = 1<<pairPageBits - 1
+)
+
+// pairTable numbers the label pairs of a tenant in the order of their first use. A label with a
+// value for each series makes it as large as the index of an open set, beside which it is built.
+// So it is a table with open addressing over pages: 32 bytes a pair, where a map and a growing
+// slice take over 100.
 type pairTable struct {
-	at    map[string]uint32 // by the pair's bytes in canonical labels
-	pairs []pair
+	seed     maphash.Seed
+	slots    []uint32 // number + 1; 0 is free. Their number is a power of two.
+	pages    [][]pair
+	n        uint32
+	names    []string
+	numberOf map[string]uint32 // of names
 }
 
-// number returns the provisional number of a pair, given by its encoded bytes.
-func (t *pairTable) number(encoded, name, value []byte) uint32 {
-	n, ok := t.at[string(encoded)]
-	if !ok {
-		n = uint32(len(t.pairs))
-		key := string(encoded)
-		t.at[key] = n
-		// Name and value alias the key.
-		named := labelBytes(len(name))
-		t.pairs = append(t.pairs, pair{name: key[named-len(name) : named], value: key[len(key)-len(value):]})
+func newPairTable() pairTable {
+	return pairTable{seed: maphash.MakeSeed(), slots: make([]uint32, 16), numberOf: make(map[string]uint32)}
+}
+
+func (t *pairTable) pair(n uint32) *pair { return &t.pages[n>>pairPageBits][n&pairPageMask] }
+
+// home returns the first slot for a pair, given by its name's number and its value's hash.
+func (t *pairTable) home(name uint32, hash uint64) int {
+	return int((hash + uint64(name)*0x9e3779b97f4a7c15) & uint64(len(t.slots)-1))
+}
+
+// number returns the provisional number of a pair. lasting is the value in memory that the table
+// may keep, or empty.
+func (t *pairTable) number(nameText, value []byte, lasting string) uint32 {
+	name, known := t.numberOf[string(nameText)]
+	if !known {
+		name = uint32(len(t.names))
+		t.names = append(t.names, string(nameText))
+		t.numberOf[t.names[name]] = name
 	}
-	t.pairs[n].series++
-	return n
+	at := t.home(name, maphash.Bytes(t.seed, value))
+	for ; t.slots[at] != 0; at = (at + 1) & (len(t.slots) - 1) {
+		if p := t.pair(t.slots[at] - 1); p.name == name && p.value == string(value) {
+			p.series++
+			return t.slots[at] - 1
+		}
+	}
+	if lasting != string(value) {
+		lasting = string(value)
+	}
+	if t.n&pairPageMask == 0 {
+		t.pages = append(t.pages, make([]pair, 0, min(t.n+16, pairPageMask+1))) // most tenants are small
+	}
+	last := &t.pages[len(t.pages)-1]
+	*last = append(*last, pair{value: lasting, name: name, series: 1})
+	t.n++
+	if t.slots[at] = t.n; 4*int(t.n) > 3*len(t.slots) {
+		t.grow()
+	}
+	return t.n - 1
 }
 
-// sort returns the numbers of the pairs in sorted order, and the position of each.
+func (t *pairTable) grow() {
+	t.slots = make([]uint32, 2*len(t.slots))
+	for n := range t.n {
+		p := t.pair(n)
+		at := t.home(p.name, maphash.String(t.seed, p.value))
+		for t.slots[at] != 0 {
+			at = (at + 1) & (len(t.slots) - 1)
+		}
+		t.slots[at] = n + 1
+	}
+}
+
+// sort returns the numbers of the pairs in sorted order, and the position of each. No pair can be
+// added afterwards.
 func (t *pairTable) sort() (order, place []uint32) {
-	order = make([]uint32, len(t.pairs))
+	place, t.slots = t.slots[:t.n], nil
+	order = make([]uint32, t.n)
 	for i := range order {
 		order[i] = uint32(i)
 	}
 	slices.SortFunc(order, func(a, b uint32) int {
-		return cmp.Or(strings.Compare(t.pairs[a].name, t.pairs[b].name), strings.Compare(t.pairs[a].value, t.pairs[b].value))
+		p, q := t.pair(a), t.pair(b)
+		if p.name != q.name {
+			return strings.Compare(t.names[p.name], t.names[q.name])
+		}
+		return strings.Compare(p.value, q.value)
 	})
-	place = make([]uint32, len(order))
 	for i, n := range order {
 		place[n] = uint32(i)
 	}
 	return order, place
 }
 
-// appendLabelNumbers appends the provisional numbers of a series' labels.
-func (t *pairTable) appendLabelNumbers(dst []uint32, canonical []byte) []uint32 {
-	rest := canonical
+// appendLabelNumbers appends the provisional numbers of a series' labels. values are empty, or
+// their values in memory that the table may keep.
+func (t *pairTable) appendLabelNumbers(dst []uint32, canonical []byte, values []string) []uint32 {
 	for it := wire.IterLabels(canonical); it.Next(); {
-		n := labelBytes(len(it.Name())) + labelBytes(len(it.Value()))
-		dst = append(dst, t.number(rest[:n], it.Name(), it.Value()))
-		rest = rest[n:]
+		lasting := ""
+		if len(values) > 0 {
+			lasting, values = values[0], values[1:]
+		}
+		dst = append(dst, t.number(it.Name(), it.Value(), lasting))
 	}
 	return dst
-}
-
-// labelBytes is the length of a string of n bytes with its length prefix.
-func labelBytes(n int) int {
-	size := 1
-	for u := n; u >= 0x80; u >>= 7 {
-		size++
-	}
-	return size + n
 }
 
 // nameEntry is a label name of a tenant. Its pairs are [first, first+values).

@@ -1,0 +1,104 @@
+package promql
+
+import (
+	"context"
+	"math"
+	"net/http"
+
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/quorate/quorate"
+)
+
+const (
+	// fewLabels is the length of a list of label names or values that is read without a
+	// reservation.
+	fewLabels = 16 << 10
+	// labelsGrowth is by how much the next attempt at a list is longer.
+	labelsGrowth = 4
+	// The memory of an entry until the client has it: its places in the lists of the shards and
+	// in the merged one, and for each of its bytes a copy from another node and the response.
+	labelBytes, labelCopies = 96, 3
+)
+
+// labelLists is the memory of the lists of label names or values that one request reads.
+// Prometheus' API needs whole lists, so they cannot be streamed.
+type labelLists struct {
+	room *share
+	kept int64 // by the lists read so far
+}
+
+type labelListsKey struct{}
+
+// withLabelLists makes the lists of labels that a handler reads count as memory of queries,
+// until the handler has answered.
+func (a *API) withLabelLists(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		tenant, own := limitsOf(r.Context())
+		lists := &labelLists{room: &share{of: a.memory, tenant: tenant, limits: own}}
+		defer lists.room.release()
+		next(w, r.WithContext(context.WithValue(r.Context(), labelListsKey{}, lists)))
+	}
+}
+
+// readLabels reads a list within the memory for queries. Nobody knows the list's length before it
+// is read. So it asks for the beginning, and for more each time that it has reserved more.
+func readLabels(ctx context.Context, hints *storage.LabelHints, read func(*storage.LabelHints) ([]string, annotations.Annotations, error)) ([]string, annotations.Annotations, error) {
+	l, counted := ctx.Value(labelListsKey{}).(*labelLists)
+	if !counted {
+		return read(hints)
+	}
+	wanted := math.MaxInt
+	if hints != nil && hints.Limit > 0 {
+		wanted = hints.Limit
+	}
+	for length := fewLabels; ; {
+		list, warnings, err := read(&storage.LabelHints{Limit: min(length+1, wanted)})
+		if err != nil {
+			return nil, warnings, err
+		}
+		bytes, most := listBytes(list), l.room.of.mostForOne()-l.kept
+		if bytes > most {
+			return nil, warnings, quorate.Errorf(quorate.TooLarge,
+				"the list has at least %d entries, which need more than the %d MiB of memory that a query may use: set limit, or select fewer series with match[]", len(list), max(most, 0)>>20)
+		}
+		if len(list) <= length || len(list) >= wanted {
+			l.kept += bytes
+			return list, warnings, l.room.hold(ctx, l.kept)
+		}
+		each := bytes / int64(len(list))
+		length = max(int(min(int64(min(length*labelsGrowth, wanted)), most/each)), length+length/8)
+		if err := l.room.hold(ctx, l.kept+min(int64(length)*each, most)); err != nil {
+			return nil, warnings, err
+		}
+	}
+}
+
+func listBytes(list []string) int64 {
+	bytes := int64(len(list)) * labelBytes
+	for _, text := range list {
+		bytes += labelCopies * int64(len(text))
+	}
+	return bytes
+}
+
+// hold makes the share exactly so large, and waits for the memory if it must grow. It takes no
+// processor from other queries meanwhile.
+func (s *share) hold(ctx context.Context, bytes int64) error {
+	s.mu.Lock()
+	s.taken = bytes
+	enough := bytes-unreserved <= s.held
+	s.mu.Unlock()
+	if !enough {
+		s.release() // so that no two wait for each other
+		if err := s.of.take(ctx, s.turn(), bytes-unreserved); err != nil {
+			return err
+		}
+		s.mu.Lock()
+		s.held, s.running = bytes-unreserved, true
+		s.mu.Unlock()
+	}
+	s.evaluated()
+	return nil
+}
