@@ -182,6 +182,15 @@ groups:
       description: "{{ $labels.instance }} permanently uses {{ $value | humanizePercentage }} of its memory limit. It slows down, and refuses large queries."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratememoryshort
 
+  - alert: QuorateSeriesMemoryShort
+    expr: quorate_series_memory_needed_bytes / quorate_series_memory_limit_bytes > 0.8
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: A node has little or no memory for new series.
+      description: "The series on {{ $labels.instance }} need {{ $value | humanizePercentage }} of their memory. From 100% on, new series are rejected."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateseriesmemoryshort
+
   - alert: QuorateOpenFilesShort
     expr: process_open_fds{job=~".*quorate.*"} / process_max_fds{job=~".*quorate.*"} > 0.8
     for: 15m

@@ -312,6 +312,20 @@ tests:
         summary: A node is short of memory.
         description: "a permanently uses 90% of its memory limit. It slows down, and refuses large queries."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratememoryshort
+- name: QuorateSeriesMemoryShort
+  interval: 1m
+  input_series:
+  - {series: 'quorate_series_memory_needed_bytes{job="quorate", instance="a"}', values: '900x10'}
+  - {series: 'quorate_series_memory_limit_bytes{job="quorate", instance="a"}', values: '1000x10'}
+  alert_rule_test:
+  - alertname: QuorateSeriesMemoryShort
+    eval_time: 10m
+    exp_alerts:
+    - exp_labels: {instance: a, job: quorate, severity: warning}
+      exp_annotations:
+        summary: A node has little or no memory for new series.
+        description: "The series on a need 90% of their memory. From 100% on, new series are rejected."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateseriesmemoryshort
 - name: QuorateOpenFilesShort
   interval: 1m
   input_series:

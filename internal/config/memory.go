@@ -1,7 +1,7 @@
 package config
 
 // fitted is the part of the process's memory for the budgets that ShareMemory changes. The
-// rest is for the index of series, and for garbage.
+// rest is for garbage and series. If the series take more, queries get less.
 const fitted = 0.75
 
 type borrowable struct{ writes, queries Bytes }

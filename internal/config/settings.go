@@ -55,7 +55,7 @@ func settings(c *Config) []setting {
 			textValue{&c.NodeName, "name", "1 to 63 letters, digits, `-`, `_` and `.`, a letter or digit first", checkNodeName}},
 		{"data_dir", "The directory for all data of the server. The first start creates it. A relative path starts at the working directory.",
 			textValue{&c.DataDir, "path", "not empty", checkNotEmpty}},
-		{"memory_bytes", "The memory that the process should use at most. 0 means nine tenths of the memory of the machine or container, or GOMEMLIMIT. Three quarters are for the budgets of writes, queries, unflushed samples and caches: if the defaults of `write.max_in_flight_bytes`, `query.max_memory_bytes`, `query.max_remote_bytes`, `query.result_cache_bytes`, `flush.max_total_memcache_bytes` and `storage.page_cache_bytes` are more together, they are lowered. While writes or queries do not use their part, the other may, up to its default. Values that differ from the default stay. The rest is for the index, at about 400 bytes for each series.",
+		{"memory_bytes", "The memory that the process should use at most. 0 means nine tenths of the memory of the machine or container, or GOMEMLIMIT. Three quarters are for the budgets of writes, queries, unflushed samples and caches: if the defaults of `write.max_in_flight_bytes`, `query.max_memory_bytes`, `query.max_remote_bytes`, `query.result_cache_bytes`, `flush.max_total_memcache_bytes` and `storage.page_cache_bytes` are more together, they are lowered. While writes or queries do not use their part, the other may, up to its default. Values that differ from the default stay. Series may take up to two thirds, and queries get less as the series grow. Beyond that, new series are rejected (400); see sizing.md.",
 			bytesValue{&c.MemoryBytes, 0, 64 * 1024 * GiB}},
 	}
 	all = append(all, listenerSettings(c)...)
@@ -201,7 +201,7 @@ func querySettings(q *Query) []setting {
 			durationValue{&q.Lookback, time.Second, day}},
 		{"query.concurrency", "The maximum number of queries that run at once; others wait.",
 			countValue{&q.Concurrency, 1, 10_000}},
-		{"query.max_remote_bytes", "The maximum size of the encoded samples and labels that one query may receive from other nodes (422 above). The query holds them until it ends.",
+		{"query.max_remote_bytes", "The maximum size of the encoded samples and labels that one query may receive from other nodes (422 above). The query holds them until it ends. Exports and lists of series stream, and have no such limit.",
 			bytesValue{&q.MaxRemoteBytes, MiB, 64 * GiB}},
 		{"query.result_cache_bytes", "The memory for results of earlier queries. When a dashboard is loaded again, only its new steps are evaluated. The answers are the same as without the cache, except for the last bit of a sum. 0 turns the cache off; `nocache=1` turns it off for one request.",
 			bytesValue{&q.ResultCacheBytes, 0, 1024 * GiB}},

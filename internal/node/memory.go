@@ -65,8 +65,9 @@ func (n *Node) largeSorts() int {
 	return int((n.memoryLimit() + int64(config.GiB) - 1) / int64(config.GiB))
 }
 
-// besideQueries returns a function for the memory that no query can have.
+// besideQueries returns a function for the memory that no query can have. Writes rarely use
+// all of their budget, so half of it counts.
 func (n *Node) besideQueries(s *config.Config) func() int64 {
-	samples := int64(s.Flush.MaxTotalMemcacheBytes + s.Storage.PageCacheBytes + s.Query.ResultCacheBytes)
-	return func() int64 { return samples + n.series.memory.Usage().Held() }
+	budgets := int64(s.Flush.MaxTotalMemcacheBytes + s.Storage.PageCacheBytes + s.Query.ResultCacheBytes + s.Write.MaxInFlightBytes/2)
+	return func() int64 { return budgets + n.series.memory.Usage().Held() }
 }

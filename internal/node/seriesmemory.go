@@ -186,7 +186,7 @@ var (
 	seriesNeedBytes = prometheus.NewDesc("quorate_series_memory_needed_bytes",
 		"Memory that the series need at their peak, when the next bucket has them too and a set is being sealed.", nil, nil)
 	seriesShareBytes = prometheus.NewDesc("quorate_series_memory_limit_bytes",
-		"The value of quorate_series_memory_needed_bytes from which on new series are rejected. It is absent if the process has no memory limit.", nil, nil)
+		"The value of quorate_series_memory_needed_bytes from which on new series are rejected. It is +Inf if the process has no memory limit.", nil, nil)
 )
 
 // Describe sends the descriptions of the metrics.
@@ -200,7 +200,9 @@ func (s *seriesMemory) Describe(to chan<- *prometheus.Desc) {
 func (s *seriesMemory) Collect(to chan<- prometheus.Metric) {
 	to <- instruments.Constant(seriesHeldBytes, prometheus.GaugeValue, float64(s.Usage().Held()))
 	to <- instruments.Constant(seriesNeedBytes, prometheus.GaugeValue, float64(s.gate.Need()))
+	share := math.Inf(1)
 	if s.limit > 0 {
-		to <- instruments.Constant(seriesShareBytes, prometheus.GaugeValue, float64(serieslimit.SeriesShare(s.limit)))
+		share = float64(serieslimit.SeriesShare(s.limit))
 	}
+	to <- instruments.Constant(seriesShareBytes, prometheus.GaugeValue, share)
 }

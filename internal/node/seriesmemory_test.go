@@ -1,0 +1,76 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/serieslimit"
+	"github.com/quorate/quorate/internal/testserver"
+)
+
+// urls returns samples of 500 series with 1 kB of labels each, in the text format.
+func urls(group int, at time.Time) string {
+	var text strings.Builder
+	for i := range 500 {
+		fmt.Fprintf(&text, "requests_total{url=\"%d-%01000d\"} 1 %d\n", group, i, at.UnixMilli())
+	}
+	return text.String()
+}
+
+func (n *Node) importText(t *testing.T, text string) (int, string) {
+	t.Helper()
+	return testserver.Retry(t, "an import", func() (int, string) {
+		return n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(text))
+	})
+}
+
+func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
+	const small = 80 * config.MiB
+	settings := testserver.Founders(t, 3)
+	for i := range settings {
+		settings[i].MemoryBytes, settings[i].Buckets.Replicas = 64*config.GiB, 3
+		settings[i].Buckets.FutureBound = settings[i].Buckets.Span
+	}
+	settings[2].MemoryBytes = small
+	nodes := startNodes(t, settings...)
+	n, now := nodes[0], time.Now()
+	next := now.Truncate(settings[0].Buckets.Span).Add(settings[0].Buckets.Span)
+	rejected := func(status int, text string) {
+		t.Helper()
+		for _, want := range []string{"node " + settings[2].NodeName + " has no memory for new series", "has the most series"} {
+			if status != http.StatusBadRequest || !strings.Contains(text, want) {
+				t.Fatalf("answer %d %.2000s; want 400 with %q", status, text, want)
+			}
+		}
+	}
+
+	groups := 0
+	for ; ; groups++ {
+		status, text := n.importText(t, urls(groups, now))
+		if status != http.StatusNoContent || groups == 100 {
+			rejected(status, text)
+			break
+		}
+	}
+	if share := serieslimit.SeriesShare(int64(small)); int64(groups)*500_000 < share/4 {
+		t.Errorf("%d kB of labels were admitted, of a share of %d kB", groups*500, share/1000)
+	}
+
+	for _, at := range []time.Time{now.Add(time.Millisecond), next.Add(time.Millisecond)} {
+		// This node's route cache does not have the series.
+		rejected(nodes[1].importText(t, urls(0, at)+urls(1000, at)))
+		for group := 1; group < groups; group++ {
+			if status, text := nodes[1].importText(t, urls(group, at)); status != http.StatusNoContent {
+				t.Fatalf("known series at %v: %d %.2000s", at, status, text)
+			}
+		}
+		got := n.client().Query(t, "", fmt.Sprintf("count(timestamp(requests_total) * 1000 > %d.5)", at.UnixMilli()-1), at.UnixMilli())
+		if want := fmt.Sprint(groups * 500); len(got) != 1 || !strings.HasSuffix(got[0], want) {
+			t.Errorf("at %v, there are %v series; want %s", at, got, want)
+		}
+	}
+}

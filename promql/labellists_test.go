@@ -1,0 +1,46 @@
+package promql
+
+import (
+	"context"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/quorate/quorate"
+)
+
+func TestAListOfLabelsIsWholeOrTooLarge(t *testing.T) {
+	for _, c := range []struct {
+		values, limit, want int
+		index               int64
+	}{
+		{values: 10, want: 10},
+		{values: fewLabels + 1, want: fewLabels + 1},
+		{values: 300_000, want: 300_000},
+		{values: 300_000, limit: 20_000, want: 20_000, index: 48 << 20},
+		{values: 300_000, index: 48 << 20},
+		{values: 1 << 30},
+	} {
+		config := EngineConfig{MaxMemoryBytes: 16 << 20, ProcessMemoryBytes: 64 << 20, BesideBytes: func() int64 { return c.index }}
+		m := newMemory(config, prometheus.NewGauge(prometheus.GaugeOpts{Name: "waiting"}))
+		lists := &labelLists{room: &share{of: m, limits: unlimited}}
+		ctx := context.WithValue(t.Context(), labelListsKey{}, lists)
+		list, _, err := readLabels(ctx, &storage.LabelHints{Limit: c.limit}, func(hints *storage.LabelHints) ([]string, annotations.Annotations, error) {
+			if hints.Limit == 0 || int64(hints.Limit)*labelBytes > 2*m.mostForOne() {
+				t.Fatalf("%+v: asked for %d values", c, hints.Limit)
+			}
+			return make([]string, min(c.values, hints.Limit)), nil, nil
+		})
+		if tooLarge := quorate.KindOf(err) == quorate.TooLarge; len(list) != c.want || tooLarge != (c.want == 0) {
+			t.Errorf("%+v: %d values, %v", c, len(list), err)
+		}
+		if want := max(listBytes(list)-unreserved, 0); err == nil && m.taken != want {
+			t.Errorf("%+v: %d bytes are reserved, want %d", c, m.taken, want)
+		}
+		if lists.room.release(); m.taken != 0 || m.running != 0 {
+			t.Errorf("%+v: %d bytes and %d processors stay reserved", c, m.taken, m.running)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package tsdbshard
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"testing"
+)
+
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC() // the first leaves what pools have
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+func TestTheFootprintIsWhatTheHeapHolds(t *testing.T) {
+	for name, labelsOf := range map[string]func(i int) []byte{
+		"a value for each series": func(i int) []byte { return canonical("__name__", "m", "url", fmt.Sprintf("%040d", i)) },
+		"a name for each series":  func(i int) []byte { return canonical("__name__", "m", fmt.Sprint("l", i), "1") },
+		"scattered postings": func(i int) []byte {
+			return canonical("__name__", "m", "a", fmt.Sprint(i%9973), "b", fmt.Sprint(i%1009), "c", fmt.Sprint(i%7))
+		},
+	} {
+		before, series := liveHeap(), newTable()
+		for i := range 100_000 {
+			if _, _, err := series.define(series.tenant(1), labelsOf(i)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		held := liveHeap() - before
+		if got := series.footprint().IndexBytes; got < held*85/100 || got > held*130/100 {
+			t.Errorf("%s: the footprint is %d bytes, and the heap holds %d", name, got, held)
+		}
+	}
+}
+
+func TestSmallestKeepsTheFirstOfTheSortedValues(t *testing.T) {
+	var all []string
+	for i := range 1000 {
+		all = append(all, fmt.Sprint(i*7919%1000))
+	}
+	for _, limit := range []int{1, 7, 500, 1000, 1001} {
+		s := smallest{limit: limit}
+		for _, value := range all {
+			s.add(value)
+		}
+		if got, want := s.sorted(), slices.Sorted(slices.Values(all))[:min(limit, len(all))]; !slices.Equal(got, want) {
+			t.Errorf("limit %d: %v, want %v", limit, got, want)
+		}
+	}
+}
