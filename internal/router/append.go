@@ -265,7 +265,7 @@ func (q *request) refuseExcess(p *part) {
 				continue
 			}
 			if p.result.NoMemory != "" {
-				q.refuseRow(r, "no_memory", func() error { return errors.New(p.result.NoMemory) })
+				q.refuseRow(r, reasonNoMemory, func() error { return errors.New(p.result.NoMemory) })
 				continue
 			}
 			before := q.result.Refused

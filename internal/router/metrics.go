@@ -103,7 +103,7 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 	for _, result := range []string{resultOK, resultError} {
 		m.deletions.WithLabelValues(result)
 	}
-	for _, reason := range []string{"labels", "future", "retention", "no_bucket", "no_room", "no_memory", "sealing", "disputed", "out_of_bounds", "conflict"} {
+	for _, reason := range []string{"labels", "future", "retention", "no_bucket", "no_room", reasonNoMemory, "sealing", "disputed", "out_of_bounds", "conflict"} {
 		m.refused.WithLabelValues(reason)
 	}
 	for _, reason := range []string{"future", "retention", "no_bucket", "sealing", "out_of_bounds"} {

@@ -264,6 +264,9 @@ func (q *request) refuseTime(r row, reason string, why error) {
 	q.refuseRow(r, reason, func() error { return why })
 }
 
+// reasonNoMemory is the reason of rows whose series a node has no memory for.
+const reasonNoMemory = "no_memory"
+
 // refuseRow refuses a row. It calls why only for the first one.
 func (q *request) refuseRow(r row, reason string, why func() error) {
 	if r.section == wire.SectionExemplars {
@@ -275,6 +278,9 @@ func (q *request) refuseRow(r row, reason string, why func() error) {
 	q.refused.add(r.series, 1, func() error {
 		if r.series < 0 {
 			return fmt.Errorf("metadata of %q: %w", q.in.Metadata[r.at/2].Family, why())
+		}
+		if reason == reasonNoMemory { // the cause comes first: such series have long labels, and errors are cut
+			return fmt.Errorf("%w; rejected series %s", why(), q.describe(r.series))
 		}
 		return fmt.Errorf("series %s: %w", q.describe(r.series), why())
 	})
