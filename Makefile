@@ -56,7 +56,7 @@ faults: ## a cluster under random faults for DURATION; needs root (docs/reliabil
 	export QUORATE_FAULTS_DURATION='$(DURATION)' QUORATE_FAULTS_ONLY='$(ONLY)'; $(FAULTS) -run='^TestFaults'
 
 mutants: ## expect the faults to find each guard that is switched off; needs root
-	$(FAULTS) -run='^TestMutants$$/$(ONLY)'
+	$(FAULTS) -run='^TestMutants$$/($(ONLY))'
 
 bench: ## the load W1: 100k series x 100 rounds against a server built here
 	benchmarks/run-w1.sh
