@@ -154,7 +154,7 @@ func shuffled[T any](random *rand.Rand, list []T) []T {
 // newTrial starts a cluster whose nodes each have a network and a disk of their own.
 func newTrial(t *testing.T, binary string, seed uint64) *trial {
 	t.Helper()
-	folder, err := os.MkdirTemp(os.Getenv("QUORATE_FAULTS_LOGS"), fmt.Sprintf("quorate-faults-%d-", seed))
+	folder, err := os.MkdirTemp(os.Getenv("QUORATE_FAULTS_LOGS"), fmt.Sprintf("quorate-faults-%d-", seed)) //nolint:usetesting // it outlives a failed run
 	if err != nil {
 		t.Fatal(err)
 	}
