@@ -24,7 +24,7 @@ func TestAListOfLabelsIsWholeOrTooLarge(t *testing.T) {
 		{values: 1 << 30},
 	} {
 		config := EngineConfig{MaxMemoryBytes: 16 << 20, ProcessMemoryBytes: 64 << 20, BesideBytes: func() int64 { return c.index }}
-		m := newMemory(config, prometheus.NewGauge(prometheus.GaugeOpts{Name: "waiting"}))
+		m := newMemory(config, prometheus.NewGauge(prometheus.GaugeOpts{Name: "waiting", Help: "Queries that wait."}))
 		lists := &labelLists{room: &share{of: m, limits: unlimited}}
 		ctx := context.WithValue(t.Context(), labelListsKey{}, lists)
 		list, _, err := readLabels(ctx, &storage.LabelHints{Limit: c.limit}, func(hints *storage.LabelHints) ([]string, annotations.Annotations, error) {
