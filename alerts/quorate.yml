@@ -115,6 +115,15 @@ groups:
       description: "Damaged files found on {{ $labels.instance }} within a day: {{ $value | printf \"%.0f\" }}. Its disk may be failing."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratefilesdamaged
 
+  - alert: QuorateReplicasHeld
+    expr: quorate_raft_held_replicas > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A disk went back in time, and its replicas have not caught up.
+      description: "Replicas on {{ $labels.instance }} that neither vote nor count: {{ $value }}."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratereplicasheld
+
   - alert: QuorateReplicaOutvoted
     expr: increase(quorate_node_differing_replicas_total[1d]) > 0
     labels: {severity: warning}

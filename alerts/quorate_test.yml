@@ -213,6 +213,19 @@ tests:
         summary: Files of samples were damaged.
         description: "Damaged files found on a within a day: 1. Its disk may be failing."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratefilesdamaged
+- name: QuorateReplicasHeld
+  interval: 1m
+  input_series:
+  - {series: 'quorate_raft_held_replicas{instance="a"}', values: '0x10 7x20'}
+  alert_rule_test:
+  - alertname: QuorateReplicasHeld
+    eval_time: 30m
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: A disk went back in time, and its replicas have not caught up.
+        description: "Replicas on a that neither vote nor count: 7."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratereplicasheld
 - name: QuorateReplicaOutvoted
   interval: 1m
   input_series:
