@@ -103,7 +103,7 @@ func Open(cfg Config) (*Keeper, error) {
 	return k, nil
 }
 
-// Start begins a run and greets the nodes that answer. From then on, the keeper ticks and
+// Start begins a run and greets the nodes that answer within a second. From then on, the keeper ticks and
 // greets until Close. Call it when the node has a cluster, before any replica opens.
 //
 // If the node's last process still answers at its address, Start changes nothing, and its
@@ -118,8 +118,19 @@ func (k *Keeper) Start(ctx context.Context, port Port) error {
 	k.mu.Lock()
 	k.started = true
 	k.mu.Unlock()
-	k.search(ctx)
 	k.background.Go(func() { k.run(failure) })
+	// Nodes that are slow to answer are admitted later. Nothing reaches them before.
+	patience := time.NewTimer(probeTimeout)
+	defer patience.Stop()
+	searched := make(chan struct{})
+	k.background.Go(func() {
+		defer close(searched)
+		k.search(k.running)
+	})
+	select {
+	case <-searched:
+	case <-patience.C:
+	}
 	return nil
 }
 
