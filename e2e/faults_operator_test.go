@@ -201,9 +201,9 @@ func (r *trial) rollBackAHolder() {
 }
 
 // allowWrites gives nodes the time to take writes, which they may or may not.
-func (r *trial) allowWrites(by ...*server) {
+func (r *trial) allowWrites(within time.Duration, by ...*server) {
 	since := time.Now()
-	if r.poll(6*time.Second, func() error { return r.acked(since, by...) }) == nil {
+	if r.poll(within, func() error { return r.acked(since, by...) }) == nil {
 		r.note("%s take writes", names(by))
 		r.hold(time.Second, 2*time.Second)
 	}
@@ -222,7 +222,7 @@ func (r *trial) restoreInAnyOrder() {
 	r.start(a)
 	r.hold(0, time.Second)
 	r.start(b)
-	r.allowWrites(a, b)
+	r.allowWrites(6*time.Second, a, b)
 	r.start(c)
 }
 
@@ -238,7 +238,7 @@ func (r *trial) restoreTheNewestLast() {
 	r.kill(r.nodes...)
 	r.restore(taken...)
 	r.start(a, b)
-	r.allowWrites(a, b)
+	r.allowWrites(6*time.Second, a, b)
 	r.start(c)
 }
 
@@ -252,7 +252,7 @@ func (r *trial) restoreBehindAPause() {
 	r.kill(a, b)
 	r.restore(taken...)
 	r.start(a, b)
-	r.allowWrites(a, b)
+	r.allowWrites(30*time.Second, a, b) // their starts wait for the paused node
 	r.resume(c)
 }
 
