@@ -293,6 +293,7 @@ func (s *State) seal(set *ReplicaSet, record *SealRecord) *ReplicaSet {
 	sealed.Sealed = record
 	if base := s.Sets[set.Base]; base != nil {
 		sealed.LostUntil = max(set.LostUntil, base.LostUntil)
+		sealed.Unwritten = set.Unwritten && base.Unwritten // its file has the base's samples
 	}
 	s.putSet(&sealed)
 	if set.Base == 0 {
