@@ -64,7 +64,7 @@ func describeRecovery(plan admin.Recovery) string {
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	listed, copied, risky := 0, 0, 0
 	for _, s := range plan.Sets {
-		if s.Action == admin.ActionCopy {
+		if s.Action == admin.ActionCopy && !s.MayLoseWrites {
 			copied++
 			continue
 		}
@@ -86,7 +86,7 @@ func describeRecovery(plan admin.Recovery) string {
 	}
 	_ = table.Flush() // a strings.Builder does not fail
 	if listed > 0 {
-		fmt.Fprintf(&text, "\nSets that are refounded: %d. Sets that may lose acknowledged writes: %d.\n", listed, risky)
+		fmt.Fprintf(&text, "\nSets that need a recovery: %d. Sets that may lose acknowledged writes: %d.\n", listed, risky)
 	} else {
 		text.WriteString("No set has to be refounded.\n")
 	}

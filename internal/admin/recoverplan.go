@@ -80,16 +80,18 @@ func (w *wreck) hit(set *metasvc.ReplicaSet) bool {
 	return slices.ContainsFunc(set.Holders(), func(m metasvc.Member) bool { return w.lost[m.Node] })
 }
 
-// server returns a member that leads the set or serves its sealed file. A leader does not
-// count if the lost nodes leave it no majority, because it may not have noticed yet.
-func (w *wreck) server(set *metasvc.ReplicaSet) (metasvc.Member, bool) {
+// server returns a member that leads the set or serves its sealed file, if possible one
+// without damage. A leader does not count if the lost nodes leave it no majority, because it may not have noticed yet.
+func (w *wreck) server(set *metasvc.ReplicaSet) (server metasvc.Member, found bool) {
 	left := slices.DeleteFunc(slices.Clone(set.Members), func(m metasvc.Member) bool { return w.lost[m.Node] })
 	for _, m := range left {
 		if s := w.status[m]; s.Serving == "file" || s.Leader && len(left) > len(set.Members)/2 && set.State != metasvc.ReplicaSetSealed {
-			return m, true
+			if server, found = m, true; !s.Differs {
+				break
+			}
 		}
 	}
-	return metasvc.Member{}, false
+	return server, found
 }
 
 // votes reports whether a replica takes part in elections, now or when its node is back.
@@ -119,9 +121,14 @@ func (w *wreck) hasMajority(set *metasvc.ReplicaSet) bool {
 	return able > len(voters)/2
 }
 
-// sources returns the replicas of a set of which something is left.
+// sources returns the replicas of a set of which something is left. Those that have diverged
+// count only if there is no other.
 func (w *wreck) sources(set *metasvc.ReplicaSet) []metasvc.Member {
-	return slices.DeleteFunc(set.Holders(), func(m metasvc.Member) bool { return !w.remains[m].Log })
+	left := slices.DeleteFunc(set.Holders(), func(m metasvc.Member) bool { return !w.remains[m].Log })
+	if right := slices.DeleteFunc(slices.Clone(left), func(m metasvc.Member) bool { return w.remains[m].Diverged }); len(right) > 0 {
+		return right
+	}
+	return left
 }
 
 // compareLogs orders replicas as an election does.
@@ -151,7 +158,7 @@ func (w *wreck) hasAll(set *metasvc.ReplicaSet, source metasvc.Member) bool {
 	whole := 0
 	for _, m := range set.Members {
 		r := w.remains[m]
-		if !r.Log || r.Damage != "" || r.Doubt != "" {
+		if !r.Log || r.Damage != "" || r.Doubt != "" || r.Diverged {
 			continue
 		}
 		stranger := slices.ContainsFunc(r.Voters, func(id quorate.ReplicaID) bool { return !set.HasMember(id) })
@@ -178,6 +185,9 @@ func (w *wreck) plan(set *metasvc.ReplicaSet) (*RecoveredSet, error) {
 		}
 		if served {
 			p.Action, p.Source, p.Why = ActionCopy, server.Node.Name, "its file has survived"
+			if w.status[server].Differs {
+				p.MayLoseWrites, p.Why = true, "the only file that is left is damaged: queries that touch the damage fail"
+			}
 			return p, nil
 		}
 	} else if damagedAlone := len(set.Holders()) == 1 && w.remains[server].Damage != ""; !damagedAlone && (served || w.hasMajority(set)) {
@@ -209,6 +219,8 @@ func (w *wreck) refound(p *RecoveredSet, set *metasvc.ReplicaSet, source metasvc
 	switch base := w.m.Set(set.Base); {
 	case r.Damage != "":
 		p.command.LostUntil, p.Why = w.now.UnixMilli(), "only what can be read is kept: "+r.Damage
+	case r.Diverged:
+		p.command.LostUntil, p.Why = w.now.UnixMilli(), "the only source is known to differ from the replicas that are lost"
 	case sealed && set.Base != 0 && (base == nil || !base.KeptOn(source.Node)):
 		p.command.LostUntil, p.Why = w.now.UnixMilli(), "its file is lost, and the source has only late samples"
 	case sealed:

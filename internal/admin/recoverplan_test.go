@@ -18,18 +18,23 @@ func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
 		r.Broken, r.Damage, r.Doubt = "quarantined", damage, doubt
 		return r
 	}
+	diverged := func(r *lifecycle.Remains) *lifecycle.Remains {
+		r.Broken, r.Diverged = "quarantined", true
+		return r
+	}
 	for name, c := range map[string]struct {
 		replicas         []*lifecycle.Remains // nil on a lost node
 		majority, hasAll bool
 		source           quorate.ReplicaID
 	}{
-		"one of three lost":     {[]*lifecycle.Remains{nil, whole(2, 9), whole(2, 8)}, true, true, 2},
-		"two of three lost":     {[]*lifecycle.Remains{nil, nil, whole(2, 9)}, false, false, 3},
-		"one of two lost":       {[]*lifecycle.Remains{whole(2, 9), nil}, false, true, 1},
-		"term before index":     {[]*lifecycle.Remains{nil, nil, nil, whole(2, 9), whole(3, 5)}, false, false, 5},
-		"one lost, one no vote": {[]*lifecycle.Remains{nil, broken(whole(2, 9), "", ""), whole(2, 8)}, false, true, 2},
-		"one lost, one damaged": {[]*lifecycle.Remains{nil, broken(whole(2, 9), "a block", ""), whole(2, 8)}, false, false, 3},
-		"alone, end in doubt":   {[]*lifecycle.Remains{broken(whole(2, 9), "", "no mark")}, false, false, 1},
+		"one of three lost":      {[]*lifecycle.Remains{nil, whole(2, 9), whole(2, 8)}, true, true, 2},
+		"two of three lost":      {[]*lifecycle.Remains{nil, nil, whole(2, 9)}, false, false, 3},
+		"one of two lost":        {[]*lifecycle.Remains{whole(2, 9), nil}, false, true, 1},
+		"term before index":      {[]*lifecycle.Remains{nil, nil, nil, whole(2, 9), whole(3, 5)}, false, false, 5},
+		"one lost, one no vote":  {[]*lifecycle.Remains{nil, broken(whole(2, 9), "", ""), whole(2, 8)}, false, true, 2},
+		"one lost, one damaged":  {[]*lifecycle.Remains{nil, broken(whole(2, 9), "a block", ""), whole(2, 8)}, false, false, 3},
+		"one lost, one diverged": {[]*lifecycle.Remains{nil, diverged(whole(7, 9)), whole(2, 8)}, false, false, 3},
+		"alone, end in doubt":    {[]*lifecycle.Remains{broken(whole(2, 9), "", "no mark")}, false, false, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &wreck{lost: make(map[quorate.NodeID]bool), remains: make(map[metasvc.Member]lifecycle.Remains)}
@@ -52,4 +57,16 @@ func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
 			require.Equal(t, c.hasAll, w.hasAll(set, source))
 		})
 	}
+}
+
+func TestADamagedSealedFileIsTheLastChoice(t *testing.T) {
+	set := &metasvc.ReplicaSet{State: metasvc.ReplicaSetSealed, Members: []metasvc.Member{{Replica: 1}, {Replica: 2}}}
+	w := &wreck{status: map[metasvc.Member]ReplicaStatus{set.Members[0]: {Serving: "file", Differs: true}, set.Members[1]: {Serving: "file"}}}
+	server, _ := w.server(set)
+	require.Equal(t, set.Members[1], server)
+
+	delete(w.status, set.Members[1])
+	server, found := w.server(set)
+	require.True(t, found)
+	require.Equal(t, set.Members[0], server)
 }

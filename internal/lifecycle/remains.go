@@ -21,6 +21,8 @@ type Remains struct {
 	Broken string `json:"broken,omitempty"`
 	// Held means that it runs, and neither votes nor counts (PROTOCOL 33).
 	Held bool `json:"held,omitempty"`
+	// Diverged means that its samples are known to differ from those of its set.
+	Diverged bool `json:"diverged,omitempty"`
 	// File means that the replica has its sealed set's file, or can build it.
 	File bool `json:"file,omitempty"`
 	// Log means that the replica has a manifest or a log. The following fields describe
@@ -52,6 +54,9 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 			break
 		}
 	}
+	if found.Diverged, err = m.cfg.Host.Diverged(set.ID, id); err != nil {
+		return found, err
+	}
 	if g, open := m.cfg.Host.Group(set.ID); open && g.Replica() == id {
 		if why := g.Status().Held; why != "" {
 			found.Held, found.Doubt = true, why
@@ -59,8 +64,12 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if r := m.replicas[set.ID]; r != nil && r.id == id && r.broken != nil &&
-		(r.forGood || !found.Log || found.Damage != "" || time.Since(r.brokenSince) >= brokenAfter) {
+	r := m.replicas[set.ID]
+	if r == nil || r.id != id {
+		return found, nil
+	}
+	found.Diverged = found.Diverged || errors.Is(r.damage, errOutvoted)
+	if r.broken != nil && (r.forGood || !found.Log || found.Damage != "" || time.Since(r.brokenSince) >= brokenAfter) {
 		found.Broken = r.broken.Error()
 	}
 	return found, nil
