@@ -130,8 +130,9 @@ func (r *roll) contradicted() bool {
 			// later term has begun.
 			return true
 		case a.likeness == conflicting:
-			// Without a doubt, a log that is behind has an uncommitted end.
-			return a.behind || r.doubted
+			// Crashes leave conflicting ends too. But then a quorum that is behind has
+			// neither a leader nor one log.
+			return r.doubted || a.behind && (a.led || r.count(func(b attendance) bool { return b.last == a.last }) >= r.quorum())
 		}
 		// Their manifest would replace a log that nobody can compare.
 		return a.likeness == unknownLikeness && r.doubted && !a.behind

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/durable"
@@ -48,11 +49,15 @@ func (h *Host) Held() map[quorate.ReplicaSetID]string {
 	return held
 }
 
-// Doubt tells the host that another node's disk went back in time. Sets may have gone
-// on from there without this host. So its replicas, open or not, compare their logs
-// with the others' before they send or take another message (PROTOCOL 34).
-func (h *Host) Doubt() error {
+// Doubt tells the host that another node's disk went back in time. That node's sets may
+// have gone on from there without this host. So their replicas here, open or not, compare
+// their logs with the others' before they send or take another message (PROTOCOL 34). The
+// zero NodeID stands for all nodes.
+func (h *Host) Doubt(rewound quorate.NodeID) error {
 	err := h.eachReplica(func(dir string, g *Group) error {
+		if rewound != (quorate.NodeID{}) && !mayShare(dir, g, rewound) {
+			return nil
+		}
 		if err := durable.WriteFile(filepath.Join(dir, doubtedFile), nil); err != nil || g == nil {
 			return err
 		}
@@ -63,6 +68,16 @@ func (h *Host) Doubt() error {
 		return fmt.Errorf("check the replicas: %w", err)
 	}
 	return nil
+}
+
+// mayShare tells whether a replica's set may have a member on a node.
+func mayShare(dir string, g *Group, node quorate.NodeID) bool {
+	onNode := func(s server) bool { return s.Node == node }
+	if g != nil {
+		return slices.ContainsFunc(g.roster.latest().servers, onNode)
+	}
+	m, err := readManifest(filepath.Join(dir, manifestFile))
+	return err != nil || slices.ContainsFunc(m.servers, onNode)
 }
 
 // eachReplica visits the directories of the replicas in service, with h.holding held.

@@ -169,11 +169,11 @@ func TestProtocol33DisksOfThreeAgesComeUpWithTheNewest(t *testing.T) {
 			n.putBack(t, copies[i])
 		}
 		oldest, older, newest := c.nodes[0], c.nodes[1], c.nodes[2]
-		must(t, errors.Join(oldest.host.Hold(), older.host.Doubt()))
+		must(t, errors.Join(oldest.host.Hold(), older.host.Doubt(oldest.member.Node)))
 		oldest.open(t)
 		older.open(t)
 		wantNoLeader(t, oldest, older)
-		must(t, errors.Join(older.host.Hold(), newest.host.Doubt()))
+		must(t, errors.Join(older.host.Hold(), newest.host.Doubt(older.member.Node)))
 		newest.open(t)
 		c.awaitSame(t, lines...)
 		c.awaitReleased(t)
@@ -231,7 +231,7 @@ func TestProtocol34TheMajorityThatWentOnKeepsItsHistory(t *testing.T) {
 					b.open(t)
 				}
 				if tt.doubt {
-					must(t, late.host.Doubt())
+					must(t, late.host.Doubt(a.member.Node))
 				}
 
 				late.open(t)
@@ -336,7 +336,10 @@ func TestADoubtedReplicaThatHasRunIsNotFormedAgain(t *testing.T) {
 		c := newCluster(t)
 		n := c.leader(t)
 		closeGroup(t, n.group)
-		must(t, n.host.Doubt())
+		if must(t, n.host.Doubt(member(4).Node)); isMarked(n.group.dir(), doubtedFile) {
+			t.Error("it is doubted for a node that was never in its set")
+		}
+		must(t, n.host.Doubt(quorate.NodeID{}))
 		must(t, n.host.Form(t.Context(), Genesis{Set: testSet, Replica: n.member.Replica, Voters: []Member{member(1), member(2), member(3)}, Payload: []byte("genesis")}))
 		if _, err := n.host.Open(t.Context(), testSet, n.member.Replica, &ledger{}); !errors.Is(err, ErrDiverged) {
 			t.Errorf("it opens with %v", err)
@@ -356,5 +359,16 @@ func TestAFollowerThatIsBehindDoesNotSpeakForItsLeader(t *testing.T) {
 	r.add(3, attendance{term: 3, leads: true, led: true, behind: true, lacks: true, likeness: alike})
 	if r.agreed() || !r.contradicted() {
 		t.Errorf("after the leader's answer: agreed %v, contradicted %v", r.agreed(), r.contradicted())
+	}
+}
+
+// Three leaders in a row were killed, each with an entry that only it had.
+func TestUncommittedEndsOfThreeTermsAreNoContradiction(t *testing.T) {
+	servers := []server{{Member: member(1)}, {Member: member(2)}, {Member: member(3)}}
+	r := &roll{self: 1, configuration: generation{servers: servers}, answers: make(map[quorate.ReplicaID]attendance)}
+	r.add(2, attendance{term: 2, last: position{term: 2, index: 11}, behind: true, likeness: conflicting})
+	r.add(3, attendance{term: 3, last: position{term: 1, index: 10}, behind: true, likeness: conflicting})
+	if r.contradicted() {
+		t.Error("the replica with the newest log is contradicted")
 	}
 }

@@ -112,7 +112,7 @@ func (k kept) Hold() error { return k.n.host.Hold() }
 // its map is abandoned. Any other node relies on its map only if a leader has just
 // confirmed it.
 func (k kept) Doubt(rewound quorate.NodeID) error {
-	if err := k.n.host.Doubt(); err != nil {
+	if err := k.n.host.Doubt(rewound); err != nil {
 		return err
 	}
 	switch m, confirmed := k.current(); {

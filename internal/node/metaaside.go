@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -20,7 +21,8 @@ func (n *Node) setMetaAside(s *metaService) error {
 	n.logger.Warn("this node's metadata replica has diverged from its group, and will be made anew", "replica", replica)
 	s.aside.Store(uint64(replica))
 	n.holdsMeta.Store(false)
-	return n.forgetMap()
+	// Any of its sets may be one that only the abandoned metadata know.
+	return errors.Join(n.host.Doubt(quorate.NodeID{}), n.forgetMap())
 }
 
 // asideBeat reports a metadata replica that is set aside as broken, so that the leader
