@@ -69,7 +69,7 @@ func (k *Keeper) Greet(ctx context.Context, from quorate.NodeID, request []byte)
 		if !k.isStarted() {
 			return nil, errNotStarted
 		}
-		v, _ = k.receive(ctx, from, g)
+		v, _ = k.receive(ctx, from, g, nil)
 	}
 	return proto.Marshal(k.greeting(v))
 }
@@ -81,21 +81,21 @@ func (k *Keeper) isStarted() bool {
 }
 
 // converse greets a process until both have admitted each other, or it is clear that they
-// do not. v is the verdict to begin with. It returns the node that was admitted.
-func (k *Keeper) converse(ctx context.Context, c call, v verdict) (quorate.NodeID, error) {
+// do not. v is the verdict to begin with, and before what was seen of the node until now, or nil.
+func (k *Keeper) converse(ctx context.Context, c call, v verdict, before *nodeproto.Sighting) error {
 	var err error
 	for range maxRounds {
 		id, answer, failure := c.exchange(ctx, greetTimeout, k.greeting(v))
 		if failure != nil {
-			return quorate.NodeID{}, failure
+			return failure
 		}
 		told := v
-		v, err = k.receive(ctx, id, answer)
+		v, err = k.receive(ctx, id, answer, before)
 		if v == told && (err == nil || answer.GetVerdict() != nodeproto.Greeting_REWOUND) {
-			return id, err
+			return err
 		}
 	}
-	return quorate.NodeID{}, errors.Join(errors.New("the greeting came to no end"), err)
+	return errors.Join(errors.New("the greeting came to no end"), err)
 }
 
 // meet begins to greet a node, unless that is under way. The channel is closed at the end.
@@ -113,15 +113,15 @@ func (k *Keeper) meet(id quorate.NodeID) (*peer, <-chan struct{}) {
 		return p, done
 	}
 	p.greeting = done
-	var known verdict
+	known, before := verdict{}, p.seen
 	if p.admitted && p.process != 0 {
 		known = verdict{kind: nodeproto.Greeting_ACCEPTED, process: p.process}
 	}
 	k.background.Go(func() {
 		defer close(done)
-		_, err := k.converse(k.running, func(ctx context.Context, request []byte) ([]byte, error) {
+		err := k.converse(k.running, func(ctx context.Context, request []byte) ([]byte, error) {
 			return k.port.Call(ctx, id, nodeproto.MethodGreet, request)
-		}, known)
+		}, known, before)
 		if unknown := (interface{ NoHandler() bool })(nil); errors.As(err, &unknown) && unknown.NoHandler() {
 			err = k.admitEarlierVersion(k.running, id, p)
 		}
@@ -152,7 +152,7 @@ func (k *Keeper) search(ctx context.Context) {
 			continue
 		}
 		all.Go(func() {
-			if _, err := k.converse(ctx, k.at(address), verdict{}); err != nil {
+			if err := k.converse(ctx, k.at(address), verdict{}, nil); err != nil {
 				k.cfg.Logger.Debug("no node was met at an address", "address", address, "err", err)
 			}
 		})

@@ -3,6 +3,8 @@ package lineage
 import (
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/quorate/quorate/internal/nodeproto"
 )
 
@@ -34,7 +36,7 @@ func compare(l *nodeproto.Lineage, seen *nodeproto.Sighting) standing {
 		}
 		return rewound
 	}
-	last := l.GetTick() + crossingTicks
+	last := l.GetTick()
 	if i+1 < len(runs) {
 		last = runs[i+1].GetFirstTick() - 1
 	}
@@ -48,18 +50,21 @@ func compare(l *nodeproto.Lineage, seen *nodeproto.Sighting) standing {
 }
 
 // begin returns a lineage with a further run.
-func begin(l *nodeproto.Lineage, token uint64, address string) *nodeproto.Lineage {
-	tick := l.GetTick() + 1
+func begin(l *nodeproto.Lineage, token uint64, address string, restored bool) *nodeproto.Lineage {
+	tick, restoredAt := l.GetTick()+1, l.GetRestoredAt()
+	if restored {
+		restoredAt = address
+	}
 	runs := append(slices.Clone(l.GetRuns()), &nodeproto.Run{Token: token, FirstTick: tick})
 	return &nodeproto.Lineage{
-		Runs: latest(runs), Tick: tick, Stored: l.GetStored(), Shortened: l.GetShortened() || len(runs) > maxRuns, Address: address,
+		Runs: latest(runs), Tick: tick, Stored: l.GetStored(), Shortened: l.GetShortened() || len(runs) > maxRuns, Address: address, RestoredAt: restoredAt,
 	}
 }
 
 // advance returns a lineage at its next tick.
 func advance(l *nodeproto.Lineage, stored bool) *nodeproto.Lineage {
-	next := &nodeproto.Lineage{Runs: l.GetRuns(), Tick: l.GetTick() + 1, Stored: l.GetStored(), Shortened: l.GetShortened(), Address: l.GetAddress()}
-	if stored {
+	next := proto.CloneOf(l)
+	if next.Tick++; stored {
 		next.Stored = next.GetTick()
 	}
 	return next

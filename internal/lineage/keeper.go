@@ -26,9 +26,6 @@ const (
 	// searchEvery is after how many ticks missing nodes are looked for at further
 	// addresses.
 	searchEvery = 2
-	// crossingTicks is by how much a greeting may be older than one that was seen before
-	// it. Both sides greet, so greetings can cross.
-	crossingTicks = 5
 )
 
 // Keeper keeps a data directory's lineage, and admits the processes of other nodes. It
@@ -230,7 +227,7 @@ func (k *Keeper) tick() error {
 	if token(own) == k.process {
 		own = advance(own, appends != k.appends)
 	} else {
-		own = begin(own, k.process, k.cfg.Address)
+		own = begin(own, k.process, k.cfg.Address, k.cfg.Restored)
 	}
 	if err := k.saveLocked(own, 0); err != nil {
 		return err

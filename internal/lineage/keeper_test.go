@@ -172,6 +172,36 @@ func TestProtocol33ADiskThatWentBackIsHeldOnce(t *testing.T) {
 	}
 }
 
+func TestAWitnessThatWasAwayAdmitsARestoredDisk(t *testing.T) {
+	inWorld(t, func(w *world, a, b, c *process) {
+		dir := a.snapshot()
+		w.pass(time.Minute)
+		a.kill()
+		c.kill()
+		w.start("a", dir, "a2", restored).kill()
+		a = w.start("a", dir, "a2")
+		c = w.start("c", c.dir, "c1")
+		w.work()
+		w.wantTogether(a, b, c)
+	})
+}
+
+// The greeting has waited in a paused process, and later ones have overtaken it.
+func TestALateGreetingIsNoRewind(t *testing.T) {
+	inWorld(t, func(w *world, a, b, c *process) {
+		late, err := proto.Marshal(a.greeting(verdict{kind: nodeproto.Greeting_ACCEPTED, process: b.Process()}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.work()
+		w.work()
+		if _, err := b.Greet(t.Context(), a.id, late); err != nil {
+			t.Fatal(err)
+		}
+		w.wantTogether(a, b, c)
+	})
+}
+
 func TestAnOlderDiskThatLacksNothingIsNotHeld(t *testing.T) {
 	inWorld(t, func(w *world, a, b, c *process) {
 		dir := a.snapshot()
@@ -293,7 +323,7 @@ func TestAnUnsavedRunIsNotTold(t *testing.T) {
 }
 
 func FuzzFile(f *testing.F) {
-	whole, err := encodeFile(&nodeproto.LineageFile{Own: begin(nil, 7, "a1"), Sightings: []*nodeproto.Sighting{{Token: 7, Tick: 9}}})
+	whole, err := encodeFile(&nodeproto.LineageFile{Own: begin(nil, 7, "a1", false), Sightings: []*nodeproto.Sighting{{Token: 7, Tick: 9}}})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -26,7 +26,10 @@ func (v verdict) isFavourable() bool {
 
 // receive judges a greeting, obeys its verdict, and admits its sender if both accept each
 // other. The error says why the sender is not admitted.
-func (k *Keeper) receive(ctx context.Context, id quorate.NodeID, g *nodeproto.Greeting) (verdict, error) {
+//
+// Greetings can cross, and wait for long in a paused process. So one of the admitted process
+// is compared only with before: a sighting that is known to be older than the greeting, or nil.
+func (k *Keeper) receive(ctx context.Context, id quorate.NodeID, g *nodeproto.Greeting, before *nodeproto.Sighting) (verdict, error) {
 	if id == k.cfg.Self || id.Name == "" || g.GetProcess() == 0 {
 		// Other nodes decide between two processes of one node.
 		return verdict{}, fmt.Errorf("node %s does not greet as another node", id)
@@ -37,6 +40,9 @@ func (k *Keeper) receive(ctx context.Context, id quorate.NodeID, g *nodeproto.Gr
 	k.mu.RLock()
 	seen, known := p.seen, p.admitted && p.process == g.GetProcess()
 	k.mu.RUnlock()
+	if known {
+		seen = before
+	}
 
 	// An admission takes several greetings. One probe is enough for them.
 	probed := p.pending.process == g.GetProcess() && p.pending.isFavourable() && time.Since(p.pendingAt) < greetTimeout
@@ -86,14 +92,17 @@ func (k *Keeper) judge(ctx context.Context, id quorate.NodeID, g *nodeproto.Gree
 			return verdict{kind: nodeproto.Greeting_WAIT, reason: "a process at " + seen.GetAddress() + " accepts connections and does not answer"}, false
 		}
 	}
-	standing := compare(g.GetLineage(), seen)
+	l := g.GetLineage()
+	standing, heeded := compare(l, seen), slices.Contains(g.GetAbandoned(), seen.GetToken())
+	// A witness that was away must not undo a restore that others have admitted.
+	restored := g.GetRestored() || heeded || l.GetRestoredAt() != "" && l.GetRestoredAt() == l.GetAddress()
 	// If the witness has moved too, a whole cluster is being restored at new addresses.
-	beside := g.GetLineage().GetAddress() != seen.GetAddress() && seen.GetSeenFrom() == k.cfg.Address
+	beside := l.GetAddress() != seen.GetAddress() && seen.GetSeenFrom() == k.cfg.Address
 	switch {
-	case standing != current && beside && !g.GetRestored():
+	case standing != current && beside && !restored:
 		return verdict{kind: nodeproto.Greeting_COPY, reason: fmt.Sprintf(
 			"the original at %s has run on since the copy was made. If the original is lost for good, start with --cluster.restored_disk", seen.GetAddress())}, false
-	case standing == rewound && !slices.Contains(g.GetAbandoned(), seen.GetToken()):
+	case standing == rewound && !heeded:
 		return verdict{kind: nodeproto.Greeting_REWOUND, reason: "its disk went back in time", lostRun: seen.GetToken()}, true
 	}
 	return verdict{kind: nodeproto.Greeting_ACCEPTED}, standing == rewound

@@ -101,7 +101,10 @@ type Lineage struct {
 	// Earlier runs were forgotten.
 	Shortened bool `protobuf:"varint,4,opt,name=shortened,proto3" json:"shortened,omitempty"`
 	// Where other nodes reach the latest run.
-	Address       string `protobuf:"bytes,5,opt,name=address,proto3" json:"address,omitempty"`
+	Address string `protobuf:"bytes,5,opt,name=address,proto3" json:"address,omitempty"`
+	// The address at which the directory was last started as a restored one
+	// (cluster.restored_disk).
+	RestoredAt    string `protobuf:"bytes,6,opt,name=restored_at,json=restoredAt,proto3" json:"restored_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -167,6 +170,13 @@ func (x *Lineage) GetShortened() bool {
 func (x *Lineage) GetAddress() string {
 	if x != nil {
 		return x.Address
+	}
+	return ""
+}
+
+func (x *Lineage) GetRestoredAt() string {
+	if x != nil {
+		return x.RestoredAt
 	}
 	return ""
 }
@@ -503,13 +513,15 @@ var File_internal_nodeproto_lineage_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_lineage_proto_rawDesc = "" +
 	"\n" +
-	" internal/nodeproto/lineage.proto\x12\x0fquorate.node.v1\x1a\x1dinternal/nodeproto/node.proto\"\x97\x01\n" +
+	" internal/nodeproto/lineage.proto\x12\x0fquorate.node.v1\x1a\x1dinternal/nodeproto/node.proto\"\xb8\x01\n" +
 	"\aLineage\x12(\n" +
 	"\x04runs\x18\x01 \x03(\v2\x14.quorate.node.v1.RunR\x04runs\x12\x12\n" +
 	"\x04tick\x18\x02 \x01(\x04R\x04tick\x12\x16\n" +
 	"\x06stored\x18\x03 \x01(\x04R\x06stored\x12\x1c\n" +
 	"\tshortened\x18\x04 \x01(\bR\tshortened\x12\x18\n" +
-	"\aaddress\x18\x05 \x01(\tR\aaddress\":\n" +
+	"\aaddress\x18\x05 \x01(\tR\aaddress\x12\x1f\n" +
+	"\vrestored_at\x18\x06 \x01(\tR\n" +
+	"restoredAt\":\n" +
 	"\x03Run\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x06R\x05token\x12\x1d\n" +
 	"\n" +
