@@ -12,7 +12,7 @@ func TestACommandLineIsCompleted(t *testing.T) {
 		"quorate c":          "ctl config completion",
 		"quorate --config":   "--config.file",
 		"quorate --node":     "--node.name",
-		"quorate ctl nodes ": "list describe drain undrain remove",
+		"quorate ctl nodes ": "list describe drain undrain remove ok-to-stop",
 		"quorate ctl --url http://h:9242 sets tr":   "transfer",
 		"quorate ctl sets list --b":                 "--bucket",
 		"quorate ctl sets list --url ctl -o ":       "table json",
