@@ -31,7 +31,7 @@ func (r *request) read() (err error) {
 		_, err = r.appended()
 	case askInstall:
 		_, err = r.installed()
-	case askVote, askPreVote, askElection, askPrepare, askTerms:
+	case askVote, askPreVote, askElection, askPrepare, askTerms, askRollCall:
 	}
 	return err
 }

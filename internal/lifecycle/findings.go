@@ -35,7 +35,7 @@ type finding struct {
 type storedDamage finding
 
 func (d *storedDamage) Error() string        { return d.Damage }
-func (d *storedDamage) Is(target error) bool { return d.Outvoted && target == errOutvoted } //nolint:errorlint // this is the comparison that errors.Is asks for
+func (d *storedDamage) Is(target error) bool { return d.Outvoted && target == errOutvoted }
 
 type findingsContent struct {
 	Version  int       `json:"version"`

@@ -257,16 +257,18 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 	}
 	m.metrics.disputed.Set(float64(disputed))
 	m.findings.prune(current)
-	slices.SortFunc(due, func(a, b task) int {
-		if a.urgent() != b.urgent() {
-			if a.urgent() {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Compare(b.set.ID, a.set.ID)
-	})
+	slices.SortFunc(due, byUrgency)
 	return due
+}
+
+func byUrgency(a, b task) int {
+	switch {
+	case a.urgent() == b.urgent():
+		return cmp.Compare(b.set.ID, a.set.ID)
+	case a.urgent():
+		return -1
+	}
+	return 1
 }
 
 func (t *task) urgent() bool {

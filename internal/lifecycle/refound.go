@@ -156,7 +156,7 @@ func (m *Manager) replayToSeal(ctx context.Context, set *metasvc.ReplicaSet, r *
 	if err := shard.Open(ctx, remains.Payload, remains.Index); err != nil {
 		return nil, err
 	}
-	_, err = remains.ReadLog(ctx, remains.Index, func(e quorate.LogEntry, gap bool) error {
+	_, err = remains.ReadLog(ctx, remains.Index, func(e quorate.LogEntry, gap bool) error { //nolint:contextcheck // Apply takes no context
 		if gap || e.Index > set.Sealed.Index {
 			return nil
 		}

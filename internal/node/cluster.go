@@ -57,7 +57,7 @@ func (n *Node) meetCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	if err := n.lineage.Start(ctx, n.port); err != nil {
 		return nil, err
 	}
-	return known, context.Cause(n.failed)
+	return known, context.Cause(n.failed) //nolint:contextcheck // the node's failure, not a request's
 }
 
 // openPort opens the port between nodes, and answers other nodes that ask for this
