@@ -38,6 +38,10 @@ type pastSeries struct {
 
 func hourOf(t time.Time) int64 { return t.Unix() / 3600 }
 
+// slotOf returns the place of an hour. A machine without a clock starts in 1970, so the hour
+// may be negative.
+func slotOf(hour int64) int64 { return (hour%pastHours + pastHours) % pastHours }
+
 // Note takes the numbers of the current hour. The last ones of an hour remain.
 func (p *Past) Note(now time.Time, series map[quorate.TenantID]int) {
 	hour := pastHour{number: hourOf(now), tenants: make([]pastSeries, 0, len(series))}
@@ -53,7 +57,7 @@ func (p *Past) Note(now time.Time, series map[quorate.TenantID]int) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.hours[hour.number%pastHours] = hour
+	p.hours[slotOf(hour.number)] = hour
 }
 
 // DayBefore returns how many active series a tenant had a day ago, as far as that is known.
@@ -61,7 +65,7 @@ func (p *Past) DayBefore(now time.Time) func(quorate.TenantID) (series int, know
 	wanted := hourOf(now) - 24
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	hour := p.hours[wanted%pastHours]
+	hour := p.hours[slotOf(wanted)]
 	if hour.number != wanted {
 		return func(quorate.TenantID) (int, bool) { return 0, false }
 	}

@@ -47,3 +47,12 @@ func TestThePastRemembersTheLargestTenants(t *testing.T) {
 		t.Errorf("a large tenant had %d, %v", n, known)
 	}
 }
+
+func TestTheFirstDayOf1970HasNoDayBefore(t *testing.T) {
+	var p Past
+	now := time.Unix(3600, 0)
+	p.Note(now, map[quorate.TenantID]int{1: 5})
+	if series, known := p.DayBefore(now)(1); known {
+		t.Errorf("a day before, there were %d series", series)
+	}
+}
