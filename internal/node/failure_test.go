@@ -77,6 +77,10 @@ func TestASetThatCannotApplyItsLogAnswersWithTheReasonAndTheOthersGoOn(t *testin
 	n := startNode(t, s)
 	now := time.Now()
 	sick := n.meta.client.Map().Bucket(1, now.UnixMilli()).Sets[0]
+	n.client().WriteJobs(t, now, 1) // a set without samples would be refounded
+	if n.meta.client.Map().Set(sick.ID).Unwritten {
+		t.Fatal("the set has got no sample")
+	}
 	replica, err := n.open.Get(sick.ID)
 	if err != nil {
 		t.Fatal(err)
