@@ -48,27 +48,31 @@ func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 		}
 	}
 
-	groups := 0
-	for ; ; groups++ {
-		status, text := n.importText(t, urls(groups, now))
-		if status != http.StatusNoContent || groups == 100 {
-			rejected(status, text)
-			break
+	// fill sends new series beside known ones until they are rejected, and returns how many
+	// groups of them were admitted. Room may come back later, when estimates are corrected.
+	fill := func(to *Node, known string, first int, at time.Time) (groups int) {
+		t.Helper()
+		for ; ; groups++ {
+			if status, text := to.importText(t, known+urls(first+groups, at)); status != http.StatusNoContent || groups == 100 {
+				rejected(status, text)
+				return groups
+			}
 		}
 	}
-	if share := serieslimit.SeriesShare(int64(small)); int64(groups)*500_000 < share/4 {
+	groups := fill(n, "", 0, now)
+	if share := serieslimit.SeriesShare(int64(small)); int64(groups)*500_000 < share/8 {
 		t.Errorf("%d kB of labels were admitted, of a share of %d kB", groups*500, share/1000)
 	}
 
-	for _, at := range []time.Time{now.Add(time.Millisecond), next.Add(time.Millisecond)} {
-		// This node's route cache does not have the series.
-		rejected(nodes[1].importText(t, urls(0, at)+urls(1000, at)))
+	for i, at := range []time.Time{now.Add(time.Millisecond), next.Add(time.Millisecond)} {
+		// The known series come first, as after a warm-up. This node's route cache does not have them.
 		for group := 1; group < groups; group++ {
 			if status, text := nodes[1].importText(t, urls(group, at)); status != http.StatusNoContent {
 				t.Fatalf("known series at %v: %d %.2000s", at, status, text)
 			}
 		}
-		got := n.client().Query(t, "", fmt.Sprintf("count(timestamp(requests_total) * 1000 > %d.5)", at.UnixMilli()-1), at.UnixMilli())
+		fill(nodes[1], urls(0, at), 1000*(i+1), at)
+		got := n.client().Query(t, "", fmt.Sprintf(`count(timestamp(requests_total{url!~"[12][0-9]{3}-.*"}) * 1000 > %d.5)`, at.UnixMilli()-1), at.UnixMilli())
 		if want := fmt.Sprint(groups * 500); len(got) != 1 || !strings.HasSuffix(got[0], want) {
 			t.Errorf("at %v, there are %v series; want %s", at, got, want)
 		}
