@@ -77,6 +77,11 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	if err != nil {
 		return usageError{err}
 	}
+	if !c.DryRun && stored == (interchange.StoredConfig{}) {
+		if err := refuseDataDirs(paths); err != nil {
+			return err
+		}
+	}
 	cfg := interchange.ImportConfig{
 		Stored: stored, External: external, Replace: c.Replace, Admin: admin,
 		Endpoint: c.endpoint(), Paths: paths, Servers: servers, Selection: interchange.Selection{From: timeOf(c.From), To: timeOf(c.To), Match: c.Match},

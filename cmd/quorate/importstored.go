@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/identity"
 	"github.com/quorate/quorate/internal/interchange"
 )
 
@@ -34,6 +37,18 @@ func (f *storedFlags) stored(sourceTenant string) (cfg interchange.StoredConfig,
 		}
 	}
 	return cfg, nil
+}
+
+// refuseDataDirs refuses a whole data directory of Quorate. It is easily given in place of
+// Prometheus', and its import would write to all its tenants.
+func refuseDataDirs(paths []string) error {
+	for _, path := range paths {
+		if _, err := os.Stat(filepath.Join(path, identity.FileName)); err == nil {
+			return fmt.Errorf("%s is a data directory of Quorate: import %s for all its samples, or choose some with --unused, --source-tenant or --tenant-id",
+				path, filepath.Join(path, "sets"))
+		}
+	}
+	return nil
 }
 
 // printStored prints the tenants of Quorate's own files, and what is not known or cannot be read.

@@ -147,6 +147,13 @@ func TestProtocol37WhatRestoredMetadataDoNotKnowIsReportedAndTakenBack(t *testin
 	require.Equal(t, "[]", s.has(t, "early", sealed))
 	testwait.For(t, "the copy of the map", func() bool { _, err := os.Stat(filepath.Join(dir, "meta", "map")); return err == nil })
 
+	_, err := s.take(t, dir)
+	require.ErrorContains(t, err, "is a data directory of Quorate")
+	whole, err := s.take(t, "--dry-run", dir)
+	require.NoError(t, err)
+	sets, err := s.take(t, "--dry-run", filepath.Join(dir, "sets"))
+	require.NoError(t, err)
+	require.Equal(t, whole, sets)
 	out, err := s.take(t, "--unused", dir)
 	require.ErrorContains(t, err, "the tenants [2] have no name")
 	require.Contains(t, out, "tenant-id=1 name=early goes-to=early series=3")
