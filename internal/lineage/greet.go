@@ -81,13 +81,16 @@ func (k *Keeper) isStarted() bool {
 }
 
 // converse greets a process until both have admitted each other, or it is clear that they
-// do not. v is the verdict to begin with, and before what was seen of the node until now, or nil.
+// do not. v is the verdict to begin with, and before what was seen of its process until now.
 func (k *Keeper) converse(ctx context.Context, c call, v verdict, before *nodeproto.Sighting) error {
 	var err error
 	for range maxRounds {
 		id, answer, failure := c.exchange(ctx, greetTimeout, k.greeting(v))
 		if failure != nil {
 			return failure
+		}
+		if answer.GetProcess() != v.process {
+			before = nil
 		}
 		told := v
 		v, err = k.receive(ctx, id, answer, before)
