@@ -228,7 +228,7 @@ func TestAFileIsNotTheClustersPolicy(t *testing.T) {
 	if actions, err := w.run(loop); len(actions) != 1 || err != nil {
 		t.Errorf("on a lone node %v is wanted, %v", actions, err)
 	}
-	if p := w.state().Policies[1]; !p.PolicySpec.Equal(w.cfg.DefaultPolicy) {
+	if p := w.state().Policies[1]; p.Replicas != 1 || p.Retention == 48*time.Hour {
 		t.Errorf("the policy is %+v", p)
 	}
 }

@@ -37,7 +37,8 @@ func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
 	if stored == nil {
 		return want
 	}
-	if cfg.RetentionAbsent {
+	// The file of the last of several nodes had no effect until now, and may be out of date.
+	if cfg.RetentionAbsent || len(s.Nodes) > 1 {
 		want.Retention = max(want.Retention, stored.Retention)
 	}
 	// A node that was always alone has no replicas to lose, and takes no writes until
@@ -49,7 +50,7 @@ func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
 }
 
 // keptValues returns the stored values that the only node of a cluster keeps although
-// its defaults are lower, as lines of its settings.
+// its settings or defaults are lower, as lines of its settings.
 func (cfg Config) keptValues(s *clusterstate.State) (kept []string) {
 	if nodesInCluster(s) != 1 {
 		return nil
@@ -64,10 +65,10 @@ func (cfg Config) keptValues(s *clusterstate.State) (kept []string) {
 	return kept
 }
 
-// noteKept logs one warning about values that stay although their settings are absent.
+// noteKept logs one warning about values that stay although the settings are lower.
 func (c *Controller) noteKept(kept []string) {
 	if len(kept) > 0 && !slices.Equal(kept, c.kept) {
-		c.cfg.Logger.Warn("settings are absent, and the policy keeps its stored values instead of the lower defaults: set them to change them",
+		c.cfg.Logger.Warn("the policy keeps stored values that are higher than this node's settings or defaults: to lower them, set them and run quorate ctl policies alter",
 			"kept", kept, "policy", c.cfg.DefaultPolicy.Name)
 	}
 	c.kept = kept

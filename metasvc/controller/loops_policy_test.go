@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-func TestAbsentSettingsLowerNothingOnTheLastNode(t *testing.T) {
+func TestTheLastNodeLowersNoRetentionAndNothingByAnAbsentSetting(t *testing.T) {
 	w := newWard(t, "a", "b")
 	w.Must(t, clusterstate.RemoveNode{Node: metatest.Node("n2", 1)})
 	const year = 365 * 24 * time.Hour
@@ -29,10 +29,10 @@ func TestAbsentSettingsLowerNothingOnTheLastNode(t *testing.T) {
 	if got, want := w.cfg.keptValues(w.state()), []string{"buckets.retention: 1y", "buckets.replicas: 3"}; !slices.Equal(got, want) {
 		t.Errorf("the warning names %q, want %q", got, want)
 	}
-	if p := configure(48*time.Hour, 1, false); p.Retention != 48*time.Hour || p.Replicas != 1 {
+	if p := configure(48*time.Hour, 1, false); p.Retention != year || p.Replicas != 1 {
 		t.Errorf("given settings made the policy %+v", p)
 	}
-	if p := configure(year, 1, true); p.Retention != year || w.cfg.keptValues(w.state()) != nil {
+	if p := configure(2*year, 1, true); p.Retention != 2*year || w.cfg.keptValues(w.state()) != nil {
 		t.Errorf("a longer default made the policy %+v", p)
 	}
 }
