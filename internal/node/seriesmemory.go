@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -124,6 +125,18 @@ func (s *seriesMemory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslim
 		nodes[i] = member.Node
 	}
 	return nodes, age
+}
+
+// Seal asks for the seal of those sets for which nobody has asked yet.
+func (s *seriesMemory) Seal(ctx context.Context, sets []quorate.ReplicaSetID) {
+	client := s.node.meta.client
+	sets = slices.DeleteFunc(sets, func(id quorate.ReplicaSetID) bool {
+		set := client.Map().Set(id)
+		return set == nil || !set.Writable() || set.SealAsked
+	})
+	if err := client.RequestSeal(ctx, sets); err != nil && ctx.Err() == nil {
+		s.node.logger.Warn("asking for the seal of old sets to free memory failed", "sets", sets, "err", err)
+	}
 }
 
 // hasIndex reports whether the replicas of a set have its series in memory.

@@ -78,3 +78,30 @@ func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 		}
 	}
 }
+
+func TestProtocol38AnOldDayThatExceedsTheMemoryIsImportedInSeveralSeals(t *testing.T) {
+	s := testserver.Settings(t.TempDir())
+	s.MemoryBytes = 64 * config.MiB
+	n := startNode(t, s)
+	day := time.Now().Add(-72 * time.Hour)
+	groups, waited := int(serieslimit.SeriesShare(int64(s.MemoryBytes))/500_000)+1, false
+	for group := range groups {
+		status, text := testserver.Retry(t, "an import", func() (int, string) {
+			status, text := n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(urls(group, day)))
+			waited = waited || status == http.StatusServiceUnavailable && strings.Contains(text, "no memory for new series until")
+			return status, text
+		})
+		if status != http.StatusNoContent {
+			t.Fatalf("group %d: %d %.500s", group, status, text)
+		}
+	}
+	if !waited {
+		t.Error("the import never had to wait for memory")
+	}
+	for _, group := range []int{0, groups / 2, groups - 1} {
+		got := n.client().Query(t, "", fmt.Sprintf(`count(requests_total{url=~"%d-.*"})`, group), day.UnixMilli())
+		if len(got) != 1 || !strings.HasSuffix(got[0], "500") {
+			t.Errorf("group %d has %v series; want 500", group, got)
+		}
+	}
+}

@@ -520,7 +520,9 @@ type BatchResult struct {
 	// It is the limit of series with the same metric name.
 	PerMetric bool `protobuf:"varint,13,opt,name=per_metric,json=perMetric,proto3" json:"per_metric,omitempty"`
 	// Unless it is empty, they exceed no limit, and it says which node has no memory for them.
-	NoMemory      string `protobuf:"bytes,20,opt,name=no_memory,json=noMemory,proto3" json:"no_memory,omitempty"`
+	NoMemory string `protobuf:"bytes,20,opt,name=no_memory,json=noMemory,proto3" json:"no_memory,omitempty"`
+	// Sets are being sealed, and that will make room for them.
+	MemoryComes   bool `protobuf:"varint,21,opt,name=memory_comes,json=memoryComes,proto3" json:"memory_comes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -651,6 +653,13 @@ func (x *BatchResult) GetNoMemory() string {
 		return x.NoMemory
 	}
 	return ""
+}
+
+func (x *BatchResult) GetMemoryComes() bool {
+	if x != nil {
+		return x.MemoryComes
+	}
+	return false
 }
 
 // RefusedRow names a row of a batch.
@@ -801,7 +810,7 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\aRefusal\x12,\n" +
 	"\x05error\x18\x01 \x01(\v2\x16.quorate.node.v1.ErrorR\x05error\x12\x1c\n" +
 	"\tretriable\x18\x02 \x01(\bR\tretriable\x12/\n" +
-	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\xd9\x04\n" +
+	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\xfc\x04\n" +
 	"\vBatchResult\x12;\n" +
 	"\x06status\x18\x01 \x01(\x0e2#.quorate.node.v1.BatchResult.StatusR\x06status\x12%\n" +
 	"\x0ebounds_version\x18\x02 \x01(\x04R\rboundsVersion\x12\x16\n" +
@@ -822,7 +831,8 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\fseries_limit\x18\f \x01(\x04R\vseriesLimit\x12\x1d\n" +
 	"\n" +
 	"per_metric\x18\r \x01(\bR\tperMetric\x12\x1b\n" +
-	"\tno_memory\x18\x14 \x01(\tR\bnoMemory\"e\n" +
+	"\tno_memory\x18\x14 \x01(\tR\bnoMemory\x12!\n" +
+	"\fmemory_comes\x18\x15 \x01(\bR\vmemoryComes\"e\n" +
 	"\x06Status\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\v\n" +
 	"\aAPPLIED\x10\x01\x12\x0f\n" +

@@ -247,8 +247,12 @@ func (q *request) collectRefusal(p *part) when {
 }
 
 // refuseExcess refuses the rows of the series for which the tenant or a node has no room,
-// and sends the others again.
+// and sends the others again. A sender that can wait is asked to, if room is being made.
 func (q *request) refuseExcess(p *part) {
+	if p.result.MemoryComes && q.comesAgain() {
+		q.fail(&quorate.Error{Kind: quorate.Unavailable, Err: errors.New(p.result.NoMemory), RetryAfter: retrySeal})
+		return
+	}
 	q.crowded = true
 	excess := make(map[int32]bool, len(p.result.Excess))
 	for _, i := range p.result.Excess {

@@ -113,7 +113,8 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 		}
 		if len(admission.Excess) > 0 {
 			return &wire.BatchResult{
-				Status: wire.BatchTooManySeries, Excess: admission.Excess, SeriesLimit: admission.Limit, PerMetric: admission.PerMetric, NoMemory: admission.NoMemory,
+				Status: wire.BatchTooManySeries, Excess: admission.Excess, SeriesLimit: admission.Limit, PerMetric: admission.PerMetric,
+				NoMemory: admission.NoMemory, MemoryComes: admission.MemoryComes,
 			}, nil
 		}
 		result, err := propose[*wire.BatchResult](ctx, r, wire.KindWrite, r.withoutNewFamilies(batch))

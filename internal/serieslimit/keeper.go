@@ -66,9 +66,11 @@ type Admission struct {
 	PerMetric bool
 	// NoMemory says which node has no memory for Excess. It is empty if they are over Limit.
 	NoMemory string
-	done     func()
-	counted  func(written bool)
-	release  func() // the memory
+	// MemoryComes means that sets are being sealed, and that this will make room.
+	MemoryComes bool
+	done        func()
+	counted     func(written bool)
+	release     func() // the memory
 }
 
 // Done must be called when an admitted batch is applied or has failed.

@@ -24,6 +24,8 @@ type Cluster interface {
 	NotBefore(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, series [][]byte) ([]int, error)
 	// Largest describes the tenant with the most series on a node.
 	Largest(node quorate.NodeID) string
+	// Seal asks for the early seal of old sets. It is called again if memory stays short.
+	Seal(ctx context.Context, sets []quorate.ReplicaSetID)
 }
 
 const (
@@ -50,6 +52,8 @@ type Memory struct {
 	self    quorate.NodeID
 	cluster Cluster
 	asking  sync.WaitGroup
+	// crowded brings Run the old sets whose seal would make room.
+	crowded chan []quorate.ReplicaSetID
 
 	mu     sync.Mutex
 	others map[quorate.NodeID]*other
@@ -74,7 +78,7 @@ type other struct {
 func NewMemory(self quorate.NodeID, cluster Cluster) *Memory {
 	return &Memory{
 		self: self, cluster: cluster, others: make(map[quorate.NodeID]*other),
-		writing: make(map[quorate.ReplicaSetID]int64),
+		writing: make(map[quorate.ReplicaSetID]int64), crowded: make(chan []quorate.ReplicaSetID, 1),
 	}
 }
 
@@ -89,9 +93,9 @@ func (m *Memory) Need() int64 {
 // admit admits all new series among the definitions of a batch or, if memory is short, only
 // those that the bucket before has.
 func (m *Memory) admit(ctx context.Context, set quorate.ReplicaSetID, shard Shard, tenant quorate.TenantID, definitions [][]byte) (Admission, error) {
-	nodes, _ := m.cluster.Set(set)
+	nodes, age := m.cluster.Set(set)
 	m.refresh(ctx, nodes)
-	done, short := m.reserve(set, nodes, definitions, false)
+	done, short := m.reserve(set, age, nodes, definitions, false)
 	if short == nil {
 		return Admission{release: done}, nil
 	}
@@ -106,13 +110,26 @@ func (m *Memory) admit(ctx context.Context, set quorate.ReplicaSetID, shard Shar
 	}
 	excess := pick(unknown, fresh)
 	if len(excess) == 0 {
-		if done, short = m.reserve(set, nodes, series, true); short == nil {
+		if done, short = m.reserve(set, age, nodes, series, true); short == nil {
 			return Admission{release: done}, nil
 		}
 		excess = unknown
 	}
-	return Admission{Excess: excess, NoMemory: fmt.Sprintf("node %s has no memory for new series: its series need %d MiB, and may take %d MiB of its %d MiB (memory_bytes); %s",
-		short.node.Name, short.need>>20, short.share>>20, short.limit>>20, m.cluster.Largest(short.node))}, nil
+	return m.reject(excess, short), nil
+}
+
+// reject rejects series for lack of memory. If old sets have taken it, they are sealed.
+func (m *Memory) reject(excess []int, short *shortage) Admission {
+	if len(short.toSeal) == 0 {
+		return Admission{Excess: excess, NoMemory: fmt.Sprintf("node %s has no memory for new series: its series need %d MiB, and may take %d MiB of its %d MiB (memory_bytes); %s",
+			short.node.Name, short.need>>20, short.share>>20, short.limit>>20, m.cluster.Largest(short.node))}
+	}
+	select {
+	case m.crowded <- short.toSeal:
+	default:
+	}
+	return Admission{Excess: excess, MemoryComes: true, NoMemory: fmt.Sprintf(
+		"node %s has no memory for new series until sets with late or imported samples are sealed, which has begun; %s", short.node.Name, m.cluster.Largest(short.node))}
 }
 
 func pick[T any](from []T, positions []int) []T {
@@ -127,12 +144,13 @@ func pick[T any](from []T, positions []int) []T {
 type shortage struct {
 	node               quorate.NodeID
 	need, share, limit int64
+	toSeal             []quorate.ReplicaSetID // old sets whose seal ends it
 }
 
 // reserve reserves memory for series on the nodes of a set, until done is called. It reserves
 // all or nothing, so the last batch exceeds the share. carried means that the bucket before has
 // the series.
-func (m *Memory) reserve(set quorate.ReplicaSetID, nodes []quorate.NodeID, series [][]byte, carried bool) (done func(), short *shortage) {
+func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.NodeID, series [][]byte, carried bool) (done func(), short *shortage) {
 	bytes := int64(0)
 	for _, labels := range series {
 		bytes += int64(len(labels)) + seriesOverhead
@@ -149,12 +167,12 @@ func (m *Memory) reserve(set quorate.ReplicaSetID, nodes []quorate.NodeID, serie
 			continue
 		}
 		p := m.planLocked(node, usage, local, m.writing)
-		need, share := p.need(), SeriesShare(usage.Limit)
+		need, share := p.needFor(age), SeriesShare(usage.Limit)
 		if carried {
 			need, share = p.held(), ceiling(usage.Limit)
 		}
 		if need >= share {
-			return nil, &shortage{node, need, share, usage.Limit}
+			return nil, &shortage{node, need, share, usage.Limit, p.toSeal()}
 		}
 	}
 	for _, node := range nodes {
@@ -184,16 +202,14 @@ func (m *Memory) planLocked(node quorate.NodeID, usage, local Usage, writing map
 		if here := local.Sets[id]; here.IndexBytes > f.IndexBytes {
 			f = here
 		}
-		f.IndexBytes += writing[id]
-		p.add(f, age)
+		p.add(id, f, age, writing[id])
 	}
 	for id, f := range local.Sets {
 		if _, added := usage.Sets[id]; added {
 			continue
 		}
 		if nodes, age := m.cluster.Set(id); slices.Contains(nodes, node) {
-			f.IndexBytes += writing[id]
-			p.add(f, age)
+			p.add(id, f, age, writing[id])
 		}
 	}
 	return p
@@ -268,8 +284,8 @@ func (m *Memory) await(ctx context.Context, node quorate.NodeID) {
 	}
 }
 
-// Run asks the nodes with which this one shares open sets from time to time, until the context
-// ends. Then it ends the questions under way.
+// Run asks the nodes with which this one shares open sets from time to time, and has old sets
+// sealed when memory is short, until the context ends. Then it ends the questions under way.
 func (m *Memory) Run(ctx context.Context) {
 	defer m.close()
 	tick := time.NewTicker(askIdleEvery)
@@ -285,6 +301,8 @@ func (m *Memory) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case sets := <-m.crowded:
+			m.cluster.Seal(ctx, sets)
 		case <-tick.C:
 		}
 	}

@@ -3,6 +3,7 @@ package serieslimit
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -60,6 +61,8 @@ func (*pair) NotBefore(_ context.Context, _ quorate.ReplicaSetID, _ quorate.Tena
 
 func (*pair) Largest(quorate.NodeID) string { return "tenant a" }
 
+func (*pair) Seal(context.Context, []quorate.ReplicaSetID) {}
+
 // emptyShard knows no series.
 type emptyShard struct{ Shard }
 
@@ -101,4 +104,54 @@ func TestProtocol38AFollowerCountsWhileItIsBehindOrDown(t *testing.T) {
 			}
 		}
 	})
+}
+
+// importing is a single node with 1 GiB. Set 1 is current, and all others are old.
+type importing struct {
+	pair
+	sets   map[quorate.ReplicaSetID]Footprint
+	sealed chan []quorate.ReplicaSetID
+}
+
+func (n *importing) Usage() Usage { return Usage{Limit: 1 << 30, Sets: n.sets} }
+
+func (*importing) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, Age) {
+	if id == 1 {
+		return []quorate.NodeID{{Name: "leader"}}, Current
+	}
+	return []quorate.NodeID{{Name: "leader"}}, Old
+}
+
+func (n *importing) Seal(_ context.Context, sets []quorate.ReplicaSetID) { n.sealed <- sets }
+
+func TestProtocol38OldSetsLeaveRoomForThePresentAndAreSealedToMakeRoom(t *testing.T) {
+	percent := SeriesShare(1<<30) / 100
+	for name, c := range map[string]struct {
+		index []int64 // of the sets from 1 on, in percent of the share
+		to    quorate.ReplicaSetID
+		fits  bool
+		seals []quorate.ReplicaSetID
+	}{
+		"an import with room":                      {index: []int64{20, 29}, to: 2, fits: true},
+		"an import that has half of what is left":  {index: []int64{20, 31}, to: 2, seals: []quorate.ReplicaSetID{2}},
+		"the present beside that import":           {index: []int64{20, 31}, to: 1, fits: true},
+		"an import of many days":                   {index: []int64{20, 7, 9, 7, 8}, to: 2, seals: []quorate.ReplicaSetID{3, 5}},
+		"the present that has grown meanwhile":     {index: []int64{40, 31}, to: 1, seals: []quorate.ReplicaSetID{2}},
+		"an import into a node that the day fills": {index: []int64{51, 1}, to: 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &importing{sets: make(map[quorate.ReplicaSetID]Footprint), sealed: make(chan []quorate.ReplicaSetID, 1)}
+			for i, index := range c.index {
+				n.sets[quorate.ReplicaSetID(i+1)] = Footprint{Series: 1, IndexBytes: index * percent}
+			}
+			m := NewMemory(quorate.NodeID{Name: "leader"}, n)
+			go m.Run(t.Context())
+			a, err := m.admit(t.Context(), c.to, emptyShard{}, 1, [][]byte{[]byte("new")})
+			synctest.Wait()
+			close(n.sealed)
+			if sealed := <-n.sealed; err != nil || (a.Excess == nil) != c.fits || a.MemoryComes != (c.seals != nil) || !slices.Equal(sealed, c.seals) {
+				t.Errorf("%s: %+v, %v; sealed %v, want %v", name, a, err, sealed, c.seals)
+			}
+		})
+	}
 }

@@ -1,6 +1,8 @@
 package serieslimit
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -89,20 +91,30 @@ type plan struct {
 	limit, routes int64
 	index         [Current + 1]int64 // by age
 	series        int64              // of the current sets
-	seal          int64              // the largest, since seals of that size take turns
+	seal          [Current + 1]int64 // the largest of each age, since seals of that size take turns
+	old           []oldSet           // those with series
 }
 
-func (p *plan) add(f Footprint, age Age) {
-	p.index[age] += f.IndexBytes
-	p.seal = max(p.seal, f.SealBytes)
-	if age == Current {
+type oldSet struct {
+	id    quorate.ReplicaSetID
+	index int64
+}
+
+// add adds a set. writing is the memory of its series that are admitted and not applied yet.
+func (p *plan) add(id quorate.ReplicaSetID, f Footprint, age Age, writing int64) {
+	p.index[age] += f.IndexBytes + writing
+	p.seal[age] = max(p.seal[age], f.SealBytes)
+	switch {
+	case age == Current:
 		p.series += f.Series
+	case age == Old && (f.Series > 0 || writing > 0):
+		p.old = append(p.old, oldSet{id, f.IndexBytes + writing})
 	}
 }
 
 // held returns the memory that the series need if no further one is added.
 func (p *plan) held() int64 {
-	return p.index[Old] + p.index[Adjacent] + p.index[Current] + p.routes + p.seal
+	return p.index[Old] + p.index[Adjacent] + p.index[Current] + p.routes + slices.Max(p.seal[:])
 }
 
 // need returns the memory that the series need at their peak: the current and the next bucket
@@ -110,5 +122,33 @@ func (p *plan) held() int64 {
 // arrive at this node.
 func (p *plan) need() int64 {
 	routes := max(p.routes, min(p.series*routeBytes, RouteShare(p.limit)))
-	return p.index[Old] + p.index[Current] + max(p.index[Current], p.index[Adjacent]) + routes + p.seal
+	return p.index[Old] + p.index[Current] + max(p.index[Current], p.index[Adjacent]) + routes + slices.Max(p.seal[:])
+}
+
+// needFor returns what must be within the share before a set of an age gets new series. Old
+// sets count twice for that, so they leave as much to the present as they take.
+func (p *plan) needFor(age Age) int64 {
+	if age == Old {
+		return p.need() + p.index[Old]
+	}
+	return p.need()
+}
+
+// toSeal returns the largest old sets, which have half of the memory of all. It returns none if
+// the share is spent even without old sets.
+func (p *plan) toSeal() (sets []quorate.ReplicaSetID) {
+	without := *p
+	without.index[Old], without.seal[Old] = 0, 0
+	if without.need() >= SeriesShare(p.limit) {
+		return nil
+	}
+	slices.SortFunc(p.old, func(a, b oldSet) int { return cmp.Or(cmp.Compare(b.index, a.index), cmp.Compare(a.id, b.id)) })
+	freed := int64(0)
+	for _, set := range p.old {
+		sets = append(sets, set.id)
+		if freed += set.index; 2*freed >= p.index[Old] {
+			break
+		}
+	}
+	return sets
 }

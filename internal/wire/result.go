@@ -105,4 +105,6 @@ type BatchResult struct {
 	// NoMemory, unless it is empty, says which node has no memory for Excess. They are over no
 	// limit of the tenant then.
 	NoMemory string
+	// MemoryComes means that sets are being sealed, and that this will make room for Excess.
+	MemoryComes bool
 }
