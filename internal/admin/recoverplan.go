@@ -221,6 +221,8 @@ func (w *wreck) refound(p *RecoveredSet, set *metasvc.ReplicaSet, source metasvc
 		p.command.LostUntil, p.Why = w.now.UnixMilli(), "only what can be read is kept: "+r.Damage
 	case r.Diverged:
 		p.command.LostUntil, p.Why = w.now.UnixMilli(), "the only source is known to differ from the replicas that are lost"
+	case slices.ContainsFunc(w.sources(set), func(m metasvc.Member) bool { return w.compareLogs(m, source) > 0 && w.remains[m].Newest != nil }):
+		p.command.LostUntil, p.Why = w.now.UnixMilli(), "the source lacks writes that a damaged replica has; its files are kept for `quorate import --unused`"
 	case sealed && set.Base != 0 && (base == nil || !base.KeptOn(source.Node)):
 		p.command.LostUntil, p.Why = w.now.UnixMilli(), "its file is lost, and the source has only late samples"
 	case sealed:

@@ -2,12 +2,15 @@ package admin
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/lifecycle"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
 )
 
 func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
@@ -56,6 +59,20 @@ func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
 			require.Equal(t, c.source, source.Replica)
 			require.Equal(t, c.hasAll, w.hasAll(set, source))
 		})
+	}
+}
+
+func TestProtocol37ANewerDamagedReplicaCountsAsALossSoThatItIsKept(t *testing.T) {
+	whole, damaged := metasvc.Member{Node: numbered(1), Replica: 1}, metasvc.Member{Node: numbered(2), Replica: 2}
+	for index, lost := range map[uint64]bool{8: false, 9: true} {
+		w := &wreck{m: clusterstate.MapOf(metatest.RichState(t).Snapshot()), now: time.UnixMilli(5), remains: map[metasvc.Member]lifecycle.Remains{
+			whole:   {Log: true, Term: 2, Index: 8, Newest: new(int64)},
+			damaged: {Log: true, Term: 2, Index: index, Newest: new(int64), Damage: "a page"},
+		}}
+		set, p := &metasvc.ReplicaSet{Members: []metasvc.Member{whole, damaged}}, new(RecoveredSet)
+		w.refound(p, set, w.best(w.sources(set)))
+		require.Equal(t, whole.Replica, p.command.Source)
+		require.Equal(t, lost, p.command.LostUntil != 0, p.Why)
 	}
 }
 
