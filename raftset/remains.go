@@ -49,7 +49,12 @@ func (h *Host) Remains(set quorate.ReplicaSetID, replica quorate.ReplicaID) (*Re
 	if _, err := os.Stat(dir + quarantineSuffix); err == nil {
 		dir += quarantineSuffix
 	}
-	r := &Remains{Index: genesisIndex, files: h.stable(dir, set, replica)}
+	return RemainsIn(dir, set, replica)
+}
+
+// RemainsIn is Host.Remains for a replica's directory that may be anywhere, under any name.
+func RemainsIn(dir string, set quorate.ReplicaSetID, replica quorate.ReplicaID) (*Remains, error) {
+	r := &Remains{Index: genesisIndex, files: &logstore.Files{Dir: dir, Set: set, Replica: replica}}
 	m, err := readManifest(filepath.Join(dir, manifestFile))
 	if err == nil && (m.set != set || m.replica != replica) {
 		err = record.Damaged("the manifest belongs to set %d, replica %d", m.set, m.replica)

@@ -35,9 +35,18 @@ func (h *Host) Exists(set quorate.ReplicaSetID, replica quorate.ReplicaID) (bool
 // Diverged reports whether a replica has stopped for ever, for a reason that
 // wraps ErrDiverged. It reports that until the replica is removed.
 func (h *Host) Diverged(set quorate.ReplicaSetID, replica quorate.ReplicaID) (bool, error) {
+	return h.hasMark(set, replica, divergedFile)
+}
+
+// Doubted reports whether a replica has not compared its log with the others' since Doubt.
+func (h *Host) Doubted(set quorate.ReplicaSetID, replica quorate.ReplicaID) (bool, error) {
+	return h.hasMark(set, replica, doubtedFile)
+}
+
+func (h *Host) hasMark(set quorate.ReplicaSetID, replica quorate.ReplicaID, mark string) (bool, error) {
 	dir := replicaDir(h.cfg.Dir, set, replica)
 	for _, path := range []string{dir, dir + quarantineSuffix} {
-		switch _, err := os.Lstat(filepath.Join(path, divergedFile)); {
+		switch _, err := os.Lstat(filepath.Join(path, mark)); {
 		case err == nil:
 			return true, nil
 		case !errors.Is(err, fs.ErrNotExist):

@@ -64,9 +64,15 @@ func printStored(w io.Writer, report interchange.ImportReport) error {
 		}
 		fmt.Fprintf(&text, "tenant-id=%d name=%s goes-to=%s series=%d from=%s to=%s example=%s\n",
 			t.ID, cmp.Or(t.Name, "(unknown)"), to, t.Series, quorate.FormatTime(t.MinTime), quorate.FormatTime(t.MaxTime), t.Example)
+		if t.Doubt != "" {
+			fmt.Fprintf(&text, "note: the name of tenant %d is in doubt: %s; name it with --tenant-id and --tenant\n", t.ID, t.Doubt)
+		}
+	}
+	for _, path := range report.Outvoted {
+		fmt.Fprintf(&text, "note: %s is left out, since it differed from the majority and may have wrong samples; its own path imports it\n", path)
 	}
 	if report.WithoutDeletions > 0 {
-		fmt.Fprintf(&text, "note: no metadata describe %d of the sealed files, so samples that were deleted after their seal come back; repeat those deletions\n", report.WithoutDeletions)
+		fmt.Fprintf(&text, "note: later deletions are not known for %d of the files or replicas, so their samples come back; repeat those deletions\n", report.WithoutDeletions)
 	}
 	for _, line := range report.Unreadable {
 		fmt.Fprintf(&text, "unreadable: %s\n", line)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/identity"
 	"github.com/quorate/quorate/internal/node"
+	"github.com/quorate/quorate/internal/salvage"
 	"github.com/quorate/quorate/internal/testserver"
 	"github.com/quorate/quorate/internal/testwait"
 )
@@ -294,4 +296,45 @@ func TestASealedFileIsImportedWithoutMetadata(t *testing.T) {
 	out, err = single.take(t, cut)
 	require.ErrorContains(t, err, "could not be read")
 	require.Contains(t, out, "unreadable: all of "+cut)
+}
+
+func TestProtocol37AnImportTakesNoNumberThatWasGivenAgainAndNoOutvotedReplica(t *testing.T) {
+	s := newSite(t, true)
+	dir, now, older := s.settings.DataDir, s.clock.Now(), filepath.Join(t.TempDir(), "older")
+	require.NoError(t, s.node.Close())
+	require.NoError(t, os.CopyFS(older, os.DirFS(dir)))
+	s.start(t)
+	s.write(t, "shop", "sales", now)
+	require.NoError(t, s.node.Close())
+	require.NoError(t, salvage.AbandonMap(dir))
+	replicas, err := salvage.InDataDir(dir)
+	require.NoError(t, err)
+	written := replicas[slices.IndexFunc(replicas, func(r salvage.Replica) bool { return !r.IsEmpty(t.Context()) })]
+
+	// The cluster goes on from the older disk, and the newer replica and map are kept.
+	s.settings.DataDir = older
+	entry := filepath.Join(older, salvage.KeptDir, filepath.Base(written.Log))
+	require.NoError(t, os.Rename(filepath.Join(dir, salvage.KeptDir), filepath.Dir(entry)))
+	require.NoError(t, os.CopyFS(filepath.Join(entry, "raft"), os.DirFS(written.Log)))
+	require.NoError(t, os.CopyFS(filepath.Join(entry, "sets"), os.DirFS(written.Blocks)))
+	s.start(t)
+	s.write(t, "bank", "money", now)
+	require.NoError(t, s.node.Close()) // which stores its map
+	s.start(t)
+	before := s.has(t, "bank", now)
+
+	out, err := s.take(t, "--unused", older)
+	require.Error(t, err)
+	require.Contains(t, out, `it was "shop" before the metadata went back in time, and is bank now`)
+	require.Contains(t, out, "later deletions are not known")
+	require.Equal(t, before, s.has(t, "bank", now))
+
+	id := regexp.MustCompile(`tenant-id=\d+`).FindString(out)
+	require.NoError(t, os.WriteFile(filepath.Join(entry, "sets", salvage.OutvotedFile), nil, 0o600))
+	s.awaitStatus(t, "differed from the majority", true)
+	out, _ = s.take(t, "--dry-run", filepath.Join(older, "sets"))
+	require.Contains(t, out, entry+" is left out")
+	out, err = s.take(t, "--"+id, "--tenant=shop", entry)
+	require.NoError(t, err, out)
+	require.Contains(t, s.has(t, "shop", now), "sales")
 }

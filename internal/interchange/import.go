@@ -133,9 +133,11 @@ type ImportReport struct {
 	Requests, Retries uint64
 	Bytes             uint64
 	// Tenants are those in Quorate's own files. Unreadable says what cannot be read of the
-	// files. WithoutDeletions is the number of sealed ones whose deletions are not known.
+	// files. WithoutDeletions is the number of those whose later deletions are not known.
+	// Outvoted are the replicas that were left out because they differ from a majority.
 	Tenants          []StoredTenant
 	Unreadable       []string
+	Outvoted         []string
 	WithoutDeletions int
 	// Elapsed is the duration of the import.
 	Elapsed time.Duration

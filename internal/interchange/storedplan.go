@@ -32,9 +32,9 @@ type StoredConfig struct {
 // StoredTenant is a tenant in Quorate's own files.
 type StoredTenant struct {
 	ID quorate.TenantID
-	// Name is empty if the metadata do not have the tenant.
-	Name    string
-	Deleted bool
+	// Name is empty if the metadata do not have the tenant, or if it is in doubt. Then Doubt says why.
+	Name, Doubt string
+	Deleted     bool
 	// Series and Samples are summed over the sets. Samples counts only those of sealed sets.
 	Series, Samples uint64
 	// MinTime and MaxTime (ms) enclose the samples of the sets that have the tenant.
@@ -101,11 +101,16 @@ func (i *importer) storedBlocks(ctx context.Context, replicas []salvage.Replica)
 		return nil, err
 	}
 	for _, r := range replicas {
-		if i.cfg.Stored.Unused && r.Standing(p.home.Node, p.home.Metadata.Set(r.Set)) == salvage.InUse {
+		inUse := p.home.Metadata != nil && r.Standing(p.home.Node, p.home.Metadata.Set(r.Set)) == salvage.InUse
+		if inUse && i.cfg.Stored.Unused {
+			continue
+		}
+		if r.IsOutvoted() && !slices.ContainsFunc(i.cfg.Paths, r.IsAt) {
+			i.report.Outvoted = append(i.report.Outvoted, r.Path())
 			continue
 		}
 		for _, source := range r.Sources() {
-			b, some, err := i.survey(ctx, source)
+			b, some, err := i.survey(ctx, source, inUse)
 			if err != nil {
 				return nil, err
 			}
@@ -149,8 +154,9 @@ func (i *importer) readHome(replicas []salvage.Replica) error {
 // errEnough ends a walk over series.
 var errEnough = errors.New("enough")
 
-// survey notes the tenants of a source, and returns its block if it has samples.
-func (i *importer) survey(ctx context.Context, source salvage.Source) (b blockDir, some bool, err error) {
+// survey notes the tenants of a source, and returns its block if it has samples. inUse means that
+// its node serves it, so that it is of the history which the metadata describe.
+func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool) (b blockDir, some bool, err error) {
 	p, known := i.stored, i.cfg.Stored.Metadata
 	var losses salvage.Losses
 	c, err := source.Open(ctx, &losses)
@@ -166,14 +172,18 @@ func (i *importer) survey(ctx context.Context, source salvage.Source) (b blockDi
 		return b, false, nil
 	}
 	stored := &storedBlock{Source: source, counts: make(map[quorate.TenantID][2]uint64)}
-	if c.Sealed && known != nil {
+	if known != nil {
 		stored.deletions = known.DeletionsOf(c.Set)
 	}
-	if c.Sealed && (known == nil || known.Set(c.Set) == nil || known.Set(c.Set).Sealed == nil) {
+	// An open replica that is not in use has missed the deletions in its set's later log.
+	if c.Sealed && (known == nil || known.Set(c.Set) == nil || known.Set(c.Set).Sealed == nil) || !c.Sealed && !inUse && p.home.Metadata != nil {
 		i.report.WithoutDeletions++
 	}
 	for _, id := range c.Tenants {
 		t := p.tenant(id, known, c)
+		if other := p.home.OtherName(id, t.Name); other != "" && t.Doubt == "" && !inUse && known == p.home.Metadata {
+			t.Name, t.Doubt = "", fmt.Sprintf("it was %q before the metadata went back in time, and is %s now", other, cmp.Or(t.Name, "unknown"))
+		}
 		series, samples := c.Count(id)
 		stored.counts[id] = [2]uint64{series, samples}
 		t.Series, t.Samples = t.Series+series, t.Samples+samples
@@ -221,7 +231,7 @@ func (p *storedPlan) assign(cfg StoredConfig, to string) error {
 			p.guessed = p.guessed || t.Selected && to == "" && t.Name == ""
 		case wanted != "":
 			t.Selected, t.To = t.Name == wanted, cmp.Or(to, wanted)
-		case t.Name == "" && len(p.tenants) == 1:
+		case t.Name == "" && t.Doubt == "" && len(p.tenants) == 1:
 			t.Selected, t.To, p.guessed = true, quorate.AnonymousTenant, true
 		default:
 			t.Selected, t.To = t.Name != "" && !t.Deleted, t.Name

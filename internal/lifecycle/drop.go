@@ -91,7 +91,7 @@ func (m *Manager) discard(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		return err
 	}
 	if has {
-		if err := durable.Rename(dir, filepath.Join(entry, trashedSets)); err != nil {
+		if err := m.moveBlocks(set, r, entry); err != nil {
 			return err
 		}
 	}

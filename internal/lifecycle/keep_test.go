@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/salvage"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -89,4 +91,35 @@ func TestProtocol37AReplicaThatHasDivergedIsKeptUntilAnOperatorDiscardsIt(t *tes
 			require.Equal(t, 2, salvaged(t, filepath.Join(r.dir, TrashDir)), "the trash can still be read")
 		})
 	}
+}
+
+func TestProtocol37AReplicaThatCouldNotCompareItsLogBeforeTheSealIsKeptAlsoAfterTheDrop(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.start(t)
+	c.awaitOpen(t)
+	set, r := c.set(), c.nodes[1]
+	member, _ := set.MemberOn(r.node)
+	c.write(t, floats{"logged", map[int64]float64{2: 2}})
+	c.awaitApplied(t, set.ID, c.nodes...)
+	r.close(t)
+	c.one().live = func(set *metasvc.ReplicaSet) []replicaID {
+		return []replicaID{set.Members[0].Replica, set.Members[2].Replica}
+	}
+	c.one().seal(t, set)
+	c.awaitSettled(t, set.ID, c.nodes[0], c.nodes[2])
+	host, err := raftset.NewHost(raftset.HostConfig{Dir: filepath.Join(r.dir, "raft")})
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(host.Doubt(quorate.NodeID{}), host.Close()))
+	r.start(t, nil)
+	c.awaitSettled(t, set.ID, r)
+	kept := keptDir(r.dir, set.ID, member.Replica)
+	require.Equal(t, 1, salvaged(t, kept))
+
+	r.manager.mu.Lock()
+	sealed := r.manager.replicas[set.ID]
+	r.manager.mu.Unlock()
+	require.NoError(t, r.manager.discard(t.Context(), r.client.Map().Set(set.ID), sealed, "test"))
+	require.Empty(t, r.files(t, SetsDir))
+	require.Equal(t, 1, salvaged(t, kept))
 }

@@ -205,5 +205,5 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a damaged replica failed", "set", r.set, "err", err)
 	}
-	return m.cfg.Host.Quarantine(r.set, r.id, damage)
+	return errors.Join(m.markIfOutvoted(r), m.cfg.Host.Quarantine(r.set, r.id, damage))
 }

@@ -277,7 +277,7 @@ func (m *Manager) besideFile(set *metasvc.ReplicaSet, r *replica) (names []strin
 		return nil, nil
 	}
 	for _, e := range entries {
-		if e.Name() != tsdbshard.SealedFileName(set.Sealed.File) {
+		if set.Sealed == nil || e.Name() != tsdbshard.SealedFileName(set.Sealed.File) {
 			names = append(names, e.Name())
 		}
 	}
@@ -289,31 +289,17 @@ func (m *Manager) besideFile(set *metasvc.ReplicaSet, r *replica) (names []strin
 // in between. A log without blocks looks like a replica that a restart could open, but
 // cannot. Blocks without a log do no harm.
 func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	names, err := m.besideFile(set, r)
-	if err != nil {
-		return err
-	}
 	entry, err := m.entryFor(ctx, set, r)
 	if err != nil {
 		return err
 	}
-	dir := setDir(m.cfg.DataDir, r.set, r.id)
 	if err := m.cfg.Host.Remove(r.set, r.id, entry); err != nil {
 		return err
 	}
 	if err := m.cfg.moment(momentLogGone); err != nil {
 		return err
 	}
-	aside := filepath.Join(entry, trashedSets)
-	if err := durable.MkdirAll(aside); err != nil {
-		return err
-	}
-	for _, name := range names {
-		if err := durable.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil {
-			return err
-		}
-	}
-	if err := durable.SyncDir(dir); err != nil {
+	if err := m.moveBesideFile(set, r, entry); err != nil {
 		return err
 	}
 	m.mu.Lock()

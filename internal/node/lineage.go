@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/lineage"
 	"github.com/quorate/quorate/internal/metalink"
+	"github.com/quorate/quorate/internal/salvage"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -46,16 +45,8 @@ func (n *Node) seenNodes() (nodes []metalink.MetaNode) {
 	return nodes
 }
 
-// forgetMap deletes the node's copy of the map. No client may be open.
-func (n *Node) forgetMap() error {
-	dir := filepath.Join(n.settings.DataDir, metaDirName)
-	if err := os.Remove(filepath.Join(dir, metasvc.MapFile)); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	return durable.SyncDir(dir)
-}
+// forgetMap sets the node's copy of the map aside. No client may be open.
+func (n *Node) forgetMap() error { return salvage.AbandonMap(n.settings.DataDir) }
 
 // kept is the node as its lineage.Keeper sees it. The keeper calls Appends, Hold and Doubt
 // only after its start, when the host is open.

@@ -24,7 +24,11 @@ func (n *Node) unserved(ctx context.Context) *problems.Unserved {
 		u.Unknown = append(u.Unknown, r.Set)
 	}
 	for _, r := range found.Kept {
-		u.Kept = append(u.Kept, r.Set)
+		if r.IsOutvoted() {
+			u.Outvoted = append(u.Outvoted, r.Set)
+		} else {
+			u.Kept = append(u.Kept, r.Set)
+		}
 	}
 	for _, r := range found.SealedSince {
 		u.SealedSince = append(u.SealedSince, r.Set)

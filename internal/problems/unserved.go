@@ -17,6 +17,8 @@ type Unserved struct {
 	Unknown     []quorate.ReplicaSetID `json:"unknown,omitempty"`
 	Kept        []quorate.ReplicaSetID `json:"kept,omitempty"`
 	SealedSince []quorate.ReplicaSetID `json:"sealed_since,omitempty"`
+	// Outvoted are the sets of replicas that were set aside because they differ from a majority.
+	Outvoted []quorate.ReplicaSetID `json:"outvoted,omitempty"`
 	// Nameless are the tenants that have samples in served sets, and no record.
 	Nameless []quorate.TenantID `json:"nameless,omitempty"`
 	// Failure says why the node could not look.
@@ -48,6 +50,14 @@ func (f *finder) unserved(n *metasvc.Node, u *Unserved) {
 			What:   fmt.Sprintf("%s has set aside its copy of %s", name, setsCounted(u.Kept)),
 			Effect: "It may have acknowledged samples that no other copy has. Queries answer without them.",
 			Self:   "The files are kept in " + u.Dir + "/salvage.", Todo: todo, Command: take,
+		})
+	}
+	if len(u.Outvoted) > 0 {
+		add("outvoted", Problem{
+			What:   fmt.Sprintf("%s has set aside its copy of %s that differed from the majority", name, setsCounted(u.Outvoted)),
+			Effect: "Queries do not read it. It may have wrong samples, and it may have some that no other copy has.",
+			Self:   "The files are kept in " + u.Dir + "/salvage.",
+			Todo:   "Import the copy into a spare tenant if you want to compare it; --unused leaves it out. " + end,
 		})
 	}
 	if len(u.SealedSince) > 0 {

@@ -7,7 +7,7 @@
 //
 // # Invariants
 //
-//  1. Nothing is written, and no lock is taken. If a server changes a replica while it is
+//  1. Reading writes nothing, and takes no lock. If a server changes a replica while it is
 //     read, the files that are gone are losses.
 //  2. Damage ends nothing. What cannot be read is a Loss, and all the rest is read.
 //  3. A sample is left out if its series is not certain (PROTOCOL 37).

@@ -18,6 +18,8 @@ import (
 const (
 	// KeptDir has the files of replicas that were given up and may have samples that no other has.
 	KeptDir = "salvage"
+	// OutvotedFile lies beside the blocks of a replica that differs from a majority. It is empty.
+	OutvotedFile = "outvoted"
 
 	metaName         = "meta"
 	raftName         = "raft"
@@ -44,6 +46,12 @@ type Replica struct {
 // Path returns the path by which operators know the replica.
 func (r Replica) Path() string { return cmp.Or(r.Entry, r.Blocks, r.Log) }
 
+// IsAt reports whether a path names this replica alone.
+func (r Replica) IsAt(path string) bool {
+	path, err := filepath.Abs(path)
+	return err == nil && slices.Contains([]string{r.Entry, r.Blocks, r.Log}, path)
+}
+
 // Find returns the replicas at a path, by set. The path is a data directory, a replica's
 // directory, a directory of those, or a sealed file. For anything else, it returns none.
 func Find(path string) ([]Replica, error) {
@@ -66,6 +74,9 @@ func Find(path string) ([]Replica, error) {
 	}
 	if isDir(filepath.Join(path, setsName)) || isDir(filepath.Join(path, KeptDir)) {
 		return InDataDir(path)
+	}
+	if filepath.Base(path) == setsName { // it stands for all samples of its data directory
+		return InDataDir(filepath.Dir(path))
 	}
 	return below(path)
 }

@@ -106,13 +106,13 @@ func (s Source) openReplica(ctx context.Context, lost func(error)) (_ *Content, 
 	if err != nil {
 		return nil, err
 	}
-	log := &lastEntry{Salvage: shard}
+	var index uint64
 	if r.Log != "" {
-		err = raftset.Salvage(ctx, r.Log, r.Set, r.ID, log, lost)
-	} else if _, err = log.Load(ctx, nil, 0); log.index > 1 {
-		lost(fmt.Errorf("%s has no directory below %s/: the samples after log entry %d are missing, and deletions are not known", s.Path, raftName, log.index))
+		index, err = r.replay(ctx, shard, lost)
+	} else if index, err = shard.Load(ctx, nil, 0); index > 1 {
+		lost(fmt.Errorf("%s has no directory below %s/: the samples after log entry %d are missing, and deletions are not known", s.Path, raftName, index))
 	}
-	c := &Content{Set: r.Set, Version: fmt.Sprintf("replica %d of set %d at entry %d", r.ID, r.Set, log.index), reader: openReplica{shard}}
+	c := &Content{Set: r.Set, Version: fmt.Sprintf("replica %d of set %d at entry %d", r.ID, r.Set, index), reader: openReplica{shard}}
 	var times tsdbshard.TimeSpan
 	if err == nil {
 		c.Tenants, times, err = shard.Finish()
@@ -124,22 +124,32 @@ func (s Source) openReplica(ctx context.Context, lost func(error)) (_ *Content, 
 	return c, nil
 }
 
-// lastEntry notes how far a replica was read.
-type lastEntry struct {
-	*tsdbshard.Salvage
-	index uint64
-}
-
-// Load implements raftset.Salvager.
-func (l *lastEntry) Load(ctx context.Context, payload []byte, index uint64) (_ uint64, err error) {
-	l.index, err = l.Salvage.Load(ctx, payload, index)
-	return l.index, err
-}
-
-// Apply implements raftset.Salvager.
-func (l *lastEntry) Apply(e quorate.LogEntry, gap bool) {
-	l.index = e.Index
-	l.Salvage.Apply(e, gap)
+// replay gives a shard the blocks and the log of a replica, and returns the index that it reached.
+// The last entries of a log may never have been committed. The error is the context's.
+func (r Replica) replay(ctx context.Context, shard *tsdbshard.Salvage, lost func(error)) (index uint64, err error) {
+	lostInLog := func(err error) {
+		if err != nil && ctx.Err() == nil {
+			lost(fmt.Errorf("%s: %w", r.Log, err))
+		}
+	}
+	remains, err := raftset.RemainsIn(r.Log, r.Set, r.ID)
+	if err != nil {
+		lostInLog(err)
+		return shard.Load(ctx, nil, 0)
+	}
+	lostInLog(remains.Damage)
+	if index, err = shard.Load(ctx, remains.Payload, remains.Index); err != nil {
+		return 0, err
+	}
+	end, err := remains.ReadLog(ctx, index, func(e quorate.LogEntry, gap bool) error {
+		index = e.Index
+		shard.Apply(e, gap)
+		return nil
+	})
+	for _, err := range []error{err, end.Damage, end.Doubt} {
+		lostInLog(err)
+	}
+	return index, ctx.Err()
 }
 
 // openReplica is the reader of blocks and a log.

@@ -2,6 +2,7 @@ package salvage
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,6 +57,18 @@ func (r Replica) IsSealedSince(set *metasvc.ReplicaSet) bool {
 	return set.Sealed == nil && r.Log == "" && slices.ContainsFunc(namesIn(r.Blocks), isSealedName)
 }
 
+// WasSealedOtherwise reports whether a replica has given up its log for another file than the one
+// that its set is sealed as. That happens when older disks seal the set again.
+func (r Replica) WasSealedOtherwise(canonical string) bool {
+	return r.Log == "" && slices.ContainsFunc(namesIn(r.Blocks), func(name string) bool {
+		return isSealedName(name) && !strings.HasPrefix(name, canonical)
+	})
+}
+
+// IsOutvoted reports whether the replica's samples were found to differ from those of a majority
+// at the same log index (PROTOCOL 35). It may have samples that nobody wrote.
+func (r Replica) IsOutvoted() bool { return slices.Contains(namesIn(r.Blocks), OutvotedFile) }
+
 // IsEmpty reports whether a replica is known to have no samples, like those of buckets that were
 // planned ahead. It reads the log up to the first sample.
 func (r Replica) IsEmpty(ctx context.Context) bool {
@@ -65,7 +78,7 @@ func (r Replica) IsEmpty(ctx context.Context) bool {
 			return false
 		}
 		for _, e := range entries {
-			if e.IsDir() || strings.HasSuffix(e.Name(), ".tmp") {
+			if e.IsDir() || e.Name() == OutvotedFile || strings.HasSuffix(e.Name(), ".tmp") {
 				continue
 			}
 			if id, err := identify(filepath.Join(r.Blocks, e.Name())); err != nil || id.Summary.Samples > 0 {
@@ -76,29 +89,22 @@ func (r Replica) IsEmpty(ctx context.Context) bool {
 	if !isDir(r.Log) {
 		return true
 	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	return raftset.Salvage(ctx, r.Log, r.Set, r.ID, &sampleFinder{found: stop}, func(error) { stop() }) == nil
-}
-
-// sampleFinder is a raftset.Salvager that looks for a sample in the log.
-type sampleFinder struct {
-	found   func()
-	decoder wire.Decoder
-	batch   wire.Batch
-}
-
-// Load implements raftset.Salvager.
-func (*sampleFinder) Load(_ context.Context, _ []byte, index uint64) (uint64, error) {
-	return index, nil
-}
-
-// Apply implements raftset.Salvager. What cannot be decoded may have samples.
-func (f *sampleFinder) Apply(e quorate.LogEntry, _ bool) {
-	entry, err := f.decoder.Decode(e.Data)
-	if err != nil || entry.Kind == wire.KindWrite && slices.ContainsFunc(entry.Commands, func(command []byte) bool {
-		return f.batch.Decode(command) != nil || len(f.batch.Series)+len(f.batch.HistogramSeries) > 0
-	}) {
-		f.found()
+	remains, err := raftset.RemainsIn(r.Log, r.Set, r.ID)
+	if err != nil || remains.Damage != nil {
+		return false
 	}
+	var decoder wire.Decoder
+	var batch wire.Batch
+	end, err := remains.ReadLog(ctx, remains.Index, func(e quorate.LogEntry, _ bool) error {
+		entry, err := decoder.Decode(e.Data)
+		if err == nil && entry.Kind == wire.KindWrite && slices.ContainsFunc(entry.Commands, func(command []byte) bool {
+			return batch.Decode(command) != nil || len(batch.Series)+len(batch.HistogramSeries) > 0
+		}) {
+			return errHasSamples
+		}
+		return err // what cannot be decoded may have samples
+	})
+	return err == nil && end.Damage == nil
 }
+
+var errHasSamples = errors.New("the log has samples")
