@@ -163,7 +163,9 @@ func (a *API) planRecovery(ctx context.Context, w *wreck, lost []quorate.NodeID,
 	}
 	plan := &Recovery{Lost: []string{}, Sets: []RecoveredSet{}}
 	for _, id := range lost {
-		plan.Lost = append(plan.Lost, id.String())
+		if w.m.Node(id).State != metasvc.NodeRemoved {
+			plan.Lost = append(plan.Lost, id.String())
+		}
 	}
 	for _, set := range sets {
 		p, err := w.plan(set)
@@ -317,8 +319,10 @@ func (a *API) recovered(ctx context.Context, plan *Recovery) (done bool, pending
 	}
 	var w wreck
 	w.status, _ = a.askAllReplicas(ctx, nodes, request) // a node that does not answer leads nothing
+	beats := a.clusterBeats(ctx)                        // the status of the cluster follows them
 	for _, set := range sets {
-		if _, served := w.server(set); served {
+		leads := func(b metasvc.SetBeat) bool { return b.Set == set.ID && b.Leads }
+		if server, served := w.server(set); served && slices.ContainsFunc(beats[server.Node].Sets, leads) {
 			continue
 		}
 		if why := w.status[set.Members[0]].Broken; why != "" {

@@ -199,13 +199,13 @@ func (r *replica) readyLocked() error {
 	case r.group == nil:
 		return errNotOpen
 	}
+	if r.group.Status().Leader.Replica == 0 { // without one, the replay waits too
+		return errNoLeader
+	}
 	select {
 	case <-r.group.Replayed():
+		return nil
 	default:
 		return errReplaying
 	}
-	if r.group.Status().Leader.Replica == 0 {
-		return errNoLeader
-	}
-	return nil
 }

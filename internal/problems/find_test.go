@@ -67,6 +67,20 @@ func TestFind(t *testing.T) {
 				"attention draining/n5/01000000000000000000000000000000: n5 cannot be emptied",
 			},
 		},
+		"a node that starts and has not heard of another one": {
+			func(p *Picture) {
+				delete(p.Beats, n2)
+				p.Self, p.LeadingSince, p.Reports = n1, p.Now, map[quorate.NodeID]Report{n1: {Starting: "set 1 has no leader"}}
+				for node := range p.Beats {
+					p.Reports[node] = p.Reports[node]
+				}
+			}, []string{
+				"broken leaderless: 2 sets have no leader",
+				"attention draining/n5/01000000000000000000000000000000: n5 cannot be emptied",
+				"attention silent/n2/01000000000000000000000000000000: n2 does not answer",
+				"mending starting/n1/01000000000000000000000000000000: n1 is starting",
+			},
+		},
 		"disks and clocks; a set that cannot form is no damage": {
 			func(p *Picture) {
 				beat := p.Beats[n2]

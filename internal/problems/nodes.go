@@ -51,7 +51,9 @@ func (f *finder) silence(n *metasvc.Node) bool {
 	heard := f.Beats[n.ID].Received
 	still := false // it was silent under the leader before, too
 	if !heard.After(f.LeadingSince) {
-		heard, still = f.LeadingSince, f.knows(silentPrefix+n.ID.String())
+		// A node that starts knows of no earlier silence, and may be waiting for just this node.
+		_, told := f.Reports[n.ID]
+		heard, still = f.LeadingSince, f.knows(silentPrefix+n.ID.String()) || !told && f.Reports[f.Self].Starting != ""
 	}
 	if !still && f.Now.Sub(heard) < silentAfter {
 		return false
@@ -84,6 +86,8 @@ func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 	case alone > 0:
 		p.Effect = setsHave(alone) + " no other replica. Their samples are lost if its disk is."
 	case f.Beats == nil: // nothing is replaced without the metadata
+	case f.hasSuccessor(n):
+		p.Self, p.Todo = "A new node has its name, and gets the replicas of all sets that have a majority.", "Nothing, unless sets have no leader."
 	case !f.hasRoom(n):
 		p.Self = "There is no other node that could take its replicas, so they wait for it."
 	case left > 0:
@@ -92,6 +96,13 @@ func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 		p.Self = "Its replicas are copied to other nodes, as far as these have room."
 	}
 	f.add(p)
+}
+
+// hasSuccessor reports whether a node has joined under the name of another one, as after a lost disk.
+func (f *finder) hasSuccessor(of *metasvc.Node) bool {
+	return slices.ContainsFunc(f.Map.Nodes(), func(n *metasvc.Node) bool {
+		return n.ID.Name == of.ID.Name && n.Number > of.Number && n.State == metasvc.NodeActive
+	})
 }
 
 // hasRoom reports whether another node could get a replica that a node has.
