@@ -143,12 +143,16 @@ func Send(set storage.SeriesSet, send func(*Page) error) error {
 type Once struct {
 	seeds [2]maphash.Seed
 	seen  map[[2]uint64]struct{}
+	full  bool
 }
 
 // NewOnce returns a Once that has not seen any series.
 func NewOnce() *Once {
 	return &Once{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, seen: make(map[[2]uint64]struct{})}
 }
+
+// Freeze makes Filter remember no further series. It still removes those that it has seen.
+func (o *Once) Freeze() { o.full = true }
 
 // Filter removes the series from a page that were in earlier ones.
 func (o *Once) Filter(p *Page) {
@@ -160,7 +164,9 @@ func (o *Once) Filter(p *Page) {
 		if _, ok := o.seen[id]; ok {
 			continue
 		}
-		o.seen[id] = struct{}{}
+		if !o.full {
+			o.seen[id] = struct{}{}
+		}
 		if len(ends) > 0 {
 			text = append(text, ',')
 		}

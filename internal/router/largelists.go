@@ -2,8 +2,8 @@ package router
 
 import (
 	"context"
+	"errors"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/listing"
 )
 
@@ -39,28 +39,40 @@ func (l largeLists) wait(ctx context.Context) error {
 
 func (l largeLists) end() { <-l.turns }
 
-// onceEach returns a function that passes on only the series that it has not seen. The caller
-// calls done at the end of the list.
-func (l largeLists) onceEach(ctx context.Context, send func(*listing.Page) error) (filtered func(*listing.Page) error, done func()) {
+// errManyListed means that a list cannot remember more series.
+var errManyListed = errors.New("too many series to remember")
+
+// onceEach passes on each series once. repeating sends the series fast, but some several times.
+// If there are too many to remember, it is ended, and distinct sends all again, each once.
+func (l largeLists) onceEach(ctx context.Context, send func(*listing.Page) error, repeating, distinct func(func(*listing.Page) error) error) error {
 	known, listed, large := listing.NewOnce(), int64(0), false
-	filtered = func(page *listing.Page) error {
+	defer func() {
+		if large {
+			l.end()
+		}
+	}()
+	sendNew := func(page *listing.Page) error {
 		if known.Filter(page); len(page.Ends) == 0 {
 			return nil
 		}
-		if listed += int64(len(page.Ends)); listed > fewListed && !large {
+		listed += int64(len(page.Ends))
+		return send(page)
+	}
+	err := repeating(func(page *listing.Page) error {
+		if l.bytes > 0 && listed*onceBytes > l.bytes {
+			return errManyListed
+		}
+		if listed > fewListed && !large {
 			if err := l.wait(ctx); err != nil {
 				return err
 			}
 			large = true
 		}
-		if l.bytes > 0 && listed*onceBytes > l.bytes {
-			return quorate.Errorf(quorate.TooLarge, "the memory of this node suffices for a list of %d series over several buckets or selectors: list one bucket with one selector at a time", l.bytes/onceBytes)
-		}
-		return send(page)
+		return sendNew(page)
+	})
+	if !errors.Is(err, errManyListed) {
+		return err
 	}
-	return filtered, func() {
-		if large {
-			l.end()
-		}
-	}
+	known.Freeze()
+	return distinct(sendNew)
 }

@@ -24,11 +24,21 @@ var _ lister = (*tsdbshard.View)(nil)
 // List sends the series that have samples in the range of the hints and match any of
 // the selectors. It sends each series once. Pages are valid until send returns.
 func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selectors [][]*labels.Matcher, send func(*listing.Page) error) (annotations.Annotations, error) {
-	if len(selectors) > 1 || q.pinned.severalBuckets() {
-		var done func()
-		send, done = q.router.lists.onceEach(ctx, send)
-		defer done()
+	shardByShard := func(send func(*listing.Page) error) error { return q.listShards(ctx, hints, selectors, send) }
+	if len(selectors) <= 1 && !q.pinned.severalBuckets() {
+		return q.pinned.warnings, shardByShard(send)
 	}
+	return q.pinned.warnings, q.router.lists.onceEach(ctx, send, shardByShard, func(send func(*listing.Page) error) error {
+		sets := make([]storage.SeriesSet, len(selectors))
+		for i, matchers := range selectors {
+			sets[i] = q.Querier.Select(ctx, true, hints, slices.Clone(matchers)...)
+		}
+		return listing.Send(storage.NewMergeSeriesSet(sets, 0, storage.ChainedSeriesMerge), send)
+	})
+}
+
+// listShards sends the series of each selector in each shard, without sorting them.
+func (q *querier) listShards(ctx context.Context, hints *storage.SelectHints, selectors [][]*labels.Matcher, send func(*listing.Page) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, matchers := range selectors {
@@ -38,11 +48,11 @@ func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selector
 		}
 		for _, list := range shards {
 			if err := list(send); err != nil {
-				return q.pinned.warnings, err
+				return err
 			}
 		}
 	}
-	return q.pinned.warnings, nil
+	return nil
 }
 
 func (p *pinned) severalBuckets() bool {

@@ -26,6 +26,9 @@ func TestSeriesAreListedOnce(t *testing.T) {
 		t.Run(fmt.Sprintf("round %d, %d other nodes", round, others), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(7, uint64(round)))
 			r := newRigOf(t, others)
+			if round >= 5 {
+				r.lists.bytes = 1 // all after the first page is sorted, not remembered
+			}
 			writeRandomly(t, r, rng)
 			if others == 0 {
 				r.keep(t)

@@ -52,8 +52,8 @@ type Config struct {
 	RouteCacheSeries int
 	// RouteCacheBytes bounds the route caches of all tenants together. Zero means no bound.
 	RouteCacheBytes int64
-	// ListBytes bounds the memory of a list of series over several buckets or selectors. Zero
-	// means no bound.
+	// ListBytes bounds the memory with which a list over several buckets or selectors remembers its
+	// series. A longer one is sorted instead. Zero means no bound.
 	ListBytes int64
 	Logger    *slog.Logger
 	// Registerer registers the router's metrics; nil means that they are not exported.
