@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 
@@ -70,7 +70,9 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 		result *kernel.Result
 		err    error
 	}
-	evaluations, room := m.GetEvaluations(), r.servedRoom(int(m.GetMaxValues()))
+	room, release := r.servedRoom(int(m.GetMaxValues()))
+	defer release()
+	evaluations := m.GetEvaluations()
 	results := make([]chan outcome, len(evaluations))
 	begin := func(i int) {
 		if i >= len(evaluations) {
@@ -103,17 +105,34 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 	return nil
 }
 
-// servedRoom limits the results of another node's request to what that node accepts.
-func (r *Router) servedRoom(maxValues int) kernel.Room {
-	var left atomic.Int64
-	left.Store(r.remoteBytes.Load())
-	return kernel.Room{MaxValues: maxValues, Take: func(rows, steps int) error {
-		const value = 8
-		if left.Add(-int64(rows)*int64(steps)*value) < 0 {
-			return fmt.Errorf("results of more than %d bytes: %w", r.remoteBytes.Load(), kernel.ErrNotTaken)
+// The memory of a result that is computed for another node: for each row its labels and its
+// place among the groups, and for each step a value.
+const servedRowBytes, servedStepBytes = 512, 8
+
+// servedRoom limits the results for all requests of other nodes together to what one query
+// accepts. Beyond that, the asking node reads the samples, within its own memory for queries.
+func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
+	var mu sync.Mutex
+	taken, released := int64(0), false
+	take := func(rows, steps int) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if released { // an evaluation that has run ahead
+			return context.Canceled
+		}
+		bytes := int64(rows) * (servedRowBytes + int64(steps)*servedStepBytes)
+		taken += bytes
+		if most := r.remoteBytes.Load(); r.servedBytes.Add(bytes) > most {
+			return fmt.Errorf("results of more than %d bytes: %w", most, kernel.ErrNotTaken)
 		}
 		return nil
-	}}
+	}
+	return kernel.Room{MaxValues: maxValues, Take: take}, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		released = true
+		r.servedBytes.Add(-taken)
+	}
 }
 
 // evaluateServed evaluates a plan over one view.

@@ -70,6 +70,7 @@ type Router struct {
 	peerNotes    acquaintances
 	served       *servedViews
 	remoteBytes  atomic.Int64 // Config.MaxRemoteBytes
+	servedBytes  atomic.Int64 // of the results that are being computed for other nodes
 	now          func() time.Time
 	writeTimeout time.Duration
 	queryTimeout time.Duration

@@ -1,0 +1,23 @@
+package router
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/kernel"
+)
+
+func TestResultsForOtherNodesShareOneBudgetInWhichRowsCount(t *testing.T) {
+	r := new(Router)
+	r.remoteBytes.Store(100 * (servedRowBytes + servedStepBytes))
+	first, releaseFirst := r.servedRoom(0)
+	second, releaseSecond := r.servedRoom(0)
+	require.NoError(t, first.Take(60, 1))
+	require.ErrorIs(t, second.Take(60, 1), kernel.ErrNotTaken)
+	releaseSecond()
+	require.Error(t, second.Take(1, 1), "its request has ended")
+	require.NoError(t, first.Take(40, 1))
+	releaseFirst()
+	require.Zero(t, r.servedBytes.Load())
+}
