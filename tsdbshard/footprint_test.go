@@ -51,3 +51,20 @@ func TestSmallestKeepsTheFirstOfTheSortedValues(t *testing.T) {
 		}
 	}
 }
+
+func TestTheMemoryOfAClosedShardCountsUntilItsLastViewIsClosed(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 1000))
+	r.write(everything(10))
+	index, first, second := r.shard.Footprint().IndexBytes, r.view(), r.view()
+	if err := r.shard.Close(); err != nil {
+		t.Fatal(err)
+	}
+	first.Close()
+	if got := r.shard.metrics.LingeringBytes(); got < index || index == 0 {
+		t.Errorf("with a view, %d bytes linger; the index has %d", got, index)
+	}
+	second.Close()
+	if got := r.shard.metrics.LingeringBytes(); got != 0 {
+		t.Errorf("without a view, %d bytes linger", got)
+	}
+}

@@ -2,6 +2,7 @@ package tsdbshard
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -16,8 +17,13 @@ type Metrics struct {
 	deleteMetrics
 	sealedMetrics
 
-	views prometheus.Gauge
+	views     prometheus.Gauge
+	lingering atomic.Int64
 }
+
+// LingeringBytes returns the memory that only open views hold, because their shards were closed
+// or restored.
+func (m *Metrics) LingeringBytes() int64 { return m.lingering.Load() }
 
 // NewMetrics creates the metrics and registers them, unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {

@@ -187,6 +187,10 @@ func (s *Shard) account(next *state) {
 		s.metrics.series.Sub(float64(s.st.table.next))
 		s.metrics.fileBytes.Sub(float64(s.st.fileBytes()))
 		s.metrics.files.Sub(float64(len(s.st.files)))
+		if len(s.st.views) > 0 {
+			s.st.lingering = s.Footprint().IndexBytes + s.memcacheBytes.Load()
+			s.metrics.lingering.Add(s.st.lingering)
+		}
 	}
 	bytes, tombstones := int64(0), tombstoneList(nil)
 	if next != nil {

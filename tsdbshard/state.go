@@ -41,6 +41,8 @@ type state struct {
 	// epoch counts the views taken of this state; views are the open ones.
 	epoch uint64
 	views []*View
+	// lingering is the memory of the state when the shard let go of it while views were open.
+	lingering int64
 }
 
 // frozenCache is an immutable memcache.

@@ -88,6 +88,9 @@ func (v *View) closeLocked() {
 	isThis := func(o *View) bool { return o == v }
 	v.st.views = slices.DeleteFunc(v.st.views, isThis)
 	v.live.views = slices.DeleteFunc(v.live.views, isThis)
+	if len(v.st.views) == 0 {
+		v.shard.metrics.lingering.Add(-v.st.lingering)
+	}
 	v.saved, v.tenants = savedRows{}, nil
 	v.shard.metrics.views.Dec()
 }

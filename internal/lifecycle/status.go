@@ -81,3 +81,6 @@ func (m *Manager) Settled(set quorate.ReplicaSetID) bool {
 	r := m.replicas[set]
 	return r != nil && r.sealed != nil && !r.leftover
 }
+
+// LingeringBytes returns the memory of closed replicas that queries still read.
+func (m *Manager) LingeringBytes() int64 { return m.shards.LingeringBytes() }
