@@ -57,7 +57,7 @@ func (n *Node) spareForQueries(s *config.Config) func() int64 {
 }
 
 // listPart is the part of the process's memory that a list of series may take.
-const listPart = 8
+const listPart = 32
 
 // largeSorts returns how many selections of many series are sorted at a time: one for each GiB,
 // or 0 without a limit.
@@ -66,8 +66,9 @@ func (n *Node) largeSorts() int {
 }
 
 // besideQueries returns a function for the memory that no query can have. Writes rarely use
-// all of their budget, so half of it counts.
+// all of their budget, so half of it counts. The series count one and a half times: sorts, seals,
+// lists and the rows that views keep all grow with them, and reserve nothing.
 func (n *Node) besideQueries(s *config.Config) func() int64 {
 	budgets := int64(s.Flush.MaxTotalMemcacheBytes + s.Storage.PageCacheBytes + s.Query.ResultCacheBytes + s.Write.MaxInFlightBytes/2)
-	return func() int64 { return budgets + n.series.memory.Usage().Held() }
+	return func() int64 { return budgets + (n.series.memory.Usage().Held()+n.replicas.LingeringBytes())*3/2 }
 }

@@ -48,7 +48,7 @@ func usable(limit int64) int64 { return max(limit-baseBytes, limit/4) }
 // SeriesShare returns the part of a node's memory limit up to which new series are admitted.
 // The series take all of it only around the end of a bucket. The rest is for unflushed
 // samples, requests, caches and garbage.
-func SeriesShare(limit int64) int64 { return usable(limit) / 3 * 2 }
+func SeriesShare(limit int64) int64 { return usable(limit) / 5 * 3 }
 
 // ceiling is SeriesShare for series that the bucket before has. Their memory is reserved, so
 // only a node that had more than its share before reaches the ceiling.
