@@ -26,7 +26,7 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 	alter("policy=default&retention=90d", 400, "lone node")
 	other := testserver.HourlySettings(t.TempDir())
 	other.NodeName, other.Cluster.Roles, other.Cluster.Join = "other", "gateway", s.Peer.Listen
-	startNode(t, other, nil)
+	second := startNode(t, other, nil)
 	testwait.For(t, "the other node to be known", func() bool { return len(get[[]admin.Node](t, n, "nodes")) == 2 })
 	alter("policy=gold&retention=90d", 404, `policy "gold" does not exist`)
 	alter("policy=default", 400, "nothing")
@@ -41,6 +41,17 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 	}) {
 		t.Errorf("the policies are %+v", policies)
 	}
+
+	// The settings of the last node shorten no retention, so the command still does.
+	if err := second.Close(); err != nil {
+		t.Fatal(err)
+	}
+	testwait.For(t, "the other node to be removed", func() bool {
+		status, _ := n.RequestAdmin(t, http.MethodPost, "/api/v1/admin/recover?lost=other", nil)
+		return status == http.StatusOK
+	})
+	alter("policy=default&shards=3", 400, "lone node")
+	alter("policy=default&retention=60d", 200, `"retention":"60d"`)
 }
 
 func TestAPolicyThatCannotWorkIsNotCreated(t *testing.T) {

@@ -233,7 +233,7 @@ func bucketSettings(b *Buckets) []setting {
 			countValue{&b.Replicas, 1, 9}},
 		{"buckets.late_window", "How long a bucket waits for late samples after its end, before it is sealed: verified and written as its final files. While late samples keep arriving, it waits up to twice as long. At most `buckets.span`. Later samples are also accepted, at a higher cost; they are sealed when none has arrived for this time." + foundsPolicy,
 			durationValue{&b.LateWindow, time.Second, year}},
-		{"buckets.retention", "The maximum age of samples. Older ones are refused (400), and a bucket is dropped when all of it is older. At least `buckets.span`. If you raise the retention, dropped buckets do not accept samples again. If the setting is absent, a longer stored retention stays." + foundsPolicy,
+		{"buckets.retention", "The maximum age of samples. Older ones are refused (400), and a bucket is dropped when all of it is older. At least `buckets.span`. If you raise the retention, dropped buckets do not accept samples again. If the setting is absent, or the cluster once had more nodes, a longer stored retention stays." + foundsPolicy,
 			durationValue{&b.Retention, minute, 100 * year}},
 		{"buckets.future_bound", "How far a sample's time may be ahead of the server's clock (400 above). At most `buckets.span`." + foundsPolicy,
 			durationValue{&b.FutureBound, time.Second, day}},

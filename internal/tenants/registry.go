@@ -142,10 +142,12 @@ func (r Registry) AlterPolicy(ctx context.Context, name string, values map[strin
 		return err
 	}
 	p := r.Client.Map().PolicyNamed(name)
+	// The settings of the last of several nodes shorten no retention, so only this does.
+	lastRetention := len(r.Client.Map().Nodes()) > 1 && len(values) == 1 && values["retention"] != ""
 	switch {
 	case p == nil:
 		return quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
-	case name == metasvc.DefaultPolicyName && r.isLone():
+	case name == metasvc.DefaultPolicyName && r.isLone() && !lastRetention:
 		return quorate.Errorf(quorate.Invalid, "policy %q of a lone node says what the node's settings say (buckets.*): change them there", name)
 	case len(values) == 0:
 		return quorate.Errorf(quorate.Invalid, "nothing of policy %q is to be changed", name)

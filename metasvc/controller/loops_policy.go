@@ -68,7 +68,7 @@ func (cfg Config) keptValues(s *clusterstate.State) (kept []string) {
 // noteKept logs one warning about values that stay although the settings are lower.
 func (c *Controller) noteKept(kept []string) {
 	if len(kept) > 0 && !slices.Equal(kept, c.kept) {
-		c.cfg.Logger.Warn("the policy keeps stored values that are higher than this node's settings or defaults: to lower them, set them and run quorate ctl policies alter",
+		c.cfg.Logger.Warn("the policy keeps stored values that are higher than this node's settings or defaults: set them to lower them; the last of several nodes also needs quorate ctl policies alter --retention",
 			"kept", kept, "policy", c.cfg.DefaultPolicy.Name)
 	}
 	c.kept = kept
