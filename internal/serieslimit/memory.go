@@ -44,6 +44,9 @@ const (
 	// seriesOverhead bounds the memory of a new series besides the bytes of its labels, for series
 	// with one new label.
 	seriesOverhead = 96
+	// leastRoomPart is the part of a node's share that a seal must leave free, if an import is to
+	// wait for it. With less, it would write its day again for every few requests.
+	leastRoomPart = 8
 )
 
 // Memory admits new series to the sets that this node leads, as long as the nodes of all their
@@ -115,21 +118,28 @@ func (m *Memory) admit(ctx context.Context, set quorate.ReplicaSetID, shard Shar
 		}
 		excess = unknown
 	}
-	return m.reject(excess, short), nil
+	return m.reject(excess, age, short), nil
 }
 
-// reject rejects series for lack of memory. If old sets have taken it, they are sealed.
-func (m *Memory) reject(excess []int, short *shortage) Admission {
-	if len(short.toSeal) == 0 {
-		return Admission{Excess: excess, NoMemory: fmt.Sprintf("node %s has no memory for new series: its series need %d MiB, and may take %d MiB of its %d MiB (memory_bytes); %s",
-			short.node.Name, short.need>>20, short.share>>20, short.limit>>20, m.cluster.Largest(short.node))}
+// reject rejects series for lack of memory. If old sets have taken it, they are sealed. Only old
+// samples wait for that: a sender of the present would fall further behind.
+func (m *Memory) reject(excess []int, age Age, short *shortage) Admission {
+	room := short.plan.roomWithoutOld()
+	sets := short.plan.toSeal()
+	if room > 0 && len(sets) > 0 {
+		select {
+		case m.crowded <- sets:
+		default:
+		}
 	}
-	select {
-	case m.crowded <- short.toSeal:
-	default:
+	largest := m.cluster.Largest(short.node)
+	if age == Old && len(sets) > 0 && room >= SeriesShare(short.plan.limit)/leastRoomPart {
+		return Admission{Excess: excess, MemoryComes: true, NoMemory: fmt.Sprintf(
+			"node %s has no memory for new series until sets with late or imported samples are sealed; split a request whose series alone need more than %d MiB; %s",
+			short.node.Name, room/2>>20, largest)}
 	}
-	return Admission{Excess: excess, MemoryComes: true, NoMemory: fmt.Sprintf(
-		"node %s has no memory for new series until sets with late or imported samples are sealed, which has begun; %s", short.node.Name, m.cluster.Largest(short.node))}
+	return Admission{Excess: excess, NoMemory: fmt.Sprintf("node %s has no memory for new series: its series need %d MiB, and may take %d MiB of its %d MiB (memory_bytes); %s",
+		short.node.Name, short.need>>20, short.share>>20, short.plan.limit>>20, largest)}
 }
 
 func pick[T any](from []T, positions []int) []T {
@@ -142,9 +152,9 @@ func pick[T any](from []T, positions []int) []T {
 
 // shortage describes a node without memory for new series.
 type shortage struct {
-	node               quorate.NodeID
-	need, share, limit int64
-	toSeal             []quorate.ReplicaSetID // old sets whose seal ends it
+	node        quorate.NodeID
+	need, share int64
+	plan        plan
 }
 
 // reserve reserves memory for series on the nodes of a set, until done is called. It reserves
@@ -172,7 +182,7 @@ func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.Node
 			need, share = p.held(), ceiling(usage.Limit)
 		}
 		if need >= share {
-			return nil, &shortage{node, need, share, usage.Limit, p.toSeal()}
+			return nil, &shortage{node, need, share, p}
 		}
 	}
 	for _, node := range nodes {

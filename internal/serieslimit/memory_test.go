@@ -130,13 +130,15 @@ func TestProtocol38OldSetsLeaveRoomForThePresentAndAreSealedToMakeRoom(t *testin
 		index []int64 // of the sets from 1 on, in percent of the share
 		to    quorate.ReplicaSetID
 		fits  bool
+		waits bool
 		seals []quorate.ReplicaSetID
 	}{
 		"an import with room":                      {index: []int64{20, 29}, to: 2, fits: true},
-		"an import that has half of what is left":  {index: []int64{20, 31}, to: 2, seals: []quorate.ReplicaSetID{2}},
+		"an import that has half of what is left":  {index: []int64{20, 31}, to: 2, waits: true, seals: []quorate.ReplicaSetID{2}},
 		"the present beside that import":           {index: []int64{20, 31}, to: 1, fits: true},
-		"an import of many days":                   {index: []int64{20, 7, 9, 7, 8}, to: 2, seals: []quorate.ReplicaSetID{3, 5}},
+		"an import of many days":                   {index: []int64{20, 7, 9, 7, 8}, to: 2, waits: true, seals: []quorate.ReplicaSetID{3, 5}},
 		"the present that has grown meanwhile":     {index: []int64{40, 31}, to: 1, seals: []quorate.ReplicaSetID{2}},
+		"an import with hardly any room":           {index: []int64{45, 6}, to: 2, seals: []quorate.ReplicaSetID{2}},
 		"an import into a node that the day fills": {index: []int64{51, 1}, to: 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -149,7 +151,7 @@ func TestProtocol38OldSetsLeaveRoomForThePresentAndAreSealedToMakeRoom(t *testin
 			a, err := m.admit(t.Context(), c.to, emptyShard{}, 1, [][]byte{[]byte("new")})
 			synctest.Wait()
 			close(n.sealed)
-			if sealed := <-n.sealed; err != nil || (a.Excess == nil) != c.fits || a.MemoryComes != (c.seals != nil) || !slices.Equal(sealed, c.seals) {
+			if sealed := <-n.sealed; err != nil || (a.Excess == nil) != c.fits || a.MemoryComes != c.waits || !slices.Equal(sealed, c.seals) {
 				t.Errorf("%s: %+v, %v; sealed %v, want %v", name, a, err, sealed, c.seals)
 			}
 		})

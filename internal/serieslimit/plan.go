@@ -134,14 +134,15 @@ func (p *plan) needFor(age Age) int64 {
 	return p.need()
 }
 
-// toSeal returns the largest old sets, which have half of the memory of all. It returns none if
-// the share is spent even without old sets.
-func (p *plan) toSeal() (sets []quorate.ReplicaSetID) {
+// roomWithoutOld returns what would be left of the share if all old sets were sealed.
+func (p *plan) roomWithoutOld() int64 {
 	without := *p
 	without.index[Old], without.seal[Old] = 0, 0
-	if without.need() >= SeriesShare(p.limit) {
-		return nil
-	}
+	return SeriesShare(p.limit) - without.need()
+}
+
+// toSeal returns the largest old sets, which have half of the memory of all.
+func (p *plan) toSeal() (sets []quorate.ReplicaSetID) {
 	slices.SortFunc(p.old, func(a, b oldSet) int { return cmp.Or(cmp.Compare(b.index, a.index), cmp.Compare(a.id, b.id)) })
 	freed := int64(0)
 	for _, set := range p.old {
