@@ -70,15 +70,19 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 		result *kernel.Result
 		err    error
 	}
-	room, release := r.servedRoom(int(m.GetMaxValues()))
-	defer release()
 	evaluations := m.GetEvaluations()
-	results := make([]chan outcome, len(evaluations))
+	results, releases := make([]chan outcome, len(evaluations)), make([]func(), 0, len(evaluations))
+	defer func() {
+		for _, release := range releases {
+			release()
+		}
+	}()
 	begin := func(i int) {
 		if i >= len(evaluations) {
 			return
 		}
-		results[i] = make(chan outcome, 1)
+		room, release := r.servedRoom(int(m.GetMaxValues()))
+		results[i], releases = make(chan outcome, 1), append(releases, release)
 		go func() {
 			result, err := r.evaluateServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations[i], room)
 			r.logPanic(err)
@@ -100,6 +104,7 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 		if err := s.result(o.result); err != nil {
 			return err
 		}
+		releases[i]()
 		begin(i + evaluatedAhead)
 	}
 	return nil
@@ -109,8 +114,9 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 // place among the groups, and for each step a value.
 const servedRowBytes, servedStepBytes = 512, 8
 
-// servedRoom limits the results for all requests of other nodes together to what one query
-// accepts. Beyond that, the asking node reads the samples, within its own memory for queries.
+// servedRoom returns the room of one result for another node. All of these together have what one
+// query accepts.
+// Beyond that, the asking node reads the samples, within its own memory for queries.
 func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 	var mu sync.Mutex
 	taken, released := int64(0), false
@@ -121,17 +127,18 @@ func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 			return context.Canceled
 		}
 		bytes := int64(rows) * (servedRowBytes + int64(steps)*servedStepBytes)
-		taken += bytes
 		if most := r.remoteBytes.Load(); r.servedBytes.Add(bytes) > most {
+			r.servedBytes.Add(-bytes)
 			return fmt.Errorf("results of more than %d bytes: %w", most, kernel.ErrNotTaken)
 		}
+		taken += bytes
 		return nil
 	}
 	return kernel.Room{MaxValues: maxValues, Take: take}, func() {
 		mu.Lock()
 		defer mu.Unlock()
-		released = true
 		r.servedBytes.Add(-taken)
+		taken, released = 0, true
 	}
 }
 

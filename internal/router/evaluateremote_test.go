@@ -15,9 +15,10 @@ func TestResultsForOtherNodesShareOneBudgetInWhichRowsCount(t *testing.T) {
 	second, releaseSecond := r.servedRoom(0)
 	require.NoError(t, first.Take(60, 1))
 	require.ErrorIs(t, second.Take(60, 1), kernel.ErrNotTaken)
+	require.NoError(t, first.Take(39, 1), "what was refused does not count")
 	releaseSecond()
 	require.Error(t, second.Take(1, 1), "its request has ended")
-	require.NoError(t, first.Take(40, 1))
+	releaseFirst()
 	releaseFirst()
 	require.Zero(t, r.servedBytes.Load())
 }
