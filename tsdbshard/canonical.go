@@ -157,7 +157,8 @@ func (m *logicalMerger) tenant(id quorate.TenantID) error {
 		return err
 	}
 	var canonical []byte
-	for p := r.SortedPostings(all); ; {
+	// A seal frees memory and has its own, so it does not wait behind the sorts of queries.
+	for p := r.sorted(all, nil); ; {
 		if !p.Next() {
 			return p.Err()
 		}
