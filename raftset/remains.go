@@ -94,6 +94,7 @@ func (r *Remains) ReadLog(ctx context.Context, after uint64, visit func(e quorat
 	if err != nil && !errors.Is(err, errForeignLog) {
 		return end, err
 	}
+	end.Doubt = err
 	mark, err := r.files.ReadMark()
 	switch {
 	case err != nil && !errors.Is(err, ErrDamaged):

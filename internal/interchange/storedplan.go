@@ -44,6 +44,8 @@ type StoredTenant struct {
 	// Selected reports whether its samples are sent, and To to which tenant.
 	Selected bool
 	To       string
+
+	served bool // it is in a replica that its node serves
 }
 
 // storedBlock is a source of Quorate's own, as an import has planned it.
@@ -138,7 +140,7 @@ func (i *importer) readHome(replicas []salvage.Replica) error {
 	if dir != "" {
 		var err error
 		if p.home, err = salvage.ReadHome(dir); err != nil {
-			i.cfg.Logger.Warn("the metadata of the data directory cannot be used", "err", err)
+			i.cfg.Logger.Warn("metadata of the data directory cannot be read, so check the names of the tenants", "err", err)
 		}
 	}
 	if i.cfg.Stored.Unused && p.home.Metadata == nil {
@@ -183,6 +185,9 @@ func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool
 		t := p.tenant(id, known, c)
 		if other := p.home.OtherName(id, t.Name); other != "" && t.Doubt == "" && !inUse && known == p.home.Metadata {
 			t.Name, t.Doubt = "", fmt.Sprintf("it was %q before the metadata went back in time, and is %s now", other, cmp.Or(t.Name, "unknown"))
+		}
+		if t.served = t.served || inUse; t.served && t.Doubt != "" {
+			return b, false, fmt.Errorf("the number %d may mean two tenants in these files: %s. Import with --unused, or one replica at a time", id, t.Doubt)
 		}
 		series, samples := c.Count(id)
 		stored.counts[id] = [2]uint64{series, samples}

@@ -32,7 +32,7 @@ func (m *Manager) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 // markIfOutvoted records beside a replica's blocks that it differs from a majority.
 func (m *Manager) markIfOutvoted(r *replica) error {
 	m.mu.Lock()
-	outvoted := errors.Is(r.damage, errOutvoted) && r.sealed == nil
+	outvoted := errors.Is(r.damage, errOutvoted)
 	m.mu.Unlock()
 	if !outvoted {
 		return nil

@@ -56,8 +56,13 @@ func (r *replica) damageDueLocked() bool { return r.damage != nil && !r.onlyCopy
 // given up if no other replica can stand in.
 func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	m.mu.Lock()
-	known := r.damage
+	known, leftover := r.damage, r.leftover
 	m.mu.Unlock()
+	if leftover { // its own blocks are still here, and the verdict about them is about to be forgotten
+		if err := m.markIfOutvoted(r); err != nil {
+			return err
+		}
+	}
 	if errors.Is(known, errOutvoted) && r.sealed == nil {
 		// Its files may well match their hashes, and have samples that no other replica has.
 		return m.quarantine(ctx, r, fmt.Errorf("%w: %w", raftset.ErrDiverged, known))

@@ -113,7 +113,7 @@ func TestProtocol34CopiesAndRestoresOfAWholeCluster(t *testing.T) {
 			t.Errorf("tenant %s has %q, want %d series", tenant, got, want)
 		}
 	}
-	if kept, _ := filepath.Glob(filepath.Join(settings[2].DataDir, "salvage", "*")); len(kept) == 0 {
+	if kept, _ := filepath.Glob(filepath.Join(settings[2].DataDir, "salvage", "[0-9]*")); len(kept) == 0 {
 		t.Error("nothing was kept for salvage")
 	}
 }

@@ -83,17 +83,17 @@ func ReadHome(dir string) (Home, error) {
 		return Home{}, err
 	}
 	h := Home{Cluster: id.Cluster, Node: id.Node}
-	for _, name := range namesIn(filepath.Join(dir, KeptDir)) {
-		if strings.HasPrefix(name, abandonedPrefix) {
-			d, err := h.readMap(filepath.Join(dir, KeptDir, name))
-			if err != nil {
-				return h, err
-			}
-			h.Abandoned = append(h.Abandoned, d)
-		}
-	}
 	if h.Metadata, err = h.readMap(filepath.Join(dir, metaName, metasvc.MapFile)); errors.Is(err, fs.ErrNotExist) {
 		err = nil
+	}
+	for _, name := range namesIn(filepath.Join(dir, KeptDir)) {
+		if !strings.HasPrefix(name, abandonedPrefix) {
+			continue
+		}
+		d, unread := h.readMap(filepath.Join(dir, KeptDir, name))
+		if err = errors.Join(err, unread); unread == nil {
+			h.Abandoned = append(h.Abandoned, d)
+		}
 	}
 	return h, err
 }
