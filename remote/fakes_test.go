@@ -57,7 +57,7 @@ func (a *recorder) Append(ctx context.Context, tenant quorate.TenantID, req *wir
 		if labelErr != nil {
 			result.Refused += len(rows)
 			if err == nil {
-				err = labelErr
+				err, result.FirstRefused = labelErr, i+1
 			}
 			continue
 		}

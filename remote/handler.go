@@ -132,14 +132,6 @@ func (h *Handler) configure(config Config) {
 // InflightBytes returns the memory of all requests in progress.
 func (h *Handler) InflightBytes() int64 { return h.bytes.used.Load() }
 
-// refusalFinder is an http.ResponseWriter that finds out which part of a message is refused.
-// Those who translate other formats use it to name a line.
-type refusalFinder interface {
-	// RefusedAt tells where in the decompressed message the series begins that the response
-	// names: the position after its length.
-	RefusedAt(position int)
-}
-
 // ServeHTTP serves one remote write request. Mount it for every method, so that methods
 // other than POST get its 405.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -151,13 +143,16 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	o := h.serve(w, r)
-	if finder, ok := w.(refusalFinder); ok && o.refused > 0 {
-		finder.RefusedAt(o.refused)
-	}
-	code := o.write(w, h.config.RetryAfter)
+	o.write(w, h.config.RetryAfter)
+	h.finish(r.Context(), r.RemoteAddr, o, start)
+}
+
+// finish counts and logs the outcome of a request that began at start.
+func (h *Handler) finish(ctx context.Context, address string, o outcome, start time.Time) {
+	code := status(o.err)
 	h.metrics.answered(o.version, code, h.config.Now().Sub(start))
 	if o.err != nil {
-		h.log(r, o, code)
+		h.log(ctx, address, o, code)
 	}
 }
 
@@ -194,7 +189,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 		return outcome{version: v, err: err}
 	}
 	if !slot.takeWithin(1) {
-		return outcome{version: v, err: quorate.Errorf(quorate.Unavailable, "%d other requests are in flight; retry later", h.config.MaxConcurrent)}
+		return outcome{version: v, err: h.errNoSlot()}
 	}
 	defer slot.release()
 	q := h.parsed.Get().(*request)
@@ -204,19 +199,28 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if err := h.open(r.Context(), name, options, buf, q); err != nil {
 		return outcome{version: v, err: err}
 	}
-	result, err := h.store(r.Context(), name, q)
+	return h.conclude(r.Context(), name, q)
+}
+
+func (h *Handler) errNoSlot() error {
+	return quorate.Errorf(quorate.Unavailable, "%d other requests are in flight; retry later", h.config.MaxConcurrent)
+}
+
+// conclude stores a request whose first part is parsed, and counts its rows.
+func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome {
+	result, err := h.store(ctx, name, q)
 	h.metrics.appended(result, &q.refusals)
 	if q.overRate {
-		h.refused(r.Context(), name, q.samples-q.leftOut, limitOf(err))
+		h.refused(ctx, name, q.samples-q.leftOut, limitOf(err))
 	} else {
-		h.refused(r.Context(), name, result.Excess, result.ExcessOf)
-		h.refused(r.Context(), name, q.refusals.count(result)-result.Excess, "")
+		h.refused(ctx, name, result.Excess, result.ExcessOf)
+		h.refused(ctx, name, q.refusals.count(result)-result.Excess, "")
 	}
 	refused := q.refusals.stored
 	if q.refusals.refused.rows > 0 {
 		refused = q.refusals.refused.at
 	}
-	return outcome{version: v, result: result, err: judge(result, err, &q.refusals), refused: refused, warning: warn(result, &q.refusals)}
+	return outcome{version: q.version, result: result, err: judge(result, err, &q.refusals), refused: refused, warning: warn(result, &q.refusals)}
 }
 
 // refused reports refused samples of a tenant. limit names the limit that they are over.
@@ -256,18 +260,9 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request, buf *buffers, 
 // open decompresses a request's body into buf.body and parses its first part. It releases
 // the charge for the compressed body.
 func (h *Handler) open(ctx context.Context, name string, options *limits.Limits, buf *buffers, q *request) error {
-	tenant := turns.Tenant{Name: name}
-	if options != nil {
-		tenant.Weight = options.Weight
-	}
-	turn, free := h.parsing.Try(tenant)
-	var err error
-	if !free {
-		ctx, cancel := context.WithTimeout(ctx, h.config.AppendTimeout)
-		defer cancel()
-		if turn, err = h.parsing.Take(ctx, tenant); err != nil {
-			return quorate.Errorf(quorate.Unavailable, "%d other requests are parsed; retry later", h.parsing.Most())
-		}
+	turn, err := h.turnToParse(ctx, name, options)
+	if err != nil {
+		return err
 	}
 	defer turn.End()
 	packed := q.held.held.Load()
@@ -276,21 +271,45 @@ func (h *Handler) open(ctx context.Context, name string, options *limits.Limits,
 	}
 	dropOutsized(&buf.packed, keepBuffer)
 	q.held.give(packed)
-	h.metrics.decodedBytes.Add(float64(len(buf.body)))
-	q.reset(q.version, buf.body, h.config.MaxRows)
+	return h.parse(q, buf.body, options)
+}
+
+// turnToParse waits until a request of a tenant may be parsed.
+func (h *Handler) turnToParse(ctx context.Context, name string, options *limits.Limits) (turns.Turn, error) {
+	tenant := turns.Tenant{Name: name}
+	if options != nil {
+		tenant.Weight = options.Weight
+	}
+	turn, free := h.parsing.Try(tenant)
+	if free {
+		return turn, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.config.AppendTimeout)
+	defer cancel()
+	turn, err := h.parsing.Take(ctx, tenant)
+	if err != nil {
+		return turn, quorate.Errorf(quorate.Unavailable, "%d other requests are parsed; retry later", h.parsing.Most())
+	}
+	return turn, nil
+}
+
+// parse parses the first part of a decompressed body.
+func (h *Handler) parse(q *request, body []byte, options *limits.Limits) error {
+	h.metrics.decodedBytes.Add(float64(len(body)))
+	q.reset(q.version, body, h.config.MaxRows)
 	q.adopt(options, h.config.Limits)
 	return q.begin()
 }
 
 // log logs a failed request: errors of the server always, others rarely and at debug
 // level.
-func (h *Handler) log(r *http.Request, o outcome, code int) {
+func (h *Handler) log(ctx context.Context, address string, o outcome, code int) {
 	attrs := []slog.Attr{
 		slog.String("error", o.err.Error()), slog.Int("code", code),
-		slog.String("version", o.version.String()), slog.String("remote_addr", r.RemoteAddr),
+		slog.String("version", o.version.String()), slog.String("remote_addr", address),
 	}
 	if code == http.StatusInternalServerError {
-		h.config.Logger.LogAttrs(r.Context(), slog.LevelError, "remote write failed", attrs...)
+		h.config.Logger.LogAttrs(ctx, slog.LevelError, "remote write failed", attrs...)
 		return
 	}
 	now := h.config.Now().UnixNano()
@@ -298,7 +317,7 @@ func (h *Handler) log(r *http.Request, o outcome, code int) {
 	if now < next || !h.nextLog.CompareAndSwap(next, now+int64(logEvery)) {
 		return
 	}
-	h.config.Logger.LogAttrs(r.Context(), slog.LevelDebug, "remote write refused", attrs...)
+	h.config.Logger.LogAttrs(ctx, slog.LevelDebug, "remote write refused", attrs...)
 }
 
 func (h *Handler) putBuffers(b *buffers) {

@@ -19,7 +19,7 @@ type labelPair struct{ name, value []byte }
 func (q *request) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 	out, err := q.canonicalLabels(dst, q.messages[i])
 	if err != nil {
-		q.refusals.refuseLabels(i, q.seriesRows(i))
+		q.refusals.refuseLabels(i, q.messages[i], q.seriesRows(i))
 		return dst, quorate.Errorf(quorate.Invalid, "series %s: %w", q.describe(q.messages[i]), err)
 	}
 	if !q.takeLabels(int64(len(out) - len(dst))) {

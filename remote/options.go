@@ -43,6 +43,10 @@ func (h *Handler) charge(tenant string, q *request) error {
 		return nil
 	}
 	q.charged = true
+	if q.admitted {
+		h.rates.Charge(tenant, q.options, q.samples-q.leftOut)
+		return nil
+	}
 	err := h.rates.Take(tenant, q.options, q.samples-q.leftOut, q.size)
 	q.overRate = err != nil
 	return err

@@ -93,9 +93,9 @@ func status(err error) int {
 	return httperror.Status(kindOf(err))
 }
 
-// write writes the response and returns the status code. RW 1.0 gets no counts, because
-// its senders would take a zero for a confirmation.
-func (o outcome) write(w http.ResponseWriter, retryAfter time.Duration) int {
+// write writes the response. RW 1.0 gets no counts, because its senders would take a zero
+// for a confirmation.
+func (o outcome) write(w http.ResponseWriter, retryAfter time.Duration) {
 	header := w.Header()
 	if o.version == version2 {
 		header.Set(headerSamples, strconv.Itoa(o.result.Floats))
@@ -108,9 +108,8 @@ func (o outcome) write(w http.ResponseWriter, retryAfter time.Duration) int {
 	code := status(o.err)
 	if o.err == nil {
 		w.WriteHeader(code)
-		return code
+		return
 	}
 	httperror.SetRetryAfter(header, kindOf(o.err), o.err, retryAfter)
 	http.Error(w, fmt.Sprintf("remote write: %v", o.err), code)
-	return code
 }

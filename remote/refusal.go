@@ -62,6 +62,10 @@ type refusals struct {
 	// labels has the series whose labels were refused, so that asking twice does not
 	// count twice.
 	labels map[int]struct{}
+	// series has the positions in the body of the series with refused rows, in any order and
+	// with repetitions. It stays empty unless listing is set.
+	series  []uint32
+	listing bool
 }
 
 // tally counts rows and describes the first of them with the violated rule.
@@ -81,6 +85,7 @@ func (t *tally) add(at, n int, describe func() string) {
 func (r *refusals) reset() {
 	r.rows = [refusalReasons]int{}
 	r.refused, r.omitted, r.stored = tally{}, tally{}, 0
+	r.series = r.series[:0]
 	clear(r.labels)
 }
 
@@ -90,6 +95,20 @@ func (r *refusals) refuse(reason refusalReason, m span, n int, describe func() s
 	defer r.mu.Unlock()
 	r.rows[reason] += n
 	r.refused.add(int(m.start), n, describe)
+	r.listLocked(m)
+}
+
+// list records that the Appender has refused rows of the series at m.
+func (r *refusals) list(m span) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.listLocked(m)
+}
+
+func (r *refusals) listLocked(m span) {
+	if n := len(r.series); r.listing && (n == 0 || r.series[n-1] != m.start) {
+		r.series = append(r.series, m.start)
+	}
 }
 
 // omit records an omission that is not an error. It calls describe only for the first.
@@ -100,8 +119,8 @@ func (r *refusals) omit(reason refusalReason, describe func() string) {
 	r.omitted.add(0, 1, describe)
 }
 
-// refuseLabels records that series i with n rows was refused because of its labels.
-func (r *refusals) refuseLabels(i, n int) {
+// refuseLabels records that series i, at m, with n rows was refused because of its labels.
+func (r *refusals) refuseLabels(i int, m span, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, again := r.labels[i]; again {
@@ -112,4 +131,5 @@ func (r *refusals) refuseLabels(i, n int) {
 	}
 	r.labels[i] = struct{}{}
 	r.rows[refusedLabels] += n
+	r.listLocked(m)
 }

@@ -62,6 +62,8 @@ type request struct {
 	samples int
 	size    int64 // of the body as sent, or -1
 	charged bool
+	// admitted means that the body continues a request which the rates have admitted.
+	admitted bool
 	// overRate means that the tenant's rates refused the request.
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
@@ -153,6 +155,7 @@ func (q *request) release() {
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
 	q.paidRows, q.paidSymbols = 0, 0
+	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
 	const keepRows, keepBytes = 64 << 10, 1 << 20
 	dropOutsized(&q.Series, keepRows)
@@ -304,6 +307,12 @@ func (q *request) seriesRows(i int) int {
 
 // message returns the bytes of a series' message.
 func (q *request) message(m span) []byte { return q.body[m.start:m.end] }
+
+// listRejected makes q.refusals list all series of which samples are refused.
+func (q *request) listRejected() {
+	q.refusals.listing = true
+	q.Refused = func(series int) { q.refusals.list(q.messages[series]) }
+}
 
 // refuseSeries records that a series with n rows was refused.
 func (q *request) refuseSeries(reason refusalReason, m span, n int, format string, args ...any) {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,21 +11,18 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/intake"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
-// swallower is an endpoint for remote write that stores nothing.
+// swallower is a write path that stores nothing.
 type swallower struct{}
 
-func (swallower) Reserve(r *http.Request) (context.Context, func(int64) error, func()) {
-	return r.Context(), func(int64) error { return nil }, func() {}
-}
+func (s swallower) Begin(context.Context, writepath.Sender) (writepath.Request, error) { return s, nil }
+func (swallower) Reserve(int64) error                                                  { return nil }
+func (swallower) Close()                                                               {}
 
-func (swallower) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if _, err := io.Copy(io.Discard, r.Body); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	w.WriteHeader(http.StatusNoContent)
+func (swallower) Store(context.Context, writepath.Message) (writepath.Result, error) {
+	return writepath.Result{Named: -1}, nil
 }
 
 // BenchmarkPrometheus translates 20,000 samples in an operation.

@@ -2,6 +2,7 @@ package intake_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,50 +12,50 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/intake"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
 // arrival is the time of arrival in tests, 2026-01-01.
 var arrival = time.UnixMilli(1767225600000)
 
-// endpoint is an endpoint for remote write that keeps what it gets as text.
+// path is the part of a write path that counts the reserved memory.
+type path struct{ taken int64 }
+
+func (p *path) Reserve(n int64) error { p.taken += n; return nil }
+func (*path) Close()                  {}
+
+// endpoint is a write path that keeps what it gets as text.
 type endpoint struct {
+	path
+
 	mu       sync.Mutex
+	from     writepath.Sender
 	samples  []string // name{labels} value@time
 	metadata []string
 	messages int
-	taken    int64
-	// answer writes the response to a message, from 1, or does nothing to accept it.
-	answer func(message int, w http.ResponseWriter)
+	// failures has the errors for messages, by their number from 1.
+	failures map[int]error
 }
 
-func (e *endpoint) Reserve(r *http.Request) (context.Context, func(int64) error, func()) {
-	return r.Context(), func(n int64) error { e.taken += n; return nil }, func() {}
+func (e *endpoint) Begin(_ context.Context, from writepath.Sender) (writepath.Request, error) {
+	e.from = from
+	return e, nil
 }
 
-func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (e *endpoint) Store(_ context.Context, m writepath.Message) (writepath.Result, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	packed, err := io.ReadAll(r.Body)
-	if err != nil {
-		panic(err)
-	}
-	body, err := s2.Decode(nil, packed)
-	if err != nil {
-		panic(err)
-	}
 	var request prompb.WriteRequest
-	if err := request.Unmarshal(body); err != nil {
+	if err := request.Unmarshal(m.Body); err != nil {
 		panic(err)
 	}
 	e.messages++
-	if e.answer != nil {
-		if e.answer(e.messages, w); w.Header().Get("Answered") != "" {
-			return
-		}
+	if err := e.failures[e.messages]; err != nil {
+		return writepath.Result{Named: -1}, err
 	}
 	for _, series := range request.Timeseries {
 		name, text := "", make([]string, 0, len(series.Labels))
@@ -79,21 +80,12 @@ func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for _, m := range request.Metadata {
 		e.metadata = append(e.metadata, fmt.Sprintf("%s %v %q %q", m.MetricFamilyName, m.Type, m.Help, m.Unit))
 	}
-	w.WriteHeader(http.StatusNoContent)
+	return writepath.Result{Named: -1}, nil
 }
 
-// answerWith returns an answer to one message.
-func answerWith(message, status int, text string, headers ...string) func(int, http.ResponseWriter) {
-	return func(n int, w http.ResponseWriter) {
-		if n != message {
-			return
-		}
-		for i := 0; i < len(headers); i += 2 {
-			w.Header().Set(headers[i], headers[i+1])
-		}
-		w.Header().Set("Answered", "yes")
-		http.Error(w, "remote write: "+text, status)
-	}
+// failure returns an error of the write path.
+func failure(kind quorate.ErrorKind, text string, retryAfter time.Duration) error {
+	return &quorate.Error{Kind: kind, Err: errors.New(text), RetryAfter: retryAfter}
 }
 
 func configFor(t *testing.T, e *endpoint) intake.Config {

@@ -10,23 +10,16 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/httperror"
+	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/writepath"
 )
-
-// Endpoint is the endpoint for remote write.
-type Endpoint interface {
-	http.Handler
-	// Reserve returns functions for the memory of a request, and the context for its
-	// messages. remote.Handler describes them.
-	Reserve(r *http.Request) (ctx context.Context, take func(bytes int64) error, release func())
-}
 
 // Config configures the endpoints for lines of samples.
 type Config struct {
 	// Write stores the samples.
-	Write Endpoint
-	// MaxMessageBytes returns the maximum size of a message to Write. Nil means 1 MiB, which
-	// messages never exceed.
-	MaxMessageBytes func() int
+	Write writepath.Path
+	// Tenancy says how requests name their tenant.
+	Tenancy tenancy.Config
 	// Stopping ends when the server stops. Requests without an end stop then.
 	Stopping context.Context //nolint:containedctx // the server's, not a request's
 	// Now is the clock.
@@ -70,10 +63,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return quorate.Errorf(quorate.Invalid, "parameters of the URL: %w", err)
 	}
-	s := &stream{config: &h.config, request: r, most: maxPart, longest: maxLine}
-	if h.config.MaxMessageBytes != nil {
-		s.most = min(s.most, h.config.MaxMessageBytes())
-	}
+	s := &stream{config: &h.config, request: r, longest: maxLine}
 	if err := s.labels.readExtraLabels(query); err != nil {
 		return err
 	}
@@ -81,12 +71,15 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if h.old {
-		r.Header.Set(quorate.ImportHeader, "1")
+	from, err := senderOf(r, h.config.Tenancy)
+	if err != nil {
+		return err
 	}
-	var release func()
-	s.ctx, s.take, release = h.config.Write.Reserve(r)
-	defer release()
+	from.Stream, from.Backfill = true, from.Backfill || h.old
+	if s.write, err = h.config.Write.Begin(r.Context(), from); err != nil {
+		return err
+	}
+	defer s.write.Close()
 	s.buffers = h.spare.Get().(*buffers)
 	defer h.spare.Put(s.buffers)
 	defer s.close()
@@ -96,6 +89,12 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	defer context.AfterFunc(h.config.Stopping, s.body.stop)()
 	translate()
 	return s.end()
+}
+
+// senderOf returns the sender of a request.
+func senderOf(r *http.Request, tenants tenancy.Config) (writepath.Sender, error) {
+	tenant, err := tenants.FromRequest(r)
+	return writepath.Sender{Tenant: tenant, Address: r.RemoteAddr, Backfill: r.Header.Get(quorate.ImportHeader) != ""}, err
 }
 
 // Refuse writes an error as text.

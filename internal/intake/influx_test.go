@@ -8,6 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/intake"
 )
 
@@ -68,16 +69,17 @@ func TestInfluxLines(t *testing.T) {
 // must not be sent again has one.
 func TestTelegrafKeepsWhatItShouldSendAgain(t *testing.T) {
 	for name, tc := range map[string]struct {
+		kind   quorate.ErrorKind
 		status int
 		v1, v2 string
 	}{
-		"bad lines":    {400, `{"error":"line 1: no; everything else is stored"}`, `{"code":"invalid","message":"line 1: no; everything else is stored"}`},
-		"over a rate":  {429, "import: no", `{"code":"limited","message":"no"}`},
-		"no leader":    {503, "import: no", `{"code":"unavailable","message":"no"}`},
-		"wrong sender": {403, "import: no", `{"code":"forbidden","message":"no"}`},
+		"bad lines":    {quorate.Invalid, 400, `{"error":"line 1: no; everything else is stored"}`, `{"code":"invalid","message":"line 1: no; everything else is stored"}`},
+		"over a rate":  {quorate.Limited, 429, "import: no", `{"code":"limited","message":"no"}`},
+		"no leader":    {quorate.Unavailable, 503, "import: no", `{"code":"unavailable","message":"no"}`},
+		"wrong sender": {quorate.Forbidden, 403, "import: no", `{"code":"forbidden","message":"no"}`},
 	} {
 		for format, want := range map[string]string{"v1": tc.v1, "v2": tc.v2} {
-			e := &endpoint{answer: answerWith(1, tc.status, "no")}
+			e := &endpoint{failures: map[int]error{1: failure(tc.kind, "no", 0)}}
 			h := map[string]func(intake.Config) http.Handler{"v1": intake.Influx, "v2": intake.InfluxV2}[format](configFor(t, e))
 			if status, text := post(t, h, "/", strings.NewReader("m v=1")); status != tc.status || text != want {
 				t.Errorf("%s, %s: %d %s; want %d %s", name, format, status, text, tc.status, want)

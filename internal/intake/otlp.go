@@ -14,10 +14,14 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
-// OTLPConfig configures an OTLP handler. All fields are required.
+// OTLPConfig configures an OTLP handler. All fields but Tenancy are required.
 type OTLPConfig struct {
+	// Tenancy says how requests name their tenant.
+	Tenancy tenancy.Config
 	// MaxWireBytes is the maximum size of a request's body as sent, and MaxDecodedBytes its
 	// maximum size when it is decompressed. Larger bodies get a 413.
 	MaxWireBytes, MaxDecodedBytes int64
@@ -42,15 +46,15 @@ const (
 // makes samples of them. It is safe for concurrent use.
 type OTLP struct {
 	config     OTLPConfig
-	write      Endpoint
+	write      writepath.Path
 	settings   prometheusremotewrite.Settings
 	converters sync.Pool // of *prometheusremotewrite.PrometheusConverter
 	messages   sync.Pool // of *otlpMessages
 	bodies     sync.Pool // of *[]byte
 }
 
-// NewOTLP returns a handler that stores metrics through the endpoint for remote write.
-func NewOTLP(c OTLPConfig, write Endpoint) *OTLP {
+// NewOTLP returns a handler that stores metrics through the write path.
+func NewOTLP(c OTLPConfig, write writepath.Path) *OTLP {
 	t := c.Translation
 	o := &OTLP{config: c, write: write, settings: prometheusremotewrite.Settings{
 		AddMetricSuffixes:                    t.TranslationStrategy.ShouldAddSuffixes(),
@@ -77,7 +81,7 @@ func (o *OTLP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeStatus(w, r, http.StatusMethodNotAllowed, quorate.Invalid, "method must be POST")
 		return
 	}
-	outcome, err := o.serve(w, r) //nolint:contextcheck // Reserve's context is the request's
+	outcome, err := o.serve(w, r)
 	if err == nil {
 		err = outcome.failure()
 	}
@@ -89,28 +93,32 @@ func (o *OTLP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error) {
-	ctx, take, release := o.write.Reserve(r)
-	defer release()
-	metrics, err := o.receive(w, r, take)
+	from, err := senderOf(r, o.config.Tenancy)
 	if err != nil {
 		return otlpOutcome{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, otlpStoreTimeout)
+	write, err := o.write.Begin(r.Context(), from)
+	if err != nil {
+		return otlpOutcome{}, err
+	}
+	defer write.Close()
+	metrics, err := o.receive(w, r, write.Reserve)
+	if err != nil {
+		return otlpOutcome{}, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), otlpStoreTimeout)
 	defer cancel()
-	return o.store(ctx, r, metrics)
+	return o.store(ctx, write, metrics)
 }
 
 // store translates metrics and stores them. Its error means that the sender has to send
 // all of them again, or none.
-func (o *OTLP) store(ctx context.Context, r *http.Request, metrics pmetric.Metrics) (otlpOutcome, error) {
+func (o *OTLP) store(ctx context.Context, write writepath.Request, metrics pmetric.Metrics) (otlpOutcome, error) {
 	screen := newOTLPScreen(o.settings)
 	screen.run(metrics)
 	messages := o.messages.Get().(*otlpMessages)
 	defer messages.giveBack(&o.messages)
-	// The endpoint has the same limits as this handler, and compression may lengthen a message.
-	messages.begin(min(otlpPartBytes, o.config.MaxDecodedBytes/2, o.config.MaxWireBytes/2), func(packed []byte) Answer {
-		return send(ctx, o.write, r, messageV2, packed)
-	})
+	messages.begin(func(m writepath.Message) (writepath.Result, error) { return write.Store(ctx, m) })
 	settings := o.settings
 	settings.LookbackDelta = screen.spacing(settings.LookbackDelta)
 	converter := o.converters.Get().(*prometheusremotewrite.PrometheusConverter)

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/model/histogram"
@@ -29,6 +28,7 @@ import (
 
 	"github.com/quorate/quorate/internal/intake"
 	"github.com/quorate/quorate/internal/testmetrics"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
 // sampleLine is a sample with everything that belongs to it, as text.
@@ -55,35 +55,30 @@ func (s *promStorage) Append(_ storage.SeriesRef, l labels.Labels, start, t int6
 	return 1, nil
 }
 
-// endpointV2 is an endpoint for remote write 2.0 that lists the samples that it receives.
+// endpointV2 is a write path that lists the samples of messages in remote write 2.0.
 type endpointV2 struct {
+	path
+
 	t        testing.TB
 	lines    []string
 	messages int
-	largest  int // message, as sent
-	taken    int64
 	// answer answers a message, or is nil.
-	answer func(w http.ResponseWriter, message int, samples, histograms int)
+	answer func(message, samples, histograms int) (writepath.Result, error)
 }
 
-func (e *endpointV2) Reserve(r *http.Request) (context.Context, func(int64) error, func()) {
-	return r.Context(), func(n int64) error { e.taken += n; return nil }, func() {}
+func (e *endpointV2) Begin(context.Context, writepath.Sender) (writepath.Request, error) {
+	return e, nil
 }
 
-func (e *endpointV2) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	packed, err := io.ReadAll(r.Body)
-	if err != nil {
-		e.t.Fatal(err)
-	}
-	body, err := s2.Decode(nil, packed)
-	if err != nil {
-		e.t.Fatal(err)
+func (e *endpointV2) Store(_ context.Context, m writepath.Message) (writepath.Result, error) {
+	if !m.V2 {
+		e.t.Fatal("the message is not of remote write 2.0")
 	}
 	var message writev2.Request
-	if err := message.Unmarshal(body); err != nil {
+	if err := message.Unmarshal(m.Body); err != nil {
 		e.t.Fatal(err)
 	}
-	e.messages, e.largest = e.messages+1, max(e.largest, len(packed))
+	e.messages++
 	samples, histograms := 0, 0
 	var b labels.ScratchBuilder
 	for _, s := range message.Timeseries {
@@ -112,10 +107,9 @@ func (e *endpointV2) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		samples, histograms = samples+len(s.Samples), histograms+len(s.Histograms)
 	}
 	if e.answer != nil {
-		e.answer(w, e.messages, samples, histograms)
-		return
+		return e.answer(e.messages, samples, histograms)
 	}
-	w.WriteHeader(http.StatusNoContent)
+	return writepath.Result{Floats: samples, Histograms: histograms, Named: -1}, nil
 }
 
 // newOTLP returns a handler with small limits.

@@ -1,21 +1,21 @@
 package intake
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math"
-	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/prometheus/prometheus/storage"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
 // otlpPartBytes is the approximate size at which a message is sent. Nearly every request is
@@ -32,22 +32,19 @@ type otlpMessages struct {
 	series  []byte // encoded
 	// one and refs are scratch space for a series and for the references of its labels.
 	one, refs []byte
-	packed    []byte // the last message, compressed
-	// most is the size at which a message is sent.
-	most int
-	send func(packed []byte) Answer
+	send      func(writepath.Message) (writepath.Result, error)
 
 	floats, histograms               int // in the message
 	sentFloats, sentHistograms       int
 	refusedFloats, refusedHistograms int
 	refusal, warning                 string // the first of each
-	// failure is the answer after which nothing more is sent.
+	// failure is the error after which nothing more is sent.
 	failure error
 }
 
 // begin prepares for the messages of a request.
-func (m *otlpMessages) begin(most int64, send func(packed []byte) Answer) {
-	*m = otlpMessages{symbols: m.symbols, table: m.table, series: m.series, one: m.one, refs: m.refs, packed: m.packed, most: int(most), send: send}
+func (m *otlpMessages) begin(send func(writepath.Message) (writepath.Result, error)) {
+	*m = otlpMessages{symbols: m.symbols, table: m.table, series: m.series, one: m.one, refs: m.refs, send: send}
 	if m.symbols == nil {
 		m.symbols = make(map[string]uint32)
 	}
@@ -98,7 +95,7 @@ func (m *otlpMessages) Append(_ storage.SeriesRef, l labels.Labels, start, t int
 		Type: writev2.FromMetadataType(o.Metadata.Type), HelpRef: m.symbol(o.Metadata.Help), UnitRef: m.symbol(o.Metadata.Unit),
 	})
 	m.series = protowire.AppendBytes(append(m.series, fieldRequestSeries), m.one)
-	if len(m.series)+len(m.table) >= m.most {
+	if len(m.series)+len(m.table) >= otlpPartBytes {
 		return 0, m.flush()
 	}
 	return 0, nil
@@ -156,36 +153,21 @@ func (m *otlpMessages) flush() error {
 		return m.failure
 	}
 	m.table = append(m.table, m.series...)
-	m.packed = s2.EncodeSnappy(m.packed[:cap(m.packed)], m.table)
-	answer := m.send(m.packed)
-	if answer.Status != http.StatusBadRequest {
-		if m.failure = answer.Err(); m.failure != nil {
-			return m.failure
-		}
+	result, err := m.send(writepath.Message{Body: m.table, V2: true})
+	if err != nil && quorate.KindOf(err) != quorate.Invalid {
+		m.failure = err
+		return err
 	}
 	m.sentFloats += m.floats
 	m.sentHistograms += m.histograms
-	if answer.Status == http.StatusBadRequest {
-		m.refusedFloats += m.floats - written(answer, "Samples")
-		m.refusedHistograms += m.histograms - written(answer, "Histograms")
-		if m.refusal == "" {
-			m.refusal = answer.Text
-		}
+	if err != nil {
+		m.refusedFloats += m.floats - result.Floats
+		m.refusedHistograms += m.histograms - result.Histograms
+		m.refusal = cmp.Or(m.refusal, err.Error())
 	}
-	if m.warning == "" {
-		m.warning = answer.Header.Get("X-Quorate-Warning")
-	}
+	m.warning = cmp.Or(m.warning, result.Warning)
 	m.reset()
 	return nil
-}
-
-// written returns how many samples or histograms of a message are stored.
-func written(a Answer, what string) int {
-	n, err := strconv.Atoi(a.Header.Get(fmt.Sprintf("X-Prometheus-Remote-Write-%s-Written", what)))
-	if err != nil {
-		return 0
-	}
-	return n
 }
 
 // Commit implements storage.AppenderV2.

@@ -3,9 +3,7 @@ package intake_test
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"math"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -21,11 +19,10 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/prometheus/prometheus/config"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/intake"
 	"github.com/quorate/quorate/internal/testmetrics"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
 // readStatus decodes an error by its type.
@@ -146,10 +143,8 @@ func TestSamplesThatTheEndpointRefusesAreCountedAsPoints(t *testing.T) {
 	} {
 		m := pmetric.NewMetrics()
 		tc.fill(testmetrics.AddResource(m, "a"))
-		e := &endpointV2{answer: func(w http.ResponseWriter, _, samples, histograms int) {
-			w.Header().Set("X-Prometheus-Remote-Write-Samples-Written", strconv.Itoa(samples-tc.samples))
-			w.Header().Set("X-Prometheus-Remote-Write-Histograms-Written", strconv.Itoa(histograms-tc.histograms))
-			http.Error(w, "remote write: label too long", http.StatusBadRequest)
+		e := &endpointV2{answer: func(_, samples, histograms int) (writepath.Result, error) {
+			return writepath.Result{Floats: samples - tc.samples, Histograms: histograms - tc.histograms}, failure(quorate.Invalid, "label too long", 0)
 		}}
 		w := send(t, e, export(t, m, "application/x-protobuf"))
 		if got := readResponse(t, w).PartialSuccess(); got.RejectedDataPoints() != tc.want || got.ErrorMessage() != "label too long" {
@@ -161,13 +156,10 @@ func TestSamplesThatTheEndpointRefusesAreCountedAsPoints(t *testing.T) {
 func TestSendersAreToldWhenToSendAgain(t *testing.T) {
 	m := pmetric.NewMetrics()
 	everyType(testmetrics.AddResource(m, "a"))
-	for _, code := range []int{http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusInternalServerError, http.StatusForbidden} {
+	for kind, code := range map[quorate.ErrorKind]int{quorate.Limited: 429, quorate.Unavailable: 503, quorate.Internal: 500, quorate.Forbidden: 403} {
 		for _, media := range []string{"application/x-protobuf", "application/json"} {
-			e := &endpointV2{answer: func(w http.ResponseWriter, _, _, _ int) {
-				if code == http.StatusTooManyRequests || code == http.StatusServiceUnavailable {
-					w.Header().Set("Retry-After", "7")
-				}
-				http.Error(w, "remote write: not now", code)
+			e := &endpointV2{answer: func(_, _, _ int) (writepath.Result, error) {
+				return writepath.Result{}, failure(kind, "not now", 7*time.Second)
 			}}
 			w := send(t, e, export(t, m, media))
 			wait := w.Header().Get("Retry-After")
@@ -192,36 +184,14 @@ func TestALargeRequestIsStoredInParts(t *testing.T) {
 	if w := send(t, e, export(t, m, "application/x-protobuf")); w.Code != http.StatusOK || e.messages < 2 || e.messages > 10 || len(e.lines) != count+1 {
 		t.Errorf("%d: %d samples in %d messages", w.Code, len(e.lines), e.messages)
 	}
-	e = &endpointV2{answer: func(w http.ResponseWriter, message, _, _ int) {
-		w.WriteHeader(map[bool]int{true: http.StatusNoContent, false: http.StatusServiceUnavailable}[message == 1])
+	e = &endpointV2{answer: func(message, samples, _ int) (writepath.Result, error) {
+		if message == 1 {
+			return writepath.Result{Floats: samples}, nil
+		}
+		return writepath.Result{}, failure(quorate.Unavailable, "no leader", 0)
 	}}
 	if w := send(t, e, export(t, m, "application/x-protobuf")); w.Code != http.StatusServiceUnavailable || e.messages != 2 {
 		t.Errorf("after a failed part: %d after %d messages", w.Code, e.messages)
-	}
-}
-
-// Remote write's compression is weaker than gzip, so a body within the limit may be over it as
-// a message.
-func TestMessagesKeepToTheLimitOfTheEndpoint(t *testing.T) {
-	m := pmetric.NewMetrics()
-	points := testmetrics.Add(testmetrics.AddResource(m, "a"), "m", "").SetEmptyGauge().DataPoints()
-	random := rand.New(rand.NewPCG(1, 2))
-	for range 1000 {
-		p := points.AppendEmpty()
-		p.SetTimestamp(at(testTime))
-		p.SetIntValue(1)
-		var id strings.Builder
-		for range 60 {
-			fmt.Fprintf(&id, "%016x", random.Uint64())
-		}
-		p.Attributes().PutStr("id", id.String())
-	}
-	const limit = 700_000
-	e, w := &endpointV2{t: t}, httptest.NewRecorder()
-	intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: limit, MaxDecodedBytes: 32 << 20, Lookback: time.Minute, Translation: config.DefaultOTLPConfig, Now: time.Now}, e).
-		ServeHTTP(w, zipped(t, export(t, m, "application/x-protobuf")))
-	if w.Code != http.StatusOK || len(e.lines) != 1001 || e.largest > limit {
-		t.Errorf("%d: %d samples, and a message of %d bytes", w.Code, len(e.lines), e.largest)
 	}
 }
 

@@ -2,19 +2,17 @@ package intake
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 
-	"github.com/klauspost/compress/s2"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
 const (
@@ -23,10 +21,10 @@ const (
 	// smallPart is the size of messages up to which a stream needs only ownBytes.
 	smallPart = 64 << 10
 	// ownBytes is the memory of a stream with small messages: what is read ahead, a line,
-	// and a message with its compressed form.
-	ownBytes = 2*aheadBytes + lineBuffer + 3*smallPart
+	// and a message while it grows.
+	ownBytes = 2*aheadBytes + lineBuffer + 2*smallPart
 	// partBytes is what a stream with larger messages needs in addition.
-	partBytes = 4 * maxPart
+	partBytes = 3 * maxPart
 	// maxErrorText is the length up to which an error repeats a line.
 	maxErrorText = 400
 )
@@ -34,15 +32,11 @@ const (
 // buffers are the memory of a stream that the next one can use.
 type buffers struct {
 	message []byte // what is not stored yet
-	packed  []byte // the compressed message
-	fields  []fieldOfLine
+	numbers []int  // of the line of each series in message
 	series  []byte // the current one
 	ahead   [2][]byte
 	lines   *bufio.Reader
 }
-
-// fieldOfLine says where in a message the content of a field begins, and of which line it is.
-type fieldOfLine struct{ start, line int }
 
 func newBuffers() any {
 	return &buffers{
@@ -59,8 +53,7 @@ type stream struct {
 
 	config  *Config
 	request *http.Request
-	ctx     context.Context //nolint:containedctx // of the request's messages
-	take    func(int64) error
+	write   writepath.Request
 	body    *ahead
 	plain   *lines
 	records *records // nil for formats without texts in quotes
@@ -70,13 +63,13 @@ type stream struct {
 	// that collect none.
 	pending func()
 
-	line int // the number of the current line
+	line  int // the number of the current line
+	first int // the number of the first line in the message
 	// arrived is the time (ms) for samples without one, or 0 before the next line. It is the
 	// same for all lines of a part.
 	arrived int64
 	// exemplars are those of the series that is added next, encoded.
 	exemplars []byte
-	most      int  // the maximum size of a message
 	longest   int  // the maximum length of a line
 	large     bool // whether partBytes are taken
 	// reserved is the memory for what the largest line was translated into.
@@ -90,7 +83,7 @@ type stream struct {
 
 // open begins to read the request. Call close in any case.
 func (s *stream) open(w http.ResponseWriter) error {
-	if err := s.take(ownBytes); err != nil {
+	if err := s.write.Reserve(ownBytes); err != nil {
 		return err
 	}
 	s.body = readAhead(s.request.Body, s.ahead, http.NewResponseController(w), func() {
@@ -100,12 +93,12 @@ func (s *stream) open(w http.ResponseWriter) error {
 			s.body.stop()
 		}
 	})
-	text, err := decode(s.body, s.request.Header.Get("Content-Encoding"), s.take)
+	text, err := decode(s.body, s.request.Header.Get("Content-Encoding"), s.write.Reserve)
 	if err != nil {
 		return err
 	}
 	s.lines.Reset(text)
-	s.plain = &lines{in: s.lines, most: s.longest, take: s.take}
+	s.plain = &lines{in: s.lines, most: s.longest, take: s.write.Reserve}
 	s.read = func() ([]byte, int, error) {
 		line, err := s.plain.next()
 		return line, s.plain.number, err
@@ -124,7 +117,7 @@ func (s *stream) joinLines(open func(line []byte, within bool) bool) {
 // none, which ends the stream.
 func (s *stream) reserve(bytes int) bool {
 	if more := bytes - s.reserved; more > 0 && bytes > lineBuffer {
-		if err := s.take(int64(more)); err != nil {
+		if err := s.write.Reserve(int64(more)); err != nil {
 			s.settle()
 			s.fail(err)
 			return false
@@ -140,7 +133,7 @@ func (s *stream) close() {
 		s.body.close()
 	}
 	s.lines.Reset(nil)
-	s.message, s.fields = s.message[:0], s.fields[:0]
+	s.message, s.numbers = s.message[:0], s.numbers[:0]
 }
 
 // next returns the next line without its end. It returns false after the last one.
@@ -186,11 +179,11 @@ func (s *stream) readError(err error) error {
 func (s *stream) add(name []byte, samples ...sample) {
 	defer func() { s.exemplars = s.exemplars[:0] }()
 	s.labels.encode()
-	if size := len(s.labels.before) + len(s.labels.after) + len(name); size > s.most/2 {
-		s.refuse(fmt.Errorf("the labels of the series have %d bytes, over the limit of %d", size, s.most/2))
+	if size := len(s.labels.before) + len(s.labels.after) + len(name); size > maxPart/2 {
+		s.refuse(fmt.Errorf("the labels of the series have %d bytes, over the limit of %d", size, maxPart/2))
 		return
 	}
-	part := max(s.most/4/maxSampleBytes, 1)
+	const part = maxPart / 4 / maxSampleBytes
 	for len(samples) > 0 {
 		n := min(len(samples), part)
 		s.series = append(s.series[:0], s.labels.before...)
@@ -209,23 +202,27 @@ func (s *stream) add(name []byte, samples ...sample) {
 // put adds a field to the message.
 func (s *stream) put(field byte, content []byte) {
 	size := len(s.message) + 1 + protowire.SizeBytes(len(content))
-	if size > s.most {
+	if size > maxPart {
 		s.store()
 	}
 	if s.failure != nil {
 		return
 	}
 	if size > smallPart && !s.large {
-		if err := s.take(partBytes); err != nil {
+		if err := s.write.Reserve(partBytes); err != nil {
 			s.store()
 			s.fail(err)
 			return
 		}
 		s.large = true
 	}
-	s.message = protowire.AppendVarint(append(s.message, field), uint64(len(content)))
-	s.fields = append(s.fields, fieldOfLine{len(s.message), s.line})
-	s.message = append(s.message, content...)
+	if len(s.message) == 0 {
+		s.first = s.line
+	}
+	if field == fieldSeries {
+		s.numbers = append(s.numbers, s.line)
+	}
+	s.message = protowire.AppendBytes(append(s.message, field), content)
 }
 
 // settle translates and stores all lines that were read.
@@ -241,17 +238,15 @@ func (s *stream) store() {
 	if len(s.message) == 0 || s.failure != nil {
 		return
 	}
-	s.packed = s2.EncodeSnappy(s.packed[:cap(s.packed)], s.message)
-	answer := send(s.ctx, s.config.Write, s.request, messageV1, s.packed)
-	err := answer.Err()
+	result, err := s.write.Store(s.request.Context(), writepath.Message{Body: s.message})
 	if err != nil && quorate.KindOf(err) != quorate.Invalid {
 		s.fail(err)
 		return
 	}
 	if err != nil {
-		s.refuseStored(answer.refused, err)
+		s.refuseStored(result, err)
 	}
-	s.message, s.fields = s.message[:0], s.fields[:0]
+	s.message, s.numbers = s.message[:0], s.numbers[:0]
 	s.arrived = s.config.Now().UnixMilli() // roughly that of the lines which are read already
 }
 
@@ -263,14 +258,14 @@ func (s *stream) refuse(err error) {
 	s.refuseLines(s.line, s.line, err)
 }
 
-// refuseStored records an error about the series that begins at a position of the message. If
-// there is none, it may be about any line in it.
-func (s *stream) refuseStored(position int, err error) {
-	from, to := s.fields[0].line, s.fields[len(s.fields)-1].line
-	if i, found := slices.BinarySearchFunc(s.fields, position, func(f fieldOfLine, at int) int { return f.start - at }); found {
-		from, to = s.fields[i].line, s.fields[i].line
+// refuseStored records the error about the rejected series of the message. If it names none, it
+// may be about any line in it.
+func (s *stream) refuseStored(result writepath.Result, err error) {
+	if result.Named < 0 {
+		s.refuseLines(s.first, s.line, err)
+		return
 	}
-	s.refuseLines(from, to, err)
+	s.refuseLines(s.numbers[result.Named], s.numbers[result.Named], err)
 }
 
 // refuseLines records an error in one of these lines.
@@ -301,7 +296,7 @@ func (s *stream) fail(err error) {
 	}
 	first := s.line + 1
 	if len(s.message) > 0 {
-		first = s.fields[0].line
+		first = s.first
 	}
 	if first > 1 {
 		err = fmt.Errorf("%w; everything before line %d is stored", err, first)

@@ -21,7 +21,10 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/intake"
+	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/writepath"
 )
 
 // numbered returns lines that are a part and a half.
@@ -47,19 +50,19 @@ func TestALongBodyIsStoredInParts(t *testing.T) {
 func TestAPartThatIsNotStoredEndsTheRequest(t *testing.T) {
 	text, _ := numbered()
 	for name, tc := range map[string]struct {
-		answer func(int, http.ResponseWriter)
+		fails  map[int]error
 		status int
 		says   []string
 		after  string
 		stored bool // whether the first part is
 	}{
-		"the first, over a limit":       {answerWith(1, 429, "too fast", "Retry-After", "7"), 429, []string{"import: too fast\n"}, "7", false},
-		"the second, without a leader":  {answerWith(2, 503, "no leader", "Retry-After", "3"), 503, []string{"no leader; everything before line ", " is stored"}, "3", true},
-		"the second, by a wrong sender": {answerWith(2, 403, "not yours"), 403, []string{"not yours; everything before"}, "", true},
-		"the first, with bad rows":      {answerWith(1, 400, "too old"), 400, []string{"import: lines 1 to ", ": too old; everything else is stored"}, "", true},
+		"the first, over a limit":       {map[int]error{1: failure(quorate.Limited, "too fast", 7*time.Second)}, 429, []string{"import: too fast\n"}, "7", false},
+		"the second, without a leader":  {map[int]error{2: failure(quorate.Unavailable, "no leader", 3*time.Second)}, 503, []string{"no leader; everything before line ", " is stored"}, "3", true},
+		"the second, by a wrong sender": {map[int]error{2: failure(quorate.Forbidden, "not yours", 0)}, 403, []string{"not yours; everything before"}, "", true},
+		"the first, with bad rows":      {map[int]error{1: failure(quorate.Invalid, "too old", 0)}, 400, []string{"import: lines 1 to ", ": too old; everything else is stored"}, "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := &endpoint{answer: tc.answer}
+			e := &endpoint{failures: tc.fails}
 			r := httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/", strings.NewReader(text))
 			w := httptest.NewRecorder()
 			intake.Prometheus(configFor(t, e)).ServeHTTP(w, r)
@@ -72,6 +75,19 @@ func TestAPartThatIsNotStoredEndsTheRequest(t *testing.T) {
 				t.Errorf("%d, Retry-After %q, %d samples", w.Code, w.Header().Get("Retry-After"), len(e.samples))
 			}
 		})
+	}
+}
+
+func TestTheWritePathLearnsWhoSends(t *testing.T) {
+	e := new(endpoint)
+	config := configFor(t, e)
+	config.Tenancy = tenancy.Config{Enabled: true}
+	if status, text := post(t, intake.JSONLines(config), "/", http.NoBody); status != http.StatusUnauthorized {
+		t.Errorf("without a tenant: %d %s", status, text)
+	}
+	post(t, intake.JSONLines(config), "/", http.NoBody, "X-Scope-OrgID", "acme")
+	if want := (writepath.Sender{Tenant: "acme", Address: "192.0.2.1:1234", Backfill: true, Stream: true}); e.from != want {
+		t.Errorf("%+v, want %+v", e.from, want)
 	}
 }
 
@@ -206,7 +222,7 @@ func TestASenderThatPausesLearnsOfAFailure(t *testing.T) {
 		in, out := io.Pipe()
 		w := &deadlined{ResponseRecorder: httptest.NewRecorder(), out: out}
 		go fmt.Fprint(out, "a 1\n")
-		e := &endpoint{answer: answerWith(1, http.StatusServiceUnavailable, "no leader")}
+		e := &endpoint{failures: map[int]error{1: failure(quorate.Unavailable, "no leader", 0)}}
 		start := time.Now()
 		intake.Prometheus(configFor(t, e)).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", in))
 		if w.Code != http.StatusServiceUnavailable || time.Since(start) > time.Minute {

@@ -76,7 +76,7 @@ func (b *bucket) missing(now time.Time, nodes, rate float64, burst, n int) time.
 	return time.Duration(short/part*float64(time.Second)) + 1
 }
 
-// take takes n, which must not be missing.
+// take takes n. The tokens become negative if some are missing.
 func (b *bucket) take(rate float64, n int) {
 	if rate > 0 {
 		b.tokens -= float64(n) / rate

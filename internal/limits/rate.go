@@ -93,11 +93,7 @@ func (r *Rates) Take(tenant string, l *Limits, samples int, bytes int64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.now()
-	b := r.tenants[tenant]
-	if b == nil {
-		b = new(buckets)
-		r.tenants[tenant] = b
-	}
+	b := r.bucketsLocked(tenant)
 	wait, name, rate := b.requests.missing(now, r.nodes, l.RequestRate, l.RequestBurst, 1), "request_rate", l.RequestRate
 	if w := b.samples.missing(now, r.nodes, l.IngestionRate, l.IngestionBurst, samples); w > wait {
 		wait, name, rate = w, "ingestion_rate", l.IngestionRate
@@ -116,6 +112,29 @@ func (r *Rates) Take(tenant string, l *Limits, samples int, bytes int64) error {
 		b.last = refusal{err, l, bytes, samples, now.Add(wait - 1)} // wait is rounded up
 	}
 	return err
+}
+
+// Charge takes more samples of a request that Take has admitted, whatever the tenant has left.
+// Its next requests wait until the rate allows all of them.
+func (r *Rates) Charge(tenant string, l *Limits, samples int) {
+	if l.IngestionRate == 0 {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := &r.bucketsLocked(tenant).samples
+	b.missing(r.now(), r.nodes, l.IngestionRate, l.IngestionBurst, samples)
+	b.wanted = 0 // nobody waits for them
+	b.take(l.IngestionRate, samples)
+}
+
+func (r *Rates) bucketsLocked(tenant string) *buckets {
+	b := r.tenants[tenant]
+	if b == nil {
+		b = new(buckets)
+		r.tenants[tenant] = b
+	}
+	return b
 }
 
 const (

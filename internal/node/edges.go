@@ -131,6 +131,7 @@ func (n *Node) noteRefused(ctx context.Context, name string, samples int, limit 
 // newOTLP returns the endpoint for OpenTelemetry metrics over the write edge.
 func (n *Node) newOTLP(s *config.Config) *intake.OTLP {
 	return intake.NewOTLP(intake.OTLPConfig{
+		Tenancy:         tenancyOf(s),
 		MaxWireBytes:    int64(s.Write.MaxWireBytes),
 		MaxDecodedBytes: int64(s.Write.MaxDecodedBytes),
 		Lookback:        s.Query.Lookback,

@@ -128,11 +128,8 @@ func (n *Node) consoleRoutes() []route {
 // importRoutes returns the endpoints for samples in other formats than remote write.
 func (n *Node) importRoutes(writes *remote.Handler) []route {
 	config := intake.Config{
-		Write: writes,
-		MaxMessageBytes: func() int {
-			s := n.live.Current()
-			return int(min(s.Write.MaxDecodedBytes, s.Write.MaxWireBytes) / 2) // compression may lengthen a message
-		},
+		Write:    writes,
+		Tenancy:  tenancyOf(&n.settings),
 		Stopping: n.stop.interrupting,
 		Now:      n.options.Now,
 	}

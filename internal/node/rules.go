@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/internal/access"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/httpserver"
-	"github.com/quorate/quorate/internal/intake"
 	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/internal/writepath"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
 )
@@ -56,17 +56,8 @@ func (n *Node) newRuler() (*ruler.Ruler, error) {
 }
 
 // writeResults writes the results of a tenant's rules as a sender does.
-func (n *Node) writeResults(ctx context.Context, tenant string, samples *prompb.WriteRequest) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, promql.Prefix+"/write", http.NoBody)
-	if err != nil {
-		return err
-	}
-	r.Header.Set(tenancyOf(&n.settings).HeaderName(), tenant)
-	answer, err := intake.Store(ctx, n.edges.Load().writes, r, samples)
-	if err != nil {
-		return err
-	}
-	return answer.Err()
+func (n *Node) writeResults(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error) {
+	return writepath.StoreSeries(ctx, n.edges.Load().writes, tenant, series)
 }
 
 // rulesOf returns the rule groups of tenants that this node evaluates.

@@ -131,6 +131,28 @@ func TestASeriesWithBrokenLabelsLeavesTheOthersAlone(t *testing.T) {
 	expect(t, r.read(t, named("bad")))
 }
 
+func TestTheSenderIsToldOfEachRefusedSeries(t *testing.T) {
+	r := newRig(t)
+	series := func(name string) labels.Labels { return labels.FromStrings("__name__", name) }
+	r.mustWrite(t, metric{series("conflict"), []float{{at(-10), 1}}})
+	s := &sent{
+		metrics: []metric{
+			{series("bad"), []float{{at(-10), 1}}},
+			{series("good"), []float{{at(-10), 1}}},
+			{series("conflict"), []float{{at(-10), 2}}},
+			{series("future"), []float{{at(1e9), 1}}},
+		},
+		broken: map[int]error{0: quorate.Errorf(quorate.Invalid, "label rule")},
+	}
+	var told []int
+	request := s.request()
+	request.Refused = func(series int) { told = append(told, series) }
+	_, err := r.Append(t.Context(), r.tenant, request)
+	if slices.Sort(told); !slices.Equal(told, []int{0, 2, 3}) {
+		t.Errorf("told of %v with %v; want 0, 2 and 3", told, err)
+	}
+}
+
 func TestTimesOutsideTheBoundsAreRefusedAndTheRestIsWritten(t *testing.T) {
 	r := newRig(t)
 	l := labels.FromStrings("__name__", "m")

@@ -112,7 +112,7 @@ func (q *request) begin(r *Router, tenant quorate.TenantID, in *wire.WriteReques
 	q.turn, q.arena = turn{}, q.arena[:0]
 	q.uncovered = q.uncovered[:0]
 	q.pending, q.full, q.failure = pending{}, nil, nil
-	q.refused, q.result = refusals{}, wire.WriteResult{}
+	q.refused, q.result = refusals{tell: in.Refused}, wire.WriteResult{}
 }
 
 // release drops references, so that a pooled request does not keep memory alive.
@@ -242,12 +242,16 @@ func (q *request) refuseExemplars(n int, reason string, describe func() string) 
 type refusals struct {
 	rows   int
 	first  error
-	series int32 // the one that first names; -1 if it names none
+	series int32     // the one that first names; -1 if it names none
+	tell   func(int) // wire.WriteRequest.Refused
 }
 
 func (r *refusals) add(series int32, rows int, why func() error) {
 	if r.first == nil {
 		r.first, r.series = why(), series
+	}
+	if r.tell != nil && series >= 0 {
+		r.tell(int(series))
 	}
 	r.rows += rows
 }

@@ -131,6 +131,7 @@ func TestRulesOfATenantThatNobodyCanNameRest(t *testing.T) {
 }
 
 func TestLargeResultsAreWrittenInParts(t *testing.T) {
+	const written = 2000 // series in a message of writepath.StoreSeries
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.query = func(_ string, at time.Time) (upstream.Vector, error) {

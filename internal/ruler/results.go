@@ -3,7 +3,6 @@ package ruler
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/histogram"
@@ -50,11 +49,8 @@ func (r *results) add(l labels.Labels, series prompb.TimeSeries) {
 	r.samples.Timeseries = append(r.samples.Timeseries, series)
 }
 
-// written is the maximum number of series that are written at a time. The write edge limits
-// the size of a request.
-const written = 2000
-
-// Commit writes the samples. They are durable when it returns nil.
+// Commit writes the samples. They are durable when it returns nil. After an error of kind
+// Invalid, all are durable but the rejected ones.
 func (r *results) Commit() error {
 	if len(r.samples.Timeseries) == 0 {
 		return nil
@@ -66,12 +62,8 @@ func (r *results) Commit() error {
 	if !found {
 		return quorate.Errorf(quorate.NotFound, "tenant %d does not exist", r.of.tenant)
 	}
-	for part := range slices.Chunk(r.samples.Timeseries, written) {
-		if err := r.of.ruler.config.Write(r.ctx, tenant, &prompb.WriteRequest{Timeseries: part}); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err := r.of.ruler.config.Write(r.ctx, tenant, r.samples.Timeseries)
+	return err
 }
 
 // Rollback drops the samples.

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/writepath"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -40,8 +41,8 @@ type Config struct {
 	Query func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error)
 	// Samples returns the samples of a tenant.
 	Samples func(tenant quorate.TenantID) storage.Queryable
-	// Write stores samples of a tenant.
-	Write func(ctx context.Context, tenant string, samples *prompb.WriteRequest) error
+	// Write stores series of a tenant, as writepath.StoreSeries does.
+	Write func(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error)
 
 	Alertmanagers Alertmanagers
 	// Served reports whether requests can name a tenant.

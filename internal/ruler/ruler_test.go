@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,9 +21,9 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/intake"
 	"github.com/quorate/quorate/internal/suitestore"
 	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/writepath"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
@@ -150,12 +148,8 @@ func (w *world) breakDown(broken bool) {
 	w.broken = broken
 }
 
-func (w *world) write(ctx context.Context, _ string, r *prompb.WriteRequest) error {
-	answer, err := intake.Store(ctx, w.writes, httptest.NewRequestWithContext(ctx, http.MethodPost, "/", http.NoBody), r)
-	if err != nil {
-		return err
-	}
-	return answer.Err()
+func (w *world) write(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error) {
+	return writepath.StoreSeries(ctx, w.writes, tenant, series)
 }
 
 func (w *world) notify(_ quorate.TenantID, _ string, alerts []*notifier.Alert) {

@@ -33,6 +33,10 @@ type WriteRequest struct {
 
 	// Labels returns a series' labels if its key is unknown.
 	Labels LabelSource
+	// Refused, unless it is nil, is told the position in Series of each series with refused
+	// samples, once or more. Of the samples that a set refuses in a batch, it learns of the
+	// first only.
+	Refused func(series int)
 }
 
 // RequestSeries is one series of a request: its key and the end of its rows in the

@@ -1,0 +1,165 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/writepath"
+)
+
+// sending is a request whose messages come from within the server. It implements
+// writepath.Request.
+type sending struct {
+	handler *Handler
+	from    writepath.Sender
+	// whole is the memory of the sender's buffers. If it is the lease that may exceed the
+	// limit, the messages may, too.
+	whole lease
+	// holding is that of the tenant with the name holder, or nil if there is only one tenant.
+	holding *holding
+	holder  string
+
+	// admitted is when the tenant's rates admitted the request, or zero. bytes counts the
+	// messages since then.
+	admitted time.Time
+	bytes    int64
+}
+
+// Begin begins a request whose samples do not arrive by remote write. The other parts of the
+// server write through it.
+func (h *Handler) Begin(ctx context.Context, from writepath.Sender) (writepath.Request, error) {
+	s, err := h.begin(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (h *Handler) begin(ctx context.Context, from writepath.Sender) (*sending, error) {
+	name, _, err := h.optionsOf(ctx, from.Tenant)
+	if err != nil {
+		return nil, err
+	}
+	s := &sending{handler: h, from: from, whole: lease{budget: &h.bytes}, holder: name}
+	if h.config.Tenancy.Enabled {
+		s.holding = h.holdings.enter(name)
+		s.whole.tenant = &s.holding.bytes
+	}
+	return s, nil
+}
+
+// Reserve implements writepath.Request.
+func (s *sending) Reserve(bytes int64) error {
+	if !s.whole.take(bytes) {
+		return errNoBudget
+	}
+	return nil
+}
+
+// Store implements writepath.Request. The metrics count each message as a request.
+func (s *sending) Store(ctx context.Context, m writepath.Message) (writepath.Result, error) {
+	h := s.handler
+	start := h.config.Now()
+	if s.from.Stream && (s.bytes >= h.config.MaxDecodedBytes || start.Sub(s.admitted) >= h.config.BodyTimeout) {
+		s.admitted, s.bytes = time.Time{}, 0
+	}
+	o, rejected := s.store(ctx, m, start)
+	h.finish(ctx, s.from.Address, o, start)
+	result := writepath.Result{Floats: o.result.Floats, Histograms: o.result.Histograms, Warning: o.warning}
+	result.Rejected, result.Named = numberSeries(m, rejected, o.refused)
+	return result, h.explicit(o.err)
+}
+
+// store processes a message up to its outcome. It also returns where the rejected series begin.
+func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time) (o outcome, rejected []uint32) {
+	h, v := s.handler, version1
+	if m.V2 {
+		v = version2
+	}
+	if int64(len(m.Body)) > math.MaxUint32 {
+		return outcome{version: v, err: quorate.Errorf(quorate.TooLarge, "message has %d bytes, must have less than 4 GiB", len(m.Body))}, nil
+	}
+	// A stream may outlive the tenant's limits and name.
+	name, options, err := h.optionsOf(ctx, s.from.Tenant)
+	if err != nil {
+		return outcome{version: v, err: err}, nil
+	}
+	held, slot := lease{budget: &h.bytes, tenant: s.whole.tenant, whole: &s.whole}, lease{budget: &h.requests}
+	if s.holding != nil {
+		slot.tenant = &s.holding.slots
+	}
+	defer held.release()
+	if !held.take(min(int64(len(m.Body)), partBytes)) { // for the columns of one part
+		return outcome{version: v, err: errNoBudget}, nil
+	}
+	if !slot.takeWithin(1) {
+		return outcome{version: v, err: h.errNoSlot()}, nil
+	}
+	defer slot.release()
+	q := h.parsed.Get().(*request)
+	defer h.putRequest(q)
+	q.version, q.held, q.size, q.Backfill = v, &held, -1, s.from.Backfill
+	q.admitted = !s.admitted.IsZero()
+	q.listRejected()
+	turn, err := h.turnToParse(ctx, name, options)
+	if err != nil {
+		return outcome{version: v, err: err}, nil
+	}
+	err = h.parse(q, m.Body, options)
+	turn.End()
+	if err != nil {
+		return outcome{version: v, err: err}, nil
+	}
+	o = h.conclude(ctx, name, q)
+	if !q.admitted && q.charged && !q.overRate {
+		s.admitted = now
+	}
+	s.bytes += int64(len(m.Body))
+	return o, q.refusals.series
+}
+
+// Close implements writepath.Request.
+func (s *sending) Close() {
+	s.whole.release()
+	if s.holding != nil {
+		s.handler.holdings.leave(s.holder)
+	}
+}
+
+// explicit gives an error the kind and the Retry-After that a response would have.
+func (h *Handler) explicit(err error) error {
+	kind := kindOf(err)
+	if kind != quorate.Unavailable && kind != quorate.Limited {
+		return err
+	}
+	if e, ok := errors.AsType[*quorate.Error](err); ok && e.Kind == kind && e.RetryAfter > 0 {
+		return err
+	}
+	return &quorate.Error{Kind: kind, Err: err, RetryAfter: h.config.RetryAfter}
+}
+
+// numberSeries returns the numbers of the series that begin at positions of a valid message, and
+// that of the one among them which begins at named, or -1.
+func numberSeries(m writepath.Message, positions []uint32, named int) (numbers []int, number int) {
+	slices.Sort(positions)
+	positions, number = slices.Compact(positions), -1
+	for at, series := 0, 0; len(positions) > 0 && at < len(m.Body); {
+		f, _, n := nextField(m.Body[at:])
+		at += n
+		if f.number != v1RequestSeries && f.number != v2RequestSeries {
+			continue
+		}
+		if start := at - len(f.bytes); start == int(positions[0]) {
+			numbers, positions = append(numbers, series), positions[1:]
+			if start == named {
+				number = series
+			}
+		}
+		series++
+	}
+	return numbers, number
+}

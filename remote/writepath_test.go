@@ -1,0 +1,151 @@
+package remote
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/internal/writepath"
+)
+
+func numberedSeries(n int) []prompb.TimeSeries {
+	series := make([]prompb.TimeSeries, n)
+	for i := range series {
+		series[i] = v1Series(sampleAt(1_000_000), "__name__", "m", "id", strconv.Itoa(i))
+	}
+	return series
+}
+
+func messageOf(t *testing.T, m marshaler) writepath.Message {
+	t.Helper()
+	body, err := m.Marshal()
+	require.NoError(t, err)
+	_, v1 := m.(*prompb.WriteRequest)
+	return writepath.Message{Body: body, V2: !v1}
+}
+
+func begin(t *testing.T, h *Handler, from writepath.Sender) writepath.Request {
+	t.Helper()
+	request, err := h.Begin(t.Context(), from)
+	require.NoError(t, err)
+	t.Cleanup(request.Close)
+	return request
+}
+
+func TestRejectedSeriesAreListedAndTheOthersStored(t *testing.T) {
+	a := &recorder{}
+	config := withOptions(t, "max_label_value_length", "8", "past_grace_period", "1m")
+	config.Tenancy = tenancy.Config{Enabled: true}
+	h := newTestHandler(t, config, a)
+	series := numberedSeries(5000)
+	series[2100].Labels[1].Value = "much too long"
+	series[4500].Samples = sampleAt(1)
+	series[4999].Labels = nil
+	result, err := writepath.StoreSeries(t.Context(), h, "acme", series)
+	require.Equal(t, quorate.Invalid, quorate.KindOf(err))
+	require.ErrorContains(t, err, "much too long")
+	require.Equal(t, writepath.Result{Floats: 4997, Rejected: []int{2100, 4500, 4999}, Named: 2100}, result)
+	require.Len(t, a.rows, 4997)
+	require.Zero(t, h.InflightBytes())
+	require.Empty(t, h.holdings.tenants)
+}
+
+// lastRefuser is an Appender that refuses the last series of each part.
+type lastRefuser struct{}
+
+func (lastRefuser) Append(_ context.Context, _ quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	if r.Refused != nil {
+		r.Refused(len(r.Series) - 1)
+	}
+	return wire.WriteResult{Floats: len(r.Values) - 1, Refused: 1, FirstRefused: len(r.Series)}, quorate.Errorf(quorate.Invalid, "no room")
+}
+
+func TestSeriesThatTheAppenderRejectsKeepTheirNumbers(t *testing.T) {
+	h := newTestHandler(t, withOptions(t, "metric_relabel_configs", "[{source_labels: [id], regex: '0', action: drop}]"), lastRefuser{})
+	long := strings.Repeat("x", partBytes) // ends the first part
+	first := v1Request(numberedSeries(5)...)
+	first.Timeseries[2].Labels[1].Value = long
+	second := newV2().add(nil, "__name__", "m", "id", "0").add(nil, "__name__", "m", "id", "1").add(nil, "__name__", "m", "id", "2")
+	request := begin(t, h, writepath.Sender{Tenant: "acme"})
+
+	result, _ := request.Store(t.Context(), messageOf(t, first))
+	require.Equal(t, writepath.Result{Floats: 3, Rejected: []int{2, 4}, Named: 2}, result)
+	result, _ = request.Store(t.Context(), messageOf(t, second.request()))
+	require.Equal(t, writepath.Result{Floats: 2, Rejected: []int{2}, Named: 2}, result)
+}
+
+func TestTheRatesAdmitARequestAsAWhole(t *testing.T) {
+	a, config := &recorder{}, withOptions(t, "ingestion_rate", "1000", "ingestion_burst_size", "1000", "request_rate", "1", "request_burst_size", "1")
+	now := config.Now()
+	config.Now = func() time.Time { return now }
+	h := newTestHandler(t, config, a)
+	result, err := writepath.StoreSeries(t.Context(), h, "acme", numberedSeries(6000))
+	require.NoError(t, err)
+	require.Equal(t, 6000, result.Floats)
+
+	_, err = writepath.StoreSeries(t.Context(), h, "acme", numberedSeries(6000))
+	var limited *quorate.Error
+	require.ErrorAs(t, err, &limited)
+	require.Equal(t, quorate.Limited, limited.Kind)
+	require.Equal(t, 6*time.Second, limited.RetryAfter.Round(time.Millisecond), "all samples of the first request count")
+	require.Len(t, a.rows, 6000, "nothing of the second request is stored")
+
+	now = now.Add(limited.RetryAfter)
+	_, err = writepath.StoreSeries(t.Context(), h, "acme", numberedSeries(6000))
+	require.NoError(t, err)
+}
+
+func TestAStreamCannotEscapeTheRates(t *testing.T) {
+	message := messageOf(t, v1Request(numberedSeries(100)...))
+	for name, tc := range map[string]struct {
+		stream   bool
+		pause    time.Duration
+		messages int // that are stored, of 10
+	}{
+		"a request with an end": {false, 10 * time.Second, 10},
+		"a slow stream":         {true, 10 * time.Second, 3},
+		"a fast stream":         {true, 0, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, config := &recorder{}, withOptions(t, "ingestion_rate", "1")
+			now := config.Now()
+			config.Now, config.MaxDecodedBytes = func() time.Time { return now }, 5*int64(len(message.Body))
+			request := begin(t, newTestHandler(t, config, a), writepath.Sender{Tenant: "acme", Stream: tc.stream})
+			for range 10 {
+				if _, err := request.Store(t.Context(), message); err != nil {
+					require.Equal(t, quorate.Limited, quorate.KindOf(err))
+				}
+				now = now.Add(tc.pause)
+			}
+			require.Len(t, a.rows, 100*tc.messages)
+		})
+	}
+}
+
+func TestAnUnknownOutcomeAsksForARetry(t *testing.T) {
+	h := newTestHandler(t, Config{RetryAfter: 3 * time.Second}, &recorder{err: context.DeadlineExceeded})
+	_, err := writepath.StoreSeries(t.Context(), h, "acme", numberedSeries(1))
+	var failure *quorate.Error
+	require.ErrorAs(t, err, &failure)
+	require.Equal(t, quorate.Unavailable, failure.Kind)
+	require.Equal(t, 3*time.Second, failure.RetryAfter)
+}
+
+func TestTheMessagesOfTheLargestRequestFit(t *testing.T) {
+	h := newTestHandler(t, Config{MaxInflightBytes: 1000}, &recorder{})
+	message := messageOf(t, v1Request(numberedSeries(100)...))
+	largest, other := begin(t, h, writepath.Sender{Tenant: "acme"}), begin(t, h, writepath.Sender{Tenant: "acme"})
+	require.NoError(t, largest.Reserve(10_000))
+	_, err := largest.Store(t.Context(), message)
+	require.NoError(t, err)
+	_, err = other.Store(t.Context(), message)
+	require.Equal(t, quorate.Unavailable, quorate.KindOf(err))
+}
