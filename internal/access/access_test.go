@@ -347,19 +347,53 @@ func TestChangesAreLogged(t *testing.T) {
 		method, body string
 		want         string
 	}{
-		{b.Guard(AdminCluster, refuse, change), http.MethodPost, "tenant=acme", `who="token grafana" from=192.0.2.1:1234 method=POST path=/alter parameters="a=b&tenant=acme" code=200 err=""`},
-		{b.Guard(AdminCluster, refuse, change), http.MethodDelete, "", "method=DELETE path=/alter parameters=\"a=b\" code=404 err=\"no such tenant\""},
+		{b.Guard(AdminCluster, refuse, change), http.MethodPost, "tenant=acme", `who="token grafana" from=192.0.2.1:1234 method=POST path=/alter parameters="policy=b&tenant=acme" code=200 err=""`},
+		{b.Guard(AdminCluster, refuse, change), http.MethodDelete, "", "method=DELETE path=/alter parameters=\"policy=b\" code=404 err=\"no such tenant\""},
 		{b.Trusted(change), http.MethodPost, "tenant=acme", `who=nobody`},
 		{b.Trusted(change), http.MethodGet, "", ""},
 	} {
 		b.log.Reset()
-		r := httptest.NewRequest(tc.method, "/alter?a=b", strings.NewReader(tc.body))
+		r := httptest.NewRequest(tc.method, "/alter?policy=b", strings.NewReader(tc.body))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		r.Header.Set("Authorization", "Bearer "+secret)
 		tc.handler.ServeHTTP(httptest.NewRecorder(), r)
 		if got := b.log.String(); !strings.Contains(got, tc.want) || (tc.want == "") != (got == "") || strings.Contains(got, secret) {
 			t.Errorf("%s %s: logged %q, want %q", tc.method, tc.body, got, tc.want)
 		}
+	}
+}
+
+func TestNoSecretIsLogged(t *testing.T) {
+	b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: []quorate.TenantID{1}}))
+	quoting := b.Trusted(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		httperror.Refuse(w, quorate.Errorf(quorate.Invalid, "%s and %s are invalid", body, r.URL.Query().Get("name")))
+	}))
+	for _, tc := range []struct{ parameters, body string }{
+		{"", "url: http://there/write\nbasic_auth: {username: me, password: hunter2}\n"},
+		{"", "url: http://there/write?a=b&name=c\nbasic_auth: {password: hunter2}"},
+		{"", `{"url":"http://there/write?a=b&name=c","bearer_token":"hunter2"}`},
+		{"", "password: %zz;&name=hunter2"},
+		{"", "hunter2"},
+		{"", "tenant=acme&password=hunter2"},
+		{"&u=me&p=hunter2", ""},
+		{"&hunter2", ""},
+		{"&name=" + SecretPrefix + "hunter2-0123456789", ""},
+	} {
+		for _, contentType := range []string{"application/x-www-form-urlencoded", "application/yaml", "multipart/form-data; boundary=x", ""} {
+			b.log.Reset()
+			r := httptest.NewRequest(http.MethodPost, "/set?tenant=acme"+tc.parameters, strings.NewReader(tc.body))
+			r.Header.Set("Content-Type", contentType)
+			quoting.ServeHTTP(httptest.NewRecorder(), r)
+			if got := b.log.String(); strings.Contains(got, "hunter2") || !strings.Contains(got, "tenant=acme") {
+				t.Errorf("%q and %q as %q: logged %s", tc.parameters, tc.body, contentType, got)
+			}
+		}
+	}
+	b.log.Reset()
+	b.serve(request(secret, "Bearer "+secret), Read)
+	if got := b.log.String(); strings.Contains(got, secret) || !strings.Contains(got, "is not for tenant") {
+		t.Errorf("a secret in the tenant's header: logged %s", got)
 	}
 }
 

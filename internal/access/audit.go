@@ -1,10 +1,8 @@
 package access
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -56,8 +54,8 @@ func (a *audit) refusal(r *http.Request, from sender, err error) {
 	}
 	a.metrics.refused.WithLabelValues(why.reason).Inc()
 	if leftOut, log := a.due(refusalKey{from.String(), hostOf(r.RemoteAddr), why.reason}); log {
-		a.logger.Warn("request refused", "who", from.String(), "from", r.RemoteAddr, "method", r.Method, "path", shortened(r.URL.Path),
-			"reason", why.reason, "err", err, "left_out", leftOut)
+		a.logger.Warn("request refused", "who", from.String(), "from", r.RemoteAddr, "method", r.Method, "path", loggable(r.URL.Path),
+			"reason", why.reason, "err", loggable(err.Error()), "left_out", leftOut)
 	}
 }
 
@@ -107,31 +105,15 @@ func (a *audit) change(w http.ResponseWriter, r *http.Request, from sender, next
 		next.ServeHTTP(w, r)
 		return
 	}
-	parseForm(r)
+	parameters, document := parametersOf(r)
 	answer := &answer{ResponseWriter: w, code: http.StatusOK}
 	next.ServeHTTP(answer, r)
-	a.logger.Info("admin request", "who", from.String(), "from", r.RemoteAddr, "method", r.Method, "path", shortened(r.URL.Path),
-		"parameters", shortened(r.Form.Encode()), "code", answer.code, "err", answer.reason())
-}
-
-// parseForm reads parameters that may be in the body. Handlers find them in r.Form, and
-// refuse an invalid form. They can also read the body, because curl says of every body that
-// it is a form, for example of a rule file.
-func parseForm(r *http.Request) {
-	body := r.Body
-	if body == nil {
-		body = http.NoBody
+	reason := answer.reason()
+	if document && answer.code == http.StatusBadRequest {
+		reason = "the request is invalid; the reason is only in the response, because it may quote the body"
 	}
-	var read bytes.Buffer
-	r.Body = io.NopCloser(io.TeeReader(body, &read))
-	_ = r.ParseForm() // reads 10 MB at most
-	r.Body = replayed{io.MultiReader(&read, body), body}
-}
-
-// replayed is a body of which a part was read before.
-type replayed struct {
-	io.Reader
-	io.Closer
+	a.logger.Info("admin request", "who", from.String(), "from", r.RemoteAddr, "method", r.Method, "path", loggable(r.URL.Path),
+		"parameters", loggable(parameters.Encode()), "code", answer.code, "err", loggable(reason))
 }
 
 // answer notes the result of a request.
@@ -166,8 +148,6 @@ func (w *answer) reason() string {
 	}
 	return strings.TrimSpace(string(w.failure)) // of an endpoint that answers in plain text
 }
-
-func shortened(text string) string { return text[:min(len(text), maxLogged)] }
 
 // hostOf returns an address without its port.
 func hostOf(address string) string {
