@@ -226,6 +226,38 @@ func TestWhoSendsARequest(t *testing.T) {
 }
 
 // A sender drops its samples after a 401, so a node must be certain.
+func TestCredentialsAreReadWhereClientsOfInfluxDBPutThem(t *testing.T) {
+	b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, AllTenants: true}))
+	hash, err := bcrypt.GenerateFromPassword([]byte("a:b"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.users = map[string]string{"bob": string(hash)}
+	for _, tc := range []struct {
+		target, authorization string
+		status                int
+	}{
+		{"/write?u=any&p=" + secret, "", 200},
+		{"/query?p=" + secret, "", 200},
+		{"/write?u=bob&p=a:b", "", 200},
+		{"/write?u=bob&p=guess", "", 401},
+		{"/write?u=bob&p=guess", "Token " + secret, 200},
+		{"/api/v2/write", "Token any:" + secret, 200},
+		{"/api/v2/write", "Token bob:a:b", 200},
+		{"/api/v2/write", "Token bob:guess", 401},
+		{"/api/v1/write?p=" + secret, "", 401}, // proxies log URLs
+	} {
+		r := httptest.NewRequest(http.MethodPost, tc.target, nil)
+		r.Header.Set("Authorization", tc.authorization)
+		if status, _, text := b.serve(r, Write); status != tc.status {
+			t.Errorf("%s with %q: %d %s, want %d", tc.target, tc.authorization, status, text, tc.status)
+		}
+	}
+	if got := b.log.String(); strings.Contains(got, "guess") || strings.Contains(got, secret) {
+		t.Errorf("logged %s", got)
+	}
+}
+
 func TestATokenOfAnotherNodeIsAskedFor(t *testing.T) {
 	token := bearer(metasvc.TokenSpec{Scopes: metasvc.AllScopes, AllTenants: true})
 	b := newBench(t)

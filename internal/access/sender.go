@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"iter"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate"
@@ -55,13 +56,29 @@ func refuse(kind quorate.ErrorKind, reason, format string, args ...any) error {
 	return &refusal{quorate.Errorf(kind, format, args...), reason}
 }
 
-// secretOf returns the secret of a token in a request's Authorization header.
+// influxPaths are the endpoints of InfluxDB 1, whose clients may have their credentials in the URL.
+var influxPaths = []string{"/write", "/query", "/ping"}
+
+// passwordOf returns the user and the password of a request. Beside basic authentication,
+// InfluxDB has the header "Token user:password" and the parameters u and p (ParseCredentials
+// in its HTTP handler).
+func passwordOf(r *http.Request) (user, password string, given bool) {
+	switch scheme, credential, _ := strings.Cut(r.Header.Get("Authorization"), " "); {
+	case strings.EqualFold(scheme, "Token"):
+		return strings.Cut(strings.TrimSpace(credential), ":")
+	case scheme == "" && slices.Contains(influxPaths, r.URL.Path):
+		parameters := r.URL.Query()
+		return parameters.Get("u"), parameters.Get("p"), parameters.Get("p") != ""
+	}
+	return r.BasicAuth()
+}
+
+// secretOf returns the secret of a token, which is a request's password or its bearer token.
 func secretOf(r *http.Request) (secret string, found bool) {
+	_, secret, given := passwordOf(r)
 	scheme, credential, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if strings.EqualFold(scheme, "Bearer") || strings.EqualFold(scheme, "Token") { // as clients of InfluxDB 2 say it
+	if !given && (strings.EqualFold(scheme, "Bearer") || strings.EqualFold(scheme, "Token")) { // as clients of InfluxDB 2 say it
 		secret = strings.TrimSpace(credential)
-	} else {
-		_, secret, _ = r.BasicAuth()
 	}
 	return secret, strings.HasPrefix(secret, SecretPrefix)
 }
@@ -73,7 +90,7 @@ func (c *Control) identify(r *http.Request) (sender, error) {
 		return c.ofSecret(secret)
 	}
 	users := c.config.Users()
-	if user, password, given := r.BasicAuth(); given && len(users) > 0 {
+	if user, password, given := passwordOf(r); given && len(users) > 0 {
 		if !c.passwords.match(r.Context(), users, user, password) {
 			return sender{}, refuse(quorate.Unauthenticated, reasonPassword, "the user or the password is wrong")
 		}
@@ -96,7 +113,7 @@ func (c *Control) identify(r *http.Request) (sender, error) {
 // unknownCredential returns the refusal of a request whose credentials, if it has any, are
 // of nobody. Where another credential is enough, they are ignored.
 func unknownCredential(r *http.Request) error {
-	if _, _, given := r.BasicAuth(); given {
+	if _, _, given := passwordOf(r); given {
 		return refuse(quorate.Unauthenticated, reasonPassword, "the password is no token, and the user is unknown")
 	}
 	if r.Header.Get("Authorization") != "" {
