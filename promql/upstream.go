@@ -7,9 +7,12 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/rules"
@@ -56,7 +59,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		&apiv1.PrometheusVersion{Version: APIVersion},
 		func() []notifications.Notification { return []notifications.Notification{} },
 		func() (<-chan notifications.Notification, func(), bool) { return nil, func() {}, false },
-		a.config.Gatherer,
+		prometheus.GathererFunc(a.selfMetrics),
 		a.theirs,
 		renderStats,
 		false, nil, // no remote write
@@ -117,6 +120,20 @@ func (a *API) runtimeInfo() (apiv1.RuntimeInfo, error) {
 		GODEBUG:             os.Getenv("GODEBUG"),
 		StorageRetention:    a.config.Retention,
 	}, nil
+}
+
+// selfMetrics returns the metrics of this process. With multi-tenancy it leaves out those by
+// tenant, because a proxy that keeps tenants apart lets each of them reach the whole API.
+func (a *API) selfMetrics() ([]*dto.MetricFamily, error) {
+	all, err := a.config.Gatherer.Gather()
+	if !a.config.Tenancy.Enabled {
+		return all, err
+	}
+	return slices.DeleteFunc(all, func(family *dto.MetricFamily) bool {
+		return slices.ContainsFunc(family.GetMetric(), func(m *dto.Metric) bool {
+			return slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == "tenant" })
+		})
+	}), err
 }
 
 // absent implements the parts of Prometheus that this server does not have.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/prompb"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/access"
 	"github.com/quorate/quorate/internal/admin"
@@ -161,6 +162,56 @@ func TestATokensOnlyTenantNeedsNoHeader(t *testing.T) {
 	status, text := n.client().Request(t, http.MethodGet, "/api/v1/query?query=m", nil, "Authorization", "Bearer "+secret)
 	if status != http.StatusOK || !strings.Contains(text, `"of":"acme"`) || strings.Contains(text, "globex") {
 		t.Errorf("%d %s", status, text)
+	}
+}
+
+// The paths are those of the node and of upstream's own description, so new ones are tested too.
+func TestATenantLearnsNothingOfAnother(t *testing.T) {
+	s := testserver.Settings(t.TempDir())
+	s.MultiTenancy.Enabled = true
+	n := startNode(t, s)
+	c, now := n.client(), time.Now()
+	for _, tenant := range []string{"acme", "globex"} {
+		header := []string{"X-Scope-OrgID", tenant}
+		if status, text := c.Write(t, tenant, map[string]string{"__name__": "m", "of": tenant, tenant: "1"}, prompb.Sample{Timestamp: now.UnixMilli(), Value: 1}); status != http.StatusNoContent {
+			t.Fatalf("%d %s", status, text)
+		}
+		c.Query(t, tenant, `m{of="`+tenant+`"}`, now.UnixMilli())
+		group := fmt.Sprintf("name: %s\nrules: [{alert: %[1]s, expr: m}]", tenant)
+		testwait.Until(t, "a rule group to be stored", func() error {
+			if status, text := c.Request(t, http.MethodPost, "/config/v1/rules/"+tenant, strings.NewReader(group), header...); status != http.StatusAccepted {
+				return fmt.Errorf("%d %s", status, text)
+			}
+			return nil
+		})
+	}
+	if _, text := c.Request(t, http.MethodGet, "/metrics", nil); !strings.Contains(text, "globex") {
+		t.Fatal("the metrics do not name the other tenant")
+	}
+	var description struct{ Paths map[string]any }
+	_, text := c.Request(t, http.MethodGet, "/api/v1/openapi.yaml", nil, "X-Scope-OrgID", "acme")
+	if err := yaml.Unmarshal([]byte(text), &description); err != nil || description.Paths["/status/self_metrics"] == nil {
+		t.Fatalf("upstream describes the paths %v: %v", description.Paths, err)
+	}
+	paths := []string{"/api/v1/limits", "/api/v1/export", "/api/v1/status/active_queries", "/api/v1/status/self%5Fmetrics", "/api/v1//status/self_metrics/"}
+	for path := range description.Paths {
+		paths = append(paths, promql.Prefix+strings.ReplaceAll(path, "{name}", "of"))
+	}
+	for _, r := range n.publicRoutes(n.writes) {
+		_, path := r.request()
+		paths = append(paths, path)
+	}
+	token := "Bearer " + n.createToken(t, "one", "read,write,admin", "tenant=acme")
+	parameters := fmt.Sprintf("?query=m&match[]=m&label=of&tenant=globex&position=none&start=%d&end=%d&step=1", now.Unix()-1, now.Unix()+1)
+	for _, path := range paths {
+		status, text := c.Request(t, http.MethodGet, path+parameters, nil, "Authorization", token)
+		if strings.Contains(text, "globex") || strings.Contains(path, "self") && status != http.StatusForbidden {
+			t.Errorf("with a token, %s answers %d %.300s", path, status, text)
+		}
+		// A proxy may set the header, and has to block only /metrics.
+		if status, text := c.Request(t, http.MethodGet, path+parameters, nil, "X-Scope-OrgID", "acme"); strings.Contains(text, "globex") && path != "/metrics" {
+			t.Errorf("with a header, %s answers %d %.300s", path, status, text)
+		}
 	}
 }
 

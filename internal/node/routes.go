@@ -86,7 +86,8 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes,
 			route{pattern: prefix, need: access.Read, handler: answers},
-			route{pattern: prefix + "/", need: access.Read, handler: answers})
+			route{pattern: prefix + "/", need: access.Read, handler: answers},
+			route{pattern: "GET " + prefix + "/status/self_metrics", need: access.Observe, handler: answers})
 	}
 	for _, path := range promql.FederatePaths() {
 		routes = append(routes, route{pattern: path, need: access.Read, handler: answers})

@@ -1,0 +1,65 @@
+package promql
+
+import (
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/common/route"
+	"github.com/prometheus/prometheus/util/features"
+)
+
+// reviewedRoutes are the routes of upstream's API, by why they tell a tenant nothing about others.
+// Every token with the scope read reaches them, unless internal/node/routes.go asks for more.
+var reviewedRoutes = map[string][]string{
+	"it reads the request's tenants": {
+		"GET POST /query", "GET POST /query_range", "GET POST /query_exemplars", "GET POST /labels", "GET /label/:name/values", "POST /read",
+		"GET POST /search/metric_names", "GET POST /search/label_names", "GET POST /search/label_values", "GET /rules", "GET /alerts",
+	},
+	"this package or the node serves it instead": {
+		"GET POST /series", "GET /metadata", "GET /status/tsdb", "GET /status/buildinfo", "GET /features", "POST /write", "POST /otlp/v1/metrics",
+		"POST PUT /admin/tsdb/delete_series", "POST PUT /admin/tsdb/clean_tombstones", "POST PUT /admin/tsdb/snapshot",
+	},
+	"it reads nothing": {"GET POST /format_query", "GET POST /parse_query", "GET /openapi.yaml", "OPTIONS /*path"},
+	"it is empty": {
+		"GET /scrape_pools", "GET /scrape_pools/config", "GET /targets", "GET /targets/metadata", "GET /targets/relabel_steps",
+		"GET /status/tsdb/blocks", "GET /status/walreplay", "GET /notifications", "GET /notifications/live",
+	},
+	"it describes the server":                  {"GET /status/config", "GET /status/flags", "GET /status/runtimeinfo", "GET /alertmanagers"},
+	"the node asks for a token of all tenants": {"GET /status/self_metrics"},
+}
+
+// An upgrade of Prometheus may bring a route that shows the whole process to every tenant.
+func TestEveryRouteOfUpstreamIsReviewed(t *testing.T) {
+	api, err := New(Config{Queryable: struct{ Queryable }{}, Tenants: struct{ Tenants }{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	methods := make(map[string][]string) // by pattern
+	router := route.New().WithInstrumentation(func(pattern string, _ http.HandlerFunc) http.HandlerFunc {
+		methods[pattern] = nil
+		return func(_ http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == pattern {
+				methods[pattern] = append(methods[pattern], r.Method)
+			}
+		}
+	})
+	api.upstreamAPI(features.NewRegistry()).Register(router)
+	reviewed := slices.Concat(slices.Collect(maps.Values(reviewedRoutes))...)
+	for _, pattern := range slices.Sorted(maps.Keys(methods)) {
+		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions} {
+			router.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(method, pattern, nil))
+		}
+		served := strings.Join(methods[pattern], " ") + " " + pattern
+		if !slices.Contains(reviewed, served) {
+			t.Errorf("upstream serves %s: check what it shows and changes, then add it to reviewedRoutes", served)
+		}
+		reviewed = slices.DeleteFunc(reviewed, func(r string) bool { return r == served })
+	}
+	if len(reviewed) > 0 {
+		t.Errorf("upstream does not serve %q any more", reviewed)
+	}
+}
