@@ -266,10 +266,11 @@ func (q *chunkQuerier) Select(ctx context.Context, sorted bool, hints *storage.S
 	if err != nil {
 		return storage.ErrChunkSeriesSet(err)
 	}
-	return chunkSeriesSet{
-		ChunkSeriesSet: inner.Select(ctx, sorted, hints, matchers...),
-		failed:         func(err error) error { return fromStorage(ctx, err) },
+	set := inner.Select(ctx, sorted, hints, matchers...)
+	if hints != nil && hints.Func == seriesHint {
+		set = withoutSamples{set}
 	}
+	return chunkSeriesSet{set, func(err error) error { return fromStorage(ctx, err) }}
 }
 
 // seriesSet converts the error with which a set of series ends. The iterators of single

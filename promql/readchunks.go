@@ -15,6 +15,10 @@ import (
 // chunksParameter selects the kind of chunks in a streamed remote read.
 const chunksParameter = "chunks"
 
+// seriesHint is the function in the hints of a Select that needs only labels. The storage may
+// then return series without samples.
+const seriesHint = "series"
+
 // chunkForm is a value of chunksParameter.
 type chunkForm uint8
 
@@ -46,19 +50,15 @@ func chunkFormOf(r *http.Request) (chunkForm, error) {
 
 // chunkQuerier opens a querier with the requested kind of chunks.
 func (r reading) chunkQuerier(ctx context.Context, mint, maxt int64) (storage.ChunkQuerier, error) {
-	if r.chunks == noChunks {
-		q, err := r.source.Querier(ctx, r.tenant.ID, mint, maxt)
-		if err != nil {
-			return nil, err
-		}
-		return labelsQuerier{q, mint, maxt}, nil
-	}
 	if r.chunks == anyChunks {
 		return r.source.ChunkQuerier(ctx, r.tenant.ID, mint, maxt)
 	}
 	q, err := r.source.Querier(ctx, r.tenant.ID, mint, maxt)
 	if err != nil {
 		return nil, err
+	}
+	if r.chunks == noChunks {
+		return labelsQuerier{q, mint, maxt}, nil
 	}
 	return plainQuerier{q}, nil
 }
@@ -71,16 +71,17 @@ type labelsQuerier struct {
 
 // Select returns the matching series in the order of labels.
 func (q labelsQuerier) Select(ctx context.Context, _ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
-	hints := &storage.SelectHints{Start: q.mint, End: q.maxt, Func: "series"}
-	return labelsSet{q.Querier.Select(ctx, true, hints, matchers...)}
+	hints := &storage.SelectHints{Start: q.mint, End: q.maxt, Func: seriesHint}
+	return withoutSamples{storage.NewSeriesSetToChunkSet(q.Querier.Select(ctx, true, hints, matchers...))}
 }
 
-type labelsSet struct{ storage.SeriesSet }
+// withoutSamples gives each series one empty chunk, because upstream's handler leaves out series
+// without chunks.
+type withoutSamples struct{ storage.ChunkSeriesSet }
 
 // At returns the current series.
-func (s labelsSet) At() storage.ChunkSeries {
-	return &storage.ChunkSeriesEntry{Lset: s.SeriesSet.At().Labels(), ChunkIteratorFn: func(chunks.Iterator) chunks.Iterator {
-		// Upstream's handler leaves out series without chunks.
+func (s withoutSamples) At() storage.ChunkSeries {
+	return &storage.ChunkSeriesEntry{Lset: s.ChunkSeriesSet.At().Labels(), ChunkIteratorFn: func(chunks.Iterator) chunks.Iterator {
 		return storage.NewListChunkSeriesIterator(chunks.Meta{Chunk: chunkenc.NewXORChunk()})
 	}}
 }

@@ -28,7 +28,7 @@ func (a *API) serveSeries(w http.ResponseWriter, r *http.Request) {
 	}
 	q := a.source.querier(request.mint, request.maxt)
 	defer q.Close() //nolint:errcheck // all data has been read
-	hints := &storage.SelectHints{Start: request.mint, End: request.maxt, Func: "series"}
+	hints := &storage.SelectHints{Start: request.mint, End: request.maxt, Func: seriesHint}
 	if limit > 0 && limit < math.MaxInt {
 		hints.Limit = limit + 1 // one more, to detect that there are more
 	}
