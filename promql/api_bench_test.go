@@ -48,6 +48,30 @@ func BenchmarkQuery(b *testing.B) {
 	}
 }
 
+// BenchmarkSeveralTenants is what it costs to label and merge the series of tenants.
+func BenchmarkSeveralTenants(b *testing.B) {
+	config := promql.Config{
+		Queryable: sameSeries{count: 1000, samples: 1},
+		Tenants:   &tenants{list: map[string]quorate.TenantID{"a": 1, "b": 2, "c": 3}},
+	}
+	multiTenant(&config)
+	api, err := promql.New(config)
+	if err != nil {
+		b.Fatal(err)
+	}
+	mux := http.NewServeMux()
+	api.Register(mux)
+	b.ReportAllocs()
+	for b.Loop() {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(b.Context(), http.MethodGet, "/api/v1/series?match[]=m", nil)
+		r.Header.Set("X-Scope-OrgID", "a|b|c")
+		mux.ServeHTTP(w, r)
+		if w.Code != http.StatusOK || w.Body.Len() < 3000 {
+			b.Fatal(w.Code, w.Body)
+		}
+	}
+}
+
 // BenchmarkRemoteRead is what an answer costs besides finding its samples.
 func BenchmarkRemoteRead(b *testing.B) {
 	const series, samples = 1000, 200

@@ -17,6 +17,15 @@ import (
 // families has the newest metadata of each metric family.
 type families map[string]metadata.Metadata
 
+// newestOf returns the first entry of each family.
+func newestOf(entries map[string][]metadata.Metadata) families {
+	newest := make(families, len(entries))
+	for name, all := range entries {
+		newest[name] = all[0]
+	}
+	return newest
+}
+
 // suffixes are what the names of a family's metrics add to the family's name, by its type.
 var suffixes = []struct {
 	suffix string
@@ -76,10 +85,7 @@ func (a *API) familiesOf(ctx context.Context) (families, error) {
 	if err != nil {
 		return nil, err
 	}
-	newest := make(families, len(entries))
-	for name, all := range entries {
-		newest[name] = all[0]
-	}
+	newest := newestOf(entries)
 	if len(warnings) == 0 {
 		a.known.put(tenants, newest, time.Now())
 	}

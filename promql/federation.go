@@ -17,15 +17,8 @@ import (
 	"github.com/quorate/quorate/internal/cardinality"
 )
 
-// TenantLabel is the label that tells whose series it is in a query over several tenants.
-// It is Mimir's.
-const TenantLabel = "__tenant_id__"
-
-// originalLabel keeps a series' own label of that name.
-const originalLabel = "original_" + TenantLabel
-
-// federation reads several tenants as one. Each series has its tenant's name in
-// TenantLabel, by which matchers can select. It ignores the tenant of its methods.
+// federation reads several tenants as one store in which each series has its tenant's name in
+// TenantLabel. It ignores the tenant of its methods.
 type federation struct {
 	source  Queryable
 	tenants []namedTenant
@@ -36,177 +29,30 @@ type namedTenant struct {
 	name string
 }
 
-// selected returns the tenants that match all matchers on TenantLabel, and the matchers on
-// other labels.
-func (f *federation) selected(matchers []*labels.Matcher) (tenants []namedTenant, others []*labels.Matcher) {
-	tenants = slices.Clone(f.tenants)
-	for _, m := range matchers {
-		if m.Name != TenantLabel {
-			others = append(others, m)
-			continue
-		}
-		tenants = slices.DeleteFunc(tenants, func(t namedTenant) bool { return !m.Matches(t.name) })
-	}
-	return tenants, others
-}
-
 // Querier merges the tenants' queriers.
 func (f *federation) Querier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
-	queriers := make([]storage.Querier, 0, len(f.tenants))
+	all := &federatedQuerier[storage.Series, storage.SeriesSet]{kind: ofSamples, tenants: f.tenants}
 	for _, t := range f.tenants {
 		q, err := f.source.Querier(ctx, t.ID, mint, maxt)
 		if err != nil {
-			return nil, errors.Join(err, closeAll(queriers))
+			return nil, errors.Join(err, all.Close())
 		}
-		queriers = append(queriers, &tenantQuerier{tenantLabels[storage.Querier]{q, t.name}})
+		all.queriers = append(all.queriers, q)
 	}
-	return storage.NewMergeQuerier(queriers, nil, storage.ChainedSeriesMerge), nil
+	return all, nil
 }
 
 // ChunkQuerier merges the tenants' queriers.
 func (f *federation) ChunkQuerier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.ChunkQuerier, error) {
-	queriers := make([]storage.ChunkQuerier, 0, len(f.tenants))
+	all := &federatedQuerier[storage.ChunkSeries, storage.ChunkSeriesSet]{kind: ofChunks, tenants: f.tenants}
 	for _, t := range f.tenants {
 		q, err := f.source.ChunkQuerier(ctx, t.ID, mint, maxt)
 		if err != nil {
-			return nil, errors.Join(err, closeAll(queriers))
+			return nil, errors.Join(err, all.Close())
 		}
-		queriers = append(queriers, &tenantChunkQuerier{tenantLabels[storage.ChunkQuerier]{q, t.name}})
+		all.queriers = append(all.queriers, q)
 	}
-	return storage.NewMergeChunkQuerier(queriers, nil, storage.NewCompactingChunkSeriesMerger(storage.ChainedSeriesMerge)), nil
-}
-
-func closeAll[Q interface{ Close() error }](queriers []Q) error {
-	var errs []error
-	for _, q := range queriers {
-		errs = append(errs, q.Close())
-	}
-	return errors.Join(errs...)
-}
-
-// tenantLabels adds the tenant's label to the answers about labels.
-type tenantLabels[Q storage.LabelQuerier] struct {
-	inner  Q
-	tenant string
-}
-
-// own removes the matchers on the tenant's label. It reports false if one does not match.
-func (l *tenantLabels[Q]) own(matchers []*labels.Matcher) ([]*labels.Matcher, bool) {
-	f := federation{tenants: []namedTenant{{name: l.tenant}}}
-	tenants, others := f.selected(matchers)
-	return others, len(tenants) > 0
-}
-
-// LabelValues returns the tenant's name for its label.
-func (l *tenantLabels[Q]) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	matchers, ok := l.own(matchers)
-	switch {
-	case !ok:
-		return nil, nil, nil
-	case name == originalLabel:
-		name = TenantLabel
-	case name == TenantLabel:
-		// The tenant's name counts if any series matches.
-		names, warnings, err := l.inner.LabelNames(ctx, &storage.LabelHints{Limit: 1}, matchers...)
-		if err != nil || len(names) == 0 {
-			return nil, warnings, err
-		}
-		return []string{l.tenant}, warnings, nil
-	}
-	return l.inner.LabelValues(ctx, name, hints, matchers...)
-}
-
-// LabelNames adds the name of the tenant's label.
-func (l *tenantLabels[Q]) LabelNames(ctx context.Context, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	matchers, ok := l.own(matchers)
-	if !ok {
-		return nil, nil, nil
-	}
-	names, warnings, err := l.inner.LabelNames(ctx, hints, matchers...)
-	if err != nil || len(names) == 0 {
-		return nil, warnings, err
-	}
-	names = slices.Clone(names)
-	if i := slices.Index(names, TenantLabel); i >= 0 {
-		names[i] = originalLabel
-	}
-	names = append(names, TenantLabel)
-	slices.Sort(names)
-	return names, warnings, nil
-}
-
-// Close closes the tenant's querier.
-func (l *tenantLabels[Q]) Close() error { return l.inner.Close() }
-
-// withTenant adds the tenant's label to a series.
-func withTenant(of labels.Labels, tenant string) labels.Labels {
-	b := labels.NewBuilder(of)
-	if original := of.Get(TenantLabel); original != "" {
-		b.Set(originalLabel, original)
-	}
-	return b.Set(TenantLabel, tenant).Labels()
-}
-
-type tenantQuerier struct {
-	tenantLabels[storage.Querier]
-}
-
-// Select returns the tenant's series.
-func (q *tenantQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	matchers, ok := q.own(matchers)
-	if !ok {
-		return storage.EmptySeriesSet()
-	}
-	return tenantSeriesSet{q.inner.Select(ctx, sorted, hints, matchers...), q.tenant}
-}
-
-type tenantSeriesSet struct {
-	storage.SeriesSet
-	tenant string
-}
-
-// At returns the current series.
-func (s tenantSeriesSet) At() storage.Series { return tenantSeries{s.SeriesSet.At(), s.tenant} }
-
-type tenantSeries struct {
-	storage.Series
-	tenant string
-}
-
-// Labels returns the series' labels.
-func (s tenantSeries) Labels() labels.Labels { return withTenant(s.Series.Labels(), s.tenant) }
-
-type tenantChunkQuerier struct {
-	tenantLabels[storage.ChunkQuerier]
-}
-
-// Select returns the tenant's series.
-func (q *tenantChunkQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
-	matchers, ok := q.own(matchers)
-	if !ok {
-		return storage.EmptyChunkSeriesSet()
-	}
-	return tenantChunkSeriesSet{q.inner.Select(ctx, sorted, hints, matchers...), q.tenant}
-}
-
-type tenantChunkSeriesSet struct {
-	storage.ChunkSeriesSet
-	tenant string
-}
-
-// At returns the current series.
-func (s tenantChunkSeriesSet) At() storage.ChunkSeries {
-	return tenantChunkSeries{s.ChunkSeriesSet.At(), s.tenant}
-}
-
-type tenantChunkSeries struct {
-	storage.ChunkSeries
-	tenant string
-}
-
-// Labels returns the series' labels.
-func (s tenantChunkSeries) Labels() labels.Labels {
-	return withTenant(s.ChunkSeries.Labels(), s.tenant)
+	return all, nil
 }
 
 // ExemplarQuerier reads the exemplars of one tenant after the other.
@@ -221,14 +67,13 @@ type federatedExemplars struct {
 	warnings annotations.Annotations
 }
 
-// Select returns the exemplars of all tenants.
+// Select returns the exemplars of all tenants, sorted by labels.
 func (e *federatedExemplars) Select(start, end int64, selectors ...[]*labels.Matcher) (results []exemplar.QueryResult, err error) {
 	for _, t := range e.of.tenants {
-		one := federation{tenants: []namedTenant{t}}
 		var own [][]*labels.Matcher
 		for _, matchers := range selectors {
-			if tenants, others := one.selected(matchers); len(tenants) > 0 {
-				own = append(own, others)
+			if stored, ok := storedSelector(matchers, t.name); ok {
+				own = append(own, stored)
 			}
 		}
 		if len(own) == 0 {
@@ -244,34 +89,42 @@ func (e *federatedExemplars) Select(start, end int64, selectors ...[]*labels.Mat
 			return nil, err
 		}
 		for i := range found {
-			found[i].SeriesLabels = withTenant(found[i].SeriesLabels, t.name)
+			found[i].SeriesLabels = shownLabels(found[i].SeriesLabels, t.name)
 		}
 		results = append(results, found...)
 	}
+	slices.SortFunc(results, func(a, b exemplar.QueryResult) int { return labels.Compare(a.SeriesLabels, b.SeriesLabels) })
 	return results, nil
 }
 
 // Warnings returns the warnings of all tenants.
 func (e *federatedExemplars) Warnings() annotations.Annotations { return e.warnings }
 
-// Metadata returns the metadata of all tenants. Of several entries for a family, that of
-// the first tenant counts.
-func (f *federation) Metadata(ctx context.Context, _ quorate.TenantID, family string) (map[string]metadata.Metadata, annotations.Annotations, error) {
-	all := make(map[string]metadata.Metadata)
-	warnings := annotations.New()
+// MetadataEntries returns the metadata of all tenants. The entries of a family are in the order of
+// their tenants.
+func (f *federation) MetadataEntries(ctx context.Context, _ quorate.TenantID, family string) (map[string][]metadata.Metadata, annotations.Annotations, error) {
+	all := make(map[string][]metadata.Metadata)
+	var warnings annotations.Annotations
 	for _, t := range f.tenants {
-		of, w, err := f.source.Metadata(ctx, t.ID, family)
-		warnings.Merge(w)
-		if err != nil {
-			return nil, *warnings, err
+		of, more, err := metadataEntries(ctx, f.source, t.ID, family)
+		if warnings.Merge(more); err != nil {
+			return nil, warnings, err
 		}
-		for name, m := range of {
-			if _, known := all[name]; !known {
-				all[name] = m
+		for name, entries := range of {
+			for _, m := range entries {
+				if !slices.Contains(all[name], m) {
+					all[name] = append(all[name], m)
+				}
 			}
 		}
 	}
-	return all, *warnings, nil
+	return all, warnings, nil
+}
+
+// Metadata returns the first of MetadataEntries for each family.
+func (f *federation) Metadata(ctx context.Context, tenant quorate.TenantID, family string) (map[string]metadata.Metadata, annotations.Annotations, error) {
+	entries, warnings, err := f.MetadataEntries(ctx, tenant, family)
+	return newestOf(entries), warnings, err
 }
 
 // Stats refuses: the statistics are about one tenant.

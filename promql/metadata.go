@@ -60,10 +60,15 @@ func metadataOf(ctx context.Context, family string) (map[string][]metadata.Metad
 	if err != nil || !of.tenant.Found {
 		return nil, of.tenant.Warnings, err
 	}
-	if lister, ok := of.source.(MetadataLister); ok {
-		return lister.MetadataEntries(ctx, of.tenant.ID, family)
+	return metadataEntries(ctx, of.source, of.tenant.ID, family)
+}
+
+// metadataEntries is MetadataLister's method for any Queryable.
+func metadataEntries(ctx context.Context, source Queryable, tenant quorate.TenantID, family string) (map[string][]metadata.Metadata, annotations.Annotations, error) {
+	if lister, ok := source.(MetadataLister); ok {
+		return lister.MetadataEntries(ctx, tenant, family)
 	}
-	newest, warnings, err := of.source.Metadata(ctx, of.tenant.ID, family)
+	newest, warnings, err := source.Metadata(ctx, tenant, family)
 	all := make(map[string][]metadata.Metadata, len(newest))
 	for name, m := range newest {
 		all[name] = []metadata.Metadata{m}

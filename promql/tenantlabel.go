@@ -1,0 +1,94 @@
+package promql
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// TenantLabel is the label that tells whose series it is in a query over several tenants.
+// It is Mimir's.
+const TenantLabel = "__tenant_id__"
+
+// originalPrefix keeps a series' own label of that name, as in Mimir. An own label that has the
+// resulting name gets the prefix too, so that no two labels get the same name.
+const originalPrefix = "original_"
+
+// givesWay reports whether a stored label is shown with originalPrefix.
+func givesWay(name string) bool {
+	for strings.HasPrefix(name, originalPrefix) {
+		name = name[len(originalPrefix):]
+	}
+	return name == TenantLabel
+}
+
+// shownName returns the name of a stored label in a query over several tenants.
+func shownName(stored string) string {
+	if givesWay(stored) {
+		return originalPrefix + stored
+	}
+	return stored
+}
+
+// storedName is the inverse of shownName.
+func storedName(shown string) string {
+	if givesWay(shown) {
+		return strings.TrimPrefix(shown, originalPrefix)
+	}
+	return shown
+}
+
+// shownLabels returns the labels of a tenant's series in a query over several tenants.
+func shownLabels(stored labels.Labels, tenant string) labels.Labels {
+	b := labels.NewScratchBuilder(stored.Len() + 1)
+	stored.Range(func(l labels.Label) { b.Add(shownName(l.Name), l.Value) })
+	b.Add(TenantLabel, tenant)
+	b.Sort()
+	return b.Labels()
+}
+
+// changesOrder reports whether shownLabels may change the order of series if one has a label with
+// this name. That is so if the label is renamed, or can be the last one before TenantLabel:
+// m sorts before m{__scheme__="a"}, but after it when both have TenantLabel.
+func changesOrder(name string) bool {
+	return givesWay(name) || labels.MetricName < name && name < TenantLabel
+}
+
+// storedMatchers returns the matchers for a tenant's stored series that select what the given
+// ones select of its shown series. It reports false if they exclude the tenant.
+func storedMatchers(shown []*labels.Matcher, tenant string) (stored []*labels.Matcher, ok bool) {
+	for _, m := range shown {
+		switch {
+		case m.Name != TenantLabel:
+			renamed := *m
+			renamed.Name = storedName(m.Name)
+			stored = append(stored, &renamed)
+		case !m.Matches(tenant):
+			return nil, false
+		}
+	}
+	return stored, true
+}
+
+// storedSelector is storedMatchers for a selection of series. That needs a matcher: without any,
+// the storage selects nothing.
+func storedSelector(shown []*labels.Matcher, tenant string) (stored []*labels.Matcher, ok bool) {
+	if stored, ok = storedMatchers(shown, tenant); ok && len(stored) == 0 && len(shown) > 0 {
+		stored = append(stored, labels.MustNewMatcher(labels.MatchRegexp, labels.MetricName, ".*"))
+	}
+	return stored, ok
+}
+
+// shownNames returns the label names of a tenant's series in a query over several tenants, sorted.
+func shownNames(stored []string) []string {
+	if len(stored) == 0 {
+		return nil
+	}
+	shown := []string{TenantLabel}
+	for _, name := range stored {
+		shown = append(shown, shownName(name))
+	}
+	slices.Sort(shown)
+	return shown
+}
