@@ -104,8 +104,11 @@ func (a *API) build() {
 	a.source = &queryable{of: readOf}
 	registry := features.NewRegistry()
 	a.registerFeatures(registry)
-	a.parser = boundedParser{parser.NewParser(ParserOptions()), a.config.Limits}
-	a.engine = boundedEngine{newEngines(a.engineOptions(registry)), a.config.Limits, a.config.Engine, a.metrics, a.active, a.memory, a.config.Logger, a.config.Queried}
+	options := ParserOptions()
+	options.EnableExperimentalFunctions = true
+	a.parser = boundedParser{parser.NewParser(options), a.config.Limits}
+	allowed := newExperiments(a.parser, a.config.Engine.ExperimentalFunctions)
+	a.engine = boundedEngine{newEngines(a.engineOptions(registry)), allowed, a.config.Limits, a.config.Engine, a.metrics, a.active, a.memory, a.config.Logger, a.config.Queried}
 
 	known := map[string]bool{}
 	router := route.New().WithInstrumentation(func(pattern string, h http.HandlerFunc) http.HandlerFunc {
@@ -115,6 +118,10 @@ func (a *API) build() {
 			h = a.read(h)
 		case "/query":
 			h = a.withDefaultRollup(h)
+		case "/format_query", "/parse_query", "/query_exemplars":
+			h = a.withFunctionsChecked(h)
+		case "/features":
+			h = a.serveFeatures(registry)
 		case "/search/metric_names":
 			h = a.withLabelLists(a.described(h))
 		case "/labels", "/label/:name/values", "/search/label_names", "/search/label_values":

@@ -128,6 +128,9 @@ type EngineConfig struct {
 	SubqueryStep time.Duration
 	// LogSlowerThan is the duration from which queries are logged; zero logs none.
 	LogSlowerThan time.Duration
+	// ExperimentalFunctions enables PromQL's experimental functions for tenants whose limits
+	// do not decide it.
+	ExperimentalFunctions bool
 	// WithoutKernels evaluates all queries completely in Prometheus' engine, for
 	// comparison.
 	WithoutKernels bool

@@ -15,13 +15,14 @@ import (
 // that they support.
 type boundedEngine struct {
 	*engines
-	limits  Limits
-	config  EngineConfig
-	metrics *metrics
-	active  *activeQueries
-	memory  *memory
-	logger  *slog.Logger
-	queried costs
+	experiments experiments
+	limits      Limits
+	config      EngineConfig
+	metrics     *metrics
+	active      *activeQueries
+	memory      *memory
+	logger      *slog.Logger
+	queried     costs
 }
 
 var _ upstream.QueryEngine = boundedEngine{}
@@ -31,7 +32,7 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 	if err := checkText(ctx, expression); err != nil {
 		return nil, err
 	}
-	return e.prepare(ctx, q, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
+	return e.prepare(ctx, q, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewInstantQuery(ctx, q, opts, expression, at)
 	})
 }
@@ -41,13 +42,16 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 	if err := errors.Join(checkText(ctx, expression), checkRange(ctx, end.Sub(start))); err != nil {
 		return nil, err
 	}
-	return e.prepare(ctx, q, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
+	return e.prepare(ctx, q, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewRangeQuery(ctx, q, opts, expression, start, end, step)
 	})
 }
 
 // prepare prepares a query of Prometheus' engine. parse creates it for a data source.
-func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, parse func(context.Context, *upstream.Engine, storage.Queryable) (upstream.Query, error)) (upstream.Query, error) {
+func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expression string, parse func(context.Context, *upstream.Engine, storage.Queryable) (upstream.Query, error)) (upstream.Query, error) {
+	if err := e.experiments.check(ctx, expression); err != nil {
+		return nil, err
+	}
 	tenant, own := limitsOf(ctx)
 	samples := lower(e.config.MaxSamples, own.MaxQuerySamples)
 	q := &kernelQuery{share: &share{of: e.memory, tenant: tenant, limits: own}, timeout: lower(e.config.Timeout, time.Duration(own.MaxQueryTime))}

@@ -195,7 +195,7 @@ func needsSelector(function string, argument parser.Expr) bool {
 	switch function {
 	case "info":
 		return true
-	case "absent", "timestamp":
+	case "absent", "timestamp", "start_timestamp":
 		_, ok := withoutBrackets(argument).(*parser.VectorSelector)
 		return ok
 	}

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -31,6 +32,8 @@ type request struct {
 	name   string // the tenant's
 	tenant Tenant
 	limits *limits.Limits // the tenant's, or nil
+	// functions has what the limits of each tenant say about experimental functions.
+	functions []limits.Functions
 	// tenants are the numbers of all tenants that are read.
 	tenants []quorate.TenantID
 	// namesUnknown means that the request also names a tenant that does not exist.
@@ -203,6 +206,7 @@ func (a *API) find(ctx context.Context, req *request, names []string, consistenc
 				return err
 			}
 			req.limits = limits.ForQuery(req.limits, l)
+			req.functions = append(req.functions, cmp.Or(l, unlimited).Functions)
 		}
 		if slices.Contains(known, name) {
 			continue

@@ -88,8 +88,12 @@ func (a *API) rules(ctx context.Context) apiv1.RulesRetriever {
 
 // flags returns the command-line flags of a Prometheus with the same limits.
 func (a *API) flags() map[string]string {
+	enabled := "search-api"
+	if a.config.Engine.ExperimentalFunctions {
+		enabled += ",promql-experimental-functions"
+	}
 	return map[string]string{
-		"enable-feature":                         "search-api",
+		"enable-feature":                         enabled,
 		"query.lookback-delta":                   a.config.Engine.Lookback.String(),
 		"query.max-concurrency":                  strconv.Itoa(a.config.Engine.Concurrency),
 		"query.max-samples":                      strconv.Itoa(a.config.Engine.MaxSamples),

@@ -72,19 +72,19 @@ func (w *work) inside(s *parser.SubqueryExpr, at evaluation) evaluation {
 	return evaluation{span: at.span + millis(s.Range), step: max(millis(step), 1)}
 }
 
-// sortsWindows is the only function that takes much more time per sample than the
-// others: about 50 ns, compared to at most 12 (measured).
-const (
-	sortsWindows = "quantile_over_time"
-	sortsCount   = 5
-)
+// sortsCount is how many samples one counts for each time that a function sorts its window. That
+// takes about 50 ns per sample, and other functions take at most 12 (measured).
+const sortsCount = 5
 
 // call counts the samples that a function reads in all windows of a series.
 func (w *work) call(function string, s *parser.SubqueryExpr, at evaluation) {
 	window := evaluation{span: millis(s.Range), step: w.inside(s, at).step}
 	samples := at.steps() * window.steps()
-	if function == sortsWindows {
+	switch function {
+	case "quantile_over_time":
 		samples *= sortsCount
+	case "mad_over_time":
+		samples *= 2 * sortsCount
 	}
 	if w.err == nil && samples > float64(w.limits.MaxSubquerySamples) {
 		w.err = exceeded(fmt.Sprintf("%s() over a subquery reads too many samples in %.0f windows of %.0f", function, at.steps(), window.steps()),

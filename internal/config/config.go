@@ -153,6 +153,7 @@ type Query struct {
 	MaxRegexpBytes                       Bytes
 	MaxSubquerySteps, MaxSubquerySamples int
 	LogSlowerThan                        time.Duration
+	ExperimentalFunctions                bool
 }
 
 // Buckets is the policy that divides time into ReplicaSets.

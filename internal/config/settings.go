@@ -213,10 +213,12 @@ func querySettings(q *Query) []setting {
 			bytesValue{&q.MaxRegexpBytes, KiB, 64 * MiB}},
 		{"query.max_subquery_steps", "The maximum number of steps of all subqueries of a query together (400 above). `[1d:1m]` has 1440 steps; in a range query, the steps of the query's own range are added.",
 			countValue{&q.MaxSubquerySteps, 1000, 1_000_000_000}},
-		{"query.max_subquery_samples", "The maximum number of samples of one series that a function may process over a subquery (400 above): the samples of a window times the steps of the query. `quantile_over_time` counts them five times, because it sorts them. The limit also bounds how long such a function runs on after its query was cancelled: about a second with the default.",
+		{"query.max_subquery_samples", "The maximum number of samples of one series that a function may process over a subquery (400 above): the samples of a window times the steps of the query. `quantile_over_time` counts them five times and `mad_over_time` ten times, because they sort them. The limit also bounds how long such a function runs on after its query was cancelled: about a second with the default.",
 			countValue{&q.MaxSubquerySamples, 1000, 1_000_000_000_000}},
 		{"query.log_slower_than", "Queries that take at least this long are logged with their tenant and samples. `quorate ctl queries list` shows running queries.",
 			durationValue{&q.LogSlowerThan, time.Millisecond, hour}},
+		{"query.experimental_functions", "Enables [PromQL's experimental functions](queries.md#experimental-functions), such as `info` and `limitk`. A tenant's limit `enabled_promql_experimental_functions` replaces it.",
+			boolValue{&q.ExperimentalFunctions}},
 	}
 }
 

@@ -56,6 +56,8 @@ type Limits struct {
 	MaxQueryText    int
 	// MaxQueries is the maximum number of queries that run at the same time.
 	MaxQueries int
+	// Functions are the experimental functions that queries and rules may use.
+	Functions Functions
 }
 
 // Pairs says how Prometheus servers that scrape the same targets are recognized.
@@ -127,6 +129,7 @@ var all = []limit{
 	{"max_query_duration", "How long a query may run. At most `query.timeout`.", func(l *Limits) any { return &l.MaxQueryTime }, false, 0},
 	{"max_query_expression_size_bytes", "Bytes of a query's text (422 above).", func(l *Limits) any { return &l.MaxQueryText }, false, 0},
 	{"max_concurrent_queries", "Queries that run at the same time on one node. Others wait.", func(l *Limits) any { return &l.MaxQueries }, false, 0},
+	{FunctionsLimit, "The [experimental PromQL functions](queries.md#experimental-functions) that queries and rules may use: `all`, `none`, or names such as `info,limitk`. Replaces the setting `query.experimental_functions`.", func(l *Limits) any { return &l.Functions }, false, 0},
 }
 
 func find(name string) *limit {

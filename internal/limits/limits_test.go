@@ -37,6 +37,11 @@ func TestValuesAreCheckedByTheirLimit(t *testing.T) {
 		{"ha_tracker_failover_timeout", "10s", `"10s"`, ""},
 		{"metric_relabel_configs", "[{action: hashmod, target_label: a}]", "", "rule 1: relabel configuration for hashmod requires non-zero modulus"},
 		{"metric_relabel_configs", "[null]", "", "rule 1 is empty"},
+		{FunctionsLimit, "info, limitk", `"info, limitk"`, ""},
+		{FunctionsLimit, "[info, limitk]", `["info","limitk"]`, ""},
+		{FunctionsLimit, `""`, `""`, ""},
+		{FunctionsLimit, "true", "", "true is not all, none, or names of functions"},
+		{FunctionsLimit, "info()", "", "is not all, none, or names of functions"},
 		{"ingestion_rat", "1", "", `"ingestion_rat" is not a limit; known are accept_ha_samples`},
 		{"ingestion_rate", "{", "", "is not valid YAML"},
 	} {

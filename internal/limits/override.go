@@ -77,6 +77,11 @@ func HasNoEffect(name string) bool {
 	return find(name) == nil && name != Retention && slices.ContainsFunc(ignored, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
+// isSnakeCase reports whether a name has the form of those of limits and functions.
+func isSnakeCase(name string) bool {
+	return name != "" && 'a' <= name[0] && name[0] <= 'z' && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_") == ""
+}
+
 // set parses and checks a JSON value.
 func (l *limit) set(to *Limits, value string) error {
 	field := reflect.ValueOf(l.field(to)).Elem()
@@ -114,6 +119,8 @@ func kindOf(field any) string {
 		return "a text"
 	case *[]string:
 		return "a list of texts"
+	case *Functions:
+		return "all, none, or names of functions"
 	case *model.Duration:
 		return "a duration such as 30s, 5m or 1d"
 	}

@@ -182,7 +182,8 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 			Concurrency:        s.Query.Concurrency,
 			Processors:         n.options.Processors,
 
-			LogSlowerThan: s.Query.LogSlowerThan,
+			LogSlowerThan:         s.Query.LogSlowerThan,
+			ExperimentalFunctions: s.Query.ExperimentalFunctions,
 		},
 		Limits: promql.Limits{
 			MaxParts:           s.Query.MaxParts,

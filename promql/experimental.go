@@ -1,0 +1,120 @@
+package promql
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/util/features"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/limits"
+)
+
+// experiments decides which experimental functions and aggregations a request may use. The parser
+// knows all of them, because one engine serves all tenants.
+type experiments struct {
+	parser parser.Parser
+	// usual applies to tenants whose limits do not decide.
+	usual bool
+	names []string
+}
+
+func newExperiments(p parser.Parser, usual bool) experiments {
+	e := experiments{parser: p, usual: usual}
+	for name, f := range parser.Functions {
+		if f.Experimental {
+			e.names = append(e.names, name)
+		}
+	}
+	for item, name := range parser.ItemTypeStr {
+		if item.IsExperimentalAggregator() {
+			e.names = append(e.names, name)
+		}
+	}
+	return e
+}
+
+// allow reports whether all tenants of the context's request may use a function.
+func (e experiments) allow(ctx context.Context, name string) bool {
+	r, ok := requestOf(ctx)
+	if !ok || len(r.functions) == 0 {
+		return e.usual
+	}
+	return !slices.ContainsFunc(r.functions, func(f limits.Functions) bool { return !f.Allow(name, e.usual) })
+}
+
+// check returns a parse error if an expression has a function that the context's request may not
+// use. It cannot inspect the engine's statement, in which calls such as step() have become numbers.
+// So it parses the expression itself, but only if that has the name of such a function.
+func (e experiments) check(ctx context.Context, expression string) error {
+	lower := strings.ToLower(expression) // aggregations may have any case
+	if !slices.ContainsFunc(e.names, func(name string) bool { return strings.Contains(lower, name) && !e.allow(ctx, name) }) {
+		return nil
+	}
+	expr, err := e.parser.ParseExpr(expression)
+	if err != nil {
+		return nil //nolint:nilerr // whoever parses the expression next reports this
+	}
+	var refused parser.ParseErrors
+	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+		name := ""
+		switch n := node.(type) {
+		case *parser.Call:
+			name = n.Func.Name
+		case *parser.AggregateExpr:
+			name = n.Op.String()
+		}
+		if slices.Contains(e.names, name) && !e.allow(ctx, name) {
+			refused = append(refused, parser.ParseErr{PositionRange: node.PositionRange(), Query: expression, Err: fmt.Errorf(
+				"function %q is not enabled: it is experimental; see the setting query.experimental_functions and the tenant's limit %s", name, limits.FunctionsLimit)})
+		}
+		return nil
+	})
+	if len(refused) > 0 {
+		return refused
+	}
+	return nil
+}
+
+// withFunctionsChecked is for upstream's handlers that parse an expression without the engine.
+func (a *API) withFunctionsChecked(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := a.engine.experiments.check(r.Context(), r.FormValue("query")); err != nil {
+			a.refuse(w, quorate.Errorf(quorate.Invalid, "%w", err))
+			return
+		}
+		next(w, r)
+	}
+}
+
+// serveFeatures lists the features, with the functions that the request may use.
+func (a *API) serveFeatures(registry features.Collector) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		all := registry.Get() // a copy
+		for _, name := range a.engine.experiments.names {
+			category := features.PromQLOperators
+			if parser.Functions[name] != nil {
+				category = features.PromQLFunctions
+			}
+			all[category][name] = a.engine.experiments.allow(r.Context(), name)
+		}
+		a.respond(w, all, nil)
+	}
+}
+
+// CheckFunctions returns an error of kind Invalid if an expression has an experimental function
+// that a tenant may not use.
+func (a *API) CheckFunctions(ctx context.Context, tenant, expression string) error {
+	r := new(request)
+	if err := a.find(ctx, r, []string{tenant}, quorate.ConsistencyDefault); err != nil {
+		return err
+	}
+	if err := a.engine.experiments.check(withRequest(ctx, r), expression); err != nil {
+		return quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	return nil
+}
