@@ -51,7 +51,7 @@ func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
 	}
 	if q.options != nil && q.options.LabelRules != 0 {
 		var keep bool
-		if pairs, keep = changeLabels(pairs, q.options); !keep {
+		if pairs, keep = q.changeLabels(pairs); !keep {
 			return dst, errRelabelled
 		}
 	}

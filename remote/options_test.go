@@ -57,6 +57,10 @@ func TestOptionsOfATenantChangeItsSeries(t *testing.T) {
 			[]string{"metric_relabel_configs", "[{target_label: dc, replacement: west}, {regex: env, action: labeldrop}]"},
 			[]string{canonical("__name__", "a", "dc", "west", "job", "x"), canonical("__name__", "b", "dc", "west", "job", "y")}, 204, "",
 		},
+		"relabelling reads a label that is dropped": {
+			[]string{"drop_labels", "[env, dc]", "metric_relabel_configs", "[{source_labels: [env], regex: dev, action: keep}, {target_label: dc, replacement: west}]"},
+			[]string{canonical("__name__", "b", "job", "y")}, 204, "",
+		},
 		"the name is lost": {
 			[]string{"drop_labels", "[__name__]"}, nil, 400, "__name__ is missing",
 		},
@@ -86,6 +90,19 @@ func TestOptionsOfATenantChangeItsSeries(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRelabellingKnowsTheTenant(t *testing.T) {
+	config := withOptions(t, "metric_relabel_configs", "[{source_labels: [__meta_tenant_id], regex: test, action: drop}, {source_labels: [__meta_tenant_id], target_label: team}]")
+	config.Tenancy.Enabled = true
+	a := &recorder{}
+	h := newTestHandler(t, config, a)
+	for _, tenant := range []string{"test", "shop", "test"} { // with the same rules and series
+		w := post(h, typeV1, pack(t, v1Request(v1Series(sampleAt(1_000_000), "__name__", "a"))), "X-Scope-OrgID", tenant)
+		require.Equal(t, http.StatusNoContent, w.Code, w.Body)
+	}
+	require.Len(t, a.rows, 1)
+	require.Equal(t, []string{canonical("__name__", "a", "team", "shop")}, a.storedSeries())
 }
 
 func TestSamplesOutsideOfATenantsBoundsAreRefusedAlone(t *testing.T) {

@@ -55,7 +55,7 @@ type request struct {
 	limits  LabelLimits
 	// options are the tenant's; see adopt.
 	options *limits.Limits
-	// tenantName is for errors. It is empty until the request is stored.
+	// tenantName is for errors and relabelling. It is empty until the request is stored.
 	tenantName string
 	// samples is the number of samples in the whole body. charged reports that they were
 	// taken from the tenant's rates.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/relabel"
 
@@ -40,10 +41,10 @@ type factTable struct {
 // factsPerTable is for two million series in all, whose facts take about 100 MB.
 const factsPerTable = 16 << 10
 
-// of returns the fact of series i of a request.
-func (f *seriesFacts) of(q *request, i int) fact {
+// of returns the fact of series i of a request. rules are the request's labelRules.
+func (f *seriesFacts) of(q *request, i int, rules uint64) fact {
 	key := q.Series[i].Key
-	key.Lo ^= q.options.LabelRules
+	key.Lo ^= rules
 	t := &f.tables[key.Hi%uint64(len(f.tables))]
 	if known, ok := t.get(key); ok {
 		return known
@@ -64,7 +65,7 @@ func (f *seriesFacts) of(q *request, i int) fact {
 		}
 		found.server = known
 	}
-	_, keep := changeLabels(pairs, q.options)
+	_, keep := q.changeLabels(pairs)
 	found.dropped = !keep
 	t.put(key, found)
 	return found
@@ -141,32 +142,41 @@ func serverOf(pairs []labelPair, options *limits.Pairs) (s server, ok bool) {
 	return s, s.pair != "" && s.replica != ""
 }
 
-// changeLabels applies the tenant's rules to the labels of a series. It reports false if
-// relabelling drops the series.
-func changeLabels(pairs []labelPair, options *limits.Limits) ([]labelPair, bool) {
+// tenantLabel has the tenant's name during relabelling, as in Mimir.
+const tenantLabel = "__meta_tenant_id"
+
+// labelRules identifies all that changeLabels depends on, beside the labels.
+func (q *request) labelRules() uint64 {
+	if len(q.options.Relabel) == 0 {
+		return q.options.LabelRules
+	}
+	return q.options.LabelRules ^ xxhash.Sum64String(q.tenantName)
+}
+
+// changeLabels applies the tenant's rules to the labels of a series, in Mimir's order: the label
+// of a pair's server is removed, then the series is relabelled, then labels are dropped. It
+// reports false if relabelling drops the series.
+func (q *request) changeLabels(pairs []labelPair) ([]labelPair, bool) {
+	options := q.options
 	if _, isPair := serverOf(pairs, &options.Pairs); isPair {
 		pairs = slices.DeleteFunc(pairs, func(p labelPair) bool { return string(p.name) == options.Pairs.ReplicaLabel })
 	}
-	if len(options.DropLabels) > 0 {
-		pairs = slices.DeleteFunc(pairs, func(p labelPair) bool { return slices.Contains(options.DropLabels, string(p.name)) })
+	if len(options.Relabel) > 0 {
+		if _, duplicate := findDuplicate(pairs); duplicate {
+			return pairs, true // the series is refused for it
+		}
+		list := make([]labels.Label, len(pairs))
+		for i, p := range pairs {
+			list[i] = labels.Label{Name: string(p.name), Value: string(p.value)}
+		}
+		builder := labels.NewBuilder(labels.New(list...)).Set(tenantLabel, q.tenantName)
+		if !relabel.ProcessBuilder(builder, options.Relabel...) {
+			return nil, false
+		}
+		pairs = pairs[:0]
+		builder.Del(tenantLabel).Labels().Range(func(l labels.Label) {
+			pairs = append(pairs, labelPair{[]byte(l.Name), []byte(l.Value)})
+		})
 	}
-	if len(options.Relabel) == 0 {
-		return pairs, true
-	}
-	if _, duplicate := findDuplicate(pairs); duplicate {
-		return pairs, true // the series is refused for it
-	}
-	list := make([]labels.Label, len(pairs))
-	for i, p := range pairs {
-		list[i] = labels.Label{Name: string(p.name), Value: string(p.value)}
-	}
-	builder := labels.NewBuilder(labels.New(list...))
-	if !relabel.ProcessBuilder(builder, options.Relabel...) {
-		return nil, false
-	}
-	pairs = pairs[:0]
-	builder.Labels().Range(func(l labels.Label) {
-		pairs = append(pairs, labelPair{[]byte(l.Name), []byte(l.Value)})
-	})
-	return pairs, true
+	return slices.DeleteFunc(pairs, func(p labelPair) bool { return slices.Contains(options.DropLabels, string(p.name)) }), true
 }

@@ -31,7 +31,7 @@ func (h *Handler) screen(ctx context.Context, tenant quorate.TenantID, q *reques
 	if q.options == nil || !q.options.ConcernSamples() {
 		return wire.WriteResult{}, nil
 	}
-	s := screen{handler: h, ctx: ctx, tenant: tenant, request: q}
+	s := screen{handler: h, ctx: ctx, tenant: tenant, request: q, rules: q.labelRules()}
 	if q.options.Pairs.Enabled {
 		s.sent = q.newest()
 	}
@@ -55,6 +55,7 @@ type screen struct {
 	handler *Handler
 	ctx     context.Context //nolint:containedctx // it lives for one call
 	tenant  quorate.TenantID
+	rules   uint64 // the request's labelRules
 	// oldest and newest bound the times of samples (ms); 0 means no bound.
 	oldest, newest int64
 	// sent is the time of the newest sample.
@@ -122,7 +123,7 @@ func (s *screen) run() {
 		}
 		// Other rules give a series another key, so that they apply to known series, too.
 		key := whole.Key
-		key.Hi ^= s.options.LabelRules
+		key.Hi ^= s.rules
 		s.Series[series] = wire.RequestSeries{Key: key, FloatEnd: uint32(kept.floats), HistogramEnd: uint32(kept.histograms), ExemplarEnd: uint32(kept.exemplars)}
 		s.messages[series] = s.messages[i]
 		series++
@@ -135,7 +136,7 @@ func (s *screen) run() {
 func (s *screen) begin(i int) {
 	s.at, s.series = i, fact{}
 	if s.options.Pairs.Enabled || len(s.options.Relabel) > 0 {
-		s.series = s.handler.facts.of(s.request, i)
+		s.series = s.handler.facts.of(s.request, i, s.rules)
 	}
 }
 

@@ -40,9 +40,9 @@ type Limits struct {
 
 	// Pairs stores only one of several Prometheus servers with the same series.
 	Pairs Pairs
-	// DropLabels are removed from every series. Relabel is applied after that.
-	DropLabels []string
+	// Relabel is applied to every series. DropLabels are removed after that.
 	Relabel    []*relabel.Config
+	DropLabels []string
 	// LabelRules identifies the values of all options that change a series' labels or
 	// decide about them. It is 0 if the tenant has none.
 	LabelRules uint64
@@ -120,8 +120,8 @@ var all = []limit{
 	{"ha_replica_label", "The label that tells the servers of a pair apart. It is removed.", func(l *Limits) any { return &l.Pairs.ReplicaLabel }, true, 0},
 	{"ha_max_clusters", "Pairs (400 for the samples of further ones).", func(l *Limits) any { return &l.Pairs.Max }, false, 0},
 	{"ha_tracker_failover_timeout", "How long the stored server of a pair must be silent before another replaces it. At least 10 s.", func(l *Limits) any { return &l.Pairs.Failover }, false, MinFailover},
-	{"drop_labels", "Labels that are removed from every series.", func(l *Limits) any { return &l.DropLabels }, true, 0},
-	{"metric_relabel_configs", "Prometheus relabelling of every series. Dropped series are no error.", func(l *Limits) any { return &l.Relabel }, true, 0},
+	{"drop_labels", "Labels that are removed from every series, after `metric_relabel_configs`.", func(l *Limits) any { return &l.DropLabels }, true, 0},
+	{"metric_relabel_configs", "Prometheus relabelling of every series. Rules can read the tenant's name in `__meta_tenant_id`. Dropped series are no error.", func(l *Limits) any { return &l.Relabel }, true, 0},
 	{"max_fetched_series_per_query", "Series that a query returns, or that Prometheus' engine reads for it (422 above). Series that are aggregated where they are stored do not count, nor do those of `/series`, of labels, of remote read and of exports.", func(l *Limits) any { return &l.MaxQuerySeries }, false, 0},
 	{"max_estimated_memory_consumption_per_query", "Bytes of memory for a query, estimated as for `query.max_memory_bytes` (422 above).", func(l *Limits) any { return &l.MaxQueryMemory }, false, 0},
 	{"max_samples_per_query", "Samples that a query holds in memory at once (422 above). At most `query.max_samples`.", func(l *Limits) any { return &l.MaxQuerySamples }, false, 0},
