@@ -42,7 +42,17 @@ func TestValuesAreCheckedByTheirLimit(t *testing.T) {
 		{FunctionsLimit, `""`, `""`, ""},
 		{FunctionsLimit, "true", "", "true is not all, none, or names of functions"},
 		{FunctionsLimit, "info()", "", "is not all, none, or names of functions"},
-		{"ingestion_rat", "1", "", `"ingestion_rat" is not a limit; known are accept_ha_samples`},
+		{"metric_relabel_configs", "[{target_label: v, regex: 007, replacement: 1.10}]", `[{"regex":"007","replacement":"1.10","target_label":"v"}]`, ""},
+		{"metric_relabel_configs", "[&a {target_label: v, replacement: 2026-01-02}, {<<: *a, regex: True}]",
+			`[{"replacement":"2026-01-02","target_label":"v"},{"regex":"True","replacement":"2026-01-02","target_label":"v"}]`, ""},
+		{"metric_relabel_configs", "[{action: hashmod, target_label: a, modulus: 4}]", `[{"action":"hashmod","modulus":4,"target_label":"a"}]`, ""},
+		{"metric_relabel_configs", "[{sourceLabels: [a], action: keep}]", "", `rule 1: "sourceLabels" is not a key of a rule; known are source_labels,`},
+		{"metric_relabel_configs", "&a [*a]", "", "is not valid YAML"},
+		{"max_global_series_per_user", "1.5e+06", "1500000", ""}, // as Helm writes it
+		{"max_global_series_per_user", "150.000", "", "150.000 would be read as 150:"},
+		{"max_global_series_per_user", "0100", "", "0100 would be read as 64:"},
+		{"ingestion_rat", "1", "", `"ingestion_rat" is not a limit; did you mean ingestion_rate?`},
+		{"speed", "1", "", `"speed" is not a limit; known are accept_ha_samples`},
 		{"ingestion_rate", "{", "", "is not valid YAML"},
 	} {
 		o, err := Parse(tc.name, tc.value)

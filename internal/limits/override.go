@@ -2,7 +2,6 @@ package limits
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -24,33 +23,34 @@ type Override struct{ Name, Value string }
 // Parse returns the override for a limit with a value in YAML, as a user writes it. The
 // error is of kind Invalid and names the limit and its rule.
 func Parse(name, value string) (Override, error) {
-	var node any
-	if err := yaml.Unmarshal([]byte(value), &node); err != nil {
+	document := yaml.Node{Content: []*yaml.Node{{Kind: yaml.ScalarNode, Tag: "!!null"}}} // stays for an empty value
+	if err := yaml.Unmarshal([]byte(value), &document); err != nil {
 		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %q is not valid YAML: %w", name, value, err)
 	}
-	return Encode(name, node)
+	return Encode(name, document.Content[0])
 }
 
-// Encode returns the override for a limit with a decoded value. Nil removes the override.
-// The error is of kind Invalid and names the limit and its rule.
-func Encode(name string, value any) (Override, error) {
+// Encode is Parse for a value in a document. Null removes the override.
+func Encode(name string, value *yaml.Node) (Override, error) {
 	known := find(name)
 	if known == nil {
-		return Override{}, quorate.Errorf(quorate.Invalid, "%q is not a limit; known are %s", name, strings.Join(Names(), ", "))
+		return Override{}, errUnknown(name)
 	}
-	if value == nil {
-		return Override{Name: name}, nil
-	}
-	encoded, err := json.Marshal(value)
-	if err != nil { // such as .nan, or a section with a key that is no text
-		err = fmt.Errorf("the value is not %s", kindOf(known.field(new(Limits))))
-	} else {
-		err = known.set(new(Limits), string(encoded))
+	encoded, err := jsonOf(known.field(new(Limits)), value)
+	if err == nil && encoded != "" {
+		err = known.set(new(Limits), encoded)
 	}
 	if err != nil {
 		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %w", name, err)
 	}
-	return Override{Name: name, Value: string(encoded)}, nil
+	return Override{Name: name, Value: encoded}, nil
+}
+
+func errUnknown(name string) error {
+	if meant := resembled(name); meant != "" && meant != name {
+		return quorate.Errorf(quorate.Invalid, "%q is not a limit; did you mean %s?", name, meant)
+	}
+	return quorate.Errorf(quorate.Invalid, "%q is not a limit; known are %s", name, strings.Join(Names(), ", "))
 }
 
 // Names returns the names of all limits, sorted.
@@ -61,20 +61,6 @@ func Names() []string {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// ignored are prefixes and names of Mimir's overrides for parts that Quorate does not have,
-// such as an object store.
-var ignored = []string{
-	"active_series_", "alertmanager_", "align_queries_with_step", "cache_", "cardinality_", "compactor_", "cost_attribution_", "enforce_metadata_metric_name",
-	"ingest_storage_", "ingestion_burst_factor", "ingestion_partitions_tenant_shard_size", "ingestion_tenant_shard_size", "label_names_and_values_", "label_values_max_cardinality_",
-	"max_cache_freshness", "max_fetched_chunk", "max_global_exemplars_per_user", "max_global_metadata_per_", "max_metadata_length", "max_query_lookback", "max_partial_query_length", "max_queriers_per_tenant", "max_query_parallelism", "out_of_order_",
-	"query_ingesters_within", "query_sharding_", "results_cache_", "ruler_", "s3_sse_", "separate_metrics_group_label", "split_instant_queries_by_interval", "store_gateway_",
-}
-
-// HasNoEffect reports whether a name is an override of Mimir that means nothing here.
-func HasNoEffect(name string) bool {
-	return find(name) == nil && name != Retention && slices.ContainsFunc(ignored, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // isSnakeCase reports whether a name has the form of those of limits and functions.

@@ -75,7 +75,7 @@ func ParseFile(name string, content []byte) (File, error) {
 	for key, node := range sorted(sections) {
 		switch {
 		case key == "limits":
-			f.Limits = p.limits(key, p.section(key, node))
+			f.Limits = p.limits(key, p.section(key, node), limits.HasNoEffect)
 		case key == "policies":
 			for policy, values := range sorted(p.section(key, node)) {
 				f.Policies[policy] = p.policy(key+"."+policy, values)
@@ -129,7 +129,7 @@ func (p *parser) ofTenants(at string, node *yaml.Node, name string) (t Tenant) {
 		case "retention":
 			t.Retention = p.retention(under, value)
 		case "limits":
-			t.Limits = p.limits(under, p.section(under, value))
+			t.Limits = p.limits(under, p.section(under, value), limits.HasNoEffect)
 		default:
 			p.unknown(value, under, "policy", "retention", "limits")
 		}
@@ -145,7 +145,12 @@ func (p *parser) ofOverrides(at string, node *yaml.Node, name string) (t Tenant)
 		t.Retention = p.retention(at+"."+limits.Retention, &retention)
 		delete(values, limits.Retention)
 	}
-	t.Limits = p.limits(at, values)
+	for _, key := range []string{"policy", "retention"} {
+		if value, set := values[key]; set {
+			p.fail(&value, at+"."+key, errors.New("is a key of the section tenants, not of overrides"))
+		}
+	}
+	t.Limits = p.limits(at, values, limits.MayBeOfMimir)
 	return t
 }
 

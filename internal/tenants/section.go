@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -109,23 +110,19 @@ func (p *parser) retention(at string, node *yaml.Node) string {
 	return text
 }
 
-// limits reads a section of limits. An empty list is not nil, because it removes all.
-func (p *parser) limits(at string, values map[string]yaml.Node) []limits.Override {
+// limits reads a section of limits, except those that are foreign. An empty list is not nil,
+// because it removes all.
+func (p *parser) limits(at string, values map[string]yaml.Node, foreign func(name string) bool) []limits.Override {
 	if values == nil {
 		return nil
 	}
 	list := []limits.Override{}
 	for name, node := range sorted(values) {
-		if limits.HasNoEffect(name) {
-			p.ignored = append(p.ignored, name)
+		if foreign(name) {
+			p.ignore(at, node, name)
 			continue
 		}
-		var value any
-		if err := node.Decode(&value); err != nil {
-			p.fail(node, at, fmt.Errorf("%s: is not valid YAML: %w", name, err))
-			continue
-		}
-		o, err := limits.Encode(name, value)
+		o, err := limits.Encode(name, node)
 		switch {
 		case err != nil:
 			p.fail(node, at, err)
@@ -134,4 +131,18 @@ func (p *parser) limits(at string, values map[string]yaml.Node) []limits.Overrid
 		}
 	}
 	return list
+}
+
+// ignore notes a limit without effect. It refuses a section with limits, which is rather a tenant
+// that is indented too far.
+func (p *parser) ignore(at string, node *yaml.Node, name string) {
+	var below map[string]yaml.Node
+	_ = node.Decode(&below) // stays empty for other values
+	for inner := range sorted(below) {
+		if inner == limits.Retention || slices.Contains(limits.Names(), inner) {
+			p.fail(node, at+"."+name, fmt.Errorf("is not a limit, but has the limit %s; check the indentation", inner))
+			return
+		}
+	}
+	p.ignored = append(p.ignored, name)
 }

@@ -1,0 +1,100 @@
+package limits
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/relabel"
+	"go.yaml.in/yaml/v3"
+)
+
+// ambiguousNumber matches numbers that YAML reads in another way than people may mean them: 0100
+// is octal, and 100.000 is a hundred.
+var ambiguousNumber = regexp.MustCompile(`^(0[0-9]+|[1-9][0-9]{0,2}\.[0-9]{2}0)$`)
+
+// jsonOf converts the value of a field as a user has written it. It returns "" for no value.
+func jsonOf(field any, node *yaml.Node) (string, error) {
+	if node.Kind == yaml.AliasNode {
+		node = node.Alias
+	}
+	var value any
+	if err := node.Decode(&value); err != nil { // which also finds an anchor that contains itself
+		return "", fmt.Errorf("is not valid YAML: %w", err)
+	}
+	if value == nil {
+		return "", nil
+	}
+	switch field.(type) {
+	case *int, *float64:
+		if ambiguousNumber.MatchString(node.Value) {
+			return "", fmt.Errorf("%s would be read as %v: write it without leading zeros, separators of thousands and zeros after the point", node.Value, value)
+		}
+	case *[]*relabel.Config:
+		if err := checkRuleKeys(value); err != nil {
+			return "", err
+		}
+		value = verbatim{node}
+	case *string, *[]string:
+		value = verbatim{node}
+	}
+	encoded, err := json.Marshal(value)
+	if err != nil { // such as .nan, or a section with a key that is no text
+		return "", fmt.Errorf("the value is not %s", kindOf(field))
+	}
+	return string(encoded), nil
+}
+
+// verbatim is a value whose texts keep their spelling. Without a type to decode into, YAML would
+// turn the replacement 1.10 into 1.1, and the regex 007 into 7.
+type verbatim struct{ node *yaml.Node }
+
+// UnmarshalYAML keeps the node.
+func (v *verbatim) UnmarshalYAML(node *yaml.Node) error {
+	v.node = node
+	return nil
+}
+
+// MarshalJSON encodes a scalar as a text, except for whole numbers and booleans in JSON's spelling.
+func (v verbatim) MarshalJSON() ([]byte, error) {
+	var value any
+	switch {
+	case v.node.Kind == yaml.MappingNode:
+		value = new(map[string]*verbatim)
+	case v.node.Kind == yaml.SequenceNode:
+		value = new([]*verbatim)
+	case (v.node.ShortTag() == "!!int" || v.node.ShortTag() == "!!bool") && json.Valid([]byte(v.node.Value)):
+		return []byte(v.node.Value), nil
+	default:
+		return json.Marshal(v.node.Value)
+	}
+	if err := v.node.Decode(value); err != nil {
+		return nil, err
+	}
+	return json.Marshal(value)
+}
+
+// checkRuleKeys refuses keys that relabelling would ignore. A rule with sourceLabels for
+// source_labels may drop every series.
+func checkRuleKeys(rules any) error {
+	var known []string
+	for field := range reflect.TypeFor[relabel.Config]().Fields() {
+		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); key != "-" {
+			known = append(known, key)
+		}
+	}
+	list, _ := rules.([]any) // set refuses other shapes
+	for i, rule := range list {
+		values, _ := rule.(map[string]any)
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			if !slices.Contains(known, key) {
+				return fmt.Errorf("rule %d: %q is not a key of a rule; known are %s", i+1, key, strings.Join(known, ", "))
+			}
+		}
+	}
+	return nil
+}
