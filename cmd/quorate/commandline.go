@@ -94,6 +94,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, exit func
 	if !ok {
 		return fmt.Errorf("command %q cannot be run", chosen.Selected().Name)
 	}
+	if below, ok := c.(inheritor); ok {
+		below.inherit(line.Ctl.ctlFlags)
+	}
 	return c.run(ctx, process{stdout: stdout, stderr: stderr, answers: personAt(os.Stdin, stderr), exit: exit})
 }
 

@@ -19,6 +19,8 @@ const ctlTimeout = 10 * time.Minute
 
 // ctlCommand has the commands for a running cluster.
 type ctlCommand struct {
+	ctlFlags
+
 	Status      ctlStatus      `cmd:"" help:"Say what is wrong in the cluster, and what to do about it."`
 	Ready       ctlReady       `cmd:"" help:"Check whether a node accepts writes and queries."`
 	Recover     ctlRecover     `cmd:"" help:"Go on after the loss of nodes, or with a damaged set."`
@@ -38,13 +40,23 @@ type ctlCommand struct {
 	Controllers ctlControllers `cmd:"" help:"Control loops of the cluster: list, pause, resume, plan."`
 }
 
-// adminFlags select the node to ask and the output format.
-type adminFlags struct {
+// ctlFlags select the node to ask and the output format. They may stand before or after the command.
+type ctlFlags struct {
 	URL    baseURL `name:"url" default:"http://127.0.0.1:9242" placeholder:"URL" help:"The admin listener of any node (default ${default})."`
 	Output string  `name:"output" short:"o" enum:"table,json" default:"table" placeholder:"FORM" help:"Output format: table or json (default ${default})."`
+}
+
+// adminFlags gives a command the flags of ctl, and sends its requests.
+type adminFlags struct {
+	ctlFlags `kong:"-"`
 
 	body []byte // of the request, if it has one
 }
+
+// inheritor is a command that needs the flags of ctl.
+type inheritor interface{ inherit(ctlFlags) }
+
+func (f *adminFlags) inherit(from ctlFlags) { f.ctlFlags = from }
 
 // get requests data.
 func (f *adminFlags) get(ctx context.Context, p process, path string, parameters url.Values) (json.RawMessage, error) {

@@ -64,6 +64,25 @@ func TestCtlAsksAndPrints(t *testing.T) {
 	}
 }
 
+func TestCtlTakesItsFlagsAnywhere(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"status":"success","data":[{"name":"a"}]}`))
+	}))
+	defer server.Close()
+	for line, want := range map[string]string{
+		"ctl --url URL -o json nodes list":          `"name": "a"`,
+		"ctl --output=json nodes --url=URL list":    `"name": "a"`,
+		"ctl --url=URL tenants describe a -o json":  `"name": "a"`,
+		"ctl --url=URL -o json nodes list -o table": "NODE",
+		"ctl --url=URL ready":                       "success",
+	} {
+		var out bytes.Buffer
+		if err := run(t.Context(), strings.Fields(strings.Replace(line, "URL", server.URL, 1)), &out, &out, exitInTest); err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: printed %q, %v", line, &out, err)
+		}
+	}
+}
+
 func TestCtlMetaNeedsToBeSure(t *testing.T) {
 	dir, id := t.TempDir(), strings.Repeat("ab", 16)
 	for command, want := range map[string]string{

@@ -137,12 +137,12 @@ func (c *ctlMetaDump) encoded(ctx context.Context, p process) ([]byte, error) {
 }
 
 type ctlMetaRestore struct {
+	adminFlags
 	File    string `arg:"" optional:"" placeholder:"FILE" help:"The dump to restore (default: the newest metadata in the data directory)."`
 	Dir     string `name:"data.dir" required:"" placeholder:"DIR" help:"The data directory of the node that will have the metadata. No server may be using it; it may be empty."`
 	Cluster string `name:"cluster" required:"" placeholder:"ID" help:"The ID of the cluster, as shown by ctl meta show and in the logs."`
 	Name    string `name:"node.name" placeholder:"NAME" help:"The node's name, if the directory is empty."`
 	Yes     bool   `name:"yes" help:"Confirm that the majority of the metadata replicas is lost and that none of them will run again."`
-	Output  string `name:"output" short:"o" enum:"table,json" default:"table" placeholder:"FORM" help:"Output format: table or json (default ${default})."`
 }
 
 func (c *ctlMetaRestore) run(ctx context.Context, p process) error {
@@ -163,5 +163,5 @@ func (c *ctlMetaRestore) run(ctx context.Context, p process) error {
 	if err != nil {
 		return err
 	}
-	return (&adminFlags{Output: c.Output}).printOne(p, done)
+	return c.printOne(p, done)
 }

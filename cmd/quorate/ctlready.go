@@ -17,9 +17,7 @@ const readyTimeout = 10 * time.Second
 
 // ctlReady asks a node's own admin listener. That is on loopback and without TLS, so a
 // probe inside a container needs neither a password nor a certificate.
-type ctlReady struct {
-	URL baseURL `name:"url" default:"http://127.0.0.1:9242" placeholder:"URL" help:"The admin listener of the node (default ${default})."`
-}
+type ctlReady struct{ adminFlags }
 
 // Help returns the detailed help.
 func (*ctlReady) Help() string {
