@@ -51,6 +51,9 @@ func listBucket(p *metasvc.Policy, b *metasvc.Bucket, open map[quorate.ReplicaSe
 			count(overlay)
 		}
 	}
+	if b.State == metasvc.BucketOpen && l.Sealed == l.Sets {
+		l.State = "sealed" // its record stays open, because overlays take late samples
+	}
 	if known {
 		l.Samples = &samples
 	}

@@ -75,7 +75,15 @@ func TestABucketsLifeByAdminRequests(t *testing.T) {
 		t.Errorf("the open sets are %+v", sets)
 	}
 
+	state := func() string {
+		list := get[[]admin.Bucket](t, n, "buckets")
+		return list[slices.IndexFunc(list, func(b admin.Bucket) bool { return b.Start == quorate.FormatTime(start.UnixMilli()) })].State
+	}
+	stateBefore := state()
 	first := sealAt(t, n, start)
+	if got := state(); stateBefore != "open" || got != "sealed" {
+		t.Errorf("the bucket was %s, and is %s after the seal", stateBefore, got)
+	}
 	if len(first.Sets) != s.Buckets.Shards {
 		t.Fatalf("sealed %+v, want %d sets", first, s.Buckets.Shards)
 	}
