@@ -72,13 +72,15 @@ func (w *world) TenantMap(context.Context, quorate.TenantID) (metasvc.Tenant, *m
 func (w *world) ReadLog(_ context.Context, _ quorate.TenantID, _ quorate.ReplicaSetID, after uint64) (*router.LogPart, error) {
 	pass(2 * time.Second)
 	p := w.log(after)
-	p.Stored = tsdbshard.NoTime()
+	if p.Stored == (tsdbshard.TimeSpan{}) {
+		p.Stored = tsdbshard.NoTime()
+	}
 	return p, nil
 }
 
-func (w *world) ReadSet(_ context.Context, _ quorate.TenantID, set quorate.ReplicaSetID, _ tsdbshard.TimeSpan) (storage.Querier, error) {
+func (w *world) ReadSet(_ context.Context, _ quorate.TenantID, set quorate.ReplicaSetID, times tsdbshard.TimeSpan) (storage.Querier, error) {
 	err := w.file(set)
-	return storage.NoopQuerier(), errors.Join(err, w.note("file %d %v", set, err))
+	return storage.NoopQuerier(), errors.Join(err, w.note("file %d %v %v", set, err, times))
 }
 
 func (w *world) Begin(*metasvc.ReplicaSet) error              { return nil }
@@ -129,6 +131,24 @@ func TestABaseIsReadBeforeItsOverlay(t *testing.T) {
 		w.follow(t, "0", func() {})
 		if strings.Index(w.notes, "rows") < strings.Index(w.notes, "file 10") {
 			t.Errorf("%.80s", w.notes)
+		}
+	})
+}
+
+// The writer of the third part lags behind. A view has its samples from 50 to 200.
+func TestAViewYieldsNoSampleBeforeOlderOnesInTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parts := []router.LogPart{
+			{Next: 1, Stored: tsdbshard.TimeSpan{Min: 100, Max: 150}},
+			{Next: 2, Stored: tsdbshard.TimeSpan{Min: 140, Max: 200}},
+			{Next: 3, Batches: []wire.Batch{{Timestamps: []int64{50, 300}}}, End: true},
+			{Next: 3, End: true},
+		}
+		w := &world{log: func(after uint64) *router.LogPart { return new(parts[after]) }, file: func(quorate.ReplicaSetID) error { return nil }}
+		w.sets(set(10, 0, metasvc.ReplicaSetOpen))
+		w.follow(t, "0", func() {})
+		if want := "file 10 <nil> {50 200}; at 11/10:2; rows; at 11/10:3; "; w.notes != want {
+			t.Errorf("got  %s\nwant %s", w.notes, want)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/router"
 	"github.com/quorate/quorate/internal/waiting"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -35,7 +36,7 @@ func (r *reader) read(ctx context.Context) error {
 		return r.readFile(ctx)
 	}
 	for ctx.Err() == nil {
-		part, err := r.run.config.Source.ReadLog(ctx, r.run.config.Tenant, r.set.ID, r.index())
+		part, err := r.next(ctx)
 		if err != nil {
 			if over := r.failed(ctx, err); over {
 				return nil
@@ -57,6 +58,46 @@ func (r *reader) read(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// next returns the next part of the log.
+//
+// A view also has the samples of later entries. If a sender lags behind the others, the times of
+// a part would yield its newer samples before its older ones, and a Prometheus would reject those.
+// So the times begin at the oldest sample in the rest of the log. Parts that follow each other and
+// need a view are joined, so that this is done once after a restart.
+func (r *reader) next(ctx context.Context) (*router.LogPart, error) {
+	c := &r.run.config
+	part, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, r.index())
+	if err != nil || part.Stored.Empty() {
+		return part, err
+	}
+	times := part.Stored
+	for last := part; !last.End && !last.Sealed && times.Min > math.MinInt64; {
+		ahead, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, last.Next)
+		if err != nil {
+			return nil, err
+		}
+		if last == part && len(part.Batches) == 0 && !ahead.Stored.Empty() {
+			part, times = ahead, times.Join(ahead.Stored)
+		}
+		times.Min, last = min(times.Min, oldestOf(ahead)), ahead
+	}
+	part.Stored = times
+	return part, nil
+}
+
+// oldestOf returns the time of the oldest sample of a part, or math.MaxInt64 if it has none.
+func oldestOf(part *router.LogPart) int64 {
+	oldest := part.Stored.Min
+	for i := range part.Batches {
+		for _, times := range [][]int64{part.Batches[i].Timestamps, part.Batches[i].HistogramTimestamps} {
+			for _, t := range times {
+				oldest = min(oldest, t)
+			}
+		}
+	}
+	return oldest
 }
 
 // readFile reads a sealed set.
