@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,17 +49,8 @@ type Forwarders struct {
 type running struct {
 	text string // of its configuration
 	stop context.CancelFunc
-	// down means that it cannot start, and refused is the number of requests that the endpoint
-	// did not take at their last attempt.
-	down    atomic.Bool
-	refused atomic.Int64
-	// why is the last reason for either.
-	why atomic.Pointer[string]
+	health
 }
-
-func (r *running) isFailing() bool { return r.down.Load() || r.refused.Load() > 0 }
-
-func (r *running) fail(why string) { r.why.Store(&why) }
 
 // New returns the forwarders of a node. None runs before Run is called.
 func New(c Config) (*Forwarders, error) {
@@ -100,6 +90,19 @@ func (f *Forwarders) Failures() map[metasvc.ForwarderID]string {
 		}
 	}
 	return failures
+}
+
+// Drops returns what forwarders of this node have given up lately.
+func (f *Forwarders) Drops() map[metasvc.ForwarderID]Drops {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	all := make(map[metasvc.ForwarderID]Drops)
+	for id, r := range f.running {
+		if drops, some := r.dropped(); some {
+			all[id] = drops
+		}
+	}
+	return all
 }
 
 // Run runs the forwarders that the map gives to this node, until the context ends.
@@ -162,7 +165,7 @@ func (f *Forwarders) run(ctx context.Context, record metasvc.Forwarder, state *r
 		if errors.Is(err, errMoved) {
 			pause = firstPause
 		} else {
-			state.fail(reason(err))
+			state.fail(err.Error())
 			state.down.Store(true)
 			logger.Warn("the forwarder has stopped and starts again", "in", pause, "err", err)
 		}
@@ -198,7 +201,7 @@ func (f *Forwarders) forward(ctx context.Context, record metasvc.Forwarder, stat
 	if err != nil {
 		return err
 	}
-	client, err := newClient(record.Name, target)
+	to, err := newEndpoint(record.Name, target)
 	if err != nil {
 		return err
 	}
@@ -207,7 +210,10 @@ func (f *Forwarders) forward(ctx context.Context, record metasvc.Forwarder, stat
 	if err != nil {
 		return err
 	}
-	s := &sender{forwarders: f, state: state, client: client, relabel: target.WriteRelabelConfigs, logger: logger, record: record, reached: from.String()}
+	s := &sender{
+		forwarders: f, delivery: newDelivery(to, f.config.Metadata.MapCurrent, &state.health, f.metrics, logger),
+		target: target, logger: logger, record: record, reached: from.String(),
+	}
 	if err := s.save(ctx); err != nil {
 		return err
 	}

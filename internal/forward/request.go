@@ -1,10 +1,11 @@
 package forward
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/relabel"
 	"github.com/prometheus/prometheus/prompb"
@@ -12,26 +13,37 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
-// sentSamples is the number of samples from which on a request is sent.
-const sentSamples = 5000
-
-// request collects rows for a request of remote write 1.0.
+// request collects rows for a message.
 type request struct {
-	relabel    []*relabel.Config
+	relabel []*relabel.Config
+	// maxRows limits the samples, exemplars and metadata of a message together.
+	maxRows    int
 	builder    labels.ScratchBuilder
 	relabelled labels.Builder
-	message    prompb.WriteRequest
-	samples    int
+	rows       int
+	// done has the rows of the batches that have ended.
+	done message
+	// all has the series of the whole message. Those of the present batch begin at first.
+	all   []prompb.TimeSeries
+	first int
+	// metadata are those of the present batch.
+	metadata []prompb.MetricMetadata
 	// Most series have one sample, and all have a few labels. These have them for all series.
 	firstSamples []prompb.Sample
 	labels       []prompb.Label
-	// series has for each definition of a batch its position in the message, from 1, or -1 if
+	// series has for each definition of a batch its position in all, from 1, or -1 if
 	// relabelling drops it.
 	series []int
 }
 
-// add adds the rows of a batch. It calls send whenever the request is full.
-func (r *request) add(rows *wire.Batch, send func() error) error {
+// add adds the rows of a batch. It calls send whenever the message is full. A batch is split only
+// if it does not fit into an empty message, so that it is split in the same way after a restart.
+func (r *request) add(rows *wire.Batch, send func(message) error) error {
+	if r.rows+len(rows.Series)+len(rows.Histograms)+len(rows.ExemplarSeries)+len(rows.Metadata) > r.maxRows {
+		if err := r.flush(send); err != nil {
+			return err
+		}
+	}
 	r.begin(rows)
 	for i, of := range rows.Series {
 		if s := r.seriesOf(rows, of); s != nil {
@@ -64,26 +76,52 @@ func (r *request) add(rows *wire.Batch, send func() error) error {
 			s.Exemplars = append(s.Exemplars, prompb.Exemplar{
 				Labels: r.labelsOf(rows.ExemplarLabels[i]), Value: rows.ExemplarValues[i], Timestamp: rows.ExemplarTimestamps[i],
 			})
+			if err := r.count(rows, send); err != nil {
+				return err
+			}
 		}
 	}
 	for _, m := range rows.Metadata {
-		r.message.Metadata = append(r.message.Metadata, prompb.MetricMetadata{
+		r.metadata = append(r.metadata, prompb.MetricMetadata{
 			Type: prompb.FromMetadataType(m.MetricType()), MetricFamilyName: m.Family, Help: m.Help, Unit: m.Unit,
 		})
+		if err := r.count(rows, send); err != nil {
+			return err
+		}
 	}
+	r.end()
 	return nil
 }
 
 // begin forgets the series of the batch before.
 func (r *request) begin(rows *wire.Batch) {
 	r.series = append(r.series[:0], make([]int, len(rows.Definitions))...)
+	r.first = len(r.all)
 }
 
-func (r *request) count(rows *wire.Batch, send func() error) error {
-	if r.samples++; r.samples < sentSamples {
+// end ends the rows of a batch. The specification wants the samples of a series in order of time.
+func (r *request) end() {
+	series := r.all[r.first:]
+	if len(series)+len(r.metadata) == 0 {
+		return
+	}
+	for i := range series {
+		if s := &series[i]; len(s.Samples) > 1 || len(s.Histograms) > 1 {
+			slices.SortStableFunc(s.Samples, func(a, b prompb.Sample) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
+			slices.SortStableFunc(s.Histograms, func(a, b prompb.Histogram) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
+		}
+	}
+	r.done = append(r.done, prompb.WriteRequest{Timeseries: series, Metadata: r.metadata})
+	r.metadata = nil
+}
+
+// count counts a row, and sends the message if it is full.
+func (r *request) count(rows *wire.Batch, send func(message) error) error {
+	if r.rows++; r.rows < r.maxRows {
 		return nil
 	}
-	err := send()
+	r.end()
+	err := r.flush(send)
 	r.begin(rows)
 	return err
 }
@@ -144,26 +182,23 @@ func (r *request) seriesOf(rows *wire.Batch, of wire.RowSeries) *prompb.TimeSeri
 			r.series[i] = -1
 			return nil
 		}
-		r.message.Timeseries = append(r.message.Timeseries, prompb.TimeSeries{Labels: series})
-		r.series[i] = len(r.message.Timeseries)
+		r.all = append(r.all, prompb.TimeSeries{Labels: series})
+		r.series[i] = len(r.all)
 	}
 	if r.series[i] < 0 {
 		return nil
 	}
-	return &r.message.Timeseries[r.series[i]-1]
+	return &r.all[r.series[i]-1]
 }
 
-// take returns the encoded request, and its number of samples, and empties it. It returns nil
-// if there is nothing to send.
-func (r *request) take() (body []byte, samples int, err error) {
-	if len(r.message.Timeseries)+len(r.message.Metadata) > 0 {
-		if body, err = r.message.Marshal(); err == nil {
-			body = s2.EncodeSnappy(nil, body)
-		}
+// flush sends the rows of the batches that have ended, if there are any, and empties the request.
+func (r *request) flush(send func(message) error) error {
+	if len(r.done) == 0 {
+		return nil
 	}
-	samples = r.samples
-	clear(r.message.Timeseries)
-	r.message.Timeseries, r.message.Metadata = r.message.Timeseries[:0], r.message.Metadata[:0]
-	r.firstSamples, r.labels, r.samples = r.firstSamples[:0], r.labels[:0], 0
-	return body, samples, err
+	err := send(r.done)
+	clear(r.done)
+	clear(r.all)
+	r.done, r.all, r.firstSamples, r.labels, r.rows = r.done[:0], r.all[:0], r.firstSamples[:0], r.labels[:0], 0
+	return err
 }

@@ -1,12 +1,12 @@
 package forward
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 
 	"github.com/quorate/quorate/internal/wire"
@@ -37,7 +37,7 @@ write_relabel_configs:
 	if err != nil {
 		t.Fatal(err)
 	}
-	const rows = sentSamples + 3
+	const rows = defaultSamplesPerSend + 3
 	b := scrape(rows)
 	b.HistogramSeries = []wire.RowSeries{wire.ByDefinition(0), wire.ByDefinition(1)}
 	b.HistogramTimestamps = []int64{30, 30}
@@ -48,20 +48,14 @@ write_relabel_configs:
 	b.ExemplarLabels = [][]byte{wire.AppendLabel(nil, "trace", "x")}
 	b.Metadata = []wire.Metadata{{Family: "http_requests", Type: "counter", Help: "help"}}
 
-	r := request{relabel: target.WriteRelabelConfigs}
+	r := request{relabel: target.WriteRelabelConfigs, maxRows: target.QueueConfig.MaxSamplesPerSend}
 	floats, histograms, exemplars, metadata, requests := 0, 0, 0, 0, 0
-	send := func() error {
-		body, samples, err := r.take()
+	send := func(sent message) error {
+		body, err := sent.version1()
 		if err != nil {
 			return err
 		}
-		if body, err = s2.Decode(nil, body); err != nil {
-			return err
-		}
-		var m prompb.WriteRequest
-		if err := m.Unmarshal(body); err != nil {
-			return err
-		}
+		m, samples := decode(t, bytes.NewReader(body.snappy)), sent.samples()
 		requests++
 		metadata += len(m.Metadata)
 		for _, s := range m.Timeseries {
@@ -82,26 +76,62 @@ write_relabel_configs:
 	if err := r.add(b, send); err != nil {
 		t.Fatal(err)
 	}
-	if err := send(); err != nil {
+	if err := r.flush(send); err != nil {
 		t.Fatal(err)
 	}
 	if floats != rows-1 || histograms != 1 || exemplars != 1 || metadata != 1 || requests != 2 {
 		t.Errorf("%d requests with %d floats, %d histograms, %d exemplars and the metadata of %d", requests, floats, histograms, exemplars, metadata)
 	}
-	if body, _, err := r.take(); body != nil || err != nil {
-		t.Errorf("an empty request is %q, %v", body, err)
+	if err := r.flush(send); err != nil || requests != 2 {
+		t.Errorf("an empty request is sent: %v", err)
+	}
+}
+
+func TestRequestsKeepToTheirSizeAndSplitOnlyLargerWrites(t *testing.T) {
+	target, err := ParseTarget("{url: 'http://mirror/', queue_config: {max_samples_per_send: 10, max_shards: 3}}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := request{maxRows: target.QueueConfig.MaxSamplesPerSend}
+	var got [][]int
+	send := func(m message) error {
+		var sizes []int
+		for i := range m {
+			sizes = append(sizes, m[i:i+1].samples())
+		}
+		got = append(got, sizes)
+		return nil
+	}
+	for _, rows := range []int{4, 4, 4, 23, 7, 0, 1} {
+		if err := r.add(scrape(rows), send); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := r.flush(send); err != nil || fmt.Sprint(got) != "[[4 4] [4] [10] [10] [3 7] [1]]" {
+		t.Errorf("the requests have writes of %v samples: %v", got, err)
+	}
+}
+
+func TestTheSamplesOfASeriesAreSentInOrderOfTime(t *testing.T) {
+	b := scrape(3)
+	b.Series, b.Timestamps = slices.Repeat(b.Series[:1], 3), []int64{30, 10, 20}
+	r := request{maxRows: 3}
+	var got []string
+	if err := r.add(b, func(m message) error { got = rowsOf(m[0]); return nil }); err != nil || len(got) != 3 || !slices.IsSorted(got) {
+		t.Errorf("the request has %q: %v", got, err)
 	}
 }
 
 // BenchmarkRequest encodes 5000 samples.
 func BenchmarkRequest(b *testing.B) {
-	rows := scrape(sentSamples - 1)
-	var r request
+	rows := scrape(defaultSamplesPerSend)
+	r := request{maxRows: defaultSamplesPerSend}
+	encode := func(m message) error {
+		_, err := m.version1()
+		return err
+	}
 	for b.Loop() {
-		if err := r.add(rows, nil); err != nil {
-			b.Fatal(err)
-		}
-		if body, _, err := r.take(); body == nil || err != nil {
+		if err := r.add(rows, encode); err != nil {
 			b.Fatal(err)
 		}
 	}

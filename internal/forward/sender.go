@@ -4,15 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
-	"time"
 
-	"github.com/prometheus/prometheus/model/relabel"
-	"github.com/prometheus/prometheus/storage/remote"
+	"github.com/prometheus/prometheus/config"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/follow"
@@ -25,9 +19,8 @@ import (
 // follow.Subscriber.
 type sender struct {
 	forwarders *Forwarders
-	state      *running
-	client     remote.WriteClient
-	relabel    []*relabel.Config
+	delivery   *delivery
+	target     *config.RemoteWriteConfig
 	logger     *slog.Logger
 	requests   sync.Pool // of *request
 
@@ -42,6 +35,7 @@ func (*sender) Begin(*metasvc.ReplicaSet) error { return nil }
 // Lost counts a set that is gone. The log says which one.
 func (s *sender) Lost(quorate.ReplicaSetID) error {
 	s.forwarders.metrics.lost.Inc()
+	s.delivery.health.drop(0, 1, "")
 	return nil
 }
 
@@ -49,87 +43,16 @@ func (s *sender) Lost(quorate.ReplicaSetID) error {
 func (s *sender) Rows(ctx context.Context, rows []wire.Batch) error {
 	r, _ := s.requests.Get().(*request)
 	if r == nil {
-		r = &request{relabel: s.relabel}
+		r = &request{relabel: s.target.WriteRelabelConfigs, maxRows: s.target.QueueConfig.MaxSamplesPerSend}
 	}
 	defer s.requests.Put(r)
-	send := func() error {
-		body, samples, err := r.take()
-		if err != nil || body == nil {
-			return err
-		}
-		return s.send(ctx, body, samples)
-	}
+	send := func(m message) error { return s.delivery.deliver(ctx, m) }
 	for i := range rows {
 		if err := r.add(&rows[i], send); err != nil {
 			return err
 		}
 	}
-	return send()
-}
-
-// The pauses between the attempts to send a request. They double from the first to the maximum.
-const (
-	firstBackoff = 50 * time.Millisecond
-	maxBackoff   = 5 * time.Second
-)
-
-// send sends one request until it is answered for good.
-func (s *sender) send(ctx context.Context, body []byte, samples int) error {
-	m := s.forwarders.metrics
-	failed := false
-	defer func() {
-		if failed {
-			s.state.refused.Add(-1)
-		}
-	}()
-	for attempt, backoff := 0, firstBackoff; ; attempt, backoff = attempt+1, min(2*backoff, maxBackoff) {
-		// Without the map lease, another node may have the forwarder.
-		if s.forwarders.config.Metadata.MapCurrent() {
-			_, err := s.client.Store(ctx, body, attempt)
-			if err == nil {
-				m.samples.WithLabelValues("sent").Add(float64(samples))
-				return nil
-			}
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			m.failures.Inc()
-			if isForGood(err) {
-				m.samples.WithLabelValues("refused").Add(float64(samples))
-				s.logger.Warn("the endpoint refuses samples", "samples", samples, "err", reason(err))
-				return nil
-			}
-			if !failed {
-				failed = true
-				s.state.refused.Add(1)
-				s.state.fail(reason(err))
-				s.logger.Warn("the endpoint takes no samples at the moment", "err", reason(err))
-			}
-		}
-		if err := waiting.For(ctx, backoff); err != nil {
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// isForGood reports whether the endpoint refuses the samples of a request. With any other status,
-// somebody has to correct the endpoint or the forwarder, and no sample is lost.
-func isForGood(err error) bool {
-	status, answered := strings.CutPrefix(err.Error(), "server returned HTTP status ")
-	return answered && slices.ContainsFunc([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}, func(code int) bool {
-		return strings.HasPrefix(status, strconv.Itoa(code))
-	})
-}
-
-// reason returns an error without the URL at its beginning, which may have secrets.
-func reason(err error) string {
-	text := err.Error()
-	if request, ok := strings.CutPrefix(text, `Post "`); ok {
-		if _, why, ok := strings.Cut(request, `": `); ok {
-			return why
-		}
-	}
-	return text
+	return r.flush(send)
 }
 
 // Reached notes the position, which saveAlways records.

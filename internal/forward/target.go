@@ -11,16 +11,20 @@ import (
 	remoteapi "github.com/prometheus/client_golang/exp/api/remote"
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/config"
-	"github.com/prometheus/prometheus/storage/remote"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
 )
 
+// defaultSamplesPerSend is larger than Prometheus' default, since a forwarder sends one request
+// for a set at a time.
+const defaultSamplesPerSend = 5000
+
 // ParseTarget reads where and how a forwarder sends, in the form of an entry of Prometheus'
 // remote_write. The error is of kind Invalid.
 func ParseTarget(text string) (*config.RemoteWriteConfig, error) {
-	decoder := yaml.NewDecoder(strings.NewReader(strings.TrimPrefix(text, "\ufeff")))
+	text = strings.TrimPrefix(text, "\ufeff")
+	decoder := yaml.NewDecoder(strings.NewReader(text))
 	decoder.KnownFields(true)
 	var c config.RemoteWriteConfig
 	err := decoder.Decode(&c)
@@ -30,10 +34,25 @@ func ParseTarget(text string) (*config.RemoteWriteConfig, error) {
 	if err == nil {
 		err = check(&c)
 	}
+	if err == nil {
+		c.QueueConfig.MaxSamplesPerSend, err = samplesPerSend(text)
+	}
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "the forwarder is no valid entry of Prometheus' remote_write: %w", err)
 	}
 	return &c, nil
+}
+
+// samplesPerSend reads max_samples_per_send. Prometheus' decoder does not tell its default from a
+// value in the text.
+func samplesPerSend(text string) (int, error) {
+	var given struct {
+		Queue config.QueueConfig `yaml:"queue_config"`
+	}
+	if err := yaml.Unmarshal([]byte(text), &given); err != nil || given.Queue.MaxSamplesPerSend <= 0 {
+		return defaultSamplesPerSend, err
+	}
+	return given.Queue.MaxSamplesPerSend, nil
 }
 
 // hasPort reports whether a URL's port is one. It may be empty.
@@ -62,14 +81,9 @@ func Endpoint(text string) string {
 	if err != nil {
 		return "" // a later version has written it
 	}
-	return (&url.URL{Scheme: c.URL.Scheme, Host: c.URL.Host, Path: c.URL.Path}).String()
+	return withoutSecrets(c.URL.URL)
 }
 
-// newClient returns a client for the endpoint.
-func newClient(name string, c *config.RemoteWriteConfig) (remote.WriteClient, error) {
-	return remote.NewWriteClient(name, &remote.ClientConfig{
-		URL: c.URL, Timeout: c.RemoteTimeout, HTTPClientConfig: c.HTTPClientConfig, Headers: c.Headers,
-		SigV4Config: c.SigV4Config, AzureADConfig: c.AzureADConfig, GoogleIAMConfig: c.GoogleIAMConfig,
-		RoundRobinDNS: c.RoundRobinDNS, RetryOnRateLimit: true, WriteProtoMsg: c.ProtobufMessage,
-	})
+func withoutSecrets(u *url.URL) string {
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }

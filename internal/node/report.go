@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/problems"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // startTakes is how long after its start a node may say that it still starts.
@@ -25,6 +26,10 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.host.Held(),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(), Certificates: make(map[string]time.Time),
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.memory.report(),
+	}
+	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
+	for id, drops := range n.forwarders.Drops() {
+		r.Dropped[id] = problems.Drops(drops)
 	}
 	certificates{n.settings}.each(func(listener string, expiry time.Time, err error) {
 		if err != nil {

@@ -139,6 +139,20 @@ func TestFind(t *testing.T) {
 	}
 }
 
+func TestWhatAForwarderHasDroppedIsAProblem(t *testing.T) {
+	p := pictureOf(clusterstate.MapOf(metatest.RichTenants(t, quorate.NewestFormat).Snapshot()), time.Now())
+	f := p.Map.Forwarders()[0]
+	p.Reports = map[quorate.NodeID]Report{f.Node: {Dropped: map[metasvc.ForwarderID]Drops{f.ID: {Samples: 310, Why: "too old", Sets: 2}}}}
+	found, _ := Find(p)
+	all := byID(found)
+	if got := all["forwarder/2/rejected"]; got.What != "Forwarder mirror has dropped samples that its endpoint rejected: 310" || !strings.HasSuffix(got.Self, "too old") {
+		t.Errorf("the samples are shown as %+v", got)
+	}
+	if got := all["forwarder/2/lost"]; got.What != "The retention has dropped sets that forwarder mirror had not sent: 2" {
+		t.Errorf("the sets are shown as %+v", got)
+	}
+}
+
 // limited returns tenants that are refused samples or near their limit, with IDs from 1.
 func limited(now time.Time, refused, near int) (list []Tenant) {
 	for i := range refused + near {

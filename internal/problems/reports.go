@@ -16,6 +16,8 @@ type Report struct {
 	Starting string `json:"starting,omitempty"`
 	// Forwarders are those of the node that send nothing, and why.
 	Forwarders map[metasvc.ForwarderID]string `json:"forwarders,omitempty"`
+	// Dropped is what forwarders of the node have given up lately.
+	Dropped map[metasvc.ForwarderID]Drops `json:"dropped,omitempty"`
 	// Damaged are the sets of which the node has a damaged file, and what is wrong with it.
 	Damaged map[quorate.ReplicaSetID]string `json:"damaged,omitempty"`
 	// Disagreeing are the open sets whose replica on the node differs from another one, while no
@@ -38,6 +40,18 @@ type Report struct {
 	OpenFiles float64 `json:"open_files,omitempty"`
 	// Series is the memory of the node's series.
 	Series SeriesMemory `json:"series,omitzero"`
+}
+
+// Drops is what a forwarder has given up.
+type Drops struct {
+	// Samples were rejected by the endpoint. Why is its last answer to them.
+	Samples int    `json:"samples,omitempty"`
+	Why     string `json:"why,omitempty"`
+	// Sets were dropped by the retention before they were sent.
+	Sets int `json:"sets,omitempty"`
+	// Since and Last are the times of the first and the last drop.
+	Since time.Time `json:"since"`
+	Last  time.Time `json:"last"`
 }
 
 // RefusedFile is a file that a node has read, and does not follow.
@@ -166,9 +180,10 @@ func (f *finder) isNear(part float64, id string) bool {
 	return part > nearLimit || part > notNearLimit && f.knows(id)
 }
 
-// forwarders adds those that send nothing.
+// forwarders adds those that send nothing, or have dropped samples.
 func (f *finder) forwarders() {
 	for _, record := range f.Map.Forwarders() {
+		f.drops(record, f.Reports[record.Node].Dropped[record.ID])
 		why, failing := f.Reports[record.Node].Forwarders[record.ID]
 		if !failing {
 			continue
@@ -178,6 +193,27 @@ func (f *finder) forwarders() {
 			Effect: "The copy at its endpoint is old. This cluster is not affected.",
 			Self:   "It tries again until the endpoint takes the samples. The last reason was: " + why,
 			Todo:   "Repair the endpoint, or correct the forwarder's file and set it again.", Command: "quorate ctl forwarders list",
+		})
+	}
+}
+
+// drops adds what a forwarder has given up.
+func (f *finder) drops(record *metasvc.Forwarder, d Drops) {
+	if d.Samples > 0 {
+		f.add(Problem{
+			ID: fmt.Sprintf("forwarder/%d/rejected", record.ID), Level: Attention, Since: d.Since, Nodes: []string{record.Node.Name},
+			What:   fmt.Sprintf("Forwarder %s has dropped samples that its endpoint rejected: %d", record.Name, d.Samples),
+			Effect: "The copy at its endpoint lacks them, unless they were repeated after a restart. This cluster is not affected.",
+			Self:   fmt.Sprintf("It does not send them again. The last answer, at %s, was: %s", d.Last.UTC().Format(time.RFC3339), d.Why),
+			Todo:   "If samples are missing there, let the endpoint accept them, and set the forwarder again with --from=start.", Command: "quorate ctl forwarders list",
+		})
+	}
+	if d.Sets > 0 {
+		f.add(Problem{
+			ID: fmt.Sprintf("forwarder/%d/lost", record.ID), Level: Attention, Since: d.Since, Nodes: []string{record.Node.Name},
+			What:   fmt.Sprintf("The retention has dropped sets that forwarder %s had not sent: %d", record.Name, d.Sets),
+			Effect: "The copy at its endpoint lacks them.",
+			Todo:   "Find out why the forwarder is so far behind, or make the retention longer.", Command: "quorate ctl forwarders list",
 		})
 	}
 }

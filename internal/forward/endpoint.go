@@ -1,0 +1,159 @@
+package forward
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/config"
+	"github.com/prometheus/prometheus/storage/remote"
+
+	"github.com/quorate/quorate"
+)
+
+// endpoint posts requests to a receiver of remote write.
+type endpoint struct {
+	client  *http.Client
+	url     string
+	timeout time.Duration
+}
+
+// body is an encoded request, with the values of the headers that describe it.
+type body struct {
+	snappy               []byte
+	contentType, version string
+}
+
+// answer is the result of one request.
+type answer struct {
+	// status is 0 if there was no response.
+	status int
+	// retryAfter is how long the endpoint wants no request.
+	retryAfter time.Duration
+	// written has the counts of remote write 2.0.
+	written remote.WriteResponseStats
+	// why describes a failure to people. It does not have the URL, which may have secrets.
+	why string
+}
+
+func (a answer) isSuccess() bool { return a.status/100 == 2 }
+
+// isFinal reports whether the same request would always get this answer.
+//
+// The specification lets a sender drop a request after every 4xx but 429. Only these statuses are
+// about the samples, though; 409 is how Thanos rejects those that are out of order. After others,
+// such as 401 or 404, somebody has to correct the endpoint or the forwarder, and no sample is lost.
+func (a answer) isFinal() bool {
+	switch a.status {
+	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		return true
+	}
+	return a.isSuccess()
+}
+
+const (
+	// maxRedirects is the limit of Go's client.
+	maxRedirects = 10
+	// maxRetryAfter keeps a wrong header from stopping a forwarder for good.
+	maxRetryAfter = time.Hour
+	// quotedBytes is how much of a response is shown to people. Up to drainedBytes are read, so
+	// that the connection can be used again.
+	quotedBytes, drainedBytes = 512, 1 << 20
+)
+
+// newEndpoint returns the endpoint of a forwarder. It uses the HTTP client of Prometheus, with all
+// its ways to authenticate. It does not use Store, whose errors have the status only as text.
+func newEndpoint(name string, c *config.RemoteWriteConfig) (*endpoint, error) {
+	writer, err := remote.NewWriteClient(name, &remote.ClientConfig{
+		URL: c.URL, HTTPClientConfig: c.HTTPClientConfig, Headers: c.Headers,
+		SigV4Config: c.SigV4Config, AzureADConfig: c.AzureADConfig, GoogleIAMConfig: c.GoogleIAMConfig, RoundRobinDNS: c.RoundRobinDNS,
+	})
+	if err != nil {
+		return nil, err
+	}
+	upstream, ok := writer.(*remote.Client)
+	if !ok {
+		return nil, fmt.Errorf("the client for remote write has the unknown type %T", writer)
+	}
+	if c.HTTPClientConfig.FollowRedirects {
+		upstream.Client.CheckRedirect = keepPost
+	}
+	return &endpoint{client: upstream.Client, url: c.URL.String(), timeout: time.Duration(c.RemoteTimeout)}, nil
+}
+
+// keepPost follows only the redirects that repeat the request. After 301, 302 and 303, Go's
+// client sends a GET without the samples, and a login page answers that with 200.
+func keepPost(next *http.Request, before []*http.Request) error {
+	if next.Method != http.MethodPost || len(before) >= maxRedirects {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
+
+// post sends a request once. attempt is the number of earlier ones with this body.
+func (e *endpoint) post(ctx context.Context, b body, attempt int) answer {
+	ctx, cancel := context.WithTimeout(ctx, e.timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(b.snappy))
+	if err != nil {
+		return unanswered(err)
+	}
+	header := request.Header
+	header.Set("Content-Encoding", "snappy")
+	header.Set("Content-Type", b.contentType)
+	header.Set("User-Agent", remote.UserAgent)
+	header.Set(remote.RemoteWriteVersionHeader, b.version)
+	header.Set(quorate.ImportHeader, "1") // a forwarder can wait until there is room for old samples
+	if attempt > 0 {
+		header.Set("Retry-Attempt", strconv.Itoa(attempt))
+	}
+	response, err := e.client.Do(request)
+	if err != nil {
+		return unanswered(err)
+	}
+	defer response.Body.Close()
+	return answerOf(response)
+}
+
+func unanswered(err error) answer {
+	if withURL := (*url.Error)(nil); errors.As(err, &withURL) {
+		err = withURL.Err
+	}
+	return answer{why: err.Error()}
+}
+
+func answerOf(r *http.Response) answer {
+	// Status and headers decide, so it does not matter if the text breaks off.
+	text, _ := io.ReadAll(io.LimitReader(r.Body, quotedBytes))
+	_, _ = io.CopyN(io.Discard, r.Body, drainedBytes)
+	a := answer{status: r.StatusCode, retryAfter: retryAfter(r.Header.Get("Retry-After"))}
+	if written, err := remote.ParseWriteResponseStats(r); err == nil {
+		a.written = written
+	}
+	a.why = "server returned HTTP status " + r.Status
+	if to, err := r.Location(); err == nil && r.StatusCode/100 == 3 {
+		a.why += ": the redirect to " + withoutSecrets(to) + " is not followed; correct url"
+	} else if words := strings.Fields(strings.ToValidUTF8(string(text), "")); len(words) > 0 {
+		a.why += ": " + strings.Join(words, " ")
+	}
+	return a
+}
+
+// retryAfter reads the value of Retry-After: seconds or a date (RFC 9110, 10.2.3). It returns 0
+// for anything else.
+func retryAfter(value string) time.Duration {
+	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil {
+		return time.Duration(min(seconds, uint64(maxRetryAfter/time.Second))) * time.Second
+	}
+	if date, err := http.ParseTime(value); err == nil {
+		return min(max(time.Until(date), 0), maxRetryAfter)
+	}
+	return 0
+}
