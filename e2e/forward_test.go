@@ -11,10 +11,10 @@ import (
 )
 
 // setForwarder has a tenant's samples sent on, all that are stored first.
-func (c *cluster) setForwarder(t *testing.T, tenant string, to *server) {
+func setForwarder(t *testing.T, from *server, tenant, to string) {
 	t.Helper()
-	target := fmt.Sprintf("{url: %q, headers: {X-Scope-OrgID: %s}}", to.url("/api/v1/write"), tenant)
-	url := fmt.Sprintf("http://%s/api/v1/admin/forwarders/set?name=mirror&from=start&tenant=%s", c.nodes[0].admin, tenant)
+	target := fmt.Sprintf("{url: %q, headers: {X-Scope-OrgID: %s}}", to, tenant)
+	url := fmt.Sprintf("http://%s/api/v1/admin/forwarders/set?name=mirror&from=start&tenant=%s", from.admin, tenant)
 	testwait.Until(t, "a forwarder", every(time.Second, func() error { // once the nodes have agreed on the newest format
 		resp, err := http.Post(url, "application/yaml", strings.NewReader(target))
 		if err != nil {
@@ -35,7 +35,7 @@ func TestForwardersMirrorTenantsWhileNodesDie(t *testing.T) {
 	l := clusterLoad(c)
 	l.during(t, func() { l.awaitRound(t) })
 	for _, tenant := range []string{"pear", "plum"} {
-		c.setForwarder(t, tenant, mirror)
+		setForwarder(t, c.nodes[0], tenant, mirror.url("/api/v1/write"))
 	}
 	rounds := inForm(2, 20)
 	for round := range rounds {

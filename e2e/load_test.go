@@ -92,6 +92,8 @@ type writer struct {
 	tenant string
 	urls   []string // of the nodes it may write to
 	at     int      // which of them it writes to
+	// padding returns the value of that label, if it is not the usual one.
+	padding func(series int) string
 	// live sends each tick at its time, and leaves out those whose time has passed.
 	live bool
 	// patient goes on when its only node is gone.
@@ -114,9 +116,13 @@ type writer struct {
 }
 
 func (w *writer) labels(series int) labels.Labels {
+	padding := "some text that makes the labels as long as labels are in life"
+	if w.padding != nil {
+		padding = w.padding(series)
+	}
 	return labels.FromStrings(
 		"__name__", "load",
-		"padding", "some text that makes the labels as long as labels are in life",
+		"padding", padding,
 		"series", fmt.Sprintf("w%d-s%d", w.number, series),
 	)
 }

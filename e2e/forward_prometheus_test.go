@@ -1,0 +1,107 @@
+package e2e
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testport"
+	"github.com/quorate/quorate/internal/testwait"
+)
+
+// startReceiver starts a real Prometheus that takes remote write, and returns its address.
+func startReceiver(t *testing.T) string {
+	t.Helper()
+	binary, _ := buildPrometheus(t)
+	address := testport.FreeAddress(t)
+	p := startProcess(t, "prometheus", t.TempDir(), binary, "--config.file="+os.DevNull, "--web.listen-address="+address, "--web.enable-remote-write-receiver")
+	p.waitReady(t, "http://"+address+"/-/ready")
+	return address
+}
+
+// nginxConfig leaves all limits as they are: a body may have 1 MiB. It only makes nginx one
+// process that writes to its own folder.
+const nginxConfig = `
+daemon off; master_process off; pid nginx.pid;
+events {}
+http {
+	access_log access.log;
+	client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
+	server { listen %s; location / { proxy_pass http://%s; } }
+}`
+
+// startNginx starts a real nginx in front of a Prometheus. It returns its address and a function
+// that counts its responses with a status.
+func startNginx(t *testing.T, prometheus string) (address string, responses func(status int) int) {
+	t.Helper()
+	dir, address := t.TempDir(), testport.FreeAddress(t)
+	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, address, prometheus), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	startProcess(t, "nginx", dir, "nginx", "-p", dir, "-c", "nginx.conf", "-e", "stderr").waitReady(t, "http://"+address+"/-/ready")
+	return address, func(status int) int {
+		log, err := os.ReadFile(filepath.Join(dir, "access.log"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Count(string(log), fmt.Sprintf(`HTTP/1.1" %d `, status))
+	}
+}
+
+// After each kill the forwarder repeats samples, from the log or from flushed files. Prometheus
+// rejects the requests that have them. One writer has labels that do not compress, so that nginx
+// rejects its requests as too large.
+func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
+	t.Parallel()
+	s, prometheus := startServer(t, killSettings), startReceiver(t)
+	nginx, responses := startNginx(t, prometheus)
+	// Prometheus takes samples of the last hour.
+	l := newLoad(s.url("/api/v1/write"), 3, time.Now().Add(-30*time.Minute), "pear")
+	for i, w := range l.writers {
+		w.step, w.every = 10, time.Duration(i+1)*50*time.Millisecond // the writers drift apart
+	}
+	l.writers[2].width, l.writers[2].padding, l.writers[2].every = 1000, noise, time.Second
+	l.during(t, func() { l.awaitRound(t) })
+	setForwarder(t, s, "pear", "http://"+nginx+"/api/v1/write")
+
+	kills, random := inForm(3, 20), rand.New(rand.NewPCG(1, 2))
+	for range kills {
+		l.during(t, func() {
+			l.awaitRound(t)
+			let(t, time.Duration(random.Int64N(int64(inForm(time.Second, 8*time.Second))))) // positions are recorded every 5 s
+			s.kill(t)
+		})
+		s.start(t)
+		s.waitReady(t, s.url("/-/ready"))
+	}
+	var found readBack
+	testwait.Until(t, "Prometheus to have everything", every(time.Second, func() error {
+		if found = l.check(t, "http://"+prometheus); found.lost > 0 {
+			return fmt.Errorf("%d samples are missing there", found.lost)
+		}
+		return nil
+	}))
+	found.report(t)
+	acked, _, _ := l.count()
+	tooLarge := responses(http.StatusRequestEntityTooLarge)
+	t.Logf("%d kills, %d samples acknowledged, %d in Prometheus, %d missing; %d requests had repeated samples, %d were too large",
+		kills, acked, found.samples, found.lost, responses(http.StatusBadRequest), tooLarge)
+	if tooLarge == 0 {
+		t.Error("no request was too large for nginx")
+	}
+}
+
+// noise returns 1600 bytes that differ from series to series.
+func noise(series int) string {
+	random := rand.New(rand.NewPCG(uint64(series), 0))
+	var text []byte
+	for range 100 {
+		text = fmt.Appendf(text, "%016x", random.Uint64())
+	}
+	return string(text)
+}
