@@ -196,6 +196,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	defer h.putRequest(q)
 	q.version, q.held, q.size = v, &held, r.ContentLength
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
+	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
 	if err := h.open(r.Context(), name, options, buf, q); err != nil {
 		return outcome{version: v, err: err}
 	}

@@ -110,6 +110,7 @@ func (e *endpoint) post(ctx context.Context, b body, attempt int) answer {
 	header.Set("Content-Type", b.contentType)
 	header.Set("User-Agent", remote.UserAgent)
 	header.Set(remote.RemoteWriteVersionHeader, b.version)
+	header.Set(quorate.ForwardedHeader, "1")
 	header.Set(quorate.ImportHeader, "1") // a forwarder can wait until there is room for old samples
 	if attempt > 0 {
 		header.Set("Retry-Attempt", strconv.Itoa(attempt))

@@ -23,7 +23,7 @@ func (n *Node) buildEdges() (err error) {
 	n.reloading.Lock() // one may wait for the first listener to answer
 	defer n.reloading.Unlock()
 	s := n.live.Current()
-	if n.writes, err = remote.NewHandler(n.writeConfig(s), n.router, n.tenantNames()); err != nil {
+	if n.writes, err = remote.NewHandler(n.writeConfig(s), n.withoutEchoes(), n.tenantNames()); err != nil {
 		return fmt.Errorf("write edge: %w", err)
 	}
 	if n.queries, err = promql.New(n.queryConfig(s)); err != nil {

@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/access"
 	"github.com/quorate/quorate/internal/follow"
 	"github.com/quorate/quorate/internal/forward"
 	"github.com/quorate/quorate/internal/router"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -36,6 +38,14 @@ func (n *Node) openFollowing() (err error) {
 		return fmt.Errorf("rules: %w", err)
 	}
 	return nil
+}
+
+// withoutEchoes returns the router for the write edge. It leaves out the samples that forwarders
+// bring back.
+func (n *Node) withoutEchoes() forward.EchoFilter {
+	return forward.EchoFilter{Store: n.router, Logger: n.logger, Forwards: func(tenant quorate.TenantID) bool {
+		return slices.ContainsFunc(n.meta.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == tenant })
+	}}
 }
 
 // tenantNamed returns the ID of a tenant, or 0 if there is none with this name.

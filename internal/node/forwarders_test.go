@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -168,5 +169,49 @@ func TestAForwarderSendsWhatItWasSetTo(t *testing.T) {
 	await(2, 2)
 	if _, list := n.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/forwarders", nil); strings.Contains(list, "hunter2") {
 		t.Errorf("the list shows a key: %s", list)
+	}
+}
+
+// forwarded returns the number of samples that the node's forwarders have sent.
+func (n *Node) forwarded(t *testing.T) int {
+	t.Helper()
+	_, metrics := n.client().Request(t, http.MethodGet, "/metrics", nil)
+	_, rest, _ := strings.Cut(metrics, `quorate_forwarder_samples_total{result="sent"} `)
+	text, _, _ := strings.Cut(rest, "\n")
+	sent, err := strconv.Atoi(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sent
+}
+
+// Each sample goes there and back once. If an echo were stored, it would be sent before the last
+// sample.
+func TestTenantsThatMirrorEachOtherComeToRest(t *testing.T) {
+	s := testserver.Settings(t.TempDir())
+	s.MultiTenancy.Enabled = true
+	n := startNode(t, s)
+	for _, tenant := range []string{"north", "south"} {
+		if _, err := n.meta.client.EnsureTenant(t.Context(), tenant); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for from, to := range map[string]string{"north": "south", "south": "north"} {
+		config := fmt.Sprintf("{url: 'http://%s/api/v1/write', headers: {X-Scope-OrgID: %s}}", n.HTTPAddr(), to)
+		if status, text := n.setForwarder(t, "name=mirror&from=start&tenant="+from, config); status != http.StatusOK {
+			t.Fatalf("set: %d %s", status, text)
+		}
+	}
+	now := time.Now().UnixMilli()
+	for i, at := range []int64{now - 1, now - 3, now - 2, now} { // two are late
+		if status, text := n.client().Write(t, "north", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: at}); status != http.StatusNoContent {
+			t.Fatalf("write: %d %s", status, text)
+		}
+		testwait.For(t, "the sample to go there and back", func() bool {
+			return n.forwarded(t) >= 2*(i+1) && fmt.Sprint(n.client().Query(t, "south", "count_over_time(m[5m])", now)) == fmt.Sprintf("[map[] %d]", i+1)
+		})
+	}
+	if sent := n.forwarded(t); sent != 8 {
+		t.Errorf("4 samples were sent %d times, want 8", sent)
 	}
 }

@@ -27,6 +27,8 @@ type WriteRequest struct {
 	// Backfill reports that the sender imports old data. If there is no room for the
 	// data yet, it sends them again and does not hold up fresh samples.
 	Backfill bool
+	// Forwarded reports that a forwarder has sent the rows. They may have come from here.
+	Forwarded bool
 	// Newest is the time (ms) of the newest sample of the sender's whole request if
 	// this is only a part of it, else 0.
 	Newest int64
