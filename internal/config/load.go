@@ -1,12 +1,9 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -67,35 +64,6 @@ func (l *loader) readFile(name string, content []byte) error {
 		l.readSection(name, "", document)
 	}
 	return err
-}
-
-// Document parses a YAML file that is one document. It returns nil for a file with only
-// comments. The error names the file and, as far as it is known, the line.
-func Document(name string, content []byte) (*yaml.Node, error) {
-	if line := lineWith(noBreakSpace, content); line > 0 {
-		return nil, fmt.Errorf("%s:%d: has a no-break space, as texts from web pages do; write a plain space, or put a value that needs it into quotes", name, line)
-	}
-	decoder := yaml.NewDecoder(bytes.NewReader(content))
-	var document yaml.Node
-	switch err := decoder.Decode(&document); {
-	case errors.Is(err, io.EOF): // only comments
-		return nil, nil
-	case err != nil:
-		// The library reports only that a character cannot start a token, and names the
-		// previous line.
-		if line := lineWith(tabIndented, content); line > 0 {
-			return nil, fmt.Errorf("%s:%d: the line begins with a tab; YAML is indented with spaces", name, line)
-		}
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	var second yaml.Node
-	switch err := decoder.Decode(&second); {
-	case err == nil:
-		return nil, fmt.Errorf("%s:%d: a second YAML document; the file must be one", name, second.Line)
-	case !errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return document.Content[0], nil
 }
 
 // readSection reads a mapping whose keys are settings or, at the top level (""),
@@ -164,23 +132,6 @@ func scalars(node *yaml.Node) (elements []string, ok bool) {
 		elements = append(elements, element.Value)
 	}
 	return elements, node.Kind == yaml.SequenceNode
-}
-
-// Invisible characters that YAML does not treat as spaces.
-var (
-	noBreakSpace = regexp.MustCompile(`^[^#"']*\x{a0}`)
-	tabIndented  = regexp.MustCompile(`^ *\t\s*\S`)
-)
-
-// lineWith returns the number of the first line that matches, or 0.
-func lineWith(what *regexp.Regexp, content []byte) (line int) {
-	for text := range bytes.Lines(content) {
-		line++
-		if what.Match(text) {
-			return line
-		}
-	}
-	return 0
 }
 
 func (l *loader) set(from, path, text string) {

@@ -49,6 +49,11 @@ func TestValuesAreCheckedByTheirLimit(t *testing.T) {
 		{"metric_relabel_configs", "[{sourceLabels: [a], action: keep}]", "", `rule 1: "sourceLabels" is not a key of a rule; known are source_labels,`},
 		{"metric_relabel_configs", "&a [*a]", "", "is not valid YAML"},
 		{"max_global_series_per_user", "1.5e+06", "1500000", ""}, // as Helm writes it
+		{"max_global_series_per_user", `"1500000"`, "1500000", ""},
+		{"drop_labels", "[a b]", "", `"a b" is read as the name of one label`},
+		{"drop_labels", `["a b"]`, `["a b"]`, ""},
+		{"metric_relabel_configs", "[{source_labels: [a;b], action: keep}]", "", `"a;b" is read as the name of one label`},
+		{"metric_relabel_configs", "[{source_labels: [a], regex: “prod”, action: keep}]", "", "“prod” has typographic quotes"},
 		{"max_global_series_per_user", "150.000", "", "150.000 would be read as 150:"},
 		{"max_global_series_per_user", "0100", "", "0100 would be read as 64:"},
 		{"ingestion_rat", "1", "", `"ingestion_rat" is not a limit; did you mean ingestion_rate?`},

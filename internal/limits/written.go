@@ -1,12 +1,14 @@
 package limits
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/relabel"
@@ -23,7 +25,8 @@ func jsonOf(field any, node *yaml.Node) (string, error) {
 		node = node.Alias
 	}
 	var value any
-	if err := node.Decode(&value); err != nil { // which also finds an anchor that contains itself
+	err := node.Decode(&value) // which also finds an anchor that contains itself
+	if err != nil {
 		return "", fmt.Errorf("is not valid YAML: %w", err)
 	}
 	if value == nil {
@@ -31,22 +34,57 @@ func jsonOf(field any, node *yaml.Node) (string, error) {
 	}
 	switch field.(type) {
 	case *int, *float64:
-		if ambiguousNumber.MatchString(node.Value) {
-			return "", fmt.Errorf("%s would be read as %v: write it without leading zeros, separators of thousands and zeros after the point", node.Value, value)
-		}
+		value, err = numberOf(value, node.Value)
 	case *[]*relabel.Config:
-		if err := checkRuleKeys(value); err != nil {
-			return "", err
-		}
-		value = verbatim{node}
+		value, err = verbatim{node}, cmp.Or(checkRuleKeys(value), checkTexts(node, false))
 	case *string, *[]string:
-		value = verbatim{node}
+		value, err = verbatim{node}, checkTexts(node, true)
+	}
+	if err != nil {
+		return "", err
 	}
 	encoded, err := json.Marshal(value)
 	if err != nil { // such as .nan, or a section with a key that is no text
 		return "", fmt.Errorf("the value is not %s", kindOf(field))
 	}
 	return string(encoded), nil
+}
+
+// numberOf returns the number that a value means. Templates often put it into quotes.
+func numberOf(value any, written string) (any, error) {
+	if _, isText := value.(string); isText {
+		number, err := strconv.ParseFloat(written, 64)
+		if err != nil {
+			return value, nil //nolint:nilerr // set says what the limit needs
+		}
+		value = number
+	}
+	if ambiguousNumber.MatchString(written) {
+		return nil, fmt.Errorf("%s would be read as %v: write it without leading zeros, separators of thousands and zeros after the point", written, value)
+	}
+	return value, nil
+}
+
+// checkTexts refuses texts without quotes that would match nothing by mistake. names means that
+// they are names of labels.
+func checkTexts(node *yaml.Node, names bool) error {
+	if node.Kind == yaml.AliasNode {
+		node = node.Alias
+	}
+	for i, child := range node.Content {
+		sources := node.Kind == yaml.MappingNode && i%2 == 1 && node.Content[i-1].Value == "source_labels"
+		if err := checkTexts(child, names || sources); err != nil {
+			return err
+		}
+	}
+	switch {
+	case node.Style != 0:
+	case strings.IndexAny(node.Value, "“”„‘’") == 0:
+		return fmt.Errorf("%s has typographic quotes, which are part of the value for YAML; write plain ones", node.Value)
+	case names && strings.ContainsAny(node.Value, " ,;"):
+		return fmt.Errorf("%q is read as the name of one label; write a list as [a, b], or put such a name into quotes", node.Value)
+	}
+	return nil
 }
 
 // verbatim is a value whose texts keep their spelling. Without a type to decode into, YAML would

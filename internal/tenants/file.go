@@ -1,7 +1,6 @@
 package tenants
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"iter"
@@ -62,7 +61,7 @@ func ReadFile(path string) (File, error) {
 // ParseFile reads the content of the file with a name. The error joins those of all invalid
 // values, each with the file, the line, the key and its rule. It is of kind Invalid.
 func ParseFile(name string, content []byte) (File, error) {
-	root, err := config.Document(name, bytes.TrimPrefix(content, []byte("\ufeff")))
+	root, err := config.Document(name, content)
 	if err != nil {
 		return File{}, quorate.Errorf(quorate.Invalid, "%w", err)
 	}

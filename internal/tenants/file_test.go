@@ -67,6 +67,12 @@ func TestAWrongStructureIsExplainedWithoutGo(t *testing.T) {
 		"overrides: {a: 5}":                                      "t.yaml:1: overrides.a: is not a list of `name: value` lines",
 		"limits: {drop_labels: a}":                               `t.yaml:1: limits: drop_labels: "a" is not a list of texts`,
 		"tenants:\n\ta: {}":                                      "t.yaml:2: the line begins with a tab",
+		"tenants: {}\n# Z\xfcrich":                               "t.yaml:2: is not UTF-8",
+		"a\x00:\x00":                                             "t.yaml:1: is not UTF-8",
+		"\xff\xfea\x00:\x00\n\x00\t\x00b\x00:\x00":               "t.yaml:2: the line begins with a tab",
+		"tenants: {}\n\x1a":                                      "t.yaml:2: has a control character",
+		"tenants: {}\n\ufefflimits: {}":                          "t.yaml:2: has an invisible character",
+		"```yaml\ntenants: {}\n```":                              "t.yaml:1: is a code fence",
 		"tenants: {a: {":                                         "t.yaml: yaml: line 1: ",
 	} {
 		_, err := ParseFile("t.yaml", []byte(content))
@@ -82,6 +88,7 @@ func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"only comments":         "# nothing yet\n",
 		"a byte order mark":     "\ufefftenants: {a: {}}\n",
 		"Windows line ends":     "tenants:\r\n  a: {}\r\n",
+		"a last separator":      "tenants: {a: {}}\n---\n",
 		"a name alone":          "tenants:\n  a:\n",
 		"a section alone":       "tenants:\nlimits:\n",
 		"Mimir's other section": "overrides: {a: {ingestion_rate: 1}}\ningester_limits: {max_tenants: 5}\n",
@@ -89,6 +96,13 @@ func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 		if f, err := ParseFile("t.yaml", []byte(content)); err != nil || len(f.Tenants) > 1 || f.Limits != nil {
 			t.Errorf("%s: %+v, %v", name, f, err)
 		}
+	}
+}
+
+func TestTheNameOfATenantIsAText(t *testing.T) {
+	f, err := ParseFile("t.yaml", []byte("overrides: {null: {}, 007: {}, 1.10: {}, true: {}}"))
+	if names := fmt.Sprint(slices.Sorted(maps.Keys(f.Tenants))); err != nil || names != "[007 1.10 null true]" {
+		t.Errorf("the tenants are %s: %v", names, err)
 	}
 }
 

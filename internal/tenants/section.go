@@ -60,6 +60,9 @@ func (p *parser) section(at string, node *yaml.Node) map[string]yaml.Node {
 			p.fail(key, at, fmt.Errorf("%q is there twice, first on line %d", key.Value, first))
 			return nil
 		}
+		if isNull(key) {
+			key.Tag = "!!str" // Decode would leave out a tenant named null
+		}
 		lines[key.Value] = key.Line
 		p.keys[strings.TrimPrefix(at+"."+key.Value, ".")] = key.Line
 	}
