@@ -154,7 +154,7 @@ func (q *request) release() {
 	clear(q.symbols)
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
-	q.paidRows, q.paidSymbols = 0, 0
+	q.paidRows, q.paidSymbols, q.Forwarded = 0, 0, false
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
 	const keepRows, keepBytes = 64 << 10, 1 << 20

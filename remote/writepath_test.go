@@ -149,3 +149,20 @@ func TestTheMessagesOfTheLargestRequestFit(t *testing.T) {
 	_, err = other.Store(t.Context(), message)
 	require.Equal(t, quorate.Unavailable, quorate.KindOf(err))
 }
+
+// forwardedMarks is an Appender that notes for each request whether a forwarder has sent it.
+type forwardedMarks []bool
+
+func (m *forwardedMarks) Append(_ context.Context, _ quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	*m = append(*m, r.Forwarded)
+	return wire.WriteResult{Floats: len(r.Values)}, nil
+}
+
+func TestOnlyTheRequestOfAForwarderIsMarked(t *testing.T) {
+	var marks forwardedMarks
+	h := newTestHandler(t, Config{}, &marks)
+	post(h, "application/x-protobuf", pack(t, v1Request(numberedSeries(1)...)), quorate.ForwardedHeader, "1")
+	_, err := writepath.StoreSeries(t.Context(), h, quorate.AnonymousTenant, numberedSeries(1))
+	require.NoError(t, err)
+	require.Equal(t, forwardedMarks{true, false}, marks)
+}
