@@ -87,7 +87,7 @@ func listenerSettings(c *Config) []setting {
 			boolValue{&c.HTTP.EnableAdminAPI}},
 		{"http.allowed_hosts", "The host names that clients may use for the server (their `Host` header), without ports, separated by commas. `*.example.com` allows all names below it. Empty allows every name. Requests with other names are refused (403), writes too; IP addresses and `localhost` are always allowed. This protects against DNS rebinding: a page of another site that points its own name at the server.",
 			list{textValue{&c.HTTP.AllowedHosts, "names", "`name,name,…`, or empty", checkHosts}}},
-		{"http.authenticate_probes", "Requires a token or a password for `/-/healthy` and `/-/ready` too, if other requests need one. While this is false, they need none.",
+		{"http.authenticate_probes", "Requires a token or a password for `/-/healthy`, `/-/ready`, `/ping` and `/health` too, if other requests need one. While this is false, they need none.",
 			boolValue{&c.HTTP.AuthenticateProbes}},
 		{"http.cors_origin", "The origins whose web pages may query and read the answers: a regular expression that must match the whole origin, such as `https://.*\\.example\\.com`. The default allows all, as in Prometheus; `none` allows none.",
 			textValue{&c.HTTP.CORSOrigin, "regexp", "a regular expression", checkRegexp}},

@@ -13,7 +13,7 @@ import (
 func isProbe(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	return (r.Method == http.MethodGet || r.Method == http.MethodHead) &&
-		(path == "/-/healthy" || path == "/-/ready")
+		(path == "/-/healthy" || path == "/-/ready" || path == influxPing || path == influxHealth)
 }
 
 // serveKnownProbe answers a probe if its sender is known. If that is not certain yet, it
@@ -33,6 +33,10 @@ func (s *Server) serveKnownProbe(w http.ResponseWriter, r *http.Request) {
 // clients get it.
 func (s *Server) serveProbe(w http.ResponseWriter, r *http.Request, trusted bool) {
 	w.Header().Set("Cache-Control", "no-store")
+	if path := strings.TrimSuffix(r.URL.Path, "/"); path == influxPing || path == influxHealth {
+		s.serveInfluxProbe(w, r, path)
+		return
+	}
 	if strings.HasPrefix(r.URL.Path, "/-/healthy") {
 		fmt.Fprintln(w, "Quorate is healthy.")
 		return

@@ -133,8 +133,11 @@ func TestProbesAreAnsweredFromTheFirstMoment(t *testing.T) {
 	expect(http.MethodHead, "/-/healthy", http.StatusOK, "")
 	expect(http.MethodGet, "/-/ready", http.StatusServiceUnavailable, waits)
 	expect(http.MethodHead, "/-/ready/", http.StatusServiceUnavailable, "")
+	expect(http.MethodGet, "/ping", http.StatusNoContent, "")
+	expect(http.MethodGet, "/health", http.StatusServiceUnavailable, `"status":"fail"`)
 	reason.Store(nil)
 	s.Handle(echo())
+	expect(http.MethodGet, "/health", http.StatusOK, `"status":"pass"`)
 	expect(http.MethodGet, "/-/ready", http.StatusOK, "ready")
 	expect(http.MethodPost, "/write", http.StatusOK, "POST /write")
 }
@@ -155,7 +158,7 @@ func TestProbesNeedNoPasswordUnlessAskedFor(t *testing.T) {
 		if authenticated {
 			without = http.StatusUnauthorized
 		}
-		for _, path := range []string{"/-/healthy", "/-/ready"} {
+		for _, path := range []string{"/-/healthy", "/-/ready", "/health", "/ping?verbose=true"} {
 			if status, _ := ask(t, s, http.MethodGet, path, nil); status != without {
 				t.Errorf("%s without a password: %d, want %d", path, status, without)
 			}

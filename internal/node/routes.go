@@ -137,6 +137,7 @@ func (n *Node) importRoutes(writes *remote.Handler) []route {
 	routes := []route{ // as InfluxDB has them
 		{"/write", access.Write, intake.Influx(config), intake.RefuseInflux},
 		{"/api/v2/write", access.Write, intake.InfluxV2(config), intake.RefuseInfluxV2},
+		{"/query", access.Write, intake.InfluxQuery(), intake.RefuseInflux},
 	}
 	for _, prefix := range promql.Prefixes() { // as VictoriaMetrics has it
 		routes = append(routes,
