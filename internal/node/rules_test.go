@@ -139,12 +139,12 @@ rules:
 		t.Errorf("after a whole file, the rules are %q", text)
 	}
 	for body, want := range map[string]string{
-		"name: x\nrules: [{record: a, expr: 'sum('}]": `rule group "x", rule 1, "a": could not parse expression`,
+		"name: x\nrules: [{record: a, expr: 'sum('}]": `group "x", rule 1, "a": could not parse expression`,
 		"name: x\nrulez: []":                          "field rulez not found",
 		"name: x\nsource_tenants: [a]":                "field source_tenants not found",
 		"rules: []":                                   "Groupname must not be empty",
-		"- a":                                         "cannot unmarshal",
-		"name: x\nrules: []\n---\nname: y":            "a second document follows it",
+		"- a":                                         "a rule file begins with",
+		"name: x\nrules: []\n---\nname: y":            "a second document follows",
 		strings.Repeat(" ", 5<<20):                    "over the limit",
 		"name: x\nrules: []\n#" + strings.Repeat("x", 600<<10):      "over the limit of 524288",
 		"groups:\n- {name: a, rules: []}\n- {name: a, rules: []}":   `groupname: "a" is repeated`,

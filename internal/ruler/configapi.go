@@ -1,17 +1,13 @@
 package ruler
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/prometheus/prometheus/model/rulefmt"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/httperror"
@@ -43,6 +39,7 @@ func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants) 
 	mux := http.NewServeMux()
 	for _, path := range ConfigPaths() {
 		mux.HandleFunc("GET "+path, a.list)
+		mux.HandleFunc("GET "+path+"/{$}", a.list)
 		mux.HandleFunc("GET "+path+"/{namespace}", a.list)
 		mux.HandleFunc("GET "+path+"/{namespace}/{group}", a.get)
 		mux.HandleFunc("POST "+path+"/{namespace}", a.set)
@@ -80,14 +77,13 @@ func (a *configAPI) list(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	namespaces := make(map[string][]*yaml.Node)
-	for _, g := range groups {
-		text, err := nodeOf(g)
-		if err != nil {
-			refuse(w, err)
-			return
+	namespaces := mapping()
+	for i, g := range groups {
+		if i == 0 || g.Namespace != groups[i-1].Namespace {
+			namespaces.Content = append(namespaces.Content, scalar(g.Namespace), sequence())
 		}
-		namespaces[g.Namespace] = append(namespaces[g.Namespace], text)
+		list := namespaces.Content[len(namespaces.Content)-1]
+		list.Content = append(list.Content, listed(r, g))
 	}
 	respond(w, namespaces)
 }
@@ -101,29 +97,20 @@ func (a *configAPI) get(w http.ResponseWriter, r *http.Request) {
 	}
 	for _, g := range groups {
 		if g.Name == r.PathValue("group") {
-			text, err := nodeOf(g)
-			if err != nil {
-				refuse(w, err)
-				return
-			}
-			respond(w, text)
+			respond(w, listed(r, g))
 			return
 		}
 	}
 	refuse(w, errNoGroup(r))
 }
 
+// errNoGroup begins with Mimir's words. Grafana takes a 404 without "group does not exist" or
+// "no rule groups found" for a server without a ruler (isCortexErrorResponse in its ruler.ts).
 func errNoGroup(r *http.Request) error {
-	return quorate.Errorf(quorate.NotFound, "no rule group %q in namespace %q", r.PathValue("group"), r.PathValue("namespace"))
-}
-
-// nodeOf returns a group with its comments, as the user has written it.
-func nodeOf(g *metasvc.RuleGroup) (*yaml.Node, error) {
-	var document yaml.Node
-	if err := yaml.Unmarshal([]byte(g.Text), &document); err != nil || len(document.Content) == 0 {
-		return nil, fmt.Errorf("rule group %q of namespace %q is no YAML: %w", g.Name, g.Namespace, err)
+	if r.PathValue("group") == "" {
+		return quorate.Errorf(quorate.NotFound, "no rule groups found in namespace %q", r.PathValue("namespace"))
 	}
-	return document.Content[0], nil
+	return quorate.Errorf(quorate.NotFound, "group does not exist: %q in namespace %q", r.PathValue("group"), r.PathValue("namespace"))
 }
 
 // set adds a group, or replaces the one with its name. A whole rule file replaces all groups
@@ -142,13 +129,7 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
-	groups, whole, err := parseFile(text)
-	if !whole {
-		var group rulefmt.RuleGroup
-		group, err = parseGroup(text)
-		groups = []metasvc.RuleText{{Name: group.Name, Text: string(text)}}
-	}
+	groups, whole, err := parseRules(text)
 	if err != nil {
 		refuse(w, err)
 		return
@@ -176,7 +157,7 @@ func (a *configAPI) remove(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if len(groups) == 0 {
-		refuse(w, quorate.Errorf(quorate.NotFound, "no rule groups in namespace %q", r.PathValue("namespace")))
+		refuse(w, errNoGroup(r))
 		return
 	}
 	command := metasvc.SetRules{Tenant: groups[0].Tenant, Namespace: r.PathValue("namespace"), Whole: r.PathValue("group") == ""}
@@ -209,14 +190,12 @@ func accept(w http.ResponseWriter) {
 }
 
 // respond answers with YAML.
-func respond(w http.ResponseWriter, value any) {
-	var text bytes.Buffer
-	encoder := yaml.NewEncoder(&text)
-	encoder.SetIndent(2)
-	if err := errors.Join(encoder.Encode(value), encoder.Close()); err != nil {
+func respond(w http.ResponseWriter, tree *yaml.Node) {
+	text, err := encode(tree)
+	if err != nil {
 		refuse(w, err)
 		return
 	}
 	w.Header().Set("Content-Type", "application/yaml")
-	_, _ = w.Write(text.Bytes())
+	_, _ = w.Write(text)
 }

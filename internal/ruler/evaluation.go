@@ -114,7 +114,7 @@ func (e *evaluation) stop() {
 
 // Load returns the group for the rule manager.
 func (e *evaluation) Load(string, bool, model.ValidationScheme) (*rulefmt.RuleGroups, []error) {
-	g, err := parseGroup([]byte(e.record.Load().Text))
+	g, err := parseGroup(e.record.Load().Text)
 	if err != nil {
 		return nil, []error{err}
 	}

@@ -5,11 +5,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/common/promslog"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
@@ -29,71 +27,127 @@ type ruleGroup struct {
 	EvaluationDelay *model.Duration `yaml:"evaluation_delay"`
 }
 
-// parseGroup parses and checks a group in YAML, as an element of `groups` in a rule file of
-// Prometheus. The error is of kind Invalid and names the line or the rule.
-func parseGroup(text []byte) (rulefmt.RuleGroup, error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.KnownFields(true)
-	var parsed ruleGroup
-	err := decoder.Decode(&parsed)
-	g := parsed.RuleGroup
-	if err != nil {
-		return g, quorate.Errorf(quorate.Invalid, "rule group: %w", err)
-	}
-	if delay := parsed.EvaluationDelay; delay != nil {
-		if g.QueryOffset != nil && *g.QueryOffset != *delay {
-			return g, quorate.Errorf(quorate.Invalid, "rule group %q: evaluation_delay and query_offset differ", g.Name)
-		}
-		g.QueryOffset = delay
-	}
-	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {
-		return g, quorate.Errorf(quorate.Invalid, "rule group %q: a second document follows it", g.Name)
-	}
-	// rulefmt checks only whole files.
-	file, err := yaml.Marshal(rulefmt.RuleGroups{Groups: []rulefmt.RuleGroup{g}})
-	if err != nil {
-		return g, quorate.Errorf(quorate.Invalid, "rule group %q: %w", g.Name, err)
-	}
-	_, errs := rulefmt.Parse(file, false, model.UTF8Validation, ruleParser(), promslog.NewNopLogger())
-	for i, err := range errs {
-		errs[i] = withoutPosition(err)
-	}
-	if len(errs) > 0 {
-		return g, quorate.Errorf(quorate.Invalid, "%w", errors.Join(errs...))
-	}
-	return g, nil
+// ruleFile is a rule file of Prometheus, or one element of its `groups`.
+type ruleFile struct {
+	// whole is false for one element.
+	whole  bool
+	groups []ruleGroup
+	// trees has the YAML of each group.
+	trees []*yaml.Node
 }
 
-// parseFile parses and checks a whole rule file of Prometheus. It returns its groups by
-// rising name, each as its user has written it. ok is false if the text is no mapping with
-// the field groups. The error is of kind Invalid and names the line.
-func parseFile(text []byte) (groups []metasvc.RuleText, ok bool, err error) {
-	var file struct{ Groups []yaml.Node }
-	if yaml.Unmarshal(text, &file) != nil || file.Groups == nil {
-		return nil, false, nil //nolint:nilerr // parseGroup says what is wrong
+// readRules reads a rule file or a group. It checks the names and types of fields only.
+func readRules(text []byte) (ruleFile, error) {
+	d, err := readDocument(text)
+	if err != nil || d.tree == nil {
+		return ruleFile{whole: true}, err
 	}
-	parsed, errs := rulefmt.Parse(text, false, model.UTF8Validation, ruleParser(), promslog.NewNopLogger())
-	if len(errs) > 0 {
-		return nil, true, quorate.Errorf(quorate.Invalid, "rule file: %w", errors.Join(errs...))
+	root := d.tree.Content[0]
+	if root.Kind != yaml.MappingNode {
+		return ruleFile{}, fmt.Errorf("line %d: a rule file begins with `groups:`, and a single group with `name:`", root.Line)
 	}
-	for i := range file.Groups {
-		group, err := yaml.Marshal(&file.Groups[i])
-		if err != nil {
-			return nil, true, quorate.Errorf(quorate.Invalid, "rule group %q: %w", parsed.Groups[i].Name, err)
+	list := field(root, "groups")
+	if list == nil && len(root.Content) > 0 {
+		f := ruleFile{groups: make([]ruleGroup, 1), trees: []*yaml.Node{root}}
+		root.HeadComment, root.FootComment = cmp.Or(root.HeadComment, d.tree.HeadComment), cmp.Or(root.FootComment, d.tree.FootComment)
+		return f, d.decode(&f.groups[0])
+	}
+	var file wholeFile
+	if err := d.decode(&file); err != nil || len(file.Groups) == 0 {
+		return ruleFile{whole: true}, err
+	}
+	// The decoder leaves out the elements that are null, such as a lone dash.
+	return ruleFile{whole: true, groups: file.Groups, trees: slices.DeleteFunc(slices.Clone(list.Content), isNull)}, nil
+}
+
+type wholeFile struct {
+	Groups []ruleGroup `yaml:"groups"`
+}
+
+// check checks the groups as promtool does, and returns them as Prometheus has them.
+func (f ruleFile) check() ([]rulefmt.RuleGroup, error) {
+	var checked rulefmt.RuleGroups
+	var positions struct {
+		Groups []rulefmt.RuleGroupNode `yaml:"groups"`
+	}
+	for i, g := range f.groups {
+		if delay := g.EvaluationDelay; delay != nil {
+			if g.QueryOffset != nil && *g.QueryOffset != *delay {
+				return nil, fmt.Errorf("group %q: evaluation_delay and query_offset differ", g.Name)
+			}
+			g.QueryOffset = delay
 		}
-		groups = append(groups, metasvc.RuleText{Name: parsed.Groups[i].Name, Text: string(group)})
+		var position rulefmt.RuleGroupNode
+		if err := f.trees[i].Decode(&position); err != nil {
+			return nil, fmt.Errorf("group %q: %w", g.Name, err)
+		}
+		if len(position.Rules) != len(g.Rules) { // Validate would panic
+			return nil, fmt.Errorf("group %q: it is not clear which of its fields `rules` counts", g.Name)
+		}
+		position.Line, position.Column = f.trees[i].Line, f.trees[i].Column
+		checked.Groups, positions.Groups = append(checked.Groups, g.RuleGroup), append(positions.Groups, position)
+	}
+	return checked.Groups, errors.Join(checked.Validate(positions, model.UTF8Validation, ruleParser())...)
+}
+
+// parseRules parses and checks the body of a request: a whole rule file, or one group. It returns
+// the groups by rising name, each as a text that needs no other. The error is of kind Invalid and
+// names the line.
+func parseRules(text []byte) (groups []metasvc.RuleText, whole bool, err error) {
+	f, err := readRules(text)
+	if err == nil {
+		_, err = f.check()
+	}
+	if err == nil && len(f.groups) == 0 {
+		err = checkMeantEmpty(text)
+	}
+	if err != nil {
+		return nil, false, quorate.Errorf(quorate.Invalid, "rules: %w", err)
+	}
+	for i, g := range f.groups {
+		text, err := encode(f.trees[i])
+		if err != nil {
+			return nil, false, quorate.Errorf(quorate.Invalid, "rule group %q: %w", g.Name, err)
+		}
+		groups = append(groups, metasvc.RuleText{Name: g.Name, Text: string(text)})
 	}
 	slices.SortFunc(groups, func(a, b metasvc.RuleText) int { return cmp.Compare(a.Name, b.Name) })
-	return groups, true, nil
+	return groups, f.whole, nil
 }
 
-// withoutPosition removes the line and column in a file that the user has not written.
-func withoutPosition(err error) error {
-	at, ok := errors.AsType[*rulefmt.Error](err)
-	if !ok {
-		return err
+// checkMeantEmpty rejects the texts without groups that come from mistakes with curl. They would
+// remove all groups of the namespace.
+func checkMeantEmpty(text []byte) error {
+	switch {
+	case len(bytes.TrimSpace(text)) == 0:
+		return errors.New("the request has no body; to remove all groups of the namespace, send `groups: []`")
+	case bytes.Contains(text, []byte("#")) && !bytes.ContainsAny(text, "\r\n"):
+		return errors.New("the body is one line that ends in a comment; `curl -d` removes line breaks, use `--data-binary`")
 	}
-	return fmt.Errorf("rule group %q, rule %d, %q: %w", at.Group, at.Rule, at.RuleName, errors.Unwrap(&at.Err))
+	return nil
+}
+
+// readStored reads the text of a stored group. Earlier versions have stored some that are no
+// valid YAML, such as groups with an alias of an anchor in another group.
+func readStored(text string) (ruleFile, error) {
+	f, err := readRules([]byte(text))
+	if err == nil && f.whole {
+		err = errors.New("it is no rule group")
+	}
+	return f, err
+}
+
+// parseGroup parses and checks a stored group.
+func parseGroup(text string) (rulefmt.RuleGroup, error) {
+	f, err := readStored(text)
+	if err != nil {
+		return rulefmt.RuleGroup{}, err
+	}
+	groups, err := f.check()
+	if err != nil {
+		return rulefmt.RuleGroup{}, err
+	}
+	return groups[0], nil
 }
 
 // compareGroups orders groups by namespace and name.

@@ -1,0 +1,242 @@
+package ruler
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/metasvc"
+)
+
+// document is the one YAML document of a text. Its tree has no anchors, aliases or merge keys,
+// so that each part can be written without the others. Parts may share nodes.
+type document struct {
+	text []byte
+	// tree is of kind DocumentNode. It is nil if the text has only comments.
+	tree *yaml.Node
+	// skipped is the number of empty documents before this one.
+	skipped int
+}
+
+// readDocument parses a text. Empty documents, as after a last `---`, do not count.
+func readDocument(text []byte) (document, error) {
+	d := document{text: text}
+	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		next := new(yaml.Node)
+		switch err := decoder.Decode(next); {
+		case errors.Is(err, io.EOF):
+			if d.tree == nil {
+				return d, nil
+			}
+			_, err := make(expansion).expand(d.tree)
+			return d, err
+		case err != nil:
+			return d, explain(text, err)
+		case isNull(next.Content[0]):
+			if d.tree == nil {
+				d.skipped++
+			}
+		case d.tree != nil:
+			return d, fmt.Errorf("line %d: a second document follows the first; put all groups under one `groups`, or send each document alone", next.Line)
+		default:
+			d.tree = next
+		}
+	}
+}
+
+// decode decodes the document into a struct, and rejects unknown fields. Node.Decode would
+// ignore them.
+func (d document) decode(into any) error {
+	decoder := yaml.NewDecoder(bytes.NewReader(d.text))
+	decoder.KnownFields(true)
+	for range d.skipped {
+		if err := decoder.Decode(new(yaml.Node)); err != nil {
+			return err
+		}
+	}
+	if err := decoder.Decode(into); err != nil {
+		return explain(d.text, err)
+	}
+	return nil
+}
+
+var (
+	goType = regexp.MustCompile(` in type \S+`)
+	// oddSpace matches what looks like spaces, but is none for YAML: in the indentation, or after a key.
+	oddSpace = regexp.MustCompile(`^[ -]*([\t\x{a0}]\s*\S|\w+:\x{a0})`)
+)
+
+// explain returns an error of the YAML library in the user's words. It adds the first line with a
+// fault from saving or pasting, for which the library names no line or no cause.
+func explain(text []byte, err error) error {
+	message := goType.ReplaceAllString(strings.TrimPrefix(err.Error(), "yaml: "), "")
+	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
+		return errors.New(message) // UTF-16, which the library reads
+	}
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		switch {
+		case !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0:
+			return fmt.Errorf("line %d is not UTF-8; save the file as UTF-8", i+1)
+		case bytes.ContainsFunc(line, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }):
+			return fmt.Errorf("line %d has a control character", i+1)
+		case oddSpace.Match(line):
+			return fmt.Errorf("%s (line %d has a tab or a no-break space where YAML needs a space)", message, i+1)
+		case bytes.HasPrefix(line, []byte("```")):
+			return fmt.Errorf("line %d is a code fence of Markdown; remove it", i+1)
+		}
+	}
+	return errors.New(message)
+}
+
+// expansion has the size of each anchored node that is expanded, in bytes.
+type expansion map[*yaml.Node]int
+
+// expand replaces the aliases below a node by what they stand for. It returns about how many
+// bytes the node takes as text, because a few aliases can stand for gigabytes.
+func (e expansion) expand(n *yaml.Node) (int, error) {
+	if n.Kind == yaml.AliasNode {
+		size, done := e[n.Alias]
+		if !done {
+			return 0, fmt.Errorf("line %d: anchor %q contains itself", n.Line, n.Value)
+		}
+		return size, nil
+	}
+	total := 1 + len(n.Value) + len(n.HeadComment) + len(n.LineComment) + len(n.FootComment)
+	for i, child := range n.Content {
+		size, err := e.expand(child)
+		if err != nil {
+			return 0, err
+		}
+		if total += size; total > 2*metasvc.MaxRuleBytes { // an estimate, so the metadata judge what is close
+			return 0, fmt.Errorf("line %d: with its aliases written out, the text is over the limit of %d bytes", child.Line, metasvc.MaxRuleBytes)
+		}
+		if child.Kind == yaml.AliasNode {
+			n.Content[i] = child.Alias
+		}
+	}
+	if n.Anchor != "" {
+		n.Anchor, e[n] = "", total
+	}
+	resolveMerge(n)
+	chooseStyle(n)
+	return total, nil
+}
+
+// resolveMerge replaces the merge key of a mapping (`<<`) by the fields that it stands for.
+func resolveMerge(n *yaml.Node) {
+	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
+		if n.Content[i].ShortTag() != "!!merge" {
+			continue
+		}
+		sources := n.Content[i+1 : i+2]
+		if sources[0].Kind == yaml.SequenceNode {
+			sources = sources[0].Content
+		}
+		n.Content = slices.Concat(n.Content[:i], n.Content[i+2:])
+		inherit(n, sources...)
+		return
+	}
+}
+
+// inherit adds the fields of other mappings that a mapping lacks. The first with a field counts.
+func inherit(n *yaml.Node, sources ...*yaml.Node) {
+	has := make(map[string]bool)
+	for i := 0; i < len(n.Content); i += 2 {
+		has[n.Content[i].Value] = true
+	}
+	for _, source := range sources {
+		for i := 0; source.Kind == yaml.MappingNode && i < len(source.Content); i += 2 {
+			if key := source.Content[i].Value; !has[key] {
+				has[key] = true
+				n.Content = append(n.Content, source.Content[i:i+2]...)
+			}
+		}
+	}
+}
+
+// field returns the value of a mapping's field, or nil.
+func field(n *yaml.Node, name string) *yaml.Node {
+	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
+		if n.Content[i].Value == name {
+			return n.Content[i+1]
+		}
+	}
+	return nil
+}
+
+func isNull(n *yaml.Node) bool { return n == nil || n.ShortTag() == "!!null" }
+
+// chooseStyle avoids the styles in which the YAML library changes a scalar: it adds line breaks
+// to folded text, gives a block that begins with white space the wrong indentation, and writes
+// an empty null as a string between braces.
+func chooseStyle(n *yaml.Node) {
+	switch {
+	case n.Kind != yaml.ScalarNode:
+	case isNull(n):
+		n.Value, n.Style = "null", 0
+	case strings.TrimLeftFunc(n.Value, unicode.IsSpace) != n.Value:
+		n.Style = n.Style&yaml.TaggedStyle | yaml.DoubleQuotedStyle
+	case n.Style&yaml.FoldedStyle != 0:
+		n.Style = n.Style&yaml.TaggedStyle | yaml.LiteralStyle
+	}
+}
+
+// encode writes a tree of a document as YAML. It keeps comments and styles, unless the result
+// would be read differently.
+func encode(tree *yaml.Node) ([]byte, error) {
+	if text, ok := encodeExactly(tree); ok {
+		return text, nil
+	}
+	if text, ok := encodeExactly(bare(tree)); ok {
+		return text, nil
+	}
+	return nil, errors.New("the rules cannot be written as YAML that means the same")
+}
+
+// encodeExactly writes a tree, and reports whether the text is read as the same tree.
+func encodeExactly(tree *yaml.Node) ([]byte, bool) {
+	var text bytes.Buffer
+	encoder := yaml.NewEncoder(&text)
+	encoder.SetIndent(2)
+	var read yaml.Node
+	if encoder.Encode(tree) != nil || encoder.Close() != nil || yaml.Unmarshal(text.Bytes(), &read) != nil || len(read.Content) == 0 {
+		return nil, false
+	}
+	return text.Bytes(), sameData(tree, read.Content[0])
+}
+
+func sameData(a, b *yaml.Node) bool {
+	return a.Kind == b.Kind && a.Value == b.Value && isNull(a) == isNull(b) && slices.EqualFunc(a.Content, b.Content, sameData)
+}
+
+// bare returns a copy of a tree without comments, in which all strings are in double quotes.
+func bare(n *yaml.Node) *yaml.Node {
+	c := &yaml.Node{Kind: n.Kind, Tag: n.Tag, Value: n.Value}
+	if n.Kind == yaml.ScalarNode && (n.ShortTag() == "!!str" || n.Style != 0) {
+		c.Style = n.Style&yaml.TaggedStyle | yaml.DoubleQuotedStyle
+	}
+	for _, child := range n.Content {
+		c.Content = append(c.Content, bare(child))
+	}
+	return c
+}
+
+func scalar(value string) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value}
+	chooseStyle(n)
+	return n
+}
+
+func mapping(keysAndValues ...*yaml.Node) *yaml.Node {
+	return &yaml.Node{Kind: yaml.MappingNode, Content: keysAndValues}
+}
+
+func sequence() *yaml.Node { return &yaml.Node{Kind: yaml.SequenceNode} }
