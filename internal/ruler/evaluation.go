@@ -3,9 +3,7 @@ package ruler
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
-	"math"
 	"net/url"
 	"slices"
 	"sync"
@@ -15,12 +13,9 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/model/value"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/rules"
-	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -34,8 +29,6 @@ const (
 	defaultOffset = time.Minute
 	// resendDelay is the time after which a firing alert is sent again, as in Prometheus.
 	resendDelay = time.Minute
-	// rememberFor is how old the state of an alert may be to be restored, as in Prometheus.
-	rememberFor = time.Hour
 )
 
 // evaluation evaluates one rule group. Each group has a rule manager of its own: when a
@@ -47,17 +40,26 @@ type evaluation struct {
 	cancel  context.CancelFunc
 	logger  *slog.Logger
 	// record is the group as the map has it.
-	record atomic.Pointer[metasvc.RuleGroup]
-	// restored is set when the alerts have their stored state. Only the group's own
-	// goroutine uses it.
-	restored bool
-	group    atomic.Pointer[rules.Group]
+	record   atomic.Pointer[metasvc.RuleGroup]
 	updating sync.Mutex
+
+	// Only the group's own goroutine uses the other fields.
+
+	group *rules.Group
+	// restored is set when the alerts have their stored state.
+	restored bool
+	// unended has the series of each rule that the manager does not know, and so would not end.
+	unended map[*rules.AlertingRule][]labels.Labels
+	// at is the time of the running evaluation, and began when it really began. left are its
+	// rules, without some that are done.
+	at, began time.Time
+	left      []rules.Rule
 }
 
 // begin prepares the evaluation of a group. change starts it.
 func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 	e := &evaluation{ruler: r, tenant: g.Tenant, logger: r.config.Logger.With("tenant_id", uint64(g.Tenant), "namespace", g.Namespace, "group", g.Name)}
+	e.unended = make(map[*rules.AlertingRule][]labels.Labels)
 	ctx, e.cancel = context.WithCancel(ctx)
 	e.manager = rules.NewManager(&rules.ManagerOptions{
 		Context:                ctx,
@@ -144,7 +146,10 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	if name, found := e.ruler.config.Metadata.TenantName(e.tenant); !found || !e.ruler.served(ctx, name) {
 		return
 	}
-	e.group.Store(g)
+	if e.group != g {
+		e.group = g
+		clear(e.unended)
+	}
 	if !e.restored {
 		if err := e.restore(ctx, g, at); err != nil {
 			if ctx.Err() == nil {
@@ -157,6 +162,7 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	if last := g.GetLastEvalTimestamp(); !last.IsZero() {
 		e.ruler.metrics.missed.Add(max(0, float64(at.Sub(last)/g.Interval())-1))
 	}
+	e.at, e.began, e.left = at, time.Now(), g.Rules()
 	rules.DefaultEvalIterationFunc(ctx, g, at)
 	for _, rule := range g.Rules() {
 		result := "ok"
@@ -167,73 +173,16 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	}
 }
 
-// restore gives the alerting rules of a group the alerts that the last node has stored. The
-// group's next evaluation then finds which of them are still active.
-func (e *evaluation) restore(ctx context.Context, g *rules.Group, at time.Time) error {
-	if !g.HasAlertingRules() {
+// current returns the rule that is being evaluated, or nil after the last. The manager does not
+// pass it to its callbacks. It evaluates the rules in order, and stamps each when it is done.
+func (e *evaluation) current() rules.Rule {
+	for len(e.left) > 0 && !e.left[0].GetEvaluationTimestamp().Before(e.began) {
+		e.left = e.left[1:]
+	}
+	if len(e.left) == 0 {
 		return nil
 	}
-	newest := at.Add(-g.QueryOffset())
-	q, err := g.Queryable().Querier(newest.Add(-rememberFor).UnixMilli(), newest.UnixMilli())
-	if err != nil {
-		return err
-	}
-	var failures []error
-	for _, rule := range g.AlertingRules() {
-		failures = append(failures, restoreAlerts(ctx, q, g, rule, at))
-	}
-	return errors.Join(append(failures, q.Close())...)
-}
-
-// restoreAlerts gives one rule its stored alerts. They are pending, so that those which are
-// no longer active, or belong to another rule of the same name, vanish without a word.
-func restoreAlerts(ctx context.Context, q storage.Querier, g *rules.Group, rule *rules.AlertingRule, at time.Time) error {
-	set, err := rule.QueryForStateSeries(ctx, q)
-	if err != nil {
-		return err
-	}
-	since := make(map[string]time.Time)
-	var stored upstream.Vector
-	var it chunkenc.Iterator
-	for set.Next() {
-		series := set.At()
-		it = series.Iterator(it)
-		last, active := int64(0), math.Float64frombits(value.StaleNaN)
-		for it.Next() == chunkenc.ValFloat {
-			last, active = it.At()
-		}
-		if err := it.Err(); err != nil {
-			return err
-		}
-		if value.IsStaleNaN(active) {
-			continue // the alert has ended
-		}
-		from, seen := time.Unix(int64(active), 0).UTC(), time.UnixMilli(last)
-		if seen.Sub(from) < rule.HoldDuration() { // it was pending: only time that was evaluated counts
-			from = from.Add(max(0, at.Add(-g.QueryOffset()).Sub(seen)-g.Interval()))
-		}
-		since[withoutName(series.Labels())] = from
-		stored = append(stored, upstream.Sample{T: at.UnixMilli(), F: 1, Metric: series.Labels()})
-	}
-	if err := set.Err(); err != nil {
-		return err
-	}
-	// An alert has all labels of its series, so these give the rule the same alerts again.
-	_, err = rule.Eval(ctx, 0, at, func(context.Context, string, time.Time) (upstream.Vector, error) { return stored, nil }, new(url.URL), 0)
-	if err != nil {
-		return err
-	}
-	rule.ForEachActiveAlert(func(a *rules.Alert) {
-		a.State, a.FiredAt = rules.StatePending, time.Time{}
-		if from, known := since[withoutName(a.Labels)]; known {
-			a.ActiveAt = from
-		}
-	})
-	return nil
-}
-
-func withoutName(l labels.Labels) string {
-	return l.DropReserved(func(name string) bool { return name == labels.MetricName }).String()
+	return e.left[0]
 }
 
 // query evaluates an expression of the group.

@@ -15,7 +15,6 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/notifier"
 	"github.com/prometheus/prometheus/rules"
 
@@ -175,7 +174,7 @@ func (e *evaluation) notify(_ context.Context, expression string, alerts ...*rul
 	}
 	list := make([]*notifier.Alert, len(alerts))
 	for i, a := range alerts {
-		list[i] = &notifier.Alert{Labels: a.Labels, Annotations: a.Annotations, GeneratorURL: link, StartsAt: e.firedAt(expression, a), EndsAt: a.ValidUntil}
+		list[i] = &notifier.Alert{Labels: a.Labels, Annotations: a.Annotations, GeneratorURL: link, StartsAt: e.firedAt(a), EndsAt: a.ValidUntil}
 		if !a.ResolvedAt.IsZero() {
 			list[i].EndsAt = a.ResolvedAt
 		}
@@ -186,28 +185,15 @@ func (e *evaluation) notify(_ context.Context, expression string, alerts ...*rul
 // firedAt returns when an alert began to fire: at the group's first time after the alert
 // was active for long enough. Every node finds the same, so that an alert is not new when
 // its group has moved. Only whole seconds of ActiveAt are stored.
-func (e *evaluation) firedAt(expression string, a *rules.Alert) time.Time {
-	g := e.group.Load()
-	for _, rule := range g.AlertingRules() {
-		if rule.Name() != a.Labels.Get("alertname") || rule.Query().String() != expression || !gives(rule, a.Labels) {
-			continue
-		}
-		fires := a.ActiveAt.Truncate(time.Second).Add(rule.HoldDuration())
-		slot := g.EvalTimestamp(fires.UnixNano())
-		if slot.Before(fires) {
-			slot = slot.Add(g.Interval())
-		}
-		return slot
+func (e *evaluation) firedAt(a *rules.Alert) time.Time {
+	rule, ok := e.current().(*rules.AlertingRule)
+	if !ok {
+		return a.FiredAt
 	}
-	return a.FiredAt
-}
-
-// gives reports whether an alert with some labels can be of a rule. Templates in its labels
-// are not expanded.
-func gives(rule *rules.AlertingRule, alert labels.Labels) bool {
-	possible := true
-	rule.Labels().Range(func(l labels.Label) {
-		possible = possible && (strings.Contains(l.Value, "{{") || alert.Get(l.Name) == l.Value)
-	})
-	return possible
+	fires := a.ActiveAt.Truncate(time.Second).Add(rule.HoldDuration())
+	slot := e.group.EvalTimestamp(fires.UnixNano())
+	if slot.Before(fires) {
+		slot = slot.Add(e.group.Interval())
+	}
+	return slot
 }

@@ -14,11 +14,6 @@ import (
 	"github.com/quorate/quorate"
 )
 
-// Appender returns a batch for the results of one rule.
-func (e *evaluation) Appender(ctx context.Context) storage.Appender {
-	return &results{ctx: ctx, of: e}
-}
-
 // results are the samples of one evaluation of a rule. Commit writes them as a sender does.
 type results struct {
 	ctx     context.Context //nolint:containedctx // storage.Appender's Commit takes none

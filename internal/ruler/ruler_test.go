@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -47,6 +48,8 @@ type world struct {
 	mu sync.Mutex
 	// sent has each alert with its start, once, as first sent.
 	sent []string
+	// told has each notification with all that it says, once.
+	told map[string]bool
 	// backwards are alerts that end before they start, which no Alertmanager takes.
 	backwards []string
 	// broken makes reads of stored samples fail.
@@ -55,7 +58,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	w := &world{Model: suitestore.NewModel()}
+	w := &world{Model: suitestore.NewModel(), told: make(map[string]bool)}
 	var err error
 	if w.writes, err = remote.NewHandler(remote.Config{}, w.Model, oneTenant{}); err != nil {
 		t.Fatal(err)
@@ -160,6 +163,11 @@ func (w *world) notify(_ quorate.TenantID, _ string, alerts []*notifier.Alert) {
 		if !slices.Contains(w.sent, text) {
 			w.sent = append(w.sent, text)
 		}
+		state := "firing"
+		if !a.EndsAt.After(time.Now()) {
+			state = "resolved at " + a.EndsAt.UTC().Format(time.TimeOnly)
+		}
+		w.told[fmt.Sprint(text, a.Labels, a.Annotations, state)] = true
 		if a.EndsAt.Before(a.StartsAt) {
 			w.backwards = append(w.backwards, text)
 		}
@@ -172,8 +180,14 @@ func (w *world) wasSent() []string {
 	return slices.Sorted(slices.Values(w.sent))
 }
 
-// times returns the times of a metric's samples.
-func (w *world) times(t *testing.T, metric string) (list []time.Time) {
+func (w *world) notifications() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Sorted(maps.Keys(w.told))
+}
+
+// each visits the samples of a metric.
+func (w *world) each(t *testing.T, metric string, visit func(series labels.Labels, at time.Time, v float64)) {
 	t.Helper()
 	q, err := w.Model.Querier(t.Context(), tenant, 0, math.MaxInt64)
 	if err != nil {
@@ -182,9 +196,25 @@ func (w *world) times(t *testing.T, metric string) (list []time.Time) {
 	set := q.Select(t.Context(), true, nil, labels.MustNewMatcher(labels.MatchEqual, labels.MetricName, metric))
 	for set.Next() {
 		for it := set.At().Iterator(nil); it.Next() == chunkenc.ValFloat; {
-			list = append(list, time.UnixMilli(it.AtT()))
+			at, v := it.At()
+			visit(set.At().Labels(), time.UnixMilli(at).UTC(), v)
 		}
 	}
+}
+
+// times returns the times of a metric's samples.
+func (w *world) times(t *testing.T, metric string) (list []time.Time) {
+	t.Helper()
+	w.each(t, metric, func(_ labels.Labels, at time.Time, _ float64) { list = append(list, at) })
+	return list
+}
+
+// samples returns a metric's samples as text. The value of a stale marker is NaN.
+func (w *world) samples(t *testing.T, metric string) (list []string) {
+	t.Helper()
+	w.each(t, metric, func(series labels.Labels, at time.Time, v float64) {
+		list = append(list, fmt.Sprintf("%s %s %v", series, at.Format(time.TimeOnly), v))
+	})
 	return list
 }
 

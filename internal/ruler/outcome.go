@@ -1,0 +1,60 @@
+package ruler
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/prometheus/prometheus/rules"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate"
+)
+
+// Appender returns a batch for the results of the rule that has just been evaluated.
+func (e *evaluation) Appender(ctx context.Context) storage.Appender {
+	return outcome{Appender: &results{ctx: ctx, of: e}, of: e}
+}
+
+// outcome completes the results of one rule, and judges the answer of the storage.
+type outcome struct {
+	storage.Appender
+	of *evaluation
+}
+
+// Commit writes the results. If the storage rejects some, it has stored the others. Then the rule
+// is unhealthy, but Commit succeeds: after an error, the manager forgets which series the rule has
+// written, and never ends them.
+func (o outcome) Commit() error {
+	rule := o.of.current()
+	err := o.commit(rule)
+	if !isPartial(err) {
+		return err
+	}
+	if rule != nil {
+		rule.SetHealth(rules.HealthBad)
+		rule.SetLastError(fmt.Errorf("results are rejected: %w", err))
+	}
+	return nil
+}
+
+func (o outcome) commit(rule rules.Rule) error {
+	e := o.of
+	alerting, ok := rule.(*rules.AlertingRule)
+	if !ok {
+		return o.Appender.Commit()
+	}
+	samples, kept := ownSamples(alerting, e.unended[alerting], e.at.Add(-e.group.QueryOffset()))
+	for _, s := range samples {
+		if _, err := o.Append(0, s.Metric, s.T, s.F); err != nil {
+			return err
+		}
+	}
+	err := o.Appender.Commit()
+	if err == nil || isPartial(err) {
+		e.unended[alerting] = kept
+	}
+	return err
+}
+
+// isPartial reports whether a write has stored all samples but those that it rejects for good.
+func isPartial(err error) bool { return quorate.KindOf(err) == quorate.Invalid }
