@@ -218,6 +218,15 @@ groups:
       description: "The configuration or the tenants file of {{ $labels.instance }} has an error (value {{ $value }}). The last valid one still applies."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateconfigurationinvalid
 
+  - alert: QuorateRulesFailing
+    expr: sum by (cluster) (quorate_rule_groups_failing) + max by (cluster) (quorate_rule_groups_unassigned) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Rule groups are not evaluated, or their results are not stored.
+      description: "{{ $value }} rule groups fail. Their alerts may not fire, and their series have gaps."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulesfailing
+
   - alert: QuorateForwarderStuck
     expr: sum by (cluster) (quorate_forwarders_failing) > 0
     for: 15m

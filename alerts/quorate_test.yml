@@ -367,6 +367,23 @@ tests:
         summary: A changed configuration is not in effect.
         description: "The configuration or the tenants file of a has an error (value 0). The last valid one still applies."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateconfigurationinvalid
+- name: QuorateRulesFailing
+  interval: 1m
+  input_series:
+  - {series: 'quorate_rule_groups_failing{instance="a"}', values: '1x20'}
+  - {series: 'quorate_rule_groups_failing{instance="b"}', values: '0x20'}
+  - {series: 'quorate_rule_groups_unassigned{instance="a"}', values: '2x20'}
+  - {series: 'quorate_rule_groups_unassigned{instance="b"}', values: '2x20'}
+  alert_rule_test:
+  - alertname: QuorateRulesFailing
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: Rule groups are not evaluated, or their results are not stored.
+        description: "3 rule groups fail. Their alerts may not fire, and their series have gaps."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulesfailing
+
 - name: QuorateForwarderStuck
   interval: 1m
   input_series:

@@ -78,8 +78,19 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 	return api
 }
 
+type rulesKey struct{}
+
+// WithRules returns a context whose requests list these rule groups, instead of those of
+// Config.Rules.
+func WithRules(ctx context.Context, groups apiv1.RulesRetriever) context.Context {
+	return context.WithValue(ctx, rulesKey{}, groups)
+}
+
 // rules returns the rule groups of the context's request.
 func (a *API) rules(ctx context.Context) apiv1.RulesRetriever {
+	if groups, ok := ctx.Value(rulesKey{}).(apiv1.RulesRetriever); ok {
+		return groups
+	}
 	if r, ok := requestOf(ctx); ok && a.config.Rules != nil {
 		return a.config.Rules(r.tenants...)
 	}

@@ -15,8 +15,10 @@ import (
 	"github.com/quorate/quorate/internal/access"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/httpserver"
+	"github.com/quorate/quorate/internal/problems"
 	"github.com/quorate/quorate/internal/ruler"
 	"github.com/quorate/quorate/internal/writepath"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
 )
@@ -63,6 +65,16 @@ func (n *Node) writeResults(ctx context.Context, tenant string, series []prompb.
 // rulesOf returns the rule groups of tenants that this node evaluates.
 func (n *Node) rulesOf(tenants ...quorate.TenantID) apiv1.RulesRetriever {
 	return n.rules.Tenant(tenants...)
+}
+
+// failingRules returns the rule groups that this node reports as failing.
+func (n *Node) failingRules() map[metasvc.RuleGroupID]problems.FailingRules {
+	groups := make(map[metasvc.RuleGroupID]problems.FailingRules)
+	for id, f := range n.rules.Failures() {
+		tenant, _ := n.meta.client.TenantName(f.Tenant) // empty if it has just been removed
+		groups[id] = problems.FailingRules{Tenant: tenant, Why: f.Why, Since: f.Since}
+	}
+	return groups
 }
 
 // listRules returns the lists of rules and alerts of the whole cluster.

@@ -126,6 +126,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.seals()
 	f.reports()
 	f.forwarders()
+	f.rules()
 	f.tenants()
 	return sorted(f.list), f.short
 }

@@ -22,6 +22,9 @@ func ForOperators(found []Problem) []Problem {
 			Todo: "Find out why they send so much, or raise their limits.", Command: "quorate ctl tenants top --by refused",
 		}
 	})
+	list = abridge(list, rulesPrefix, func(left int) Problem {
+		return Problem{What: "Rules of " + moreTenants(left) + " fail", Effect: rulesEffect, Todo: rulesTodo}
+	})
 	return abridge(list, nearPrefix, func(left int) Problem {
 		return Problem{
 			What: "Near their limit of series: " + moreTenants(left), Effect: "Nobody notices it yet.",
@@ -44,7 +47,9 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 	}
 	own = ForOperators(own)
 	for i := range own {
-		own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""
+		if !strings.HasPrefix(own[i].ID, rulesPrefix) {
+			own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""
+		}
 	}
 	if len(broken) == 0 {
 		return own

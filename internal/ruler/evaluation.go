@@ -3,6 +3,7 @@ package ruler
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/url"
 	"slices"
@@ -10,11 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/rulefmt"
 	upstream "github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/quorate/quorate"
@@ -40,8 +38,13 @@ type evaluation struct {
 	cancel  context.CancelFunc
 	logger  *slog.Logger
 	// record is the group as the map has it.
-	record   atomic.Pointer[metasvc.RuleGroup]
+	record atomic.Pointer[metasvc.RuleGroup]
+	// failure is nil while the group is healthy.
+	failure atomic.Pointer[Failure]
+
 	updating sync.Mutex
+	// definition is what the manager loads in an update.
+	definition definition
 
 	// Only the group's own goroutine uses the other fields.
 
@@ -69,7 +72,7 @@ func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 		Appendable:             e,
 		Queryable:              r.config.Samples(g.Tenant),
 		Logger:                 e.logger,
-		GroupLoader:            e,
+		GroupLoader:            &e.definition,
 		ResendDelay:            resendDelay,
 		DefaultRuleQueryOffset: func() time.Duration { return defaultOffset },
 		Parser:                 ruleParser(),
@@ -96,15 +99,27 @@ func (e *evaluation) change(g *metasvc.RuleGroup) {
 	if before != nil && before.RuleText == g.RuleText {
 		return
 	}
-	e.ruler.background.Go(func() { e.update(g) }) // which waits for a running evaluation
+	e.ruler.background.Go(e.update) // which waits for a running evaluation
 }
 
-func (e *evaluation) update(g *metasvc.RuleGroup) {
+func (e *evaluation) update() {
 	e.updating.Lock()
 	defer e.updating.Unlock()
-	err := e.manager.Update(defaultInterval, []string{g.Namespace}, labels.EmptyLabels(), e.ruler.externalURL().String(), e.evaluate)
-	if err != nil {
+	g, evaluate := e.record.Load(), e.evaluate
+	var invalid error
+	if e.definition, invalid = define(g); invalid != nil {
+		evaluate = func(context.Context, *rules.Group, time.Time) {}
+	}
+	before := e.manager.RuleGroups()
+	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, labels.EmptyLabels(), e.ruler.externalURL().String(), evaluate)
+	groups := e.manager.RuleGroups()
+	if err := cmp.Or(invalid, failed); err != nil {
 		e.logger.Error("rule group cannot be evaluated", "error", err)
+		for _, group := range groups {
+			e.skip(group, err)
+		}
+	} else if !slices.Equal(groups, before) {
+		e.note(nil) // that was about other rules, and the next evaluation may be hours away
 	}
 }
 
@@ -112,20 +127,6 @@ func (e *evaluation) update(g *metasvc.RuleGroup) {
 func (e *evaluation) stop() {
 	e.cancel()
 	e.manager.Stop()
-}
-
-// Load returns the group for the rule manager.
-func (e *evaluation) Load(string, bool, model.ValidationScheme) (*rulefmt.RuleGroups, []error) {
-	g, err := parseGroup(e.record.Load().Text)
-	if err != nil {
-		return nil, []error{err}
-	}
-	return &rulefmt.RuleGroups{Groups: []rulefmt.RuleGroup{g}}, nil
-}
-
-// Parse parses an expression for the rule manager.
-func (*evaluation) Parse(expression string) (parser.Expr, error) {
-	return ruleParser().ParseExpr(expression)
 }
 
 // mine reports whether this node still has to evaluate the group.
@@ -141,9 +142,11 @@ func (e *evaluation) mine() bool {
 // evaluate evaluates the group at one of its times.
 func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time) {
 	if !e.mine() {
+		e.skip(g, errNoLease)
 		return // the next evaluation counts what was missed
 	}
 	if name, found := e.ruler.config.Metadata.TenantName(e.tenant); !found || !e.ruler.served(ctx, name) {
+		e.note(nil) // nobody wants its results
 		return
 	}
 	if e.group != g {
@@ -155,6 +158,7 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 			if ctx.Err() == nil {
 				e.logger.Warn("alerts of a rule group cannot be restored yet", "error", err)
 			}
+			e.skip(g, fmt.Errorf("its alerts cannot be restored: %w", err))
 			return
 		}
 		e.restored = true
@@ -164,13 +168,7 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	}
 	e.at, e.began, e.left = at, time.Now(), g.Rules()
 	rules.DefaultEvalIterationFunc(ctx, g, at)
-	for _, rule := range g.Rules() {
-		result := "ok"
-		if rule.Health() == rules.HealthBad {
-			result = "failed"
-		}
-		e.ruler.metrics.evaluations.WithLabelValues(result).Inc()
-	}
+	e.note(e.judge(g))
 }
 
 // current returns the rule that is being evaluated, or nil after the last. The manager does not

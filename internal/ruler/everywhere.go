@@ -16,9 +16,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/prometheus/rules"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/promql"
 )
 
 // Peers are the other nodes.
@@ -94,9 +98,13 @@ type answer struct {
 // Serve returns the handler for one of the paths.
 func (e *Everywhere) Serve(path string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		page := r.URL.Query()
 		request := &nodeproto.RulesRequest{Path: path, Query: r.URL.RawQuery, Tenants: r.Header.Get(e.Tenancy.HeaderName())}
-		nodes, idle := e.evaluators(r)
-		if query := r.URL.Query(); len(nodes) > 0 && query.Has("group_limit") {
+		if addBrackets(page) {
+			request.Query = page.Encode()
+		}
+		elsewhere := e.elsewhere(r)
+		if query := maps.Clone(page); len(elsewhere) > 0 && query.Has("group_limit") {
 			query.Del("group_next_token") // which may name a group of another node
 			request.Query = query.Encode()
 		}
@@ -107,34 +115,41 @@ func (e *Everywhere) Serve(path string) http.Handler {
 		}
 		header.Del("Content-Length") // of this node's part
 		maps.Copy(w.Header(), header)
-		if first.GetStatus() != http.StatusOK || len(nodes) == 0 && idle == 0 {
+		if first.GetStatus() != http.StatusOK || len(elsewhere) == 0 {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(int(first.GetStatus()))
 			_, _ = w.Write(first.GetBody())
 			return
 		}
-		page := r.URL.Query()
 		limit, _ := strconv.Atoi(page.Get("group_limit")) // this node's API has accepted it
 		token := page.Get("group_next_token")
 		page.Del("group_limit")
 		page.Del("group_next_token")
 		request.Query = page.Encode()
-		all := e.gather(r.Context(), request, nodes)
-		if idle > 0 {
-			all.Warnings = append(all.Warnings, fmt.Sprintf("%d rule groups have no node now; one will evaluate them within seconds", idle))
-		}
+		all := e.gather(r.Context(), request, elsewhere)
 		all.cut(limit, token)
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(all.complete(path))
 	})
 }
 
-// evaluators returns the other nodes that evaluate groups of the request's tenants, and the
-// number of groups that no node evaluates.
-func (e *Everywhere) evaluators(r *http.Request) (nodes []quorate.NodeID, idle int) {
+// addBrackets adds Prometheus' filters for Mimir's, and reports whether it has. Grafana takes this
+// server for Mimir, and on some pages sends only those.
+func addBrackets(query url.Values) (added bool) {
+	for _, name := range []string{"file", "rule_group", "rule_name"} {
+		if query.Get(name) != "" && !query.Has(name+"[]") {
+			query[name+"[]"], added = query[name], true
+		}
+	}
+	return added
+}
+
+// elsewhere returns the groups of the request's tenants that this node does not evaluate, by their
+// node. Those without one have the zero node.
+func (e *Everywhere) elsewhere(r *http.Request) map[quorate.NodeID][]*metasvc.RuleGroup {
 	names, err := e.Tenancy.ForRead(r)
 	if err != nil {
-		return nil, 0 // this node's API says so
+		return nil // this node's API says so
 	}
 	var tenants []quorate.TenantID
 	for _, name := range names { // which may be earlier names
@@ -142,54 +157,82 @@ func (e *Everywhere) evaluators(r *http.Request) (nodes []quorate.NodeID, idle i
 			tenants = append(tenants, t.ID)
 		}
 	}
+	groups := make(map[quorate.NodeID][]*metasvc.RuleGroup)
 	for _, g := range e.Ruler.config.Metadata.Map().RuleGroups() {
-		switch {
-		case !slices.Contains(tenants, g.Tenant):
-		case g.Node == quorate.NodeID{}:
-			idle++
-		case g.Node != e.Ruler.config.Self && !slices.Contains(nodes, g.Node):
-			nodes = append(nodes, g.Node)
+		if g.Node != e.Ruler.config.Self && slices.Contains(tenants, g.Tenant) {
+			groups[g.Node] = append(groups[g.Node], g)
 		}
 	}
-	return nodes, idle
+	return groups
 }
 
-// gather asks this node and others, and merges their responses. A warning names each node
-// that has not answered.
-func (e *Everywhere) gather(ctx context.Context, request *nodeproto.RulesRequest, nodes []quorate.NodeID) *answer {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	nodes = append(nodes, e.Ruler.config.Self)
+// gather asks this node and others, and merges their responses. Groups without a node that answers
+// are listed without their state: a warning says so too, but Grafana drops warnings.
+func (e *Everywhere) gather(ctx context.Context, request *nodeproto.RulesRequest, elsewhere map[quorate.NodeID][]*metasvc.RuleGroup) *answer {
+	nodes := append(slices.Collect(maps.Keys(elsewhere)), e.Ruler.config.Self)
 	answers, errs := make([]answer, len(nodes)), make([]error, len(nodes))
 	var asking sync.WaitGroup
 	for i, node := range nodes {
-		asking.Go(func() {
-			response := new(nodeproto.RulesResponse)
-			if node == e.Ruler.config.Self {
-				response, _, errs[i] = e.own(ctx, request, "")
-			} else {
-				errs[i] = nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return e.Peers.Call(ctx, node, methodRules, b) })
-			}
-			if errs[i] == nil && response.GetStatus() != http.StatusOK {
-				errs[i] = fmt.Errorf("status %d: %.300s", response.GetStatus(), response.GetBody())
-			}
-			if errs[i] == nil {
-				errs[i] = json.Unmarshal(response.GetBody(), &answers[i])
-			}
-		})
+		asking.Go(func() { answers[i], errs[i] = e.ask(ctx, node, request) })
 	}
 	asking.Wait()
-	all := &answer{Status: "success"}
-	for i, a := range answers {
-		if errs[i] != nil {
-			all.Warnings = append(all.Warnings, fmt.Sprintf("the rules that node %s evaluates are missing: %v", nodes[i].Name, errs[i]))
+	all, abandoned := &answer{Status: "success"}, e.Ruler.abandoned()
+	var stateless Groups
+	for i, node := range nodes {
+		why := errs[i]
+		switch {
+		case why == nil:
+			all.add(answers[i])
 			continue
+		case node == quorate.NodeID{}:
+			all.Warnings = append(all.Warnings, fmt.Sprintf("%d rule groups have no node now; one will evaluate them within seconds", len(elsewhere[node])))
+		default:
+			why = fmt.Errorf("the state of the rules that node %s evaluates is missing: %w", node.Name, why)
+			all.Warnings = append(all.Warnings, why.Error())
 		}
-		all.Data.Groups = append(all.Data.Groups, a.Data.Groups...)
-		all.Data.Alerts = append(all.Data.Alerts, a.Data.Alerts...)
-		all.Warnings = append(all.Warnings, a.Warnings...)
+		for _, g := range elsewhere[node] {
+			health := rules.HealthUnknown
+			if _, bad := abandoned[g.ID]; bad {
+				health = rules.HealthBad
+			}
+			stateless = append(stateless, e.Ruler.unevaluated(g, health, why)...)
+		}
+	}
+	if len(stateless) > 0 {
+		if listed, err := e.ask(promql.WithRules(ctx, stateless), e.Ruler.config.Self, request); err == nil { // else the warnings remain
+			all.add(listed)
+		}
 	}
 	return all
+}
+
+// ask returns the response of one node.
+func (e *Everywhere) ask(ctx context.Context, node quorate.NodeID, request *nodeproto.RulesRequest) (a answer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	response := new(nodeproto.RulesResponse)
+	switch node {
+	case quorate.NodeID{}:
+		err = errNoNode
+	case e.Ruler.config.Self:
+		response, _, err = e.own(ctx, request, "")
+	default:
+		err = nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return e.Peers.Call(ctx, node, methodRules, b) })
+	}
+	if err != nil {
+		return a, err
+	}
+	if response.GetStatus() != http.StatusOK {
+		return a, fmt.Errorf("status %d: %.300s", response.GetStatus(), response.GetBody())
+	}
+	err = json.Unmarshal(response.GetBody(), &a)
+	return a, err
+}
+
+func (a *answer) add(other answer) {
+	a.Data.Groups = append(a.Data.Groups, other.Data.Groups...)
+	a.Data.Alerts = append(a.Data.Alerts, other.Data.Alerts...)
+	a.Warnings = append(a.Warnings, other.Warnings...)
 }
 
 // place is the place of a group in the order of the API.

@@ -1,10 +1,20 @@
 package ruler
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/metatest"
+	"github.com/quorate/quorate/promql"
 )
 
 // groupsOf returns the groups of an answer, in its order.
@@ -42,5 +52,57 @@ func TestPagesOfAllNodesHaveEachGroupOnce(t *testing.T) {
 	unknown.cut(2, "of a group that is gone")
 	if got := groupsOf(unknown); len(got) > 0 {
 		t.Errorf("an unknown token returns %v", got)
+	}
+}
+
+// silentPeers are nodes that do not answer.
+type silentPeers struct{ Peers }
+
+func (silentPeers) Call(context.Context, quorate.NodeID, string, []byte) ([]byte, error) {
+	return nil, errors.New("connection refused")
+}
+
+// readers finds the one tenant for the query API.
+type readers struct{}
+
+func (readers) Tenant(context.Context, string, quorate.Consistency) (promql.Tenant, error) {
+	return promql.Tenant{ID: tenant, Found: true}, nil
+}
+
+func TestGroupsThatNoNodeListsAreListedWithTheReason(t *testing.T) {
+	w := newWorld(t)
+	api, err := promql.New(promql.Config{Queryable: w.Model, Tenants: readers{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = api.Close() })
+	mux := http.NewServeMux()
+	api.Register(mux)
+	for want, node := range map[string]quorate.NodeID{"no node has it": {}, "connection refused": metatest.Node("n2", 1)} {
+		group := &metasvc.RuleGroup{ID: 1, Tenant: tenant, Namespace: "n", RuleText: metasvc.RuleText{Name: "g", Text: groupWith("- {alert: A, expr: m}\n- {alert: B, expr: m}")}, Node: node, ModIndex: 1}
+		r, err := New(Config{Self: metatest.Node("n1", 1), Metadata: oneMap{group: group, world: w}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		e := &Everywhere{Ruler: r, Peers: silentPeers{}, Own: func(w http.ResponseWriter, r *http.Request) {
+			r.URL.Path = promql.Prefix + r.URL.Path
+			mux.ServeHTTP(w, r)
+		}}
+		recorded := httptest.NewRecorder()
+		e.Serve("/rules").ServeHTTP(recorded, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?rule_name=B&file=n", http.NoBody)) // as Grafana filters
+		var got struct {
+			Data struct {
+				Groups []struct {
+					Rules []struct{ Name, Health, LastError string }
+				}
+			}
+			Warnings []string
+		}
+		if err := json.Unmarshal(recorded.Body.Bytes(), &got); err != nil || len(got.Warnings) != 1 || len(got.Data.Groups) != 1 {
+			t.Fatalf("%s: %v", recorded.Body, err)
+		}
+		if rules := got.Data.Groups[0].Rules; len(rules) != 1 || rules[0].Name != "B" || rules[0].Health != "unknown" || !strings.Contains(rules[0].LastError, want) {
+			t.Errorf("the rules are %+v, want B with %q", rules, want)
+		}
 	}
 }

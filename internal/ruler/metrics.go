@@ -13,7 +13,7 @@ type metrics struct {
 	notifications *prometheus.CounterVec
 }
 
-func newMetrics(r prometheus.Registerer, groups func() float64) (*metrics, error) {
+func newMetrics(r prometheus.Registerer, of *Ruler) (*metrics, error) {
 	m := &metrics{
 		evaluations: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_rule_evaluations_total", Help: "Evaluations of recording and alerting rules on this node, by result: ok or failed.",
@@ -29,7 +29,14 @@ func newMetrics(r prometheus.Registerer, groups func() float64) (*metrics, error
 		m.evaluations.WithLabelValues(result)
 		m.notifications.WithLabelValues(result)
 	}
-	return m, instruments.Register(r, m.evaluations, m.missed, m.notifications, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "quorate_rule_groups", Help: "Rule groups that this node evaluates.",
-	}, groups))
+	gauge := func(name, help string, value func() float64) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
+	}
+	return m, instruments.Register(r, m.evaluations, m.missed, m.notifications,
+		gauge("quorate_rule_groups", "Rule groups that this node evaluates.", of.groups),
+		gauge("quorate_rule_groups_failing", "Rule groups of this node that are not evaluated, or have a rule that fails or whose results are not all stored.",
+			func() float64 { return float64(len(of.failing())) }),
+		gauge("quorate_rule_groups_unassigned", "Rule groups of the cluster that have had no node for over a minute.",
+			func() float64 { return float64(len(of.abandoned())) }),
+	)
 }

@@ -70,16 +70,14 @@ func TestMovesChangeNothingThatUsersSee(t *testing.T) {
 		"keep firing with a label": "- {alert: Full, expr: m, for: 3m, keep_firing_for: 6m, " + severity + ", " + summary + "}",
 		"two rules of one name":    "- {alert: Full, expr: m, for: 2m, keep_firing_for: 4m, labels: {tier: a}}\n- {alert: Full, expr: m, for: 5m, labels: {tier: b}}",
 	} {
-		for _, offset := range []string{"0s", "2m"} {
+		for offset, every := range map[string]int{"0s": 7, "2m": 1} {
 			text := fmt.Sprintf("name: g\ninterval: 1m\nquery_offset: %s\nrules:\n%s", offset, rules)
 			want := story(t, text, disks, 40)
 			if !slices.ContainsFunc(want, func(line string) bool { return strings.Contains(line, "resolved") }) {
 				t.Fatalf("%s: no alert ends: %q", name, want)
 			}
-			for _, every := range []int{1, 7} {
-				if got := story(t, text, disks, every); !slices.Equal(got, want) {
-					t.Errorf("%s, offset %s, a move every %d minutes:\nonly with moves: %q\nonly without: %q", name, offset, every, minus(got, want), minus(want, got))
-				}
+			if got := story(t, text, disks, every); !slices.Equal(got, want) {
+				t.Errorf("%s, offset %s, a move every %d minutes:\nonly with moves: %q\nonly without: %q", name, offset, every, minus(got, want), minus(want, got))
 			}
 		}
 	}

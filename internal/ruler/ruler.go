@@ -1,8 +1,10 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -63,6 +65,8 @@ type Ruler struct {
 	mu sync.Mutex
 	// running are the groups that this node evaluates.
 	running map[metasvc.RuleGroupID]*evaluation
+	// unassigned are the groups that have no node.
+	unassigned map[metasvc.RuleGroupID]Failure
 	// background has the rule managers, and the evaluations that are being stopped.
 	background sync.WaitGroup
 }
@@ -72,7 +76,7 @@ type Ruler struct {
 func New(config Config) (*Ruler, error) {
 	r := &Ruler{config: config, unread: rules.NewGroupMetrics(nil), running: make(map[metasvc.RuleGroupID]*evaluation)}
 	var err error
-	if r.metrics, err = newMetrics(config.Registerer, r.groups); err != nil {
+	if r.metrics, err = newMetrics(config.Registerer, r); err != nil {
 		return nil, err
 	}
 	if r.notifiers, err = newNotifiers(config.Alertmanagers, r.metrics, config.Logger); err != nil {
@@ -103,7 +107,11 @@ func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	mine, tenants := make(map[metasvc.RuleGroupID]bool), make(map[quorate.TenantID]bool)
+	unassigned := make(map[metasvc.RuleGroupID]Failure)
 	for _, g := range groups {
+		if g.Node == (quorate.NodeID{}) {
+			unassigned[g.ID] = Failure{Tenant: g.Tenant, Why: errNoNode.Error(), Since: cmp.Or(r.unassigned[g.ID].Since, time.Now())}
+		}
 		if g.Node != r.config.Self {
 			continue
 		}
@@ -121,6 +129,7 @@ func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 			r.background.Go(e.stop)
 		}
 	}
+	r.unassigned = unassigned
 	r.notifiers.keep(tenants)
 }
 
@@ -134,9 +143,10 @@ func (r *Ruler) groups() float64 {
 // Tenant returns the groups of some tenants that this node evaluates, for Prometheus' API.
 func (r *Ruler) Tenant(tenants ...quorate.TenantID) Groups {
 	r.mu.Lock()
-	defer r.mu.Unlock()
+	running := slices.Collect(maps.Values(r.running))
+	r.mu.Unlock() // a manager blocks while it waits for an evaluation to replace its group
 	var list Groups
-	for _, e := range r.running {
+	for _, e := range running {
 		if slices.Contains(tenants, e.tenant) {
 			list = append(list, e.manager.RuleGroups()...)
 		}

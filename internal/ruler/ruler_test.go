@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/suitestore"
 	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/internal/writepath"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -44,6 +45,8 @@ type world struct {
 	lost, hidden atomic.Bool
 	// query evaluates expressions. Nil finds one series for each.
 	query func(expression string, at time.Time) (upstream.Vector, error)
+	// last is the node that was given a group last.
+	last *Ruler
 
 	mu sync.Mutex
 	// sent has each alert with its start, once, as first sent.
@@ -60,7 +63,7 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{Model: suitestore.NewModel(), told: make(map[string]bool)}
 	var err error
-	if w.writes, err = remote.NewHandler(remote.Config{}, w.Model, oneTenant{}); err != nil {
+	if w.writes, err = remote.NewHandler(remote.Config{}, w, oneTenant{}); err != nil {
 		t.Fatal(err)
 	}
 	return w
@@ -128,7 +131,7 @@ func (w *world) evaluate(t *testing.T, node, text string) (stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.send = w.notify
+	r.send, w.last = w.notify, r
 	r.follow(t.Context(), []*metasvc.RuleGroup{group})
 	return func() {
 		r.follow(t.Context(), nil)
@@ -143,6 +146,15 @@ func (w *world) Querier(ctx context.Context, of quorate.TenantID, mint, maxt int
 		return nil, quorate.Errorf(quorate.Unavailable, "no leader")
 	}
 	return w.Model.Querier(ctx, of, mint, maxt)
+}
+
+// Append reports rejected samples as the router does. The model only counts them.
+func (w *world) Append(ctx context.Context, of quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	result, err := w.Model.Append(ctx, of, r)
+	if err == nil && result.Refused > 0 {
+		err = quorate.Errorf(quorate.Invalid, "%d samples have another value than the stored one", result.Refused)
+	}
+	return result, err
 }
 
 func (w *world) breakDown(broken bool) {
