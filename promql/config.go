@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"time"
 
 	"github.com/grafana/regexp"
@@ -41,6 +42,8 @@ type Config struct {
 	// Rules returns the rule groups of tenants that this process evaluates, for /rules and
 	// /alerts. Nil means that it evaluates none.
 	Rules func(tenants ...quorate.TenantID) apiv1.RulesRetriever
+	// Notified are the Alertmanagers that /alertmanagers lists. Every reader sees the URLs.
+	Notified []*url.URL
 	// Queryable is the data source. Required.
 	Queryable Queryable
 	// Consistent returns the data source for requests with another consistency than the

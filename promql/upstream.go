@@ -26,7 +26,7 @@ import (
 )
 
 // upstreamAPI creates Prometheus' own API over the data of the request's tenant. Parts
-// that this server does not have (targets, Alertmanagers, notifications, a local
+// that this server does not have (targets, notifications, a local
 // TSDB to administer) exist but are empty, so that clients which list them find nothing
 // instead of an error.
 func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
@@ -38,7 +38,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		a.source,
 		func(context.Context) apiv1.ScrapePoolsRetriever { return nothing },
 		func(context.Context) apiv1.TargetRetriever { return nothing },
-		func(context.Context) apiv1.AlertmanagerRetriever { return nothing },
+		func(context.Context) apiv1.AlertmanagerRetriever { return alertmanagers(a.config.Notified) },
 		func() config.Config { return config.DefaultConfig },
 		a.flags(),
 		apiv1.GlobalURLOptions{},
@@ -151,6 +151,12 @@ func (a *API) selfMetrics() ([]*dto.MetricFamily, error) {
 	}), err
 }
 
+// alertmanagers are a fixed list, so none is dropped.
+type alertmanagers []*url.URL
+
+func (a alertmanagers) Alertmanagers() []*url.URL      { return a }
+func (alertmanagers) DroppedAlertmanagers() []*url.URL { return nil }
+
 // absent implements the parts of Prometheus that this server does not have.
 type absent struct{}
 
@@ -158,8 +164,6 @@ func (absent) ScrapePools() []string                          { return []string{
 func (absent) TargetsActive() map[string][]*scrape.Target     { return nil }
 func (absent) TargetsDropped() map[string][]*scrape.Target    { return nil }
 func (absent) TargetsDroppedCounts() map[string]int           { return map[string]int{} }
-func (absent) Alertmanagers() []*url.URL                      { return nil }
-func (absent) DroppedAlertmanagers() []*url.URL               { return nil }
 func (absent) RuleGroups() []*rules.Group                     { return nil }
 func (absent) AlertingRules() []*rules.AlertingRule           { return nil }
 func (absent) BlockMetas() ([]tsdb.BlockMeta, error)          { return []tsdb.BlockMeta{}, nil }

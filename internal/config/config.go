@@ -120,6 +120,8 @@ type OTLP struct {
 type Ruler struct {
 	// AlertmanagerURL has the URLs of Alertmanagers, separated by commas.
 	AlertmanagerURL string
+	// ExternalLabels are added to notifications. ParseLabels reads them.
+	ExternalLabels string
 	// ExternalURL is the address of this server in notifications.
 	ExternalURL string
 }

@@ -109,11 +109,18 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 
 func (l *loader) readValue(from, path string, node *yaml.Node) {
 	s := l.find(path)
+	_, isLabels := s.value.(labelsValue)
 	switch elements, isList := scalars(node); {
 	case node.Kind == yaml.AliasNode:
 		l.fail(from, path, errors.New("is an alias; write the value itself"))
 	case isList && s.isList():
 		l.set(from, path, strings.Join(elements, ","))
+	case isLabels && node.Kind == yaml.MappingNode:
+		if text, err := labelList(node); err != nil {
+			l.fail(from, path, err)
+		} else {
+			l.set(from, path, text)
+		}
 	case node.Kind != yaml.ScalarNode:
 		l.fail(from, path, fmt.Errorf("wants one %s, not a list or a section", s.value.kind()))
 	case node.ShortTag() == "!!null":

@@ -34,7 +34,7 @@ func (s setting) isList() bool {
 		v = l.value
 	}
 	switch v.(type) {
-	case list, urlsValue:
+	case list, urlsValue, labelsValue:
 		return true
 	}
 	return false
@@ -144,6 +144,8 @@ func rulerSettings(r *Ruler) []setting {
 	return []setting{
 		{"ruler.alertmanager_url", "The Alertmanagers that get the notifications of alerting rules. Each of them gets all. A URL may have a path, and a user with a password. With multi-tenancy, a header names the tenant. Empty for no notifications.",
 			urlsValue{textValue{&r.AlertmanagerURL, "URLs", "`http://host:port,…`, or empty", checkURLs}}},
+		{"ruler.external_labels", "Labels for `$externalLabels` in templates. They are added to all notifications that lack them, but not to stored results. In a file they may be written as in Prometheus: `{cluster: eu}`. Give all nodes the same ones.",
+			labelsValue{textValue{&r.ExternalLabels, "labels", "`name=value,…`, or empty", checkLabels}}},
 		{"ruler.external_url", "The address under which people reach this server, for links in notifications and for `$externalURL` in templates.",
 			textValue{&r.ExternalURL, "URL", "`http://host:port/path`, or empty", checkURL}},
 	}

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/storage"
@@ -32,9 +33,12 @@ type edges struct {
 
 // newRuler returns what evaluates rules over the edges, which are built later.
 func (n *Node) newRuler() (*ruler.Ruler, error) {
-	notify := ruler.Alertmanagers{URLs: config.Split(n.settings.Ruler.AlertmanagerURL)}
+	external, err := config.ParseLabels(n.settings.Ruler.ExternalLabels)
+	if err != nil {
+		return nil, err
+	}
+	notify := ruler.Alertmanagers{URLs: config.Split(n.settings.Ruler.AlertmanagerURL), ExternalLabels: labels.FromMap(external)}
 	if text := n.settings.Ruler.ExternalURL; text != "" {
-		var err error
 		if notify.ExternalURL, err = url.Parse(text); err != nil {
 			return nil, err
 		}

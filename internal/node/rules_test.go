@@ -19,17 +19,16 @@ import (
 // alertmanager is a server that notes which alerts it gets, by tenant and name.
 type alertmanager struct {
 	*httptest.Server
-	mu     sync.Mutex
-	starts map[string]string // the start of each alert
+	mu   sync.Mutex
+	says map[string]string // the labels and annotations of each alert
 }
 
 func newAlertmanager(t *testing.T) *alertmanager {
 	t.Helper()
-	a := &alertmanager{starts: make(map[string]string)}
+	a := &alertmanager{says: make(map[string]string)}
 	a.Server = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var alerts []struct {
-			Labels   map[string]string
-			StartsAt string
+			Labels, Annotations map[string]string
 		}
 		if err := json.NewDecoder(r.Body).Decode(&alerts); err != nil {
 			t.Error(err)
@@ -37,17 +36,17 @@ func newAlertmanager(t *testing.T) *alertmanager {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		for _, one := range alerts {
-			a.starts[r.Header.Get("X-Scope-OrgID")+"/"+one.Labels["alertname"]] = one.StartsAt
+			a.says[r.Header.Get("X-Scope-OrgID")+"/"+one.Labels["alertname"]] = fmt.Sprint(one.Labels, one.Annotations)
 		}
 	}))
 	t.Cleanup(a.Close)
 	return a
 }
 
-func (a *alertmanager) start(alert string) string {
+func (a *alertmanager) told(alert string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.starts[alert]
+	return a.says[alert]
 }
 
 // setRules sets a group of rules, as mimirtool does.
@@ -65,7 +64,8 @@ func setRules(t *testing.T, s testserver.Server, tenant, namespace, group string
 func TestRulesAreEvaluatedForTheirTenant(t *testing.T) {
 	receiver := newAlertmanager(t)
 	s := testserver.Settings(t.TempDir())
-	s.MultiTenancy.Enabled, s.Ruler.AlertmanagerURL = true, receiver.URL
+	s.MultiTenancy.Enabled, s.Ruler.AlertmanagerURL = true, strings.Replace(receiver.URL, "//", "//user:secret@", 1)+"/am"
+	s.Ruler.ExternalLabels = "region=eu,severity=none"
 	n := startNode(t, s)
 	server := n.client()
 	write := func(tenant string, value float64) {
@@ -85,10 +85,14 @@ rules:
   - alert: TooMuch
     expr: m > 10
     labels: {severity: page}
+    annotations: {where: "{{ $externalLabels.region }}"}
 `
 	setRules(t, server, "acme", "node%2Frules.yml", group)
 	setRules(t, server, "globex", "node%2Frules.yml", group)
-	testwait.For(t, "an alert", func() bool { return receiver.start("acme/TooMuch") != "" })
+	testwait.For(t, "an alert", func() bool { return receiver.told("acme/TooMuch") != "" })
+	if got, want := receiver.told("acme/TooMuch"), "map[alertname:TooMuch job:a region:eu severity:page] map[where:eu]"; got != want {
+		t.Errorf("the notification says %s, want %s", got, want)
+	}
 	for tenant, want := range map[string]string{"acme": `map[__name__:job:m:double job:a] 40`, "globex": `map[__name__:job:m:double job:a] 2`} {
 		testwait.Until(t, "a recorded series", func() error {
 			if got := server.Query(t, tenant, "job:m:double", time.Now().UnixMilli()); len(got) != 1 || got[0] != want {
@@ -97,11 +101,12 @@ rules:
 			return nil
 		})
 	}
-	if receiver.start("globex/TooMuch") != "" {
+	if receiver.told("globex/TooMuch") != "" {
 		t.Error("a tenant was told of another's alert")
 	}
 	for path, want := range map[string]string{
 		"/api/v1/rules":                              `"file":"node/rules.yml"`,
+		"/api/v1/alertmanagers":                      `"activeAlertmanagers":[{"url":"` + receiver.URL + `/am/api/v2/alerts"}]`,
 		"/api/v1/alerts":                             `"alertname":"TooMuch"`,
 		"/config/v1/rules":                           "# of the team",
 		"/config/v1/rules/node%2Frules.yml/load":     "record: job:m:double",
@@ -114,6 +119,11 @@ rules:
 			t.Errorf("%s: %d %s, want %s", path, status, text, want)
 		}
 	}
+	setRules(t, server, "initech", "bad.yml", "name: bad\ninterval: 200ms\nrules: [{record: r, expr: 'm[1m]'}]")
+	testwait.For(t, "a problem with the rules", func() bool {
+		_, text := server.RequestAdmin(t, http.MethodGet, "/api/v1/admin/problems", nil)
+		return strings.Contains(text, "of tenant initech fail") && strings.Contains(text, "not a vector")
+	})
 	fromPage, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+server.HTTP+"/api/v1/rules", http.NoBody)
 	if err != nil {
 		t.Fatal(err)

@@ -111,7 +111,7 @@ func (e *evaluation) update() {
 		evaluate = func(context.Context, *rules.Group, time.Time) {}
 	}
 	before := e.manager.RuleGroups()
-	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, labels.EmptyLabels(), e.ruler.externalURL().String(), evaluate)
+	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, e.ruler.config.Alertmanagers.ExternalLabels, e.ruler.externalURL().String(), evaluate)
 	groups := e.manager.RuleGroups()
 	if err := cmp.Or(invalid, failed); err != nil {
 		e.logger.Error("rule group cannot be evaluated", "error", err)

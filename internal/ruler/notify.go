@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/notifier"
 	"github.com/prometheus/prometheus/rules"
 
@@ -30,6 +32,8 @@ type Alertmanagers struct {
 	// ExternalURL is the address under which people reach this server, for links in
 	// notifications. Nil means that there is none.
 	ExternalURL *url.URL
+	// ExternalLabels are $externalLabels in templates. Notifications get those that they lack.
+	ExternalLabels labels.Labels
 	// TenantHeader names the tenant in each request. Empty means that none does.
 	TenantHeader string
 }
@@ -48,8 +52,10 @@ type notifiers struct {
 	to      Alertmanagers
 	config  config.Config
 	targets map[string][]*targetgroup.Group // by the key of an Alertmanager's configuration
-	metrics *metrics
-	logger  *slog.Logger
+	// endpoints are the URLs that get the requests, without users and passwords.
+	endpoints []*url.URL
+	metrics   *metrics
+	logger    *slog.Logger
 
 	mu       sync.Mutex
 	closed   bool
@@ -60,6 +66,7 @@ type notifiers struct {
 
 func newNotifiers(to Alertmanagers, m *metrics, logger *slog.Logger) (*notifiers, error) {
 	n := &notifiers{to: to, metrics: m, logger: logger, targets: make(map[string][]*targetgroup.Group), byTenant: make(map[quorate.TenantID]*notifier.Manager), ended: make(chan struct{})}
+	n.config.GlobalConfig.ExternalLabels = to.ExternalLabels
 	for _, text := range to.URLs {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -72,10 +79,15 @@ func newNotifiers(to Alertmanagers, m *metrics, logger *slog.Logger) (*notifiers
 			c.HTTPClientConfig.BasicAuth = &commonconfig.BasicAuth{Username: u.User.Username(), Password: commonconfig.Secret(password)}
 		}
 		n.config.AlertingConfig.AlertmanagerConfigs = append(n.config.AlertingConfig.AlertmanagerConfigs, &c)
+		n.endpoints = append(n.endpoints, &url.URL{Scheme: u.Scheme, Host: u.Host, Path: path.Join(c.PathPrefix, "api", string(c.APIVersion), "alerts")})
 		n.targets[fmt.Sprintf("config-%d", len(n.targets))] = []*targetgroup.Group{{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(u.Host)}}}}
 	}
 	return n, nil
 }
+
+// Alertmanagers returns the URLs that get notifications, as Prometheus lists them: with the path of
+// the API, and without secrets. The result must not be changed.
+func (r *Ruler) Alertmanagers() []*url.URL { return r.notifiers.endpoints }
 
 // send sends alerts of a tenant, which has a name now.
 func (n *notifiers) send(tenant quorate.TenantID, name string, alerts []*notifier.Alert) {

@@ -1,0 +1,51 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/prometheus/common/model"
+	"go.yaml.in/yaml/v3"
+)
+
+// labelsValue is a list of `name=value`. In a file it may also be a YAML mapping, as in Prometheus.
+type labelsValue struct{ textValue }
+
+// ParseLabels parses labels in the form `name=value,name=value`. The error names the invalid one.
+func ParseLabels(list string) (map[string]string, error) {
+	labels := make(map[string]string)
+	for _, pair := range Split(list) {
+		name, value, _ := strings.Cut(pair, "=")
+		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		switch {
+		case value == "" || !model.LabelValue(value).IsValid():
+			return nil, fmt.Errorf("label %q has no value in UTF-8", name)
+		case !model.UTF8Validation.IsValidLabelName(name) || strings.HasPrefix(name, model.ReservedLabelPrefix):
+			return nil, fmt.Errorf("%q is no name for a label", name)
+		case strings.Contains(value, "${"):
+			return nil, fmt.Errorf("label %q has a variable, which is not expanded", name)
+		case labels[name] != "":
+			return nil, fmt.Errorf("label %q is set twice", name)
+		}
+		labels[name] = value
+	}
+	return labels, nil
+}
+
+func checkLabels(list string) error {
+	_, err := ParseLabels(list)
+	return err
+}
+
+// labelList writes a YAML mapping in the form that ParseLabels reads.
+func labelList(mapping *yaml.Node) (string, error) {
+	var pairs []string
+	for i := 0; i+1 < len(mapping.Content); i += 2 {
+		name, value := mapping.Content[i].Value, mapping.Content[i+1]
+		if value.Kind != yaml.ScalarNode || value.ShortTag() == "!!null" || strings.ContainsAny(name, ",=") || strings.Contains(value.Value, ",") {
+			return "", fmt.Errorf("label %q wants one value, without commas", name)
+		}
+		pairs = append(pairs, name+"="+value.Value)
+	}
+	return strings.Join(pairs, ","), nil
+}
