@@ -10,31 +10,48 @@ import (
 const (
 	// aheadBytes is the size of each of the two buffers of ahead.
 	aheadBytes = 32 << 10
+	// aheadPieces is the number of reads that keep their own time while earlier ones are stored.
+	aheadPieces = 256
 	// linger is how long samples wait for more that are stored together with them.
 	linger = time.Second
+	// pause is the least time without bytes after which the next ones have a time of their own.
+	// So the lines of a scrape that are sent at once have one time.
+	pause = time.Millisecond
 	// patience is how long a body may bring nothing.
 	patience = 5 * time.Minute
 )
 
-// ahead reads a request's body while earlier parts of it are stored. So it knows when nothing
-// more has arrived, and has what did arrive stored.
+// ahead reads a request's body while earlier parts of it are stored. So it knows when each part
+// has arrived, however long the storing takes.
 type ahead struct {
 	body    io.Reader
 	control *http.ResponseController
-	// idle is called when nothing has arrived for the time of linger.
-	idle func()
+	now     func() time.Time
+	// flush is called before Read waits, once bytes that it has returned are as old as linger.
+	flush func()
 
-	full, empty chan []byte
-	rest, whole []byte // the buffer that is read from: what is left of it, and all
-	err         error  // why the body ended; read it after full is closed
+	pieces chan piece
+	empty  chan []byte
+	err    error // why the body ended; read it after pieces is closed
+
+	current piece     // what is left of the piece that is read from
+	due     time.Time // for the next flush; zero if nothing was read since the last one
 
 	mu      sync.Mutex
 	stopped bool // whether nothing more is wanted, or the body has ended
 }
 
+// piece is what one read of a body has returned.
+type piece struct {
+	bytes   []byte
+	arrived int64 // ms
+	// frees is the buffer that this piece is the last one of, or nil.
+	frees []byte
+}
+
 // readAhead begins to read a body into two buffers. The caller must call close.
-func readAhead(body io.Reader, buffers [2][]byte, control *http.ResponseController, idle func()) *ahead {
-	a := &ahead{body: body, control: control, idle: idle, full: make(chan []byte, 2), empty: make(chan []byte, 2)}
+func readAhead(body io.Reader, buffers [2][]byte, control *http.ResponseController, now func() time.Time, flush func()) *ahead {
+	a := &ahead{body: body, control: control, now: now, flush: flush, pieces: make(chan piece, aheadPieces), empty: make(chan []byte, 2)}
 	a.empty <- buffers[0]
 	a.empty <- buffers[1]
 	go a.run()
@@ -42,58 +59,81 @@ func readAhead(body io.Reader, buffers [2][]byte, control *http.ResponseControll
 }
 
 func (a *ahead) run() {
-	defer close(a.full)
+	defer close(a.pieces)
+	var arrived time.Time
 	for buffer := range a.empty {
-		a.mu.Lock()
-		if !a.stopped {
-			// Only writers of tests cannot set deadlines.
-			_ = a.control.SetReadDeadline(time.Now().Add(patience))
-		}
-		a.mu.Unlock()
-		n, err := a.body.Read(buffer[:aheadBytes])
-		a.full <- buffer[:n]
-		if err != nil {
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			a.stopped, a.err = true, err
-			return
+		for room := buffer; len(room) > 0; {
+			asked := a.now()
+			n, err := a.receive(room)
+			if now := a.now(); now.Sub(asked) >= pause || now.Sub(arrived) >= linger {
+				arrived = now
+			}
+			p := piece{bytes: room[:n], arrived: arrived.UnixMilli()}
+			if room = room[n:]; len(room) == 0 {
+				p.frees = buffer
+			}
+			a.pieces <- p
+			if err != nil {
+				a.mu.Lock()
+				defer a.mu.Unlock()
+				a.stopped, a.err = true, err
+				return
+			}
 		}
 	}
 }
 
-// Read returns what has arrived, or waits for more.
+// receive reads from the body, for at most the time of patience.
+func (a *ahead) receive(p []byte) (int, error) {
+	a.mu.Lock()
+	if !a.stopped {
+		// Only writers of tests cannot set deadlines.
+		_ = a.control.SetReadDeadline(time.Now().Add(patience))
+	}
+	a.mu.Unlock()
+	return a.body.Read(p)
+}
+
+// arrived returns the time (ms) at which the latest bytes from Read have arrived.
+func (a *ahead) arrived() int64 { return a.current.arrived }
+
+// Read returns bytes that have arrived together, or waits for some.
 func (a *ahead) Read(p []byte) (int, error) {
-	for len(a.rest) == 0 {
-		if a.whole != nil {
-			a.empty <- a.whole
-			a.whole = nil
+	for len(a.current.bytes) == 0 {
+		if a.current.frees != nil {
+			a.empty <- a.current.frees
+			a.current.frees = nil
 		}
-		buffer, open := a.next()
+		next, open := a.next()
 		if !open {
 			return 0, a.err
 		}
-		a.rest, a.whole = buffer, buffer
+		if len(next.bytes) > 0 {
+			a.current = next
+		}
 	}
-	n := copy(p, a.rest)
-	a.rest = a.rest[n:]
+	if a.due.IsZero() {
+		a.due = time.Now().Add(linger)
+	}
+	n := copy(p, a.current.bytes)
+	a.current.bytes = a.current.bytes[n:]
 	return n, nil
 }
 
-func (a *ahead) next() (buffer []byte, open bool) {
-	select {
-	case buffer, open = <-a.full:
-		return buffer, open
-	default:
+func (a *ahead) next() (p piece, open bool) {
+	if len(a.pieces) == 0 && !a.due.IsZero() {
+		timer := time.NewTimer(time.Until(a.due))
+		defer timer.Stop()
+		select {
+		case p, open = <-a.pieces:
+			return p, open
+		case <-timer.C:
+			a.due = time.Time{}
+			a.flush()
+		}
 	}
-	timer := time.NewTimer(linger)
-	defer timer.Stop()
-	select {
-	case buffer, open = <-a.full:
-	case <-timer.C:
-		a.idle()
-		buffer, open = <-a.full
-	}
-	return buffer, open
+	p, open = <-a.pieces
+	return p, open
 }
 
 // stop ends the reading, as if the body had ended with an error. What has arrived can still be
@@ -111,6 +151,6 @@ func (a *ahead) stop() {
 func (a *ahead) close() {
 	a.stop()
 	close(a.empty)
-	for range a.full { // nobody wants it any more
+	for range a.pieces { // nobody wants it any more
 	}
 }

@@ -21,9 +21,13 @@ import (
 // what the format asks every decoder to support.
 const maxWindow = 8 << 20
 
-var (
-	magicGzip = []byte{0x1f, 0x8b}
-	magicZstd = []byte{0x28, 0xb5, 0x2f, 0xfd}
+// The first bytes of compressed files, and the byte order marks of texts.
+const (
+	magicGzip    = "\x1f\x8b"
+	magicZstd    = "\x28\xb5\x2f\xfd"
+	magicUTF8    = "\xef\xbb\xbf"
+	magicUTF16LE = "\xff\xfe"
+	magicUTF16BE = "\xfe\xff"
 )
 
 // decode returns the text of a body with this Content-Encoding. Files are often sent
@@ -33,11 +37,10 @@ func decode(body io.Reader, encoding string, take func(int64) error) (io.Reader,
 	in := bufio.NewReader(body)
 	encoding = strings.ToLower(strings.TrimSpace(encoding))
 	if encoding == "" || encoding == "identity" {
-		start, _ := in.Peek(len(magicZstd)) // an error comes again
 		switch {
-		case bytes.HasPrefix(start, magicGzip):
+		case begins(in, magicGzip):
 			encoding = "gzip"
-		case bytes.Equal(start, magicZstd):
+		case begins(in, magicZstd):
 			encoding = "zstd"
 		default:
 			return decodeText(in), nil
@@ -48,6 +51,17 @@ func decode(body io.Reader, encoding string, take func(int64) error) (io.Reader,
 		return nil, err
 	}
 	return decodeText(bufio.NewReader(out)), nil
+}
+
+// begins reports whether a body begins with these bytes. It waits only for those that tell,
+// since the first line of a stream may be shorter.
+func begins(in *bufio.Reader, magic string) bool {
+	for n := 1; n <= len(magic); n++ {
+		if start, _ := in.Peek(n); string(start) != magic[:n] { // an error comes again
+			return false
+		}
+	}
+	return true
 }
 
 func decompress(in *bufio.Reader, encoding string, take func(int64) error) (out io.Reader, err error) {
@@ -81,11 +95,10 @@ func decompress(in *bufio.Reader, encoding string, take func(int64) error) (out 
 // decodeText removes the byte order mark of a text. One in UTF-16, as PowerShell writes it,
 // becomes UTF-8.
 func decodeText(in *bufio.Reader) io.Reader {
-	start, _ := in.Peek(3) // an error comes again
-	if bytes.HasPrefix(start, []byte{0xef, 0xbb, 0xbf}) || bytes.HasPrefix(start, []byte{0xff, 0xfe}) || bytes.HasPrefix(start, []byte{0xfe, 0xff}) {
+	if begins(in, magicUTF8) || begins(in, magicUTF16LE) || begins(in, magicUTF16BE) {
 		return transform.NewReader(in, unicode.BOMOverride(transform.Nop))
 	}
-	start, _ = in.Peek(in.Buffered())
+	start, _ := in.Peek(in.Buffered())
 	if end := bytes.IndexByte(start, '\r'); 0 <= end && end < len(start)-1 && bytes.IndexByte(start, '\n') < 0 {
 		return oldMac{in}
 	}

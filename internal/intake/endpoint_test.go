@@ -39,6 +39,8 @@ type endpoint struct {
 	messages int
 	// failures has the errors for messages, by their number from 1.
 	failures map[int]error
+	// takes is how long a message takes to be stored.
+	takes time.Duration
 }
 
 func (e *endpoint) Begin(_ context.Context, from writepath.Sender) (writepath.Request, error) {
@@ -47,6 +49,9 @@ func (e *endpoint) Begin(_ context.Context, from writepath.Sender) (writepath.Re
 }
 
 func (e *endpoint) Store(_ context.Context, m writepath.Message) (writepath.Result, error) {
+	if e.takes > 0 {
+		<-time.NewTimer(e.takes).C
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var request prompb.WriteRequest

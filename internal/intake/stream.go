@@ -65,8 +65,7 @@ type stream struct {
 
 	line  int // the number of the current line
 	first int // the number of the first line in the message
-	// arrived is the time (ms) for samples without one, or 0 before the next line. It is the
-	// same for all lines of a part.
+	// arrived is the time (ms) at which the current line has arrived.
 	arrived int64
 	// exemplars are those of the series that is added next, encoded.
 	exemplars []byte
@@ -86,9 +85,8 @@ func (s *stream) open(w http.ResponseWriter) error {
 	if err := s.write.Reserve(ownBytes); err != nil {
 		return err
 	}
-	s.body = readAhead(s.request.Body, s.ahead, http.NewResponseController(w), func() {
+	s.body = readAhead(s.request.Body, s.ahead, http.NewResponseController(w), s.config.Now, func() {
 		s.settle()
-		s.arrived = 0
 		if s.failure != nil { // the sender should not wait for it until it sends more
 			s.body.stop()
 		}
@@ -142,10 +140,7 @@ func (s *stream) next() ([]byte, bool) {
 		line, number, err := s.read()
 		switch {
 		case err == nil:
-			s.line = number
-			if s.arrived == 0 {
-				s.arrived = s.config.Now().UnixMilli()
-			}
+			s.line, s.arrived = number, s.body.arrived()
 			s.labels.reset()
 			return line, true
 		case errors.Is(err, errLongLine):
@@ -247,7 +242,6 @@ func (s *stream) store() {
 		s.refuseStored(result, err)
 	}
 	s.message, s.numbers = s.message[:0], s.numbers[:0]
-	s.arrived = s.config.Now().UnixMilli() // roughly that of the lines which are read already
 }
 
 // refuse leaves the current line out, or a part of it.

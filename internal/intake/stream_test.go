@@ -217,6 +217,43 @@ func TestLinesOfAStreamAreStoredWhileItLasts(t *testing.T) {
 	})
 }
 
+// A sender that never pauses for long gets its lines stored, too. Each has the time of its own
+// arrival, even while earlier ones are being stored.
+func TestEachLineOfASteadyStreamHasItsOwnTime(t *testing.T) {
+	for format, tc := range map[string]struct {
+		handler func(intake.Config) http.Handler
+		line    string
+	}{
+		"text": {intake.Prometheus, "a %d\n"}, "Influx": {intake.Influx, ",x= a=%d\n"}, "CSV": {intake.CSV, "%d\n"},
+	} {
+		t.Run(format, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				e := &endpoint{takes: 2 * time.Second}
+				config := configFor(t, e)
+				config.Now = time.Now
+				in, out := io.Pipe()
+				var want []string
+				var early int
+				go func() {
+					defer out.Close()
+					for i := range 30 {
+						want = append(want, fmt.Sprintf("a{} %d@%d", i, time.Now().UnixMilli()))
+						fmt.Fprintf(out, tc.line, i)
+						<-time.NewTimer(300 * time.Millisecond).C
+					}
+					e.mu.Lock()
+					defer e.mu.Unlock()
+					early = len(e.samples)
+				}()
+				status, text := post(t, tc.handler(config), "/?format=1:metric:a", in)
+				if status != http.StatusNoContent || early < 10 || !slices.Equal(e.samples, want) {
+					t.Errorf("%d %s; %d samples are stored before the end, then %q; want %q", status, text, early, e.samples, want)
+				}
+			})
+		})
+	}
+}
+
 func TestASenderThatPausesLearnsOfAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in, out := io.Pipe()

@@ -39,14 +39,20 @@ type text struct {
 	openMetrics bool   // whether the sender says so
 	at          *int64 // the time (ms) of samples without one, or nil for that of arrival
 
-	chunk   []byte // lines with their ends
-	starts  []int  // where they begin
-	numbers []int
+	chunk     []byte // lines with their ends
+	collected []textLine
 
 	family prompb.MetricMetadata // the metadata that were read latest
 	noted  bool                  // whether they are in a message
 	parsed labels.Labels
 	table  *labels.SymbolTable
+}
+
+// textLine is a line in a chunk.
+type textLine struct {
+	start, end int // with its line end
+	number     int
+	arrived    int64
 }
 
 func beginText(s *stream, query url.Values) (func(), error) {
@@ -83,7 +89,7 @@ func (t *text) read() {
 		if !t.reserve(parsedBytes * len(line)) {
 			return
 		}
-		t.starts, t.numbers = append(t.starts, len(t.chunk)), append(t.numbers, t.line)
+		t.collected = append(t.collected, textLine{len(t.chunk), len(t.chunk) + len(line) + 1, t.line, t.arrived})
 		if t.chunk = append(append(t.chunk, line...), '\n'); len(t.chunk) >= chunkBytes {
 			t.translate()
 		}
@@ -94,23 +100,20 @@ func (t *text) read() {
 
 // translate adds the samples of the collected lines.
 func (t *text) translate() {
-	for first := 0; first < len(t.starts); {
-		parser := t.parser(t.chunk[t.starts[first]:], t.openMetrics)
-		for err := error(nil); err == nil && first < len(t.starts); first++ {
-			t.line = t.numbers[first]
-			if err = t.entry(parser); err == nil {
-				continue
-			}
-			end := len(t.chunk)
-			if first+1 < len(t.starts) {
-				end = t.starts[first+1]
-			}
-			if t.entry(t.parser(t.chunk[t.starts[first]:end], !t.openMetrics)) != nil {
+	var parser textparse.Parser // nil after an error
+	for _, l := range t.collected {
+		if parser == nil {
+			parser = t.parser(t.chunk[l.start:], t.openMetrics)
+		}
+		t.line, t.arrived = l.number, l.arrived
+		if err := t.entry(parser); err != nil {
+			parser = nil
+			if t.entry(t.parser(t.chunk[l.start:l.end], !t.openMetrics)) != nil {
 				t.refuse(err)
 			}
 		}
 	}
-	t.chunk, t.starts, t.numbers = t.chunk[:0], t.starts[:0], t.numbers[:0]
+	t.chunk, t.collected = t.chunk[:0], t.collected[:0]
 }
 
 // parser returns a parser for complete lines.
