@@ -145,6 +145,9 @@ func (t *influx) tags(text []byte) error {
 		if equal <= 0 {
 			return fmt.Errorf("tag %q is not key=value", tag)
 		}
+		if swallows(tag[equal+1:]) {
+			return fmt.Errorf(`tag %q: a backslash escapes the comma or space after it, so a value cannot end with one; an "=" in a value is \=`, shorten(tag))
+		}
 		if err := t.labels.room(); err != nil {
 			return err
 		}
@@ -158,6 +161,14 @@ func (t *influx) tags(text []byte) error {
 	return nil
 }
 
+// swallows reports whether a tag's value has taken in the next tag or a field, as in
+// drive=E:\,host=a. InfluxDB rejects every unescaped "=" in a value (models.scanTagsValue).
+// VictoriaMetrics accepts them, so they are rejected here only after an escaped separator.
+func swallows(value []byte) bool {
+	separator := bytes.IndexAny(value, ", ")
+	return separator >= 0 && indexUnescaped(value[separator:], '=') >= 0
+}
+
 // readFields reads the fields at the start of a text and returns what follows them. Texts are
 // no samples, unless they are numbers.
 func (t *influx) readFields(text []byte) (rest []byte, err error) {
@@ -166,6 +177,9 @@ func (t *influx) readFields(text []byte) (rest []byte, err error) {
 		equal := indexUnescaped(text, '=')
 		if equal <= 0 {
 			return nil, fmt.Errorf("field %q is not key=value", shorten(text))
+		}
+		if indexUnescaped(text[:equal], ' ') >= 0 || indexUnescaped(text[:equal], ',') >= 0 {
+			return nil, fmt.Errorf("the key of field %q has a space or a comma; those in names and tags need a backslash before them", shorten(text[:equal]))
 		}
 		key := t.unescape(text[:equal], ",= ")
 		text = text[equal+1:]
