@@ -59,12 +59,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
-	query, err := url.ParseQuery(r.URL.RawQuery)
+	query, err := parametersOf(r)
 	if err != nil {
-		return quorate.Errorf(quorate.Invalid, "parameters of the URL: %w", err)
+		return err
 	}
 	s := &stream{config: &h.config, request: r, longest: maxLine}
-	if err := s.labels.readExtraLabels(query); err != nil {
+	if s.labels.extra, err = readExtraLabels(query); err != nil {
 		return err
 	}
 	translate, err := h.begin(s, query)
@@ -89,6 +89,15 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	defer context.AfterFunc(h.config.Stopping, s.body.stop)()
 	translate()
 	return s.end()
+}
+
+// parametersOf returns the parameters in a request's URL. Unlike URL.Query, it drops none.
+func parametersOf(r *http.Request) (url.Values, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "parameters of the URL: %w", err)
+	}
+	return query, nil
 }
 
 // senderOf returns the sender of a request.

@@ -41,19 +41,21 @@ type labelSet struct {
 }
 
 // readExtraLabels reads the extra_label parameters, each name=value.
-func (s *labelSet) readExtraLabels(query url.Values) error {
+// Of several with the same name, the last one counts.
+func readExtraLabels(query url.Values) (extra []label, err error) {
 	size := 0
 	for _, text := range query["extra_label"] {
 		name, value, found := strings.Cut(text, "=")
 		if !found || name == "" || name == metricName {
-			return quorate.Errorf(quorate.Invalid, "extra_label is %q, must be name=value with the name of a label", text)
+			return nil, quorate.Errorf(quorate.Invalid, "extra_label is %q, must be name=value with the name of a label", text)
 		}
-		if size += len(text); size > maxExtraBytes || len(s.extra) == maxExtraLabels {
-			return quorate.Errorf(quorate.Invalid, "extra_label is given for more than %d labels or %d bytes", maxExtraLabels, maxExtraBytes)
+		if size += len(text); size > maxExtraBytes || len(extra) == maxExtraLabels {
+			return nil, quorate.Errorf(quorate.Invalid, "extra_label is given for more than %d labels or %d bytes", maxExtraLabels, maxExtraBytes)
 		}
-		s.extra = append(s.extra, label{[]byte(name), []byte(value)})
+		extra = slices.DeleteFunc(extra, func(l label) bool { return string(l.name) == name })
+		extra = append(extra, label{[]byte(name), []byte(value)})
 	}
-	return nil
+	return extra, nil
 }
 
 // reset begins the next line.

@@ -93,6 +93,14 @@ func (o *OTLP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error) {
+	query, err := parametersOf(r)
+	if err != nil {
+		return otlpOutcome{}, err
+	}
+	extra, err := readExtraLabels(query)
+	if err != nil {
+		return otlpOutcome{}, err
+	}
 	from, err := senderOf(r, o.config.Tenancy)
 	if err != nil {
 		return otlpOutcome{}, err
@@ -108,17 +116,17 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), otlpStoreTimeout)
 	defer cancel()
-	return o.store(ctx, write, metrics)
+	return o.store(ctx, write, metrics, extra)
 }
 
 // store translates metrics and stores them. Its error means that the sender has to send
 // all of them again, or none.
-func (o *OTLP) store(ctx context.Context, write writepath.Request, metrics pmetric.Metrics) (otlpOutcome, error) {
+func (o *OTLP) store(ctx context.Context, write writepath.Request, metrics pmetric.Metrics, extra []label) (otlpOutcome, error) {
 	screen := newOTLPScreen(o.settings)
 	screen.run(metrics)
 	messages := o.messages.Get().(*otlpMessages)
 	defer messages.giveBack(&o.messages)
-	messages.begin(func(m writepath.Message) (writepath.Result, error) { return write.Store(ctx, m) })
+	messages.begin(extra, func(m writepath.Message) (writepath.Result, error) { return write.Store(ctx, m) })
 	settings := o.settings
 	settings.LookbackDelta = screen.spacing(settings.LookbackDelta)
 	converter := o.converters.Get().(*prometheusremotewrite.PrometheusConverter)

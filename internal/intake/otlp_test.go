@@ -26,6 +26,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/intake"
 	"github.com/quorate/quorate/internal/testmetrics"
 	"github.com/quorate/quorate/internal/writepath"
@@ -62,6 +63,8 @@ type endpointV2 struct {
 	t        testing.TB
 	lines    []string
 	messages int
+	// rejects says which samples are rejected, or is nil.
+	rejects func(line string) bool
 	// answer answers a message, or is nil.
 	answer func(message, samples, histograms int) (writepath.Result, error)
 }
@@ -79,7 +82,7 @@ func (e *endpointV2) Store(_ context.Context, m writepath.Message) (writepath.Re
 		e.t.Fatal(err)
 	}
 	e.messages++
-	samples, histograms := 0, 0
+	first, samples, histograms := len(e.lines), 0, 0
 	var b labels.ScratchBuilder
 	for _, s := range message.Timeseries {
 		l, err := s.ToLabels(&b, message.Symbols)
@@ -109,7 +112,17 @@ func (e *endpointV2) Store(_ context.Context, m writepath.Message) (writepath.Re
 	if e.answer != nil {
 		return e.answer(e.messages, samples, histograms)
 	}
-	return writepath.Result{Floats: samples, Histograms: histograms, Named: -1}, nil
+	result := writepath.Result{Floats: samples + histograms, Named: -1}
+	for i, line := range e.lines[first:] {
+		if e.rejects != nil && e.rejects(line) {
+			result.Floats, result.Rejected = result.Floats-1, append(result.Rejected, i)
+		}
+	}
+	if len(result.Rejected) == 0 {
+		return result, nil
+	}
+	result.Named = result.Rejected[0]
+	return result, failure(quorate.Invalid, "label too long", 0)
 }
 
 // newOTLP returns a handler with small limits.
@@ -188,6 +201,26 @@ func TestMetricsBecomeTheSamplesThatPrometheusMakes(t *testing.T) {
 		if !slices.Equal(e.lines, reference.lines) {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, strings.Join(e.lines, "\n"), strings.Join(reference.lines, "\n"))
 		}
+	}
+}
+
+func TestExtraLabelsAreInEverySeries(t *testing.T) {
+	m := pmetric.NewMetrics()
+	everyType(testmetrics.AddResource(m, "a"))
+	r, e := export(t, m, "application/json"), new(endpointV2)
+	r.URL.RawQuery = "extra_label=site=town&extra_label=instance=other&extra_label=site=harbour"
+	if w := send(t, e, r); w.Code != http.StatusOK || len(e.lines) != 23 {
+		t.Fatalf("%d %s, %d samples", w.Code, w.Body, len(e.lines))
+	}
+	for _, line := range e.lines {
+		if !strings.Contains(line, `site="harbour"`) || !strings.Contains(line, `instance="other"`) || strings.Contains(line, `instance="a"`) {
+			t.Errorf("stored is %s", line)
+		}
+	}
+	r = export(t, m, "application/json")
+	r.URL.RawQuery = "extra_label=site"
+	if w := send(t, e, r); w.Code != http.StatusBadRequest || !strings.Contains(readStatus(t, w).GetMessage(), "extra_label") {
+		t.Errorf("a label without a value: %d %s", w.Code, w.Body)
 	}
 }
 

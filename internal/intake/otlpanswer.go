@@ -24,22 +24,17 @@ const (
 
 // otlpOutcome says what became of a request's points.
 type otlpOutcome struct {
-	points, refused int
+	refused int
+	// stored reports whether any sample of a point is stored.
+	stored bool
 	// text says why points were refused. If none were, it may have a warning.
 	text string
 }
 
 func newOTLPOutcome(s *otlpScreen, m *otlpMessages, warning string) otlpOutcome {
-	o := otlpOutcome{points: s.points, refused: s.refused}
-	o.refused += min(m.refusedHistograms, s.histograms)
-	if m.refusedFloats > 0 {
-		// A classic histogram and a summary have several samples per point. Mostly all of
-		// them are refused, or none.
-		points := s.points - s.refused - s.histograms
-		o.refused += min((m.refusedFloats*points+m.sentFloats-1)/m.sentFloats, points)
-	}
-	reasons := []string{s.first, m.refusal}
-	if o.refused == 0 && m.refusal == "" {
+	o := otlpOutcome{refused: s.refused + m.tally.rejectedPoints(), stored: m.tally.stored > 0}
+	reasons := []string{s.first, m.tally.refusal}
+	if o.refused == 0 && m.tally.refusal == "" {
 		reasons = []string{s.warning, warning, m.warning}
 	}
 	for _, reason := range reasons {
@@ -53,7 +48,7 @@ func newOTLPOutcome(s *otlpScreen, m *otlpMessages, warning string) otlpOutcome 
 
 // failure returns an error if no point is stored.
 func (o otlpOutcome) failure() error {
-	if o.refused == 0 || o.refused < o.points {
+	if o.refused == 0 || o.stored {
 		return nil
 	}
 	return quorate.Errorf(quorate.Invalid, "no data point is stored: %s", o.text)

@@ -34,21 +34,41 @@ type otlpMessages struct {
 	one, refs []byte
 	send      func(writepath.Message) (writepath.Result, error)
 
-	floats, histograms               int // in the message
-	sentFloats, sentHistograms       int
-	refusedFloats, refusedHistograms int
-	refusal, warning                 string // the first of each
+	// extra are the labels that builder sets in every series.
+	extra   []labels.Label
+	builder *labels.Builder
+
+	tally   otlpTally
+	warning string // the first of the write path
 	// failure is the error after which nothing more is sent.
 	failure error
 }
 
 // begin prepares for the messages of a request.
-func (m *otlpMessages) begin(send func(writepath.Message) (writepath.Result, error)) {
-	*m = otlpMessages{symbols: m.symbols, table: m.table, series: m.series, one: m.one, refs: m.refs, send: send}
+func (m *otlpMessages) begin(extra []label, send func(writepath.Message) (writepath.Result, error)) {
+	*m = otlpMessages{symbols: m.symbols, table: m.table, series: m.series, one: m.one, refs: m.refs, tally: otlpTally{points: m.tally.points[:0]}, send: send}
 	if m.symbols == nil {
 		m.symbols = make(map[string]uint32)
 	}
+	for _, l := range extra {
+		m.extra = append(m.extra, labels.Label{Name: string(l.name), Value: string(l.value)})
+	}
 	m.reset()
+}
+
+// withExtra returns the labels of a series with those of the request.
+func (m *otlpMessages) withExtra(l labels.Labels) labels.Labels {
+	if len(m.extra) == 0 {
+		return l
+	}
+	if m.builder == nil {
+		m.builder = labels.NewBuilder(l)
+	}
+	m.builder.Reset(l)
+	for _, e := range m.extra {
+		m.builder.Set(e.Name, e.Value)
+	}
+	return m.builder.Labels()
 }
 
 // giveBack puts m into a pool, unless an unusually large request has extended it.
@@ -61,12 +81,13 @@ func (m *otlpMessages) giveBack(to *sync.Pool) {
 // reset begins a message.
 func (m *otlpMessages) reset() {
 	clear(m.symbols)
-	m.table, m.series, m.floats, m.histograms = m.table[:0], m.series[:0], 0, 0
+	m.table, m.series = m.table[:0], m.series[:0]
 	m.symbol("") // which the protocol demands
 }
 
 // Append adds a sample with its exemplars and metadata.
 func (m *otlpMessages) Append(_ storage.SeriesRef, l labels.Labels, start, t int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, o storage.AOptions) (storage.SeriesRef, error) {
+	l = m.withExtra(l)
 	switch {
 	case m.failure != nil:
 		return 0, m.failure
@@ -75,11 +96,10 @@ func (m *otlpMessages) Append(_ storage.SeriesRef, l labels.Labels, start, t int
 	case h != nil:
 		encoded := writev2.FromIntHistogram(start, t, h)
 		m.one = appendMessage(m.labels(m.one[:0], l), fieldSeriesHistograms, &encoded)
-		m.histograms++
 	default:
 		m.one = appendValue(m.labels(m.one[:0], l), fieldSeriesSamples, v, t, start)
-		m.floats++
 	}
+	m.tally.add(l, h != nil, o.Metadata)
 	for _, e := range o.Exemplars {
 		at := t
 		if e.HasTs {
@@ -158,13 +178,7 @@ func (m *otlpMessages) flush() error {
 		m.failure = err
 		return err
 	}
-	m.sentFloats += m.floats
-	m.sentHistograms += m.histograms
-	if err != nil {
-		m.refusedFloats += m.floats - result.Floats
-		m.refusedHistograms += m.histograms - result.Histograms
-		m.refusal = cmp.Or(m.refusal, err.Error())
-	}
+	m.tally.settle(result, err)
 	m.warning = cmp.Or(m.warning, result.Warning)
 	m.reset()
 	return nil

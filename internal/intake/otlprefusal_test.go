@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -129,27 +130,50 @@ func TestARequestOfWhichNothingIsStoredFails(t *testing.T) {
 	}
 }
 
-// The endpoint counts samples, of which a classic histogram has several per point.
-func TestSamplesThatTheEndpointRefusesAreCountedAsPoints(t *testing.T) {
-	for _, tc := range []struct {
-		fill       func(pmetric.MetricSlice)
-		samples    int // refused
-		histograms int
-		want       int64
+// The write path rejects samples, of which a classic histogram has several per point.
+func TestRejectedSamplesAreCountedAsPoints(t *testing.T) {
+	one := func(to pmetric.MetricSlice) { goodPoint(to) }
+	for name, tc := range map[string]struct {
+		fill    func(pmetric.MetricSlice)
+		rejects string // a regular expression for samples
+		code    int
+		points  int64
 	}{
-		{func(to pmetric.MetricSlice) { goodPoint(to); goodPoint(to) }, 1, 0, 1},
-		{everyType, 0, 2, 2},
-		{everyType, 5, 0, 2}, // of 20 samples, for 8 points
+		"target_info beside one point": {one, "target_info", 200, 0},
+		"target_info beside many":      {everyType, "target_info", 200, 0},
+		"all but target_info":          {one, "good", 400, 0},
+		"buckets of two points":        {everyType, "_bucket", 200, 2},
+		"a summary":                    {everyType, "type=summary", 200, 1},
+		"native histograms":            {everyType, " h=", 200, 3},
+		"all but the gauges":           {everyType, "type=(counter|histogram|summary)", 200, 7},
 	} {
 		m := pmetric.NewMetrics()
 		tc.fill(testmetrics.AddResource(m, "a"))
-		e := &endpointV2{answer: func(_, samples, histograms int) (writepath.Result, error) {
-			return writepath.Result{Floats: samples - tc.samples, Histograms: histograms - tc.histograms}, failure(quorate.Invalid, "label too long", 0)
-		}}
-		w := send(t, e, export(t, m, "application/x-protobuf"))
-		if got := readResponse(t, w).PartialSuccess(); got.RejectedDataPoints() != tc.want || got.ErrorMessage() != "label too long" {
-			t.Errorf("%d samples and %d histograms are refused: %d points, %s; want %d", tc.samples, tc.histograms, got.RejectedDataPoints(), got.ErrorMessage(), tc.want)
+		w := send(t, &endpointV2{rejects: regexp.MustCompile(tc.rejects).MatchString}, export(t, m, "application/x-protobuf"))
+		if w.Code != tc.code {
+			t.Errorf("%s: %d %s, want %d", name, w.Code, w.Body, tc.code)
 		}
+		if w.Code != http.StatusOK {
+			continue
+		}
+		if got := readResponse(t, w).PartialSuccess(); got.RejectedDataPoints() != tc.points || got.ErrorMessage() != "label too long" {
+			t.Errorf("%s: %d points, %s; want %d", name, got.RejectedDataPoints(), got.ErrorMessage(), tc.points)
+		}
+	}
+}
+
+// A set names only the first of the samples that conflict with stored ones.
+func TestSamplesThatAreNotNamedAreCountedToo(t *testing.T) {
+	m := pmetric.NewMetrics()
+	to := testmetrics.AddResource(m, "a")
+	for range 5 {
+		goodPoint(to)
+	}
+	e := &endpointV2{answer: func(_, samples, _ int) (writepath.Result, error) {
+		return writepath.Result{Floats: samples - 3, Rejected: []int{1}, Named: 1}, failure(quorate.Invalid, "duplicate sample", 0)
+	}}
+	if got := readResponse(t, send(t, e, export(t, m, "application/json"))).PartialSuccess(); got.RejectedDataPoints() != 3 {
+		t.Errorf("%d points are rejected, want 3", got.RejectedDataPoints())
 	}
 }
 

@@ -24,8 +24,6 @@ type otlpScreen struct {
 	// attributes has the rule that an attribute's key violates, or "".
 	attributes map[string]string
 
-	// points counts all data points, histograms the exponential histograms among them.
-	points, histograms int
 	// refused counts the removed points. first says why the first one was removed.
 	refused int
 	first   string
@@ -77,7 +75,6 @@ func (s *otlpScreen) metric(m pmetric.Metric) int {
 	case pmetric.MetricTypeHistogram:
 		return screenPoints(s, m, m.Histogram().AggregationTemporality(), m.Histogram().DataPoints(), histogramRule)
 	case pmetric.MetricTypeExponentialHistogram:
-		s.histograms += m.ExponentialHistogram().DataPoints().Len()
 		return screenPoints(s, m, m.ExponentialHistogram().AggregationTemporality(), m.ExponentialHistogram().DataPoints(), exponentialRule)
 	case pmetric.MetricTypeSummary:
 		return screenPoints(s, m, pmetric.AggregationTemporalityCumulative, m.Summary().DataPoints(), summaryRule)
@@ -101,7 +98,6 @@ type otlpPoints[P otlpPoint] interface {
 
 // screenPoints removes points that violate a rule of all points, or one of their type.
 func screenPoints[P otlpPoint, S otlpPoints[P]](s *otlpScreen, m pmetric.Metric, t pmetric.AggregationTemporality, points S, ofType func(P) string) int {
-	s.points += points.Len()
 	if rule := s.metricRule(m, t); rule != "" {
 		s.refuse(points.Len(), m, rule)
 		return 0
