@@ -117,6 +117,12 @@ func newServer(socket net.Listener, config Config, file *webFile) *Server {
 		},
 		ErrorLog: slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug),
 	}
+	if !config.Private && len(file.current.Load().TLS) == 0 { // with TLS, the file says whether there is HTTP/2
+		// A sender of gRPC speaks only HTTP/2. Without it, nobody can tell it what to change.
+		s.server.Protocols = new(http.Protocols)
+		s.server.Protocols.SetHTTP1(true)
+		s.server.Protocols.SetUnencryptedHTTP2(true)
+	}
 	return s
 }
 

@@ -40,6 +40,7 @@ type webSettings struct {
 
 	// Users maps the names of users to the bcrypt hashes of their passwords.
 	Users map[string]string `yaml:"basic_auth_users"`
+	TLS   map[string]any    `yaml:"tls_server_config"`
 	HTTP  struct {
 		Headers map[string]string `yaml:"headers"`
 	} `yaml:"http_server_config"`

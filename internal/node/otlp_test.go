@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/intake"
 	"github.com/quorate/quorate/internal/testserver"
 )
 
@@ -37,6 +38,24 @@ func TestOpenTelemetryMetricsAreStoredForTheirTenant(t *testing.T) {
 	if status != http.StatusOK || !strings.Contains(text, `"rejectedDataPoints":"1"`) || !strings.Contains(text, "kkk") {
 		t.Errorf("%d %s", status, text)
 	}
+	// A sender of gRPC learns what to change.
+	transport := &http.Transport{Protocols: new(http.Protocols)}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+n.HTTPAddr()+intake.GRPCPath, strings.NewReader("\x00\x00\x00\x00\x00"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Content-Type", "application/grpc")
+	answer, err := transport.RoundTrip(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer.Body.Close()
+	transport.CloseIdleConnections()
+	if answer.Header.Get("Grpc-Status") != "12" || !strings.Contains(answer.Header.Get("Grpc-Message"), "otlphttp") {
+		t.Errorf("gRPC: %s %v", answer.Status, answer.Header)
+	}
+
 	// The settings of Prometheus' section otlp apply without a restart.
 	changed := s
 	changed.OTLP.PromoteResourceAttributes, changed.OTLP.TranslationStrategy = "host.name, os", "NoTranslation"

@@ -155,7 +155,10 @@ func (n *Node) importRoutes(writes *remote.Handler) []route {
 func (n *Node) otlpRoutes() []route {
 	const path = "/otlp/v1/metrics"
 	otlp := httpserver.SameOrigin(n.timed(n.otlp, n.vitals.Write))
-	routes := []route{{path, access.Write, otlp, intake.RefuseOTLP}} // as Mimir has it
+	routes := []route{
+		{path, access.Write, otlp, intake.RefuseOTLP}, // as Mimir has it
+		{pattern: "POST " + intake.GRPCPath, need: access.Anyone, handler: http.HandlerFunc(intake.RefuseGRPC)},
+	}
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{prefix + path, access.Write, otlp, intake.RefuseOTLP})
 	}
