@@ -14,7 +14,11 @@ import (
 func CSV(config Config) http.Handler {
 	h := newHandler(config, func(s *stream, query url.Values) (func(), error) {
 		format, err := parseCSVFormat(query.Get("format"))
-		t := &csvRows{stream: s, format: format, comma: ','}
+		if err != nil {
+			return nil, err
+		}
+		numbers, err := parseDecimal(query.Get("decimal"))
+		t := &csvRows{stream: s, format: format, numbers: numbers, comma: ','}
 		return t.translate, err
 	})
 	h.old = true
@@ -25,11 +29,22 @@ func CSV(config Config) http.Handler {
 type csvRows struct {
 	*stream
 
-	format *csvFormat
-	comma  byte // what is between cells
+	format  *csvFormat
+	numbers csvNumbers
+	comma   byte // what is between cells
+	width   csvWidth
 
-	cells   [][]byte // of the current row, as far as the format has columns
+	// Of the current row:
+	cells   csvCells
+	name    []byte // replaces those of the samples, unless it is empty
+	at      int64
 	samples []csvSample
+}
+
+// csvWidth has the counts of cells, as in csvCells, of the header or else of the first good row.
+type csvWidth struct {
+	count, filled int
+	header        bool
 }
 
 // csvSample is a value with the name of its metric.
@@ -38,112 +53,107 @@ type csvSample struct {
 	value float64
 }
 
-// translate adds the samples of all rows. Those before the first row with a number are titles
-// and the names of the columns. But if there is no such row, only one may be.
+// translate adds the samples of all rows.
 func (t *csvRows) translate() {
 	t.joinLines(func(line []byte, within bool) bool { return openCell(line, within, t.comma) })
-	heads, second, reason := 0, 0, error(nil)
+	head := &csvHead{csvRows: t, separators: []byte{'\t', ';', ','}}
 	for line, more := t.next(); more; line, more = t.next() {
 		line = bytes.TrimSuffix(line, []byte{'\r'})
-		if len(bytes.TrimSpace(line)) == 0 || heads >= 0 && t.detectComma(line) {
+		if len(bytes.TrimSpace(line)) == 0 || head != nil && !head.take(line) {
 			continue
 		}
-		if err := t.split(line); err != nil {
+		head = nil
+		if err := t.cells.split(line, t.comma, t.format.kept()); err != nil {
 			t.refuse(misquoted{err})
-			continue
-		}
-		numbers, err := t.row()
-		switch {
-		case err == nil:
-		case numbers || heads < 0:
+		} else if err := t.row(t.comma); err != nil {
 			t.refuse(err)
-		default:
-			if heads++; heads == 2 {
-				second, reason = t.line, err
-			}
-		}
-		if numbers {
-			heads = -1
 		}
 	}
-	if heads > 1 {
-		t.refuseLines(second, t.line, reason)
+	if head != nil {
+		head.end()
 	}
 }
 
-// detectComma finds out what is between the cells by one of the first lines. Where numbers have
-// a decimal comma, spreadsheets write semicolons. It reports whether the line only says so.
-func (t *csvRows) detectComma(line []byte) bool {
-	if comma, says := bytes.CutPrefix(line, []byte("sep=")); says && len(comma) == 1 {
-		t.comma = comma[0]
-		return true
+// row adds the samples of the current cells, which comma has separated.
+func (t *csvRows) row(comma byte) error {
+	if t.cells.filled == 0 {
+		return nil
 	}
-	for _, comma := range []byte{',', ';', '\t'} {
-		if bytes.Count(line, []byte{comma}) >= len(t.format.columns)-1 {
-			t.comma = comma
-			return false
+	if err := t.parse(comma); err != nil {
+		return err
+	}
+	for _, s := range t.samples {
+		if len(t.name) > 0 {
+			s.name = t.name
 		}
+		t.add(s.name, sample{t.at, s.value})
 	}
-	return false
+	return nil
 }
 
-// row adds the samples of the cells. numbers reports whether a time or a value could be read, even
-// if there is an error.
-func (t *csvRows) row() (numbers bool, err error) {
-	var name []byte
-	at, timed := t.arrived, !t.format.timed
-	t.samples = t.samples[:0]
-	for i, cell := range t.cells {
-		column := &t.format.columns[i]
-		if column.label != "" {
-			if column.label == metricName {
-				name = textOf(cell)
-			} else {
-				t.labels.add(t.labels.copy(column.label), textOf(cell))
-			}
-			continue
-		}
-		text := bytes.TrimSpace(cell)
-		if len(text) == 0 {
-			continue
-		}
-		var problem error
-		switch {
+// parse sets the labels, the time and the samples from the current cells.
+func (t *csvRows) parse(comma byte) error {
+	if err := t.checkWidth(comma); err != nil {
+		return err
+	}
+	t.name, t.at, t.samples = nil, t.arrived, t.samples[:0]
+	timed, nameless := !t.format.timed, false
+	for i := range t.format.columns {
+		column, cell := &t.format.columns[i], t.cells.text[i]
+		var err error
+		switch text := bytes.TrimSpace(cell); {
+		case column.label == metricName:
+			t.name = textOf(cell)
+		case column.label != "":
+			t.labels.add(t.labels.copy(column.label), textOf(cell))
+		case len(text) == 0:
 		case column.value:
-			value, failed := sampletext.ParseCSVValue(string(text))
-			if failed != nil {
-				problem = fmt.Errorf("%q is no number like 21.5", shorten(text))
-			}
-			t.samples = append(t.samples, csvSample{column.metric, value})
+			var value float64
+			value, err = t.numbers.parse(text, comma)
+			t.samples, nameless = append(t.samples, csvSample{column.metric, value}), nameless || len(column.metric) == 0
 		case column.time != nil:
-			at, problem = column.time(string(text))
+			t.at, err = column.time(string(text))
 			timed = true
-		default:
-			continue
 		}
-		numbers = numbers || problem == nil
-		if problem != nil && err == nil {
-			err = fmt.Errorf("column %d: %w", i+1, problem)
+		if err != nil {
+			return fmt.Errorf("column %d: %w", i+1, err)
 		}
 	}
 	switch {
-	case err != nil:
-		return numbers, err
-	case len(t.cells) < len(t.format.columns):
-		return numbers, fmt.Errorf("there are %d columns, and the format has %d", len(t.cells), len(t.format.columns))
 	case len(t.samples) > 0 && !timed:
-		return numbers, errors.New("the time is missing")
+		return errors.New("the time is missing")
+	case nameless && len(t.name) == 0:
+		return errors.New("the name of the metric is missing")
 	}
-	for _, s := range t.samples {
-		if len(name) > 0 {
-			s.name = name
-		}
-		if len(s.name) == 0 {
-			return numbers, errors.New("the name of the metric is missing")
-		}
-		t.add(s.name, sample{at, s.value})
+	return nil
+}
+
+// checkWidth returns an error if cells are missing, or if a separator stands within one.
+func (t *csvRows) checkWidth(comma byte) error {
+	const advice = "a cell with %q, such as a number with a decimal comma or thousands, must be in quotes"
+	switch c := &t.cells; {
+	case c.count == 1 && len(t.format.columns) > 1:
+		return fmt.Errorf("%q is one cell, and the format has %d columns; commas, semicolons or tabs separate them", shorten(c.text[0]), len(t.format.columns))
+	case c.count < len(t.format.columns):
+		return fmt.Errorf("the row has %d cells separated by %q, and the format has %d columns", c.count, comma, len(t.format.columns))
+	case t.width.count == 0, c.count <= t.width.count, c.filled <= t.width.filled:
+	case t.width.header:
+		return fmt.Errorf("the row has %d cells, and the header has %d; "+advice, c.count, t.width.count, comma)
+	case comma == ',' && t.hasSplitNumber():
+		return fmt.Errorf("the row has %d cells, and the first row has %d; "+advice, c.count, t.width.count, comma)
 	}
-	return numbers, nil
+	return nil
+}
+
+// hasSplitNumber reports whether a value and the cell after it may be one number with a comma.
+func (t *csvRows) hasSplitNumber() bool {
+	for i, next := range t.cells.text[1:] {
+		whole, _, _ := bytes.Cut(next, []byte{'.'})
+		if t.format.columns[i].value && isDigits(bytes.TrimLeft(t.cells.text[i], "+-")) && isDigits(whole) {
+			return true
+		}
+	}
+	return false
 }
 
 // textOf returns the text of a cell. See sampletext.ParseCell.
@@ -152,94 +162,4 @@ func textOf(cell []byte) []byte {
 		return []byte(sampletext.ParseCell(string(cell)))
 	}
 	return cell
-}
-
-// split sets the cells of a row. Its errors are about quotes.
-func (t *csvRows) split(line []byte) error {
-	t.cells = t.cells[:0]
-	for len(t.cells) < len(t.format.columns) {
-		start := openingQuote(line)
-		if start < 0 {
-			cell, rest, more := bytes.Cut(line, []byte{t.comma})
-			t.cells = append(t.cells, cell)
-			if line = rest; !more {
-				return nil
-			}
-			continue
-		}
-		line = line[start:]
-		end, doubled := closingQuote(line)
-		if end < 0 {
-			return fmt.Errorf("column %d: the quote is not closed", len(t.cells)+1)
-		}
-		cell := line[:end]
-		if doubled {
-			cell = bytes.ReplaceAll(cell, []byte(`""`), []byte(`"`))
-		}
-		t.cells = append(t.cells, cell)
-		if line = bytes.TrimLeft(line[end+1:], " "); len(line) == 0 {
-			return nil
-		}
-		if line[0] != t.comma {
-			return fmt.Errorf("column %d: there is text after the closing quote", len(t.cells))
-		}
-		line = line[1:]
-	}
-	return nil
-}
-
-// openingQuote returns where the text of a cell begins that is in quotes, or -1.
-func openingQuote(text []byte) int {
-	for i, c := range text {
-		switch c {
-		case ' ':
-		case '"':
-			return i + 1
-		default:
-			return -1
-		}
-	}
-	return -1
-}
-
-// closingQuote returns the index of the quote that ends a text, or -1. doubled reports whether
-// there are doubled ones before it.
-func closingQuote(text []byte) (end int, doubled bool) {
-	for i := 0; i < len(text); i++ {
-		next := bytes.IndexByte(text[i:], '"')
-		if next < 0 {
-			break
-		}
-		if i += next; i+1 == len(text) || text[i+1] != '"' {
-			return i, doubled
-		}
-		i++
-		doubled = true
-	}
-	return -1, doubled
-}
-
-// openCell reports whether a line ends within a cell in quotes.
-func openCell(line []byte, within bool, comma byte) bool {
-	for {
-		if !within {
-			start := openingQuote(line)
-			if start < 0 {
-				_, rest, more := bytes.Cut(line, []byte{comma})
-				if line = rest; !more {
-					return false
-				}
-				continue
-			}
-			line = line[start:]
-		}
-		end, _ := closingQuote(line)
-		if end < 0 {
-			return true
-		}
-		_, rest, more := bytes.Cut(line[end+1:], []byte{comma})
-		if line, within = rest, false; !more {
-			return false
-		}
-	}
 }

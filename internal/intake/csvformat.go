@@ -3,11 +3,9 @@ package intake
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate"
 )
@@ -54,6 +52,21 @@ func parseCSVFormat(text string) (*csvFormat, error) {
 	return f, nil
 }
 
+// kept returns the number of a row's cells that matter: one more than the columns, since it may be
+// the rest of the last value.
+func (f *csvFormat) kept() int { return len(f.columns) + 1 }
+
+// name returns what a header may call a column, or "".
+func (c *csvColumn) name() string {
+	switch {
+	case c.value && len(c.metric) == 0:
+		return "__value__"
+	case c.value:
+		return string(c.metric)
+	}
+	return c.label
+}
+
 // exportedColumn returns the kind and context of a column that an export has by this name.
 func exportedColumn(name string) string {
 	of, layout, given := strings.Cut(name, ":")
@@ -98,54 +111,4 @@ func (f *csvFormat) set(number int, text string) error {
 		return errors.New("must be NUMBER:label:NAME, NUMBER:metric:NAME or NUMBER:time:FORMAT")
 	}
 	return nil
-}
-
-// timeParser returns a function that reads times in a format as Unix times in milliseconds, or
-// nil if there is no such format.
-func timeParser(format string) func(cell string) (int64, error) {
-	switch format {
-	case "unix_s":
-		return func(cell string) (int64, error) {
-			seconds, err := strconv.ParseFloat(cell, 64)
-			if err != nil || !(math.Abs(seconds) < 1e15) {
-				return 0, fmt.Errorf("%q is no Unix time in seconds", cell)
-			}
-			return int64(math.Round(seconds * 1000)), nil
-		}
-	case "unix_ms":
-		return func(cell string) (int64, error) {
-			ms, err := strconv.ParseInt(cell, 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("%q is no Unix time in milliseconds", cell)
-			}
-			return ms, nil
-		}
-	case "unix_ns":
-		return func(cell string) (int64, error) {
-			ns, err := strconv.ParseInt(cell, 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("%q is no Unix time in nanoseconds", cell)
-			}
-			return ns / 1e6, nil
-		}
-	case "rfc3339":
-		return func(cell string) (int64, error) {
-			// It allows a space and small letters.
-			text := strings.ToUpper(strings.Replace(cell, " ", "T", 1))
-			if ms, err := parseTime(time.RFC3339, text); err == nil {
-				return ms, nil
-			}
-			return 0, fmt.Errorf("%q is no time like 2026-01-31T15:04:05Z", cell)
-		}
-	}
-	layout, custom := strings.CutPrefix(format, "custom:")
-	if !custom {
-		return nil
-	}
-	return func(cell string) (int64, error) { return parseTime(layout, cell) }
-}
-
-func parseTime(layout, text string) (ms int64, err error) {
-	at, err := time.Parse(layout, text)
-	return at.UnixMilli(), err
 }

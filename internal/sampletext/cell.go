@@ -12,11 +12,12 @@ func guarded(text string) bool {
 	return text != "" && strings.IndexByte(startsFormula, text[0]) >= 0
 }
 
-// AppendCell appends a text as a CSV cell, in quotes where RFC 4180 wants them. A text that a
-// spreadsheet would evaluate gets an apostrophe before it, and so does one that looks as if
-// it had got one. ParseCell removes it.
+// AppendCell appends a text as a CSV cell, in quotes where RFC 4180 wants them, and around
+// spaces at its ends, which readers remove otherwise. A text that a spreadsheet would evaluate
+// gets an apostrophe before it, and so does one that looks as if it had got one. ParseCell
+// removes it.
 func AppendCell(to []byte, text string) []byte {
-	quoted := strings.ContainsAny(text, "\",\r\n")
+	quoted := strings.ContainsAny(text, "\",\r\n") || strings.TrimSpace(text) != text
 	if quoted {
 		to = append(to, '"')
 	}

@@ -52,7 +52,7 @@ func TestEveryValueComesBackFromCSV(t *testing.T) {
 func TestNoCellBeginsAFormula(t *testing.T) {
 	for text, cell := range map[string]string{
 		"plain": "plain", "": "", "a=b": "a=b", "'quoted'": "'quoted'", "'": "'",
-		"=1+1": "'=1+1", "+1": "'+1", "-1": "'-1", "@SUM(1)": "'@SUM(1)", "\tx": "'\tx",
+		"=1+1": "'=1+1", "+1": "'+1", "-1": "'-1", "@SUM(1)": "'@SUM(1)", "\tx": "\"'\tx\"", "a ": `"a "`,
 		"'=1": "''=1", "''=1": "'''=1",
 		"a,b": `"a,b"`, `say "hi"`: `"say ""hi"""`, "=1,2": `"'=1,2"`, "\r": "\"'\r\"", "a\nb": "\"a\nb\"",
 	} {
