@@ -310,7 +310,7 @@ func (t *influx) unescape(text []byte, characters string) []byte {
 }
 
 // indexQuote returns the index of the quote that ends a text, or -1.
-func indexQuote(text []byte) int {
+func indexQuote[T ~string | ~[]byte](text T) int {
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
 		case '\\':

@@ -2,12 +2,12 @@ package intake
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
 
 	jsoniter "github.com/json-iterator/go"
 
@@ -59,50 +59,82 @@ func (t *jsonLines) translate() {
 	}
 }
 
+// parse reads the series and the samples of a line.
 func (t *jsonLines) parse(line []byte) (err error) {
 	t.name, t.samples, t.values, t.times = nil, t.samples[:0], 0, 0
 	t.json.ResetBytes(line)
 	t.json.Error = nil
-	found := false
-	whole := t.json.ReadObjectCB(func(_ *jsoniter.Iterator, key string) bool {
+	var metric, values, times bool
+	once := func(seen *bool, key string, read func() error) error {
+		if *seen {
+			return fmt.Errorf("%q is given twice", key)
+		}
+		*seen = true
+		return read()
+	}
+	whole := line[0] == '{' && t.json.ReadObjectCB(func(_ *jsoniter.Iterator, key string) bool {
 		switch key {
 		case "metric":
-			found = true
-			t.labels.reset()
-			err = t.readLabels()
+			err = once(&metric, key, t.readLabels)
 		case "values":
-			t.values = 0
-			err = t.readValues()
+			err = once(&values, key, t.readValues)
 		case "timestamps":
-			t.times = 0
-			t.json.ReadArrayCB(func(*jsoniter.Iterator) bool {
-				t.at(t.times).at = t.json.ReadInt64()
-				t.times++
-				return t.json.Error == nil
-			})
+			err = once(&times, key, t.readTimes)
 		default:
 			t.json.Skip()
 		}
 		return err == nil && t.json.Error == nil
 	})
 	switch {
-	case err != nil:
-		return err
-	case errors.Is(t.json.Error, io.EOF):
-		return errors.New("the line ends within its JSON object")
-	case t.json.Error != nil || !whole:
-		text, _, _ := strings.Cut(fmt.Sprint(t.json.Error), ", bigger context")
-		return fmt.Errorf("not a JSON line with samples: %s", text)
+	case err != nil, t.json.Error != nil, !whole:
+		return jsonCause(line, err)
 	case t.json.WhatIsNext() != jsoniter.InvalidValue || !errors.Is(t.json.Error, io.EOF):
-		return errors.New("there is text after the JSON object")
-	case !found:
+		return errors.New("there is text after the JSON object; each line has one object, without a comma after it")
+	case !metric:
 		return errors.New(`"metric" is missing`)
+	case len(t.name) == 0:
+		return errors.New(`"__name__" is missing or empty in "metric"`)
 	case t.values != t.times:
 		return fmt.Errorf(`"values" has %d elements and "timestamps" has %d`, t.values, t.times)
 	case t.values == 0:
 		return errors.New(`"values" is missing or empty`)
 	}
 	return nil
+}
+
+// jsonCause returns why a line cannot be read. A mistake in its syntax comes before that in its
+// content, which may be nil. The iterator's errors name its own functions, so encoding/json is
+// asked.
+func jsonCause(line []byte, content error) error {
+	if line[0] == '[' {
+		return errors.New(`the line begins a JSON array; send one object in each line, as jq -c '.[]' writes them`)
+	}
+	err := json.NewDecoder(bytes.NewReader(line)).Decode(new(json.RawMessage))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return fmt.Errorf("no valid JSON at byte %d, from %+.20q: %w", syntax.Offset, line[max(syntax.Offset-1, 0):], err)
+	}
+	switch {
+	case err != nil:
+		return errors.New("the line ends within its JSON object; each object must be in one line, as jq -c writes it")
+	case content != nil:
+		return content
+	}
+	return errors.New(`the line is no object like {"metric":{"__name__":"up"},"values":[1],"timestamps":[1767225600000]}`)
+}
+
+func (t *jsonLines) readTimes() (err error) {
+	t.json.ReadArrayCB(func(*jsoniter.Iterator) bool {
+		s := t.at(t.times)
+		t.times++
+		if s.at = t.json.ReadInt64(); t.json.Error == nil {
+			err = checkUnit(s.at, 1, "milliseconds")
+		}
+		return err == nil && t.json.Error == nil
+	})
+	if t.json.Error != nil {
+		return errors.New(`"timestamps" must be a list of Unix times in milliseconds: whole numbers without quotes, point or exponent`)
+	}
+	return err
 }
 
 // at returns the sample at an index, up to the first one that does not exist yet.
@@ -119,16 +151,19 @@ func (t *jsonLines) readLabels() (err error) {
 			return false
 		}
 		if t.json.WhatIsNext() != jsoniter.StringValue {
-			err = fmt.Errorf("label %q is no text", name)
+			err = fmt.Errorf("label %q is no text in quotes", name)
 			return false
 		}
 		value := t.labels.copy(t.json.ReadString())
-		if name == metricName {
-			t.name = value
-		} else {
+		switch {
+		case name != metricName:
 			t.labels.add(t.labels.copy(name), value)
+		case len(t.name) > 0:
+			err = fmt.Errorf("%q is given twice", name)
+		default:
+			t.name = value
 		}
-		return t.json.Error == nil
+		return err == nil && t.json.Error == nil
 	})
 	return err
 }
@@ -143,7 +178,7 @@ func (t *jsonLines) readValues() (err error) {
 		case jsoniter.StringValue:
 			text, ok := t.json.ReadString(), false
 			if s.value, ok = sampletext.SpecialValue(text); !ok {
-				err = fmt.Errorf("value %q is no number", text)
+				err = fmt.Errorf("value %q is no number, but a text in quotes", shorten(text))
 				return false
 			}
 		default:
@@ -152,5 +187,8 @@ func (t *jsonLines) readValues() (err error) {
 		t.values++
 		return t.json.Error == nil
 	})
+	if t.json.Error != nil {
+		return errors.New(`"values" must be a list of numbers`)
+	}
 	return err
 }

@@ -32,8 +32,17 @@ func TestJSONLines(t *testing.T) {
 		"too many labels":    {`{"metric":{"__name__":"m"` + strings.Repeat(`,"a":""`, 10_001) + `},"values":[1],"timestamps":[1]}`, nil, "line 1: the series has more than 10000 labels"},
 		"a number as label":  {`{"metric":{"__name__":"m","a":1},"values":[1],"timestamps":[1]}`, nil, `label "a" is no text`},
 		"a text as value":    {`{"metric":{"__name__":"m"},"values":["x"],"timestamps":[1]}`, nil, `value "x" is no number`},
-		"a time in parts":    {`{"metric":{"__name__":"m"},"values":[1],"timestamps":[1.5]}`, nil, `line 1: not a JSON line with samples`},
-		"a list":             {`[1]`, nil, `line 1: not a JSON line with samples`},
+		"a time in parts":    {`{"metric":{"__name__":"m"},"values":[1],"timestamps":[1.5]}`, nil, `line 1: "timestamps" must be a list of Unix times in milliseconds`},
+		"a list":             {`[1]`, nil, `line 1: the line begins a JSON array`},
+		"no object":          {`null`, nil, `line 1: the line is no object like`},
+		"seconds":            {`{"metric":{"__name__":"m"},"values":[1],"timestamps":[1767225600]}`, nil, `must be in milliseconds; it seems to be in a larger unit`},
+		"one value":          {`{"metric":{"__name__":"m"},"values":1,"timestamps":[1]}`, nil, `"values" must be a list of numbers`},
+		"values twice":       {`{"metric":{"__name__":"m"},"values":[1],"values":[2],"timestamps":[1]}`, nil, `"values" is given twice`},
+		"two names":          {`{"metric":{"__name__":"m","__name__":"n"},"values":[1],"timestamps":[1]}`, nil, `"__name__" is given twice`},
+		"no name":            {`{"metric":{"name":"m"},"values":[1],"timestamps":[1]}`, nil, `"__name__" is missing`},
+		"a dict of Python":   {`{'metric': {}}`, nil, `no valid JSON at byte 2, from "'metric': {}}"`},
+		"a bare NaN":         {`{"metric":{"__name__":"m"},"values":[NaN],"timestamps":[1]}`, nil, `no valid JSON at byte 38, from "NaN]`},
+		"an indented object": {"{\n  \"metric\": {}\n}", nil, `line 1: the line ends within its JSON object; each object must be in one line`},
 		"two objects a line": {`{"metric":{"__name__":"m"},"values":[1],"timestamps":[1]} {}`, nil, `there is text after the JSON object`},
 		"half of a line":     {`{"metric":{"__name__":"m"},"values":[1],"timestamps":[1`, nil, `line 1: the line ends within its JSON object`},
 	} {
@@ -56,7 +65,7 @@ func FuzzJSONLines(f *testing.F) {
 	f.Add("m", "l\"", "\x00\n\u2028", 123456789012345.67, int64(-1))
 	f.Add("m", "a", "😀", 5e-324, int64(0))
 	f.Fuzz(func(t *testing.T, metric, name, value string, v float64, at int64) {
-		if !utf8.ValidString(metric) || !utf8.ValidString(name) || !utf8.ValidString(value) || name == "__name__" || value == "" {
+		if !utf8.ValidString(metric) || !utf8.ValidString(name) || !utf8.ValidString(value) || name == "__name__" || value == "" || metric == "" || likeSeconds(at) {
 			return
 		}
 		labels, err := json.Marshal(map[string]string{"__name__": metric, name: value})

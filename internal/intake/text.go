@@ -41,6 +41,7 @@ type text struct {
 
 	chunk     []byte // lines with their ends
 	collected []textLine
+	current   []byte // the line that is translated, with its end
 
 	family prompb.MetricMetadata // the metadata that were read latest
 	noted  bool                  // whether they are in a message
@@ -62,6 +63,9 @@ func beginText(s *stream, query url.Values) (func(), error) {
 		if err != nil {
 			return nil, quorate.Errorf(quorate.Invalid, "timestamp is %q, must be a Unix time in milliseconds", given)
 		}
+		if err := checkUnit(at, 1, "milliseconds"); err != nil {
+			return nil, quorate.Errorf(quorate.Invalid, "timestamp: %w", err)
+		}
 		t.at = &at
 	}
 	kind, _, _ := mime.ParseMediaType(s.request.Header.Get("Content-Type")) // curl sends that of a form
@@ -78,7 +82,7 @@ func beginText(s *stream, query url.Values) (func(), error) {
 // read collects the lines and has them translated.
 func (t *text) read() {
 	for line, more := t.next(); more; line, more = t.next() {
-		line = bytes.TrimRight(line, " \t\r")
+		line = bytes.Trim(line, " \t\r")
 		switch {
 		case len(line) == 0, string(line) == "# EOF":
 			continue
@@ -105,11 +109,11 @@ func (t *text) translate() {
 		if parser == nil {
 			parser = t.parser(t.chunk[l.start:], t.openMetrics)
 		}
-		t.line, t.arrived = l.number, l.arrived
+		t.line, t.arrived, t.current = l.number, l.arrived, t.chunk[l.start:l.end]
 		if err := t.entry(parser); err != nil {
 			parser = nil
-			if t.entry(t.parser(t.chunk[l.start:l.end], !t.openMetrics)) != nil {
-				t.refuse(err)
+			if t.entry(t.parser(t.current, !t.openMetrics)) != nil {
+				t.refuse(textCause(t.current, err))
 			}
 		}
 	}
@@ -155,6 +159,10 @@ func (t *text) sample(parser textparse.Parser) error {
 	series, at, value := parser.Series()
 	if bytes.IndexByte(series, '\n') >= 0 {
 		return errOpenQuote
+	}
+	// The parsers read "cpu-1 5" as the value -1 of cpu, at the time 5.
+	if next := t.current[len(series)]; next != ' ' && next != '\t' && !bytes.HasSuffix(series, []byte{'}'}) {
+		return errors.New("no space follows the name")
 	}
 	t.note()
 	s := sample{value: value}

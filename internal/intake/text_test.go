@@ -34,13 +34,16 @@ func TestPrometheusText(t *testing.T) {
 		"OpenMetrics that nobody announced": {"/", "application/x-www-form-urlencoded", "# TYPE a unknown\na 1 1700000000.5\na_total 1 # {id=\"x\"} 0.5\n# EOF\n", []string{
 			`a{} 1@1700000000500`, `a_total{} 1`, `exemplar of a_total: id=x 0.5@1767225600000`,
 		}, 204, ""},
-		"text as OpenMetrics":  {"/", "application/openmetrics-text", "# a comment\nup{a=\"1\", b=\"2\"} 1\n", []string{`up{a="1",b="2"} 1`}, 204, ""},
-		"errors between lines": {"/", "", "a 1\nb{x=\"1} 2\nc 3\nd x\ne 5 \x00\nf 6", []string{`a{} 1`, `c{} 3`, `f{} 6`}, 400, "import: line 2: "},
-		"many errors":          {"/", "", "a\nb\n", nil, 400, "(the first of 2 errors); everything else is stored"},
-		"protobuf":             {"/", "application/vnd.google.protobuf", "x", nil, 415, "send text"},
-		"a bad timestamp":      {"/?timestamp=now", "", "up 1", nil, 400, `timestamp is "now", must be a Unix time in milliseconds`},
-		"a bad extra label":    {"/?extra_label=x", "", "up 1", nil, 400, `extra_label is "x"`},
-		"nothing":              {"/", "", "", nil, 204, ""},
+		"text as OpenMetrics":      {"/", "application/openmetrics-text", "# a comment\nup{a=\"1\", b=\"2\"} 1\n", []string{`up{a="1",b="2"} 1`}, 204, ""},
+		"errors between lines":     {"/", "", "a 1\nb{x=\"1} 2\nc 3\nd x\ne 5 \x00\nf 6", []string{`a{} 1`, `c{} 3`, `f{} 6`}, 400, "import: line 2: "},
+		"many errors":              {"/", "", "a\nb\n", nil, 400, "(the first of 2 errors); everything else is stored"},
+		"indented lines":           {"/", "", "  # TYPE a gauge\n    a 1\n\tb{x=\"y\"} 2\n  # EOF", []string{`a{} 1`, `b{x="y"} 2`}, 204, ""},
+		"spaces between all parts": {"/", "", "a  1\nb {x = \"y\"}2\nc\t3", []string{`a{} 1`, `b{x="y"} 2`, `c{} 3`}, 204, ""},
+		"a given time in seconds":  {"/?timestamp=1767225600", "", "up 1", nil, 400, "must be in milliseconds"},
+		"protobuf":                 {"/", "application/vnd.google.protobuf", "x", nil, 415, "send text"},
+		"a bad timestamp":          {"/?timestamp=now", "", "up 1", nil, 400, `timestamp is "now", must be a Unix time in milliseconds`},
+		"a bad extra label":        {"/?extra_label=x", "", "up 1", nil, 400, `extra_label is "x"`},
+		"nothing":                  {"/", "", "", nil, 204, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := new(endpoint)
@@ -52,6 +55,34 @@ func TestPrometheusText(t *testing.T) {
 				t.Errorf("stored are %q, want %q", e.samples, tc.want)
 			}
 		})
+	}
+}
+
+func TestARejectedLineOfTextGetsItsCause(t *testing.T) {
+	for line, cause := range map[string]string{
+		"up":                   "the value is missing",
+		`up{a="1"} 21,5`:       `value "21,5" is no number like 1234.5`,
+		"up 1 2026-01-01":      `timestamp "2026-01-01" is no Unix time`,
+		"up 1 234 567":         `"567" follows the value and the timestamp`,
+		"cpu-1 5":              `"cpu-1" is no metric name`,
+		"disk.used 5":          `"disk.used" is no metric name`,
+		"up{a=1} 1":            `label a must be like room="2.01"`,
+		"up{a='1'} 1":          `label a must be like room="2.01"`,
+		`up{a-b="1"} 1`:        `"a-b" is no label name`,
+		`up{a="1" 1`:           "the brace of the labels is not closed",
+		`up{a="C:\"} 1`:        "a quote is not closed",
+		"up{a=“1”} 1":          "the typographic quote “ stands outside of quotes",
+		"up\u00a01":            "the no-break or wide space U+00A0 stands outside of quotes",
+		"up{a=\"K\xfcche\"} 1": "the line is not in UTF-8",
+		"# TYPE up number":     `the comment "# TYPE up number" must be like # TYPE NAME gauge`,
+	} {
+		for _, kind := range []string{"text/plain", "application/openmetrics-text"} {
+			e := new(endpoint)
+			_, text := post(t, intake.Prometheus(configFor(t, e)), "/", strings.NewReader(line+"\nok{a=\"b\"} 1"), "Content-Type", kind)
+			if !strings.HasPrefix(text, "import: line 1: "+cause) || !slices.Equal(e.samples, []string{`ok{a="b"} 1`}) {
+				t.Errorf("%q as %s: %s, and %q are stored; want %s", line, kind, text, e.samples, cause)
+			}
+		}
 	}
 }
 
