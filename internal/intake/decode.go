@@ -87,16 +87,43 @@ func decompress(in *bufio.Reader, encoding string, take func(int64) error) (out 
 		return nil, quorate.Errorf(quorate.Unsupported, "Content-Encoding %q is not supported: send gzip, zstd, deflate or none", encoding)
 	}
 	if err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "the body is not in its Content-Encoding %s: %w", encoding, err)
+		return nil, quorate.Errorf(quorate.Invalid, "the body is not in its Content-Encoding %s: %w", encoding, inWords(err))
 	}
 	return out, nil
+}
+
+// inWords replaces the errors of a reader whose input ends too early.
+func inWords(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errCutOff
+	}
+	return err
+}
+
+var errCutOff = errors.New("it is cut off: the sender has stopped, or a compressed file is incomplete")
+
+// checkText returns an error if the first line of a body shows that it is no text in UTF-8.
+func checkText(line []byte) error {
+	var is string
+	switch {
+	case bytes.HasPrefix(line, []byte("PK\x03\x04")):
+		is = "a ZIP archive or a workbook (.xlsx, .ods)"
+	case bytes.HasPrefix(line, []byte("\xd0\xcf\x11\xe0")):
+		is = "a workbook (.xls)"
+	case len(line) >= 4 && (line[0] == 0) != (line[1] == 0) && (line[0] == 0) == (line[2] == 0) && (line[1] == 0) == (line[3] == 0):
+		is = "in UTF-16 without a byte order mark"
+	default:
+		return nil
+	}
+	return quorate.Errorf(quorate.Invalid, "the body is %s; send text in UTF-8", is)
 }
 
 // decodeText removes the byte order mark of a text. One in UTF-16, as PowerShell writes it,
 // becomes UTF-8.
 func decodeText(in *bufio.Reader) io.Reader {
 	if begins(in, magicUTF8) || begins(in, magicUTF16LE) || begins(in, magicUTF16BE) {
-		return transform.NewReader(in, unicode.BOMOverride(transform.Nop))
+		in = bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
+		_, _ = in.Peek(1) // an error comes again
 	}
 	start, _ := in.Peek(in.Buffered())
 	if end := bytes.IndexByte(start, '\r'); 0 <= end && end < len(start)-1 && bytes.IndexByte(start, '\n') < 0 {

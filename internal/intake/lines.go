@@ -45,8 +45,13 @@ func (l *lines) next() ([]byte, error) {
 	case err != nil && (len(line) == 0 || !errors.Is(err, io.EOF)):
 		return nil, err
 	}
-	l.number++
-	return bytes.TrimSuffix(line, []byte{'\n'}), nil
+	if l.number++; l.number == 1 {
+		if err := checkText(line); err != nil {
+			return nil, err
+		}
+	}
+	// Files that are joined with cat each begin with a byte order mark.
+	return bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(magicUTF8)), []byte{'\n'}), nil
 }
 
 // nextLong reads the rest of a line that begins with start.

@@ -100,5 +100,5 @@ func (o *OTLP) bodyError(err error, read int) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return quorate.Errorf(quorate.Unavailable, "body did not arrive in time: received %d bytes", read)
 	}
-	return quorate.Errorf(quorate.Invalid, "body cannot be read after %d bytes: %w", read, err)
+	return quorate.Errorf(quorate.Invalid, "body cannot be read after %d bytes: %w", read, inWords(err))
 }

@@ -163,7 +163,7 @@ func (s *stream) readError(err error) error {
 	case errors.As(err, &known):
 		return err
 	case !errors.Is(err, os.ErrDeadlineExceeded):
-		return quorate.Errorf(quorate.Invalid, "the body ends early: %w", err)
+		return quorate.Errorf(quorate.Invalid, "the body cannot be read to its end: %w", inWords(err))
 	case s.config.Stopping.Err() != nil:
 		return quorate.Errorf(quorate.Unavailable, "the server is stopping")
 	}

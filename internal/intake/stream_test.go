@@ -143,7 +143,12 @@ func TestBodiesInAnyEncoding(t *testing.T) {
 		"nothing":                       {"gzip", "", 0, 204, ""},
 		"brotli":                        {"br", text, 0, 415, `Content-Encoding "br" is not supported`},
 		"no gzip":                       {"gzip", text, 0, 400, "the body is not in its Content-Encoding gzip"},
-		"half of a gzip":                {"gzip", gzipped[:len(gzipped)-9], 1, 400, "the body ends early"},
+		"half of a gzip":                {"gzip", gzipped[:len(gzipped)-9], 1, 400, "it is cut off"},
+		"the start of a gzip":           {"gzip", gzipped[:5], 0, 400, "gzip: it is cut off"},
+		"joined files":                  {"", "\ufeffa 1\n\ufeffb 2\n", 2, 204, ""},
+		"a Macintosh with a mark":       {"", "\ufeffa 1\rb 2\r", 2, 204, ""},
+		"UTF-16 without a mark":         {"", string(wide[2:]), 0, 400, "the body is in UTF-16 without a byte order mark"},
+		"a workbook":                    {"", "PK\x03\x04\x14\x00", 0, 400, "the body is a ZIP archive or a workbook"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := new(endpoint)
