@@ -61,6 +61,31 @@ func setRules(t *testing.T, s testserver.Server, tenant, namespace, group string
 	})
 }
 
+func TestRulesMayUseTheExperimentalFunctionsOfTheirTenant(t *testing.T) {
+	s := testserver.Settings(t.TempDir())
+	s.MultiTenancy.Enabled, s.Query.ExperimentalFunctions = true, true
+	server := startNode(t, s).client()
+	const group = "name: g\ninterval: 200ms\nquery_offset: 0s\nrules: [{record: one, expr: 'limitk(1, vector(7))'}]"
+	setRules(t, server, "acme", "n", group)
+	testwait.Until(t, "the rule's result", func() error {
+		if got := fmt.Sprint(server.Query(t, "acme", "one", time.Now().UnixMilli())); got != "[map[__name__:one] 7]" {
+			return fmt.Errorf("it is %s", got)
+		}
+		return nil
+	})
+	server.Operate(t, http.MethodPost, "tenants/limits?tenant=acme&limit=enabled_promql_experimental_functions=none", nil)
+	status, text := server.Request(t, http.MethodPost, "/config/v1/rules/other", strings.NewReader(group), "X-Scope-OrgID", "acme")
+	if status != http.StatusBadRequest || !strings.Contains(text, `group "g", rule 1: 1:1: parse error: function "limitk" is not enabled`) {
+		t.Errorf("with the function off, the group gets %d %s", status, text)
+	}
+	testwait.Until(t, "the stored rule to fail", func() error {
+		if _, text := server.Request(t, http.MethodGet, "/api/v1/rules", nil, "X-Scope-OrgID", "acme"); !strings.Contains(text, "is not enabled") {
+			return fmt.Errorf("the rules are %s", text)
+		}
+		return nil
+	})
+}
+
 func TestRulesAreEvaluatedForTheirTenant(t *testing.T) {
 	receiver := newAlertmanager(t)
 	s := testserver.Settings(t.TempDir())

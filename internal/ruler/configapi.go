@@ -3,6 +3,7 @@ package ruler
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -26,16 +27,20 @@ type Tenants interface {
 	EnsureTenant(ctx context.Context, name string) (quorate.TenantID, error)
 }
 
+// Permit returns an error if a tenant may not evaluate a valid expression.
+type Permit func(ctx context.Context, tenant, expression string) error
+
 // configAPI serves the rule groups of the request's tenant as YAML.
 type configAPI struct {
 	metadata Metadata
 	tenancy  tenancy.Config
 	tenants  Tenants
+	permit   Permit
 }
 
 // ConfigHandler returns the handler for all ConfigPaths.
-func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants) http.Handler {
-	a := &configAPI{metadata: metadata, tenancy: requests, tenants: tenants}
+func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants, permit Permit) http.Handler {
+	a := &configAPI{metadata: metadata, tenancy: requests, tenants: tenants, permit: permit}
 	mux := http.NewServeMux()
 	for _, path := range ConfigPaths() {
 		mux.HandleFunc("GET "+path, a.list)
@@ -130,6 +135,9 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	groups, whole, err := parseRules(text)
+	if err == nil {
+		err = a.permitAll(r.Context(), name, groups)
+	}
 	if err != nil {
 		refuse(w, err)
 		return
@@ -147,6 +155,22 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	accept(w)
+}
+
+// permitAll returns the error of the first rule that a tenant may not evaluate.
+func (a *configAPI) permitAll(ctx context.Context, tenant string, groups []metasvc.RuleText) error {
+	for _, g := range groups {
+		f, err := readStored(g.Text)
+		if err != nil {
+			return err
+		}
+		for i, rule := range f.groups[0].Rules {
+			if err := a.permit(ctx, tenant, rule.Expr); err != nil {
+				return fmt.Errorf("rules: group %q, rule %d: %w", g.Name, i+1, err)
+			}
+		}
+	}
+	return nil
 }
 
 // remove removes a group, or all groups of a namespace.

@@ -17,8 +17,13 @@ import (
 	"github.com/quorate/quorate/promql"
 )
 
-// ruleParser returns the parser for the expressions of rules.
-func ruleParser() parser.Parser { return parser.NewParser(promql.ParserOptions()) }
+// ruleParser returns the parser for the expressions of rules. It knows the experimental functions.
+// The tenant's limits decide about those when a group is stored, and at each evaluation.
+func ruleParser() parser.Parser {
+	options := promql.ParserOptions()
+	options.EnableExperimentalFunctions = true
+	return parser.NewParser(options)
+}
 
 // ruleGroup is a group of Prometheus or Mimir.
 type ruleGroup struct {
