@@ -79,13 +79,19 @@ func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 		s.start(t)
 		s.waitReady(t, s.url("/-/ready"))
 	}
-	var found readBack
-	testwait.Until(t, "Prometheus to have everything", every(time.Second, func() error {
-		if found = l.check(t, "http://"+prometheus); found.lost > 0 {
-			return fmt.Errorf("%d samples are missing there", found.lost)
-		}
-		return nil
-	}))
+	// The log is short here, so the forwarder may repeat the whole set. That takes long on a busy
+	// machine, and only a forwarder that has stopped sending is too late.
+	requests := func() int { return responses(http.StatusNoContent) + responses(http.StatusBadRequest) }
+	found := l.check(t, "http://"+prometheus)
+	for found.lost > 0 {
+		before := requests()
+		testwait.Until(t, "the forwarder to go on", every(time.Second, func() error {
+			if found = l.check(t, "http://"+prometheus); found.lost > 0 && requests() == before {
+				return fmt.Errorf("%d samples are missing in Prometheus", found.lost)
+			}
+			return nil
+		}))
+	}
 	found.report(t)
 	acked, _, _ := l.count()
 	tooLarge := responses(http.StatusRequestEntityTooLarge)
