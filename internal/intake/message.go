@@ -17,6 +17,8 @@ const (
 	fieldSamples   = 2<<3 | byte(protowire.BytesType)
 	fieldExemplars = 3<<3 | byte(protowire.BytesType)
 
+	fieldHistograms = 4<<3 | byte(protowire.BytesType)
+
 	fieldLabelName  = 1<<3 | byte(protowire.BytesType)
 	fieldLabelValue = 2<<3 | byte(protowire.BytesType)
 
@@ -41,7 +43,7 @@ func appendSample(to []byte, s sample) []byte {
 
 // marshaler is a message of Prometheus' API.
 type marshaler interface {
-	*prompb.Exemplar | *prompb.MetricMetadata | *writev2.Histogram | *writev2.Exemplar | *writev2.Metadata
+	*prompb.Exemplar | *prompb.Histogram | *prompb.MetricMetadata | *writev2.Histogram | *writev2.Exemplar | *writev2.Metadata
 	Size() int
 	MarshalToSizedBuffer(b []byte) (int, error)
 }

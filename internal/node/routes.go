@@ -143,6 +143,7 @@ func (n *Node) importRoutes(writes *remote.Handler) []route {
 		routes = append(routes,
 			route{prefix + "/import", access.Write, intake.JSONLines(config), intake.Refuse},
 			route{prefix + "/import/csv", access.Write, intake.CSV(config), intake.Refuse},
+			route{prefix + "/import/prometheus" + intake.PushgatewayPath, access.Write, intake.Pushgateway(config), intake.Refuse},
 			route{prefix + "/import/prometheus", access.Write, intake.Prometheus(config), intake.Refuse})
 	}
 	for i := range routes {

@@ -1,8 +1,13 @@
 package node
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/push"
 
 	"github.com/quorate/quorate/internal/testserver"
 )
@@ -30,6 +35,24 @@ func TestSendersOfInfluxDBWorkWithTheirDefaults(t *testing.T) {
 		status, text := n.client().Request(t, method, path, strings.NewReader("room celsius=21"), "Authorization", c.authorization)
 		if status != c.status || !strings.Contains(text, c.says) {
 			t.Errorf("%s with %q: %d %s", c.request, c.authorization, status, text)
+		}
+	}
+}
+
+func TestGosClientOfAPushgatewayWorksWithItsDefaults(t *testing.T) {
+	n := startNode(t, testserver.Settings(t.TempDir()))
+	took := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "took_seconds", Buckets: []float64{1}, NativeHistogramBucketFactor: 1.1})
+	took.Observe(0.5)
+	pusher := push.New("http://"+n.HTTPAddr()+"/api/v1/import/prometheus", "back/up").Grouping("dir", "/var/tmp").Collector(took)
+	if err := pusher.PushContext(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := pusher.Delete(); err != nil {
+		t.Error(err)
+	}
+	for _, query := range []string{"histogram_sum(took_seconds)", "took_seconds_sum * 1"} {
+		if got := fmt.Sprint(n.client().Query(t, "", query, time.Now().UnixMilli())); got != "[map[dir:/var/tmp job:back/up] 0.5]" {
+			t.Errorf("%s is %s", query, got)
 		}
 	}
 }

@@ -1,0 +1,147 @@
+package intake
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/exemplar"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/textparse"
+	"github.com/prometheus/prometheus/prompb"
+
+	"github.com/quorate/quorate"
+)
+
+// maxFamily is the maximum size of an encoded metric family.
+const maxFamily = 4 << 20
+
+// families translates Prometheus' protobuf format: metric families that each follow their length.
+// It is the default of Go's client for a Pushgateway. In errors, a family counts as a line.
+type families struct {
+	*stream
+
+	now     int64  // the time (ms) of samples without one
+	encoded []byte // the current family, with its length
+	parsed  labels.Labels
+	table   *labels.SymbolTable
+}
+
+func newFamilies(s *stream) *families {
+	return &families{stream: s, now: s.config.Now().UnixMilli(), table: labels.NewSymbolTable()}
+}
+
+func (f *families) read() {
+	for f.failure == nil {
+		size, err := binary.ReadUvarint(f.lines)
+		switch {
+		case errors.Is(err, io.EOF):
+			return
+		case err != nil:
+		case size > maxFamily:
+			err = quorate.Errorf(quorate.TooLarge, "a metric family has %d bytes, over the limit of %d MiB", size, maxFamily>>20)
+		case !f.reserve(parsedBytes * int(size)):
+			return
+		default:
+			f.encoded = binary.AppendUvarint(f.encoded[:0], size)
+			start := len(f.encoded)
+			f.encoded = slices.Grow(f.encoded, int(size))[:start+int(size)]
+			_, err = io.ReadFull(f.lines, f.encoded[start:])
+		}
+		if err != nil {
+			f.settle()
+			f.fail(f.readError(err))
+			return
+		}
+		f.line++
+		if err := f.translate(); err != nil {
+			f.refuse(fmt.Errorf("the metric family is invalid: %w", err))
+		}
+	}
+}
+
+// translate adds the current family. A histogram with both kinds of buckets is stored in both ways.
+func (f *families) translate() error {
+	parser := textparse.NewProtobufParser(f.encoded, false, true, false, false, f.table)
+	var family prompb.MetricMetadata
+	for f.failure == nil {
+		entry, err := parser.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		switch entry {
+		case textparse.EntryHelp:
+			_, help := parser.Help()
+			family.Help = string(help)
+		case textparse.EntryUnit:
+			_, unit := parser.Unit()
+			family.Unit = string(unit)
+		case textparse.EntryType: // the last before the series
+			name, kind := parser.Type()
+			family.MetricFamilyName, family.Type = string(name), prompb.FromMetadataType(kind)
+			f.put(fieldMetadata, appendBody(nil, &family))
+		case textparse.EntrySeries:
+			_, at, value := parser.Series()
+			s := sample{at: f.timeOr(at), value: value}
+			f.add(f.begin(parser, s.at), s)
+		case textparse.EntryHistogram:
+			f.histogram(parser)
+		default:
+		}
+	}
+	return nil
+}
+
+func (f *families) timeOr(given *int64) int64 {
+	if given != nil {
+		return *given
+	}
+	return f.now
+}
+
+// begin reads the labels and exemplars of the parser's series, and returns its name.
+func (f *families) begin(parser textparse.Parser, at int64) (name []byte) {
+	parser.Labels(&f.parsed)
+	f.labels.reset()
+	f.parsed.Range(func(l labels.Label) {
+		if l.Name == metricName {
+			name = f.labels.copy(l.Value)
+			return
+		}
+		f.labels.add(f.labels.copy(l.Name), f.labels.copy(l.Value))
+	})
+	for e := (exemplar.Exemplar{}); parser.Exemplar(&e); e = (exemplar.Exemplar{}) {
+		if !e.HasTs {
+			e.Ts = at
+		}
+		f.exemplars = appendMessage(f.exemplars, fieldExemplars, &prompb.Exemplar{Labels: prompb.FromLabels(e.Labels, nil), Value: e.Value, Timestamp: e.Ts})
+	}
+	return name
+}
+
+// histogram adds the parser's native histogram.
+func (f *families) histogram(parser textparse.Parser) {
+	_, given, h, fh := parser.Histogram()
+	at := f.timeOr(given)
+	var encoded prompb.Histogram
+	if h != nil {
+		encoded = prompb.FromIntHistogram(at, h)
+	} else {
+		encoded = prompb.FromFloatHistogram(at, fh)
+	}
+	name := f.begin(parser, at)
+	f.labels.encode()
+	f.series = append(appendLabel(append(f.series[:0], f.labels.before...), metricName, name), f.labels.after...)
+	f.series = append(appendMessage(f.series, fieldHistograms, &encoded), f.exemplars...)
+	f.exemplars = f.exemplars[:0]
+	if len(f.series) > maxPart/2 {
+		f.refuse(fmt.Errorf("histogram %q has %d bytes, over the limit of %d", shorten(name), len(f.series), maxPart/2))
+		return
+	}
+	f.put(fieldSeries, f.series)
+}
