@@ -94,9 +94,6 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, exit func
 	if !ok {
 		return fmt.Errorf("command %q cannot be run", chosen.Selected().Name)
 	}
-	if below, ok := c.(inheritor); ok {
-		below.inherit(line.Ctl.ctlFlags)
-	}
 	return c.run(ctx, process{stdout: stdout, stderr: stderr, answers: personAt(os.Stdin, stderr), exit: exit})
 }
 
@@ -120,6 +117,11 @@ func parse(line *commandLine, args []string, options ...kong.Option) (*kong.Cont
 	chosen, err := parser.Parse(args)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("%w (quorate --help lists commands and flags)", err)}
+	}
+	if c := chosen.Selected(); c != nil {
+		if below, ok := c.Target.Addr().Interface().(inheritor); ok {
+			below.inherit(line.Ctl.ctlFlags)
+		}
 	}
 	return chosen, nil
 }
