@@ -83,12 +83,12 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	s.buffers = h.spare.Get().(*buffers)
 	defer h.spare.Put(s.buffers)
 	defer s.close()
-	if err := s.open(w); err != nil {
+	if err := s.open(w); err != nil { //nolint:contextcheck // the write has the context of the request
 		return err
 	}
-	defer context.AfterFunc(h.config.Stopping, s.body.stop)()
+	defer context.AfterFunc(h.config.Stopping, s.body.stop)() //nolint:contextcheck // the end of the server stops the reading
 	translate()
-	return s.end()
+	return s.end() //nolint:contextcheck // as for open
 }
 
 // parametersOf returns the parameters in a request's URL. Unlike URL.Query, it drops none.

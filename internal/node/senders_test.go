@@ -41,7 +41,7 @@ func TestSendersOfInfluxDBWorkWithTheirDefaults(t *testing.T) {
 
 func TestGosClientOfAPushgatewayWorksWithItsDefaults(t *testing.T) {
 	n := startNode(t, testserver.Settings(t.TempDir()))
-	took := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "took_seconds", Buckets: []float64{1}, NativeHistogramBucketFactor: 1.1})
+	took := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "took_seconds", Help: "Time of a backup.", Buckets: []float64{1}, NativeHistogramBucketFactor: 1.1})
 	took.Observe(0.5)
 	pusher := push.New("http://"+n.HTTPAddr()+"/api/v1/import/prometheus", "back/up").Grouping("dir", "/var/tmp").Collector(took)
 	if err := pusher.PushContext(t.Context()); err != nil {

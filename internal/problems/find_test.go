@@ -70,10 +70,11 @@ func TestFind(t *testing.T) {
 		"a node that starts and has not heard of another one": {
 			func(p *Picture) {
 				delete(p.Beats, n2)
-				p.Self, p.LeadingSince, p.Reports = n1, p.Now, map[quorate.NodeID]Report{n1: {Starting: "set 1 has no leader"}}
+				p.Self, p.LeadingSince, p.Reports = n1, p.Now, make(map[quorate.NodeID]Report)
 				for node := range p.Beats {
-					p.Reports[node] = p.Reports[node]
+					p.Reports[node] = Report{}
 				}
+				p.Reports[n1] = Report{Starting: "set 1 has no leader"}
 			}, []string{
 				"broken leaderless: 2 sets have no leader",
 				"attention draining/n5/01000000000000000000000000000000: n5 cannot be emptied",
