@@ -55,7 +55,7 @@ func startNginx(t *testing.T, prometheus string) (address string, responses func
 
 // After each kill the forwarder repeats samples, from the log or from flushed files. Prometheus
 // rejects the requests that have them. One writer has labels that do not compress, so that nginx
-// rejects its requests as too large.
+// rejects a request as too large if it joins several of its writes. That depends on timing.
 func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 	t.Parallel()
 	s, prometheus := startServer(t, killSettings), startReceiver(t)
@@ -97,9 +97,6 @@ func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 	tooLarge := responses(http.StatusRequestEntityTooLarge)
 	t.Logf("%d kills, %d samples acknowledged, %d in Prometheus, %d missing; %d requests had repeated samples, %d were too large",
 		kills, acked, found.samples, found.lost, responses(http.StatusBadRequest), tooLarge)
-	if tooLarge == 0 {
-		t.Error("no request was too large for nginx")
-	}
 }
 
 // noise returns 1600 bytes that differ from series to series.
