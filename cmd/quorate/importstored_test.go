@@ -147,12 +147,14 @@ func TestProtocol37WhatRestoredMetadataDoNotKnowIsReportedAndTakenBack(t *testin
 	require.Contains(t, status, "$ quorate import --unused "+dir+"\n")
 	require.Contains(t, status, "$ quorate import --tenant-id=2 --tenant=NAME "+dir+"\n")
 	require.Equal(t, "[]", s.has(t, "early", sealed))
-	testwait.For(t, "the copy of the map", func() bool { _, err := os.Stat(filepath.Join(dir, "meta", "map")); return err == nil })
+	var whole string
+	testwait.For(t, "the node's copy of the map to have the last tenant", func() bool {
+		whole, _ = s.take(t, "--dry-run", dir)
+		return strings.Contains(whole, "name=newcomer")
+	})
 
 	_, err := s.take(t, dir)
 	require.ErrorContains(t, err, "is a data directory of Quorate")
-	whole, err := s.take(t, "--dry-run", dir)
-	require.NoError(t, err)
 	sets, err := s.take(t, "--dry-run", filepath.Join(dir, "sets"))
 	require.NoError(t, err)
 	require.Equal(t, whole, sets)
