@@ -70,6 +70,7 @@ func (st *state) addTombstone(t *tombstone) {
 	}
 	st.tombstones = append(slices.Clip(st.tombstones), t)
 	st.table.forget(t.series)
+	st.noteForgotten()
 }
 
 // any reports whether does returns true for one of the refs.

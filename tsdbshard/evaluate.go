@@ -122,13 +122,14 @@ func (s *scanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64
 }
 
 // newestOf returns the newest wanted sample of a series if it is uncompressed in the
-// live memcache. After a deletion, a file may have a newer one.
+// live memcache, and no file or frozen memcache can have one as late.
 func (s *scanner) newestOf(img *image) (value float64, known bool) {
-	if img.extra != nil || img.row.rows == 0 || len(s.view.tombstones) > 0 {
+	if img.extra != nil || img.row.rows == 0 {
 		return 0, false
 	}
 	value = kernel.Missing()
-	for r := img.row.tailIn(s.view.liveChunks).read(); r.next() && r.time <= s.columns.maxt; known = true {
+	for r := img.row.tailIn(s.view.liveChunks).read(); r.next() && r.time <= s.columns.maxt; {
+		known = r.time > s.view.forgotten
 		if r.time >= s.columns.mint {
 			value = math.Float64frombits(r.bits)
 		}

@@ -66,6 +66,7 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 		tn.info.add(r.mint, r.maxt)
 	}
 	st.filesNext = m.next
+	st.noteForgotten() // the files do not record earlier deletes
 	return st, nil
 }
 

@@ -2,6 +2,7 @@ package tsdbshard
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/quorate/quorate"
@@ -35,6 +36,10 @@ type state struct {
 	files       []*blockFile  // in log order; replaced, never changed in place
 	// tombstones are the deletes that mask a file or a frozen memcache.
 	tombstones tombstoneList
+	// forgotten is the time, ms, up to which a series may have samples that are later
+	// than its newest sample in the table. A delete clears that sample, and the next one
+	// counts as in order whatever its time. This outlasts the delete's tombstone.
+	forgotten int64
 	// filesNext is the first ref that no file defines.
 	filesNext uint32
 
@@ -130,6 +135,16 @@ func (st *state) setMetadata(tn *tenant, m wire.Metadata) bool {
 	}
 	tn.info.metadata[m.Family] = m
 	return true
+}
+
+// noteForgotten must be called when the table may have lost newest samples.
+func (st *state) noteForgotten() {
+	st.forgotten = math.MinInt64
+	for _, tn := range st.table.tenants {
+		if tn.info.mint <= tn.info.maxt {
+			st.forgotten = max(st.forgotten, tn.info.maxt)
+		}
+	}
 }
 
 // advance records that an entry was applied.

@@ -28,6 +28,7 @@ type View struct {
 	files         []*blockFile
 	frozen        []frozenCache
 	tombstones    tombstoneList
+	forgotten     int64 // see state
 	live          *memcache
 	liveChunks    [][]byte
 	liveExemplars []uint32
@@ -59,7 +60,7 @@ func (s *Shard) viewLocked() *View {
 	st.live.epoch = st.epoch
 	v := &View{
 		shard: s, st: st, applied: st.applied, bounds: st.bounds,
-		catalog: st.table.catalog(), files: st.files, frozen: st.frozen, tombstones: st.tombstones,
+		catalog: st.table.catalog(), files: st.files, frozen: st.frozen, tombstones: st.tombstones, forgotten: st.forgotten,
 		live: st.live, liveChunks: st.live.room.blocks, liveExemplars: st.live.exemplarRefs,
 		epoch: st.epoch, tenants: make(map[*tenant]tenantInfo),
 	}
