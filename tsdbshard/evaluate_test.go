@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/kernel"
@@ -45,4 +46,20 @@ func TestACorrectedSampleDoesNotHideNewerOnes(t *testing.T) {
 			require.Equal(t, []float64{60}, got[0].Values, "corrected at %d, restart: %t", corrected, restarts)
 		}
 	}
+}
+
+func TestFloatsAreNotTakenForTheHistogramsOfTheSeriesBefore(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 100_000))
+	histograms, floats := canonical("__name__", "a", "kind", "1"), canonical("__name__", "a", "kind", "2")
+	b := batchOf(1, 1)
+	for i := range int64(3) {
+		b.histogram(histograms, 1000*i, 0, tsdbutil.GenerateTestHistogram(i), nil).float(floats, 1000*i, float64(5*i))
+	}
+	r.write(&b.Batch)
+	v := r.view()
+	defer v.Close()
+	got := evaluate(t.Context(), t, v, kernel.Plan{Start: 2000, End: 2000, Step: 1, Window: 2000, Function: kernel.Increase})
+	require.Len(t, got, 2)
+	require.Nil(t, got[1].Histograms)
+	require.Equal(t, []float64{10}, got[1].Values)
 }
