@@ -3,7 +3,6 @@ package tsdbshard
 import (
 	"math"
 	"slices"
-	"sort"
 
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
@@ -94,12 +93,11 @@ func (g *gatherer) mask(parts []part, from int, gone tombstones.Intervals) ([]pa
 	parts = parts[:from]
 	for i := range touched {
 		p := &touched[i]
-		at := sort.Search(len(gone), func(i int) bool { return gone[i].Maxt >= p.MinTime })
-		switch {
-		case at == len(gone) || gone[at].Mint > p.MaxTime:
+		switch some, whole := covers(gone, p.MinTime, p.MaxTime); {
+		case !some:
 			parts = append(parts, *p)
 			continue
-		case gone[at].Mint <= p.MinTime && gone[at].Maxt >= p.MaxTime:
+		case whole:
 			continue
 		}
 		var err error

@@ -6,11 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/prometheus/prometheus/model/exemplar"
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
-	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
@@ -122,97 +118,4 @@ func (m *tenantMask) tombstones(t *block.CanonicalTenant) (tombstoneList, error)
 	}
 	m.list, m.resolved = list, true
 	return list, nil
-}
-
-// maskedTenant is a tenant of a sealed set without the samples deleted since the seal.
-type maskedTenant struct {
-	*block.CanonicalTenant
-
-	mask *tenantMask
-}
-
-var (
-	_ TenantReader = (*maskedTenant)(nil)
-	_ TenantReader = (*block.CanonicalTenant)(nil)
-)
-
-// Tombstones returns the deleted ranges, which queriers leave out.
-func (t *maskedTenant) Tombstones() (tombstones.Reader, error) {
-	list, err := t.mask.tombstones(t.CanonicalTenant)
-	if err != nil {
-		return nil, err
-	}
-	return tombstoneReader{list: list}, nil
-}
-
-// tombstoneReader satisfies tombstones.Reader. It stores runs of series, which are much
-// smaller than a map of all series that a large delete selects.
-type tombstoneReader struct{ list tombstoneList }
-
-// Get returns the deleted time ranges of a series.
-func (r tombstoneReader) Get(ref storage.SeriesRef) (tombstones.Intervals, error) {
-	return r.list.of(uint32(ref)).intervals(), nil
-}
-
-// Iter calls visit with each series that has deleted ranges.
-func (r tombstoneReader) Iter(visit func(storage.SeriesRef, tombstones.Intervals) error) error {
-	var refs []uint32
-	for _, t := range r.list {
-		for _, run := range t.series {
-			for ref := run.first; ref < run.end; ref++ {
-				refs = append(refs, ref)
-			}
-		}
-	}
-	slices.Sort(refs)
-	for _, ref := range slices.Compact(refs) {
-		if err := visit(storage.SeriesRef(ref), r.list.of(ref).intervals()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Total returns the number of deleted ranges, summed over all series.
-func (r tombstoneReader) Total() uint64 {
-	n := 0
-	for _, t := range r.list {
-		n += t.series.count()
-	}
-	return uint64(n)
-}
-
-// Close does nothing: the view holds all resources.
-func (tombstoneReader) Close() error { return nil }
-
-// ExemplarQuerier returns a reader of the remaining exemplars.
-func (t *maskedTenant) ExemplarQuerier() storage.ExemplarQuerier {
-	return maskedExemplars{ExemplarQuerier: t.CanonicalTenant.ExemplarQuerier(), mask: t.mask}
-}
-
-type maskedExemplars struct {
-	storage.ExemplarQuerier
-
-	mask *tenantMask
-}
-
-// Select is the block's Select without deleted exemplars.
-func (q maskedExemplars) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	results, err := q.ExemplarQuerier.Select(start, end, matchers...)
-	if err != nil {
-		return nil, err
-	}
-	kept := results[:0]
-	for _, r := range results {
-		for i := range q.mask.deletions {
-			d := &q.mask.deletions[i].Deletion
-			if matchesAnySet(r.SeriesLabels, [][]*labels.Matcher{d.Matchers}) {
-				r.Exemplars = slices.DeleteFunc(r.Exemplars, func(e exemplar.Exemplar) bool { return e.Ts <= d.MaxTime })
-			}
-		}
-		if len(r.Exemplars) > 0 {
-			kept = append(kept, r)
-		}
-	}
-	return kept, nil
 }

@@ -18,7 +18,7 @@ import (
 // TenantReader reads one tenant's series from an open shard or a sealed file. It
 // satisfies tsdb.BlockReader, so tsdb.NewBlockQuerier and tsdb.NewBlockChunkQuerier can
 // read it. It is valid until its view is closed. File data that cannot be read is an
-// error, never left out.
+// error, never left out. Deleted samples are left out, so there are no tombstones.
 type TenantReader interface {
 	tsdb.BlockReader
 	// ExemplarQuerier returns a reader of the tenant's exemplars.

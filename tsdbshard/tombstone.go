@@ -113,3 +113,13 @@ func deletes(in tombstones.Intervals, t int64) bool {
 	i := sort.Search(len(in), func(i int) bool { return in[i].Maxt >= t })
 	return i < len(in) && in[i].Mint <= t
 }
+
+// covers reports whether ascending intervals contain some of [mint, maxt], and whether
+// one of them contains the whole of it.
+func covers(in tombstones.Intervals, mint, maxt int64) (some, whole bool) {
+	i := sort.Search(len(in), func(i int) bool { return in[i].Maxt >= mint })
+	if i == len(in) || in[i].Mint > maxt {
+		return false, false
+	}
+	return true, in[i].Mint <= mint && in[i].Maxt >= maxt
+}

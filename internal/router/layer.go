@@ -50,24 +50,16 @@ func (l localLayer) querier(tenant quorate.TenantID, mint, maxt, oldest int64) (
 	if has := reader.Meta(); has.MinTime > maxt || has.MaxTime <= max(mint, oldest) {
 		return storage.NoopQuerier(), nil
 	}
-	return newMaskedQuerier(reader, mint, maxt, oldest)
-}
-
-// chunkQuerier returns chunks as they are stored where it can. It encodes chunks from
-// samples if the samples are not stored in chunks of their own, or if some of them are
-// deleted.
-func (l localLayer) chunkQuerier(tenant quorate.TenantID, mint, maxt, oldest int64) (storage.ChunkQuerier, error) {
-	q, err := newMaskedQuerier(l.view.TenantIn(tenant, mint, maxt), mint, maxt, oldest)
+	q, err := tsdb.NewBlockQuerier(reader, max(mint, oldest), maxt)
 	if err != nil {
 		return nil, err
 	}
-	if q.deleted != nil {
-		return encodedQuerier{q}, nil
-	}
-	if err := q.Close(); err != nil {
-		return nil, err
-	}
-	chunks, err := tsdb.NewBlockChunkQuerier(q.reader, q.mint, maxt)
+	return &maskedQuerier{Querier: q, oldest: oldest}, nil
+}
+
+// chunkQuerier returns chunks that are encoded from the stored samples.
+func (l localLayer) chunkQuerier(tenant quorate.TenantID, mint, maxt, oldest int64) (storage.ChunkQuerier, error) {
+	chunks, err := tsdb.NewBlockChunkQuerier(l.view.TenantIn(tenant, mint, maxt), max(mint, oldest), maxt)
 	if err != nil {
 		return nil, err
 	}

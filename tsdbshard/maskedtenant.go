@@ -1,0 +1,145 @@
+package tsdbshard
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/exemplar"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/prometheus/prometheus/tsdb/chunks"
+	"github.com/prometheus/prometheus/tsdb/tombstones"
+
+	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// maskedTenant is a tenant of a sealed set without the samples deleted since the seal.
+//
+// It removes them itself, as an open set does, and reports no tombstones. Prometheus'
+// querier would skip the samples but keep the counter reset hint of the next histogram,
+// which refers to a deleted one (tsdb.DeletedIterator, v0.315).
+type maskedTenant struct {
+	*block.CanonicalTenant
+
+	mask *tenantMask
+}
+
+var (
+	_ TenantReader = (*maskedTenant)(nil)
+	_ TenantReader = (*block.CanonicalTenant)(nil)
+)
+
+// Index returns a reader of the tenant's series.
+func (t *maskedTenant) Index() (tsdb.IndexReader, error) {
+	gone, err := t.mask.tombstones(t.CanonicalTenant)
+	if err != nil {
+		return nil, err
+	}
+	index, err := t.CanonicalTenant.Index()
+	if err != nil {
+		return nil, err
+	}
+	stored, err := t.CanonicalTenant.Chunks()
+	return &maskedIndex{IndexReader: index, stored: stored, gone: gone}, err
+}
+
+// Chunks returns a reader of the chunks that readers of Index return.
+func (t *maskedTenant) Chunks() (tsdb.ChunkReader, error) {
+	stored, err := t.CanonicalTenant.Chunks()
+	return maskedChunks{stored}, err
+}
+
+// maskedIndex replaces each chunk that has deleted samples by spans of its other samples.
+type maskedIndex struct {
+	tsdb.IndexReader
+
+	stored tsdb.ChunkReader
+	gone   tombstoneList
+}
+
+// Series returns a series' labels and its remaining chunks.
+func (r *maskedIndex) Series(ref storage.SeriesRef, builder *labels.ScratchBuilder, metas *[]chunks.Meta) error {
+	if err := r.IndexReader.Series(ref, builder, metas); err != nil || metas == nil {
+		return err
+	}
+	gone := r.gone.of(uint32(ref)).intervals()
+	if len(gone) == 0 {
+		return nil
+	}
+	all := slices.Clone(*metas)
+	*metas = (*metas)[:0]
+	for _, meta := range all {
+		switch some, whole := covers(gone, meta.MinTime, meta.MaxTime); {
+		case !some:
+			*metas = append(*metas, meta)
+		case !whole:
+			rest, err := r.restOf(meta, gone)
+			if err != nil {
+				return err
+			}
+			for i, p := range rest {
+				*metas = append(*metas, chunks.Meta{Ref: meta.Ref, Chunk: &span{parts: rest[i : i+1]}, MinTime: p.MinTime, MaxTime: p.MaxTime})
+			}
+		}
+	}
+	return nil
+}
+
+// restOf returns the samples of a stored chunk that are not deleted.
+func (r *maskedIndex) restOf(meta chunks.Meta, gone tombstones.Intervals) ([]part, error) {
+	_, samples, err := r.stored.ChunkOrIterable(meta)
+	if err != nil {
+		return nil, err
+	}
+	c, ok := samples.(*chunk.Chunk)
+	if !ok {
+		return nil, fmt.Errorf("chunk [%d, %d]: %w", meta.MinTime, meta.MaxTime, errForeignChunk)
+	}
+	return gatherAll().mask([]part{{Chunk: *c}}, 0, gone)
+}
+
+// maskedChunks satisfies tsdb.ChunkReader for the metas of maskedIndex.Series.
+type maskedChunks struct{ tsdb.ChunkReader }
+
+// ChunkOrIterable returns a span or a stored chunk.
+func (r maskedChunks) ChunkOrIterable(meta chunks.Meta) (chunkenc.Chunk, chunkenc.Iterable, error) {
+	if s, ok := meta.Chunk.(*span); ok {
+		return nil, s, nil
+	}
+	return r.ChunkReader.ChunkOrIterable(meta)
+}
+
+// ExemplarQuerier returns a reader of the remaining exemplars.
+func (t *maskedTenant) ExemplarQuerier() storage.ExemplarQuerier {
+	return maskedExemplars{ExemplarQuerier: t.CanonicalTenant.ExemplarQuerier(), mask: t.mask}
+}
+
+type maskedExemplars struct {
+	storage.ExemplarQuerier
+
+	mask *tenantMask
+}
+
+// Select is the block's Select without deleted exemplars.
+func (q maskedExemplars) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
+	results, err := q.ExemplarQuerier.Select(start, end, matchers...)
+	if err != nil {
+		return nil, err
+	}
+	kept := results[:0]
+	for _, r := range results {
+		for i := range q.mask.deletions {
+			d := &q.mask.deletions[i].Deletion
+			if matchesAnySet(r.SeriesLabels, [][]*labels.Matcher{d.Matchers}) {
+				r.Exemplars = slices.DeleteFunc(r.Exemplars, func(e exemplar.Exemplar) bool { return e.Ts <= d.MaxTime })
+			}
+		}
+		if len(r.Exemplars) > 0 {
+			kept = append(kept, r)
+		}
+	}
+	return kept, nil
+}
