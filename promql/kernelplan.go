@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -24,7 +25,7 @@ type expressionPlan struct {
 func planOf(e parser.Expr, s *parser.EvalStmt) (*expressionPlan, bool) {
 	p := &expressionPlan{position: e.PositionRange()}
 	p.Start, p.End, p.Step = s.Start.UnixMilli(), s.End.UnixMilli(), max(s.Interval.Milliseconds(), 1)
-	p.Window = s.LookbackDelta.Milliseconds()
+	p.Window, p.Oldest = s.LookbackDelta.Milliseconds(), math.MinInt64 // the storage applies its retention
 	e = withoutBrackets(e)
 	if a, ok := e.(*parser.AggregateExpr); ok {
 		if p.Aggregation = aggregationOf(a.Op); p.Aggregation == kernel.None {

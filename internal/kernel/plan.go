@@ -25,7 +25,7 @@ type Plan struct {
 	// function, the newest sample is used. Offset moves the window into the past.
 	Function       Function
 	Window, Offset int64
-	// Oldest hides all earlier samples.
+	// Oldest hides all earlier samples. With 0, these are the samples before 1970.
 	Oldest int64
 	// Operations are applied to each value in this order.
 	Operations []Operation
