@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -34,7 +35,7 @@ type newestScanner interface {
 	ScanNewest(series []uint32, visit func(series uint32, value float64)) error
 }
 
-// Evaluation is the evaluation of a plan over series of one storage.
+// Evaluation is the evaluation of a plan over series of one storage. It runs once.
 type Evaluation struct {
 	Plan *Plan
 	// Series are the series that Plan.Matchers select.
@@ -43,6 +44,9 @@ type Evaluation struct {
 	Scanner func() (Scanner, error)
 	// Room limits the result.
 	Room Room
+
+	mu      sync.Mutex
+	readers []*reader // of the workers
 }
 
 // Series are evaluated in blocks. They are large enough that workers rarely wait for
@@ -58,10 +62,21 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	steps := e.Plan.Steps()
 	size := min(blockSeries, max(blockValues/steps, 1))
 	blocks := slices.Collect(slices.Chunk(e.Series, size))
+	run := e.groups
 	if e.Plan.Aggregation == None {
-		return e.rows(ctx, w, blocks, steps)
+		run = e.rows
 	}
-	return e.groups(ctx, w, blocks, steps)
+	result, err := run(ctx, w, blocks, steps)
+	if err != nil {
+		return nil, err
+	}
+	result.Filled = make([]bool, steps)
+	for _, r := range e.readers {
+		for i, filled := range r.evaluator.filled {
+			result.Filled[i] = result.Filled[i] || filled
+		}
+	}
+	return result, nil
 }
 
 // reader evaluates series for one worker.
@@ -86,6 +101,9 @@ func (e *Evaluation) reader(steps int) (*reader, error) {
 	if e.Plan.Function == Newest && steps == 1 {
 		r.newest, _ = s.(newestScanner)
 	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.readers = append(e.readers, r)
 	return r, nil
 }
 

@@ -52,11 +52,15 @@ type Evaluator struct {
 
 	resets []int32 // positions of samples that are smaller than the previous one
 
+	filled []bool // see Result.Filled
+
 	histograms *histograms // nil until there are some
 }
 
 // NewEvaluator returns an evaluator of a plan.
-func NewEvaluator(plan *Plan) *Evaluator { return &Evaluator{plan: plan, run: -1} }
+func NewEvaluator(plan *Plan) *Evaluator {
+	return &Evaluator{plan: plan, run: -1, filled: make([]bool, plan.Steps())}
+}
 
 // Row writes the value at each step to row and returns the number of samples read.
 func (e *Evaluator) Row(c *Columns, row []float64) Samples {
@@ -69,10 +73,10 @@ func (e *Evaluator) Row(c *Columns, row []float64) Samples {
 	case stale:
 		values = e.withoutMarkers(c)
 		windows = &e.ownWindows
-		windows.set(e.plan, e.times)
+		e.set(windows, e.times)
 	case e.run != c.Run:
 		e.run = c.Run
-		windows.set(e.plan, c.Times)
+		e.set(windows, c.Times)
 	}
 	samples := windows.samples
 	switch e.plan.Function {
@@ -87,6 +91,16 @@ func (e *Evaluator) Row(c *Columns, row []float64) Samples {
 	}
 	e.operate(row)
 	return samples
+}
+
+// set sets windows over the times of floats.
+func (e *Evaluator) set(ws *windows, times []int64) {
+	ws.set(e.plan, times)
+	for i := range ws.steps {
+		if ws.steps[i].last >= 0 {
+			e.filled[i] = true
+		}
+	}
 }
 
 // value is Row for a plan with one step if row already has the newest sample.

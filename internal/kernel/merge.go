@@ -1,6 +1,10 @@
 package kernel
 
-import "github.com/prometheus/prometheus/model/labels"
+import (
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
 
 // merge merges the rows of several places. The result may share memory with the input,
 // which does not change.
@@ -80,9 +84,10 @@ func (m *merging) append(row *Row, of *Result) {
 
 // Splice joins results for separate steps of a plan.
 func (p *Plan) Splice(parts []*Result) *Result {
-	r := &Result{Rows: p.merge(parts)}
+	r := &Result{Rows: p.merge(parts), Filled: make([]bool, p.Steps())}
 	for _, part := range parts {
 		r.Samples.Add(part.Samples)
+		copy(r.Filled[part.First:], part.Filled)
 	}
 	return r
 }
@@ -95,9 +100,17 @@ func (p *Plan) Part(from, to int) *Plan {
 }
 
 // Part returns the result for the steps from one to another, end exclusive. It shares
-// memory with r and counts no samples.
+// memory with r. It counts no samples, and one window if any of its steps is filled: an
+// annotation depends on that.
 func (r *Result) Part(from, to int) *Result {
-	part := &Result{Rows: make([]Row, 0, len(r.Rows))}
+	part := &Result{Rows: r.Rows, Filled: r.Filled[from:to]}
+	if slices.Contains(part.Filled, true) {
+		part.Samples.Windows = 1
+	}
+	if to-from == len(r.Filled) {
+		return part
+	}
+	part.Rows = make([]Row, 0, len(r.Rows))
 	for i := range r.Rows {
 		if p := r.Rows[i].part(from, to); !p.empty() {
 			part.Rows = append(part.Rows, Row{r.Rows[i].Labels, p})

@@ -11,6 +11,10 @@ import (
 type Result struct {
 	Rows    []Row
 	Samples Samples
+	// Filled reports for each step whether a window had enough floats for the function,
+	// even if an operation dropped the value. Only the results of Run, Part and Splice
+	// have it.
+	Filled []bool
 	// First is the position of the rows' first step in the whole plan.
 	First int
 	// Warnings are the warnings of a storage's series.

@@ -61,7 +61,7 @@ func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, err
 		}
 		c.put(e.Tenant, key, more.shown(e.Plan))
 		result = more.part(asked)
-		result.Samples = more.result.Samples
+		result.Samples.Counted, result.Samples.Read = more.result.Samples.Counted, more.result.Samples.Read
 	}
 	if err := e.Room.Reserve(len(result.Rows), known.both(asked).count()); err != nil { // Run has reserved memory for the others
 		return nil, err
@@ -140,14 +140,10 @@ func (x *extent) shown(p *kernel.Plan) *extent {
 // part returns the result of some of the steps. It reports no samples, because none
 // were read.
 func (x *extent) part(of steps) *kernel.Result {
-	part := &kernel.Result{Rows: x.result.Rows}
-	if of != x.steps {
-		part = x.result.Part(int(of.first-x.first), int(of.end-x.first))
+	if of.count() == 0 {
+		return new(kernel.Result)
 	}
-	if len(part.Rows) > 0 {
-		part.Samples.Windows = min(x.result.Samples.Windows, 1)
-	}
-	return part
+	return x.result.Part(int(of.first-x.first), int(of.end-x.first))
 }
 
 // keyOf returns a key for a set and all of a plan except the requested range of steps.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/answering"
 )
@@ -71,5 +72,24 @@ func TestAQueryOverTheResultCacheFailsAsItDoesWithout(t *testing.T) {
 	}
 	if failures[0] != failures[2] || failures[0] == "<nil>" {
 		t.Errorf("it fails with %q, and then with %q", failures[0], failures[2])
+	}
+}
+
+// rate says that a metric may be no counter if it has a value at one of the steps, even
+// if a comparison drops that value.
+func TestTheResultCacheKeepsAnnotationsByStep(t *testing.T) {
+	r := newRig(t)
+	r.mustWrite(t, metric{labels.FromStrings("__name__", "level"), []float{{at(-600), 1}, {at(-590), 2}}})
+	engine := engineOf(t, prometheus.NewRegistry(), false)
+	for _, text := range []string{"rate(level[1m])", "rate(level[1m]) < 0", "sum(rate(level[1m]) < 0)"} {
+		for _, c := range []struct {
+			start, end int64
+			infos      int
+		}{{-900, -300, 1}, {-900, -300, 1}, {-480, -300, 0}, {-480, -240, 0}, {-600, -240, 1}, {-600, -180, 1}} {
+			q := query{text: text, start: at(c.start), end: at(c.end), step: 15_000}
+			if got := q.run(t.Context(), t, r, engine); len(got.Warnings) != c.infos {
+				t.Errorf("%s from %d to %d has the annotations %v, want %d", text, c.start, c.end, got.Warnings, c.infos)
+			}
+		}
 	}
 }
