@@ -22,7 +22,7 @@ func (v *View) Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kern
 	if err != nil {
 		return nil, err
 	}
-	grouping := r.grouping(plan)
+	grouping := r.grouping(plan.Labels())
 	e := kernel.Evaluation{Plan: plan, Series: refs, Room: room, Scanner: func() (kernel.Scanner, error) {
 		s := &scanner{grouping: grouping, view: v}
 		s.columns.mint, s.columns.maxt = plan.Range()
@@ -33,6 +33,10 @@ func (v *View) Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kern
 		}
 		return s, nil
 	}}
+	e.Variants = func() (kernel.Namer, error) {
+		g := r.grouping(kernel.VariantLabels(), false)
+		return &g, nil
+	}
 	return e.Run(ctx, pool)
 }
 
@@ -144,8 +148,7 @@ type grouping struct {
 	except  bool     // all labels but these identify the group
 }
 
-func (r *indexReader) grouping(plan *kernel.Plan) grouping {
-	names, except := plan.Labels()
+func (r *indexReader) grouping(names []string, except bool) grouping {
 	g := grouping{catalog: &r.tv.view.catalog, except: except}
 	r.locked(func(_ *table, tn *tenant) {
 		for _, name := range names {

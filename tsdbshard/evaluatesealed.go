@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/kernel"
 	"github.com/quorate/quorate/internal/workers"
@@ -34,21 +32,24 @@ func (v *SealedView) Evaluate(ctx context.Context, tenant quorate.TenantID, plan
 	names, except := plan.Labels()
 	e := kernel.Evaluation{Plan: plan, Series: refs, Room: room, Scanner: func() (kernel.Scanner, error) {
 		series, err := t.SeriesReader(names, except)
-		s := &sealedScanner{SeriesReader: series, gone: gone}
+		s := &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, gone: gone}
 		s.columns.mint, s.columns.maxt, s.columns.histograms = mint, maxt, plan.TakesHistograms()
 		return s, err
 	}}
+	e.Variants = func() (kernel.Namer, error) {
+		series, err := t.SeriesReader(kernel.VariantLabels(), false)
+		return &sealedNamer{SeriesReader: series}, err
+	}
 	return e.Run(ctx, pool)
 }
 
 // sealedScanner satisfies kernel.Scanner for the series of a sealed file.
 type sealedScanner struct {
-	*block.SeriesReader
+	sealedNamer
 	gone    tombstoneList
 	columns columnReader
 	chunks  []chunk.Chunk
 	parts   []part
-	pairs   []uint32
 }
 
 var _ kernel.Scanner = (*sealedScanner)(nil)
@@ -78,8 +79,14 @@ func (s *sealedScanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Col
 	return nil
 }
 
-// AppendKey appends the numbers of the labels that identify a series' group.
-func (s *sealedScanner) AppendKey(key []byte, ref uint32) (_ []byte, err error) {
+// sealedNamer satisfies kernel.Namer for the series of a sealed file.
+type sealedNamer struct {
+	*block.SeriesReader
+	pairs []uint32
+}
+
+// AppendKey appends the numbers of a series' selected labels.
+func (s *sealedNamer) AppendKey(key []byte, ref uint32) (_ []byte, err error) {
 	if s.pairs, err = s.AppendPairs(s.pairs[:0], ref); err != nil {
 		return nil, err
 	}
@@ -88,6 +95,3 @@ func (s *sealedScanner) AppendKey(key []byte, ref uint32) (_ []byte, err error) 
 	}
 	return key, nil
 }
-
-// Labels returns the labels that identify a series' group.
-func (s *sealedScanner) Labels(ref uint32) (labels.Labels, error) { return s.SeriesReader.Labels(ref) }

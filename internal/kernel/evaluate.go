@@ -19,10 +19,14 @@ type Scanner interface {
 	// Scan calls visit with the samples of each series within Plan.Range. It may leave
 	// out series without samples. The columns are valid until visit returns.
 	Scan(series []uint32, visit func(series uint32, c *Columns)) error
-	// AppendKey appends the key of a series' group: the numbers of the series' labels
-	// that Plan.Labels selects.
+	Namer // of Plan.Labels
+}
+
+// Namer reads some of the labels of series for one worker.
+type Namer interface {
+	// AppendKey appends the numbers of these labels. Equal labels have equal numbers.
 	AppendKey(key []byte, series uint32) ([]byte, error)
-	// Labels returns the labels of a series that Plan.Labels selects.
+	// Labels returns these labels.
 	Labels(series uint32) (labels.Labels, error)
 }
 
@@ -42,6 +46,8 @@ type Evaluation struct {
 	Series []uint32
 	// Scanner returns a reader for another worker.
 	Scanner func() (Scanner, error)
+	// Variants returns a reader of VariantLabels for another worker.
+	Variants func() (Namer, error)
 	// Room limits the result.
 	Room Room
 
@@ -72,6 +78,7 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	}
 	result.Filled = make([]bool, steps)
 	for _, r := range e.readers {
+		result.Variant.add(r.variants.found)
 		for i, filled := range r.evaluator.filled {
 			result.Filled[i] = result.Filled[i] || filled
 		}
@@ -85,6 +92,7 @@ type reader struct {
 	evaluator *Evaluator
 	row       []float64
 	newest    newestScanner // nil unless the plan needs only newest samples
+	variants  variants      // without a Namer if the plan keeps the name
 	failed    error
 
 	// histograms are those of the current series, in place of its row.
@@ -101,6 +109,11 @@ func (e *Evaluation) reader(steps int) (*reader, error) {
 	if e.Plan.Function == Newest && steps == 1 {
 		r.newest, _ = s.(newestScanner)
 	}
+	if e.Plan.DropsName() {
+		if r.variants.Namer, err = e.Variants(); err != nil {
+			return nil, err
+		}
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.readers = append(e.readers, r)
@@ -112,6 +125,9 @@ func (e *Evaluation) reader(steps int) (*reader, error) {
 func (r *reader) read(series []uint32, visit func(series uint32, row []float64) error) (all Samples, err error) {
 	r.failed = nil
 	note := func(series uint32) {
+		if r.failed == nil && r.variants.Namer != nil {
+			r.failed = r.variants.add(series)
+		}
 		if r.failed == nil {
 			r.failed = visit(series, r.row)
 		}

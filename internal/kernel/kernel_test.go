@@ -53,6 +53,7 @@ func shelfOf(series int) shelf {
 func (s shelf) evaluate(t *testing.T, plan *Plan, processors, most int) ([]Series, error) {
 	t.Helper()
 	e := Evaluation{Plan: plan, Room: Room{MaxValues: most}, Scanner: func() (Scanner, error) { return s, nil }}
+	e.Variants = func() (Namer, error) { return s, nil }
 	for n := range s.values {
 		e.Series = append(e.Series, uint32(n))
 	}

@@ -87,6 +87,7 @@ func (p *Plan) Splice(parts []*Result) *Result {
 	r := &Result{Rows: p.merge(parts), Filled: make([]bool, p.Steps())}
 	for _, part := range parts {
 		r.Samples.Add(part.Samples)
+		r.Variant.add(part.Variant)
 		copy(r.Filled[part.First:], part.Filled)
 	}
 	return r
@@ -103,7 +104,7 @@ func (p *Plan) Part(from, to int) *Plan {
 // memory with r. It counts no samples, and one window if any of its steps is filled: an
 // annotation depends on that.
 func (r *Result) Part(from, to int) *Result {
-	part := &Result{Rows: r.Rows, Filled: r.Filled[from:to]}
+	part := &Result{Rows: r.Rows, Filled: r.Filled[from:to], Variant: r.Variant}
 	if slices.Contains(part.Filled, true) {
 		part.Samples.Windows = 1
 	}

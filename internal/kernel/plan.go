@@ -113,7 +113,7 @@ func (p *Plan) DropsName() bool {
 func (p *Plan) Labels() (names []string, except bool) {
 	var dropped []string
 	if p.DropsName() {
-		dropped = []string{labels.MetricName, "__type__", "__unit__"}
+		dropped = append(VariantLabels(), labels.MetricName)
 	}
 	switch {
 	case p.Aggregation == None:

@@ -15,6 +15,9 @@ type Result struct {
 	// even if an operation dropped the value. Only the results of Run, Part and Splice
 	// have it.
 	Filled []bool
+	// Variant is that of the series that were read, if the plan drops it. It may include
+	// series of other steps.
+	Variant Variant
 	// First is the position of the rows' first step in the whole plan.
 	First int
 	// Warnings are the warnings of a storage's series.
@@ -33,7 +36,7 @@ func (r *Result) HasHistograms() bool {
 }
 
 // Join returns the answer from the results of several places. No two of them may have
-// the same series at the same step. Series are ordered by their labels.
+// the same series at the same step, and no series may Collide. Series are ordered by their labels.
 func (p *Plan) Join(places []*Result) (*Answer, error) {
 	answer := new(Answer)
 	for _, r := range places {

@@ -43,6 +43,9 @@ type overSeries struct {
 }
 
 func (s *overSeries) add(series storage.Series) error {
+	if s.plan.DropsName() {
+		s.result.Variant.add(variantOf(series.Labels()))
+	}
 	c := &s.columns
 	c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
 	s.it = series.Iterator(s.it)

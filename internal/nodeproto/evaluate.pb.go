@@ -742,8 +742,11 @@ type EvaluateResponse struct {
 	SamplesCounted int64 `protobuf:"varint,4,opt,name=samples_counted,json=samplesCounted,proto3" json:"samples_counted,omitempty"`
 	SamplesRead    int64 `protobuf:"varint,5,opt,name=samples_read,json=samplesRead,proto3" json:"samples_read,omitempty"`
 	Windows        int64 `protobuf:"varint,6,opt,name=windows,proto3" json:"windows,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// With end: a hash of the series' __type__ and __unit__, if the plan drops them; see
+	// kernel.Variant. Nodes of earlier versions send none.
+	Variant       uint64 `protobuf:"fixed64,7,opt,name=variant,proto3" json:"variant,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EvaluateResponse) Reset() {
@@ -814,6 +817,13 @@ func (x *EvaluateResponse) GetSamplesRead() int64 {
 func (x *EvaluateResponse) GetWindows() int64 {
 	if x != nil {
 		return x.Windows
+	}
+	return 0
+}
+
+func (x *EvaluateResponse) GetVariant() uint64 {
+	if x != nil {
+		return x.Variant
 	}
 	return 0
 }
@@ -1187,14 +1197,15 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04LESS\x10\t\x12\x14\n" +
 	"\x10GREATER_OR_EQUAL\x10\n" +
 	"\x12\x11\n" +
-	"\rLESS_OR_EQUAL\x10\v\"\xd1\x01\n" +
+	"\rLESS_OR_EQUAL\x10\v\"\xeb\x01\n" +
 	"\x10EvaluateResponse\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.quorate.node.v1.RowR\x04rows\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x1b\n" +
 	"\tnot_taken\x18\x03 \x01(\bR\bnotTaken\x12'\n" +
 	"\x0fsamples_counted\x18\x04 \x01(\x03R\x0esamplesCounted\x12!\n" +
 	"\fsamples_read\x18\x05 \x01(\x03R\vsamplesRead\x12\x18\n" +
-	"\awindows\x18\x06 \x01(\x03R\awindows\"\xa6\x01\n" +
+	"\awindows\x18\x06 \x01(\x03R\awindows\x12\x18\n" +
+	"\avariant\x18\a \x01(\x06R\avariant\"\xa6\x01\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06labels\x18\x01 \x03(\tR\x06labels\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\x01R\x06values\x12\x18\n" +

@@ -74,7 +74,7 @@ func (q *querier) Evaluate(ctx context.Context, plans []*kernel.Plan, room kerne
 	e.run(ctx)
 	answers := make([]*kernel.Answer, len(plans))
 	for i, plan := range plans {
-		answers[i] = e.answer(i, plan)
+		answers[i] = e.answer(ctx, i, plan)
 	}
 	return answers
 }
@@ -162,7 +162,7 @@ func (e *evaluation) overSeries(ctx context.Context, plan *kernel.Plan) (_ *kern
 }
 
 // answer joins the results of a plan's tasks.
-func (e *evaluation) answer(of int, plan *kernel.Plan) *kernel.Answer {
+func (e *evaluation) answer(ctx context.Context, of int, plan *kernel.Plan) *kernel.Answer {
 	var places []*kernel.Result
 	for _, t := range e.tasks {
 		switch {
@@ -174,12 +174,29 @@ func (e *evaluation) answer(of int, plan *kernel.Plan) *kernel.Answer {
 		t.result.First = t.first
 		places = append(places, t.result)
 	}
+	if kernel.MayCollide(places) {
+		if collide, err := e.collide(ctx, plan); collide || err != nil {
+			return nil
+		}
+	}
 	answer, err := plan.Join(places)
 	if err != nil {
 		return nil
 	}
 	answer.Warnings.Merge(e.pinned.warnings)
 	return answer
+}
+
+// collide reports whether series of a plan differ only in their type or unit. It reads
+// their labels, but no samples.
+func (e *evaluation) collide(ctx context.Context, plan *kernel.Plan) (_ bool, err error) {
+	mint, maxt := plan.Range()
+	q, err := e.pinned.querier(e.tenant, mint, maxt)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, q.Close()) }()
+	return kernel.Collide(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, slices.Clone(plan.Matchers)...))
 }
 
 // evaluator returns the evaluator of a shard on this node, or nil if there is none.

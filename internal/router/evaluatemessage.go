@@ -114,7 +114,7 @@ func (s *resultSender) result(r *kernel.Result) error {
 		s.message.Rows = append(s.message.Rows, m)
 		s.bytes += bytes + row.Labels.Len()*32 + 8*(len(m.Values)+len(m.Carries)) + 4*len(m.Counts)
 	}
-	s.message.End = true
+	s.message.End, s.message.Variant = true, uint64(r.Variant)
 	s.message.SamplesCounted, s.message.SamplesRead, s.message.Windows = r.Samples.Counted, r.Samples.Read, r.Samples.Windows
 	return s.flush()
 }
@@ -147,6 +147,7 @@ func readResult(plan *kernel.Plan, room kernel.Room, recv func() ([]byte, error)
 			return nil, nil
 		case m.GetEnd():
 			result.Samples = kernel.Samples{Counted: m.GetSamplesCounted(), Read: m.GetSamplesRead(), Windows: m.GetWindows()}
+			result.Variant = kernel.Variant(m.GetVariant())
 			return result, nil
 		}
 	}

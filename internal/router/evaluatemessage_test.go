@@ -62,7 +62,7 @@ func TestPlansThatMakeNoSenseAreRefused(t *testing.T) {
 // A large result takes several messages.
 func TestResultsGoThroughMessages(t *testing.T) {
 	plan := &kernel.Plan{End: 999, Step: 1, Aggregation: kernel.Sum}
-	want := &kernel.Result{Samples: kernel.Samples{Counted: 7, Read: 6, Windows: 5}}
+	want := &kernel.Result{Samples: kernel.Samples{Counted: 7, Read: 6, Windows: 5}, Variant: 4}
 	for i := range 200 {
 		row := kernel.Row{Labels: labels.FromStrings("i", string(rune('a'+i)))}
 		row.Partial = kernel.Partial{Values: make([]float64, 1000), Carries: make([]float64, 1000), Counts: make([]uint32, 1000)}
@@ -100,7 +100,7 @@ func TestResultsGoThroughMessages(t *testing.T) {
 	for i := range got.Rows { // NaN is equal to nothing
 		got.Rows[i].Values[i], want.Rows[i].Values[i] = 0, 0
 	}
-	if !reflect.DeepEqual(got.Rows, want.Rows) || got.Samples != want.Samples {
+	if !reflect.DeepEqual(got.Rows, want.Rows) || got.Samples != want.Samples || got.Variant != want.Variant {
 		t.Error("the result is another")
 	}
 	for _, want := range []bool{false, true} { // none, then one without rows
