@@ -2,7 +2,10 @@ package tsdbshard
 
 import (
 	"context"
+	"fmt"
 	"math"
+	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -62,4 +65,31 @@ func TestFloatsAreNotTakenForTheHistogramsOfTheSeriesBefore(t *testing.T) {
 	require.Len(t, got, 2)
 	require.Nil(t, got[1].Histograms)
 	require.Equal(t, []float64{10}, got[1].Values)
+}
+
+// BenchmarkEvaluate sums 10,000 series in memory.
+func BenchmarkEvaluate(b *testing.B) {
+	for _, typed := range []bool{false, true} {
+		r := newRig(b, b.TempDir(), openRange(0, 1_000_000))
+		for at := range int64(20) {
+			batch := batchOf(1, 1)
+			for i := range 10_000 {
+				pairs := []string{"__name__", "a", "__type__", "counter", "instance", strconv.Itoa(i), "job", "node"}
+				if !typed {
+					pairs = slices.Delete(pairs, 2, 4)
+				}
+				batch.float(canonical(pairs...), 15_000*at, float64(at*int64(i)))
+			}
+			r.write(&batch.Batch)
+		}
+		v := r.view()
+		for name, function := range map[string]kernel.Function{"newest": kernel.Newest, "rate": kernel.Rate} {
+			b.Run(fmt.Sprintf("%s/typed=%t", name, typed), func(b *testing.B) {
+				for b.Loop() {
+					evaluate(b.Context(), b, v, kernel.Plan{Start: 300_000, End: 300_000, Step: 1, Window: 300_000, Function: function, Aggregation: kernel.Sum})
+				}
+			})
+		}
+		v.Close()
+	}
 }
