@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
@@ -29,10 +30,10 @@ func TestSeriesAreListedOnce(t *testing.T) {
 			if round >= 5 {
 				r.lists.bytes = 1 // all after the first page is sorted, not remembered
 			}
-			writeRandomly(t, r, rng)
-			if others == 0 {
-				r.keep(t)
-				ageRandomly(t, r, rng)
+			h := newHistory(t, r, rng, now.Truncate(time.Hour).UnixMilli())
+			h.write(t, h.coming)
+			for range 4 {
+				h.change(t)
 			}
 			selectors := [][]*labels.Matcher{{named("m_total")}}
 			if round%2 == 0 {

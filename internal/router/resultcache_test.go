@@ -2,9 +2,6 @@ package router
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"slices"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,48 +10,30 @@ import (
 	"github.com/quorate/quorate/internal/answering"
 )
 
-// Dashboards ask again and again for a range that moves on, while samples arrive, early
-// and late, and others are deleted or sealed.
+// Dashboards ask again and again for ranges that move, while a history goes on.
 func TestProtocol26AnswersWithTheResultCacheAreThoseWithout(t *testing.T) {
-	rounds := 3
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds = 100
-	}
-	seen := agreement{cached: true}
+	seen := agreement{uncounted: true}
 	known := 0
-	for round := range rounds {
-		others := 2 * (round % 3 / 2)
-		t.Run(fmt.Sprintf("round %d, %d other nodes", round, others), func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(26, uint64(round)))
-			r := newRigOf(t, others)
-			engine := engineOf(t, prometheus.NewRegistry(), false)
-			if others == 0 {
-				r.keep(t)
+	engine := engineOf(t, prometheus.NewRegistry(), false)
+	inHistories(t, 26, func(t *testing.T, h *history) {
+		var panels []query
+		for h.next(t) {
+			panel := h.randomQuery()
+			panel.step = pick[int64](h.rng, 15_000, 60_000)
+			panels = append(panels, panel)
+			q := pick(h.rng, panels[max(len(panels)-6, 0):]...)
+			for range h.queries { // somebody zooms in and out
+				q.end = (q.start/q.step + h.rng.Int64N(20)) * q.step
+				zoomed := q
+				zoomed.start = q.end - pick[int64](h.rng, 2, 10, 40, 120)*q.step
+				seen.compare(t, zoomed, zoomed.run(t.Context(), t, h.rig, engine), zoomed.run(answering.WithoutCache(t.Context()), t, h.rig, engine))
 			}
-			var panels []query
-			for range 12 {
-				q := randomQuery(rng)
-				q.step = pick[int64](rng, 15_000, 60_000)
-				panels = append(panels, q)
-			}
-			for part := range slices.Chunk(randomRows(rng), 150) {
-				r.writeRows(t, part)
-				if others == 0 && rng.IntN(12) == 0 {
-					ageRandomly(t, r, rng)
-				}
-				for range 4 {
-					q := panels[rng.IntN(len(panels))]
-					q.end = part[len(part)-1].floats[0].t / q.step * q.step
-					q.start = q.end - pick[int64](rng, 10, 40, 120)*q.step
-					seen.compare(t, q, q.run(t.Context(), t, r, engine), q.run(answering.WithoutCache(t.Context()), t, r, engine))
-				}
-			}
-			for _, of := range r.registries {
-				known += counterOf(t, of, "quorate_query_steps_total", "cache")
-			}
-		})
-	}
-	t.Logf("%d queries, %d values, %d of them other in the last bits of a sum; %d steps were known", seen.queries, seen.values, seen.rounded, known)
+		}
+		for _, of := range h.registries {
+			known += counterOf(t, of, "quorate_query_steps_total", "cache")
+		}
+	})
+	t.Logf("%v; %d steps were known", &seen, known)
 	if known < 1000 {
 		t.Error("hardly anything came from the cache")
 	}

@@ -55,7 +55,7 @@ func TestShardsPassTheUpstreamSuite(t *testing.T) {
 			s := newSuiteStore(t, way)
 			var last quorate.TenantID
 			with, without := engineOf(t, prometheus.NewRegistry(), false), engineOf(t, prometheus.NewRegistry(), true)
-			seen := agreement{cached: true}
+			seen := agreement{uncounted: true}
 			cases := suitestore.RunSuite(t, suitestore.Opener(suitestore.Config{Append: s.Append, Queryable: s, FreshTenant: func() quorate.TenantID {
 				s.mu.Lock()
 				defer s.mu.Unlock()

@@ -3,6 +3,7 @@ package suitestore
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -113,6 +114,20 @@ func (s *seriesModel) add(p sample, result *wire.WriteResult) int {
 	return 1
 }
 
+// Delete removes the samples in [mint, maxt] of a tenant's series that match. It keeps
+// their exemplars.
+func (m *Model) Delete(tenant quorate.TenantID, mint, maxt int64, matchers ...*labels.Matcher) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	t, ok := m.tenants[tenant]
+	if !ok {
+		return
+	}
+	for _, s := range matching(slices.Collect(maps.Values(t.series)), matchers) {
+		s.samples = slices.DeleteFunc(s.samples, func(p chunks.Sample) bool { return mint <= p.T() && p.T() <= maxt })
+	}
+}
+
 func parseLabels(canonical []byte) labels.Labels {
 	var b labels.ScratchBuilder
 	for it := wire.IterLabels(canonical); it.Next(); {
@@ -131,11 +146,18 @@ type sample struct {
 
 var _ chunks.Sample = sample{}
 
-func (s sample) T() int64                      { return s.t }
-func (s sample) ST() int64                     { return s.st }
-func (s sample) F() float64                    { return s.f }
-func (s sample) H() *histogram.Histogram       { return s.h }
-func (s sample) FH() *histogram.FloatHistogram { return s.fh }
+func (s sample) T() int64                { return s.t }
+func (s sample) ST() int64               { return s.st }
+func (s sample) F() float64              { return s.f }
+func (s sample) H() *histogram.Histogram { return s.h }
+
+// FH returns a histogram of either kind with float counts, as the engine reads it.
+func (s sample) FH() *histogram.FloatHistogram {
+	if s.h != nil {
+		return s.h.ToFloat(nil)
+	}
+	return s.fh
+}
 
 // Type tells which of the three the sample is.
 func (s sample) Type() chunkenc.ValueType {

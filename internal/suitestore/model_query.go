@@ -167,6 +167,9 @@ func listed(ls labels.Labels, samples []chunks.Sample) storage.Series {
 // All of it, since a histogram's hint follows from the one before, which may
 // lie outside of what is asked for.
 func withResetHints(s *seriesModel) ([]chunks.Sample, error) {
+	if len(s.samples) == 0 {
+		return nil, nil
+	}
 	set := storage.NewSeriesSetFromChunkSeriesSet(storage.NewSeriesSetToChunkSet(&seriesList{list: []storage.Series{listed(s.labels, s.samples)}}))
 	if !set.Next() {
 		return nil, set.Err()
