@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -24,6 +25,8 @@ type delivery struct {
 	// searches limits how often a rejected write is split to find its good samples. Without a limit,
 	// an endpoint that rejects much would get two requests for each sample.
 	searches *rate.Limiter
+	// fruitless counts the splits since one has saved a sample.
+	fruitless atomic.Int64
 	// warnings keeps such a search from filling the log.
 	warnings rate.Sometimes
 
@@ -52,20 +55,41 @@ func newDelivery(to *endpoint, leased func() bool, h *health, m *metrics, logger
 // That is so whenever a restarted forwarder repeats samples, and it must not cost the new ones.
 // With 2.0, a receiver stores what it can and says how much that is. If the endpoint does not
 // speak 2.0, the message is split until the repeated samples are alone.
-func (d *delivery) deliver(ctx context.Context, m message) error { return d.deliverPart(ctx, m, true) }
+func (d *delivery) deliver(ctx context.Context, m message) error {
+	return d.deliverPart(ctx, m, search{tryVersion2: true, runs: m.hasRuns()})
+}
 
-func (d *delivery) deliverPart(ctx context.Context, m message, tryVersion2 bool) error {
+// search is what the parts of a message know of the whole.
+type search struct {
+	tryVersion2 bool
+	// runs means that series have several samples, as they do when they come from files. Only then
+	// can one write have repeated and new samples.
+	runs bool
+	// split means that the part is not the whole message.
+	split bool
+}
+
+// maySplit reports whether a single write may be split after a 400. The search among runs has no
+// limit while it saves samples.
+func (d *delivery) maySplit(s search) bool {
+	return s.runs && d.fruitless.Add(1) <= searchBurst || d.searches.Allow()
+}
+
+func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
 	a, err := d.insist(ctx, m)
 	if err != nil {
 		return err
 	}
 	samples := m.samples()
 	if a.isSuccess() {
+		if s.split {
+			d.fruitless.Store(0)
+		}
 		d.count(samples, 0, "")
 		return nil
 	}
 	mixed := a.status == http.StatusBadRequest && samples > 1
-	if mixed && tryVersion2 {
+	if mixed && s.tryVersion2 {
 		second, err := d.offerVersion2(ctx, m)
 		if err != nil {
 			return err
@@ -76,18 +100,19 @@ func (d *delivery) deliverPart(ctx context.Context, m message, tryVersion2 bool)
 			return nil
 		}
 		// These answers do not say that the endpoint lacks 2.0.
-		tryVersion2 = second.status == 0 || second.status > http.StatusInternalServerError ||
+		s.tryVersion2 = second.status == 0 || second.status > http.StatusInternalServerError ||
 			second.status == http.StatusTooManyRequests || second.status == http.StatusRequestEntityTooLarge
 	}
 	var halves []message
-	if a.status == http.StatusRequestEntityTooLarge || mixed && (len(m) > 1 || d.searches.Allow()) {
+	if a.status == http.StatusRequestEntityTooLarge || mixed && (len(m) > 1 || d.maySplit(s)) {
 		halves = m.halves()
 	}
 	if halves == nil {
 		d.count(0, samples, a.why)
 	}
+	s.split = true
 	for _, half := range halves {
-		if err := d.deliverPart(ctx, half, tryVersion2); err != nil {
+		if err := d.deliverPart(ctx, half, s); err != nil {
 			return err
 		}
 	}

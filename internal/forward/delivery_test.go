@@ -267,18 +267,18 @@ func TestRepeatedSamplesTakeNoNewOnesAlong(t *testing.T) {
 	fromLog := message{write(2, 10), write(2, 20), write(2, 30), write(2, 40), write(2, 50)}
 	fromFile := message{write(2, 10, 20, 30, 40, 50)}
 	for name, c := range map[string]struct {
-		accepts            []remoteapi.WriteMessageType
-		again              message
-		searches, requests int
+		accepts  []remoteapi.WriteMessageType
+		again    message
+		requests int
 	}{
-		"2.0, from the log": {both, fromLog, 0, 2},
-		"2.0, from a file":  {both, fromFile, 0, 2},
-		"1.0, from the log": {both[:1], fromLog, 0, 6},
-		"1.0, from a file":  {both[:1], fromFile, searchBurst, 12},
+		"2.0, from the log": {both, fromLog, 2},
+		"2.0, from a file":  {both, fromFile, 2},
+		"1.0, from the log": {both[:1], fromLog, 6},
+		"1.0, from a file":  {both[:1], fromFile, 12},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, db := newPrometheus(t, c.accepts...)
-			r.searches.SetBurst(c.searches)
+			r.searches.SetBurst(0)
 			r.mustDeliver(t, write(2, 10, 20, 30))
 			r.requests = 0
 			r.mustDeliver(t, c.again...)
@@ -290,6 +290,20 @@ func TestRepeatedSamplesTakeNoNewOnesAlong(t *testing.T) {
 				t.Errorf("%d requests have dropped %d samples, want %d and 4", r.requests, r.dropped(), c.requests)
 			}
 		})
+	}
+}
+
+func TestASearchGoesOnWhileItSavesSamples(t *testing.T) {
+	const series = searchBurst
+	r, db := newPrometheus(t, remoteapi.WriteV1MessageType)
+	r.mustDeliver(t, write(series, 10, 20, 30))
+	r.mustDeliver(t, write(series, 10, 20, 30, 40, 50))
+	stored := 0
+	for _, times := range timesIn(t, db) {
+		stored += len(times)
+	}
+	if stored != 5*series || r.dropped() != 2*series {
+		t.Errorf("Prometheus has %d of %d samples, and %d are dropped", stored, 5*series, r.dropped())
 	}
 }
 
@@ -319,6 +333,12 @@ func TestAnEndpointThatRejectsEverythingGetsALimitedNumberOfRequests(t *testing.
 		r.mustDeliver(t, write(5000, 10))
 		if want := 2 + 2*searchBurst; r.requests != want || r.dropped() != 5000 {
 			t.Errorf("%d requests have dropped %d samples, want %d and all", r.requests, r.dropped(), want)
+		}
+		r.requests = 0
+		r.mustDeliver(t, write(2500, 20, 30))
+		r.mustDeliver(t, write(2500, 40, 50))
+		if want := 4 + 2*searchBurst; r.requests != want {
+			t.Errorf("samples from files take %d requests, want %d", r.requests, want)
 		}
 	})
 }

@@ -24,6 +24,18 @@ func (m message) samples() (n int) {
 	return n
 }
 
+// hasRuns reports whether a series has several samples in one write.
+func (m message) hasRuns() bool {
+	for i := range m {
+		for k := range m[i].Timeseries {
+			if s := &m[i].Timeseries[k]; len(s.Samples)+len(s.Histograms) > 1 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // halves splits a message, between writes if it has several. The rows keep their order. It
 // returns nil for a single row.
 func (m message) halves() []message {
