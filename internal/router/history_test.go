@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -102,7 +103,7 @@ func (h *history) change(t *testing.T) {
 	t.Helper()
 	from := pick(h.rng, 0, max(len(h.written)-200, 0))
 	h.touched = pick(h.rng, h.written[from:]...)
-	pick(h.rng, h.deleteSome, h.deleteSome, h.deleteSome, h.correct, h.correct, h.writeLate, h.clean, h.flush, h.sealBucket)(t)
+	pick(h.rng, h.deleteSome, h.deleteSome, h.deleteRestart, h.correct, h.correct, h.writeLate, h.clean, h.flush, h.sealBucket)(t)
 }
 
 // write writes samples. Those that conflict with stored ones are rejected or ignored.
@@ -142,6 +143,22 @@ func (h *history) deleteSome(t *testing.T) {
 		return
 	}
 	h.delete(t, from, from+h.rng.Int64N(hour/10), h.matcher(pick(h.rng, "__name__", "job", "inst")))
+}
+
+// deleteRestart deletes the sample with which a histogram began again. The next one is
+// then the counter reset, although it was not when it was written.
+func (h *history) deleteRestart(t *testing.T) {
+	t.Helper()
+	restarts := slices.DeleteFunc(slices.Clone(h.written), func(s oneSample) bool { return !s.restart })
+	if len(restarts) == 0 {
+		return
+	}
+	restart := pick(h.rng, restarts...)
+	if h.touched = restart; h.rng.IntN(2) == 0 {
+		h.sealBucket(t)
+	}
+	h.touched = restart
+	h.delete(t, restart.t, restart.t, h.matcher("__name__"), h.matcher("inst"))
 }
 
 // correct replaces the touched sample, as an operator does with a wrong one.

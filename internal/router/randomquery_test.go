@@ -20,6 +20,9 @@ func (h *history) randomQuery() query {
 	}
 	q.start = q.end - q.step*pick(rng, 0, rng.Int64N(100))
 	q.text = randomExpression(rng, selector)
+	if h.touched.histogram != nil && rng.IntN(3) == 0 { // these read the hints of counter resets
+		q.text = fmt.Sprintf("%s(%s[1h])", pick(rng, "resets", "increase", "rate"), selector)
+	}
 	if rng.IntN(4) == 0 {
 		// Which of two equal values is chosen depends on the order of series; their sum does not.
 		q.text = fmt.Sprintf(pick(rng, "topk(1000, %s)", "sum(topk(3, %s))", "sum(bottomk(2, %s))", "topk(NaN, %s)", "bottomk(0.5, %s)", "%s / 2", "-(%s)", "absent(%s)", "(%s) or vector(1)", "timestamp(%s)", "sort_desc(%s)", "clamp_max(%s, 5)", "max(%s)",

@@ -19,6 +19,7 @@ type oneSample struct {
 	float
 	labels    labels.Labels
 	histogram *histogram.Histogram // in place of the value
+	restart   bool                 // of the histogram's counts
 }
 
 // randomSamples returns the samples of series of every kind, from one time to another.
@@ -62,7 +63,8 @@ func randomSamples(rng *rand.Rand, start, end int64) (all []oneSample) {
 func randomHistograms(rng *rand.Rand, ls labels.Labels, from, end int64) (all []oneSample) {
 	buckets, interval := []int64{0, 0, 0}, pick[int64](rng, 15_000, 60_000)
 	for next := from; len(all) < 120 && next < end; next += interval {
-		if rng.IntN(10) == 0 {
+		restart := rng.IntN(10) == 0
+		if restart {
 			buckets = []int64{0, 0, 0}
 		}
 		h := &histogram.Histogram{Schema: 1, PositiveSpans: []histogram.Span{{Offset: 1, Length: 3}}}
@@ -74,7 +76,7 @@ func randomHistograms(rng *rand.Rand, ls labels.Labels, from, end int64) (all []
 			h.Count += uint64(before)
 			h.Sum += float64(before) * float64(b+1)
 		}
-		all = append(all, oneSample{float{t: next}, ls, h})
+		all = append(all, oneSample{float{t: next}, ls, h, restart})
 	}
 	return all
 }
