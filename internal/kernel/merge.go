@@ -104,9 +104,9 @@ func (p *Plan) Part(from, to int) *Plan {
 // memory with r. It counts no samples, and one window if any of its steps is filled: an
 // annotation depends on that.
 func (r *Result) Part(from, to int) *Result {
-	part := &Result{Rows: r.Rows, Filled: r.Filled[from:to], Variant: r.Variant}
+	part := &Result{Rows: r.Rows, Filled: r.Filled[from:to]}
 	if slices.Contains(part.Filled, true) {
-		part.Samples.Windows = 1
+		part.Samples.Windows, part.Variant = 1, r.Variant
 	}
 	if to-from == len(r.Filled) {
 		return part

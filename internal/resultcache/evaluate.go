@@ -59,7 +59,10 @@ func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, err
 		if err != nil {
 			return nil, err
 		}
-		c.put(e.Tenant, key, more.shown(e.Plan))
+		// Later extents would inherit the mixture, long after the odd series has left their range.
+		if !kernel.MayCollide([]*kernel.Result{more.result}) {
+			c.put(e.Tenant, key, more.shown(e.Plan))
+		}
 		result = more.part(asked)
 		result.Samples.Counted, result.Samples.Read = more.result.Samples.Counted, more.result.Samples.Read
 	}
