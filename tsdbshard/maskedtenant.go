@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
@@ -43,7 +44,7 @@ func (t *maskedTenant) Index() (tsdb.IndexReader, error) {
 		return nil, err
 	}
 	stored, err := t.CanonicalTenant.Chunks()
-	return &maskedIndex{IndexReader: index, stored: stored, gone: gone}, err
+	return &maskedIndex{IndexReader: index, stored: stored, gone: gone, gatherer: gatherAll()}, err
 }
 
 // Chunks returns a reader of the chunks that readers of Index return.
@@ -58,6 +59,9 @@ type maskedIndex struct {
 
 	stored tsdb.ChunkReader
 	gone   tombstoneList
+
+	mu       sync.Mutex
+	gatherer *gatherer // one for all series, since its scratch space costs more than a chunk
 }
 
 // Series returns a series' labels and its remaining chunks.
@@ -98,7 +102,9 @@ func (r *maskedIndex) restOf(meta chunks.Meta, gone tombstones.Intervals) ([]par
 	if !ok {
 		return nil, fmt.Errorf("chunk [%d, %d]: %w", meta.MinTime, meta.MaxTime, errForeignChunk)
 	}
-	return gatherAll().mask([]part{{Chunk: *c}}, 0, gone)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.gatherer.mask([]part{{Chunk: *c}}, 0, gone)
 }
 
 // maskedChunks satisfies tsdb.ChunkReader for the metas of maskedIndex.Series.
