@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/textparse"
 	"github.com/prometheus/prometheus/prompb"
+	dto "github.com/prometheus/prometheus/prompb/io/prometheus/client"
 
 	"github.com/quorate/quorate"
 )
@@ -29,8 +31,11 @@ type families struct {
 	table   *labels.SymbolTable
 }
 
-func newFamilies(s *stream) *families {
-	return &families{stream: s, now: s.config.Now().UnixMilli(), table: labels.NewSymbolTable()}
+func beginFamilies(s *stream, query url.Values) (func(), error) {
+	at, err := timestampOf(query)
+	f := &families{stream: s, now: s.config.Now().UnixMilli(), table: labels.NewSymbolTable()}
+	f.now = f.timeOr(at)
+	return f.read, err
 }
 
 func (f *families) read() {
@@ -64,6 +69,10 @@ func (f *families) read() {
 
 // translate adds the current family. A histogram with both kinds of buckets is stored in both ways.
 func (f *families) translate() error {
+	_, length := binary.Uvarint(f.encoded)
+	if err := checkFamily(f.encoded[length:]); err != nil {
+		return err
+	}
 	parser := textparse.NewProtobufParser(f.encoded, false, true, false, false, f.table)
 	var family prompb.MetricMetadata
 	for f.failure == nil {
@@ -92,6 +101,29 @@ func (f *families) translate() error {
 		case textparse.EntryHistogram:
 			f.histogram(parser)
 		default:
+		}
+	}
+	return nil
+}
+
+// checkFamily rejects what Prometheus' parser would misread: it takes a missing value for 0, and
+// a label __name__ for the name.
+func checkFamily(encoded []byte) error {
+	var family dto.MetricFamily
+	if err := family.Unmarshal(encoded); err != nil {
+		return err
+	}
+	for i := range family.Metric {
+		m := &family.Metric[i]
+		has := [...]bool{
+			dto.MetricType_COUNTER: m.Counter != nil, dto.MetricType_GAUGE: m.Gauge != nil, dto.MetricType_UNTYPED: m.Untyped != nil,
+			dto.MetricType_SUMMARY: m.Summary != nil, dto.MetricType_HISTOGRAM: m.Histogram != nil, dto.MetricType_GAUGE_HISTOGRAM: m.Histogram != nil,
+		}
+		if uint(family.Type) >= uint(len(has)) || !has[family.Type] {
+			return fmt.Errorf("%q has the type %s, and a metric without a value of that type", shorten(family.Name), family.Type)
+		}
+		if slices.ContainsFunc(m.Label, func(l dto.LabelPair) bool { return l.Name == metricName }) {
+			return fmt.Errorf("%q has a label %s", shorten(family.Name), metricName)
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -42,7 +43,12 @@ func Pushgateway(config Config) http.Handler {
 
 // withGroup returns a request that has the labels of its path as parameters extra_label.
 func withGroup(r *http.Request) (*http.Request, error) {
-	group, err := groupOf(r.URL)
+	path := r.URL.EscapedPath()
+	// The server has removed empty parts and dots from that path, which would shift names and values.
+	if sent, err := url.ParseRequestURI(r.RequestURI); err == nil {
+		path = sent.EscapedPath()
+	}
+	group, err := groupOf(path)
 	r = r.Clone(r.Context())
 	r.URL.RawQuery = url.Values{"extra_label": group}.Encode() + "&" + r.URL.RawQuery
 	return r, err
@@ -51,16 +57,19 @@ func withGroup(r *http.Request) (*http.Request, error) {
 func beginPush(s *stream, query url.Values) (func(), error) {
 	kind, parameters, _ := mime.ParseMediaType(s.request.Header.Get("Content-Type"))
 	if kind == "application/vnd.google.protobuf" && parameters["proto"] == "io.prometheus.client.MetricFamily" && parameters["encoding"] == "delimited" {
-		return newFamilies(s).read, nil
+		return beginFamilies(s, query)
 	}
 	return beginText(s, query)
 }
 
 // groupOf returns the labels in a path that ends in /metrics/job/JOB/NAME/VALUE, each as name=value.
 // A name that ends in @base64 has its value in the URL-safe form of that encoding.
-func groupOf(u *url.URL) (group []string, err error) {
-	_, path, _ := strings.Cut(u.EscapedPath(), PushgatewayPath)
+func groupOf(escaped string) (group []string, err error) {
+	_, path, _ := strings.Cut(escaped, PushgatewayPath)
 	parts := strings.Split(strings.TrimSuffix(path, "/"), "/")
+	if slices.ContainsFunc(parts, func(part string) bool { return part == "" || part == "." || part == ".." }) {
+		return nil, quorate.Errorf(quorate.Invalid, "the path ends in %q, which has an empty part or one of dots; write such a value in base64, the empty one as /NAME@base64/=", shorten(PushgatewayPath+path))
+	}
 	if len(parts)%2 != 0 || strings.TrimSuffix(unescaped(parts[0]), "@base64") != "job" {
 		return nil, quorate.Errorf(quorate.Invalid, "the path ends in %q, must end in /metrics/job/JOB and pairs of /NAME/VALUE", shorten(PushgatewayPath+path))
 	}

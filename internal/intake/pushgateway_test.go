@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
+	dto "github.com/prometheus/prometheus/prompb/io/prometheus/client"
 
 	"github.com/quorate/quorate/internal/intake"
 )
@@ -64,8 +65,8 @@ func gathered(t testing.TB, format expfmt.FormatType, nativeFactor float64) []by
 
 func TestAPushInProtobufEqualsOneInText(t *testing.T) {
 	text, binary := new(endpoint), new(endpoint)
-	post(t, intake.Pushgateway(configFor(t, text)), "/metrics/job/a", bytes.NewReader(gathered(t, expfmt.TypeTextPlain, 0)))
-	post(t, intake.Pushgateway(configFor(t, binary)), "/metrics/job/a", bytes.NewReader(gathered(t, expfmt.TypeProtoDelim, 0)), protobuf...)
+	post(t, intake.Pushgateway(configFor(t, text)), "/metrics/job/a?timestamp=1700000000123", bytes.NewReader(gathered(t, expfmt.TypeTextPlain, 0)))
+	post(t, intake.Pushgateway(configFor(t, binary)), "/metrics/job/a?timestamp=1700000000123", bytes.NewReader(gathered(t, expfmt.TypeProtoDelim, 0)), protobuf...)
 	slices.Sort(text.samples)
 	slices.Sort(binary.samples)
 	if len(text.samples) != 5 || !slices.Equal(binary.samples, text.samples) || !slices.Equal(binary.metadata, text.metadata) {
@@ -73,10 +74,40 @@ func TestAPushInProtobufEqualsOneInText(t *testing.T) {
 	}
 }
 
+// The server cleans a path before it looks for the handler.
+func TestAPushIsJudgedByThePathThatWasSent(t *testing.T) {
+	for _, path := range []string{"job/j/instance//zone/", "job//instance/", "job/j/dir/..", "job/j/dir/./x"} {
+		e := new(endpoint)
+		cleaning := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.URL = r.URL.JoinPath()
+			intake.Pushgateway(configFor(t, e)).ServeHTTP(w, r)
+		})
+		status, text := post(t, cleaning, "/metrics/"+path, strings.NewReader("m 1"))
+		if status != http.StatusBadRequest || !strings.Contains(text, "an empty part or one of dots") || len(e.samples) > 0 {
+			t.Errorf("%s: %d %s, stored %q", path, status, text, e.samples)
+		}
+	}
+}
+
+// delimited returns a family of one gauge.
+func delimited(t *testing.T, kind dto.MetricType, labels ...dto.LabelPair) []byte {
+	t.Helper()
+	family := dto.MetricFamily{Name: "m", Type: kind, Metric: []dto.Metric{{Label: labels, Gauge: &dto.Gauge{Value: 42}}}}
+	encoded, err := family.Marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return append(binary.AppendUvarint(nil, uint64(len(encoded))), encoded...)
+}
+
 func TestABrokenPushInProtobufIsRejected(t *testing.T) {
 	good := gathered(t, expfmt.TypeProtoDelim, 0)
 	for says, body := range map[string][]byte{
 		"everything before line 2 is stored":   good[:len(good)-1],
+		"has the type COUNTER, and a metric":   delimited(t, dto.MetricType_COUNTER),
+		"has the type SUMMARY, and a metric":   delimited(t, dto.MetricType_SUMMARY),
+		"has the type -1, and a metric":        delimited(t, -1),
+		"has a label __name__":                 delimited(t, dto.MetricType_GAUGE, dto.LabelPair{Name: "__name__", Value: "other"}),
 		"over the limit of 4 MiB":              binary.AppendUvarint(nil, 1<<40),
 		"line 1: the metric family is invalid": append([]byte{2, 0xff, 0xff}, good...),
 	} {

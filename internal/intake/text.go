@@ -57,17 +57,11 @@ type textLine struct {
 }
 
 func beginText(s *stream, query url.Values) (func(), error) {
-	t := &text{stream: s, table: labels.NewSymbolTable()}
-	if given := query.Get("timestamp"); given != "" {
-		at, err := strconv.ParseInt(given, 10, 64)
-		if err != nil {
-			return nil, quorate.Errorf(quorate.Invalid, "timestamp is %q, must be a Unix time in milliseconds", given)
-		}
-		if err := checkUnit(at, 1, "milliseconds"); err != nil {
-			return nil, quorate.Errorf(quorate.Invalid, "timestamp: %w", err)
-		}
-		t.at = &at
+	at, err := timestampOf(query)
+	if err != nil {
+		return nil, err
 	}
+	t := &text{stream: s, at: at, table: labels.NewSymbolTable()}
 	kind, _, _ := mime.ParseMediaType(s.request.Header.Get("Content-Type")) // curl sends that of a form
 	switch kind {
 	case "application/openmetrics-text":
@@ -77,6 +71,22 @@ func beginText(s *stream, query url.Values) (func(), error) {
 	}
 	s.pending = t.translate
 	return t.read, nil
+}
+
+// timestampOf returns the time (ms) that a request gives to samples without one, or nil.
+func timestampOf(query url.Values) (*int64, error) {
+	given := query.Get("timestamp")
+	if given == "" {
+		return nil, nil
+	}
+	at, err := strconv.ParseInt(given, 10, 64)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "timestamp is %q, must be a Unix time in milliseconds", given)
+	}
+	if err := checkUnit(at, 1, "milliseconds"); err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "timestamp: %w", err)
+	}
+	return &at, nil
 }
 
 // read collects the lines and has them translated.
