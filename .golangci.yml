@@ -2,7 +2,7 @@
 # `make lint`; the pinned version is in tools/lint/go.mod. An exception is a
 # `//nolint:name // reason`: without name and reason it is itself a finding.
 # What needs the shape of the whole tree (codemap, documentation of packages,
-# file lengths in every module) is checked by internal/house in `go test`.
+# file lengths in every module) is checked by internal/testing/lint in `go test`.
 version: "2"
 
 run:
@@ -87,7 +87,7 @@ linters:
       analyze-types: true
       forbid:
         - pattern: ^time\.(Sleep|After)$
-          msg: wait for the event itself; tests poll with internal/testwait or use testing/synctest
+          msg: wait for the event itself; tests poll with internal/testing/testwait or use testing/synctest
         - pattern: ^os\.Exit$
           msg: return an error to main
         - pattern: ^fmt\.Print(|f|ln)$

@@ -19,10 +19,10 @@ build: ## build the server and the load generator into BIN
 	$(GO) build -o $(BIN)/ ./cmd/quorate ./benchmarks/loadgen
 
 console: ## build the web console's dist/ from its source; needs Node.js 20
-	cd internal/console && npm ci --ignore-scripts --no-audit --no-fund && npm run check && npm run build
+	cd internal/ops/console && npm ci --ignore-scripts --no-audit --no-fund && npm run check && npm run build
 
 test-console: build ## use the web console in a real Chromium; needs Node.js 20 and chromium
-	cd internal/console/browser && npm ci --ignore-scripts --no-audit --no-fund && QUORATE=$(abspath $(BIN))/quorate npm test
+	cd internal/ops/console/browser && npm ci --ignore-scripts --no-audit --no-fund && QUORATE=$(abspath $(BIN))/quorate npm test
 
 packages: ## build everything that people install into BIN/packages (docs/install.md)
 	rm -rf $(BIN)/packages

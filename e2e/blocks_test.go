@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
 
-	"github.com/quorate/quorate/internal/testport"
+	"github.com/quorate/quorate/internal/testing/testport"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testport"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testport"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // cluster is several servers on this machine.

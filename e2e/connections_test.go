@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testport"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testport"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // Agents and alert rules that ask once a minute use the connection that they

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/dashboards"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // Every metric that a dashboard asks for is there on a cluster that was used a little.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // setForwarder has a tenant's samples sent on, all that are stored first.

@@ -12,11 +12,11 @@ type guard struct {
 func guards() []guard {
 	return []guard{
 		{"a copy looks for the original", "original paused", []edit{
-			{"internal/lineage/keeper.go", `if last == "" || last == k.cfg.Address {`, `if last == "" || true {`},
-			{"internal/lineage/verdict.go", "if !alone && seen != nil {", "if false {"},
+			{"internal/cluster/lineage/keeper.go", `if last == "" || last == k.cfg.Address {`, `if last == "" || true {`},
+			{"internal/cluster/lineage/verdict.go", "if !alone && seen != nil {", "if false {"},
 		}},
 		{"an overtaken copy ends", "1 of 3.*original down", []edit{
-			{"internal/lineage/verdict.go", "case standing != current && beside &&", "case false && beside &&"},
+			{"internal/cluster/lineage/verdict.go", "case standing != current && beside &&", "case false && beside &&"},
 		}},
 		{"the replicas of an older disk are held", "only other holder", []edit{
 			{"raftset/gate.go", "if hold && !t.held {", "if false && hold && !t.held {"},

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"text/template"
 
-	"github.com/quorate/quorate/internal/testport"
+	"github.com/quorate/quorate/internal/testing/testport"
 )
 
 // realPrometheus is a running Prometheus that scrapes and writes to a server.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testport"
+	"github.com/quorate/quorate/internal/testing/testport"
 )
 
 // server is one built Quorate with a data directory that outlives its processes.

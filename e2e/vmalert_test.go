@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testport"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testport"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 const vmalertRules = `

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // flights lets one caller at a time do the work for a name, while the others wait

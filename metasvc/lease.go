@@ -4,26 +4,26 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/moment"
+	"github.com/quorate/quorate/internal/base/leaseclock"
 )
 
 // lease says how long a node's map counts as current. If the clocks of the node
 // disagree, the one that has advanced furthest decides.
 type lease struct {
-	now func() moment.Moment
+	now func() leaseclock.Moment
 	// sent is when the latest request that the leader has confirmed was sent. It is
 	// nil before the first one.
-	sent atomic.Pointer[moment.Moment]
+	sent atomic.Pointer[leaseclock.Moment]
 }
 
 func newLease(now func() time.Time) *lease {
-	return &lease{now: func() moment.Moment { return moment.At(now()) }}
+	return &lease{now: func() leaseclock.Moment { return leaseclock.At(now()) }}
 }
 
 // extend makes the lease last until MapLease after sent, unless it already lasts
 // longer. The time of sending counts, not that of the answer, because the answer
 // may have been delayed.
-func (l *lease) extend(sent moment.Moment) {
+func (l *lease) extend(sent leaseclock.Moment) {
 	for {
 		old := l.sent.Load()
 		if old != nil && !sent.Time.After(old.Time) || l.sent.CompareAndSwap(old, &sent) {

@@ -4,20 +4,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/moment"
+	"github.com/quorate/quorate/internal/base/leaseclock"
 )
 
 // A machine that sleeps does not renew its lease, and its monotonic clock may
 // stand still.
 func TestProtocol7TheMapLeaseEndsWhileTheMachineSleeps(t *testing.T) {
-	begin := moment.Now()
-	for name, sleep := range map[string]func(*moment.Moment){
-		"by the wall clock":         func(m *moment.Moment) { m.Wall = m.Wall.Add(MapLease) },
-		"by the time it was asleep": func(m *moment.Moment) { m.Suspended += MapLease },
-		"by the monotonic clock":    func(m *moment.Moment) { m.Time = m.Time.Add(MapLease) },
+	begin := leaseclock.Now()
+	for name, sleep := range map[string]func(*leaseclock.Moment){
+		"by the wall clock":         func(m *leaseclock.Moment) { m.Wall = m.Wall.Add(MapLease) },
+		"by the time it was asleep": func(m *leaseclock.Moment) { m.Suspended += MapLease },
+		"by the monotonic clock":    func(m *leaseclock.Moment) { m.Time = m.Time.Add(MapLease) },
 	} {
 		now := begin
-		l := &lease{now: func() moment.Moment { return now }}
+		l := &lease{now: func() leaseclock.Moment { return now }}
 		if l.holds() {
 			t.Errorf("%s: a lease that nobody gave holds", name)
 		}

@@ -3,7 +3,7 @@ package metasvc
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/instruments"
+	"github.com/quorate/quorate/internal/base/instruments"
 )
 
 // clientMetrics are the metrics of a Client.

@@ -7,8 +7,8 @@ import (
 	"github.com/VictoriaMetrics/fastcache"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
-	"github.com/quorate/quorate/internal/structcodec"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/structcodec"
 )
 
 // minTenantCacheBytes is fastcache's own minimum. Its chunks are mapped at once but

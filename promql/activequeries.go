@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
-	"github.com/quorate/quorate/internal/queries"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/query/querylog"
 )
 
 // activeQueries lists the waiting and running PromQL queries of this process, so that
 // operators can see and cancel expensive ones. It remembers those of the last hour.
 type activeQueries struct {
-	ended    queries.Log
+	ended    querylog.Log
 	answered func(took time.Duration) // or nil
 
 	mu   sync.Mutex
@@ -37,7 +37,7 @@ type activeQuery struct {
 	since        time.Time
 	cancel       context.CancelCauseFunc
 	from         string
-	read         *answering.Reading // counts what it reads, or nil
+	read         *queryctx.Reading // counts what it reads, or nil
 }
 
 // newActiveQueries starts the query numbers at a random number, so that they differ
@@ -74,7 +74,7 @@ func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs,
 			took -= time.Duration(r.waited.Swap(0))
 			queried.charge(r, took, samples)
 		}
-		a.ended.Note(queries.Run{
+		a.ended.Note(querylog.Run{
 			Tenant: q.tenant, TenantIDs: q.tenantIDs, Query: q.text, From: q.from, Ended: time.Now(), Took: took, Samples: samples,
 			Failed: err != nil && !errors.Is(request.Err(), context.Canceled),
 		})
@@ -197,14 +197,14 @@ func nameOf(r *http.Request) string {
 }
 
 // Queries describes the queries of this process.
-func (a *API) Queries(covers queries.Covers) queries.Report {
+func (a *API) Queries(covers querylog.Covers) querylog.Report {
 	now := time.Now()
-	report := queries.Report{
+	report := querylog.Report{
 		Ended:  a.active.ended.Costliest(now, covers),
-		Places: queries.Places{Taken: a.turns.queue.Taken(), Of: a.turns.queue.Most(), Waiting: a.turns.queue.Waiting() + a.memory.queue()},
+		Places: querylog.Places{Taken: a.turns.queue.Taken(), Of: a.turns.queue.Most(), Waiting: a.turns.queue.Waiting() + a.memory.queue()},
 	}
 	all := slices.DeleteFunc(a.active.of("", true), func(q *activeQuery) bool { return !covers(q.tenantIDs...) })
-	for _, q := range all[:min(len(all), queries.Shown)] { // the oldest
+	for _, q := range all[:min(len(all), querylog.Shown)] { // the oldest
 		report.Running = append(report.Running, q.running(now))
 	}
 	return report
@@ -212,7 +212,7 @@ func (a *API) Queries(covers queries.Covers) queries.Report {
 
 // CancelQuery cancels a query of this process and returns it, or nil if there is none with
 // that ID.
-func (a *API) CancelQuery(id string) *queries.Running {
+func (a *API) CancelQuery(id string) *querylog.Running {
 	for _, q := range a.active.of("", true) {
 		if q.id() == id {
 			q.cancel(errCanceledByHand)
@@ -223,9 +223,9 @@ func (a *API) CancelQuery(id string) *queries.Running {
 	return nil
 }
 
-func (q *activeQuery) running(now time.Time) queries.Running {
-	r := queries.Running{
-		ID: q.id(), Tenant: q.tenant, Query: queries.Cut(q.text), Start: withinJSON(q.start), End: withinJSON(q.end), Step: q.step.Seconds(),
+func (q *activeQuery) running(now time.Time) querylog.Running {
+	r := querylog.Running{
+		ID: q.id(), Tenant: q.tenant, Query: querylog.Cut(q.text), Start: withinJSON(q.start), End: withinJSON(q.end), Step: q.step.Seconds(),
 		Since: q.since.UTC(), Seconds: now.Sub(q.since).Seconds(), From: q.from,
 	}
 	if q.read != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 // answeringFor returns a request's context with the options for its response.
@@ -18,7 +18,7 @@ func answeringFor(ctx context.Context, r *http.Request) (context.Context, error)
 		return nil, err
 	}
 	if wantsNoCache(r, parameters) {
-		ctx = answering.WithoutCache(ctx)
+		ctx = queryctx.WithoutCache(ctx)
 	}
 	partial, err := mayBePartial(parameters)
 	if err != nil || !partial {
@@ -27,7 +27,7 @@ func answeringFor(ctx context.Context, r *http.Request) (context.Context, error)
 	if r.URL.Path == "/read" {
 		return nil, quorate.Errorf(quorate.Invalid, "remote read has no partial answers: its format cannot say what is missing")
 	}
-	return answering.Partially(ctx), nil
+	return queryctx.Partially(ctx), nil
 }
 
 // wantsNoCache reports whether the request disables cached results, by VictoriaMetrics'

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
+	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -29,7 +29,7 @@ func TestARequestSaysWhatItAllowsOfItsAnswer(t *testing.T) {
 	var withoutCache, partial bool
 	s := serve(t, func(c *promql.Config) {
 		c.Queryable = contextStore{c.Queryable, func(ctx context.Context) {
-			withoutCache, partial = answering.IsWithoutCache(ctx), answering.MayBePartial(ctx)
+			withoutCache, partial = queryctx.IsWithoutCache(ctx), queryctx.MayBePartial(ctx)
 		}}
 	})
 	const path = "/api/v1/query?query=sum(up)"

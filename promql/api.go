@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/util/features"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/instruments"
+	"github.com/quorate/quorate/internal/base/instruments"
 )
 
 // The paths under which the API is served: Prometheus', Mimir's, and Cortex' former

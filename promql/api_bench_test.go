@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/suitestore"
+	"github.com/quorate/quorate/internal/testing/suitestore"
 	"github.com/quorate/quorate/promql"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/util/stats"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 
-	"github.com/quorate/quorate/internal/answering"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 // codec is Prometheus' JSON codec with two differences. It knows the approximate length
@@ -157,7 +157,7 @@ type setsRead struct {
 }
 
 // withSets adds the sets to the statistics of a query that has read some.
-func withSets(to stats.QueryStats, read *answering.Reading) stats.QueryStats {
+func withSets(to stats.QueryStats, read *queryctx.Reading) stats.QueryStats {
 	sets, nodes := read.Sets()
 	if sets == 0 {
 		return to

@@ -12,8 +12,8 @@ import (
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/limits"
-	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
 
 // The defaults of Config. All are Prometheus' own except DefaultWriteStall: in

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cardinality"
+	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/promql"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/httperror"
+	"github.com/quorate/quorate/internal/base/httperror"
 )
 
 // storageError is an error of the storage together with one of upstream's errors, by

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/util/features"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // experiments decides which experimental functions and aggregations a request may use. The parser

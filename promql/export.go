@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
-	"github.com/quorate/quorate/internal/sampletext"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
 const (
@@ -56,7 +56,7 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports}
 		read.end = time.UnixMilli(min(e.maxt, a.config.Now().UnixMilli())) // the default end is later
 		err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
-			err := e.run(answering.Streamed(ctx))
+			err := e.run(queryctx.Streamed(ctx))
 			return e.samples, err
 		})
 		switch {
@@ -187,7 +187,7 @@ func (e *export) sendSpan(ctx context.Context, mint, maxt int64) error {
 	e.done = position{}
 	for lost := 0; ; lost++ {
 		err := e.readSpan(ctx, mint, maxt)
-		if err == nil || lost == mostLostViews || !answering.IsLostView(err) || ctx.Err() != nil {
+		if err == nil || lost == mostLostViews || !queryctx.IsLostView(err) || ctx.Err() != nil {
 			return err
 		}
 		forgetFailure(ctx)

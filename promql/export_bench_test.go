@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/quorate/quorate/internal/sampletext"
+	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
 // BenchmarkExportShapes encodes a day of a series, scraped each 15 s.

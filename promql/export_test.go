@@ -19,8 +19,8 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
-	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -199,7 +199,7 @@ func TestAnExportIsWholeOrCutOff(t *testing.T) {
 func TestAnExportGoesOnWhenANodeGoes(t *testing.T) {
 	s := serve(t, atNow)
 	series := s.many(t)
-	s.store.loseAfter(2500, answering.LostView(quorate.Errorf(quorate.Unavailable, "the node has gone")))
+	s.store.loseAfter(2500, queryctx.LostView(quorate.Errorf(quorate.Unavailable, "the node has gone")))
 	got := s.get(t, "/api/v1/export?start=1699999000&match[]=many")
 	seen := map[string]bool{}
 	for line := range strings.Lines(got.body) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/sampletext"
+	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
 // jsonLines is VictoriaMetrics' format of JSON lines. Each line has samples of one series.

@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/sampletext"
+	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
 // FederatePaths returns the paths under which a Prometheus can scrape the newest samples:

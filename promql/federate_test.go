@@ -18,8 +18,8 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/limits"
-	"github.com/quorate/quorate/internal/suitestore"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/testing/suitestore"
 	"github.com/quorate/quorate/promql"
 )
 

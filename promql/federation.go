@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cardinality"
+	"github.com/quorate/quorate/internal/query/cardinality"
 )
 
 // federation reads several tenants as one store in which each series has its tenant's name in

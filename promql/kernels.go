@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 	"github.com/prometheus/prometheus/util/stats"
 
-	"github.com/quorate/quorate/internal/kernel"
+	"github.com/quorate/quorate/internal/query/kernel"
 )
 
 // Kernels evaluate the parts of an expression that they support, and Prometheus' engine

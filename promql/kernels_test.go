@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	upstream "github.com/prometheus/prometheus/promql"
 
-	"github.com/quorate/quorate/internal/turns"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 // attempt is a query of Prometheus' engine that needs memory for a number of series.
@@ -102,31 +102,31 @@ func TestAttemptsAreClosedOnceAndTheirMemoryIsGivenBack(t *testing.T) {
 // A query that waits for all of the memory must not delay those that fit into the rest.
 func TestSmallerQueriesPassOneThatWaits(t *testing.T) {
 	m := newMemory(EngineConfig{MaxMemoryBytes: 100 << 20, Processors: 10}, prometheus.NewGauge(prometheus.GaugeOpts{}))
-	if !m.tryTake(turns.Tenant{}, 10<<20, 0) {
+	if !m.tryTake(fairqueue.Tenant{}, 10<<20, 0) {
 		t.Fatal("no memory to begin with")
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
-	go func() { done <- m.take(ctx, turns.Tenant{}, 500<<20) }()
+	go func() { done <- m.take(ctx, fairqueue.Tenant{}, 500<<20) }()
 	for waits := 0; waits == 0; {
 		m.mu.Lock()
 		waits = len(m.queued)
 		m.mu.Unlock()
 	}
-	if !m.tryTake(turns.Tenant{}, 20<<20, 0) {
+	if !m.tryTake(fairqueue.Tenant{}, 20<<20, 0) {
 		t.Error("a query that fits has to wait")
 	}
 	m.mu.Lock()
 	m.queued[0].since = time.Now().Add(-2 * patience)
 	m.mu.Unlock()
-	if m.tryTake(turns.Tenant{}, 20<<20, 0) {
+	if m.tryTake(fairqueue.Tenant{}, 20<<20, 0) {
 		t.Error("others pass one that has waited for long")
 	}
 	cancel()
 	if err := <-done; err == nil {
 		t.Error("it has memory that is not there")
 	}
-	m.give(turns.Tenant{}, 30<<20, true)
+	m.give(fairqueue.Tenant{}, 30<<20, true)
 	if m.taken != 0 {
 		t.Errorf("%d bytes are still taken", m.taken)
 	}
@@ -135,17 +135,17 @@ func TestSmallerQueriesPassOneThatWaits(t *testing.T) {
 func TestQueriesUseSpareMemory(t *testing.T) {
 	spare := int64(50 << 20)
 	m := newMemory(EngineConfig{MaxMemoryBytes: 100 << 20, SpareBytes: func() int64 { return spare }, Processors: 10}, prometheus.NewGauge(prometheus.GaugeOpts{}))
-	if !m.tryTake(turns.Tenant{}, 100<<20, 0) || !m.tryTake(turns.Tenant{}, 50<<20, 0) {
+	if !m.tryTake(fairqueue.Tenant{}, 100<<20, 0) || !m.tryTake(fairqueue.Tenant{}, 50<<20, 0) {
 		t.Error("spare memory is not used")
 	}
-	if m.tryTake(turns.Tenant{}, 1, 0) {
+	if m.tryTake(fairqueue.Tenant{}, 1, 0) {
 		t.Error("more than the spare memory is used")
 	}
-	m.give(turns.Tenant{}, 60<<20, true)
-	if spare = 0; m.tryTake(turns.Tenant{}, 11<<20, 0) {
+	m.give(fairqueue.Tenant{}, 60<<20, true)
+	if spare = 0; m.tryTake(fairqueue.Tenant{}, 11<<20, 0) {
 		t.Error("memory that is no longer spare is used")
 	}
-	if !m.tryTake(turns.Tenant{}, 10<<20, 0) {
+	if !m.tryTake(fairqueue.Tenant{}, 10<<20, 0) {
 		t.Error("the queries' own memory is not used")
 	}
 }
@@ -178,13 +178,13 @@ func TestAnEvaluatedQueryHoldsWhatItTook(t *testing.T) {
 func TestMemoryGoesToTheTenantThatHadTheLeast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemory(EngineConfig{MaxMemoryBytes: 100 << 20, Processors: 1}, prometheus.NewGauge(prometheus.GaugeOpts{}))
-		if !m.tryTake(turns.Tenant{Name: "storm"}, 10<<20, 0) {
+		if !m.tryTake(fairqueue.Tenant{Name: "storm"}, 10<<20, 0) {
 			t.Fatal("no memory to begin with")
 		}
 		admitted := make(chan string, 3)
 		for _, tenant := range []string{"storm", "storm", "calm"} {
 			go func() {
-				if err := m.take(t.Context(), turns.Tenant{Name: tenant}, 10<<20); err != nil {
+				if err := m.take(t.Context(), fairqueue.Tenant{Name: tenant}, 10<<20); err != nil {
 					t.Error(err)
 				}
 				admitted <- tenant
@@ -196,12 +196,12 @@ func TestMemoryGoesToTheTenantThatHadTheLeast(t *testing.T) {
 		}
 		running := "storm"
 		for _, want := range []string{"calm", "storm", "storm"} {
-			m.give(turns.Tenant{Name: running}, 10<<20, true)
+			m.give(fairqueue.Tenant{Name: running}, 10<<20, true)
 			if running = <-admitted; running != want {
 				t.Errorf("%s is next, want %s", running, want)
 			}
 		}
-		m.give(turns.Tenant{Name: running}, 10<<20, true)
+		m.give(fairqueue.Tenant{Name: running}, 10<<20, true)
 		if m.taken != 0 || m.running != 0 {
 			t.Errorf("%d bytes are still taken by %d queries", m.taken, m.running)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
+	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -22,7 +22,7 @@ type dying struct {
 func (d *dying) Querier(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
 	d.failLate(nil)
 	if d.opened++; d.opened <= d.times {
-		d.failLate(answering.LostView(quorate.Errorf(quorate.Unavailable, "shard 3 was read on node-1, which is gone")))
+		d.failLate(queryctx.LostView(quorate.Errorf(quorate.Unavailable, "shard 3 was read on node-1, which is gone")))
 	}
 	return d.store.Querier(ctx, tenant, mint, maxt)
 }

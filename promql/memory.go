@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
-	"github.com/quorate/quorate/internal/kernel"
-	"github.com/quorate/quorate/internal/limits"
-	"github.com/quorate/quorate/internal/turns"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // memory is the estimated memory that all queries together may use. A query reserves
@@ -40,12 +40,12 @@ type memory struct {
 	taken   int64
 	running int      // number of evaluating queries with a reservation
 	queued  []*place // in order of arrival
-	tenants *turns.Ledger
+	tenants *fairqueue.Ledger
 }
 
 // place is a query's place in the queue.
 type place struct {
-	of    *turns.Account
+	of    *fairqueue.Account
 	need  int64
 	since time.Time
 	ready chan struct{} // closed when the query has the memory
@@ -59,7 +59,7 @@ func newMemory(c EngineConfig, waiting prometheus.Gauge) *memory {
 		bytes:   int64(c.MaxMemoryBytes),
 		spare:   c.SpareBytes,
 		waiting: waiting,
-		tenants: turns.NewLedger(),
+		tenants: fairqueue.NewLedger(),
 		atOnce:  cmp.Or(c.Processors, runtime.GOMAXPROCS(0)),
 		beside:  c.BesideBytes,
 		process: cmp.Or(c.ProcessMemoryBytes, debug.SetMemoryLimit(-1)), // a negative value only reads the limit
@@ -101,7 +101,7 @@ func (a *API) MemoryBytes() int64 {
 
 // tryTake reserves more memory for a query that holds some, unless another has waited
 // for long. It succeeds if the memory is free, or if no other query holds any.
-func (m *memory) tryTake(t turns.Tenant, more, held int64) bool {
+func (m *memory) tryTake(t fairqueue.Tenant, more, held int64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	late := len(m.queued) > 0 && time.Since(m.queued[0].since) > patience
@@ -123,18 +123,18 @@ func (m *memory) queue() int {
 	return len(m.queued)
 }
 
-func (m *memory) begin(of *turns.Account, now time.Time) {
+func (m *memory) begin(of *fairqueue.Account, now time.Time) {
 	m.running++
 	m.tenants.Begin(of, now)
 }
 
-func (m *memory) end(of *turns.Account, now time.Time) {
+func (m *memory) end(of *fairqueue.Account, now time.Time) {
 	m.running--
 	m.tenants.End(of, now)
 }
 
 // take waits for memory.
-func (m *memory) take(ctx context.Context, t turns.Tenant, need int64) error {
+func (m *memory) take(ctx context.Context, t fairqueue.Tenant, need int64) error {
 	m.waiting.Inc()
 	defer m.waiting.Dec()
 	p := &place{need: need, since: time.Now(), ready: make(chan struct{})}
@@ -192,7 +192,7 @@ func (m *memory) next(now time.Time) (next int) {
 }
 
 // give releases memory. evaluated reports that the evaluation of a tenant's query has ended.
-func (m *memory) give(t turns.Tenant, bytes int64, evaluated bool) {
+func (m *memory) give(t fairqueue.Tenant, bytes int64, evaluated bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.taken -= bytes
@@ -234,8 +234,8 @@ type share struct {
 }
 
 // turn returns the tenant as the ledger knows it.
-func (s *share) turn() turns.Tenant {
-	return turns.Tenant{Name: s.tenant, Weight: s.limits.Weight}
+func (s *share) turn() fairqueue.Tenant {
+	return fairqueue.Tenant{Name: s.tenant, Weight: s.limits.Weight}
 }
 
 // take reserves memory for a number of series, or returns errCrowded.
@@ -354,7 +354,7 @@ func (s *share) repeat(ctx context.Context, attempt func(context.Context) error)
 			return refused
 		}
 		crowded := s.isCrowded()
-		again := !crowded && lost < mostLostViews && answering.IsLostView(err) && ctx.Err() == nil
+		again := !crowded && lost < mostLostViews && queryctx.IsLostView(err) && ctx.Err() == nil
 		switch {
 		case err == nil || !crowded && !again:
 			s.evaluated()

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/prometheus/schema"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/quorate/quorate/internal/kernel"
+	"github.com/quorate/quorate/internal/query/kernel"
 )
 
 // quantileOf returns the quantile of a histogram_quantile call if it is a number for

@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/quorate/quorate/internal/kernel"
-	"github.com/quorate/quorate/internal/listing"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/listing"
 )
 
 var errQuerierClosed = errors.New("querier used after Close")

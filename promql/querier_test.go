@@ -9,8 +9,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/quorate/quorate/internal/suitestore"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/suitestore"
+	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/promql"
 )
 

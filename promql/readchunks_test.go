@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/suitestore"
+	"github.com/quorate/quorate/internal/testing/suitestore"
 )
 
 // streamedChunks reads all series as a stream of chunks.

@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
-	"github.com/quorate/quorate/internal/httperror"
-	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // WarningHeader carries the warnings of a response, one value each, if the response
@@ -51,7 +51,7 @@ type request struct {
 	unanswered bool
 
 	waited atomic.Int64 // ns that queries waited for others
-	read   answering.Reading
+	read   queryctx.Reading
 
 	mu       sync.Mutex
 	failure  error // the first error of the storage
@@ -68,7 +68,7 @@ func hasWaited(ctx context.Context, since time.Time) {
 type requestKey struct{}
 
 func withRequest(ctx context.Context, r *request) context.Context {
-	return answering.Counted(context.WithValue(ctx, requestKey{}, r), &r.read)
+	return queryctx.Counted(context.WithValue(ctx, requestKey{}, r), &r.read)
 }
 
 func requestOf(ctx context.Context) (*request, bool) {

@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/answering"
-	"github.com/quorate/quorate/internal/listing"
+	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 // serveSeries lists series as Prometheus does, but sends them while it continues to
@@ -33,7 +33,7 @@ func (a *API) serveSeries(w http.ResponseWriter, r *http.Request) {
 		hints.Limit = limit + 1 // one more, to detect that there are more
 	}
 	l := list{w: w, limit: limit}
-	warnings, err := q.List(answering.Streamed(r.Context()), hints, request.selectors, l.send)
+	warnings, err := q.List(queryctx.Streamed(r.Context()), hints, request.selectors, l.send)
 	switch {
 	case errors.Is(err, errEnough):
 		warnings = annotations.New().Merge(warnings)

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/listing"
+	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/promql"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/dashboards"
-	"github.com/quorate/quorate/internal/kernel"
+	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/promql"
 )
 

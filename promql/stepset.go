@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/quorate/quorate/internal/kernel"
+	"github.com/quorate/quorate/internal/query/kernel"
 )
 
 // stepSet returns the answer to a plan as series with one sample per step. A step

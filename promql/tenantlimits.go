@@ -10,7 +10,7 @@ import (
 	upstream "github.com/prometheus/prometheus/promql"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // unlimited are the limits of a tenant that has none, and of evaluations outside of a

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/promql"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	upstream "github.com/prometheus/prometheus/promql"
 
-	"github.com/quorate/quorate/internal/turns"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 // queryTurns limits the number of queries that are evaluated at the same time, in total and
@@ -19,18 +19,18 @@ import (
 // after a crash, the queries that were running. For this it needs a file that every query
 // locks, maps and writes.
 type queryTurns struct {
-	queue   *turns.Queue
+	queue   *fairqueue.Queue
 	waiting prometheus.Gauge
 
 	mu    sync.Mutex
 	last  int
-	taken map[int]turns.Turn // by the running queries' numbers
+	taken map[int]fairqueue.Turn // by the running queries' numbers
 }
 
 var _ upstream.QueryTracker = (*queryTurns)(nil)
 
 func newTurns(concurrency int, waiting prometheus.Gauge) *queryTurns {
-	return &queryTurns{queue: turns.NewQueue(concurrency), waiting: waiting, taken: make(map[int]turns.Turn)}
+	return &queryTurns{queue: fairqueue.NewQueue(concurrency), waiting: waiting, taken: make(map[int]fairqueue.Turn)}
 }
 
 // GetMaxConcurrent returns the maximum number of concurrent queries.
@@ -50,7 +50,7 @@ func (t *queryTurns) Insert(ctx context.Context, _ string) (int, error) {
 		return noTurn, nil
 	}
 	name, own := limitsOf(ctx)
-	tenant := turns.Tenant{Name: name, Most: own.MaxQueries, Weight: own.Weight}
+	tenant := fairqueue.Tenant{Name: name, Most: own.MaxQueries, Weight: own.Weight}
 	turn, free := t.queue.Try(tenant)
 	if !free {
 		t.waiting.Inc()

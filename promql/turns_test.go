@@ -9,7 +9,7 @@ import (
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 func TestAQueryTakesATurnOfItsTenant(t *testing.T) {

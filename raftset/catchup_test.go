@@ -3,7 +3,7 @@ package raftset
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 func isReplayed(g *Group) bool {

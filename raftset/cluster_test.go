@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // The groups below have three voters, so that leadership can be lost, entries

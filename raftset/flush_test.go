@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 func TestAFlushDeletesTheLogAndARestartContinuesPastTheManifest(t *testing.T) {

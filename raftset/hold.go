@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 )
 
 // Appends counts the appends to all logs since the host was made. While it stays the

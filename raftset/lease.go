@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/moment"
+	"github.com/quorate/quorate/internal/base/leaseclock"
 )
 
 const (
@@ -40,11 +40,11 @@ type lease struct {
 // reliance is for how long after a heartbeat was sent its leader may rely on the
 // promise in the answer.
 type reliance struct {
-	sent moment.Moment
+	sent leaseclock.Moment
 	span time.Duration
 }
 
-func (r reliance) lasts(now moment.Moment) bool { return now.Sub(r.sent) < r.span }
+func (r reliance) lasts(now leaseclock.Moment) bool { return now.Sub(r.sent) < r.span }
 
 // enterLocked starts anew in a later term, and tells whether term is the lease's.
 func (l *lease) enterLocked(term uint64) bool {
@@ -56,7 +56,7 @@ func (l *lease) enterLocked(term uint64) bool {
 
 // promised notes what a member has answered to a heartbeat of a term. sent was
 // read before the heartbeat was on its way.
-func (l *lease) promised(term uint64, replica quorate.ReplicaID, sent moment.Moment, span time.Duration) {
+func (l *lease) promised(term uint64, replica quorate.ReplicaID, sent leaseclock.Moment, span time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.enterLocked(term) {
@@ -80,7 +80,7 @@ func (l *lease) revoke(term uint64) {
 // covers tells whether a quorum of voters, self among them if it is one, has
 // promised the leader of a term more than is over by now. The caller then still
 // has to find itself leading in the term.
-func (l *lease) covers(term uint64, servers []server, self quorate.ReplicaID, now moment.Moment) bool {
+func (l *lease) covers(term uint64, servers []server, self quorate.ReplicaID, now leaseclock.Moment) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.term != term || l.revoked {
@@ -105,7 +105,7 @@ func (t *peerTransport) askPromise(id raft.ServerID, args *raft.AppendEntriesReq
 	if err != nil {
 		return err
 	}
-	sent := moment.Now()
+	sent := leaseclock.Now()
 	message, err := t.to(id, askPromise).appendRequest(args)
 	if err != nil {
 		return err
@@ -128,5 +128,5 @@ func (t *peerTransport) askPromise(id raft.ServerID, args *raft.AppendEntriesReq
 // leading in a term: at the moment of the call, and before that.
 func (t *peerTransport) hasLease(term uint64) bool {
 	g := t.group
-	return g.host.cfg.ReadLease && t.lease.covers(term, g.roster.latest().servers, g.local.Replica, moment.Now())
+	return g.host.cfg.ReadLease && t.lease.covers(term, g.roster.latest().servers, g.local.Replica, leaseclock.Now())
 }

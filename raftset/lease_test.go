@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/moment"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/base/leaseclock"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // What a promise is good for, in figures that no change of a constant moves
@@ -44,9 +44,9 @@ func TestALeaseTakesAQuorumsPromises(t *testing.T) {
 		self, term = 1, 7
 		span       = 900 * time.Millisecond
 	)
-	begin := moment.Now()
-	at := func(d time.Duration) moment.Moment {
-		return moment.Moment{Time: begin.Time.Add(d), Wall: begin.Wall.Add(d), Suspended: begin.Suspended}
+	begin := leaseclock.Now()
+	at := func(d time.Duration) leaseclock.Moment {
+		return leaseclock.Moment{Time: begin.Time.Add(d), Wall: begin.Wall.Add(d), Suspended: begin.Suspended}
 	}
 	end := leaseSpan(span)
 	voter := func(replicas ...quorate.ReplicaID) (servers []server) {

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/moment"
+	"github.com/quorate/quorate/internal/base/leaseclock"
 )
 
 // Each scenario below is one in which a rule of the lease keeps a leader from
@@ -22,7 +22,7 @@ import (
 type greedy struct{ *peerTransport }
 
 func (g greedy) confirmQuorum(ctx context.Context, term uint64) error {
-	ago := moment.At(time.Now().Add(-10 * time.Second))
+	ago := leaseclock.At(time.Now().Add(-10 * time.Second))
 	if g.lease.covers(term, g.group.roster.latest().servers, g.group.local.Replica, ago) {
 		return nil
 	}

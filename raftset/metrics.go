@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/instruments"
+	"github.com/quorate/quorate/internal/base/instruments"
 )
 
 // metrics are those of all groups of a host together: groups come and go with

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // A follower whose disk has no room stores nothing and stays one; a leader takes

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/raftset/liblog"
 	"github.com/quorate/quorate/raftset/logstore"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // A group that goes on leads from where it was told to begin, also after a

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 )
 
 // Names that a replica's files have below the directory given to Remove.

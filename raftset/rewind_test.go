@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // snapshot copies a replica's directory, which it closes for that moment.

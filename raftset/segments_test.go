@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/raftset/logstore"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/limits"
-	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
 
 // Config configures a Handler. The zero value of a field means its default.

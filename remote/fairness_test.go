@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/tenancy"
-	"github.com/quorate/quorate/internal/turns"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -93,10 +93,10 @@ func TestRequestsAreParsedInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &recorder{}
 		h := newTestHandler(t, Config{Tenancy: tenancy.Config{Enabled: true, Header: "X-Scope-OrgID"}}, a)
-		taken := make([]turns.Turn, h.parsing.Most())
+		taken := make([]fairqueue.Turn, h.parsing.Most())
 		for i := range taken {
 			var free bool
-			taken[i], free = h.parsing.Try(turns.Tenant{Name: "storm"})
+			taken[i], free = h.parsing.Try(fairqueue.Tenant{Name: "storm"})
 			require.True(t, free)
 		}
 		packed := snappy.Encode(nil, exampleBodyV1(1))

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/limits"
-	"github.com/quorate/quorate/internal/turns"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -56,7 +56,7 @@ type Handler struct {
 	holdings *holdings
 	// parsing limits the requests that are decompressed and parsed at the same time. Each
 	// processor has enough of them, and the others wait by tenant.
-	parsing *turns.Queue
+	parsing *fairqueue.Queue
 
 	buffers sync.Pool // of *buffers
 	parsed  sync.Pool // of *request
@@ -84,7 +84,7 @@ func NewHandler(config Config, appender Appender, tenants Tenants) (*Handler, er
 		hasher: newHasher(), metadata: newMetadataCache(metadataPeriod, metadataEntries),
 		rates: config.Rates, facts: new(seriesFacts),
 		bytes: budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
-		parsing: turns.NewQueue(2 * runtime.GOMAXPROCS(0)),
+		parsing: fairqueue.NewQueue(2 * runtime.GOMAXPROCS(0)),
 	}
 	h.configure(config)
 	if h.rates == nil {
@@ -276,8 +276,8 @@ func (h *Handler) open(ctx context.Context, name string, options *limits.Limits,
 }
 
 // turnToParse waits until a request of a tenant may be parsed.
-func (h *Handler) turnToParse(ctx context.Context, name string, options *limits.Limits) (turns.Turn, error) {
-	tenant := turns.Tenant{Name: name}
+func (h *Handler) turnToParse(ctx context.Context, name string, options *limits.Limits) (fairqueue.Turn, error) {
+	tenant := fairqueue.Tenant{Name: name}
 	if options != nil {
 		tenant.Weight = options.Weight
 	}

@@ -26,7 +26,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/wire"
 )
 

@@ -3,7 +3,7 @@ package remote
 import (
 	"context"
 
-	"github.com/quorate/quorate/internal/limits"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // optionsOf returns the limits and options of a tenant, or nil if tenants have none, and its

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/httperror"
+	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/wire"
 )
 

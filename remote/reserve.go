@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/quorate/quorate/internal/writepath"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 // wholeLease is the key of the lease of a request whose parts are sent with a context.

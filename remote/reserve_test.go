@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
 
 func TestAPartOfTheLargestRequestFits(t *testing.T) {

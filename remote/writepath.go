@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/writepath"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 // sending is a request whose messages come from within the server. It implements

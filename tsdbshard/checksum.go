@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"

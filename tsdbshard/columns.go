@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/quorate/quorate/internal/kernel"
+	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
 

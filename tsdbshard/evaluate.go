@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/kernel"
-	"github.com/quorate/quorate/internal/workers"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // Evaluate evaluates a plan over the series of a tenant; see kernel.Evaluation.

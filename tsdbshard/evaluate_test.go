@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/kernel"
-	"github.com/quorate/quorate/internal/workers"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // evaluate evaluates a plan over the metric a of tenant 1.

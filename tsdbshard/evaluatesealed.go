@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/kernel"
-	"github.com/quorate/quorate/internal/workers"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )

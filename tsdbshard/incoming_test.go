@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/internal/faultfs"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/testing/faultfs"
 	"github.com/quorate/quorate/internal/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/cardinality"
+	"github.com/quorate/quorate/internal/query/cardinality"
 )
 
 // BenchmarkCountLabels counts the series of a million by their labels.

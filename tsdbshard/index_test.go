@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/listing"
-	"github.com/quorate/quorate/internal/workers"
+	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // indexRig returns a tenant with 300 series, half of them flushed. The refs of another

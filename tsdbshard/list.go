@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/listing"
-	"github.com/quorate/quorate/internal/workers"
+	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/quorate/quorate/internal/kernel"
+	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 )

@@ -1,6 +1,6 @@
 package tsdbshard
 
-import "github.com/quorate/quorate/internal/cursor"
+import "github.com/quorate/quorate/internal/base/cursor"
 
 // reader is a cursor over the bytes of a manifest.
 type reader struct{ cursor.Cursor }

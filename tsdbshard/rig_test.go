@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/wire"
 )
 

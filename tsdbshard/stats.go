@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/index"
 
-	"github.com/quorate/quorate/internal/cardinality"
+	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/benchmarks"
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // idle measures a server that does nothing, with more and more to do nothing

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/benchmarks"
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // limitCosts measures what the limits of a tenant cost a write, from the request to the disk.

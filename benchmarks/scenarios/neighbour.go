@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate/benchmarks"
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // neighbour measures what a tenant's writes and queries take beside another tenant: one

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/benchmarks"
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // rollover writes at the pace of real scrapes across the border of two buckets.

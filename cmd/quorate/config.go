@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/node"
-	"github.com/quorate/quorate/internal/tenants"
+	"github.com/quorate/quorate/internal/tenant/registry"
 )
 
 // configCommand has the commands for configuration files.
@@ -36,7 +36,7 @@ func (c *configCheck) run(_ context.Context, p process) error {
 		return err
 	}
 	if file := settings.MultiTenancy.TenantsFile; file != "" {
-		content, err := tenants.ReadFile(file)
+		content, err := registry.ReadFile(file)
 		if err != nil {
 			return err
 		}

@@ -19,11 +19,11 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/admin"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/node"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // member is a node in this process.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/admin"
+	"github.com/quorate/quorate/internal/ops/admin"
 )
 
 // The commands of quorate ctl. Each uses one endpoint of a node's admin listener;

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/node"
 	"github.com/quorate/quorate/metasvc"
 )

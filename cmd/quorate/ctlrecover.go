@@ -10,7 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/admin"
+	"github.com/quorate/quorate/internal/ops/admin"
 )
 
 type ctlRecover struct {

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/quorate/quorate/internal/admin"
+	"github.com/quorate/quorate/internal/ops/admin"
 )
 
 type ctlSalvage struct {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/problems"
+	"github.com/quorate/quorate/internal/ops/problems"
 )
 
 type ctlStatus struct{ adminFlags }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/url"
 
-	"github.com/quorate/quorate/internal/admin"
+	"github.com/quorate/quorate/internal/ops/admin"
 )
 
 type ctlTenants struct {

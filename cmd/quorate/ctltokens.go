@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/url"
 
-	"github.com/quorate/quorate/internal/admin"
+	"github.com/quorate/quorate/internal/ops/admin"
 )
 
 type ctlTokens struct {

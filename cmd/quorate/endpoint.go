@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/interchange"
+	"github.com/quorate/quorate/internal/transfer/interchange"
 )
 
 // endpointFlags select the server that a tool uses.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/internal/interchange"
+	"github.com/quorate/quorate/internal/transfer/interchange"
 )
 
 // exportCommand writes a server's samples as TSDB blocks.

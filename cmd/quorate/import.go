@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/interchange"
+	"github.com/quorate/quorate/internal/transfer/interchange"
 )
 
 // importCommand writes the samples of files and of other servers to a server.

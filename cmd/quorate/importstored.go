@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/identity"
-	"github.com/quorate/quorate/internal/interchange"
+	"github.com/quorate/quorate/internal/datadir/identity"
+	"github.com/quorate/quorate/internal/transfer/interchange"
 )
 
 // storedFlags are the flags of an import of Quorate's own files.

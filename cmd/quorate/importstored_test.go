@@ -18,11 +18,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/identity"
+	"github.com/quorate/quorate/internal/datadir/identity"
+	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/node"
-	"github.com/quorate/quorate/internal/salvage"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // site is a node that an operator works with by commands.

@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// internal/released says how the texts are made.
+// internal/testing/released says how the texts are made.
 func TestEveryReleasedCommandLineIsAccepted(t *testing.T) {
-	files, err := filepath.Glob("../../internal/released/testdata/*/commands.txt")
+	files, err := filepath.Glob("../../internal/testing/released/testdata/*/commands.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no help of released commands: %v", err)
 	}

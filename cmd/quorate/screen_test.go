@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // shownAs shows progress every so often and returns what was written.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/quorate/quorate/internal/verify"
+	"github.com/quorate/quorate/internal/ops/verify"
 )
 
 // verifyCommand checks a data directory.

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// internal/released says how the lists are made.
+// internal/testing/released says how the lists are made.
 func TestEveryReleasedSettingTakesItsValues(t *testing.T) {
 	files, err := filepath.Glob("../released/testdata/*/settings.txt")
 	if err != nil || len(files) == 0 {

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/instruments"
 )
 
 // certificates exports when the certificates of a node's listeners expire. Listeners follow

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/lineage"
+	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/lifecycle"
-	"github.com/quorate/quorate/internal/lineage"
-	"github.com/quorate/quorate/internal/metalink"
-	"github.com/quorate/quorate/internal/peer"
 	"github.com/quorate/quorate/metasvc"
 )
 

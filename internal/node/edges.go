@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/intake"
-	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
+	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
 )

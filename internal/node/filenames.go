@@ -7,10 +7,10 @@ import (
 	"os"
 	"strings"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 )
 
-// Directories in the data directory, beside those of internal/lifecycle. Names consist
+// Directories in the data directory, beside those of internal/cluster/lifecycle. Names consist
 // of numbers only, never of a tenant's name.
 const (
 	raftDirName = "raft" // owned by raftset

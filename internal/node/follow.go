@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/access"
-	"github.com/quorate/quorate/internal/follow"
-	"github.com/quorate/quorate/internal/forward"
-	"github.com/quorate/quorate/internal/router"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/internal/transfer/follow"
+	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
 

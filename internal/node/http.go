@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/httpserver"
 )
 
 // listenHTTP binds the addresses of the two HTTP listeners.

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 func TestWritesAndQueriesByEveryPath(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate"
-	idfile "github.com/quorate/quorate/internal/identity"
-	"github.com/quorate/quorate/internal/volume"
+	idfile "github.com/quorate/quorate/internal/datadir/identity"
+	"github.com/quorate/quorate/internal/datadir/volume"
 )
 
 // identity is the identity of this node's data directory.

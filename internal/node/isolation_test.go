@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 // owner is the text that only the data of one tenant have.

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"github.com/quorate/quorate/internal/httperror"
-	"github.com/quorate/quorate/internal/limits"
-	"github.com/quorate/quorate/internal/tenants"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -78,8 +78,8 @@ func (n *Node) tenantsFile() string { return n.live.Current().MultiTenancy.Tenan
 // followTenantsFile keeps the cluster in the state of the file with tenants, if there is
 // one, until the context ends.
 func (n *Node) followTenantsFile(ctx context.Context) {
-	follower := tenants.Follower{
-		Registry: tenants.Registry{Client: n.meta.client},
+	follower := registry.Follower{
+		Registry: registry.Registry{Client: n.meta.client},
 		Path:     n.tenantsFile,
 		Leads: func() bool {
 			controller := n.meta.Controller()

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/lineage"
-	"github.com/quorate/quorate/internal/metalink"
-	"github.com/quorate/quorate/internal/salvage"
+	"github.com/quorate/quorate/internal/cluster/lineage"
+	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/metasvc"
 )
 

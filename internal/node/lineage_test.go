@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/lineage"
-	"github.com/quorate/quorate/internal/testport"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testport"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
 

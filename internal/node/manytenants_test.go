@@ -12,9 +12,9 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
-	"github.com/quorate/quorate/internal/admin"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // Tenants are created, altered, deleted and recovered at all nodes of a cluster while it

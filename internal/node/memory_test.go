@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 func TestWritesAndQueriesLendEachOtherMemory(t *testing.T) {

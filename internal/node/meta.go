@@ -13,13 +13,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/metalink"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/instruments"
-	"github.com/quorate/quorate/internal/lifecycle"
-	"github.com/quorate/quorate/internal/metalink"
-	"github.com/quorate/quorate/internal/tenants"
-	"github.com/quorate/quorate/internal/volume"
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/datadir/volume"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -250,7 +250,7 @@ func (n *Node) formMeta(ctx context.Context) error {
 }
 
 func (n *Node) defaultPolicy() metasvc.PolicySpec {
-	return tenants.PolicyOf(metasvc.DefaultPolicy(), n.settings.Buckets)
+	return registry.PolicyOf(metasvc.DefaultPolicy(), n.settings.Buckets)
 }
 
 // runMeta runs this node's part of the metadata service until the context ends. It

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
-	idfile "github.com/quorate/quorate/internal/identity"
-	"github.com/quorate/quorate/internal/lifecycle"
-	"github.com/quorate/quorate/internal/volume"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	idfile "github.com/quorate/quorate/internal/datadir/identity"
+	"github.com/quorate/quorate/internal/datadir/volume"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )

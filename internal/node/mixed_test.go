@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/suitestore"
-	"github.com/quorate/quorate/internal/testport"
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/suitestore"
+	"github.com/quorate/quorate/internal/testing/testport"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 // A cluster in the middle of an upgrade passes Prometheus' suite, of which the short form runs

@@ -26,8 +26,8 @@ import (
 
 	"github.com/quorate/quorate/dashboards"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // TestMonitoringOfALoadedCluster has a cluster of three store its own metrics, as a

@@ -16,27 +16,27 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/access"
-	"github.com/quorate/quorate/internal/admin"
+	"github.com/quorate/quorate/internal/base/httpserver"
+	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/lineage"
+	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/cluster/peer"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/follow"
-	"github.com/quorate/quorate/internal/forward"
-	"github.com/quorate/quorate/internal/httpserver"
-	"github.com/quorate/quorate/internal/instruments"
-	"github.com/quorate/quorate/internal/intake"
-	"github.com/quorate/quorate/internal/lifecycle"
-	"github.com/quorate/quorate/internal/limits"
-	"github.com/quorate/quorate/internal/lineage"
-	"github.com/quorate/quorate/internal/metalink"
-	"github.com/quorate/quorate/internal/pairs"
-	"github.com/quorate/quorate/internal/peer"
-	"github.com/quorate/quorate/internal/problems"
-	"github.com/quorate/quorate/internal/router"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/ops/usage"
+	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/ruler"
-	"github.com/quorate/quorate/internal/serieslimit"
-	"github.com/quorate/quorate/internal/usage"
-	"github.com/quorate/quorate/internal/vitals"
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/internal/tenant/hatracker"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
+	"github.com/quorate/quorate/internal/transfer/follow"
+	"github.com/quorate/quorate/internal/transfer/forward"
+	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/remote"
@@ -93,7 +93,7 @@ type Node struct {
 	host       *raftset.Host
 	metaOf     atomic.Pointer[metaService] // meta, for whoever asks early
 	meta       *metaService
-	pairs      *pairs.Elections
+	pairs      *hatracker.Elections
 	open       *router.Replicas
 	replicas   *lifecycle.Manager
 	managed    atomic.Pointer[lifecycle.Manager] // replicas, for whoever asks early

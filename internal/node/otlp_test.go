@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/intake"
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/transfer/intake"
 )
 
 func TestOpenTelemetryMetricsAreStoredForTheirTenant(t *testing.T) {

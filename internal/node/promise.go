@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 )
 
 // promiseFile is the JSON form of the promise file, docs/format/promise.md.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/instruments"
-	"github.com/quorate/quorate/internal/problems"
+	"github.com/quorate/quorate/internal/ops/problems"
 )
 
 // reloadMetrics report the result of the last reload of the configuration, and of the last

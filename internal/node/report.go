@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/internal/problems"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/metasvc"
 )
 

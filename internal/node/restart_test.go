@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/testport"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testport"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // closeAll ends nodes at once, as when a cluster is stopped.
@@ -67,7 +67,7 @@ func moved(t *testing.T, settings []config.Config) []config.Config {
 }
 
 // The figures are for people; what must not be waited for is tested in
-// internal/metalink and raftset.
+// internal/cluster/metalink and raftset.
 func TestAClusterStartsAtOnce(t *testing.T) {
 	settings := testserver.Founders(t, 3)
 	began := time.Now()

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
 
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 func TestWhatIsExportedCanBeImported(t *testing.T) {

@@ -12,12 +12,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/access"
-	"github.com/quorate/quorate/internal/admin"
-	"github.com/quorate/quorate/internal/console"
-	"github.com/quorate/quorate/internal/httperror"
-	"github.com/quorate/quorate/internal/httpserver"
-	"github.com/quorate/quorate/internal/intake"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/httpserver"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/ops/console"
+	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
 )

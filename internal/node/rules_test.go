@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // alertmanager is a server that notes which alerts it gets, by tenant and name.

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/push"
 
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 func TestSendersOfInfluxDBWorkWithTheirDefaults(t *testing.T) {

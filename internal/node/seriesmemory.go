@@ -12,10 +12,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/instruments"
+	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/nodeproto"
-	"github.com/quorate/quorate/internal/problems"
-	"github.com/quorate/quorate/internal/serieslimit"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
 )
 

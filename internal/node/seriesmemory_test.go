@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/serieslimit"
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 // urls returns samples of 500 series with 1 kB of labels each, in the text format.

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/admin"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // A node whose disk is full answers writes with 503, when to come back, and the

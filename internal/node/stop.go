@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/httperror"
-	"github.com/quorate/quorate/internal/httpserver"
-	"github.com/quorate/quorate/internal/lifecycle"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/httpserver"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
 )
 
 // The time limits of a stop. Together with the default flush.shutdown_timeout, and one

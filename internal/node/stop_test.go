@@ -15,9 +15,9 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/httpserver"
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 func TestAStopAnswersQueriesUnderWayAndLaterOnes(t *testing.T) {

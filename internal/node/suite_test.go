@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/suitestore"
-	"github.com/quorate/quorate/internal/testserver"
+	"github.com/quorate/quorate/internal/testing/suitestore"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 // The suite's samples begin at the epoch: a node whose clock stands there,

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/router"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 )

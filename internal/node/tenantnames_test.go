@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/router"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/metasvc"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/admin"
-	"github.com/quorate/quorate/internal/tenants"
-	"github.com/quorate/quorate/internal/testserver"
-	"github.com/quorate/quorate/internal/testwait"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // awaitFormat waits until the cluster uses the newest format, which tenants' records need.
@@ -66,11 +66,11 @@ func TestTheLifeOfATenant(t *testing.T) {
 	if status, text := c.RequestAdmin(t, http.MethodPost, "/api/v1/admin/tenants/delete?tenant=a", nil); status != http.StatusBadRequest || !strings.Contains(text, "earlier name of tenant") {
 		t.Errorf("a deletion by an earlier name: %d %s", status, text)
 	}
-	file, err := tenants.ParseFile("tenants.yaml", []byte("limits: {ingestion_rate: 1}\ntenants: {a: {}, b: {}, c: {policy: nobodys}}"))
+	file, err := registry.ParseFile("tenants.yaml", []byte("limits: {ingestion_rate: 1}\ntenants: {a: {}, b: {}, c: {policy: nobodys}}"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	done, err := tenants.Registry{Client: n.meta.client}.Reconcile(t.Context(), file)
+	done, err := registry.Registry{Client: n.meta.client}.Reconcile(t.Context(), file)
 	if len(done) > 0 || err == nil || !strings.Contains(err.Error(), "are one tenant") || !strings.Contains(err.Error(), `policy "nobodys" does not exist`) {
 		t.Errorf("a file with mistakes did %q: %v", done, err)
 	}
@@ -293,8 +293,8 @@ func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
 		})
 	}
 	var log logBuffer
-	follower := tenants.Follower{
-		Registry: tenants.Registry{Client: n.meta.client}, Path: func() string { return s.MultiTenancy.TenantsFile },
+	follower := registry.Follower{
+		Registry: registry.Registry{Client: n.meta.client}, Path: func() string { return s.MultiTenancy.TenantsFile },
 		Leads: func() bool { return true }, Applied: func(error) {}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	ctx, cancel := context.WithCancel(t.Context())

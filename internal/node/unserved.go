@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/quorate/quorate/internal/problems"
+	"github.com/quorate/quorate/internal/ops/problems"
 )
 
 // unserved returns which samples the node has and does not serve, or nil if there are none.

@@ -11,8 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/httperror"
-	"github.com/quorate/quorate/internal/tenancy"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/metasvc"
 )
 

@@ -3,7 +3,7 @@ package ruler
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/instruments"
+	"github.com/quorate/quorate/internal/base/instruments"
 )
 
 // metrics are the metrics of a Ruler.

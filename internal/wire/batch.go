@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // SeriesRef is a series' number within one ReplicaSet. Refs are dense from 0, assigned

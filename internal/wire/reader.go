@@ -1,6 +1,6 @@
 package wire
 
-import "github.com/quorate/quorate/internal/cursor"
+import "github.com/quorate/quorate/internal/base/cursor"
 
 // reader is a cursor over encoded bytes that knows this package's columns.
 type reader struct{ cursor.Cursor }

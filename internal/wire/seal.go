@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // Seal is the command of a KindSeal entry, and the payload of the intent that requests

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
-	"github.com/quorate/quorate/internal/structcodec"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/structcodec"
 )
 
 // recordCodecs are the codecs of the records by kind.

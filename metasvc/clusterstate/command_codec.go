@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
-	"github.com/quorate/quorate/internal/structcodec"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/structcodec"
 )
 
 // commandForm is the name and the codec of one type of command.

@@ -4,8 +4,8 @@
 //
 // Invariants:
 //   - Nothing here reads a clock, waits, starts a goroutine or does I/O. A test in
-//     internal/house checks this.
+//     internal/testing/lint checks this.
 //   - The same commands produce the same state on every replica.
-//   - The fields of commands and records define their encoding (internal/structcodec).
+//   - The fields of commands and records define their encoding (internal/base/structcodec).
 //   - Records are immutable. A change makes a new record.
 package clusterstate

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
-	"github.com/quorate/quorate/internal/structcodec"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/structcodec"
 )
 
 // MemberChange is a current change of a set's members. One replica joins, or one

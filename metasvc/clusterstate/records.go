@@ -14,7 +14,7 @@ import (
 // is the index of the metadata log entry that last changed the record.
 //
 // The fields of a record, and of the structs in it, define its encoding, in their
-// order (internal/structcodec). A new field has a tag with the version that
+// order (internal/base/structcodec). A new field has a tag with the version that
 // introduces it.
 
 // Cluster is the record that the first metadata entry creates.

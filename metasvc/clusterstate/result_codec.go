@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/internal/cursor"
-	"github.com/quorate/quorate/internal/structcodec"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/structcodec"
 )
 
 // resultVersion is the version of an encoded result. It is the first byte.

@@ -3,7 +3,7 @@ package controller
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/instruments"
+	"github.com/quorate/quorate/internal/base/instruments"
 )
 
 // controllerMetrics are the metrics of a Controller.

@@ -3,7 +3,7 @@ package replication
 import (
 	"context"
 
-	"github.com/quorate/quorate/internal/waiting"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/durable"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/raftset/record"
 )
 

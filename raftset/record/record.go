@@ -2,7 +2,7 @@
 // shows.
 //
 // A record is a magic of four bytes, a format version of one byte, the payload,
-// and the CRC32C of all of it. Records are published whole by internal/durable:
+// and the CRC32C of all of it. Records are published whole by internal/base/durable:
 // a record that fails its checksum is damage and never a torn write.
 package record
 
@@ -14,7 +14,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 const (

@@ -47,7 +47,7 @@ print_licenses() {
 			done
 		done
 	printf '\n==> the web console\n\n'
-	cat internal/console/dist/licences.txt
+	cat internal/ops/console/dist/licences.txt
 }
 print_licenses >"$tmp/licenses.txt"
 

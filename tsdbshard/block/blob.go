@@ -6,7 +6,7 @@ import (
 	"math"
 	"sort"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // A page of blobs has rows of bytes with lookup by number: uvarint first number, then

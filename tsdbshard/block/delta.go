@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
-	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )

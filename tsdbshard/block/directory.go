@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // pageEntry is the directory's entry of one page. An open block holds 48 bytes for each

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // refuses fails the test if an error wraps neither ErrDamaged nor ErrFormat.

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // kind is the kind of a block.

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/tsdb/index"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // checkContextEvery is the number of label values or series between checks of the

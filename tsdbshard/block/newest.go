@@ -6,7 +6,7 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // The kinds of newest samples.

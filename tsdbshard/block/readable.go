@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // ReadableDefinitions is Definitions for a damaged block. It leaves out the series of

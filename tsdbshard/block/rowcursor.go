@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 

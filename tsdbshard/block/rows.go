@@ -3,7 +3,7 @@ package block
 import (
 	"encoding/binary"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // rowsWriter writes rows into pages that are read sequentially, without lookup inside

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // Identity is what a block says about itself. Exactly one of Delta and Canonical is set.

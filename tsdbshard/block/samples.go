@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // A series page is a page of blobs, one per series in the order of tenant and labels. A

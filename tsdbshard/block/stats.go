@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/index"
 
-	"github.com/quorate/quorate/internal/cardinality"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/query/cardinality"
 )
 
 // Stats returns the data of Prometheus' status/tsdb: the number of series, the time

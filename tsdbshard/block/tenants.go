@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // tenantEntry is the directory's entry of one tenant of a canonical block.

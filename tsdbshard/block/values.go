@@ -6,7 +6,7 @@ import (
 	"math"
 	"sort"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // A values page has the values of consecutive label pairs: uvarint first pair,

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // The upper half of a value column's head byte states what the column's numbers are. Up

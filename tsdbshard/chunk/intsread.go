@@ -3,7 +3,7 @@ package chunk
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // progression is a decoded column without its residuals.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/value"
 
-	"github.com/quorate/quorate/internal/cursor"
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // Rare values are those that the numbers of a column cannot represent: stale markers,

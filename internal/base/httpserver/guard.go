@@ -1,0 +1,59 @@
+package httpserver
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/httperror"
+)
+
+// hosts are the host names that requests may use for a server. They protect against
+// pages of other sites whose name points to the server's address (DNS rebinding). IP
+// addresses and localhost are always allowed, because no other site can have them.
+type hosts struct {
+	// any allows every name.
+	any bool
+	// names are in lower case. "*.example.com" matches all names below it.
+	names []string
+}
+
+// allow reports whether a Host header is allowed.
+func (h hosts) allow(header string) bool {
+	if h.any || header == "" { // browsers always send it
+		return true
+	}
+	host := header
+	if name, _, err := net.SplitHostPort(header); err == nil {
+		host = name
+	}
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
+		return true
+	}
+	return host == "localhost" || strings.HasSuffix(host, ".localhost") || slices.ContainsFunc(h.names, func(name string) bool {
+		domain, wildcard := strings.CutPrefix(name, "*")
+		return host == name || wildcard && strings.HasSuffix(host, domain)
+	})
+}
+
+// SameOrigin refuses requests that a browser sends for a page of another site: those
+// that change something and, because profiles use CPU, all that do not come from
+// following a link. Clients other than browsers pass.
+func SameOrigin(next http.Handler) http.Handler {
+	var protection http.CrossOriginProtection
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		err := protection.Check(r)
+		if site := r.Header.Get("Sec-Fetch-Site"); err == nil && (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document" {
+			err = fmt.Errorf("%s request", site)
+		}
+		if err != nil {
+			httperror.Write(w, http.StatusForbidden, "forbidden", "requests from pages of other sites are not allowed: "+err.Error())
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,317 @@
+package httpserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/exporter-toolkit/web"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
+)
+
+// Timeouts for clients. Responses have no timeout of their own, because queries have
+// one.
+const (
+	// idleTimeout is that of Prometheus. It is longer than clients keep a connection
+	// (Go 90 s, agents that send once a minute): if a connection is closed at the
+	// moment when the client reuses it, the request fails.
+	idleTimeout = 5 * time.Minute
+	// headerTimeout is for the request line and headers. For the first request it
+	// includes the wait for it, because a connection may be opened in advance.
+	headerTimeout = idleTimeout + 30*time.Second
+	bodyTimeout   = 5 * time.Minute
+	// stallTimeout is how long a client may accept no data of a response.
+	stallTimeout = 5 * time.Minute
+	// startPatience is how long a request waits during a start before it is refused, so
+	// that a restart causes a short delay instead of an error.
+	startPatience  = 10 * time.Second
+	maxHeaderBytes = 1 << 20
+)
+
+// Config configures a Server.
+type Config struct {
+	// Name is the name of Address' setting, for errors.
+	Name    string
+	Address string
+	// WebConfigFile is a Prometheus web configuration with TLS and users; empty means
+	// plain HTTP.
+	WebConfigFile string
+	Connections   *Connections
+	// Ready returns the reason why the server does not accept requests, or nil.
+	Ready func() error
+	// AuthenticateProbes requires a known sender for the probes, too.
+	AuthenticateProbes bool
+	// Identify returns an error of kind Unauthenticated if the sender of a request is
+	// unknown, and any other error if that is not certain yet. Nil knows everybody. The
+	// Server asks it only about probes and during a start; all other requests are for the
+	// handler to judge.
+	Identify func(*http.Request) error
+	// Private means that only operators use the server: the Host header must match, and
+	// cross-site requests are refused.
+	Private bool
+	// Hosts are the allowed names in the Host header besides IP addresses and
+	// localhost; "*.example.com" matches all names below it. If it is empty, all are
+	// allowed, unless the server is Private.
+	Hosts  []string
+	Logger *slog.Logger
+}
+
+// Server is an HTTP server on one address.
+type Server struct {
+	config  Config
+	hosts   hosts
+	socket  net.Listener
+	server  *http.Server
+	flags   *web.FlagConfig
+	web     *webFile
+	handler atomic.Pointer[http.Handler] // nil until Handle
+	// begun is closed by Handle, or when a server ends without it.
+	begun     chan struct{}
+	beginOnce sync.Once
+	// underWay counts the requests in progress.
+	underWay atomic.Int64
+}
+
+// Listen opens the address. Serve serves it.
+func Listen(ctx context.Context, config Config) (*Server, error) {
+	var lc net.ListenConfig
+	socket, err := lc.Listen(ctx, "tcp", config.Address)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", config.Name, err)
+	}
+	file, err := openWebFile(config.WebConfigFile, config.Logger)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: web configuration: %w", config.Name, err), socket.Close())
+	}
+	return newServer(socket, config, file), nil
+}
+
+func newServer(socket net.Listener, config Config, file *webFile) *Server {
+	s := &Server{config: config, socket: socket, web: file, begun: make(chan struct{})}
+	if s.config.Identify == nil {
+		s.config.Identify = func(*http.Request) error { return nil }
+	}
+	s.hosts.any = len(config.Hosts) == 0 && !config.Private
+	for _, name := range config.Hosts {
+		s.hosts.names = append(s.hosts.names, strings.ToLower(name))
+	}
+	addresses, noSystemd := []string{config.Address}, false
+	s.flags = &web.FlagConfig{WebListenAddresses: &addresses, WebSystemdSocket: &noSystemd, WebConfigFile: &config.WebConfigFile}
+	s.server = &http.Server{
+		ReadHeaderTimeout: headerTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    maxHeaderBytes,
+		ConnState:         config.Connections.changed,
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, connKey{}, connOf(c))
+		},
+		ErrorLog: slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug),
+	}
+	if !config.Private && len(file.current.Load().TLS) == 0 { // with TLS, the file says whether there is HTTP/2
+		// A sender of gRPC speaks only HTTP/2. Without it, nobody can tell it what to change.
+		s.server.Protocols = new(http.Protocols)
+		s.server.Protocols.SetHTTP1(true)
+		s.server.Protocols.SetUnencryptedHTTP2(true)
+	}
+	return s
+}
+
+type connKey struct{}
+
+// Address returns the host:port that the server listens on.
+func (s *Server) Address() string { return s.socket.Addr().String() }
+
+// Handle sets the handler for all requests. Until then, requests wait for a while and
+// then get a 503.
+func (s *Server) Handle(mux *http.ServeMux) {
+	var handler http.Handler = tolerant{mux}
+	if s.config.Private {
+		handler = SameOrigin(handler)
+	}
+	s.handler.Store(&handler)
+	s.begin()
+}
+
+func (s *Server) begin() { s.beginOnce.Do(func() { close(s.begun) }) }
+
+// awaitHandler returns nil if the start takes too long or is aborted.
+func (s *Server) awaitHandler(ctx context.Context) *http.Handler {
+	if handler := s.handler.Load(); handler != nil {
+		return handler
+	}
+	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	defer cancel()
+	select {
+	case <-s.begun:
+	case <-ctx.Done():
+	}
+	return s.handler.Load()
+}
+
+// Serve serves requests until Shutdown. The context is that of all requests.
+func (s *Server) Serve(ctx context.Context) error {
+	// The toolkit sets a handler that knows only the users of its file. Then it starts to
+	// accept connections, for which it asks for their context. That is the moment to
+	// replace the handler.
+	s.server.BaseContext = func(net.Listener) context.Context {
+		s.server.Handler = http.HandlerFunc(s.serveAny)
+		return ctx
+	}
+	quiet := slog.New(atLeast{Handler: s.config.Logger.Handler(), level: slog.LevelWarn})
+	err := web.Serve(admitting{s.socket, s.config.Connections}, s.server, s.flags, quiet)
+	if errors.Is(err, http.ErrServerClosed) {
+		return nil
+	}
+	return fmt.Errorf("%s: serve on %s: %w", s.config.Name, s.Address(), err)
+}
+
+// serveAny handles what does not depend on the sender.
+func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
+	r = cleaned(r)
+	probe, surplus := isProbe(r), false
+	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c != nil {
+		surplus = c.surplus
+		if surplus || c.idled.Load() > int64(staleAfter) && c.owner.scarce() {
+			// Closing it now avoids closing it at the moment when the client reuses
+			// it.
+			w.Header().Set("Connection", "close")
+		}
+	}
+	patience := bodyTimeout
+	if surplus {
+		patience = settleTime // its file is needed
+	}
+	r = timed(w, r, patience)
+	switch {
+	case probe && !s.config.AuthenticateProbes:
+		s.serveProbe(w, r, s.config.WebConfigFile == "" && s.hosts.allow(r.Host) && s.config.Identify(r) == nil)
+		return
+	case surplus && !probe:
+		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "all connections that the limit of open files allows are busy; retry later"))
+		return
+	case !s.hosts.allow(r.Host):
+		httperror.Write(w, http.StatusForbidden, "forbidden", fmt.Sprintf("Host header %q is not allowed; add the name to the server's setting %s", r.Host, s.hostsSetting()))
+		return
+	}
+	if err := s.web.admit(w); err != nil {
+		httperror.Refuse(w, err)
+		return
+	}
+	s.underWay.Add(1)
+	defer s.underWay.Add(-1)
+	if probe {
+		s.serveKnownProbe(w, r)
+		return
+	}
+	s.serveStarted(w, r)
+}
+
+// hostsSetting returns the name of the allowed_hosts setting for this address.
+func (s *Server) hostsSetting() string {
+	section, _, _ := strings.Cut(s.config.Name, ".")
+	return section + ".allowed_hosts"
+}
+
+// serveStarted passes a request to the handler. If the start takes too long, the request
+// is refused; only known senders get the reason.
+func (s *Server) serveStarted(w http.ResponseWriter, r *http.Request) {
+	if handler := s.awaitHandler(r.Context()); handler != nil {
+		(*handler).ServeHTTP(w, r)
+		return
+	}
+	why := "it starts"
+	if err := s.config.Ready(); err != nil && s.config.Identify(r) == nil {
+		why = err.Error()
+	}
+	w.Header().Set("Connection", "close") // the start needs the files
+	httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "Quorate is not ready: %s", why))
+}
+
+// Drain closes idle connections, and all others after their next response.
+func (s *Server) Drain() { s.server.SetKeepAlivesEnabled(false) }
+
+// Shutdown stops accepting connections and waits for the requests in progress until the
+// context ends. Then it closes their connections. That is not an error: their clients
+// see that they got no response.
+func (s *Server) Shutdown(ctx context.Context) error {
+	defer s.socket.Close() //nolint:errcheck // still open only if serving never started
+	s.begin()
+	if s.server.Shutdown(ctx) == nil {
+		return nil
+	}
+	if requests := s.underWay.Load(); requests > 0 { // otherwise there are only connections without a request
+		s.config.Logger.Warn("requests aborted by shutdown", "listener", s.config.Name, "requests", requests)
+	}
+	return s.server.Close()
+}
+
+// admitting is a listener whose connections belong to Connections.
+type admitting struct {
+	net.Listener
+
+	connections *Connections
+}
+
+// Accept returns the next connection for which there is room.
+func (l admitting) Accept() (net.Conn, error) {
+	for {
+		socket, err := l.Listener.Accept()
+		switch {
+		case err == nil:
+			if c := l.connections.admit(socket); c != nil {
+				return c, nil
+			}
+		case (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) && l.connections.makeRoom():
+		case errors.Is(err, net.ErrClosed), errors.Is(err, syscall.EBADF), errors.Is(err, syscall.EINVAL):
+			return nil, err
+		default:
+			return nil, temporaryError{err}
+		}
+	}
+}
+
+// temporaryError is a temporary error or an error of one connection, not of the listener. The
+// HTTP server retries after a while.
+type temporaryError struct{ error }
+
+// Unwrap returns the error.
+func (e temporaryError) Unwrap() error { return e.error }
+
+// Timeout returns false.
+func (temporaryError) Timeout() bool { return false }
+
+// Temporary makes the HTTP server continue.
+func (temporaryError) Temporary() bool { return true }
+
+// atLeast passes on only records of at least a level, because at each start the toolkit
+// logs what the settings already say.
+type atLeast struct {
+	slog.Handler
+
+	level slog.Level
+}
+
+// Enabled reports whether records of the level are passed on.
+func (h atLeast) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= h.level && h.Handler.Enabled(ctx, level)
+}
+
+// WithAttrs keeps the level.
+func (h atLeast) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return atLeast{Handler: h.Handler.WithAttrs(attrs), level: h.level}
+}
+
+// WithGroup keeps the level.
+func (h atLeast) WithGroup(name string) slog.Handler {
+	return atLeast{Handler: h.Handler.WithGroup(name), level: h.level}
+}

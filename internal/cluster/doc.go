@@ -1,0 +1,5 @@
+// Package cluster groups what makes one store of several nodes: the port between them (peer),
+// the way to the metadata (metalink), one process for each node (lineage), the routing of
+// writes and reads to their sets (router), and the replicas of a node from creation to drop
+// (lifecycle).
+package cluster

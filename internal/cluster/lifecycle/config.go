@@ -1,0 +1,137 @@
+package lifecycle
+
+import (
+	"errors"
+	"log/slog"
+	"runtime"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+)
+
+const (
+	defaultPageCacheBytes      = 64 << 20
+	defaultFetchBytesPerSecond = 64 << 20
+	defaultFetchers            = 2
+)
+
+// Config configures a Manager. DataDir, Node, Host, Client and Replicas are required.
+// The zero value of every other field means its default.
+type Config struct {
+	// DataDir is the node's data directory. The package comment lists the files in it.
+	DataDir string
+	// Node is this node.
+	Node quorate.NodeID
+	// Host runs the replicas' Raft groups.
+	Host *raftset.Host
+	// Client reads and changes the map.
+	Client *metasvc.Client
+	// Metadata returns this node's replica of the metadata group, or nil while there is
+	// none. It is flushed with the other replicas. A nil function means that there
+	// never is one.
+	Metadata func() *raftset.Group
+	// Series keeps the tenants' limits of active series. Nil means that there are none.
+	Series *serieslimit.Keeper
+	// SealBytes bounds the memory of the seals that run together. A larger seal runs alone. Zero
+	// means no bound.
+	SealBytes int64
+	// LargeSorts is how many selections of many series are sorted at a time. Zero means no bound.
+	LargeSorts int
+	// Replicas is where the router finds the open replicas.
+	Replicas *router.Replicas
+	// Flush says when to flush replicas.
+	Flush FlushLimits
+	// Trash says how long to keep files in the trash.
+	Trash TrashLimits
+	// Space says how much free space the file system needs, and for what.
+	Space SpaceLimits
+	// Free returns the bytes that this process can still write to the file system of a
+	// directory. Default: ask the operating system.
+	Free func(dir string) (int64, error)
+	// Scrub says how fast and how often to verify files of samples against their
+	// hashes. Default: never.
+	Scrub ScrubLimits
+	// CompareEvery is how often the replicas of the open sets that this node leads are
+	// compared. Default: never.
+	CompareEvery time.Duration
+	// PageCacheBytes is the memory for pages of blocks, shared by all replicas.
+	// Default: 64 MiB.
+	PageCacheBytes int64
+	// Openers bounds how many replicas are opened, closed or moved in parallel.
+	// Default: four for each CPU and at least 8, because they mostly wait for the disk.
+	Openers int
+	// Workers bounds how many replicas' samples are read in parallel, for a checksum or
+	// a canonical file. Default: 2, or 1 on a single CPU.
+	Workers int
+	// Peers sends requests to the managers of other nodes. Nil means a single node:
+	// nothing is fetched, and sets have one replica.
+	Peers router.Peers
+	// FetchBytesPerSecond bounds the rate of all fetches together, and of everything
+	// that is sent to other nodes together. Default: 64 MiB/s.
+	FetchBytesPerSecond int64
+	// Fetchers bounds how many files are fetched in parallel. Default: 2.
+	Fetchers int
+	// Now is the clock that determines the age of the trash. Default: time.Now.
+	Now func() time.Time
+	// Logger receives log messages. Default: none.
+	Logger *slog.Logger
+	// Registerer registers the metrics. Default: none are registered.
+	Registerer prometheus.Registerer
+
+	// moment is called between the steps of a task. The task ends with the error that
+	// it returns. Tests simulate crashes with it.
+	moment func(moment) error
+}
+
+// moment is a point between two steps of a task.
+type moment string
+
+// diskWorkers returns how many tasks run in parallel that mostly wait for the disk.
+func diskWorkers() int { return max(8, 4*runtime.GOMAXPROCS(0)) }
+
+func (c Config) withDefaults() (Config, error) {
+	if c.DataDir == "" || c.Host == nil || c.Client == nil || c.Replicas == nil {
+		return c, errors.New("lifecycle: DataDir, Host, Client and Replicas must be set")
+	}
+	if c.PageCacheBytes <= 0 {
+		c.PageCacheBytes = defaultPageCacheBytes
+	}
+	if c.Openers <= 0 {
+		c.Openers = diskWorkers()
+	}
+	if c.Workers <= 0 {
+		c.Workers = min(2, runtime.GOMAXPROCS(0))
+	}
+	if c.FetchBytesPerSecond <= 0 {
+		c.FetchBytesPerSecond = defaultFetchBytesPerSecond
+	}
+	if c.Fetchers <= 0 {
+		c.Fetchers = defaultFetchers
+	}
+	c.Flush, c.Trash = c.Flush.withDefaults(), c.Trash.withDefaults()
+	if c.Scrub.Every <= 0 {
+		c.Scrub.Every = 7 * 24 * time.Hour
+	}
+	if c.Free == nil {
+		c.Free = freeBytes
+	}
+	if c.Metadata == nil {
+		c.Metadata = func() *raftset.Group { return nil }
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.moment == nil {
+		c.moment = func(moment) error { return nil }
+	}
+	return c, nil
+}

@@ -1,0 +1,104 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// entryFor returns the directory for the files that a replica gives up. That is a new entry of
+// the trash, unless they may have samples that no other replica has (PROTOCOL 37).
+func (m *Manager) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (string, error) {
+	if err := m.markIfOutvoted(r); err != nil { // it may not be quarantined yet
+		return "", err
+	}
+	unique, err := m.mayBeUnique(ctx, set, r)
+	if err != nil {
+		return "", err
+	}
+	if !unique {
+		return m.trash.newEntry(r.set, r.id)
+	}
+	entry := keptDir(m.cfg.DataDir, r.set, r.id)
+	m.logger.Warn("the files of a replica are kept for salvage, since no other may have their samples", "set", r.set, "replica", r.id, "dir", entry)
+	return entry, durable.MkdirAll(entry)
+}
+
+// markIfOutvoted records beside a replica's blocks that it differs from a majority.
+func (m *Manager) markIfOutvoted(r *replica) error {
+	m.mu.Lock()
+	outvoted := errors.Is(r.damage, errOutvoted)
+	m.mu.Unlock()
+	if !outvoted {
+		return nil
+	}
+	dir := setDir(m.cfg.DataDir, r.set, r.id)
+	if err := durable.MkdirAll(dir); err != nil {
+		return err
+	}
+	return durable.WriteFile(filepath.Join(dir, salvage.OutvotedFile), nil)
+}
+
+// mayBeUnique reports whether a replica has samples, and a history that its set may not share.
+func (m *Manager) mayBeUnique(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (bool, error) {
+	// After a crash during the move, the rest must follow.
+	if chosen, err := exists(keptDir(m.cfg.DataDir, r.set, r.id)); chosen || err != nil {
+		return chosen, err
+	}
+	apart, err := m.cfg.Host.Diverged(r.set, r.id)
+	if err != nil {
+		return false, err
+	}
+	files := salvage.At(m.cfg.DataDir, r.set, r.id)
+	if set.Sealed != nil {
+		// Older disks may have sealed the set. No log is left with which this one could be compared.
+		doubted, err := m.cfg.Host.Doubted(r.set, r.id)
+		if err != nil {
+			return false, err
+		}
+		apart = apart || doubted || files.WasSealedOtherwise(tsdbshard.SealedFileName(set.Sealed.File))
+	}
+	refounded := r.id < set.Founder && set.LostUntil != 0
+	return (apart || refounded || files.IsOutvoted() || files.IsSealedSince(set)) && !files.IsEmpty(ctx), nil
+}
+
+// moveBesideFile moves everything but the canonical file from a sealed replica's directory to an entry.
+func (m *Manager) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry string) error {
+	names, err := m.besideFile(set, r)
+	if err != nil {
+		return err
+	}
+	dir, aside := setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trashedSets)
+	if err := durable.MkdirAll(aside); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := durable.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil {
+			return err
+		}
+	}
+	return durable.SyncDir(dir)
+}
+
+// moveBlocks moves a replica's directory of blocks to an entry. If the entry has kept its blocks
+// at the seal already, the canonical file goes to the trash.
+func (m *Manager) moveBlocks(set *metasvc.ReplicaSet, r *replica, entry string) error {
+	taken, err := exists(filepath.Join(entry, trashedSets))
+	if err != nil {
+		return err
+	}
+	if taken {
+		if err := m.moveBesideFile(set, r, entry); err != nil {
+			return err
+		}
+		if entry, err = m.trash.newEntry(r.set, r.id); err != nil {
+			return err
+		}
+	}
+	return durable.Rename(setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trashedSets))
+}

@@ -1,0 +1,125 @@
+package lifecycle
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+)
+
+// salvaged returns the number of series at a path, of which nothing may be lost.
+func salvaged(t *testing.T, path string) (series int) {
+	t.Helper()
+	replicas, err := salvage.Find(path)
+	require.NoError(t, err)
+	var losses salvage.Losses
+	for _, r := range replicas {
+		for _, source := range r.Sources() {
+			c, err := source.Open(t.Context(), &losses)
+			require.NoError(t, err)
+			require.Empty(t, losses.Lines())
+			require.NoError(t, c.Each(c.Tenants[0], 0, func(s *salvage.Series) error {
+				series += min(len(s.Runs), 1)
+				return nil
+			}))
+			require.NoError(t, c.Close())
+		}
+	}
+	require.Empty(t, losses.Lines())
+	return series
+}
+
+func TestProtocol37AReplicaThatHasDivergedIsKeptUntilAnOperatorDiscardsIt(t *testing.T) {
+	for name, giveUp := range map[string]func(*testing.T, *cluster, *metasvc.ReplicaSet, metasvc.Member){
+		"it is replaced": func(t *testing.T, c *cluster, set *metasvc.ReplicaSet, m metasvc.Member) {
+			c.change(t, set.ID, c.nodes[3].node, m.Replica)
+			c.awaitChanged(t, set.ID)
+			c.await(t, "the replica to leave", func() bool {
+				return len(c.nodes[1].client.Map().Set(set.ID).Left) == 0 && len(c.nodes[1].files(t, SetsDir)) == 0
+			})
+		},
+		"its set is sealed": func(t *testing.T, c *cluster, set *metasvc.ReplicaSet, m metasvc.Member) {
+			c.one().live = func(set *metasvc.ReplicaSet) []replicaID {
+				return []replicaID{set.Members[0].Replica, set.Members[2].Replica}
+			}
+			c.one().seal(t, set)
+			c.awaitSettled(t, set.ID, c.nodes[:3]...)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 4)
+			c.start(t)
+			c.awaitOpen(t)
+			set, r := c.set(), c.nodes[1]
+			c.write(t, floats{"flushed", map[int64]float64{1: 1}})
+			c.awaitApplied(t, set.ID, c.nodes[:3]...)
+			_, err := r.manager.FlushAll(t.Context())
+			require.NoError(t, err)
+			c.write(t, floats{"logged", map[int64]float64{2: 2}})
+			c.awaitApplied(t, set.ID, c.nodes[:3]...)
+			r.close(t)
+			member, _ := set.MemberOn(r.node)
+			host, err := raftset.NewHost(raftset.HostConfig{Dir: filepath.Join(r.dir, "raft")})
+			require.NoError(t, err)
+			require.NoError(t, host.Quarantine(set.ID, member.Replica, fmt.Errorf("%w at entry 3", raftset.ErrDiverged)))
+			require.NoError(t, host.Close())
+			r.start(t, nil)
+
+			giveUp(t, c, set, member)
+			kept := keptDir(r.dir, set.ID, member.Replica)
+			later := &trash{dir: r.manager.trash.dir, now: func() time.Time { return clock.AddDate(1, 0, 0) }, logger: r.manager.logger, metrics: r.manager.metrics}
+			require.NoError(t, later.sweep(t.Context()))
+			require.Equal(t, 2, salvaged(t, kept))
+			found, err := r.manager.Unserved(t.Context())
+			require.NoError(t, err)
+			require.Len(t, found.Kept, 1)
+			require.Equal(t, kept, found.Kept[0].Path())
+
+			done, err := r.manager.DiscardUnserved(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, found, done)
+			require.Empty(t, r.files(t, SalvageDir))
+			require.Equal(t, 2, salvaged(t, filepath.Join(r.dir, TrashDir)), "the trash can still be read")
+		})
+	}
+}
+
+func TestProtocol37AReplicaThatCouldNotCompareItsLogBeforeTheSealIsKeptAlsoAfterTheDrop(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.start(t)
+	c.awaitOpen(t)
+	set, r := c.set(), c.nodes[1]
+	member, _ := set.MemberOn(r.node)
+	c.write(t, floats{"logged", map[int64]float64{2: 2}})
+	c.awaitApplied(t, set.ID, c.nodes...)
+	r.close(t)
+	c.one().live = func(set *metasvc.ReplicaSet) []replicaID {
+		return []replicaID{set.Members[0].Replica, set.Members[2].Replica}
+	}
+	c.one().seal(t, set)
+	c.awaitSettled(t, set.ID, c.nodes[0], c.nodes[2])
+	host, err := raftset.NewHost(raftset.HostConfig{Dir: filepath.Join(r.dir, "raft")})
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(host.Doubt(quorate.NodeID{}), host.Close()))
+	r.start(t, nil)
+	c.awaitSettled(t, set.ID, r)
+	kept := keptDir(r.dir, set.ID, member.Replica)
+	require.Equal(t, 1, salvaged(t, kept))
+
+	r.manager.mu.Lock()
+	sealed := r.manager.replicas[set.ID]
+	r.manager.mu.Unlock()
+	require.NoError(t, r.manager.discard(t.Context(), r.client.Map().Set(set.ID), sealed, "test"))
+	require.Empty(t, r.files(t, SetsDir))
+	require.Equal(t, 1, salvaged(t, kept))
+}

@@ -1,0 +1,204 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// replica is one replica of this node: open on its log, open on its canonical file,
+// broken, or not open yet. Manager.mu guards all fields but the first two. While the
+// replica is busy, only its running task changes them, so that task may read them
+// without the lock.
+type replica struct {
+	set setID
+	id  quorate.ReplicaID
+
+	busy bool
+	// group and shard are set while the replica runs on its log. sealed is set while it
+	// is served from its canonical file.
+	group  *raftset.Group
+	shard  *tsdbshard.Shard
+	sealed *tsdbshard.Sealed
+	// leftover means that the replica is sealed and its earlier files are not in the
+	// trash yet.
+	leftover bool
+	// users counts the overlays whose tasks read sealed.
+	users int
+	// dropped means that the drop was executed and reported.
+	dropped bool
+
+	// broken is why the replica is not open. forGood means that reopening would not
+	// help, because its files are damaged, or it failed twice within healthyAfter.
+	broken  error
+	forGood bool
+	// pause is the last pause after a failed task, and again is its end.
+	pause time.Duration
+	again time.Time
+	// failed is when the replica last stopped by itself.
+	failed time.Time
+
+	// brokenSince is when the replica became broken; zero while it is not.
+	brokenSince time.Time
+
+	// lacksFile means that the canonical file of a sealed set must come from another
+	// node. fetchFailed means that no node gave it at the last attempt.
+	lacksFile, fetchFailed bool
+	// differs means that the replica's own samples are not those that its set was
+	// sealed with.
+	differs bool
+	// damage is damage in a file of the replica, or a difference from a majority of its
+	// set, that is not repaired yet. onlyCopy means that it cannot be repaired, because there is no other replica.
+	damage   error
+	onlyCopy bool
+	// checked is when all files of the replica were last compared with their hashes, by
+	// this process. It is zero before.
+	checked time.Time
+	// received is the hash of the canonical file that this process has fetched.
+	received [32]byte
+	// intent is the newest intent that this replica has seen (PROTOCOL 4).
+	intent metasvc.IntentID
+	// caughtUp is how many checks in a row have found the new member caught up. The
+	// leader that made it a learner counts them.
+	caughtUp int
+	prefer   preference
+	// refusal is why writes are refused now, or nil if they are accepted. It may be
+	// read without the lock.
+	refusal atomic.Pointer[error]
+	// staging is held while files of another replica's manifest are fetched.
+	staging chan struct{}
+
+	seal     sealing
+	compared comparing
+}
+
+func newReplica(set setID, id quorate.ReplicaID) *replica {
+	return &replica{set: set, id: id, staging: make(chan struct{}, 1)}
+}
+
+// sealing is what this process knows about the seal of a replica's set.
+type sealing struct {
+	// intent is the newest intent to seal that this replica has seen (PROTOCOL 4).
+	intent metasvc.IntentID
+	// checksum is the checksum of the replica's own samples, if it is known.
+	checksum [32]byte
+	known    bool
+	// built is the canonical file that this process has built, or nil.
+	built *wire.SealedFile
+}
+
+func (r *replica) isOpenLocked() bool { return r.group != nil || r.sealed != nil }
+
+// close closes the open parts of the replica, and leaves its fields as they are. Open
+// views stay valid.
+func (r *replica) close() error {
+	var errs []error
+	if r.group != nil {
+		errs = append(errs, r.group.Close())
+	}
+	if r.sealed != nil {
+		errs = append(errs, r.sealed.Close())
+	}
+	return errors.Join(errs...)
+}
+
+func hasFailed(g *raftset.Group) bool {
+	select {
+	case <-g.Failed():
+		return true
+	default:
+		return false
+	}
+}
+
+// serveOpen adds a replica that runs on its log to the router.
+func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.Shard) {
+	m.mu.Lock()
+	r.group, r.shard, r.broken, r.forGood, r.brokenSince = group, shard, nil, false, time.Time{}
+	m.mu.Unlock()
+	m.metrics.opened.Inc()
+	served := router.NewReplica(r.set, group, shard, router.ClientMeta{Client: m.cfg.Client})
+	served.AdmitBy(func() error { return m.refused(r) })
+	served.LimitSeries(m.cfg.Series)
+	m.cfg.Replicas.Add(served)
+}
+
+// serveSealed adds a sealed replica to the router, in place of the previous one. The
+// replica's earlier files must then be cleared away. It returns the group that is no
+// longer served, if there was one.
+func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover bool) *raftset.Group {
+	m.cfg.Replicas.Add(router.NewSealedReplica(r.set, sealed))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	group := r.group
+	r.group, r.shard, r.sealed = nil, nil, sealed
+	r.broken, r.forGood, r.brokenSince, r.leftover = nil, false, time.Time{}, leftover
+	r.lacksFile, r.fetchFailed = false, false
+	return group
+}
+
+// restNowAndThen regularly closes sealed files that nobody reads, until the context
+// ends.
+func (m *Manager) restNowAndThen(ctx context.Context) {
+	tick := time.NewTicker(restEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			m.rest()
+		}
+	}
+}
+
+// rest closes the canonical files that were not read since the last call, and frees
+// their memory. The next query reopens them.
+func (m *Manager) rest() {
+	m.mu.Lock()
+	open := make(map[setID]*tsdbshard.Sealed, len(m.replicas))
+	for set, r := range m.replicas {
+		if r.sealed != nil {
+			open[set] = r.sealed
+		}
+	}
+	m.mu.Unlock()
+	for set, sealed := range open {
+		if err := sealed.Rest(); err != nil {
+			m.logger.Warn("closing an idle canonical file failed", "set", set, "err", err)
+		}
+	}
+}
+
+// markBroken records why a replica is not open, and tells the router. If failFast is
+// true, requests fail at once. Otherwise they wait, within their deadline, until the
+// replica is reopened.
+func (m *Manager) markBroken(r *replica, reason error, failFast bool) {
+	// Hide it before it is closed, so that no request finds it half closed.
+	m.cfg.Replicas.Break(r.set, reason, failFast)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.group, r.shard, r.sealed, r.broken = nil, nil, nil, reason
+	if r.brokenSince.IsZero() {
+		r.brokenSince = time.Now()
+	}
+}
+
+// countLocked counts the replicas that satisfy a condition.
+func (m *Manager) countLocked(holds func(*replica) bool) int {
+	n := 0
+	for _, r := range m.replicas {
+		if holds(r) {
+			n++
+		}
+	}
+	return n
+}

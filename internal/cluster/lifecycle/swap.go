@@ -1,0 +1,312 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// The points between the steps of a swap.
+const (
+	momentVerified moment = "the canonical file is verified"
+	momentServed   moment = "the sealed replica is served"
+	momentStopped  moment = "the open replica is stopped"
+	momentLogGone  moment = "the log is in the trash, the blocks are not"
+	momentCleared  moment = "the log and the blocks are in the trash"
+)
+
+// errNoFile means that a sealed replica has no canonical file, cannot build it, and
+// gets it from no other node.
+var errNoFile = errors.New("the canonical file is not here")
+
+// swap replaces log and blocks with the canonical file (PROTOCOL 14, (e)). It is for a
+// replica that still runs on its log although the map has the set as sealed.
+func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if err := m.prepare(ctx, set, r); err != nil {
+		if errors.Is(err, errNoFile) {
+			// Its own samples are not the agreed ones. Serving none is better than
+			// serving those.
+			group := r.group
+			m.markBroken(r, err, !m.hasOthers(set))
+			return errors.Join(err, group.Close())
+		}
+		return err
+	}
+	m.noteChecked(r)
+	if err := m.cfg.moment(momentVerified); err != nil {
+		return err
+	}
+	sealed, err := m.openFile(set, r)
+	if err != nil {
+		return err
+	}
+	group := m.serveSealed(r, sealed, true)
+	if err := m.cfg.moment(momentServed); err != nil {
+		return errors.Join(err, group.Close())
+	}
+	// Queries with views of the shard can finish.
+	if err := group.Close(); err != nil {
+		m.logger.Warn("closing a sealed replica's log failed", "set", r.set, "err", err)
+	}
+	if err := m.cfg.moment(momentStopped); err != nil {
+		return err
+	}
+	return m.clear(ctx, set, r)
+}
+
+// prepare makes sure that the canonical file is here and matches the map, or returns an
+// error. The error wraps errNoFile if the replica cannot produce the file from what is
+// open here.
+func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	differs := m.differs(set, r)
+	err := m.verify(ctx, set, r)
+	switch {
+	case errors.Is(err, tsdbshard.ErrDamaged):
+		if err := m.setAside(set, r, err); err != nil {
+			return err
+		}
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	if differs {
+		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
+	}
+	if m.wantsFetch(set, r) {
+		return errNotYet
+	}
+	select {
+	case <-r.group.Replayed():
+	default:
+		if r.group.Status().Leader.Replica == 0 && len(r.group.Configuration().Voters) > 1 {
+			// The others may be lost. A closed replica replays its log without them.
+			return fmt.Errorf("set %v: %w, and its log has no leader", r.set, errNoFile)
+		}
+		return errNotYet // the shard may not have its own seal again yet
+	}
+	return m.rebuild(ctx, set, r, r.shard)
+}
+
+// wantsFetch requests that a sealed set's file is fetched next, if another node may
+// have it and the last attempt did not fail. A replica fetches the file even if it
+// could build it. That is less work, and all nodes then serve the file that the leader
+// has verified.
+func (m *Manager) wantsFetch(set *metasvc.ReplicaSet, r *replica) bool {
+	others := m.hasOthers(set)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.lacksFile = others && !r.fetchFailed
+	r.fetchFailed = false
+	return r.lacksFile
+}
+
+// differs reports whether the replica's own samples are known to differ from those that
+// its set was sealed with. It counts each such replica once.
+func (m *Manager) differs(set *metasvc.ReplicaSet, r *replica) bool {
+	own, known := r.seal.checksum, r.seal.known
+	if report := reportOf(set, r.id); !known && report != nil {
+		own, known = report.Checksum, true
+	}
+	if !known || own == set.Sealed.Checksum {
+		return false
+	}
+	m.mu.Lock()
+	counted := r.differs
+	r.differs = true
+	m.mu.Unlock()
+	if counted {
+		return true
+	}
+	m.metrics.differing.Inc()
+	m.logger.Error("replica differs from what its set was sealed as", "set", r.set, "replica", r.id,
+		"own", fmt.Sprintf("%x", own[:8]), "sealed", fmt.Sprintf("%x", set.Sealed.Checksum[:8]))
+	return true
+}
+
+// verify returns nil if the canonical file is here and this process has built it,
+// received it, or verified its hash. The error wraps fs.ErrNotExist,
+// tsdbshard.ErrDamaged, or the disk's error.
+func (m *Manager) verify(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if _, err := os.Stat(m.canonicalPath(set, r)); err != nil {
+		return err
+	}
+	if r.seal.built != nil && r.seal.built.Hash == set.Sealed.File.Hash || r.received == set.Sealed.File.Hash {
+		return nil
+	}
+	return tsdbshard.VerifySealed(ctx, m.shardConfig(r), set.Sealed.File)
+}
+
+// setAside renames a damaged canonical file that can be rebuilt.
+func (m *Manager) setAside(set *metasvc.ReplicaSet, r *replica, reason error) error {
+	path := m.canonicalPath(set, r)
+	m.metrics.damaged.Inc()
+	m.mu.Lock()
+	r.received = [32]byte{}
+	m.mu.Unlock()
+	m.logger.Error("canonical file is damaged and set aside", "set", r.set, "replica", r.id, "path", path+damagedSuffix, "err", reason)
+	return durable.Rename(path, path+damagedSuffix)
+}
+
+func (m *Manager) canonicalPath(set *metasvc.ReplicaSet, r *replica) string {
+	return filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), tsdbshard.SealedFileName(set.Sealed.File))
+}
+
+// rebuild builds the canonical file from the replica's own samples. The result must be
+// identical to the sealed file. If it is not, although the samples are the same, the
+// replica is still served from its samples.
+func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *replica, shard *tsdbshard.Shard) error {
+	info, sealed := shard.Sealed()
+	if !sealed || info.Index != set.Sealed.Index {
+		return fmt.Errorf("set %v: %w, and this replica's log does not end with the seal at entry %d", r.set, errNoFile, set.Sealed.Index)
+	}
+	m.mu.Lock()
+	r.seal.built = nil // whatever was built is not here any more
+	m.mu.Unlock()
+	if err := m.examine(ctx, set, r, shard, info, true); err != nil {
+		return fmt.Errorf("build the canonical file of set %v anew: %w", r.set, err)
+	}
+	switch {
+	case r.seal.checksum != set.Sealed.Checksum:
+		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
+	case r.seal.built.Hash != set.Sealed.File.Hash:
+		return fmt.Errorf("set %v: its canonical file comes out as %x, not as %x", r.set, r.seal.built.Hash[:8], set.Sealed.File.Hash[:8])
+	}
+	m.logger.Warn("canonical file was built anew", "set", r.set, "replica", r.id)
+	return nil
+}
+
+// rebuildFromLog is rebuild for a replica that is not open.
+func (m *Manager) rebuildFromLog(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (err error) {
+	if m.differs(set, r) {
+		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
+	}
+	shard, err := m.replayToSeal(ctx, set, r)
+	if err != nil {
+		return fmt.Errorf("replay the log of set %v: %w", r.set, err)
+	}
+	defer func() { err = errors.Join(err, shard.Close()) }()
+	return m.rebuild(ctx, set, r, shard)
+}
+
+func (m *Manager) openFile(set *metasvc.ReplicaSet, r *replica) (*tsdbshard.Sealed, error) {
+	return tsdbshard.OpenSealed(m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+}
+
+// openSealed opens a sealed replica after a restart, or when its file has arrived. It
+// also finds and completes an interrupted swap.
+func (m *Manager) openSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	err := m.openFromFile(ctx, set, r)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errNotYet) {
+		m.markBroken(r, err, true)
+	}
+	return err
+}
+
+func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	logged, err := m.cfg.Host.Exists(r.set, r.id)
+	if err != nil {
+		return err
+	}
+	beside, err := m.besideFile(set, r)
+	if err != nil {
+		return err
+	}
+	there, err := exists(m.canonicalPath(set, r))
+	leftover := logged || len(beside) > 0
+	switch {
+	case err != nil:
+		return err
+	case !there:
+		err = m.obtain(ctx, set, r, logged)
+	case leftover:
+		// The file will replace the log, so verify all of it first.
+		err = m.verify(ctx, set, r)
+	}
+	switch {
+	case errors.Is(err, tsdbshard.ErrDamaged) && there && (logged || m.hasOthers(set)):
+		if err := m.setAside(set, r, err); err != nil {
+			return err
+		}
+		err = m.obtain(ctx, set, r, logged)
+	case errors.Is(err, tsdbshard.ErrDamaged) && there:
+		// There is no other copy, so serve what can be read, and touch nothing else.
+		m.noteDamage(r, err)
+		leftover, err = false, nil
+	}
+	if err != nil {
+		return err
+	}
+	sealed, err := m.openFile(set, r)
+	if errors.Is(err, tsdbshard.ErrDamaged) && m.hasOthers(set) {
+		if err := m.setAside(set, r, err); err != nil {
+			return err
+		}
+		return errNotYet // from another node, next
+	}
+	if err != nil {
+		return err
+	}
+	m.serveSealed(r, sealed, leftover) // what is left over is cleared next
+	m.logger.Debug("sealed replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "samples", set.Sealed.File.Samples)
+	return nil
+}
+
+// obtain gets the canonical file of a replica that is not open. It prefers another
+// node, which is a separate task. Otherwise, it uses the replica's own log.
+func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
+	m.differs(set, r) // counts, however it is mended
+	switch {
+	case m.wantsFetch(set, r):
+		return errNotYet
+	case !logged:
+		return fmt.Errorf("set %v: %w, and its log is gone", r.set, errNoFile)
+	}
+	return m.rebuildFromLog(ctx, set, r)
+}
+
+// besideFile lists the other files in the directory of a sealed replica's file.
+func (m *Manager) besideFile(set *metasvc.ReplicaSet, r *replica) (names []string, err error) {
+	entries, err := os.ReadDir(setDir(m.cfg.DataDir, r.set, r.id))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if set.Sealed == nil || e.Name() != tsdbshard.SealedFileName(set.Sealed.File) {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// clear moves a sealed replica's earlier files to the trash: first its log, which never
+// runs again (PROTOCOL 3), then its own blocks. The order matters if the node crashes
+// in between. A log without blocks looks like a replica that a restart could open, but
+// cannot. Blocks without a log do no harm.
+func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	entry, err := m.entryFor(ctx, set, r)
+	if err != nil {
+		return err
+	}
+	if err := m.cfg.Host.Remove(r.set, r.id, entry); err != nil {
+		return err
+	}
+	if err := m.cfg.moment(momentLogGone); err != nil {
+		return err
+	}
+	if err := m.moveBesideFile(set, r, entry); err != nil {
+		return err
+	}
+	m.mu.Lock()
+	r.leftover = false
+	m.mu.Unlock()
+	m.metrics.swapped.Inc()
+	m.logger.Info("set is sealed and served from its file", "set", r.set, "replica", r.id, "range", set.Bounds.Range,
+		"series", set.Sealed.File.Series, "samples", set.Sealed.File.Samples, "bytes", set.Sealed.File.Bytes, "trash", entry)
+	return m.cfg.moment(momentCleared)
+}

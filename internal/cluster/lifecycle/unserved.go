@@ -1,0 +1,226 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// Unserved says which samples are on this node's disk although no query finds them (PROTOCOL 37).
+type Unserved struct {
+	// Unknown are the replicas that the metadata do not have. Kept are those in SalvageDir.
+	// SealedSince are sealed, and the metadata have their sets as open.
+	Unknown, Kept, SealedSince []salvage.Replica
+	// Nameless are the tenants that have samples in served sets, and no record.
+	Nameless []quorate.TenantID
+}
+
+// strays guards the search for unserved samples, and their removal.
+type strays struct {
+	mu sync.Mutex
+	// empty remembers whether a replica has no samples, because finding out reads its log.
+	empty map[salvage.Replica]bool
+}
+
+// Unserved looks for samples that no query finds. While the map is not confirmed, it finds only
+// the kept replicas: the others may be known to the current metadata.
+func (m *Manager) Unserved(ctx context.Context) (Unserved, error) {
+	m.strays.mu.Lock()
+	defer m.strays.mu.Unlock()
+	return m.unservedLocked(ctx)
+}
+
+func (m *Manager) unservedLocked(ctx context.Context) (u Unserved, err error) {
+	// The map has a replica before its files exist, so the files are listed first.
+	replicas, err := salvage.InDataDir(m.cfg.DataDir)
+	if err != nil {
+		return u, err
+	}
+	current := m.cfg.Client.Map()
+	confirmed := !current.Loaded() && m.cfg.Client.MapCurrent()
+	empty := make(map[salvage.Replica]bool)
+	for _, r := range replicas {
+		var list *[]salvage.Replica
+		switch standing := r.Standing(m.cfg.Node, current.Set(r.Set)); {
+		case standing == salvage.Kept:
+			list = &u.Kept
+		case standing == salvage.Unknown && confirmed:
+			list = &u.Unknown
+		case standing == salvage.SealedSince && confirmed:
+			list = &u.SealedSince
+		default:
+			continue
+		}
+		is, known := m.strays.empty[r]
+		if !known || is && r.Entry != "" { // an entry is filled file by file
+			is = r.IsEmpty(ctx)
+		}
+		if empty[r] = is; !is {
+			*list = append(*list, r)
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return Unserved{}, err
+	}
+	m.strays.empty = empty
+	if confirmed && metasvc.Epoch(current.Version) > 0 { // only a restore loses a tenant's record
+		u.Nameless, err = m.nameless(current)
+	}
+	return u, err
+}
+
+// nameless returns the tenants without a record that have samples in the sets of a map, except
+// for those that an operator has dismissed.
+func (m *Manager) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
+	var shards []*tsdbshard.Shard
+	var files []*tsdbshard.Sealed
+	m.mu.Lock()
+	for set, id := range current.SetsOn(m.cfg.Node) {
+		switch r := m.replicas[set.ID]; {
+		case r == nil || r.id != id || set.State == metasvc.ReplicaSetDropping:
+		case r.sealed != nil:
+			files = append(files, r.sealed)
+		case r.shard != nil:
+			shards = append(shards, r.shard)
+		}
+	}
+	m.mu.Unlock()
+	present := make(map[quorate.TenantID]bool)
+	for _, shard := range shards {
+		for _, id := range shard.Tenants() {
+			present[id] = true
+		}
+	}
+	for _, file := range files {
+		uses, _ := file.Use() // a file that is damaged is reported as that
+		for _, use := range uses {
+			present[use.Tenant] = present[use.Tenant] || use.Share > 0
+		}
+	}
+	dismissed, err := m.dismissed()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(present)), func(id quorate.TenantID) bool {
+		// A tenant of this epoch may only be newer than the map.
+		_, named := m.cfg.Client.TenantName(id)
+		return named || !present[id] || metasvc.EpochOfID(uint64(id)) >= metasvc.Epoch(current.Version) || slices.Contains(dismissed, fmt.Sprint(uint64(id)))
+	}), err
+}
+
+// dismissed returns the numbers in dismissedFile.
+func (m *Manager) dismissed() ([]string, error) {
+	data, err := os.ReadFile(filepath.Join(m.cfg.DataDir, SalvageDir, dismissedFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return strings.Fields(string(data)), err
+}
+
+// DiscardUnserved moves the unknown and the kept replicas to the trash, and dismisses the nameless
+// tenants. It returns what it has done, also with an error. A replica that was sealed since stays:
+// its day takes no import until its set is recovered, and then it is a kept one.
+func (m *Manager) DiscardUnserved(ctx context.Context) (done Unserved, err error) {
+	if err := m.cfg.Client.ConfirmMap(ctx); err != nil {
+		return done, fmt.Errorf("ask the metadata which replicas they know: %w", err)
+	}
+	m.strays.mu.Lock()
+	defer m.strays.mu.Unlock()
+	u, err := m.unservedLocked(ctx)
+	if err != nil {
+		return done, err
+	}
+	done.SealedSince = u.SealedSince
+	for _, r := range u.Unknown {
+		if err := m.discardStray(r); err != nil {
+			return done, err
+		}
+		done.Unknown = append(done.Unknown, r)
+	}
+	for _, r := range u.Kept {
+		if err := m.discardStray(r); err != nil {
+			return done, err
+		}
+		done.Kept = append(done.Kept, r)
+	}
+	if err := m.dismiss(u.Nameless); err != nil {
+		return done, err
+	}
+	done.Nameless = u.Nameless
+	return done, nil
+}
+
+// dismiss adds tenants to dismissedFile.
+func (m *Manager) dismiss(tenants []quorate.TenantID) error {
+	numbers, err := m.dismissed()
+	if err != nil || len(tenants) == 0 {
+		return err
+	}
+	for _, id := range tenants {
+		numbers = append(numbers, fmt.Sprint(uint64(id)))
+	}
+	dir := filepath.Join(m.cfg.DataDir, SalvageDir)
+	if err := durable.MkdirAll(dir); err != nil {
+		return err
+	}
+	return durable.WriteFile(filepath.Join(dir, dismissedFile), []byte(strings.Join(numbers, "\n")+"\n"))
+}
+
+// discardStray moves a replica that no record names to the trash.
+func (m *Manager) discardStray(r salvage.Replica) error {
+	if r.Entry == "" {
+		if err := m.closeStray(r); err != nil {
+			return err
+		}
+	}
+	entry, err := m.trash.newEntry(r.Set, r.ID)
+	if err != nil {
+		return err
+	}
+	for _, part := range [][2]string{{r.Log, trashedLog}, {r.Blocks, trashedSets}} {
+		if part[0] == "" {
+			continue
+		}
+		if err := errors.Join(durable.Rename(part[0], filepath.Join(entry, part[1])), durable.SyncDir(filepath.Dir(part[0]))); err != nil {
+			return fmt.Errorf("move %s to the trash: %w", part[0], err)
+		}
+	}
+	m.logger.Info("unserved replica moved to the trash by an operator", "set", r.Set, "replica", r.ID, "from", r.Path(), "trash", entry)
+	if r.Entry != "" {
+		_ = os.Remove(r.Entry) // it stays if it has unknown files
+	}
+	return nil
+}
+
+// closeStray closes a replica that still runs, because its node has not restarted since the
+// metadata were restored.
+func (m *Manager) closeStray(stray salvage.Replica) error {
+	m.mu.Lock()
+	r := m.replicas[stray.Set]
+	if r == nil || r.id != stray.ID {
+		m.mu.Unlock()
+		return nil
+	}
+	if r.busy || r.users > 0 {
+		m.mu.Unlock()
+		return quorate.Errorf(quorate.Unavailable, "replica %v of set %v is busy; try again", r.id, r.set)
+	}
+	r.busy = true
+	m.mu.Unlock()
+	m.cfg.Replicas.Remove(r.set)
+	err := m.stop(r)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.replicas, r.set)
+	return err
+}

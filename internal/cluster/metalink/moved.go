@@ -1,0 +1,202 @@
+package metalink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
+)
+
+// Nodes find each other by the addresses in the metadata. After a restart of the
+// whole cluster, all of these may be wrong, and the voters must find each other
+// before the metadata can change. So nodes also tell each other where they listen.
+// A wrong address does no harm: each request names the node that it is for, and any
+// other node refuses it (PROTOCOL 1).
+
+const (
+	// introduceFirst and introduceMost are the shortest and the longest pause
+	// between two rounds of introductions.
+	introduceFirst = 250 * time.Millisecond
+	introduceMost  = 2 * time.Second
+	// tellEvery is how often a node whose map is confirmed sends its address to the
+	// configured addresses. A node there may have started later, with a map from
+	// before all moves, and may have no other way to find the cluster.
+	tellEvery = 10 * time.Second
+	// movedFor is how long the map must be confirmed before introductions are
+	// forgotten. By then, every running node has told the leader its address.
+	movedFor = time.Minute
+	// maxMoved limits the list of an introduction.
+	maxMoved = 1024
+)
+
+// moved is the address that a node reports as its own.
+type moved struct {
+	id      quorate.NodeID
+	address string
+	// since is when the node began to listen there, in nanoseconds since 1970, by
+	// its own clock. The latest address counts.
+	since uint64
+	// before is the node's address in the map when this report arrived. If the map
+	// has another address later, that one is newer.
+	before string
+}
+
+// Introduce exchanges addresses with the nodes at the configured addresses and with
+// the metadata's voters. It repeats this while confirmed returns false. Each node
+// also passes on what others have reported. While confirmed returns true, this node
+// only sends its address to the configured addresses from time to time. Introduce
+// runs until ctx ends, and returns ctx's error.
+func (l *Link) Introduce(ctx context.Context, confirmed func() bool) error {
+	pause := introduceFirst
+	var since time.Time // since when the map is confirmed; zero while it is not
+	told := time.Now()
+	for {
+		switch {
+		case !confirmed():
+			since, told = time.Time{}, time.Now()
+			l.introduce(ctx, l.places(ctx, l.MetaNodes()), l.noteMoved)
+		case since.IsZero():
+			since, pause = time.Now(), introduceFirst
+		case time.Since(since) >= movedFor:
+			l.forgetMoved()
+		}
+		if time.Since(told) >= tellEvery {
+			told = time.Now()
+			l.introduce(ctx, l.places(ctx, nil), func([]moved) {}) // the map is more reliable than the answers
+		}
+		if err := waiting.For(ctx, pause); err != nil {
+			return err
+		}
+		pause = min(2*pause, introduceMost)
+	}
+}
+
+// introduce exchanges addresses with the node at each place, in parallel. It passes
+// the answers to note.
+func (l *Link) introduce(ctx context.Context, places []string, note func([]moved)) {
+	var all sync.WaitGroup
+	told := introductionOf(l.whereabouts())
+	for _, address := range places {
+		all.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+			defer cancel()
+			var answer nodeproto.Introduction
+			err := nodeproto.Call(told, &answer, func(b []byte) ([]byte, error) { return l.cfg.Port.CallAddress(ctx, address, methodMoved, b) })
+			if err != nil {
+				l.logger.Debug("a node could not be told where this one is", "address", address, "err", err)
+				return
+			}
+			list, err := readIntroduction(&answer)
+			if err != nil {
+				l.logger.Warn("another node's addresses are not readable", "address", address, "err", err)
+				return
+			}
+			note(list)
+		})
+	}
+	all.Wait()
+}
+
+// places returns the addresses at which nodes may answer: the configured ones, and
+// those of the given nodes.
+func (l *Link) places(ctx context.Context, nodes []MetaNode) []string {
+	var places []string
+	for _, address := range l.cfg.Addresses {
+		if l.cfg.Lookup == nil {
+			places = append(places, address)
+			continue
+		}
+		places = append(places, l.cfg.Lookup(ctx, address)...)
+	}
+	for _, n := range nodes {
+		places = append(places, n.Address)
+	}
+	slices.Sort(places)
+	return slices.DeleteFunc(slices.Compact(places), func(a string) bool { return a == "" || a == l.cfg.Address })
+}
+
+// whereabouts returns this node first, then the nodes that have introduced
+// themselves.
+func (l *Link) whereabouts() []moved {
+	list := []moved{{id: l.cfg.Self, address: l.cfg.Address, since: l.since}}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, m := range l.moved {
+		if len(list) < maxMoved {
+			list = append(list, m)
+		}
+	}
+	return list
+}
+
+// serveMoved records a node's introduction and answers with this node's.
+func (l *Link) serveMoved(_ context.Context, from quorate.NodeID, request *nodeproto.Introduction) (*nodeproto.Introduction, error) {
+	if err := l.refuseRemoved(from); err != nil {
+		return nil, err
+	}
+	list, err := readIntroduction(request)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	if len(list) == 0 || list[0].id != from {
+		return nil, quorate.Errorf(quorate.Invalid, "node %s introduces itself as another", from)
+	}
+	l.noteMoved(list)
+	return introductionOf(l.whereabouts()), nil
+}
+
+// noteMoved records an introduction. Its first entry is the sender itself. That
+// entry counts even if the sender's clock was set back since its last move.
+func (l *Link) noteMoved(list []moved) {
+	current := l.currentMap()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, m := range list {
+		known, ok := l.moved[m.id]
+		if m.id == l.cfg.Self || m.address == "" || ok && i > 0 && m.since <= known.since || !ok && len(l.moved) >= maxMoved {
+			continue
+		}
+		if current != nil {
+			if n := current.Node(m.id); n != nil {
+				m.before = n.Address
+			}
+		}
+		l.moved[m.id] = m
+	}
+}
+
+// forgetMoved forgets all introductions.
+func (l *Link) forgetMoved() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.moved)
+}
+
+func introductionOf(list []moved) *nodeproto.Introduction {
+	m := &nodeproto.Introduction{}
+	for _, n := range list {
+		m.Nodes = append(m.Nodes, &nodeproto.Introduction_Whereabouts{Node: nodeproto.OfNode(n.id), Address: n.address, SinceNs: n.since})
+	}
+	return m
+}
+
+// readIntroduction decodes a message to a list of nodes. The error wraps
+// nodeproto.ErrMalformed.
+func readIntroduction(m *nodeproto.Introduction) (list []moved, err error) {
+	if n := len(m.GetNodes()); n > maxMoved {
+		return nil, fmt.Errorf("%w: introduction of %d nodes, over the limit of %d", nodeproto.ErrMalformed, n, maxMoved)
+	}
+	for _, n := range m.GetNodes() {
+		id, err := n.GetNode().Node()
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, moved{id: id, address: n.GetAddress(), since: n.GetSinceNs()})
+	}
+	return list, nil
+}

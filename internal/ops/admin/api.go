@@ -1,0 +1,223 @@
+package admin
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/klauspost/compress/gzhttp"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/ops/usage"
+	"github.com/quorate/quorate/internal/ops/vitals"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// MetadataGroup gives this node's view of the metadata group.
+type MetadataGroup interface {
+	// Leader returns the node that leads the group, or zero if none is known.
+	Leader() quorate.NodeID
+	// Heartbeats returns the last heartbeat of each node that this node has received as
+	// leader.
+	Heartbeats() []metasvc.Heartbeat
+	// Controller returns the controller of this node's metadata replica, or nil if it
+	// has none.
+	Controller() *metasvc.Controller
+}
+
+// Replicas gives access to this node's replicas.
+type Replicas interface {
+	// Sets returns the sets that have a replica here.
+	Sets() []lifecycle.SetStatus
+	// Settled reports whether a sealed set is served from its file here.
+	Settled(set quorate.ReplicaSetID) bool
+	// Followers describes the Raft groups that this node leads.
+	Followers(ctx context.Context) []lifecycle.Followers
+	// Exhausted reports whether the disk is too full to store entries.
+	Exhausted() bool
+	// FlushAll writes all data in memory to files, and waits for the result.
+	FlushAll(ctx context.Context) (lifecycle.FlushReport, error)
+	// DiscardUnserved gives up the samples that are here although no query finds them.
+	DiscardUnserved(ctx context.Context) (lifecycle.Unserved, error)
+	// Checksum returns the checksum of the samples in a set's replica.
+	Checksum(ctx context.Context, set *metasvc.ReplicaSet) (lifecycle.Checksum, error)
+	// Remains reads what is left of a replica, which may be broken.
+	Remains(ctx context.Context, set *metasvc.ReplicaSet, id quorate.ReplicaID) (lifecycle.Remains, error)
+	// TransferLeadership transfers the leadership of a set from this node to another
+	// replica. It returns nil when that replica leads.
+	TransferLeadership(ctx context.Context, set quorate.ReplicaSetID, to quorate.ReplicaID) error
+}
+
+// Peers sends requests to other nodes.
+type Peers interface {
+	// Call sends a request to a node and returns its response.
+	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
+	// Handle registers a handler for requests of other nodes.
+	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
+}
+
+// Config configures an API. All fields are required.
+type Config struct {
+	// Node is this node.
+	Node quorate.NodeID
+	// Client reads the map and changes it.
+	Client   *metasvc.Client
+	Metadata MetadataGroup
+	Replicas Replicas
+	Peers    Peers
+	// Costs has what tenants cost this node.
+	Costs *usage.Collector
+	// Limits returns the limits of a tenant, and its current name.
+	Limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
+	// TenantsFile returns the path of the file in whose state the tenants are kept, or "".
+	TenantsFile func() string
+	// ReplaceAfter is how long a node may be silent before its replicas are replaced.
+	ReplaceAfter time.Duration
+	// Position returns the position of a tenant's writes that a text names, for forwarders.
+	Position func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
+	// Report returns what this node says about itself.
+	Report func() problems.Report
+	// Stopping reports whether this node has begun to stop.
+	Stopping func() bool
+	// Vitals remembers how this node has done.
+	Vitals  *vitals.Recorder
+	Queries Queries
+	// Now is the clock.
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// API serves the endpoints. It is safe for concurrent use.
+type API struct {
+	self     quorate.NodeID
+	client   *metasvc.Client
+	tenancy  registry.Registry
+	metadata MetadataGroup
+	local    Replicas
+	peers    Peers
+	costs    *usage.Collector
+	now      func() time.Time
+	logger   *slog.Logger
+
+	vital        *vitals.Recorder
+	queries      Queries
+	replaceAfter time.Duration
+	position     func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
+	report       func() problems.Report
+	tenantsFile  func() string
+	watcher      *watcher
+	stopping     func() bool
+	reservation  reservation
+
+	limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
+	known  atomic.Pointer[knownCosts] // nil before the first look
+	past   usage.Past
+}
+
+// New returns an API. From now on, it also responds to other nodes.
+func New(c Config) *API {
+	a := &API{
+		self: c.Node, client: c.Client, tenancy: registry.Registry{Client: c.Client}, metadata: c.Metadata, local: c.Replicas, peers: c.Peers,
+		costs: c.Costs, now: c.Now, logger: c.Logger, replaceAfter: c.ReplaceAfter, vital: c.Vitals, position: c.Position, report: c.Report,
+		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, stopping: c.Stopping,
+	}
+	a.watcher = newWatcher(a)
+	a.handlePeers()
+	a.handleDiscard()
+	a.handleStops()
+	return a
+}
+
+// Register adds the endpoints to a listener's mux.
+func (a *API) Register(mux *http.ServeMux) {
+	for pattern, serve := range map[string]func(*http.Request) (any, error){
+		"GET /api/v1/admin/problems":            a.problems,
+		"GET /api/v1/admin/events":              a.events,
+		"GET /api/v1/admin/vitals":              a.vitals,
+		"POST /api/v1/admin/flush":              a.flush,
+		"GET /api/v1/admin/sets":                a.sets,
+		"GET /api/v1/admin/format":              a.format,
+		"GET /api/v1/admin/nodes":               a.nodes,
+		"GET /api/v1/admin/describe/node":       a.describeNode,
+		"POST /api/v1/admin/nodes/drain":        a.changeNode((*metasvc.Client).DrainNode, metasvc.NodeDraining),
+		"POST /api/v1/admin/nodes/undrain":      a.changeNode((*metasvc.Client).UndrainNode, metasvc.NodeActive),
+		"POST /api/v1/admin/nodes/remove":       a.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved),
+		"GET /api/v1/admin/nodes/ok-to-stop":    a.okToStop,
+		"POST /api/v1/admin/nodes/ok-to-stop":   a.okToStop,
+		"GET /api/v1/admin/tenants":             a.tenants,
+		"GET /api/v1/admin/tenants/top":         a.topTenants,
+		"GET /api/v1/admin/describe/tenant":     a.describeTenant,
+		"POST /api/v1/admin/tenants/retention":  a.setRetention,
+		"POST /api/v1/admin/tenants/create":     a.createTenant,
+		"POST /api/v1/admin/tenants/delete":     a.deleteTenant,
+		"POST /api/v1/admin/tenants/recover":    a.recoverTenant,
+		"POST /api/v1/admin/tenants/rename":     a.renameTenant,
+		"POST /api/v1/admin/tenants/unalias":    a.dropAlias,
+		"POST /api/v1/admin/tenants/move":       a.moveTenant,
+		"GET /api/v1/admin/tenants/limits":      a.tenantLimits,
+		"POST /api/v1/admin/tenants/limits":     a.setLimits,
+		"GET /api/v1/admin/pairs":               a.pairs,
+		"GET /api/v1/admin/tokens":              a.tokens,
+		"POST /api/v1/admin/tokens/create":      a.createToken,
+		"POST /api/v1/admin/tokens/revoke":      a.revokeToken,
+		"GET /api/v1/admin/forwarders":          a.forwarders,
+		"POST /api/v1/admin/forwarders/set":     a.setForwarder,
+		"POST /api/v1/admin/forwarders/remove":  a.removeForwarder,
+		"GET /api/v1/admin/policies":            a.policies,
+		"GET /api/v1/admin/describe/policy":     a.describePolicy,
+		"POST /api/v1/admin/policies/alter":     a.alterPolicy,
+		"POST /api/v1/admin/policies/create":    a.createPolicy,
+		"GET /api/v1/admin/buckets":             a.buckets,
+		"GET /api/v1/admin/describe/bucket":     a.describeBucket,
+		"POST /api/v1/admin/cut":                a.cut,
+		"POST /api/v1/admin/seal":               a.seal,
+		"GET /api/v1/admin/cluster/sets":        a.clusterSets,
+		"GET /api/v1/admin/describe/set":        a.describeSet,
+		"GET /api/v1/admin/sets/checksum":       a.setChecksums,
+		"POST /api/v1/admin/sets/repair":        a.repair,
+		"POST /api/v1/admin/sets/transfer":      a.transfer,
+		"POST /api/v1/admin/sets/members":       a.members,
+		"GET /api/v1/admin/recover":             a.recoverSets,
+		"POST /api/v1/admin/recover":            a.recoverSets,
+		"GET /api/v1/admin/replicas":            a.replicas,
+		"POST /api/v1/admin/salvage/discard":    a.discardUnserved,
+		"GET /api/v1/admin/checksums":           a.checksums,
+		"GET /api/v1/admin/meta":                a.showDump,
+		"GET /api/v1/admin/controllers":         a.fromLeader("list"),
+		"GET /api/v1/admin/controllers/plan":    a.fromLeader("plan"),
+		"POST /api/v1/admin/controllers/pause":  a.atAll("pause"),
+		"POST /api/v1/admin/controllers/resume": a.atAll("resume"),
+
+		"GET /api/v1/admin/cluster/queries":         a.clusterQueries,
+		"POST /api/v1/admin/cluster/queries/cancel": a.cancelQuery,
+	} {
+		mux.Handle(pattern, gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			data, err := a.serveNewest(serve, r)
+			respond(w, r, data, err)
+		})))
+	}
+	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.serveDump)
+}
+
+// serveNewest serves a request. If that finds something missing, which another node may have
+// just created, it serves the request again with the newest metadata.
+func (a *API) serveNewest(serve func(*http.Request) (any, error), r *http.Request) (any, error) {
+	seen := a.client.Map()
+	data, err := serve(r)
+	if quorate.KindOf(err) != quorate.NotFound {
+		return data, err
+	}
+	if unsure := a.client.ConfirmMap(r.Context()); unsure != nil {
+		return nil, quorate.Errorf(quorate.Unavailable, "%w, as far as this node knows: %w", err, unsure)
+	}
+	if a.client.Map() == seen {
+		return data, err
+	}
+	return serve(r)
+}

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/forward"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Forwarder is one forwarder in the response of GET /api/v1/admin/forwarders.
+type Forwarder struct {
+	Tenant string `json:"tenant"`
+	Name   string `json:"name"`
+	// Node runs the forwarder. It is empty while no node does.
+	Node string `json:"node"`
+	URL  string `json:"url"`
+	// Position is up to where the endpoint has the samples.
+	Position string `json:"position"`
+	// Error says why the forwarder sends nothing at the moment.
+	Error string `json:"error,omitempty"`
+}
+
+// forwarderErrors asks the nodes that run forwarders why some of them send nothing.
+func (a *API) forwarderErrors(ctx context.Context) map[metasvc.ForwarderID]string {
+	all, asked := make(map[metasvc.ForwarderID]string), make(map[quorate.NodeID]bool)
+	for _, f := range a.client.Map().Forwarders() {
+		if asked[f.Node] || f.Node == (quorate.NodeID{}) {
+			continue
+		}
+		asked[f.Node] = true
+		of := a.report().Forwarders
+		if f.Node != a.self {
+			of = nil
+			if err := a.askShown(ctx, f.Node, methodForwards, &emptypb.Empty{}, &of); err != nil {
+				a.logger.Debug("how forwarders do is not known", "node", f.Node, "err", err)
+			}
+		}
+		maps.Copy(all, of)
+	}
+	return all
+}
+
+func (a *API) forwarders(r *http.Request) (any, error) {
+	list, errs := []Forwarder{}, a.forwarderErrors(r.Context())
+	for _, f := range a.client.Map().Forwarders() {
+		l := Forwarder{Name: f.Name, Position: f.Position, Error: errs[f.ID]}
+		l.Tenant, _ = a.client.TenantName(f.Tenant)
+		if f.Node != (quorate.NodeID{}) {
+			l.Node = f.Node.Name
+		}
+		l.URL = forward.Endpoint(f.Text)
+		list = append(list, l)
+	}
+	return list, nil
+}
+
+// setForwarder adds or changes a forwarder. Its configuration is the body, since it may have
+// secrets, and URLs are logged.
+func (a *API) setForwarder(r *http.Request) (any, error) {
+	command, err := a.forwarderOf(r) // before the body, which can be read only once
+	if err != nil {
+		return nil, err
+	}
+	text, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, metasvc.MaxForwarderBytes))
+	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+		err = quorate.Errorf(quorate.TooLarge, "the forwarder's configuration is over the limit of %d bytes", tooLarge.Limit)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if _, err := forward.ParseTarget(string(text)); err != nil {
+		return nil, err
+	}
+	command.Text = string(text)
+	known := slices.ContainsFunc(a.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == command.Tenant && f.Name == command.Name })
+	if from := r.URL.Query().Get("from"); from != "" || !known {
+		// What is written after the answer must not be missing at the endpoint.
+		if command.Position, err = a.position(r.Context(), command.Tenant, from); err != nil {
+			return nil, err
+		}
+	}
+	return nil, a.client.SetForwarder(r.Context(), command)
+}
+
+func (a *API) removeForwarder(r *http.Request) (any, error) {
+	command, err := a.forwarderOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return nil, a.client.SetForwarder(r.Context(), command)
+}
+
+// forwarderOf returns a command with the tenant and the name that the request has.
+func (a *API) forwarderOf(r *http.Request) (command metasvc.SetForwarder, err error) {
+	name := r.URL.Query().Get("tenant")
+	if name == "" {
+		name = quorate.AnonymousTenant
+	}
+	if err := a.client.ConfirmMap(r.Context()); err != nil { // another node may have set it
+		return command, err
+	}
+	tenant, found, err := a.client.Tenant(r.Context(), name)
+	if err != nil {
+		return command, err
+	}
+	if !found {
+		return command, quorate.Errorf(quorate.NotFound, "tenant %q does not exist: create it first, or write a sample", name)
+	}
+	command.Tenant, command.Name = tenant.ID, r.URL.Query().Get("name")
+	return command, nil
+}

@@ -1,0 +1,76 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+)
+
+// LocalSet is one set of this node in the response of GET /api/v1/admin/sets.
+type LocalSet struct {
+	Set     quorate.ReplicaSetID `json:"set"`
+	Replica quorate.ReplicaID    `json:"replica"`
+	Bucket  quorate.BucketID     `json:"bucket"`
+	Shard   int                  `json:"shard"`
+	Start   string               `json:"start"`
+	End     string               `json:"end"`
+	State   string               `json:"state"`
+	// Base is the set under an overlay. It may have been replaced since.
+	Base       quorate.ReplicaSetID `json:"base,omitempty"`
+	Generation int                  `json:"generation,omitempty"`
+	// Serving says where samples are read from: log, file or nothing.
+	Serving string `json:"serving"`
+	Broken  string `json:"broken,omitempty"`
+	// The following fields are for sets that run on their log.
+	Leader        bool   `json:"leader"`
+	AppliedIndex  uint64 `json:"applied_index,omitempty"`
+	LogBytes      int64  `json:"log_bytes,omitempty"`
+	MemcacheBytes int64  `json:"memcache_bytes,omitempty"`
+	// The following fields are for sealed sets.
+	Series   uint64 `json:"series,omitempty"`
+	Samples  uint64 `json:"samples,omitempty"`
+	Bytes    uint64 `json:"bytes,omitempty"`
+	Checksum string `json:"checksum,omitempty"`
+}
+
+// sets lists the sets that have a replica on this node.
+func (a *API) sets(*http.Request) (any, error) {
+	list := []LocalSet{}
+	for _, s := range a.local.Sets() {
+		list = append(list, describeSet(s))
+	}
+	return list, nil
+}
+
+func describeSet(s lifecycle.SetStatus) LocalSet {
+	set, sealed := s.Record, describeSealed(s.Record)
+	listed := LocalSet{
+		Set: set.ID, Replica: s.Replica, Bucket: set.Bucket, Shard: set.Shard,
+		Start: quorate.FormatTime(set.Bounds.Range.Start), End: quorate.FormatTime(set.Bounds.Range.End),
+		State: set.State.String(), Base: set.Base, Generation: set.Generation, Serving: s.Serving,
+		Leader: s.Leader, AppliedIndex: s.AppliedIndex, LogBytes: s.LogBytes, MemcacheBytes: s.MemcacheBytes,
+		Series: sealed.Series, Samples: sealed.Samples, Bytes: sealed.Bytes, Checksum: sealed.Checksum,
+	}
+	if s.Broken != nil {
+		listed.Broken = s.Broken.Error()
+	}
+	return listed
+}
+
+// Flushed is the result of a flush.
+type Flushed struct {
+	Sets    int     `json:"sets"`
+	Bytes   int64   `json:"bytes"`
+	Seconds float64 `json:"seconds"`
+}
+
+// flush writes all data of this node that is only in memory to files, including the
+// metadata.
+func (a *API) flush(r *http.Request) (any, error) {
+	report, err := a.local.FlushAll(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return Flushed{Sets: report.Sets, Bytes: report.Bytes, Seconds: report.Took.Seconds()}, nil
+}

@@ -1,0 +1,109 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Policy is one policy in the response of GET /api/v1/admin/policies.
+type Policy struct {
+	ID          quorate.PolicyID `json:"id"`
+	Name        string           `json:"name"`
+	Span        string           `json:"span"`
+	Shards      int              `json:"shards"`
+	Replicas    int              `json:"replicas"`
+	LateWindow  string           `json:"late_window"`
+	Retention   string           `json:"retention"`
+	FutureBound string           `json:"future_bound"`
+	Zones       []string         `json:"zones"`
+	// Warning says why tenants under the policy cannot write.
+	Warning string `json:"warning,omitempty"`
+}
+
+func (a *API) listPolicy(p *metasvc.Policy) Policy {
+	return Policy{
+		ID: p.ID, Name: p.Name, Span: model.Duration(p.Span).String(), Shards: p.Shards, Replicas: p.Replicas,
+		LateWindow: model.Duration(p.LateWindow).String(), Retention: model.Duration(p.Retention).String(),
+		FutureBound: model.Duration(p.FutureBound).String(), Zones: p.Zones,
+		Warning: a.tenancy.ReplicasWarning(p.PolicySpec),
+	}
+}
+
+func (a *API) policies(*http.Request) (any, error) {
+	list := []Policy{}
+	for _, p := range a.client.Map().Policies() {
+		list = append(list, a.listPolicy(p))
+	}
+	return list, nil
+}
+
+// PolicyDetails is a policy with its buckets.
+type PolicyDetails struct {
+	Policy
+
+	// Horizon is the end of the newest bucket that retention has dropped.
+	Horizon string   `json:"horizon,omitempty"`
+	Tenants int      `json:"tenants"`
+	Buckets []Bucket `json:"buckets"`
+}
+
+func (a *API) describePolicy(r *http.Request) (any, error) {
+	p, err := a.findPolicy(r.FormValue("policy"))
+	if err != nil {
+		return nil, err
+	}
+	d := PolicyDetails{Policy: a.listPolicy(p), Buckets: []Bucket{}}
+	if p.Horizon != metasvc.NoHorizon {
+		d.Horizon = quorate.FormatTime(p.Horizon)
+	}
+	for _, t := range a.client.Tenants() {
+		if t.Placements[len(t.Placements)-1].Policy == p.ID {
+			d.Tenants++
+		}
+	}
+	samples := a.openSamples(r.Context())
+	for _, b := range a.client.Map().Buckets(p.ID) {
+		d.Buckets = append(d.Buckets, listBucket(p, b, samples))
+	}
+	return d, nil
+}
+
+// The parameters for a change of a policy. They have the names of the settings that
+// create the default policy.
+var policyParameters = []string{"span", "shards", "replicas", "late_window", "retention", "future_bound"}
+
+// policyValues reads the parameters that have a value.
+func policyValues(r *http.Request) map[string]string {
+	values := make(map[string]string)
+	for _, parameter := range policyParameters {
+		if text := r.FormValue(parameter); text != "" {
+			values[parameter] = text
+		}
+	}
+	return values
+}
+
+// alterPolicy changes a policy and responds with it. The values follow the same rules
+// as the settings.
+func (a *API) alterPolicy(r *http.Request) (any, error) {
+	name := r.FormValue("policy")
+	if err := a.tenancy.AlterPolicy(r.Context(), name, policyValues(r)); err != nil {
+		return nil, err
+	}
+	return warned{a.listPolicy(a.client.Map().PolicyNamed(name)), a.kept(func(f registry.File) bool { return f.Policies[name] != nil })}, nil
+}
+
+// createPolicy creates a policy and responds with it. Values that are not given are those
+// of the default policy.
+func (a *API) createPolicy(r *http.Request) (any, error) {
+	name := r.FormValue("policy")
+	if err := a.tenancy.CreatePolicy(r.Context(), name, policyValues(r)); err != nil {
+		return nil, err
+	}
+	return a.listPolicy(a.client.Map().PolicyNamed(name)), nil
+}

@@ -1,0 +1,143 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/querylog"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Queries gives access to the queries of this node.
+type Queries interface {
+	// Queries describes those of some tenants, without the node's name.
+	Queries(covers querylog.Covers) querylog.Report
+	// CancelQuery cancels a query and returns it, or nil if there is none with that ID.
+	CancelQuery(id string) *querylog.Running
+}
+
+// ClusterQueries are the queries of all nodes.
+type ClusterQueries struct {
+	// Running are those that wait or run, the longest first.
+	Running []querylog.Running `json:"running"`
+	// Ended are those of the last hour that have taken the most time.
+	Ended []querylog.Ended `json:"ended"`
+	// Busiest is the node with the fewest free places.
+	Busiest querylog.Places `json:"busiest"`
+	// Missing are nodes that did not answer.
+	Missing []string `json:"missing"`
+}
+
+func (a *API) clusterQueries(r *http.Request) (any, error) {
+	scope, limited := scopeOf(r.Context())
+	if !limited {
+		scope.All = true
+	}
+	request := &nodeproto.QueriesRequest{All: scope.All}
+	for _, tenant := range scope.Tenants {
+		request.Tenants = append(request.Tenants, uint64(tenant))
+	}
+	reports, missing := askNodes[querylog.Report](r.Context(), a, a.others(), methodQueries, request)
+	all := querylog.Join(append(reports, a.localQueries(request)))
+	if limited {
+		all.Places = querylog.Places{}
+	}
+	return ClusterQueries{Running: all.Running, Ended: all.Ended, Busiest: all.Places, Missing: missing}, nil
+}
+
+// localQueries describes the queries of this node.
+func (a *API) localQueries(r *nodeproto.QueriesRequest) querylog.Report {
+	of := Scope{All: r.GetAll()}
+	for _, tenant := range r.GetTenants() {
+		of.Tenants = append(of.Tenants, quorate.TenantID(tenant))
+	}
+	report := a.queries.Queries(of.Covers)
+	report.Places.Node = a.self.Name
+	for i := range report.Running {
+		report.Running[i].Node = a.self.Name
+	}
+	return report
+}
+
+// cancelQuery cancels a query, wherever it runs.
+func (a *API) cancelQuery(r *http.Request) (any, error) {
+	id, among := r.FormValue("id"), append(a.others(), a.self)
+	if id == "" {
+		return nil, quorate.Errorf(quorate.Invalid, "the parameter id is missing: the ID of a query, as cluster/queries lists it")
+	}
+	if name := r.FormValue("node"); name != "" {
+		node, err := a.findNode(name)
+		if err != nil {
+			return nil, err
+		}
+		among = []quorate.NodeID{node}
+	}
+	if slices.Contains(among, a.self) {
+		if canceled := a.cancelHere(id); len(canceled) > 0 {
+			return canceled[0], nil
+		}
+	}
+	others := slices.DeleteFunc(among, func(node quorate.NodeID) bool { return node == a.self })
+	answers, missing := askNodes[[]querylog.Running](r.Context(), a, others, methodCancelQuery, &nodeproto.CancelQueryRequest{Id: id})
+	for _, canceled := range answers {
+		if len(canceled) > 0 {
+			return canceled[0], nil
+		}
+	}
+	if len(missing) > 0 {
+		return nil, quorate.Errorf(quorate.Unavailable, "no query %q on the nodes that answer; %s did not", id, strings.Join(missing, ", "))
+	}
+	return nil, quorate.Errorf(quorate.NotFound, "no query %q: it has ended, or the ID is wrong", id)
+}
+
+// cancelHere cancels a query of this node and returns it, if it is here.
+func (a *API) cancelHere(id string) []querylog.Running {
+	canceled := a.queries.CancelQuery(id)
+	if canceled == nil {
+		return []querylog.Running{}
+	}
+	canceled.Node = a.self.Name
+	return []querylog.Running{*canceled}
+}
+
+// others returns the other nodes of the cluster.
+func (a *API) others() (nodes []quorate.NodeID) {
+	for _, node := range a.client.Map().Nodes() {
+		if node.ID != a.self && node.State != metasvc.NodeRemoved {
+			nodes = append(nodes, node.ID)
+		}
+	}
+	return nodes
+}
+
+// askNodes asks nodes at once for data, and names those that did not answer.
+func askNodes[T any](ctx context.Context, a *API, nodes []quorate.NodeID, method string, request proto.Message) (answers []T, missing []string) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	missing = []string{}
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for _, node := range nodes {
+		all.Go(func() {
+			var data T
+			err := a.askShown(ctx, node, method, request, &data)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				missing = append(missing, node.Name)
+				return
+			}
+			answers = append(answers, data)
+		})
+	}
+	all.Wait()
+	slices.Sort(missing)
+	return answers, missing
+}

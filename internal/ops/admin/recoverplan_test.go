@@ -1,0 +1,89 @@
+package admin
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
+	whole := func(term, index uint64) *lifecycle.Remains {
+		return &lifecycle.Remains{Log: true, Term: term, Index: index, Newest: new(int64)}
+	}
+	broken := func(r *lifecycle.Remains, damage, doubt string) *lifecycle.Remains {
+		r.Broken, r.Damage, r.Doubt = "quarantined", damage, doubt
+		return r
+	}
+	diverged := func(r *lifecycle.Remains) *lifecycle.Remains {
+		r.Broken, r.Diverged = "quarantined", true
+		return r
+	}
+	for name, c := range map[string]struct {
+		replicas         []*lifecycle.Remains // nil on a lost node
+		majority, hasAll bool
+		source           quorate.ReplicaID
+	}{
+		"one of three lost":      {[]*lifecycle.Remains{nil, whole(2, 9), whole(2, 8)}, true, true, 2},
+		"two of three lost":      {[]*lifecycle.Remains{nil, nil, whole(2, 9)}, false, false, 3},
+		"one of two lost":        {[]*lifecycle.Remains{whole(2, 9), nil}, false, true, 1},
+		"term before index":      {[]*lifecycle.Remains{nil, nil, nil, whole(2, 9), whole(3, 5)}, false, false, 5},
+		"one lost, one no vote":  {[]*lifecycle.Remains{nil, broken(whole(2, 9), "", ""), whole(2, 8)}, false, true, 2},
+		"one lost, one damaged":  {[]*lifecycle.Remains{nil, broken(whole(2, 9), "a block", ""), whole(2, 8)}, false, false, 3},
+		"one lost, one diverged": {[]*lifecycle.Remains{nil, diverged(whole(7, 9)), whole(2, 8)}, false, false, 3},
+		"alone, end in doubt":    {[]*lifecycle.Remains{broken(whole(2, 9), "", "no mark")}, false, false, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := &wreck{lost: make(map[quorate.NodeID]bool), remains: make(map[metasvc.Member]lifecycle.Remains)}
+			set := new(metasvc.ReplicaSet)
+			var voters []quorate.ReplicaID
+			for i := range c.replicas {
+				voters = append(voters, quorate.ReplicaID(i+1))
+			}
+			for i, r := range c.replicas {
+				m := metasvc.Member{Node: quorate.NodeID{Name: voters[i].String()}, Replica: voters[i]}
+				set.Members = append(set.Members, m)
+				if w.lost[m.Node] = r == nil; r != nil {
+					r.Voters = voters
+					w.remains[m] = *r
+				}
+			}
+			source := w.best(w.sources(set))
+			require.Equal(t, c.majority, w.hasMajority(set))
+			require.Equal(t, c.source, source.Replica)
+			require.Equal(t, c.hasAll, w.hasAll(set, source))
+		})
+	}
+}
+
+func TestProtocol37ANewerDamagedReplicaCountsAsALossSoThatItIsKept(t *testing.T) {
+	whole, damaged := metasvc.Member{Node: numbered(1), Replica: 1}, metasvc.Member{Node: numbered(2), Replica: 2}
+	for index, lost := range map[uint64]bool{8: false, 9: true} {
+		w := &wreck{m: clusterstate.MapOf(metatest.RichState(t).Snapshot()), now: time.UnixMilli(5), remains: map[metasvc.Member]lifecycle.Remains{
+			whole:   {Log: true, Term: 2, Index: 8, Newest: new(int64)},
+			damaged: {Log: true, Term: 2, Index: index, Newest: new(int64), Damage: "a page"},
+		}}
+		set, p := &metasvc.ReplicaSet{Members: []metasvc.Member{whole, damaged}}, new(RecoveredSet)
+		w.refound(p, set, w.best(w.sources(set)))
+		require.Equal(t, whole.Replica, p.command.Source)
+		require.Equal(t, lost, p.command.LostUntil != 0, p.Why)
+	}
+}
+
+func TestADamagedSealedFileIsTheLastChoice(t *testing.T) {
+	set := &metasvc.ReplicaSet{State: metasvc.ReplicaSetSealed, Members: []metasvc.Member{{Replica: 1}, {Replica: 2}}}
+	w := &wreck{status: map[metasvc.Member]ReplicaStatus{set.Members[0]: {Serving: "file", Differs: true}, set.Members[1]: {Serving: "file"}}}
+	server, _ := w.server(set)
+	require.Equal(t, set.Members[1], server)
+
+	delete(w.status, set.Members[1])
+	server, found := w.server(set)
+	require.True(t, found)
+	require.Equal(t, set.Members[0], server)
+}

@@ -1,0 +1,211 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/metasvc"
+)
+
+const (
+	// repairTimeout is how long a repair request waits by default.
+	repairTimeout = 10 * time.Minute
+	// repairPoll is how often the request checks the progress.
+	repairPoll = 20 * time.Millisecond
+)
+
+// Repaired is the result of a repair.
+type Repaired struct {
+	Set quorate.ReplicaSetID `json:"set"`
+	// Removed is the replaced replica, or 0 if the set lacked one.
+	Removed quorate.ReplicaID `json:"removed,omitempty"`
+	Added   quorate.ReplicaID `json:"added"`
+	Node    string            `json:"node"`
+}
+
+// repair replaces a replica of a set, and waits until that is done. The replica is that
+// in ?replica=, or one that is broken or whose node does not respond. If the set has
+// fewer replicas than its policy requires, repair adds one. The new replica joins on
+// the node in ?node=, or on the most suitable one, and then the old one is removed. If
+// no other node can take a replica, the old one is removed first, and the new one joins
+// on the same node. A repair is refused if only the old replica could be copied from.
+func (a *API) repair(r *http.Request) (any, error) {
+	id, err := a.findSet(r)
+	if err != nil {
+		return nil, err
+	}
+	timeout, err := parseTimeout(r, repairTimeout)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	if err := a.client.ConfirmMap(ctx); err != nil {
+		return nil, err
+	}
+	set := a.client.Map().Set(id)
+	if set == nil {
+		return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
+	}
+	replicas := a.gatherReplicas(ctx, id, nil)
+	old, err := a.patient(r, set, replicas)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkRepair(set, old, replicas); err != nil {
+		return nil, err
+	}
+	return a.remake(ctx, r.FormValue("node"), set, old)
+}
+
+// patient returns the member to replace, or zero if the set only lacks one.
+func (a *API) patient(r *http.Request, set *metasvc.ReplicaSet, replicas []Replica) (old metasvc.Member, err error) {
+	if r.FormValue("replica") != "" {
+		id, err := parseNumber[quorate.ReplicaID](r, "replica")
+		if err != nil {
+			return metasvc.Member{}, err
+		}
+		at := slices.IndexFunc(set.Members, func(m metasvc.Member) bool { return m.Replica == id })
+		if at < 0 {
+			return metasvc.Member{}, quorate.Errorf(quorate.NotFound, "replica %d is not a member of set %d", id, set.ID)
+		}
+		return set.Members[at], nil
+	}
+	for _, m := range set.Members {
+		if !isWell(set, replicas, m.Replica) {
+			return m, nil
+		}
+	}
+	m := a.client.Map()
+	for _, p := range m.Policies() {
+		b := m.Bucket(p.ID, set.Bounds.Range.Start)
+		if b != nil && b.ID == set.Bucket && len(set.Members) < p.Replicas {
+			return metasvc.Member{}, nil
+		}
+	}
+	return metasvc.Member{}, quorate.Errorf(quorate.Invalid, "all replicas of set %d are well, and there are as many as there are to be; say which one to make anew", set.ID)
+}
+
+// isWell reports whether a replica works and can be copied from.
+func isWell(set *metasvc.ReplicaSet, replicas []Replica, id quorate.ReplicaID) bool {
+	return slices.ContainsFunc(replicas, func(r Replica) bool {
+		return r.Replica == id && r.Broken == "" && (r.Role == RoleVoter || r.Role == RoleCopy) &&
+			(r.Serving == "file" || r.Serving == "log" && !set.NeedsFile())
+	})
+}
+
+// checkRepair refuses a repair that cannot succeed, or that would remove the last copy
+// (PROTOCOL 16). For an open set, a majority must be able to agree to it. For a sealed
+// one, a member must have the file.
+func checkRepair(set *metasvc.ReplicaSet, old metasvc.Member, replicas []Replica) error {
+	well, others := 0, 0
+	for _, m := range set.Members {
+		if isWell(set, replicas, m.Replica) {
+			well++
+			if m != old {
+				others++
+			}
+		}
+	}
+	switch {
+	case set.State == metasvc.ReplicaSetForming || set.State == metasvc.ReplicaSetDropping:
+		return quorate.Errorf(quorate.Invalid, "set %d is %s", set.ID, set.State)
+	case others == 0 && len(set.Members) > 1:
+		return quorate.Errorf(quorate.Invalid, "set %d: no replica but %d could be copied from: it may be the last copy, and is not removed", set.ID, old.Replica)
+	case well == 0:
+		return quorate.Errorf(quorate.Invalid, "set %d: its one replica %d is not well, so that there is nothing to copy", set.ID, old.Replica)
+	case set.State != metasvc.ReplicaSetSealed && well <= len(set.Members)/2:
+		return quorate.Errorf(quorate.Unavailable, "set %d: only %d of its %d replicas are well, and no majority can agree to change its members", set.ID, well, len(set.Members))
+	}
+	return nil
+}
+
+// remake replaces a replica.
+func (a *API) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, old metasvc.Member) (any, error) {
+	var to quorate.NodeID
+	var err error
+	switch {
+	case node != "":
+		to, err = a.findNode(node)
+	default:
+		to, err = a.client.Replacement(set.ID, old.Replica, a.beatList(ctx))
+		if old.Replica != 0 && len(set.Members) > 1 && quorate.KindOf(err) == quorate.Unavailable {
+			to, err = old.Node, nil // there is no other
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	leaves := old.Replica
+	if to == old.Node {
+		// A node has at most one replica of a set, so the old one is removed first.
+		if err := a.changeMembers(ctx, set.ID, quorate.NodeID{}, leaves); err != nil {
+			return nil, err
+		}
+		leaves = 0
+	}
+	err = a.changeMembers(ctx, set.ID, to, leaves)
+	for leaves == 0 && quorate.KindOf(err) == quorate.Unavailable && ctx.Err() == nil {
+		// The repair loop also sees that a replica is missing, and may already be
+		// adding one.
+		if err = waiting.For(ctx, repairPoll); err == nil {
+			err = a.changeMembers(ctx, set.ID, to, leaves)
+		}
+	}
+	if err != nil && !a.isMember(set.ID, to, old.Replica) {
+		return nil, err
+	}
+	done := Repaired{Set: set.ID, Removed: old.Replica, Node: to.Name}
+	if now := a.client.Map().Set(set.ID); now != nil {
+		m, _ := now.MemberOn(to)
+		done.Added = m.Replica
+	}
+	return done, nil
+}
+
+// isMember reports whether a node has a replica of a set other than the old one.
+func (a *API) isMember(id quorate.ReplicaSetID, node quorate.NodeID, old quorate.ReplicaID) bool {
+	set := a.client.Map().Set(id)
+	if set == nil {
+		return false
+	}
+	m, member := set.MemberOn(node)
+	return member && m.Replica != old
+}
+
+// changeMembers changes the members of a set. It waits until the change is complete and
+// the removed member's files are moved away.
+func (a *API) changeMembers(ctx context.Context, id quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) error {
+	if _, err := a.client.BeginMembers(ctx, id, add, remove); err != nil {
+		return err
+	}
+	var failed error
+	if err := waiting.Until(ctx, repairPoll, func() (done bool) {
+		done, failed = a.membersChanged(id, add, remove)
+		return done || failed != nil
+	}); err != nil {
+		return quorate.Errorf(quorate.Unavailable, "set %d: the change of its members goes on: %w", id, err)
+	}
+	return failed
+}
+
+// membersChanged reports whether a change of members is complete. It returns an error
+// if the change can never complete.
+func (a *API) membersChanged(id quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) (done bool, err error) {
+	set := a.client.Map().Set(id)
+	if set == nil {
+		return false, quorate.Errorf(quorate.NotFound, "set %d was dropped meanwhile", id)
+	}
+	if _, changing := set.Changing(); changing {
+		return false, nil
+	}
+	adds := add != quorate.NodeID{}
+	if _, there := set.MemberOn(add); set.HasMember(remove) || adds && !there {
+		return false, quorate.Errorf(quorate.Unavailable, "set %d: the change of its members was given up; the log of the metadata leader says why", id)
+	}
+	return adds || !slices.ContainsFunc(set.Left, func(m metasvc.Member) bool { return m.Replica == remove }), nil
+}

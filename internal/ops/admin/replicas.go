@@ -1,0 +1,247 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// ReplicaStatus is what a node reports about one of its own replicas.
+type ReplicaStatus struct {
+	Set     quorate.ReplicaSetID `json:"set"`
+	Replica quorate.ReplicaID    `json:"replica"`
+	// Serving says where samples are read from: log, file or nothing.
+	Serving string `json:"serving"`
+	// The following fields are for replicas that run on their log.
+	Leader        bool   `json:"leader,omitempty"`
+	Learner       bool   `json:"learner,omitempty"`
+	Term          uint64 `json:"term,omitempty"`
+	Applied       uint64 `json:"applied_index,omitempty"`
+	Last          uint64 `json:"last_index,omitempty"`
+	LogBytes      int64  `json:"log_bytes,omitempty"`
+	MemcacheBytes int64  `json:"memcache_bytes,omitempty"`
+	// Files is the number of files of samples, and FileBytes their size.
+	Files     int    `json:"files,omitempty"`
+	FileBytes int64  `json:"file_bytes,omitempty"`
+	Samples   uint64 `json:"samples,omitempty"`
+	Series    uint64 `json:"series,omitempty"`
+	// CheckedAt is when the node last compared all files with their hashes. It is missing if
+	// it has not done that since it started.
+	CheckedAt time.Time `json:"checked_at,omitzero"`
+	// Differs means that the replica's own samples are not those that its set was sealed
+	// with, or that a file is damaged. The node replaces them.
+	Differs bool   `json:"differs,omitempty"`
+	Broken  string `json:"broken,omitempty"`
+}
+
+func replicaStatusOf(s lifecycle.SetStatus) ReplicaStatus {
+	r := ReplicaStatus{
+		Set: s.Record.ID, Replica: s.Replica, Serving: s.Serving, Leader: s.Leader, Learner: s.Learner, Term: s.Term,
+		Applied: s.AppliedIndex, Last: s.LastIndex, LogBytes: s.LogBytes, MemcacheBytes: s.MemcacheBytes,
+		Files: s.Files, FileBytes: s.FileBytes, Samples: s.Samples, Series: s.Series, Differs: s.Differs,
+	}
+	if !s.Checked.IsZero() {
+		r.CheckedAt = s.Checked.UTC().Truncate(time.Second)
+	}
+	if s.Broken != nil {
+		r.Broken = s.Broken.Error()
+	}
+	return r
+}
+
+// replicaStatuses returns the state of this node's replicas of the requested sets.
+func (a *API) replicaStatuses(request *nodeproto.InspectRequest) []ReplicaStatus {
+	only := make(map[uint64]bool, len(request.GetSets()))
+	for _, id := range request.GetSets() {
+		only[id] = true
+	}
+	list := []ReplicaStatus{}
+	for _, s := range a.local.Sets() {
+		id := uint64(s.Record.ID)
+		if (request.GetSet() == 0 || request.GetSet() == id) && (len(only) == 0 || only[id]) {
+			list = append(list, replicaStatusOf(s))
+		}
+	}
+	return list
+}
+
+// askReplicas asks a node for the state of its replicas.
+func (a *API) askReplicas(ctx context.Context, node quorate.NodeID, request *nodeproto.InspectRequest) (list []ReplicaStatus, err error) {
+	if node == a.self {
+		return a.replicaStatuses(request), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	err = a.askShown(ctx, node, methodReplicas, request, &list)
+	return list, err
+}
+
+// Replica is one replica in the response of GET /api/v1/admin/replicas.
+type Replica struct {
+	ReplicaStatus
+
+	Node   string           `json:"node"`
+	Bucket quorate.BucketID `json:"bucket"`
+	Shard  int              `json:"shard"`
+	// State is the state of the set.
+	State string `json:"state"`
+	// Role is voter or learner for a replica that runs on its log, copy for a replica
+	// of a sealed set, joining for one that is not there yet, and left for a removed
+	// one whose files are not moved away yet.
+	Role string `json:"role"`
+	// Lag is how many log entries the replica lacks that its leader has applied. It is
+	// missing if that is unknown.
+	Lag *uint64 `json:"lag,omitempty"`
+
+	on quorate.NodeID
+}
+
+// The roles of replicas.
+const (
+	RoleVoter   = "voter"
+	RoleLearner = "learner"
+	RoleCopy    = "copy"
+	RoleJoining = "joining"
+	RoleLeft    = "left"
+)
+
+// gatherReplicas lists the replicas of sets with the state that their nodes report. If
+// a node does not respond, its replicas are listed as broken.
+func (a *API) gatherReplicas(ctx context.Context, only quorate.ReplicaSetID, wanted func(*metasvc.ReplicaSet) bool) []Replica {
+	var list []Replica
+	nodes := make(map[quorate.NodeID]bool)
+	request := &nodeproto.InspectRequest{Set: uint64(only)}
+	for _, set := range a.client.Map().Sets() {
+		if only != 0 && set.ID != only || wanted != nil && !wanted(set) {
+			continue
+		}
+		if wanted != nil {
+			request.Sets = append(request.Sets, uint64(set.ID))
+		}
+		row := func(m metasvc.Member, role string) {
+			nodes[m.Node] = true
+			list = append(list, Replica{
+				ReplicaStatus: ReplicaStatus{Set: set.ID, Replica: m.Replica, Serving: "nothing"},
+				Node:          m.Node.Name, on: m.Node, Bucket: set.Bucket, Shard: set.Shard, State: set.State.String(), Role: role,
+			})
+		}
+		role := RoleVoter
+		if set.State == metasvc.ReplicaSetSealed {
+			role = RoleCopy
+		}
+		for _, m := range set.Members {
+			row(m, role)
+		}
+		if change, changing := set.Changing(); changing && change.Add.Replica != 0 {
+			row(change.Add, RoleJoining)
+		}
+		for _, m := range set.Left {
+			row(m, RoleLeft)
+		}
+	}
+	known, failed := a.askAllReplicas(ctx, nodes, request)
+	applied := make(map[quorate.ReplicaSetID]uint64)
+	for _, s := range known {
+		if s.Leader {
+			applied[s.Set] = max(applied[s.Set], s.Applied)
+		}
+	}
+	for i := range list {
+		list[i].learn(known, failed, applied)
+	}
+	return list
+}
+
+// notAnswering says why nothing is known about a replica. Why a connection failed is said by the
+// list of problems, once for all replicas.
+func notAnswering(err error) string {
+	if quorate.KindOf(err) == quorate.Unavailable {
+		return "its node does not answer"
+	}
+	return "its node does not answer: " + err.Error()
+}
+
+// learn adds the state that the replica's node reports.
+func (r *Replica) learn(known map[metasvc.Member]ReplicaStatus, failed map[quorate.NodeID]error, applied map[quorate.ReplicaSetID]uint64) {
+	if err := failed[r.on]; err != nil {
+		r.Serving, r.Broken = "unknown", notAnswering(err)
+		return
+	}
+	status, there := known[metasvc.Member{Node: r.on, Replica: r.Replica}]
+	if !there {
+		return
+	}
+	r.ReplicaStatus = status
+	if status.Learner {
+		r.Role = RoleLearner
+	}
+	if leads, ok := applied[r.Set]; ok && status.Serving == "log" {
+		lag := leads - min(leads, status.Applied)
+		r.Lag = &lag
+	}
+}
+
+func (a *API) askAllReplicas(ctx context.Context, nodes map[quorate.NodeID]bool, request *nodeproto.InspectRequest) (map[metasvc.Member]ReplicaStatus, map[quorate.NodeID]error) {
+	known, failed := make(map[metasvc.Member]ReplicaStatus), make(map[quorate.NodeID]error)
+	var mu sync.Mutex // guards known and failed
+	var wait sync.WaitGroup
+	for node := range nodes {
+		wait.Go(func() {
+			answer, err := a.askReplicas(ctx, node, request)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed[node] = err
+			}
+			for _, s := range answer {
+				known[metasvc.Member{Node: node, Replica: s.Replica}] = s
+			}
+		})
+	}
+	wait.Wait()
+	return known, failed
+}
+
+// replicas lists all replicas, or only those of the set in ?set= or on the node in
+// ?node=. With ?broken=true, it lists only those that are broken or whose node does not
+// respond.
+func (a *API) replicas(r *http.Request) (any, error) {
+	var set quorate.ReplicaSetID
+	var err error
+	if r.FormValue("set") != "" {
+		if set, err = a.findSet(r); err != nil {
+			return nil, err
+		}
+	}
+	var node quorate.NodeID
+	if text := r.FormValue("node"); text != "" {
+		if node, err = a.findNode(text); err != nil {
+			return nil, err
+		}
+	}
+	broken := r.FormValue("broken") == "true"
+	list := a.gatherReplicas(r.Context(), set, func(s *metasvc.ReplicaSet) bool { return node == (quorate.NodeID{}) || isOn(s, node) })
+	list = slices.DeleteFunc(list, func(l Replica) bool {
+		return node != (quorate.NodeID{}) && l.on != node || broken && l.Broken == ""
+	})
+	if list == nil {
+		list = []Replica{}
+	}
+	return list, nil
+}
+
+// isOn reports whether a node has, will have or had a replica of a set.
+func isOn(s *metasvc.ReplicaSet, node quorate.NodeID) bool {
+	if _, member := s.MemberOn(node); member {
+		return true
+	}
+	change, _ := s.Changing()
+	return change.Add.Node == node || slices.ContainsFunc(s.Left, func(m metasvc.Member) bool { return m.Node == node })
+}

@@ -1,0 +1,190 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/metasvc"
+)
+
+const (
+	// reserveFor is how long a node counts as stopped after it was allowed to stop.
+	reserveFor = time.Minute
+	// mayStopTimeout bounds the question to the node itself, which asks all others twice.
+	mayStopTimeout = 5 * askTimeout
+)
+
+// StopVerdict is the response of /api/v1/admin/nodes/ok-to-stop.
+type StopVerdict struct {
+	Node string `json:"node"`
+	// OK means that nothing becomes unavailable if the node stops.
+	OK bool `json:"ok"`
+	// Wait means that some obstacle can pass.
+	Wait bool `json:"wait"`
+	// Reserved means that the node counts as stopped for a minute, or until it restarts.
+	Reserved  bool       `json:"reserved"`
+	Obstacles []Obstacle `json:"obstacles"`
+}
+
+// Obstacle is a group of sets that need a node for the same reason.
+type Obstacle struct {
+	// Sets has 0 for the metadata group.
+	Sets []quorate.ReplicaSetID `json:"sets"`
+	Why  string                 `json:"why"`
+	// Lasting means that the sets have too few replicas by design, so waiting does not help.
+	Lasting bool `json:"lasting"`
+}
+
+// standing is what a node contributes to a verdict.
+type standing struct {
+	// Stopping means that the node stops, or was allowed to.
+	Stopping bool `json:"stopping"`
+	// Usable are the node's replicas that can store entries, or serve a sealed file.
+	Usable map[quorate.ReplicaID]bool `json:"usable"`
+	// Meta means that the node's replica of the metadata group runs.
+	Meta bool `json:"meta"`
+	// Led are the groups that the node leads.
+	Led []lifecycle.Followers `json:"led"`
+}
+
+// reservation says whether this node was allowed to stop. It is kept in memory on purpose:
+// it must end with the process, and needs no metadata.
+type reservation struct {
+	mu      sync.Mutex
+	pending int // verdicts that may still become a permission
+	until   time.Time
+}
+
+// begin makes the node count as stopped until end is called, and for reserveFor after that
+// if it is granted.
+func (r *reservation) begin() (end func(granted bool)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pending++
+	return func(granted bool) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.pending--; granted {
+			r.until = time.Now().Add(reserveFor)
+		}
+	}
+}
+
+func (r *reservation) held() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.pending > 0 || time.Now().Before(r.until)
+}
+
+// handleStops registers the handlers for other nodes' questions about a stop.
+func (a *API) handleStops() {
+	a.peers.Handle(methodStanding, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+		return shown(a.standing(ctx), nil)
+	}))
+	a.peers.Handle(methodMayStop, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.MayStopRequest) (*nodeproto.AdminResponse, error) {
+		return shown(a.mayStop(ctx, r.GetReserve()), nil)
+	}))
+}
+
+// okToStop says whether the cluster can do without the node in ?node=, or without this one.
+// A POST also reserves the stop.
+func (a *API) okToStop(r *http.Request) (any, error) {
+	ctx, node, reserve := r.Context(), a.self, r.Method == http.MethodPost
+	if text := r.FormValue("node"); text != "" {
+		var err error
+		if node, err = a.findNode(text); err != nil {
+			return nil, err
+		}
+	}
+	if node == a.self {
+		return a.mayStop(ctx, reserve), nil
+	}
+	if reserve {
+		asking, cancel := context.WithTimeout(ctx, mayStopTimeout)
+		defer cancel()
+		var verdict StopVerdict
+		if a.askShown(asking, node, methodMayStop, &nodeproto.MayStopRequest{Reserve: true}, &verdict) == nil {
+			return verdict, nil
+		}
+		// No verdict counts on a node that does not answer, so it needs no reservation.
+	}
+	return a.judgeStop(ctx, node), nil
+}
+
+// mayStop returns the verdict about this node. To reserve the stop, the node first counts as
+// stopped, and then asks the others. So if two nodes do that at once, at least one of them
+// sees the other's reservation.
+func (a *API) mayStop(ctx context.Context, reserve bool) StopVerdict {
+	// A node that has to wait anyway does not get in the way of others.
+	verdict := a.judgeStop(ctx, a.self)
+	if !reserve || verdict.Wait {
+		return verdict
+	}
+	end := a.reservation.begin()
+	verdict = a.judgeStop(ctx, a.self)
+	verdict.Reserved = !verdict.Wait
+	end(verdict.Reserved)
+	return verdict
+}
+
+// judgeStop asks all nodes, and returns the verdict about one of them.
+func (a *API) judgeStop(ctx context.Context, node quorate.NodeID) StopVerdict {
+	confirming, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if a.client.ConfirmMap(confirming) != nil || a.client.Map().Cluster == nil {
+		why := "no leader confirms where the replicas are"
+		return StopVerdict{Node: node.Name, Wait: true, Obstacles: []Obstacle{{Sets: []quorate.ReplicaSetID{quorate.MetaReplicaSet}, Why: why}}}
+	}
+	m := a.client.Map()
+	return judge(node, groupsOf(m), a.standings(ctx, m))
+}
+
+// standings returns the standing of each node that answers, by the text of its ID.
+func (a *API) standings(ctx context.Context, m *metasvc.Map) map[string]standing {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	all := make(map[string]standing)
+	var mu sync.Mutex // guards all
+	var wait sync.WaitGroup
+	for _, node := range m.Nodes() {
+		if node.State == metasvc.NodeRemoved {
+			continue
+		}
+		wait.Go(func() {
+			var s standing
+			if node.ID == a.self {
+				s = a.standing(ctx)
+			} else if a.askShown(ctx, node.ID, methodStanding, &emptypb.Empty{}, &s) != nil {
+				return // the verdict names the node
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			all[node.ID.String()] = s
+		})
+	}
+	wait.Wait()
+	return all
+}
+
+func (a *API) standing(ctx context.Context) standing {
+	full := a.local.Exhausted()
+	s := standing{Usable: make(map[quorate.ReplicaID]bool), Led: a.local.Followers(ctx), Meta: a.metadata.Controller() != nil && !full}
+	for _, r := range a.local.Sets() {
+		usable := r.Serving == "log" && !full
+		if r.Record.State == metasvc.ReplicaSetSealed {
+			usable = r.Serving == "file"
+		}
+		if usable && !r.Differs {
+			s.Usable[r.Replica] = true
+		}
+	}
+	s.Stopping = a.stopping() || a.reservation.held()
+	return s
+}

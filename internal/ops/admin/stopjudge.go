@@ -1,0 +1,144 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// fewestVoters is the smallest Raft group that keeps a majority without one voter.
+const fewestVoters = 3
+
+// group is the metadata group or a set, as the map has it.
+type group struct {
+	id      quorate.ReplicaSetID
+	sealed  bool
+	members []metasvc.Member
+	// wanted is the number of members that the group gets by itself on the current nodes.
+	wanted int
+}
+
+// groupsOf returns all groups that a stop can affect.
+func groupsOf(m *metasvc.Map) []group {
+	active := func(role metasvc.Roles) (n int) {
+		for _, node := range m.Nodes() {
+			if node.State == metasvc.NodeActive && node.Roles&role != 0 {
+				n++
+			}
+		}
+		return n
+	}
+	groups, dataNodes := []group{{id: quorate.MetaReplicaSet, members: m.Cluster.Meta, wanted: active(metasvc.RoleMeta)}}, active(metasvc.RoleData)
+	for _, set := range m.Sets() {
+		if set.State == metasvc.ReplicaSetDropping {
+			continue
+		}
+		g := group{id: set.ID, sealed: set.State == metasvc.ReplicaSetSealed, members: set.Members}
+		if bucket := m.BucketOf(set); bucket != nil && m.Policy(bucket.Policy) != nil {
+			g.wanted = min(m.Policy(bucket.Policy).Replicas, dataNodes)
+		}
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// stopJudge decides whether groups can do without a node.
+type stopJudge struct {
+	node      string // the text of its ID
+	standings map[string]standing
+	// led has the report of each group's leader with the highest term.
+	led map[quorate.ReplicaSetID]lifecycle.Followers
+}
+
+// judge returns the verdict about a node. standings lacks the nodes that did not answer.
+func judge(node quorate.NodeID, groups []group, standings map[string]standing) StopVerdict {
+	j := stopJudge{node: node.String(), standings: standings, led: make(map[quorate.ReplicaSetID]lifecycle.Followers)}
+	for _, s := range standings {
+		for _, f := range s.Led {
+			if f.Term >= j.led[f.Set].Term {
+				j.led[f.Set] = f
+			}
+		}
+	}
+	verdict := StopVerdict{Node: node.Name, Obstacles: []Obstacle{}}
+	for _, g := range groups {
+		why, lasting := j.obstacle(g)
+		if why == "" {
+			continue
+		}
+		at := slices.IndexFunc(verdict.Obstacles, func(o Obstacle) bool { return o.Why == why })
+		if at < 0 {
+			at, verdict.Obstacles = len(verdict.Obstacles), append(verdict.Obstacles, Obstacle{Why: why, Lasting: lasting})
+		}
+		verdict.Obstacles[at].Sets = append(verdict.Obstacles[at].Sets, g.id)
+		verdict.Wait = verdict.Wait || !lasting
+	}
+	verdict.OK = len(verdict.Obstacles) == 0
+	return verdict
+}
+
+// obstacle says why a group needs the node. why is empty if it does not.
+func (j stopJudge) obstacle(g group) (why string, lasting bool) {
+	// The leader's configuration is the truth about the members of an open set (PROTOCOL 4).
+	led, hasLeader := j.led[g.id]
+	voters := led.Voters
+	if g.sealed || !hasLeader {
+		voters = nil
+		for _, m := range g.members {
+			voters = append(voters, lifecycle.Voter{Node: m.Node.String(), Replica: m.Replica, CaughtUp: true})
+		}
+	}
+	if !slices.ContainsFunc(voters, func(v lifecycle.Voter) bool { return v.Node == j.node }) {
+		return "", false
+	}
+	var missing []string
+	for _, v := range voters {
+		if why := j.unfit(g, v); v.Node != j.node && why != "" {
+			name, _, _ := strings.Cut(v.Node, "/")
+			missing = append(missing, name+" "+why)
+		}
+	}
+	slices.Sort(missing)
+	left, most := len(voters)-1-len(missing), max(len(voters), g.wanted)
+	switch {
+	case g.sealed && left > 0, !g.sealed && hasLeader && 2*left > len(voters):
+		return "", false
+	case most == 1:
+		return "it has the only replica", true
+	case !g.sealed && most < fewestVoters:
+		return "a majority of two replicas needs both", true
+	case len(voters) == 1, !g.sealed && len(voters) < fewestVoters:
+		why = "more replicas are still to be made"
+	case !g.sealed && !hasLeader:
+		why = "no leader reports which replicas have caught up"
+	case g.sealed:
+		why = "no other copy can be read"
+	default:
+		why = fmt.Sprintf("%d of %d voters would be left", left, len(voters))
+	}
+	return strings.Join(append([]string{why}, missing...), "; "), false
+}
+
+// unfit says why a member does not count, or returns "".
+func (j stopJudge) unfit(g group, v lifecycle.Voter) string {
+	s, answered := j.standings[v.Node]
+	usable := s.Usable[v.Replica]
+	if g.id == quorate.MetaReplicaSet {
+		usable = s.Meta
+	}
+	switch {
+	case !answered:
+		return "does not answer (it is down, or its version lacks this check)"
+	case s.Stopping:
+		return "is about to stop"
+	case !usable:
+		return "has no working replica"
+	case !v.CaughtUp:
+		return "has not caught up"
+	}
+	return ""
+}

@@ -1,0 +1,212 @@
+package admin
+
+import (
+	"encoding/json"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// ChangedTenant is the response to a change of a tenant.
+type ChangedTenant struct {
+	Tenant
+
+	// From is the time of the first sample to which the change applies, if it moved the
+	// tenant.
+	From string `json:"from,omitempty"`
+	// Already means that the tenant was so before, and nothing has changed.
+	Already bool `json:"already,omitempty"`
+}
+
+func (a *API) createTenant(r *http.Request) (any, error) {
+	name := r.FormValue("tenant")
+	if err := a.tenancy.Create(r.Context(), name, r.FormValue("policy")); err != nil {
+		return nil, err
+	}
+	return a.changed(r, name, false)
+}
+
+// changed responds with a tenant after its change.
+func (a *API) changed(r *http.Request, name string, already bool) (ChangedTenant, error) {
+	t, err := a.tenancy.Find(r.Context(), name)
+	if err != nil {
+		return ChangedTenant{}, err
+	}
+	return ChangedTenant{Tenant: a.listTenant(a.client.Map(), t), Already: already}, nil
+}
+
+func (a *API) deleteTenant(r *http.Request) (any, error) {
+	return a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
+		if name := r.FormValue("tenant"); name != t.Name { // whoever wants to free an old name must not lose the tenant
+			return false, quorate.Errorf(quorate.Invalid, "%q is an earlier name of tenant %q: delete the tenant by its current name", name, t.Name)
+		}
+		return t.Deleted != 0, a.client.HideTenant(r.Context(), t.ID)
+	})
+}
+
+func (a *API) recoverTenant(r *http.Request) (any, error) {
+	return a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
+		return t.Deleted == 0, a.client.RecoverTenant(r.Context(), t.ID)
+	})
+}
+
+func (a *API) renameTenant(r *http.Request) (any, error) {
+	return a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
+		to := r.FormValue("to")
+		return t.Name == to, a.client.RenameTenant(r.Context(), t.ID, to)
+	})
+}
+
+// dropAlias frees an earlier name of a tenant, and responds with the tenant.
+func (a *API) dropAlias(r *http.Request) (any, error) {
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return nil, err
+	}
+	name := r.FormValue("tenant")
+	t, err := a.tenancy.Find(r.Context(), name)
+	if err != nil {
+		return nil, err
+	}
+	if t.Name == name {
+		return nil, quorate.Errorf(quorate.Invalid, "%q is the current name of a tenant, not an earlier one", name)
+	}
+	if err := a.client.DropAlias(r.Context(), t.ID, name); err != nil {
+		return nil, err
+	}
+	return a.changed(r, t.Name, false)
+}
+
+// changeTenant changes the tenant that a request names, and responds with it. change
+// reports whether the tenant was already so.
+func (a *API) changeTenant(r *http.Request, change func(metasvc.Tenant) (already bool, err error)) (ChangedTenant, error) {
+	if err := a.client.ConfirmMap(r.Context()); err != nil { // an old map would say "already" of what another node has just undone
+		return ChangedTenant{}, err
+	}
+	name := r.FormValue("tenant")
+	t, err := a.tenancy.Find(r.Context(), name)
+	if err != nil {
+		return ChangedTenant{}, err
+	}
+	already, err := change(t)
+	if err != nil {
+		return ChangedTenant{}, err
+	}
+	return a.changed(r, name, already)
+}
+
+// moveTenant places a tenant's later samples under another policy.
+func (a *API) moveTenant(r *http.Request) (any, error) {
+	if r.FormValue("policy") == "" {
+		return nil, quorate.Errorf(quorate.Invalid, "the parameter policy is missing")
+	}
+	policy, err := a.tenancy.Policy(r.FormValue("policy"))
+	if err != nil {
+		return nil, err
+	}
+	var from int64
+	var tenant metasvc.Tenant
+	moved, err := a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
+		tenant = t
+		from, err = a.client.MoveTenant(r.Context(), t.ID, policy.ID)
+		return t.Placements[len(t.Placements)-1].Policy == policy.ID, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	moved.From = placedFrom(from)
+	return warned{moved, a.keptOf(tenant, func(t registry.Tenant) bool { return t.Policy != "" })}, nil
+}
+
+// placedFrom returns the start of a placement.
+func placedFrom(t int64) string {
+	if t == math.MinInt64 {
+		return "the beginning"
+	}
+	return quorate.FormatTime(t)
+}
+
+// Limit is one limit of a tenant.
+type Limit struct {
+	Name string `json:"name"`
+	// Value is the limit in JSON.
+	Value json.RawMessage `json:"value"`
+	// Of is "tenant" for the tenant's own limit, and "all" for one of all tenants.
+	Of string `json:"of"`
+}
+
+// The values of Limit.Of.
+const (
+	ofAll    = "all"
+	ofTenant = "tenant"
+)
+
+// listLimits lists a tenant's own limits, and those of all tenants that it has not
+// replaced.
+func listLimits(m *metasvc.Map, own []metasvc.Override) []Limit {
+	list := []Limit{}
+	for _, o := range own {
+		list = append(list, Limit{o.Name, json.RawMessage(o.Value), ofTenant})
+	}
+	if m.Cluster != nil {
+		for _, o := range m.Cluster.Overrides {
+			if !slices.ContainsFunc(own, func(mine metasvc.Override) bool { return mine.Name == o.Name }) {
+				list = append(list, Limit{o.Name, json.RawMessage(o.Value), ofAll})
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b Limit) int { return strings.Compare(a.Name, b.Name) })
+	return list
+}
+
+// tenantLimits lists the limits of a tenant, or those of all tenants.
+func (a *API) tenantLimits(r *http.Request) (any, error) {
+	name := r.FormValue("tenant")
+	if name == "" {
+		return warned{listLimits(a.client.Map(), nil), a.kept(func(f registry.File) bool { return f.Limits != nil })}, nil
+	}
+	t, err := a.tenancy.Find(r.Context(), name)
+	if err != nil {
+		return nil, err
+	}
+	return warned{listLimits(a.client.Map(), t.Overrides), a.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })}, nil
+}
+
+// setLimits changes limits of a tenant, or of all tenants, and lists them. Each parameter
+// limit is name=value; an empty value removes the limit.
+func (a *API) setLimits(r *http.Request) (any, error) {
+	if err := r.ParseForm(); err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	var changes []limits.Override
+	for _, text := range r.Form["limit"] {
+		name, value, found := strings.Cut(text, "=")
+		if !found {
+			return nil, quorate.Errorf(quorate.Invalid, "%q is not name=value, as in ingestion_rate=100000", text)
+		}
+		if name == limits.Retention {
+			return nil, quorate.Errorf(quorate.Invalid, "%s: set the tenant's retention, or that of its policy", name)
+		}
+		o, err := limits.Parse(name, value)
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, o)
+	}
+	if len(changes) == 0 {
+		return nil, quorate.Errorf(quorate.Invalid, "no limit is given, as in limit=ingestion_rate=100000")
+	}
+	name := r.FormValue("tenant")
+	if (name == "") != (r.FormValue("all") == "true") {
+		return nil, quorate.Errorf(quorate.Invalid, "name either a tenant, or all=true for all tenants")
+	}
+	if err := a.tenancy.SetLimits(r.Context(), name, changes, false); err != nil {
+		return nil, err
+	}
+	return a.tenantLimits(r)
+}

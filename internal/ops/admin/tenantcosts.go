@@ -1,0 +1,203 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/usage"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// TenantCost is what a tenant costs the cluster at present.
+type TenantCost struct {
+	Tenant string `json:"tenant"`
+	// SamplesPerSecond is how many samples it writes.
+	SamplesPerSecond float64 `json:"samples_per_second"`
+	// RefusedPerSecond is how many samples are refused, over a limit or as invalid.
+	RefusedPerSecond float64 `json:"refused_samples_per_second"`
+	ActiveSeries     int     `json:"active_series"`
+	// MemoryBytes and DiskBytes are of all replicas together.
+	MemoryBytes      int64   `json:"memory_bytes"`
+	DiskBytes        int64   `json:"disk_bytes"`
+	QueriesPerSecond float64 `json:"queries_per_second"`
+	// QueryLoad is the average number of running queries.
+	QueryLoad float64 `json:"query_load"`
+	// ReadPerSecond is how many samples its queries read.
+	ReadPerSecond float64 `json:"read_samples_per_second"`
+	// SeriesBefore is how many active series it had a day ago. It is nil if nobody knows.
+	SeriesBefore *int `json:"active_series_before,omitempty"`
+	// Exceeded are the limits over which samples are refused.
+	Exceeded []usage.Excess `json:"exceeded,omitempty"`
+}
+
+func (c *TenantCost) add(o TenantCost) {
+	c.SamplesPerSecond += o.SamplesPerSecond
+	c.RefusedPerSecond += o.RefusedPerSecond
+	c.ActiveSeries += o.ActiveSeries
+	c.MemoryBytes += o.MemoryBytes
+	c.DiskBytes += o.DiskBytes
+	c.QueriesPerSecond += o.QueriesPerSecond
+	c.QueryLoad += o.QueryLoad
+	c.ReadPerSecond += o.ReadPerSecond
+	c.Exceeded = usage.JoinExcesses(c.Exceeded, o.Exceeded)
+	if c.SeriesBefore == nil { // each node knows it of the whole cluster, or not at all
+		c.SeriesBefore = o.SeriesBefore
+	}
+}
+
+// costOrders has, for each value of the parameter by, what tenants are ordered by.
+var costOrders = map[string]func(TenantCost) float64{
+	"samples": func(c TenantCost) float64 { return c.SamplesPerSecond },
+	"refused": func(c TenantCost) float64 { return c.RefusedPerSecond },
+	"series":  func(c TenantCost) float64 { return float64(c.ActiveSeries) },
+	"memory":  func(c TenantCost) float64 { return float64(c.MemoryBytes) },
+	"disk":    func(c TenantCost) float64 { return float64(c.DiskBytes) },
+	"queries": func(c TenantCost) float64 { return c.QueryLoad },
+}
+
+// localCosts returns what tenants cost this node.
+func (a *API) localCosts() map[quorate.TenantID]TenantCost {
+	costs := make(map[quorate.TenantID]TenantCost)
+	for id, w := range a.costs.Meter.Work() {
+		costs[id] = TenantCost{
+			SamplesPerSecond: readable(w.Samples.PerSecond), RefusedPerSecond: readable(w.Refused.PerSecond), QueriesPerSecond: readable(w.Queries.PerSecond),
+			QueryLoad: math.Round(1e6*w.QueryTime.PerSecond) / 1e6, ReadPerSecond: readable(w.Read.PerSecond),
+		}
+	}
+	for id, u := range a.costs.Used() {
+		c := costs[id]
+		c.ActiveSeries, c.MemoryBytes, c.DiskBytes = u.ActiveSeries, int64(u.MemoryBytes), int64(u.DiskBytes)
+		costs[id] = c
+	}
+	for id, exceeded := range a.costs.Meter.Excesses() {
+		c := costs[id]
+		c.Exceeded = exceeded
+		costs[id] = c
+	}
+	before := a.past.DayBefore(a.now())
+	for id, c := range costs {
+		if series, known := before(id); known {
+			c.SeriesBefore = &series
+			costs[id] = c
+		}
+	}
+	return costs
+}
+
+// readable rounds a rate to a thousandth.
+func readable(rate float64) float64 { return math.Round(1000*rate) / 1000 }
+
+// topTenants lists the tenants by what they cost, the most expensive first.
+func (a *API) topTenants(r *http.Request) (any, error) {
+	by := cmp.Or(r.FormValue("by"), "samples")
+	order := costOrders[by]
+	if order == nil {
+		return nil, quorate.Errorf(quorate.Invalid, "the parameter by is %q, and must be one of %s", by, strings.Join(slices.Sorted(maps.Keys(costOrders)), ", "))
+	}
+	total, err := a.clusterCosts(r.Context())
+	if err == nil {
+		err = a.client.ConfirmMap(r.Context()) // another node may have just created a tenant
+	}
+	if err != nil {
+		return nil, err
+	}
+	list := make([]TenantCost, 0, len(total))
+	for id, c := range total {
+		if name, found := a.client.TenantName(id); found {
+			c.Tenant = name
+			list = append(list, c)
+		}
+	}
+	slices.SortFunc(list, func(a, b TenantCost) int {
+		return cmp.Or(cmp.Compare(order(b), order(a)), cmp.Compare(a.Tenant, b.Tenant))
+	})
+	return list, nil
+}
+
+// Cost returns what a tenant costs the cluster, without its name.
+func (a *API) Cost(ctx context.Context, tenant quorate.TenantID) (TenantCost, error) {
+	total, err := a.clusterCosts(ctx)
+	return total[tenant], err
+}
+
+// clusterCosts returns the sums over all nodes. All must answer, or the order would
+// mislead.
+func (a *API) clusterCosts(ctx context.Context) (map[quorate.TenantID]TenantCost, error) {
+	total, missing := a.gatherCosts(ctx)
+	for node, err := range missing {
+		return nil, quorate.Errorf(quorate.Unavailable, "what tenants cost node %s is not known: %w", node, err)
+	}
+	return total, nil
+}
+
+// gatherCosts returns the sums over all nodes that answer, and why the others do not, by their
+// names.
+func (a *API) gatherCosts(ctx context.Context) (total map[quorate.TenantID]TenantCost, missing map[string]error) {
+	total, missing = a.localCosts(), make(map[string]error)
+	var mu sync.Mutex // guards total and missing
+	var wait sync.WaitGroup
+	for _, node := range a.client.Map().Nodes() {
+		if node.ID == a.self || node.State == metasvc.NodeRemoved {
+			continue
+		}
+		wait.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, askTimeout)
+			defer cancel()
+			var costs map[quorate.TenantID]TenantCost
+			err := a.askShown(ctx, node.ID, methodCosts, &emptypb.Empty{}, &costs)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				missing[node.ID.Name] = err
+			}
+			for id, c := range costs {
+				sum := total[id]
+				sum.add(c)
+				total[id] = sum
+			}
+		})
+	}
+	wait.Wait()
+	if ctx.Err() == nil {
+		a.noteCosts(total, len(missing) == 0)
+	}
+	return total, missing
+}
+
+// knownCosts are what tenants cost the cluster at a time.
+type knownCosts struct {
+	at    time.Time
+	total map[quorate.TenantID]TenantCost
+}
+
+// leadersMove is how long the sets of a node that is gone may have no leader, and their active
+// series nobody who counts them.
+const leadersMove = 2 * time.Minute
+
+// noteCosts remembers what tenants cost the cluster. While a node is missing, the last complete
+// numbers are better, but not for long.
+func (a *API) noteCosts(total map[quorate.TenantID]TenantCost, complete bool) {
+	now := a.now()
+	if last := a.known.Load(); !complete && last != nil && now.Sub(last.at) < leadersMove {
+		return
+	}
+	a.known.Store(&knownCosts{now, total})
+	if !complete {
+		return
+	}
+	series := make(map[quorate.TenantID]int, len(total))
+	for id, c := range total {
+		series[id] = c.ActiveSeries
+	}
+	a.past.Note(now, series)
+}

@@ -1,0 +1,48 @@
+package admin_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/prompb"
+
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/testing/testserver"
+)
+
+func TestOperatorsSeeWhatEachTenantCosts(t *testing.T) {
+	var clock testserver.Clock
+	settings := testserver.Founders(t, 3)
+	for i := range settings {
+		settings[i].MultiTenancy.Enabled = true
+	}
+	nodes := startNodes(t, clock.Now, settings...)
+	now := clock.Now().UnixMilli()
+	for i := range 30 { // the small tenant has a third of the large one's series
+		for _, tenant := range []string{"large", "small"}[:1+(i%3)/2] {
+			labels := map[string]string{"__name__": "m", "i": fmt.Sprint(i)}
+			if status, text := nodes[i%3].Write(t, tenant, labels, prompb.Sample{Timestamp: now, Value: 1}); status != http.StatusNoContent {
+				t.Fatalf("write: %d %s", status, text)
+			}
+		}
+	}
+	for range 10 {
+		nodes[0].Query(t, "small", "count(m)", now)
+	}
+	clock.Move(11 * time.Second)
+	top := get[[]admin.TenantCost](t, nodes[1], "tenants/top")
+	if len(top) != 2 || top[0].Tenant != "large" || top[0].ActiveSeries != 30 || top[1].ActiveSeries != 10 {
+		t.Fatalf("the costs are %+v", top)
+	}
+	if share := float64(top[1].MemoryBytes) / float64(top[0].MemoryBytes+top[1].MemoryBytes); share < .2 || share > .3 {
+		t.Errorf("the small tenant has %.2f of the memory, want a quarter", share)
+	}
+	if by := get[[]admin.TenantCost](t, nodes[2], "tenants/top?by=queries"); by[0].Tenant != "small" || by[0].QueriesPerSecond == 0 {
+		t.Errorf("by queries, the costs are %+v", by)
+	}
+	if status, text := nodes[0].RequestAdmin(t, http.MethodGet, "/api/v1/admin/tenants/top?by=colour", nil); status != http.StatusBadRequest {
+		t.Errorf("an unknown order: %d %s", status, text)
+	}
+}

@@ -1,0 +1,196 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/usage"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Tenant is one tenant in the response of GET /api/v1/admin/tenants.
+type Tenant struct {
+	ID        quorate.TenantID `json:"id"`
+	Name      string           `json:"name"`
+	Policy    string           `json:"policy"`
+	Retention string           `json:"retention,omitempty"`
+	Aliases   []string         `json:"aliases,omitempty"`
+	Created   string           `json:"created"`
+	// State is active, deleted, or removing: a deleted tenant can be recovered, until the
+	// removal of its samples begins.
+	State string `json:"state"`
+	// Deleted is when the tenant was deleted.
+	Deleted string `json:"deleted,omitempty"`
+	// Warning says why the tenant's own retention has no effect.
+	Warning string `json:"warning,omitempty"`
+}
+
+func (a *API) listTenant(m *metasvc.Map, t metasvc.Tenant) Tenant {
+	l := Tenant{ID: t.ID, Name: t.Name, Aliases: t.Aliases, Created: quorate.FormatTime(t.Created), State: "active", Warning: a.tenancy.RetentionWarning(t)}
+	if t.Deleted != 0 {
+		l.State, l.Deleted = "deleted", quorate.FormatTime(t.Deleted)
+	}
+	if t.Purge != 0 {
+		l.State = "removing"
+	}
+	if p := m.Policy(t.Placements[len(t.Placements)-1].Policy); p != nil {
+		l.Policy = p.Name
+	}
+	if t.Retention > 0 {
+		l.Retention = model.Duration(t.Retention).String()
+	}
+	return l
+}
+
+func (a *API) tenants(r *http.Request) (any, error) {
+	switch detail := r.FormValue("detail"); detail {
+	case "", "0":
+	case "1":
+		return a.tenantsInDetail(r.Context())
+	default:
+		return nil, quorate.Errorf(quorate.Invalid, "the parameter detail is %q, and must be 0 or 1", detail)
+	}
+	m, list := a.client.Map(), []Tenant{}
+	for _, t := range a.client.Tenants() {
+		list = append(list, a.listTenant(m, t))
+	}
+	return list, nil
+}
+
+// TenantUse is a tenant with what it uses of its limits.
+type TenantUse struct {
+	Tenant
+
+	// KeptFor is the retention that applies: the shorter one of the tenant's and its policy's.
+	KeptFor string `json:"kept_for"`
+	// Series is the number of active series, and SeriesBefore that of a day ago, if it is known.
+	Series       int  `json:"series"`
+	SeriesBefore *int `json:"series_before,omitempty"`
+	// SamplesPerSecond are written. RefusedPerSecond are not, over a limit or as invalid.
+	SamplesPerSecond float64 `json:"samples_per_second"`
+	RefusedPerSecond float64 `json:"refused_per_second"`
+	// Exceeded are the limits over which samples are refused, or were in the last minutes.
+	Exceeded []usage.Excess `json:"exceeded,omitempty"`
+	// Bytes are those of all replicas on the disks.
+	Bytes  int64     `json:"bytes"`
+	Limits UseLimits `json:"limits"`
+}
+
+// UseLimits are the limits of a TenantUse. 0 means that there is none.
+type UseLimits struct {
+	Series           int     `json:"series,omitempty"`
+	SamplesPerSecond float64 `json:"samples_per_second,omitempty"`
+}
+
+// tenantsInDetail asks each node once, however many tenants there are.
+func (a *API) tenantsInDetail(ctx context.Context) (any, error) {
+	total, missing := a.gatherCosts(ctx)
+	m, list := a.client.Map(), []TenantUse{}
+	for _, t := range a.client.Tenants() {
+		_, l, err := a.limits(ctx, t.Name)
+		if err != nil {
+			return nil, err
+		}
+		c := total[t.ID]
+		list = append(list, TenantUse{
+			Tenant: a.listTenant(m, t), KeptFor: keptFor(m, t), Series: c.ActiveSeries, SeriesBefore: c.SeriesBefore,
+			SamplesPerSecond: c.SamplesPerSecond, RefusedPerSecond: c.RefusedPerSecond, Exceeded: a.stillExceeded(c, l), Bytes: c.DiskBytes,
+			Limits: UseLimits{l.MaxSeries, l.IngestionRate},
+		})
+	}
+	var warnings []string
+	for _, node := range slices.Sorted(maps.Keys(missing)) {
+		warnings = append(warnings, fmt.Sprintf("%s does not answer: what it knows of the tenants is missing here", node))
+	}
+	return warned{list, warnings}, nil
+}
+
+// stillExceeded returns the limits over which samples of a tenant are refused, except those that
+// were raised since.
+func (a *API) stillExceeded(c TenantCost, l *limits.Limits) (list []usage.Excess) {
+	for _, e := range c.Exceeded {
+		limit := l.Number(e.Limit)
+		if raised := limit == 0 || limit > e.Value; !raised && a.now().Sub(e.Last) <= usage.KeepExcess {
+			e.Value = limit
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// keptFor returns the retention that applies to a tenant's current samples.
+func keptFor(m *metasvc.Map, t metasvc.Tenant) string {
+	retention := t.Retention
+	if p := m.Policy(t.Placements[len(t.Placements)-1].Policy); p != nil && (retention == 0 || p.Retention < retention) {
+		retention = p.Retention
+	}
+	return model.Duration(retention).String()
+}
+
+// TenantDetails is a tenant with the policies of its samples.
+type TenantDetails struct {
+	Tenant
+
+	Placements []Placement `json:"placements"`
+	Limits     []Limit     `json:"limits"`
+}
+
+// Placement is the policy that applies to a tenant's samples from a time on.
+type Placement struct {
+	Policy string `json:"policy"`
+	From   string `json:"from"`
+}
+
+func (a *API) describeTenant(r *http.Request) (any, error) {
+	t, err := a.tenancy.Find(r.Context(), r.FormValue("tenant"))
+	if err != nil {
+		return nil, err
+	}
+	m := a.client.Map()
+	d := TenantDetails{Tenant: a.listTenant(m, t), Limits: listLimits(m, t.Overrides)}
+	for _, p := range t.Placements {
+		placement := Placement{From: placedFrom(p.From)}
+		if policy := m.Policy(p.Policy); policy != nil {
+			placement.Policy = policy.Name
+		}
+		d.Placements = append(d.Placements, placement)
+	}
+	return d, nil
+}
+
+// setRetention sets the retention of one tenant, if it is shorter than its policy's. 0s
+// means that only the policy's applies.
+func (a *API) setRetention(r *http.Request) (any, error) {
+	name, text := r.FormValue("tenant"), r.FormValue("retention")
+	if name == "" || text == "" {
+		return nil, quorate.Errorf(quorate.Invalid, "the parameters tenant and retention are both needed, as in tenant=team-a&retention=7d")
+	}
+	retention, err := model.ParseDuration(text)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "retention %q is not a duration such as 12h or 7d: %w", text, err)
+	}
+	tenant, err := a.tenancy.Find(r.Context(), name)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.client.SetTenantRetention(r.Context(), tenant.ID, time.Duration(retention)); err != nil {
+		return nil, err
+	}
+	if tenant, err = a.tenancy.Find(r.Context(), name); err != nil {
+		return nil, err
+	}
+	return warned{struct {
+		Tenant    string `json:"tenant"`
+		Retention string `json:"retention"`
+		Warning   string `json:"warning,omitempty"`
+	}{name, retention.String(), a.tenancy.RetentionWarning(tenant)}, a.keptOf(tenant, func(t registry.Tenant) bool { return t.Retention != "" })}, nil
+}

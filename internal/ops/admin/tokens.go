@@ -1,0 +1,130 @@
+package admin
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// secretBytes is the number of random bytes in a token's secret.
+const secretBytes = 32
+
+// Token is one token in the response of GET /api/v1/admin/tokens.
+type Token struct {
+	Name string `json:"name"`
+	// Scopes are read, write and admin, or some of them.
+	Scopes []string `json:"scopes"`
+	// AllTenants means that the token is for all tenants; Tenants is then empty.
+	AllTenants bool     `json:"all_tenants"`
+	Tenants    []string `json:"tenants"`
+	// Certificate is the name of the client certificate that stands for the token.
+	Certificate string `json:"certificate,omitempty"`
+	Created     string `json:"created"`
+	Expires     string `json:"expires,omitempty"`
+}
+
+// CreatedToken is the response to the creation of a token.
+type CreatedToken struct {
+	Token
+
+	// Secret is shown only here. A token with a certificate has none.
+	Secret string `json:"secret,omitempty"`
+}
+
+func (a *API) listToken(t *metasvc.Token) Token {
+	l := Token{
+		Name: t.Name, Scopes: strings.Split(t.Scopes.String(), ","), AllTenants: t.AllTenants, Tenants: []string{},
+		Certificate: t.Certificate, Created: quorate.FormatTime(t.Created),
+	}
+	for _, id := range t.Tenants {
+		if name, found := a.client.TenantName(id); found { // others are gone for good
+			l.Tenants = append(l.Tenants, name)
+		}
+	}
+	if t.Expires != 0 {
+		l.Expires = quorate.FormatTime(t.Expires)
+	}
+	return l
+}
+
+func (a *API) tokens(*http.Request) (any, error) {
+	list := []Token{}
+	for _, t := range a.client.Map().Tokens() {
+		list = append(list, a.listToken(t))
+	}
+	return list, nil
+}
+
+// createToken creates a token and responds with its secret, which is not stored.
+func (a *API) createToken(r *http.Request) (any, error) {
+	spec, err := a.parseToken(r)
+	if err != nil {
+		return nil, err
+	}
+	random := make([]byte, secretBytes)
+	_, _ = rand.Read(random) // it never fails
+	secret := access.SecretPrefix + base64.RawURLEncoding.EncodeToString(random)
+	if _, err := a.client.CreateToken(r.Context(), spec, metasvc.HashToken(secret)); err != nil {
+		return nil, err
+	}
+	if spec.Certificate != "" {
+		secret = "" // nobody needs it
+	}
+	return CreatedToken{a.listToken(&metasvc.Token{TokenSpec: spec, Created: a.now().UnixMilli()}), secret}, nil
+}
+
+// parseToken reads the parameters of a new token. The metadata check the rest.
+func (a *API) parseToken(r *http.Request) (spec metasvc.TokenSpec, err error) {
+	spec.Name, spec.Certificate = r.FormValue("name"), r.FormValue("certificate")
+	if spec.Scopes, err = metasvc.ParseScopes(r.FormValue("scopes")); err != nil {
+		return spec, err
+	}
+	names := r.Form["tenant"]
+	switch all := r.FormValue("all_tenants"); all {
+	case "", "false":
+	case "true":
+		spec.AllTenants = true
+	default:
+		return spec, quorate.Errorf(quorate.Invalid, "all_tenants %q is neither true nor false", all)
+	}
+	if spec.AllTenants == (len(names) > 0) {
+		return spec, quorate.Errorf(quorate.Invalid, "token %q: name the tenants by the parameter tenant, or set all_tenants=true, but not both", spec.Name)
+	}
+	for _, name := range names {
+		tenant, found, err := a.client.Tenant(r.Context(), name)
+		if err != nil {
+			return spec, err
+		}
+		if !found {
+			return spec, quorate.Errorf(quorate.NotFound, "tenant %q does not exist; create it first, or create a token for all tenants", name)
+		}
+		spec.Tenants = append(spec.Tenants, tenant.ID)
+	}
+	slices.Sort(spec.Tenants)
+	spec.Tenants = slices.Compact(spec.Tenants) // two names may be those of one tenant
+	if text := r.FormValue("expires"); text != "" {
+		after, err := config.ParseDuration(text)
+		if err != nil || after <= 0 {
+			return spec, quorate.Errorf(quorate.Invalid, "expires %q is not a duration from now, such as 90d", text)
+		}
+		spec.Expires = a.now().Add(after).UnixMilli()
+	}
+	return spec, nil
+}
+
+func (a *API) revokeToken(r *http.Request) (any, error) {
+	name := r.FormValue("name")
+	list := a.client.Map().Tokens()
+	at := slices.IndexFunc(list, func(t *metasvc.Token) bool { return t.Name == name })
+	if at < 0 {
+		return nil, quorate.Errorf(quorate.NotFound, "token %q does not exist", name)
+	}
+	return nil, a.client.RevokeToken(r.Context(), list[at].ID)
+}

@@ -1,0 +1,54 @@
+package admin
+
+import (
+	"math"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/ops/vitals"
+)
+
+// usualWindow is the time of which vitals are shown, unless the request names another one.
+const usualWindow = 3 * time.Hour
+
+// Vitals are how the whole cluster has done.
+type Vitals struct {
+	Start time.Time `json:"start"`
+	// Step is the time between two values, in seconds.
+	Step int `json:"step"`
+	// Series are samples written and refused, queries, and failed requests, each per second; the
+	// time in seconds within which 99 % of writes and queries were done on the slowest node;
+	// which part of the fullest disk is in use; and how many sets lack a replica. Null means that nothing is known.
+	Series map[string]vitals.Series `json:"series"`
+	// Missing are nodes that did not answer.
+	Missing []string `json:"missing,omitempty"`
+	// PartialUntil is the time before which the values lack nodes that have started since.
+	PartialUntil time.Time `json:"partial_until,omitzero"`
+}
+
+func (a *API) vitals(r *http.Request) (any, error) {
+	window := usualWindow
+	if text := r.FormValue("window"); text != "" {
+		var err error
+		if window, err = config.ParseDuration(text); err != nil || window < vitals.Step || window > vitals.Kept {
+			return nil, quorate.Errorf(quorate.Invalid, "window %q is not a duration from %v to %v", text, vitals.Step, vitals.Kept)
+		}
+	}
+	from, count := a.now().Add(-window), int(window/vitals.Step)
+	start, own := a.vital.Since(from, count)
+	answer := Vitals{Start: start, Step: int(vitals.Step.Seconds())}
+	request := &nodeproto.VitalsRequest{FromMs: from.UnixMilli(), Values: uint32(count)}
+	nodes, missing := askNodes[map[string]vitals.Series](r.Context(), a, a.others(), methodVitals, request)
+	nodes = append([]map[string]vitals.Series{own}, nodes...) // the first has all signals
+	answer.Series, answer.Missing = vitals.Join(nodes), missing
+	if step, partial := vitals.WholeFrom(nodes); partial {
+		answer.PartialUntil = start.Add(time.Duration(step) * vitals.Step)
+	}
+	if short := a.ShortSets(); !math.IsNaN(short) {
+		vitals.Correct(answer.Series["short"], short)
+	}
+	return answer, nil
+}

@@ -1,0 +1,336 @@
+package admin
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/metasvc"
+)
+
+const (
+	// lookEvery is how often a node looks for problems, so that it knows since when they exist.
+	// Each look costs the metadata leader an answer. So while nobody asks, the pause grows by
+	// lookPerNode with the size of the cluster, up to lookAtLeast.
+	lookEvery, lookPerNode, lookAtLeast = 5 * time.Second, 500 * time.Millisecond, time.Minute
+	askedLately                         = 5 * time.Minute
+	// lookAgain is how old a look may be that answers a request.
+	lookAgain = time.Second
+	// electionTakes is how long the metadata group may be without a leader before that is a
+	// problem to remember.
+	electionTakes = 3 * time.Second
+	// reportWithin is how old the heartbeat of a node may be that is asked about itself. Others
+	// would only make the answer slow.
+	reportWithin = 3 * time.Second
+	// costsEvery is how often a node asks the others what tenants cost, and costsWhileAsked the same
+	// while somebody asks for problems. With many tenants it is less often: the pause is at least
+	// costsEach for each tenant on each node.
+	costsEvery, costsWhileAsked, costsEach = 5 * time.Minute, 10 * time.Second, time.Millisecond
+)
+
+// watcher looks for problems. All looks are in one goroutine, which requests ask: a client that
+// goes away ends none of them, and many clients cause no more than one.
+type watcher struct {
+	api    *API
+	memory problems.Watch
+	// wanted has a channel for each request that waits for a look.
+	wanted chan chan []problems.Problem
+	asked  atomic.Int64 // when somebody last asked, in ns
+	begun  atomic.Bool  // whether somebody looks
+	short  atomic.Int64 // the sets that lack a usable replica, or -1
+	// tenants are those with limits, as of the last time that the nodes were asked.
+	tenants atomic.Pointer[[]problems.Tenant]
+
+	// These belong to the goroutine.
+
+	lost   time.Time // since when nobody is known to lead the metadata
+	looked time.Time
+	found  []problems.Problem
+	// leaderless has since when sets have had no leader.
+	leaderless map[quorate.ReplicaSetID]time.Time
+	// damaged has the damaged files of each node, as of its last report.
+	damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
+}
+
+func newWatcher(a *API) *watcher {
+	w := &watcher{api: a, wanted: make(chan chan []problems.Problem), damaged: make(map[quorate.NodeID]map[quorate.ReplicaSetID]string)}
+	w.short.Store(-1)
+	return w
+}
+
+// WatchProblems remembers what goes wrong in the cluster, until the context ends.
+func (a *API) WatchProblems(ctx context.Context) {
+	a.watcher.begun.Store(true)
+	a.watcher.remember(ctx)
+	var costs sync.WaitGroup
+	costs.Go(func() { a.watcher.followCosts(ctx) })
+	a.watcher.run(ctx)
+	costs.Wait()
+}
+
+func (w *watcher) run(ctx context.Context) {
+	second := time.NewTicker(time.Second)
+	defer second.Stop()
+	wasBlind := false
+	w.looked = time.Now() // the first seconds of a node say little
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case answer := <-w.wanted:
+			if !w.wasAskedLately() && w.refreshCosts(ctx) {
+				w.found = nil
+			}
+			w.asked.Store(time.Now().UnixNano())
+			if w.found == nil || time.Since(w.looked) > lookAgain {
+				w.look(ctx)
+			}
+			answer <- w.found
+		case <-second.C:
+			w.noteLeader()
+			blind := w.isBlind()
+			if time.Since(w.looked) >= w.lookPause() || blind != wasBlind {
+				w.look(ctx)
+				wasBlind = blind
+			}
+		}
+	}
+}
+
+func (w *watcher) wasAskedLately() bool {
+	return time.Since(time.Unix(0, w.asked.Load())) < askedLately
+}
+
+// lookPause returns the time between two looks that no request causes.
+func (w *watcher) lookPause() time.Duration {
+	if len(w.leaderless) > 0 && !w.memory.Knows(problems.WithoutLeader) {
+		return lookAgain // else two short elections might look like a long one
+	}
+	if w.wasAskedLately() {
+		return lookEvery
+	}
+	return min(max(lookEvery, lookPerNode*time.Duration(len(w.api.others()))), lookAtLeast)
+}
+
+// followCosts keeps the tenants' use of their limits fresh. It runs beside the looks, which would
+// otherwise wait for each node that hangs.
+func (w *watcher) followCosts(ctx context.Context) {
+	asked, least := time.Now(), time.Duration(0)
+	for waiting.For(ctx, time.Second) == nil {
+		pause := costsEvery
+		if w.wasAskedLately() {
+			pause = costsWhileAsked
+		}
+		if time.Since(asked) >= max(pause, least) {
+			tenants := w.askCosts(ctx)
+			asked, least = time.Now(), costsEach*time.Duration(tenants*(1+len(w.api.others())))
+		}
+	}
+}
+
+// latest returns the present problems.
+func (w *watcher) latest(ctx context.Context) ([]problems.Problem, error) {
+	if !w.begun.Load() {
+		starting := problems.Starting(w.api.self, w.api.report().Starting)
+		starting.Since = w.api.now()
+		return []problems.Problem{starting}, nil
+	}
+	answer := make(chan []problems.Problem, 1)
+	select {
+	case w.wanted <- answer:
+	case <-ctx.Done():
+		return nil, quorate.Errorf(quorate.Unavailable, "look for problems: %w", ctx.Err())
+	}
+	select {
+	case found := <-answer:
+		return found, nil
+	case <-ctx.Done():
+		return nil, quorate.Errorf(quorate.Unavailable, "look for problems: %w", ctx.Err())
+	}
+}
+
+// limited returns the tenants that have limits, and what they use of them.
+func (w *watcher) limited() []problems.Tenant {
+	if known := w.tenants.Load(); known != nil {
+		return *known
+	}
+	return nil
+}
+
+// refreshCosts asks for the costs of tenants, which are minutes old while nobody asks for problems.
+// It gives up soon if a node hangs, and reports whether it got them.
+func (w *watcher) refreshCosts(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout/4)
+	defer cancel()
+	w.askCosts(ctx)
+	return ctx.Err() == nil
+}
+
+// askCosts asks the nodes what tenants cost, and returns how many tenants there are.
+func (w *watcher) askCosts(ctx context.Context) int {
+	total, _ := w.api.gatherCosts(ctx)
+	if known := w.api.known.Load(); known != nil {
+		if limited := w.api.limited(ctx, known.total); ctx.Err() == nil { // else some may be missing
+			w.tenants.Store(&limited)
+		}
+	}
+	return len(total)
+}
+
+// remember takes over what another node knows, since this one has just started.
+func (w *watcher) remember(ctx context.Context) {
+	for _, node := range w.api.others() {
+		var memory problems.Memory
+		asking, cancel := context.WithTimeout(ctx, askTimeout)
+		err := w.api.askShown(asking, node, methodMemory, &emptypb.Empty{}, &memory)
+		cancel()
+		if err == nil {
+			w.memory.Adopt(memory)
+			return
+		}
+	}
+}
+
+// noteLeader notes since when nobody is known to lead the metadata.
+func (w *watcher) noteLeader() {
+	if w.api.metadata.Leader() != (quorate.NodeID{}) {
+		w.lost = time.Time{}
+	} else if w.lost.IsZero() {
+		w.lost = time.Now()
+	}
+}
+
+// isBlind reports whether nobody has led the metadata for longer than an election takes.
+func (w *watcher) isBlind() bool { return !w.lost.IsZero() && time.Since(w.lost) > electionTakes }
+
+// askLeader adds to a picture what the metadata leader knows, and reports whether it answers.
+func (w *watcher) askLeader(ctx context.Context, p *problems.Picture) bool {
+	a := w.api
+	leader := a.metadata.Leader()
+	led, known := a.leaderSince(ctx)
+	if !known {
+		return false
+	}
+	since, beats := a.now().Add(-led), a.clusterBeats(ctx)
+	if len(beats) == 0 && len(a.others()) > 0 || a.metadata.Leader() != leader { // it was elected or lost just now
+		return false
+	}
+	p.Leader, p.LeadingSince, p.Beats = leader, since, beats
+	return true
+}
+
+// awaitLeader is askLeader with patience: an ordinary election is no problem.
+func (w *watcher) awaitLeader(ctx context.Context, p *problems.Picture) bool {
+	if w.isBlind() || w.memory.Knows(problems.WithoutMetadata) {
+		return w.askLeader(ctx, p)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout+electionTakes)
+	defer cancel()
+	return waiting.Until(ctx, electionTakes/10, func() bool { return w.askLeader(ctx, p) }) == nil
+}
+
+// look finds the present problems.
+func (w *watcher) look(ctx context.Context) {
+	a := w.api
+	if w.tenants.Load() == nil { // else the problems of tenants would seem to be over
+		w.askCosts(ctx)
+	}
+	began := a.now()
+	p := problems.Picture{Self: a.self, ReplaceAfter: a.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows, Leaderless: w.leaderless}
+	led := w.awaitLeader(ctx, &p)
+	p.Now, p.Map = a.now(), a.client.Map()
+	if led {
+		p.Reports = a.reports(ctx, a.heardLately(p.Beats))
+		w.memory.See(p.Now, p.Map, p.Leader)
+	} else {
+		p.Reports, p.LostSince = a.reports(ctx, a.others()), began
+		if !w.lost.IsZero() {
+			p.LostSince = a.now().Add(-time.Since(w.lost))
+		}
+	}
+	for node, report := range p.Reports {
+		w.damaged[node] = report.Damaged
+	}
+	p.Damaged, p.Leaderless = w.damaged, problems.Leaderless(p)
+	found, short := problems.Find(p)
+	if ctx.Err() != nil {
+		return // this node stops, so that no answer means anything
+	}
+	w.short.Store(int64(short))
+	w.leaderless = p.Leaderless
+	w.found, w.looked = append([]problems.Problem{}, w.memory.Note(p.Now, found, p.Unheard()...)...), time.Now()
+}
+
+// ShortSets returns how many sets lack a usable replica, as of the last look, or NaN if that is not
+// known.
+func (a *API) ShortSets() float64 {
+	if short := a.watcher.short.Load(); short >= 0 {
+		return float64(short)
+	}
+	return math.NaN()
+}
+
+// heardLately returns the other nodes that can be expected to answer.
+func (a *API) heardLately(beats map[quorate.NodeID]metasvc.Heartbeat) []quorate.NodeID {
+	return slices.DeleteFunc(a.others(), func(node quorate.NodeID) bool {
+		beat, heard := beats[node]
+		return node != a.metadata.Leader() && (!heard || a.now().Sub(beat.Received) > reportWithin)
+	})
+}
+
+// reports returns what this node and some others say about themselves, as far as they answer.
+func (a *API) reports(ctx context.Context, nodes []quorate.NodeID) map[quorate.NodeID]problems.Report {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	all := map[quorate.NodeID]problems.Report{a.self: a.report()}
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, node := range nodes {
+		asked.Go(func() {
+			var of problems.Report
+			err := a.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of)
+			if err != nil { // a node of an earlier version only knows this
+				err = a.askShown(ctx, node, methodForwards, &emptypb.Empty{}, &of.Forwarders)
+			}
+			if err != nil {
+				a.logger.Debug("what a node says about itself is not known", "node", node, "err", err)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			all[node] = of
+		})
+	}
+	asked.Wait()
+	return all
+}
+
+// limited returns the tenants that have limits, and what they use of them.
+func (a *API) limited(ctx context.Context, total map[quorate.TenantID]TenantCost) (list []problems.Tenant) {
+	for _, t := range a.client.Tenants() {
+		c, uses := total[t.ID]
+		if !uses || t.Deleted != 0 {
+			continue
+		}
+		_, l, err := a.limits(ctx, t.Name)
+		if err != nil { // there are no metadata yet
+			continue
+		}
+		limited := problems.Tenant{ID: t.ID, Name: t.Name, Series: c.ActiveSeries, MaxSeries: l.MaxSeries}
+		for _, e := range a.stillExceeded(c, l) {
+			limited.Refused = append(limited.Refused, problems.Refused{Limit: e.Limit, Value: e.Value, PerSecond: e.PerSecond, Since: e.Since, Last: e.Last})
+		}
+		if limited.MaxSeries > 0 || len(limited.Refused) > 0 {
+			list = append(list, limited)
+		}
+	}
+	return list
+}

@@ -1,0 +1,123 @@
+package usage
+
+import (
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+)
+
+// Collector exports the costs of tenants as metrics. Tenants after the first maxNamed are
+// summed up in series without a tenant.
+type Collector struct {
+	Meter *Meter
+	// Use returns what tenants take of this node's memory and disks.
+	Use func(now time.Time) map[quorate.TenantID]lifecycle.Use
+	// Name returns a tenant's name.
+	Name func(quorate.TenantID) (name string, found bool)
+
+	mu     sync.Mutex
+	last   map[quorate.TenantID]lifecycle.Use
+	lastAt time.Time
+}
+
+// useFor is the time for which Used remembers its result, because Use walks over all series.
+const useFor = 10 * time.Second
+
+var (
+	labels       = []string{"tenant"}
+	samples      = prometheus.NewDesc("quorate_tenant_written_samples_total", "Samples that a tenant wrote through this node. The series without a tenant is the sum of all others.", labels, nil)
+	refused      = prometheus.NewDesc("quorate_tenant_refused_samples_total", "Samples of a tenant that this node refused, because they were over a limit or invalid.", labels, nil)
+	queries      = prometheus.NewDesc("quorate_tenant_queries_total", "PromQL queries of a tenant that this node evaluated.", labels, nil)
+	queryTime    = prometheus.NewDesc("quorate_tenant_query_seconds_total", "Time for which PromQL queries of a tenant ran on this node.", labels, nil)
+	read         = prometheus.NewDesc("quorate_tenant_query_samples_total", "Samples that PromQL queries of a tenant read.", labels, nil)
+	activeSeries = prometheus.NewDesc("quorate_tenant_active_series", "Series of a tenant with recent samples, in the ReplicaSets that this node leads.", labels, nil)
+	memoryBytes  = prometheus.NewDesc("quorate_tenant_memory_bytes", "A tenant's part of the unflushed samples on this node, roughly.", labels, nil)
+	diskBytes    = prometheus.NewDesc("quorate_tenant_disk_bytes", "A tenant's part of the files on this node, roughly.", labels, nil)
+)
+
+// Describe sends the metrics' descriptions.
+func (c *Collector) Describe(to chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{samples, refused, queries, queryTime, read, activeSeries, memoryBytes, diskBytes} {
+		to <- d
+	}
+}
+
+// Collect sends the metrics.
+func (c *Collector) Collect(to chan<- prometheus.Metric) {
+	work, use := c.Meter.Work(), c.Used()
+	names := c.names(use)
+	type sums struct {
+		work Work
+		use  lifecycle.Use
+	}
+	byName := make(map[string]*sums)
+	of := func(id quorate.TenantID) *sums {
+		s := byName[names[id]]
+		if s == nil {
+			s = new(sums)
+			byName[names[id]] = s
+		}
+		return s
+	}
+	for id, w := range work {
+		s := of(id)
+		s.work.Samples.Total += w.Samples.Total
+		s.work.Refused.Total += w.Refused.Total
+		s.work.Queries.Total += w.Queries.Total
+		s.work.QueryTime.Total += w.QueryTime.Total
+		s.work.Read.Total += w.Read.Total
+	}
+	for id, u := range use {
+		s := of(id)
+		s.use.ActiveSeries += u.ActiveSeries
+		s.use.MemoryBytes += u.MemoryBytes
+		s.use.DiskBytes += u.DiskBytes
+	}
+	for name, s := range byName {
+		send := func(d *prometheus.Desc, kind prometheus.ValueType, value float64) {
+			to <- instruments.Constant(d, kind, value, name)
+		}
+		send(samples, prometheus.CounterValue, s.work.Samples.Total)
+		send(refused, prometheus.CounterValue, s.work.Refused.Total)
+		send(queries, prometheus.CounterValue, s.work.Queries.Total)
+		send(queryTime, prometheus.CounterValue, s.work.QueryTime.Total)
+		send(read, prometheus.CounterValue, s.work.Read.Total)
+		send(activeSeries, prometheus.GaugeValue, float64(s.use.ActiveSeries))
+		send(memoryBytes, prometheus.GaugeValue, s.use.MemoryBytes)
+		send(diskBytes, prometheus.GaugeValue, s.use.DiskBytes)
+	}
+}
+
+// names returns the names of the tenants that have metrics of their own.
+func (c *Collector) names(use map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID]string {
+	names := make(map[quorate.TenantID]string)
+	for _, id := range c.Meter.name(use) {
+		names[id], _ = c.Name(id)
+	}
+	return names
+}
+
+// Used returns what tenants take of this node, as of a few seconds ago at most.
+func (c *Collector) Used() map[quorate.TenantID]lifecycle.Use {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := c.Meter.now(); c.last == nil || now.Sub(c.lastAt) >= useFor {
+		c.last, c.lastAt = c.Use(now), now
+	}
+	return c.last
+}
+
+// name returns the tenants with metrics of their own, after adding others if there is room.
+func (m *Meter) name(others map[quorate.TenantID]lifecycle.Use) []quorate.TenantID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id := range others {
+		m.of(id)
+	}
+	return m.named[:len(m.named):len(m.named)]
+}

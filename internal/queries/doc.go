@@ -1,3 +1,0 @@
-// Package queries describes the queries of nodes: those that run now, and those of the last hour
-// that have taken the most time.
-package queries

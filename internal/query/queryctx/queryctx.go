@@ -1,0 +1,40 @@
+// Package queryctx has what the HTTP edge and the code that reads the samples tell each
+// other about a response. Options in the request's context say whether caches may be
+// used, and whether the response may be incomplete. A marked error says that the same
+// query may succeed at the next attempt.
+package queryctx
+
+import "context"
+
+type key int
+
+const (
+	withoutCache key = iota
+	partially
+	streamed
+)
+
+func with(ctx context.Context, k key) context.Context { return context.WithValue(ctx, k, true) }
+
+func has(ctx context.Context, k key) bool { return ctx.Value(k) != nil }
+
+// WithoutCache returns a context in which no cached results of earlier queries are
+// used.
+func WithoutCache(ctx context.Context) context.Context { return with(ctx, withoutCache) }
+
+// IsWithoutCache reports whether a context comes from WithoutCache.
+func IsWithoutCache(ctx context.Context) bool { return has(ctx, withoutCache) }
+
+// Partially returns a context in which a response may leave out samples that cannot be
+// read now. The response must say so.
+func Partially(ctx context.Context) context.Context { return with(ctx, partially) }
+
+// MayBePartial reports whether a context comes from Partially.
+func MayBePartial(ctx context.Context) bool { return has(ctx, partially) }
+
+// Streamed returns a context whose reader holds one series at a time. So there is no limit on
+// what it receives from other nodes.
+func Streamed(ctx context.Context) context.Context { return with(ctx, streamed) }
+
+// IsStreamed reports whether the context is of Streamed.
+func IsStreamed(ctx context.Context) bool { return has(ctx, streamed) }

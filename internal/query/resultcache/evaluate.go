@@ -1,0 +1,157 @@
+package resultcache
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// View is a query's pinned view of a set.
+type View interface {
+	Set() quorate.ReplicaSetID
+	// SampleState returns the state of a tenant's samples.
+	SampleState(tenant quorate.TenantID) tsdbshard.SampleState
+	// ChangedSince lists the time ranges in which samples may differ from those of
+	// another state.
+	ChangedSince(tenant quorate.TenantID, state tsdbshard.SampleState) []quorate.TimeRange
+}
+
+var (
+	_ View = (*tsdbshard.View)(nil)
+	_ View = (*tsdbshard.SealedView)(nil)
+)
+
+// Evaluation is the evaluation of a plan over a view.
+type Evaluation struct {
+	Tenant quorate.TenantID
+	View   View
+	Plan   *kernel.Plan
+	// Room limits the result.
+	Room kernel.Room
+	// Run evaluates some steps of the plan. Its results must not be changed later.
+	Run func(*kernel.Plan) (*kernel.Result, error)
+}
+
+// leastKept is the minimum share of cached steps. Below it, all steps are evaluated
+// again.
+const leastKept = 0.25
+
+// Evaluate returns the result of a plan. It runs the plan for the steps that are not
+// cached.
+func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, error) {
+	asked := stepsOf(e.Plan)
+	if c.isOff() || asked.count() < 2 || queryctx.IsWithoutCache(ctx) {
+		return e.Run(e.Plan)
+	}
+	key := keyOf(e.View.Set(), e.Plan)
+	known := c.get(e.Tenant, key).in(&e, asked)
+	c.metrics.count(known.both(asked).count(), asked.count())
+	var result *kernel.Result
+	if known.both(asked) == asked {
+		result = known.part(asked)
+	} else {
+		more, err := known.extended(&e, asked)
+		if err != nil {
+			return nil, err
+		}
+		// Later extents would inherit the mixture, long after the odd series has left their range.
+		if !kernel.MayCollide([]*kernel.Result{more.result}) {
+			c.put(e.Tenant, key, more.shown(e.Plan))
+		}
+		result = more.part(asked)
+		result.Samples.Counted, result.Samples.Read = more.result.Samples.Counted, more.result.Samples.Read
+	}
+	if err := e.Room.Reserve(len(result.Rows), known.both(asked).count()); err != nil { // Run has reserved memory for the others
+		return nil, err
+	}
+	return result, e.Room.Check(len(result.Rows), asked.count())
+}
+
+// extent has the results of some steps of a plan, all for one state of the samples. It
+// is immutable.
+type extent struct {
+	steps
+	state tsdbshard.SampleState
+	// widest is the maximum number of steps that a query has asked for.
+	widest int64
+	result *kernel.Result
+	bytes  int64 // of memory, set by Cache.put
+}
+
+// hidden returns the time range of a plan that retention hides.
+func hidden(p *kernel.Plan) quorate.TimeRange {
+	return quorate.TimeRange{Start: math.MinInt64, End: p.Oldest}
+}
+
+// in returns the part of the extent that is valid in a view. It may have no steps.
+func (x *extent) in(e *Evaluation, asked steps) *extent {
+	now := &extent{state: e.View.SampleState(e.Tenant), widest: int64(asked.count()), result: new(kernel.Result)}
+	if x == nil {
+		return now
+	}
+	now.widest = max(now.widest, x.widest)
+	changed := append([]quorate.TimeRange{hidden(e.Plan)}, e.View.ChangedSince(e.Tenant, x.state)...)
+	same := x.unchanged(e.Plan, asked, changed)
+	if float64(same.both(asked).count()) >= leastKept*float64(asked.count()) {
+		now.steps, now.result = same, x.part(same)
+	}
+	return now
+}
+
+// extended returns the extent with the requested steps added. It leaves out earlier
+// steps if there would be more than any query has asked for.
+func (x *extent) extended(e *Evaluation, asked steps) (*extent, error) {
+	more := &extent{steps: asked, state: x.state, widest: x.widest}
+	missing := []steps{asked}
+	var parts []*kernel.Result
+	if x.count() > 0 {
+		more.steps = asked.around(x.steps)
+		more.first = min(max(more.first, more.end-x.widest), asked.first)
+		kept := x.both(more.steps)
+		parts = append(parts, x.part(kept))
+		parts[0].First = int(kept.first - more.first)
+		missing = []steps{{asked.first, kept.first}, {kept.end, asked.end}}
+	}
+	for _, m := range missing {
+		if m.count() == 0 {
+			continue
+		}
+		part, err := e.Run(e.Plan.Part(int(m.first-asked.first), int(m.end-asked.first)))
+		if err != nil {
+			return nil, err
+		}
+		at := *part
+		at.First = int(m.first - more.first)
+		parts = append(parts, &at)
+	}
+	more.result = e.Plan.Part(int(more.first-asked.first), int(more.end-asked.first)).Splice(parts)
+	return more, nil
+}
+
+// shown returns the extent without the steps whose window overlaps a hidden time range,
+// which may become visible if retention is extended.
+func (x *extent) shown(p *kernel.Plan) *extent {
+	all := x.unchanged(p, x.steps, []quorate.TimeRange{hidden(p)})
+	return &extent{steps: all, state: x.state, widest: x.widest, result: x.part(all)}
+}
+
+// part returns the result of some of the steps. It reports no samples, because none
+// were read.
+func (x *extent) part(of steps) *kernel.Result {
+	if of.count() == 0 {
+		return new(kernel.Result)
+	}
+	return x.result.Part(int(of.first-x.first), int(of.end-x.first))
+}
+
+// keyOf returns a key for a set and all of a plan except the requested range of steps.
+func keyOf(set quorate.ReplicaSetID, p *kernel.Plan) string {
+	phase := p.Start - numberOf(p.Start, p.Step)*p.Step
+	return fmt.Sprintf("%v %d %d %d %d %d %d %t %q %d %t %v %v",
+		set, phase, p.Step, p.Window, p.Offset, p.Function, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations, p.Matchers)
+}

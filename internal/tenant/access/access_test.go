@@ -1,0 +1,465 @@
+package access
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+const secret = SecretPrefix + "0123456789"
+
+// metadata are tokens and tenants. The tenants are acme (1), with the alias ajax, and
+// globex (2).
+type metadata struct{ newest *metasvc.Map }
+
+func (m metadata) Map() *metasvc.Map { return m.newest }
+
+func (metadata) Tenant(_ context.Context, name string) (t metasvc.Tenant, found bool, err error) {
+	t.ID, found = map[string]quorate.TenantID{"acme": 1, "ajax": 1, "globex": 2}[name]
+	return t, found, nil
+}
+
+func (metadata) TenantName(id quorate.TenantID) (string, bool) {
+	name, found := map[quorate.TenantID]string{1: "acme", 2: "globex"}[id]
+	return name, found
+}
+
+func tokens(list ...*metasvc.Token) metadata {
+	m := clusterstate.NewMirror()
+	b := clusterstate.Batch{To: 1}
+	for i, t := range list {
+		t.ID = metasvc.TokenID(i + 1)
+		b.Changes = append(b.Changes, clusterstate.Change{Kind: clusterstate.KindToken, ID: uint64(t.ID), Record: t})
+	}
+	m.Apply(b)
+	return metadata{m.Build()}
+}
+
+// bench is a Control whose parts a test can change.
+type bench struct {
+	*Control
+	users     map[string]string
+	required  bool
+	metadata  Metadata
+	confirmed func() error
+	now       time.Time
+	log       strings.Builder
+}
+
+func newBench(t testing.TB, list ...*metasvc.Token) *bench {
+	t.Helper()
+	b := &bench{metadata: tokens(list...), confirmed: func() error { return nil }, now: time.UnixMilli(1000)}
+	var err error
+	b.Control, err = New(Config{
+		Users: func() map[string]string { return b.users }, Required: func() bool { return b.required },
+		Metadata: func() Metadata { return b.metadata }, Confirm: func(context.Context) error { return b.confirmed() },
+		Tenancy: tenancy.Config{Enabled: true}, Now: func() time.Time { return b.now },
+		Logger: slog.New(slog.NewTextHandler(&b.log, nil)),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// bearer is the token of secret.
+func bearer(spec metasvc.TokenSpec) *metasvc.Token {
+	if spec.Name == "" {
+		spec.Name = "grafana"
+	}
+	return &metasvc.Token{TokenSpec: spec, Hash: metasvc.HashToken(secret)}
+}
+
+func request(tenant, authorization string) *http.Request {
+	r := httptest.NewRequest(http.MethodPost, "/api/v1/x", nil)
+	if tenant != "" {
+		r.Header.Set("X-Scope-OrgID", tenant)
+	}
+	if authorization != "" {
+		r.Header.Set("Authorization", authorization)
+	}
+	return r
+}
+
+// serve returns the status of a request and the tenant that the endpoint sees.
+func (b *bench) serve(r *http.Request, need Need) (status int, tenant, text string) {
+	w := httptest.NewRecorder()
+	b.Guard(need, func(w http.ResponseWriter, _ *http.Request, err error) { httperror.Refuse(w, err) }, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		tenant = r.Header.Get("X-Scope-OrgID")
+	})).ServeHTTP(w, r)
+	return w.Code, tenant, strings.ReplaceAll(w.Body.String(), `\"`, `"`)
+}
+
+func TestATokenLimitsWhatItsSenderMayDo(t *testing.T) {
+	one := []quorate.TenantID{1}
+	for name, tc := range map[string]struct {
+		token  metasvc.TokenSpec
+		tenant string
+		need   Need
+		status int
+		says   string // the error, or the tenant that the endpoint sees
+	}{
+		"its tenant":                 {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one}, "acme", Read, 200, "acme"},
+		"an earlier name":            {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one}, "ajax", Read, 200, "ajax"},
+		"no header, one tenant":      {metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, Tenants: one}, "", Write, 200, "acme"},
+		"no header, two tenants":     {metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, Tenants: []quorate.TenantID{1, 2}}, "", Write, 200, ""},
+		"another tenant":             {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one}, "globex", Read, 403, `token "grafana" is not for tenant "globex"`},
+		"an unknown tenant":          {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one}, "nobody", Read, 403, `is not for tenant "nobody"`},
+		"an unknown tenant, all":     {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, AllTenants: true}, "nobody", Read, 200, "nobody"},
+		"several tenants":            {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: []quorate.TenantID{1, 2}}, "acme|globex", Read, 200, "acme|globex"},
+		"several, one of another":    {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one}, "acme|globex", Read, 403, `is not for tenant "globex"`},
+		"several, one empty":         {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one}, "acme|", Read, 403, `is not for tenant ""`},
+		"a wrong scope":              {metasvc.TokenSpec{Scopes: metasvc.ScopeRead | metasvc.ScopeAdmin, Tenants: one}, "acme", Write, 403, `token "grafana" lacks the scope write, which this request needs for tenant "acme"`},
+		"a tenant's admin":           {metasvc.TokenSpec{Scopes: metasvc.ScopeAdmin, Tenants: one}, "acme", AdminTenant, 200, "acme"},
+		"a tenant's admin elsewhere": {metasvc.TokenSpec{Scopes: metasvc.ScopeAdmin, Tenants: one}, "globex", AdminTenant, 403, `"globex"`},
+		"a tenant's admin, cluster":  {metasvc.TokenSpec{Scopes: metasvc.ScopeAdmin, Tenants: one}, "acme", AdminCluster, 403, "only for certain tenants"},
+		"the cluster's admin":        {metasvc.TokenSpec{Scopes: metasvc.ScopeAdmin, AllTenants: true}, "", AdminCluster, 200, ""},
+		"a writer as admin":          {metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, AllTenants: true}, "", AdminCluster, 403, "lacks the scope admin, which this request needs"},
+		"metrics":                    {metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, AllTenants: true}, "", Observe, 200, ""},
+		"metrics, one tenant":        {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one}, "", Observe, 403, "only for certain tenants"},
+		"the front page":             {metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, Tenants: one}, "", Anyone, 200, ""},
+		"an endpoint without a need": {metasvc.TokenSpec{Scopes: metasvc.AllScopes, AllTenants: true}, "", 0, 403, "not open to anybody"},
+		"until it expires":           {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one, Expires: 1001}, "acme", Read, 200, "acme"},
+		"expired":                    {metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: one, Expires: 1000}, "acme", Read, 401, `token "grafana" expired at 1970-01-01T00:00:01`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t, bearer(tc.token))
+			status, tenant, text := b.serve(request(tc.tenant, "Bearer "+secret), tc.need)
+			if status != tc.status || status == http.StatusOK && tenant != tc.says || !strings.Contains(text+tenant, tc.says) {
+				t.Errorf("%d, tenant %q, %s; want %d %q", status, tenant, text, tc.status, tc.says)
+			}
+		})
+	}
+}
+
+func TestATenantNamedTwiceMustBeCoveredTwice(t *testing.T) {
+	r := request("acme", "Bearer "+secret)
+	r.Header.Add("X-Scope-OrgID", "globex")
+	if status, _, text := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: []quorate.TenantID{1}})).serve(r, Read); status != http.StatusForbidden {
+		t.Errorf("%d %s", status, text)
+	}
+}
+
+// certified adds a verified client certificate.
+func certified(r *http.Request, certificate *x509.Certificate) *http.Request {
+	r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{certificate}, VerifiedChains: [][]*x509.Certificate{{certificate}}}
+	return r
+}
+
+func TestWhoSendsARequest(t *testing.T) {
+	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	uri, err := url.Parse("spiffe://example.org/app")
+	if err != nil {
+		t.Fatal(err)
+	}
+	basic := func(user, password string) *http.Request {
+		r := request("acme", "")
+		r.SetBasicAuth(user, password)
+		return r
+	}
+	unverified := request("acme", "")
+	unverified.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "app"}}}}
+	app := &metasvc.Token{TokenSpec: metasvc.TokenSpec{Name: "app", Certificate: "app", Scopes: metasvc.ScopeRead, AllTenants: true}}
+	old := &metasvc.Token{TokenSpec: metasvc.TokenSpec{Name: "old", Certificate: "old.example.org", Scopes: metasvc.ScopeRead, AllTenants: true, Expires: 1}, Hash: metasvc.HashToken("1")}
+	spiffe := &metasvc.Token{TokenSpec: metasvc.TokenSpec{Name: "spiffe", Certificate: uri.String(), Scopes: metasvc.ScopeRead, AllTenants: true}, Hash: metasvc.HashToken("2")}
+	const open, users, required = 0, 1, 2
+	for name, tc := range map[string]struct {
+		request *http.Request
+		sender  [3]string // in each mode; a reason if it is refused
+	}{
+		"nobody":                  {request("", ""), [3]string{open: "nobody", users: reasonMissing, required: reasonMissing}},
+		"a token":                 {request("", "Bearer "+secret), [3]string{"token grafana", "token grafana", "token grafana"}},
+		"a token, small letters":  {request("", "bearer  "+secret), [3]string{"token grafana", "token grafana", "token grafana"}},
+		"a token of InfluxDB 2":   {request("", "Token "+secret), [3]string{"token grafana", "token grafana", "token grafana"}},
+		"a token as password":     {basic("anybody", secret), [3]string{"token grafana", "token grafana", "token grafana"}},
+		"an unknown token":        {request("", "Bearer "+secret+"x"), [3]string{reasonUnknown, reasonUnknown, reasonUnknown}},
+		"another system's token":  {request("", "Bearer eyJhbGciOi"), [3]string{open: "nobody", users: reasonUnknown, required: reasonUnknown}},
+		"a user":                  {basic("bob", "secret"), [3]string{open: "nobody", users: "user bob", required: reasonPassword}},
+		"a wrong password":        {basic("bob", "guess"), [3]string{open: "nobody", users: reasonPassword, required: reasonPassword}},
+		"an unknown user":         {basic("eve", "secret"), [3]string{open: "nobody", users: reasonPassword, required: reasonPassword}},
+		"a named certificate":     {certified(request("", ""), &x509.Certificate{Subject: pkix.Name{CommonName: "app"}}), [3]string{"token app", "token app", "token app"}},
+		"a certificate's URI":     {certified(request("", ""), &x509.Certificate{URIs: []*url.URL{uri}}), [3]string{"token spiffe", "token spiffe", "token spiffe"}},
+		"an expired certificate":  {certified(request("", ""), &x509.Certificate{DNSNames: []string{"a", "old.example.org"}}), [3]string{reasonExpired, reasonExpired, reasonExpired}},
+		"another certificate":     {certified(request("", ""), &x509.Certificate{Subject: pkix.Name{CommonName: "x"}}), [3]string{"certificate x", reasonMissing, reasonMissing}},
+		"a certificate and token": {certified(request("", "Bearer "+secret), &x509.Certificate{Subject: pkix.Name{CommonName: "app"}}), [3]string{"token grafana", "token grafana", "token grafana"}},
+		"an unverified one":       {unverified, [3]string{open: "nobody", users: reasonMissing, required: reasonMissing}},
+	} {
+		for mode, want := range tc.sender {
+			b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.AllScopes, AllTenants: true}), app, old, spiffe)
+			b.required = mode == required
+			if mode == users {
+				b.users = map[string]string{"bob": string(hash)}
+			}
+			from, err := b.admit(tc.request, Read)
+			got := from.String()
+			if why := (*refusal)(nil); errors.As(err, &why) {
+				got = why.reason
+			}
+			if got != want || (err != nil) != (quorate.KindOf(err) == quorate.Unauthenticated) {
+				t.Errorf("%s, mode %d: %s (%v), want %s", name, mode, got, err, want)
+			}
+		}
+	}
+}
+
+// A sender drops its samples after a 401, so a node must be certain.
+func TestCredentialsAreReadWhereClientsOfInfluxDBPutThem(t *testing.T) {
+	b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, AllTenants: true}))
+	hash, err := bcrypt.GenerateFromPassword([]byte("a:b"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.users = map[string]string{"bob": string(hash)}
+	for _, tc := range []struct {
+		target, authorization string
+		status                int
+	}{
+		{"/write?u=any&p=" + secret, "", 200},
+		{"/query?p=" + secret, "", 200},
+		{"/write?u=bob&p=a:b", "", 200},
+		{"/write?u=bob&p=guess", "", 401},
+		{"/write?u=bob&p=guess", "Token " + secret, 200},
+		{"/api/v2/write", "Token any:" + secret, 200},
+		{"/api/v2/write", "Token bob:a:b", 200},
+		{"/api/v2/write", "Token bob:guess", 401},
+		{"/api/v1/write?p=" + secret, "", 401}, // proxies log URLs
+	} {
+		r := httptest.NewRequest(http.MethodPost, tc.target, nil)
+		r.Header.Set("Authorization", tc.authorization)
+		if status, _, text := b.serve(r, Write); status != tc.status {
+			t.Errorf("%s with %q: %d %s, want %d", tc.target, tc.authorization, status, text, tc.status)
+		}
+	}
+	if got := b.log.String(); strings.Contains(got, "guess") || strings.Contains(got, secret) {
+		t.Errorf("logged %s", got)
+	}
+}
+
+func TestATokenOfAnotherNodeIsAskedFor(t *testing.T) {
+	token := bearer(metasvc.TokenSpec{Scopes: metasvc.AllScopes, AllTenants: true})
+	b := newBench(t)
+	b.confirmed = func() error { b.metadata = tokens(token); return nil }
+	if status, _, text := b.serve(request("acme", "Bearer "+secret), Write); status != http.StatusOK {
+		t.Errorf("a token that was just created: %d %s", status, text)
+	}
+	token.Certificate, b.metadata, b.required = "app", tokens(), true
+	if status, _, text := b.serve(certified(request("acme", ""), &x509.Certificate{Subject: pkix.Name{CommonName: "app"}}), Write); status != http.StatusOK {
+		t.Errorf("a certificate whose token was just created: %d %s", status, text)
+	}
+	b.metadata, b.confirmed = tokens(), func() error { return quorate.Errorf(quorate.Unavailable, "no leader") }
+	if status, _, text := b.serve(request("acme", "Bearer "+secret), Write); status != http.StatusServiceUnavailable {
+		t.Errorf("without the metadata leader: %d %s", status, text)
+	}
+	if status, _, text := b.serve(request("acme", "Bearer of-another-system"), Write); status != http.StatusUnauthorized {
+		t.Errorf("a credential that no node can know: %d %s", status, text)
+	}
+	b.metadata = nil
+	if err := b.Identify(request("acme", "Bearer "+secret)); quorate.KindOf(err) != quorate.Unavailable {
+		t.Errorf("before the metadata are open: %v", err)
+	}
+}
+
+func TestRecentPasswordsAreNotComparedAgain(t *testing.T) {
+	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, users := newPasswords(), map[string]string{"bob": string(hash)}
+	ended, end := context.WithCancel(t.Context())
+	end()
+	p.turn <- struct{}{} // nothing is compared
+	if p.match(ended, users, "bob", "secret") {
+		t.Error("an unknown password is right")
+	}
+	<-p.turn
+	if !p.match(t.Context(), users, "bob", "secret") || p.match(t.Context(), users, "bob", "wrong") {
+		t.Error("passwords are judged wrongly")
+	}
+	p.turn <- struct{}{}
+	if !p.match(ended, users, "bob", "secret") {
+		t.Error("a right password is compared again")
+	}
+	if p.match(t.Context(), users, "bob", "wrong") { // it would wait for its turn
+		t.Error("a wrong password became right")
+	}
+	<-p.turn
+	for i := range 2 * maxWrong {
+		p.remember("eve", p.digest("eve", "", fmt.Sprint(i)), false)
+	}
+	if len(p.wrong) > maxWrong {
+		t.Errorf("%d wrong passwords are remembered", len(p.wrong))
+	}
+	// A user who is gone, and whose hash another one has.
+	if p.match(t.Context(), map[string]string{"eve": string(hash)}, "bob", "secret") {
+		t.Error("a removed user is still known")
+	}
+}
+
+func TestRefusalsAreLoggedOnceInAWhile(t *testing.T) {
+	b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: []quorate.TenantID{1}}))
+	refused := func(want string) {
+		t.Helper()
+		b.log.Reset()
+		b.serve(request("globex", "Bearer "+secret), Read)
+		if got := b.log.String(); want == "" && got != "" || !strings.Contains(got, want) {
+			t.Errorf("logged %q, want %q", got, want)
+		}
+		if strings.Contains(b.log.String(), secret) {
+			t.Errorf("the log has the secret: %q", &b.log)
+		}
+	}
+	refused(`msg="request refused" who="token grafana" from=192.0.2.1:1234 method=POST path=/api/v1/x reason=tenant err="token \"grafana\" is not for tenant \"globex\"" left_out=0`)
+	refused("")
+	refused("")
+	b.log.Reset()
+	b.serve(request("acme", "Bearer "+secret), Write)
+	if !strings.Contains(b.log.String(), "reason=scope") {
+		t.Errorf("another reason is logged as %q", &b.log)
+	}
+	b.now = b.now.Add(refusalEvery)
+	refused("left_out=2")
+	if got := testutil.ToFloat64(b.audit.metrics.refused.WithLabelValues(reasonTenant)); got != 4 {
+		t.Errorf("%v refusals are counted, want 4", got)
+	}
+}
+
+func TestRefusalsOfManySendersShareARecord(t *testing.T) {
+	b := newBench(t)
+	logged := 0
+	for i := range 3 * maxRefused {
+		if _, log := b.audit.due(refusalKey{address: fmt.Sprint(i)}); log {
+			logged++
+		}
+	}
+	if logged > maxRefused+1 || len(b.audit.refused) > maxRefused+1 {
+		t.Errorf("%d refusals are logged, and %d senders kept", logged, len(b.audit.refused))
+	}
+	b.now = b.now.Add(refusalEvery)
+	if _, log := b.audit.due(refusalKey{address: "new"}); !log || len(b.audit.refused) > 2 {
+		t.Errorf("a while later, a new sender is logged: %t, and %d are kept", log, len(b.audit.refused))
+	}
+	if leftOut, log := b.audit.due(refusalKey{}); !log || leftOut != 3*maxRefused-logged {
+		t.Errorf("the shared record has %d refusals, want %d", leftOut, 3*maxRefused-logged)
+	}
+}
+
+func TestChangesAreLogged(t *testing.T) {
+	b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeAdmin, AllTenants: true}))
+	change := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("tenant") != "acme" {
+			httperror.Refuse(w, quorate.Errorf(quorate.NotFound, "no such tenant"))
+		}
+	})
+	refuse := func(w http.ResponseWriter, _ *http.Request, err error) { httperror.Refuse(w, err) }
+	for _, tc := range []struct {
+		handler      http.Handler
+		method, body string
+		want         string
+	}{
+		{b.Guard(AdminCluster, refuse, change), http.MethodPost, "tenant=acme", `who="token grafana" from=192.0.2.1:1234 method=POST path=/alter parameters="policy=b&tenant=acme" code=200 err=""`},
+		{b.Guard(AdminCluster, refuse, change), http.MethodDelete, "", "method=DELETE path=/alter parameters=\"policy=b\" code=404 err=\"no such tenant\""},
+		{b.Trusted(change), http.MethodPost, "tenant=acme", `who=nobody`},
+		{b.Trusted(change), http.MethodGet, "", ""},
+	} {
+		b.log.Reset()
+		r := httptest.NewRequest(tc.method, "/alter?policy=b", strings.NewReader(tc.body))
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		r.Header.Set("Authorization", "Bearer "+secret)
+		tc.handler.ServeHTTP(httptest.NewRecorder(), r)
+		if got := b.log.String(); !strings.Contains(got, tc.want) || (tc.want == "") != (got == "") || strings.Contains(got, secret) {
+			t.Errorf("%s %s: logged %q, want %q", tc.method, tc.body, got, tc.want)
+		}
+	}
+}
+
+func TestNoSecretIsLogged(t *testing.T) {
+	b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: []quorate.TenantID{1}}))
+	quoting := b.Trusted(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		httperror.Refuse(w, quorate.Errorf(quorate.Invalid, "%s and %s are invalid", body, r.URL.Query().Get("name")))
+	}))
+	for _, tc := range []struct{ parameters, body string }{
+		{"", "url: http://there/write\nbasic_auth: {username: me, password: hunter2}\n"},
+		{"", "url: http://there/write?a=b&name=c\nbasic_auth: {password: hunter2}"},
+		{"", `{"url":"http://there/write?a=b&name=c","bearer_token":"hunter2"}`},
+		{"", "password: %zz;&name=hunter2"},
+		{"", "hunter2"},
+		{"", "tenant=acme&password=hunter2"},
+		{"&u=me&p=hunter2", ""},
+		{"&hunter2", ""},
+		{"&name=" + SecretPrefix + "hunter2-0123456789", ""},
+	} {
+		for _, contentType := range []string{"application/x-www-form-urlencoded", "application/yaml", "multipart/form-data; boundary=x", ""} {
+			b.log.Reset()
+			r := httptest.NewRequest(http.MethodPost, "/set?tenant=acme"+tc.parameters, strings.NewReader(tc.body))
+			r.Header.Set("Content-Type", contentType)
+			quoting.ServeHTTP(httptest.NewRecorder(), r)
+			if got := b.log.String(); strings.Contains(got, "hunter2") || !strings.Contains(got, "tenant=acme") {
+				t.Errorf("%q and %q as %q: logged %s", tc.parameters, tc.body, contentType, got)
+			}
+		}
+	}
+	b.log.Reset()
+	b.serve(request(secret, "Bearer "+secret), Read)
+	if got := b.log.String(); strings.Contains(got, secret) || !strings.Contains(got, "is not for tenant") {
+		t.Errorf("a secret in the tenant's header: logged %s", got)
+	}
+}
+
+// curl says of every body that it is a form, unless it is told otherwise.
+func TestABodyReachesTheHandlerWhateverItsTypeSays(t *testing.T) {
+	b := newBench(t)
+	for _, sent := range []string{"", "name: load; %zz\n", strings.Repeat("a=b&", 4<<20)} {
+		for _, contentType := range []string{"application/x-www-form-urlencoded", "application/yaml", ""} {
+			var got []byte
+			handler := b.Trusted(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				var err error
+				if got, err = io.ReadAll(r.Body); err != nil {
+					t.Error(err)
+				}
+			}))
+			r := httptest.NewRequest(http.MethodPost, "/config/v1/rules/node.yml", strings.NewReader(sent))
+			r.Header.Set("Content-Type", contentType)
+			handler.ServeHTTP(httptest.NewRecorder(), r)
+			if string(got) != sent {
+				t.Errorf("%d bytes sent as %q: the handler reads %d", len(sent), contentType, len(got))
+			}
+		}
+	}
+}
+
+// Every request pays this.
+func BenchmarkAdmit(b *testing.B) {
+	c := newBench(b, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeWrite, Tenants: []quorate.TenantID{1, 2}}))
+	r := request("acme", "Bearer "+secret+"0123456789012345678901234567890123")
+	c.metadata = tokens(&metasvc.Token{TokenSpec: metasvc.TokenSpec{Name: "a", Scopes: metasvc.ScopeWrite, Tenants: []quorate.TenantID{1}}, Hash: metasvc.HashToken(secret + "0123456789012345678901234567890123")})
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := c.admit(r, Write); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

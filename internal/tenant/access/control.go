@@ -1,0 +1,164 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Metadata has the tokens and the tenants. *metasvc.Client implements it.
+type Metadata interface {
+	Map() *metasvc.Map
+	Tenant(ctx context.Context, name string) (metasvc.Tenant, bool, error)
+	TenantName(id quorate.TenantID) (string, bool)
+}
+
+// Config configures a Control. All fields but Registerer are required.
+type Config struct {
+	// Users returns the users of the web configuration file, with the bcrypt hashes of
+	// their passwords.
+	Users func() map[string]string
+	// Required reports whether senders without credentials are refused.
+	Required func() bool
+	// Metadata returns nil until the node has opened its metadata.
+	Metadata func() Metadata
+	// Confirm returns nil when the metadata have everything that was committed before
+	// the call.
+	Confirm func(context.Context) error
+	// AdminAPI means that the listener serves all admin endpoints.
+	AdminAPI bool
+	// Tenancy configures how requests name their tenant.
+	Tenancy    tenancy.Config
+	Now        func() time.Time
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Control decides who may do what. It is safe for concurrent use.
+type Control struct {
+	config    Config
+	passwords *passwords
+	audit     *audit
+}
+
+// New returns a Control. Its error is that of the Registerer.
+func New(config Config) (*Control, error) {
+	metrics, err := newMetrics(config.Registerer)
+	if err != nil {
+		return nil, err
+	}
+	return &Control{config: config, passwords: newPasswords(), audit: newAudit(config.Logger, config.Now, metrics)}, nil
+}
+
+// Identify returns nil if the sender of a request is known. Otherwise, the error is of
+// kind Unauthenticated, or Unavailable if the node has no metadata yet.
+func (c *Control) Identify(r *http.Request) error {
+	_, err := c.identify(r)
+	return err
+}
+
+// admit returns the sender of a request if it has what the request needs. If the request
+// names no tenant and the token has only one, admit adds that tenant's name to the
+// request. The error is of kind Unauthenticated, Forbidden or Unavailable.
+func (c *Control) admit(r *http.Request, need Need) (sender, error) {
+	from, err := c.identify(r)
+	_, secret := secretOf(r)
+	if refused := (*refusal)(nil); errors.As(err, &refused) && (refused.reason == reasonUnknown && secret || from.kind == "certificate" && from.token == nil) {
+		// The token may just have been created on another node.
+		if err := c.config.Confirm(r.Context()); err != nil {
+			return from, quorate.Errorf(quorate.Unavailable, "the token is not known to this node, and it cannot ask for newer ones: %w", err)
+		}
+		from, err = c.identify(r)
+	}
+	if err != nil {
+		return from, err
+	}
+	needed, known := rules[need]
+	if !known {
+		return from, refuse(quorate.Forbidden, reasonScope, "%s is not open to anybody", r.URL.Path)
+	}
+	if c.boundByHeader(from) && (need == AdminCluster || need == Watch && r.Header.Get(c.config.Tenancy.HeaderName()) == "") {
+		return from, refuse(quorate.Forbidden, reasonScope, "this request for %s concerns all tenants: send it to admin.listen, or with an admin token for all tenants", r.URL.Path)
+	}
+	if from.token == nil {
+		return from, nil
+	}
+	err = c.authorize(r, from.token, needed)
+	if refused := (*refusal)(nil); errors.As(err, &refused) && refused.reason == reasonTenant && needed.tenant {
+		// The tenant may just have got its name on another node.
+		if err := c.config.Confirm(r.Context()); err != nil {
+			return from, quorate.Errorf(quorate.Unavailable, "this node cannot ask whether the token is for this tenant: %w", err)
+		}
+		err = c.authorize(r, from.token, needed)
+	}
+	return from, err
+}
+
+// boundByHeader reports whether a sender may know only about the tenants in its request's header. A
+// proxy may set the header to keep tenants apart, so a sender without a token need not be an operator.
+func (c *Control) boundByHeader(from sender) bool {
+	return from.token == nil && c.config.Tenancy.Enabled && !c.config.AdminAPI
+}
+
+// authorize returns an error of kind Forbidden if a token lacks what a request needs.
+func (c *Control) authorize(r *http.Request, token *metasvc.Token, needed rule) error {
+	var tenants string
+	if needed.tenant {
+		tenants = c.tenantsOf(r, token)
+	}
+	if token.Scopes&needed.scopes == 0 {
+		if needed.tenant {
+			return refuse(quorate.Forbidden, reasonScope, "token %q lacks the scope %s, which this request needs for tenant %.200q", token.Name, needed.scopes, tenants)
+		}
+		return refuse(quorate.Forbidden, reasonScope, "token %q lacks the scope %s, which this request needs", token.Name, needed.scopes)
+	}
+	if token.AllTenants {
+		return nil
+	}
+	if needed.allTenants {
+		return refuse(quorate.Forbidden, reasonTenant, "token %q is only for certain tenants, and this request concerns all", token.Name)
+	}
+	if !needed.tenant || tenants == "" { // the endpoint tells the client that the header is missing
+		return nil
+	}
+	names := strings.Split(tenants, "|")
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) { // a long header costs one look-up for each tenant
+		tenant, found, err := c.config.Metadata().Tenant(r.Context(), name)
+		if err != nil {
+			return err
+		}
+		if !found || !token.Covers(tenant.ID) {
+			return refuse(quorate.Forbidden, reasonTenant, "token %q is not for tenant %.200q", token.Name, name)
+		}
+	}
+	return nil
+}
+
+// tenantsOf returns the tenants that a request speaks for, separated by "|". If it names
+// none and the token has only one, that one is added to the request.
+func (c *Control) tenantsOf(r *http.Request, token *metasvc.Token) string {
+	if !c.config.Tenancy.Enabled {
+		return quorate.AnonymousTenant
+	}
+	header := c.config.Tenancy.HeaderName()
+	// Endpoints refuse a header that is given twice. Here, both must be allowed.
+	named := strings.Join(r.Header.Values(header), "|")
+	if named == "" && len(token.Tenants) == 1 {
+		if name, found := c.config.Metadata().TenantName(token.Tenants[0]); found {
+			r.Header.Set(header, name)
+			return name
+		}
+	}
+	return named
+}

@@ -1,0 +1,27 @@
+package hatracker
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/internal/base/instruments"
+)
+
+// metrics are the metrics of Elections.
+type metrics struct {
+	elections prometheus.Counter
+	deferred  prometheus.Counter
+}
+
+func newMetrics(reg prometheus.Registerer) (*metrics, error) {
+	m := &metrics{
+		elections: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "quorate_pairs_elections_total",
+			Help: "Replicas of HA clusters that were elected because their samples arrived at this node.",
+		}),
+		deferred: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "quorate_pairs_deferred_requests_total",
+			Help: "Write requests that were answered with 503 because the elected replica of their HA cluster is silent, or another one is being elected.",
+		}),
+	}
+	return m, instruments.Register(reg, m.elections, m.deferred)
+}

@@ -1,0 +1,166 @@
+package registry
+
+import (
+	"errors"
+	"io"
+	"iter"
+	"maps"
+	"os"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// maxFileBytes is the maximum size of a file, enough for 10,000 tenants.
+const maxFileBytes = 8 << 20
+
+// File is the intended state of tenants, policies and limits. What it does not name stays
+// as it is.
+type File struct {
+	// Limits are those for all tenants. Nil means that the file does not have them.
+	Limits   []limits.Override
+	Policies map[string]map[string]string
+	Tenants  map[string]Tenant
+	// Ignored are the names of Mimir's limits that have no effect here.
+	Ignored []string
+}
+
+// Tenant is the intended state of one tenant. An empty field stays as it is.
+type Tenant struct {
+	Policy    string
+	Retention string
+	// Limits are all of the tenant's limits. Nil means that the file does not have them.
+	Limits []limits.Override
+}
+
+// foreign are the sections of Mimir's runtime configuration that have no meaning here.
+var foreign = []string{"multi_kv_config", "ingester_limits", "distributor_limits", "ingester_stream_chunks_when_using_blocks", "ingester_read_only"}
+
+// ReadFile reads the file at a path.
+func ReadFile(path string) (File, error) {
+	r, err := os.Open(path)
+	if err != nil {
+		return File{}, err
+	}
+	defer r.Close() //nolint:errcheck // only read from
+	content, err := io.ReadAll(io.LimitReader(r, maxFileBytes+1))
+	if err != nil {
+		return File{}, err
+	}
+	if len(content) > maxFileBytes {
+		return File{}, quorate.Errorf(quorate.TooLarge, "%s: the file has more than %d bytes", path, maxFileBytes)
+	}
+	return ParseFile(path, content)
+}
+
+// ParseFile reads the content of the file with a name. The error joins those of all invalid
+// values, each with the file, the line, the key and its rule. It is of kind Invalid.
+func ParseFile(name string, content []byte) (File, error) {
+	root, err := config.Document(name, content)
+	if err != nil {
+		return File{}, quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	f := File{Policies: make(map[string]map[string]string), Tenants: make(map[string]Tenant)}
+	if root == nil {
+		return f, nil
+	}
+	p := parser{name: name, keys: make(map[string]int)}
+	sections := p.section("", root)
+	for key, node := range sorted(sections) {
+		switch {
+		case key == "limits":
+			f.Limits = p.limits(key, p.section(key, node), limits.HasNoEffect)
+		case key == "policies":
+			for policy, values := range sorted(p.section(key, node)) {
+				f.Policies[policy] = p.policy(key+"."+policy, values)
+			}
+		case key == "tenants":
+			for tenant, values := range sorted(p.section(key, node)) {
+				f.Tenants[tenant] = p.ofTenants(key+"."+tenant, values, tenant)
+			}
+		case key != "overrides" && !slices.Contains(foreign, key):
+			p.unknown(node, key, "limits", "policies", "tenants", "overrides")
+		}
+	}
+	if node, there := sections["overrides"]; there {
+		for tenant, values := range sorted(p.section("overrides", &node)) {
+			at := "overrides." + tenant
+			if _, twice := f.Tenants[tenant]; twice {
+				p.fail(values, at, errors.New("the tenant is in the section tenants, too"))
+				continue
+			}
+			f.Tenants[tenant] = p.ofOverrides(at, values, tenant)
+		}
+	}
+	if len(p.errs) > 0 {
+		return File{}, quorate.Errorf(quorate.Invalid, "%w", errors.Join(p.errs...))
+	}
+	slices.Sort(p.ignored)
+	f.Ignored = slices.Compact(p.ignored)
+	return f, nil
+}
+
+// policy reads a policy and checks it with the defaults for all other values.
+func (p *parser) policy(at string, node *yaml.Node) map[string]string {
+	values, failed := make(map[string]string), len(p.errs)
+	for name, value := range sorted(p.section(at, node)) {
+		values[name] = p.text(at+"."+name, value)
+	}
+	if _, err := altered(metasvc.DefaultPolicy(), values); err != nil && len(p.errs) == failed {
+		p.fail(node, at, err)
+	}
+	return values
+}
+
+// ofTenants reads a tenant of the section tenants.
+func (p *parser) ofTenants(at string, node *yaml.Node, name string) (t Tenant) {
+	p.tenant(at, node, name)
+	for key, value := range sorted(p.section(at, node)) {
+		under := at + "." + key
+		switch key {
+		case "policy":
+			t.Policy = p.text(under, value)
+		case "retention":
+			t.Retention = p.retention(under, value)
+		case "limits":
+			t.Limits = p.limits(under, p.section(under, value), limits.HasNoEffect)
+		default:
+			p.unknown(value, under, "policy", "retention", "limits")
+		}
+	}
+	return t
+}
+
+// ofOverrides reads a tenant of Mimir's section overrides.
+func (p *parser) ofOverrides(at string, node *yaml.Node, name string) (t Tenant) {
+	p.tenant(at, node, name)
+	values := p.section(at, node)
+	if retention, set := values[limits.Retention]; set {
+		t.Retention = p.retention(at+"."+limits.Retention, &retention)
+		delete(values, limits.Retention)
+	}
+	for _, key := range []string{"policy", "retention"} {
+		if value, set := values[key]; set {
+			p.fail(&value, at+"."+key, errors.New("is a key of the section tenants, not of overrides"))
+		}
+	}
+	t.Limits = p.limits(at, values, limits.MayBeOfMimir)
+	return t
+}
+
+// sorted yields the values of a section by rising key.
+func sorted(section map[string]yaml.Node) iter.Seq2[string, *yaml.Node] {
+	return func(yield func(string, *yaml.Node) bool) {
+		for _, key := range slices.Sorted(maps.Keys(section)) {
+			node := section[key]
+			if !yield(key, &node) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package registry
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+)
+
+const (
+	// FollowEvery is how often a file is compared with the cluster, and retryEvery how
+	// often after an error.
+	FollowEvery = 10 * time.Second
+	retryEvery  = time.Second
+)
+
+// Follower keeps the cluster in the state of a file.
+type Follower struct {
+	Registry Registry
+	// Path returns the path of the file; empty means that there is none.
+	Path func() string
+	// Leads reports whether this node leads the metadata group. Only its file counts, so
+	// that nodes with different files do not undo each other's changes.
+	Leads func() bool
+	// Applied is told after each comparison why the cluster does not have the state of the file, or nil.
+	// That is also so while there is no file, or another node leads.
+	Applied func(error)
+	Logger  *slog.Logger
+
+	// lastError is the error of the last pass. An error is logged when it lasts for more
+	// than one pass, and once.
+	lastError string
+	logged    bool
+	// ignored are the limits of the file that were logged as having no effect, and warnings
+	// those about retentions.
+	ignored, warnings []string
+}
+
+// Run compares the cluster with the file until the context ends.
+func (f *Follower) Run(ctx context.Context) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		next, err := FollowEvery, error(nil)
+		if f.Path() != "" && f.Leads() {
+			if err = f.pass(ctx); err != nil {
+				next = retryEvery
+			}
+		}
+		f.Applied(err)
+		timer.Reset(next)
+	}
+}
+
+// pass makes the changes that are missing.
+func (f *Follower) pass(ctx context.Context) error {
+	path := f.Path()
+	file, err := ReadFile(path)
+	if err == nil {
+		err = f.Registry.check(ctx, file)
+	}
+	refused := err != nil
+	if !refused {
+		var changed []string
+		changed, err = f.Registry.apply(ctx, file)
+		for _, what := range changed {
+			f.Logger.Info("tenants file applied", "path", path, "change", what)
+		}
+	}
+	if err == nil {
+		f.lastError, f.logged = "", false
+		f.warn(ctx, path, file)
+		return nil
+	}
+	lasts := err.Error() == f.lastError
+	switch {
+	case !lasts || f.logged || ctx.Err() != nil:
+	case refused:
+		f.Logger.Error("nothing of the tenants file is applied until its errors are corrected", "path", path, "err", err)
+	default:
+		f.Logger.Error("changes of the tenants file failed; all others are applied", "path", path, "err", err)
+	}
+	f.lastError, f.logged = err.Error(), lasts
+	return err
+}
+
+// warn logs what has no effect in an applied file, once.
+func (f *Follower) warn(ctx context.Context, path string, file File) {
+	if len(file.Ignored) > 0 && !slices.Equal(f.ignored, file.Ignored) {
+		f.Logger.Info("limits in the tenants file have no effect in Quorate", "path", path, "limits", file.Ignored)
+	}
+	f.ignored = file.Ignored
+	var warnings []string
+	for _, name := range slices.Sorted(maps.Keys(file.Tenants)) {
+		if file.Tenants[name].Retention == "" {
+			continue
+		}
+		if t, err := f.Registry.Find(ctx, name); err == nil { // it was found a moment ago
+			if warning := f.Registry.RetentionWarning(t); warning != "" {
+				warnings = append(warnings, warning)
+			}
+		}
+	}
+	for _, warning := range warnings {
+		if !slices.Contains(f.warnings, warning) {
+			f.Logger.Warn("a retention in the tenants file has no effect", "path", path, "reason", warning)
+		}
+	}
+	f.warnings = warnings
+}

@@ -1,0 +1,114 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Reconcile brings the cluster into the state of a file. It returns what it has changed.
+// If the file contradicts the cluster, it changes nothing. After another error it goes on
+// with the rest, and the error joins all of them.
+func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, err error) {
+	if err := r.check(ctx, f); err != nil {
+		return nil, err
+	}
+	return r.apply(ctx, f)
+}
+
+// apply makes the changes of a file that does not contradict the cluster.
+func (r Registry) apply(ctx context.Context, f File) (changed []string, err error) {
+	var failed []error
+	do := func(what string, change func() error) {
+		if err := change(); err != nil {
+			failed = append(failed, fmt.Errorf("%s: %w", what, err))
+			return
+		}
+		changed = append(changed, what)
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Policies)) {
+		values := f.Policies[name]
+		there := r.Client.Map().PolicyNamed(name)
+		if there == nil {
+			do(fmt.Sprintf("create policy %q", name), func() error { return r.CreatePolicy(ctx, name, values) })
+		} else if wanted, err := altered(there.PolicySpec, values); err != nil || !wanted.Equal(there.PolicySpec) {
+			do(fmt.Sprintf("alter policy %q", name), func() error { return r.AlterPolicy(ctx, name, values) })
+		}
+	}
+	if cluster := r.Client.Map().Cluster; f.Limits != nil && cluster != nil && !same(cluster.Overrides, f.Limits) {
+		do("set the limits for all tenants", func() error { return r.SetLimits(ctx, "", f.Limits, true) })
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
+		r.reconcileTenant(ctx, name, f.Tenants[name], do)
+	}
+	return changed, errors.Join(failed...)
+}
+
+// check returns an error if the file names a policy that nobody has created, or a tenant by
+// two of its names.
+func (r Registry) check(ctx context.Context, f File) error {
+	var errs []error
+	names := make(map[quorate.TenantID]string)
+	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
+		if policy := f.Tenants[name].Policy; policy != "" && f.Policies[policy] == nil {
+			if _, err := r.Policy(policy); err != nil {
+				errs = append(errs, fmt.Errorf("tenants.%s: %w", name, err))
+			}
+		}
+		t, err := r.Find(ctx, name)
+		if err != nil {
+			continue // it is created later
+		}
+		if other, twice := names[t.ID]; twice {
+			errs = append(errs, quorate.Errorf(quorate.Invalid, "tenants.%s and tenants.%s are one tenant, whose name is %q", other, name, t.Name))
+		}
+		names[t.ID] = name
+	}
+	return errors.Join(errs...)
+}
+
+func (r Registry) reconcileTenant(ctx context.Context, name string, want Tenant, do func(string, func() error)) {
+	t, err := r.Find(ctx, name)
+	if quorate.KindOf(err) == quorate.NotFound {
+		do(fmt.Sprintf("create tenant %q", name), func() error {
+			if err := r.Create(ctx, name, want.Policy); err != nil {
+				return err
+			}
+			t, err = r.Find(ctx, name)
+			return err
+		})
+		if err != nil {
+			return
+		}
+	}
+	if err == nil && t.Deleted != 0 {
+		err = quorate.Errorf(quorate.Invalid, "it was deleted at %s: recover it, or remove it from the file", quorate.FormatTime(t.Deleted))
+	}
+	if err != nil {
+		do(fmt.Sprintf("change tenant %q", name), func() error { return err })
+		return
+	}
+	if want.Policy != "" {
+		if p, err := r.Policy(want.Policy); err != nil || t.Placements[len(t.Placements)-1].Policy != p.ID {
+			do(fmt.Sprintf("move tenant %q to policy %q", name, want.Policy), func() error { _, err := r.Move(ctx, name, want.Policy); return err })
+		}
+	}
+	if retention, err := config.ParseDuration(want.Retention); err == nil && retention != t.Retention {
+		do(fmt.Sprintf("set the retention of tenant %q to %s", name, want.Retention), func() error { return r.Client.SetTenantRetention(ctx, t.ID, retention) })
+	}
+	if want.Limits != nil && !same(t.Overrides, want.Limits) {
+		do(fmt.Sprintf("set the limits of tenant %q", name), func() error { return r.SetLimits(ctx, name, want.Limits, true) })
+	}
+}
+
+// same reports whether two sorted lists have the same limits.
+func same(have []metasvc.Override, want []limits.Override) bool {
+	return slices.EqualFunc(have, want, func(a metasvc.Override, b limits.Override) bool { return limits.Override(a) == b })
+}

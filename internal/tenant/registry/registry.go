@@ -1,0 +1,190 @@
+// Package registry changes the tenants, policies and limits of a cluster, for the admin API
+// and for a file that is kept in a repository.
+package registry
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Registry changes the metadata by the names that operators use. All methods return when
+// this node's map has the change. Their errors have a kind.
+type Registry struct{ Client *metasvc.Client }
+
+// Find returns a tenant by its name or an alias. It also returns deleted tenants.
+func (r Registry) Find(ctx context.Context, name string) (metasvc.Tenant, error) {
+	if name == "" {
+		return metasvc.Tenant{}, quorate.Errorf(quorate.Invalid, "the tenant's name is missing")
+	}
+	t, found, err := r.Client.Tenant(ctx, name)
+	if err == nil && !found {
+		err = quorate.Errorf(quorate.NotFound, "tenant %q does not exist", name)
+	}
+	return t, err
+}
+
+// Policy returns a policy by its name, or the default policy if the name is empty.
+func (r Registry) Policy(name string) (*metasvc.Policy, error) {
+	if name == "" {
+		name = metasvc.DefaultPolicyName
+	}
+	p := r.Client.Map().PolicyNamed(name)
+	if p == nil {
+		return nil, quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
+	}
+	return p, nil
+}
+
+// Create creates a tenant under a policy, or under the default policy.
+func (r Registry) Create(ctx context.Context, name, policy string) error {
+	under, err := r.Policy(policy)
+	if err != nil {
+		return err
+	}
+	return r.Client.CreateTenant(ctx, name, under.ID)
+}
+
+// Move places a tenant's later samples under another policy, and returns from which sample
+// time (ms) on.
+func (r Registry) Move(ctx context.Context, name, policy string) (from int64, err error) {
+	t, err := r.Find(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	to, err := r.Policy(policy)
+	if err != nil {
+		return 0, err
+	}
+	return r.Client.MoveTenant(ctx, t.ID, to.ID)
+}
+
+// SetLimits changes the limits of a tenant, or those for all tenants if the name is empty.
+// whole also removes the limits that changes does not name.
+func (r Registry) SetLimits(ctx context.Context, name string, changes []limits.Override, whole bool) error {
+	var id quorate.TenantID
+	if name != "" {
+		t, err := r.Find(ctx, name)
+		if err != nil {
+			return err
+		}
+		id = t.ID
+	}
+	list := make([]metasvc.Override, len(changes))
+	for i, c := range changes {
+		list[i] = metasvc.Override(c)
+	}
+	slices.SortFunc(list, func(a, b metasvc.Override) int { return strings.Compare(a.Name, b.Name) })
+	return r.Client.SetOverrides(ctx, id, list, whole)
+}
+
+// RetentionWarning says why a tenant's own retention has no effect, or returns "". Such a
+// retention is stored all the same, because it takes effect if the policy's is raised.
+func (r Registry) RetentionWarning(t metasvc.Tenant) string {
+	p := r.Client.Map().Policy(t.Placements[len(t.Placements)-1].Policy)
+	if p == nil || t.Retention <= p.Retention {
+		return ""
+	}
+	return fmt.Sprintf("policy %q keeps samples for only %v, so the retention of %v of tenant %q has no effect until the policy's is raised",
+		p.Name, model.Duration(p.Retention), model.Duration(t.Retention), t.Name)
+}
+
+// CreatePolicy creates a policy. The values are written as the settings buckets.*; the
+// others are those of the default policy.
+func (r Registry) CreatePolicy(ctx context.Context, name string, values map[string]string) error {
+	if err := r.Client.ConfirmMap(ctx); err != nil {
+		return err
+	}
+	base, err := r.Policy("")
+	if err != nil {
+		return err
+	}
+	spec, err := altered(base.PolicySpec, values)
+	if err != nil {
+		return quorate.Errorf(quorate.Invalid, "policy %q: %w", name, err)
+	}
+	spec.Name = name
+	if r.Client.Map().PolicyNamed(name) != nil {
+		return quorate.Errorf(quorate.Invalid, "policy %q exists", name)
+	}
+	if warning := r.ReplicasWarning(spec); warning != "" {
+		return quorate.Errorf(quorate.Invalid, "policy %q: %s", name, warning)
+	}
+	_, err = r.Client.CreatePolicy(ctx, spec)
+	return err
+}
+
+// ReplicasWarning says why tenants under a policy cannot write, or returns "".
+func (r Registry) ReplicasWarning(p metasvc.PolicySpec) string {
+	nodes := 0
+	for _, n := range r.Client.Map().Nodes() {
+		if n.State == metasvc.NodeActive && n.Roles&metasvc.RoleData != 0 {
+			nodes++
+		}
+	}
+	if p.Replicas <= nodes {
+		return ""
+	}
+	return fmt.Sprintf("%d replicas need as many data nodes, and the cluster has %d: add nodes first", p.Replicas, nodes)
+}
+
+// AlterPolicy changes some values of a policy.
+func (r Registry) AlterPolicy(ctx context.Context, name string, values map[string]string) error {
+	if err := r.Client.ConfirmMap(ctx); err != nil {
+		return err
+	}
+	p := r.Client.Map().PolicyNamed(name)
+	// The settings of the last of several nodes shorten no retention, so only this does.
+	lastRetention := len(r.Client.Map().Nodes()) > 1 && len(values) == 1 && values["retention"] != ""
+	switch {
+	case p == nil:
+		return quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
+	case name == metasvc.DefaultPolicyName && r.isLone() && !lastRetention:
+		return quorate.Errorf(quorate.Invalid, "policy %q of a lone node says what the node's settings say (buckets.*): change them there", name)
+	case len(values) == 0:
+		return quorate.Errorf(quorate.Invalid, "nothing of policy %q is to be changed", name)
+	}
+	spec, err := altered(p.PolicySpec, values)
+	if err != nil {
+		return quorate.Errorf(quorate.Invalid, "policy %q: %w", name, err)
+	}
+	return r.Client.AlterPolicy(ctx, p.ID, spec)
+}
+
+// isLone reports whether the cluster has only one node.
+func (r Registry) isLone() bool {
+	nodes := 0
+	for _, n := range r.Client.Map().Nodes() {
+		if n.State != metasvc.NodeRemoved {
+			nodes++
+		}
+	}
+	return nodes == 1
+}
+
+// altered returns a policy with some other values, which follow the rules of the settings.
+// The error names the value, but not the policy.
+func altered(p metasvc.PolicySpec, values map[string]string) (metasvc.PolicySpec, error) {
+	b, err := config.Buckets{
+		Span: p.Span, Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow, Retention: p.Retention, FutureBound: p.FutureBound,
+	}.Altered(values)
+	if err != nil {
+		return p, err
+	}
+	return PolicyOf(p, b), nil
+}
+
+// PolicyOf returns a policy with the values of the settings.
+func PolicyOf(p metasvc.PolicySpec, b config.Buckets) metasvc.PolicySpec {
+	p.Span, p.Shards, p.Replicas = b.Span, b.Shards, b.Replicas
+	p.LateWindow, p.Retention, p.FutureBound = b.LateWindow, b.Retention, b.FutureBound
+	return p
+}

@@ -1,0 +1,148 @@
+package released
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/node"
+	"github.com/quorate/quorate/internal/testing/testport"
+	"github.com/quorate/quorate/internal/testing/testserver"
+)
+
+// versions lists the released versions, after one was recorded if that is asked for.
+func versions(t *testing.T) []string {
+	t.Helper()
+	recording.Do(func() {
+		if *record != "" {
+			recordRelease(t, *record)
+		}
+	})
+	folders, err := os.ReadDir("testdata")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := make([]string, len(folders))
+	for i, f := range folders {
+		names[i] = f.Name()
+	}
+	return names
+}
+
+var recording sync.Once
+
+// Each data directory is opened by today's code as if no time had passed, then a
+// day later, when all that was open is over and can be sealed.
+func TestWhatReleasesStoredIsAnsweredAsTheyDid(t *testing.T) {
+	for _, version := range versions(t) {
+		for _, name := range []string{"stopped", "killed", "cluster"} {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				file := filepath.Join("testdata", version, name)
+				was := readExchanges(t, file+".answers")
+				home, tomorrow := unpack(t, file+".tar.zst"), was.at.Truncate(day).Add(day)
+
+				nodes := startNodes(t, home, was.at)
+				was.compare(t, serversOf(nodes))
+				written := series{labels: labels.FromStrings("__name__", "written_later"), times: []time.Time{tomorrow}, float: func(int) float64 { return 1 }}
+				nodes[0].server().write(t, "new", written)
+				closeNodes(t, nodes)
+
+				nodes = startNodes(t, home, was.at.Add(day))
+				servers := serversOf(nodes)
+				was.compare(t, servers)
+				servers[0].seal(t, tomorrow.Add(-day))
+				was.compare(t, servers)
+				q := question("new GET /api/v1/query?query=written_later&time=" + instant(tomorrow))
+				if got := servers[0].ask(t, q); !strings.Contains(got, `"1"`) {
+					t.Errorf("what was written before the restart is answered by %s", got)
+				}
+				closeNodes(t, nodes)
+			})
+		}
+	}
+}
+
+// opened is a node of today's code.
+type opened struct{ *node.Node }
+
+func (n opened) server() server {
+	return server{testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}}
+}
+
+func serversOf(nodes []opened) []server {
+	servers := make([]server, len(nodes))
+	for i, n := range nodes {
+		servers[i] = n.server()
+	}
+	return servers
+}
+
+// startNodes starts today's code on each node's folder, with the settings that the
+// release had, and waits until all are ready. Their clocks begin at the given time.
+func startNodes(t *testing.T, home string, at time.Time) []opened {
+	t.Helper()
+	folders, err := os.ReadDir(home)
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	addresses := make([]string, len(folders))
+	for i := range addresses {
+		addresses[i] = testport.FreeAddress(t)
+	}
+	nodes, errs := make([]opened, len(folders)), make([]error, len(folders))
+	var wait sync.WaitGroup
+	for i, folder := range folders {
+		dir := filepath.Join(home, folder.Name())
+		overrides := []config.Override{
+			{Setting: "data_dir", Value: filepath.Join(dir, "data")}, {Setting: "peer.listen", Value: addresses[i]},
+			{Setting: "http.listen", Value: "127.0.0.1:0"}, {Setting: "admin.listen", Value: "127.0.0.1:0"},
+		}
+		if len(folders) > 1 {
+			overrides = append(overrides, config.Override{Setting: "cluster.join", Value: strings.Join(addresses, ",")})
+		}
+		s, err := config.Load(filepath.Join(dir, "quorate.yml"), overrides...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		wait.Go(func() {
+			nodes[i].Node, errs[i] = node.Start(t.Context(), s, node.Options{
+				Version: "test", Registry: prometheus.NewPedanticRegistry(), Now: func() time.Time { return at.Add(time.Since(began)) },
+				Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", folder.Name()),
+			})
+		})
+	}
+	wait.Wait()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range nodes {
+		t.Cleanup(func() { _ = n.Close() }) // where the test has not
+		n.server().awaitReady(t)
+	}
+	return nodes
+}
+
+// closeNodes ends nodes at once, as when a cluster is stopped.
+func closeNodes(t *testing.T, nodes []opened) {
+	t.Helper()
+	var wait sync.WaitGroup
+	for _, n := range nodes {
+		wait.Go(func() {
+			if err := n.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	wait.Wait()
+}

@@ -1,0 +1,45 @@
+package testserver
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/testing/testport"
+)
+
+// Settings returns the settings of a server on free loopback ports.
+func Settings(dir string) config.Config {
+	s := config.Default()
+	s.DataDir = dir
+	s.HTTP.Listen, s.Admin.Listen, s.Peer.Listen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	return s
+}
+
+// HourlySettings returns Settings with buckets of an hour, which wait for late
+// samples so long that only a request seals them.
+func HourlySettings(dir string) config.Config {
+	s := Settings(dir)
+	s.Buckets.Span, s.Buckets.LateWindow, s.Buckets.Retention = time.Hour, time.Hour, 24*time.Hour
+	return s
+}
+
+// Founders returns the settings of servers that found a cluster together, with
+// three replicas of two shards.
+func Founders(t *testing.T, size int) []config.Config {
+	t.Helper()
+	list, peers := make([]config.Config, size), make([]string, size)
+	for i := range list {
+		peers[i] = testport.FreeAddress(t)
+	}
+	for i := range list {
+		s := Settings(t.TempDir())
+		s.NodeName, s.Peer.Listen = fmt.Sprintf("node-%d", i+1), peers[i]
+		s.Cluster.Join, s.Cluster.Expect = strings.Join(peers, ","), size
+		s.Buckets.Replicas, s.Buckets.Shards = 3, 2
+		list[i] = s
+	}
+	return list
+}

@@ -1,0 +1,246 @@
+package follow
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
+	"github.com/quorate/quorate/internal/transfer/sampletext"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+)
+
+const (
+	// maxStreams is the maximum number of streams that a node serves at a time. Each has a
+	// request to the leader of every open set, and these share the connections between nodes.
+	maxStreams = 20
+	// repeatEvery is how often the position is repeated while there is nothing new. So both
+	// sides notice a broken connection.
+	repeatEvery = 10 * time.Second
+	// stall is how long a client may accept no data.
+	stall = time.Minute
+)
+
+// Handler serves a tenant's writes as a stream of JSON lines, from the position that the
+// request names.
+type Handler struct {
+	Source   Source
+	Metadata Metadata
+	Tenancy  tenancy.Config
+	// Tenant returns the ID of a tenant, or 0 if there is none with this name.
+	Tenant func(ctx context.Context, name string) (quorate.TenantID, error)
+	// Identify returns an error of kind Unauthenticated if the sender is not known any more. A
+	// stream ends then.
+	Identify func(r *http.Request) error
+	Logger   *slog.Logger
+
+	streams atomic.Int64
+}
+
+// ServeHTTP answers until the client or the server ends the stream.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	defer h.streams.Add(-1)
+	if h.streams.Add(1) > maxStreams {
+		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "this node already serves %d streams, try another one", maxStreams))
+		return
+	}
+	c, from, err := h.parse(r)
+	if err != nil {
+		httperror.Refuse(w, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/stream+json; charset=utf-8")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold lines back
+	s := &stream{w: w, control: http.NewResponseController(w)}
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	if err := s.Reached(from); err != nil {
+		return
+	}
+	repeated := make(chan struct{})
+	go func() {
+		defer close(repeated)
+		cancel(s.repeat(ctx, func() error { return h.Identify(r) }))
+	}()
+	err = Run(ctx, c, from, s)
+	cancel(nil)
+	<-repeated
+	if r.Context().Err() == nil && !errors.Is(err, errGone) {
+		h.Logger.Warn("a stream of writes has ended", "err", err)
+		panic(http.ErrAbortHandler) // so that the client sees that it has not all
+	}
+}
+
+// parse returns what the request follows, and from where.
+func (h *Handler) parse(r *http.Request) (c Config, from Position, err error) {
+	name, err := h.Tenancy.FromRequest(r)
+	if err != nil {
+		return c, from, err
+	}
+	c = Config{Source: h.Source, Metadata: h.Metadata, Logger: h.Logger}
+	if c.Tenant, err = h.Tenant(r.Context(), name); err != nil {
+		return c, from, err
+	}
+	if c.Tenant == 0 {
+		return c, from, quorate.Errorf(quorate.NotFound, "tenant %q does not exist", name)
+	}
+	from, err = ReadPosition(r.Context(), c, r.URL.Query().Get("position"))
+	return c, from, err
+}
+
+// The texts that stand for a position: the present, and the beginning of what is stored.
+const (
+	FromNow   = "now"
+	FromStart = "start"
+)
+
+// ReadPosition returns the position that a text names: FromNow, which is also the empty text,
+// FromStart, or a position that Subscriber.Reached took.
+func ReadPosition(ctx context.Context, c Config, text string) (Position, error) {
+	switch text {
+	case "", FromNow:
+		return Now(ctx, c)
+	case FromStart:
+		text = "0"
+	}
+	p, err := ParsePosition(text)
+	if err != nil {
+		return p, err
+	}
+	_, m, err := c.Metadata.TenantMap(ctx, c.Tenant)
+	if err != nil {
+		return p, err
+	}
+	if here := clusterOf(m); p.Cluster != here && (p.Cluster != "" || p.Next > 0) {
+		return p, quorate.Errorf(quorate.Invalid, "the position %.50q is not of this cluster, whose positions begin with %s", text, here)
+	} else if p.Cluster == "" {
+		p.Cluster = here
+	}
+	return p, nil
+}
+
+// errGone means that the client is gone.
+var errGone = errors.New("the client is gone")
+
+// stream writes events as lines. It implements Subscriber.
+type stream struct {
+	mu       sync.Mutex
+	w        http.ResponseWriter
+	control  *http.ResponseController
+	lines    sampletext.JSONLines
+	runs     runs
+	text     []byte
+	position Position
+}
+
+// send writes the text. The caller holds s.mu.
+func (s *stream) send() error {
+	_ = s.control.SetWriteDeadline(time.Now().Add(stall)) // fails only in tests
+	_, err := s.w.Write(s.text)
+	s.text = s.text[:0]
+	if err != nil {
+		return errGone
+	}
+	return nil
+}
+
+// event writes a line with one field.
+func (s *stream) event(name string, value any) error {
+	encoded, err := json.Marshal(map[string]any{name: value})
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.text = append(append(s.text, encoded...), '\n')
+	return s.send()
+}
+
+// setEvent describes a set.
+type setEvent struct {
+	ID    quorate.ReplicaSetID `json:"id"`
+	Start int64                `json:"start"`
+	End   int64                `json:"end"`
+	// Over is the set under an overlay.
+	Over quorate.ReplicaSetID `json:"over,omitempty"`
+}
+
+// Begin writes a line about a set.
+func (s *stream) Begin(set *metasvc.ReplicaSet) error {
+	return s.event("set", setEvent{ID: set.ID, Start: set.Bounds.Range.Start, End: set.Bounds.Range.End, Over: set.Base})
+}
+
+// Lost writes a line about a set that is gone.
+func (s *stream) Lost(set quorate.ReplicaSetID) error {
+	return s.event("lost", struct {
+		ID quorate.ReplicaSetID `json:"id"`
+	}{set})
+}
+
+// Rows writes a line for each series.
+func (s *stream) Rows(_ context.Context, rows []wire.Batch) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range rows {
+		err := s.runs.each(&rows[i], func(run *sampletext.Run) error {
+			if s.text = s.lines.Append(s.text, run); len(s.text) < 64<<10 {
+				return nil
+			}
+			return s.send()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return s.send()
+}
+
+// Reached writes a line with the position, and sends everything.
+func (s *stream) Reached(p Position) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.position = p
+	return s.writePosition()
+}
+
+func (s *stream) writePosition() error {
+	s.text = fmt.Appendf(s.text, "{\"position\":%q}\n", s.position)
+	if err := s.send(); err != nil {
+		return err
+	}
+	if err := s.control.Flush(); err != nil {
+		return errGone
+	}
+	return nil
+}
+
+// repeat repeats the position until the context ends, or the sender's credential does.
+func (s *stream) repeat(ctx context.Context, identify func() error) error {
+	tick := time.NewTicker(repeatEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		if err := identify(); quorate.KindOf(err) == quorate.Unauthenticated {
+			return err
+		}
+		s.mu.Lock()
+		err := s.writePosition()
+		s.mu.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,269 @@
+package follow
+
+import (
+	"context"
+	"math"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// reader reads one set to its end.
+type reader struct {
+	run   *run
+	set   *metasvc.ReplicaSet // as of the start
+	start int64               // of its bucket
+
+	// current means that the set was read up to the present, or cannot be. Guarded by run.mu.
+	current bool
+}
+
+// read returns nil when the set is read to its end, or no longer exists, or has a file
+// instead of a log. Then run.plan decides what comes next.
+func (r *reader) read(ctx context.Context) error {
+	if err := r.run.to.Begin(r.set); err != nil {
+		return err
+	}
+	if r.set.State == metasvc.ReplicaSetSealed {
+		return r.readFile(ctx)
+	}
+	for ctx.Err() == nil {
+		part, err := r.next(ctx)
+		if err != nil {
+			if over := r.failed(ctx, err); over {
+				return nil
+			}
+			continue
+		}
+		if !part.Stored.Empty() {
+			if done, err := r.stored(ctx, part.Stored); err != nil || !done {
+				return err
+			}
+		}
+		if len(part.Batches) > 0 {
+			if err := r.run.to.Rows(ctx, part.Batches); err != nil {
+				return err
+			}
+		}
+		if err := r.reached(part.Next, part.End, part.Sealed); err != nil || part.Sealed {
+			return err
+		}
+	}
+	return nil
+}
+
+// next returns the next part of the log.
+//
+// A view also has the samples of later entries. If a sender lags behind the others, the times of
+// a part would yield its newer samples before its older ones, and a Prometheus would reject those.
+// So the times begin at the oldest sample in the rest of the log. Parts that follow each other and
+// need a view are joined, so that this is done once after a restart.
+func (r *reader) next(ctx context.Context) (*router.LogPart, error) {
+	c := &r.run.config
+	part, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, r.index())
+	if err != nil || part.Stored.Empty() {
+		return part, err
+	}
+	times := part.Stored
+	for last := part; !last.End && !last.Sealed && times.Min > math.MinInt64; {
+		ahead, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, last.Next)
+		if err != nil {
+			return nil, err
+		}
+		if last == part && len(part.Batches) == 0 && !ahead.Stored.Empty() {
+			part, times = ahead, times.Join(ahead.Stored)
+		}
+		times.Min, last = min(times.Min, oldestOf(ahead)), ahead
+	}
+	part.Stored = times
+	return part, nil
+}
+
+// oldestOf returns the time of the oldest sample of a part, or math.MaxInt64 if it has none.
+func oldestOf(part *router.LogPart) int64 {
+	oldest := part.Stored.Min
+	for i := range part.Batches {
+		for _, times := range [][]int64{part.Batches[i].Timestamps, part.Batches[i].HistogramTimestamps} {
+			for _, t := range times {
+				oldest = min(oldest, t)
+			}
+		}
+	}
+	return oldest
+}
+
+// readFile reads a sealed set.
+func (r *reader) readFile(ctx context.Context) error {
+	done, err := r.stored(ctx, tsdbshard.TimeSpan{Min: math.MinInt64, Max: math.MaxInt64})
+	if err != nil || !done {
+		return err
+	}
+	return r.reached(r.set.Sealed.Index, true, true)
+}
+
+func (r *reader) index() uint64 {
+	r.run.mu.Lock()
+	defer r.run.mu.Unlock()
+	index, _ := r.run.position.index(r.set.ID)
+	return index
+}
+
+// reached notes how far the set was read.
+func (r *reader) reached(index uint64, current, end bool) error {
+	if !r.note(index, current, end) {
+		return nil
+	}
+	return r.run.reached()
+}
+
+// note reports whether the position has changed.
+func (r *reader) note(index uint64, current, end bool) bool {
+	run := r.run
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if current && !r.current {
+		r.current = true
+		run.tell() // later sets may have waited for this one
+	}
+	before, _ := run.position.index(r.set.ID)
+	switch {
+	case end:
+		run.position = run.position.without(r.set.ID)
+	case index == before:
+		return false
+	default:
+		run.position = run.position.with(r.set.ID, index)
+	}
+	return true
+}
+
+// failed waits after an error. It reports whether the set has changed so much that it must be
+// read in another way.
+func (r *reader) failed(ctx context.Context, err error) (over bool) {
+	if ctx.Err() != nil {
+		return true
+	}
+	r.run.config.Logger.Debug("a set cannot be followed at the moment", "set", r.set.ID, "err", err)
+	r.run.mu.Lock()
+	if !r.current {
+		r.current = true // fresh samples of other sets do not wait for it
+		r.run.tell()
+	}
+	r.run.mu.Unlock()
+	m, err := r.run.config.Metadata.AwaitMap(ctx, nil)
+	if err != nil {
+		return true
+	}
+	if set := m.Set(r.set.ID); set == nil || set.State != r.set.State && set.State != metasvc.ReplicaSetDisputed {
+		return true
+	}
+	return waiting.For(ctx, pause) != nil
+}
+
+// batchRows is the number of stored samples that are handed over at a time.
+const batchRows = 5000
+
+// stored hands over the stored samples of a time range. It returns false if they cannot be
+// read, which may be different later.
+func (r *reader) stored(ctx context.Context, times tsdbshard.TimeSpan) (done bool, err error) {
+	for {
+		refused, err := r.tryStored(ctx, times)
+		if err == nil {
+			return true, nil
+		}
+		if refused || ctx.Err() != nil {
+			return false, err
+		}
+		if over := r.failed(ctx, err); over {
+			return false, nil
+		}
+	}
+}
+
+// tryStored also reports whether the error is that of the subscriber.
+func (r *reader) tryStored(ctx context.Context, times tsdbshard.TimeSpan) (refused bool, err error) {
+	q, err := r.run.config.Source.ReadSet(ctx, r.run.config.Tenant, r.set.ID, times)
+	if err != nil {
+		return false, err
+	}
+	defer q.Close() //nolint:errcheck // all data has been read
+	rows := storedRows{tenant: r.run.config.Tenant}
+	rows.batch.Reset(rows.tenant, 0)
+	all := labels.MustNewMatcher(labels.MatchRegexp, labels.MetricName, ".*")
+	set := q.Select(ctx, false, &storage.SelectHints{Start: times.Min, End: times.Max}, all)
+	send := func() error {
+		if rows.batch.Rows() == 0 {
+			return nil
+		}
+		refused = true
+		if err := r.run.to.Rows(ctx, []wire.Batch{rows.batch}); err != nil {
+			return err
+		}
+		refused = false
+		rows.batch.Reset(rows.tenant, 0)
+		return nil
+	}
+	var it chunkenc.Iterator
+	for set.Next() {
+		series := set.At()
+		it = series.Iterator(it)
+		if err := rows.add(series.Labels(), it, send); err != nil {
+			return refused, err
+		}
+	}
+	if err := set.Err(); err != nil {
+		return false, err
+	}
+	err = send()
+	return refused, err
+}
+
+// storedRows makes batches of stored samples.
+type storedRows struct {
+	tenant quorate.TenantID
+	batch  wire.Batch
+}
+
+// add adds the samples of a series. It calls send whenever the batch is full.
+func (s *storedRows) add(of labels.Labels, it chunkenc.Iterator, send func() error) error {
+	var canonical []byte
+	of.Range(func(l labels.Label) { canonical = wire.AppendLabel(canonical, l.Name, l.Value) })
+	series, defined := wire.RowSeries(0), false
+	b := &s.batch
+	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+		if b.Rows() >= batchRows {
+			if err := send(); err != nil {
+				return err
+			}
+			defined = false
+		}
+		if !defined {
+			series, defined = wire.ByDefinition(len(b.Definitions)), true
+			b.Definitions = append(b.Definitions, canonical)
+		}
+		if kind == chunkenc.ValFloat {
+			t, v := it.At()
+			b.Series, b.Timestamps, b.Values = append(b.Series, series), append(b.Timestamps, t), append(b.Values, v)
+			b.StartTimestamps = append(b.StartTimestamps, it.AtST())
+			continue
+		}
+		b.HistogramSeries, b.HistogramTimestamps = append(b.HistogramSeries, series), append(b.HistogramTimestamps, it.AtT())
+		b.HistogramStartTimestamps = append(b.HistogramStartTimestamps, it.AtST())
+		if kind == chunkenc.ValHistogram {
+			_, h := it.AtHistogram(nil)
+			b.Histograms = append(b.Histograms, wire.AppendHistogram(nil, h))
+		} else {
+			_, h := it.AtFloatHistogram(nil)
+			b.Histograms = append(b.Histograms, wire.AppendFloatHistogram(nil, h))
+		}
+	}
+	return it.Err()
+}

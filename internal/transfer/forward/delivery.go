@@ -1,0 +1,197 @@
+package forward
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+)
+
+// delivery gets messages to an endpoint: it retries and splits them, and counts what is dropped.
+// It is safe for concurrent use.
+type delivery struct {
+	endpoint *endpoint
+	// leased reports whether the map lease is valid. Without it, another node may have the forwarder.
+	leased  func() bool
+	health  *health
+	metrics *metrics
+	logger  *slog.Logger
+	// searches limits how often a rejected write is split to find its good samples. Without a limit,
+	// an endpoint that rejects much would get two requests for each sample.
+	searches *rate.Limiter
+	// fruitless counts the splits since one has saved a sample.
+	fruitless atomic.Int64
+	// warnings keeps such a search from filling the log.
+	warnings rate.Sometimes
+
+	mu        sync.Mutex
+	notBefore time.Time // by Retry-After
+}
+
+const (
+	// firstBackoff and maxBackoff are the pauses between the attempts to send a request. They double.
+	firstBackoff, maxBackoff = 50 * time.Millisecond, 5 * time.Second
+	// searchesPerSecond and searchBurst are the limits of delivery.searches.
+	searchesPerSecond, searchBurst = 1, 1000
+)
+
+func newDelivery(to *endpoint, leased func() bool, h *health, m *metrics, logger *slog.Logger) *delivery {
+	return &delivery{
+		endpoint: to, leased: leased, health: h, metrics: m, logger: logger,
+		searches: rate.NewLimiter(searchesPerSecond, searchBurst), warnings: rate.Sometimes{Interval: time.Second},
+	}
+}
+
+// deliver returns when the endpoint has each sample of a message or has rejected it for good.
+//
+// A 400 does not say which samples are stored. Prometheus stores nothing of a request of remote
+// write 1.0 if one sample is older than the newest of its series (storage/remote/write_handler.go).
+// That is so whenever a restarted forwarder repeats samples, and it must not cost the new ones.
+// With 2.0, a receiver stores what it can and says how much that is. If the endpoint does not
+// speak 2.0, the message is split until the repeated samples are alone.
+func (d *delivery) deliver(ctx context.Context, m message) error {
+	return d.deliverPart(ctx, m, search{tryVersion2: true, runs: m.hasRuns()})
+}
+
+// search is what the parts of a message know of the whole.
+type search struct {
+	tryVersion2 bool
+	// runs means that series have several samples, as they do when they come from files. Only then
+	// can one write have repeated and new samples.
+	runs bool
+	// split means that the part is not the whole message.
+	split bool
+}
+
+// maySplit reports whether a single write may be split after a 400. The search among runs has no
+// limit while it saves samples.
+func (d *delivery) maySplit(s search) bool {
+	return s.runs && d.fruitless.Add(1) <= searchBurst || d.searches.Allow()
+}
+
+func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
+	a, err := d.insist(ctx, m)
+	if err != nil {
+		return err
+	}
+	samples := m.samples()
+	if a.isSuccess() {
+		if s.split {
+			d.fruitless.Store(0)
+		}
+		d.count(samples, 0, "")
+		return nil
+	}
+	mixed := a.status == http.StatusBadRequest && samples > 1
+	if mixed && s.tryVersion2 {
+		second, err := d.offerVersion2(ctx, m)
+		if err != nil {
+			return err
+		}
+		if second.written.Confirmed && (second.isSuccess() || second.status == http.StatusBadRequest) {
+			written := min(max(second.written.AllSamples(), 0), samples)
+			d.count(written, samples-written, a.why)
+			return nil
+		}
+		// These answers do not say that the endpoint lacks 2.0.
+		s.tryVersion2 = second.status == 0 || second.status > http.StatusInternalServerError ||
+			second.status == http.StatusTooManyRequests || second.status == http.StatusRequestEntityTooLarge
+	}
+	var halves []message
+	if a.status == http.StatusRequestEntityTooLarge || mixed && (len(m) > 1 || d.maySplit(s)) {
+		halves = m.halves()
+	}
+	if halves == nil {
+		d.count(0, samples, a.why)
+	}
+	s.split = true
+	for _, half := range halves {
+		if err := d.deliverPart(ctx, half, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// insist sends a message until the answer is final.
+func (d *delivery) insist(ctx context.Context, m message) (answer, error) {
+	b, err := m.version1()
+	if err != nil {
+		return answer{}, err
+	}
+	for attempt, backoff := 0, firstBackoff; ; attempt, backoff = attempt+1, min(2*backoff, maxBackoff) {
+		a, err := d.post(ctx, b, attempt)
+		if err != nil || a.isFinal() {
+			return a, err
+		}
+		d.health.fail(a.why)
+		if attempt == 0 {
+			d.health.waiting.Add(1)
+			defer d.health.waiting.Add(-1)
+			d.logger.Warn("the endpoint takes no samples at the moment", "err", a.why)
+		}
+		if waiting.For(ctx, backoff) != nil {
+			return answer{}, context.Cause(ctx)
+		}
+	}
+}
+
+// offerVersion2 sends a message as remote write 2.0. It tries only once, since an endpoint without
+// 2.0 may answer anything.
+func (d *delivery) offerVersion2(ctx context.Context, m message) (answer, error) {
+	b, err := m.version2()
+	if err != nil {
+		return answer{}, err
+	}
+	return d.post(ctx, b, 0)
+}
+
+// post sends a request once, as soon as that is allowed. Its error is that of the context.
+func (d *delivery) post(ctx context.Context, b body, attempt int) (answer, error) {
+	for pause := d.pause(); pause > 0; pause = d.pause() {
+		if waiting.For(ctx, pause) != nil {
+			return answer{}, context.Cause(ctx)
+		}
+	}
+	a := d.endpoint.post(ctx, b, attempt)
+	if a.isSuccess() {
+		return a, nil
+	}
+	if ctx.Err() != nil {
+		return answer{}, context.Cause(ctx)
+	}
+	d.metrics.failures.Inc()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if until := time.Now().Add(a.retryAfter); !a.isFinal() && until.After(d.notBefore) {
+		d.notBefore = until
+	}
+	return a, nil
+}
+
+// pause returns how long no request may be sent, at least.
+func (d *delivery) pause() time.Duration {
+	if !d.leased() {
+		return firstBackoff
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return time.Until(d.notBefore)
+}
+
+// count counts the samples of a message that is done.
+func (d *delivery) count(sent, dropped int, why string) {
+	d.metrics.samples.WithLabelValues("sent").Add(float64(sent))
+	if dropped == 0 {
+		return
+	}
+	d.metrics.samples.WithLabelValues("refused").Add(float64(dropped))
+	d.health.drop(dropped, 0, why)
+	d.warnings.Do(func() { d.logger.Warn("the endpoint refuses samples", "samples", dropped, "err", why) })
+}

@@ -1,0 +1,103 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+
+	"github.com/prometheus/prometheus/config"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/transfer/follow"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// sender sends what a follower gets, and records its position. It implements
+// follow.Subscriber.
+type sender struct {
+	forwarders *Forwarders
+	delivery   *delivery
+	target     *config.RemoteWriteConfig
+	logger     *slog.Logger
+	requests   sync.Pool // of *request
+
+	mu      sync.Mutex
+	record  metasvc.Forwarder // with the recorded position, as of its ModIndex
+	reached string
+}
+
+// Begin does nothing.
+func (*sender) Begin(*metasvc.ReplicaSet) error { return nil }
+
+// Lost counts a set that is gone. The log says which one.
+func (s *sender) Lost(quorate.ReplicaSetID) error {
+	s.forwarders.metrics.lost.Inc()
+	s.delivery.health.drop(0, 1, "")
+	return nil
+}
+
+// Rows sends rows. It returns when the endpoint has them, or refuses them for good.
+func (s *sender) Rows(ctx context.Context, rows []wire.Batch) error {
+	r, _ := s.requests.Get().(*request)
+	if r == nil {
+		r = &request{relabel: s.target.WriteRelabelConfigs, maxRows: s.target.QueueConfig.MaxSamplesPerSend}
+	}
+	defer s.requests.Put(r)
+	send := func(m message) error { return s.delivery.deliver(ctx, m) }
+	for i := range rows {
+		if err := r.add(&rows[i], send); err != nil {
+			return err
+		}
+	}
+	return r.flush(send)
+}
+
+// Reached notes the position, which saveAlways records.
+func (s *sender) Reached(p follow.Position) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reached = p.String()
+	return nil
+}
+
+// saveAlways records the position from time to time, until the context ends or somebody else
+// changes it.
+func (s *sender) saveAlways(ctx context.Context) error {
+	for waiting.For(ctx, saveEvery) == nil {
+		switch err := s.save(ctx); {
+		case errors.Is(err, errMoved):
+			return err
+		case err != nil && ctx.Err() == nil:
+			s.logger.Warn("the forwarder's position cannot be recorded", "err", err)
+		}
+	}
+	return nil
+}
+
+// save records the position if it has changed. It returns errMoved if somebody else has changed
+// it, or has given the forwarder to another node.
+func (s *sender) save(ctx context.Context) error {
+	s.mu.Lock()
+	record, reached := s.record, s.reached
+	s.mu.Unlock()
+	if now := s.forwarders.recordOf(ctx, record.ID); now != nil && now.ModIndex > record.ModIndex && now.Position != record.Position {
+		return errMoved
+	}
+	if record.Position == reached {
+		return nil
+	}
+	index, err := s.forwarders.config.Metadata.NotePosition(ctx, metasvc.NotePosition{Forwarder: record.ID, Node: s.forwarders.config.Self, Before: record.Position, Position: reached})
+	if err != nil {
+		return err
+	}
+	if index == 0 {
+		return errMoved
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.record.Position, s.record.ModIndex = reached, index
+	return nil
+}

@@ -1,0 +1,376 @@
+package intake
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
+)
+
+// Influx returns the endpoint of InfluxDB 1 for its line protocol.
+func Influx(config Config) http.Handler {
+	h := newHandler(config, beginInflux)
+	h.refuse = RefuseInflux
+	return h
+}
+
+// InfluxV2 returns the endpoint of InfluxDB 2 for the same protocol.
+func InfluxV2(config Config) http.Handler {
+	h := newHandler(config, beginInflux)
+	h.refuse = RefuseInfluxV2
+	return h
+}
+
+// influx translates lines of points. Each field of a point is a sample of a series of its own.
+type influx struct {
+	*stream
+
+	database  []byte
+	precision time.Duration // of timestamps; 0 means that their magnitude tells
+
+	fields []field // of the current line
+	name   []byte
+}
+
+// field is a field with a number.
+type field struct {
+	key   []byte
+	value float64
+}
+
+// fieldBytes is the memory for fields that a line needs for each of its bytes.
+const fieldBytes = 8
+
+// databaseLabel is the label that has the name of the database, unless there is such a tag.
+const databaseLabel = "db"
+
+func beginInflux(s *stream, query url.Values) (func(), error) {
+	t := &influx{stream: s, database: []byte(query.Get("db"))}
+	if len(t.database) == 0 {
+		t.database = []byte(query.Get("bucket"))
+	}
+	switch given := query.Get("precision"); given {
+	case "":
+	case "ns", "n":
+		t.precision = time.Nanosecond
+	case "us", "u", "µ", "µs":
+		t.precision = time.Microsecond
+	case "ms":
+		t.precision = time.Millisecond
+	case "s":
+		t.precision = time.Second
+	case "m":
+		t.precision = time.Minute
+	case "h":
+		t.precision = time.Hour
+	default:
+		return nil, quorate.Errorf(quorate.Invalid, "precision is %q, must be one of ns, us, ms, s, m and h", given)
+	}
+	return t.translate, nil
+}
+
+func (t *influx) translate() {
+	t.joinLines(openString)
+	for line, more := t.next(); more; line, more = t.next() {
+		line = bytes.Trim(line, " \t\r")
+		if len(line) == 0 || line[0] == '#' {
+			continue
+		}
+		if !t.reserve(fieldBytes * len(line)) {
+			return
+		}
+		if err := t.point(line); err != nil {
+			t.refuse(err)
+		}
+	}
+}
+
+// point adds the samples of a line.
+func (t *influx) point(line []byte) error {
+	end := indexUnescaped(line, ' ')
+	if end < 0 {
+		return errors.New("there are no fields after the measurement and its tags")
+	}
+	series, rest := line[:end], bytes.TrimLeft(line[end:], " ")
+	end = indexUnescaped(series, ',')
+	if end < 0 {
+		end = len(series)
+	}
+	measurement := t.unescape(series[:end], ", ")
+	if err := t.tags(series[end:]); err != nil {
+		return err
+	}
+	rest, err := t.readFields(rest)
+	if err != nil {
+		return err
+	}
+	at := t.arrived
+	if rest = bytes.Trim(rest, " "); len(rest) > 0 {
+		if at, err = t.time(rest); err != nil {
+			return err
+		}
+	}
+	t.name = t.name[:0]
+	if len(measurement) > 0 {
+		t.name = append(append(t.name, measurement...), '_')
+	}
+	prefix := len(t.name)
+	for _, f := range t.fields {
+		t.name = append(t.name[:prefix], f.key...)
+		t.add(t.name, sample{at, f.value})
+	}
+	return nil
+}
+
+// tags makes labels of ",key=value,key=value".
+func (t *influx) tags(text []byte) error {
+	named := false
+	for len(text) > 0 {
+		text = text[1:]
+		end := indexUnescaped(text, ',')
+		if end < 0 {
+			end = len(text)
+		}
+		tag := text[:end]
+		text = text[end:]
+		equal := indexUnescaped(tag, '=')
+		if equal <= 0 {
+			return fmt.Errorf("tag %q is not key=value", tag)
+		}
+		if swallows(tag[equal+1:]) {
+			return fmt.Errorf(`tag %q: a backslash escapes the comma or space after it, so a value cannot end with one; an "=" in a value is \=`, shorten(tag))
+		}
+		if err := t.labels.room(); err != nil {
+			return err
+		}
+		key := t.unescape(tag[:equal], ",= ")
+		named = named || string(key) == databaseLabel
+		t.labels.add(key, t.unescape(tag[equal+1:], ",= "))
+	}
+	if !named {
+		t.labels.add(t.labels.copy(databaseLabel), t.database)
+	}
+	return nil
+}
+
+// swallows reports whether a tag's value has taken in the next tag or a field, as in
+// drive=E:\,host=a. InfluxDB rejects every unescaped "=" in a value (models.scanTagsValue).
+// VictoriaMetrics accepts them, so they are rejected here only after an escaped separator.
+func swallows(value []byte) bool {
+	separator := bytes.IndexAny(value, ", ")
+	return separator >= 0 && indexUnescaped(value[separator:], '=') >= 0
+}
+
+// readFields reads the fields at the start of a text and returns what follows them. Texts are
+// no samples, unless they are numbers.
+func (t *influx) readFields(text []byte) (rest []byte, err error) {
+	t.fields = t.fields[:0]
+	for {
+		equal := indexUnescaped(text, '=')
+		if equal <= 0 {
+			return nil, fmt.Errorf("field %q is not key=value", shorten(text))
+		}
+		if indexUnescaped(text[:equal], ' ') >= 0 || indexUnescaped(text[:equal], ',') >= 0 {
+			return nil, fmt.Errorf("the key of field %q has a space or a comma; those in names and tags need a backslash before them", shorten(text[:equal]))
+		}
+		key := t.unescape(text[:equal], ",= ")
+		text = text[equal+1:]
+		var value []byte
+		quoted := len(text) > 0 && text[0] == '"'
+		if quoted {
+			end := indexQuote(text[1:])
+			if end < 0 {
+				return nil, misquoted{fmt.Errorf("the quote of field %q is not closed", key)}
+			}
+			value, text = text[1:1+end], text[end+2:]
+		} else {
+			end := bytes.IndexAny(text, ", ")
+			if end < 0 {
+				end = len(text)
+			}
+			value, text = text[:end], text[end:]
+		}
+		number, ok := fieldValue(value)
+		switch {
+		case ok:
+			t.fields = append(t.fields, field{key, number})
+		case !quoted:
+			return nil, fmt.Errorf("field %q is %q, must be a number, a boolean or a text in quotes", key, shorten(value))
+		}
+		switch {
+		case len(text) == 0, text[0] == ' ':
+			return text, nil
+		case text[0] != ',':
+			return nil, misquoted{fmt.Errorf("field %q is followed by %q", key, shorten(text))}
+		}
+		text = text[1:]
+	}
+}
+
+// fieldValue returns the number that a value stands for: 1.5, 3i, 3u, true.
+func fieldValue(text []byte) (value float64, ok bool) {
+	if len(text) == 0 {
+		return 0, false
+	}
+	switch string(text) {
+	case "t", "T", "true", "True", "TRUE":
+		return 1, true
+	case "f", "F", "false", "False", "FALSE":
+		return 0, true
+	}
+	if last := text[len(text)-1]; last == 'i' || last == 'u' {
+		text = text[:len(text)-1]
+		if whole, err := strconv.ParseInt(string(text), 10, 64); err == nil {
+			return float64(whole), true
+		}
+		whole, err := strconv.ParseUint(string(text), 10, 64)
+		return float64(whole), err == nil && last == 'u'
+	}
+	value, err := strconv.ParseFloat(string(text), 64)
+	return value, err == nil && !math.IsNaN(value) && !math.IsInf(value, 0)
+}
+
+// time returns the time (ms) of a timestamp.
+func (t *influx) time(text []byte) (int64, error) {
+	at, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("timestamp %q is not a whole number", shorten(text))
+	}
+	precision := t.precision
+	if precision == 0 {
+		precision = precisionOf(at)
+	}
+	if precision < time.Millisecond {
+		return at / int64(time.Millisecond/precision), nil
+	}
+	factor := int64(precision / time.Millisecond)
+	if at > math.MaxInt64/factor || at < math.MinInt64/factor {
+		return 0, fmt.Errorf("timestamp %d is out of range in units of %v", at, precision)
+	}
+	return at * factor, nil
+}
+
+// precisionOf returns the unit in which a timestamp is between 1973 and 5138.
+func precisionOf(at int64) time.Duration {
+	switch {
+	case at >= 1e17:
+		return time.Nanosecond
+	case at >= 1e14:
+		return time.Microsecond
+	case at >= 1e11:
+		return time.Millisecond
+	}
+	return time.Second
+}
+
+// escapes reports whether the backslash at i escapes the next character. Others are a part of
+// the text.
+func escapes(text []byte, i int) bool {
+	if i+1 == len(text) {
+		return false
+	}
+	next := text[i+1]
+	return next == ',' || next == '=' || next == ' '
+}
+
+// indexUnescaped returns the index of the first such character that is not escaped, or -1.
+func indexUnescaped(text []byte, character byte) int {
+	for i := 0; i < len(text); i++ {
+		switch {
+		case text[i] == '\\' && escapes(text, i):
+			i++
+		case text[i] == character:
+			return i
+		}
+	}
+	return -1
+}
+
+// unescape returns a text without the backslashes before these characters.
+func (t *influx) unescape(text []byte, characters string) []byte {
+	if bytes.IndexByte(text, '\\') < 0 {
+		return text
+	}
+	plain := make([]byte, 0, len(text))
+	for i, c := range text {
+		if c == '\\' && i+1 < len(text) && bytes.IndexByte([]byte(characters), text[i+1]) >= 0 {
+			continue
+		}
+		plain = append(plain, c)
+	}
+	return plain
+}
+
+// indexQuote returns the index of the quote that ends a text, or -1.
+func indexQuote[T ~string | ~[]byte](text T) int {
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '\\':
+			i++
+		case '"':
+			return i
+		}
+	}
+	return -1
+}
+
+// openString reports whether a line ends within a field's text.
+func openString(line []byte, within bool) bool {
+	if !within {
+		if bytes.IndexByte(line, '"') < 0 || line[0] == '#' {
+			return false
+		}
+		line = bytes.TrimLeft(line, " \t")
+		start := indexUnescaped(line, ' ')
+		if start < 0 {
+			return false
+		}
+		line = line[start:]
+	}
+	for {
+		if !within {
+			start := bytes.Index(line, []byte(`="`))
+			if start < 0 {
+				return false
+			}
+			line = line[start+2:]
+		}
+		end := indexQuote(line)
+		if end < 0 {
+			return true
+		}
+		line, within = line[end+1:], false
+	}
+}
+
+// RefuseInflux writes an error for senders of InfluxDB 1. Telegraf drops the points of every
+// response between 400 and 499 with a JSON body, and sends those of all others again.
+func RefuseInflux(w http.ResponseWriter, r *http.Request, err error) {
+	switch quorate.KindOf(err) {
+	case quorate.Invalid, quorate.TooLarge, quorate.Unsupported:
+		refuseJSON(w, err, map[string]string{"error": err.Error()})
+	default:
+		Refuse(w, r, err)
+	}
+}
+
+// RefuseInfluxV2 writes an error for senders of InfluxDB 2.
+func RefuseInfluxV2(w http.ResponseWriter, _ *http.Request, err error) {
+	refuseJSON(w, err, map[string]string{"code": quorate.KindOf(err).String(), "message": err.Error()})
+}
+
+func refuseJSON(w http.ResponseWriter, err error, body map[string]string) {
+	kind := quorate.KindOf(err)
+	httperror.SetRetryAfter(w.Header(), kind, err, time.Second)
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(httperror.Status(kind))
+	_ = json.NewEncoder(w).Encode(body) // the sender is gone
+}

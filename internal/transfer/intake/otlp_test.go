@@ -1,0 +1,248 @@
+package intake_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/config"
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+	"github.com/prometheus/prometheus/storage"
+	promremote "github.com/prometheus/prometheus/storage/remote"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/pmetric"
+	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testmetrics"
+	"github.com/quorate/quorate/internal/transfer/intake"
+	"github.com/quorate/quorate/internal/transfer/writepath"
+)
+
+// sampleLine is a sample with everything that belongs to it, as text.
+func sampleLine(l labels.Labels, start, t int64, v float64, h *histogram.Histogram, o storage.AOptions) string {
+	line := fmt.Sprintf("%v start=%d t=%d v=%x", l, start, t, math.Float64bits(v))
+	if h != nil {
+		line += " h=" + h.String()
+	}
+	for _, e := range o.Exemplars {
+		line += fmt.Sprintf(" exemplar=%v %v %d", e.Labels, e.Value, e.Ts)
+	}
+	return line + fmt.Sprintf(" type=%s unit=%q help=%q", o.Metadata.Type, o.Metadata.Unit, o.Metadata.Help)
+}
+
+// promStorage is the storage of a Prometheus that lists its samples.
+type promStorage struct{ lines []string }
+
+func (s *promStorage) AppenderV2(context.Context) storage.AppenderV2 { return s }
+func (s *promStorage) Commit() error                                 { return nil }
+func (s *promStorage) Rollback() error                               { return nil }
+
+func (s *promStorage) Append(_ storage.SeriesRef, l labels.Labels, start, t int64, v float64, h *histogram.Histogram, _ *histogram.FloatHistogram, o storage.AOptions) (storage.SeriesRef, error) {
+	s.lines = append(s.lines, sampleLine(l, start, t, v, h, o))
+	return 1, nil
+}
+
+// endpointV2 is a write path that lists the samples of messages in remote write 2.0.
+type endpointV2 struct {
+	path
+
+	t        testing.TB
+	lines    []string
+	messages int
+	// rejects says which samples are rejected, or is nil.
+	rejects func(line string) bool
+	// answer answers a message, or is nil.
+	answer func(message, samples, histograms int) (writepath.Result, error)
+}
+
+func (e *endpointV2) Begin(context.Context, writepath.Sender) (writepath.Request, error) {
+	return e, nil
+}
+
+func (e *endpointV2) Store(_ context.Context, m writepath.Message) (writepath.Result, error) {
+	if !m.V2 {
+		e.t.Fatal("the message is not of remote write 2.0")
+	}
+	var message writev2.Request
+	if err := message.Unmarshal(m.Body); err != nil {
+		e.t.Fatal(err)
+	}
+	e.messages++
+	first, samples, histograms := len(e.lines), 0, 0
+	var b labels.ScratchBuilder
+	for _, s := range message.Timeseries {
+		l, err := s.ToLabels(&b, message.Symbols)
+		if err != nil {
+			e.t.Fatal(err)
+		}
+		meta, err := s.ToMetadata(message.Symbols)
+		if err != nil {
+			e.t.Fatal(err)
+		}
+		o := storage.AOptions{Metadata: meta}
+		for _, x := range s.Exemplars {
+			exemplar, err := x.ToExemplar(&b, message.Symbols)
+			if err != nil {
+				e.t.Fatal(err)
+			}
+			o.Exemplars = append(o.Exemplars, exemplar)
+		}
+		for _, x := range s.Samples {
+			e.lines = append(e.lines, sampleLine(l, x.StartTimestamp, x.Timestamp, x.Value, nil, o))
+		}
+		for _, x := range s.Histograms {
+			e.lines = append(e.lines, sampleLine(l, x.StartTimestamp, x.Timestamp, 0, x.ToIntHistogram(), o))
+		}
+		samples, histograms = samples+len(s.Samples), histograms+len(s.Histograms)
+	}
+	if e.answer != nil {
+		return e.answer(e.messages, samples, histograms)
+	}
+	result := writepath.Result{Floats: samples + histograms, Named: -1}
+	for i, line := range e.lines[first:] {
+		if e.rejects != nil && e.rejects(line) {
+			result.Floats, result.Rejected = result.Floats-1, append(result.Rejected, i)
+		}
+	}
+	if len(result.Rejected) == 0 {
+		return result, nil
+	}
+	result.Named = result.Rejected[0]
+	return result, failure(quorate.Invalid, "label too long", 0)
+}
+
+// newOTLP returns a handler with small limits.
+func newOTLP(e *endpointV2) http.Handler {
+	return intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 16 << 20, MaxDecodedBytes: 32 << 20, Lookback: 5 * time.Minute, Translation: config.DefaultOTLPConfig, Now: time.Now}, e)
+}
+
+const testTime = 1_700_000_000_000 // ms
+
+func at(ms int64) pcommon.Timestamp { return pcommon.Timestamp(ms * 1e6) }
+
+// everyType adds a metric of each type.
+func everyType(to pmetric.MetricSlice) {
+	testmetrics.AddEveryType(to, time.UnixMilli(testTime-60_000), time.UnixMilli(testTime), 2)
+}
+
+// export returns a request with metrics in an encoding.
+func export(t testing.TB, m pmetric.Metrics, media string) *http.Request {
+	t.Helper()
+	request := pmetricotlp.NewExportRequestFromMetrics(m)
+	marshal := request.MarshalProto
+	if media == "application/json" {
+		marshal = request.MarshalJSON
+	}
+	body, err := marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return exportBody(t, body, media)
+}
+
+func exportBody(t testing.TB, body []byte, media string) *http.Request {
+	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/api/v1/otlp/v1/metrics", bytes.NewReader(body))
+	r.Header.Set("Content-Type", media)
+	return r
+}
+
+func zipped(t testing.TB, r *http.Request) *http.Request {
+	t.Helper()
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	if _, err := io.Copy(w, r.Body); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	r.Body, r.ContentLength = io.NopCloser(&packed), int64(packed.Len())
+	r.Header.Set("Content-Encoding", "gzip")
+	return r
+}
+
+func TestMetricsBecomeTheSamplesThatPrometheusMakes(t *testing.T) {
+	m := pmetric.NewMetrics()
+	everyType(testmetrics.AddResource(m, "a"))
+	everyType(testmetrics.AddResource(m, "b"))
+	reference := new(promStorage)
+	prom := promremote.NewOTLPWriteHandler(slog.New(slog.DiscardHandler), prometheus.NewRegistry(), reference,
+		func() config.Config { return config.DefaultConfig }, promremote.OTLPOptions{LookbackDelta: 5 * time.Minute})
+	w := httptest.NewRecorder()
+	if prom.ServeHTTP(w, export(t, m, "application/x-protobuf")); w.Code != http.StatusOK || len(reference.lines) != 46 {
+		t.Fatalf("Prometheus answers %d %s and stores %d samples", w.Code, w.Body, len(reference.lines))
+	}
+	for name, r := range map[string]*http.Request{
+		"protobuf":      export(t, m, "application/x-protobuf"),
+		"JSON":          export(t, m, "application/json"),
+		"gzip":          zipped(t, export(t, m, "application/x-protobuf")),
+		"JSON with BOM": withBOM(t, export(t, m, "application/json")),
+	} {
+		e := &endpointV2{t: t}
+		w := httptest.NewRecorder()
+		newOTLP(e).ServeHTTP(w, r)
+		if response := readResponse(t, w); response.PartialSuccess().ErrorMessage() != "" || w.Code != http.StatusOK {
+			t.Errorf("%s: %d, %s", name, w.Code, response.PartialSuccess().ErrorMessage())
+		}
+		if !slices.Equal(e.lines, reference.lines) {
+			t.Errorf("%s: got\n%s\nwant\n%s", name, strings.Join(e.lines, "\n"), strings.Join(reference.lines, "\n"))
+		}
+	}
+}
+
+func TestExtraLabelsAreInEverySeries(t *testing.T) {
+	m := pmetric.NewMetrics()
+	everyType(testmetrics.AddResource(m, "a"))
+	r, e := export(t, m, "application/json"), new(endpointV2)
+	r.URL.RawQuery = "extra_label=site=town&extra_label=instance=other&extra_label=site=harbour"
+	if w := send(t, e, r); w.Code != http.StatusOK || len(e.lines) != 23 {
+		t.Fatalf("%d %s, %d samples", w.Code, w.Body, len(e.lines))
+	}
+	for _, line := range e.lines {
+		if !strings.Contains(line, `site="harbour"`) || !strings.Contains(line, `instance="other"`) || strings.Contains(line, `instance="a"`) {
+			t.Errorf("stored is %s", line)
+		}
+	}
+	r = export(t, m, "application/json")
+	r.URL.RawQuery = "extra_label=site"
+	if w := send(t, e, r); w.Code != http.StatusBadRequest || !strings.Contains(readStatus(t, w).GetMessage(), "extra_label") {
+		t.Errorf("a label without a value: %d %s", w.Code, w.Body)
+	}
+}
+
+func withBOM(t testing.TB, r *http.Request) *http.Request {
+	t.Helper()
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return exportBody(t, append([]byte("\uFEFF"), body...), "application/json; charset=utf-8")
+}
+
+// readResponse decodes a response by its type.
+func readResponse(t testing.TB, w *httptest.ResponseRecorder) pmetricotlp.ExportResponse {
+	t.Helper()
+	response := pmetricotlp.NewExportResponse()
+	unmarshal := response.UnmarshalProto
+	if w.Header().Get("Content-Type") == "application/json" {
+		unmarshal = response.UnmarshalJSON
+	}
+	if err := unmarshal(w.Body.Bytes()); err != nil {
+		t.Fatalf("%v: %s", err, w.Body)
+	}
+	return response
+}

@@ -1,0 +1,171 @@
+package interchange
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/tenant/tenancy"
+)
+
+const (
+	writePath = "/api/v1/write"
+	readPath  = "/api/v1/read"
+
+	// maxErrorText is the maximum length of a response's text that is shown to the
+	// user.
+	maxErrorText = 2 << 10
+	// mostRetryAfter is the maximum time that a server can make its client wait.
+	mostRetryAfter = 5 * time.Minute
+)
+
+// Endpoint is the server to write to or read from.
+type Endpoint struct {
+	// URL is the base URL of the server's API, such as http://127.0.0.1:9240. A user
+	// and password in it are sent as basic authentication.
+	URL *url.URL
+	// Tenant is the name of the tenant. If it is empty, no header is sent, which is
+	// right for a server without multi-tenancy.
+	Tenant string
+	// TenantHeader is the name of the tenant's header; empty means X-Scope-OrgID.
+	TenantHeader string
+	// Client sends the requests; nil means a default one.
+	Client *http.Client
+}
+
+// Validate returns an error if the URL is missing or invalid.
+func (e *Endpoint) Validate() error {
+	if e.URL == nil || e.URL.Host == "" || e.URL.Scheme != "http" && e.URL.Scheme != "https" {
+		return fmt.Errorf("URL %v: want http://HOST:PORT or https://HOST:PORT", e.URL.Redacted())
+	}
+	return nil
+}
+
+// name returns the URL for messages and the state file, without a password.
+func (e *Endpoint) name() string {
+	u := *e.URL
+	u.User = nil
+	return strings.TrimSuffix(u.String(), "/")
+}
+
+func (e *Endpoint) client(connections int) *http.Client {
+	if e.Client != nil {
+		return e.Client
+	}
+	transport := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		MaxIdleConnsPerHost: connections,
+		IdleConnTimeout:     90 * time.Second,
+		// Bodies are already compressed with snappy.
+		DisableCompression: true,
+	}
+	return &http.Client{Transport: transport}
+}
+
+// newRequest returns a POST request with a body, compressed with snappy, for a path of
+// the API.
+func (e *Endpoint) newRequest(ctx context.Context, path string, body []byte) (*http.Request, error) {
+	req, err := e.post(ctx, path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Encoding", "snappy")
+	return req, nil
+}
+
+// newForm returns a POST request with a form for a path of the API.
+func (e *Endpoint) newForm(ctx context.Context, path string, form url.Values) (*http.Request, error) {
+	req, err := e.post(ctx, path, strings.NewReader(form.Encode()))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	return req, nil
+}
+
+// post returns a POST request with the tenant's header.
+func (e *Endpoint) post(ctx context.Context, path string, body io.Reader) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.URL.JoinPath(path).String(), body)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("User-Agent", "quorate")
+	if e.Tenant != "" {
+		req.Header.Set(e.headerName(), e.Tenant)
+	}
+	return req, nil
+}
+
+func (e *Endpoint) headerName() string { return tenancy.Config{Header: e.TenantHeader}.HeaderName() }
+
+// StatusError is a response without success.
+type StatusError struct {
+	// Code is the HTTP status, Text the response's text.
+	Code int
+	Text string
+	// RetryAfter is the server's Retry-After, or 0.
+	RetryAfter time.Duration
+}
+
+// Error quotes the server's response.
+func (e *StatusError) Error() string {
+	text := fmt.Sprintf("the server returned %d %s", e.Code, http.StatusText(e.Code))
+	if e.Text != "" {
+		text += ": " + e.Text
+	}
+	return text
+}
+
+// isTemporary reports whether a retry may succeed.
+func (e *StatusError) isTemporary() bool {
+	return e.Code == http.StatusTooManyRequests || e.Code >= 500 && e.Code != http.StatusNotImplemented
+}
+
+// statusError reads a response without success.
+func statusError(resp *http.Response, now time.Time) *StatusError {
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
+	if err != nil {
+		text = append(text, "..."...)
+	}
+	return &StatusError{
+		Code: resp.StatusCode, Text: strings.TrimSpace(string(text)),
+		RetryAfter: retryAfter(resp.Header.Get("Retry-After"), now),
+	}
+}
+
+// retryAfter parses a Retry-After header, which has seconds or a date.
+func retryAfter(text string, now time.Time) time.Duration {
+	var d time.Duration
+	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
+		d = time.Duration(seconds) * time.Second
+	} else if at, err := http.ParseTime(text); err == nil {
+		d = at.Sub(now)
+	}
+	return min(max(d, 0), mostRetryAfter)
+}
+
+// hint returns advice for the user about an error response, in parentheses, or nothing.
+func hint(err error) string {
+	var status *StatusError
+	if !errors.As(err, &status) {
+		return ""
+	}
+	switch status.Code {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return " (give user and password, or any user and a token, in the URL, http://USER:PASSWORD@HOST:PORT, and the tenant by --tenant=NAME)"
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		return " (check that the URL is the server's base URL, without /api/v1/...)"
+	case http.StatusRequestEntityTooLarge:
+		return " (send smaller requests with --batch-samples)"
+	case http.StatusUnsupportedMediaType:
+		return " (the server must speak remote write 2.0)"
+	}
+	return ""
+}

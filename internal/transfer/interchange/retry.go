@@ -1,0 +1,63 @@
+package interchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+)
+
+const (
+	firstPause = 200 * time.Millisecond
+	mostPause  = 15 * time.Second
+)
+
+// errPermanent is wrapped by errors that a retry cannot fix.
+var errPermanent = errors.New("permanent error")
+
+// retrier retries after temporary errors: the server was unreachable, the connection
+// was lost, or the response was 429 or 5xx.
+type retrier struct {
+	// patience is how long an operation is retried before its error is returned.
+	patience time.Duration
+	// jitter returns a number in [0, 1).
+	jitter  func() float64
+	logger  *slog.Logger
+	retries atomic.Int64
+}
+
+// do calls attempt until it succeeds, fails permanently, or patience ends. A
+// StatusError is temporary depending on its code; any other error is temporary unless
+// it wraps errPermanent.
+func (r *retrier) do(ctx context.Context, attempt func(context.Context) error) error {
+	begin, pause := time.Now(), firstPause
+	for {
+		err := attempt(ctx)
+		if err == nil || ctx.Err() != nil {
+			return errors.Join(ctx.Err(), err)
+		}
+		var status *StatusError
+		if errors.Is(err, errPermanent) || errors.As(err, &status) && !status.isTemporary() {
+			return err
+		}
+		// Wait at least half the pause: the server's clients are spread out, and each
+		// gives it some time.
+		wait := time.Duration((0.5 + r.jitter()/2) * float64(pause))
+		if status != nil {
+			wait = max(wait, status.RetryAfter)
+		}
+		if spent := time.Since(begin); spent+wait > r.patience {
+			return fmt.Errorf("gave up after %s: %w", spent.Round(time.Second), err)
+		}
+		r.retries.Add(1)
+		r.logger.Warn("retrying", "error", err, "pause", wait.Round(time.Millisecond))
+		if err := waiting.For(ctx, wait); err != nil {
+			return err
+		}
+		pause = min(2*pause, mostPause)
+	}
+}

@@ -1,0 +1,180 @@
+package interchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/metadata"
+	"github.com/prometheus/prometheus/tsdb"
+	"github.com/prometheus/prometheus/tsdb/tombstones"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/salvage"
+)
+
+// checkTenancy returns an error unless the server keeps the planned tenants apart. One without
+// multi-tenancy would ignore their names, and mix their samples.
+func (i *importer) checkTenancy(ctx context.Context) error {
+	tenants := slices.DeleteFunc(i.stored.list(), func(t StoredTenant) bool { return !t.Selected })
+	named := slices.IndexFunc(tenants, func(t StoredTenant) bool { return t.To != quorate.AnonymousTenant })
+	if named < 0 && !i.stored.guessed {
+		return nil
+	}
+	t := tenants[max(named, 0)]
+	switch apart, err := i.out.sender.readsTenant(ctx, t.To); {
+	case err != nil:
+		return err
+	case apart && i.stored.guessed:
+		return fmt.Errorf("tenant %d has no name, and the server has several tenants: say whose samples they are with --tenant-id=%[1]d --tenant=NAME", t.ID)
+	case !apart && !i.stored.guessed:
+		return fmt.Errorf("the server ignores the tenant's header, so it would give the samples of %q to another tenant: set multi_tenancy.enabled there, or choose one tenant with --tenant-id=%d --tenant=%s",
+			t.To, t.ID, quorate.AnonymousTenant)
+	}
+	return nil
+}
+
+// readsTenant reports whether the server reads the tenant's header. It sends no samples, and the
+// header twice, which only such a server refuses.
+func (s *sender) readsTenant(ctx context.Context, tenant string) (reads bool, err error) {
+	to := s.to(tenant).endpoint
+	err = s.retrier.do(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		req, err := to.newWrite(ctx, newBatch().encode())
+		if err != nil {
+			return fmt.Errorf("%w: %w", errPermanent, err)
+		}
+		req.Header.Add(to.headerName(), tenant)
+		resp, err := s.client.Do(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if reads = resp.StatusCode == http.StatusBadRequest; reads || resp.StatusCode/100 == 2 {
+			return nil
+		}
+		return statusError(resp, time.Now())
+	})
+	if err != nil {
+		err = fmt.Errorf("write to %s: %w%s", to.name(), err, hint(err))
+	}
+	return reads, err
+}
+
+// sendStored sends the rest of a block of Quorate's own, tenant by tenant. A position is the
+// tenant's place in the block, shifted by 32 bits, and the number of its series that are done.
+func (i *importer) sendStored(ctx context.Context, n int) (err error) {
+	b, plan, losses := &i.blocks[n], i.report.Blocks[n], new(salvage.Losses)
+	defer i.stored.losses.Join(losses)
+	c, err := b.stored.Open(ctx, losses)
+	if c == nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	at := i.record.Blocks[plan.ID]
+	at.Labels = externalText(b.external)
+	i.out.startBlock(n, at)
+	w := &sliceWriter{out: i.out, batch: newBatch(), samples: i.cfg.BatchSamples, position: position{series: at.Series}}
+	for place, id := range c.Tenants {
+		t := i.stored.tenants[id]
+		if t == nil || !t.Selected || uint64(place) < at.Series>>32 {
+			continue
+		}
+		done := max(uint64(place)<<32, at.Series)
+		families := c.Metadata(id)
+		w.tenant = t.To
+		err := c.Each(id, uint32(done), func(s *salvage.Series) error {
+			if err := i.sendSeries(ctx, w, b, id, s, families); err != nil {
+				return fmt.Errorf("series %s: %w", s.Labels, err)
+			}
+			if done++; losses.Count() > 0 {
+				return w.endSeries(ctx, 0) // so that another run meets the loss too
+			}
+			return w.endSeries(ctx, done)
+		})
+		if err == nil {
+			err = w.flush(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", b.dir, err)
+		}
+	}
+	return i.out.endBlock(losses.Count() == 0)
+}
+
+// sendSeries adds what is selected and not deleted of a series to the writer.
+func (i *importer) sendSeries(ctx context.Context, w *sliceWriter, b *blockDir, tenant quorate.TenantID, s *salvage.Series, families map[string]metadata.Metadata) error {
+	if err := ctx.Err(); err != nil || s.Labels.IsEmpty() {
+		return err
+	}
+	lset := extended(s.Labels, b.external, i.builder)
+	if len(i.selectors) > 0 && !matchesAny(lset, i.selectors) {
+		return nil
+	}
+	var deleted tombstones.Intervals
+	for n := range b.stored.deletions {
+		if d := &b.stored.deletions[n].Deletion; d.Tenant == tenant && matchesAny(s.Labels, [][]*labels.Matcher{d.Matchers}) {
+			deleted = deleted.Add(tombstones.Interval{Mint: d.MinTime, Maxt: d.MaxTime})
+		}
+	}
+	mint, maxt := i.cfg.Selection.clip(math.MinInt64, math.MaxInt64)
+	w.batch.begin(lset)
+	some := false
+	for _, run := range s.Runs {
+		w.sampleIterator = run.Iterator(w.sampleIterator)
+		sent, err := w.writeSamples(ctx, lset, &tsdb.DeletedIterator{Iter: w.sampleIterator, Intervals: deleted}, mint, maxt)
+		if err != nil {
+			return err
+		}
+		some = some || sent
+	}
+	for _, e := range s.Exemplars {
+		// A deletion takes all exemplars up to its end.
+		if e.T >= mint && e.T <= maxt && (len(deleted) == 0 || e.T > deleted[len(deleted)-1].Maxt) {
+			w.batch.addExemplar(e.T, e.Bits, e.Labels)
+		}
+	}
+	if !some {
+		return nil
+	}
+	i.seen.add(lset.Hash() ^ uint64(tenant))
+	if m, described := familyOf(s.Labels.Get(labels.MetricName), families); described {
+		return w.batch.addMetadata(m)
+	}
+	return nil
+}
+
+// familyOf returns the metadata of a metric. A server stores them under the name of its family.
+func familyOf(name string, families map[string]metadata.Metadata) (metadata.Metadata, bool) {
+	if m, ok := families[name]; ok {
+		return m, true
+	}
+	at := strings.LastIndexByte(name, '_')
+	if at < 0 || !slices.Contains([]string{"_bucket", "_count", "_sum", "_gcount", "_gsum", "_total"}, name[at:]) {
+		return metadata.Metadata{}, false
+	}
+	m := families[name[:at]]
+	switch m.Type {
+	case model.MetricTypeHistogram, model.MetricTypeGaugeHistogram, model.MetricTypeSummary:
+		return m, name[at:] != "_total"
+	default:
+		return m, m.Type == model.MetricTypeCounter && name[at:] == "_total"
+	}
+}
+
+// endStored ends an import of Quorate's own files that has read them all. It forgets the
+// progress, because the files may be imported again into a cluster that was restored again.
+func (i *importer) endStored() error {
+	for _, b := range i.report.Blocks {
+		delete(i.record.Blocks, b.ID)
+	}
+	return errors.Join(i.out.save(), i.stored.incomplete(&i.cfg))
+}
