@@ -19,7 +19,7 @@ const about = `A Prometheus-compatible remote-storage server and its tools.
 
 Without a command it runs a server: a single node with all roles, with its data
 in ./data and HTTP on 127.0.0.1:9240. "quorate COMMAND --help" describes a
-command, docs/operations.md the tools, docs/config.md the server's settings.
+command, docs/ctl.md and docs/import-export.md the tools, docs/config.md the settings.
 
 Exit codes: 0 for success; 1 if something failed or verify found damage; 2 if
 the arguments are wrong or verify could not check the directory.`

@@ -13,7 +13,7 @@ import (
 )
 
 // The commands of quorate ctl. Each uses one endpoint of a node's admin listener;
-// docs/operations.md lists them.
+// docs/ctl.md lists them.
 
 type ctlNodes struct {
 	List     ctlNodesList     `cmd:"" help:"List the nodes."`

@@ -151,7 +151,7 @@ func (c *ctlMetaRestore) run(ctx context.Context, p process) error {
 		return usageError{fmt.Errorf("--cluster: %w", err)}
 	}
 	if !c.Yes {
-		return usageError{errors.New("a restore is only for a cluster that has lost its metadata: if most of the metadata replicas still run, or will run again, it would create a second cluster; add --yes if they are permanently lost (docs/operations.md, Losing the metadata)")}
+		return usageError{errors.New("a restore is only for a cluster that has lost its metadata: if most of the metadata replicas still run, or will run again, it would create a second cluster; add --yes if they are permanently lost (docs/recovery.md, Losing the metadata)")}
 	}
 	o := node.RestoreOptions{Dir: c.Dir, Cluster: cluster, Name: c.Name}
 	if c.File != "" {

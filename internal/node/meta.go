@@ -151,7 +151,7 @@ func (n *Node) startMetaReplica(ctx context.Context, s *metaService, replica quo
 	}
 	if epoch := metasvc.Epoch(machine.AppliedIndex()); epoch > 0 {
 		if other, found := s.link.FindEarlierLeader(ctx, epoch); found {
-			err := fmt.Errorf("node %s leads the metadata group from before the restore, which was therefore not lost: this node must not lead another (docs/operations.md, Losing the metadata)", other)
+			err := fmt.Errorf("node %s leads the metadata group from before the restore, which was therefore not lost: this node must not lead another (docs/recovery.md, Losing the metadata)", other)
 			return errors.Join(err, group.Close())
 		}
 	}

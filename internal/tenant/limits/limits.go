@@ -115,7 +115,7 @@ var all = []limit{
 	{"past_grace_period", "How old a sample may be when it arrives (400 for the samples above).", func(l *Limits) any { return &l.PastBound }, false, 0},
 	{"drop_exemplars", "Drops all exemplars.", func(l *Limits) any { return &l.NoExemplars }, false, 0},
 	{"drop_native_histograms", "Drops all native histograms.", func(l *Limits) any { return &l.NoHistograms }, false, 0},
-	{"accept_ha_samples", "Stores only one of several Prometheus servers with the same series ([pairs](pairs.md)).", func(l *Limits) any { return &l.Pairs.Enabled }, true, 0},
+	{"accept_ha_samples", "Stores only one of several Prometheus servers with the same series ([pairs](ha-deduplication.md)).", func(l *Limits) any { return &l.Pairs.Enabled }, true, 0},
 	{"ha_cluster_label", "The label that has the same value on all servers of a pair.", func(l *Limits) any { return &l.Pairs.ClusterLabel }, true, 0},
 	{"ha_replica_label", "The label that tells the servers of a pair apart. It is removed.", func(l *Limits) any { return &l.Pairs.ReplicaLabel }, true, 0},
 	{"ha_max_clusters", "Pairs (400 for the samples of further ones).", func(l *Limits) any { return &l.Pairs.Max }, false, 0},
