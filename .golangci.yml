@@ -1,8 +1,7 @@
 # Few linters, each for a kind of bug or a habit of this code base. Run with
 # `make lint`; the pinned version is in tools/lint/go.mod. An exception is a
 # `//nolint:name // reason`: without name and reason it is itself a finding.
-# What needs the shape of the whole tree (codemap, documentation of packages,
-# file lengths in every module) is checked by internal/testing/lint in `go test`.
+# internal/testing/lint checks the imports within the project, in `go test`.
 version: "2"
 
 run:
@@ -50,6 +49,18 @@ linters:
           deny:
             - pkg: github.com/hashicorp/raft-wal
               desc: only raftset/logstore knows the engine; use logstore.Store
+            - pkg: go.etcd.io/bbolt
+              desc: only raftset/logstore knows the engine; use logstore.Store
+        grpc:
+          files: ["!**/internal/cluster/peer/**"]
+          deny:
+            - pkg: google.golang.org/grpc
+              desc: only peer knows gRPC; others see calls, streams and messages of bytes
+        fastcache:
+          files: ["!**/metasvc/*.go"]
+          deny:
+            - pkg: github.com/VictoriaMetrics/fastcache
+              desc: it caches encoded tenant records; hot paths have tables of their own
         flags:
           files: ["!**/cmd/**", "!**/benchmarks/loadgen/**", "!**/benchmarks/querytimes/**", "!**/benchmarks/scenarios/**", "!$test"]
           deny:

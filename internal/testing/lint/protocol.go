@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"path"
@@ -31,7 +30,7 @@ var (
 // does not exist, and that the document's table of these tests is current. A tree
 // without the document has no rules.
 func Protocol(t *Tree) []Problem {
-	doc, ok := t.text(protocol)
+	doc, ok := t.Pages[protocol]
 	if !ok {
 		return nil
 	}
@@ -48,16 +47,16 @@ func Protocol(t *Tree) []Problem {
 			problems = append(problems, Problem{test.dir, 0, fmt.Sprintf("%s has the number of no rule of %s", test.name, protocol)})
 		}
 	}
-	if !bytes.Equal(doc, ProtocolWithTests(t)) {
+	if doc != ProtocolWithTests(t) {
 		problems = append(problems, Problem{protocol, 0, "the table of tests is not current; run: go test ./internal/testing/lint -update"})
 	}
 	return problems
 }
 
 // ProtocolWithTests returns docs/protocol.md with a current table of tests.
-func ProtocolWithTests(t *Tree) []byte {
-	doc, _ := t.text(protocol)
-	before, after, _ := strings.Cut(string(doc), testsHeader)
+func ProtocolWithTests(t *Tree) string {
+	doc := t.Pages[protocol]
+	before, after, _ := strings.Cut(doc, testsHeader)
 	for strings.HasPrefix(after, "|") {
 		_, after, _ = strings.Cut(after, "\n")
 	}
@@ -84,13 +83,13 @@ func ProtocolWithTests(t *Tree) []byte {
 			b.WriteString(" |\n")
 		}
 	}
-	return []byte(b.String() + after)
+	return b.String() + after
 }
 
 // rulesOf lists the numbers of the document's rules.
-func rulesOf(doc []byte) (rules []int) {
-	for _, m := range ruleNumber.FindAllSubmatch(doc, -1) {
-		rules = append(rules, number(string(m[1])))
+func rulesOf(doc string) (rules []int) {
+	for _, m := range ruleNumber.FindAllStringSubmatch(doc, -1) {
+		rules = append(rules, number(m[1]))
 	}
 	return rules
 }

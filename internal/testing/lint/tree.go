@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"go/ast"
@@ -11,7 +10,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
 // Problem is one breach of one rule.
@@ -39,18 +37,8 @@ type GoFile struct {
 	Path, Dir string
 	// Test tells whether only `go test` compiles the file.
 	Test bool
-	// Generated tells whether a program wrote the file.
-	Generated bool
-	// Lines is the number of the file's lines.
-	Lines int
 	// Syntax is the parsed file with its comments.
 	Syntax *ast.File
-}
-
-// TextFile is one file of any kind that is valid UTF-8.
-type TextFile struct {
-	Path string
-	Data []byte
 }
 
 // Tree is the source of the project: the root module and the modules nested
@@ -60,24 +48,23 @@ type Tree struct {
 	Module string
 	// Dirs are the directories, "." included.
 	Dirs map[string]bool
-	// Go and Text are ordered by path; every Go file is a text file too.
-	Go   []GoFile
-	Text []TextFile
+	// Go is ordered by path.
+	Go []GoFile
+	// Pages are the Markdown files, by path.
+	Pages map[string]string
 	// Scripts are the paths of the files in testdata/scripts of any package, which
 	// its TestScripts runs.
 	Scripts []string
 
+	files     fs.FS
 	positions *token.FileSet
 }
 
-// maxTextBytes bounds what counts as text that a person wrote.
-const maxTextBytes = 1 << 20
-
 // Load reads and parses a tree. It leaves out what is not source: hidden
-// directories other than .ci, node_modules, testdata but for its scripts' names, and
+// directories, node_modules, testdata but for its scripts' names, and
 // data and bin of the root. A Go file that does not parse is an error.
 func Load(fsys fs.FS) (*Tree, error) {
-	t := &Tree{Dirs: map[string]bool{}, positions: token.NewFileSet()}
+	t := &Tree{Dirs: map[string]bool{}, Pages: map[string]string{}, files: fsys, positions: token.NewFileSet()}
 	err := fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -91,10 +78,10 @@ func Load(fsys fs.FS) (*Tree, error) {
 		case d.IsDir():
 			t.Dirs[name] = true
 			return nil
-		case !d.Type().IsRegular() || name == ".git": // in a worktree, that is a file
-			return nil
+		case name == "go.mod" || path.Ext(name) == ".go" || path.Ext(name) == ".md":
+			return t.add(name)
 		}
-		return t.add(fsys, name)
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the source tree: %w", err)
@@ -102,8 +89,6 @@ func Load(fsys fs.FS) (*Tree, error) {
 	if t.Module == "" {
 		return nil, fmt.Errorf("read the source tree: go.mod of the root names no module")
 	}
-	byPath := func(a, b TextFile) int { return cmp.Compare(a.Path, b.Path) }
-	slices.SortFunc(t.Text, byPath)
 	slices.SortFunc(t.Go, func(a, b GoFile) int { return cmp.Compare(a.Path, b.Path) })
 	return t, nil
 }
@@ -111,7 +96,7 @@ func Load(fsys fs.FS) (*Tree, error) {
 func notSource(dir string) bool {
 	base := path.Base(dir)
 	switch {
-	case dir == "." || base == ".ci":
+	case dir == ".":
 		return false
 	case dir == "data" || dir == "bin" || base == "node_modules":
 		return true
@@ -119,31 +104,27 @@ func notSource(dir string) bool {
 	return strings.HasPrefix(base, ".")
 }
 
-func (t *Tree) add(fsys fs.FS, name string) error {
-	data, err := fs.ReadFile(fsys, name)
-	if err != nil {
+func (t *Tree) add(name string) error {
+	data, err := fs.ReadFile(t.files, name)
+	switch {
+	case err != nil:
 		return err
-	}
-	if len(data) <= maxTextBytes && utf8.Valid(data) && !bytes.ContainsRune(data, 0) {
-		t.Text = append(t.Text, TextFile{Path: name, Data: data})
-	}
-	if name == "go.mod" {
+	case name == "go.mod":
 		t.Module = moduleOf(data)
-	}
-	if path.Ext(name) != ".go" {
+		return nil
+	case path.Ext(name) == ".md":
+		t.Pages[name] = string(data)
 		return nil
 	}
-	syntax, err := parser.ParseFile(t.positions, name, data, parser.ParseComments|parser.SkipObjectResolution)
+	syntax, err := parser.ParseFile(t.positions, name, data, parser.SkipObjectResolution)
 	if err != nil {
 		return err
 	}
 	t.Go = append(t.Go, GoFile{
-		Path:      name,
-		Dir:       path.Dir(name),
-		Test:      strings.HasSuffix(name, "_test.go"),
-		Generated: ast.IsGenerated(syntax),
-		Lines:     bytes.Count(data, []byte("\n")),
-		Syntax:    syntax,
+		Path:   name,
+		Dir:    path.Dir(name),
+		Test:   strings.HasSuffix(name, "_test.go"),
+		Syntax: syntax,
 	})
 	return nil
 }
@@ -155,16 +136,6 @@ func moduleOf(gomod []byte) string {
 		}
 	}
 	return ""
-}
-
-// text returns the contents of a file by its path.
-func (t *Tree) text(name string) ([]byte, bool) {
-	for _, f := range t.Text {
-		if f.Path == name {
-			return f.Data, true
-		}
-	}
-	return nil, false
 }
 
 func (t *Tree) line(pos token.Pos) int { return t.positions.Position(pos).Line }
