@@ -26,7 +26,7 @@ func clusterSettings(c *Config) []setting {
 			textValue{&p.KeyFile, "path", "a PEM file, or empty", anyText}},
 		{"peer.ca_file", "The certificates (PEM) of the authorities that sign the nodes' certificates. Use an authority that signs nothing else.",
 			textValue{&p.CAFile, "path", "a PEM file, or empty", anyText}},
-		{"cluster.join", "The `peer` addresses of other nodes, separated by commas. This node's own may be among them, and a name may stand for several nodes. A node uses them to find its cluster at the first start, and again if all nodes have new addresses. Empty founds a cluster of one node, which others can join.",
+		{"cluster.join", "The `peer` addresses of other nodes. This node's own may be among them, and a name may resolve to several nodes. A node uses them to find its cluster at the first start, and again if all nodes have new addresses. Empty founds a cluster of one node, which others can join.",
 			list{textValue{&m.Join, "addresses", "`host:port,host:port,…`, or empty", checkAddresses}}},
 		{"cluster.expect", "The number of nodes, including this one, that must see each other before they found a cluster. All need the same `cluster.join`. To found a cluster, it must be more than half of the nodes that `cluster.join` names, counting all nodes behind one name. A node that finds an existing cluster joins it, whatever the number. 0 never founds one.",
 			countValue{&m.Expect, 0, 9}},
@@ -36,11 +36,11 @@ func clusterSettings(c *Config) []setting {
 			list{textValue{&m.Roles, "roles", "some of `meta`, `data`, `gateway`, separated by commas", checkRoles}}},
 		{"cluster.replace_after", "How long a node must be silent before its replicas are replaced on other nodes.",
 			durationValue{&m.ReplaceAfter, time.Second, 30 * day}},
-		{"cluster.read_lease", "Lets the leaders on this node confirm reads without asking the other replicas, while a majority has promised to elect no other leader. The lease relies on clocks: leave it off if a virtual machine may be paused while none of its clocks go on. Other nodes need not have the setting. Turn it off on all nodes before one goes back to a version without it.",
+		{"cluster.read_lease", "Lets the leaders on this node confirm reads without asking the other replicas, while a majority has promised to elect no other leader. The lease relies on clocks: leave it off if a virtual machine may be paused with all its clocks. Other nodes need not have the setting. Turn it off on all nodes before one goes back to a version without it.",
 			boolValue{&m.ReadLease}},
-		{"cluster.restored_disk", "Lets an older copy of a data directory take its node's place at a new address. Set it for one start, when the original is lost for good. Without it, such a copy ends. The node's replicas neither vote nor count until they have caught up. A copy whose original answers ends in any case.",
+		{"cluster.restored_disk", "Lets an older copy of a data directory take its node's place at a new address. Set it for one start, when the original is lost for good. Without it, such a copy exits. The node's replicas neither vote nor count until they have caught up. A copy always exits if its original answers.",
 			boolValue{&m.RestoredDisk}},
-		{"cluster.hold_format", "The newest format of stored data that this node agrees to use. 0 agrees to each that it supports. The cluster activates a newer format when all nodes agree, and older versions cannot read it: set this before an upgrade to be able to go back. `quorate ctl format` shows the number in use.",
+		{"cluster.hold_format", "The newest format of stored data that this node agrees to use. 0 allows all that it supports. The cluster activates a newer format when all nodes agree, and older versions cannot read it: set this before an upgrade to allow a rollback. `quorate ctl format` shows the number in use.",
 			live{countValue{&m.HoldFormat, 0, int(quorate.NewestFormat)}}},
 	}
 }

@@ -51,11 +51,11 @@ const (
 // document.
 func settings(c *Config) []setting {
 	all := []setting{
-		{"node_name", "The node's name in the cluster. The node's identity is this name and a number that is created once in the data directory.",
+		{"node_name", "The node's name in the cluster. Its identity is this name and a number stored in the data directory.",
 			textValue{&c.NodeName, "name", "1 to 63 letters, digits, `-`, `_` and `.`, a letter or digit first", checkNodeName}},
-		{"data_dir", "The directory for all data of the server. The first start creates it. A relative path starts at the working directory.",
+		{"data_dir", "The directory for all data; the first start creates it. A relative path starts at the working directory.",
 			textValue{&c.DataDir, "path", "not empty", checkNotEmpty}},
-		{"memory_bytes", "The memory that the process should use at most. 0 means nine tenths of the memory of the machine or container, or GOMEMLIMIT. Three quarters are for the budgets of writes, queries, unflushed samples and caches: if the defaults of `write.max_in_flight_bytes`, `query.max_memory_bytes`, `query.max_remote_bytes`, `query.result_cache_bytes`, `flush.max_total_memcache_bytes` and `storage.page_cache_bytes` are more together, they are lowered. While writes or queries do not use their part, the other may, up to its default. Values that differ from the default stay. Series may take up to three fifths, and queries get less as the series grow. Beyond that, new series are rejected (400); see sizing.md.",
+		{"memory_bytes", "The memory limit of the process. 0 means GOMEMLIMIT, or else nine tenths of the machine's or container's memory. If `write.max_in_flight_bytes`, `query.max_memory_bytes`, `query.max_remote_bytes`, `query.result_cache_bytes`, `flush.max_total_memcache_bytes` and `storage.page_cache_bytes` total more than three quarters of it, those at their default are reduced. Writes and queries then borrow each other's unused memory, up to their defaults. Series may take three fifths, at the expense of queries; [further series are rejected](sizing.md#when-series-do-not-fit) (400).",
 			bytesValue{&c.MemoryBytes, 0, 64 * 1024 * GiB}},
 	}
 	all = append(all, listenerSettings(c)...)
@@ -83,27 +83,27 @@ func listenerSettings(c *Config) []setting {
 			boolValue{&c.HTTP.AllowInsecure}},
 		{"http.web_config_file", "Prometheus' web configuration file (exporter-toolkit) for TLS and basic authentication; empty for plain HTTP. A relative path starts at the working directory.",
 			textValue{&c.HTTP.WebConfigFile, "path", "a valid web configuration, or empty", checkWebConfigFile}},
-		{"http.enable_admin_api", "Serves the admin endpoints (`/api/v1/admin/…`: flush, seal, delete series, retention of a tenant) here too: for tokens with the scope `admin`, and for everyone whom no token limits. `admin.listen` always serves them.",
+		{"http.enable_admin_api", "Serves all [admin endpoints](#admin-endpoints) on `http.listen`: to tokens with the scope `admin`, and to every accepted client without a token. `admin.listen` always serves them.",
 			boolValue{&c.HTTP.EnableAdminAPI}},
-		{"http.allowed_hosts", "The host names that clients may use for the server (their `Host` header), without ports, separated by commas. `*.example.com` allows all names below it. Empty allows every name. Requests with other names are refused (403), writes too; IP addresses and `localhost` are always allowed. This protects against DNS rebinding: a page of another site that points its own name at the server.",
+		{"http.allowed_hosts", "The allowed `Host` headers, without ports; `*.example.com` allows all subdomains. Other names are rejected (403), also for writes, which protects against DNS rebinding. IP addresses and `localhost` are always allowed. Empty allows every name.",
 			list{textValue{&c.HTTP.AllowedHosts, "names", "`name,name,…`, or empty", checkHosts}}},
-		{"http.authenticate_probes", "Requires a token or a password for `/-/healthy`, `/-/ready`, `/ping` and `/health` too, if other requests need one. While this is false, they need none.",
+		{"http.authenticate_probes", "Requires a token or a password for `/-/healthy`, `/-/ready`, `/ping` and `/health` too, if other requests need one.",
 			boolValue{&c.HTTP.AuthenticateProbes}},
-		{"http.cors_origin", "The origins whose web pages may query and read the answers: a regular expression that must match the whole origin, such as `https://.*\\.example\\.com`. The default allows all, as in Prometheus; `none` allows none.",
+		{"http.cors_origin", "The origins whose web pages may query. It must match the whole origin, such as `https://.*\\.example\\.com`. The default allows all, as in Prometheus; `none` allows none.",
 			textValue{&c.HTTP.CORSOrigin, "regexp", "a regular expression", checkRegexp}},
 		{"http.console", "Serves the [web console](console.md) below `/ui/`, and sends browsers that open `/` there.",
 			boolValue{&c.HTTP.Console}},
 		{"admin.listen", "The address for the admin endpoints (`/api/v1/admin/…`) and profiles (`/debug/pprof/`). They need no authentication. Port 0 picks a free port.",
 			textValue{&c.Admin.Listen, "address", "`host:port` on loopback", checkLoopback}},
-		{"admin.allowed_hosts", "More host names that clients may use for `admin.listen`, written as in `http.allowed_hosts`: for example the name of a container, or of a proxy for operators. IP addresses and `localhost` are always allowed; other names are refused (403).",
+		{"admin.allowed_hosts", "Host names for `admin.listen`, such as a container's or a proxy's, written as in `http.allowed_hosts`. IP addresses and `localhost` are always allowed; other names are rejected (403).",
 			list{textValue{&c.Admin.AllowedHosts, "names", "`name,name,…`, or empty", checkHosts}}},
 		{"multi_tenancy.enabled", "Requires every request to name its tenant. While this is false, all requests belong to the tenant `anonymous`, and the header is ignored.",
 			boolValue{&c.MultiTenancy.Enabled}},
 		{"multi_tenancy.header", "The request header that names the tenant.",
 			textValue{&c.MultiTenancy.Header, "header name", "a valid HTTP header name", checkHeaderName}},
-		{"multi_tenancy.create_tenants", "Creates a tenant at its first write. While this is false, writes to a tenant that no operator has created are refused (404).",
+		{"multi_tenancy.create_tenants", "Creates a tenant at its first write. While this is false, writes to unknown tenants are rejected (404).",
 			live{boolValue{&c.MultiTenancy.CreateTenants}}},
-		{"multi_tenancy.tenants_file", "A YAML file with tenants, their policies and limits ([tenants.md](tenants.md)). The cluster is kept in its state. Only the file of the metadata leader counts, so give all nodes the same one. Empty for none.",
+		{"multi_tenancy.tenants_file", "A YAML file that declares [tenants, policies and limits](tenants.md#a-file-for-all-of-it). Only the metadata leader's file counts, so give all nodes the same one.",
 			live{textValue{&c.MultiTenancy.TenantsFile, "path", "a path, or empty", func(string) error { return nil }}}},
 	}
 }
@@ -111,15 +111,15 @@ func listenerSettings(c *Config) []setting {
 func otlpSettings(o *OTLP) []setting {
 	anyName := func(string) error { return nil }
 	return []setting{
-		{"otlp.promote_resource_attributes", "The resource attributes that become labels of all series, separated by commas, such as `k8s.namespace.name,k8s.pod.name`. The others are labels of `target_info` only. The settings of this section have the names and meanings of Prometheus' section `otlp` ([otlp.md](otlp.md)).",
+		{"otlp.promote_resource_attributes", "The resource attributes that become labels of all series, such as `k8s.namespace.name,k8s.pod.name`. The others are labels of `target_info` only. See [otlp.md](otlp.md).",
 			list{textValue{&o.PromoteResourceAttributes, "names", "`name,name,…`, or empty", anyName}}},
 		{"otlp.promote_all_resource_attributes", "Makes all resource attributes labels of all series. An attribute that changes begins new series.",
 			boolValue{&o.PromoteAllResourceAttributes}},
-		{"otlp.ignore_resource_attributes", "The resource attributes that `otlp.promote_all_resource_attributes` leaves out, separated by commas.",
+		{"otlp.ignore_resource_attributes", "The resource attributes that `otlp.promote_all_resource_attributes` leaves out.",
 			list{textValue{&o.IgnoreResourceAttributes, "names", "`name,name,…`, or empty", anyName}}},
 		{"otlp.keep_identifying_resource_attributes", "Keeps `service.name`, `service.namespace` and `service.instance.id` as labels of `target_info`, beside `job` and `instance`.",
 			boolValue{&o.KeepIdentifyingResourceAttributes}},
-		{"otlp.translation_strategy", "How names become those of series: whether other characters than letters, digits and `_` are replaced, and whether units and types are added. Prometheus' documentation has the details.",
+		{"otlp.translation_strategy", "Whether characters other than letters, digits and `_` are replaced in names, and whether units and types are appended, as in Prometheus.",
 			textValue{&o.TranslationStrategy, "word", "`" + strings.Join(translationStrategies(), "`, `") + "`", checkTranslationStrategy}},
 		{"otlp.convert_histograms_to_nhcb", "Stores explicit histograms as native ones with custom buckets, each in one series.",
 			boolValue{&o.ConvertHistogramsToNHCB}},
@@ -142,11 +142,11 @@ func checkTranslationStrategy(name string) error {
 
 func rulerSettings(r *Ruler) []setting {
 	return []setting{
-		{"ruler.alertmanager_url", "The Alertmanagers that get the notifications of alerting rules. Each of them gets all. A URL may have a path, and a user with a password. With multi-tenancy, a header names the tenant. Empty for no notifications.",
+		{"ruler.alertmanager_url", "The Alertmanagers; each gets all notifications. A URL may have a path, and a user with a password. With multi-tenancy, a header names the tenant. Empty for no notifications.",
 			urlsValue{textValue{&r.AlertmanagerURL, "URLs", "`http://host:port,…`, or empty", checkURLs}}},
 		{"ruler.external_labels", "Labels for `$externalLabels` in templates. They are added to all notifications that lack them, but not to stored results. In a file they may be written as in Prometheus: `{cluster: eu}`. Give all nodes the same ones.",
 			labelsValue{textValue{&r.ExternalLabels, "labels", "`name=value,…`, or empty", checkLabels}}},
-		{"ruler.external_url", "The address under which people reach this server, for links in notifications and for `$externalURL` in templates.",
+		{"ruler.external_url", "The server's public URL, for links in notifications and for `$externalURL` in templates.",
 			textValue{&r.ExternalURL, "URL", "`http://host:port/path`, or empty", checkURL}},
 	}
 }
@@ -178,7 +178,7 @@ func writeSettings(w *Write) []setting {
 			bytesValue{&w.MaxWireBytes, 64 * KiB, GiB}},
 		{"write.max_decoded_bytes", "The maximum size of a write request's body after decompression (413 above). The declared size is checked before memory is allocated. At least `write.max_wire_bytes`.",
 			bytesValue{&w.MaxDecodedBytes, 64 * KiB, GiB}},
-		{"write.max_in_flight_bytes", "The maximum memory of all write requests together, including the log entries made from them. Requests beyond it are told to retry (503). One request at a time may exceed it, so that every request within the size limits gets through. At least `write.max_decoded_bytes`.",
+		{"write.max_in_flight_bytes", "The maximum memory of all write requests together, including the log entries made from them. Requests beyond it get a 503. One request at a time may exceed it, so that every request within the size limits gets through. At least `write.max_decoded_bytes`.",
 			bytesValue{&w.MaxInFlightBytes, MiB, 64 * GiB}},
 		{"write.max_label_names", "The maximum number of labels of a series, including its name (400 above).",
 			countValue{&w.MaxLabelNames, 1, 1000}},
@@ -186,7 +186,7 @@ func writeSettings(w *Write) []setting {
 			bytesValue{&w.MaxLabelNameBytes, 1, 64 * KiB}},
 		{"write.max_label_value_bytes", "The maximum length of a label value (400 above).",
 			bytesValue{&w.MaxLabelValueBytes, 1, 64 * KiB}},
-		{"write.sort_unsorted_labels", "Sorts the labels of a series if the sender did not, which happens with vmagent, Fluent Bit and others. While this is false, such series are refused (400), as the remote-write specification asks.",
+		{"write.sort_unsorted_labels", "Sorts unsorted labels, which vmagent, Fluent Bit and others send. While this is false, such series are rejected (400), as the remote-write specification asks.",
 			boolValue{&w.SortUnsortedLabels}},
 	}
 }
@@ -197,15 +197,15 @@ func querySettings(q *Query) []setting {
 			durationValue{&q.Timeout, time.Second, hour}},
 		{"query.max_samples", "The maximum number of samples that one query may hold in memory at once (422 above).",
 			countValue{&q.MaxSamples, 1000, 10_000_000_000}},
-		{"query.max_memory_bytes", "The maximum memory of all queries together. It is estimated: 2 KiB for each series that a query reads or returns, and 48 bytes for each step of a series. A query that does not fit waits, and holds nothing meanwhile. A query of more than 8 MiB also waits while as many others are evaluated as there are processors. A query that needs more than this setting runs alone. A query that needs more than the process may use is refused (422); that limit is nine tenths of the memory of the machine or container, or GOMEMLIMIT. `query.max_remote_bytes` limits the results that a node computes for all other nodes together.",
+		{"query.max_memory_bytes", "The maximum memory of all queries together. It is estimated: 2 KiB for each series that a query reads or returns, and 48 bytes for each step of a series. A query that does not fit waits without holding memory. A query over 8 MiB also waits while every processor evaluates another. A query larger than this setting runs alone, or is rejected (422) if `memory_bytes` has no room for it.",
 			bytesValue{&q.MaxMemoryBytes, 16 * MiB, 1024 * GiB}},
-		{"query.lookback", "How far an instant looks back for the newest sample of a series.",
+		{"query.lookback", "How far an instant selector looks back for a series' newest sample.",
 			durationValue{&q.Lookback, time.Second, day}},
 		{"query.concurrency", "The maximum number of queries that run at once; others wait.",
 			countValue{&q.Concurrency, 1, 10_000}},
-		{"query.max_remote_bytes", "The maximum size of the encoded samples and labels that one query may receive from other nodes (422 above). The query holds them until it ends. Exports and lists of series stream, and have no such limit.",
+		{"query.max_remote_bytes", "The maximum size of the encoded samples and labels that one query may receive from other nodes (422 above). The query holds them until it ends. Exports and series lists stream, and are exempt. It also limits the results that a node computes for all other nodes together.",
 			bytesValue{&q.MaxRemoteBytes, MiB, 64 * GiB}},
-		{"query.result_cache_bytes", "The memory for results of earlier queries. When a dashboard is loaded again, only its new steps are evaluated. The answers are the same as without the cache, except for the last bit of a sum. 0 turns the cache off; `nocache=1` turns it off for one request.",
+		{"query.result_cache_bytes", "The memory of the result cache, with which a reloaded dashboard evaluates only its new steps. Answers are unchanged, except for the last bit of a sum. 0 turns the cache off; `nocache=1` turns it off for one request.",
 			bytesValue{&q.ResultCacheBytes, 0, 1024 * GiB}},
 		{"query.max_parts", "The maximum number of names, numbers, strings, operators and brackets in an expression (400 above).",
 			countValue{&q.MaxParts, 100, 10_000_000}},
@@ -217,7 +217,7 @@ func querySettings(q *Query) []setting {
 			countValue{&q.MaxSubquerySteps, 1000, 1_000_000_000}},
 		{"query.max_subquery_samples", "The maximum number of samples of one series that a function may process over a subquery (400 above): the samples of a window times the steps of the query. `quantile_over_time` counts them five times and `mad_over_time` ten times, because they sort them. The limit also bounds how long such a function runs on after its query was cancelled: about a second with the default.",
 			countValue{&q.MaxSubquerySamples, 1000, 1_000_000_000_000}},
-		{"query.log_slower_than", "Queries that take at least this long are logged with their tenant and samples. `quorate ctl queries list` shows running queries.",
+		{"query.log_slower_than", "Queries that take at least this long are logged with their tenant and samples.",
 			durationValue{&q.LogSlowerThan, time.Millisecond, hour}},
 		{"query.experimental_functions", "Enables [PromQL's experimental functions](queries.md#experimental-functions), such as `info` and `limitk`. A tenant's limit `enabled_promql_experimental_functions` replaces it.",
 			boolValue{&q.ExperimentalFunctions}},
@@ -225,19 +225,19 @@ func querySettings(q *Query) []setting {
 }
 
 // foundsPolicy is appended to the meaning of every setting of the default policy.
-const foundsPolicy = " In a cluster of several nodes, `quorate ctl policies alter` changes it."
+const foundsPolicy = " In a cluster, use `quorate ctl policies alter`."
 
 func bucketSettings(b *Buckets) []setting {
 	return []setting{
 		{"buckets.span", "The time range of one bucket. Buckets start at multiples of it (UTC). Spans below an hour are for tests." + foundsPolicy,
 			durationValue{&b.Span, minute, year}},
-		{"buckets.shards", "The number of ReplicaSets over which the series of a new bucket are spread. Existing buckets keep their number." + foundsPolicy,
+		{"buckets.shards", "The number of sets over which the series of a new bucket are spread. Existing buckets keep their number." + foundsPolicy,
 			countValue{&b.Shards, 1, 1024}},
-		{"buckets.replicas", "The number of nodes that hold each ReplicaSet of a new bucket. A write is acknowledged when a majority of them has it on disk. A cluster with fewer data nodes takes no writes. Use an odd number: an even one survives no more failures than the odd one below it. If the number grows, existing sets get more replicas; if it falls, they keep theirs." + foundsPolicy,
+		{"buckets.replicas", "The replication factor: how many nodes hold each set of a new bucket. A write is acknowledged when a majority of them has it on disk. A cluster with fewer data nodes takes no writes. Use an odd number: an even one survives no more failures than the odd one below it. If the number grows, existing sets get more replicas; if it falls, they keep theirs." + foundsPolicy,
 			countValue{&b.Replicas, 1, 9}},
 		{"buckets.late_window", "How long a bucket waits for late samples after its end, before it is sealed: verified and written as its final files. While late samples keep arriving, it waits up to twice as long. At most `buckets.span`. Later samples are also accepted, at a higher cost; they are sealed when none has arrived for this time." + foundsPolicy,
 			durationValue{&b.LateWindow, time.Second, year}},
-		{"buckets.retention", "The maximum age of samples. Older ones are refused (400), and a bucket is dropped when all of it is older. At least `buckets.span`. If you raise the retention, dropped buckets do not accept samples again. If the setting is absent, or the cluster once had more nodes, a longer stored retention stays." + foundsPolicy,
+		{"buckets.retention", "The maximum age of samples. Older ones are rejected (400), and a bucket is dropped when all of it is older. At least `buckets.span`. If you raise the retention, dropped buckets do not accept samples again. If the setting is absent, or the cluster once had more nodes, a longer stored retention stays." + foundsPolicy,
 			durationValue{&b.Retention, minute, 100 * year}},
 		{"buckets.future_bound", "How far a sample's time may be ahead of the server's clock (400 above). At most `buckets.span`." + foundsPolicy,
 			durationValue{&b.FutureBound, time.Second, day}},
@@ -264,19 +264,19 @@ func storageSettings(c *Config) []setting {
 			bytesValue{&c.Storage.MinFreeBytes, 0, 1024 * GiB}},
 		{"storage.low_space_bytes", "Below this much free space, the node gets no replica that another node can take, and transfers its leadership to members with more space. 0 turns this off.",
 			bytesValue{&c.Storage.LowSpaceBytes, 0, 1024 * GiB}},
-		{"storage.full_space_bytes", "Below this much free space, the node refuses writes to the sets that it leads (503). It still stores what it receives as a follower. At most `storage.low_space_bytes`. 0 turns this off.",
+		{"storage.full_space_bytes", "Below this much free space, the node rejects writes to the sets that it leads (503). It still stores what it receives as a follower. At most `storage.low_space_bytes`. 0 turns this off.",
 			bytesValue{&c.Storage.FullSpaceBytes, 0, 1024 * GiB}},
 		{"storage.reserve_space_bytes", "Below this much free space, the node stores nothing more, so that no log fills the disk. At most `storage.full_space_bytes`. 0 turns this off.",
 			bytesValue{&c.Storage.ReserveSpaceBytes, 0, 1024 * GiB}},
-		{"storage.scrub_bytes_per_second", "How fast the background check reads files of samples and compares them with their hashes. It finds damage while another replica still has the data. 0 turns the check off.",
+		{"storage.scrub_bytes_per_second", "How fast the background scrub checks sample files against their hashes. It finds damage while another replica still has the data. 0 turns it off.",
 			bytesValue{&c.Storage.ScrubBytesPerSecond, 0, 16 * GiB}},
-		{"storage.scrub_every", "The time from the start of one background check of all files to the start of the next.",
+		{"storage.scrub_every", "The time between the starts of two scrubs of all files.",
 			durationValue{&c.Storage.ScrubEvery, time.Second, year}},
 		{"storage.compare_every", "How often the replicas of each open set are compared. A shorter time makes each comparison read less, so the cost stays at 1 % of a core. Use the same value on all nodes.",
 			durationValue{&c.Storage.CompareEvery, time.Second, time.Hour}},
 		{"storage.max_old_sets", "The maximum number of open sets for old samples: shards of past days that had no samples before, and overlays over sealed sets. Above it, the quietest are sealed early. 0 allows one for each MiB of `flush.max_total_memcache_bytes`, up to 1024. The limit is lower if a node has less than 32 MiB of free disk for each. In a cluster, the setting of the metadata leader counts.",
 			countValue{&c.Storage.MaxOldSets, 0, 100_000}},
-		{"raft.segment_bytes", "The size of one segment file of a ReplicaSet's log. The first one starts with 256 KiB and doubles as it fills; later ones are allocated whole.",
+		{"raft.segment_bytes", "The size of one segment file of a set's log. The first one starts with 256 KiB and doubles as it fills; later ones are allocated whole.",
 			bytesValue{&c.Raft.SegmentBytes, 64 * KiB, 256 * MiB}},
 	}
 }
