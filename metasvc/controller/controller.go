@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
 )
@@ -140,7 +141,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var changed <-chan struct{}
-	pause := retryFirst
+	backoff := waiting.Backoff{First: retryFirst, Most: retryMost}
 	for {
 		select {
 		case <-ctx.Done():
@@ -153,14 +154,16 @@ func (c *Controller) Run(ctx context.Context) error {
 		wait := passEvery
 		switch err := c.pass(ctx); {
 		case errors.Is(err, errNotLeading):
-			wait, pause = leadershipPoll, retryFirst
+			wait = leadershipPoll
+			backoff.Reset()
 		case err != nil:
-			wait, pause = pause, min(2*pause, retryMost)
+			wait = backoff.Next()
 			// If the pass changed something before it failed, those changes must
 			// not cause an immediate retry.
 			seen = c.cfg.StateMachine.LastChange()
 		default:
-			wait, pause = c.lapse, retryFirst
+			wait = c.lapse
+			backoff.Reset()
 			switch {
 			case c.mapLags:
 				wait = leadershipPoll

@@ -38,7 +38,7 @@ var errSource = errors.New("another node is to be followed")
 // Follow also returns if an error wraps metasvc.ErrTooOld, because this binary can
 // no longer follow.
 func (l *Link) Follow(ctx context.Context) error {
-	pause := shortestPause
+	backoff := waiting.Backoff{First: shortestPause, Most: longestPause}
 	var last quorate.NodeID
 	for {
 		r, changed := l.local()
@@ -56,7 +56,7 @@ func (l *Link) Follow(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if l.cfg.Machine.AppliedIndex() > began {
-			pause = shortestPause
+			backoff.Reset()
 		}
 		if err == nil || errors.Is(err, errSource) {
 			continue
@@ -65,10 +65,9 @@ func (l *Link) Follow(ctx context.Context) error {
 			return err
 		}
 		l.logger.Debug("metadata watch ended", "node", last.Name, "err", err)
-		if err := waiting.For(ctx, pause); err != nil {
+		if err := backoff.Wait(ctx); err != nil {
 			return err
 		}
-		pause = min(2*pause, longestPause)
 	}
 }
 

@@ -52,7 +52,7 @@ type moved struct {
 // only sends its address to the configured addresses from time to time. Introduce
 // runs until ctx ends, and returns ctx's error.
 func (l *Link) Introduce(ctx context.Context, confirmed func() bool) error {
-	pause := introduceFirst
+	backoff := waiting.Backoff{First: introduceFirst, Most: introduceMost}
 	var since time.Time // since when the map is confirmed; zero while it is not
 	told := time.Now()
 	for {
@@ -61,7 +61,8 @@ func (l *Link) Introduce(ctx context.Context, confirmed func() bool) error {
 			since, told = time.Time{}, time.Now()
 			l.introduce(ctx, l.places(ctx, l.MetaNodes()), l.noteMoved)
 		case since.IsZero():
-			since, pause = time.Now(), introduceFirst
+			since = time.Now()
+			backoff.Reset()
 		case time.Since(since) >= movedFor:
 			l.forgetMoved()
 		}
@@ -69,10 +70,9 @@ func (l *Link) Introduce(ctx context.Context, confirmed func() bool) error {
 			told = time.Now()
 			l.introduce(ctx, l.places(ctx, nil), func([]moved) {}) // the map is more reliable than the answers
 		}
-		if err := waiting.For(ctx, pause); err != nil {
+		if err := backoff.Wait(ctx); err != nil {
 			return err
 		}
-		pause = min(2*pause, introduceMost)
 	}
 }
 

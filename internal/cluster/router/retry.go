@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
-// The backoff between attempts. It doubles from first to most. Each pause is drawn from
-// the upper half, so that requests that failed together do not retry together.
+// The backoff between attempts.
 const (
 	firstBackoff = 5 * time.Millisecond
 	mostBackoff  = 250 * time.Millisecond
@@ -48,7 +46,7 @@ func isRetriable(err error) bool {
 // failover within the deadline as latency, not as an error. This is the only retry loop
 // of the write and query paths.
 func retry(ctx context.Context, attempt func(ctx context.Context) error) error {
-	wait := firstBackoff
+	backoff := waiting.Backoff{First: firstBackoff, Most: mostBackoff}
 	for {
 		err := attempt(ctx)
 		mark, ok := errors.AsType[*retriableError](err)
@@ -58,10 +56,9 @@ func retry(ctx context.Context, attempt func(ctx context.Context) error) error {
 		if mark.atOnce && ctx.Err() == nil {
 			continue
 		}
-		if waiting.For(ctx, wait/2+rand.N(wait/2)) != nil {
+		if backoff.Wait(ctx) != nil {
 			return gaveUp(ctx, err)
 		}
-		wait = min(2*wait, mostBackoff)
 	}
 }
 

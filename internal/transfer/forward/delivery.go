@@ -125,7 +125,8 @@ func (d *delivery) insist(ctx context.Context, m message) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	for attempt, backoff := 0, firstBackoff; ; attempt, backoff = attempt+1, min(2*backoff, maxBackoff) {
+	backoff := waiting.Backoff{First: firstBackoff, Most: maxBackoff}
+	for attempt := 0; ; attempt++ {
 		a, err := d.post(ctx, b, attempt)
 		if err != nil || a.isFinal() {
 			return a, err
@@ -136,7 +137,7 @@ func (d *delivery) insist(ctx context.Context, m message) (answer, error) {
 			defer d.health.waiting.Add(-1)
 			d.logger.Warn("the endpoint takes no samples at the moment", "err", a.why)
 		}
-		if waiting.For(ctx, backoff) != nil {
+		if backoff.Wait(ctx) != nil {
 			return answer{}, context.Cause(ctx)
 		}
 	}

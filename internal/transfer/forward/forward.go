@@ -157,19 +157,20 @@ const (
 // run runs a forwarder, and starts it again after errors, until the context ends.
 func (f *Forwarders) run(ctx context.Context, record metasvc.Forwarder, state *running) {
 	logger := f.config.Logger.With("forwarder", record.Name, "tenant", record.Tenant)
-	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
+	backoff := waiting.Backoff{First: firstPause, Most: maxPause}
+	for ctx.Err() == nil {
 		err := f.forward(ctx, record, state, logger)
 		if ctx.Err() != nil {
 			return
 		}
 		if errors.Is(err, errMoved) {
-			pause = firstPause
+			backoff.Reset()
 		} else {
 			state.fail(err.Error())
 			state.down.Store(true)
-			logger.Warn("the forwarder has stopped and starts again", "in", pause, "err", err)
+			logger.Warn("the forwarder has stopped and starts again", "err", err)
 		}
-		if waiting.For(ctx, pause) != nil || f.config.Metadata.ConfirmMap(ctx) != nil {
+		if backoff.Wait(ctx) != nil || f.config.Metadata.ConfirmMap(ctx) != nil {
 			continue
 		}
 		if now := f.recordOf(ctx, record.ID); now != nil {

@@ -80,7 +80,7 @@ type deleter struct {
 func newDeleter(cfg *ImportConfig) *deleter {
 	return &deleter{
 		source: &cfg.Endpoint, admin: &cfg.Admin, reading: cfg.Endpoint.client(1), writing: cfg.Admin.client(1),
-		retrier: &retrier{patience: cfg.Patience, jitter: cfg.Jitter, logger: cfg.Logger},
+		retrier: &retrier{patience: cfg.Patience, logger: cfg.Logger},
 	}
 }
 

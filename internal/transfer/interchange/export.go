@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -62,8 +61,6 @@ type ExportConfig struct {
 	// blocks, the number of samples written, and the number of series received for the
 	// current block. It is called by one goroutine and must not block.
 	Progress func(done, total int, samples uint64, series int)
-	// Jitter returns a number in [0, 1) that varies the pauses; nil means random.
-	Jitter func() float64
 }
 
 func (c ExportConfig) withDefaults() ExportConfig {
@@ -81,9 +78,6 @@ func (c ExportConfig) withDefaults() ExportConfig {
 	}
 	if c.Progress == nil {
 		c.Progress = func(int, int, uint64, int) {}
-	}
-	if c.Jitter == nil {
-		c.Jitter = rand.Float64
 	}
 	return c
 }
@@ -132,7 +126,7 @@ func Export(ctx context.Context, cfg ExportConfig) (ExportReport, error) {
 	start := time.Now()
 	x := &exporter{
 		cfg: cfg, client: cfg.Endpoint.client(1),
-		retrier: &retrier{patience: cfg.Patience, jitter: cfg.Jitter, logger: cfg.Logger},
+		retrier: &retrier{patience: cfg.Patience, logger: cfg.Logger},
 	}
 	err := x.run(ctx)
 	x.report.Retries = uint64(x.retrier.retries.Load())

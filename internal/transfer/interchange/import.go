@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -64,8 +63,6 @@ type ImportConfig struct {
 	// samples, according to the blocks' metadata. It is called by one goroutine at a
 	// time and must not block.
 	Progress func(done, total uint64)
-	// Jitter returns a number in [0, 1) that varies the pauses; nil means random.
-	Jitter func() float64
 	// Now returns the time until which servers are read; nil means time.Now.
 	Now func() time.Time
 }
@@ -85,9 +82,6 @@ func (c ImportConfig) withDefaults() ImportConfig {
 	}
 	if c.Progress == nil {
 		c.Progress = func(uint64, uint64) {}
-	}
-	if c.Jitter == nil {
-		c.Jitter = rand.Float64
 	}
 	if c.Now == nil {
 		c.Now = time.Now

@@ -34,7 +34,7 @@ var withName = []*labels.Matcher{labels.MustNewMatcher(labels.MatchNotEqual, lab
 func (i *importer) serverBlocks(ctx context.Context, from *Endpoint) ([]blockDir, error) {
 	s := &server{
 		endpoint: from, client: from.client(1), logger: i.cfg.Logger,
-		retrier: &retrier{patience: i.cfg.Patience, jitter: i.cfg.Jitter, logger: i.cfg.Logger},
+		retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger},
 	}
 	first, end := i.cfg.Selection.clip(0, i.cfg.Now().UnixMilli())
 	end++

@@ -24,17 +24,15 @@ var errPermanent = errors.New("permanent error")
 type retrier struct {
 	// patience is how long an operation is retried before its error is returned.
 	patience time.Duration
-	// jitter returns a number in [0, 1).
-	jitter  func() float64
-	logger  *slog.Logger
-	retries atomic.Int64
+	logger   *slog.Logger
+	retries  atomic.Int64
 }
 
 // do calls attempt until it succeeds, fails permanently, or patience ends. A
 // StatusError is temporary depending on its code; any other error is temporary unless
 // it wraps errPermanent.
 func (r *retrier) do(ctx context.Context, attempt func(context.Context) error) error {
-	begin, pause := time.Now(), firstPause
+	begin, backoff := time.Now(), waiting.Backoff{First: firstPause, Most: mostPause}
 	for {
 		err := attempt(ctx)
 		if err == nil || ctx.Err() != nil {
@@ -44,9 +42,7 @@ func (r *retrier) do(ctx context.Context, attempt func(context.Context) error) e
 		if errors.Is(err, errPermanent) || errors.As(err, &status) && !status.isTemporary() {
 			return err
 		}
-		// Wait at least half the pause: the server's clients are spread out, and each
-		// gives it some time.
-		wait := time.Duration((0.5 + r.jitter()/2) * float64(pause))
+		wait := backoff.Next()
 		if status != nil {
 			wait = max(wait, status.RetryAfter)
 		}
@@ -58,6 +54,5 @@ func (r *retrier) do(ctx context.Context, attempt func(context.Context) error) e
 		if err := waiting.For(ctx, wait); err != nil {
 			return err
 		}
-		pause = min(2*pause, mostPause)
 	}
 }

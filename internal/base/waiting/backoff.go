@@ -1,0 +1,28 @@
+package waiting
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// Backoff gives the pauses between attempts. Their bound doubles from First to Most. Each pause is
+// drawn from the upper half of its bound, so that those who failed together do not retry together.
+// It is for one goroutine at a time.
+type Backoff struct {
+	First, Most time.Duration
+
+	bound time.Duration // of the last pause; 0 before the first
+}
+
+// Next returns the next pause.
+func (b *Backoff) Next() time.Duration {
+	b.bound = min(max(2*b.bound, b.First), b.Most)
+	return b.bound - rand.N(b.bound/2+1)
+}
+
+// Wait waits for the next pause.
+func (b *Backoff) Wait(ctx context.Context) error { return For(ctx, b.Next()) }
+
+// Reset begins again with the shortest pause.
+func (b *Backoff) Reset() { b.bound = 0 }
