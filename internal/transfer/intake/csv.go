@@ -4,8 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"mime"
 	"net/http"
 	"net/url"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
@@ -18,7 +24,7 @@ func CSV(config Config) http.Handler {
 			return nil, err
 		}
 		numbers, err := parseDecimal(query.Get("decimal"))
-		t := &csvRows{stream: s, format: format, numbers: numbers, comma: ','}
+		t := &csvRows{stream: s, format: format, numbers: numbers, comma: ',', charset: charsetOf(s.request)}
 		return t.translate, err
 	})
 	h.old = true
@@ -33,6 +39,10 @@ type csvRows struct {
 	numbers csvNumbers
 	comma   byte // what is between cells
 	width   csvWidth
+	// charset reads labels that are not UTF-8. It is nil unless the sender has named one.
+	charset encoding.Encoding
+	// doubtedFirst is the line of a first row that may have a number with a comma in two cells, or 0.
+	doubtedFirst int
 
 	// Of the current row:
 	cells   csvCells
@@ -65,12 +75,25 @@ func (t *csvRows) translate() {
 		head = nil
 		if err := t.cells.split(line, t.comma, t.format.kept()); err != nil {
 			t.refuse(misquoted{err})
-		} else if err := t.row(t.comma); err != nil {
+			continue
+		}
+		t.checkFirstRow()
+		if err := t.row(t.comma); err != nil {
 			t.refuse(err)
 		}
 	}
 	if head != nil {
 		head.end()
+	}
+}
+
+// checkFirstRow reports a doubted first row once a narrower one shows that it had a cell too many.
+func (t *csvRows) checkFirstRow() {
+	if t.doubtedFirst > 0 && t.cells.filled > 0 && t.cells.count < t.width.filled {
+		t.refuseLines(t.doubtedFirst, t.doubtedFirst, fmt.Errorf(
+			"the row has %d cells, and line %d has %d; if a number in it has a comma, only the digits before that are stored: delete the sample, and put the number in quotes",
+			t.width.count, t.line, t.cells.count))
+		t.doubtedFirst = 0
 	}
 }
 
@@ -105,6 +128,7 @@ func (t *csvRows) parse(comma byte) error {
 		case column.label == metricName:
 			t.name = textOf(cell)
 		case column.label != "":
+			cell, err = t.inUTF8(cell)
 			t.labels.add(t.labels.copy(column.label), textOf(cell))
 		case len(text) == 0:
 		case column.value:
@@ -136,6 +160,8 @@ func (t *csvRows) checkWidth(comma byte) error {
 		return fmt.Errorf("%q is one cell, and the format has %d columns; commas, semicolons or tabs separate them", shorten(c.text[0]), len(t.format.columns))
 	case c.count < len(t.format.columns):
 		return fmt.Errorf("the row has %d cells separated by %q, and the format has %d columns", c.count, comma, len(t.format.columns))
+	case !t.width.header && comma == ',' && t.numbers.named == ',' && c.count > len(t.format.columns) && t.hasSplitNumber():
+		return fmt.Errorf("the row has %d cells, and the format has %d columns; "+advice, c.count, len(t.format.columns), comma)
 	case t.width.count == 0, c.count <= t.width.count, c.filled <= t.width.filled:
 	case t.width.header:
 		return fmt.Errorf("the row has %d cells, and the header has %d; "+advice, c.count, t.width.count, comma)
@@ -154,6 +180,27 @@ func (t *csvRows) hasSplitNumber() bool {
 		}
 	}
 	return false
+}
+
+// charsetOf returns the encoding that a request names, or nil if that is UTF-8 or unknown.
+func charsetOf(r *http.Request) encoding.Encoding {
+	_, parameters, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if e, err := htmlindex.Get(parameters["charset"]); err == nil && e != unicode.UTF8 {
+		return e
+	}
+	return nil
+}
+
+// inUTF8 converts a cell that is not UTF-8. Valid text stays, since some clients name a charset
+// whatever they send.
+func (t *csvRows) inUTF8(cell []byte) ([]byte, error) {
+	switch {
+	case utf8.Valid(cell):
+		return cell, nil
+	case t.charset == nil:
+		return nil, fmt.Errorf("%q is not valid UTF-8; save the file as CSV UTF-8, or name its encoding, as in Content-Type: text/csv; charset=windows-1252", shorten(cell))
+	}
+	return t.charset.NewDecoder().Bytes(cell)
 }
 
 // textOf returns the text of a cell. See sampletext.ParseCell.

@@ -84,7 +84,7 @@ func TestNumbersAreReadRightOrRejected(t *testing.T) {
 		"a named point":           {shops + "&decimal=point", "North;1,250", []string{`loaves{shop="North;1"} 250`}, ""},
 		"a semicolon in a label":  {shops, "shop,loaves\nNorth;1,250", []string{`loaves{shop="North;1"} 250`}, ""},
 		"a bad first row":         {shops, "shop;loaves\nNorth;ca. 11,5", nil, `line 2: column 2: "ca. 11,5" is no number`},
-		"thousands or a point":    {shops, "North;1.250", nil, `"1.250" may have a thousands separator or a decimal point; remove the separator, or add the parameter decimal=point`},
+		"thousands or a point":    {shops, "North;1.250", nil, `"1.250" may have a thousands separator or a decimal point; if it means 1250, remove the separator, and if it means 1.25, add the parameter decimal=point`},
 		"a point between commas":  {shops, "North,1.250", []string{north + "1.25"}, ""},
 		"a point after a comma":   {shops, "shop\tloaves\nNorth\t1,5\nNorth\t1.250", []string{north + "1.5"}, `line 3: column 2: "1.250" has a point, but the file's numbers have a decimal comma`},
 		"a comma after a point":   {shops, "shop\tloaves\nNorth\t1.250\nNorth\t1,5", []string{north + "1.25"}, `line 3: column 2: "1,5" has a comma, but the file's numbers have a decimal point`},
@@ -92,6 +92,9 @@ func TestNumbersAreReadRightOrRejected(t *testing.T) {
 		"a comma without quotes":  {shops, "shop,loaves,\nNorth,11,5,\nNorth,2,,,", []string{north + "2"}, "line 2: the row has 4 cells, and the header has 3"},
 		"that without a header":   {shops, "North,2\nNorth,1,250.5", []string{north + "2"}, "line 2: the row has 3 cells, and the first row has 2"},
 		"that in the only column": {"1:metric:a", "weight\n11,5", nil, "line 2: the row has 2 cells, and the header has 1"},
+		"that in the first row":   {shops, "North,1,250.5\nNorth,2\nNorth,3", []string{north + "1", north + "2", north + "3"}, "line 1: the row has 3 cells, and line 2 has 2; if a number in it has a comma, only the digits"},
+		"an ignored column":       {shops, "North,1,250\nNorth,2,\nNorth,3,4", []string{north + "1", north + "2", north + "3"}, ""},
+		"that with a named comma": {"1:metric:a&decimal=comma", "21,5", nil, "line 1: the row has 2 cells, and the format has 1 columns"},
 		"a typographic minus":     {shops, "North,−3", nil, `"\u22123" is no number`},
 		"an unknown mark":         {shops + "&decimal=dot", "North,1", nil, `decimal is "dot", must be point or comma`},
 		"spaces around cells":     {shops, " North\u00a0, 1\n\t\" North \"\t,2", []string{north + "1", `loaves{shop=" North "} 2`}, ""},
@@ -107,10 +110,22 @@ func TestTimesAreReadRightOrRejected(t *testing.T) {
 		"a name and an offset": {"1:time:custom:2006-01-02 15:04 -0700 MST,2:metric:a", "2026-01-01 01:01 +0100 CET,1", []string{"a{} 1@1767225660000"}, ""},
 		"no zone":              {"1:time:rfc3339,2:metric:a", "2026-01-01 00:00:00,1", nil, `"2026-01-01 00:00:00" has no time zone`},
 		"another layout":       {"1:time:custom:02.01.2006,2:metric:a", "1/31/2026,1", nil, `"1/31/2026" is no time in the layout "02.01.2006", in which 2026-01-31T15:04:05Z is "31.01.2026"`},
+		"a layout of Java":     {"1:time:custom:dd.MM.yyyy,2:metric:a", "31.01.2026,1", nil, "write dd.MM.yyyy as 02.01.2006"},
 		"seconds for ms":       {"1:time:unix_ms,2:metric:a", "1767225600,1", nil, "must be in milliseconds; it seems to be in a larger unit"},
 		"ms for ns":            {"1:time:unix_ns,2:metric:a", "1767225600000,1", nil, "must be in nanoseconds"},
 		"rounded":              {"1:time:unix_ms,2:metric:a", "1.76723E+12,1", nil, "a spreadsheet has rounded it"},
 	})
+}
+
+func TestLabelsAreReadInTheCharsetThatTheSenderNames(t *testing.T) {
+	for charset, want := range map[string]string{"windows-1252": "Küche", "ISO-8859-1": "Küche", "windows-1251": "Kьche", "utf-8": "", "klingon": ""} {
+		e := new(endpoint)
+		status, text := post(t, intake.CSV(configFor(t, e)), "/?format="+shops, strings.NewReader("Süd;1\nK\xfcche;2"), "Content-Type", "text/csv; charset="+charset)
+		read := status == http.StatusNoContent && slices.Equal(e.samples, []string{`loaves{shop="Süd"} 1`, `loaves{shop="` + want + `"} 2`})
+		if rejected := strings.Contains(text, "save the file as CSV UTF-8") && len(e.samples) == 1; read == (want == "") || rejected != (want == "") {
+			t.Errorf("%s: %d %s, stored %q", charset, status, text, e.samples)
+		}
+	}
 }
 
 // csvCase is a file with its format, which other parameters may follow.

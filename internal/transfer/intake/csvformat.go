@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate"
 )
@@ -103,6 +104,9 @@ func (f *csvFormat) set(number int, text string) error {
 		return errors.New("there is another column with times")
 	case kind == "time":
 		f.timed = true
+		if layout, custom := strings.CutPrefix(context, "custom:"); custom && time.Unix(1e9, 0).UTC().Format(layout) == layout {
+			return fmt.Errorf("the layout %q has no part of Go's example time 2006-01-02 15:04:05; write dd.MM.yyyy as 02.01.2006", layout)
+		}
 		c.time = timeParser(context)
 		if c.time == nil {
 			return fmt.Errorf("the time format %q is not one of unix_s, unix_ms, unix_ns, rfc3339 and custom:LAYOUT", context)

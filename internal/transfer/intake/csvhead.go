@@ -85,6 +85,8 @@ func (h *csvHead) take(line []byte) (ended bool) {
 		h.comma, h.width = comma, csvWidth{count: h.cells.count, filled: h.cells.filled}
 		if h.header != nil && h.header.has(comma) {
 			h.width = h.header.widths[comma]
+		} else if comma == ',' && h.numbers.named != ',' && h.cells.count > len(h.format.columns) && h.hasSplitNumber() {
+			h.doubtedFirst = h.line
 		}
 		return true
 	case h.cells.filled == 0:

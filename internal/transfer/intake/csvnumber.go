@@ -13,6 +13,8 @@ import (
 type csvNumbers struct {
 	// mark is the decimal mark, or 0 until the parameter decimal or a value has shown it.
 	mark byte
+	// named is the mark of the parameter, or 0.
+	named byte
 }
 
 // parseDecimal reads the parameter decimal.
@@ -21,9 +23,9 @@ func parseDecimal(text string) (csvNumbers, error) {
 	case "":
 		return csvNumbers{}, nil
 	case "point":
-		return csvNumbers{'.'}, nil
+		return csvNumbers{'.', '.'}, nil
 	case "comma":
-		return csvNumbers{','}, nil
+		return csvNumbers{',', ','}, nil
 	}
 	return csvNumbers{}, quorate.Errorf(quorate.Invalid, "decimal is %q, must be point or comma", text)
 }
@@ -47,7 +49,8 @@ func (n *csvNumbers) parse(cell []byte, separator byte) (float64, error) {
 		return 0, fmt.Errorf("%q has a %s, but the file's numbers have a decimal %s; write them without thousands separators", shorten(cell), markName(mark), markName(n.mark))
 	case (mark == ',' || separator == ';') && mayBeThousands(text, at):
 		// Where a point separates thousands, spreadsheets write semicolons between cells.
-		return 0, fmt.Errorf("%q may have a thousands separator or a decimal %s; remove the separator, or add the parameter decimal=%[2]s", cell, markName(mark))
+		return 0, fmt.Errorf("%q may have a thousands separator or a decimal %s; if it means %s, remove the separator, and if it means %v, add the parameter decimal=%[2]s",
+			cell, markName(mark), text[:at]+text[at+1:], value)
 	}
 	n.mark = mark
 	return value, nil
