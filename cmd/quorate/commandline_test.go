@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/registry"
 )
 
 // exitInTest replaces os.Exit in tests that must not end the process.
@@ -177,6 +178,13 @@ func TestAConfigurationIsChecked(t *testing.T) {
 		if stdout.String() != want.prints || (err == nil) != (want.fails == "") || err != nil && (!strings.HasPrefix(err.Error(), want.fails) || exitCode(err) != exitFailed) {
 			t.Errorf("%q: printed %q, %v", content, &stdout, err)
 		}
+	}
+}
+
+func TestAPolicyThatATenantsFileLacksIsDoubted(t *testing.T) {
+	doubts := doubtsOf(registry.File{Tenants: map[string]registry.Tenant{"a": {Policy: "yaer"}, "b": {Policy: "default"}, "c": {}}})
+	if len(doubts) != 1 || !strings.HasPrefix(doubts[0], `tenants.a: the file has no policy "yaer"`) {
+		t.Errorf("the doubts are %q", doubts)
 	}
 }
 

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/node"
 	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // configCommand has the commands for configuration files.
@@ -40,13 +43,26 @@ func (c *configCheck) run(_ context.Context, p process) error {
 		if err != nil {
 			return err
 		}
-		if len(content.Ignored) > 0 {
-			if _, err := fmt.Fprintf(p.stderr, "%s: limits without effect in Quorate: %s\n", file, strings.Join(content.Ignored, ", ")); err != nil {
+		for _, doubt := range doubtsOf(content) {
+			if _, err := fmt.Fprintf(p.stderr, "%s: %s\n", file, doubt); err != nil {
 				return err
 			}
 		}
 	}
 	return printSettings(p.stdout, c.File, config.Changes(config.Default(), settings))
+}
+
+// doubtsOf lists what a valid tenants file may not achieve.
+func doubtsOf(f registry.File) (doubts []string) {
+	if len(f.Ignored) > 0 {
+		doubts = append(doubts, "limits without effect in Quorate: "+strings.Join(f.Ignored, ", "))
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
+		if policy := f.Tenants[name].Policy; policy != "" && policy != metasvc.DefaultPolicyName && f.Policies[policy] == nil {
+			doubts = append(doubts, fmt.Sprintf("tenants.%s: the file has no policy %q; unless the cluster has one, nothing of the file is applied", name, policy))
+		}
+	}
+	return doubts
 }
 
 func printSettings(w io.Writer, file string, changes []config.Change) error {

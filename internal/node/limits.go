@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"time"
 
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
@@ -74,6 +76,28 @@ func (n *Node) serveLimits(w http.ResponseWriter, r *http.Request) {
 
 // tenantsFile returns the path of the file with tenants, or "".
 func (n *Node) tenantsFile() string { return n.live.Current().MultiTenancy.TenantsFile }
+
+// tenantsFileTimeout bounds how long a start waits for the tenants file to be applied.
+const tenantsFileTimeout = 3 * time.Second
+
+// awaitTenantsFile waits a while until the cluster has the state of the file with tenants. Else the
+// first write would create its tenant under the default policy and without its limits.
+func (n *Node) awaitTenantsFile(ctx context.Context) {
+	if n.tenantsFile() == "" {
+		return
+	}
+	file, err := registry.ReadFile(n.tenantsFile())
+	if err != nil {
+		return // the metadata leader reports it
+	}
+	n.startingWith("waiting for the tenants file to be applied")
+	ctx, cancel := context.WithTimeout(ctx, tenantsFileTimeout)
+	defer cancel()
+	tenants := registry.Registry{Client: n.meta.client}
+	if waiting.Until(ctx, tenantsFileTimeout/100, func() bool { return !tenants.Awaits(ctx, file) }) != nil {
+		n.logger.Warn("starting before the tenants file is applied", "path", n.tenantsFile())
+	}
+}
 
 // followTenantsFile keeps the cluster in the state of the file with tenants, if there is
 // one, until the context ends.

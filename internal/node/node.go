@@ -228,6 +228,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.background.Go(func() { n.replicas.Run(background) })
 	n.startingWith("waiting for the metadata leader")
 	n.awaitMetadata(ctx)
+	n.awaitTenantsFile(ctx)
 	if err := n.serve(); err != nil {
 		return err
 	}

@@ -40,7 +40,9 @@ func startNodeWith(t testing.TB, s config.Config, options Options) *Node {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	options.Version, options.Registry = "test", registry
-	options.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if options.Logger == nil {
+		options.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	}
 	n, err := Start(t.Context(), s, options)
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/prompb"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/admin"
@@ -269,6 +270,23 @@ func (b *logBuffer) has(text string) error {
 		return fmt.Errorf("%q is not logged: %s", text, &b.text)
 	}
 	return nil
+}
+
+// A first write would create its tenant under the default policy, and without its limits.
+func TestANodeServesOnlyAfterItsTenantsFileIsAppliedOrWarns(t *testing.T) {
+	s := testserver.Settings(t.TempDir())
+	s.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yaml")
+	require.NoError(t, os.WriteFile(s.MultiTenancy.TenantsFile, []byte("policies: {year: {retention: 1y}}\ntenants: {a: {policy: year}}"), 0o600))
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	t.Cleanup(func() { log.Close() })
+	n := startNodeWith(t, s, Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
+	_, missing := registry.Registry{Client: n.meta.client}.Find(t.Context(), "a")
+	logged, err := os.ReadFile(log.Name())
+	require.NoError(t, err)
+	if missing != nil {
+		require.Contains(t, string(logged), "starting before the tenants file is applied")
+	}
 }
 
 func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {

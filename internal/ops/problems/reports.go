@@ -93,7 +93,7 @@ func (f *finder) reports() {
 				What:   fmt.Sprintf("The %s of %s is not in effect", file.Name, n.ID.Name),
 				Effect: "Nobody notices it yet. What was valid before still applies, but a restart may fail.",
 				Self:   "The reason is: " + file.Why,
-				Todo:   "Correct the file. The command names the line and the rule.", Command: "quorate config check FILE",
+				Todo:   "Correct the file as the reason says. The command finds errors that need no cluster to be seen.", Command: "quorate config check FILE",
 			})
 		}
 		f.held(n, r)

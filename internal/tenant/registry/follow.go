@@ -13,6 +13,8 @@ const (
 	// often after an error.
 	FollowEvery = 10 * time.Second
 	retryEvery  = time.Second
+	// leadsEvery is how often a node with a file looks whether it has become the leader.
+	leadsEvery = 100 * time.Millisecond
 )
 
 // Follower keeps the cluster in the state of a file.
@@ -48,7 +50,11 @@ func (f *Follower) Run(ctx context.Context) {
 		case <-timer.C:
 		}
 		next, err := FollowEvery, error(nil)
-		if f.Path() != "" && f.Leads() {
+		switch {
+		case f.Path() == "":
+		case !f.Leads():
+			next = leadsEvery
+		default:
 			if err = f.pass(ctx); err != nil {
 				next = retryEvery
 			}

@@ -26,13 +26,27 @@ func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, err 
 // apply makes the changes of a file that does not contradict the cluster.
 func (r Registry) apply(ctx context.Context, f File) (changed []string, err error) {
 	var failed []error
-	do := func(what string, change func() error) {
+	r.compare(ctx, f, func(what string, change func() error) {
 		if err := change(); err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", what, err))
 			return
 		}
 		changed = append(changed, what)
+	})
+	return changed, errors.Join(failed...)
+}
+
+// Awaits reports whether a file has changes that are not made yet. A file that contradicts the
+// cluster has none.
+func (r Registry) Awaits(ctx context.Context, f File) (missing bool) {
+	if r.check(ctx, f) == nil {
+		r.compare(ctx, f, func(string, func() error) { missing = true })
 	}
+	return missing
+}
+
+// compare calls do with each change that a file asks for.
+func (r Registry) compare(ctx context.Context, f File, do func(what string, change func() error)) {
 	for _, name := range slices.Sorted(maps.Keys(f.Policies)) {
 		values := f.Policies[name]
 		there := r.Client.Map().PolicyNamed(name)
@@ -48,7 +62,6 @@ func (r Registry) apply(ctx context.Context, f File) (changed []string, err erro
 	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
 		r.reconcileTenant(ctx, name, f.Tenants[name], do)
 	}
-	return changed, errors.Join(failed...)
 }
 
 // check returns an error if the file names a policy that nobody has created, or a tenant by
