@@ -53,7 +53,7 @@ func describe(err error) (code int, errorType string) {
 func (a *API) write(w http.ResponseWriter, code int, body *apiv1.Response) {
 	encoded, err := json.Marshal(body)
 	if err != nil {
-		a.config.Logger.Error("failed to encode response of the query API", "error", err)
+		a.config.Logger.Error("failed to encode response of the query API", "err", err)
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}

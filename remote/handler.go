@@ -306,7 +306,7 @@ func (h *Handler) parse(q *request, body []byte, options *limits.Limits) error {
 // level.
 func (h *Handler) log(ctx context.Context, address string, o outcome, code int) {
 	attrs := []slog.Attr{
-		slog.String("error", o.err.Error()), slog.Int("code", code),
+		slog.String("err", o.err.Error()), slog.Int("code", code),
 		slog.String("version", o.version.String()), slog.String("remote_addr", address),
 	}
 	if code == http.StatusInternalServerError {

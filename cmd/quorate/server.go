@@ -52,7 +52,7 @@ func runNode(ctx context.Context, settings *config.Live, hangups <-chan os.Signa
 
 		Processors: processors,
 		Fatal: func(reason error) {
-			logger.Error("process must exit", "error", reason)
+			logger.Error("process must exit", "err", reason)
 			p.exit(1)
 		},
 	})

@@ -335,7 +335,7 @@ func (n *Node) awaitMetadata(ctx context.Context) {
 		err = n.meta.client.ConfirmMap(ctx)
 		return err == nil
 	}) != nil {
-		n.logger.Warn("starting without confirmed metadata", "error", err)
+		n.logger.Warn("starting without confirmed metadata", "err", err)
 	}
 }
 

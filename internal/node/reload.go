@@ -89,7 +89,7 @@ func (n *Node) Reload() (config.Reload, error) {
 	done, err := n.live.Reload(n.applyLimits)
 	if err != nil {
 		n.reloads.note(configName, err, n.options.Now())
-		n.logger.Error("the configuration was not reloaded, and nothing has changed", "error", err)
+		n.logger.Error("the configuration was not reloaded, and nothing has changed", "err", err)
 		return done, err
 	}
 	if tls := config.WebConfigHasTLS(n.settings.HTTP.WebConfigFile); tls != n.servesTLS {

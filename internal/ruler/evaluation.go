@@ -80,7 +80,7 @@ func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 	})
 	// After an update without groups, the manager leaves the restoring of alerts to restore.
 	if err := e.manager.Update(defaultInterval, nil, labels.EmptyLabels(), "", nil); err != nil {
-		e.logger.Error("rule manager does not start", "error", err)
+		e.logger.Error("rule manager does not start", "err", err)
 	}
 	r.background.Go(e.manager.Run)
 	return e
@@ -114,7 +114,7 @@ func (e *evaluation) update() {
 	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, e.ruler.config.Alertmanagers.ExternalLabels, e.ruler.externalURL().String(), evaluate)
 	groups := e.manager.RuleGroups()
 	if err := cmp.Or(invalid, failed); err != nil {
-		e.logger.Error("rule group cannot be evaluated", "error", err)
+		e.logger.Error("rule group cannot be evaluated", "err", err)
 		for _, group := range groups {
 			e.skip(group, err)
 		}
@@ -156,7 +156,7 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	if !e.restored {
 		if err := e.restore(ctx, g, at); err != nil {
 			if ctx.Err() == nil {
-				e.logger.Warn("alerts of a rule group cannot be restored yet", "error", err)
+				e.logger.Warn("alerts of a rule group cannot be restored yet", "err", err)
 			}
 			e.skip(g, fmt.Errorf("its alerts cannot be restored: %w", err))
 			return

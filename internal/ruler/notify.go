@@ -103,7 +103,7 @@ func (n *notifiers) send(tenant quorate.TenantID, name string, alerts []*notifie
 	if manager == nil {
 		var err error
 		if manager, err = n.start(name); err != nil {
-			n.logger.Error("notifications cannot be sent", "error", err)
+			n.logger.Error("notifications cannot be sent", "err", err)
 			return
 		}
 		n.byTenant[tenant] = manager

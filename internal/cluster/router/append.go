@@ -77,7 +77,7 @@ func (r *Router) refreshMap(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	if err := r.meta.ConfirmMap(ctx); err != nil {
-		r.logger.Debug("map was not confirmed before a retry", "error", err)
+		r.logger.Debug("map was not confirmed before a retry", "err", err)
 	}
 }
 

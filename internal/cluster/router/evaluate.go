@@ -144,7 +144,7 @@ func (e *evaluation) evaluateHere(ctx context.Context, t *evaluationTask) (resul
 // logPanic logs a panic that ended the evaluation of a query.
 func (r *Router) logPanic(err error) {
 	if p := (*workers.PanicError)(nil); errors.As(err, &p) {
-		r.logger.Error("the evaluation of a query has ended with a panic", "error", err, "stack", string(p.Stack))
+		r.logger.Error("the evaluation of a query has ended with a panic", "err", err, "stack", string(p.Stack))
 	}
 }
 

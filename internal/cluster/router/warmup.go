@@ -165,7 +165,7 @@ func (w *warmup) send(b *warmBatch) {
 	result, err := w.router.define(ctx, b)
 	if err != nil {
 		w.router.metrics.notWarmed.Add(float64(len(b.keys)))
-		w.router.logger.Debug("series were not made known to the next bucket", "set", b.set, "series", len(b.keys), "error", err)
+		w.router.logger.Debug("series were not made known to the next bucket", "set", b.set, "series", len(b.keys), "err", err)
 		return
 	}
 	w.router.metrics.warmed.Add(float64(len(b.keys)))

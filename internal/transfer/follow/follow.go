@@ -165,7 +165,7 @@ func (r *run) plan(ctx context.Context, tenant *metasvc.Tenant, m *metasvc.Map) 
 	lost := slices.DeleteFunc(gone, func(set quorate.ReplicaSetID) bool { return r.isMerged(set, m) })
 	r.mu.Unlock()
 	for _, set := range lost {
-		r.config.Logger.Warn("a set was dropped before a follower had read it to its end", "set", set, "tenant", r.config.Tenant)
+		r.config.Logger.Warn("a set was dropped before a follower had read it to its end", "set", set, "tenant_id", r.config.Tenant)
 		if err := r.to.Lost(set); err != nil {
 			return err
 		}

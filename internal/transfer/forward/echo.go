@@ -54,7 +54,7 @@ func (f EchoFilter) Append(ctx context.Context, tenant quorate.TenantID, in *wir
 	e := newEchoes(in)
 	if err := e.find(ctx, f.Store, tenant); err != nil {
 		// An echo that is stored changes nothing, and the next cluster stops it.
-		f.Logger.Debug("forwarded samples cannot be looked up", "tenant", tenant, "err", err)
+		f.Logger.Debug("forwarded samples cannot be looked up", "tenant_id", tenant, "err", err)
 	}
 	out := e.rest()
 	result, err := f.Store.Append(ctx, tenant, out)

@@ -156,7 +156,7 @@ const (
 
 // run runs a forwarder, and starts it again after errors, until the context ends.
 func (f *Forwarders) run(ctx context.Context, record metasvc.Forwarder, state *running) {
-	logger := f.config.Logger.With("forwarder", record.Name, "tenant", record.Tenant)
+	logger := f.config.Logger.With("forwarder", record.Name, "tenant_id", record.Tenant)
 	backoff := waiting.Backoff{First: firstPause, Most: maxPause}
 	for ctx.Err() == nil {
 		err := f.forward(ctx, record, state, logger)

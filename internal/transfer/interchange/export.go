@@ -289,7 +289,7 @@ func (x *exporter) exportWindow(ctx context.Context, w window) error {
 		defer func() {
 			// The next window overwrites a spool that is left behind.
 			if err := series.remove(); err != nil {
-				x.cfg.Logger.Warn("failed to remove the spool", "error", err)
+				x.cfg.Logger.Warn("failed to remove the spool", "err", err)
 			}
 		}()
 	}

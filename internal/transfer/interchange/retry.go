@@ -50,7 +50,7 @@ func (r *retrier) do(ctx context.Context, attempt func(context.Context) error) e
 			return fmt.Errorf("gave up after %s: %w", spent.Round(time.Second), err)
 		}
 		r.retries.Add(1)
-		r.logger.Warn("retrying", "error", err, "pause", wait.Round(time.Millisecond))
+		r.logger.Warn("retrying", "err", err, "pause", wait.Round(time.Millisecond))
 		if err := waiting.For(ctx, wait); err != nil {
 			return err
 		}
