@@ -101,7 +101,7 @@ func (k *Keeper) judge(ctx context.Context, id quorate.NodeID, g *nodeproto.Gree
 	switch {
 	case standing != current && beside && !restored:
 		return verdict{kind: nodeproto.Greeting_COPY, reason: fmt.Sprintf(
-			"the original at %s has run on since the copy was made. If the original is lost for good, start with --cluster.restored_disk", seen.GetAddress())}, false
+			"the original at %s has run on since the copy was made. If the original is lost for good, start with the setting cluster.restored_disk: true", seen.GetAddress())}, false
 	case standing == rewound && !heeded:
 		return verdict{kind: nodeproto.Greeting_REWOUND, reason: "its disk went back in time", lostRun: seen.GetToken()}, true
 	}
