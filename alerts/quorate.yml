@@ -145,7 +145,7 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: Damaged replicas are not mended.
+      summary: Damaged replicas are not repaired.
       description: "Replicas on {{ $labels.instance }} that are damaged and not replaced: {{ $value }}."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratedamageremains
 
@@ -177,7 +177,7 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: Samples of a tenant are refused.
+      summary: Samples of a tenant are rejected.
       description: "{{ $value | humanizePercentage }} of the samples of tenant {{ or $labels.tenant \"(one without metrics of its own)\" }} are over a limit or invalid."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratetenantrefused
 
@@ -188,7 +188,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A node is short of memory.
-      description: "{{ $labels.instance }} permanently uses {{ $value | humanizePercentage }} of its memory limit. It slows down, and refuses large queries."
+      description: "{{ $labels.instance }} permanently uses {{ $value | humanizePercentage }} of its memory limit. It slows down, and rejects large queries."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratememoryshort
 
   - alert: QuorateSeriesMemoryShort

@@ -262,7 +262,7 @@ tests:
     exp_alerts:
     - exp_labels: {instance: a, severity: warning}
       exp_annotations:
-        summary: Damaged replicas are not mended.
+        summary: Damaged replicas are not repaired.
         description: "Replicas on a that are damaged and not replaced: 1."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratedamageremains
 - name: QuorateClockOff
@@ -308,7 +308,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, tenant: team-a}
       exp_annotations:
-        summary: Samples of a tenant are refused.
+        summary: Samples of a tenant are rejected.
         description: "10% of the samples of tenant team-a are over a limit or invalid."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratetenantrefused
 - name: QuorateMemoryShort
@@ -323,7 +323,7 @@ tests:
     - exp_labels: {instance: a, job: quorate, severity: warning}
       exp_annotations:
         summary: A node is short of memory.
-        description: "a permanently uses 90% of its memory limit. It slows down, and refuses large queries."
+        description: "a permanently uses 90% of its memory limit. It slows down, and rejects large queries."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratememoryshort
 - name: QuorateSeriesMemoryShort
   interval: 1m

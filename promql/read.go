@@ -46,7 +46,7 @@ func (a *API) read(streamed http.HandlerFunc) http.HandlerFunc {
 		case turns <- struct{}{}:
 			defer func() { <-turns }()
 		case <-r.Context().Done():
-			http.Error(w, "remote read: the request ended while it waited for its turn", http.StatusServiceUnavailable)
+			http.Error(w, "remote read: the request ended while it waited in the queue", http.StatusServiceUnavailable)
 			return
 		}
 		if kind, err := remote.NegotiateResponseType(request.AcceptedResponseTypes); err == nil && kind == prompb.ReadRequest_SAMPLES {

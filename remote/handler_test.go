@@ -281,7 +281,7 @@ func TestBadShapesOfV2(t *testing.T) {
 			w := post(newTestHandler(t, Config{}, a), typeV2, pack(t, newV2().add(nil, "__name__", "first").add(tc.change, "__name__", "bad").add(nil, "__name__", "last").request()))
 			require.Equal(t, http.StatusBadRequest, w.Code, w.Body)
 			require.Contains(t, w.Body.String(), tc.rule)
-			require.Contains(t, w.Body.String(), "first of "+tc.refused+" refused rows")
+			require.Contains(t, w.Body.String(), "first of "+tc.refused+" rejected rows")
 			require.Equal(t, tc.written, written(w))
 		})
 	}
@@ -500,7 +500,7 @@ quorate_remote_write_requests_total{code="415",version="none"} 1
 quorate_remote_write_rows_total{kind="exemplar"} 0
 quorate_remote_write_rows_total{kind="float"} 1
 quorate_remote_write_rows_total{kind="histogram"} 0
-# HELP quorate_remote_write_refused_rows_total Rows of remote write requests that were permanently refused, by reason. A series without rows counts as one.
+# HELP quorate_remote_write_refused_rows_total Rows of remote write requests that were permanently rejected, by reason. A series without rows counts as one.
 # TYPE quorate_remote_write_refused_rows_total counter
 quorate_remote_write_refused_rows_total{reason="bad_reference"} 0
 quorate_remote_write_refused_rows_total{reason="empty_series"} 1

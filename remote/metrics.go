@@ -60,7 +60,7 @@ func newMetrics(r prometheus.Registerer, bytes, requests *budget) (*metrics, err
 	}
 	refused := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "quorate_remote_write_refused_rows_total",
-		Help: "Rows of remote write requests that were permanently refused, by reason. A series without rows counts as one.",
+		Help: "Rows of remote write requests that were permanently rejected, by reason. A series without rows counts as one.",
 	}, []string{"reason"})
 	for reason := range refusalReasons {
 		m.refused[reason] = refused.WithLabelValues(reason.String())

@@ -115,7 +115,7 @@ func TestSamplesOutsideOfATenantsBoundsAreRefusedAlone(t *testing.T) {
 	)))
 	require.Equal(t, http.StatusBadRequest, w.Code)
 	require.Contains(t, w.Body.String(), `{__name__="a"}: sample time 1970-01-01T00:06:39.999Z lies before 1970-01-01T00:06:40Z, the bound by the limit past_grace_period of 10m of tenant "anonymous"`)
-	require.Contains(t, w.Body.String(), "first of 3 refused rows")
+	require.Contains(t, w.Body.String(), "first of 3 rejected rows")
 	var times []int64
 	for _, r := range a.rows {
 		times = append(times, r.t)

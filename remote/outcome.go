@@ -45,10 +45,10 @@ func judge(result wire.WriteResult, appendErr error, r *refusals) error {
 		return appendErr
 	}
 	rows := r.count(result)
-	return quorate.Errorf(quorate.Invalid, "%s (first of %d refused rows; all others are stored)", r.refused.first, rows)
+	return quorate.Errorf(quorate.Invalid, "%s (first of %d rejected rows; all others are stored)", r.refused.first, rows)
 }
 
-// count returns the number of refused rows, by this package and the Appender.
+// count returns the number of rejected rows, by this package and the Appender.
 func (r *refusals) count(result wire.WriteResult) int {
 	return r.refused.rows + max(result.Refused, r.rows[refusedLabels])
 }

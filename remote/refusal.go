@@ -62,7 +62,7 @@ type refusals struct {
 	// labels has the series whose labels were refused, so that asking twice does not
 	// count twice.
 	labels map[int]struct{}
-	// series has the positions in the body of the series with refused rows, in any order and
+	// series has the positions in the body of the series with rejected rows, in any order and
 	// with repetitions. It stays empty unless listing is set.
 	series  []uint32
 	listing bool
@@ -89,7 +89,7 @@ func (r *refusals) reset() {
 	clear(r.labels)
 }
 
-// refuse records n refused rows of the series at m. It calls describe only for the first.
+// refuse records n rejected rows of the series at m. It calls describe only for the first.
 func (r *refusals) refuse(reason refusalReason, m span, n int, describe func() string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,7 +98,7 @@ func (r *refusals) refuse(reason refusalReason, m span, n int, describe func() s
 	r.listLocked(m)
 }
 
-// list records that the Appender has refused rows of the series at m.
+// list records that the Appender has rejected rows of the series at m.
 func (r *refusals) list(m span) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -65,7 +65,7 @@ func (h *Handler) store(ctx context.Context, name string, q *request) (wire.Writ
 		failure = stronger(failure, err)
 	}
 	if failedParts > 0 && kindOf(failure) == quorate.Invalid { // the text counts only the rows of its own part
-		failure = quorate.Errorf(quorate.Invalid, "%w; %d rows of the request were refused", failure, total.Refused)
+		failure = quorate.Errorf(quorate.Invalid, "%w; %d rows of the request were rejected", failure, total.Refused)
 	}
 	return total, failure
 }

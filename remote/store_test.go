@@ -55,7 +55,7 @@ func TestALargeRequestIsStoredInParts(t *testing.T) {
 		"1.0":                      {typeV1, exampleBodyV1(series), 3, 0, nil, 204, ""},
 		"2.0":                      {typeV2, exampleBodyV2(2 * series), 3, 0, nil, 204, ""},
 		"a part that fails":        {typeV1, exampleBodyV1(series), 3, 1, unavailable, 503, "no leader"},
-		"a part with refused rows": {typeV1, exampleBodyV1(series), 3, 2, refused, 400, "too old"},
+		"a part with rejected rows": {typeV1, exampleBodyV1(series), 3, 2, refused, 400, "too old"},
 		"a malformed end":          {typeV1, append(exampleBodyV1(series), 0xff), 0, 0, nil, 400, "malformed protobuf in the field at byte"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,7 +91,7 @@ func TestRefusalsOfAllPartsAreCounted(t *testing.T) {
 	a := &recorder{}
 	w := post(newTestHandler(t, Config{}, a), typeV1, pack(t, &request))
 	require.Equal(t, http.StatusBadRequest, w.Code)
-	require.Contains(t, w.Body.String(), "2 rows of the request were refused")
+	require.Contains(t, w.Body.String(), "2 rows of the request were rejected")
 	require.Len(t, a.rows, len(request.Timeseries)-2)
 	require.True(t, bytes.HasPrefix(w.Body.Bytes(), []byte("remote write: series {}: no labels")), w.Body)
 }

@@ -70,8 +70,8 @@ func newApplyMetrics() applyMetrics {
 		samples:      counters("quorate_shard_applied_rows_total", "Rows that Apply stored or that were already stored, by section of the batch.", "section"),
 		duplicates:   counter("quorate_shard_duplicate_samples_total", "Samples identical to the newest sample of their series."),
 		outOfOrder:   counter("quorate_shard_out_of_order_samples_total", "Samples older than the newest sample of their series."),
-		refusedRows:  counters("quorate_shard_refused_rows_total", "Rows that Apply refused, by reason.", "reason"),
-		refusedBatch: counters("quorate_shard_refused_batches_total", "Batches that Apply refused as a whole, by reason.", "reason"),
+		refusedRows:  counters("quorate_shard_refused_rows_total", "Rows that Apply rejected, by reason.", "reason"),
+		refusedBatch: counters("quorate_shard_refused_batches_total", "Batches that Apply rejected as a whole, by reason.", "reason"),
 		series:       gauge("quorate_shard_series", "Series defined in open shards."),
 		memcache:     gauge("quorate_shard_memcache_bytes", "Memory of samples that are not yet in a block, in bytes."),
 	}

@@ -22,7 +22,7 @@ type refusals struct {
 	size  int
 }
 
-// refusedPart has the refused rows of one batch.
+// refusedPart has the rejected rows of one batch.
 type refusedPart struct {
 	index   uint64
 	command int

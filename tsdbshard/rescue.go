@@ -173,7 +173,7 @@ func (r *Rescue) Apply(e quorate.LogEntry, gap bool) error {
 
 // proves reports whether a batch's check value shows that all its refs are translated to the
 // series that the writer meant. If not, none of them is trusted: the log also has batches
-// that Apply refused for their wrong refs.
+// that Apply rejected for their wrong refs.
 func (r *Rescue) proves(b *wire.Batch) bool {
 	all := refMap{end: math.MaxUint32, lost: r.refs.lost}
 	series := r.shard.st.table.catalog()

@@ -12,7 +12,7 @@ import (
 type ctlTokens struct {
 	List   ctlTokensList   `cmd:"" help:"List the tokens. Their secrets are not stored."`
 	Create ctlTokensCreate `cmd:"" help:"Create a token and print its secret, which is shown only this once."`
-	Revoke ctlTokensRevoke `cmd:"" help:"Revoke a token. Every node refuses it within seconds."`
+	Revoke ctlTokensRevoke `cmd:"" help:"Revoke a token. Every node rejects it within seconds."`
 }
 
 type ctlTokensList struct{ adminFlags }

@@ -34,7 +34,7 @@ type importCommand struct {
 	Concurrency     int      `name:"concurrency" default:"2" placeholder:"N" help:"Maximum number of requests in flight (default ${default})."`
 	State           string   `name:"state" default:"quorate-import.state" placeholder:"FILE" help:"File that records the progress (default ./${default}). To resume after an interruption, run the same command again. Empty records nothing."`
 	DryRun          bool     `name:"dry-run" help:"Print what would be imported without sending anything."`
-	ContinueOnError bool     `name:"continue-on-error" help:"Skip and count samples that the server refuses."`
+	ContinueOnError bool     `name:"continue-on-error" help:"Skip and count samples that the server rejects."`
 	GiveUpAfter     duration `name:"give-up-after" default:"10m" placeholder:"DURATION" help:"How long to retry while the server is unreachable or overloaded (default ${default})."`
 
 	Paths []string `arg:"" name:"PATH" help:"A TSDB data directory with blocks, a single block, an OpenMetrics file, or the URL of a running Prometheus, such as http://127.0.0.1:9090. Or Quorate's own files: a data directory, a replica's directory, or a sealed file."`

@@ -38,7 +38,7 @@ func nodes() board {
 				query{"{{reason}}", `sum by (reason) (rate(quorate_peer_failures_total{$nodes}[$__rate_interval]))`}).stack(),
 			perNode("Sent to other nodes", "Bps", "Raft messages to other nodes. With three replicas, a node sends about twice what its leaders write.",
 				`sum by (instance) (rate(quorate_peer_message_bytes_total{$nodes, direction="out"}[$__rate_interval]))`),
-			perNode("Refused nodes", "cps", "Requests of nodes that belong to another cluster, or whose certificate does not fit. Normal is 0.",
+			perNode("Rejected nodes", "cps", "Requests of nodes that belong to another cluster, or whose certificate does not fit. Normal is 0.",
 				`sum by (instance) (rate(quorate_peer_refused_total{$nodes}[$__rate_interval]))`),
 			graph("Certificates", "s", "Time until the certificate of a listener expires. Normal is more than a week.",
 				query{"{{listener}} of {{instance}}", `min by (instance, listener) (quorate_certificate_expiry_timestamp_seconds{$nodes}) - time()`}).limits(7*86400, 86400).without("no TLS"),

@@ -21,7 +21,7 @@ func overview() board {
 				query{"{{instance}}", `sum by (instance) (rate(quorate_remote_write_rows_total{$nodes}[$__rate_interval]))`}).stack(),
 			graph("Latency of writes", "s", "Time from a write request's headers to its answer. Normal is a 99th percentile below half a second.",
 				quantiles("quorate_remote_write_duration_seconds")...).limits(0.5, 5),
-			graph("Samples refused", "cps", "Samples that senders must not send again, by reason. Normal is 0. The dashboard of tenants shows whose they are.",
+			graph("Samples rejected", "cps", "Samples that senders must not send again, by reason. Normal is 0. The dashboard of tenants shows whose they are.",
 				query{"{{reason}}", `sum by (reason) (rate(quorate_remote_write_refused_rows_total{$nodes}[$__rate_interval]))`}).stack(),
 		}},
 		{"Queries", []panel{
@@ -29,7 +29,7 @@ func overview() board {
 				query{"{{endpoint}}", `sum by (endpoint) (rate(quorate_query_requests_total{$nodes}[$__rate_interval]))`}).stack(),
 			graph("Latency of queries", "s", "Duration of all requests to the query API, with waiting. Long time ranges take longer, so compare it with other days.",
 				quantiles("quorate_query_request_duration_seconds")...),
-			graph("Running and waiting", "short", "Requests in progress, and queries that wait for a turn. Normal is that none waits for long.",
+			graph("Running and waiting", "short", "Requests in progress, and queries that wait in the queue. Normal is that none waits for long.",
 				query{"running", `sum(quorate_query_requests_in_flight{$nodes})`},
 				query{"waiting", `sum(quorate_query_waiting{$nodes})`}),
 		}},

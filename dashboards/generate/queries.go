@@ -7,7 +7,7 @@ func queries() board {
 				query{"{{endpoint}}", `sum by (endpoint) (rate(quorate_query_requests_total{$nodes}[$__rate_interval]))`}).stack(),
 			graph("Answers", "reqps", "Requests to the query API by status code. Normal is 200. 400 and 422 are errors of the user, and 5xx those of the cluster.",
 				query{"{{code}}", `sum by (code) (rate(quorate_query_requests_total{$nodes}[$__rate_interval]))`}).stack(),
-			graph("Running and waiting", "short", "Requests in progress, and queries that wait for a turn because query.concurrency run. Normal is that none waits for long.",
+			graph("Running and waiting", "short", "Requests in progress, and queries that wait in the queue because query.concurrency run. Normal is that none waits for long.",
 				query{"running", `sum(quorate_query_requests_in_flight{$nodes})`},
 				query{"waiting", `sum(quorate_query_waiting{$nodes})`}),
 			graph("Latency by endpoint", "s", "99th percentile of the duration, with waiting. Compare it with other days.",

@@ -46,7 +46,7 @@ func sets() board {
 				query{"overlays", `max(quorate_meta_overlays{$cluster_wide})`}),
 			graph("Damaged files", "short", "Files that were found damaged, and those of them that were replaced by another node's. Normal is 0. Otherwise check the disk.",
 				query{"damaged on {{instance}}", `sum by (instance) (increase(quorate_node_damaged_files_total{$nodes}[$__range]))`},
-				query{"mended on {{instance}}", `sum by (instance) (increase(quorate_node_mended_files_total{$nodes}[$__range]))`}).limits(1, 1),
+				query{"repaired on {{instance}}", `sum by (instance) (increase(quorate_node_mended_files_total{$nodes}[$__range]))`}).limits(1, 1),
 		}},
 	}}
 }

@@ -8,7 +8,7 @@ func tenants() board {
 		{"Writes", []panel{
 			perTenant("Samples stored", "cps", "Samples that each tenant writes.",
 				`sum by (tenant) (rate(quorate_tenant_written_samples_total{$nodes, tenant=~"$tenant"}[$__rate_interval]))`).stack(),
-			perTenant("Samples refused", "cps", "Samples that were over a limit or invalid. Normal is 0. quorate ctl tenants describe TENANT shows the limits.",
+			perTenant("Samples rejected", "cps", "Samples that were over a limit or invalid. Normal is 0. quorate ctl tenants describe TENANT shows the limits.",
 				`sum by (tenant) (rate(quorate_tenant_refused_samples_total{$nodes, tenant=~"$tenant"}[$__rate_interval]))`).stack(),
 			perTenant("Active series", "short", "Series with a sample in the last 20 minutes. A sudden rise comes from a new label with many values.",
 				`sum by (tenant) (quorate_tenant_active_series{$nodes, tenant=~"$tenant"})`).stack(),

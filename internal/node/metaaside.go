@@ -18,7 +18,7 @@ func (n *Node) setMetaAside(s *metaService) error {
 	if diverged, err := n.host.Diverged(quorate.MetaReplicaSet, replica); err != nil || !diverged {
 		return err
 	}
-	n.logger.Warn("this node's metadata replica has diverged from its group, and will be made anew", "replica", replica)
+	n.logger.Warn("this node's metadata replica has diverged from its group, and will be replaced", "replica", replica)
 	s.aside.Store(uint64(replica))
 	n.holdsMeta.Store(false)
 	// Any of its sets may be one that only the abandoned metadata know.

@@ -57,7 +57,7 @@ func readPromise(dir string) (promised quorate.NodeID, err error) {
 		promised, err = decodePromise(data)
 	}
 	if err != nil {
-		return quorate.NodeID{}, fmt.Errorf("promise file %s: %w; a node that is in no cluster yet has nothing to lose, and can be begun anew on an empty directory", path, err)
+		return quorate.NodeID{}, fmt.Errorf("promise file %s: %w; a node that is in no cluster yet has nothing to lose, and can start again on an empty directory", path, err)
 	}
 	return promised, nil
 }

@@ -507,7 +507,7 @@ type BatchResult struct {
 	// How many of them were there before.
 	Duplicates uint32 `protobuf:"varint,6,opt,name=duplicates,proto3" json:"duplicates,omitempty"`
 	Refused    uint32 `protobuf:"varint,7,opt,name=refused,proto3" json:"refused,omitempty"`
-	// How many of the refused rows are outside the set's bounds.
+	// How many of the rejected rows are outside the set's bounds.
 	OutOfBounds uint32 `protobuf:"varint,8,opt,name=out_of_bounds,json=outOfBounds,proto3" json:"out_of_bounds,omitempty"`
 	// The first refused row, if there is one.
 	FirstRefused *RefusedRow `protobuf:"bytes,9,opt,name=first_refused,json=firstRefused,proto3" json:"first_refused,omitempty"`

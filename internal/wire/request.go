@@ -88,7 +88,7 @@ type WriteResult struct {
 	// the name of that limit. If there are several, it is the first.
 	Excess   int
 	ExcessOf string
-	// FirstRefused is the number of the series, from 1, that the error about refused rows
+	// FirstRefused is the number of the series, from 1, that the error about rejected rows
 	// names. It is 0 if none are refused, or if the error names no series. Add ignores it,
 	// since each part numbers its own series.
 	FirstRefused int

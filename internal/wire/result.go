@@ -71,7 +71,7 @@ func (r RowReason) String() string {
 	return fmt.Sprintf("RowReason(%d)", uint8(r))
 }
 
-// RefusedRow identifies a row that Apply refused.
+// RefusedRow identifies a row that Apply rejected.
 type RefusedRow struct {
 	Section Section
 	Row     int // position within its section
@@ -89,7 +89,7 @@ type BatchResult struct {
 	Floats, Histograms, Exemplars int
 	// Duplicates counts the rows among them that were already stored.
 	Duplicates int
-	// Refused counts the refused rows and OutOfBounds those among them that are outside
+	// Refused counts the rejected rows and OutOfBounds those among them that are outside
 	// the bounds. First is the first refused row in the order of sections and rows; it
 	// is meaningful only if Refused > 0.
 	Refused, OutOfBounds int

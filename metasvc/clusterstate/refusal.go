@@ -58,7 +58,7 @@ func (r Reason) String() string {
 	return fmt.Sprintf("Reason(%d)", uint8(r))
 }
 
-// Refusal is the result of a command that Apply refused. The command changed
+// Refusal is the result of a command that Apply rejected. The command changed
 // nothing, on any replica. A refusal is an answer, not a failure of the state
 // machine.
 type Refusal struct {

@@ -213,7 +213,7 @@ func (m *moves) mend(p patient) (Action, bool) {
 		m.waiting = append(m.waiting, p.set.ID)
 		return Action{}, false
 	}
-	return m.begin(LoopRepair, fmt.Sprintf("remove replica %d of set %d from node %s, to be made anew there since no other node can take it: %s", p.ill.Replica, p.sick.ID, p.ill.Node, p.why),
+	return m.begin(LoopRepair, fmt.Sprintf("remove replica %d of set %d from node %s, to be rebuilt there since no other node can take it: %s", p.ill.Replica, p.sick.ID, p.ill.Node, p.why),
 		p.sick, quorate.NodeID{}, p.ill.Replica), true
 }
 

@@ -166,7 +166,7 @@ func (m *moves) target(set *clusterstate.ReplicaSet, leaves clusterstate.Member)
 func (m *moves) failure() error {
 	var failed error
 	if len(m.lost) > 0 {
-		failed = errors.Join(failed, fmt.Errorf("sets %s have lost too many replicas to be mended", some(m.lost)))
+		failed = errors.Join(failed, fmt.Errorf("sets %s have lost too many replicas to be repaired", some(m.lost)))
 	}
 	if len(m.waiting) > 0 {
 		failed = errors.Join(failed, fmt.Errorf("sets %s wait for a node that can take a replica", some(m.waiting)))

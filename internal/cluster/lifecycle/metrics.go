@@ -60,7 +60,7 @@ func newMetrics() *metrics {
 		differing: counter("quorate_node_differing_replicas_total",
 			"Replicas whose own samples were not those of a majority of their set, while it was open or at its seal."),
 		damagedReplicas: gauge("quorate_node_damaged_replicas",
-			"Replicas on this node that have a damaged file or differ from a majority of their set, and are not mended or replaced yet."),
+			"Replicas on this node that have a damaged file or differ from a majority of their set, and are not repaired or replaced yet."),
 		disagreeing: gauge("quorate_node_disagreeing_replicas",
 			"Open replicas on this node that differ from another one while no majority has the same samples. All are kept."),
 		comparisons: prometheus.NewCounterVec(prometheus.CounterOpts{

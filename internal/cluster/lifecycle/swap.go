@@ -169,7 +169,7 @@ func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	r.seal.built = nil // whatever was built is not here any more
 	m.mu.Unlock()
 	if err := m.examine(ctx, set, r, shard, info, true); err != nil {
-		return fmt.Errorf("build the canonical file of set %v anew: %w", r.set, err)
+		return fmt.Errorf("build the canonical file of set %v again: %w", r.set, err)
 	}
 	switch {
 	case r.seal.checksum != set.Sealed.Checksum:
@@ -177,7 +177,7 @@ func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	case r.seal.built.Hash != set.Sealed.File.Hash:
 		return fmt.Errorf("set %v: its canonical file comes out as %x, not as %x", r.set, r.seal.built.Hash[:8], set.Sealed.File.Hash[:8])
 	}
-	m.logger.Warn("canonical file was built anew", "set", r.set, "replica", r.id)
+	m.logger.Warn("canonical file was built again", "set", r.set, "replica", r.id)
 	return nil
 }
 

@@ -81,7 +81,7 @@ type peer struct {
 func Open(cfg Config) (*Keeper, error) {
 	f, err := readFile(cfg.Dir)
 	if errors.Is(err, record.ErrDamaged) {
-		cfg.Logger.Warn("the lineage of the data directory is damaged, and begins anew", "err", err)
+		cfg.Logger.Warn("the lineage of the data directory is damaged, and begins again", "err", err)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("file %s: %w", filepath.Join(cfg.Dir, FileName), err)
 	}

@@ -110,7 +110,7 @@ func (l *Link) followRemote(ctx context.Context, last quorate.NodeID) (quorate.N
 		return node, err
 	}
 	// The batch does not fit the state of this node, so read everything again.
-	l.logger.Warn("metadata watch gave what cannot be; it is read anew", "node", node.Name)
+	l.logger.Warn("metadata watch gave what cannot be; it is read again", "node", node.Name)
 	return node, l.follow(ctx, node, 0)
 }
 

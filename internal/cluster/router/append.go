@@ -191,7 +191,7 @@ func (p *part) check() error {
 	return nil
 }
 
-// refusedExemplars counts the exemplars among the refused rows. A set refuses exemplars
+// refusedExemplars counts the exemplars among the rejected rows. A set refuses exemplars
 // only because of their time.
 func (p *part) refusedExemplars() int {
 	return len(p.batch.ExemplarSeries) - p.result.Exemplars

@@ -53,11 +53,11 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 		}),
 		refused: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_router_refused_total",
-			Help: "Rows refused that must not be sent again, by reason.",
+			Help: "Rows rejected that must not be sent again, by reason.",
 		}, []string{"reason"}),
 		refusedExemplars: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_router_refused_exemplars_total",
-			Help: "Exemplars refused, by reason. The samples beside them are stored.",
+			Help: "Exemplars rejected, by reason. The samples beside them are stored.",
 		}, []string{"reason"}),
 		retries: f.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_router_retries_total",
@@ -65,7 +65,7 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 		}),
 		unknownRefs: f.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_router_unknown_refs_total",
-			Help: "Series references in batches that a ReplicaSet refused because it had lost log entries; their labels were sent again.",
+			Help: "Series references in batches that a set rejected because it had lost log entries; their labels were sent again.",
 		}),
 		cacheHits: f.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_router_route_cache_hits_total",

@@ -20,7 +20,7 @@ var (
 	// overlay that takes samples.
 	errExemplars = errors.New("no bucket is open for its time, and exemplars alone open none")
 	// The reasons for which rows are pending while something is being opened.
-	errMoreToOpen = quorate.Errorf(quorate.Unavailable, "more old samples wait for their turn")
+	errMoreToOpen = quorate.Errorf(quorate.Unavailable, "more old samples wait in the queue")
 	errJustOpened = quorate.Errorf(quorate.Unavailable, "what takes old samples is new")
 )
 

@@ -238,7 +238,7 @@ func (q *request) refuseExemplars(n int, reason string, describe func() string) 
 	q.router.metrics.refusedExemplars.WithLabelValues(reason).Add(float64(n))
 }
 
-// refusals counts refused rows and keeps the first reason.
+// refusals counts rejected rows and keeps the first reason.
 type refusals struct {
 	rows   int
 	first  error
@@ -263,5 +263,5 @@ func (r *refusals) err() error {
 	case r.rows <= 1:
 		return quorate.Errorf(quorate.Invalid, "%w", r.first)
 	}
-	return quorate.Errorf(quorate.Invalid, "%w (the first of %d rows refused)", r.first, r.rows)
+	return quorate.Errorf(quorate.Invalid, "%w (the first of %d rows rejected)", r.first, r.rows)
 }

@@ -87,7 +87,7 @@ func (a *API) patient(r *http.Request, set *metasvc.ReplicaSet, replicas []Repli
 			return metasvc.Member{}, nil
 		}
 	}
-	return metasvc.Member{}, quorate.Errorf(quorate.Invalid, "all replicas of set %d are well, and there are as many as there are to be; say which one to make anew", set.ID)
+	return metasvc.Member{}, quorate.Errorf(quorate.Invalid, "all replicas of set %d are well, and there are as many as there are to be; say which one to rebuild", set.ID)
 }
 
 // isWell reports whether a replica works and can be copied from.

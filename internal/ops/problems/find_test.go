@@ -184,8 +184,8 @@ func TestTenantsAtTheirLimits(t *testing.T) {
 	one := limited(now, 1, 0)[0]
 	got := find(one)
 	if want := (Problem{
-		ID: "excess/1/max_global_series_per_user", Level: Attention, What: "New series of tenant t1 are refused", Tenant: "t1", TenantID: 1, Since: now.Add(-time.Hour),
-		Effect:  "They are over the limit max_global_series_per_user of 100. 12.3 samples a second are refused. Known series go on.",
+		ID: "excess/1/max_global_series_per_user", Level: Attention, What: "New series of tenant t1 are rejected", Tenant: "t1", TenantID: 1, Since: now.Add(-time.Hour),
+		Effect:  "They are over the limit max_global_series_per_user of 100. 12.3 samples a second are rejected. Known series go on.",
 		Todo:    "Send less, or raise the limit, for example to twice its value.",
 		Command: "quorate ctl tenants limits t1 max_global_series_per_user=200",
 	}); len(got) != 1 || !reflect.DeepEqual(got[0], want) {
@@ -220,7 +220,7 @@ func TestTenantsAtTheirLimits(t *testing.T) {
 	if want := "[excess/1 excess/2 excess/3 excess/4 excess/5 excess/more near/501 near/502 near/503 near/504 near/505 near/more]"; fmt.Sprint(ids) != want {
 		t.Errorf("of 999 tenants: %v, want %s", ids, want)
 	}
-	if what := got[5].What; what != "Samples of 495 more tenants are refused" {
+	if what := got[5].What; what != "Samples of 495 more tenants are rejected" {
 		t.Error(what)
 	}
 }

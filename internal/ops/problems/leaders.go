@@ -56,7 +56,7 @@ func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 	if len(p.Nodes) > 0 {
 		p.Todo, p.Command = "Start "+and(p.Nodes)+"."+ifLost, recoverCommand(p.Nodes, sets)
 		if f.Beats == nil {
-			p.Todo += " It works only once the metadata have a leader, so mend that first."
+			p.Todo += " It works only once the metadata have a leader, so repair that first."
 		}
 	} else {
 		p.Todo += " If too many are broken or lost, " + recoverCommand(nil, sets) + " prints a plan (docs/recovery.md)."

@@ -194,7 +194,7 @@ func (f *finder) clock(n *metasvc.Node, ahead map[quorate.NodeID]time.Duration) 
 	f.add(Problem{
 		ID: "clock/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
 		What:   fmt.Sprintf("The clock of %s is %s %s", n.ID.Name, off.Abs().Round(time.Second), where),
-		Effect: "Samples that are written there may be refused as too new, and its queries may miss recent ones.",
+		Effect: "Samples that are written there may be rejected as too new, and its queries may miss recent ones.",
 		Todo:   "Start the time service on the machine (chrony or systemd-timesyncd).", Command: "timedatectl",
 	})
 }

@@ -18,7 +18,7 @@ func ForOperators(found []Problem) []Problem {
 	list := sorted(append([]Problem{}, found...))
 	list = abridge(list, excessPrefix, func(left int) Problem {
 		return Problem{
-			What: "Samples of " + moreTenants(left) + " are refused", Effect: "They are over limits of their own.",
+			What: "Samples of " + moreTenants(left) + " are rejected", Effect: "They are over limits of their own.",
 			Todo: "Find out why they send so much, or raise their limits.", Command: "quorate ctl tenants top --by refused",
 		}
 	})

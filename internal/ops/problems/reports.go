@@ -163,7 +163,7 @@ func (f *finder) limits(n *metasvc.Node, r Report) {
 		f.add(Problem{
 			ID: "memory/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
 			What:   n.ID.Name + " is short of memory",
-			Effect: fmt.Sprintf("Answers are slower, and large queries are refused. %.0f %% of the limit is in use, also after garbage collections.", 100*r.Memory),
+			Effect: fmt.Sprintf("Answers are slower, and large queries are rejected. %.0f %% of the limit is in use, also after garbage collections.", 100*r.Memory),
 			Todo:   "Find whose series take the memory, and limit them. Or give the machine more memory, or add a node.", Command: "quorate ctl tenants top --by series",
 		})
 	}

@@ -75,13 +75,13 @@ func (f *finder) refused(t Tenant, r Refused) Problem {
 	if t.Name != quorate.AnonymousTenant {
 		p.What += " of tenant " + t.Name
 	}
-	p.What += " are refused"
+	p.What += " are rejected"
 	p.Effect = fmt.Sprintf("They are over the limit %s of %s%s. ", r.Limit, number(r.Value), unit)
 	if r.PerSecond > 0 {
-		p.Effect += fmt.Sprintf("%s samples a second are refused. %s", number(r.PerSecond), lost)
+		p.Effect += fmt.Sprintf("%s samples a second are rejected. %s", number(r.PerSecond), lost)
 	} else {
-		p.Effect += fmt.Sprintf("The last sample was refused %s ago.", f.Now.Sub(r.Last).Round(time.Second))
-		p.Self = "This is over when none has been refused for 5 minutes."
+		p.Effect += fmt.Sprintf("The last sample was rejected %s ago.", f.Now.Sub(r.Last).Round(time.Second))
+		p.Self = "This is over when none has been rejected for 5 minutes."
 	}
 	return p
 }

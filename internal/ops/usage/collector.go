@@ -31,7 +31,7 @@ const useFor = 10 * time.Second
 var (
 	labels       = []string{"tenant"}
 	samples      = prometheus.NewDesc("quorate_tenant_written_samples_total", "Samples that a tenant wrote through this node. The series without a tenant is the sum of all others.", labels, nil)
-	refused      = prometheus.NewDesc("quorate_tenant_refused_samples_total", "Samples of a tenant that this node refused, because they were over a limit or invalid.", labels, nil)
+	refused      = prometheus.NewDesc("quorate_tenant_refused_samples_total", "Samples of a tenant that this node rejected, because they were over a limit or invalid.", labels, nil)
 	queries      = prometheus.NewDesc("quorate_tenant_queries_total", "PromQL queries of a tenant that this node evaluated.", labels, nil)
 	queryTime    = prometheus.NewDesc("quorate_tenant_query_seconds_total", "Time for which PromQL queries of a tenant ran on this node.", labels, nil)
 	read         = prometheus.NewDesc("quorate_tenant_query_samples_total", "Samples that PromQL queries of a tenant read.", labels, nil)

@@ -18,7 +18,7 @@ type Excess struct {
 	PerSecond float64 `json:"samples_per_second"`
 	// Since is when this began. Pauses up to KeepExcess belong to it.
 	Since time.Time `json:"since"`
-	// Last is when the last sample was refused.
+	// Last is when the last sample was rejected.
 	Last time.Time `json:"last"`
 }
 

@@ -36,7 +36,7 @@ const (
 	remedyMeta     = "the server does not start without its metadata; restore the whole data directory from a backup"
 	remedyVersion  = "a newer version of quorate wrote this; use that one"
 	remedyIdentity = "restore the file from this node's newest backup, or replace the node: start it on an empty directory"
-	remedyLineage  = "start the server: it begins the file anew, and its replicas catch up as after a restore"
+	remedyLineage  = "start the server: it begins the file again, and its replicas catch up as after a restore"
 	remedyGone     = "restore its directories below raft/ and sets/ from a backup"
 )
 

@@ -93,7 +93,7 @@ func New(cfg Config) (*Elections, error) {
 	e.started, e.lease.current = e.now(), cfg.Metadata.MapCurrent
 	var err error
 	if e.metrics, err = newMetrics(cfg.Registerer); err != nil {
-		return nil, fmt.Errorf("metrics of HA pairs: %w", err)
+		return nil, fmt.Errorf("metrics of the HA tracker: %w", err)
 	}
 	return e, nil
 }

@@ -194,5 +194,5 @@ func (d *delivery) count(sent, dropped int, why string) {
 	}
 	d.metrics.samples.WithLabelValues("refused").Add(float64(dropped))
 	d.health.drop(dropped, 0, why)
-	d.warnings.Do(func() { d.logger.Warn("the endpoint refuses samples", "samples", dropped, "err", why) })
+	d.warnings.Do(func() { d.logger.Warn("the endpoint rejects samples", "samples", dropped, "err", why) })
 }

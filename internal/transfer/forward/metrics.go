@@ -19,7 +19,7 @@ func newMetrics(r prometheus.Registerer, running, failing func() float64) (*metr
 			Name: "quorate_forwarder_samples_total", Help: "Samples that forwarders of this node sent on, by result: sent or refused. Refused ones are not sent again.",
 		}, []string{"result"}),
 		failures: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_forwarder_failures_total", Help: "Requests of forwarders that failed or were refused.",
+			Name: "quorate_forwarder_failures_total", Help: "Requests of forwarders that failed or were rejected.",
 		}),
 		lost: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_forwarder_lost_sets_total", Help: "Sets that the retention dropped before a forwarder had sent all of their samples.",

@@ -184,15 +184,15 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 func (o *outbox) refusedLocked(r *request, out outcome) error {
 	report := &o.importer.report
 	refused := r.counts.samples() - out.written.samples()
-	block := fmt.Sprintf("block %s: %d of %d samples were refused", report.Blocks[o.block].ID, refused, r.counts.samples())
+	block := fmt.Sprintf("block %s: %d of %d samples were rejected", report.Blocks[o.block].ID, refused, r.counts.samples())
 	replace := ", or --replace to delete conflicting values on the server"
 	if o.importer.stored != nil {
-		block, replace = fmt.Sprintf("%s: %d of %d samples of tenant %s were refused", report.Blocks[o.block].Dir, refused, r.counts.samples(), r.tenant), ""
+		block, replace = fmt.Sprintf("%s: %d of %d samples of tenant %s were rejected", report.Blocks[o.block].Dir, refused, r.counts.samples(), r.tenant), ""
 	}
 	if !o.importer.cfg.ContinueOnError {
 		o.countLocked(r, out.written)
 		report.Refused += uint64(refused)
-		return fmt.Errorf("%s (the others of this request are stored; use --continue-on-error to skip refused samples%s): %w", block, replace, out.refusal)
+		return fmt.Errorf("%s (the others of this request are stored; use --continue-on-error to skip rejected samples%s): %w", block, replace, out.refusal)
 	}
 	report.Refused += uint64(refused)
 	if len(report.Refusals) < refusalsListed {

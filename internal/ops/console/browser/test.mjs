@@ -623,7 +623,7 @@ test('a dialog stays open when another set becomes more urgent', async () => {
   const page = await browser.newPage();
   await page.clock.install();
   await page.goto(full.base + 'ui/cluster');
-  await page.getByRole('button', { name: 'Make a replica anew' }).click();
+  await page.getByRole('button', { name: 'Rebuild a replica' }).click();
   const title = await page.getByRole('dialog').getByRole('heading').innerText();
   await page.route('**/admin/cluster/sets?*', async route => {
     const answer = await (await route.fetch()).json();

@@ -45,7 +45,7 @@ export function SetCard({ id, nodes, others, choose, changed }: Props) {
             <>
               <button type="button" class="button low" onClick={sums.ask} disabled={sums.busy}>{sums.busy ? 'Comparing …' : 'Compare checksums'}</button>
               {!set.sealed && set.members.length > 1 && <button type="button" class="button low" onClick={() => setAsked('lead')}>Move the lead …</button>}
-              <button type="button" class="button low" onClick={() => setAsked('replica')}>Make a replica anew …</button>
+              <button type="button" class="button low" onClick={() => setAsked('replica')}>Rebuild a replica …</button>
             </>
           )}
           <Copy text={`quorate ctl sets describe ${id}`} />

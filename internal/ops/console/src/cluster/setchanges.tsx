@@ -43,7 +43,7 @@ export function Remake({ set, nodes, close, changed }: Props & { nodes: Node[] }
     changed();
   };
   return (
-    <Confirm title={`Make a replica of set ${set.set} anew?`} act="Make it anew" command={`quorate ctl sets repair ${set.set} ${replica}${node && ` --node=${node}`}`} run={run} close={close}>
+    <Confirm title={`Rebuild a replica of set ${set.set}?`} act="Rebuild it" command={`quorate ctl sets repair ${set.set} ${replica}${node && ` --node=${node}`}`} run={run} close={close}>
       <p>A node copies {size ? bytes(size) : 'the samples'} from the other replicas. Then the old replica is removed. The server refuses that if it may be the last copy.</p>
       <div class="row">
         <label class="row">Replace

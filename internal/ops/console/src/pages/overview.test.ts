@@ -10,7 +10,7 @@ const problem = (level: Problem['level'], id = level as string): Problem => ({ i
 test('the first sentence is about what is most urgent', () => {
   const want: [Problem['level'][], string][] = [
     [[], 'Everything is all right.'],
-    [['mending'], 'Everything works. 1 thing is being mended.'],
+    [['mending'], 'Everything works. 1 thing is being repaired.'],
     [['attention', 'attention', 'mending'], 'Samples are written and read. 2 things need you.'],
     [['broken', 'attention'], '1 thing does not work.'],
   ];
@@ -19,7 +19,7 @@ test('the first sentence is about what is most urgent', () => {
 
 test('a tenant near its limit is not mended', () => {
   assert.equal(verdict([problem('mending', 'near/7')]).text, 'Everything works. A tenant is near a limit.');
-  assert.equal(verdict([problem('mending', 'near/7'), problem('mending')]).text, 'Everything works. 1 thing is being mended.');
+  assert.equal(verdict([problem('mending', 'near/7'), problem('mending')]).text, 'Everything works. 1 thing is being repaired.');
 });
 
 test('who sees only some tenants reads about those, and whether the cluster works', () => {

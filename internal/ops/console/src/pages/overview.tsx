@@ -51,7 +51,7 @@ export function verdict(problems: Problem[], cluster = true): { kind: Kind; text
   if (attention) return { kind: 'warn', text: `Samples are written and read. ${many(attention, 'thing needs', 'things need')} you.` };
   const near = problems.filter(p => p.id.startsWith('near/')).length; // a limit, which does not mend itself
   if (near && near === problems.length) return { kind: 'good', text: `Everything works. ${near > 1 ? 'Some tenants are' : 'A tenant is'} near a limit.` };
-  if (problems.length) return { kind: 'work', text: `Everything works. ${many(problems.length - near, 'thing is', 'things are')} being mended.` };
+  if (problems.length) return { kind: 'work', text: `Everything works. ${many(problems.length - near, 'thing is', 'things are')} being repaired.` };
   return { kind: 'good', text: 'Everything is all right.' };
 }
 

@@ -66,7 +66,7 @@ function columns(shown: TenantUse[], open: Open): Column<TenantUse>[] {
     { head: 'Series', cell: t => <Use value={t.series} limit={t.limits.series} label={`Series of ${t.name}`} />, sort: t => -t.series },
     { head: 'Samples/s', cell: t => <Use value={t.samples_per_second} limit={t.limits.samples_per_second} label={`Samples a second of ${t.name}`} />, sort: t => -t.samples_per_second },
     ...grown ? [{ head: 'Series since yesterday', number: true, cell: (t: TenantUse) => <Growth of={t} />, sort: (t: TenantUse) => t.series / (t.series_before || 1) }] : [],
-    { head: 'Refused', number: true, cell: t => <Refused of={t} />, sort: t => t.refused_per_second },
+    { head: 'Rejected', number: true, cell: t => <Refused of={t} />, sort: t => t.refused_per_second },
     { head: 'Retention', number: true, cell: t => t.kept_for },
     { head: 'In files', number: true, cell: t => bytes(t.bytes), sort: t => t.bytes },
     { head: 'More', wide: true, cell: t => <Acts of={t} open={open} /> },

@@ -7,7 +7,7 @@ const shapes = {
 
 export type Kind = keyof typeof shapes;
 
-const words: Record<Kind, string> = { good: 'All right', warn: 'Needs attention', bad: 'Broken', work: 'Being mended' };
+const words: Record<Kind, string> = { good: 'All right', warn: 'Needs attention', bad: 'Broken', work: 'Being repaired' };
 
 /** Icon says by its shape what its colour says. It needs no label beside a word. */
 export function Icon({ kind, label = words[kind] }: { kind: Kind; label?: string }) {

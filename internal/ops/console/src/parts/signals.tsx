@@ -16,7 +16,7 @@ const some = (v: number) => v > 0;
 
 const signals: Signal[] = [
   { series: 'written', name: 'Samples written', text: rate },
-  { series: 'refused', name: 'Samples refused', text: rate, bad: some },
+  { series: 'refused', name: 'Samples rejected', text: rate, bad: some },
   { series: 'write_p99', name: 'Write time, p99', text: seconds },
   { series: 'queries', name: 'Queries', text: rate },
   { series: 'query_p99', name: 'Query time, p99', text: seconds },

@@ -42,7 +42,7 @@ export function sentence(list: TenantUse[], alone = false): string {
   const refused = active.filter(t => t.exceeded).length;
   const close = active.filter(t => !t.exceeded && used(t) >= near).length;
   const limited = active.some(t => t.limits.series || t.limits.samples_per_second);
-  if (alone) return refused ? 'Samples are refused over a limit.' : close ? 'A limit is near.' : limited ? 'No limit is near.' : 'There is no limit of series or samples.';
+  if (alone) return refused ? 'Samples are rejected over a limit.' : close ? 'A limit is near.' : limited ? 'No limit is near.' : 'There is no limit of series or samples.';
   const tenants = (n: number) => (n === 1 ? '1 tenant is' : `${n.toLocaleString('en-US')} tenants are`);
   if (refused && close) return `${tenants(refused)} over a limit, and ${close.toLocaleString('en-US')} more ${close === 1 ? 'is' : 'are'} near one.`;
   if (refused) return `${tenants(refused)} over a limit.`;
