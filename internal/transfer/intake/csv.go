@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 
@@ -39,7 +40,7 @@ type csvRows struct {
 	numbers csvNumbers
 	comma   byte // what is between cells
 	width   csvWidth
-	// charset reads labels that are not UTF-8. It is nil unless the sender has named one.
+	// charset is that of the labels. It is nil for UTF-8.
 	charset encoding.Encoding
 	// doubtedFirst is the line of a first row that may have a number with a comma in two cells, or 0.
 	doubtedFirst int
@@ -89,7 +90,7 @@ func (t *csvRows) translate() {
 
 // checkFirstRow reports a doubted first row once a narrower one shows that it had a cell too many.
 func (t *csvRows) checkFirstRow() {
-	if t.doubtedFirst > 0 && t.cells.filled > 0 && t.cells.count < t.width.filled {
+	if t.doubtedFirst > 0 && t.cells.filled > 0 && t.cells.count >= len(t.format.columns) && t.cells.count < t.width.filled {
 		t.refuseLines(t.doubtedFirst, t.doubtedFirst, fmt.Errorf(
 			"the row has %d cells, and line %d has %d; if a number in it has a comma, only the digits before that are stored: delete the sample, and put the number in quotes",
 			t.width.count, t.line, t.cells.count))
@@ -126,6 +127,7 @@ func (t *csvRows) parse(comma byte) error {
 		var err error
 		switch text := bytes.TrimSpace(cell); {
 		case column.label == metricName:
+			cell, err = t.inUTF8(cell)
 			t.name = textOf(cell)
 		case column.label != "":
 			cell, err = t.inUTF8(cell)
@@ -191,16 +193,20 @@ func charsetOf(r *http.Request) encoding.Encoding {
 	return nil
 }
 
-// inUTF8 converts a cell that is not UTF-8. Valid text stays, since some clients name a charset
-// whatever they send.
+// inUTF8 converts a cell from the sender's charset. Some clients name Latin-1 whatever they send,
+// so valid UTF-8 stays then. In other charsets, text may look like UTF-8 by chance.
 func (t *csvRows) inUTF8(cell []byte) ([]byte, error) {
 	switch {
-	case utf8.Valid(cell):
+	case (t.charset == nil || t.charset == charmap.Windows1252) && utf8.Valid(cell):
 		return cell, nil
 	case t.charset == nil:
 		return nil, fmt.Errorf("%q is not valid UTF-8; save the file as CSV UTF-8, or name its encoding, as in Content-Type: text/csv; charset=windows-1252", shorten(cell))
 	}
-	return t.charset.NewDecoder().Bytes(cell)
+	text, err := t.charset.NewDecoder().Bytes(cell)
+	if err != nil || bytes.ContainsRune(text, utf8.RuneError) {
+		return nil, fmt.Errorf("%q is not in the charset that the request names; save the file as CSV UTF-8", shorten(cell))
+	}
+	return text, nil
 }
 
 // textOf returns the text of a cell. See sampletext.ParseCell.

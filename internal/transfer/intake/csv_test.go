@@ -93,6 +93,7 @@ func TestNumbersAreReadRightOrRejected(t *testing.T) {
 		"that without a header":   {shops, "North,2\nNorth,1,250.5", []string{north + "2"}, "line 2: the row has 3 cells, and the first row has 2"},
 		"that in the only column": {"1:metric:a", "weight\n11,5", nil, "line 2: the row has 2 cells, and the header has 1"},
 		"that in the first row":   {shops, "North,1,250.5\nNorth,2\nNorth,3", []string{north + "1", north + "2", north + "3"}, "line 1: the row has 3 cells, and line 2 has 2; if a number in it has a comma, only the digits"},
+		"and a short row":         {shops, "North,1,250\nend", []string{north + "1"}, `line 2: "end" is one cell`},
 		"an ignored column":       {shops, "North,1,250\nNorth,2,\nNorth,3,4", []string{north + "1", north + "2", north + "3"}, ""},
 		"that with a named comma": {"1:metric:a&decimal=comma", "21,5", nil, "line 1: the row has 2 cells, and the format has 1 columns"},
 		"a typographic minus":     {shops, "North,−3", nil, `"\u22123" is no number`},
@@ -118,12 +119,21 @@ func TestTimesAreReadRightOrRejected(t *testing.T) {
 }
 
 func TestLabelsAreReadInTheCharsetThatTheSenderNames(t *testing.T) {
-	for charset, want := range map[string]string{"windows-1252": "Küche", "ISO-8859-1": "Küche", "windows-1251": "Kьche", "utf-8": "", "klingon": ""} {
+	for _, c := range []struct{ charset, cell, want string }{
+		{"windows-1252", "K\xfcche", "Küche"},
+		{"ISO-8859-1", "Küche", "Küche"},
+		{"windows-1251", "\xe4\xee\xec", "дом"},
+		{"gbk", "\xd2\xbb\xc2\xa5", "一楼"}, // which is valid UTF-8, too
+		{"gbk", "\xff", ""},
+		{"utf-8", "K\xfcche", ""},
+		{"klingon", "K\xfcche", ""},
+	} {
 		e := new(endpoint)
-		status, text := post(t, intake.CSV(configFor(t, e)), "/?format="+shops, strings.NewReader("Süd;1\nK\xfcche;2"), "Content-Type", "text/csv; charset="+charset)
-		read := status == http.StatusNoContent && slices.Equal(e.samples, []string{`loaves{shop="Süd"} 1`, `loaves{shop="` + want + `"} 2`})
-		if rejected := strings.Contains(text, "save the file as CSV UTF-8") && len(e.samples) == 1; read == (want == "") || rejected != (want == "") {
-			t.Errorf("%s: %d %s, stored %q", charset, status, text, e.samples)
+		status, text := post(t, intake.CSV(configFor(t, e)), "/?format="+shops, strings.NewReader(c.cell+";2"), "Content-Type", "text/csv; charset="+c.charset)
+		read := status == http.StatusNoContent && slices.Equal(e.samples, []string{`loaves{shop="` + c.want + `"} 2`})
+		rejected := strings.Contains(text, "save the file as CSV UTF-8") && len(e.samples) == 0
+		if c.want != "" && !read || c.want == "" && !rejected {
+			t.Errorf("%q in %s: %d %s, stored %q", c.cell, c.charset, status, text, e.samples)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/textparse"
 	"github.com/prometheus/prometheus/prompb"
 	dto "github.com/prometheus/prometheus/prompb/io/prometheus/client"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
 )
@@ -106,25 +107,47 @@ func (f *families) translate() error {
 	return nil
 }
 
+// familyMetrics is the field of a family that has its metrics.
+const familyMetrics = 4
+
 // checkFamily rejects what Prometheus' parser would misread: it takes a missing value for 0, and
-// a label __name__ for the name.
+// a label __name__ for the name. It decodes one metric at a time, since all may take fifty times
+// their encoded size.
 func checkFamily(encoded []byte) error {
 	var family dto.MetricFamily
-	if err := family.Unmarshal(encoded); err != nil {
-		return err
+	for _, metrics := range []bool{false, true} { // the type may follow them
+		for rest := encoded; len(rest) > 0; {
+			number, _, size := protowire.ConsumeField(rest)
+			if size < 0 {
+				return protowire.ParseError(size)
+			}
+			if metrics == (number == familyMetrics) {
+				family.Metric = nil
+				if err := family.Unmarshal(rest[:size]); err != nil {
+					return err
+				}
+				if metrics {
+					if err := checkMetric(&family, &family.Metric[0]); err != nil {
+						return err
+					}
+				}
+			}
+			rest = rest[size:]
+		}
 	}
-	for i := range family.Metric {
-		m := &family.Metric[i]
-		has := [...]bool{
-			dto.MetricType_COUNTER: m.Counter != nil, dto.MetricType_GAUGE: m.Gauge != nil, dto.MetricType_UNTYPED: m.Untyped != nil,
-			dto.MetricType_SUMMARY: m.Summary != nil, dto.MetricType_HISTOGRAM: m.Histogram != nil, dto.MetricType_GAUGE_HISTOGRAM: m.Histogram != nil,
-		}
-		if uint(family.Type) >= uint(len(has)) || !has[family.Type] {
-			return fmt.Errorf("%q has the type %s, and a metric without a value of that type", shorten(family.Name), family.Type)
-		}
-		if slices.ContainsFunc(m.Label, func(l dto.LabelPair) bool { return l.Name == metricName }) {
-			return fmt.Errorf("%q has a label %s", shorten(family.Name), metricName)
-		}
+	return nil
+}
+
+func checkMetric(of *dto.MetricFamily, m *dto.Metric) error {
+	has := [...]bool{
+		dto.MetricType_COUNTER: m.Counter != nil, dto.MetricType_GAUGE: m.Gauge != nil, dto.MetricType_UNTYPED: m.Untyped != nil,
+		dto.MetricType_SUMMARY: m.Summary != nil, dto.MetricType_HISTOGRAM: m.Histogram != nil, dto.MetricType_GAUGE_HISTOGRAM: m.Histogram != nil,
+	}
+	if uint(of.Type) >= uint(len(has)) || !has[of.Type] {
+		return fmt.Errorf("%q has the type %s, and a metric without a value of that type", shorten(of.Name), of.Type)
+	}
+	if slices.ContainsFunc(m.Label, func(l dto.LabelPair) bool { return l.Name == metricName }) {
+		return fmt.Errorf("%q has a label %s", shorten(of.Name), metricName)
 	}
 	return nil
 }
