@@ -59,10 +59,7 @@ func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, err
 		if err != nil {
 			return nil, err
 		}
-		// Later extents would inherit the mixture, long after the odd series has left their range.
-		if !kernel.MayCollide([]*kernel.Result{more.result}) {
-			c.put(e.Tenant, key, more.shown(e.Plan))
-		}
+		c.put(e.Tenant, key, more.shown(e.Plan))
 		result = more.part(asked)
 		result.Samples.Counted, result.Samples.Read = more.result.Samples.Counted, more.result.Samples.Read
 	}
@@ -97,6 +94,10 @@ func (x *extent) in(e *Evaluation, asked steps) *extent {
 	now.widest = max(now.widest, x.widest)
 	changed := append([]quorate.TimeRange{hidden(e.Plan)}, e.View.ChangedSince(e.Tenant, x.state)...)
 	same := x.unchanged(e.Plan, asked, changed)
+	// An extension would inherit mixed variants, long after the odd series has left its range.
+	if same.both(asked) != asked && kernel.MayCollide([]*kernel.Result{x.result}) {
+		return now
+	}
 	if float64(same.both(asked).count()) >= leastKept*float64(asked.count()) {
 		now.steps, now.result = same, x.part(same)
 	}
