@@ -53,7 +53,7 @@ func (f *finder) seals() {
 // few looks for sets that have fewer replicas than their policy wants.
 func (f *finder) few() {
 	var few []quorate.ReplicaSetID
-	room := false
+	room, alone := false, 0
 	for _, set := range f.Map.Sets() {
 		bucket := f.Map.BucketOf(set)
 		if bucket == nil || bucket.State == metasvc.BucketDropping || set.State == metasvc.ReplicaSetForming || bucket.Sets[set.Shard] != set || len(set.Members) >= f.Map.Policy(bucket.Policy).Replicas {
@@ -61,14 +61,20 @@ func (f *finder) few() {
 		}
 		few = append(few, set.ID)
 		room = room || f.hasRoomFor(set)
+		if len(set.Members) == 1 {
+			alone++
+		}
 	}
 	if len(few) == 0 {
 		return
 	}
 	p := Problem{
 		ID: "few", Level: Mending, What: have(few) + " fewer replicas than the policy wants", Sets: few,
-		Effect: "Nobody notices it. The loss of another node matters more.",
+		Effect: "Writes and queries work. The loss of another node may stop them.",
 		Self:   "Other nodes get copies, a few at a time.", Todo: "Nothing.", Command: "quorate ctl controllers plan",
+	}
+	if alone > 0 {
+		p.Effect = fmt.Sprintf("Writes and queries work, but there is a single copy of %d of these sets. Their samples are lost with that disk.", alone)
 	}
 	if !room {
 		p.Level, p.Self = Attention, "No other node can take a replica, so they wait."

@@ -221,3 +221,18 @@ func TestTwoNodesGoAndOneComesBack(t *testing.T) {
 		t.Errorf("over are %q, want %q", over, want)
 	}
 }
+
+func TestASingleCopyIsNamed(t *testing.T) {
+	leader := metatest.NewCluster(t)
+	leader.Must(t, metatest.PlanOn(metatest.Hours(24, 48), "n1"))
+	for _, set := range clusterstate.MapOf(leader.Machine.Snapshot()).Sets() {
+		leader.Must(t, clusterstate.ReportFormed{Set: set.ID, Replica: set.Members[0].Replica})
+	}
+	leader.Must(t, clusterstate.AlterPolicy{ID: 1, Policy: metatest.Policy(metasvc.DefaultPolicyName, func(p *metasvc.PolicySpec) { p.Replicas = 3 })})
+	found, _ := Find(pictureOf(clusterstate.MapOf(leader.Machine.Snapshot()), time.UnixMilli(30*metatest.Hour)))
+	if !slices.ContainsFunc(found, func(p Problem) bool {
+		return p.ID == "few" && strings.Contains(p.Effect, "a single copy of 1 of these sets")
+	}) {
+		t.Errorf("the problems are %+v", found)
+	}
+}
