@@ -269,6 +269,6 @@ func (h *csvHead) end() {
 	case h.doubted.line > 0:
 		h.beginData()
 	case h.skipped.line > 0 && (h.header == nil || !h.header.named):
-		h.refuseLines(h.skipped.line, h.skipped.line, fmt.Errorf("%w; no row fits the format", h.skipped.why))
+		h.refuseLines(h.skipped.line, h.skipped.line, fmt.Errorf("%w; no row fits the format: the file has only a header, or other columns", h.skipped.why))
 	}
 }
