@@ -9,7 +9,7 @@ import (
 
 // internal/testing/released says how the lists are made.
 func TestEveryReleasedSettingTakesItsValues(t *testing.T) {
-	files, err := filepath.Glob("../released/testdata/*/settings.txt")
+	files, err := filepath.Glob("../testing/released/testdata/*/settings.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no lists of released settings: %v", err)
 	}
