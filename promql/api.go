@@ -120,6 +120,8 @@ func (a *API) build() {
 			h = a.withDefaultRollup(h)
 		case "/format_query", "/parse_query", "/query_exemplars":
 			h = a.withFunctionsChecked(h)
+		case "/openapi.yaml":
+			h = a.serveOpenAPI()
 		case "/features":
 			h = a.serveFeatures(registry)
 		case "/search/metric_names":

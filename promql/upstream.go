@@ -3,6 +3,7 @@ package promql
 import (
 	"context"
 	"net/http"
+	"sync"
 	"net/url"
 	"os"
 	"runtime"
@@ -70,12 +71,21 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		false, // no metadata appended
 		overrideStatus(apiv1.ErrorUnavailable),
 		registry, // without it, /features returns 500
-		apiv1.OpenAPIOptions{Version: APIVersion, MaxSearchLimit: a.config.SearchLimit},
+		apiv1.OpenAPIOptions{IncludePaths: []string{"none"}}, // serveOpenAPI has the whole document
 		a.parser,
 	)
 	api.ClearCodecs()
 	api.InstallCodec(codec{})
 	return api
+}
+
+// serveOpenAPI renders the description of the API at its first request. Upstream would render it
+// at each start and reload, which takes longer than the rest of the API.
+func (a *API) serveOpenAPI() http.HandlerFunc {
+	builder := sync.OnceValue(func() *apiv1.OpenAPIBuilder {
+		return apiv1.NewOpenAPIBuilder(apiv1.OpenAPIOptions{Version: APIVersion, MaxSearchLimit: a.config.SearchLimit}, a.config.Logger)
+	})
+	return func(w http.ResponseWriter, r *http.Request) { builder().ServeOpenAPI(w, r) }
 }
 
 type rulesKey struct{}
