@@ -8,9 +8,10 @@
 #   PROTOCOL=2.0               remote write 2.0
 #   SYSTEM=prometheus          the real Prometheus instead, of tools/prometheus
 #                              or as built before in PROMETHEUS=FILE
+#   SYSTEM=victoriametrics     VictoriaMetrics, of tools/vmagent or in VICTORIAMETRICS=FILE
 #   PROFILE=cpu.pprof          a CPU profile of the steady phase
 #   DATA=DIR                   where the data directory is made (TMPDIR or /tmp)
-#   PORT=19240                 HTTP; the profiles' listener takes the next port
+#   PORT=19240                 HTTP; Quorate takes the next two ports, too
 #
 # Further arguments go to the load generator: benchmarks/run-w1.sh --json
 set -euo pipefail
@@ -20,6 +21,7 @@ port=${PORT:-19240}
 http=127.0.0.1:$port
 admin=127.0.0.1:$((port + 1))
 tmp=$(mktemp -d "${DATA:-${TMPDIR:-/tmp}}/quorate-w1.XXXXXX")
+read_back=http://$http/api/v1/query
 server=''
 measure=()
 trap stop_hard EXIT
@@ -42,7 +44,7 @@ explain() {
 start_quorate() {
 	go build -o "$tmp/" ./cmd/quorate
 	"$tmp/quorate" --data.dir "$tmp/data" --log.level warn \
-		--http.listen "$http" --admin.listen "$admin" >"$tmp/server.log" 2>&1 &
+		--http.listen "$http" --admin.listen "$admin" --peer.listen "127.0.0.1:$((port + 2))" >"$tmp/server.log" 2>&1 &
 	server=$!
 	measure=(--metrics "http://$http/metrics" --log-bytes-metric quorate_raft_entry_bytes_total)
 }
@@ -59,10 +61,21 @@ start_prometheus() {
 	server=$!
 }
 
+# VictoriaMetrics shows a sample seconds after its answer, so nothing is read back.
+start_victoriametrics() {
+	if [ -z "${VICTORIAMETRICS:-}" ]; then
+		tools/vmagent/build.sh "$tmp" victoria-metrics
+	fi
+	admin=$http read_back=''
+	"${VICTORIAMETRICS:-$tmp/victoria-metrics}" -storageDataPath="$tmp/data" -httpListenAddr="$http" \
+		-loggerLevel=WARN >"$tmp/server.log" 2>&1 &
+	server=$!
+}
+
 case ${SYSTEM:=quorate} in
-quorate | prometheus) "start_$SYSTEM" ;;
+quorate | prometheus | victoriametrics) "start_$SYSTEM" ;;
 *)
-	echo "SYSTEM=$SYSTEM: want quorate or prometheus" >&2
+	echo "SYSTEM=$SYSTEM: want quorate, prometheus or victoriametrics" >&2
 	exit 2
 	;;
 esac
@@ -74,7 +87,7 @@ fi
 "$tmp/loadgen" \
 	--url "http://$http/api/v1/write" \
 	--ready "http://$http/-/ready" \
-	--read-back "http://$http/api/v1/query" \
+	--read-back "$read_back" \
 	--series "${SERIES:-100000}" --rounds "${ROUNDS:-100}" --rate "${RATE:-0}" \
 	--protocol "${PROTOCOL:-1.0}" --pid "$server" \
 	${measure[@]+"${measure[@]}"} "$@"
