@@ -6,7 +6,7 @@ version: "2"
 
 run:
   timeout: 10m
-  build-tags: [faults] # of `make faults`, which is too long for CI
+  build-tags: [faults, mixed] # of `make faults`, and of a test that builds a second server
 
 linters:
   default: none
@@ -62,7 +62,7 @@ linters:
             - pkg: github.com/VictoriaMetrics/fastcache
               desc: it caches encoded tenant records; hot paths have tables of their own
         flags:
-          files: ["!**/cmd/**", "!**/benchmarks/loadgen/**", "!**/benchmarks/querytimes/**", "!**/benchmarks/scenarios/**", "!$test"]
+          files: ["!**/cmd/**", "!**/benchmarks/loadgen/**", "!**/benchmarks/querytimes/**", "!**/benchmarks/scenarios/**", "!**/testwait/**", "!$test"]
           deny:
             - pkg: flag$
               desc: flags are parsed in cmd; take a Config

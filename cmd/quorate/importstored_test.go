@@ -25,6 +25,11 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
+func TestMain(m *testing.M) {
+	testwait.Overlap()
+	m.Run()
+}
+
 // site is a node that an operator works with by commands.
 type site struct {
 	testserver.Server

@@ -58,6 +58,7 @@ func (r route) request() (method, path string) {
 
 // The routes are those of the node itself, so a new one is tested too.
 func TestEveryRouteNeedsTheRightToken(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.HTTP.EnableAdminAPI, s.Access.Required = true, true, true
 	now := new(testserver.Clock)
@@ -129,6 +130,7 @@ func TestEveryRouteNeedsTheRightToken(t *testing.T) {
 }
 
 func TestAReaderNeitherWritesNorDeletes(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.EnableAdminAPI = true
 	n := startNode(t, s)
@@ -149,6 +151,7 @@ func TestAReaderNeitherWritesNorDeletes(t *testing.T) {
 }
 
 func TestATokensOnlyTenantNeedsNoHeader(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
@@ -167,6 +170,7 @@ func TestATokensOnlyTenantNeedsNoHeader(t *testing.T) {
 
 // The paths are those of the node and of upstream's own description, so new ones are tested too.
 func TestATenantLearnsNothingOfAnother(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
@@ -216,6 +220,7 @@ func TestATenantLearnsNothingOfAnother(t *testing.T) {
 }
 
 func TestUsersOfTheWebConfigurationHaveAllRights(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.WebConfigFile = filepath.Join(t.TempDir(), "web.yml")
 	// The password is secret.
@@ -263,6 +268,7 @@ func TestUsersOfTheWebConfigurationHaveAllRights(t *testing.T) {
 }
 
 func TestARevokedTokenIsRefusedByEveryNode(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, testserver.Founders(t, 3)...)
 	bearer := "Bearer " + nodes[0].createToken(t, "one", "read", "all_tenants=true")
 	query := func(n *Node) int {

@@ -96,6 +96,7 @@ func (a *authority) webConfig() string {
 }
 
 func TestACertificateStandsForAToken(t *testing.T) {
+	t.Parallel()
 	ca := newAuthority(t)
 	for _, required := range []bool{false, true} {
 		s := testserver.Settings(t.TempDir())

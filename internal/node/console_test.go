@@ -9,6 +9,7 @@ import (
 )
 
 func TestBrowsersGetTheConsole(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	n := startNode(t, s)
 	s = testserver.Settings(t.TempDir())
@@ -39,6 +40,7 @@ func TestBrowsersGetTheConsole(t *testing.T) {
 }
 
 func TestTheConsoleAsksForAPassword(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.Access.Required = true
 	n := startNode(t, s)

@@ -13,6 +13,7 @@ import (
 )
 
 func TestDeletedSeriesAreGoneFromOpenAndSealedBuckets(t *testing.T) {
+	t.Parallel()
 	var clock testserver.Clock
 	n := startNodeAt(t, testserver.HourlySettings(t.TempDir()), clock.Now)
 	start := clock.Now().Truncate(time.Hour)

@@ -43,6 +43,7 @@ func (n *Node) metric(t *testing.T, name string) (sum float64) {
 func sampleAt(at time.Time) prompb.Sample { return prompb.Sample{Timestamp: at.UnixMilli(), Value: 1} }
 
 func TestAReplicaThatCouldNotBeOpenedIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.Buckets.Shards = 1
 	n := startNode(t, s)
@@ -73,6 +74,7 @@ func TestAReplicaThatCouldNotBeOpenedIsTriedAgain(t *testing.T) {
 }
 
 func TestASetThatCannotApplyItsLogAnswersWithTheReasonAndTheOthersGoOn(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	n := startNode(t, s)
 	now := time.Now()
@@ -112,6 +114,7 @@ func TestASetThatCannotApplyItsLogAnswersWithTheReasonAndTheOthersGoOn(t *testin
 }
 
 func TestANodeWhoseMetadataReplicaStoppedFailsAsAWhole(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	if _, err := n.meta.replica.group.Propose(t.Context(), wire.KindWrite, []byte("not for metadata")); err == nil {
 		t.Fatal("the metadata took a write")

@@ -129,6 +129,7 @@ func unordered(text string) string {
 }
 
 func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
+	t.Parallel()
 	const several = "east|missing|north|south"
 	f := startFederated(t)
 	end := f.now.Unix()

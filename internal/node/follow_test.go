@@ -40,10 +40,16 @@ func (n *Node) follow(t *testing.T, position string, headers ...string) *followe
 	for i := 0; i < len(headers); i += 2 {
 		request.Header.Set(headers[i], headers[i+1])
 	}
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	var answer *http.Response
+	testwait.For(t, "each set to have a leader", func() bool {
+		if answer, err = http.DefaultClient.Do(request); err != nil {
+			t.Fatal(err)
+		}
+		if answer.StatusCode == http.StatusServiceUnavailable {
+			answer.Body.Close()
+		}
+		return answer.StatusCode != http.StatusServiceUnavailable
+	})
 	if answer.StatusCode != http.StatusOK {
 		t.Fatalf("follow from %q: %s", position, answer.Status)
 	}
@@ -104,6 +110,7 @@ func (f *followerOf) await(t *testing.T, what string, want []string) string {
 }
 
 func TestProtocol23AFollowerGetsAllWritesPastRestartsFlushesAndSeals(t *testing.T) {
+	t.Parallel()
 	s := testserver.HourlySettings(t.TempDir())
 	n := startNode(t, s)
 	now := time.Now().Add(-3 * time.Hour) // so that the bucket can be sealed

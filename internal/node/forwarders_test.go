@@ -83,6 +83,7 @@ func TestProtocol31AForwarderGoesOnWhereItsLastNodeWas(t *testing.T) {
 }
 
 func TestAForwarderIsRefusedWithItsReason(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli()}); status != http.StatusNoContent {
 		t.Fatalf("write: %d %s", status, text)
@@ -114,6 +115,7 @@ func TestAForwarderIsRefusedWithItsReason(t *testing.T) {
 // What is written after a forwarder was set arrives. When it is set again from the start, so does
 // everything else, although nothing is written.
 func TestAForwarderSendsWhatItWasSetTo(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	var mu sync.Mutex
 	got := make(map[float64]int) // how often each value came
@@ -188,6 +190,7 @@ func (n *Node) forwarded(t *testing.T) int {
 // Each sample goes there and back once. If an echo were stored, it would be sent before the last
 // sample.
 func TestTenantsThatMirrorEachOtherComeToRest(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)

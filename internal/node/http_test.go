@@ -14,6 +14,7 @@ import (
 )
 
 func TestWritesAndQueriesByEveryPath(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.AllowedHosts = "quorate.example.com"
 	n := startNode(t, s)
@@ -54,6 +55,7 @@ func TestWritesAndQueriesByEveryPath(t *testing.T) {
 }
 
 func TestOtherSitesPagesChangeNothing(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.EnableAdminAPI = true
 	n := startNode(t, s)
@@ -80,6 +82,7 @@ func TestOtherSitesPagesChangeNothing(t *testing.T) {
 
 // `quorate import --replace` asks both for nothing, to see that they are of one cluster.
 func TestReadsAndDeletionsNameTheirCluster(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	for _, url := range []string{"http://" + n.HTTPAddr() + "/api/v1/read", "http://" + n.AdminAddr() + "/api/v1/admin/tsdb/delete_series"} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, http.NoBody)
@@ -99,6 +102,7 @@ func TestReadsAndDeletionsNameTheirCluster(t *testing.T) {
 }
 
 func TestOnlyPagesOfAllowedOriginsMayReadAnswers(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.CORSOrigin = `https://.*\.example\.com`
 	n := startNode(t, s)
@@ -119,6 +123,7 @@ func TestOnlyPagesOfAllowedOriginsMayReadAnswers(t *testing.T) {
 }
 
 func TestTheAdminAPIIsOnThePublicListenerOnlyWhenAskedFor(t *testing.T) {
+	t.Parallel()
 	s := testserver.HourlySettings(t.TempDir())
 	n := startNode(t, s)
 	if status, text := n.client().Request(t, http.MethodPost, "/api/v1/admin/flush", nil); status == http.StatusOK {

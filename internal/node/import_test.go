@@ -18,6 +18,7 @@ import (
 )
 
 func TestSamplesInOtherFormats(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	now := time.Now().UnixMilli()
 	for path, c := range map[string]struct{ body, query, want string }{
@@ -42,6 +43,7 @@ func TestSamplesInOtherFormats(t *testing.T) {
 
 // A shutdown does not wait for a sender that never ends.
 func TestAStreamEndsWithTheServer(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	in, out := io.Pipe()
 	answer := make(chan string)
@@ -64,6 +66,7 @@ func TestAStreamEndsWithTheServer(t *testing.T) {
 
 // What one tenant exports, another one imports, and its export is the same.
 func TestAnExportComesBackByAnImport(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
@@ -101,6 +104,7 @@ func TestAnExportComesBackByAnImport(t *testing.T) {
 }
 
 func TestAnErrorOfTheStorageNamesItsLine(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	now := time.Now().UnixMilli()
 	old := fmt.Sprintf("m{a=\"old\"} 1 %d", now-40*24*time.Hour.Milliseconds())

@@ -39,6 +39,7 @@ var questionsAbout = []string{
 // Tenants ask for everything at random, by their own token and for one another's names.
 // Each answer must have only their own data.
 func TestNoTenantSeesAnothersData(t *testing.T) {
+	t.Parallel()
 	const tenants, clients = 20, 8
 	requests := 4000
 	if os.Getenv("QUORATE_SOAK") == "1" {

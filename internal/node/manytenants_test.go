@@ -20,6 +20,7 @@ import (
 // Tenants are created, altered, deleted and recovered at all nodes of a cluster while it
 // takes writes. Every node follows each change.
 func TestManyTenantsComeAndGoUnderLoad(t *testing.T) {
+	t.Parallel()
 	count := 24
 	if os.Getenv("QUORATE_SOAK") == "1" {
 		count = 1002

@@ -8,6 +8,7 @@ import (
 )
 
 func TestWritesAndQueriesLendEachOtherMemory(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir()).ShareMemory(int64(config.GiB))
 	n := startNode(t, s)
 	writes, queries := int64(s.Write.MaxInFlightBytes), int64(s.Query.MaxMemoryBytes)

@@ -18,6 +18,7 @@ import (
 // their only holder from what it has; the others come back, keep their samples,
 // and hold metadata again.
 func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
 	now := time.Now()

@@ -1,3 +1,5 @@
+//go:build mixed
+
 package node
 
 import (
@@ -17,9 +19,10 @@ import (
 )
 
 // A cluster in the middle of an upgrade passes Prometheus' suite, of which the short form runs
-// a part: this node queries and
-// writes, and two of three have a version that supports a further format.
+// a part: this node queries and writes, and two of three have a version that supports a further
+// format. The test has a build tag, since it compiles the whole server again. Stage e2e runs it.
 func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
+	t.Parallel()
 	next := filepath.Join(t.TempDir(), "quorate-next")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-tags", "nextformat", "-o", next, "../../cmd/quorate").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)

@@ -34,6 +34,7 @@ import (
 // Prometheus beside it would. Every panel of the dashboards must have data then, and no
 // alert may have a reason, although a sender makes mistakes.
 func TestMonitoringOfALoadedCluster(t *testing.T) {
+	t.Parallel()
 	settings, ca := testserver.Founders(t, 3), newAuthority(t)
 	for i := range settings {
 		ca.certify(&settings[i])

@@ -18,6 +18,11 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
+func TestMain(m *testing.M) {
+	testwait.Overlap()
+	m.Run()
+}
+
 // client speaks to the node over HTTP.
 func (n *Node) client() testserver.Server {
 	return testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}
@@ -65,6 +70,7 @@ func (n *Node) flushAll(t *testing.T) {
 }
 
 func TestWhatIsWrittenIsReadBackAlsoAfterARestart(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	now := time.Now().UnixMilli()
 	n := startNode(t, s)
@@ -91,6 +97,7 @@ func TestWhatIsWrittenIsReadBackAlsoAfterARestart(t *testing.T) {
 }
 
 func TestTenantsDoNotSeeEachOther(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
@@ -111,6 +118,7 @@ func TestTenantsDoNotSeeEachOther(t *testing.T) {
 }
 
 func TestTimesThatNoBucketMayCoverAreRefused(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	now := time.Now()
 	series := map[string]string{"__name__": "m"}
@@ -136,6 +144,7 @@ func TestTimesThatNoBucketMayCoverAreRefused(t *testing.T) {
 }
 
 func TestProtocol16ALostMetadataLogIsNotReplacedByAnEmptyOne(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	n := startNode(t, s)
 	n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli(), Value: 1})

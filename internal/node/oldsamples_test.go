@@ -16,6 +16,7 @@ import (
 // TestSamplesOfManyOldDaysAreStored sends one request with a fresh sample and one of
 // each of many past days, as a sender does that has lain still or backfills.
 func TestSamplesOfManyOldDaysAreStored(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		maxOldSets, days int
 	}{

@@ -12,6 +12,7 @@ import (
 )
 
 func TestOpenTelemetryMetricsAreStoredForTheirTenant(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)

@@ -70,6 +70,7 @@ func (r remoteRead) of(t *testing.T, n *Node, tenant string, hints storage.Selec
 
 // A Prometheus with remote_read sends this hint when it is asked for /api/v1/series.
 func TestARemoteReadForAListHasEverySeriesOfItsTime(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	now := time.Now().UnixMilli()
 	for job, at := range map[string]int64{"a": now, "b": now, "ended": now - 2000} {

@@ -29,6 +29,7 @@ func closeAll(t *testing.T, nodes []*Node) {
 // itself by cluster.join: the metadata, which have the old ones, cannot be changed
 // before their voters have found each other.
 func TestAClusterWhoseNodesAllHaveNewAddressesFindsItself(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
 	for _, n := range nodes {
@@ -69,6 +70,7 @@ func moved(t *testing.T, settings []config.Config) []config.Config {
 // The figures are for people; what must not be waited for is tested in
 // internal/cluster/metalink and raftset.
 func TestAClusterStartsAtOnce(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	began := time.Now()
 	nodes := startNodes(t, settings...)
@@ -93,6 +95,7 @@ func TestAClusterStartsAtOnce(t *testing.T) {
 // The data directory says where the other nodes are: cluster.join is for a first
 // start, and for one after which all of them have moved.
 func TestANodeThatRestartsWithoutClusterJoinReachesTheOthers(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
 	for _, n := range nodes {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestARestartWithoutTheRetentionKeepsIt(t *testing.T) {
+	t.Parallel()
 	const year = 365 * 24 * time.Hour
 	s := testserver.Settings(t.TempDir())
 	s.Buckets.Retention = year

@@ -16,6 +16,7 @@ import (
 )
 
 func TestWhatIsExportedCanBeImported(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)

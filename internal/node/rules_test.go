@@ -62,6 +62,7 @@ func setRules(t *testing.T, s testserver.Server, tenant, namespace, group string
 }
 
 func TestRulesMayUseTheExperimentalFunctionsOfTheirTenant(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Query.ExperimentalFunctions = true, true
 	server := startNode(t, s).client()
@@ -87,6 +88,7 @@ func TestRulesMayUseTheExperimentalFunctionsOfTheirTenant(t *testing.T) {
 }
 
 func TestRulesAreEvaluatedForTheirTenant(t *testing.T) {
+	t.Parallel()
 	receiver := newAlertmanager(t)
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Ruler.AlertmanagerURL = true, strings.Replace(receiver.URL, "//", "//user:secret@", 1)+"/am"
@@ -195,6 +197,7 @@ rules:
 // Each node lists its own groups. A client sees those of all, in pages too, and by an earlier
 // name of the tenant.
 func TestAnyNodeListsTheRulesOfAll(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true

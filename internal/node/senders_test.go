@@ -13,6 +13,7 @@ import (
 )
 
 func TestSendersOfInfluxDBWorkWithTheirDefaults(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.Access.Required = true
 	n := startNode(t, s)
@@ -40,6 +41,7 @@ func TestSendersOfInfluxDBWorkWithTheirDefaults(t *testing.T) {
 }
 
 func TestGosClientOfAPushgatewayWorksWithItsDefaults(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
 	took := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "took_seconds", Help: "Time of a backup.", Buckets: []float64{1}, NativeHistogramBucketFactor: 1.1})
 	took.Observe(0.5)

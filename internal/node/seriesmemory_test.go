@@ -29,6 +29,7 @@ func (n *Node) importText(t *testing.T, text string) (int, string) {
 }
 
 func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
+	t.Parallel()
 	const small = 80 * config.MiB
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
@@ -80,6 +81,7 @@ func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 }
 
 func TestProtocol38AnOldDayThatExceedsTheMemoryIsImportedInSeveralSeals(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MemoryBytes = 64 * config.MiB
 	n := startNode(t, s)

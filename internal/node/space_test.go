@@ -16,6 +16,7 @@ import (
 // A node whose disk is full answers writes with 503, when to come back, and the
 // reason, goes on answering queries, and takes writes again when there is space.
 func TestAFullDiskRefusesWritesUntilThereIsSpace(t *testing.T) {
+	t.Parallel()
 	var free atomic.Int64
 	free.Store(int64(config.GiB) * 10)
 	s := testserver.Settings(t.TempDir())

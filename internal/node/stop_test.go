@@ -52,6 +52,7 @@ func TestAStopAnswersQueriesUnderWayAndLaterOnes(t *testing.T) {
 }
 
 func TestAStopWaitsForWritesUnderWay(t *testing.T) {
+	t.Parallel()
 	connections, err := httpserver.NewConnections(0, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -91,6 +92,7 @@ func TestAStopWaitsForWritesUnderWay(t *testing.T) {
 }
 
 func TestAReloadIsAnsweredAndCounted(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.WebConfigFile = filepath.Join(t.TempDir(), "web.yml")
 	configureWeb := func(text string) {

@@ -16,6 +16,7 @@ import (
 const year = 366 * 24 * time.Hour
 
 func TestUpstreamPromQLSuiteThroughARealRaftGroup(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.Buckets.Span, s.Buckets.FutureBound, s.Buckets.Retention = year, year, 10*year
 	s.Buckets.Shards = 2

@@ -36,6 +36,7 @@ func (n *Node) awaitFormat(t testing.TB) {
 }
 
 func TestTheLifeOfATenant(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.MultiTenancy.CreateTenants = true, false
 	n := startNode(t, s)
@@ -88,6 +89,7 @@ func TestTheLifeOfATenant(t *testing.T) {
 }
 
 func TestLimitsActAtOnce(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
@@ -134,6 +136,7 @@ func TestLimitsActAtOnce(t *testing.T) {
 // TestNodesShareALimitOfSeries: writers race for the last series of a limit through three
 // nodes, whose sets have different leaders.
 func TestNodesShareALimitOfSeries(t *testing.T) {
+	t.Parallel()
 	founders := testserver.Founders(t, 3)
 	for i := range founders {
 		founders[i].Buckets.Shards = 4
@@ -171,6 +174,7 @@ func TestNodesShareALimitOfSeries(t *testing.T) {
 // TestNodesShareALimitOnRates: a tenant is over its limit at three nodes, so each accepts a
 // third of the rate. The next sample is accepted after 1,000 seconds at the whole rate.
 func TestNodesShareALimitOnRates(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, testserver.Founders(t, 3)...)
 	nodes[0].awaitFormat(t)
 	nodes[0].client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=ingestion_rate=0.001&limit=ingestion_burst_size=1", nil)
@@ -193,6 +197,7 @@ func TestNodesShareALimitOnRates(t *testing.T) {
 }
 
 func TestTheTenantsFileIsApplied(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yaml")
 	file := `
@@ -274,6 +279,7 @@ func (b *logBuffer) has(text string) error {
 
 // A first write would create its tenant under the default policy, and without its limits.
 func TestANodeServesOnlyAfterItsTenantsFileIsAppliedOrWarns(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yaml")
 	require.NoError(t, os.WriteFile(s.MultiTenancy.TenantsFile, []byte("policies: {year: {retention: 1y}}\ntenants: {a: {policy: year}}"), 0o600))
@@ -290,6 +296,7 @@ func TestANodeServesOnlyAfterItsTenantsFileIsAppliedOrWarns(t *testing.T) {
 }
 
 func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yaml")
 	write := func(content string) {

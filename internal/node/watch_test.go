@@ -14,6 +14,7 @@ import (
 )
 
 func TestSendersLearnTheirRights(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
@@ -51,6 +52,7 @@ func TestSendersLearnTheirRights(t *testing.T) {
 }
 
 func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
+	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	var clock testserver.Clock

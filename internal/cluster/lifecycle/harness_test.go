@@ -31,6 +31,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testwait.Overlap()
 	defer testzstd.Keep()()
 	goleak.VerifyTestMain(m)
 }

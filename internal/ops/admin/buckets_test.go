@@ -54,6 +54,7 @@ func measured(t *testing.T, s *server, start time.Time) (sets []admin.MeasuredSe
 }
 
 func TestABucketsLifeByAdminRequests(t *testing.T) {
+	t.Parallel()
 	s := testserver.HourlySettings(t.TempDir())
 	var clock testserver.Clock
 	n := startNode(t, s, clock.Now)
@@ -186,6 +187,7 @@ func trashOf(t *testing.T, dataDir string) []os.DirEntry {
 }
 
 func TestTheLateWindowSealsByItself(t *testing.T) {
+	t.Parallel()
 	s := testserver.HourlySettings(t.TempDir())
 	s.Buckets.LateWindow = time.Minute
 	var clock testserver.Clock
@@ -208,6 +210,7 @@ func TestTheLateWindowSealsByItself(t *testing.T) {
 }
 
 func TestAdminRequestsThatCannotBeServedSayWhy(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
 	now := time.Now()
 	for name, tc := range map[string]struct {
@@ -234,6 +237,7 @@ func TestAdminRequestsThatCannotBeServedSayWhy(t *testing.T) {
 }
 
 func TestFlushSaysWhatItFlushed(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
 	n.WriteJobs(t, time.Now(), 1)
 	report := post[admin.Flushed](t, n, "flush")
@@ -251,6 +255,7 @@ func TestFlushSaysWhatItFlushed(t *testing.T) {
 }
 
 func TestATenantsOwnRetentionHidesWhatIsOlder(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
 	now := time.Now()
 	n.WriteJobs(t, now.Add(-2*time.Hour), 1)

@@ -57,6 +57,7 @@ func measures(t *testing.T, n *server, id quorate.ReplicaSetID) error {
 }
 
 func TestEverythingAboutAClusterIsShownAtAnyNode(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
 	nodes[0].WriteJobs(t, time.Now(), 1)
 	id := get[[]admin.Set](t, nodes[0], "cluster/sets")[0].Set

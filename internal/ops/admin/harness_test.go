@@ -18,6 +18,11 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
+func TestMain(m *testing.M) {
+	testwait.Overlap()
+	m.Run()
+}
+
 // server is a node of this process, asked over HTTP.
 type server struct {
 	*node.Node

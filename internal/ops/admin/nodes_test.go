@@ -17,6 +17,7 @@ import (
 // Three nodes with three replicas have no node for what one of them is to lose:
 // what an operator asks for then is answered with that, and costs nothing.
 func TestADrainThatCannotGoOnSaysSo(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
 	n := nodes[0]
 	n.WriteJobs(t, time.Now(), 1)
@@ -65,6 +66,7 @@ func TestADrainThatCannotGoOnSaysSo(t *testing.T) {
 // A loop is paused at every node with a replica of the metadata, so that it stays
 // so whoever leads.
 func TestALoopStaysPausedWhenAnotherNodeLeads(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
 	leader := awaitVoters(t, nodes, 3)
 	paused := func(n *server, want bool) {

@@ -16,6 +16,7 @@ import (
 )
 
 func TestPairsShowTheServersThatAreStored(t *testing.T) {
+	t.Parallel()
 	var clock testserver.Clock
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), clock.Now)
 	if list := get[[]admin.Pair](t, n, "pairs"); len(list) != 0 {

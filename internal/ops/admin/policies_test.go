@@ -13,6 +13,7 @@ import (
 )
 
 func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
+	t.Parallel()
 	s := testserver.HourlySettings(t.TempDir())
 	s.Peer.Listen = testport.FreeAddress(t)
 	n := startNode(t, s, nil)
@@ -55,6 +56,7 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 }
 
 func TestAPolicyThatCannotWorkIsNotCreated(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
 	for parameters, want := range map[string]string{
 		"policy=year&retention=forever": `policy "year": retention: "forever" is not a duration`,

@@ -21,6 +21,7 @@ import (
 // One node after the other leaves a cluster of three and comes back: first one that does not
 // lead the metadata, then the one that does.
 func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	servers := startNodes(t, nil, settings...)
 	leader := awaitVoters(t, servers, 3)
@@ -112,6 +113,7 @@ func awaitProblem(t *testing.T, s *server, id string) (found problems.Problem) {
 }
 
 func TestTheLastNodeNamesTheOthers(t *testing.T) {
+	t.Parallel()
 	servers := startNodes(t, nil, testserver.Founders(t, 3)...)
 	awaitVoters(t, servers, 3)
 	servers[0].WriteJobs(t, time.Now(), 1)
@@ -131,6 +133,7 @@ func TestTheLastNodeNamesTheOthers(t *testing.T) {
 
 // A file of a single node rots. The test then does what the problem says.
 func TestTheOnlyCopyIsDamagedAndRestored(t *testing.T) {
+	t.Parallel()
 	var clock testserver.Clock
 	settings := testserver.HourlySettings(t.TempDir())
 	s := startNode(t, settings, clock.Now)

@@ -35,6 +35,7 @@ func queriesOfAll(t *testing.T, n *server) (all admin.ClusterQueries) {
 }
 
 func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, time.Now, testserver.Founders(t, 3)...)
 	nodes[0].WriteJobs(t, time.Now(), 1)
 	if status, text := nodes[1].Request(t, http.MethodGet, "/api/v1/query?query=count(m)&stats=all", nil); status != http.StatusOK || !setsRead.MatchString(text) {

@@ -15,6 +15,7 @@ import (
 )
 
 func TestProtocol36ARecoveryRefusesLivingNodesAndRefoundsTheSetsOfLostOnes(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].Buckets.Replicas = 2

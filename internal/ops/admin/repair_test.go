@@ -17,6 +17,7 @@ import (
 )
 
 func TestAReplicaOfASealedSetIsMadeAnew(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
 	old := time.Now().Add(-48 * time.Hour).Truncate(24 * time.Hour).Add(time.Hour)
 	nodes[0].WriteJobs(t, old, 1)
@@ -45,6 +46,7 @@ func TestAReplicaOfASealedSetIsMadeAnew(t *testing.T) {
 }
 
 func TestAReplicaIsMadeAnew(t *testing.T) {
+	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, nil, settings...)
 	now := time.Now()

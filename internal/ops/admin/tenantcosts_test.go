@@ -13,6 +13,7 @@ import (
 )
 
 func TestOperatorsSeeWhatEachTenantCosts(t *testing.T) {
+	t.Parallel()
 	var clock testserver.Clock
 	settings := testserver.Founders(t, 3)
 	for i := range settings {

@@ -27,6 +27,7 @@ func startWithTenants(t *testing.T) *server {
 }
 
 func TestARepeatedChangeOfATenantSaysSo(t *testing.T) {
+	t.Parallel()
 	n := startWithTenants(t)
 	post[admin.Policy](t, n, "policies/create?policy=year&retention=1y")
 	for _, step := range []struct {
@@ -50,6 +51,7 @@ func TestARepeatedChangeOfATenantSaysSo(t *testing.T) {
 }
 
 func TestAnEarlierNameIsFreed(t *testing.T) {
+	t.Parallel()
 	n := startWithTenants(t)
 	post[admin.ChangedTenant](t, n, "tenants/rename?tenant=a&to=b")
 	refused := func(name string, want int) {
@@ -69,6 +71,7 @@ func TestAnEarlierNameIsFreed(t *testing.T) {
 }
 
 func TestARetentionWithoutEffectIsNotedUntilItHasOne(t *testing.T) {
+	t.Parallel()
 	n := startWithTenants(t)
 	const warning = `policy "default" keeps samples for only 1d, so the retention of 90d of tenant "a" has no effect until the policy's is raised`
 	if got := post[admin.Tenant](t, n, "tenants/retention?tenant=a&retention=90d"); got.Warning != warning {

@@ -18,6 +18,7 @@ import (
 
 // A tenant fills its limit of series, and goes on sending new ones through all nodes.
 func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
+	t.Parallel()
 	var clock testserver.Clock
 	clock.MoveToNoon()
 	settings := testserver.Founders(t, 3)
@@ -111,6 +112,7 @@ func tenantUses(t *testing.T, n *server) (list []admin.TenantUse, warnings []str
 }
 
 func TestTheGrowthOfATenantIsThatOfADay(t *testing.T) {
+	t.Parallel()
 	var clock testserver.Clock
 	clock.Move(time.Until(time.Now().Truncate(time.Hour).Add(61 * time.Minute))) // series are noted by the hour
 	n := startNode(t, testserver.Settings(t.TempDir()), clock.Now)

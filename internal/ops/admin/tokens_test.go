@@ -12,6 +12,7 @@ import (
 )
 
 func TestTokensAreCreatedListedAndRevoked(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()), nil)
 	testwait.For(t, "the format with tokens", func() bool { return get[admin.Format](t, n, "format").Active >= 3 })
 	n.Operate(t, http.MethodPost, "tenants/create?tenant=acme", nil)

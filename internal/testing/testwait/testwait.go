@@ -7,13 +7,17 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // Deadline is how long For and Until wait: far longer than anything they wait
 // for takes, even under the race detector on a busy machine.
 const Deadline = 60 * time.Second
 
-const pollEvery = 2 * time.Millisecond
+// The pauses between polls grow: most polls are requests, which take the processor from the work
+// that the test waits for.
+const firstPause, longestPause = time.Millisecond, 40 * time.Millisecond
 
 // For polls until condition holds and fails the test, naming what was waited
 // for, when it does not within the Deadline.
@@ -33,17 +37,14 @@ func Until(t testing.TB, what string, attempt func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), Deadline)
 	defer cancel()
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
+	backoff := waiting.Backoff{First: firstPause, Most: longestPause}
 	for {
 		err := attempt()
 		if err == nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Wait(ctx) != nil {
 			t.Fatalf("gave up waiting for %s after %v: %v", what, Deadline, err)
-		case <-tick.C:
 		}
 	}
 }
