@@ -3,13 +3,13 @@ package promql
 import (
 	"context"
 	"net/http"
-	"sync"
 	"net/url"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"

@@ -52,11 +52,11 @@ func TestALargeRequestIsStoredInParts(t *testing.T) {
 		code        int
 		says        string
 	}{
-		"1.0":                      {typeV1, exampleBodyV1(series), 3, 0, nil, 204, ""},
-		"2.0":                      {typeV2, exampleBodyV2(2 * series), 3, 0, nil, 204, ""},
-		"a part that fails":        {typeV1, exampleBodyV1(series), 3, 1, unavailable, 503, "no leader"},
+		"1.0":                       {typeV1, exampleBodyV1(series), 3, 0, nil, 204, ""},
+		"2.0":                       {typeV2, exampleBodyV2(2 * series), 3, 0, nil, 204, ""},
+		"a part that fails":         {typeV1, exampleBodyV1(series), 3, 1, unavailable, 503, "no leader"},
 		"a part with rejected rows": {typeV1, exampleBodyV1(series), 3, 2, refused, 400, "too old"},
-		"a malformed end":          {typeV1, append(exampleBodyV1(series), 0xff), 0, 0, nil, 400, "malformed protobuf in the field at byte"},
+		"a malformed end":           {typeV1, append(exampleBodyV1(series), 0xff), 0, 0, nil, 400, "malformed protobuf in the field at byte"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := &partsAppender{labels: map[string]int{}, fails: tc.fails, err: tc.err}
