@@ -68,7 +68,7 @@ func (t *peerTransport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAdd
 	p := &pipeline{
 		transport: t, peer: id,
 		pending: make(chan *pipelined, pipelineDepth-1),
-		answers: make(chan raft.AppendFuture),
+		answers: make(chan raft.AppendFuture, 1),
 		failed:  make(chan struct{}),
 		closed:  make(chan struct{}),
 	}
@@ -151,23 +151,39 @@ func (f *pipelined) settle(err error) {
 	close(f.done)
 }
 
-// forward hands the futures on in order, up to the first that failed.
+// forward hands the futures on, and always ends with one that failed. Nothing else ends the
+// library's reader if its sender was parked (guard.park), and Raft's shutdown waits for the reader.
 func (p *pipeline) forward() {
+	if p.forwardUntilFailure() {
+		return
+	}
+	select {
+	case <-p.answers: // the reader may be gone
+	default:
+	}
+	last := &pipelined{start: time.Now(), request: new(raft.AppendEntriesRequest), response: new(raft.AppendEntriesResponse), done: make(chan struct{})}
+	last.settle(raft.ErrPipelineShutdown)
+	p.answers <- last
+}
+
+// forwardUntilFailure hands the futures on in order, up to the first that failed. It returns
+// false if the pipeline or the transport closes before that.
+func (p *pipeline) forwardUntilFailure() bool {
 	for {
 		var f *pipelined
 		select {
 		case f = <-p.pending:
 		case <-p.closed:
-			return
+			return false
 		case <-p.transport.closed:
-			return
+			return false
 		}
 		select {
 		case <-f.done:
 		case <-p.closed:
-			return
+			return false
 		case <-p.transport.closed:
-			return
+			return false
 		}
 		failed := f.err != nil || !f.response.Success
 		if failed {
@@ -176,12 +192,12 @@ func (p *pipeline) forward() {
 		select {
 		case p.answers <- f:
 		case <-p.closed:
-			return
+			return false
 		case <-p.transport.closed:
-			return
+			return false
 		}
 		if failed {
-			return
+			return true
 		}
 	}
 }
