@@ -55,7 +55,8 @@ type attendance struct {
 	configuration generation
 
 	likeness likeness
-	behind   bool // the asker's log is more up to date
+	behind   bool   // the asker's log is more up to date
+	ownTerm  uint64 // of the asker's last entry
 	// lacks means that it leads, and lacks an entry of its own term or a later one.
 	lacks bool
 }
@@ -130,9 +131,11 @@ func (r *roll) contradicted() bool {
 			// later term has begun.
 			return true
 		case a.likeness == conflicting:
-			// Crashes leave conflicting ends too. But then a quorum that is behind has
-			// neither a leader nor one log.
-			return r.doubted || a.behind && (a.led || r.count(func(b attendance) bool { return b.last == a.last }) >= r.quorum())
+			// Crashes leave conflicting ends too, even on a quorum with a leader and one log
+			// (figure 8 of the Raft paper). But that quorum has seen the term of this
+			// replica's last entry, and its logs end in an earlier one.
+			byCrash := a.term >= a.ownTerm && a.last.term < a.ownTerm
+			return r.doubted || a.behind && !byCrash && (a.led || r.count(func(b attendance) bool { return b.last == a.last }) >= r.quorum())
 		}
 		// Their manifest would replace a log that nobody can compare.
 		return a.likeness == unknownLikeness && r.doubted && !a.behind

@@ -372,3 +372,21 @@ func TestUncommittedEndsOfThreeTermsAreNoContradiction(t *testing.T) {
 		t.Error("the replica with the newest log is contradicted")
 	}
 }
+
+// The leader of term 24 was killed with entries that only it had. The leader of term 25 has given
+// its own old entries to the third, and has not stored one of its term yet.
+func TestAQuorumWithOneOlderLogContradictsOnlyIfNoCrashExplainsIt(t *testing.T) {
+	servers := []server{{Member: member(1)}, {Member: member(2)}, {Member: member(3)}}
+	for _, c := range []struct {
+		term, lastTerm uint64
+		contradicted   bool
+	}{{25, 23, false}, {24, 23, false}, {23, 23, true}, {25, 24, true}} {
+		r := &roll{self: 1, configuration: generation{servers: servers}, answers: make(map[quorate.ReplicaID]attendance)}
+		a := attendance{term: c.term, led: c.term != 24, last: position{term: c.lastTerm, index: 510}, behind: true, ownTerm: 24, likeness: conflicting}
+		r.add(2, a)
+		r.add(3, a)
+		if r.contradicted() != c.contradicted {
+			t.Errorf("a quorum in term %d whose logs end in term %d contradicts: %t", c.term, c.lastTerm, !c.contradicted)
+		}
+	}
+}

@@ -188,7 +188,7 @@ func (g *Group) readAttendance(member quorate.ReplicaID, answer []byte, own posi
 		seen:          position{term: m.GetSeenTerm(), index: m.GetSeenIndex()},
 		configuration: generation{index: m.GetConfigurationIndex(), servers: readServers(list)},
 	}
-	a.behind = own.after(a.last)
+	a.behind, a.ownTerm = own.after(a.last), own.term
 	a.lacks = a.leads && a.behind && own.term >= a.term
 	theirs := entryDigest{term: m.GetCommonTerm(), hashes: m.GetCommonHashes()}
 	a.likeness = compareLogs(own, a.last, g.digestAt(min(own.index, a.last.index)), theirs)
