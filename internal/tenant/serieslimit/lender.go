@@ -72,17 +72,17 @@ func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error
 		b.shares = make(map[quorate.ReplicaSetID]loaned)
 	}
 	maps.DeleteFunc(b.shares, func(set quorate.ReplicaSetID, _ loaned) bool { return !slices.Contains(sets, set) })
-	if b.shares[loan.Set].term > loan.Term {
-		return Share{}, quorate.Errorf(quorate.Unavailable, "set %v has another leader since", loan.Set)
-	}
 	var unknown []quorate.ReplicaSetID
-	for _, set := range others {
+	for _, set := range sets { // the borrower's too: the loan may be of a leader that was deposed since
 		if _, known := b.shares[set]; !known {
 			unknown = append(unknown, set)
 		}
 	}
 	if err := l.collect(ctx, b, loan.Tenant, unknown); err != nil {
 		return Share{}, err
+	}
+	if b.shares[loan.Set].term > loan.Term {
+		return Share{}, quorate.Errorf(quorate.Unavailable, "set %v has another leader since", loan.Set)
 	}
 	free := limit - loan.Active - b.lent(others)
 	if free < loan.Wanted && !l.Now().Before(b.fullUntil) {

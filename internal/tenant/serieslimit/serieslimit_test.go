@@ -177,7 +177,6 @@ func (c *paperCluster) write(ctx context.Context, set int, names ...string) (ref
 		}
 		c.mu.Lock()
 		deposed := c.terms[set] != term
-		c.mu.Unlock()
 		if !deposed { // else its log entry is lost, and the sender sends it again
 			shard.mu.Lock()
 			for _, d := range b.Definitions {
@@ -186,6 +185,7 @@ func (c *paperCluster) write(ctx context.Context, set int, names ...string) (ref
 			shard.mu.Unlock()
 			names = nil
 		}
+		c.mu.Unlock() // only now, since a new leader has applied all entries of the old one
 		admission.Done(!deposed)
 	}
 	return refused, nil
@@ -225,7 +225,6 @@ func TestProtocol29ALimitIsReachedExactly(t *testing.T) {
 			})
 		}
 		writers.Wait()
-		// An election in the middle of a write may let one request more in.
 		c.now.Add(2 * fullFor.Milliseconds())
 		for i := range 4 {
 			for k := range 10 {
@@ -234,7 +233,7 @@ func TestProtocol29ALimitIsReachedExactly(t *testing.T) {
 				}
 			}
 		}
-		if n := c.active(); n < 1000 || n > 1010 {
+		if n := c.active(); n != 1000 {
 			t.Fatalf("seed %d: %d series are active, and the limit is 1000", seed, n)
 		}
 	}
@@ -389,5 +388,21 @@ func BenchmarkAdmit(b *testing.B) {
 		if _, err := c.keepers[0].Admit(b.Context(), 0, 1, c.sets[0], encoded); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// The loan of a deposed leader reaches a new lender, after the next leader has got a share of the old one.
+func TestProtocol29ALateLoanHidesNoShare(t *testing.T) {
+	c := newPaperCluster(2, 10)
+	c.elect(0)
+	if refused, err := c.write(t.Context(), 0, "a", "b", "c", "d", "e", "f", "g", "h"); refused != 0 || err != nil {
+		t.Fatal(refused, err)
+	}
+	c.electMetadata()
+	if _, err := c.lender.Lend(t.Context(), c.term, Loan{Set: 0, Term: 1, Tenant: tenant, Wanted: 1}); quorate.KindOf(err) != quorate.Unavailable {
+		t.Errorf("a deposed leader's loan gets %v", err)
+	}
+	if refused, err := c.write(t.Context(), 1, "i", "j", "k", "l", "m"); refused != 3 || err != nil {
+		t.Errorf("%d of 5 series are rejected, want 3: %v", refused, err)
 	}
 }
