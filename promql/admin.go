@@ -33,13 +33,7 @@ const adminPath = "/admin/tsdb"
 // regardless of Config.EnableAdmin. It is for a listener that only operators can reach.
 // All other paths get a 404.
 func (a *API) AdminHandler() http.Handler {
-	endpoints := http.NewServeMux()
-	a.adminRoutes(endpoints, a.config.Admin != nil)
-	mux := http.NewServeMux()
-	for _, prefix := range Prefixes() {
-		mux.Handle(prefix+adminPath+"/", http.StripPrefix(prefix, endpoints))
-	}
-	return cutStalled(mux, a.config.WriteStall)
+	return a.mount(a.adminRoutes(a.config.Admin != nil))
 }
 
 // QueriesHandler lists and cancels the queries of all tenants at a path below Prefix:
@@ -47,15 +41,15 @@ func (a *API) AdminHandler() http.Handler {
 // can reach.
 func (a *API) QueriesHandler(path string) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+Prefix+path, a.metrics.instrument("admin_queries", a.serveActiveQueries(true)))
-	mux.HandleFunc("DELETE "+Prefix+path+"/{id}", a.metrics.instrument("admin_queries", a.serveCancelQuery(true)))
-	return cutStalled(mux, a.config.WriteStall)
+	mux.HandleFunc("GET "+Prefix+path, a.endpoint("admin_queries", anyTenant, a.serveActiveQueries(true)))
+	mux.HandleFunc("DELETE "+Prefix+path+"/{id}", a.endpoint("admin_queries", anyTenant, a.serveCancelQuery(true)))
+	return mux
 }
 
-// adminRoutes serves the admin endpoints without upstream's handlers. Those pass no
+// adminRoutes returns the admin endpoints without upstream's handlers. Those pass no
 // context to CleanTombstones, and therefore no tenant, and would create a directory for
 // snapshots.
-func (a *API) adminRoutes(mux *http.ServeMux, enabled bool) {
+func (a *API) adminRoutes(enabled bool) (routes []route) {
 	for path, h := range map[string]http.HandlerFunc{
 		adminPath + "/delete_series":    a.serveDeleteSeries,
 		adminPath + "/clean_tombstones": a.serveCleanTombstones,
@@ -64,11 +58,9 @@ func (a *API) adminRoutes(mux *http.ServeMux, enabled bool) {
 		if !enabled {
 			h = func(w http.ResponseWriter, _ *http.Request) { a.refuse(w, errNoAdmin()) }
 		}
-		wrapped := a.endpoint(endpointName(path), h)
-		for _, method := range []string{http.MethodPost, http.MethodPut} {
-			mux.HandleFunc(method+" "+path, wrapped)
-		}
+		routes = append(routes, route{"POST PUT", path, h})
 	}
+	return routes
 }
 
 // serveDeleteSeries takes upstream's parameters: match[] selects series, start and end

@@ -24,7 +24,7 @@ func answeringFor(ctx context.Context, r *http.Request) (context.Context, error)
 	if err != nil || !partial {
 		return ctx, err
 	}
-	if r.URL.Path == "/read" {
+	if strings.HasSuffix(r.URL.Path, Prefix+"/read") {
 		return nil, quorate.Errorf(quorate.Invalid, "remote read has no partial answers: its format cannot say what is missing")
 	}
 	return queryctx.Partially(ctx), nil

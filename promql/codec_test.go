@@ -87,7 +87,7 @@ func TestTheAnswerOfACancelledRequestIsNotEncoded(t *testing.T) {
 	}
 	// Upstream's handler treats an empty encoding as a success.
 	w := httptest.NewRecorder()
-	(&answer{ResponseWriter: w, request: r}).WriteHeader(http.StatusOK)
+	(&response{ResponseWriter: w, request: r}).WriteHeader(http.StatusOK)
 	if w.Code != statusClientClosed {
 		t.Errorf("status is %d, want %d", w.Code, statusClientClosed)
 	}

@@ -299,10 +299,14 @@ func (e *export) sendLateWarnings(ctx context.Context) {
 	}
 }
 
-// certain makes an export fail if samples may be missing, unless the request sets another
+// wholeExport makes an export fail if samples may be missing, unless the request sets another
 // consistency. In a file, nobody would see the warning.
-func (a *API) certain(next http.HandlerFunc) http.HandlerFunc {
+func (a *API) wholeExport(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodHead { // it would read everything and send nothing
+			http.NotFound(w, r)
+			return
+		}
 		parameters, err := parametersOf(r)
 		if err == nil && a.config.Consistent != nil && len(r.Header.Values(ConsistencyHeader)) == 0 && !parameters.Has(consistencyParameter) {
 			r = r.Clone(r.Context())

@@ -2,9 +2,6 @@ package promql
 
 import (
 	"fmt"
-	"net/http"
-	"strconv"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -54,46 +51,4 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		return nil, fmt.Errorf("register metrics of the query API: %w", err)
 	}
 	return m, nil
-}
-
-// instrument counts and times the requests of one endpoint.
-func (m *metrics) instrument(endpoint string, next http.HandlerFunc) http.HandlerFunc {
-	// A counter that exists from the start has a rate at its first request. The
-	// histograms have 18 series each and are created on demand, because most endpoints
-	// are never used.
-	m.requests.WithLabelValues(endpoint, strconv.Itoa(http.StatusOK))
-	return func(w http.ResponseWriter, r *http.Request) {
-		start := time.Now()
-		m.inFlight.Inc()
-		rec, done := &recorder{ResponseWriter: w, code: http.StatusOK}, false
-		defer func() {
-			if !done { // the response was aborted
-				rec.code = http.StatusInternalServerError
-			}
-			m.inFlight.Dec()
-			m.duration.WithLabelValues(endpoint).Observe(time.Since(start).Seconds())
-			m.requests.WithLabelValues(endpoint, strconv.Itoa(rec.code)).Inc()
-		}()
-		next(rec, r)
-		done = true
-	}
-}
-
-// recorder records a response's status code.
-type recorder struct {
-	http.ResponseWriter
-	code int
-}
-
-// WriteHeader sends and records the status code.
-func (w *recorder) WriteHeader(code int) {
-	w.code = code
-	w.ResponseWriter.WriteHeader(code)
-}
-
-// Flush supports streaming responses (remote read, search).
-func (w *recorder) Flush() {
-	if f, ok := w.ResponseWriter.(http.Flusher); ok {
-		f.Flush()
-	}
 }

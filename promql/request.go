@@ -153,41 +153,26 @@ func (r *request) failed() error {
 	return r.failure
 }
 
-// tenanted refuses requests without a valid tenant and consistency. For all others it
-// adds the tenant and the data source to the context.
-func (a *API) tenanted(next http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodOptions {
-			// A browser's preflight request cannot have the tenant's header.
-			next(w, r)
-			return
-		}
-		names, err := a.config.Tenancy.ForRead(r)
-		if err != nil {
-			a.refuse(w, err)
-			return
-		}
-		consistency, err := consistencyOf(r)
-		if err != nil {
-			a.refuse(w, err)
-			return
-		}
-		ctx, err := answeringFor(r.Context(), r)
-		if err != nil {
-			a.refuse(w, err)
-			return
-		}
-		req := &request{ended: ctx.Err, header: r.Header, consistency: consistency}
-		if req.source, err = a.sourceAt(consistency); err != nil {
-			a.refuse(w, err)
-			return
-		}
-		if err := a.find(ctx, req, names, consistency); err != nil {
-			a.refuse(w, err)
-			return
-		}
-		next(&answer{ResponseWriter: w, request: req}, r.WithContext(withRequest(ctx, req)))
+// admit returns the context for an HTTP request, with its tenant and its data source. It fails
+// if the request has no valid tenant or consistency.
+func (a *API) admit(r *http.Request) (context.Context, *request, error) {
+	names, err := a.config.Tenancy.ForRead(r)
+	if err != nil {
+		return nil, nil, err
 	}
+	consistency, err := consistencyOf(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, err := answeringFor(r.Context(), r)
+	if err != nil {
+		return nil, nil, err
+	}
+	req := &request{ended: ctx.Err, header: r.Header, consistency: consistency}
+	if req.source, err = a.sourceAt(consistency); err != nil {
+		return nil, nil, err
+	}
+	return withRequest(ctx, req), req, a.find(ctx, req, names, consistency)
 }
 
 // find sets the request's tenants and limits. Several tenants are read as one. A tenant may
@@ -226,38 +211,6 @@ func (a *API) find(ctx context.Context, req *request, names []string, consistenc
 		req.tenant = Tenant{Found: len(all.tenants) > 0}
 	}
 	return nil
-}
-
-// answer adds to failed responses what upstream's handlers do not know: Retry-After
-// and, for remote read, the right status code.
-type answer struct {
-	http.ResponseWriter
-	request *request
-}
-
-// WriteHeader sends the status code, corrected if the storage failed.
-func (w *answer) WriteHeader(code int) {
-	err := w.request.failed()
-	if kind, named := kindOf(err); named && code == http.StatusInternalServerError {
-		// Upstream's remote-read handler responds with 500 to every storage error. All
-		// other handlers have already called overrideStatus.
-		code = statusOf(kind)
-	}
-	if w.request.unanswered {
-		code = statusClientClosed
-	}
-	w.request.writeWarnings(w.Header())
-	if code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests {
-		setRetryAfter(w.Header(), err)
-	}
-	w.ResponseWriter.WriteHeader(code)
-}
-
-// Flush supports streaming responses (remote read, search).
-func (w *answer) Flush() {
-	if f, ok := w.ResponseWriter.(http.Flusher); ok {
-		f.Flush()
-	}
 }
 
 // setRetryAfter sets Retry-After if err is temporary. A query that exceeded its own

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -17,11 +18,10 @@ func (a *API) withDefaultRollup(next http.HandlerFunc) http.HandlerFunc {
 		// An earlier handler has refused a request whose parameters cannot be parsed.
 		if parameters, err := parametersOf(r); err == nil {
 			if selector, ok := a.defaultRollup(parameters.Get("query")); ok {
-				r = asGet(r)
-				parameters = r.URL.Query()
+				r, parameters = r.Clone(r.Context()), maps.Clone(parameters)
 				parameters.Set("query", selector.VectorSelector.String())
 				parameters.Set("lookback_delta", strconv.FormatFloat(selector.Range.Seconds(), 'f', -1, 64))
-				r.URL.RawQuery, r.Form = parameters.Encode(), nil
+				r.Form = parameters
 			}
 		}
 		next(w, r)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/common/route"
+	router "github.com/prometheus/common/route"
 	"github.com/prometheus/prometheus/util/features"
 )
 
@@ -39,7 +39,7 @@ func TestEveryRouteOfUpstreamIsReviewed(t *testing.T) {
 		t.Fatal(err)
 	}
 	methods := make(map[string][]string) // by pattern
-	router := route.New().WithInstrumentation(func(pattern string, _ http.HandlerFunc) http.HandlerFunc {
+	theirs := router.New().WithInstrumentation(func(pattern string, _ http.HandlerFunc) http.HandlerFunc {
 		methods[pattern] = nil
 		return func(_ http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == pattern {
@@ -47,15 +47,22 @@ func TestEveryRouteOfUpstreamIsReviewed(t *testing.T) {
 			}
 		}
 	})
-	api.upstreamAPI(features.NewRegistry()).Register(router)
+	api.upstreamAPI(features.NewRegistry()).Register(theirs)
+	mounted := map[string]bool{"/*path": true}
+	for _, r := range api.routes(api.upstreamHandlers(features.NewRegistry()), features.NewRegistry()) {
+		mounted[r.path] = r.serve != nil
+	}
 	reviewed := slices.Concat(slices.Collect(maps.Values(reviewedRoutes))...)
 	for _, pattern := range slices.Sorted(maps.Keys(methods)) {
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions} {
-			router.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(method, pattern, nil))
+			theirs.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(method, pattern, nil))
 		}
 		served := strings.Join(methods[pattern], " ") + " " + pattern
 		if !slices.Contains(reviewed, served) {
 			t.Errorf("upstream serves %s: check what it shows and changes, then add it to reviewedRoutes", served)
+		}
+		if !mounted[strings.Replace(pattern, ":name", "{name}", 1)] {
+			t.Errorf("upstream serves %s, and API.routes does not", served)
 		}
 		reviewed = slices.DeleteFunc(reviewed, func(r string) bool { return r == served })
 	}

@@ -4,7 +4,7 @@
 // tests.
 //
 // The order of opening is: identity, Raft host, metadata replica, metadata client
-// and controller, replicas, router, query and write edges, listeners. Node.Close
+// and controller, replicas, router, HTTP handlers, listeners. Node.Close
 // gives the reasons for the reverse order. Only the listeners' addresses are bound
 // first, so that a start with a port in use changes nothing.
 package node

@@ -40,7 +40,7 @@ func (n *Node) openFollowing() (err error) {
 	return nil
 }
 
-// withoutEchoes returns the router for the write edge. It leaves out the samples that forwarders
+// withoutEchoes returns the router for the write handler. It leaves out the samples that forwarders
 // bring back.
 func (n *Node) withoutEchoes() forward.EchoFilter {
 	return forward.EchoFilter{Store: n.router, Logger: n.logger, Forwards: func(tenant quorate.TenantID) bool {

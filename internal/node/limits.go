@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// tenantLimits gives the edges the limits of tenants.
+// tenantLimits gives the handlers the limits of tenants.
 type tenantLimits struct {
 	client *metasvc.Client
 	book   limits.Book

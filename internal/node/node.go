@@ -79,7 +79,7 @@ type Node struct {
 	reloads   *reloadMetrics
 	// servesTLS reports whether the web configuration had certificates at the start.
 	servesTLS bool
-	// reloading is held while the edges are built or changed. Close waits for it.
+	// reloading is held while the handlers are built or changed. Close waits for it.
 	reloading sync.Mutex
 	stop      *stop
 	began     time.Time
@@ -105,7 +105,7 @@ type Node struct {
 	queries    *promql.API
 	writes     *remote.Handler
 	otlp       *intake.OTLP
-	edges      atomic.Pointer[edges] // writes and queries, for background work
+	handlers   atomic.Pointer[handlers] // writes and queries, for background work
 	rules      *ruler.Ruler
 	followers  *follow.Handler
 	forwarders *forward.Forwarders
@@ -232,7 +232,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.serve(); err != nil {
 		return err
 	}
-	n.listRules().Register() // its answers need the edges
+	n.listRules().Register() // its answers need the handlers
 	for _, run := range []func(context.Context){n.rules.Run, n.forwarders.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
 		n.background.Go(func() { run(background) })
 	}
@@ -355,7 +355,7 @@ func (n *Node) bind(ctx context.Context) (err error) {
 // serve makes the listeners answer all requests. It comes last, so that no request
 // reaches a node that is not complete.
 func (n *Node) serve() error {
-	if err := n.buildEdges(); err != nil {
+	if err := n.buildHandlers(); err != nil {
 		return err
 	}
 	n.starting.Store(nil)

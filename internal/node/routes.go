@@ -77,16 +77,15 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	}
 	routes = append(routes, n.importRoutes(writes)...)
 	routes = append(routes, n.otlpRoutes()...)
-	queries := http.NewServeMux()
-	n.queries.Register(queries)
-	for _, prefix := range promql.Prefixes() {
-		queries.HandleFunc("GET "+prefix+"/limits", n.serveLimits)
+	query := func(h http.Handler) http.Handler {
+		return n.timed(n.stop.interruptible(n.signed(h)), func(time.Duration) {}) // the query API notes the time
 	}
-	answers := n.timed(n.stop.interruptible(n.signed(queries)), func(time.Duration) {}) // the edge notes the time of queries
+	answers := query(n.queries)
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes,
 			route{pattern: prefix, need: access.Read, handler: answers},
 			route{pattern: prefix + "/", need: access.Read, handler: answers},
+			route{pattern: "GET " + prefix + "/limits", need: access.Read, handler: query(http.HandlerFunc(n.serveLimits))},
 			route{pattern: "GET " + prefix + "/status/self_metrics", need: access.Observe, handler: answers})
 	}
 	for _, path := range promql.FederatePaths() {
@@ -278,39 +277,4 @@ func (n *Node) adminHandler() *http.ServeMux {
 		w.WriteHeader(http.StatusTemporaryRedirect)
 	})
 	return mux
-}
-
-// timed tells how long each request takes, and counts those that the server could not answer.
-func (n *Node) timed(next http.Handler, took func(time.Duration)) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		start, answer := time.Now(), &judgedWriter{ResponseWriter: w}
-		next.ServeHTTP(answer, r)
-		took(time.Since(start))
-		if answer.failed {
-			n.vitals.Failed()
-		}
-	})
-}
-
-// judgedWriter notes whether the status of a response is that of a failure.
-type judgedWriter struct {
-	http.ResponseWriter
-	failed bool
-}
-
-// Unwrap gives http.ResponseController access to the connection.
-func (w *judgedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
-// WriteHeader begins the response.
-func (w *judgedWriter) WriteHeader(code int) {
-	w.failed = code >= http.StatusInternalServerError
-	w.ResponseWriter.WriteHeader(code)
-}
-
-// signed adds the cluster's ID to each response.
-func (n *Node) signed(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(quorate.ClusterHeader, n.cluster().String())
-		next.ServeHTTP(w, r)
-	})
 }

@@ -24,14 +24,13 @@ import (
 	"github.com/quorate/quorate/remote"
 )
 
-// edges are the write and query edges with the current settings.
-type edges struct {
+// handlers are the write handler and the query API with the current settings.
+type handlers struct {
 	writes  *remote.Handler
 	queries *promql.API
-	answers *http.ServeMux // of queries, below their prefixes
 }
 
-// newRuler returns what evaluates rules over the edges, which are built later.
+// newRuler returns what evaluates rules over the handlers, which are built later.
 func (n *Node) newRuler() (*ruler.Ruler, error) {
 	external, err := config.ParseLabels(n.settings.Ruler.ExternalLabels)
 	if err != nil {
@@ -50,7 +49,7 @@ func (n *Node) newRuler() (*ruler.Ruler, error) {
 		Metadata: n.meta.client,
 		Self:     n.identity.Node,
 		Query: func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error) {
-			return n.edges.Load().queries.Evaluate(ctx, tenant, expression, at)
+			return n.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
 		},
 		Samples:       func(tenant quorate.TenantID) storage.Queryable { return promql.ForTenant(n.router, tenant) },
 		Write:         n.writeResults,
@@ -63,7 +62,7 @@ func (n *Node) newRuler() (*ruler.Ruler, error) {
 
 // writeResults writes the results of a tenant's rules as a sender does.
 func (n *Node) writeResults(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error) {
-	return writepath.StoreSeries(ctx, n.edges.Load().writes, tenant, series)
+	return writepath.StoreSeries(ctx, n.handlers.Load().writes, tenant, series)
 }
 
 // rulesOf returns the rule groups of tenants that this node evaluates.
@@ -85,7 +84,7 @@ func (n *Node) failingRules() map[metasvc.RuleGroupID]problems.FailingRules {
 func (n *Node) listRules() *ruler.Everywhere {
 	return &ruler.Everywhere{Ruler: n.rules, Peers: n.port, Tenancy: tenancyOf(&n.settings), Own: func(w http.ResponseWriter, r *http.Request) {
 		r.URL.Path = promql.Prefix + r.URL.Path
-		n.edges.Load().answers.ServeHTTP(w, r)
+		n.handlers.Load().queries.ServeHTTP(w, r)
 	}}
 }
 

@@ -3,11 +3,9 @@ package node
 import (
 	"context"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 )
@@ -42,63 +40,6 @@ func newStop() *stop {
 
 // begun reports whether the node is stopping.
 func (s *stop) begun() bool { return s.beginning.Err() != nil }
-
-// interruptible serves requests that a stop does not wait for: queries, which may take
-// minutes, and operators' requests. When the node stops, they are cancelled and
-// answered with 503. Writes are not interruptible: they take milliseconds, and the
-// sender would have to repeat them.
-func (s *stop) interruptible(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithCancelCause(r.Context())
-		defer cancel(nil)
-		defer context.AfterFunc(s.interrupting, func() { cancel(errStopping) })() //nolint:contextcheck // the node's context, not the request's
-		answer := &interruptedWriter{ResponseWriter: w, ctx: ctx}
-		if s.interrupting.Err() != nil {
-			answer.refuse()
-			return
-		}
-		next.ServeHTTP(answer, r.WithContext(ctx))
-	})
-}
-
-// interruptedWriter reports the stop as the reason for a cancelled request. It replaces
-// the handler's own response, because the handler knows only that the request was
-// cancelled.
-type interruptedWriter struct {
-	http.ResponseWriter
-	ctx            context.Context //nolint:containedctx // of the one request
-	began, refused bool
-}
-
-// Unwrap gives http.ResponseController access to the connection.
-func (w *interruptedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
-// WriteHeader begins the response.
-func (w *interruptedWriter) WriteHeader(code int) {
-	if !w.began && code >= http.StatusBadRequest && errors.Is(context.Cause(w.ctx), errStopping) {
-		w.refuse()
-		return
-	}
-	w.began = w.began || code >= http.StatusOK
-	w.ResponseWriter.WriteHeader(code)
-}
-
-// Write writes a part of the response.
-func (w *interruptedWriter) Write(p []byte) (int, error) {
-	if w.refused {
-		return len(p), nil // the handler's own words
-	}
-	w.began = true
-	return w.ResponseWriter.Write(p)
-}
-
-func (w *interruptedWriter) refuse() {
-	w.began, w.refused = true, true
-	for _, name := range []string{"Content-Encoding", "Content-Length"} { // of what the handler meant to send
-		w.Header().Del(name)
-	}
-	httperror.Refuse(w.ResponseWriter, errStopping)
-}
 
 // Close drains and closes the node. It may be called more than once. The order has
 // reasons:

@@ -20,7 +20,7 @@ type tenantClient interface {
 	MapCurrent() bool
 }
 
-// tenantNames gives the edges the IDs of tenants.
+// tenantNames gives the handlers the IDs of tenants.
 type tenantNames struct {
 	client tenantClient
 	// creates reports whether a write creates a tenant that does not exist.

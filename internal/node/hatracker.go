@@ -15,7 +15,7 @@ func (n *Node) openPairs(client *metasvc.Client) (*hatracker.Elections, error) {
 	return hatracker.New(hatracker.Config{Metadata: client, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry})
 }
 
-// turn tells the write edge which samples of such a server are stored.
+// turn tells the write handler which samples of such a server are stored.
 func (n *Node) turn(ctx context.Context, s remote.Server) (keeps func(t int64) bool, err error) {
 	return n.pairs.Turn(ctx, hatracker.Replica{
 		Tenant: s.Tenant, Group: s.Pair, Name: s.Replica,

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/prometheus/common/model"
@@ -18,47 +17,45 @@ import (
 	"github.com/quorate/quorate/remote"
 )
 
-// buildEdges builds the write and query edges over the router and serves them.
-func (n *Node) buildEdges() (err error) {
+// buildHandlers builds the write handler and the query API over the router and serves them.
+func (n *Node) buildHandlers() (err error) {
 	n.reloading.Lock() // one may wait for the first listener to answer
 	defer n.reloading.Unlock()
 	s := n.live.Current()
 	if n.writes, err = remote.NewHandler(n.writeConfig(s), n.withoutEchoes(), n.tenantNames()); err != nil {
-		return fmt.Errorf("write edge: %w", err)
+		return fmt.Errorf("write handler: %w", err)
 	}
 	if n.queries, err = promql.New(n.queryConfig(s)); err != nil {
-		return fmt.Errorf("query edge: %w", err)
+		return fmt.Errorf("query API: %w", err)
 	}
 	n.otlp = n.newOTLP(s)
 	n.shared.between(n.writes.InflightBytes, n.queries.MemoryBytes)
-	n.handleEdges()
+	n.serveHandlers()
 	return nil
 }
 
-// changeEdges replaces the edges by ones with other settings. Running requests finish
-// on the old edges. After an error nothing has changed.
-func (n *Node) changeEdges(s *config.Config) error {
+// changeHandlers replaces the handlers by ones with other settings. Running requests finish
+// on the old handlers. After an error nothing has changed.
+func (n *Node) changeHandlers(s *config.Config) error {
 	writes, err := n.writes.WithConfig(n.writeConfig(s))
 	if err != nil {
-		return fmt.Errorf("write edge: %w", err)
+		return fmt.Errorf("write handler: %w", err)
 	}
 	queries, err := n.queries.WithConfig(n.queryConfig(s))
 	if err != nil {
-		return fmt.Errorf("query edge: %w", err)
+		return fmt.Errorf("query API: %w", err)
 	}
 	before := n.queries
 	n.writes, n.queries = writes, queries
 	n.otlp = n.newOTLP(s)
-	n.handleEdges()
+	n.serveHandlers()
 	return before.Close() // which takes nothing from queries under way
 }
 
-func (n *Node) handleEdges() {
-	next := &edges{n.writes, n.queries, http.NewServeMux()}
-	n.queries.Register(next.answers)
-	n.edges.Store(next)
+func (n *Node) serveHandlers() {
+	n.handlers.Store(&handlers{n.writes, n.queries})
 	n.public.Handle(n.publicHandler(n.writes))
-	n.admin.Handle(n.adminHandler()) // it has endpoints of the query edge
+	n.admin.Handle(n.adminHandler()) // it has endpoints of the query API
 }
 
 // applyLimits applies changed settings to parts that received them when they were
@@ -66,7 +63,7 @@ func (n *Node) handleEdges() {
 func (n *Node) applyLimits(next *config.Config, changed []config.Change) error {
 	for _, c := range changed {
 		if strings.HasPrefix(c.Setting, "write.") || strings.HasPrefix(c.Setting, "query.") || strings.HasPrefix(c.Setting, "otlp.") {
-			if err := n.changeEdges(next); err != nil {
+			if err := n.changeHandlers(next); err != nil {
 				return err
 			}
 			n.router.SetMaxRemoteBytes(int64(next.Query.MaxRemoteBytes))
@@ -128,7 +125,7 @@ func (n *Node) noteRefused(ctx context.Context, name string, samples int, limit 
 	}
 }
 
-// newOTLP returns the endpoint for OpenTelemetry metrics over the write edge.
+// newOTLP returns the endpoint for OpenTelemetry metrics over the write handler.
 func (n *Node) newOTLP(s *config.Config) *intake.OTLP {
 	return intake.NewOTLP(intake.OTLPConfig{
 		Tenancy:         tenancyOf(s),

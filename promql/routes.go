@@ -1,0 +1,208 @@
+package promql
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/gzhttp"
+	"github.com/klauspost/compress/gzip"
+	router "github.com/prometheus/common/route"
+	"github.com/prometheus/prometheus/util/features"
+	"github.com/prometheus/prometheus/util/httputil"
+)
+
+// route is an endpoint below each of the Prefixes.
+type route struct {
+	methods string // separated by spaces
+	path    string // in the syntax of http.ServeMux
+	serve   http.HandlerFunc
+}
+
+// routes returns all endpoints below the Prefixes. theirs are upstream's handlers, by path.
+func (a *API) routes(theirs map[string]http.HandlerFunc, registry features.Collector) []route {
+	routes := []route{
+		{"GET POST", "/query", a.withDefaultRollup(theirs["/query"])},
+		{"GET POST", "/query_range", theirs["/query_range"]},
+		{"GET POST", "/query_exemplars", a.withFunctionsChecked(theirs["/query_exemplars"])},
+		{"GET POST", "/format_query", a.withFunctionsChecked(theirs["/format_query"])},
+		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs["/parse_query"])},
+		{"POST", "/read", a.read(theirs["/read"])},
+		{"GET POST", "/export", a.serveExport(jsonLinesOf)},
+		{"GET POST", "/export/csv", a.serveExport(csvRowsOf)},
+
+		{"GET POST", "/series", a.serveSeries},
+		{"GET POST", "/labels", a.withLabelLists(theirs["/labels"])},
+		{"GET POST", "/label/{name}/values", withLabelName(a.withLabelLists(theirs["/label/:name/values"]))}, // Grafana uses POST
+		{"GET POST", "/search/metric_names", a.withLabelLists(a.described(theirs["/search/metric_names"]))},
+		{"GET POST", "/search/label_names", a.withLabelLists(theirs["/search/label_names"])},
+		{"GET POST", "/search/label_values", a.withLabelLists(theirs["/search/label_values"])},
+		{"GET", "/metadata", a.serveMetadata},
+
+		{"GET POST", "/status/tsdb", a.serveTSDBStatus}, // a selector may be too long for an address
+		{"GET", "/status/buildinfo", a.serveBuildInfo},
+		{"GET", "/status/active_queries", a.serveActiveQueries(false)},
+		{"DELETE", "/status/active_queries/{id}", a.serveCancelQuery(false)},
+		{"GET", "/features", a.serveFeatures(registry)},
+		{"GET", "/openapi.yaml", a.serveOpenAPI()},
+		{"POST", "/write", theirs["/write"]}, // which says that it is not enabled
+		{"POST", "/otlp/v1/metrics", a.serveNotOffered},
+	}
+	for _, path := range []string{
+		"/rules", "/alerts", "/alertmanagers", "/status/config", "/status/flags", "/status/runtimeinfo", "/status/self_metrics",
+		// These are empty.
+		"/scrape_pools", "/scrape_pools/config", "/targets", "/targets/metadata", "/targets/relabel_steps",
+		"/status/tsdb/blocks", "/status/walreplay", "/notifications", "/notifications/live",
+	} {
+		routes = append(routes, route{"GET", path, theirs[path]})
+	}
+	return append(routes, a.adminRoutes(a.config.EnableAdmin && a.config.Admin != nil)...)
+}
+
+// upstreamHandlers returns the handlers of Prometheus' API by path. Its router is not used:
+// it would redirect unknown paths to those that it guesses.
+func (a *API) upstreamHandlers(registry features.Collector) map[string]http.HandlerFunc {
+	handlers := make(map[string]http.HandlerFunc)
+	a.upstreamAPI(registry).Register(router.New().WithInstrumentation(func(path string, h http.HandlerFunc) http.HandlerFunc {
+		handlers[path] = h // all methods of a path have the same one
+		return h
+	}))
+	return handlers
+}
+
+// withLabelName passes the name in the path as upstream's router would.
+func withLabelName(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		next(w, r.WithContext(router.WithParam(r.Context(), "name", r.PathValue("name"))))
+	}
+}
+
+// mount returns a router for routes.
+func (a *API) mount(routes []route) *http.ServeMux {
+	mux := http.NewServeMux()
+	for _, r := range routes {
+		serve := a.endpoint(endpointName(r.path), oneTenant, r.serve)
+		if strings.HasPrefix(r.path, "/export") {
+			serve = a.wholeExport(serve)
+		}
+		for _, prefix := range Prefixes() {
+			for method := range strings.FieldsSeq(r.methods) {
+				mux.HandleFunc(method+" "+prefix+r.path, serve)
+			}
+		}
+	}
+	return mux
+}
+
+// endpointName returns the value of a metric's label for the path of a route:
+// "/label/{name}/values" becomes "label_values".
+func endpointName(path string) string {
+	return strings.NewReplacer("/{name}", "", "/{id}", "", ".yaml", "", "/", "_").Replace(path[1:])
+}
+
+var compress = func() func(http.Handler) http.HandlerFunc {
+	wrap, err := gzhttp.NewWrapper(
+		gzhttp.CompressionLevel(gzip.BestSpeed),
+		// Remote read has its own compression. Its types begin like this, unlike that of
+		// federation.
+		gzhttp.ContentTypeFilter(func(contentType string) bool { return !strings.HasPrefix(contentType, "application/x-") }),
+	)
+	if err != nil {
+		panic(err) // the options never change
+	}
+	return wrap
+}()
+
+// newHandler returns the handler for all requests.
+func (a *API) newHandler(registry features.Collector) http.Handler {
+	theirs := a.upstreamHandlers(registry)
+	mux, federate := a.mount(a.routes(theirs, registry)), a.endpoint("federate", oneTenant, a.serveFederate)
+	for _, path := range FederatePaths() {
+		mux.HandleFunc(path, federate)
+	}
+	preflight := a.endpoint("options", anyTenant, theirs["/*path"]) // a browser sends it without the tenant's header
+	return compress(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		forPages := strings.Contains(r.URL.Path, Prefix+"/") // as in Prometheus, federation is not
+		if forPages && r.Header.Get("Origin") != "" {
+			a.allowOrigin(w, r)
+		}
+		// Upstream's handlers would replace the headers for the origin with their own. They
+		// would also allocate a compressor of a megabyte for each response, however short.
+		plain := *r
+		plain.Header = r.Header.Clone()
+		plain.Header.Del("Origin")
+		plain.Header.Del("Accept-Encoding")
+		if forPages && r.Method == http.MethodOptions {
+			preflight(w, &plain)
+			return
+		}
+		mux.ServeHTTP(w, &plain)
+	}))
+}
+
+// allowOrigin lets web pages of the allowed origins call the API and read all responses,
+// including errors.
+func (a *API) allowOrigin(w http.ResponseWriter, r *http.Request) {
+	httputil.SetCORS(w, a.origin, r)
+	for list, names := range map[string]string{
+		"Access-Control-Allow-Headers":  a.config.Tenancy.HeaderName() + ", " + ConsistencyHeader,
+		"Access-Control-Expose-Headers": "Retry-After, " + WarningHeader,
+	} {
+		w.Header().Set(list, w.Header().Get(list)+", "+names)
+	}
+}
+
+// scope says whether the requests of an endpoint must name their tenant.
+type scope bool
+
+const oneTenant, anyTenant scope = true, false
+
+// endpoint adds what all endpoints share: metrics, the tenant, and the response.
+func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.HandlerFunc {
+	// A counter that exists from the start has a rate at its first request. The
+	// histograms have 18 series each and are created on demand, because most endpoints
+	// are never used.
+	m := a.metrics
+	m.requests.WithLabelValues(name, strconv.Itoa(http.StatusOK))
+	return func(w http.ResponseWriter, r *http.Request) {
+		start, aborted := time.Now(), true
+		answer := &response{ResponseWriter: w, control: http.NewResponseController(w), stall: a.config.WriteStall, code: http.StatusOK}
+		m.inFlight.Inc()
+		defer func() {
+			// The server sends buffered data after the handler returns. It removes the
+			// deadline for the connection's next request itself.
+			answer.arm()
+			if aborted {
+				answer.code = http.StatusInternalServerError
+			}
+			m.inFlight.Dec()
+			m.duration.WithLabelValues(name).Observe(time.Since(start).Seconds())
+			m.requests.WithLabelValues(name, strconv.Itoa(answer.code)).Inc()
+		}()
+		if of == anyTenant {
+			serve(answer, r)
+		} else if ctx, request, err := a.admit(r); err != nil {
+			a.refuse(answer, err)
+		} else {
+			answer.request = request
+			serve(answer, r.WithContext(ctx))
+		}
+		aborted = false
+	}
+}
+
+// ServeHTTP serves the API under all Prefixes, and federation under FederatePaths.
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
+
+// Register mounts the API under all Prefixes, and federation under its paths. More specific
+// patterns of the same mux, such as that of the write path, take precedence.
+func (a *API) Register(mux *http.ServeMux) {
+	for _, prefix := range Prefixes() {
+		mux.Handle(prefix, a) // otherwise it is redirected to the next line's pattern
+		mux.Handle(prefix+"/", a)
+	}
+	for _, path := range FederatePaths() {
+		mux.Handle(path, a)
+	}
+}
