@@ -72,8 +72,8 @@ func TestTheLifeOfATenant(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	done, err := registry.Registry{Client: n.meta.client}.Reconcile(t.Context(), file)
-	if len(done) > 0 || err == nil || !strings.Contains(err.Error(), "are one tenant") || !strings.Contains(err.Error(), `policy "nobodys" does not exist`) {
+	done, rejected, err := registry.Registry{Client: n.meta.client}.Reconcile(t.Context(), file)
+	if len(done) > 0 || !rejected || err == nil || !strings.Contains(err.Error(), "are one tenant") || !strings.Contains(err.Error(), `policy "nobodys" does not exist`) {
 		t.Errorf("a file with mistakes did %q: %v", done, err)
 	}
 	c.Operate(t, http.MethodPost, "tenants/delete?tenant=b", &changed)

@@ -68,13 +68,10 @@ func (f *Follower) Run(ctx context.Context) {
 func (f *Follower) pass(ctx context.Context) error {
 	path := f.Path()
 	file, err := ReadFile(path)
-	if err == nil {
-		err = f.Registry.check(ctx, file)
-	}
 	refused := err != nil
 	if !refused {
 		var changed []string
-		changed, err = f.Registry.apply(ctx, file)
+		changed, refused, err = f.Registry.Reconcile(ctx, file)
 		for _, what := range changed {
 			f.Logger.Info("tenants file applied", "path", path, "change", what)
 		}

@@ -14,17 +14,12 @@ import (
 )
 
 // Reconcile brings the cluster into the state of a file. It returns what it has changed.
-// If the file contradicts the cluster, it changes nothing. After another error it goes on
+// A file that contradicts the cluster is rejected and changes nothing. After another error it goes on
 // with the rest, and the error joins all of them.
-func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, err error) {
+func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, rejected bool, err error) {
 	if err := r.check(ctx, f); err != nil {
-		return nil, err
+		return nil, true, err
 	}
-	return r.apply(ctx, f)
-}
-
-// apply makes the changes of a file that does not contradict the cluster.
-func (r Registry) apply(ctx context.Context, f File) (changed []string, err error) {
 	var failed []error
 	r.compare(ctx, f, func(what string, change func() error) {
 		if err := change(); err != nil {
@@ -33,7 +28,7 @@ func (r Registry) apply(ctx context.Context, f File) (changed []string, err erro
 		}
 		changed = append(changed, what)
 	})
-	return changed, errors.Join(failed...)
+	return changed, false, errors.Join(failed...)
 }
 
 // Awaits reports whether a file has changes that are not made yet. A file that contradicts the
