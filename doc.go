@@ -1,6 +1,6 @@
 // Package quorate defines the types that all packages share: the IDs of clusters,
 // nodes, tenants, policies, buckets, ReplicaSets and replicas; ranges and bounds of
-// sample time; committed log entries; and the closed set of error kinds that the edges
+// sample time; committed log entries; and the closed set of error kinds that the HTTP handlers
 // map to HTTP status codes.
 //
 // It imports only the standard library. Its only behaviour is formatting, parsing and

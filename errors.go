@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// ErrorKind is the reason why a request fails, from a closed set. The edges map a kind
+// ErrorKind is the reason why a request fails, from a closed set. The HTTP handlers map a kind
 // to a status code. No code depends on an error's text.
 type ErrorKind uint8
 
@@ -27,11 +27,11 @@ const (
 	// disk, an exhausted budget, an unknown outcome (503 with Retry-After). A retry is
 	// always safe.
 	Unavailable
-	// Unauthenticated is a request that does not name its tenant or sender (401). Only edges
+	// Unauthenticated is a request that does not name its tenant or sender (401). Only HTTP handlers
 	// return it, never one node to another.
 	Unauthenticated
 	// Forbidden is a request that its sender may not make, whoever else may (403). Only
-	// edges return it.
+	// HTTP handlers return it.
 	Forbidden
 )
 
@@ -64,7 +64,7 @@ func (k ErrorKind) String() string {
 type Error struct {
 	Kind ErrorKind
 	Err  error
-	// RetryAfter is the time after which a retry may succeed; zero lets the edge
+	// RetryAfter is the time after which a retry may succeed; zero lets the HTTP handler
 	// choose.
 	RetryAfter time.Duration
 }

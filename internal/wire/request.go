@@ -5,11 +5,11 @@ package wire
 // and never leaves it.
 type SeriesKey struct{ Hi, Lo uint64 }
 
-// WriteRequest is one remote-write request in columns. The edges parse requests into it
+// WriteRequest is one remote-write request in columns. The HTTP handlers parse requests into it
 // and the router splits it by ReplicaSet. Series i owns the rows from series i-1's end
 // offsets (0 for the first) up to its own.
 //
-// Everything may alias the request's body and scratch space and is valid until the edge
+// Everything may alias the request's body and scratch space and is valid until the HTTP handler
 // that created the request takes it back.
 type WriteRequest struct {
 	Series []RequestSeries

@@ -53,7 +53,7 @@ const (
 	// RowOutOfBounds is a sample outside the set's time bounds.
 	RowOutOfBounds
 	// RowInvalid is a native histogram that does not decode, or whose spans, buckets
-	// and schema do not match. Edges refuse these before they are proposed. Here they
+	// and schema do not match. HTTP handlers reject these before they are proposed. Here they
 	// are refused instead of causing an error, so that no client can stop a set.
 	RowInvalid
 )

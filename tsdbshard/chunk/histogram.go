@@ -123,7 +123,7 @@ func (o *Open) isFull() bool {
 var errHistogramShape = errors.New("spans and buckets of a histogram do not match")
 
 // CheckHistogram checks that the codec and readers cannot exceed the slices of a
-// sample's histogram. The edges refuse histograms that are invalid in any other way
+// sample's histogram. The HTTP handlers refuse histograms that are invalid in any other way
 // (histogram.Validate).
 func CheckHistogram(s *Sample) error {
 	if s.H != nil {

@@ -103,7 +103,7 @@ func (q encodedQuerier) Select(ctx context.Context, sorted bool, hints *storage.
 	return storage.NewSeriesSetToChunkSet(q.Querier.Select(ctx, sorted, hints, matchers...))
 }
 
-// querier is what the HTTP edges read from. Its Close releases the views, and its
+// querier is what the HTTP handlers read from. Its Close releases the views, and its
 // results carry the query's warnings.
 type querier struct {
 	storage.Querier

@@ -62,7 +62,7 @@ func TestALargeRequestIsStoredInTurns(t *testing.T) {
 	}
 }
 
-// A request whose labels find no memory at the edge is to come again.
+// A request whose labels find no memory at the HTTP handler is to come again.
 func TestLabelsWithoutMemoryAreUnavailable(t *testing.T) {
 	r := newRig(t)
 	full := quorate.Errorf(quorate.Unavailable, "no memory")

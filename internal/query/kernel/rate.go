@@ -1,8 +1,8 @@
 package kernel
 
-// rates writes rate, increase or delta. The windows already contain most of the
-// extrapolation. The exception: a counter cannot have been negative, so it may have
-// started within the window.
+// rates writes rate, increase or delta, with the operations of Prometheus' extrapolatedRate in
+// their order. The windows already contain most of the extrapolation. The exception: a counter
+// cannot have been negative, so it may have started within the window.
 func (e *Evaluator) rates(row, values []float64, windows []window) {
 	counter := e.plan.Function != Delta
 	resets := e.resets

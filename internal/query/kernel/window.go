@@ -84,7 +84,8 @@ func (p *Plan) appendWindows(dst []window, times []int64) []window {
 
 // extrapolate computes how far the first and the last sample are extrapolated: up to
 // the window's end if that is not much farther away than samples are from each other,
-// otherwise by half of the average distance between samples.
+// otherwise by half of the average distance between samples. The source is Prometheus'
+// extrapolatedRate.
 func (w *window) extrapolate(p *Plan, start, end, first, last int64) {
 	w.toStart = float64(first-start) / 1000
 	w.toEnd = float64(end-last) / 1000

@@ -1,4 +1,4 @@
-// Package queryctx has what the HTTP edge and the code that reads the samples tell each
+// Package queryctx has what the HTTP handler and the code that reads the samples tell each
 // other about a response. Options in the request's context say whether caches may be
 // used, and whether the response may be incomplete. A marked error says that the same
 // query may succeed at the next attempt.

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// Ledger measures for how long each tenant has had turns, so that the next one can go to the
-// tenant that has had the least by its weight. It is not safe for concurrent use.
+// Ledger keeps the virtual time of each tenant: for how long it has held slots, divided by its
+// weight. The next slot goes to the tenant with the lowest. It is not safe for concurrent use.
 type Ledger struct {
 	tenants map[string]*Account
-	// floor is what the tenant had had that got the last turn. Whoever was idle starts from
-	// there: nobody saves turns for later.
+	// floor is the virtual time of the last admitted tenant. A tenant that was idle starts
+	// there, so that it cannot save up time.
 	floor float64
 	// sweepAt is the number of tenants at which idle ones are forgotten.
 	sweepAt int
 }
 
-// Account is what one tenant has had.
+// Account is the virtual time of one tenant.
 type Account struct {
 	weight  float64
 	turns   int // that it has now
@@ -88,7 +88,7 @@ func (a *Account) Wait(more int) { a.waiting += more }
 // Turns returns the number of turns that the tenant has now.
 func (a *Account) Turns() int { return a.turns }
 
-// Had returns for how long the tenant has had turns until now, by its weight.
+// Had returns the tenant's virtual time, in seconds.
 func (a *Account) Had(now time.Time) float64 {
 	return a.used + float64(a.turns)*max(now.Sub(a.at), 0).Seconds()/a.weight
 }

@@ -1,5 +1,5 @@
-// Package fairqueue shares the turns at a scarce resource between tenants, so that one with many
-// requests does not delay the others.
+// Package fairqueue is a weighted fair queue. It shares the slots of a scarce resource between
+// tenants, so that one with many requests does not delay the others. A turn is one use of a slot.
 package fairqueue
 
 import (

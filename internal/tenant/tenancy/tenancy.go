@@ -1,5 +1,5 @@
 // Package tenancy reads which tenant a request speaks for. The name is
-// validated here, once, after all decoding; everything behind the edges works
+// validated here, once, after all decoding; everything behind the HTTP handlers works
 // with the tenant's number.
 package tenancy
 

@@ -31,7 +31,7 @@ type Store interface {
 // A set takes a sample that it already has like any late sample, so forwarders would send it in
 // a circle for ever. The filter looks up the rows that a forwarder sends to a tenant that has a
 // forwarder itself, and appends only the new ones. It keeps no state, so it works for circles of
-// any length, for any amount of history and after restarts. The write edge drops repeated metadata.
+// any length, for any amount of history and after restarts. The write handler drops repeated metadata.
 type EchoFilter struct {
 	Store Store
 	// Forwards reports whether a tenant has a forwarder.
@@ -224,7 +224,7 @@ func (e *echoes) findExemplars(ctx context.Context, store Store, tenant quorate.
 }
 
 // rest returns the request without the marked rows. Its series keep their positions, by which the
-// edge finds their labels.
+// handler finds their labels.
 func (e *echoes) rest() *wire.WriteRequest {
 	in, out := e.in, *e.in
 	out.Series, out.Timestamps, out.Values, out.StartTimestamps, out.Histograms, out.Exemplars = nil, nil, nil, nil, nil, nil
