@@ -20,24 +20,24 @@ type route struct {
 	serve   http.HandlerFunc
 }
 
-// routes returns all endpoints below the Prefixes. theirs are upstream's handlers, by path.
-func (a *API) routes(theirs map[string]http.HandlerFunc, registry features.Collector) []route {
+// routes returns all endpoints below the Prefixes. theirs returns upstream's handler.
+func (a *API) routes(theirs func(path string) http.HandlerFunc, registry features.Collector) []route {
 	routes := []route{
-		{"GET POST", "/query", a.withDefaultRollup(theirs["/query"])},
-		{"GET POST", "/query_range", theirs["/query_range"]},
-		{"GET POST", "/query_exemplars", a.withFunctionsChecked(theirs["/query_exemplars"])},
-		{"GET POST", "/format_query", a.withFunctionsChecked(theirs["/format_query"])},
-		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs["/parse_query"])},
-		{"POST", "/read", a.read(theirs["/read"])},
+		{"GET POST", "/query", a.withDefaultRollup(theirs("/query"))},
+		{"GET POST", "/query_range", theirs("/query_range")},
+		{"GET POST", "/query_exemplars", a.withFunctionsChecked(theirs("/query_exemplars"))},
+		{"GET POST", "/format_query", a.withFunctionsChecked(theirs("/format_query"))},
+		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs("/parse_query"))},
+		{"POST", "/read", a.read(a.upstreamRead())},
 		{"GET POST", "/export", a.serveExport(jsonLinesOf)},
 		{"GET POST", "/export/csv", a.serveExport(csvRowsOf)},
 
 		{"GET POST", "/series", a.serveSeries},
-		{"GET POST", "/labels", a.withLabelLists(theirs["/labels"])},
-		{"GET POST", "/label/{name}/values", withLabelName(a.withLabelLists(theirs["/label/:name/values"]))}, // Grafana uses POST
-		{"GET POST", "/search/metric_names", a.withLabelLists(a.described(theirs["/search/metric_names"]))},
-		{"GET POST", "/search/label_names", a.withLabelLists(theirs["/search/label_names"])},
-		{"GET POST", "/search/label_values", a.withLabelLists(theirs["/search/label_values"])},
+		{"GET POST", "/labels", a.withLabelLists(theirs("/labels"))},
+		{"GET POST", "/label/{name}/values", withLabelName(a.withLabelLists(theirs("/label/:name/values")))}, // Grafana uses POST
+		{"GET POST", "/search/metric_names", a.withLabelLists(a.described(theirs("/search/metric_names")))},
+		{"GET POST", "/search/label_names", a.withLabelLists(theirs("/search/label_names"))},
+		{"GET POST", "/search/label_values", a.withLabelLists(theirs("/search/label_values"))},
 		{"GET", "/metadata", a.serveMetadata},
 
 		{"GET POST", "/status/tsdb", a.serveTSDBStatus}, // a selector may be too long for an address
@@ -46,7 +46,7 @@ func (a *API) routes(theirs map[string]http.HandlerFunc, registry features.Colle
 		{"DELETE", "/status/active_queries/{id}", a.serveCancelQuery(false)},
 		{"GET", "/features", a.serveFeatures(registry)},
 		{"GET", "/openapi.yaml", a.serveOpenAPI()},
-		{"POST", "/write", theirs["/write"]}, // which says that it is not enabled
+		{"POST", "/write", theirs("/write")}, // which says that it is not enabled
 		{"POST", "/otlp/v1/metrics", a.serveNotOffered},
 	}
 	for _, path := range []string{
@@ -55,20 +55,9 @@ func (a *API) routes(theirs map[string]http.HandlerFunc, registry features.Colle
 		"/scrape_pools", "/scrape_pools/config", "/targets", "/targets/metadata", "/targets/relabel_steps",
 		"/status/tsdb/blocks", "/status/walreplay", "/notifications", "/notifications/live",
 	} {
-		routes = append(routes, route{"GET", path, theirs[path]})
+		routes = append(routes, route{"GET", path, theirs(path)})
 	}
 	return append(routes, a.adminRoutes(a.config.EnableAdmin && a.config.Admin != nil)...)
-}
-
-// upstreamHandlers returns the handlers of Prometheus' API by path. Its router is not used:
-// it would redirect unknown paths to those that it guesses.
-func (a *API) upstreamHandlers(registry features.Collector) map[string]http.HandlerFunc {
-	handlers := make(map[string]http.HandlerFunc)
-	a.upstreamAPI(registry).Register(router.New().WithInstrumentation(func(path string, h http.HandlerFunc) http.HandlerFunc {
-		handlers[path] = h // all methods of a path have the same one
-		return h
-	}))
-	return handlers
 }
 
 // withLabelName passes the name in the path as upstream's router would.
@@ -121,7 +110,7 @@ func (a *API) newHandler(registry features.Collector) http.Handler {
 	for _, path := range FederatePaths() {
 		mux.HandleFunc(path, federate)
 	}
-	preflight := a.endpoint("options", anyTenant, theirs["/*path"]) // a browser sends it without the tenant's header
+	preflight := a.endpoint("options", anyTenant, theirs("/*path")) // a browser sends it without the tenant's header
 	return compress(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		forPages := strings.Contains(r.URL.Path, Prefix+"/") // as in Prometheus, federation is not
 		if forPages && r.Header.Get("Origin") != "" {

@@ -14,10 +14,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+	router "github.com/prometheus/common/route"
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/rules"
 	"github.com/prometheus/prometheus/scrape"
+	"github.com/prometheus/prometheus/storage/remote"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/features"
 	"github.com/prometheus/prometheus/util/notifications"
@@ -25,6 +27,32 @@ import (
 
 	"github.com/quorate/quorate"
 )
+
+// upstreamHandlers returns a function that gives the handler of a path of Prometheus' API. That
+// API is created at its first request, because it renders its description twice, which takes
+// longer than all the rest of a start. Its router is not used: it would redirect unknown paths to
+// those that it guesses.
+func (a *API) upstreamHandlers(registry features.Collector) func(path string) http.HandlerFunc {
+	byPath := sync.OnceValue(func() map[string]http.HandlerFunc {
+		handlers := make(map[string]http.HandlerFunc)
+		a.upstreamAPI(registry).Register(router.New().WithInstrumentation(func(path string, h http.HandlerFunc) http.HandlerFunc {
+			handlers[path] = h // all methods of a path have the same one
+			return h
+		}))
+		return handlers
+	})
+	return func(path string) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) { byPath()[path](w, r) }
+	}
+}
+
+// upstreamRead returns Prometheus' handler of remote read.
+func (a *API) upstreamRead() http.HandlerFunc {
+	read := a.config.Read
+	return remote.NewReadHandler(a.config.Logger, a.theirs, a.source, defaultConfig, read.Samples, read.Concurrency, read.FrameBytes).ServeHTTP
+}
+
+func defaultConfig() config.Config { return config.DefaultConfig }
 
 // upstreamAPI creates Prometheus' own API over the data of the request's tenant. Parts
 // that this server does not have (targets, notifications, a local
@@ -40,7 +68,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		func(context.Context) apiv1.ScrapePoolsRetriever { return nothing },
 		func(context.Context) apiv1.TargetRetriever { return nothing },
 		func(context.Context) apiv1.AlertmanagerRetriever { return alertmanagers(a.config.Notified) },
-		func() config.Config { return config.DefaultConfig },
+		defaultConfig,
 		a.flags(),
 		apiv1.GlobalURLOptions{},
 		func(h http.HandlerFunc) http.HandlerFunc { return h },
@@ -51,9 +79,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		a.config.SearchLimit,
 		a.config.Logger,
 		a.rules,
-		a.config.Read.Samples,
-		a.config.Read.Concurrency,
-		a.config.Read.FrameBytes,
+		0, 1, 0, // upstreamRead serves remote read
 		false, // no agent
 		a.origin,
 		a.runtimeInfo,
@@ -61,7 +87,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		func() []notifications.Notification { return []notifications.Notification{} },
 		func() (<-chan notifications.Notification, func(), bool) { return nil, func() {}, false },
 		prometheus.GathererFunc(a.selfMetrics),
-		a.theirs,
+		nil, // and has the only metric
 		renderStats,
 		false, nil, // no remote write
 		false, false, false, // no OTLP
@@ -79,8 +105,8 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 	return api
 }
 
-// serveOpenAPI renders the description of the API at its first request. Upstream would render it
-// at each start and reload, which takes longer than the rest of the API.
+// serveOpenAPI renders the description of the API at its first request. That takes
+// longer than for the API without paths, which upstreamAPI gives.
 func (a *API) serveOpenAPI() http.HandlerFunc {
 	builder := sync.OnceValue(func() *apiv1.OpenAPIBuilder {
 		return apiv1.NewOpenAPIBuilder(apiv1.OpenAPIOptions{Version: APIVersion, MaxSearchLimit: a.config.SearchLimit}, a.config.Logger)

@@ -49,8 +49,13 @@ func TestEveryRouteOfUpstreamIsReviewed(t *testing.T) {
 	})
 	api.upstreamAPI(features.NewRegistry()).Register(theirs)
 	mounted := map[string]bool{"/*path": true}
-	for _, r := range api.routes(api.upstreamHandlers(features.NewRegistry()), features.NewRegistry()) {
-		mounted[r.path] = r.serve != nil
+	for _, r := range api.routes(func(path string) http.HandlerFunc {
+		if _, known := methods[path]; !known {
+			t.Errorf("API.routes passes %s to upstream, which does not serve it", path)
+		}
+		return nil
+	}, features.NewRegistry()) {
+		mounted[r.path] = true
 	}
 	reviewed := slices.Concat(slices.Collect(maps.Values(reviewedRoutes))...)
 	for _, pattern := range slices.Sorted(maps.Keys(methods)) {
