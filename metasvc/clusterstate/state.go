@@ -358,8 +358,12 @@ func (s *State) BucketRange(p *Policy, ts int64) quorate.TimeRange {
 // ByKey returns a table's records by rising key. Wherever the order has an effect,
 // tables must be walked in this order.
 func ByKey[K cmp.Ordered, V any](table map[K]V) []V {
-	out := make([]V, 0, len(table))
-	for _, k := range slices.Sorted(maps.Keys(table)) {
+	out, keys := make([]V, 0, len(table)), make([]K, 0, len(table))
+	for k := range table {
+		keys = append(keys, k)
+	}
+	slices.Sort(keys)
+	for _, k := range keys {
 		out = append(out, table[k])
 	}
 	return out

@@ -207,18 +207,19 @@ func (c *Controller) pass(ctx context.Context) error {
 		return err
 	}
 	var failed error
+	views := c.views(now)
 	for i, l := range c.loops {
 		if c.loopStatus(i).Paused {
 			continue
 		}
-		committed, err := c.run(ctx, l, now)
+		committed, err := c.run(ctx, l, views)
 		c.finish(ctx, i, now, committed, err)
 		failed = errors.Join(failed, err)
 	}
 	var undecided []quorate.ReplicaSetID
 	var settings, kept []string
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
-		v := c.view(s, now, c.tenureNow())
+		v := views(s)
 		undecided = v.undecided()
 		settings, kept = differing(c.cfg.DefaultPolicy, s), c.cfg.keptValues(s)
 		pending := hasPending(s)
@@ -239,7 +240,7 @@ func (c *Controller) pass(ctx context.Context) error {
 func (c *Controller) observe(term uint64, now time.Time) {
 	held := c.tenureNow()
 	if term != held.term {
-		held = tenure{term: term, since: now, seen: make(map[quorate.NodeID]time.Time)}
+		held = tenure{term: term, since: now}
 		c.cfg.Logger.Info("metadata controller leads", "term", term)
 	}
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
@@ -257,7 +258,7 @@ func (c *Controller) observe(term uint64, now time.Time) {
 func (c *Controller) tenureNow() tenure {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.held.copied()
+	return c.held
 }
 
 // noteUndecided logs a warning about sets that cannot be sealed, once for each set.
@@ -299,13 +300,26 @@ func (c *Controller) view(s *clusterstate.State, now time.Time, held tenure) vie
 	return v
 }
 
+// views returns a function that gives the views of one pass. It builds a new one only after an
+// entry was applied. Most passes change nothing, so all their loops share one.
+func (c *Controller) views(now time.Time) func(*clusterstate.State) view {
+	var last view
+	var index uint64
+	return func(s *clusterstate.State) view {
+		if last.state != s || index != s.Index {
+			last, index = c.view(s, now, c.tenureNow()), s.Index
+		}
+		return last
+	}
+}
+
 // run plans and commits a loop's actions until there are none left. If one action
 // is refused, the others are still committed.
-func (c *Controller) run(ctx context.Context, l loop, now time.Time) (committed uint64, err error) {
+func (c *Controller) run(ctx context.Context, l loop, views func(*clusterstate.State) view) (committed uint64, err error) {
 	for range maxRounds {
 		var actions []Action
 		c.cfg.StateMachine.Read(func(s *clusterstate.State) {
-			actions, err = l.plan(c.view(s, now, c.tenureNow()))
+			actions, err = l.plan(views(s))
 		})
 		if err != nil || len(actions) == 0 {
 			return committed, err

@@ -63,14 +63,14 @@ func TestARefusedActionKeepsNoOtherFromBeingCommitted(t *testing.T) {
 		}
 		return actions, nil
 	}}
-	committed, err := c.run(t.Context(), wants, time.Now())
+	committed, err := c.run(t.Context(), wants, c.views(time.Now()))
 	var refused *clusterstate.Refusal
 	if committed != 1 || !errors.As(err, &refused) || !strings.Contains(err.Error(), "no tenant 7") || !strings.Contains(err.Error(), "and 2 more") {
 		t.Errorf("committed %d, and then %v", committed, err)
 	}
 	leader.Set(func(l *metatest.Leader) { l.Err = metatest.ErrNoLeader })
 	proposed := len(leader.Commands())
-	if _, err := c.run(t.Context(), wants, time.Now()); !errors.Is(err, metatest.ErrNoLeader) || len(leader.Commands()) != proposed {
+	if _, err := c.run(t.Context(), wants, c.views(time.Now())); !errors.Is(err, metatest.ErrNoLeader) || len(leader.Commands()) != proposed {
 		t.Errorf("without a leader the loop fails with %v", err)
 	}
 }

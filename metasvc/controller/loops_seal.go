@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -212,12 +213,9 @@ func (v view) live(set *clusterstate.ReplicaSet) (list []quorate.ReplicaID) {
 type quietSets struct {
 	mu   sync.Mutex // guards what follows
 	term uint64
-	sets map[quorate.ReplicaSetID]standstill
-}
-
-type standstill struct {
-	index uint64
-	since time.Time
+	// The maps are replaced, and never changed.
+	progress map[quorate.ReplicaSetID]uint64
+	quiet    map[quorate.ReplicaSetID]time.Time
 }
 
 // observe records the progress of the sets at now. If a set is not reported, its
@@ -225,35 +223,28 @@ type standstill struct {
 func (q *quietSets) observe(term uint64, now time.Time, progress map[quorate.ReplicaSetID]uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	before := q.sets
 	if q.term != term {
-		before = nil
+		q.term, q.progress, q.quiet = term, nil, nil
 	}
-	q.term = term
-	q.sets = make(map[quorate.ReplicaSetID]standstill, len(progress))
+	if maps.Equal(progress, q.progress) {
+		return
+	}
+	quiet := make(map[quorate.ReplicaSetID]time.Time, len(progress))
 	for id, index := range progress {
-		s, known := before[id]
-		if !known || s.index != index {
-			s = standstill{index: index, since: now}
+		quiet[id] = now
+		if before, known := q.progress[id]; known && before == index {
+			quiet[id] = q.quiet[id]
 		}
-		q.sets[id] = s
 	}
+	q.progress, q.quiet = maps.Clone(progress), quiet
 }
 
 // forget forgets everything. It is called while this node does not lead.
-func (q *quietSets) forget() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.sets = nil
-}
+func (q *quietSets) forget() { q.observe(0, time.Time{}, nil) }
 
-// since returns since when each set has been quiet.
+// since returns since when each set has been quiet. The caller must not change the map.
 func (q *quietSets) since() map[quorate.ReplicaSetID]time.Time {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	since := make(map[quorate.ReplicaSetID]time.Time, len(q.sets))
-	for id, s := range q.sets {
-		since[id] = s.since
-	}
-	return since
+	return q.quiet
 }

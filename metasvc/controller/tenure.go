@@ -9,7 +9,8 @@ import (
 )
 
 // tenure is what a leader of the metadata group remembers of its current term. It
-// is only in memory, and starts empty with each term (PROTOCOL 17).
+// is only in memory, and starts empty with each term (PROTOCOL 17). Its maps are
+// replaced and never changed, so a copy can be read while the controller continues.
 type tenure struct {
 	// term is 0 while this node does not lead.
 	term  uint64
@@ -28,6 +29,7 @@ func (t *tenure) observe(s *clusterstate.State, now time.Time) {
 	t.clock.observe(now)
 	for id := range s.Nodes {
 		if _, seen := t.seen[id]; !seen {
+			t.seen = maps.Collect(maps.All(t.seen))
 			t.seen[id] = now
 		}
 	}
@@ -42,11 +44,4 @@ func (t *tenure) observe(s *clusterstate.State, now time.Time) {
 		}
 	}
 	t.begun = begun
-}
-
-// copied returns a copy that can be read while the controller continues.
-func (t *tenure) copied() tenure {
-	c := *t
-	c.seen, c.begun = maps.Clone(t.seen), maps.Clone(t.begun)
-	return c
 }
