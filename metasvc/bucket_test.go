@@ -193,6 +193,7 @@ func TestFirstStartMakesWhatIsNeeded(t *testing.T) {
 }
 
 func TestProtocol10BucketsExistAheadOverDays(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := startPaperCluster(t, nil)
 		defer p.close(t)
@@ -230,6 +231,7 @@ func TestProtocol10ShortBucketsAreAheadByAnHour(t *testing.T) {
 }
 
 func TestProtocol11ANewSpanStartsWhereThePlannedBucketsEnd(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		weekly := metatest.Policy(DefaultPolicyName, func(p *PolicySpec) { p.Span = 7 * metatest.Day })
 		p := startPaperCluster(t, nil)
@@ -312,6 +314,7 @@ func TestControllerRetriesWithoutFlooding(t *testing.T) {
 }
 
 func TestAPolicyThatCannotBePlacedStopsNoOther(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := startPaperCluster(t, nil)
 		defer p.close(t)

@@ -14,6 +14,7 @@ import (
 // TestProtocol17AClockThatJumpsDropsNothing: it jumps far beyond what was planned ahead,
 // and comes back.
 func TestProtocol17AClockThatJumpsDropsNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var jump atomic.Int64
 		p := startPaperCluster(t, func(c *ControllerConfig) {

@@ -15,6 +15,7 @@ import (
 // TestProtocol30ADeletedTenantIsGoneAfterAWeek: until then it can be recovered; after it, no sealed
 // file has its samples, and its name is free.
 func TestProtocol30ADeletedTenantIsGoneAfterAWeek(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pass(100*metatest.Day + 30*time.Minute)
 		p := startPaperCluster(t, func(cfg *ControllerConfig) { cfg.Formats = quorate.SupportedFormats })

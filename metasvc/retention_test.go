@@ -12,6 +12,7 @@ import (
 
 // TestProtocol16RetentionDropsWholeBuckets runs for twelve days.
 func TestProtocol16RetentionDropsWholeBuckets(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pass(100*metatest.Day + 30*time.Minute)
 		p := startPaperCluster(t, func(cfg *ControllerConfig) {

@@ -179,6 +179,7 @@ func sealedDay(t *testing.T, change func(*ControllerConfig)) (p *paperCluster, t
 
 // TestProtocol14TheJudgeWaitsForLiveVoters has two nodes, of which one is slow.
 func TestProtocol14TheJudgeWaitsForLiveVoters(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := startPaperCluster(t, func(cfg *ControllerConfig) {
 			cfg.DefaultPolicy = metatest.Policy(DefaultPolicyName, func(p *PolicySpec) { p.Replicas = 3 })

@@ -26,7 +26,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testwait.Overlap()
+	testwait.Hurry(4)
 	m.Run()
 }
 

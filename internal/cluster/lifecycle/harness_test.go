@@ -31,7 +31,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testwait.Overlap()
+	testwait.Hurry(8)
 	defer testzstd.Keep()()
 	goleak.VerifyTestMain(m)
 }

@@ -50,6 +50,7 @@ func TestASealedSetThatNobodyReadsLetsGoOfItsFile(t *testing.T) {
 // The base of an overlay may be dropped, by the map, before this node has the
 // overlay's file: it is then all that the file can be built from.
 func TestADroppedBaseIsOpenedForAnOverlayThatLostItsFile(t *testing.T) {
+	t.Parallel()
 	r, base, _ := sealedRig(t)
 	r.write(t, later)
 	overlay := r.bucket().Overlays[0]

@@ -38,6 +38,7 @@ func salvaged(t *testing.T, path string) (series int) {
 }
 
 func TestProtocol37AReplicaThatHasDivergedIsKeptUntilAnOperatorDiscardsIt(t *testing.T) {
+	t.Parallel()
 	for name, giveUp := range map[string]func(*testing.T, *cluster, *metasvc.ReplicaSet, metasvc.Member){
 		"it is replaced": func(t *testing.T, c *cluster, set *metasvc.ReplicaSet, m metasvc.Member) {
 			c.change(t, set.ID, c.nodes[3].node, m.Replica)

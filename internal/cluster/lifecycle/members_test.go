@@ -69,6 +69,7 @@ func (r *rig) wantGone(t *testing.T, set setID) {
 }
 
 func TestAReplicaMovesToAnotherNode(t *testing.T) {
+	t.Parallel()
 	for says, leads := range map[string]bool{"from a follower": false, "from the leader": true} {
 		t.Run(says, func(t *testing.T) {
 			t.Parallel()
@@ -111,6 +112,7 @@ func TestAReplicaMovesToAnotherNode(t *testing.T) {
 }
 
 func TestAMoveThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
+	t.Parallel()
 	type who int
 	const (
 		newcomer who = iota
@@ -316,6 +318,7 @@ func TestANodeGetsAnotherReplicaOfASet(t *testing.T) {
 }
 
 func TestAReplicaOfASealedSetMovesToAnotherNode(t *testing.T) {
+	t.Parallel()
 	for _, at := range []moment{"", momentPiece, momentReceived, momentLeftHidden, momentLeftMoved} {
 		t.Run("cut short: "+strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
 			t.Parallel()

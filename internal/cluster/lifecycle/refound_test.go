@@ -64,6 +64,7 @@ func (r *rig) awaitRefounded(t *testing.T) {
 }
 
 func TestProtocol36ADamagedReplicaKeepsWhatCanBeRead(t *testing.T) {
+	t.Parallel()
 	empty := func([]byte) []byte { return nil }
 	for name, c := range map[string]struct {
 		file    string
@@ -106,6 +107,7 @@ func TestProtocol36ADamagedReplicaKeepsWhatCanBeRead(t *testing.T) {
 }
 
 func TestProtocol36ARefoundingThatIsCutShortIsFinishedAfterARestart(t *testing.T) {
+	t.Parallel()
 	for _, at := range []moment{momentRescued, momentRefounded, momentLeftHidden, momentLeftMoved} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
 			t.Parallel()

@@ -95,6 +95,7 @@ func TestAReplicaThatWasAwayAtTheSealFetchesTheFile(t *testing.T) {
 }
 
 func TestALostFileIsFetchedFromAnotherNode(t *testing.T) {
+	t.Parallel()
 	for name, harm := range map[string]func(path string) error{
 		"missing":   os.Remove,
 		"truncated": func(path string) error { return os.Truncate(path, 100) },
@@ -171,6 +172,7 @@ func TestAWrongByteOfAPeerIsNotTaken(t *testing.T) {
 }
 
 func TestASwapThatFetchesAndIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
+	t.Parallel()
 	for _, at := range []moment{momentPiece, momentReceived, momentVerified, momentServed, momentStopped, momentLogGone, momentCleared} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
 			t.Parallel()
@@ -263,6 +265,7 @@ func TestAReplicaThatLagsFarTakesFilesAndManifest(t *testing.T) {
 // What comes after these, the installation itself, raftset and tsdbshard cut
 // short at each of their own steps.
 func TestAReplicaThatLagsFarAndDiesAnywhereInTheFetchCatchesUp(t *testing.T) {
+	t.Parallel()
 	for _, at := range []moment{momentPiece, momentReceived, momentStaged} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
 			t.Parallel()

@@ -85,6 +85,7 @@ func TestProtocol3ASealedSetIsServedFromItsFileAlsoAfterARestart(t *testing.T) {
 }
 
 func TestASealThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
+	t.Parallel()
 	for _, at := range []moment{
 		momentSealed, momentChecksummed, momentBuilt, momentReported,
 		momentVerified, momentServed, momentStopped, momentLogGone, momentCleared,
@@ -150,6 +151,7 @@ func TestProtocol15LateSamplesGoToAnOverlayThatTakesItsBasesPlace(t *testing.T) 
 }
 
 func TestTheSealOfAnOverlayThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
+	t.Parallel()
 	for _, at := range []moment{momentSealed, momentBuilt, momentReported, momentServed, momentStopped, momentCleared, momentHidden, momentMoved} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
 			t.Parallel()
@@ -172,6 +174,7 @@ func TestTheSealOfAnOverlayThatIsCutShortAnywhereIsFinishedAfterARestart(t *test
 }
 
 func TestALostCanonicalFileIsBuiltAnewFromTheLog(t *testing.T) {
+	t.Parallel()
 	for name, harm := range map[string]func(path string) error{
 		"missing": os.Remove,
 		"damaged": func(path string) error {
@@ -206,6 +209,7 @@ func TestALostCanonicalFileIsBuiltAnewFromTheLog(t *testing.T) {
 }
 
 func TestASealedSetWithoutFileAndLogServesNothingAndSaysSo(t *testing.T) {
+	t.Parallel()
 	r, set, path := sealedRig(t)
 	r.close(t)
 	if err := os.Rename(path, path+".away"); err != nil {
@@ -229,6 +233,7 @@ func TestASealedSetWithoutFileAndLogServesNothingAndSaysSo(t *testing.T) {
 }
 
 func TestAReplicaThatDiffersFromWhatWasSealedServesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	set := r.set()
 	r.write(t, early)
@@ -267,6 +272,7 @@ func TestAReplicaThatDiffersFromWhatWasSealedServesNothing(t *testing.T) {
 // The map has an overlay in its base's place as soon as it is sealed; until it
 // is swapped here, its log alone would be half an answer.
 func TestQueriesBetweenTheVerdictAndTheSwapSeeBaseAndOverlay(t *testing.T) {
+	t.Parallel()
 	r, _, _ := sealedRig(t)
 	r.write(t, later)
 	overlay := r.bucket().Overlays[0]

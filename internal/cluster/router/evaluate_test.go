@@ -28,6 +28,7 @@ import (
 // Every way to evaluate a query gives the answer of Prometheus' engine over a plain list
 // of samples, at any moment of a history.
 func TestProtocol25KernelsEqualPrometheusEngine(t *testing.T) {
+	t.Parallel()
 	var engines, kernels agreement
 	engines.uncounted = true // the size of a histogram depends on its chunk
 	registry := prometheus.NewRegistry()

@@ -102,6 +102,7 @@ func TestAWriteWhoseAnswerIsLostIsSentAgain(t *testing.T) {
 
 // A node that takes a request and says nothing must not use up the deadline.
 func TestAWriteGivesUpOnANodeThatHangs(t *testing.T) {
+	t.Parallel()
 	r := newRigOf(t, 2)
 	var once sync.Once
 	hung := make(chan struct{})

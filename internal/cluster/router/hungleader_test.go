@@ -13,6 +13,7 @@ import (
 // A leader that takes a write and hangs is waited for only until another leads, be
 // it the node that waits or a third: it will not say so itself.
 func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
+	t.Parallel()
 	for name, here := range map[string]bool{"by this node": true, "by another": false} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplicatedRig(t)

@@ -22,6 +22,7 @@ import (
 // Each series that has a sample in the range is listed once, wherever it lies, and none
 // that has no samples.
 func TestSeriesAreListedOnce(t *testing.T) {
+	t.Parallel()
 	for round := range 9 {
 		others := 2 * (round % 3 / 2)
 		t.Run(fmt.Sprintf("round %d, %d other nodes", round, others), func(t *testing.T) {

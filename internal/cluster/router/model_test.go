@@ -84,6 +84,7 @@ type modelRun struct {
 // Random writes, late ones too, deletions, seals, flushes and cleanings of two
 // tenants, one with a retention of its own, read after each of them.
 func TestTheRouterReadsAsTheModelDoes(t *testing.T) {
+	t.Parallel()
 	seeds := uint64(3)
 	if os.Getenv("QUORATE_SOAK") == "1" {
 		seeds = 30

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAPartialAnswerNamesAllThatItLacks(t *testing.T) {
+	t.Parallel()
 	r := newRigOf(t, 2)
 	r.mustWrite(t, manySeries(100, at(-3000))...)
 	r.mustWrite(t, manySeries(100, at(-10))...)

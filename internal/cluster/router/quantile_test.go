@@ -15,6 +15,7 @@ import (
 // Quantiles of classic histograms equal those of Prometheus' engine, warnings included,
 // whatever their buckets are like: one bound written in two ways, none, or no number.
 func TestQuantilesEqualPrometheusEngine(t *testing.T) {
+	t.Parallel()
 	var seen agreement
 	for round, bounds := range [][]string{
 		{"0.1", "0.5", "1", "5", "+Inf"},

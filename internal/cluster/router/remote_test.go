@@ -39,6 +39,7 @@ func (r *rig) begin(t testing.TB) (storage.Querier, storage.SeriesSet) {
 }
 
 func TestAQueryOfANodeThatGoesAwayIsAnErrorAndNeverShort(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := newRigOf(t, 2)
 		request := manySeries(1000, at(-100))

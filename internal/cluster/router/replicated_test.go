@@ -215,6 +215,7 @@ func (r *replicatedRig) countBy(by *Router, c quorate.Consistency) (n int, warni
 }
 
 func TestEveryNodeWritesAndReadsAtTheLeaders(t *testing.T) {
+	t.Parallel()
 	r := newReplicatedRig(t)
 	routers := []*Router{r.Router}
 	for _, node := range r.nodes {
@@ -247,6 +248,7 @@ func TestEveryNodeWritesAndReadsAtTheLeaders(t *testing.T) {
 }
 
 func TestWritesFollowALeaderThatMoves(t *testing.T) {
+	t.Parallel()
 	r := newReplicatedRig(t)
 	l := labels.FromStrings("__name__", "m")
 	ctx, stop := context.WithCancel(t.Context())
@@ -284,6 +286,7 @@ func TestWritesFollowALeaderThatMoves(t *testing.T) {
 }
 
 func TestANodeThatDiesCostsAnElection(t *testing.T) {
+	t.Parallel()
 	r := newReplicatedRig(t)
 	if err := r.writeBy(r.Router, manySeries(20, r.start)...); err != nil {
 		t.Fatal(err)
@@ -327,6 +330,7 @@ func TestANodeThatDiesCostsAnElection(t *testing.T) {
 
 // A deletion goes to the leader too, whoever is asked.
 func TestADeletionIsCommittedAtTheLeader(t *testing.T) {
+	t.Parallel()
 	r := newReplicatedRig(t)
 	if err := r.writeBy(r.Router, manySeries(20, r.start)...); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 // Dashboards ask again and again for ranges that move, while a history goes on.
 func TestProtocol26AnswersWithTheResultCacheAreThoseWithout(t *testing.T) {
+	t.Parallel()
 	seen := agreement{uncounted: true}
 	known := 0
 	engine := engineOf(t, prometheus.NewRegistry(), false)

@@ -36,6 +36,7 @@ const upstreamCases = 2243
 // a way once. Where compare is set, kernels evaluate each query, too, and Prometheus'
 // engine with the same options.
 func TestShardsPassTheUpstreamSuite(t *testing.T) {
+	t.Parallel()
 	ways := map[string]suiteWay{
 		"in the file that an overlay was sealed to": {late: true, merged: true},
 		"elsewhere, in two layers":                  {remote: true, late: true},

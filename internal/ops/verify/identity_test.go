@@ -12,6 +12,7 @@ import (
 
 // Older versions wrote no checksum. The rest of the directory exposes their damage.
 func TestEveryBitOfAnIdentityWithoutAChecksumIsChecked(t *testing.T) {
+	t.Parallel()
 	r := startNode(t)
 	r.close(t)
 	path := filepath.Join(r.dir, identity.FileName)

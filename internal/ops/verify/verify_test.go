@@ -165,6 +165,7 @@ func filled(t *testing.T) *running {
 
 // All cases use one directory, because a seal takes seconds.
 func TestADirectoryThatANodeLeft(t *testing.T) {
+	t.Parallel()
 	r := filled(t)
 	t.Run("is sound", r.isSound)
 	t.Run("is not with a bit flipped", r.flipBits)

@@ -10,10 +10,12 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/testing/testzstd"
 )
 
 func TestMain(m *testing.M) {
+	testwait.Hurry(1)
 	defer testzstd.Keep()()
 	goleak.VerifyTestMain(m)
 }

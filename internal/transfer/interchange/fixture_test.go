@@ -18,9 +18,14 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testwait.Hurry(1)
+	goleak.VerifyTestMain(m)
+}
 
 // noon is a time in the middle of a slice.
 const noon = int64(20_000*24+12) * 3600_000

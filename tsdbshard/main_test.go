@@ -1,0 +1,12 @@
+package tsdbshard
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testing/testwait"
+)
+
+func TestMain(m *testing.M) {
+	testwait.Hurry(1)
+	m.Run()
+}
