@@ -97,7 +97,11 @@ func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error
 	// Lend more than is wanted, so that most new series need no loan, but leave some for
 	// the others.
 	series := loan.Active + max(min(max(loan.Wanted, free/(2*len(sets))), free), 0)
-	b.shares[loan.Set] = loaned{series, loan.Term}
+	lent := loaned{series, loan.Term}
+	if before := b.shares[loan.Set]; before.term == loan.Term { // the loan may be late, and nobody may read the answer
+		lent.series = max(series, before.series)
+	}
+	b.shares[loan.Set] = lent
 	b.change++
 	return Share{Series: series, Version: Version{b.term, b.change}}, nil
 }

@@ -406,3 +406,17 @@ func TestProtocol29ALateLoanHidesNoShare(t *testing.T) {
 		t.Errorf("%d of 5 series are rejected, want 3: %v", refused, err)
 	}
 }
+
+// A leader has given up on a loan, which arrives after its next one.
+func TestProtocol29ALoanThatWasOvertakenHidesNoShare(t *testing.T) {
+	c := newPaperCluster(2, 10)
+	if refused, err := c.write(t.Context(), 0, "a", "b", "c", "d", "e", "f", "g", "h"); refused != 0 || err != nil {
+		t.Fatal(refused, err)
+	}
+	if _, err := c.lender.Lend(t.Context(), c.term, Loan{Set: 0, Term: c.terms[0], Tenant: tenant, Wanted: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if refused, err := c.write(t.Context(), 1, "i", "j", "k", "l", "m"); refused != 3 || err != nil {
+		t.Errorf("%d of 5 series are rejected, want 3: %v", refused, err)
+	}
+}
