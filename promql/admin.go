@@ -41,8 +41,8 @@ func (a *API) AdminHandler() http.Handler {
 // can reach.
 func (a *API) QueriesHandler(path string) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+Prefix+path, a.endpoint("admin_queries", anyTenant, a.serveActiveQueries(true)))
-	mux.HandleFunc("DELETE "+Prefix+path+"/{id}", a.endpoint("admin_queries", anyTenant, a.serveCancelQuery(true)))
+	mux.HandleFunc("GET "+Prefix+path, a.endpoint("admin_queries", withoutTenant, a.serveActiveQueries(true)))
+	mux.HandleFunc("DELETE "+Prefix+path+"/{id}", a.endpoint("admin_queries", withoutTenant, a.serveCancelQuery(true)))
 	return mux
 }
 

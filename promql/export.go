@@ -303,10 +303,6 @@ func (e *export) sendLateWarnings(ctx context.Context) {
 // consistency. In a file, nobody would see the warning.
 func (a *API) wholeExport(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodHead { // it would read everything and send nothing
-			http.NotFound(w, r)
-			return
-		}
 		parameters, err := parametersOf(r)
 		if err == nil && a.config.Consistent != nil && len(r.Header.Values(ConsistencyHeader)) == 0 && !parameters.Has(consistencyParameter) {
 			r = r.Clone(r.Context())

@@ -144,8 +144,10 @@ func TestABadExportSaysWhatIsWrong(t *testing.T) {
 	} {
 		s.get(t, "/api/v1/"+path).refuses(t, http.StatusBadRequest, "bad_data", text)
 	}
-	if got := s.do(t, http.MethodHead, "/api/v1/export?match[]=up", ""); got.code != http.StatusNotFound {
-		t.Errorf("HEAD: %d", got.code)
+	for _, path := range []string{"export?match[]=up", "series?match[]=up", "query?query=up", "labels"} {
+		if got := s.do(t, http.MethodHead, "/api/v1/"+path, ""); got.code != http.StatusMethodNotAllowed {
+			t.Errorf("HEAD %s is answered %d, want 405", path, got.code)
+		}
 	}
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(s.URL, "http://"))
 	if err != nil {

@@ -38,11 +38,11 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET POST", "/search/metric_names", a.withLabelLists(a.described(theirs("/search/metric_names")))},
 		{"GET POST", "/search/label_names", a.withLabelLists(theirs("/search/label_names"))},
 		{"GET POST", "/search/label_values", a.withLabelLists(theirs("/search/label_values"))},
-		{"GET", "/metadata", a.serveMetadata},
+		{"GET HEAD", "/metadata", a.serveMetadata},
 
-		{"GET POST", "/status/tsdb", a.serveTSDBStatus}, // a selector may be too long for an address
-		{"GET", "/status/buildinfo", a.serveBuildInfo},
-		{"GET", "/status/active_queries", a.serveActiveQueries(false)},
+		{"GET HEAD POST", "/status/tsdb", a.serveTSDBStatus}, // a selector may be too long for an address
+		{"GET HEAD", "/status/buildinfo", a.serveBuildInfo},
+		{"GET HEAD", "/status/active_queries", a.serveActiveQueries(false)},
 		{"DELETE", "/status/active_queries/{id}", a.serveCancelQuery(false)},
 		{"GET", "/features", a.serveFeatures(registry)},
 		{"GET", "/openapi.yaml", a.serveOpenAPI()},
@@ -71,13 +71,20 @@ func withLabelName(next http.HandlerFunc) http.HandlerFunc {
 func (a *API) mount(routes []route) *http.ServeMux {
 	mux := http.NewServeMux()
 	for _, r := range routes {
-		serve := a.endpoint(endpointName(r.path), oneTenant, r.serve)
-		if strings.HasPrefix(r.path, "/export") {
+		serve := a.endpoint(endpointName(r.path), withTenant, r.serve)
+		if strings.HasPrefix(r.path, "/export") { // before the endpoint reads the consistency
 			serve = a.wholeExport(serve)
 		}
 		for _, prefix := range Prefixes() {
 			for method := range strings.FieldsSeq(r.methods) {
 				mux.HandleFunc(method+" "+prefix+r.path, serve)
+			}
+			if strings.Contains(r.methods, "GET") && !strings.Contains(r.methods, "HEAD") {
+				// The pattern of GET would take it, read everything and send nothing.
+				mux.HandleFunc("HEAD "+prefix+r.path, func(w http.ResponseWriter, _ *http.Request) {
+					w.Header().Set("Allow", strings.ReplaceAll(r.methods, " ", ", "))
+					w.WriteHeader(http.StatusMethodNotAllowed)
+				})
 			}
 		}
 	}
@@ -106,23 +113,26 @@ var compress = func() func(http.Handler) http.HandlerFunc {
 // newHandler returns the handler for all requests.
 func (a *API) newHandler(registry features.Collector) http.Handler {
 	theirs := a.upstreamHandlers(registry)
-	mux, federate := a.mount(a.routes(theirs, registry)), a.endpoint("federate", oneTenant, a.serveFederate)
+	mux, federate := a.mount(a.routes(theirs, registry)), a.endpoint("federate", withTenant, a.serveFederate)
 	for _, path := range FederatePaths() {
 		mux.HandleFunc(path, federate)
 	}
-	preflight := a.endpoint("options", anyTenant, theirs("/*path")) // a browser sends it without the tenant's header
+	preflight := a.endpoint("options", withoutTenant, theirs("/*path")) // a browser sends it without the tenant's header
 	return compress(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		forPages := strings.Contains(r.URL.Path, Prefix+"/") // as in Prometheus, federation is not
-		if forPages && r.Header.Get("Origin") != "" {
+		crossOrigin := strings.Contains(r.URL.Path, Prefix+"/") // as in Prometheus, pages may not federate
+		if crossOrigin && r.Header.Get("Origin") != "" {
 			a.allowOrigin(w, r)
 		}
+		// The server sends buffered data after the handler returns. It removes the deadline
+		// for the connection's next request itself.
+		defer func() { _ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(a.config.WriteStall)) }()
 		// Upstream's handlers would replace the headers for the origin with their own. They
 		// would also allocate a compressor of a megabyte for each response, however short.
 		plain := *r
 		plain.Header = r.Header.Clone()
 		plain.Header.Del("Origin")
 		plain.Header.Del("Accept-Encoding")
-		if forPages && r.Method == http.MethodOptions {
+		if crossOrigin && r.Method == http.MethodOptions {
 			preflight(w, &plain)
 			return
 		}
@@ -145,7 +155,7 @@ func (a *API) allowOrigin(w http.ResponseWriter, r *http.Request) {
 // scope says whether the requests of an endpoint must name their tenant.
 type scope bool
 
-const oneTenant, anyTenant scope = true, false
+const withTenant, withoutTenant scope = true, false
 
 // endpoint adds what all endpoints share: metrics, the tenant, and the response.
 func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.HandlerFunc {
@@ -159,9 +169,7 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 		answer := &response{ResponseWriter: w, control: http.NewResponseController(w), stall: a.config.WriteStall, code: http.StatusOK}
 		m.inFlight.Inc()
 		defer func() {
-			// The server sends buffered data after the handler returns. It removes the
-			// deadline for the connection's next request itself.
-			answer.arm()
+			answer.arm() // for what is still buffered
 			if aborted {
 				answer.code = http.StatusInternalServerError
 			}
@@ -169,7 +177,7 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 			m.duration.WithLabelValues(name).Observe(time.Since(start).Seconds())
 			m.requests.WithLabelValues(name, strconv.Itoa(answer.code)).Inc()
 		}()
-		if of == anyTenant {
+		if of == withoutTenant {
 			serve(answer, r)
 		} else if ctx, request, err := a.admit(r); err != nil {
 			a.refuse(answer, err)

@@ -87,7 +87,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		func() []notifications.Notification { return []notifications.Notification{} },
 		func() (<-chan notifications.Notification, func(), bool) { return nil, func() {}, false },
 		prometheus.GathererFunc(a.selfMetrics),
-		nil, // and has the only metric
+		nil, // no metrics
 		renderStats,
 		false, nil, // no remote write
 		false, false, false, // no OTLP
@@ -96,7 +96,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		false, // no type and unit labels
 		false, // no metadata appended
 		overrideStatus(apiv1.ErrorUnavailable),
-		registry, // without it, /features returns 500
+		registry,
 		apiv1.OpenAPIOptions{IncludePaths: []string{"none"}}, // serveOpenAPI has the whole document
 		a.parser,
 	)
