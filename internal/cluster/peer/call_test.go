@@ -112,7 +112,6 @@ func TestAMethodThatNothingHandlesIsOfANodeThatStarts(t *testing.T) {
 }
 
 func TestAPanicOfAHandlerIsAnInternalError(t *testing.T) {
-	t.Parallel()
 	a := newAtlas()
 	n1, n2 := a.open(t, "n1"), a.open(t, "n2")
 	n2.Handle("bug", func(context.Context, quorate.NodeID, []byte) ([]byte, error) { panic("nil map") })
@@ -282,7 +281,6 @@ func TestAStreamEndsWhenItsNodeGoes(t *testing.T) {
 }
 
 func TestACallEndsWithItsContext(t *testing.T) {
-	t.Parallel()
 	noLeaks(t)
 	a := newAtlas()
 	n1, n2 := a.open(t, "n1"), a.open(t, "n2")

@@ -127,7 +127,6 @@ func TestNodesWithoutAClusterGetNoFurtherThanTheyMay(t *testing.T) {
 }
 
 func TestGarbageIsCutOff(t *testing.T) {
-	t.Parallel()
 	noLeaks(t)
 	a := newAtlas()
 	n1 := a.open(t, "n1", func(c *Config) { c.HandshakeTimeout = time.Second })

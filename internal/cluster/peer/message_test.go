@@ -131,7 +131,6 @@ func TestDataDoesNotHoldUpControl(t *testing.T) {
 }
 
 func TestMessagesThatNobodyAnswersTimeOutInTheirOrder(t *testing.T) {
-	t.Parallel()
 	noLeaks(t)
 	a := newAtlas()
 	n1, n2 := a.open(t, "n1"), a.open(t, "n2")
