@@ -109,16 +109,9 @@ func (c *catalog) labelSet(ref uint32) labels.Labels {
 	return b.Labels()
 }
 
-// compare orders two series of one tenant as labels.Compare does: pair by pair, name
-// before value, a prefix before its continuation. Equal labels of one tenant have equal
-// numbers, so only the first differing pair is compared as text.
-func (c *catalog) compare(a, b uint32) int {
-	x, _ := c.ids(a)
-	y, _ := c.ids(b)
-	return c.compareIDs(x, y)
-}
-
-// compareIDs orders the rest of two label sets.
+// compareIDs orders the rest of two label sets of one tenant as labels.Compare does: pair by
+// pair, name before value, a prefix before its continuation. Equal labels have equal numbers,
+// so only the first differing pair is compared as text.
 func (c *catalog) compareIDs(x, y labelIDs) int {
 	for {
 		i, more := x.next()

@@ -201,7 +201,9 @@ func TestLabelOrderEqualsPrometheus(t *testing.T) {
 		for j, b := range sets {
 			want := sign(labels.Compare(labelsOf(a), labelsOf(b)))
 			require.Equal(t, want, sign(compareLabels(a, b)), "%q and %q", a, b)
-			require.Equal(t, want, sign(c.compare(uint32(i), uint32(j))), "%q and %q", a, b)
+			x, _ := c.ids(uint32(i))
+			y, _ := c.ids(uint32(j))
+			require.Equal(t, want, sign(c.compareIDs(x, y)), "%q and %q", a, b)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package nodeproto
 import (
 	"errors"
 	"fmt"
-	"math"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -79,16 +78,6 @@ func (r *Reader) Uint() uint64 {
 		return 0
 	}
 	return r.value
-}
-
-// Int returns the current field, which is a uint32 or an enumeration's value.
-func (r *Reader) Int() int {
-	v := r.Uint()
-	if v > math.MaxInt32 {
-		r.Fail()
-		return 0
-	}
-	return int(v)
 }
 
 // AppendUints appends the numbers of the current field to dst. The field is a repeated

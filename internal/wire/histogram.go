@@ -121,9 +121,6 @@ func DecodeHistogram(b []byte) (*histogram.Histogram, *histogram.FloatHistogram,
 	return h, nil, r.finish("histogram")
 }
 
-// IsFloatHistogram reports whether DecodeHistogram will return a float histogram.
-func IsFloatHistogram(b []byte) bool { return len(b) > 0 && b[0]&histogramFloat != 0 }
-
 func appendFloat(dst []byte, v float64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v))
 }

@@ -43,7 +43,6 @@ func TestHistogramComesBackAsItWent(t *testing.T) {
 		got, float, err := DecodeHistogram(data)
 		require.NoError(t, err)
 		require.Nil(t, float)
-		require.False(t, IsFloatHistogram(data))
 		require.Equal(t, data, AppendHistogram(nil, got), "bit by bit")
 		require.Equal(t, h.CounterResetHint, got.CounterResetHint)
 		require.Equal(t, h.CustomValues == nil, got.CustomValues == nil)
@@ -60,7 +59,6 @@ func TestFloatHistogramComesBackAsItWent(t *testing.T) {
 		integer, got, err := DecodeHistogram(data)
 		require.NoError(t, err)
 		require.Nil(t, integer)
-		require.True(t, IsFloatHistogram(data))
 		require.Equal(t, data, AppendFloatHistogram(nil, got), "bit by bit")
 		require.Equal(t, h.CounterResetHint, got.CounterResetHint)
 		require.True(t, equalFloats(h.PositiveBuckets, got.PositiveBuckets))
@@ -117,8 +115,8 @@ func FuzzDecodeHistogram(f *testing.F) {
 			}
 			return
 		}
-		if (h == nil) == (fh == nil) || IsFloatHistogram(data) != (fh != nil) {
-			t.Fatal("exactly one result, the one that IsFloatHistogram tells")
+		if (h == nil) == (fh == nil) {
+			t.Fatal("want exactly one result")
 		}
 		encoded := encodeHistogram(h, fh)
 		h, fh, err = DecodeHistogram(encoded)
