@@ -148,7 +148,7 @@ func (r Registry) AlterPolicy(ctx context.Context, name string, values map[strin
 	case p == nil:
 		return quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
 	case name == metasvc.DefaultPolicyName && r.isLone() && !lastRetention:
-		return quorate.Errorf(quorate.Invalid, "policy %q of a lone node says what the node's settings say (buckets.*): change them there", name)
+		return quorate.Errorf(quorate.Invalid, "policy %q of a single node follows its settings: change buckets.* in its configuration file and restart it", name)
 	case len(values) == 0:
 		return quorate.Errorf(quorate.Invalid, "nothing of policy %q is to be changed", name)
 	}
