@@ -155,7 +155,7 @@ func (r *request) failed() error {
 
 // admit returns the context for an HTTP request, with its tenant and its data source. It fails
 // if the request has no valid tenant or consistency.
-func (a *API) admit(r *http.Request) (context.Context, *request, error) {
+func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *request, error) {
 	names, err := a.config.Tenancy.ForRead(r)
 	if err != nil {
 		return nil, nil, err
@@ -164,8 +164,7 @@ func (a *API) admit(r *http.Request) (context.Context, *request, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	ctx, err := answeringFor(r.Context(), r)
-	if err != nil {
+	if ctx, err = answeringFor(ctx, r); err != nil {
 		return nil, nil, err
 	}
 	req := &request{ended: ctx.Err, header: r.Header, consistency: consistency}

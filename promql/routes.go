@@ -179,7 +179,7 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 		}()
 		if of == withoutTenant {
 			serve(answer, r)
-		} else if ctx, request, err := a.admit(r); err != nil {
+		} else if ctx, request, err := a.admit(r.Context(), r); err != nil {
 			a.refuse(answer, err)
 		} else {
 			answer.request = request
