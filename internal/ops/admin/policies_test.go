@@ -24,7 +24,7 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 			t.Errorf("%s: %d %s; want %d saying %q", parameters, status, text, wantStatus, says)
 		}
 	}
-	alter("policy=default&retention=90d", 400, "lone node")
+	alter("policy=default&retention=90d", 400, "of a single node follows its settings")
 	other := testserver.HourlySettings(t.TempDir())
 	other.NodeName, other.Cluster.Roles, other.Cluster.Join = "other", "gateway", s.Peer.Listen
 	second := startNode(t, other, nil)
@@ -51,7 +51,7 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 		status, _ := n.RequestAdmin(t, http.MethodPost, "/api/v1/admin/recover?lost=other", nil)
 		return status == http.StatusOK
 	})
-	alter("policy=default&shards=3", 400, "lone node")
+	alter("policy=default&shards=3", 400, "of a single node follows its settings")
 	alter("policy=default&retention=60d", 200, `"retention":"60d"`)
 }
 
