@@ -20,6 +20,9 @@ func (d *ColumnDecoder) AppendColumn(dst []float64, values []byte, n int) ([]flo
 	return d.values.append(dst, values, n)
 }
 
+// HadRare reports whether the last column had rare values. Only these can be NaN.
+func (d *ColumnDecoder) HadRare() bool { return d.values.rare.values > 0 }
+
 // AppendTimes appends the timestamps of a Floats chunk. The error wraps ErrDamaged.
 func (c *Chunk) AppendTimes(dst []int64) ([]int64, error) {
 	from := len(dst)
