@@ -105,6 +105,7 @@ type chunkWalk struct {
 	runs   []uint32 // the shapes
 	// samples and shared are the caches of samples pages and of shapes pages.
 	samples, shared *Cache
+	current         *currentPage // may be nil
 
 	next   int // number of the next chunk
 	page   int // next page to read
@@ -128,7 +129,12 @@ func (w *chunkWalk) chunk() (c chunk.Chunk, ok bool, err error) {
 			}
 			return c, false, err
 		}
-		if w.p, err = w.f.samplesPage(w.samples, w.page); err != nil {
+		if w.current != nil {
+			w.p, err = w.current.samplesPage(w.f, w.samples, w.page)
+		} else {
+			w.p, err = w.f.samplesPage(w.samples, w.page)
+		}
+		if err != nil {
 			return c, false, err
 		}
 		if row, ok := w.p.find(w.number); ok {

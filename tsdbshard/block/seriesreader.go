@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -21,6 +22,7 @@ type SeriesReader struct {
 	ref    uint32
 	pairs  []uint32
 	shapes []uint32
+	page   currentPage
 }
 
 // pairRange is the numbers of a name's label pairs, end exclusive.
@@ -106,6 +108,29 @@ func (s *SeriesReader) Labels(ref uint32) (labels.Labels, error) {
 	return b.Labels(), err
 }
 
+// AppendLabels appends all labels of a series as canonical bytes.
+func (s *SeriesReader) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
+	if err := s.read(ref); err != nil {
+		return nil, err
+	}
+	names, name := s.index.names, 0
+	for _, p := range s.pairs {
+		for p >= names[name].first+names[name].values { // the names have all pairs of the tenant
+			name++
+		}
+		value, err := s.index.valueLocked(name, s.index.t.entry.firstPair+p)
+		if err != nil {
+			return nil, err
+		}
+		dst = wire.AppendLabel(dst, names[name].name, value)
+	}
+	return dst, nil
+}
+
+// UseBuffer makes AppendChunks read pages into a buffer, unless they are cached. The values of
+// its chunks are then valid only until its next call. With nil, it caches pages again.
+func (s *SeriesReader) UseBuffer(b *PageBuffer) { s.page = currentPage{buffer: b} }
+
 // AppendChunks appends the chunks of a series that overlap the tenant's time range.
 // They alias pages.
 func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chunk, error) {
@@ -114,9 +139,11 @@ func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chun
 	}
 	t := s.index.t
 	walk := newChunkWalk(t.f, t.cache, t.cache, t.entry.firstSeries+ref-1, s.shapes)
+	walk.current, walk.shapes = &s.page, s.index.shapes
 	for {
 		c, ok, err := walk.chunk()
 		if err != nil || !ok {
+			s.index.shapes = walk.shapes
 			return dst, err
 		}
 		if c.MinTime <= t.maxt && c.MaxTime >= t.mint {

@@ -1,0 +1,47 @@
+package block
+
+import "slices"
+
+// PageBuffer is memory into which a SeriesReader reads samples pages past the cache. A query over
+// many days reads each of them once, so in the cache they would only displace the indexes. The
+// zero value is ready to use.
+type PageBuffer struct{ raw []byte }
+
+// currentPage is the samples page from which a SeriesReader has read last. The next series is
+// usually in it, too.
+type currentPage struct {
+	p      *samplesPage
+	number int
+	buffer *PageBuffer // nil if pages go to the cache
+}
+
+// samplesPage returns the i-th samples page.
+func (c *currentPage) samplesPage(f *file, cache *Cache, i int) (_ *samplesPage, err error) {
+	if c.p == nil || c.number != i {
+		c.number = i
+		if c.p, err = c.read(f, cache, i); err != nil {
+			c.p = nil
+		}
+	}
+	return c.p, err
+}
+
+func (c *currentPage) read(f *file, cache *Cache, i int) (*samplesPage, error) {
+	e := &f.dir.sections[pageSamples].pages[i]
+	switch {
+	case c.buffer == nil || cache.get(pageKey{block: f.id, kind: pageSamples, page: uint32(i)}) != nil:
+		return f.samplesPage(cache, i)
+	case e.continued: // the buffer may have the first chunks of the series
+		return f.samplesPage(nil, i)
+	}
+	c.buffer.raw = slices.Grow(c.buffer.raw[:0], int(e.length))[:e.length]
+	body, err := f.readInto(c.buffer.raw, pageSamples, i)
+	if err != nil {
+		return nil, err
+	}
+	p, err := readSamplesPage(body)
+	if err != nil {
+		return nil, f.at(pageSamples, i, err)
+	}
+	return p, f.checkSamples(i, &p.samplesParts)
+}
