@@ -56,7 +56,7 @@ func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expr
 	samples := lower(e.config.MaxSamples, own.MaxQuerySamples)
 	q := &kernelQuery{share: &share{of: e.memory, tenant: tenant, limits: own}, timeout: lower(e.config.Timeout, time.Duration(own.MaxQueryTime))}
 	q.begin = func(ctx context.Context) (upstream.Query, *kernelParts, error) {
-		parts := &kernelParts{Queryable: from, share: q.share, maxValues: samples, metrics: e.metrics, off: e.config.WithoutKernels}
+		parts := &kernelParts{Queryable: from, share: q.share, maxValues: samples, metrics: e.metrics, off: e.config.WithoutKernels, subqueryStep: e.config.SubqueryStep}
 		query, err := parse(context.WithValue(ctx, withoutTurn{}, true), e.forSamples(samples), parts)
 		if err != nil {
 			return nil, nil, err

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
+	"github.com/prometheus/prometheus/schema"
 
 	"github.com/quorate/quorate/internal/query/kernel"
 )
@@ -17,15 +18,18 @@ type expressionPlan struct {
 	position posrange.PositionRange
 	// notCounter is the warning if there are samples; nil for none.
 	notCounter error
+	// right is the plan of the right side of a Match, or nil.
+	right  *expressionPlan
+	weight int64 // see steps
 }
 
 // planOf returns the plan of an expression that kernels can evaluate. An expression
 // that drops the name of more than one metric is left to Prometheus' engine, which then
 // returns an error if the resulting series are equal.
-func planOf(e parser.Expr, s *parser.EvalStmt) (*expressionPlan, bool) {
-	p := &expressionPlan{position: e.PositionRange()}
-	p.Start, p.End, p.Step = s.Start.UnixMilli(), s.End.UnixMilli(), max(s.Interval.Milliseconds(), 1)
-	p.Window, p.Oldest = s.LookbackDelta.Milliseconds(), math.MinInt64 // the storage applies its retention
+func planOf(e parser.Expr, s steps) (*expressionPlan, bool) {
+	p := &expressionPlan{position: e.PositionRange(), weight: s.weight}
+	p.Start, p.End, p.Step = s.start, s.end, s.step
+	p.Window, p.Oldest = s.lookback, math.MinInt64 // the storage applies its retention
 	e = withoutBrackets(e)
 	if a, ok := e.(*parser.AggregateExpr); ok {
 		if p.Aggregation = aggregationOf(a.Op); p.Aggregation == kernel.None {
@@ -33,6 +37,9 @@ func planOf(e parser.Expr, s *parser.EvalStmt) (*expressionPlan, bool) {
 		}
 		p.Grouping, p.Without = a.Grouping, a.Without
 		e = withoutBrackets(a.Expr)
+		if b, ok := e.(*parser.BinaryExpr); ok && b.VectorMatching != nil {
+			return p.matchOf(b, s)
+		}
 	}
 	if e = p.addOperations(e); e == nil {
 		return nil, false
@@ -41,18 +48,45 @@ func planOf(e parser.Expr, s *parser.EvalStmt) (*expressionPlan, bool) {
 	if call, isCall := e.(*parser.Call); isCall {
 		selector, ok = p.setFunction(call)
 	}
-	if !ok || selector.Timestamp != nil || selector.Anchored || selector.Smoothed {
+	if !ok || selector.Timestamp != nil && s.count() > 1 || selector.Anchored || selector.Smoothed {
 		return nil, false
 	}
-	p.Matchers, p.Offset = selector.LabelMatchers, selector.OriginalOffset.Milliseconds()
-	name, named := metricOf(selector)
-	if p.DropsName() && !named {
+	p.Matchers = selector.LabelMatchers
+	p.Offset, ok = s.offsetOf(selector.OriginalOffset, selector.Timestamp)
+	name, named := metricOf(p.Matchers)
+	if !ok || p.DropsName() && !named {
 		return nil, false
 	}
 	if p.Function == kernel.Rate || p.Function == kernel.Increase {
 		p.notCounter = notACounter(name, e.(*parser.Call).Args[0])
 	}
 	return p, true
+}
+
+// matchOf returns the plan of an arithmetic operation with on() and group_left, under the
+// aggregation of p.
+func (p *expressionPlan) matchOf(b *parser.BinaryExpr, s steps) (*expressionPlan, bool) {
+	m := b.VectorMatching
+	operator, known := operatorOf(b.Op)
+	if !known || b.Op.IsComparisonOperator() || m.Card != parser.CardManyToOne || !m.On || m.FillValues.LHS != nil || m.FillValues.RHS != nil ||
+		slices.ContainsFunc(slices.Concat(m.MatchingLabels, m.Include), schema.IsMetadataLabel) {
+		return nil, false
+	}
+	left, ok := planOf(b.LHS, s)
+	right, too := planOf(b.RHS, s)
+	if !ok || !too || left.Aggregation != kernel.None || left.Match != nil || right.Match != nil {
+		return nil, false
+	}
+	if !left.DropsName() { // as the operator does
+		left.Operations = append(left.Operations, kernel.Operation{Operator: kernel.Multiply, Constant: 1})
+	}
+	left.position, left.right = p.position, right
+	left.Match = &kernel.Match{
+		Right: &right.Plan, Operator: operator, On: m.MatchingLabels, Include: m.Include,
+		Aggregation: p.Aggregation, Grouping: p.Grouping, Without: p.Without,
+	}
+	_, named := metricOf(left.Matchers)
+	return left, named
 }
 
 // maxTop is the maximum number of series per step that kernels select for topk and
@@ -62,7 +96,7 @@ const maxTop = 100
 // limitTo makes a plan leave out series that topk or bottomk does not select.
 func (p *expressionPlan) limitTo(a *parser.AggregateExpr) {
 	n, ok := a.Param.(*parser.NumberLiteral)
-	if !ok || p.Aggregation != kernel.None || len(a.Grouping) > 0 || a.Without {
+	if !ok || p.Aggregation != kernel.None || p.Match != nil || len(a.Grouping) > 0 || a.Without {
 		return
 	}
 	chooses := a.Op == parser.TOPK || a.Op == parser.BOTTOMK
@@ -82,8 +116,8 @@ func withoutBrackets(e parser.Expr) parser.Expr {
 }
 
 // metricOf returns the metric name that a selector requires. ok is false without one.
-func metricOf(s *parser.VectorSelector) (name string, ok bool) {
-	for _, m := range s.LabelMatchers {
+func metricOf(matchers []*labels.Matcher) (name string, ok bool) {
+	for _, m := range matchers {
 		if m.Name == labels.MetricName && m.Type == labels.MatchEqual && m.Value != "" {
 			return m.Value, true
 		}
@@ -126,7 +160,18 @@ func (p *expressionPlan) setFunction(c *parser.Call) (*parser.VectorSelector, bo
 	if p.Function = functionOf(c.Func.Name); p.Function == kernel.Newest {
 		return nil, false
 	}
-	window, ok := c.Args[0].(*parser.MatrixSelector)
+	argument, number := c.Args[0], c.Args[len(c.Args)-1]
+	if p.Function == kernel.QuantileOverTime {
+		argument, number = number, argument
+	}
+	if len(c.Args) > 1 {
+		n, ok := withoutBrackets(number).(*parser.NumberLiteral)
+		if !ok || p.Function == kernel.QuantileOverTime && !(n.Val >= 0 && n.Val <= 1) { // Prometheus warns of others
+			return nil, false
+		}
+		p.Parameter = n.Val
+	}
+	window, ok := argument.(*parser.MatrixSelector)
 	if !ok {
 		return nil, false
 	}
@@ -172,6 +217,12 @@ func functionOf(name string) kernel.Function {
 		return kernel.InstantRate
 	case "idelta":
 		return kernel.InstantDelta
+	case "quantile_over_time":
+		return kernel.QuantileOverTime
+	case "deriv":
+		return kernel.Derivative
+	case "predict_linear":
+		return kernel.PredictLinear
 	}
 	return kernel.Newest
 }

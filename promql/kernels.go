@@ -104,6 +104,8 @@ type kernelParts struct {
 	maxValues int
 	metrics   *metrics
 	off       bool
+	// subqueryStep is the step of a subquery that has none.
+	subqueryStep time.Duration
 
 	statement *parser.EvalStmt
 	samples   *stats.QuerySamples
@@ -119,7 +121,7 @@ func (p *kernelParts) Querier(mint, maxt int64) (storage.Querier, error) {
 	}
 	if e, ok := q.(evaluator); ok && !p.off && p.ctx != nil {
 		p.results = make(map[*labels.Matcher]*stepSet)
-		p.replace(e)
+		p.replace(e, p.find(&p.statement.Expr, stepsOf(p.statement, p.subqueryStep), nil))
 	}
 	by := "engine"
 	if p.allTaken() {
@@ -151,6 +153,7 @@ func (p *kernelParts) allTaken() bool {
 // kernelPart is a part of the statement that kernels may be able to evaluate.
 type kernelPart struct {
 	place *parser.Expr // in the statement
+	at    steps
 	plan  *expressionPlan
 	// call is the histogram_quantile call around this part, or nil.
 	call     *parser.Expr
@@ -158,35 +161,49 @@ type kernelPart struct {
 }
 
 // find lists the largest parts of an expression that kernels may be able to evaluate.
-func (p *kernelParts) find(place *parser.Expr, found []kernelPart) []kernelPart {
-	if plan, ok := planOf(*place, p.statement); ok {
-		return append(found, kernelPart{place: place, plan: plan})
+func (p *kernelParts) find(place *parser.Expr, at steps, found []kernelPart) []kernelPart {
+	if plan, ok := planOf(*place, at); ok {
+		return append(found, kernelPart{place: place, at: at, plan: plan})
 	}
+	return p.findWithin(place, at, found)
+}
+
+// findWithin is find for the operands of an expression.
+func (p *kernelParts) findWithin(place *parser.Expr, at steps, found []kernelPart) []kernelPart {
+	before := len(found)
 	switch n := (*place).(type) {
 	case *parser.BinaryExpr:
-		found = p.find(&n.RHS, p.find(&n.LHS, found))
+		found = p.find(&n.RHS, at, p.find(&n.LHS, at, found))
 	case *parser.Call:
-		before := len(found)
 		for i := range n.Args {
+			argument := at
+			if n.Args[i].Type() == parser.ValueTypeMatrix { // the engine counts only the results of a subquery
+				argument.weight = 0
+			}
 			if !needsSelector(n.Func.Name, n.Args[i]) {
-				found = p.find(&n.Args[i], found)
+				found = p.find(&n.Args[i], argument, found)
 			}
 		}
 		if q, ok := quantileOf(n); ok && len(found) == before+1 && found[before].place == &n.Args[1] {
 			found[before].call, found[before].quantile = place, q
 		}
 	case *parser.AggregateExpr:
-		before := len(found)
-		found = p.find(&n.Expr, found)
+		found = p.find(&n.Expr, at, found)
 		if len(found) == before+1 && found[before].place == &n.Expr {
 			found[before].plan.limitTo(n)
 		}
 	case *parser.UnaryExpr:
-		found = p.find(&n.Expr, found)
+		found = p.find(&n.Expr, at, found)
 	case *parser.ParenExpr:
-		found = p.find(&n.Expr, found)
+		found = p.find(&n.Expr, at, found)
+	case *parser.StepInvariantExpr:
+		found = p.find(&n.Expr, at.once(), found)
+	case *parser.SubqueryExpr:
+		if inside, ok := at.inside(n); ok {
+			found = p.find(&n.Expr, inside, found)
+		}
 	}
-	return found // subqueries and step-invariant expressions have other steps
+	return found
 }
 
 // needsSelector reports whether a function uses its argument's selector itself: its
@@ -196,6 +213,9 @@ func needsSelector(function string, argument parser.Expr) bool {
 	case "info":
 		return true
 	case "absent", "timestamp", "start_timestamp":
+		if invariant, ok := argument.(*parser.StepInvariantExpr); ok {
+			argument = invariant.Expr
+		}
 		_, ok := withoutBrackets(argument).(*parser.VectorSelector)
 		return ok
 	}
@@ -203,8 +223,7 @@ func needsSelector(function string, argument parser.Expr) bool {
 }
 
 // replace replaces the evaluated parts by selectors of their results.
-func (p *kernelParts) replace(by evaluator) {
-	parts := p.find(&p.statement.Expr, nil)
+func (p *kernelParts) replace(by evaluator, parts []kernelPart) {
 	if len(parts) == 0 {
 		return
 	}
@@ -212,11 +231,15 @@ func (p *kernelParts) replace(by evaluator) {
 	for i := range parts {
 		plans[i] = &parts[i].plan.Plan
 	}
+	var operands []kernelPart // of the matches that are left to the engine
 	for i, answer := range by.Evaluate(p.ctx, plans, p.share.room(p.maxValues)) {
+		part := &parts[i]
 		if answer == nil {
+			if part.plan.Match != nil {
+				operands = p.findWithin(part.place, part.at, operands)
+			}
 			continue
 		}
-		part := &parts[i]
 		if part.call != nil {
 			if quantiles, ok := part.plan.quantiles(part.quantile, answer); ok {
 				answer, part.place = quantiles, part.call
@@ -224,6 +247,7 @@ func (p *kernelParts) replace(by evaluator) {
 		}
 		*part.place = p.selectorOf(answer, part)
 	}
+	p.replace(by, operands)
 }
 
 // selectorOf returns a selector of a part's result.
@@ -233,9 +257,14 @@ func (p *kernelParts) selectorOf(answer *kernel.Answer, part *kernelPart) parser
 	if answer.Samples.Windows > 0 && plan.notCounter != nil {
 		answer.Warnings.Add(plan.notCounter)
 	}
+	if answer.Right.Windows > 0 && plan.right.notCounter != nil {
+		answer.Warnings.Add(plan.right.notCounter)
+	}
+	samples, start := answer.Samples, p.statement.Start.UnixMilli()
+	samples.Add(answer.Right)
 	results := set.values() // the engine counts them when it reads them
-	p.samples.IncrementSamplesAtTimestamp(plan.Start, max(answer.Samples.Counted-results, 0))
-	p.samples.IncrementSamplesReadAtTimestamp(plan.Start, max(answer.Samples.Read-results, 0))
+	p.samples.IncrementSamplesAtTimestamp(start, plan.weight*max(samples.Counted-results, 0))
+	p.samples.IncrementSamplesReadAtTimestamp(start, max(samples.Read-results, 0))
 	matcher := &labels.Matcher{Type: labels.MatchEqual, Name: "result"}
 	p.results[matcher] = set
 	// Add parentheses, because some functions treat a selector differently from other

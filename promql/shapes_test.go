@@ -101,7 +101,7 @@ func TestKernelsTakeWhatDashboardsAsk(t *testing.T) {
 	for name, texts := range sources {
 		s := serve(t, func(c *promql.Config) { c.Queryable = takingStore{c.Queryable} })
 		taken := 0.0
-		const left = `max_over_time(rate(a_total[5m])[1h:1m])`
+		const left = `absent_over_time(a_total[5m])`
 		for _, text := range append(texts, left) {
 			q, err := s.api.Engine().NewRangeQuery(t.Context(), promql.ForTenant(takingStore{}, anonymous), nil, text, time.Unix(now-3600, 0), time.Unix(now, 0), time.Minute)
 			if err != nil {

@@ -17,13 +17,23 @@ import (
 
 // Evaluate evaluates a plan over the series of a tenant; see kernel.Evaluation.
 func (v *View) Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan, pool *workers.Pool, room kernel.Room) (*kernel.Result, error) {
+	e, err := v.Evaluation(ctx, tenant, plan)
+	if err != nil {
+		return nil, err
+	}
+	e.Room = room
+	return e.Run(ctx, pool)
+}
+
+// Evaluation selects the series of a plan. The evaluation is valid as long as the view.
+func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan) (*kernel.Evaluation, error) {
 	r := &indexReader{tv: v.tenant(tenant)}
 	refs, err := r.refsOf(ctx, plan.Matchers)
 	if err != nil {
 		return nil, err
 	}
 	grouping := r.grouping(plan.Labels())
-	e := kernel.Evaluation{Plan: plan, Series: refs, Room: room, Scanner: func() (kernel.Scanner, error) {
+	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
 		s := &scanner{grouping: grouping, view: v}
 		s.columns.mint, s.columns.maxt = plan.Range()
 		s.columns.brief = true
@@ -37,7 +47,7 @@ func (v *View) Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kern
 		g := r.grouping(kernel.VariantLabels(), false)
 		return &g, nil
 	}
-	return e.Run(ctx, pool)
+	return e, nil
 }
 
 // refsOf returns the series that match.
@@ -81,6 +91,11 @@ func (s *scanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns))
 		}
 	}
 	return nil
+}
+
+// AppendLabels appends all labels of a series.
+func (s *scanner) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
+	return s.catalog.appendCanonical(dst, ref), nil
 }
 
 // read calls visit with the samples of a series, unless it has none in the wanted

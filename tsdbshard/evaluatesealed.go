@@ -3,6 +3,9 @@ package tsdbshard
 import (
 	"context"
 	"encoding/binary"
+	"sync"
+
+	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -13,6 +16,16 @@ import (
 
 // Evaluate evaluates a plan over the series of a tenant; see kernel.Evaluation.
 func (v *SealedView) Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan, pool *workers.Pool, room kernel.Room) (*kernel.Result, error) {
+	e, err := v.Evaluation(ctx, tenant, plan)
+	if err != nil {
+		return nil, err
+	}
+	e.Room = room
+	return e.Run(ctx, pool)
+}
+
+// Evaluation selects the series of a plan. The evaluation is valid as long as the view.
+func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan) (*kernel.Evaluation, error) {
 	mint, maxt := plan.Range()
 	t := v.block.TenantIn(tenant, mint, maxt)
 	index, err := t.Index()
@@ -30,53 +43,91 @@ func (v *SealedView) Evaluate(ctx context.Context, tenant quorate.TenantID, plan
 		}
 	}
 	names, except := plan.Labels()
-	e := kernel.Evaluation{Plan: plan, Series: refs, Room: room, Scanner: func() (kernel.Scanner, error) {
+	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
 		series, err := t.SeriesReader(names, except)
-		s := &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, gone: gone}
-		s.columns.mint, s.columns.maxt, s.columns.histograms = mint, maxt, plan.TakesHistograms()
-		return s, err
+		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, gone: gone}, err
 	}}
 	e.Variants = func() (kernel.Namer, error) {
 		series, err := t.SeriesReader(kernel.VariantLabels(), false)
 		return &sealedNamer{SeriesReader: series}, err
 	}
-	return e.Run(ctx, pool)
+	return e, nil
 }
 
-// sealedScanner satisfies kernel.Scanner for the series of a sealed file.
+// sealedScanner satisfies kernel.Seeker for the series of a sealed file.
 type sealedScanner struct {
 	sealedNamer
-	gone    tombstoneList
+	plan *kernel.Plan
+	gone tombstoneList
+	run  int // of the last columns
+}
+
+var _ kernel.Seeker = (*sealedScanner)(nil)
+
+// scanSpace is the memory of one scan. A query over years has a scanner for each of many files,
+// and uses each for a moment.
+type scanSpace struct {
 	columns columnReader
+	states  stateReader
+	page    block.PageBuffer
 	chunks  []chunk.Chunk
 	parts   []part
 }
 
-var _ kernel.Scanner = (*sealedScanner)(nil)
+var spareScanSpace = sync.Pool{New: func() any { return new(scanSpace) }}
 
 // Scan calls visit with the samples of series.
-func (s *sealedScanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) (err error) {
+func (s *sealedScanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
+	return s.Seek(refs, nil, nil, visit)
+}
+
+// Seek adds the samples of series to a timeline, or calls visit with them.
+func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeline, visit func(ref uint32, c *kernel.Columns)) (err error) {
+	space := spareScanSpace.Get().(*scanSpace)
+	defer spareScanSpace.Put(space)
+	space.states.forget()
+	columns := &space.columns
+	columns.mint, columns.maxt = s.plan.Range()
+	columns.histograms, columns.columns.Run = s.plan.TakesHistograms(), s.run+1
+	defer func() { s.run = columns.columns.Run }()
+	if s.plan.Long {
+		s.UseBuffer(&space.page)
+		defer s.UseBuffer(nil)
+	}
 	for _, ref := range refs {
-		if s.chunks, err = s.AppendChunks(s.chunks[:0], ref); err != nil {
+		if space.chunks, err = s.AppendChunks(space.chunks[:0], ref); err != nil {
 			return err
 		}
-		s.parts = s.parts[:0]
-		for i := range s.chunks {
-			s.parts = append(s.parts, part{Chunk: s.chunks[i]})
-		}
-		if s.parts, err = s.columns.mask(s.parts, 0, s.gone.of(ref).intervals()); err != nil {
-			return err
-		}
-		if len(s.parts) == 0 {
+		var c *kernel.Columns
+		switch gone := s.gone.of(ref).intervals(); {
+		case len(space.chunks) == 0:
 			continue
+		case to != nil && len(gone) == 0 && seeks(space.chunks, in):
+			err = space.states.read(space.chunks, in, to)
+		default:
+			if c, err = space.decode(gone); err == nil && c == nil {
+				continue
+			}
 		}
-		c, err := s.columns.read(s.parts)
 		if err != nil {
+			columns.sources = nil // they may not be those of the times
 			return err
 		}
 		visit(ref, c)
 	}
 	return nil
+}
+
+// decode returns the samples of the chunks that are not deleted, or nil if there are none.
+func (s *scanSpace) decode(gone tombstones.Intervals) (_ *kernel.Columns, err error) {
+	s.parts = s.parts[:0]
+	for i := range s.chunks {
+		s.parts = append(s.parts, part{Chunk: s.chunks[i]})
+	}
+	if s.parts, err = s.columns.mask(s.parts, 0, gone); err != nil || len(s.parts) == 0 {
+		return nil, err
+	}
+	return s.columns.read(s.parts)
 }
 
 // sealedNamer satisfies kernel.Namer for the series of a sealed file.

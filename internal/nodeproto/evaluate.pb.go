@@ -44,8 +44,11 @@ const (
 	Function_CHANGES             Function = 14
 	Function_RESETS              Function = 15
 	// irate and idelta.
-	Function_INSTANT_RATE  Function = 16
-	Function_INSTANT_DELTA Function = 17
+	Function_INSTANT_RATE       Function = 16
+	Function_INSTANT_DELTA      Function = 17
+	Function_QUANTILE_OVER_TIME Function = 18
+	Function_DERIVATIVE         Function = 19
+	Function_PREDICT_LINEAR     Function = 20
 )
 
 // Enum value maps for Function.
@@ -69,6 +72,9 @@ var (
 		15: "RESETS",
 		16: "INSTANT_RATE",
 		17: "INSTANT_DELTA",
+		18: "QUANTILE_OVER_TIME",
+		19: "DERIVATIVE",
+		20: "PREDICT_LINEAR",
 	}
 	Function_value = map[string]int32{
 		"NEWEST":              0,
@@ -89,6 +95,9 @@ var (
 		"RESETS":              15,
 		"INSTANT_RATE":        16,
 		"INSTANT_DELTA":       17,
+		"QUANTILE_OVER_TIME":  18,
+		"DERIVATIVE":          19,
+		"PREDICT_LINEAR":      20,
 	}
 )
 
@@ -463,8 +472,15 @@ type Plan struct {
 	Without bool `protobuf:"varint,12,opt,name=without,proto3" json:"without,omitempty"`
 	// How many of the largest values are asked for at each step, or of the smallest. Series
 	// without any of them may be left out. 0 asks for all.
-	Top           uint32 `protobuf:"varint,13,opt,name=top,proto3" json:"top,omitempty"`
-	Bottom        bool   `protobuf:"varint,14,opt,name=bottom,proto3" json:"bottom,omitempty"`
+	Top    uint32 `protobuf:"varint,13,opt,name=top,proto3" json:"top,omitempty"`
+	Bottom bool   `protobuf:"varint,14,opt,name=bottom,proto3" json:"bottom,omitempty"`
+	// The quantile of QUANTILE_OVER_TIME, or the seconds of PREDICT_LINEAR.
+	Parameter float64 `protobuf:"fixed64,15,opt,name=parameter,proto3" json:"parameter,omitempty"`
+	// The slices of time whose states are asked for, ascending: for each the time after which it
+	// begins, and the last time in it. With slices, end may be one step before start.
+	Slices []int64 `protobuf:"zigzag64,16,rep,packed,name=slices,proto3" json:"slices,omitempty"`
+	// The query reads many days.
+	Long          bool `protobuf:"varint,17,opt,name=long,proto3" json:"long,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -593,6 +609,27 @@ func (x *Plan) GetTop() uint32 {
 func (x *Plan) GetBottom() bool {
 	if x != nil {
 		return x.Bottom
+	}
+	return false
+}
+
+func (x *Plan) GetParameter() float64 {
+	if x != nil {
+		return x.Parameter
+	}
+	return 0
+}
+
+func (x *Plan) GetSlices() []int64 {
+	if x != nil {
+		return x.Slices
+	}
+	return nil
+}
+
+func (x *Plan) GetLong() bool {
+	if x != nil {
+		return x.Long
 	}
 	return false
 }
@@ -744,7 +781,16 @@ type EvaluateResponse struct {
 	Windows        int64 `protobuf:"varint,6,opt,name=windows,proto3" json:"windows,omitempty"`
 	// With end: a hash of the series' __type__ and __unit__, if the plan drops them; see
 	// kernel.Variant. Nodes of earlier versions send none.
-	Variant       uint64 `protobuf:"fixed64,7,opt,name=variant,proto3" json:"variant,omitempty"`
+	Variant uint64 `protobuf:"fixed64,7,opt,name=variant,proto3" json:"variant,omitempty"`
+	// The states of series that have samples in the plan's slices. A series has 4 bytes for the
+	// length of its states, the states in order of time, and the uvarint length and the bytes of
+	// its canonical labels. A state has 8 bytes each for its first and last time and for two
+	// values, and 4 each for its numbers of samples and of resets or changes. For RATE and INCREASE,
+	// 8 bytes follow for the value before each reset. Numbers are little-endian. kernel.state says
+	// what the two values are.
+	States [][]byte `protobuf:"bytes,8,rep,name=states,proto3" json:"states,omitempty"`
+	// With end: the node knows slices. Those of earlier versions ignore them.
+	WithStates    bool `protobuf:"varint,9,opt,name=with_states,json=withStates,proto3" json:"with_states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -826,6 +872,20 @@ func (x *EvaluateResponse) GetVariant() uint64 {
 		return x.Variant
 	}
 	return 0
+}
+
+func (x *EvaluateResponse) GetStates() [][]byte {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *EvaluateResponse) GetWithStates() bool {
+	if x != nil {
+		return x.WithStates
+	}
+	return false
 }
 
 // Row is what is known of one group, or of one series where nothing is aggregated,
@@ -1147,7 +1207,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"Evaluation\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\x04R\x04view\x12)\n" +
-	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\xd3\x03\n" +
+	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\x9d\x04\n" +
 	"\x04Plan\x124\n" +
 	"\bmatchers\x18\x01 \x03(\v2\x18.quorate.node.v1.MatcherR\bmatchers\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x12R\x05start\x12\x10\n" +
@@ -1165,7 +1225,10 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\bgrouping\x18\v \x03(\tR\bgrouping\x12\x18\n" +
 	"\awithout\x18\f \x01(\bR\awithout\x12\x10\n" +
 	"\x03top\x18\r \x01(\rR\x03top\x12\x16\n" +
-	"\x06bottom\x18\x0e \x01(\bR\x06bottom\"\xa4\x01\n" +
+	"\x06bottom\x18\x0e \x01(\bR\x06bottom\x12\x1c\n" +
+	"\tparameter\x18\x0f \x01(\x01R\tparameter\x12\x16\n" +
+	"\x06slices\x18\x10 \x03(\x12R\x06slices\x12\x12\n" +
+	"\x04long\x18\x11 \x01(\bR\x04long\"\xa4\x01\n" +
 	"\aMatcher\x121\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x1d.quorate.node.v1.Matcher.TypeR\x04type\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x14\n" +
@@ -1197,7 +1260,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04LESS\x10\t\x12\x14\n" +
 	"\x10GREATER_OR_EQUAL\x10\n" +
 	"\x12\x11\n" +
-	"\rLESS_OR_EQUAL\x10\v\"\xeb\x01\n" +
+	"\rLESS_OR_EQUAL\x10\v\"\xa4\x02\n" +
 	"\x10EvaluateResponse\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.quorate.node.v1.RowR\x04rows\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x1b\n" +
@@ -1205,7 +1268,10 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x0fsamples_counted\x18\x04 \x01(\x03R\x0esamplesCounted\x12!\n" +
 	"\fsamples_read\x18\x05 \x01(\x03R\vsamplesRead\x12\x18\n" +
 	"\awindows\x18\x06 \x01(\x03R\awindows\x12\x18\n" +
-	"\avariant\x18\a \x01(\x06R\avariant\"\xa6\x01\n" +
+	"\avariant\x18\a \x01(\x06R\avariant\x12\x16\n" +
+	"\x06states\x18\b \x03(\fR\x06states\x12\x1f\n" +
+	"\vwith_states\x18\t \x01(\bR\n" +
+	"withStates\"\xa6\x01\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06labels\x18\x01 \x03(\tR\x06labels\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\x01R\x06values\x12\x18\n" +
@@ -1229,7 +1295,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\fR\x04text\x12\x12\n" +
 	"\x04ends\x18\x02 \x03(\rR\x04ends\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\bR\x03end\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x04R\x05count*\xcd\x02\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count*\x89\x03\n" +
 	"\bFunction\x12\n" +
 	"\n" +
 	"\x06NEWEST\x10\x00\x12\b\n" +
@@ -1251,7 +1317,11 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESETS\x10\x0f\x12\x10\n" +
 	"\fINSTANT_RATE\x10\x10\x12\x11\n" +
-	"\rINSTANT_DELTA\x10\x11*U\n" +
+	"\rINSTANT_DELTA\x10\x11\x12\x16\n" +
+	"\x12QUANTILE_OVER_TIME\x10\x12\x12\x0e\n" +
+	"\n" +
+	"DERIVATIVE\x10\x13\x12\x12\n" +
+	"\x0ePREDICT_LINEAR\x10\x14*U\n" +
 	"\vAggregation\x12\b\n" +
 	"\x04NONE\x10\x00\x12\a\n" +
 	"\x03SUM\x10\x01\x12\v\n" +

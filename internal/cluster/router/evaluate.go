@@ -1,13 +1,13 @@
 package router
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"sync"
+	"sort"
 
 	"github.com/prometheus/prometheus/storage"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -17,15 +17,16 @@ import (
 	"github.com/quorate/quorate/tsdbshard"
 )
 
-// A plan is evaluated where the samples are, set by set, at each step whose window lies
-// in one bucket, because each series is in only one shard there. If a window spans two
-// buckets, or if a set has late samples over it, the plan is evaluated over the series
-// that queriers return, merged over all sets (PROTOCOL 25).
+// A plan is evaluated where the samples are, set by set (PROTOCOL 25). A step whose window lies in
+// one bucket is aggregated there, because each series is in only one shard. For the other steps,
+// each set returns states of its series, which this node merges in order of time. If a plan has no
+// states, this node joins the samples of each series instead.
 
 // evaluator is a view that evaluates plans itself.
 type evaluator interface {
 	resultcache.View
 	Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan, pool *workers.Pool, room kernel.Room) (*kernel.Result, error)
+	Evaluation(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan) (*kernel.Evaluation, error)
 }
 
 var (
@@ -44,101 +45,49 @@ func (r *Router) evaluate(ctx context.Context, view evaluator, tenant quorate.Te
 	})
 }
 
-// evaluation has the plans that one query evaluates, divided into tasks.
+// evaluation evaluates the plans of one query.
 type evaluation struct {
 	*querier
-	room  kernel.Room
-	tasks []*evaluationTask
+	room     kernel.Room
+	segments []segment
 }
 
-// evaluationTask is a run of steps of one plan that are evaluated in one place.
+// evaluationTask is what is evaluated of a plan in one place.
 type evaluationTask struct {
-	of    int // the plan
-	part  kernel.Plan
-	first int // step of the plan
-	// shard is the place; nil means the merged series of all sets.
-	shard *pinnedShard
-	// result is nil if there is none, for whatever reason.
-	result *kernel.Result
+	plan  *kernel.Plan // with the task's steps and slices
+	first int          // step of the whole plan
+	parts []segment
+	there *remoteLayer // unless this node evaluates it
 }
+
+const (
+	// plansAtOnce is how many plans of a query are evaluated at the same time.
+	plansAtOnce = 16
+	// manySegments is the number of segments from which a query is long.
+	manySegments = 5
+)
 
 // Evaluate evaluates plans over the views that the query has pinned. It returns no
 // answer for a plan that it leaves to Prometheus' engine. Plans that fail are left to
 // the engine too: the engine meets the same error and reports it in the form that
 // clients know.
 func (q *querier) Evaluate(ctx context.Context, plans []*kernel.Plan, room kernel.Room) []*kernel.Answer {
-	e := &evaluation{querier: q, room: room}
-	for i, plan := range plans {
-		e.divide(i, plan)
-	}
-	e.run(ctx)
+	e := &evaluation{querier: q, room: room, segments: q.pinned.segments()}
 	answers := make([]*kernel.Answer, len(plans))
+	var all errgroup.Group
+	all.SetLimit(plansAtOnce)
 	for i, plan := range plans {
-		answers[i] = e.answer(ctx, i, plan)
-	}
-	return answers
-}
-
-// divide divides a plan into tasks.
-func (e *evaluation) divide(of int, plan *kernel.Plan) {
-	shards := e.pinned.shards
-	for _, run := range e.pinned.stepsByPlace(plan) {
-		t := evaluationTask{of: of, part: *plan, first: run.first}
-		t.part.Start, t.part.End = plan.Start+int64(run.first)*plan.Step, plan.Start+int64(run.last)*plan.Step
-		if run.place == merged {
-			e.tasks = append(e.tasks, &t)
-			continue
-		}
-		for i := range shards {
-			if shards[i].bucket == shards[run.place].bucket {
-				one := t
-				one.shard, one.part.Oldest = &shards[i], shards[i].oldest
-				e.tasks = append(e.tasks, &one)
+		all.Go(func() error {
+			answer, err := e.answer(ctx, plan)
+			if q.router.logPanic(err); err == nil {
+				answer.Warnings.Merge(q.pinned.warnings)
+				answers[i] = answer
 			}
-		}
-	}
-}
-
-// run runs all tasks in parallel. Tasks for one other node are sent in one request.
-func (e *evaluation) run(ctx context.Context) {
-	var all sync.WaitGroup
-	elsewhere := make(map[quorate.NodeID][]*evaluationTask)
-	for _, t := range e.tasks {
-		if t.shard != nil {
-			if l, ok := t.shard.base.(*remoteLayer); ok {
-				elsewhere[l.node] = append(elsewhere[l.node], t)
-				continue
-			}
-		}
-		all.Go(func() {
-			result, err := e.evaluateHere(ctx, t)
-			if err != nil {
-				e.router.logPanic(err)
-				return
-			}
-			t.done(ctx, result)
+			return nil
 		})
 	}
-	for _, tasks := range elsewhere {
-		all.Go(func() { e.router.logPanic(e.evaluateThere(ctx, tasks)) })
-	}
-	all.Wait()
-}
-
-// done records the result of a task.
-func (t *evaluationTask) done(ctx context.Context, result *kernel.Result) {
-	t.result = result
-	if result != nil {
-		queryctx.ReadingOf(ctx).AddSamples(result.Samples.Counted)
-	}
-}
-
-func (e *evaluation) evaluateHere(ctx context.Context, t *evaluationTask) (result *kernel.Result, err error) {
-	defer workers.Recover(&err)
-	if t.shard == nil {
-		return e.overSeries(ctx, &t.part)
-	}
-	return e.router.evaluate(ctx, t.shard.evaluator(), e.tenant, &t.part, e.room)
+	_ = all.Wait() // there is no error
+	return answers
 }
 
 // logPanic logs a panic that ended the evaluation of a query.
@@ -148,143 +97,148 @@ func (r *Router) logPanic(err error) {
 	}
 }
 
-// overSeries evaluates a plan over the merged series of all sets. It opens queriers for
-// the plan's own range, because they find the samples of a few steps much faster than
-// the query's own queriers.
-func (e *evaluation) overSeries(ctx context.Context, plan *kernel.Plan) (_ *kernel.Result, err error) {
-	mint, maxt := plan.Range()
-	q, err := e.pinned.querier(e.tenant, mint, maxt)
+// answer evaluates a plan in all places and joins the results.
+func (e *evaluation) answer(ctx context.Context, plan *kernel.Plan) (_ *kernel.Answer, err error) {
+	defer workers.Recover(&err)
+	var right *workers.Ahead[*kernel.Answer]
+	if plan.Match != nil {
+		right = workers.NewAhead(ctx, 1, 1, func(ctx context.Context, _ int) (*kernel.Answer, error) { return e.answer(ctx, plan.Match.Right) })
+		defer right.Stop()
+	}
+	places, err := e.results(ctx, plan)
+	if err == nil && kernel.MayCollide(places) {
+		err = e.checkCollisions(ctx, plan)
+	}
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, q.Close()) }()
-	return plan.OverSeries(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt}, plan.Matchers...), e.room)
-}
-
-// answer joins the results of a plan's tasks.
-func (e *evaluation) answer(ctx context.Context, of int, plan *kernel.Plan) *kernel.Answer {
-	var places []*kernel.Result
-	for _, t := range e.tasks {
-		switch {
-		case t.of != of:
-			continue
-		case t.result == nil:
-			return nil
-		}
-		t.result.First = t.first
-		places = append(places, t.result)
+	if plan.Match == nil {
+		return plan.Join(places, e.room)
 	}
-	if kernel.MayCollide(places) {
-		if collide, err := e.collide(ctx, plan); collide || err != nil {
-			return nil
-		}
-	}
-	answer, err := plan.Join(places)
+	other, err := right.Next()
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	answer.Warnings.Merge(e.pinned.warnings)
-	return answer
+	return plan.Match.Join(plan, places, other, e.room)
 }
 
-// collide reports whether series of a plan differ only in their type or unit. It reads
-// their labels, but no samples.
-func (e *evaluation) collide(ctx context.Context, plan *kernel.Plan) (_ bool, err error) {
+// results returns the results of a plan's steps.
+func (e *evaluation) results(ctx context.Context, plan *kernel.Plan) ([]*kernel.Result, error) {
+	own, spanning := divideSteps(plan, e.segments)
+	if len(spanning) > 0 && plan.Function.HasStates() {
+		merger := plan.Merger(spanning, e.room)
+		places, err := e.run(ctx, e.tasks(plan, own, merger), merger)
+		// Native histograms and huge sums have no states, and a node of an earlier version sends none.
+		if err == nil || ctx.Err() != nil {
+			return places, err
+		}
+		e.router.logPanic(err)
+	}
+	tasks := e.tasks(plan, own, nil)
+	for _, run := range runsOf(spanning) {
+		t := evaluationTask{plan: plan.Part(run.first, run.end), first: run.first}
+		mint, maxt := t.plan.Range()
+		from := sort.Search(len(e.segments), func(i int) bool { return e.segments[i].UpTo >= mint })
+		for i := from; i < len(e.segments) && e.segments[i].After < maxt; i++ {
+			t.parts = append(t.parts, e.segments[i].parts()...)
+		}
+		tasks = append(tasks, t)
+	}
+	return e.run(ctx, tasks, nil)
+}
+
+// tasks returns the tasks of the segments in order of time: their own steps, and the states that a
+// merger needs.
+func (e *evaluation) tasks(plan *kernel.Plan, own []stepRun, merger *kernel.Merger) (tasks []evaluationTask) {
+	for i := range e.segments {
+		s, part := &e.segments[i], plan.Part(own[i].first, own[i].end)
+		part.Oldest, part.Long = s.After+1, len(e.segments) >= manySegments
+		if merger != nil {
+			part.Slices = merger.Slices(s.Slice)
+		}
+		if part.Steps() == 0 && len(part.Slices) == 0 {
+			continue
+		}
+		parts := s.parts()
+		for j := range parts {
+			there, _ := parts[j].base().(*remoteLayer)
+			tasks = append(tasks, evaluationTask{plan: part, first: own[i].first, parts: parts[j : j+1], there: there})
+		}
+	}
+	return tasks
+}
+
+// run runs tasks, a few at a time on each node, and passes their states to a merger in order.
+func (e *evaluation) run(ctx context.Context, tasks []evaluationTask, merger *kernel.Merger) (places []*kernel.Result, err error) {
+	byNode := make(map[quorate.NodeID][]*evaluationTask)
+	for i := range tasks {
+		byNode[tasks[i].node()] = append(byNode[tasks[i].node()], &tasks[i])
+	}
+	results := make(map[quorate.NodeID]*workers.Ahead[*kernel.Result], len(byNode))
+	for node, list := range byNode {
+		if list[0].there != nil {
+			results[node] = e.evaluateThere(ctx, list)
+		} else {
+			results[node] = workers.NewAhead(ctx, len(list), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Result, error) {
+				return e.evaluateHere(ctx, list[i])
+			})
+		}
+		defer results[node].Stop()
+	}
+	keep := func(result *kernel.Result) {
+		queryctx.ReadingOf(ctx).AddSamples(result.Samples.Counted)
+		places = append(places, result)
+	}
+	for i := range tasks {
+		t := &tasks[i]
+		result, err := results[t.node()].Next()
+		if err == nil && merger != nil {
+			err = merger.Add(t.parts[0].Slice, result.States)
+		}
+		if err != nil {
+			return nil, err
+		}
+		result.First, result.States = t.first, nil
+		keep(result)
+	}
+	if merger == nil {
+		return places, nil
+	}
+	result, err := merger.Result()
+	if err != nil {
+		return nil, err
+	}
+	keep(result)
+	return places, nil
+}
+
+// node returns the node that evaluates a task, or zero for this one.
+func (t *evaluationTask) node() (here quorate.NodeID) {
+	if t.there == nil {
+		return here
+	}
+	return t.there.node
+}
+
+func (e *evaluation) evaluateHere(ctx context.Context, t *evaluationTask) (*kernel.Result, error) {
+	if view := t.parts[0].evaluator(); view != nil && len(t.parts) == 1 {
+		return e.router.evaluate(ctx, view, e.tenant, t.plan, e.room)
+	}
+	return e.evaluateJoined(ctx, t.plan, t.parts)
+}
+
+// checkCollisions returns kernel.ErrNotTaken if series of a plan differ only in their type or
+// unit. It reads their labels, but no samples.
+func (e *evaluation) checkCollisions(ctx context.Context, plan *kernel.Plan) (err error) {
 	mint, maxt := plan.Range()
 	q, err := e.pinned.querier(e.tenant, mint, maxt)
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer func() { err = errors.Join(err, q.Close()) }()
-	return kernel.Collide(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, slices.Clone(plan.Matchers)...))
-}
-
-// evaluator returns the evaluator of a shard on this node, or nil if there is none.
-func (p *pinnedShard) evaluator() evaluator {
-	here, ok := p.base.(localLayer)
-	if !ok {
-		return nil
+	collide, err := kernel.Collide(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, slices.Clone(plan.Matchers)...))
+	if collide {
+		return kernel.ErrNotTaken
 	}
-	e, _ := here.view.(evaluator)
-	return e
-}
-
-// evaluates reports whether plans are evaluated in the shard's view.
-func (p *pinnedShard) evaluates() bool {
-	_, elsewhere := p.base.(*remoteLayer)
-	return p.overlay == nil && (elsewhere || p.evaluator() != nil)
-}
-
-// stepRun is a run of steps that are evaluated in one place. The place is the index of
-// the shard whose bucket has all samples, or one of the constants below.
-type stepRun struct{ first, last, place int }
-
-const (
-	nowhere = -1 // there are no samples
-	merged  = -2 // over the series of several sets
-)
-
-// stepsByPlace says where each step of a plan is evaluated.
-func (p *pinned) stepsByPlace(plan *kernel.Plan) (runs []stepRun) {
-	left := p.places()
-	for step := range plan.Steps() {
-		end := plan.Start + int64(step)*plan.Step - plan.Offset
-		mint := end - plan.Window + 1
-		for len(left) > 0 && left[0].end <= mint { // nor has it anything of a later step
-			left = left[1:]
-		}
-		at := placeOf(left, mint, end)
-		switch last := len(runs) - 1; {
-		case last >= 0 && runs[last].place == at && runs[last].last == step-1:
-			runs[last].last = step
-		case at != nowhere:
-			runs = append(runs, stepRun{step, step, at})
-		}
-	}
-	return runs
-}
-
-// place is a shard, with the time range of its samples that are not hidden.
-type place struct {
-	start, end int64 // end exclusive
-	bucket     quorate.BucketID
-	shard      int
-	evaluates  bool
-}
-
-// places lists the shards by the start of their time range.
-func (p *pinned) places() []place {
-	all := make([]place, len(p.shards))
-	for i := range p.shards {
-		s := &p.shards[i]
-		all[i] = place{max(s.times.Start, s.oldest), s.times.End, s.bucket, i, s.evaluates()}
-	}
-	slices.SortStableFunc(all, func(a, b place) int { return cmp.Compare(a.start, b.start) })
-	return all
-}
-
-// placeOf returns where the samples of a closed range are evaluated.
-func placeOf(places []place, mint, maxt int64) int {
-	found := -1
-	for i := range places {
-		at := &places[i]
-		switch {
-		case at.start > maxt:
-			return shardOf(places, found)
-		case at.end <= mint:
-			continue
-		case !at.evaluates || found >= 0 && places[found].bucket != at.bucket:
-			return merged
-		case found < 0:
-			found = i
-		}
-	}
-	return shardOf(places, found)
-}
-
-func shardOf(places []place, at int) int {
-	if at < 0 {
-		return nowhere
-	}
-	return places[at].shard
+	return err
 }

@@ -171,6 +171,9 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 		case math.Float64bits(g) == math.Float64bits(w) || g != g && w != w:
 			continue
 		}
+		if g != w && !hasSum.MatchString(q.text) {
+			t.Fatalf("%s: %v for %s, want %v to the bit", where, g, key, w)
+		}
 		a.rounded++
 		size := max(math.Abs(g), math.Abs(w))
 		if strings.Contains(q.text, "stddev") { // of equal values it is what their order leaves
@@ -184,6 +187,9 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 		t.Fatalf("%s: %v for %s, want nothing", where, g, key)
 	}
 }
+
+// hasSum matches expressions whose last bits depend on the order of additions.
+var hasSum = regexp.MustCompile(`\b(sum|avg|stddev)( |\(|_over_time)`)
 
 // annotationsOf returns the warnings and infos of a result as a client reads them.
 func (q query) annotationsOf(r *upstream.Result) string {

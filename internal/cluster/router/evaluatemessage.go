@@ -2,6 +2,7 @@ package router
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"google.golang.org/protobuf/proto"
@@ -17,7 +18,10 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 		Start: p.Start, End: p.End, Step: p.Step, Window: p.Window, Offset: p.Offset, Oldest: p.Oldest,
 		Function: nodeproto.Function(p.Function), Aggregation: nodeproto.Aggregation(p.Aggregation),
 		Grouping: p.Grouping, Without: p.Without, Matchers: matcherMessages(p.Matchers),
-		Top: uint32(p.Top), Bottom: p.Bottom,
+		Top: uint32(p.Top), Bottom: p.Bottom, Parameter: p.Parameter, Long: p.Long,
+	}
+	for _, s := range p.Slices {
+		m.Slices = append(m.Slices, s.After, s.UpTo)
 	}
 	for _, o := range p.Operations {
 		m.Operations = append(m.Operations, &nodeproto.Operation{
@@ -34,6 +38,7 @@ func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
 		Start: m.GetStart(), End: m.GetEnd(), Step: m.GetStep(), Window: m.GetWindow(), Offset: m.GetOffset(), Oldest: m.GetOldest(),
 		Function: kernel.Function(m.GetFunction()), Aggregation: kernel.Aggregation(m.GetAggregation()),
 		Grouping: m.GetGrouping(), Without: m.GetWithout(), Top: int(m.GetTop()), Bottom: m.GetBottom(),
+		Parameter: m.GetParameter(), Long: m.GetLong(),
 	}
 	known := nodeproto.Function_name[int32(m.GetFunction())] != "" && nodeproto.Aggregation_name[int32(m.GetAggregation())] != ""
 	for _, o := range m.GetOperations() {
@@ -45,8 +50,18 @@ func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
 	if !known {
 		return nil, fmt.Errorf("a plan of a newer version: %w", kernel.ErrNotTaken)
 	}
-	if p.Step <= 0 || p.End < p.Start || (p.End-p.Start)/p.Step > maxPlanSteps {
+	if p.Step <= 0 || p.End < p.Start && p.End != p.Start-p.Step || p.Steps() < 0 || p.Steps() > maxPlanSteps {
 		return nil, fmt.Errorf("%w: a plan from %d to %d by %d", errMessage, p.Start, p.End, p.Step)
+	}
+	ends := m.GetSlices()
+	if len(ends)%2 != 0 || !slices.IsSorted(ends) || len(ends) > 0 && !p.Function.HasStates() {
+		return nil, fmt.Errorf("%w: the slices of a plan", errMessage)
+	}
+	for pair := range slices.Chunk(ends, 2) {
+		p.Slices = append(p.Slices, kernel.Slice{After: pair[0], UpTo: pair[1]})
+	}
+	if p.Function == kernel.QuantileOverTime && !(p.Parameter >= 0 && p.Parameter <= 1) {
+		return nil, fmt.Errorf("%w: quantile %v", errMessage, p.Parameter)
 	}
 	var err error
 	p.Matchers, err = readMatcherMessages(m.GetMatchers())
@@ -114,7 +129,15 @@ func (s *resultSender) result(r *kernel.Result) error {
 		s.message.Rows = append(s.message.Rows, m)
 		s.bytes += bytes + row.Labels.Len()*32 + 8*(len(m.Values)+len(m.Carries)) + 4*len(m.Counts)
 	}
-	s.message.End, s.message.Variant = true, uint64(r.Variant)
+	for _, states := range r.States {
+		if s.bytes >= frameBytes {
+			if err := s.flush(); err != nil {
+				return err
+			}
+		}
+		s.message.States, s.bytes = append(s.message.States, states), s.bytes+len(states)
+	}
+	s.message.End, s.message.WithStates, s.message.Variant = true, true, uint64(r.Variant)
 	s.message.SamplesCounted, s.message.SamplesRead, s.message.Windows = r.Samples.Counted, r.Samples.Read, r.Samples.Windows
 	return s.flush()
 }
@@ -142,8 +165,11 @@ func readResult(plan *kernel.Plan, room kernel.Room, recv func() ([]byte, error)
 			}
 			result.Rows = append(result.Rows, r)
 		}
+		for _, states := range m.GetStates() {
+			result.States = append(result.States, states)
+		}
 		switch {
-		case m.GetNotTaken():
+		case m.GetNotTaken(), m.GetEnd() && len(plan.Slices) > 0 && !m.GetWithStates():
 			return nil, nil
 		case m.GetEnd():
 			result.Samples = kernel.Samples{Counted: m.GetSamplesCounted(), Read: m.GetSamplesRead(), Windows: m.GetWindows()}

@@ -130,7 +130,7 @@ func FuzzReadResult(f *testing.F) {
 		plan := &kernel.Plan{End: 1, Step: 1, Aggregation: kernel.Count}
 		result, err := readResult(plan, kernel.Room{}, once)
 		if err == nil && result != nil {
-			if _, err := plan.Join([]*kernel.Result{result}); err != nil {
+			if _, err := plan.Join([]*kernel.Result{result}, kernel.Room{}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,44 +16,44 @@ import (
 	"github.com/quorate/quorate/internal/query/workers"
 )
 
-// evaluateThere makes another node run tasks over the views that the query has there.
-func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask) (err error) {
-	defer workers.Recover(&err)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	m := &nodeproto.EvaluateRequest{Tenant: uint64(e.tenant), MaxValues: uint64(e.room.MaxValues), NoCache: queryctx.IsWithoutCache(ctx), Histograms: true}
-	var at *remoteLayer
-	for _, t := range tasks {
-		at = t.shard.base.(*remoteLayer)
-		m.Evaluations = append(m.Evaluations, &nodeproto.Evaluation{View: at.view, Plan: planMessage(&t.part)})
-	}
-	request, err := proto.Marshal(m)
-	if err != nil {
-		return err
-	}
-	recv, err := at.router.peers.Stream(ctx, at.node, methodEvaluate, request)
-	if err != nil {
-		return err
-	}
-	for _, t := range tasks {
-		result, err := readResult(&t.part, e.room, func() ([]byte, error) {
+// evaluateThere makes another node run tasks over the views that the query has there, by one request.
+func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask) *workers.Ahead[*kernel.Result] {
+	var recv func() ([]byte, error)
+	at := tasks[0].there
+	return workers.NewAhead(ctx, len(tasks), 1, func(ctx context.Context, i int) (result *kernel.Result, err error) {
+		if i == 0 {
+			if recv, err = e.request(ctx, at.node, tasks); err != nil {
+				return nil, err
+			}
+		}
+		result, err = readResult(tasks[i].plan, e.room, func() ([]byte, error) {
 			b, err := recv()
 			if err == nil {
 				err = at.take(len(b))
 			}
 			return b, err
 		})
-		if err != nil {
-			return err
+		if result == nil {
+			return nil, cmp.Or(err, kernel.ErrNotTaken)
 		}
-		t.done(ctx, result)
-	}
-	return nil
+		for _, states := range result.States { // the merger keeps none of these bytes
+			at.left.Add(int64(len(states)))
+		}
+		return result, nil
+	})
 }
 
-// evaluatedAhead bounds how many results of one request this node holds for another
-// node.
-const evaluatedAhead = 4
+func (e *evaluation) request(ctx context.Context, node quorate.NodeID, tasks []*evaluationTask) (recv func() ([]byte, error), err error) {
+	m := &nodeproto.EvaluateRequest{Tenant: uint64(e.tenant), MaxValues: uint64(e.room.MaxValues), NoCache: queryctx.IsWithoutCache(ctx), Histograms: true}
+	for _, t := range tasks {
+		m.Evaluations = append(m.Evaluations, &nodeproto.Evaluation{View: t.there.view, Plan: planMessage(t.plan)})
+	}
+	request, err := proto.Marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	return e.router.peers.Stream(ctx, node, methodEvaluate, request)
+}
 
 // handleEvaluate evaluates plans over views that another node has pinned here. It
 // evaluates a few in parallel, and sends the results in order.
@@ -61,51 +62,33 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 	if err := proto.Unmarshal(b, &m); err != nil {
 		return errors.Join(errMessage, err)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	if m.GetNoCache() {
 		ctx = queryctx.WithoutCache(ctx)
 	}
-	type outcome struct {
-		result *kernel.Result
-		err    error
-	}
 	evaluations := m.GetEvaluations()
-	results, releases := make([]chan outcome, len(evaluations)), make([]func(), 0, len(evaluations))
-	defer func() {
-		for _, release := range releases {
-			release()
-		}
-	}()
-	begin := func(i int) {
-		if i >= len(evaluations) {
-			return
-		}
-		room, release := r.servedRoom(int(m.GetMaxValues()))
-		results[i], releases = make(chan outcome, 1), append(releases, release)
-		go func() {
-			result, err := r.evaluateServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations[i], room)
-			r.logPanic(err)
-			results[i] <- outcome{result, err}
-		}()
+	rooms, releases := make([]kernel.Room, len(evaluations)), make([]func(), len(evaluations))
+	for i := range rooms {
+		rooms[i], releases[i] = r.servedRoom(int(m.GetMaxValues()))
+		defer releases[i]()
 	}
-	for i := range evaluatedAhead {
-		begin(i)
-	}
+	results := workers.NewAhead(ctx, len(evaluations), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Result, error) {
+		result, err := r.evaluateServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations[i], rooms[i])
+		if errors.Is(err, kernel.ErrNotTaken) || err == nil && !m.GetHistograms() && result.HasHistograms() {
+			return nil, nil
+		}
+		return result, err
+	})
+	defer results.Stop()
 	s := resultSender{send: send}
-	for i := range results {
-		o := <-results[i]
-		if o.err != nil && !errors.Is(o.err, kernel.ErrNotTaken) {
-			return o.err
+	for _, release := range releases {
+		result, err := results.Next()
+		if r.logPanic(err); err == nil {
+			err = s.result(result)
 		}
-		if o.result != nil && !m.GetHistograms() && o.result.HasHistograms() {
-			o.result = nil
-		}
-		if err := s.result(o.result); err != nil {
+		if err != nil {
 			return err
 		}
-		releases[i]()
-		begin(i + evaluatedAhead)
+		release()
 	}
 	return nil
 }
@@ -143,8 +126,7 @@ func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 }
 
 // evaluateServed evaluates a plan over one view.
-func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, tenant quorate.TenantID, m *nodeproto.Evaluation, room kernel.Room) (_ *kernel.Result, err error) {
-	defer workers.Recover(&err)
+func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, tenant quorate.TenantID, m *nodeproto.Evaluation, room kernel.Room) (*kernel.Result, error) {
 	plan, err := readPlan(m.GetPlan())
 	if err != nil {
 		return nil, err
@@ -158,5 +140,9 @@ func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, tenant
 	if !ok {
 		return nil, kernel.ErrNotTaken
 	}
-	return r.evaluate(ctx, e, tenant, plan, room)
+	result, err := r.evaluate(ctx, e, tenant, plan, room)
+	for i := 0; err == nil && i < len(result.States); i++ {
+		err = room.Reserve(1, len(result.States[i])/servedStepBytes)
+	}
+	return result, err
 }

@@ -227,10 +227,16 @@ func (r *rig) planUnder(t testing.TB, policy quorate.PolicyID, of quorate.TimeRa
 // planHashed is planUnder with any version of the shard hash.
 func (r *rig) planHashed(t testing.TB, policy quorate.PolicyID, of quorate.TimeRange, hash uint8) {
 	t.Helper()
-	planned := r.leader.do(t, metasvc.PlanBucket{
-		Policy: policy, Range: of, HashVersion: hash,
-		Placement: [][]quorate.NodeID{{r.nodes[0]}, {r.nodes[len(r.nodes)-1]}},
-	}).(metasvc.PlanBucketResult)
+	r.planShards(t, policy, of, hash, 2)
+}
+
+func (r *rig) planShards(t testing.TB, policy quorate.PolicyID, of quorate.TimeRange, hash uint8, shards int) {
+	t.Helper()
+	placement := make([][]quorate.NodeID, shards)
+	for shard := range placement {
+		placement[shard] = []quorate.NodeID{r.nodes[shard%2*(len(r.nodes)-1)]}
+	}
+	planned := r.leader.do(t, metasvc.PlanBucket{Policy: policy, Range: of, HashVersion: hash, Placement: placement}).(metasvc.PlanBucketResult)
 	for _, set := range planned.Sets {
 		testwait.For(t, "the set in the map", func() bool { return r.client.Map().Set(set) != nil })
 		r.open(t, r.client.Map().Set(set))

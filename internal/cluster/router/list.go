@@ -31,7 +31,7 @@ func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selector
 	return q.pinned.warnings, q.router.lists.onceEach(ctx, send, shardByShard, func(send func(*listing.Page) error) error {
 		sets := make([]storage.SeriesSet, len(selectors))
 		for i, matchers := range selectors {
-			sets[i] = q.Querier.Select(ctx, true, hints, slices.Clone(matchers)...)
+			sets[i] = q.Select(ctx, true, hints, slices.Clone(matchers)...)
 		}
 		return listing.Send(storage.NewMergeSeriesSet(sets, 0, storage.ChainedSeriesMerge), send)
 	})

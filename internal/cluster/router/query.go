@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
@@ -17,19 +18,22 @@ func (r *Router) querier(ctx context.Context, of reading, mint, maxt int64) (sto
 	if err != nil {
 		return nil, err
 	}
-	merged, err := pinned.querier(of.tenant, mint, maxt)
-	if err != nil {
-		pinned.release()
-		return nil, err
-	}
-	return &querier{Querier: merged, pinned: pinned, tenant: of.tenant, router: r}, nil
+	return &querier{pinned: pinned, tenant: of.tenant, router: r, mint: mint, maxt: maxt}, nil
 }
 
 // querier opens a querier over all shards.
 func (p *pinned) querier(tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
-	queriers := make([]storage.Querier, 0, len(p.shards))
-	for i := range p.shards {
-		q, err := p.shards[i].querier(tenant, mint, maxt)
+	shards := make([]*pinnedShard, len(p.shards))
+	for i := range shards {
+		shards[i] = &p.shards[i]
+	}
+	return querierOf(shards, tenant, mint, maxt)
+}
+
+func querierOf(shards []*pinnedShard, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+	queriers := make([]storage.Querier, 0, len(shards))
+	for _, s := range shards {
+		q, err := s.querier(tenant, mint, maxt)
 		if err != nil {
 			return nil, errors.Join(err, closeAll(queriers))
 		}
@@ -106,15 +110,29 @@ func (q encodedQuerier) Select(ctx context.Context, sorted bool, hints *storage.
 // querier is what the HTTP handlers read from. Its Close releases the views, and its
 // results carry the query's warnings.
 type querier struct {
-	storage.Querier
-	pinned *pinned
-	tenant quorate.TenantID
-	router *Router
+	pinned     *pinned
+	tenant     quorate.TenantID
+	router     *Router
+	mint, maxt int64
+
+	// merged reads all shards. It is opened at its first use, since kernels do not need it.
+	open   sync.Once
+	merged storage.Querier
+	err    error
+}
+
+func (q *querier) shards() (storage.Querier, error) {
+	q.open.Do(func() { q.merged, q.err = q.pinned.querier(q.tenant, q.mint, q.maxt) })
+	return q.merged, q.err
 }
 
 // Select returns the series that match.
 func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	set := q.Querier.Select(ctx, sorted, hints, matchers...)
+	shards, err := q.shards()
+	if err != nil {
+		return storage.ErrSeriesSet(err)
+	}
+	set := shards.Select(ctx, sorted, hints, matchers...)
 	if len(q.pinned.warnings) == 0 {
 		return set
 	}
@@ -123,20 +141,31 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 
 // LabelValues returns the values of a label over the series that match.
 func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	values, warnings, err := q.Querier.LabelValues(ctx, name, hints, matchers...)
+	shards, err := q.shards()
+	if err != nil {
+		return nil, nil, err
+	}
+	values, warnings, err := shards.LabelValues(ctx, name, hints, matchers...)
 	return values, warnings.Merge(q.pinned.warnings), err
 }
 
 // LabelNames returns the label names of the series that match.
 func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	names, warnings, err := q.Querier.LabelNames(ctx, hints, matchers...)
+	shards, err := q.shards()
+	if err != nil {
+		return nil, nil, err
+	}
+	names, warnings, err := shards.LabelNames(ctx, hints, matchers...)
 	return names, warnings.Merge(q.pinned.warnings), err
 }
 
 // Close closes the queriers, then releases the views.
 func (q *querier) Close() error {
 	defer q.pinned.release()
-	return q.Querier.Close()
+	if q.merged == nil {
+		return nil
+	}
+	return q.merged.Close()
 }
 
 // chunkQuerier is querier for chunks.

@@ -202,10 +202,5 @@ func (r *Router) ReadSet(ctx context.Context, tenant quorate.TenantID, id quorat
 	if err != nil {
 		return nil, err
 	}
-	q, err := of.querier(tenant, times.Min, times.Max)
-	if err != nil {
-		of.release()
-		return nil, err
-	}
-	return &querier{Querier: q, pinned: of, tenant: tenant, router: r}, nil
+	return &querier{pinned: of, tenant: tenant, router: r, mint: times.Min, maxt: times.Max}, nil
 }

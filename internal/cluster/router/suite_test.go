@@ -384,11 +384,7 @@ func (s *suiteStore) Querier(ctx context.Context, tenant quorate.TenantID, mint,
 			return nil, err
 		}
 	}
-	q, err := shard.querier(tenant, mint, maxt)
-	if err != nil {
-		return nil, err
-	}
-	return &querier{Querier: q, pinned: p, tenant: tenant, router: s.front}, nil
+	return &querier{pinned: p, tenant: tenant, router: s.front, mint: mint, maxt: maxt}, nil
 }
 
 func (s *suiteStore) ChunkQuerier(context.Context, quorate.TenantID, int64, int64) (storage.ChunkQuerier, error) {

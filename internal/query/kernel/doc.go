@@ -9,10 +9,15 @@
 // values, one per step, and a Partial sums the rows of a group. Plan.Join merges the
 // results of several storages.
 //
+// A window may span many storages, one for each day. Each then returns States of its
+// series for some Slices of time. A Merger puts them on the Timeline of their series, and
+// slides the windows over it. For functions without states, Joined presents the storages
+// as one. A Match combines two plans under an aggregation.
+//
 // Every value equals that of Prometheus' engine to the bit, because each formula has
-// the same operations in the same order. Only a sum may differ in its last bit: in
+// the same operations in the same order. Only a sum may differ in its last bits: in
 // Prometheus, the order in which series are summed depends on how they are stored, and
-// here blocks of series are summed separately. If a kernel cannot evaluate something
+// here blocks of series, and slices of time, are summed separately. If a kernel cannot evaluate something
 // exactly as Prometheus does, it returns ErrNotTaken, and Prometheus' engine evaluates
 // it.
 package kernel

@@ -19,6 +19,8 @@ type Scanner interface {
 	// Scan calls visit with the samples of each series within Plan.Range. It may leave
 	// out series without samples. The columns are valid until visit returns.
 	Scan(series []uint32, visit func(series uint32, c *Columns)) error
+	// AppendLabels appends all labels of a series, as wire.AppendLabel does.
+	AppendLabels(dst []byte, series uint32) ([]byte, error)
 	Namer // of Plan.Labels
 }
 
@@ -39,6 +41,14 @@ type newestScanner interface {
 	ScanNewest(series []uint32, visit func(series uint32, value float64)) error
 }
 
+// Seeker is a Scanner that can find the states of a series without decoding all samples.
+type Seeker interface {
+	Scanner
+	// Seek is Scan, but for some series it adds the samples in the slices to a timeline instead,
+	// with a cut between slices. Then it calls visit without columns.
+	Seek(series []uint32, slices []Slice, to *Timeline, visit func(series uint32, c *Columns)) error
+}
+
 // Evaluation is the evaluation of a plan over series of one storage. It runs once.
 type Evaluation struct {
 	Plan *Plan
@@ -50,6 +60,8 @@ type Evaluation struct {
 	Variants func() (Namer, error)
 	// Room limits the result.
 	Room Room
+
+	days int // for how many storages each series stands; 0 is 1
 
 	mu      sync.Mutex
 	readers []*reader // of the workers
@@ -66,14 +78,14 @@ const (
 // plan or the result would have too many values.
 func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) {
 	steps := e.Plan.Steps()
-	size := min(blockSeries, max(blockValues/steps, 1))
+	size := max(min(blockSeries/max(e.days, 1), blockValues/max(steps+len(e.Plan.Slices), 1)), 1)
 	blocks := slices.Collect(slices.Chunk(e.Series, size))
 	run := e.groups
-	if e.Plan.Aggregation == None {
+	if e.Plan.Aggregation == None && steps > 0 {
 		run = e.rows
 	}
 	result, err := run(ctx, w, blocks, steps)
-	if err != nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil { // an Evaluator may have given up
 		return nil, err
 	}
 	result.Filled = make([]bool, steps)
@@ -86,86 +98,10 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	return result, nil
 }
 
-// reader evaluates series for one worker.
-type reader struct {
-	Scanner
-	evaluator *Evaluator
-	row       []float64
-	newest    newestScanner // nil unless the plan needs only newest samples
-	variants  variants      // without a Namer if the plan keeps the name
-	failed    error
-
-	// histograms are those of the current series, in place of its row.
-	histograms []*histogram.FloatHistogram
-	named      []uint32 // the series of rows
-}
-
-func (e *Evaluation) reader(steps int) (*reader, error) {
-	s, err := e.Scanner()
-	if err != nil {
-		return nil, err
-	}
-	r := &reader{Scanner: s, evaluator: NewEvaluator(e.Plan), row: make([]float64, steps)}
-	if e.Plan.Function == Newest && steps == 1 {
-		r.newest, _ = s.(newestScanner)
-	}
-	if e.Plan.DropsName() {
-		if r.variants.Namer, err = e.Variants(); err != nil {
-			return nil, err
-		}
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.readers = append(e.readers, r)
-	return r, nil
-}
-
-// read calls visit with the row of each series, which is valid only during the call. It
-// returns the number of samples that were read. It stops at an error of visit.
-func (r *reader) read(series []uint32, visit func(series uint32, row []float64) error) (all Samples, err error) {
-	r.failed = nil
-	note := func(series uint32) {
-		if r.failed == nil && r.variants.Namer != nil {
-			r.failed = r.variants.add(series)
-		}
-		if r.failed == nil {
-			r.failed = visit(series, r.row)
-		}
-	}
-	if r.newest != nil {
-		err = r.newest.ScanNewest(series, func(series uint32, value float64) {
-			r.row[0] = value
-			all.Add(r.evaluator.value(r.row))
-			note(series)
-		})
-	} else {
-		err = r.Scan(series, func(series uint32, c *Columns) {
-			if r.failed != nil {
-				return
-			}
-			if c.Histograms == nil {
-				all.Add(r.evaluator.Row(c, r.row))
-				note(series)
-				return
-			}
-			var samples Samples
-			if r.histograms, samples, r.failed = r.evaluator.HistogramRow(c); r.failed == nil {
-				all.Add(samples)
-				note(series)
-			}
-			r.histograms = nil
-		})
-	}
-	if err == nil {
-		err = r.failed
-	}
-	return all, err
-}
-
 func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uint32, steps int) (*Result, error) {
 	all, room := newGroups(e.Plan, steps), growing{Room: e.Room, steps: steps}
 	err := workers.InBlocks(ctx, w, len(blocks), func() (func(int) (*groups, error), error) {
-		r, err := e.reader(steps)
+		r, err := e.reader(ctx, steps)
 		var key []byte
 		return func(n int) (found *groups, err error) {
 			found = newGroups(e.Plan, steps)
@@ -180,6 +116,7 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uin
 				}
 				return nil
 			})
+			found.states = r.takeStates()
 			return found, err
 		}, err
 	}, func(found *groups) error {
@@ -189,11 +126,7 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uin
 	if err != nil {
 		return nil, err
 	}
-	s, err := e.Scanner()
-	if err != nil {
-		return nil, err
-	}
-	return all.result(s.Labels)
+	return all.result(func(series uint32) (labels.Labels, error) { return e.readers[0].Labels(series) })
 }
 
 func (e *Evaluation) rows(ctx context.Context, w *workers.Pool, blocks [][]uint32, steps int) (*Result, error) {
@@ -203,14 +136,14 @@ func (e *Evaluation) rows(ctx context.Context, w *workers.Pool, blocks [][]uint3
 	all := new(Result)
 	var histograms atomic.Int64 // the number of values as which they count
 	err := workers.InBlocks(ctx, w, len(blocks), func() (func(int) (*Result, error), error) {
-		r, err := e.reader(steps)
+		r, err := e.reader(ctx, steps)
 		note := func(row []*histogram.FloatHistogram) error {
 			values, err := e.Room.reserveHistograms(row)
 			return cmp.Or(err, e.Room.Check(1, int(histograms.Add(int64(values)))))
 		}
 		return func(n int) (*Result, error) { return r.rows(e.Plan, blocks[n], note) }, err
 	}, func(found *Result) error {
-		all.Rows = append(all.Rows, found.Rows...)
+		all.Rows, all.States = append(all.Rows, found.Rows...), append(all.States, found.States...)
 		all.Samples.Add(found.Samples)
 		return e.Room.Check(len(all.Rows), steps)
 	})
@@ -257,7 +190,7 @@ func (r *reader) rows(plan *Plan, series []uint32, keeps func([]*histogram.Float
 		}
 		kept = append(kept, row)
 	}
-	found.Rows = kept
+	found.Rows, found.States = kept, r.takeStates()
 	return found, nil
 }
 

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"math"
 	"sort"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -55,6 +56,9 @@ type Evaluator struct {
 	filled []bool // see Result.Filled
 
 	histograms *histograms // nil until there are some
+	selector   selector
+	// cancelled, unless nil, returns an error when nobody needs the rows any more.
+	cancelled func() error
 }
 
 // NewEvaluator returns an evaluator of a plan.
@@ -64,15 +68,11 @@ func NewEvaluator(plan *Plan) *Evaluator {
 
 // Row writes the value at each step to row and returns the number of samples read.
 func (e *Evaluator) Row(c *Columns, row []float64) Samples {
-	values, windows := c.Values, &e.windows
-	stale := false
-	if e.plan.Function != Newest {
-		stale = e.look(values)
-	}
+	times, values, windows := c.Times, c.Values, &e.windows
 	switch {
-	case stale:
+	case e.plan.Function != Newest && e.look(values):
 		values = e.withoutMarkers(c)
-		windows = &e.ownWindows
+		times, windows = e.times, &e.ownWindows
 		e.set(windows, e.times)
 	case e.run != c.Run:
 		e.run = c.Run
@@ -87,8 +87,18 @@ func (e *Evaluator) Row(c *Columns, row []float64) Samples {
 	case InstantRate, InstantDelta:
 		e.plan.Function.instant(row, values, windows.steps)
 	default:
-		e.plan.Function.overTime(row, values, windows.steps)
+		e.overTime(row, times, values, windows.steps)
 	}
+	e.operate(row)
+	return samples
+}
+
+// rowOf is Row for the states of a series. ends are those of the plan's windows.
+func (e *Evaluator) rowOf(t *Timeline, ends []int64, row []float64) (samples Samples) {
+	for i := range row {
+		row[i] = Missing()
+	}
+	t.slide(e.plan, ends, math.MaxInt64, &samples, func(step int, v float64) { row[step], e.filled[step] = v, true })
 	e.operate(row)
 	return samples
 }
@@ -121,9 +131,11 @@ func (e *Evaluator) operate(row []float64) {
 // look records the counter resets and reports whether there are stale markers.
 func (e *Evaluator) look(values []float64) (stale bool) {
 	e.resets = e.resets[:0]
-	for i := 1; i < len(values); i++ {
-		if values[i] < values[i-1] {
-			e.resets = append(e.resets, int32(i))
+	if e.plan.Function.listsResets() {
+		for i := 1; i < len(values); i++ {
+			if values[i] < values[i-1] {
+				e.resets = append(e.resets, int32(i))
+			}
 		}
 	}
 	for _, v := range values {

@@ -15,6 +15,7 @@ type groups struct {
 	byKey   map[string]int
 	last    int // the row of the previous series
 	samples Samples
+	states  []States
 }
 
 type keyedRow struct {
@@ -43,25 +44,26 @@ func (g *groups) of(key []byte, series uint32) *Partial {
 }
 
 func (g *groups) merge(other *groups) {
+	g.samples.Add(other.samples)
+	g.states = append(g.states, other.states...)
 	if len(g.rows) == 0 {
-		*g = *other
+		g.rows, g.byKey, g.last = other.rows, other.byKey, other.last
 		return
 	}
 	for i := range other.rows {
 		r := &other.rows[i]
 		g.of(r.key, r.series).merge(g.plan.Aggregation, &r.Partial, 0)
 	}
-	g.samples.Add(other.samples)
 }
 
 func (g *groups) result(labelsOf func(series uint32) (labels.Labels, error)) (*Result, error) {
-	r := &Result{Rows: make([]Row, len(g.rows)), Samples: g.samples}
+	r := &Result{Rows: make([]Row, len(g.rows)), Samples: g.samples, States: g.states}
 	for i := range g.rows {
 		ls, err := labelsOf(g.rows[i].series)
 		if err != nil {
 			return nil, err
 		}
-		r.Rows[i] = Row{ls, g.rows[i].Partial}
+		r.Rows[i] = Row{Labels: ls, Partial: g.rows[i].Partial}
 	}
 	return r, nil
 }

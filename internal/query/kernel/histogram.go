@@ -182,7 +182,7 @@ func (p *Partial) mergeHistograms(other *Partial, first int) {
 		return
 	}
 	if p.Histograms == nil {
-		p.Histograms = make([]HistogramSum, max(len(p.Values), len(p.Counts)))
+		p.Histograms = make([]HistogramSum, p.steps())
 	}
 	for i := range other.Histograms {
 		if s := &other.Histograms[i]; s.isThere() {

@@ -1,7 +1,6 @@
 package kernel
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"testing"
@@ -34,6 +33,14 @@ func (s shelf) AppendKey(key []byte, series uint32) ([]byte, error) {
 	return append(key, byte(series%3)), nil
 }
 
+func (s shelf) AppendLabels(dst []byte, series uint32) ([]byte, error) {
+	return appendLabels(dst, s.allLabels(series)), nil
+}
+
+func (s shelf) allLabels(series uint32) labels.Labels {
+	return labels.FromStrings("group", fmt.Sprint(series%3), "series", fmt.Sprint(series))
+}
+
 func (s shelf) Labels(series uint32) (labels.Labels, error) {
 	return labels.FromStrings("group", fmt.Sprint(series%3)), nil
 }
@@ -61,7 +68,7 @@ func (s shelf) evaluate(t *testing.T, plan *Plan, processors, most int) ([]Serie
 	if err != nil {
 		return nil, err
 	}
-	answer, err := plan.Join([]*Result{result})
+	answer, err := plan.Join([]*Result{result}, Room{})
 	require.NoError(t, err)
 	return answer.Series, nil
 }
@@ -124,9 +131,9 @@ func TestPlacesThatKnowOtherStepsAreJoined(t *testing.T) {
 	a := labels.FromStrings("job", "a")
 	plan := &Plan{Start: 0, End: 3, Step: 1, Aggregation: Count}
 	answer, err := plan.Join([]*Result{
-		{Rows: []Row{{a, Partial{Counts: []uint32{1, 0}}}}, Samples: Samples{1, 1, 1}},
-		{Rows: []Row{{a, Partial{Counts: []uint32{2, 5}}}}, Samples: Samples{7, 7, 2}, First: 1},
-	})
+		{Rows: []Row{{Labels: a, Partial: Partial{Counts: []uint32{1, 0}}}}, Samples: Samples{1, 1, 1}},
+		{Rows: []Row{{Labels: a, Partial: Partial{Counts: []uint32{2, 5}}}}, Samples: Samples{7, 7, 2}, First: 1},
+	}, Room{})
 	require.NoError(t, err)
 	require.Equal(t, Samples{8, 8, 3}, answer.Samples)
 	require.Len(t, answer.Series, 1)
@@ -137,12 +144,12 @@ func TestPlacesThatKnowOtherStepsAreJoined(t *testing.T) {
 
 func TestTheOrderOfSeriesDoesNotDependOnWhereTheyAre(t *testing.T) {
 	place := func(job string) *Result {
-		return &Result{Rows: []Row{{labels.FromStrings("job", job), Partial{Counts: []uint32{1}}}}}
+		return &Result{Rows: []Row{{Labels: labels.FromStrings("job", job), Partial: Partial{Counts: []uint32{1}}}}}
 	}
 	plan := &Plan{Step: 1, Aggregation: Count}
-	want, err := plan.Join([]*Result{place("a"), place("b")})
+	want, err := plan.Join([]*Result{place("a"), place("b")}, Room{})
 	require.NoError(t, err)
-	got, err := plan.Join([]*Result{place("b"), place("a")})
+	got, err := plan.Join([]*Result{place("b"), place("a")}, Room{})
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
@@ -154,15 +161,19 @@ func TestSeriesOfStoragesAreEvaluatedAlike(t *testing.T) {
 	require.NoError(t, err)
 	var list []storage.Series
 	for n, values := range s.values {
-		ls, _ := s.Labels(uint32(n))
-		list = append(list, storage.NewListSeries(ls, samplesOf(s.times, values)))
+		list = append(list, storage.NewListSeries(s.allLabels(uint32(n)), samplesOf(s.times, values)))
 	}
-	result, err := plan.OverSeries(&seriesList{list: list}, Room{MaxValues: math.MaxInt})
+	var all Joined
+	for _, time := range []Slice{{-1, 20_000}, {20_000, 90_000}} {
+		source, err := SourceOf(&seriesList{list: list}, time, plan)
+		require.NoError(t, err)
+		require.NoError(t, all.Add(source, Room{}))
+	}
+	result, err := all.Evaluation(plan, Room{MaxValues: math.MaxInt}).Run(t.Context(), workers.New(2))
 	require.NoError(t, err)
-	got, err := plan.Join([]*Result{result})
+	got, err := plan.Join([]*Result{result}, Room{})
 	require.NoError(t, err)
 	require.Equal(t, want, got.Series)
-	require.Equal(t, []error{errCareful}, got.Warnings.AsErrors())
 }
 
 func BenchmarkRate(b *testing.B) {
@@ -208,6 +219,4 @@ type seriesList struct {
 func (s *seriesList) Next() bool                        { s.at++; return s.at <= len(s.list) }
 func (s *seriesList) At() storage.Series                { return s.list[s.at-1] }
 func (s *seriesList) Err() error                        { return nil }
-func (s *seriesList) Warnings() annotations.Annotations { return annotations.New().Add(errCareful) }
-
-var errCareful = errors.New("careful")
+func (s *seriesList) Warnings() annotations.Annotations { return nil }

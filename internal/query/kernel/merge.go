@@ -8,22 +8,25 @@ import (
 
 // merge merges the rows of several places. The result may share memory with the input,
 // which does not change.
-func (p *Plan) merge(places []*Result) []Row {
+func (p *Plan) merge(places []*Result, room Room) ([]Row, error) {
 	steps := p.Steps()
 	if len(places) == 1 && places[0].covers(steps) {
-		return places[0].Rows
+		return places[0].Rows, nil
 	}
-	m := merging{aggregation: p.Aggregation, steps: steps}
+	m := merging{aggregation: p.Aggregation, steps: steps, room: room}
 	for _, r := range places {
-		m.add(r)
+		if err := m.add(r); err != nil {
+			return nil, err
+		}
 	}
-	return m.rows
+	return m.rows, nil
 }
 
 // merging merges rows with equal labels.
 type merging struct {
 	aggregation Aggregation
 	steps       int
+	room        Room
 	rows        []Row
 	given       []bool // for each row, whether it is an unchanged input row
 
@@ -32,7 +35,7 @@ type merging struct {
 }
 
 // add adds the result of a place. Each of its rows belongs to another group.
-func (m *merging) add(r *Result) {
+func (m *merging) add(r *Result) error {
 	known, next := len(m.rows), 0 // the groups of all places usually have the same order
 	for i := range r.Rows {
 		row := &r.Rows[i]
@@ -40,15 +43,18 @@ func (m *merging) add(r *Result) {
 			next = m.find(row.Labels, known)
 		}
 		if next == known {
-			m.append(row, r)
+			if err := m.append(row, r); err != nil {
+				return err
+			}
 			continue
 		}
 		if m.given[next] {
 			m.rows[next].Partial, m.given[next] = m.rows[next].clone(), false
 		}
-		m.rows[next].merge(m.aggregation, &row.Partial, r.First)
+		m.rows[next].merge(m.aggregation, &row.Partial, r.First+row.First)
 		next++
 	}
+	return nil
 }
 
 // find returns which of the first rows has the given labels, or the number of those
@@ -71,20 +77,28 @@ func (m *merging) find(ls labels.Labels, known int) int {
 	return known
 }
 
-func (m *merging) append(row *Row, of *Result) {
-	whole := of.covers(m.steps)
+// valuesPerStep is how many values take the memory that a Room reserves for a step of an answer.
+const valuesPerStep = 6
+
+func (m *merging) append(row *Row, of *Result) error {
+	whole := row.steps() == m.steps
 	if whole {
 		m.rows = append(m.rows, *row)
 	} else {
-		m.rows = append(m.rows, Row{row.Labels, m.aggregation.partial(m.steps)})
-		m.rows[len(m.rows)-1].merge(m.aggregation, &row.Partial, of.First)
+		if err := m.room.Reserve(1, m.steps/valuesPerStep); err != nil {
+			return err
+		}
+		m.rows = append(m.rows, Row{Labels: row.Labels, Partial: m.aggregation.partial(m.steps)})
+		m.rows[len(m.rows)-1].merge(m.aggregation, &row.Partial, of.First+row.First)
 	}
 	m.given = append(m.given, whole)
+	return nil
 }
 
 // Splice joins results for separate steps of a plan.
 func (p *Plan) Splice(parts []*Result) *Result {
-	r := &Result{Rows: p.merge(parts), Filled: make([]bool, p.Steps())}
+	rows, _ := p.merge(parts, Room{}) // which has no limit
+	r := &Result{Rows: rows, Filled: make([]bool, p.Steps())}
 	for _, part := range parts {
 		r.Samples.Add(part.Samples)
 		r.Variant.add(part.Variant)
@@ -93,7 +107,7 @@ func (p *Plan) Splice(parts []*Result) *Result {
 	return r
 }
 
-// Part returns the plan for the steps from one to another, end exclusive.
+// Part returns the plan for the steps from one to another, end exclusive. They may be none.
 func (p *Plan) Part(from, to int) *Plan {
 	part := *p
 	part.Start, part.End = p.Start+int64(from)*p.Step, p.Start+int64(to-1)*p.Step
@@ -114,7 +128,7 @@ func (r *Result) Part(from, to int) *Result {
 	part.Rows = make([]Row, 0, len(r.Rows))
 	for i := range r.Rows {
 		if p := r.Rows[i].part(from, to); !p.empty() {
-			part.Rows = append(part.Rows, Row{r.Rows[i].Labels, p})
+			part.Rows = append(part.Rows, Row{Labels: r.Rows[i].Labels, Partial: p})
 		}
 	}
 	return part

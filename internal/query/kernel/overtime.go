@@ -3,13 +3,21 @@ package kernel
 import "math"
 
 // overTime writes a function of the values in each window. It does not update sums from
-// one window to the next, because they would not be equal to the bit.
-func (f Function) overTime(row, values []float64, windows []window) {
+// one window to the next, because they would not be equal to the bit. It gives up if the
+// evaluation is cancelled: the long windows of one series may take many seconds.
+func (e *Evaluator) overTime(row []float64, times []int64, values []float64, windows []window) {
+	const checkEvery = 1 << 20 // samples
+	f, unchecked := e.plan.Function, 0
 	for i := range windows {
 		w := &windows[i]
 		if w.last < 0 {
 			row[i] = Missing()
 			continue
+		}
+		if unchecked += int(w.count); unchecked > checkEvery && e.cancelled != nil {
+			if unchecked = 0; e.cancelled() != nil {
+				return
+			}
 		}
 		in := values[w.first : w.last+1]
 		switch f {
@@ -32,9 +40,16 @@ func (f Function) overTime(row, values []float64, windows []window) {
 		case VarianceOverTime:
 			row[i] = variance(in)
 		case Changes:
-			row[i] = count(in, func(a, b float64) bool { return a != b && !(a != a && b != b) })
+			row[i] = count(in, differs)
 		case Resets:
-			row[i] = count(in, func(a, b float64) bool { return b < a })
+			row[i] = count(in, falls)
+		case QuantileOverTime:
+			row[i] = e.selector.quantile(e.plan.Parameter, in)
+		case Derivative:
+			row[i], _ = regression(times[w.first:], in, times[w.first])
+		case PredictLinear:
+			slope, intercept := regression(times[w.first:], in, e.plan.Start+int64(i)*e.plan.Step)
+			row[i] = slope*e.plan.Parameter + intercept
 		default: // LastOverTime
 			row[i] = in[len(in)-1]
 		}
@@ -137,3 +152,7 @@ func count(values []float64, counts func(a, b float64) bool) (n float64) {
 	}
 	return n
 }
+
+func differs(before, v float64) bool { return before != v && (before == before || v == v) }
+
+func falls(before, v float64) bool { return v < before }

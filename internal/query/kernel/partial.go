@@ -81,6 +81,22 @@ func (p *Partial) add(a Aggregation, row []float64) {
 	}
 }
 
+// addValue adds the value of a series at one step, which must not be Missing.
+func (p *Partial) addValue(a Aggregation, step int, v float64) {
+	switch p.Counts[step]++; {
+	case a.counts():
+	case p.Counts[step] == 1:
+		p.Values[step] = v
+	case a.sums():
+		p.Values[step], p.Carries[step] = addTo(p.Values[step], p.Carries[step], v)
+	case a.replaces(p.Values[step], v):
+		p.Values[step] = v
+	}
+}
+
+// steps returns the number of steps.
+func (p *Partial) steps() int { return max(len(p.Values), len(p.Counts)) }
+
 // addRow adds a row to sums. It takes a fifth of the time of a query with many series.
 func addRow(sums, carries []float64, counts []uint32, row []float64) {
 	sums, carries, counts = sums[:len(row)], carries[:len(row)], counts[:len(row)]
@@ -154,7 +170,11 @@ func (p *Partial) empty() bool {
 func (p *Partial) merge(a Aggregation, other *Partial, first int) {
 	p.mergeHistograms(other, first)
 	if a == None {
-		copy(p.Values[first:], other.Values)
+		for i, v := range other.Values {
+			if isThere(v) { // else another place may have the step
+				p.Values[first+i] = v
+			}
+		}
 		return
 	}
 	for from, n := range other.Counts {

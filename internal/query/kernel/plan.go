@@ -11,8 +11,8 @@ import (
 )
 
 // ErrNotTaken is returned for evaluations that kernels do not support exactly as
-// Prometheus' engine does. These are most of those of native histograms, and averages
-// whose sum overflows.
+// Prometheus' engine does. These are most of those of native histograms, and sums
+// that may overflow.
 var ErrNotTaken = errors.New("not taken by the kernels")
 
 // Plan is an expression and its steps. Times are in ms.
@@ -25,6 +25,8 @@ type Plan struct {
 	// function, the newest sample is used. Offset moves the window into the past.
 	Function       Function
 	Window, Offset int64
+	// Parameter is the quantile of QuantileOverTime, from 0 to 1, or the seconds of PredictLinear.
+	Parameter float64
 	// Oldest hides all earlier samples. With 0, these are the samples before 1970.
 	Oldest int64
 	// Operations are applied to each value in this order.
@@ -38,6 +40,14 @@ type Plan struct {
 	// smallest ones with Bottom. Results may leave out series that have none of them.
 	Top    int
 	Bottom bool
+	// Match, unless nil, combines the results with those of another plan. Storages ignore it.
+	Match *Match
+
+	// Slices ascend and do not overlap. A storage returns the states of its series in them. A plan
+	// with slices may have no steps: End is then one Step before Start.
+	Slices []Slice
+	// Long says that the query reads many days, whose samples would only displace others in a cache.
+	Long bool
 }
 
 // Function is a function over the samples in a window.
@@ -63,7 +73,16 @@ const (
 	Resets
 	InstantRate // irate
 	InstantDelta
+	QuantileOverTime
+	Derivative
+	PredictLinear
 )
+
+// leastSamples returns the number of samples that a window needs for a value.
+func (f Function) leastSamples() uint32 {
+	const needTwo = 1<<Rate | 1<<Increase | 1<<Delta | 1<<InstantRate | 1<<InstantDelta | 1<<Derivative | 1<<PredictLinear
+	return 1 + uint32(needTwo)>>f&1
+}
 
 // Aggregation is an aggregation over series.
 type Aggregation uint8
@@ -99,7 +118,14 @@ func (p *Plan) Steps() int { return int((p.End-p.Start)/p.Step) + 1 }
 
 // Range returns the time range of the samples that the plan needs, both ends inclusive.
 func (p *Plan) Range() (mint, maxt int64) {
-	return max(p.Start-p.Offset-p.Window+1, p.Oldest), p.End - p.Offset
+	mint, maxt = math.MaxInt64, math.MinInt64
+	if p.End >= p.Start {
+		mint, maxt = max(p.Start-p.Offset-p.Window+1, p.Oldest), p.End-p.Offset
+	}
+	if n := len(p.Slices); n > 0 {
+		mint, maxt = min(mint, p.Slices[0].After+1), max(maxt, p.Slices[n-1].UpTo)
+	}
+	return mint, maxt
 }
 
 // DropsName reports whether the results have no metric name, type and unit.

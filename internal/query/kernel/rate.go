@@ -35,6 +35,17 @@ func (e *Evaluator) rates(row, values []float64, windows []window) {
 	}
 }
 
+// rate is one step of rates, for a difference that includes the resets. rates does not call
+// it, because the compiler would not inline it.
+func (p *Plan) rate(w *window, first, difference float64) float64 {
+	if p.Function != Delta && difference > 0 && first >= 0 && !surelyBeganBefore(w, first, difference) {
+		if zero := w.interval * (first / difference); zero < w.toStart {
+			return difference * p.factor(w, zero)
+		}
+	}
+	return difference * w.factor
+}
+
 // instant writes irate or idelta, from the last two samples of each window. After a
 // reset, a counter starts at zero.
 func (f Function) instant(row, values []float64, windows []window) {
@@ -44,15 +55,18 @@ func (f Function) instant(row, values []float64, windows []window) {
 			row[i] = Missing()
 			continue
 		}
-		before, v := values[w.last-1], values[w.last]
-		if f == InstantDelta || !(v < before) {
-			v -= before
-		}
-		if f == InstantRate {
-			v /= w.interval
-		}
-		row[i] = v
+		row[i] = f.instantOf(values[w.last-1], values[w.last], w.interval)
 	}
+}
+
+func (f Function) instantOf(before, v, seconds float64) float64 {
+	if f == InstantDelta || !(v < before) {
+		v -= before
+	}
+	if f == InstantRate {
+		v /= seconds
+	}
+	return v
 }
 
 // surelyBeganBefore detects for most counters, without a division, that they were zero

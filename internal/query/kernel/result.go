@@ -22,12 +22,31 @@ type Result struct {
 	First int
 	// Warnings are the warnings of a storage's series.
 	Warnings annotations.Annotations
+	// States are those of Plan.Slices.
+	States []States
 }
 
 // Row is a group's partial with its labels.
 type Row struct {
 	Labels labels.Labels
 	Partial
+	// First is the position of the row's first step among those of its result. Only a Merger
+	// sets it, for series that live much shorter than the query.
+	First int
+}
+
+// put sets a step of a row without an aggregation, after all steps that it has. It returns
+// how many steps it has added.
+func (r *Row) put(step int, v float64) (added int) {
+	if len(r.Values) == 0 {
+		r.First = step
+	}
+	added = step + 1 - r.First - len(r.Values)
+	for range added - 1 {
+		r.Values = append(r.Values, Missing())
+	}
+	r.Values = append(r.Values, v)
+	return added
 }
 
 // HasHistograms reports whether the result has native histograms.
@@ -37,13 +56,16 @@ func (r *Result) HasHistograms() bool {
 
 // Join returns the answer from the results of several places. No two of them may have
 // the same series at the same step, and no series may Collide. Series are ordered by their labels.
-func (p *Plan) Join(places []*Result) (*Answer, error) {
+func (p *Plan) Join(places []*Result, room Room) (*Answer, error) {
 	answer := new(Answer)
 	for _, r := range places {
 		answer.Samples.Add(r.Samples)
 		answer.Warnings.Merge(r.Warnings)
 	}
-	rows := p.merge(places)
+	rows, err := p.merge(places, room)
+	if err != nil {
+		return nil, err
+	}
 	answer.Series = make([]Series, 0, len(rows))
 	for i := range rows {
 		values, err := rows[i].finish(p.Aggregation)
@@ -63,13 +85,16 @@ func (p *Plan) Join(places []*Result) (*Answer, error) {
 	return answer, nil
 }
 
+// covers reports whether each row has all steps.
 func (r *Result) covers(steps int) bool {
-	return len(r.Rows) == 0 || max(len(r.Rows[0].Values), len(r.Rows[0].Counts)) == steps
+	return !slices.ContainsFunc(r.Rows, func(row Row) bool { return row.steps() != steps })
 }
 
 // Answer is the final result of a plan.
 type Answer struct {
-	Series   []Series
-	Samples  Samples
+	Series  []Series
+	Samples Samples
+	// Right are the samples of the right side of a Match.
+	Right    Samples
 	Warnings annotations.Annotations
 }

@@ -52,13 +52,13 @@ type growing struct {
 	steps, reserved int
 }
 
-// reservedRows is the number of rows reserved at a time.
+// reservedRows is the most rows that are reserved in advance.
 const reservedRows = 256
 
 // to is called with the current number of rows.
 func (g *growing) to(rows int) error {
 	if rows > g.reserved {
-		more := max(rows-g.reserved, reservedRows)
+		more := max(rows-g.reserved, min(g.reserved, reservedRows))
 		if err := g.Reserve(more, g.steps); err != nil {
 			return err
 		}

@@ -42,6 +42,7 @@ func (ws *windows) set(p *Plan, times []int64) {
 func (p *Plan) appendWindows(dst []window, times []int64) []window {
 	hidden, _ := slices.BinarySearch(times, p.Oldest)
 	first, next := hidden, hidden // next is the first sample after the window
+	least := int32(p.Function.leastSamples())
 	for at := p.Start; at <= p.End; at += p.Step {
 		end := at - p.Offset
 		start := end - p.Window
@@ -60,21 +61,12 @@ func (p *Plan) appendWindows(dst []window, times []int64) []window {
 			first++
 		}
 		w.first, w.count = int32(first), int32(next-first)
-		switch p.Function {
-		case Rate, Increase, Delta:
-			if w.count > 1 {
-				w.last = int32(next - 1)
-				w.extrapolate(p, start, end, times[first], times[next-1])
-			}
-		case InstantRate, InstantDelta:
-			if w.count > 1 {
-				w.last = int32(next - 1)
-				w.interval = float64(times[next-1]-times[next-2]) / 1000
-			}
-		default:
+		if w.count >= least {
 			w.last = int32(next - 1)
-			if w.count == 0 {
-				w.last = -1
+			if p.Function == Rate || p.Function == Increase || p.Function == Delta {
+				w.extrapolate(p, start, end, times[first], times[next-1])
+			} else if least > 1 {
+				w.interval = float64(times[next-1]-times[next-2]) / 1000
 			}
 		}
 		dst = append(dst, w)

@@ -119,6 +119,9 @@ func (c *Cache) makeRoom() {
 func (x *extent) size(key string) int64 {
 	const each = 128 // per row, without labels and values
 	bytes := int64(2*len(key)+len(x.result.Filled)) + each
+	for _, states := range x.result.States {
+		bytes += each + int64(cap(states))
+	}
 	for i := range x.result.Rows {
 		r := &x.result.Rows[i]
 		bytes += each + int64(r.Labels.ByteSize()) + int64(8*(len(r.Values)+len(r.Carries))+4*len(r.Counts))

@@ -1,13 +1,11 @@
 package resultcache
 
 import (
-	"context"
 	"fmt"
 	"math"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
-	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -41,11 +39,10 @@ type Evaluation struct {
 // again.
 const leastKept = 0.25
 
-// Evaluate returns the result of a plan. It runs the plan for the steps that are not
-// cached.
-func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, error) {
+// evaluateSteps is Evaluate for a plan with steps and without slices.
+func (c *Cache) evaluateSteps(e Evaluation) (*kernel.Result, error) {
 	asked := stepsOf(e.Plan)
-	if c.isOff() || asked.count() < 2 || queryctx.IsWithoutCache(ctx) {
+	if asked.count() < 2 {
 		return e.Run(e.Plan)
 	}
 	key := keyOf(e.View.Set(), e.Plan)
@@ -153,6 +150,6 @@ func (x *extent) part(of steps) *kernel.Result {
 // keyOf returns a key for a set and all of a plan except the requested range of steps.
 func keyOf(set quorate.ReplicaSetID, p *kernel.Plan) string {
 	phase := p.Start - numberOf(p.Start, p.Step)*p.Step
-	return fmt.Sprintf("%v %d %d %d %d %d %d %t %q %d %t %v %v",
-		set, phase, p.Step, p.Window, p.Offset, p.Function, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations, p.Matchers)
+	return fmt.Sprintf("%v %d %d %d %d %d %v %d %t %q %d %t %v %v",
+		set, phase, p.Step, p.Window, p.Offset, p.Function, p.Parameter, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations, p.Matchers)
 }

@@ -6,8 +6,9 @@ import (
 )
 
 type metrics struct {
-	steps *prometheus.CounterVec
-	bytes prometheus.Gauge
+	steps  *prometheus.CounterVec
+	states *prometheus.CounterVec
+	bytes  prometheus.Gauge
 }
 
 func newMetrics(registerer prometheus.Registerer) *metrics {
@@ -17,12 +18,19 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 			Name: "quorate_query_steps_total",
 			Help: "Steps of range queries evaluated by kernels, by whether they came from the result cache.",
 		}, []string{"from"}),
+		states: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "quorate_query_set_states_total",
+			Help: "Sets whose states a query over many days needed, by whether they came from the result cache.",
+		}, []string{"from"}),
 		bytes: f.NewGauge(prometheus.GaugeOpts{
 			Name: "quorate_query_result_cache_bytes",
 			Help: "Memory of cached query results.",
 		}),
 	}
-	m.count(0, 0) // creates both series, so that the first query shows as an increase
+	for _, from := range []string{"cache", "samples"} { // so that the first query shows as an increase
+		m.steps.WithLabelValues(from)
+		m.states.WithLabelValues(from)
+	}
 	return m
 }
 

@@ -1,0 +1,167 @@
+package kernel
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// Joined presents several storages as one, in which a series has its samples from all of them.
+// It is for windows that span storages and have no states, and for storages that cannot evaluate
+// a plan themselves. It holds the labels of all series, but the samples of only one for each worker.
+type Joined struct {
+	sources  []*Source
+	series   []joinedSeries
+	byLabels map[string]int
+	parts    int
+}
+
+type joinedSeries struct {
+	labels labels.Labels
+	parts  []joinedPart // in order of time
+}
+
+type joinedPart struct{ source, series uint32 }
+
+// Source is the series of a storage in some time.
+type Source struct {
+	time    Slice
+	series  []uint32
+	scanner func() (Scanner, error)
+	labels  []byte
+	ends    []int // of each series' labels
+}
+
+// Source reads the labels of the evaluation's series. Only their samples in a slice will count.
+func (e *Evaluation) Source(time Slice) (*Source, error) {
+	s := &Source{time: time, series: e.Series, scanner: e.Scanner, ends: make([]int, len(e.Series))}
+	scanner, err := e.Scanner()
+	for i := 0; i < len(e.Series) && err == nil; i++ {
+		s.labels, err = scanner.AppendLabels(s.labels, e.Series[i])
+		s.ends[i] = len(s.labels)
+	}
+	return s, err
+}
+
+// partsPerState is how many parts take the memory of one state.
+const partsPerState = 4
+
+// Add adds a source. Sources must come in order of time. Those of the same time must have
+// different series.
+func (j *Joined) Add(s *Source, room Room) error {
+	if j.byLabels == nil {
+		j.byLabels = make(map[string]int)
+	}
+	known, from := len(j.series), 0
+	for i, to := range s.ends {
+		at, ok := j.byLabels[string(s.labels[from:to])]
+		if !ok {
+			identity := string(s.labels[from:to])
+			ls, _ := labelsOf(identity) // which a Scanner of this process has written
+			at = len(j.series)
+			j.series, j.byLabels[identity] = append(j.series, joinedSeries{labels: ls}), at
+		}
+		j.series[at].parts = append(j.series[at].parts, joinedPart{uint32(len(j.sources)), s.series[i]})
+		from = to
+	}
+	j.parts += len(s.series)
+	j.sources = append(j.sources, &Source{time: s.time, scanner: s.scanner})
+	return room.Reserve(1, (len(j.series)-known)*2*seriesStates+len(s.series)/partsPerState)
+}
+
+// Evaluation returns the evaluation of a plan over all series.
+func (j *Joined) Evaluation(plan *Plan, room Room) *Evaluation {
+	e := &Evaluation{Plan: plan, Room: room, Series: make([]uint32, len(j.series)), days: j.parts / max(len(j.series), 1)}
+	for i := range e.Series {
+		e.Series[i] = uint32(i)
+	}
+	e.Scanner = func() (Scanner, error) {
+		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}}, nil
+	}
+	e.Variants = func() (Namer, error) { return &joinedNamer{j, newGrouper(VariantLabels(), false)}, nil }
+	return e
+}
+
+type joinedNamer struct {
+	*Joined
+	grouper
+}
+
+// AppendKey appends bytes that identify a series' group.
+func (n *joinedNamer) AppendKey(key []byte, series uint32) ([]byte, error) {
+	return append(key, n.keyOf(n.series[series].labels)...), nil
+}
+
+// Labels returns the labels of a series' group.
+func (n *joinedNamer) Labels(series uint32) (labels.Labels, error) {
+	return n.labelsOf(n.series[series].labels), nil
+}
+
+// joinedScanner reads the series of a Joined for one worker.
+type joinedScanner struct {
+	joinedNamer
+	scanners []Scanner // by source; nil until it is needed
+	columns  Columns
+}
+
+// AppendLabels appends all labels of a series.
+func (s *joinedScanner) AppendLabels(dst []byte, series uint32) ([]byte, error) {
+	return appendLabels(dst, s.series[series].labels), nil
+}
+
+// Scan calls visit with the samples of series.
+func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) error {
+	if s.scanners == nil {
+		s.scanners = make([]Scanner, len(s.sources))
+	}
+	c := &s.columns
+	for _, n := range series {
+		c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
+		c.Run++
+		for _, part := range s.series[n].parts {
+			if err := s.append(part); err != nil {
+				return err
+			}
+		}
+		switch {
+		case len(c.Values) > 0 && c.Histograms != nil:
+			return fmt.Errorf("floats and %w", errHistograms)
+		case len(c.Times) > 0:
+			visit(n, c)
+		}
+	}
+	return nil
+}
+
+// append appends the samples of a part to the columns.
+func (s *joinedScanner) append(part joinedPart) (err error) {
+	source, c := s.sources[part.source], &s.columns
+	if s.scanners[part.source] == nil {
+		if s.scanners[part.source], err = source.scanner(); err != nil {
+			return err
+		}
+	}
+	return s.scanners[part.source].Scan([]uint32{part.series}, func(_ uint32, more *Columns) {
+		from, to := more.UpTo(source.time.After), more.UpTo(source.time.UpTo)
+		c.Times = append(grown(c.Times, to-from), more.Times[from:to]...)
+		if more.Histograms == nil {
+			c.Values = append(grown(c.Values, to-from), more.Values[from:to]...)
+			return
+		}
+		// The hint of a storage's first histogram knows nothing of the storage before.
+		if from < to && c.Histograms != nil && more.Histograms[from].CounterResetHint != histogram.GaugeType {
+			more.Histograms[from].CounterResetHint = histogram.UnknownCounterReset
+		}
+		c.Histograms = append(c.Histograms, more.Histograms[from:to]...)
+	})
+}
+
+// grown doubles a column that is too short. append would add only a quarter to a long one.
+func grown[T any](column []T, more int) []T {
+	if len(column)+more <= cap(column) {
+		return column
+	}
+	return slices.Grow(column, max(more, len(column)))
+}

@@ -1,0 +1,227 @@
+package kernel
+
+import (
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/base/cursor"
+)
+
+// Merger evaluates the steps of a plan whose windows span several storages, from the states that
+// each of them returns. It joins series by their labels, so they may change storages at any time.
+// It keeps only the states that a later window needs. It is for one goroutine.
+type Merger struct {
+	plan   *Plan
+	steps  []int   // of the plan, ascending
+	ends   []int64 // of their windows
+	slices []Slice
+
+	series   []*merged // in order of appearance
+	byLabels map[string]*merged
+	sweepAt  int // the number of series at which those that have ended are dropped
+	groups   labelGroups
+	result   Result
+
+	room                Room
+	rows                growing
+	used, held, largest int // memory, in states
+	resets              []float64
+}
+
+// merged is a series with its states.
+type merged struct {
+	Timeline
+	labels string
+	slice  int // of the last state
+	row    int // of the result
+}
+
+// seriesStates is the memory of a merged series, in states.
+const seriesStates = 8
+
+// Merger returns a merger for at least one step. The steps must ascend, and the plan's function
+// must have states.
+func (p *Plan) Merger(steps []int, room Room) *Merger {
+	m := &Merger{plan: p, steps: steps, ends: make([]int64, len(steps)), byLabels: make(map[string]*merged), room: room}
+	windows := make([]Slice, len(steps))
+	for i, step := range steps {
+		windows[i] = p.WindowOf(step)
+		m.ends[i] = windows[i].UpTo
+	}
+	m.slices, m.groups.grouper = divide(windows), newGrouper(p.Labels())
+	m.rows = growing{Room: room, steps: steps[len(steps)-1] - steps[0] + 1}
+	if p.Aggregation == None {
+		m.rows.steps = 0 // each row grows by itself
+	} else {
+		m.result.First = steps[0]
+	}
+	return m
+}
+
+// Slices returns the slices of some time whose states the merger needs.
+func (m *Merger) Slices(of Slice) []Slice { return within(m.slices, of) }
+
+// Add adds the states of a storage for Slices(of). Storages must come in order of time. Those
+// of the same time must have different series.
+func (m *Merger) Add(of Slice, all []States) error {
+	if len(m.series) >= m.sweepAt {
+		m.sweep(of.After + 1)
+	}
+	bytes := 0
+	for _, states := range all {
+		bytes += len(states)
+		for c := (cursor.Cursor{B: states}); len(c.B) > 0; {
+			own, identity := c.Take(uint64(c.U32())), c.Bytes()
+			if c.Bad {
+				return errStates
+			}
+			if err := m.add(of, identity, own); err != nil {
+				return err
+			}
+		}
+	}
+	m.largest = max(m.largest, bytes/stateBytes)
+	return m.reserve()
+}
+
+// reserve reserves the memory that the merger uses, and that for the states which wait for it.
+func (m *Merger) reserve() error {
+	if need := m.used + Ahead*m.largest; need > m.held {
+		more := need - m.held + need/8
+		if err := m.room.Reserve(1, more); err != nil {
+			return err
+		}
+		m.held += more
+	}
+	return m.rows.to(len(m.result.Rows))
+}
+
+// Ahead is how many results may wait for a Merger.
+const Ahead = 4
+
+func (m *Merger) add(of Slice, identity, states []byte) (err error) {
+	s := m.byLabels[string(identity)]
+	if s == nil {
+		if s, err = m.newSeries(identity); err != nil {
+			return err
+		}
+	}
+	m.used -= s.size()
+	var next state
+	for len(states) > 0 {
+		if states, m.resets, err = next.read(states, s.function, m.resets[:0]); err != nil {
+			return err
+		}
+		if next.last <= of.After || next.last > of.UpTo || len(s.states) > 0 && next.last <= s.states[len(s.states)-1].last {
+			return errStates
+		}
+		if err := m.cut(s, next.last); err != nil {
+			return err
+		}
+		s.addBorder(next.a)
+		s.resets = append(s.resets, m.resets...)
+		s.add(&next)
+	}
+	if n := len(s.states); n > 0 {
+		m.slide(s, s.states[n-1].last)
+	}
+	m.used += s.size()
+	return nil
+}
+
+// cut begins another state if a time is in a later slice than the last one.
+func (m *Merger) cut(s *merged, at int64) error {
+	if at <= m.slices[s.slice].UpTo {
+		return nil
+	}
+	s.Cut()
+	later := m.slices[s.slice+1:]
+	next := 0
+	if len(later) > 0 && at > later[0].UpTo {
+		next = sort.Search(len(later), func(i int) bool { return later[i].UpTo >= at })
+	}
+	if next == len(later) {
+		return errStates
+	}
+	s.slice += 1 + next
+	return nil
+}
+
+func (s *merged) size() int { return cap(s.states) + cap(s.resets)*8/stateBytes }
+
+func (m *Merger) newSeries(identity []byte) (*merged, error) {
+	s := &merged{Timeline: Timeline{function: m.plan.Function}, labels: string(identity)}
+	ls, ok := labelsOf(s.labels)
+	if !ok {
+		return nil, errStates
+	}
+	if m.plan.DropsName() {
+		m.result.Variant.add(variantOf(ls))
+	}
+	if s.row = m.groups.numberOf(ls); s.row == len(m.result.Rows) {
+		m.result.Rows = append(m.result.Rows, Row{Labels: m.groups.labelsOf(ls), Partial: m.plan.Aggregation.partial(m.rows.steps)})
+	}
+	m.series, m.byLabels[s.labels] = append(m.series, s), s
+	m.used += seriesStates + len(identity)/stateBytes
+	return s, nil
+}
+
+// labelsOf reads labels that a Scanner has appended.
+func labelsOf(identity string) (_ labels.Labels, ok bool) {
+	var b labels.ScratchBuilder
+	c := cursor.Cursor{B: []byte(identity)}
+	text := func() string {
+		n := len(c.Bytes())
+		return identity[len(identity)-len(c.B)-n:][:n]
+	}
+	for len(c.B) > 0 && !c.Bad {
+		b.Add(text(), text())
+	}
+	return b.Labels(), !c.Bad
+}
+
+// slide evaluates a series' windows that end before a time.
+func (m *Merger) slide(s *merged, before int64) {
+	row, aggregation := &m.result.Rows[s.row], m.plan.Aggregation
+	s.slide(m.plan, m.ends, before, &m.result.Samples, func(window int, v float64) {
+		for i := 0; i < len(m.plan.Operations) && !IsMissing(v); i++ {
+			v = m.plan.Operations[i].of(v)
+		}
+		switch step := m.steps[window]; {
+		case IsMissing(v):
+		case aggregation == None:
+			m.used += row.put(step, v)
+		default:
+			row.addValue(aggregation, step-m.result.First, v)
+		}
+	})
+	s.forget()
+}
+
+// sweep evaluates the windows that end before a time, and drops the series that no later window
+// has seen so far. In years, most series end.
+func (m *Merger) sweep(before int64) {
+	m.series = slices.DeleteFunc(m.series, func(s *merged) bool {
+		m.slide(s, before)
+		if len(s.states) > 0 && s.window < len(m.ends) {
+			return false
+		}
+		delete(m.byLabels, s.labels)
+		m.used -= s.size() + seriesStates + len(s.labels)/stateBytes
+		return true
+	})
+	m.sweepAt = max(2*len(m.series), 1024)
+}
+
+// Result returns the result of the steps, after all states were added.
+func (m *Merger) Result() (*Result, error) {
+	m.sweep(math.MaxInt64)
+	if err := m.reserve(); err != nil {
+		return nil, err
+	}
+	m.result.Rows = slices.DeleteFunc(m.result.Rows, func(r Row) bool { return r.empty() })
+	return &m.result, nil
+}

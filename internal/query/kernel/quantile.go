@@ -1,0 +1,112 @@
+package kernel
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+)
+
+// selector finds quantiles without sorting. It keeps its scratch space.
+type selector struct{ candidates []float64 }
+
+// quantile returns a quantile from 0 to 1 of at least one value, with the operations of
+// Prometheus' quantile. NaN is below all numbers.
+func (s *selector) quantile(q float64, values []float64) float64 {
+	rank := q * float64(len(values)-1)
+	lower := int(rank)
+	upper, weight := min(lower+1, len(values)-1), rank-math.Floor(rank)
+	below, found := s.narrow(values, lower, upper)
+	if !found {
+		below = s.collect(values, math.Inf(-1), math.Inf(1))
+	}
+	if lower < below { // only NaN is below all candidates
+		return math.NaN()
+	}
+	rest := selectAt(s.candidates, lower-below)
+	low, high := rest[0], rest[0]
+	if upper > lower {
+		high = slices.Min(rest[1:])
+	}
+	return low*(1-weight) + high*weight
+}
+
+// manyValues is the number of values from which a sample of them is worth taking.
+const manyValues = 1024
+
+// narrow collects few candidates among which two ranks probably are, as Floyd and Rivest's
+// algorithm does: a sample of the values gives bounds. It returns how many values are below
+// the candidates, and whether both ranks are among them.
+func (s *selector) narrow(values []float64, lower, upper int) (below int, found bool) {
+	if len(values) < manyValues {
+		return 0, false
+	}
+	every := int(math.Cbrt(float64(len(values)))) | 1
+	s.candidates = s.candidates[:0]
+	for i := 0; i < len(values); i += every {
+		if values[i] != values[i] {
+			return 0, false
+		}
+		s.candidates = append(s.candidates, values[i])
+	}
+	margin := int(1.5 * math.Sqrt(float64(len(s.candidates)))) // at least three standard deviations
+	from, to := math.Inf(-1), math.Inf(1)
+	if at := lower/every - margin; at > 0 {
+		from = selectAt(s.candidates, at)[0]
+	}
+	if at := upper/every + margin; at < len(s.candidates) {
+		to = selectAt(s.candidates, at)[0]
+	}
+	below = s.collect(values, from, to)
+	return below, below <= lower && upper < below+len(s.candidates)
+}
+
+// collect makes the values in a closed range the candidates, and counts those below it.
+func (s *selector) collect(values []float64, from, to float64) (below int) {
+	candidates := s.candidates[:0]
+	for _, v := range values {
+		switch {
+		case v > to:
+		case v >= from:
+			candidates = append(candidates, v)
+		default:
+			below++
+		}
+	}
+	s.candidates = candidates
+	return below
+}
+
+// selectAt reorders numbers by quickselect, and returns those from a rank on: first the one
+// of that rank, then all greater ones in any order.
+func selectAt(v []float64, rank int) []float64 {
+	lo, hi := 0, len(v)-1
+	for rounds := 3 * bits.Len(uint(len(v))); lo < hi; rounds-- {
+		if rounds == 0 { // the order defeats the pivots
+			slices.Sort(v[lo : hi+1])
+			break
+		}
+		a, b, c := v[lo], v[(lo+hi)/2], v[hi]
+		pivot, i, j := max(min(a, b), min(max(a, b), c)), lo, hi
+		for i <= j {
+			for v[i] < pivot {
+				i++
+			}
+			for v[j] > pivot {
+				j--
+			}
+			if i <= j {
+				v[i], v[j] = v[j], v[i]
+				i, j = i+1, j-1
+			}
+		}
+		switch {
+		case rank <= j:
+			hi = j
+		case rank >= i:
+			lo = i
+		default:
+			return v[rank:]
+		}
+	}
+	return v[rank:]
+}

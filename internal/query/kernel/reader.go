@@ -1,0 +1,153 @@
+package kernel
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/quorate/quorate/internal/base/cursor"
+)
+
+// reader evaluates series for one worker.
+type reader struct {
+	Scanner
+	evaluator *Evaluator
+	row       []float64
+	newest    newestScanner // nil unless the plan needs only newest samples
+	variants  variants      // without a Namer if the plan keeps the name
+	failed    error
+
+	seeker   Seeker  // nil unless the plan and the storage allow seeking
+	slices   []Slice // for the seeker
+	ends     []int64 // of the plan's windows
+	timeline Timeline
+	states   []States // of the series since takeStates
+	labels   []byte   // scratch space
+
+	// histograms are those of the current series, in place of its row.
+	histograms []*histogram.FloatHistogram
+	named      []uint32 // the series of rows
+}
+
+func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
+	s, err := e.Scanner()
+	if err != nil {
+		return nil, err
+	}
+	p := e.Plan
+	r := &reader{Scanner: s, evaluator: NewEvaluator(p), row: make([]float64, steps), timeline: Timeline{function: p.Function}}
+	r.evaluator.cancelled = ctx.Err
+	if p.Function == Newest && steps == 1 && len(p.Slices) == 0 {
+		r.newest, _ = s.(newestScanner)
+	}
+	if seeker, ok := s.(Seeker); ok && p.seeks() {
+		r.seeker = seeker
+		r.slices, r.ends = p.everySlice()
+	}
+	if p.DropsName() && steps > 0 {
+		if r.variants.Namer, err = e.Variants(); err != nil {
+			return nil, err
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.readers = append(e.readers, r)
+	return r, nil
+}
+
+// seeks reports whether a Seeker may evaluate the plan. Sums of a storage's own steps are not
+// made from states, so that they are equal to Prometheus' to the bit.
+func (p *Plan) seeks() bool {
+	f := p.Function
+	return f.HasStates() && f != InstantRate && f != InstantDelta && (!f.sums() || p.Steps() == 0)
+}
+
+// read calls visit with the row of each series, which is valid only during the call. It
+// returns the number of samples that were read. It stops at an error of visit.
+func (r *reader) read(series []uint32, visit func(series uint32, row []float64) error) (all Samples, err error) {
+	r.failed = nil
+	note := func(series uint32) {
+		if r.failed == nil && r.variants.Namer != nil {
+			r.failed = r.variants.add(series)
+		}
+		if r.failed == nil && len(r.row) > 0 {
+			r.failed = visit(series, r.row)
+		}
+	}
+	evaluate := func(series uint32, c *Columns) {
+		if r.failed == nil {
+			var samples Samples
+			samples, r.failed = r.evaluate(series, c)
+			all.Add(samples)
+			note(series)
+		}
+		r.histograms = nil
+		r.timeline.reset()
+	}
+	switch {
+	case r.newest != nil:
+		err = r.newest.ScanNewest(series, func(series uint32, value float64) {
+			r.row[0] = value
+			all.Add(r.evaluator.value(r.row))
+			note(series)
+		})
+	case r.seeker != nil:
+		err = r.seeker.Seek(series, r.slices, &r.timeline, evaluate)
+	default:
+		err = r.Scan(series, evaluate)
+	}
+	return all, cmp.Or(err, r.failed)
+}
+
+// evaluate sets the row of a series, or its histograms, and keeps its states. Without columns,
+// the timeline has its samples.
+func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error) {
+	wanted := r.evaluator.plan.Slices
+	if c != nil && c.Histograms != nil {
+		if len(wanted) > 0 {
+			return samples, errHistograms
+		}
+		r.histograms, samples, err = r.evaluator.HistogramRow(c)
+		return samples, err
+	}
+	if len(wanted) > 0 {
+		if c != nil {
+			r.timeline.addColumns(c, wanted)
+		}
+		err = r.keepStates(series, wanted)
+	}
+	switch {
+	case len(r.row) == 0:
+	case c == nil:
+		samples = r.evaluator.rowOf(&r.timeline, r.ends, r.row)
+	default:
+		samples = r.evaluator.Row(c, r.row)
+	}
+	return samples, err
+}
+
+// manyStates is the size in bytes at which States are closed, so that they fit a message.
+const manyStates = 256 << 10
+
+func (r *reader) keepStates(series uint32, in []Slice) (err error) {
+	if r.timeline.huge {
+		return errHuge
+	}
+	if n := len(r.states); n == 0 || len(r.states[n-1]) >= manyStates {
+		r.states = append(r.states, make(States, 0, 4<<10))
+	}
+	last := &r.states[len(r.states)-1]
+	more := r.timeline.appendStates(*last, in)
+	if len(more) > len(*last) {
+		r.labels, err = r.AppendLabels(r.labels[:0], series)
+		*last = cursor.AppendBytes(more, r.labels)
+	}
+	return err
+}
+
+func (r *reader) takeStates() []States {
+	states := r.states
+	r.states = nil
+	return states
+}

@@ -1,0 +1,82 @@
+package kernel
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/base/cursor"
+)
+
+// SourceOf returns the series of Prometheus' storage interface as a source. Their iterators are
+// ten times as slow as a storage's own Scanner.
+func SourceOf(set storage.SeriesSet, time Slice, plan *Plan) (*Source, error) {
+	all := &heldSeries{histograms: plan.TakesHistograms()}
+	s := &Source{time: time, scanner: func() (Scanner, error) { return &listScanner{heldSeries: all}, nil }}
+	for set.Next() {
+		s.labels = appendLabels(s.labels, set.At().Labels())
+		s.series, s.ends = append(s.series, uint32(len(all.series))), append(s.ends, len(s.labels))
+		all.series = append(all.series, set.At())
+	}
+	return s, set.Err()
+}
+
+func appendLabels(dst []byte, ls labels.Labels) []byte {
+	ls.Range(func(l labels.Label) { dst = cursor.AppendBytes(cursor.AppendBytes(dst, l.Name), l.Value) })
+	return dst
+}
+
+type heldSeries struct {
+	histograms bool // are wanted
+
+	mu     sync.Mutex // the series of a set are not safe for concurrent use
+	series []storage.Series
+	it     chunkenc.Iterator
+}
+
+// listScanner reads a heldSeries for a Joined, which knows the labels itself.
+type listScanner struct {
+	Scanner
+	*heldSeries
+}
+
+var spareColumns = sync.Pool{New: func() any { return new(Columns) }}
+
+// Scan calls visit with the samples of series.
+func (s *listScanner) Scan(series []uint32, visit func(uint32, *Columns)) error {
+	c := spareColumns.Get().(*Columns)
+	defer spareColumns.Put(c)
+	for _, n := range series {
+		if err := s.read(s.series[n], c); err != nil {
+			return err
+		}
+		visit(n, c)
+	}
+	return nil
+}
+
+func (l *heldSeries) read(series storage.Series, c *Columns) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
+	l.it = series.Iterator(l.it)
+	for vt := l.it.Next(); vt != chunkenc.ValNone; vt = l.it.Next() {
+		if vt == chunkenc.ValFloat {
+			t, v := l.it.At()
+			c.Times, c.Values = append(c.Times, t), append(c.Values, v)
+			continue
+		}
+		if !l.histograms {
+			return errHistograms
+		}
+		t, h := l.it.AtFloatHistogram(nil)
+		c.Times, c.Histograms = append(c.Times, t), append(c.Histograms, h)
+	}
+	if len(c.Values) > 0 && c.Histograms != nil {
+		return fmt.Errorf("floats and %w", errHistograms)
+	}
+	return l.it.Err()
+}

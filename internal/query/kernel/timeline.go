@@ -1,0 +1,181 @@
+package kernel
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// Timeline has the states of one series, one for each slice in which it has samples. Samples are
+// added in order of time.
+type Timeline struct {
+	function Function
+	states   []state
+	open     bool // more samples join the last state
+	huge     bool // a sum has a value of hugeValue
+
+	samples, events uint32  // so far
+	newest          float64 // the last value, if the function has events
+	// resets are the values before the last resets, if the function lists them.
+	resets []float64
+
+	sliding
+}
+
+// Shortcut says under which condition a function needs only the ends of some samples.
+type Shortcut uint8
+
+// The conditions for Timeline.AddEnds.
+const (
+	Always     Shortcut = iota
+	IfRising            // no value is below the one before
+	IfConstant          // all values are equal
+)
+
+// Shortcut returns the condition under which AddEnds may replace AddValues.
+func (t *Timeline) Shortcut() Shortcut {
+	switch f := t.function; {
+	case f.combines() || f == Changes:
+		return IfConstant
+	case f.listsResets() || f == Resets:
+		return IfRising
+	}
+	return Always
+}
+
+// reset begins another series.
+func (t *Timeline) reset() {
+	*t = Timeline{function: t.function, states: t.states[:0], resets: t.resets[:0]}
+}
+
+// Cut ends a slice. The next samples begin another state.
+func (t *Timeline) Cut() { t.open = false }
+
+// AddEnds adds n samples without stale markers, by the first and the last of them.
+func (t *Timeline) AddEnds(first, last int64, n int, firstValue, lastValue float64) {
+	s := state{first: first, last: last, a: firstValue, b: lastValue, to: uint32(n)}
+	if t.function.sums() {
+		s.a = firstValue * float64(n)
+		s.b = math.FMA(firstValue, float64(n), -s.a) // the exact error of the product
+		t.huge = t.huge || math.Abs(firstValue) >= hugeValue
+	}
+	t.addBorder(firstValue)
+	t.add(&s)
+}
+
+// AddValues adds at least one sample, none of them a stale marker. first and last are times.
+func (t *Timeline) AddValues(first, last int64, values []float64) {
+	s := state{first: first, last: last, a: values[0], b: values[len(values)-1], to: uint32(len(values))}
+	t.addBorder(s.a)
+	switch f := t.function; {
+	case f.listsResets():
+		for i := 1; i < len(values); i++ {
+			if values[i] < values[i-1] {
+				t.resets = append(t.resets, values[i-1])
+				s.endEvent++
+			}
+		}
+	case f == Resets:
+		s.endEvent = uint32(count(values, falls))
+	case f == Changes:
+		s.endEvent = uint32(count(values, differs))
+	case f == MinOverTime:
+		s.a = least(values)
+	case f == MaxOverTime:
+		s.a = greatest(values)
+	case f.sums():
+		s.a, s.b = 0, 0
+		for _, v := range values {
+			s.a, s.b = addTo(s.a, s.b, v)
+			t.huge = t.huge || math.Abs(v) >= hugeValue
+		}
+	}
+	t.add(&s)
+}
+
+// AddSamples adds samples that may be stale markers.
+func (t *Timeline) AddSamples(times []int64, values []float64) {
+	for len(values) > 0 {
+		n := slices.IndexFunc(values, IsMissing)
+		if n < 0 || t.function == Newest { // for which a marker is a value
+			n = len(values)
+		}
+		switch instant := t.function == InstantRate || t.function == InstantDelta; {
+		case n > 1 && instant:
+			t.AddEnds(times[n-2], times[n-1], n, values[n-2], values[n-1])
+		case n > 0:
+			t.AddValues(times[0], times[n-1], values[:n])
+		}
+		n = min(n+1, len(values))
+		times, values = times[n:], values[n:]
+	}
+}
+
+// addColumns adds the samples that lie in ascending slices.
+func (t *Timeline) addColumns(c *Columns, in []Slice) {
+	rest := Columns{Times: c.Times, Values: c.Values}
+	for _, s := range in {
+		from, to := rest.UpTo(s.After), rest.UpTo(s.UpTo)
+		t.Cut()
+		t.AddSamples(rest.Times[from:to], rest.Values[from:to])
+		rest.Times, rest.Values = rest.Times[to:], rest.Values[to:]
+	}
+}
+
+// addBorder notes the event between the last value and the next one, if there is one.
+func (t *Timeline) addBorder(next float64) {
+	switch f := t.function; {
+	case len(t.states) == 0:
+	case f.listsResets() && next < t.newest:
+		t.resets = append(t.resets, t.newest)
+		t.events++
+	case f == Resets && falls(t.newest, next), f == Changes && differs(t.newest, next):
+		t.events++
+	}
+}
+
+// add adds a state whose numbers begin at 0. Its border and its resets are already added.
+func (t *Timeline) add(s *state) {
+	s.from, s.to = t.samples, t.samples+s.to
+	s.firstEvent, s.endEvent = t.events, t.events+s.endEvent
+	t.samples, t.events, t.newest = s.to, s.endEvent, s.b
+	if t.open {
+		t.states[len(t.states)-1].join(t.function, s)
+	} else {
+		t.states, t.open = append(t.states, *s), true
+	}
+}
+
+// resetsOf returns the values before some resets, end exclusive, or none if the function does
+// not list them.
+func (t *Timeline) resetsOf(first, end uint32) []float64 {
+	if first == end || !t.function.listsResets() {
+		return nil
+	}
+	return t.resets[len(t.resets)-int(t.events-first) : len(t.resets)-int(t.events-end)]
+}
+
+// appendStates appends one state for each of ascending slices that has samples, after their
+// length in bytes. It appends nothing if there are none.
+func (t *Timeline) appendStates(dst States, in []Slice) States {
+	from, rest := len(dst), t.states
+	dst = append(dst, 0, 0, 0, 0)
+	for _, slice := range in {
+		for len(rest) > 0 && rest[0].last <= slice.After {
+			rest = rest[1:]
+		}
+		if len(rest) == 0 || rest[0].last > slice.UpTo {
+			continue
+		}
+		s := rest[0]
+		for rest = rest[1:]; len(rest) > 0 && rest[0].last <= slice.UpTo; rest = rest[1:] {
+			s.join(t.function, &rest[0])
+		}
+		dst = s.append(dst, t.resetsOf(s.firstEvent, s.endEvent))
+	}
+	if len(dst) == from+4 {
+		return dst[:from]
+	}
+	binary.LittleEndian.PutUint32(dst[from:], uint32(len(dst)-from-4))
+	return dst
+}
