@@ -2,7 +2,8 @@
 # Builds the server and runs it through the scenarios of benchmarks/scenarios,
 # those named or all: restart rollover idle history beside-queries neighbour limits
 # cluster-write cluster-idle. "history" needs the real Prometheus, of tools/prometheus or as built before in
-# PROMETHEUS=FILE. "explosion" needs root, and runs only if it is named.
+# PROMETHEUS=FILE. "months", which builds VictoriaMetrics, and "explosion", which needs root, run only
+# if they are named.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -19,6 +20,9 @@ for name in "${@:-restart rollover idle history beside-queries neighbour limits 
 				PROMETHEUS=$tmp/prometheus
 			fi
 			more=(--prometheus "$PROMETHEUS")
+		elif [ "$scenario" = months ]; then
+			tools/vmagent/build.sh "$tmp" victoria-metrics
+			more=(--victoriametrics "$tmp/victoria-metrics")
 		fi
 		"$tmp/scenarios" --quorate "$tmp/quorate" --dir "$tmp" "$scenario" ${more[@]+"${more[@]}"}
 		echo

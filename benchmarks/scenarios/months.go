@@ -1,0 +1,173 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// months asks Quorate and VictoriaMetrics the same queries over a month and a year.
+type months struct {
+	VictoriaMetrics string   `required:"" name:"victoriametrics" placeholder:"FILE" help:"A built VictoriaMetrics."`
+	Data            []string `default:"month,year,realistic" enum:"month,year,realistic" help:"The datasets."`
+	Runs            int      `default:"5" help:"How often each query is asked."`
+	Only            string   `help:"Ask only the queries that contain this."`
+	Cluster         bool     `default:"true" negatable:"" help:"Also load and ask three nodes."`
+	Keep            string   `placeholder:"DIR" help:"Keep the data there, and load only what is missing. There is no cluster then."`
+}
+
+// longQuery is a row of the table. In its text, $range is the whole time, and $window a step and a minute.
+type longQuery struct {
+	text  string
+	steps int // 1 for an instant query, 0 for one a day
+	// The goals are times as fast as VictoriaMetrics, by dataset.
+	month, year, realistic float64
+}
+
+const panel = 720 // steps
+
+var longQueries = []longQuery{
+	{`sum by(job)(increase(requests_total[$range]))`, 1, 20, 10, 20},
+	{`avg by(job)(avg_over_time(up[$range]))`, 1, 10, 3, 10},
+	{`quantile_over_time(0.95, memory_bytes[$range])`, 1, 15, 10, 15},
+	{`max by(job)(max_over_time(memory_bytes[1d]))`, 0, 20, 10, 20},
+	{`sum by(job)(increase(requests_total[1d]))`, 0, 20, 7, 20},
+	{`sum by(job)(rate(requests_total[$window]))`, panel, 5, 5, 3},
+	{`histogram_quantile(0.99, sum by(le)(rate(latency_seconds_bucket[$window])))`, panel, 5, 5, 3},
+	{`sum by(job)(increase(requests_total{code="500"}[7d])) / sum by(job)(increase(requests_total[7d]))`, panel, 4, 4, 3},
+	{`sum by(job)(rate(requests_total[$window]) * on(pod) group_left up)`, panel, 5, 4, 3},
+	{`max_over_time(sum by(job)(rate(requests_total[5m]))[$range:1h])`, 1, 5, 5, 3},
+	{`/series?match[]=up`, 1, 1, 1, 1},
+	{`/label/pod/values?`, 1, 1, 1, 1},
+}
+
+// path returns the request of a query over some days before a time.
+func (q longQuery) path(days int, end time.Time) string {
+	whole, step := time.Duration(days)*day, day
+	if q.steps > 1 {
+		step = whole / time.Duration(q.steps)
+	}
+	seconds := func(d time.Duration) string { return strconv.Itoa(int(d.Seconds())) + "s" }
+	unix := func(t time.Time) []string { return []string{strconv.FormatInt(t.Unix(), 10)} }
+	if q.text[0] == '/' {
+		return q.text + "&" + url.Values{"start": unix(end.Add(-whole)), "end": unix(end)}.Encode()
+	}
+	values := url.Values{"query": {strings.NewReplacer("$range", seconds(whole), "$window", seconds(step+time.Minute)).Replace(q.text)}, "nocache": {"1"}}
+	if q.steps == 1 {
+		values["time"] = unix(end)
+		return "/query?" + values.Encode()
+	}
+	values["start"], values["end"], values["step"] = unix(end.Add(step-whole)), unix(end), []string{seconds(step)}
+	return "/query_range?" + values.Encode()
+}
+
+func (m *months) run(ctx context.Context, l *lab) error {
+	all := map[string]dataset{
+		"month": {pods: 100, days: 30, interval: 30 * time.Second}, "year": {pods: 20, days: 365, interval: time.Minute},
+		"realistic": {pods: 100, days: 30, interval: 30 * time.Second, realistic: true},
+	}
+	for _, name := range m.Data {
+		servers, end, err := m.prepare(ctx, l, name, all[name])
+		if err == nil {
+			err = m.compare(ctx, l, name, all[name], servers, end)
+		}
+		if l.killAll(); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// prepare starts VictoriaMetrics, Quorate and perhaps a cluster, and returns them when they have the
+// dataset, with the time at which it ends.
+func (m *months) prepare(ctx context.Context, l *lab, name string, d dataset) (servers []*server, end time.Time, err error) {
+	own := &lab{quorate: l.quorate, dir: filepath.Join(cmp.Or(m.Keep, l.dir), name), port: l.port}
+	defer func() { l.running = append(l.running, own.running...) }()
+	loaded := filepath.Join(own.dir, "end")
+	if text, err := os.ReadFile(loaded); err != nil || end.UnmarshalText(text) != nil {
+		if err := errors.Join(os.RemoveAll(own.dir), os.MkdirAll(own.dir, 0o700)); err != nil {
+			return nil, end, err
+		}
+	}
+	settings, listen := "buckets: {retention: 2y}", "127.0.0.1:"+strconv.Itoa(l.port+2)
+	peer, _, err := own.start(ctx, &server{name: "victoriametrics", http: "http://" + listen}, m.VictoriaMetrics, "-httpListenAddr="+listen,
+		"-storageDataPath="+filepath.Join(own.dir, "victoriametrics"), "-retentionPeriod=2y", "-search.disableCache", "-loggerLevel=WARN")
+	if err != nil {
+		return nil, end, err
+	}
+	one, _, err := own.startQuorate(ctx, settings)
+	if servers = []*server{peer, one}; err != nil || !end.IsZero() {
+		return servers, end, err
+	}
+	if m.Cluster && m.Keep == "" {
+		own.port += clusterPorts
+		three, err := own.startCluster(ctx, 3, settings)
+		if err != nil {
+			return nil, end, err
+		}
+		servers = append(servers, three.nodes[0])
+	}
+	end = time.Now().Truncate(time.Second)
+	if err := d.load(ctx, end, servers); err != nil {
+		return nil, end, errors.Join(err, one.explain())
+	}
+	return servers, end, errors.Join(settleVictoriaMetrics(ctx, peer), os.WriteFile(loaded, []byte(end.Format(time.RFC3339)), 0o600))
+}
+
+// compare prints the table of a dataset.
+func (m *months) compare(ctx context.Context, l *lab, name string, d dataset, servers []*server, end time.Time) error {
+	l.printf("\n| %s: %d days, %d series at %v | ms: Quorate / VictoriaMetrics | times as fast | goal | ending now: ms | times as fast | three nodes: ms |\n|---|---|---|---|---|---|---|\n",
+		name, d.days, d.pods*podSeries, d.interval)
+	for _, q := range longQueries {
+		if !strings.Contains(q.text, m.Only) {
+			continue
+		}
+		whole, err := m.medians(ctx, servers, q.path(d.days, end.Truncate(day)))
+		if err != nil {
+			return err
+		}
+		now, err := m.medians(ctx, servers[:2], q.path(d.days, end))
+		if err != nil {
+			return err
+		}
+		goal, three := map[string]float64{"month": q.month, "year": q.year, "realistic": q.realistic}[name], ""
+		if len(whole) > 2 {
+			three = fmt.Sprintf("%.1f", whole[2])
+		}
+		l.printf("| `%s` | %.1f / %.1f | %.1f | %v | %.1f / %.1f | %.1f | %s |\n", q.text, whole[1], whole[0], whole[0]/whole[1], goal, now[1], now[0], now[0]/now[1], three)
+	}
+	return nil
+}
+
+// medians asks servers in turns, and returns the median time of each in ms.
+func (m *months) medians(ctx context.Context, servers []*server, path string) ([]float64, error) {
+	took := make([][]float64, len(servers))
+	for range max(m.Runs, 1) {
+		for i, s := range servers {
+			began := time.Now()
+			body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1"+path, nil)
+			took[i] = append(took[i], float64(time.Since(began).Microseconds())/1e3)
+			if err != nil {
+				return nil, err
+			}
+			if text := string(body); !strings.Contains(text, "job-") && !strings.Contains(text, "pod-") && !strings.Contains(text, `"values"`) {
+				return nil, fmt.Errorf("%s has no series for %s: %.200s", s.name, path, body)
+			}
+		}
+	}
+	medians := make([]float64, len(servers))
+	for i := range took {
+		slices.Sort(took[i])
+		medians[i] = took[i][len(took[i])/2]
+	}
+	return medians, nil
+}

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/prometheus/prometheus/prompb"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+)
+
+// load writes a dataset to servers, day by day up to a time. It seals the past days of all but the
+// first, which is VictoriaMetrics.
+func (d dataset) load(ctx context.Context, end time.Time, servers []*server) error {
+	start := end.Truncate(day).Add(-time.Duration(d.days) * day)
+	pods := make([]*pod, d.pods)
+	for i := range pods {
+		pods[i] = d.newPod(i, start)
+	}
+	seals, ctx := errgroup.WithContext(ctx)
+	seals.SetLimit(8)
+	for from := start; from.Before(end); from = from.Add(day) {
+		to, whole := from.Add(day), !from.Add(day).After(end)
+		if !whole {
+			to = end
+		}
+		var writes errgroup.Group
+		writes.SetLimit(4)
+		for _, p := range pods {
+			writes.Go(func() error { return writeToAll(ctx, p.until(to), servers) })
+		}
+		if err := writes.Wait(); err != nil {
+			return errors.Join(err, seals.Wait())
+		}
+		for i := 1; whole && i < len(servers); i++ {
+			seals.Go(func() error {
+				_, err := servers[i].seal(ctx, from)
+				return err
+			})
+		}
+	}
+	return seals.Wait()
+}
+
+func writeToAll(ctx context.Context, series []prompb.TimeSeries, servers []*server) error {
+	message, err := (&prompb.WriteRequest{Timeseries: series}).Marshal()
+	body := s2.EncodeSnappy(nil, message)
+	for i := 0; i < len(servers) && err == nil; i++ {
+		err = servers[i].write(ctx, body)
+	}
+	return err
+}
+
+// write sends a request of remote write, again while the server asks for that.
+func (s *server) write(ctx context.Context, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	for {
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.http+"/api/v1/write", bytes.NewReader(body))
+		if err != nil {
+			return err
+		}
+		req.Header = http.Header{"Content-Type": {"application/x-protobuf"}, "Content-Encoding": {"snappy"}}
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return err
+		}
+		text, err := io.ReadAll(resp.Body)
+		if err = errors.Join(err, resp.Body.Close()); err != nil || resp.StatusCode/100 == 2 {
+			return err
+		}
+		if resp.StatusCode != http.StatusServiceUnavailable || waiting.For(ctx, 100*time.Millisecond) != nil {
+			return fmt.Errorf("%s answers a write with %s: %.512s", s.name, resp.Status, text)
+		}
+	}
+}
+
+// settleVictoriaMetrics has it merge its files, as it would have done over months.
+func settleVictoriaMetrics(ctx context.Context, s *server) error {
+	for _, path := range []string{"/internal/force_flush", "/internal/force_merge"} {
+		if _, err := s.call(ctx, http.MethodGet, s.http+path, nil); err != nil {
+			return err
+		}
+	}
+	for {
+		if err := waiting.For(ctx, time.Second); err != nil {
+			return err
+		}
+		metrics, err := s.call(ctx, http.MethodGet, s.http+"/metrics", nil)
+		if err != nil || bytes.Contains(metrics, []byte("\nvm_active_force_merges 0\n")) {
+			return err
+		}
+	}
+}
