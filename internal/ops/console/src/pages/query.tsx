@@ -10,7 +10,7 @@ import { idsOf } from '../query/panels';
 import { newPanel, type Panel as Shown, queryOf, questionOf, stepOf, type View, viewOf, zoomed } from '../query/view';
 import { tenant } from '../tenant';
 
-const ranges = [15 * MINUTE, HOUR, 3 * HOUR, 12 * HOUR, DAY, 7 * DAY, 30 * DAY].map(promSpan);
+const ranges = [15 * MINUTE, HOUR, 3 * HOUR, 12 * HOUR, DAY, 7 * DAY, 30 * DAY, 90 * DAY, 365 * DAY].map(promSpan);
 const steps = [5, 15, 60, 300, 3600].map(s => s * SECOND);
 
 export function Query() {
