@@ -121,13 +121,19 @@ func newChunkWalk(f *file, samples, shared *Cache, number uint32, runs []uint32)
 
 // chunk returns the next chunk, which aliases its page. ok is false after the last one.
 func (w *chunkWalk) chunk() (c chunk.Chunk, ok bool, err error) {
+	ok, err = w.read(&c)
+	return c, ok, err
+}
+
+// read is chunk without a copy, which would take a tenth of a long query.
+func (w *chunkWalk) read(c *chunk.Chunk) (ok bool, err error) {
 	pages := w.f.dir.sections[pageSamples].pages
 	for w.left == 0 {
 		if w.page == len(pages) || pages[w.page].first > w.number {
 			if w.next < len(w.runs) {
 				err = fmt.Errorf("%w: series %d has %d chunks in samples pages, %d in its series page", ErrDamaged, w.number, w.next, len(w.runs))
 			}
-			return c, false, err
+			return false, err
 		}
 		if w.current != nil {
 			w.p, err = w.current.samplesPage(w.f, w.samples, w.page)
@@ -135,7 +141,7 @@ func (w *chunkWalk) chunk() (c chunk.Chunk, ok bool, err error) {
 			w.p, err = w.f.samplesPage(w.samples, w.page)
 		}
 		if err != nil {
-			return c, false, err
+			return false, err
 		}
 		if row, ok := w.p.find(w.number); ok {
 			w.heads, w.left = w.p.walkRow(row)
@@ -143,16 +149,19 @@ func (w *chunkWalk) chunk() (c chunk.Chunk, ok bool, err error) {
 		w.page++
 	}
 	if w.next >= len(w.runs) {
-		return c, false, w.f.at(pageSamples, w.page-1, fmt.Errorf("%w: more than the %d chunks of series %d", ErrDamaged, len(w.runs), w.number))
+		return false, w.f.at(pageSamples, w.page-1, fmt.Errorf("%w: more than the %d chunks of series %d", ErrDamaged, len(w.runs), w.number))
 	}
 	n := w.runs[w.next]
 	if p := w.shapes; p == nil || n < p.first || n-p.first >= uint32(len(p.shapes)) {
 		if w.shapes, err = w.f.shapesPageOf(w.shared, n); err != nil {
-			return c, false, err
+			return false, err
 		}
 	}
 	_, from, middle, to := w.heads.chunk()
 	w.left--
 	w.next++
-	return w.shapes.shapes[n-w.shapes.first].chunk(w.p.columns(from, middle, to)), true, nil
+	s := &w.shapes.shapes[n-w.shapes.first]
+	c.Kind, c.Rows, c.MinTime, c.MaxTime, c.Times = s.kind, s.rows, s.mint, s.maxt, s.times
+	c.Starts, c.Values = w.p.columns(from, middle, to)
+	return true, nil
 }

@@ -140,14 +140,16 @@ func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chun
 	t := s.index.t
 	walk := newChunkWalk(t.f, t.cache, t.cache, t.entry.firstSeries+ref-1, s.shapes)
 	walk.current, walk.shapes = &s.page, s.index.shapes
+	n := len(dst)
+	dst = slices.Grow(dst, len(s.shapes)+1)[:n+len(s.shapes)+1] // the walk fails if there are more
 	for {
-		c, ok, err := walk.chunk()
-		if err != nil || !ok {
+		c := &dst[n]
+		if ok, err := walk.read(c); err != nil || !ok {
 			s.index.shapes = walk.shapes
-			return dst, err
+			return dst[:n], err
 		}
 		if c.MinTime <= t.maxt && c.MaxTime >= t.mint {
-			dst = append(dst, c)
+			n++
 		}
 	}
 }

@@ -192,7 +192,11 @@ func (s *Seeker) number(row int) int64 {
 // Around finds a time from the first timestamp of the open chunk to before its last one. It
 // returns the first row after the time, the timestamp of the row before, and that of the row.
 func (s *Seeker) Around(c *Chunk, t int64) (row int, before, after int64) {
-	// Scrapes are regular, so the guess is right or nearly so.
+	if step := s.factor * s.base; len(s.numbers)+len(s.patches) == 0 && s.width == 0 && s.shape == deltas && step > 0 {
+		row = int(min(uint64(t-s.first)/uint64(step), uint64(max(s.rows-2, 0)))) + 1
+		return row, s.first + int64(row-1)*step, s.first + int64(row)*step
+	}
+	// Scrapes are nearly regular, so the guess is right or nearly so.
 	guess := float64(t-c.MinTime) / float64(c.MaxTime-c.MinTime) * float64(s.rows-1)
 	row = max(min(int(guess)+1, s.rows-1), 1)
 	before, after = s.number(row-1), s.number(min(row, s.rows-1))
