@@ -74,6 +74,9 @@ const (
 func (q *querier) Evaluate(ctx context.Context, plans []*kernel.Plan, room kernel.Room) []*kernel.Answer {
 	e := &evaluation{querier: q, room: room, segments: q.pinned.segments()}
 	answers := make([]*kernel.Answer, len(plans))
+	// The room has the memory of the answers. What else was received is dropped, so the engine may
+	// receive as much again.
+	defer q.pinned.remoteBytes.Store(q.pinned.remoteBytes.Load())
 	var all errgroup.Group
 	all.SetLimit(plansAtOnce)
 	for i, plan := range plans {
@@ -126,13 +129,17 @@ func (e *evaluation) answer(ctx context.Context, plan *kernel.Plan) (_ *kernel.A
 func (e *evaluation) results(ctx context.Context, plan *kernel.Plan) ([]*kernel.Result, error) {
 	own, spanning := divideSteps(plan, e.segments)
 	if len(spanning) > 0 && plan.Function.HasStates() {
-		merger := plan.Merger(spanning, e.room)
-		places, err := e.run(ctx, e.tasks(plan, own, merger), merger)
-		// Native histograms and huge sums have no states, and a node of an earlier version sends none.
-		if err == nil || ctx.Err() != nil {
-			return places, err
+		if merger := plan.Merger(ctx, spanning, e.room); e.isLong() || !merger.Dense() {
+			attempt := *e
+			attempt.room.TakeStates = merger.TakeStates
+			// Native histograms and huge sums have no states, there may be too many, and a node of an
+			// earlier version sends none.
+			places, err := attempt.run(ctx, e.tasks(plan, own, merger), merger)
+			if err == nil || ctx.Err() != nil {
+				return places, err
+			}
+			e.router.logPanic(err)
 		}
-		e.router.logPanic(err)
 	}
 	tasks := e.tasks(plan, own, nil)
 	for _, run := range runsOf(spanning) {
@@ -147,12 +154,14 @@ func (e *evaluation) results(ctx context.Context, plan *kernel.Plan) ([]*kernel.
 	return e.run(ctx, tasks, nil)
 }
 
+func (e *evaluation) isLong() bool { return len(e.segments) >= manySegments }
+
 // tasks returns the tasks of the segments in order of time: their own steps, and the states that a
 // merger needs.
 func (e *evaluation) tasks(plan *kernel.Plan, own []stepRun, merger *kernel.Merger) (tasks []evaluationTask) {
 	for i := range e.segments {
 		s, part := &e.segments[i], plan.Part(own[i].first, own[i].end)
-		part.Oldest, part.Long = s.After+1, len(e.segments) >= manySegments
+		part.Oldest, part.Long = s.After+1, e.isLong()
 		if merger != nil {
 			part.Slices = merger.Slices(s.Slice)
 		}

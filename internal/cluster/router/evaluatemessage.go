@@ -145,7 +145,7 @@ func (s *resultSender) result(r *kernel.Result) error {
 // readResult reads a result of a stream. It returns nil if the other node leaves the
 // plan to this one.
 func readResult(plan *kernel.Plan, room kernel.Room, recv func() ([]byte, error)) (*kernel.Result, error) {
-	result, steps := new(kernel.Result), plan.Steps()
+	result, steps, stateBytes := new(kernel.Result), plan.Steps(), 0
 	for {
 		b, err := recv()
 		if err != nil {
@@ -166,7 +166,10 @@ func readResult(plan *kernel.Plan, room kernel.Room, recv func() ([]byte, error)
 			result.Rows = append(result.Rows, r)
 		}
 		for _, states := range m.GetStates() {
-			result.States = append(result.States, states)
+			result.States, stateBytes = append(result.States, states), stateBytes+len(states)
+		}
+		if err := room.ReserveStates(stateBytes); err != nil {
+			return nil, err
 		}
 		switch {
 		case m.GetNotTaken(), m.GetEnd() && len(plan.Slices) > 0 && !m.GetWithStates():

@@ -26,7 +26,13 @@ func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask)
 				return nil, err
 			}
 		}
-		result, err = readResult(tasks[i].plan, e.room, func() ([]byte, error) {
+		room, states := e.room, 0
+		room.TakeStates = func(bytes int) error { // they are not kept, so the query may receive more
+			at.left.Add(int64(bytes - states))
+			states = bytes
+			return e.room.ReserveStates(bytes)
+		}
+		result, err = readResult(tasks[i].plan, room, func() ([]byte, error) {
 			b, err := recv()
 			if err == nil {
 				err = at.take(len(b))
@@ -35,9 +41,6 @@ func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask)
 		})
 		if result == nil {
 			return nil, cmp.Or(err, kernel.ErrNotTaken)
-		}
-		for _, states := range result.States { // the merger keeps none of these bytes
-			at.left.Add(int64(len(states)))
 		}
 		return result, nil
 	})
@@ -117,7 +120,16 @@ func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 		taken += bytes
 		return nil
 	}
-	return kernel.Room{MaxValues: maxValues, Take: take}, func() {
+	states := 0
+	takeStates := func(bytes int) error {
+		if bytes <= states {
+			return nil
+		}
+		more := bytes - states
+		states = bytes
+		return take(1, more/servedStepBytes)
+	}
+	return kernel.Room{MaxValues: maxValues, Take: take, TakeStates: takeStates}, func() {
 		mu.Lock()
 		defer mu.Unlock()
 		r.servedBytes.Add(-taken)
@@ -140,9 +152,5 @@ func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, tenant
 	if !ok {
 		return nil, kernel.ErrNotTaken
 	}
-	result, err := r.evaluate(ctx, e, tenant, plan, room)
-	for i := 0; err == nil && i < len(result.States); i++ {
-		err = room.Reserve(1, len(result.States[i])/servedStepBytes)
-	}
-	return result, err
+	return r.evaluate(ctx, e, tenant, plan, room)
 }

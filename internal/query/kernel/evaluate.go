@@ -61,7 +61,8 @@ type Evaluation struct {
 	// Room limits the result.
 	Room Room
 
-	days int // for how many storages each series stands; 0 is 1
+	days       int // for how many storages each series stands; 0 is 1
+	stateBytes int // of the blocks that are merged
 
 	mu      sync.Mutex
 	readers []*reader // of the workers
@@ -79,6 +80,9 @@ const (
 func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) {
 	steps := e.Plan.Steps()
 	size := max(min(blockSeries/max(e.days, 1), blockValues/max(steps+len(e.Plan.Slices), 1)), 1)
+	if err := e.Room.ReserveStates(len(e.Series) * len(e.Plan.Slices) * stateBytes); err != nil {
+		return nil, err
+	}
 	blocks := slices.Collect(slices.Chunk(e.Series, size))
 	run := e.groups
 	if e.Plan.Aggregation == None && steps > 0 {
@@ -96,6 +100,15 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 		}
 	}
 	return result, nil
+}
+
+// addStates reserves memory for the states of a block, whose labels and resets were not known
+// in advance.
+func (e *Evaluation) addStates(more []States) error {
+	for _, states := range more {
+		e.stateBytes += len(states)
+	}
+	return e.Room.ReserveStates(e.stateBytes)
 }
 
 func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uint32, steps int) (*Result, error) {
@@ -121,7 +134,7 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uin
 		}, err
 	}, func(found *groups) error {
 		all.merge(found)
-		return room.to(len(all.rows))
+		return cmp.Or(e.addStates(found.states), room.to(len(all.rows)))
 	})
 	if err != nil {
 		return nil, err
@@ -145,7 +158,7 @@ func (e *Evaluation) rows(ctx context.Context, w *workers.Pool, blocks [][]uint3
 	}, func(found *Result) error {
 		all.Rows, all.States = append(all.Rows, found.Rows...), append(all.States, found.States...)
 		all.Samples.Add(found.Samples)
-		return e.Room.Check(len(all.Rows), steps)
+		return cmp.Or(e.addStates(found.States), e.Room.Check(len(all.Rows), steps))
 	})
 	if err != nil {
 		return nil, err

@@ -20,8 +20,10 @@ type Columns struct {
 }
 
 // UpTo returns the number of samples up to a time.
-func (c *Columns) UpTo(t int64) int {
-	return sort.Search(len(c.Times), func(i int) bool { return c.Times[i] > t })
+func (c *Columns) UpTo(t int64) int { return upTo(c.Times, t) }
+
+func upTo(times []int64, t int64) int {
+	return sort.Search(len(times), func(i int) bool { return times[i] > t })
 }
 
 // Samples is the number of samples that an evaluation read, as Prometheus counts them.

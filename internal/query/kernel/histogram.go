@@ -81,6 +81,9 @@ func (e *Evaluator) HistogramRow(c *Columns) ([]*histogram.FloatHistogram, Sampl
 		if w.count == 0 {
 			continue
 		}
+		if e.cancelled != nil && e.cancelled() != nil {
+			return nil, samples, e.cancelled()
+		}
 		h.helper.Ts, h.helper.Out = e.plan.Start+int64(i)*e.plan.Step, h.helper.Out[:0]
 		result, said := h.function(nil, upstream.Matrix{{Histograms: points}}, h.args, &h.helper)
 		if len(said) > 0 {

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -78,7 +79,7 @@ func (j *Joined) Evaluation(plan *Plan, room Room) *Evaluation {
 		e.Series[i] = uint32(i)
 	}
 	e.Scanner = func() (Scanner, error) {
-		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}}, nil
+		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room}, nil
 	}
 	e.Variants = func() (Namer, error) { return &joinedNamer{j, newGrouper(VariantLabels(), false)}, nil }
 	return e
@@ -102,8 +103,10 @@ func (n *joinedNamer) Labels(series uint32) (labels.Labels, error) {
 // joinedScanner reads the series of a Joined for one worker.
 type joinedScanner struct {
 	joinedNamer
-	scanners []Scanner // by source; nil until it is needed
-	columns  Columns
+	scanners     []Scanner // by source; nil until it is needed
+	columns      Columns
+	room         Room
+	values, held int // the memory of the columns, and what is reserved, in values as Prometheus counts them
 }
 
 // AppendLabels appends all labels of a series.
@@ -120,8 +123,9 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 	for _, n := range series {
 		c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
 		c.Run++
+		s.values = 0
 		for _, part := range s.series[n].parts {
-			if err := s.append(part); err != nil {
+			if err := cmp.Or(s.append(part), s.reserve()); err != nil {
 				return err
 			}
 		}
@@ -135,11 +139,29 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 	return nil
 }
 
+const (
+	// samplesPerStep is how many samples of columns take the memory that a Room reserves for a step.
+	samplesPerStep = 3
+	// scannerSteps is the memory of the page that a scanner holds.
+	scannerSteps = 700
+)
+
+// reserve reserves memory for the longest series so far.
+func (s *joinedScanner) reserve() error {
+	if err := s.room.Check(1, s.values); err != nil || s.values <= s.held {
+		return err
+	}
+	more := 2*s.values - s.held // as the columns grow
+	s.held += more
+	return s.room.Reserve(1, more/samplesPerStep)
+}
+
 // append appends the samples of a part to the columns.
 func (s *joinedScanner) append(part joinedPart) (err error) {
 	source, c := s.sources[part.source], &s.columns
 	if s.scanners[part.source] == nil {
-		if s.scanners[part.source], err = source.scanner(); err != nil {
+		s.scanners[part.source], err = source.scanner()
+		if err = cmp.Or(err, s.room.Reserve(1, scannerSteps)); err != nil {
 			return err
 		}
 	}
@@ -148,6 +170,7 @@ func (s *joinedScanner) append(part joinedPart) (err error) {
 		c.Times = append(grown(c.Times, to-from), more.Times[from:to]...)
 		if more.Histograms == nil {
 			c.Values = append(grown(c.Values, to-from), more.Values[from:to]...)
+			s.values += to - from
 			return
 		}
 		// The hint of a storage's first histogram knows nothing of the storage before.
@@ -155,6 +178,9 @@ func (s *joinedScanner) append(part joinedPart) (err error) {
 			more.Histograms[from].CounterResetHint = histogram.UnknownCounterReset
 		}
 		c.Histograms = append(c.Histograms, more.Histograms[from:to]...)
+		for _, h := range more.Histograms[from:to] {
+			s.values += h.Size() / histogramUnit
+		}
 	})
 }
 

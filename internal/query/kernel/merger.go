@@ -1,9 +1,13 @@
 package kernel
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"math"
 	"slices"
 	"sort"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -12,7 +16,8 @@ import (
 
 // Merger evaluates the steps of a plan whose windows span several storages, from the states that
 // each of them returns. It joins series by their labels, so they may change storages at any time.
-// It keeps only the states that a later window needs. It is for one goroutine.
+// It keeps only the states that a later window needs. It is for one goroutine, except for
+// TakeStates.
 type Merger struct {
 	plan   *Plan
 	steps  []int   // of the plan, ascending
@@ -25,10 +30,17 @@ type Merger struct {
 	groups   labelGroups
 	result   Result
 
-	room                Room
-	rows                growing
-	used, held, largest int // memory, in states
-	resets              []float64
+	room      Room
+	cancelled func() error
+	rows      growing
+	resets    []float64 // scratch space
+	// The memory of the series' labels and of their states, in states, and the values of rows without
+	// an aggregation.
+	labels, states, values int
+
+	mu sync.Mutex // guards the memory below, in states
+	// used is that of the merger, waiting that of the results which may wait for it.
+	used, waiting, held int
 }
 
 // merged is a series with its states.
@@ -39,13 +51,23 @@ type merged struct {
 	row    int // of the result
 }
 
-// seriesStates is the memory of a merged series, in states.
-const seriesStates = 8
+const (
+	// Ahead is how many results may wait for a Merger.
+	Ahead = 4
+	// seriesStates is the memory of a merged series without its labels, in states.
+	seriesStates = 8
+	// mostStates is how many states a merger keeps, or one result has. Many series at many steps
+	// need less memory if they are joined one by one. That takes longer, and memory for each series
+	// and day, so fewStates for each series are always allowed.
+	mostStates, fewStates = 3 << 20, 8
+)
+
+var errManyStates = fmt.Errorf("too many states: %w", ErrNotTaken)
 
 // Merger returns a merger for at least one step. The steps must ascend, and the plan's function
 // must have states.
-func (p *Plan) Merger(steps []int, room Room) *Merger {
-	m := &Merger{plan: p, steps: steps, ends: make([]int64, len(steps)), byLabels: make(map[string]*merged), room: room}
+func (p *Plan) Merger(ctx context.Context, steps []int, room Room) *Merger {
+	m := &Merger{plan: p, steps: steps, ends: make([]int64, len(steps)), byLabels: make(map[string]*merged), room: room, cancelled: ctx.Err}
 	windows := make([]Slice, len(steps))
 	for i, step := range steps {
 		windows[i] = p.WindowOf(step)
@@ -64,15 +86,52 @@ func (p *Plan) Merger(steps []int, room Room) *Merger {
 // Slices returns the slices of some time whose states the merger needs.
 func (m *Merger) Slices(of Slice) []Slice { return within(m.slices, of) }
 
+// TakeStates is Room.TakeStates for the results that the merger will get.
+func (m *Merger) TakeStates(bytes int) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.slices) > fewStates && Ahead*bytes/stateBytes > mostStates {
+		return errManyStates
+	}
+	m.waiting = max(m.waiting, Ahead*bytes/stateBytes)
+	return m.reserveLocked()
+}
+
+func (m *Merger) reserveLocked() error {
+	if need := m.used + m.waiting; need > m.held {
+		more := need - m.held + need/8
+		if err := m.room.Reserve(1, more); err != nil {
+			return err
+		}
+		m.held += more
+	}
+	return nil
+}
+
+// reserve reserves the memory that the merger uses.
+func (m *Merger) reserve() error {
+	if m.states > max(mostStates, fewStates*len(m.series)) {
+		return errManyStates
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.used = m.labels + m.states + m.values
+	return cmp.Or(m.room.Check(1, m.values), m.reserveLocked(), m.rows.to(len(m.result.Rows)))
+}
+
+// Dense reports whether there are so many slices that a few days of samples are no larger than
+// their states.
+func (m *Merger) Dense() bool { return len(m.slices) > 64 }
+
 // Add adds the states of a storage for Slices(of). Storages must come in order of time. Those
 // of the same time must have different series.
 func (m *Merger) Add(of Slice, all []States) error {
 	if len(m.series) >= m.sweepAt {
-		m.sweep(of.After + 1)
+		if err := m.sweep(of.After + 1); err != nil {
+			return err
+		}
 	}
-	bytes := 0
 	for _, states := range all {
-		bytes += len(states)
 		for c := (cursor.Cursor{B: states}); len(c.B) > 0; {
 			own, identity := c.Take(uint64(c.U32())), c.Bytes()
 			if c.Bad {
@@ -82,25 +141,12 @@ func (m *Merger) Add(of Slice, all []States) error {
 				return err
 			}
 		}
-	}
-	m.largest = max(m.largest, bytes/stateBytes)
-	return m.reserve()
-}
-
-// reserve reserves the memory that the merger uses, and that for the states which wait for it.
-func (m *Merger) reserve() error {
-	if need := m.used + Ahead*m.largest; need > m.held {
-		more := need - m.held + need/8
-		if err := m.room.Reserve(1, more); err != nil {
+		if err := m.reserve(); err != nil {
 			return err
 		}
-		m.held += more
 	}
-	return m.rows.to(len(m.result.Rows))
+	return nil
 }
-
-// Ahead is how many results may wait for a Merger.
-const Ahead = 4
 
 func (m *Merger) add(of Slice, identity, states []byte) (err error) {
 	s := m.byLabels[string(identity)]
@@ -109,7 +155,7 @@ func (m *Merger) add(of Slice, identity, states []byte) (err error) {
 			return err
 		}
 	}
-	m.used -= s.size()
+	m.states -= s.size()
 	var next state
 	for len(states) > 0 {
 		if states, m.resets, err = next.read(states, s.function, m.resets[:0]); err != nil {
@@ -123,13 +169,13 @@ func (m *Merger) add(of Slice, identity, states []byte) (err error) {
 		}
 		s.addBorder(next.a)
 		s.resets = append(s.resets, m.resets...)
-		s.add(&next)
+		s.add(next.first, next.last, next.a, next.b, next.to, next.endEvent)
 	}
 	if n := len(s.states); n > 0 {
 		m.slide(s, s.states[n-1].last)
 	}
-	m.used += s.size()
-	return nil
+	m.states += s.size()
+	return m.cancelled()
 }
 
 // cut begins another state if a time is in a later slice than the last one.
@@ -165,7 +211,7 @@ func (m *Merger) newSeries(identity []byte) (*merged, error) {
 		m.result.Rows = append(m.result.Rows, Row{Labels: m.groups.labelsOf(ls), Partial: m.plan.Aggregation.partial(m.rows.steps)})
 	}
 	m.series, m.byLabels[s.labels] = append(m.series, s), s
-	m.used += seriesStates + len(identity)/stateBytes
+	m.labels += seriesStates + len(identity)/stateBytes
 	return s, nil
 }
 
@@ -193,7 +239,7 @@ func (m *Merger) slide(s *merged, before int64) {
 		switch step := m.steps[window]; {
 		case IsMissing(v):
 		case aggregation == None:
-			m.used += row.put(step, v)
+			m.values += row.put(step, v)
 		default:
 			row.addValue(aggregation, step-m.result.First, v)
 		}
@@ -203,23 +249,26 @@ func (m *Merger) slide(s *merged, before int64) {
 
 // sweep evaluates the windows that end before a time, and drops the series that no later window
 // has seen so far. In years, most series end.
-func (m *Merger) sweep(before int64) {
+func (m *Merger) sweep(before int64) error {
 	m.series = slices.DeleteFunc(m.series, func(s *merged) bool {
-		m.slide(s, before)
+		if m.cancelled() == nil {
+			m.slide(s, before)
+		}
 		if len(s.states) > 0 && s.window < len(m.ends) {
 			return false
 		}
 		delete(m.byLabels, s.labels)
-		m.used -= s.size() + seriesStates + len(s.labels)/stateBytes
+		m.states -= s.size()
+		m.labels -= seriesStates + len(s.labels)/stateBytes
 		return true
 	})
 	m.sweepAt = max(2*len(m.series), 1024)
+	return m.cancelled()
 }
 
 // Result returns the result of the steps, after all states were added.
 func (m *Merger) Result() (*Result, error) {
-	m.sweep(math.MaxInt64)
-	if err := m.reserve(); err != nil {
+	if err := cmp.Or(m.sweep(math.MaxInt64), m.reserve()); err != nil {
 		return nil, err
 	}
 	m.result.Rows = slices.DeleteFunc(m.result.Rows, func(r Row) bool { return r.empty() })

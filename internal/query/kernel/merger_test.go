@@ -49,7 +49,7 @@ func TestMergedStatesGiveTheBitsOfAllSamples(t *testing.T) {
 		want := make([]float64, plan.Steps())
 		wantSamples := NewEvaluator(plan).Row(c, want)
 
-		m := plan.Merger(everyStep(plan), Room{MaxValues: math.MaxInt})
+		m := plan.Merger(t.Context(), everyStep(plan), Room{MaxValues: math.MaxInt})
 		for day := (Slice{-1, -1}); day.UpTo < 1500; {
 			day = Slice{day.UpTo, day.UpTo + 1 + rng.Int64N(300)}
 			m.sweepAt *= rng.IntN(2)
@@ -75,7 +75,7 @@ func TestAMergerKeepsOnlyTheSeriesThatAWindowNeeds(t *testing.T) {
 	const day, days, each = 1000, 5 * 365, 50
 	plan := &Plan{Function: Increase, Aggregation: Sum, Start: day, End: days * day, Step: day, Window: 2 * day}
 	reserved := 0
-	m := plan.Merger(everyStep(plan), Room{MaxValues: math.MaxInt, Take: func(rows, steps int) error {
+	m := plan.Merger(t.Context(), everyStep(plan), Room{MaxValues: math.MaxInt, Take: func(rows, steps int) error {
 		reserved += rows * steps
 		return nil
 	}})
@@ -88,6 +88,31 @@ func TestAMergerKeepsOnlyTheSeriesThatAWindowNeeds(t *testing.T) {
 		require.Less(t, len(m.series), 1100)
 	}
 	require.Less(t, reserved, days*each/4)
+}
+
+func TestTooManyStatesAreRejectedBeforeTheyAreAllocatedOrReserved(t *testing.T) {
+	plan := &Plan{Function: Rate, Start: 5000, End: 10_000, Step: 1, Window: 5000}
+	m := plan.Merger(t.Context(), everyStep(plan), Room{Take: func(int, int) error {
+		t.Error("memory is reserved")
+		return nil
+	}})
+	states := plan.Part(0, 0)
+	states.Slices = m.Slices(Slice{0, 5000})
+	e := Evaluation{Plan: states, Series: make([]uint32, 1000), Room: Room{TakeStates: m.TakeStates}} // it has no Scanner
+	_, err := e.Run(t.Context(), workers.New(1))
+	require.ErrorIs(t, err, ErrNotTaken)
+}
+
+func TestAJoinedSeriesCountsAgainstTheLimitOfValues(t *testing.T) {
+	s, plan := shelfOf(1), &Plan{Function: QuantileOverTime, Start: 60_000, End: 60_000, Step: 1, Window: 70_000}
+	source, err := (&Evaluation{Series: []uint32{0}, Scanner: func() (Scanner, error) { return s, nil }}).Source(Slice{-1, 60_000})
+	require.NoError(t, err)
+	var all Joined
+	require.NoError(t, all.Add(source, Room{}))
+	for most, want := range map[int]error{len(s.times): nil, len(s.times) - 1: ErrNotTaken} {
+		_, err = all.Evaluation(plan, Room{MaxValues: most}).Run(t.Context(), workers.New(1))
+		require.ErrorIs(t, err, want)
+	}
 }
 
 func TestSumsThatMayOverflowHaveNoStates(t *testing.T) {
@@ -127,13 +152,13 @@ func (c cancelling) Scan(series []uint32, visit func(uint32, *Columns)) error {
 func FuzzMerger(f *testing.F) {
 	plan := &Plan{Function: Rate, Start: 20, End: 60, Step: 10, Window: 25}
 	c := &Columns{Times: []int64{1, 7, 22, 23, 41}, Values: []float64{5, 1, 9, 2, 3}}
-	f.Add([]byte(statesOf(Rate, c, plan.Merger(everyStep(plan), Room{}).slices, labels.FromStrings("a", "b"))[0]), uint8(Rate))
+	f.Add([]byte(statesOf(Rate, c, plan.Merger(f.Context(), everyStep(plan), Room{}).slices, labels.FromStrings("a", "b"))[0]), uint8(Rate))
 	f.Fuzz(func(t *testing.T, states []byte, function uint8) {
 		p := *plan
 		if p.Function = Function(function); !p.Function.HasStates() {
 			return
 		}
-		m := p.Merger(everyStep(&p), Room{MaxValues: math.MaxInt})
+		m := p.Merger(t.Context(), everyStep(&p), Room{MaxValues: math.MaxInt})
 		if err := m.Add(Slice{-10, 100}, []States{states}); err != nil && !errors.Is(err, errStates) {
 			t.Fatal(err)
 		}
@@ -152,10 +177,10 @@ func BenchmarkMerger(b *testing.B) {
 	}
 	var states [days][]States
 	for d := range int64(days) {
-		states[d] = statesOf(Increase, c, plan.Merger(everyStep(plan), Room{}).Slices(Slice{d * day, (d + 1) * day}), labels.EmptyLabels())
+		states[d] = statesOf(Increase, c, plan.Merger(b.Context(), everyStep(plan), Room{}).Slices(Slice{d * day, (d + 1) * day}), labels.EmptyLabels())
 	}
 	for b.Loop() {
-		m := plan.Merger(everyStep(plan), Room{MaxValues: math.MaxInt})
+		m := plan.Merger(b.Context(), everyStep(plan), Room{MaxValues: math.MaxInt})
 		for d := range int64(days) {
 			require.NoError(b, m.Add(Slice{d * day, (d + 1) * day}, states[d]))
 		}

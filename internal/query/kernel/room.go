@@ -13,6 +13,17 @@ type Room struct {
 	// Take reserves memory before rows with a number of steps are allocated. Its error
 	// ends the evaluation. Nil means no limit.
 	Take func(rows, steps int) error
+	// TakeStates is told how many bytes the states of one result will have, as far as that is
+	// known. They are not kept, so they do not add up as rows do. Nil means no limit.
+	TakeStates func(bytes int) error
+}
+
+// ReserveStates reserves memory for all states of a result so far, before they are allocated.
+func (r Room) ReserveStates(bytes int) error {
+	if r.TakeStates == nil || bytes == 0 {
+		return nil
+	}
+	return r.TakeStates(bytes)
 }
 
 // Reserve reserves memory for rows before they are allocated.

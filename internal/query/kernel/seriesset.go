@@ -17,6 +17,11 @@ func SourceOf(set storage.SeriesSet, time Slice, plan *Plan) (*Source, error) {
 	all := &heldSeries{histograms: plan.TakesHistograms()}
 	s := &Source{time: time, scanner: func() (Scanner, error) { return &listScanner{heldSeries: all}, nil }}
 	for set.Next() {
+		if len(all.series) == 0 && !all.histograms { // fail before another node has sent all series
+			if first := set.At().Iterator(nil).Next(); first != chunkenc.ValFloat && first != chunkenc.ValNone {
+				return nil, errHistograms
+			}
+		}
 		s.labels = appendLabels(s.labels, set.At().Labels())
 		s.series, s.ends = append(s.series, uint32(len(all.series))), append(s.ends, len(s.labels))
 		all.series = append(all.series, set.At())

@@ -53,14 +53,14 @@ func (t *Timeline) Cut() { t.open = false }
 
 // AddEnds adds n samples without stale markers, by the first and the last of them.
 func (t *Timeline) AddEnds(first, last int64, n int, firstValue, lastValue float64) {
-	s := state{first: first, last: last, a: firstValue, b: lastValue, to: uint32(n)}
+	t.addBorder(firstValue)
+	a, b := firstValue, lastValue
 	if t.function.sums() {
-		s.a = firstValue * float64(n)
-		s.b = math.FMA(firstValue, float64(n), -s.a) // the exact error of the product
+		a = firstValue * float64(n)
+		b = math.FMA(firstValue, float64(n), -a) // the exact error of the product
 		t.huge = t.huge || math.Abs(firstValue) >= hugeValue
 	}
-	t.addBorder(firstValue)
-	t.add(&s)
+	t.add(first, last, a, b, uint32(n), 0)
 }
 
 // AddValues adds at least one sample, none of them a stale marker. first and last are times.
@@ -90,7 +90,7 @@ func (t *Timeline) AddValues(first, last int64, values []float64) {
 			t.huge = t.huge || math.Abs(v) >= hugeValue
 		}
 	}
-	t.add(&s)
+	t.add(s.first, s.last, s.a, s.b, s.to, s.endEvent)
 }
 
 // AddSamples adds samples that may be stale markers.
@@ -134,16 +134,20 @@ func (t *Timeline) addBorder(next float64) {
 	}
 }
 
-// add adds a state whose numbers begin at 0. Its border and its resets are already added.
-func (t *Timeline) add(s *state) {
-	s.from, s.to = t.samples, t.samples+s.to
-	s.firstEvent, s.endEvent = t.events, t.events+s.endEvent
-	t.samples, t.events, t.newest = s.to, s.endEvent, s.b
+// add adds a state, whose border and resets are already added. It writes the fields in place: to
+// copy a state that was just written stalls the processor for longer than all the rest takes.
+func (t *Timeline) add(first, last int64, a, b float64, samples, events uint32) {
+	n := len(t.states)
+	t.states = append(t.states, state{})
+	s := &t.states[n]
+	s.first, s.last, s.a, s.b = first, last, a, b
+	s.from, s.to, s.firstEvent, s.endEvent = t.samples, t.samples+samples, t.events, t.events+events
+	t.samples, t.events, t.newest = s.to, s.endEvent, b
 	if t.open {
-		t.states[len(t.states)-1].join(t.function, s)
-	} else {
-		t.states, t.open = append(t.states, *s), true
+		t.states[n-1].join(t.function, s)
+		t.states = t.states[:n]
 	}
+	t.open = true
 }
 
 // resetsOf returns the values before some resets, end exclusive, or none if the function does

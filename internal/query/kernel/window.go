@@ -38,6 +38,9 @@ func (ws *windows) set(p *Plan, times []int64) {
 	}
 }
 
+// farSamples is the distance from which the end of a window is found by a binary search.
+const farSamples = 128
+
 // appendWindows appends the window of each step. Its left end is exclusive.
 func (p *Plan) appendWindows(dst []window, times []int64) []window {
 	hidden, _ := slices.BinarySearch(times, p.Oldest)
@@ -46,6 +49,9 @@ func (p *Plan) appendWindows(dst []window, times []int64) []window {
 	for at := p.Start; at <= p.End; at += p.Step {
 		end := at - p.Offset
 		start := end - p.Window
+		if far := next + farSamples; far < len(times) && times[far] <= end {
+			next = far + upTo(times[far:], end)
+		}
 		for next < len(times) && times[next] <= end {
 			next++
 		}
