@@ -29,10 +29,14 @@ func (s Server) Request(t testing.TB, method, path string, body io.Reader, heade
 	return request(t, s.HTTP, method, path, body, headers)
 }
 
-// RequestAdmin is Request to the admin listener.
+// RequestAdmin is Request to the admin listener. A GET is sent with Retry.
 func (s Server) RequestAdmin(t testing.TB, method, path string, body io.Reader, headers ...string) (int, string) {
 	t.Helper()
-	return request(t, s.Admin, method, path, body, headers)
+	once := func() (int, string) { return request(t, s.Admin, method, path, body, headers) }
+	if method == http.MethodGet {
+		return Retry(t, "GET "+path, once)
+	}
+	return once()
 }
 
 func request(t testing.TB, address, method, path string, body io.Reader, headers []string) (int, string) {
