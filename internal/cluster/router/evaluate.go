@@ -128,7 +128,7 @@ func (e *evaluation) answer(ctx context.Context, plan *kernel.Plan) (_ *kernel.A
 // results returns the results of a plan's steps.
 func (e *evaluation) results(ctx context.Context, plan *kernel.Plan) ([]*kernel.Result, error) {
 	own, spanning := divideSteps(plan, e.segments)
-	if len(spanning) > 0 && plan.Function.HasStates() {
+	if len(spanning) > 0 && mergesStates(plan) {
 		if merger := plan.Merger(ctx, spanning, e.room); e.isLong() || !merger.Dense() {
 			attempt := *e
 			attempt.room.TakeStates = merger.TakeStates
@@ -152,6 +152,14 @@ func (e *evaluation) results(ctx context.Context, plan *kernel.Plan) ([]*kernel.
 		tasks = append(tasks, t)
 	}
 	return e.run(ctx, tasks, nil)
+}
+
+// mergesStates reports whether windows that span segments are evaluated from states. A merged sum may
+// differ from Prometheus' in its last bits. That is not worth it for a window of less than a day.
+func mergesStates(plan *kernel.Plan) bool {
+	const day = 24 * 60 * 60 * 1000
+	sums := plan.Function == kernel.SumOverTime || plan.Function == kernel.AverageOverTime
+	return plan.Function.HasStates() && (!sums || plan.Window >= day)
 }
 
 func (e *evaluation) isLong() bool { return len(e.segments) >= manySegments }
