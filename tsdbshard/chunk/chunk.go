@@ -71,6 +71,11 @@ func (c *Chunk) Check() error {
 	return fmt.Errorf("%w: chunk of kind %d", ErrDamaged, c.Kind)
 }
 
+// HasOneStart reports whether the bytes of a Floats chunk show that its start timestamps are equal.
+func (c *Chunk) HasOneStart() bool {
+	return len(c.Starts) == 0 || shape(c.Starts[0]&shapeMask) == constant
+}
+
 // AppendTo appends the chunk's samples to dst. The error wraps ErrDamaged. For many
 // chunks, use a Decoder.
 func (c *Chunk) AppendTo(dst []Sample) ([]Sample, error) {

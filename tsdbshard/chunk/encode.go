@@ -35,6 +35,11 @@ func (e *Encoder) Floats(times, starts []int64, values []float64) Chunk {
 	return c
 }
 
+// AppendColumn appends the column of at least one value, for ColumnDecoder.AppendColumn.
+func (e *Encoder) AppendColumn(dst []byte, values []float64) []byte {
+	return e.values.append(dst, values)
+}
+
 // own copies a chunk's columns into one allocation.
 func (c *Chunk) own() {
 	buf := make([]byte, 0, len(c.Times)+len(c.Starts)+len(c.Values))

@@ -1,0 +1,195 @@
+// Package summary computes and encodes the summaries of a sealed series: what PromQL's functions
+// need to know of a whole day or a whole chunk. A window that does not cut them reads no sample.
+// docs/format/block.md specifies the bytes and the arithmetic.
+//
+// A wrong summary is a wrong answer. So a summary depends only on the bits of the samples and on
+// how they are divided into chunks, and every processor computes the same one.
+package summary
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// MaxResets is the number of falls up to which a Day lists the values before them.
+const MaxResets = 4
+
+// Values summarizes some values.
+type Values struct {
+	Min, Max float64
+	// Sum is rounded, and Carry is the sum of its rounding errors.
+	Sum, Carry float64
+}
+
+// Day summarizes the samples of a series in one block, without its stale markers.
+type Day struct {
+	Values
+	First, Last           int64 // times, ms
+	FirstValue, LastValue float64
+	// Samples is at least 1. Falls and Changes count those below, and unlike, the one before.
+	Samples, Falls, Changes uint32
+	// resets are the values before the falls, unless there are more than MaxResets. Others are 0.
+	resets [MaxResets]float64
+	// Markers reports that the series has stale markers too.
+	Markers bool
+	// Restarts reports that its start timestamps may differ. No function depends on that yet.
+	Restarts bool
+}
+
+// Resets returns the values before the falls, and whether these are known.
+func (d *Day) Resets() (values []float64, known bool) {
+	if d.Falls > MaxResets {
+		return nil, false
+	}
+	return d.resets[:d.Falls], true
+}
+
+// Chunk summarizes the values of a chunk. It is unknown if the chunk has a stale marker.
+type Chunk struct {
+	Values
+	Known bool
+}
+
+// leastChunks is the number of chunks from which a series gets summaries of them. With fewer, a
+// window saves little, and they would take a twentieth of the file.
+const leastChunks = 4
+
+// Maker computes summaries. It keeps its scratch space. The zero value is ready to use.
+type Maker struct {
+	decoder chunk.ColumnDecoder
+	values  []float64
+	times   []int64
+	day     Day
+	chunks  []Chunk
+}
+
+// Of summarizes the chunks of a series. The results are valid until the next call.
+//
+// The day is nil if the series has no number, or an odd sample: a native histogram, NaN, -0, or
+// a value so large that the order of additions decides whether a sum overflows. The chunks are
+// summarized only if the series falls, since otherwise the ends of a chunk say enough.
+func (m *Maker) Of(chunks []chunk.Chunk) (day *Day, each []Chunk, err error) {
+	m.day, m.chunks = Day{}, m.chunks[:0]
+	for i := range chunks {
+		c := &chunks[i]
+		if c.Kind != chunk.Floats {
+			return nil, nil, nil
+		}
+		if m.values, err = m.decoder.AppendValues(m.values[:0], c); err != nil {
+			return nil, nil, err
+		}
+		first, last := c.MinTime, c.MaxTime
+		markers := m.decoder.HadRare() && slices.ContainsFunc(m.values, value.IsStaleNaN)
+		if markers {
+			if first, last, err = m.dropMarkers(c); err != nil {
+				return nil, nil, err
+			}
+		}
+		own, plain := m.day.add(first, last, m.values)
+		if !plain {
+			return nil, nil, nil
+		}
+		if markers {
+			m.chunks, m.day.Markers = append(m.chunks, Chunk{}), true
+		} else {
+			m.chunks = append(m.chunks, Chunk{Values: own, Known: true})
+		}
+		m.day.Restarts = m.day.Restarts || !c.HasOneStart() || !bytes.Equal(c.Starts, chunks[0].Starts)
+	}
+	switch {
+	case m.day.Samples == 0:
+		return nil, nil, nil
+	case m.day.Falls == 0 || len(chunks) < leastChunks:
+		return &m.day, nil, nil
+	}
+	return &m.day, m.chunks, nil
+}
+
+// dropMarkers removes the stale markers from the values of a chunk, and returns the first and the
+// last time of the others.
+func (m *Maker) dropMarkers(c *chunk.Chunk) (first, last int64, err error) {
+	if m.times, err = c.AppendTimes(m.times[:0]); err != nil {
+		return 0, 0, err
+	}
+	kept := m.values[:0]
+	for i, v := range m.values {
+		if value.IsStaleNaN(v) {
+			continue
+		}
+		if len(kept) == 0 {
+			first = m.times[i]
+		}
+		kept, last = append(kept, v), m.times[i]
+	}
+	m.values = kept
+	return first, last, nil
+}
+
+// Huge is the size from which a sum may overflow. Whether it does depends on the order of the
+// additions, so such values are never summed in parts.
+const Huge = 1e290
+
+// add adds the next values, and returns their own summary. plain is false if one of them is odd.
+func (d *Day) add(first, last int64, values []float64) (own Values, plain bool) {
+	if len(values) == 0 {
+		return own, true
+	}
+	own.Min, own.Max = values[0], values[0]
+	if d.Samples == 0 {
+		d.Values, d.First, d.FirstValue, d.LastValue = own, first, values[0], values[0]
+	}
+	before, falls, changes := d.LastValue, uint32(0), uint32(0)
+	for _, v := range values {
+		if !(math.Abs(v) < Huge) || math.Float64bits(v) == 1<<63 {
+			return own, false
+		}
+		falls, changes, before = falls+one(v < before), changes+one(v != before), v
+		if v < own.Min {
+			own.Min = v
+		}
+		if v > own.Max {
+			own.Max = v
+		}
+		own.Sum, own.Carry = addTo(own.Sum, own.Carry, v)
+	}
+	d.noteFalls(values, falls)
+	d.Min, d.Max = min(d.Min, own.Min), max(d.Max, own.Max)
+	d.Sum, d.Carry = addTo(d.Sum, d.Carry+own.Carry, own.Sum)
+	d.Last, d.LastValue = last, before
+	d.Samples, d.Changes = d.Samples+uint32(len(values)), d.Changes+changes
+	return own, true
+}
+
+// noteFalls notes the falls of the next values.
+func (d *Day) noteFalls(values []float64, falls uint32) {
+	if d.Falls+falls > MaxResets {
+		d.Falls, d.resets = d.Falls+falls, [MaxResets]float64{}
+		return
+	}
+	for before, end := d.LastValue, d.Falls+falls; d.Falls < end; before, values = values[0], values[1:] {
+		if values[0] < before {
+			d.resets[d.Falls] = before
+			d.Falls++
+		}
+	}
+}
+
+// one compiles to no branch, which a gauge would mispredict at every second sample.
+func one(b bool) uint32 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// addTo adds a value to a sum, and the exact rounding error to the carry (Knuth's TwoSum).
+func addTo(sum, carry, v float64) (float64, float64) {
+	total := sum + v
+	added := total - sum
+	return total, carry + ((sum - (total - added)) + (v - added))
+}
