@@ -22,21 +22,25 @@ type Versions struct {
 	Entry uint8
 	// Shard is that of a shard's part of its manifest.
 	Shard uint8
+	// Block is that of canonical blocks.
+	Block uint8
 }
 
 // Versions returns the versions of a format. The format must be one that this binary supports.
 func (f Format) Versions() Versions {
 	switch f {
 	case 1:
-		return Versions{Metadata: 4, Entry: 1, Shard: 3}
+		return Versions{Metadata: 4, Entry: 1, Shard: 3, Block: 1}
 	case 2:
-		return Versions{Metadata: 5, Entry: 1, Shard: 3}
+		return Versions{Metadata: 5, Entry: 1, Shard: 3, Block: 1}
 	case 3:
-		return Versions{Metadata: 6, Entry: 1, Shard: 3}
+		return Versions{Metadata: 6, Entry: 1, Shard: 3, Block: 1}
 	case 4:
-		return Versions{Metadata: 7, Entry: 1, Shard: 3}
+		return Versions{Metadata: 7, Entry: 1, Shard: 3, Block: 1}
 	case 5:
-		return Versions{Metadata: 8, Entry: 2, Shard: 3}
+		return Versions{Metadata: 8, Entry: 2, Shard: 3, Block: 1}
+	case 6:
+		return Versions{Metadata: 9, Entry: 2, Shard: 3, Block: 2}
 	}
 	return nextVersions
 }

@@ -71,7 +71,7 @@ func (src *Sources) walkAsItIs(ctx context.Context, sink logicalSink) error {
 		if err != nil {
 			return err
 		}
-		defer base.Release() //nolint:errcheck // only read from
+		defer src.Base.release()
 		m.base = &baseCursor{SeriesCursor: base.Series()}
 		m.baseBlock = base
 	}
@@ -373,7 +373,7 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 	var summary block.Summary
 	err = cfg.Disk.Write(path, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
-		sink.w = block.NewCanonicalWriter(buffered, header)
+		sink.w = block.NewCanonicalWriterOf(cfg.format(), buffered, header)
 		if err := src.walk(ctx, sink); err != nil {
 			return err
 		}

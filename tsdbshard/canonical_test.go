@@ -51,7 +51,7 @@ func (r *rig) canonical(base *Sealed) *Sealed {
 	src := r.sources(base)
 	defer src.View.Close()
 	info, _ := r.shard.Sealed()
-	cfg := Config{Dir: r.dir, Disk: r.disk, Set: testSet}
+	cfg := Config{Dir: r.dir, Disk: r.disk, Set: testSet, Format: func() quorate.Format { return quorate.NewestFormat }}
 	file, err := WriteCanonical(context.Background(), src, cfg, info.Index)
 	require.NoError(r.t, err)
 	require.NoError(r.t, VerifySealed(context.Background(), cfg, file))
@@ -59,7 +59,7 @@ func (r *rig) canonical(base *Sealed) *Sealed {
 	require.NoError(r.t, err)
 	c, err := sealed.hold()
 	require.NoError(r.t, err)
-	defer c.Release() //nolint:errcheck // only read from
+	defer sealed.release()
 	sum, err := checksumOf(context.Background(), c)
 	require.NoError(r.t, err)
 	require.Equal(r.t, r.checksum(base), fmt.Sprintf("%x", sum))

@@ -19,12 +19,15 @@ type Config struct {
 	// Cache caches pages read from blocks. Shards may share it. If it is nil, each
 	// shard, and each sealed set while it is read, has a small cache of its own.
 	Cache *block.Cache
+	// Files bounds how many canonical blocks have a descriptor at a time. Sealed sets may
+	// share it. Nil means no bound.
+	Files *durable.OpenFiles
 	// LargeSorts bounds, by its capacity, how many selections of many series are sorted at a
 	// time. Shards may share it. Nil means no bound.
 	LargeSorts chan struct{}
 	// Set is the ReplicaSet. Files of other sets are refused.
 	Set quorate.ReplicaSetID
-	// Format returns the format in which manifests are written. Nil means the oldest.
+	// Format returns the format in which manifests and the canonical block are written. Nil means the oldest.
 	Format func() quorate.Format
 	// Logger logs events for operators. Nil discards them.
 	Logger *slog.Logger

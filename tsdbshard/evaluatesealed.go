@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -32,6 +33,11 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	if err != nil {
 		return nil, err
 	}
+	var summaries *block.CanonicalTenant
+	// For a small part of the day, it costs more to read summaries than they save.
+	if has := t.Meta(); !v.sealed.summariesWrong.Load() && min(maxt, has.MaxTime)-max(mint, has.MinTime) >= (has.MaxTime-has.MinTime)/4 {
+		summaries = t
+	}
 	refs, err := refsOf(ctx, index, plan.Matchers)
 	if err != nil {
 		return nil, err
@@ -45,7 +51,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	names, except := plan.Labels()
 	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
 		series, err := t.SeriesReader(names, except)
-		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, gone: gone}, err
+		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, gone: gone, summaries: summaries}, err
 	}}
 	e.Variants = func() (kernel.Namer, error) {
 		series, err := t.SeriesReader(kernel.VariantLabels(), false)
@@ -57,9 +63,10 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 // sealedScanner satisfies kernel.Seeker for the series of a sealed file.
 type sealedScanner struct {
 	sealedNamer
-	plan *kernel.Plan
-	gone tombstoneList
-	run  int // of the last columns
+	plan      *kernel.Plan
+	gone      tombstoneList
+	summaries *block.CanonicalTenant // nil if they are not read
+	run       int                    // of the last columns
 }
 
 var _ kernel.Seeker = (*sealedScanner)(nil)
@@ -67,11 +74,12 @@ var _ kernel.Seeker = (*sealedScanner)(nil)
 // scanSpace is the memory of one scan. A query over years has a scanner for each of many files,
 // and uses each for a moment.
 type scanSpace struct {
-	columns columnReader
-	states  stateReader
-	page    block.PageBuffer
-	chunks  []chunk.Chunk
-	parts   []part
+	columns   columnReader
+	states    stateReader
+	summaries block.SummaryReader
+	page      block.PageBuffer
+	chunks    []chunk.Chunk
+	parts     []part
 }
 
 var spareScanSpace = sync.Pool{New: func() any { return new(scanSpace) }}
@@ -94,16 +102,29 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 		s.UseBuffer(&space.page)
 		defer s.UseBuffer(nil)
 	}
+	summarized := to != nil && s.summaries != nil && space.summaries.Open(s.summaries)
+	defer space.summaries.Close()
 	for _, ref := range refs {
+		gone := s.gone.of(ref).intervals()
+		var day *summary.Day
+		if summarized && len(gone) == 0 {
+			if day, err = space.summaries.Day(ref); err != nil {
+				return err
+			}
+		}
+		if day != nil && kernel.Covers(in, day.First, day.Last) && to.AddDay(day) {
+			visit(ref, nil)
+			continue
+		}
 		if space.chunks, err = s.AppendChunks(space.chunks[:0], ref); err != nil {
 			return err
 		}
 		var c *kernel.Columns
-		switch gone := s.gone.of(ref).intervals(); {
+		switch {
 		case len(space.chunks) == 0:
 			continue
 		case to != nil && len(gone) == 0 && seeks(space.chunks, in):
-			err = space.states.read(space.chunks, in, to)
+			err = s.seek(space, ref, day, in, to)
 		default:
 			if c, err = space.decode(gone); err == nil && c == nil {
 				continue
@@ -116,6 +137,24 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 		visit(ref, c)
 	}
 	return nil
+}
+
+// seek adds the chunks of a series to a timeline. day is nil if it has no summaries.
+func (s *sealedScanner) seek(space *scanSpace, ref uint32, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) (err error) {
+	var each []summary.Chunk
+	switch skipped, all := s.Position(); {
+	case day == nil:
+	case to.EndsSuffice(day):
+		return space.states.readEnds(space.chunks, day, in, to)
+	case to.TakesSummaries() && len(in) < len(space.chunks): // or else most chunks are cut
+		if each, err = space.summaries.Chunks(ref, all); err != nil {
+			return err
+		}
+		if each != nil {
+			each = each[skipped:]
+		}
+	}
+	return space.states.read(space.chunks, each, in, to)
 }
 
 // decode returns the samples of the chunks that are not deleted, or nil if there are none.

@@ -439,23 +439,20 @@ func TestAReadThatFailsIsAnError(t *testing.T) {
 	wantSealed := dumpFile(t, r.disk, file, info)
 	disk := r.disk.FS.(*faultfs.FS)
 	errDisk := errors.New("input/output error")
-	for n, failures := 1, 0; ; n++ {
-		disk.FailAt(n, errDisk)
-		got, failed := tryDump(func(t failer) dump { return openAndDump(t, r, r.disk, r.payload) })
-		if failed == "" {
-			require.Equal(t, want, got)
-			require.Greater(t, failures, 10)
-			break
+	failEach := func(want dump, read func(t failer) dump) (failures int) {
+		// The first read of a block may fail: its footer is then read alone.
+		for n, passed := 1, 0; passed < 2; n++ {
+			disk.FailAt(n, errDisk)
+			if got, failed := tryDump(read); failed == "" {
+				require.Equal(t, want, got)
+				passed++
+			} else {
+				require.Contains(t, failed, "input/output error")
+				passed, failures = 0, failures+1
+			}
 		}
-		require.Contains(t, failed, "input/output error")
-		failures++
+		return failures
 	}
-	for n := 1; ; n++ {
-		disk.FailAt(n, errDisk)
-		got, failed := tryDump(func(t failer) dump { return dumpFile(t, r.disk, file, info) })
-		if failed == "" {
-			require.Equal(t, wantSealed, got)
-			break
-		}
-	}
+	require.Greater(t, failEach(want, func(t failer) dump { return openAndDump(t, r, r.disk, r.payload) }), 10)
+	require.Greater(t, failEach(wantSealed, func(t failer) dump { return dumpFile(t, r.disk, file, info) }), 5)
 }

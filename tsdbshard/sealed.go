@@ -1,7 +1,6 @@
 package tsdbshard
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,26 +9,37 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
 
-// Sealed is one replica of a sealed set: a canonical block. It opens the file for the
-// first view and keeps it open until Rest finds that no view was taken for a while. So
-// a sealed set that nobody reads costs a few hundred bytes. It is safe for concurrent
-// use.
+// Sealed is one replica of a sealed set: a canonical block. It opens the block for the
+// first view. A view holds the block's directory, but no descriptor: Config.Files lends
+// those. So a sealed set that nobody has read costs a few hundred bytes. It is safe for
+// concurrent use.
 type Sealed struct {
 	cfg    Config
 	header block.CanonicalHeader
 	file   wire.SealedFile
 
 	uses atomic.Pointer[[]TenantUse] // of Use, after its first call
+	// The results of ScrubSummaries.
+	summariesChecked, summariesWrong atomic.Bool
 
-	mu     sync.Mutex
-	block  *block.Canonical // nil while the file is not open
-	masks  *sealedMasks     // for the last list of deletions; nil if it was empty
-	used   bool             // since the last Rest
-	closed bool
+	mu      sync.Mutex
+	block   *sealedBlock // nil while it is not open
+	holders int          // of the block
+	masks   *sealedMasks // for the last list of deletions; nil if it was empty
+	used    bool         // since the last Rest
+	awake   bool         // the file was opened since it last rested
+	closed  bool
+}
+
+// sealedBlock is an open canonical block with its file.
+type sealedBlock struct {
+	*block.Canonical
+	file *durable.Reopening
 }
 
 // OpenSealed opens the canonical block of a sealed set. It checks that the file exists,
@@ -47,6 +57,9 @@ func OpenSealed(cfg Config, sealIndex uint64, bounds quorate.TimeRange, file wir
 		}
 		cfg.Metrics = m
 	}
+	if cfg.Files == nil {
+		cfg.Files = durable.NewOpenFiles(1)
+	}
 	s := &Sealed{cfg: cfg, header: block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: bounds}, file: file}
 	c, err := s.open()
 	if err != nil {
@@ -60,13 +73,15 @@ func OpenSealed(cfg Config, sealIndex uint64, bounds quorate.TimeRange, file wir
 	return s, nil
 }
 
+func (s *Sealed) path() string { return filepath.Join(s.cfg.Dir, SealedFileName(s.file)) }
+
 // named adds the file's path to an error.
 func (s *Sealed) named(err error) error {
-	return fmt.Errorf("canonical block %s of set %v: %w", filepath.Join(s.cfg.Dir, SealedFileName(s.file)), s.cfg.Set, err)
+	return fmt.Errorf("canonical block %s of set %v: %w", s.path(), s.cfg.Set, err)
 }
 
-func (s *Sealed) open() (*block.Canonical, error) {
-	f, err := s.cfg.Disk.Open(filepath.Join(s.cfg.Dir, SealedFileName(s.file)))
+func (s *Sealed) open() (*sealedBlock, error) {
+	f, err := s.cfg.Files.Open(s.cfg.Disk, s.path())
 	if err != nil {
 		return nil, s.named(err)
 	}
@@ -78,8 +93,7 @@ func (s *Sealed) open() (*block.Canonical, error) {
 	if s.cfg.Damaged != nil {
 		damaged = func(err error) { s.cfg.Damaged(s.named(blockError(err))) }
 	}
-	path := filepath.Join(s.cfg.Dir, SealedFileName(s.file))
-	c, err := block.OpenCanonical(f, s.header, block.WithCache(cache), block.WithDamaged(path, damaged))
+	c, err := block.OpenCanonical(f, s.header, block.WithCache(cache), block.WithDamaged(s.path(), damaged))
 	if err != nil {
 		return nil, s.named(errors.Join(blockError(err), f.Close()))
 	}
@@ -88,46 +102,57 @@ func (s *Sealed) open() (*block.Canonical, error) {
 	if found != s.file {
 		return nil, s.named(errors.Join(fmt.Errorf("%w: recorded as %+v, but the file is %+v", ErrDamaged, s.file, found), c.Release()))
 	}
-	return c, nil
+	return &sealedBlock{c, f}, nil
 }
 
-// hold opens the block if necessary and adds a reference, which the caller releases.
+// hold opens the block if necessary. It stays open until release. If the file has rested, hold
+// checks that it is still there, since a query can ask another node only before it begins.
 func (s *Sealed) hold() (*block.Canonical, error) {
 	s.mu.Lock()
-	c := s.holdLocked()
-	s.mu.Unlock()
-	if c != nil {
-		return c, nil
-	}
-	opened, err := s.open()
-	if err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
+	defer s.mu.Unlock()
+	var err error
 	switch {
 	case s.closed:
 		err = s.named(ErrNotOpen)
 	case s.block == nil:
-		s.block, opened = opened, nil
+		s.block, err = s.open()
+	case !s.awake:
+		if err = s.block.file.Wake(); err != nil {
+			err = s.named(err)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !s.awake {
 		s.cfg.Metrics.sealedOpen.Inc()
 	}
-	if err == nil {
-		c = s.holdLocked()
-	}
-	s.mu.Unlock()
-	if opened != nil { // another caller opened it first, or the set was closed
-		err = errors.Join(err, opened.Release())
-	}
-	return c, err
+	s.holders, s.used, s.awake = s.holders+1, true, true
+	return s.block.Canonical, nil
 }
 
-func (s *Sealed) holdLocked() *block.Canonical {
-	if s.block == nil {
-		return nil
+func (s *Sealed) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.holders--; !s.closed || s.holders > 0 {
+		return
 	}
-	s.used = true
-	s.block.Retain()
-	return s.block
+	if err := s.closeBlockLocked(); err != nil && s.cfg.Logger != nil {
+		s.cfg.Logger.Warn("failed to close canonical block", "set", s.cfg.Set, "err", err)
+	}
+}
+
+func (s *Sealed) closeBlockLocked() error {
+	c := s.block
+	s.block = nil
+	return c.Release()
+}
+
+func (s *Sealed) sleepLocked() {
+	if s.awake {
+		s.cfg.Metrics.sealedOpen.Dec()
+	}
+	s.awake, s.masks = false, nil
 }
 
 // View returns a view of the sealed samples without those deleted since the seal.
@@ -157,21 +182,25 @@ func (s *Sealed) masksOf(deletions []wire.NumberedDeletion) *sealedMasks {
 
 func sameNumber(a, b wire.NumberedDeletion) bool { return a.ID == b.ID }
 
-// Rest closes the file and drops its caches if no view was taken since the last Rest.
-// Call it periodically. Open views are not affected.
-func (s *Sealed) Rest() error {
+// smallDirectoryBytes is the memory up to which a block that rests keeps its directory, and so its
+// cached pages. Version 2 stays below it, unless a file has a thousand tenants.
+const smallDirectoryBytes = 32 << 10
+
+// Rest closes the file if no view was taken since the last Rest, and none is open. It drops a
+// large directory too. Call it periodically.
+func (s *Sealed) Rest() (err error) {
 	s.mu.Lock()
-	var idle *block.Canonical
-	if !s.used && s.block != nil {
-		idle, s.block, s.masks = s.block, nil, nil
-		s.cfg.Metrics.sealedOpen.Dec()
-	}
-	s.used = false
-	s.mu.Unlock()
-	if idle == nil {
+	defer s.mu.Unlock()
+	used := s.used
+	if s.used = false; used || s.holders > 0 || !s.awake {
 		return nil
 	}
-	if err := idle.Release(); err != nil {
+	if s.sleepLocked(); s.cfg.Cache != nil && s.block.MemoryBytes() <= smallDirectoryBytes {
+		err = s.block.file.Rest()
+	} else {
+		err = s.closeBlockLocked()
+	}
+	if err != nil {
 		return s.named(err)
 	}
 	return nil
@@ -180,40 +209,25 @@ func (s *Sealed) Rest() error {
 // File returns the record of the set's canonical block.
 func (s *Sealed) File() wire.SealedFile { return s.file }
 
-// Close releases the file. Open views can read it until they are closed. A second Close
-// does nothing.
-func (s *Sealed) Close() error {
+// Close releases the file, which may then be moved or removed. Open views can read it until they
+// are closed (PROTOCOL 23). A second Close does nothing.
+func (s *Sealed) Close() (err error) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.closed {
-		s.mu.Unlock()
 		return nil
 	}
 	s.closed = true
-	c := s.block
-	s.block, s.masks = nil, nil
-	s.mu.Unlock()
+	s.sleepLocked()
 	s.cfg.Metrics.sealedSets.Dec()
 	s.cfg.Metrics.sealedBytes.Sub(float64(s.file.Bytes))
-	if c == nil {
-		return nil
+	if s.holders > 0 {
+		err = s.block.file.Keep()
+	} else if s.block != nil {
+		err = s.closeBlockLocked()
 	}
-	s.cfg.Metrics.sealedOpen.Dec()
-	if err := c.Release(); err != nil {
-		return s.named(err)
-	}
-	return nil
-}
-
-// VerifySealed reads the whole canonical block and compares its hash, length and counts
-// with its record. An error wraps ErrDamaged, ErrFormat or fs.ErrNotExist.
-func VerifySealed(ctx context.Context, cfg Config, file wire.SealedFile) error {
-	path := filepath.Join(cfg.Dir, SealedFileName(file))
-	found, err := verifyFile(ctx, cfg, path)
 	if err != nil {
-		return fmt.Errorf("canonical block %s of set %v: %w", path, cfg.Set, err)
-	}
-	if sealedFileOf(found) != file {
-		return fmt.Errorf("canonical block %s of set %v: %w: recorded as %+v, but the file is %+v", path, cfg.Set, ErrDamaged, file, sealedFileOf(found))
+		return s.named(err)
 	}
 	return nil
 }

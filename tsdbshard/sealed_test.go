@@ -1,6 +1,7 @@
 package tsdbshard
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -13,7 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // sealedRig returns a sealed rig and its sealed set.
@@ -43,13 +46,13 @@ func TestASealedSetIsOpenOnlyWhileItIsRead(t *testing.T) {
 	require.Equal(t, 1, open())
 	require.NoError(t, s.Rest())
 	require.Equal(t, 1, open(), "it was used since the last rest")
+	require.NoError(t, s.Rest())
+	require.Zero(t, open())
 	v, err := s.View(nil)
 	require.NoError(t, err)
 	require.NoError(t, s.Rest())
 	require.NoError(t, s.Rest())
-	require.Zero(t, open())
-	require.Equal(t, want[1], dumpTenant(t, v.Tenant(1)), "a view goes on")
-	require.Equal(t, want, dumpSealed(t, s, nil, 1), "and another opens the file again")
+	require.Equal(t, 1, open(), "it has a view")
 	require.NoError(t, s.Close())
 	require.NoError(t, s.Close())
 	require.Equal(t, want[1], dumpTenant(t, v.Tenant(1)), "a view outlives Close")
@@ -61,6 +64,31 @@ func TestASealedSetIsOpenOnlyWhileItIsRead(t *testing.T) {
 	require.Zero(t, testutil.ToFloat64(m.views))
 	require.Zero(t, testutil.ToFloat64(m.sealedSets))
 	require.Zero(t, testutil.ToFloat64(m.sealedBytes))
+}
+
+func TestProtocol23AViewWithoutADescriptorOutlivesItsFile(t *testing.T) {
+	r, first := sealedRig(t)
+	require.NoError(t, first.Close())
+	info, _ := r.shard.Sealed()
+	cfg := Config{Dir: r.dir, Set: testSet, Files: durable.NewOpenFiles(1), Cache: block.NewCache(1 << 20)}
+	var sets []*Sealed
+	var views []*SealedView
+	for range 3 {
+		s, err := OpenSealed(cfg, info.Index, r.shard.Bounds().Range, first.File())
+		require.NoError(t, err)
+		v, err := s.View(nil)
+		require.NoError(t, err)
+		sets, views = append(sets, s), append(views, v)
+	}
+	views[2].Close()
+	require.NoError(t, errors.Join(sets[2].Rest(), sets[2].Rest(), sets[0].Close(), sets[1].Close(), os.Remove(first.path())))
+	for _, v := range views[:2] {
+		require.Equal(t, r.dumpNow(1)[1], dumpTenant(t, v.Tenant(1)))
+		v.Close()
+	}
+	_, err := sets[2].View(nil)
+	require.ErrorIs(t, err, fs.ErrNotExist, "the query can still ask another node")
+	require.NoError(t, sets[2].Close())
 }
 
 func TestTenantsThatASealedSetDoesNotHave(t *testing.T) {

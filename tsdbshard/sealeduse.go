@@ -16,7 +16,7 @@ func (s *Sealed) Use() ([]TenantUse, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.Release() //nolint:errcheck // only read from
+	defer s.release()
 	all := max(float64(s.file.Samples), 1)
 	var uses []TenantUse
 	for _, id := range c.Tenants() {

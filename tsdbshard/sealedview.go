@@ -48,9 +48,7 @@ func (v *SealedView) Close() {
 		return
 	}
 	v.sealed.cfg.Metrics.views.Dec()
-	if err := v.block.Release(); err != nil && v.sealed.cfg.Logger != nil {
-		v.sealed.cfg.Logger.Warn("failed to close canonical block", "set", v.sealed.cfg.Set, "err", err)
-	}
+	v.sealed.release()
 }
 
 // sealedMasks are the masks of a list of deletions over a sealed set.

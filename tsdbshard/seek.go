@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -16,6 +17,9 @@ type stateReader struct {
 	decoder chunk.ColumnDecoder
 	values  []float64
 	times   []int64
+	// open is the chunk of the last value. It is decoded to values, or else in the seeker.
+	open    *chunk.Chunk
+	decoded bool
 
 	// layouts are those of the series so far, by the timestamps of their first chunk.
 	layouts map[*byte]layout
@@ -61,18 +65,68 @@ func (r *stateReader) forget() {
 	r.pieces, r.shapes = r.pieces[:0], r.shapes[:0]
 }
 
-// read adds the samples of chunks that lie in slices to a timeline.
-func (r *stateReader) read(chunks []chunk.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
+// read adds the samples of chunks that lie in slices to a timeline. each is nil, or has the
+// summaries of the chunks.
+func (r *stateReader) read(chunks []chunk.Chunk, each []summary.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
 	pieces, err := r.piecesOf(chunks, in)
 	for len(pieces) > 0 && err == nil {
-		n := 1
-		for n < len(pieces) && pieces[n].chunk == pieces[0].chunk {
+		n, p := 1, &pieces[0]
+		for n < len(pieces) && pieces[n].chunk == p.chunk {
 			n++
 		}
-		err = r.readChunk(&chunks[pieces[0].chunk], pieces[:n], to)
+		if c := &chunks[p.chunk]; each == nil || !each[p.chunk].Known || int(p.to-p.from) < c.Rows {
+			err = r.readChunk(c, pieces[:n], to)
+		} else {
+			p.begin(to)
+			to.AddSummary(p.first, p.last, c.Rows, &each[p.chunk].Values)
+		}
 		pieces = pieces[n:]
 	}
 	return err
+}
+
+func (p *piece) begin(in *kernel.Timeline) {
+	if p.cut {
+		in.Cut()
+	}
+}
+
+// readEnds is read for a day whose summary shows that only the ends of slices count. It opens no
+// chunk that lies within a slice.
+func (r *stateReader) readEnds(chunks []chunk.Chunk, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) error {
+	pieces, err := r.piecesOf(chunks, in)
+	r.open = nil
+	for i := 0; i < len(pieces) && err == nil; i++ {
+		from, rows := &pieces[i], pieces[i].to-pieces[i].from
+		for ; i+1 < len(pieces) && !pieces[i+1].cut; i++ {
+			rows += pieces[i+1].to - pieces[i+1].from
+		}
+		upTo, first, last := &pieces[i], day.FirstValue, day.LastValue
+		if day.Changes > 0 && from.first != day.First {
+			first, err = r.value(&chunks[from.chunk], from.from)
+		}
+		if day.Changes > 0 && upTo.last != day.Last && err == nil {
+			last, err = r.value(&chunks[upTo.chunk], upTo.to-1)
+		}
+		to.Cut()
+		to.AddEnds(from.first, upTo.last, int(rows), first, last)
+	}
+	return err
+}
+
+// value returns the value of a row.
+func (r *stateReader) value(c *chunk.Chunk, row int32) (_ float64, err error) {
+	if c != r.open {
+		if r.open, r.decoded = c, !r.seeker.OpenValues(c); r.decoded {
+			if r.values, err = r.decoder.AppendValues(r.values[:0], c); err != nil {
+				return 0, err
+			}
+		}
+	}
+	if r.decoded {
+		return r.values[row], nil
+	}
+	return r.seeker.Value(int(row)), nil
 }
 
 // readChunk adds the pieces of one chunk.
@@ -84,9 +138,7 @@ func (r *stateReader) readChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timel
 	}
 	for i := range pieces {
 		p := &pieces[i]
-		if p.cut {
-			to.Cut()
-		}
+		p.begin(to)
 		first, last := value, value
 		if !constant {
 			first, last = r.seeker.Value(int(p.from)), r.seeker.Value(int(p.to-1))
@@ -108,9 +160,7 @@ func (r *stateReader) decodeChunk(c *chunk.Chunk, pieces []piece, to *kernel.Tim
 	}
 	for i := range pieces {
 		p := &pieces[i]
-		if p.cut {
-			to.Cut()
-		}
+		p.begin(to)
 		if markers {
 			to.AddSamples(r.times[p.from:p.to], r.values[p.from:p.to])
 		} else {

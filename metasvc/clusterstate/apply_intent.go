@@ -45,6 +45,9 @@ func (c BeginIntent) apply(s *State, term uint64) any {
 		return Refuse(ReasonBusy, "set %d: %d bytes of intents are under way, and %d more are over the limit of %d", c.Set, held, len(c.Payload), MaxIntentBytes)
 	}
 	begun := *set
+	if s.Format() >= SummariesFormat {
+		begun.SealFormat = s.Format()
+	}
 	return s.begin(&begun, c.Kind, c.Term, c.Payload)
 }
 

@@ -294,6 +294,7 @@ func (s *State) seal(set *ReplicaSet, record *SealRecord) *ReplicaSet {
 	if base := s.Sets[set.Base]; base != nil {
 		sealed.LostUntil = max(set.LostUntil, base.LostUntil)
 		sealed.Unwritten = set.Unwritten && base.Unwritten // its file has the base's samples
+		sealed.Rewritten = s.Format() >= SummariesFormat && set.KnownUnwritten(s.Index)
 	}
 	s.putSet(&sealed)
 	if set.Base == 0 {

@@ -209,6 +209,8 @@ type setView struct {
 	Refoundings   int                   `json:"refoundings,omitempty"`
 	LostUntil     string                `json:"lost_until,omitempty"`
 	Unwritten     bool                  `json:"unwritten,omitempty"`
+	SealFormat    quorate.Format        `json:"seal_format,omitempty"`
+	Rewritten     bool                  `json:"rewritten,omitempty"`
 	Changed       uint64                `json:"changed"`
 }
 
@@ -366,7 +368,7 @@ func viewSet(s *ReplicaSet) setView {
 		Start: quorate.FormatTime(s.Bounds.Range.Start), End: quorate.FormatTime(s.Bounds.Range.End), Members: viewMembers(s.Members),
 		Formed: s.Formed, Moved: s.Moved, Joined: s.Joined, Left: viewMembers(s.Left), Base: s.Base, Generation: s.Generation,
 		Pending: s.Pending, Announced: s.Announced, SealAsked: s.SealAsked, Dropped: s.Dropped, Changed: s.ModIndex,
-		Refoundings: s.Refoundings, Unwritten: s.Unwritten,
+		Refoundings: s.Refoundings, Unwritten: s.Unwritten, SealFormat: s.SealFormat, Rewritten: s.Rewritten,
 	}
 	if s.LostUntil != 0 {
 		v.LostUntil = quorate.FormatTime(s.LostUntil)

@@ -68,6 +68,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	add("state of many tenants in format 4", clusterstate.AppendState(nil, metatest.RichTenants(t, 4).Snapshot()))
 	states("state of format 4", 4)
 	states("state of format 5", 5)
+	states("state of format 6", 6)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

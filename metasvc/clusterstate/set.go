@@ -119,7 +119,20 @@ type ReplicaSet struct {
 	// Unwritten is true from the opening of the set until its leader announces the first
 	// write; see KnownUnwritten.
 	Unwritten bool `since:"8"`
+	// SealFormat is the cluster's format when the seal began; see FileFormat. It is 0 before
+	// SummariesFormat.
+	SealFormat quorate.Format `since:"9"`
+	// Rewritten is true for a sealed overlay that took no write. Its file has no sample that its
+	// base had not.
+	Rewritten bool `since:"9"`
 }
+
+// SummariesFormat is the first format whose canonical blocks have summaries.
+const SummariesFormat quorate.Format = 6
+
+// FileFormat returns the format in which the set's canonical file is written, once its seal has
+// begun. A replica that builds the file again must get the same bytes.
+func (s *ReplicaSet) FileFormat() quorate.Format { return max(s.SealFormat, quorate.OldestFormat) }
 
 // MemberOn returns the set's member on a node.
 func (s *ReplicaSet) MemberOn(node quorate.NodeID) (Member, bool) {

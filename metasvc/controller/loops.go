@@ -39,6 +39,8 @@ const (
 	LoopFormat = "format"
 	// LoopPurge removes the samples of deleted tenants.
 	LoopPurge = "purge"
+	// LoopRewrite writes sealed sets of an earlier block version again.
+	LoopRewrite = "rewrite"
 	// LoopPairs records which elections of HA replicas are in use, and removes the others
 	// (PROTOCOL 28).
 	LoopPairs = "pairs"
@@ -72,6 +74,7 @@ func loops(cfg Config) []loop {
 		{LoopMeta, func(v view) ([]Action, error) { return planMeta(cfg, v) }},
 		{LoopFormat, func(v view) ([]Action, error) { return planFormat(cfg, v), nil }},
 		{LoopPurge, func(v view) ([]Action, error) { return planPurge(v), nil }},
+		{LoopRewrite, func(v view) ([]Action, error) { return planRewrite(v), nil }},
 		{LoopPairs, func(v view) ([]Action, error) { return planPairs(v), nil }},
 		{LoopRules, func(v view) ([]Action, error) { return planRules(v), nil }},
 		{LoopForwarders, func(v view) ([]Action, error) { return planForwarders(v), nil }},

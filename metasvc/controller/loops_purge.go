@@ -98,14 +98,7 @@ func (v view) rewrite(sets []*clusterstate.ReplicaSet) (actions []Action) {
 		if underWay++; underWay > maxPurged {
 			break
 		}
-		overlay := v.state.Sets[v.state.Buckets[set.Bucket].OverlayIDs[set.Shard]]
-		why := fmt.Sprintf("write set %d again without deleted tenants", set.ID)
-		switch {
-		case overlay == nil:
-			actions = append(actions, action(LoopPurge, why, clusterstate.PlanOverlay{Base: set.ID, Budget: v.oldSetBudget()}))
-		case overlay.Writable() && !overlay.SealAsked && overlay.Intent == nil:
-			actions = append(actions, action(LoopPurge, why, clusterstate.RequestSeal{Sets: []quorate.ReplicaSetID{overlay.ID}}))
-		}
+		actions = append(actions, v.rewriteStep(LoopPurge, fmt.Sprintf("write set %d again without deleted tenants", set.ID), set)...)
 	}
 	return actions
 }

@@ -50,7 +50,11 @@ buckets:
 			if !known {
 				horizons, known = v.horizons(b), true
 			}
-			payload, err := v.sealPayload(horizons, set)
+			own := horizons
+			if v.isRewrite(set) {
+				own = slices.DeleteFunc(slices.Clone(own), func(h wire.Horizon) bool { return h.Oldest != nothingKept })
+			}
+			payload, err := v.sealPayload(own, set)
 			if err == nil && len(payload) > clusterstate.MaxIntentPayload {
 				err = fmt.Errorf("its horizons and deletions take %d bytes, over the limit of %d", len(payload), clusterstate.MaxIntentPayload)
 			}

@@ -137,7 +137,7 @@ func writeBenchDelta(w io.Writer, list []*benchSeries) (Summary, error) {
 
 // writeBenchCanonical writes sorted series and distributes them among tenants.
 func writeBenchCanonical(w io.Writer, list []*benchSeries, tenants int) (Summary, error) {
-	c := NewCanonicalWriter(w, benchCanonical)
+	c := NewCanonicalWriterOf(quorate.NewestFormat, w, benchCanonical)
 	for t := range tenants {
 		for i := t; i < len(list); i += tenants {
 			if err := c.Series(quorate.TenantID(1+t), list[i].canonical, list[i].chunks, nil); err != nil {
@@ -161,8 +161,9 @@ func onDisk(tb testing.TB, write func(w io.Writer) (Summary, error)) (*os.File, 
 
 func bytesOfKinds(f *file, kinds ...pageKind) (n int64) {
 	for _, k := range kinds {
-		for i := range f.dir.sections[k].pages {
-			n += int64(f.dir.sections[k].pages[i].length)
+		for i := range f.count(k) {
+			e, _ := f.entry(k, i)
+			n += int64(e.length)
 		}
 	}
 	return n
@@ -213,7 +214,7 @@ func BenchmarkSizes(b *testing.B) {
 			f, s := onDisk(b, tc.write)
 			dir, err := openDirectory(f, int64(s.Bytes))
 			require.NoError(b, err)
-			o := &file{f: f, dir: dir}
+			o := newFile(f, dir, nil)
 			per := func(kinds ...pageKind) float64 { return float64(bytesOfKinds(o, kinds...)) / float64(s.Samples) }
 			b.ReportMetric(float64(s.Bytes)/float64(s.Samples), "B/sample")
 			b.ReportMetric(per(pageSamples), "samples/sample")
@@ -224,7 +225,7 @@ func BenchmarkSizes(b *testing.B) {
 			for k := range dir.sections {
 				n := bytesOfKinds(o, pageKind(k))
 				if n > 0 {
-					b.Logf("%-12v %5d pages %10d bytes", pageKind(k), len(dir.sections[k].pages), n)
+					b.Logf("%-12v %5d pages %10d bytes", pageKind(k), o.count(pageKind(k)), n)
 				}
 			}
 			for b.Loop() {
@@ -265,7 +266,7 @@ func BenchmarkOpen(b *testing.B) {
 				return all
 			}))/100, "B-held")
 			b.ReportMetric(float64(keep[0].MemoryBytes()), "B-counted")
-			b.ReportMetric(float64(keep[0].dir.pages), "pages")
+			b.ReportMetric(float64(keep[0].count(pageSamples)), "samples-pages")
 			b.ReportMetric(float64(s.Bytes), "B-file")
 		})
 	}

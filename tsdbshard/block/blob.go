@@ -51,6 +51,8 @@ type blobRow struct {
 
 func (p *blobPage) size() int { return len(p.body) + 12*len(p.rows) }
 
+func (p *blobPage) span() (first, rows uint32) { return p.rows[0].number, uint32(len(p.rows)) }
+
 func (p *blobPage) row(i int) []byte {
 	r := p.rows[i]
 	return p.body[r.from:r.to:r.to]
@@ -58,6 +60,10 @@ func (p *blobPage) row(i int) []byte {
 
 // find returns the position of the first row with this or a greater number.
 func (p *blobPage) find(number uint32) int {
+	// Most pages have a row for every number.
+	if i := int(number - p.rows[0].number); i > 0 && i < len(p.rows) && p.rows[i].number == number && p.rows[i-1].number < number {
+		return i
+	}
 	return sort.Search(len(p.rows), func(i int) bool { return p.rows[i].number >= number })
 }
 
@@ -83,34 +89,61 @@ func readBlobPage(body []byte) (*blobPage, error) {
 
 // blobPage returns the i-th page of a kind whose rows are blobs.
 func (f *file) blobPage(c *Cache, kind pageKind, i int) (*blobPage, error) {
-	p, err := load(f, c, kind, i, readBlobPage)
-	if e := &f.dir.sections[kind].pages[i]; err == nil && (p.rows[0].number != e.first || len(p.rows) != int(e.rows)) {
-		err = f.at(kind, i, fmt.Errorf("%w: page has %d rows from %d on, directory has %d from %d on", ErrDamaged, len(p.rows), p.rows[0].number, e.rows, e.first))
-	}
-	return p, err
+	return load(f, c, kind, i, readBlobPage)
 }
 
-// blob returns the first row with a number and the page that contains it, or nil if
-// there is none.
+// blobFinder finds the rows of a kind that has at most one for each number. It keeps the last page,
+// in which the next row usually is too.
+type blobFinder struct {
+	f     *file
+	cache *Cache
+	kind  pageKind
+	page  int
+	p     *blobPage
+}
+
+// row returns the row with a number, or nil if there is none.
+func (b *blobFinder) row(number uint32) (_ []byte, err error) {
+	if p := b.p; p == nil || number < p.rows[0].number || number > p.rows[len(p.rows)-1].number {
+		if b.p = nil; b.f.count(b.kind) == 0 {
+			return nil, nil
+		}
+		if b.page, err = b.f.find(b.kind, number); err != nil {
+			return nil, err
+		}
+		if b.p, err = b.f.blobPage(b.cache, b.kind, b.page); err != nil {
+			return nil, err
+		}
+	}
+	if at := b.p.find(number); at < len(b.p.rows) && b.p.rows[at].number == number {
+		return b.p.row(at), nil
+	}
+	return nil, nil
+}
+
+// damaged reports what is wrong with the last row, which is that of a series.
+func (b *blobFinder) damaged(number uint32, err error) error {
+	return b.f.at(b.kind, b.page, fmt.Errorf("%w: series %d: %w", ErrDamaged, number, err))
+}
+
+// blob returns the row with a number and the page that contains it, or nil if there is none.
 func (f *file) blob(c *Cache, kind pageKind, number uint32) (row []byte, page int, err error) {
-	if page = f.dir.sections[kind].find(number); page < 0 {
-		return nil, page, nil
-	}
-	p, err := f.blobPage(c, kind, page)
-	if err != nil {
-		return nil, page, err
-	}
-	if at := p.find(number); at < len(p.rows) && p.rows[at].number == number {
-		return p.row(at), page, nil
-	}
-	return nil, page, nil
+	b := blobFinder{f: f, cache: c, kind: kind}
+	row, err = b.row(number)
+	return row, b.page, err
 }
 
 // eachBlob calls visit with the rows whose numbers are between first and last,
 // inclusive.
 func (f *file) eachBlob(c *Cache, kind pageKind, first, last uint32, visit func(page int, number uint32, row []byte) error) error {
-	pages := f.dir.sections[kind].pages
-	for i := max(0, f.dir.sections[kind].find(first)); i < len(pages) && pages[i].first <= last; i++ {
+	i, err := f.find(kind, first)
+	if err != nil {
+		return err
+	}
+	for ; ; i++ {
+		if more, err := f.reaches(kind, i, last); !more {
+			return err
+		}
 		p, err := f.blobPage(c, kind, i)
 		if err != nil {
 			return err
@@ -121,5 +154,4 @@ func (f *file) eachBlob(c *Cache, kind pageKind, first, last uint32, visit func(
 			}
 		}
 	}
-	return nil
 }

@@ -35,6 +35,8 @@ type cached struct {
 type parsedPage interface {
 	// size is its memory in bytes.
 	size() int
+	// span returns the number of its first row, and how many rows it has.
+	span() (first, rows uint32)
 }
 
 // cacheEntryBytes is the approximate overhead of the cache per page.
@@ -147,15 +149,13 @@ func load[P parsedPage](f *file, c *Cache, kind pageKind, i int, parse func(body
 	if p, ok := c.get(key).(P); ok {
 		return p, nil
 	}
-	var none P
-	body, err := f.read(kind, i)
-	if err != nil {
-		return none, err
+	var p P
+	e, err := f.entry(kind, i)
+	if err == nil {
+		p, err = parsePage(f, e, i, make([]byte, e.length), parse)
 	}
-	p, err := parse(body)
-	if err != nil {
-		return none, f.at(kind, i, err)
+	if err == nil {
+		c.put(key, p)
 	}
-	c.put(key, p)
-	return p, nil
+	return p, err
 }

@@ -99,7 +99,7 @@ func (t *CanonicalTenant) Index() (tsdb.IndexReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &indexReader{t: t, names: names, values: make([]*valuesPage, len(names))}, nil
+	return newIndexReader(t, names), nil
 }
 
 // labelNames reads the tenant's label names on the first call.
@@ -115,7 +115,7 @@ func (t *CanonicalTenant) labelNames() ([]nameEntry, error) {
 	}
 	names, err := readNames(row, t.entry.pairs)
 	if err != nil {
-		return nil, t.f.at(pageNames, max(0, page), fmt.Errorf("tenant %v: %w", t.entry.id, err))
+		return nil, t.f.at(pageNames, page, fmt.Errorf("tenant %v: %w", t.entry.id, err))
 	}
 	t.names, t.known = names, true
 	return names, nil

@@ -3,6 +3,7 @@ package block
 import (
 	"bytes"
 	"crypto/sha256"
+	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,13 @@ import (
 )
 
 var testCanonical = CanonicalHeader{Set: 7, SealIndex: 4711, Range: quorate.TimeRange{Start: testStart - 1000, End: testStart + 86_400_000}}
+
+// newTestWriter writes the newest version, with leaves that even a small file has several of.
+func newTestWriter(w io.Writer) *CanonicalWriter {
+	c := NewCanonicalWriterOf(quorate.NewestFormat, w, testCanonical)
+	c.f.leaves = leafRule{direct: 0, each: 2}
+	return c
+}
 
 // writeCanonical writes a model as a canonical block.
 func (m *model) writeCanonical(w *CanonicalWriter) (Summary, error) {
@@ -31,7 +39,7 @@ func (m *model) writeCanonical(w *CanonicalWriter) (Summary, error) {
 func (m *model) canonical(tb testing.TB) ([]byte, Summary) {
 	tb.Helper()
 	var b bytes.Buffer
-	s, err := m.writeCanonical(NewCanonicalWriter(&b, testCanonical))
+	s, err := m.writeCanonical(newTestWriter(&b))
 	require.NoError(tb, err)
 	return b.Bytes(), s
 }
@@ -48,7 +56,18 @@ func (m *model) tenants() (ids []quorate.TenantID) {
 func TestACanonicalBlockGivesBackWhatWasWritten(t *testing.T) {
 	for seed := range uint64(6) {
 		m := newModel(t, seed, modelConfig{tenants: 4, series: 150, samples: 700, start: testStart})
-		data, summary := m.canonical(t)
+		write := func() ([]byte, Summary) {
+			var b bytes.Buffer
+			w := newTestWriter(&b)
+			if seed%3 > 0 {
+				b.Reset()
+				w = NewCanonicalWriterOf([]quorate.Format{1: quorate.OldestFormat, 2: quorate.NewestFormat}[seed%3], &b, testCanonical)
+			}
+			s, err := m.writeCanonical(w)
+			require.NoError(t, err)
+			return b.Bytes(), s
+		}
+		data, summary := write()
 		require.Equal(t, sha256.Sum256(data), summary.Hash)
 		f := fileOf(data)
 		c, err := OpenCanonical(f, testCanonical)
@@ -60,7 +79,7 @@ func TestACanonicalBlockGivesBackWhatWasWritten(t *testing.T) {
 		opened := c.Summary()
 		opened.Hash = summary.Hash
 		require.Equal(t, summary, opened)
-		again, _ := m.canonical(t)
+		again, _ := write()
 		require.True(t, bytes.Equal(data, again), "the same input gave other bytes")
 		require.NoError(t, c.Release())
 		require.Equal(t, int32(1), f.closed.Load())

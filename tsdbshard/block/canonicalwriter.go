@@ -23,7 +23,7 @@ const maxShapeMemory = 64 << 20
 // CanonicalWriter writes a canonical block in one pass over its series. It keeps
 // no bytes that are passed to it. Samples are written immediately. In memory it holds the
 // index of one tenant at a time (DESIGN.md has bytes per series), up to 64 MiB of
-// shapes, one page of each kind and the directory. After an error, all calls return
+// shapes, as much of pages that are written together, and the directory. After an error, all calls return
 // that error.
 type CanonicalWriter struct {
 	f       *fileWriter
@@ -32,6 +32,7 @@ type CanonicalWriter struct {
 
 	samples   samplesWriter
 	shapes    shapesWriter
+	summaries *summariesWriter // nil in version 1
 	exemplars blobWriter
 	metadata  metadataWriter
 	index     indexWriter
@@ -46,10 +47,18 @@ type CanonicalWriter struct {
 	finished  bool
 }
 
-// NewCanonicalWriter starts a canonical block on w. The caller publishes the file.
+// NewCanonicalWriter is NewCanonicalWriterOf for the oldest format, which every binary reads.
 func NewCanonicalWriter(w io.Writer, h CanonicalHeader) *CanonicalWriter {
+	return NewCanonicalWriterOf(quorate.OldestFormat, w, h)
+}
+
+// NewCanonicalWriterOf starts a canonical block of a format on w. The caller publishes the file.
+func NewCanonicalWriterOf(format quorate.Format, w io.Writer, h CanonicalHeader) *CanonicalWriter {
 	c := &CanonicalWriter{header: header{kind: kindCanonical, canonical: h}, summary: emptySummary()}
-	c.f = newFileWriter(w, &c.header)
+	c.f = newFileWriter(w, format.Versions().Block, &c.header)
+	if c.f.version >= version2 {
+		c.summaries = newSummariesWriter(c.f, h.Range.Start)
+	}
 	c.samples = samplesWriter{f: c.f}
 	c.shapes = shapesWriter{f: c.f, table: shapeTable{limit: maxShapeMemory}}
 	c.exemplars = newBlobWriter(c.f, pageExemplars, exemplarsTarget)
@@ -71,7 +80,11 @@ func (w *CanonicalWriter) SeriesWithValues(tenant quorate.TenantID, canonical []
 	if w.f.err != nil {
 		return w.f.err
 	}
-	if err := w.check(tenant, canonical, chunks, exemplars); err != nil {
+	err := w.check(tenant, canonical, chunks, exemplars)
+	if err == nil && w.summaries != nil {
+		err = w.summaries.add(w.summary.Series, chunks)
+	}
+	if err != nil {
 		return w.f.fail(fmt.Errorf("tenant %v, series %d: %w", tenant, w.summary.Series, err))
 	}
 	number := w.summary.Series
@@ -157,17 +170,21 @@ func (w *CanonicalWriter) Finish() (Summary, error) {
 	w.endTenant()
 	w.samples.flush()
 	w.shapes.flush()
+	if w.summaries != nil {
+		w.summaries.flush()
+	}
 	w.exemplars.flush()
 	w.metadata.rows.flush()
 	w.index.flush()
 	tenants := w.allTenants()
 	w.summary.Tenants = uint32(len(tenants))
 	var previous quorate.TenantID
+	var encoded []byte
 	for i := range tenants {
-		w.f.directory.tenants = tenants[i].append(w.f.directory.tenants, previous)
+		encoded = tenants[i].append(encoded, previous)
 		previous = tenants[i].id
 	}
-	if err := w.f.finish(&w.header, &w.summary); err != nil {
+	if err := w.f.finish(&w.header, &w.summary, encoded); err != nil {
 		return Summary{}, err
 	}
 	return w.summary, nil

@@ -108,7 +108,7 @@ type chunkWalk struct {
 	current         *currentPage // may be nil
 
 	next   int // number of the next chunk
-	page   int // next page to read
+	page   int // next page to read; -1 before the first
 	p      *samplesPage
 	heads  headWalk
 	left   int // chunks left in heads
@@ -116,7 +116,7 @@ type chunkWalk struct {
 }
 
 func newChunkWalk(f *file, samples, shared *Cache, number uint32, runs []uint32) chunkWalk {
-	return chunkWalk{f: f, samples: samples, shared: shared, number: number, runs: runs, page: max(0, f.dir.sections[pageSamples].find(number))}
+	return chunkWalk{f: f, samples: samples, shared: shared, number: number, runs: runs, page: -1}
 }
 
 // chunk returns the next chunk, which aliases its page. ok is false after the last one.
@@ -127,26 +127,16 @@ func (w *chunkWalk) chunk() (c chunk.Chunk, ok bool, err error) {
 
 // read is chunk without a copy, which would take a tenth of a long query.
 func (w *chunkWalk) read(c *chunk.Chunk) (ok bool, err error) {
-	pages := w.f.dir.sections[pageSamples].pages
 	for w.left == 0 {
-		if w.page == len(pages) || pages[w.page].first > w.number {
-			if w.next < len(w.runs) {
+		if more, err := w.nextPage(); !more {
+			if err == nil && w.next < len(w.runs) {
 				err = fmt.Errorf("%w: series %d has %d chunks in samples pages, %d in its series page", ErrDamaged, w.number, w.next, len(w.runs))
 			}
-			return false, err
-		}
-		if w.current != nil {
-			w.p, err = w.current.samplesPage(w.f, w.samples, w.page)
-		} else {
-			w.p, err = w.f.samplesPage(w.samples, w.page)
-		}
-		if err != nil {
 			return false, err
 		}
 		if row, ok := w.p.find(w.number); ok {
 			w.heads, w.left = w.p.walkRow(row)
 		}
-		w.page++
 	}
 	if w.next >= len(w.runs) {
 		return false, w.f.at(pageSamples, w.page-1, fmt.Errorf("%w: more than the %d chunks of series %d", ErrDamaged, len(w.runs), w.number))
@@ -164,4 +154,30 @@ func (w *chunkWalk) read(c *chunk.Chunk) (ok bool, err error) {
 	c.Kind, c.Rows, c.MinTime, c.MaxTime, c.Times = s.kind, s.rows, s.mint, s.maxt, s.times
 	c.Starts, c.Values = w.p.columns(from, middle, to)
 	return true, nil
+}
+
+// nextPage reads the next page that may have chunks of the series. Within a page, it needs no
+// entry, which may be in a leaf.
+func (w *chunkWalk) nextPage() (more bool, err error) {
+	switch {
+	case w.page < 0 && w.current.surrounds(w.number):
+		w.p, w.page = w.current.p, w.current.number+1
+		return true, nil
+	case w.page < 0:
+		if w.page, err = w.f.find(pageSamples, w.number); err != nil {
+			return false, err
+		}
+	case w.p != nil && w.p.rows[len(w.p.rows)-1].number > w.number:
+		return false, nil
+	}
+	if more, err := w.f.reaches(pageSamples, w.page, w.number); !more {
+		return false, err
+	}
+	if w.current != nil {
+		w.p, err = w.current.samplesPage(w.f, w.samples, w.page)
+	} else {
+		w.p, err = w.f.samplesPage(w.samples, w.page)
+	}
+	w.page++
+	return err == nil, err
 }

@@ -103,7 +103,7 @@ func (d *Delta) AppendChunks(dst []chunk.Chunk, ref uint32, mint, maxt int64) ([
 // whole pages in memory, and equal columns share memory.
 func (d *Delta) AppendShared(dst []chunk.Chunk, ref uint32, mint, maxt int64) ([]chunk.Chunk, error) {
 	pages := d.dir.sections[pageSamples].pages
-	for i := max(0, d.dir.sections[pageSamples].find(ref)); i < len(pages) && pages[i].first <= ref; i++ {
+	for i := firstWith(pages, ref); i < len(pages) && pages[i].first <= ref; i++ {
 		if pages[i].mint > maxt || pages[i].maxt < mint {
 			continue
 		}

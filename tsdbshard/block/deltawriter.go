@@ -54,7 +54,7 @@ type DeltaWriter struct {
 // NewDeltaWriter starts a delta block on w. The caller publishes the file.
 func NewDeltaWriter(w io.Writer, h DeltaHeader) *DeltaWriter {
 	d := &DeltaWriter{header: header{kind: kindDelta, delta: h}, summary: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
-	d.f = newFileWriter(w, &d.header)
+	d.f = newFileWriter(w, version1, &d.header)
 	d.defined = rowsWriter{f: d.f, kind: pageDefinitions, target: definitionsTarget}
 	d.newest.rows = rowsWriter{f: d.f, kind: pageNewest, target: newestTarget}
 	d.samples = samplesWriter{f: d.f, own: true}
@@ -188,7 +188,7 @@ func (w *DeltaWriter) Finish() (Summary, error) {
 		return Summary{}, err
 	}
 	w.summary.Tenants = uint32(len(w.tenants))
-	if err := w.f.finish(&w.header, &w.summary); err != nil {
+	if err := w.f.finish(&w.header, &w.summary, nil); err != nil {
 		return Summary{}, err
 	}
 	return w.summary, nil

@@ -1,11 +1,9 @@
 package block
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +16,8 @@ type file struct {
 	f     durable.File
 	dir   *directory
 	cache *Cache
+	// leaves is the cache, or a small one if the block has none.
+	leaves *Cache
 	// id identifies the block in the cache.
 	id   uint64
 	refs atomic.Int64
@@ -40,41 +40,62 @@ func openFile(f durable.File, options []Option) (*file, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open block %s: %w", info.Name(), err)
 	}
+	return newFile(f, dir, options), nil
+}
+
+// leafCacheBytes holds a few leaves of each kind of pages.
+const leafCacheBytes = 1 << 20
+
+func newFile(f durable.File, dir *directory, options []Option) *file {
 	o := &file{f: f, dir: dir}
 	for _, option := range options {
 		option(o)
 	}
+	if o.leaves = o.cache; o.cache == nil && dir.version >= version2 {
+		o.leaves = NewCache(leafCacheBytes)
+	}
 	o.id = o.cache.newID()
 	o.refs.Store(1)
-	return o, nil
+	return o
 }
+
+// tailBytes is how much of a file's end is read at first. It usually includes the directory.
+const tailBytes = 8 << 10
 
 func openDirectory(f io.ReaderAt, size int64) (*directory, error) {
 	if size < footerBytes {
 		return nil, fmt.Errorf("footer: %w: file of %d bytes is too short", ErrDamaged, size)
 	}
-	tail := make([]byte, footerBytes)
-	if err := readAt(f, tail, size-footerBytes); err != nil {
-		return nil, fmt.Errorf("footer at offset %d: %w", size-footerBytes, err)
+	tail := make([]byte, min(size, tailBytes))
+	if readAt(f, tail, size-int64(len(tail))) != nil { // a bad sector may be in another page
+		tail = tail[:footerBytes]
+		if err := readAt(f, tail, size-footerBytes); err != nil {
+			return nil, fmt.Errorf("footer at offset %d: %w", size-footerBytes, err)
+		}
 	}
-	foot, err := readFooter(tail, size)
+	page := tail[:len(tail)-footerBytes]
+	foot, err := readFooter(tail[len(page):], size)
 	if err != nil {
 		return nil, fmt.Errorf("footer at offset %d: %w", size-footerBytes, err)
 	}
-	page := make([]byte, foot.directoryLength)
-	if err := readAt(f, page, foot.directoryOffset); err != nil {
-		return nil, fmt.Errorf("directory at offset %d: %w", foot.directoryOffset, err)
+	if int64(foot.directoryLength) <= int64(len(page)) {
+		page = page[len(page)-int(foot.directoryLength):]
+	} else {
+		page = make([]byte, foot.directoryLength)
+		if err := readAt(f, page, foot.directoryOffset); err != nil {
+			return nil, fmt.Errorf("directory at offset %d: %w", foot.directoryOffset, err)
+		}
 	}
 	body, err := pageBody(page, pageDirectory)
 	if err != nil {
 		return nil, fmt.Errorf("directory at offset %d: %w", foot.directoryOffset, err)
 	}
-	dir, err := readDirectory(body, foot.directoryOffset)
+	dir, err := readDirectory(body, foot.version, foot.directoryOffset)
 	if err != nil {
 		return nil, fmt.Errorf("directory at offset %d: %w", foot.directoryOffset, err)
 	}
 	dir.summary.Bytes = uint64(size)
-	dir.summary.Directory = binary.LittleEndian.Uint32(page[len(page)-pageTailBytes:])
+	dir.summary.Directory = checksumOf(page)
 	return dir, nil
 }
 
@@ -93,41 +114,70 @@ func readAt(f io.ReaderAt, b []byte, offset int64) error {
 // read reads and verifies the i-th page of a kind and decompresses it if necessary. The
 // returned body is never changed.
 func (f *file) read(kind pageKind, i int) ([]byte, error) {
-	return f.readInto(make([]byte, f.dir.sections[kind].pages[i].length), kind, i)
-}
-
-// borrow is read into a pooled buffer. Return the buffer with buffers.Put after the
-// last use of the body.
-func (f *file) borrow(kind pageKind, i int) (body []byte, buffer *[]byte, err error) {
-	buffer, ok := f.buffers.Get().(*[]byte)
-	if !ok {
-		buffer = new([]byte)
+	e, err := f.entry(kind, i)
+	if err != nil {
+		return nil, err
 	}
-	n := int(f.dir.sections[kind].pages[i].length)
-	*buffer = slices.Grow((*buffer)[:0], n)[:n]
-	body, err = f.readInto(*buffer, kind, i)
-	return body, buffer, err
+	return f.readInto(make([]byte, e.length), e, i)
 }
 
 // readInto is read into a slice that has the page's length.
-func (f *file) readInto(page []byte, kind pageKind, i int) ([]byte, error) {
-	e := &f.dir.sections[kind].pages[i]
+func (f *file) readInto(page []byte, e *pageEntry, i int) ([]byte, error) {
 	if err := readAt(f.f, page, e.offset); err != nil {
-		return nil, f.at(kind, i, err)
+		return nil, f.atEntry(e, i, err)
 	}
-	body, err := pageBody(page, kind)
-	if err == nil && binary.LittleEndian.Uint32(page[len(page)-pageTailBytes:]) != e.checksum {
+	body, err := pageBody(page, e.stored())
+	if err == nil && checksumOf(page) != e.checksum {
 		err = fmt.Errorf("%w: valid page, but not the one listed in the directory", ErrDamaged)
 	}
 	if err != nil {
-		return nil, f.at(kind, i, err)
+		return nil, f.atEntry(e, i, err)
 	}
 	return body, nil
 }
 
+// parsePage is readInto for a page that is parsed. It checks the page against its entry.
+func parsePage[P parsedPage](f *file, e *pageEntry, i int, page []byte, parse func(body []byte) (P, error)) (none P, err error) {
+	body, err := f.readInto(page, e, i)
+	if err != nil {
+		return none, err
+	}
+	p, err := parse(body)
+	if err == nil {
+		err = e.check(p.span())
+	}
+	if err != nil {
+		return none, f.atEntry(e, i, err)
+	}
+	return p, nil
+}
+
+// check compares an entry with the rows that its page has.
+func (e *pageEntry) check(first, rows uint32) error {
+	if first != e.first || rows != e.rows {
+		return fmt.Errorf("%w: page has %d rows from %d on, directory has %d from %d on", ErrDamaged, rows, first, e.rows, e.first)
+	}
+	return nil
+}
+
 // at adds the page and its offset to an error, and reports damage.
 func (f *file) at(kind pageKind, i int, err error) error {
-	err = fmt.Errorf("%v page %d at offset %d: %w", kind, i, f.dir.sections[kind].pages[i].offset, err)
+	e, unknown := f.entry(kind, i)
+	if unknown != nil {
+		return f.report(fmt.Errorf("%v pages: %w", kind, err))
+	}
+	return f.atEntry(e, i, err)
+}
+
+func (f *file) atEntry(e *pageEntry, i int, err error) error {
+	what := "page"
+	if e.leaf {
+		what = "leaf"
+	}
+	return f.report(fmt.Errorf("%v %s %d at offset %d: %w", e.kind, what, i, e.offset, err))
+}
+
+func (f *file) report(err error) error {
 	if f.path != "" {
 		err = fmt.Errorf("block %s: %w", f.path, err)
 	}
@@ -159,18 +209,4 @@ func (f *file) Summary() Summary { return f.dir.summary }
 
 // MemoryBytes returns the approximate memory of the open block, without its cached
 // pages.
-func (f *file) MemoryBytes() int64 {
-	const fixed = 1600 // file, directory and sections
-	n := int64(fixed)
-	for i := range f.dir.sections {
-		s := &f.dir.sections[i]
-		n += 48 * int64(cap(s.pages))
-		for _, k := range s.keys {
-			n += 16 + int64(len(k))
-		}
-	}
-	if f.dir.tenants != nil {
-		n += f.dir.tenants.memory()
-	}
-	return n
-}
+func (f *file) MemoryBytes() int64 { return f.dir.memory() }

@@ -10,12 +10,18 @@ import (
 // so every binary can distinguish an unknown version from damage.
 const (
 	footerBytes = 32
-	version     = 1
 	magic       = "QRBLOCK\x00"
+)
+
+// The versions of a block. Delta blocks have only the first.
+const (
+	version1 = 1
+	version2 = 2 // summaries and leaves
 )
 
 // footer holds the last bytes of a file.
 type footer struct {
+	version         uint8
 	directoryOffset int64
 	directoryLength uint32 // of the whole page
 }
@@ -27,7 +33,7 @@ func (f *footer) append(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(f.directoryOffset))
 	dst = binary.LittleEndian.AppendUint32(dst, f.directoryLength)
 	dst = binary.LittleEndian.AppendUint32(dst, 0)
-	dst = binary.LittleEndian.AppendUint32(dst, version)
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(f.version))
 	dst = binary.LittleEndian.AppendUint32(dst, checksum(dst[from:]))
 	return append(dst, magic...)
 }
@@ -40,10 +46,11 @@ func readFooter(b []byte, size int64) (footer, error) {
 	if got, want := checksum(b[:20]), binary.LittleEndian.Uint32(b[20:]); got != want {
 		return footer{}, fmt.Errorf("%w: checksum is %08x, computed %08x", ErrDamaged, want, got)
 	}
-	if v := binary.LittleEndian.Uint32(b[16:]); v != version {
-		return footer{}, fmt.Errorf("%w: version %d (this binary knows %d)", ErrFormat, v, version)
+	v := binary.LittleEndian.Uint32(b[16:])
+	if v < version1 || v > version2 {
+		return footer{}, fmt.Errorf("%w: version %d (this binary knows %d to %d)", ErrFormat, v, version1, version2)
 	}
-	f := footer{directoryOffset: int64(binary.LittleEndian.Uint64(b)), directoryLength: binary.LittleEndian.Uint32(b[8:])}
+	f := footer{version: uint8(v), directoryOffset: int64(binary.LittleEndian.Uint64(b)), directoryLength: binary.LittleEndian.Uint32(b[8:])}
 	if f.directoryOffset < 0 || f.directoryLength < pageFrameBytes || binary.LittleEndian.Uint32(b[12:]) != 0 ||
 		f.directoryOffset > size-footerBytes || int64(f.directoryLength) != size-footerBytes-f.directoryOffset {
 		return footer{}, fmt.Errorf("%w: directory of %d bytes at offset %d in a file of %d", ErrDamaged, f.directoryLength, f.directoryOffset, size)

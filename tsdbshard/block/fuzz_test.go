@@ -20,7 +20,7 @@ func refuses(t *testing.T, err error) {
 }
 
 func FuzzFooter(f *testing.F) {
-	f.Add((&footer{directoryOffset: 100, directoryLength: 50}).append(nil), int64(182))
+	f.Add((&footer{version: version1, directoryOffset: 100, directoryLength: 50}).append(nil), int64(182))
 	f.Add([]byte{}, int64(0))
 	f.Fuzz(func(t *testing.T, data []byte, size int64) {
 		foot, err := readFooter(data, size)
@@ -56,10 +56,10 @@ func FuzzDirectory(f *testing.F) {
 		require.NoError(f, err)
 		body, err := pageBody(data[foot.directoryOffset:len(data)-footerBytes], pageDirectory)
 		require.NoError(f, err)
-		f.Add(body, foot.directoryOffset)
+		f.Add(body, foot.version, foot.directoryOffset)
 	}
-	f.Fuzz(func(t *testing.T, body []byte, end int64) {
-		dir, err := readDirectory(body, end)
+	f.Fuzz(func(t *testing.T, body []byte, version uint8, end int64) {
+		dir, err := readDirectory(body, version, end)
 		refuses(t, err)
 		if err != nil || dir.tenants == nil {
 			return
@@ -81,9 +81,14 @@ func FuzzPageBodies(f *testing.F) {
 	for _, data := range [][]byte{delta, canonical} {
 		dir, err := openDirectory(fileOf(data), int64(len(data)))
 		require.NoError(f, err)
-		o := &file{f: fileOf(data), dir: dir}
+		o := newFile(fileOf(data), dir, nil)
 		for kind := range dir.sections {
-			if len(dir.sections[kind].pages) > 0 {
+			if leaves := dir.sections[kind].leaves; leaves != nil {
+				body, err := o.readInto(make([]byte, leaves[0].length), &leaves[0], 0)
+				require.NoError(f, err)
+				f.Add(body)
+			}
+			if o.count(pageKind(kind)) > 0 {
 				body, err := o.read(pageKind(kind), 0)
 				require.NoError(f, err)
 				f.Add(body[:min(len(body), 2000)])
@@ -98,6 +103,8 @@ func FuzzPageBodies(f *testing.F) {
 		for i := 0; err == nil && i < len(values.ends); i++ {
 			_ = values.value(i)
 		}
+		_, err = readLeaf(body, &pageEntry{kind: pageSamples, offset: 1 << 30})
+		refuses(t, err)
 		_, err = readShapesPage(body)
 		refuses(t, err)
 		var newest newestReader
@@ -117,12 +124,7 @@ func fuzzSamples(t *testing.T, body []byte) {
 	if err != nil {
 		return
 	}
-	of := func(k kind) *file {
-		o := &file{dir: &directory{header: header{kind: k}}}
-		o.dir.sections[pageSamples].pages = []pageEntry{{first: p.first, rows: p.samplesParts.rows}}
-		return o
-	}
-	inDelta, inCanonical := of(kindDelta).checkSamples(0, &p.samplesParts), of(kindCanonical).checkSamples(0, &p.samplesParts)
+	inDelta, inCanonical := kindDelta.checkShapes(&p.samplesParts), kindCanonical.checkShapes(&p.samplesParts)
 	refuses(t, inDelta)
 	refuses(t, inCanonical)
 	if (inDelta == nil) == (inCanonical == nil) {

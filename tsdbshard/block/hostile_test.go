@@ -39,7 +39,7 @@ func TestASamplesPageHasShapesOfItsOwnInADeltaBlockAlone(t *testing.T) {
 	require.ErrorIs(t, err, ErrDamaged)
 
 	b.Reset()
-	c := NewCanonicalWriter(&b, testCanonical)
+	c := newTestWriter(&b)
 	c.samples.own = true
 	require.NoError(t, c.Series(9, wire.AppendLabel(nil, "a", "b"), short, nil))
 	_, err = c.Finish()
@@ -60,7 +60,7 @@ func TestVerifyFindsPagesThatReadersWouldPassOver(t *testing.T) {
 			return errors.Join(err, end)
 		},
 		"canonical": func(b *bytes.Buffer, first, last int64) error {
-			w := NewCanonicalWriter(b, testCanonical)
+			w := newTestWriter(b)
 			err := w.Series(9, wire.AppendLabel(nil, "a", "b"), short, nil)
 			w.samples.entry.mint += first
 			w.samples.entry.maxt += last
@@ -132,7 +132,7 @@ func TestACompressedPageIsOneFrameAndTakesNoMoreThanItClaims(t *testing.T) {
 func TestChunksOfSeveralSeriesSideBySideAreWalkedOnce(t *testing.T) {
 	long, _ := longRow(t)
 	var b bytes.Buffer
-	w := NewCanonicalWriter(&b, testCanonical)
+	w := newTestWriter(&b)
 	for i := range keptWalks {
 		require.NoError(t, w.Series(9, wire.AppendLabel(nil, "a", string(rune('a'+i))), long, nil))
 	}

@@ -32,13 +32,17 @@ type indexReader struct {
 	// in order, so the next one is usually in the same pages.
 	mu     sync.Mutex
 	values []*valuesPage // by name
-	series *blobPage
+	series blobFinder
 	shapes *shapesPage
 	pairs  []uint32 // scratch
 	runs   []uint32 // scratch
 }
 
 var _ tsdb.IndexReader = (*indexReader)(nil)
+
+func newIndexReader(t *CanonicalTenant, names []nameEntry) *indexReader {
+	return &indexReader{t: t, names: names, values: make([]*valuesPage, len(names)), series: blobFinder{f: t.f, cache: t.cache, kind: pageSeries}}
+}
 
 // Close does nothing: the reader's user retains the block.
 func (r *indexReader) Close() error { return nil }
@@ -286,28 +290,16 @@ func (r *indexReader) visitLocked(number uint32, visit func(name int, number uin
 }
 
 func (r *indexReader) damaged(number uint32, what string) error {
-	page := r.t.f.dir.sections[pageSeries].find(number)
-	return r.t.f.at(pageSeries, page, fmt.Errorf("%w: %s of series %d", ErrDamaged, what, number))
+	return r.t.f.at(pageSeries, r.series.page, fmt.Errorf("%w: %s of series %d", ErrDamaged, what, number))
 }
 
 // rowLocked returns the row of a series.
 func (r *indexReader) rowLocked(number uint32) ([]byte, error) {
-	if p := r.series; p == nil || number < p.rows[0].number || number > p.rows[len(p.rows)-1].number {
-		i := r.t.f.dir.sections[pageSeries].find(number)
-		if i < 0 {
-			return nil, fmt.Errorf("%w: series %d is in no page", ErrDamaged, number)
-		}
-		p, err := r.t.f.blobPage(r.t.cache, pageSeries, i)
-		if err != nil {
-			return nil, err
-		}
-		r.series = p
+	row, err := r.series.row(number)
+	if row == nil && err == nil {
+		err = r.damaged(number, "row")
 	}
-	at := r.series.find(number)
-	if at == len(r.series.rows) || r.series.rows[at].number != number {
-		return nil, r.damaged(number, "row")
-	}
-	return r.series.row(at), nil
+	return row, err
 }
 
 // valueLocked returns the value of a pair; name is the position of the pair's name.

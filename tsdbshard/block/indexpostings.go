@@ -69,7 +69,8 @@ func (t *CanonicalTenant) allPostings() index.Postings {
 
 // postings returns the series of a pair, given by its number in the block.
 func (t *CanonicalTenant) postings(number uint32) *postings {
-	return &postings{t: t, number: number, page: t.f.dir.sections[pagePostings].find(number)}
+	page, err := t.f.find(pagePostings, number)
+	return &postings{t: t, number: number, page: page, err: err}
 }
 
 // union returns the series that have one of the pairs. Several lists are merged into a
@@ -119,10 +120,10 @@ type postings struct {
 
 // nextPiece decodes the next piece that contains a number at or after least.
 func (l *postings) nextPiece(least uint32) bool {
-	pages := l.t.f.dir.sections[pagePostings].pages
 	for l.err == nil {
 		if l.p == nil || l.row == len(l.p.rows) {
-			if l.page < 0 || l.page >= len(pages) || pages[l.page].first > l.number {
+			var more bool
+			if more, l.err = l.t.f.reaches(pagePostings, l.page, l.number); !more {
 				return false
 			}
 			if l.p, l.err = l.t.f.blobPage(l.t.cache, pagePostings, l.page); l.err != nil {
@@ -186,7 +187,7 @@ func (l *postings) Seek(v storage.SeriesRef) bool {
 		return l.Next()
 	}
 	if v > storage.SeriesRef(l.t.entry.series) {
-		l.list, l.page, l.p = nil, len(l.t.f.dir.sections[pagePostings].pages), nil
+		l.list, l.page, l.p = nil, l.t.f.count(pagePostings), nil
 		return l.Next()
 	}
 	least := uint32(v - 1)

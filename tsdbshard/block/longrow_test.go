@@ -70,7 +70,7 @@ func TestARowOfManyPagesIsReadWholeAndInPart(t *testing.T) {
 func TestASeriesOfManyPagesInACanonicalBlock(t *testing.T) {
 	long, short := longRow(t)
 	var b bytes.Buffer
-	w := NewCanonicalWriter(&b, testCanonical)
+	w := newTestWriter(&b)
 	rows := [][]chunk.Chunk{short, nil, long, long, nil, short}
 	for i := range rows {
 		require.NoError(t, w.Series(9, wire.AppendLabel(nil, "a", string(rune('a'+i))), rows[i], nil))

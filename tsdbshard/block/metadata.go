@@ -28,7 +28,7 @@ func (w *metadataWriter) add(tenant quorate.TenantID, m *wire.Metadata) error {
 		return fmt.Errorf("metadata of tenant %v, family %q: %w", tenant, m.Family, errOrder)
 	}
 	if w.rows.begin(w.n) {
-		w.rows.key = metadataKey(tenant, m.Family)
+		w.rows.entry.key = metadataKey(tenant, m.Family)
 	}
 	b := binary.AppendUvarint(w.rows.body, uint64(tenant))
 	b = cursor.AppendBytes(b, m.Family)
@@ -73,8 +73,8 @@ func (f *file) metadataOf(tenant quorate.TenantID, family string, visit func(wir
 	if family == "" {
 		to = metadataKey(tenant+1, "") // tenant+1 wraps around for the highest ID; handled below
 	}
-	first := sort.Search(len(s.keys), func(i int) bool { return s.keys[i] > from }) - 1
-	for i := max(0, first); i < len(s.pages) && (s.keys[i] < to || tenant == math.MaxUint64); i++ {
+	first := sort.Search(len(s.pages), func(i int) bool { return s.pages[i].key > from }) - 1
+	for i := max(0, first); i < len(s.pages) && (s.pages[i].key < to || tenant == math.MaxUint64); i++ {
 		err := f.rowsOf(pageMetadata, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
 			t, m, err := readMetadata(c)
 			if err == nil && t == tenant && (family == "" || wire.MayDescribe(m.Family, family)) {

@@ -256,7 +256,7 @@ func TestEveryFailedWriteIsReported(t *testing.T) {
 	m := newModel(t, 5, modelConfig{tenants: 2, series: 100, samples: 400, start: testStart})
 	for name, write := range map[string]func(w io.Writer) error{
 		"delta":     func(w io.Writer) error { _, err := m.writeDelta(NewDeltaWriter(w, testDelta)); return err },
-		"canonical": func(w io.Writer) error { _, err := m.writeCanonical(NewCanonicalWriter(w, testCanonical)); return err },
+		"canonical": func(w io.Writer) error { _, err := m.writeCanonical(newTestWriter(w)); return err },
 	} {
 		t.Run(name, func(t *testing.T) {
 			for n := 0; ; n++ {
@@ -314,7 +314,7 @@ func TestAWriterRefusesWhatIsOutOfOrder(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := NewCanonicalWriter(io.Discard, testCanonical)
+			w := newTestWriter(io.Discard)
 			require.NoError(t, w.Series(2, lset("m"), chunks, nil))
 			require.Error(t, step(w))
 			_, err := w.Finish()

@@ -41,14 +41,27 @@ const (
 	pageValues      pageKind = 10 // canonical: values of the label names
 	pagePostings    pageKind = 11 // canonical: series of each label pair
 	pageDirectory   pageKind = 12
-	pageKinds                = 13
+	pageDays        pageKind = 13 // version 2: the summary of each series
+	pageChunks      pageKind = 14 // version 2: summaries of its chunks
+	pageLeaf        pageKind = 15 // version 2: entries of other pages
+	pageKinds                = 16
 )
+
+// isListedIn reports whether entries of a version may have this kind.
+func (k pageKind) isListedIn(version uint8) bool {
+	return k >= pageHeader && k < pageDirectory || version >= version2 && (k == pageDays || k == pageChunks)
+}
+
+// mayHaveLeaves reports whether leaves may list the pages of this kind. A canonical block has few
+// pages of the others.
+func (k pageKind) mayHaveLeaves() bool { return k >= pageSamples && k != pageMetadata }
 
 func (k pageKind) String() string {
 	names := [...]string{
 		pageHeader: "header", pageDefinitions: "definitions", pageNewest: "newest", pageSamples: "samples",
 		pageExemplars: "exemplars", pageMetadata: "metadata", pageShapes: "shapes", pageSeries: "series",
 		pageNames: "names", pageValues: "values", pagePostings: "postings", pageDirectory: "directory",
+		pageDays: "day summaries", pageChunks: "chunk summaries", pageLeaf: "leaf",
 	}
 	if int(k) < len(names) && names[k] != "" {
 		return names[k]

@@ -27,21 +27,20 @@ func (c *currentPage) samplesPage(f *file, cache *Cache, i int) (_ *samplesPage,
 }
 
 func (c *currentPage) read(f *file, cache *Cache, i int) (*samplesPage, error) {
-	e := &f.dir.sections[pageSamples].pages[i]
+	e, err := f.entry(pageSamples, i)
 	switch {
+	case err != nil:
+		return nil, err
 	case c.buffer == nil || cache.get(pageKey{block: f.id, kind: pageSamples, page: uint32(i)}) != nil:
 		return f.samplesPage(cache, i)
 	case e.continued: // the buffer may have the first chunks of the series
 		return f.samplesPage(nil, i)
 	}
 	c.buffer.raw = slices.Grow(c.buffer.raw[:0], int(e.length))[:e.length]
-	body, err := f.readInto(c.buffer.raw, pageSamples, i)
-	if err != nil {
-		return nil, err
-	}
-	p, err := readSamplesPage(body)
-	if err != nil {
-		return nil, f.at(pageSamples, i, err)
-	}
-	return p, f.checkSamples(i, &p.samplesParts)
+	return parsePage(f, e, i, c.buffer.raw, kindCanonical.readSamplesPage)
+}
+
+// surrounds reports whether the page has rows before and after a number, and so all of its chunks.
+func (c *currentPage) surrounds(number uint32) bool {
+	return c != nil && c.p != nil && c.p.first < number && number < c.p.rows[len(c.p.rows)-1].number
 }

@@ -50,7 +50,7 @@ func TestPiecesOfPostingsAreExactAndSmall(t *testing.T) {
 func blockOfLists(t *testing.T, n int) (*Canonical, map[string][]uint32) {
 	t.Helper()
 	var b bytes.Buffer
-	w := NewCanonicalWriter(&b, testCanonical)
+	w := newTestWriter(&b)
 	all := lists(n)
 	next := map[string][]uint32{}
 	for name, list := range all {

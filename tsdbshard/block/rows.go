@@ -14,7 +14,6 @@ type rowsWriter struct {
 	target int
 	body   []byte
 	entry  pageEntry
-	key    string
 	some   bool // a page was written
 }
 
@@ -38,11 +37,12 @@ func (w *rowsWriter) flush() {
 	if w.entry.rows == 0 {
 		return
 	}
-	w.f.writePage(w.kind, w.body, &w.entry, w.key, true)
-	w.body, w.entry, w.key, w.some = w.body[:0], pageEntry{}, "", true
+	w.entry.kind = w.kind
+	w.f.writePage(w.entry, w.body, true)
+	w.body, w.entry, w.some = w.body[:0], pageEntry{}, true
 }
 
-// eachRow reads the pages of a kind in order and calls row for each of their rows.
+// eachRow reads the pages of a kind without leaves in order and calls row for each of their rows.
 // first is true for the first row of a page, and number is that row's number.
 func (f *file) eachRow(kind pageKind, row func(c *cursor.Cursor, first bool, number uint32) error) error {
 	for i := range f.dir.sections[kind].pages {

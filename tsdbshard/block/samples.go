@@ -63,7 +63,7 @@ func (w *samplesWriter) size() int { return len(w.shapes.encoded) + len(w.heads)
 
 func (w *samplesWriter) addRow(number uint32, chunks []chunk.Chunk, continued bool) {
 	if w.entry.rows == 0 {
-		w.entry = pageEntry{first: number, continued: continued, mint: math.MaxInt64, maxt: math.MinInt64}
+		w.entry = pageEntry{kind: pageSamples, first: number, continued: continued, mint: math.MaxInt64, maxt: math.MinInt64}
 		w.last = number
 	}
 	w.heads = binary.AppendUvarint(w.heads, uint64(number-w.last))
@@ -102,7 +102,7 @@ func (w *samplesWriter) flush() {
 	w.body = b
 	// Delta blocks live only for hours and are read row by row. Each read of a row
 	// would have to decompress the page.
-	w.f.writePage(pageSamples, b, &w.entry, "", !w.own && worthCompressing(b))
+	w.f.writePage(w.entry, b, !w.own && worthCompressing(b))
 	w.shapes.forget()
 	w.heads, w.data, w.entry = w.heads[:0], w.data[:0], pageEntry{}
 }
@@ -234,6 +234,8 @@ func (p *samplesPage) size() int {
 	return len(p.table) + len(p.heads) + len(p.data) + shapeBytes*len(p.shapes) + 12*len(p.rows)
 }
 
+func (p *samplesParts) span() (first, rows uint32) { return p.first, p.rows }
+
 func readSamplesPage(body []byte) (*samplesPage, error) {
 	parts, err := readSamplesParts(body)
 	if err != nil {
@@ -314,27 +316,29 @@ func (p *samplesParts) columns(from, middle, to int) (starts, values []byte) {
 
 // samplesPage returns the i-th samples page.
 func (f *file) samplesPage(c *Cache, i int) (*samplesPage, error) {
-	p, err := load(f, c, pageSamples, i, readSamplesPage)
-	if err == nil {
-		err = f.checkSamples(i, &p.samplesParts)
-	}
-	return p, err
+	return load(f, c, pageSamples, i, f.dir.header.kind.readSamplesPage)
 }
 
-// checkSamples checks a samples page against the directory, and that it has shapes of
-// its own if and only if the block is a delta block.
-func (f *file) checkSamples(i int, p *samplesParts) error {
-	if e := &f.dir.sections[pageSamples].pages[i]; p.first != e.first || p.rows != e.rows {
-		return f.at(pageSamples, i, fmt.Errorf("%w: page has %d rows from %d on, directory has %d from %d on", ErrDamaged, p.rows, p.first, e.rows, e.first))
+// readSamplesPage reads a samples page of a block of this kind.
+func (k kind) readSamplesPage(body []byte) (*samplesPage, error) {
+	p, err := readSamplesPage(body)
+	if err != nil {
+		return nil, err
 	}
-	if kind := f.dir.header.kind; (p.shapes > 0) != (kind == kindDelta) {
-		return f.at(pageSamples, i, fmt.Errorf("%w: %d shapes in a page of a %v block", ErrDamaged, p.shapes, kind))
+	return p, k.checkShapes(&p.samplesParts)
+}
+
+// checkShapes checks that a samples page has shapes of its own if and only if the block is a delta
+// block.
+func (k kind) checkShapes(p *samplesParts) error {
+	if (p.shapes > 0) != (k == kindDelta) {
+		return fmt.Errorf("%w: %d shapes in a page of a %v block", ErrDamaged, p.shapes, k)
 	}
 	return nil
 }
 
-// appendRow appends the chunks of a number in the i-th samples page that overlap [mint,
-// maxt]. The page must have shapes.
+// appendRow appends the chunks of a number in the i-th samples page of a delta block that
+// overlap [mint, maxt].
 func (f *file) appendRow(dst []chunk.Chunk, c *Cache, i int, number uint32, mint, maxt int64) ([]chunk.Chunk, error) {
 	if c != nil {
 		p, err := f.samplesPage(c, i)
@@ -347,20 +351,22 @@ func (f *file) appendRow(dst []chunk.Chunk, c *Cache, i int, number uint32, mint
 		return dst, nil
 	}
 	// Walking to the row is faster than parsing the page, and the buffer can be reused.
-	body, buffer, err := f.borrow(pageSamples, i)
-	if err != nil {
-		return dst, err
+	buffer, ok := f.buffers.Get().(*[]byte)
+	if !ok {
+		buffer = new([]byte)
 	}
 	defer f.buffers.Put(buffer)
-	p, err := readSamplesParts(body)
-	if err == nil {
-		err = f.checkSamples(i, &p)
-	}
+	e := &f.dir.sections[pageSamples].pages[i]
+	*buffer = slices.Grow((*buffer)[:0], int(e.length))[:e.length]
+	body, err := f.readInto(*buffer, e, i)
 	if err != nil {
 		return dst, err
 	}
 	from := len(dst)
-	dst, err = p.appendFound(dst, number, mint, maxt)
+	p, err := readSamplesParts(body)
+	if err = cmp.Or(err, e.check(p.span()), kindDelta.checkShapes(&p)); err == nil {
+		dst, err = p.appendFound(dst, number, mint, maxt)
+	}
 	if err != nil {
 		return dst, f.at(pageSamples, i, err)
 	}

@@ -68,7 +68,7 @@ func (s *SeriesCursor) Next() bool {
 			s.err = err
 			return false
 		}
-		s.index = &indexReader{t: t, names: names, values: make([]*valuesPage, len(names))}
+		s.index = newIndexReader(t, names)
 		s.tenant = t.entry.id
 	}
 	s.err = s.read()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
@@ -19,10 +20,13 @@ type SeriesReader struct {
 	except bool
 	wanted []pairRange
 
-	ref    uint32
-	pairs  []uint32
-	shapes []uint32
-	page   currentPage
+	ref     uint32
+	pairs   []uint32
+	runs    []byte   // the encoded shapes
+	shapes  []uint32 // scratch
+	skipped int      // see Position
+	name    int      // of the last Pair
+	page    currentPage
 }
 
 // pairRange is the numbers of a name's label pairs, end exclusive.
@@ -35,7 +39,7 @@ func (t *CanonicalTenant) SeriesReader(names []string, except bool) (*SeriesRead
 	if err != nil {
 		return nil, err
 	}
-	s := &SeriesReader{index: &indexReader{t: t, names: all, values: make([]*valuesPage, len(all))}, names: names, except: except}
+	s := &SeriesReader{index: newIndexReader(t, all), names: names, except: except}
 	for _, name := range names {
 		if n := s.index.name(name); n != nil {
 			s.wanted = append(s.wanted, pairRange{n.first, n.first + n.values})
@@ -43,6 +47,9 @@ func (t *CanonicalTenant) SeriesReader(names []string, except bool) (*SeriesRead
 	}
 	return s, nil
 }
+
+// Index returns a reader of the tenant's index, which shares its pages with this one.
+func (s *SeriesReader) Index() tsdb.IndexReader { return s.index }
 
 // read reads the row of a series, unless it was the last one read.
 func (s *SeriesReader) read(ref uint32) error {
@@ -59,11 +66,10 @@ func (s *SeriesReader) read(ref uint32) error {
 	}
 	c := cursor.Cursor{B: row}
 	s.pairs = readPairs(&c, s.pairs[:0], s.index.t.entry.pairs)
-	s.shapes = readShapeRuns(&c, s.shapes[:0])
-	if c.Bad {
+	if s.ref = 0; c.Bad {
 		return s.index.damaged(number, "row")
 	}
-	s.ref = ref
+	s.ref, s.runs = ref, c.B
 	return nil
 }
 
@@ -113,23 +119,62 @@ func (s *SeriesReader) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
 	if err := s.read(ref); err != nil {
 		return nil, err
 	}
-	names, name := s.index.names, 0
 	for _, p := range s.pairs {
-		for p >= names[name].first+names[name].values { // the names have all pairs of the tenant
-			name++
-		}
-		value, err := s.index.valueLocked(name, s.index.t.entry.firstPair+p)
+		name, value, err := s.Pair(p)
 		if err != nil {
 			return nil, err
 		}
-		dst = wire.AppendLabel(dst, names[name].name, value)
+		dst = wire.AppendLabel(dst, name, value)
 	}
 	return dst, nil
+}
+
+// Pair returns the label of a number from AppendPairs. Ascending numbers are fastest.
+func (s *SeriesReader) Pair(pair uint32) (name, value string, err error) {
+	names := s.index.names // which have all pairs of the tenant
+	if pair < names[s.name].first {
+		s.name = 0
+	}
+	for pair >= names[s.name].first+names[s.name].values {
+		s.name++
+	}
+	value, err = s.index.valueLocked(s.name, s.index.t.entry.firstPair+pair)
+	return names[s.name].name, value, err
+}
+
+// HasChunks reports whether a chunk of a series overlaps the tenant's time range. It reads no
+// samples.
+func (s *SeriesReader) HasChunks(ref uint32) (bool, error) {
+	t := s.index.t
+	if err := s.read(ref); err != nil || t.mint <= t.entry.mint && t.entry.maxt <= t.maxt {
+		return err == nil && len(s.runs) > 0, err
+	}
+	shapes, err := s.readShapes()
+	for i := 0; i < len(shapes) && err == nil; i++ {
+		var c *shape
+		if c, err = s.index.shapeLocked(shapes[i]); err == nil && c.mint <= t.maxt && c.maxt >= t.mint {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+// readShapes returns the shapes of the series that was read last.
+func (s *SeriesReader) readShapes() ([]uint32, error) {
+	c := cursor.Cursor{B: s.runs}
+	if s.shapes = readShapeRuns(&c, s.shapes[:0]); c.Bad {
+		return nil, s.index.damaged(s.index.t.entry.firstSeries+s.ref-1, "shapes")
+	}
+	return s.shapes, nil
 }
 
 // UseBuffer makes AppendChunks read pages into a buffer, unless they are cached. The values of
 // its chunks are then valid only until its next call. With nil, it caches pages again.
 func (s *SeriesReader) UseBuffer(b *PageBuffer) { s.page = currentPage{buffer: b} }
+
+// Position returns how many chunks of the series came before the first one that AppendChunks has
+// appended last, and how many the series has.
+func (s *SeriesReader) Position() (skipped, all int) { return s.skipped, len(s.shapes) }
 
 // AppendChunks appends the chunks of a series that overlap the tenant's time range.
 // They alias pages.
@@ -137,10 +182,14 @@ func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chun
 	if err := s.read(ref); err != nil {
 		return nil, err
 	}
+	if _, err := s.readShapes(); err != nil {
+		return nil, err
+	}
 	t := s.index.t
 	walk := newChunkWalk(t.f, t.cache, t.cache, t.entry.firstSeries+ref-1, s.shapes)
 	walk.current, walk.shapes = &s.page, s.index.shapes
 	n := len(dst)
+	s.skipped = 0
 	dst = slices.Grow(dst, len(s.shapes)+1)[:n+len(s.shapes)+1] // the walk fails if there are more
 	for {
 		c := &dst[n]
@@ -148,7 +197,9 @@ func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chun
 			s.index.shapes = walk.shapes
 			return dst[:n], err
 		}
-		if c.MinTime <= t.maxt && c.MaxTime >= t.mint {
+		if c.MaxTime < t.mint {
+			s.skipped++
+		} else if c.MinTime <= t.maxt {
 			n++
 		}
 	}

@@ -159,7 +159,7 @@ func (w *shapesWriter) flush() {
 	w.body = binary.AppendUvarint(w.body[:0], uint64(w.first))
 	w.body = binary.AppendUvarint(w.body, uint64(rows))
 	w.body = append(w.body, w.table.encoded...)
-	w.f.writePage(pageShapes, w.body, &pageEntry{first: w.first, rows: rows}, "", true)
+	w.f.writePage(pageEntry{kind: pageShapes, first: w.first, rows: rows}, w.body, true)
 	w.first, w.table.encoded, w.table.mint = w.table.n, w.table.encoded[:0], 0
 }
 
@@ -172,6 +172,8 @@ type shapesPage struct {
 
 func (p *shapesPage) size() int { return p.bytes + shapeBytes*len(p.shapes) }
 
+func (p *shapesPage) span() (first, rows uint32) { return p.first, uint32(len(p.shapes)) }
+
 func readShapesPage(body []byte) (*shapesPage, error) {
 	c := cursor.Cursor{B: body}
 	p := &shapesPage{bytes: len(body), first: readNumber(&c)}
@@ -181,12 +183,12 @@ func readShapesPage(body []byte) (*shapesPage, error) {
 
 // shapesPageOf returns the page that contains a shape.
 func (f *file) shapesPageOf(c *Cache, number uint32) (*shapesPage, error) {
-	i := f.dir.sections[pageShapes].find(number)
-	if i < 0 {
-		return nil, fmt.Errorf("%w: no shapes page has shape %d", ErrDamaged, number)
+	i, err := f.find(pageShapes, number)
+	if err != nil {
+		return nil, err
 	}
 	p, err := load(f, c, pageShapes, i, readShapesPage)
-	if err == nil && (p.first != f.dir.sections[pageShapes].pages[i].first || number-p.first >= uint32(len(p.shapes))) {
+	if err == nil && number-p.first >= uint32(len(p.shapes)) {
 		err = f.at(pageShapes, i, fmt.Errorf("%w: page has %d shapes from %d on, but not shape %d", ErrDamaged, len(p.shapes), p.first, number))
 	}
 	return p, err

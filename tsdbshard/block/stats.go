@@ -59,7 +59,7 @@ func (t *CanonicalTenant) CountLabels(ctx context.Context, matchers []*labels.Ma
 	if err != nil {
 		return 0, err
 	}
-	r := &indexReader{t: t, names: names, values: make([]*valuesPage, len(names))}
+	r := newIndexReader(t, names)
 	if len(matchers) > 0 {
 		return r.countSelected(ctx, matchers, visit)
 	}

@@ -140,7 +140,7 @@ func TestAnUnknownTenantIsEmpty(t *testing.T) {
 
 func TestTenantsAreFoundAmongMany(t *testing.T) {
 	var b bytes.Buffer
-	w := NewCanonicalWriter(&b, testCanonical)
+	w := newTestWriter(&b)
 	for i := range quorate.TenantID(1000) {
 		for k := range 1 + i%3 {
 			require.NoError(t, w.Series(3*i+1, wire.AppendLabel(nil, "a", string(rune('a'+k))), nil, nil))
@@ -178,7 +178,7 @@ func selectSeries(t *testing.T, tenant *CanonicalTenant) (names []string, refs [
 
 func TestAnEmptyBlockIsABlock(t *testing.T) {
 	var b bytes.Buffer
-	_, err := NewCanonicalWriter(&b, testCanonical).Finish()
+	_, err := newTestWriter(&b).Finish()
 	require.NoError(t, err)
 	s, err := Verify(t.Context(), fileOf(b.Bytes()), int64(b.Len()))
 	require.NoError(t, err)

@@ -1,6 +1,7 @@
 package block
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -25,7 +26,6 @@ type valuesWriter struct {
 	values []byte
 	body   []byte // scratch
 	entry  pageEntry
-	key    string
 	next   uint32 // number of the next pair
 	last   string // value of the previous pair if it has the same name, else empty
 }
@@ -44,7 +44,7 @@ func (w *valuesWriter) add(value string, series uint32, firstOfName bool) {
 		// The key of a page that starts inside a name is the shortest prefix that
 		// separates its first value from the previous one.
 		if w.last != "" {
-			w.key = value[:commonPrefix(w.last, value)+1]
+			w.entry.key = value[:commonPrefix(w.last, value)+1]
 		}
 	}
 	w.series = binary.AppendUvarint(w.series, uint64(series))
@@ -71,9 +71,10 @@ func (w *valuesWriter) flush() {
 	b = binary.AppendUvarint(b, uint64(w.entry.rows))
 	b = append(append(append(b, w.series...), w.sizes...), w.values...)
 	w.body = b
-	w.f.writePage(pageValues, b, &w.entry, w.key, true)
+	w.entry.kind = pageValues
+	w.f.writePage(w.entry, b, true)
 	w.series, w.sizes, w.values = w.series[:0], w.sizes[:0], w.values[:0]
-	w.entry, w.key = pageEntry{}, ""
+	w.entry = pageEntry{}
 }
 
 // valuesPage is a parsed values page.
@@ -85,6 +86,8 @@ type valuesPage struct {
 }
 
 func (p *valuesPage) size() int { return len(p.text) + 8*len(p.ends) }
+
+func (p *valuesPage) span() (first, rows uint32) { return p.first, uint32(len(p.ends)) }
 
 func (p *valuesPage) value(i int) string {
 	from := uint32(0)
@@ -123,20 +126,15 @@ func readValuesPage(body []byte) (*valuesPage, error) {
 
 // valuesPage returns the i-th values page.
 func (f *file) valuesPage(c *Cache, i int) (*valuesPage, error) {
-	e := &f.dir.sections[pageValues].pages[i]
-	p, err := load(f, c, pageValues, i, readValuesPage)
-	if err == nil && (p.first != e.first || len(p.ends) != int(e.rows)) {
-		err = f.at(pageValues, i, fmt.Errorf("%w: page has %d values from pair %d on", ErrDamaged, len(p.ends), p.first))
-	}
-	return p, err
+	return load(f, c, pageValues, i, readValuesPage)
 }
 
 // valuesPageOf returns the values page that contains a pair, given by its number in the
 // block.
 func (f *file) valuesPageOf(c *Cache, number uint32) (*valuesPage, error) {
-	i := f.dir.sections[pageValues].find(number)
-	if i < 0 {
-		return nil, fmt.Errorf("%w: no values page has pair %d", ErrDamaged, number)
+	i, err := f.find(pageValues, number)
+	if err != nil {
+		return nil, err
 	}
 	p, err := f.valuesPage(c, i)
 	if err == nil && number-p.first >= uint32(len(p.ends)) {
@@ -148,16 +146,19 @@ func (f *file) valuesPageOf(c *Cache, number uint32) (*valuesPage, error) {
 // findValue returns the number, within the block, of the pair with a value. It searches
 // the n pairs of a name, which start at first.
 func (f *file) findValue(c *Cache, first, n uint32, value string) (number uint32, ok bool, err error) {
-	s := &f.dir.sections[pageValues]
-	from := s.find(first)
-	if from < 0 {
-		return 0, false, fmt.Errorf("%w: no values page has pair %d", ErrDamaged, first)
+	from, err := f.find(pageValues, first)
+	if err != nil {
+		return 0, false, err
 	}
 	// Later pages start inside the name, so their keys belong to it.
-	more := sort.Search(len(s.pages)-from-1, func(i int) bool {
-		at := from + 1 + i
-		return s.pages[at].first >= first+n || s.keys[at] > value
+	more := sort.Search(f.count(pageValues)-from-1, func(i int) bool {
+		e, failed := f.entry(pageValues, from+1+i)
+		err = cmp.Or(err, failed)
+		return failed != nil || e.first >= first+n || e.key > value
 	})
+	if err != nil {
+		return 0, false, err
+	}
 	p, err := f.valuesPage(c, from+more)
 	if err != nil {
 		return 0, false, err

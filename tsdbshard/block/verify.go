@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
@@ -18,8 +17,8 @@ import (
 )
 
 // Verify reads a whole block of size bytes, of either kind, and checks every rule of
-// docs/format/block.md: checksums, order, counts, and that chunks decode to what their
-// entries state. The error names page and offset and wraps ErrDamaged or ErrFormat.
+// docs/format/block.md: checksums, order, counts, that chunks decode to what their
+// entries state, and that summaries are those of the samples. The error names page and offset and wraps ErrDamaged or ErrFormat.
 // Verify holds one page of each kind and, for a canonical block, 8 bytes for each label
 // of each series of one tenant at a time. It does not close f.
 func Verify(ctx context.Context, f durable.File, size int64) (Summary, error) {
@@ -27,7 +26,7 @@ func Verify(ctx context.Context, f durable.File, size int64) (Summary, error) {
 	if err != nil {
 		return Summary{}, fmt.Errorf("verify block: %w", err)
 	}
-	v := &verifier{stop: ctx.Err, f: &file{f: f, dir: dir}, found: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
+	v := &verifier{stop: ctx.Err, f: newFile(f, dir, nil), found: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
 	if v.found.Hash, err = v.bytes(size); err != nil {
 		return Summary{}, fmt.Errorf("verify block: %w", err)
 	}
@@ -52,6 +51,7 @@ func Verify(ctx context.Context, f durable.File, size int64) (Summary, error) {
 type verifier struct {
 	stop    func() error // returns an error to stop reading
 	f       *file
+	entries [pageKinds][]pageEntry // of all pages, from the directory or its leaves
 	found   Summary
 	tenants map[quorate.TenantID]struct{}
 	steps   int
@@ -77,47 +77,62 @@ func (v *verifier) step() error {
 	return nil
 }
 
-// placed is a page with its position in the file.
+// placed is a page or a leaf with its number among those of its kind.
 type placed struct {
-	kind pageKind
-	i    int
-	e    *pageEntry
+	*pageEntry
+	i int
+}
+
+// list reads all entries, and returns them in file order.
+func (v *verifier) list() (all []placed, err error) {
+	for kind := range v.f.dir.sections {
+		s := &v.f.dir.sections[kind]
+		v.entries[kind] = s.pages
+		for n := range s.leaves {
+			pages, err := v.f.leaf(pageKind(kind), n)
+			if err != nil {
+				return nil, err
+			}
+			v.entries[kind], all = append(v.entries[kind], pages...), append(all, placed{&s.leaves[n], n})
+		}
+		pages := v.entries[kind]
+		for i := range pages {
+			if i > 0 && pages[i].first < pages[i-1].first {
+				return nil, v.f.atEntry(&pages[i], i, fmt.Errorf("%w: its rows come before those of the previous page", ErrDamaged))
+			}
+			all = append(all, placed{&pages[i], i})
+		}
+	}
+	slices.SortFunc(all, func(a, b placed) int { return cmp.Compare(a.offset, b.offset) })
+	return all, nil
 }
 
 // bytes reads the whole file in order, checks every page against the directory, and
 // returns the file's hash.
 func (v *verifier) bytes(size int64) (hash [32]byte, err error) {
-	var pages []placed
-	for kind := range v.f.dir.sections {
-		s := &v.f.dir.sections[kind]
-		for i := range s.pages {
-			pages = append(pages, placed{kind: pageKind(kind), i: i, e: &s.pages[i]})
-		}
+	pages, err := v.list()
+	if err != nil {
+		return hash, err
 	}
-	slices.SortFunc(pages, func(a, b placed) int { return cmp.Compare(a.e.offset, b.e.offset) })
-	sha := sha256.New()
+	sha, end := sha256.New(), int64(0)
 	var page []byte
 	for _, p := range pages {
 		if err := v.step(); err != nil {
 			return hash, err
 		}
-		page = slices.Grow(page[:0], int(p.e.length))[:p.e.length]
-		if err := readAt(v.f.f, page, p.e.offset); err != nil {
-			return hash, v.f.at(p.kind, p.i, err)
+		page = slices.Grow(page[:0], int(p.length))[:p.length]
+		body, err := v.f.readInto(page, p.pageEntry, p.i)
+		switch {
+		case err != nil:
+			return hash, err
+		case p.offset != end:
+			return hash, v.f.atEntry(p.pageEntry, p.i, fmt.Errorf("%w: the previous page ends at %d", ErrDamaged, end))
+		case p.kind == pageHeader && string(body) != string(headerBody(v.f.dir.version, &v.f.dir.header)):
+			return hash, v.f.atEntry(p.pageEntry, p.i, fmt.Errorf("%w: header differs from its copy in the directory", ErrDamaged))
 		}
 		sha.Write(page)
-		body, err := pageBody(page, p.kind)
-		if err == nil && binary.LittleEndian.Uint32(page[len(page)-pageTailBytes:]) != p.e.checksum {
-			err = fmt.Errorf("%w: valid page, but not the one listed in the directory", ErrDamaged)
-		}
-		if err == nil && p.kind == pageHeader && string(body) != string(headerBody(&v.f.dir.header)) {
-			err = fmt.Errorf("%w: header differs from its copy in the directory", ErrDamaged)
-		}
-		if err != nil {
-			return hash, v.f.at(p.kind, p.i, err)
-		}
+		end += int64(p.length)
 	}
-	end := pages[len(pages)-1].e.offset + int64(pages[len(pages)-1].e.length)
 	if _, err := io.Copy(sha, io.NewSectionReader(v.f.f, end, size-end)); err != nil {
 		return hash, fmt.Errorf("directory at offset %d: %w: %w", end, ErrDamaged, err)
 	}
@@ -186,9 +201,8 @@ func (v *verifier) exemplars(end uint32) error {
 // rows checks the total number of rows in the pages of a kind.
 func (v *verifier) rows(kind pageKind, want uint64) error {
 	got := uint64(0)
-	s := &v.f.dir.sections[kind]
-	for i := range s.pages {
-		got += uint64(s.pages[i].rows)
+	for _, e := range v.entries[kind] {
+		got += uint64(e.rows)
 	}
 	if got != want {
 		return fmt.Errorf("%w: %v pages have %d rows, want %d", ErrDamaged, kind, got, want)
@@ -199,8 +213,7 @@ func (v *verifier) rows(kind pageKind, want uint64) error {
 // metadata checks that metadata is sorted and can be found by its keys.
 func (v *verifier) metadata() error {
 	last, some := "", false
-	keys := v.f.dir.sections[pageMetadata].keys
-	for i := range keys {
+	for i, e := range v.entries[pageMetadata] {
 		err := v.f.rowsOf(pageMetadata, i, func(c *cursor.Cursor, first bool, _ uint32) error {
 			if err := v.step(); err != nil {
 				return err
@@ -210,7 +223,7 @@ func (v *verifier) metadata() error {
 				return err
 			}
 			key := metadataKey(tenant, m.Family)
-			if some && key <= last || first && key != keys[i] {
+			if some && key <= last || first && key != e.key {
 				return fmt.Errorf("%w: tenant %v, family %q, is not where its key is", ErrDamaged, tenant, m.Family)
 			}
 			last, some = key, true
@@ -227,12 +240,11 @@ func (v *verifier) metadata() error {
 // samplesTimes checks that the directory's time ranges of samples pages match their
 // chunks, because readers skip pages by them.
 func (v *verifier) samplesTimes() error {
-	s := &v.f.dir.sections[pageSamples]
-	for i := range s.pages {
+	for i, e := range v.entries[pageSamples] {
 		if i == len(v.times) {
 			return v.f.at(pageSamples, i, fmt.Errorf("%w: page belongs to no series", ErrDamaged))
 		}
-		if e, t := &s.pages[i], &v.times[i]; e.mint != t.Start || e.maxt != t.End {
+		if t := &v.times[i]; e.mint != t.Start || e.maxt != t.End {
 			return v.f.at(pageSamples, i, fmt.Errorf("%w: samples from %d to %d, directory has %d to %d", ErrDamaged, t.Start, t.End, e.mint, e.maxt))
 		}
 	}

@@ -11,6 +11,7 @@ func (v *verifier) canonical() error {
 	c := &Canonical{file: v.f}
 	t := &tenantVerifier{v: v, cursor: c.Series()}
 	t.cursor.meet = v.meet
+	t.summaries.stored.open(v.f, t.cursor.samples)
 	for e := range v.f.dir.tenants.all {
 		if err := t.tenant(e); err != nil {
 			return fmt.Errorf("tenant %v: %w", e.id, err)
@@ -34,7 +35,7 @@ func (v *verifier) canonical() error {
 // counts checks that no page has unreferenced rows.
 func (v *verifier) counts(t *tenantVerifier) error {
 	samples := uint64(v.found.Rows)
-	for _, e := range v.f.dir.sections[pageSamples].pages {
+	for _, e := range v.entries[pageSamples] {
 		if e.continued {
 			samples++
 		}
@@ -45,6 +46,7 @@ func (v *verifier) counts(t *tenantVerifier) error {
 	}{
 		{pageSeries, uint64(v.found.Series)}, {pageSamples, samples}, {pageNames, t.withSeries},
 		{pageValues, t.pairs}, {pagePostings, t.pieces}, {pageShapes, t.shapes},
+		{pageDays, t.summaries.days}, {pageChunks, t.summaries.chunks},
 	} {
 		if err := v.rows(want.kind, want.rows); err != nil {
 			return err
@@ -55,8 +57,9 @@ func (v *verifier) counts(t *tenantVerifier) error {
 
 // tenantVerifier checks the tenants one after the other.
 type tenantVerifier struct {
-	v      *verifier
-	cursor *SeriesCursor
+	v         *verifier
+	cursor    *SeriesCursor
+	summaries summariesVerifier
 
 	// Totals of the tenants so far.
 	withSeries, pairs, pieces, shapes uint64
@@ -108,6 +111,9 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 		previous = append(previous[:0], labels...)
 		if err := t.v.chunks(chunks, t.v.f.dir.header.canonical.Range); err != nil {
 			return fmt.Errorf("series %d: %w", i, err)
+		}
+		if err := t.summaries.series(e.firstSeries+i, chunks); err != nil {
+			return err
 		}
 		for _, n := range t.cursor.runs {
 			t.shapes = max(t.shapes, uint64(n)+1)

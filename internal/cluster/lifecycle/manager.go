@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -47,7 +48,8 @@ type Manager struct {
 	logger   *slog.Logger
 	metrics  *metrics
 	shards   *tsdbshard.Metrics
-	pages    *block.Cache // of all replicas
+	pages    *block.Cache       // of all replicas
+	files    *durable.OpenFiles // of all sealed replicas
 	flusher  *flusher
 	trash    *trash
 	space    *space
@@ -92,7 +94,7 @@ func New(cfg Config) (*Manager, error) {
 		wake:     make(chan struct{}, 1),
 		replicas: make(map[setID]*replica), leaving: make(map[quorate.ReplicaID]*replica),
 	}
-	m.pages = block.NewCache(cfg.PageCacheBytes)
+	m.pages, m.files = block.NewCache(cfg.PageCacheBytes), durable.NewOpenFiles(durable.SpareDescriptors())
 	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
 	if cfg.LargeSorts > 0 {
 		m.largeSorts = make(chan struct{}, cfg.LargeSorts)

@@ -84,7 +84,7 @@ func isPermanent(err error) bool {
 
 func (m *Manager) shardConfig(r *replica) tsdbshard.Config {
 	return tsdbshard.Config{
-		Dir: setDir(m.cfg.DataDir, r.set, r.id), Set: r.set, Logger: m.logger, Metrics: m.shards, Cache: m.pages, LargeSorts: m.largeSorts,
+		Dir: setDir(m.cfg.DataDir, r.set, r.id), Set: r.set, Logger: m.logger, Metrics: m.shards, Cache: m.pages, Files: m.files, LargeSorts: m.largeSorts,
 		Format:  func() quorate.Format { return m.cfg.Client.Map().Format() },
 		Damaged: func(err error) { m.noteDamage(r, err) },
 	}

@@ -160,8 +160,7 @@ func (m *Manager) restNowAndThen(ctx context.Context) {
 	}
 }
 
-// rest closes the canonical files that were not read since the last call, and frees
-// their memory. The next query reopens them.
+// rest closes the canonical files that were not read since the last call. The next query reopens them.
 func (m *Manager) rest() {
 	m.mu.Lock()
 	open := make(map[setID]*tsdbshard.Sealed, len(m.replicas))

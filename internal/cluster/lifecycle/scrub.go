@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -87,8 +88,21 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 			m.noteDamage(o.r, damage)
 		default:
 			m.noteChecked(o.r)
+			m.scrubSummaries(ctx, o.r, o.sealed, wait)
 		}
 		m.metrics.scrubDone.Set(float64(i+1) / float64(len(all)))
+	}
+}
+
+// scrubSummaries computes the summaries of a sealed replica again. Wrong ones are no damage that
+// another node could mend, because all have the same file. Queries do without them.
+func (m *Manager) scrubSummaries(ctx context.Context, r *replica, sealed *tsdbshard.Sealed, wait func(context.Context, int) error) {
+	if sealed == nil {
+		return
+	}
+	if err := sealed.ScrubSummaries(ctx, wait); errors.Is(err, tsdbshard.ErrDamaged) {
+		m.metrics.damaged.Inc()
+		m.logger.Error("the summaries of a file differ from its samples; queries read the samples", "set", r.set, "replica", r.id, "err", err)
 	}
 }
 

@@ -122,7 +122,7 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if r.seal.known && (r.seal.built != nil || !build) {
 		return nil
 	}
-	free, err := m.reserveSeal(ctx, shard)
+	free, err := m.reserveSeal(ctx, set, shard)
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,9 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if !build {
 		return nil
 	}
-	file, err := tsdbshard.WriteCanonical(ctx, src, m.shardConfig(r), info.Index)
+	cfg := m.shardConfig(r)
+	cfg.Format = set.FileFormat
+	file, err := tsdbshard.WriteCanonical(ctx, src, cfg, info.Index)
 	if err != nil {
 		return err
 	}

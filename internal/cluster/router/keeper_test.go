@@ -175,7 +175,11 @@ func (k *keeper) seal(ctx context.Context, set *metasvc.ReplicaSet, replica *Rep
 	if err != nil {
 		return err
 	}
-	file, err := tsdbshard.WriteCanonical(ctx, src, k.rig.shardConfig(set.ID), info.Index)
+	cfg := k.rig.shardConfig(set.ID)
+	if set.ID%4 > 0 { // queries meet both versions of blocks
+		cfg.Format = func() quorate.Format { return quorate.NewestFormat }
+	}
+	file, err := tsdbshard.WriteCanonical(ctx, src, cfg, info.Index)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,10 @@ type lister interface {
 	List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, pool *workers.Pool, send func(*listing.Page) error) error
 }
 
-var _ lister = (*tsdbshard.View)(nil)
+var (
+	_ lister = (*tsdbshard.View)(nil)
+	_ lister = (*tsdbshard.SealedView)(nil)
+)
 
 // List sends the series that have samples in the range of the hints and match any of
 // the selectors. It sends each series once. Pages are valid until send returns.

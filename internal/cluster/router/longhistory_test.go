@@ -25,13 +25,13 @@ type longHistory struct {
 
 const longBuckets = 12
 
-// Windows over many buckets give the answers of Prometheus' engine: over sealed and open buckets
-// with different numbers of shards, and after late samples, deletions, a cut and a retention.
+// Windows over many buckets give the answers of Prometheus' engine: over open buckets and both
+// versions of sealed ones, with different numbers of shards, and after late samples, deletions, a cut and a retention.
 func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
 	rounds, queries := 2, 60
 	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 40, 260
+		rounds, queries = 80, 250
 	}
 	seen, cached := agreement{}, agreement{uncounted: true}
 	registry, fromCache := prometheus.NewRegistry(), 0
@@ -99,7 +99,7 @@ func newLongHistory(t *testing.T, r *rig, rng *rand.Rand) *longHistory {
 
 // longFloats returns samples that fill several chunks of each bucket, in all layouts of columns.
 func longFloats(rng *rand.Rand, series int, from, to int64) (all []float) {
-	interval, kind, late := pick[int64](rng, 4_000, 6_000, 30_000), rng.IntN(8), rng.IntN(2) == 0
+	interval, kind, late := pick[int64](rng, 2_000, 4_000, 6_000, 30_000), rng.IntN(8), rng.IntN(2) == 0
 	v := float64(rng.IntN(1000) * rng.IntN(2))
 	for at := from + 1000*rng.Int64N(2); at < to; at += interval {
 		switch kind {

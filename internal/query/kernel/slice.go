@@ -8,6 +8,12 @@ import (
 // Slice is the time after After, up to and including UpTo, in ms. Windows have that form too.
 type Slice struct{ After, UpTo int64 }
 
+// Covers reports whether one of ascending slices has all the time from first to last.
+func Covers(all []Slice, first, last int64) bool {
+	i := sort.Search(len(all), func(i int) bool { return all[i].UpTo >= last })
+	return i < len(all) && all[i].After < first
+}
+
 // divide cuts windows at each other's ends. The slices ascend, do not overlap and cover the same
 // time as the windows. So each window is a run of whole slices.
 func divide(windows []Slice) []Slice {

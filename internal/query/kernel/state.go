@@ -65,10 +65,6 @@ func (s *state) join(f Function, later *state) {
 	s.last, s.to, s.endEvent = later.last, later.to, later.endEvent
 }
 
-// hugeValue is the size from which a sum may overflow. Whether it does depends on the order of
-// the additions, so such sums have no states.
-const hugeValue = 1e290
-
 var errHuge = fmt.Errorf("a sum of huge values: %w", ErrNotTaken)
 
 // States are the states of some series, in the same bytes in memory, in the result cache and

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+
+	"github.com/quorate/quorate/internal/summary"
 )
 
 // Timeline has the states of one series, one for each slice in which it has samples. Samples are
@@ -12,7 +14,7 @@ type Timeline struct {
 	function Function
 	states   []state
 	open     bool // more samples join the last state
-	huge     bool // a sum has a value of hugeValue
+	huge     bool // a sum has a value of summary.Huge
 
 	samples, events uint32  // so far
 	newest          float64 // the last value, if the function has events
@@ -43,6 +45,57 @@ func (t *Timeline) Shortcut() Shortcut {
 	return Always
 }
 
+// EndsSuffice reports whether AddEnds may replace AddValues for any samples of a day.
+func (t *Timeline) EndsSuffice(d *summary.Day) bool {
+	switch f := t.function; {
+	case d.Markers:
+		return false
+	case f.sums() || f == Changes:
+		return d.Changes == 0
+	case f.combines() || f.listsResets() || f == Resets:
+		return d.Falls == 0
+	}
+	return true
+}
+
+// AddDay adds all samples of a day, and reports whether its summary is enough for that.
+func (t *Timeline) AddDay(d *summary.Day) bool {
+	f, events := t.function, uint32(0)
+	resets, listed := d.Resets()
+	switch {
+	case f == Newest && d.Markers, f.listsResets() && !listed:
+		return false
+	case f.combines():
+		t.AddSummary(d.First, d.Last, int(d.Samples), &d.Values)
+		return true
+	}
+	t.addBorder(d.FirstValue)
+	switch {
+	case f.listsResets():
+		t.resets, events = append(t.resets, resets...), d.Falls
+	case f == Resets:
+		events = d.Falls
+	case f == Changes:
+		events = d.Changes
+	}
+	t.add(d.First, d.Last, d.FirstValue, d.LastValue, d.Samples, events)
+	return true
+}
+
+// TakesSummaries reports whether AddSummary may replace AddValues.
+func (t *Timeline) TakesSummaries() bool { return t.function.combines() }
+
+// AddSummary adds n samples without stale markers, by the summary of their values.
+func (t *Timeline) AddSummary(first, last int64, n int, v *summary.Values) {
+	a, b := v.Sum, v.Carry
+	if t.function == MinOverTime {
+		a = v.Min
+	} else if t.function == MaxOverTime {
+		a = v.Max
+	}
+	t.add(first, last, a, b, uint32(n), 0)
+}
+
 // reset begins another series.
 func (t *Timeline) reset() {
 	*t = Timeline{function: t.function, states: t.states[:0], resets: t.resets[:0]}
@@ -58,7 +111,9 @@ func (t *Timeline) AddEnds(first, last int64, n int, firstValue, lastValue float
 	if t.function.sums() {
 		a = firstValue * float64(n)
 		b = math.FMA(firstValue, float64(n), -a) // the exact error of the product
-		t.huge = t.huge || math.Abs(firstValue) >= hugeValue
+		t.huge = t.huge || math.Abs(firstValue) >= summary.Huge
+	} else if t.function == MaxOverTime {
+		a = lastValue
 	}
 	t.add(first, last, a, b, uint32(n), 0)
 }
@@ -87,7 +142,7 @@ func (t *Timeline) AddValues(first, last int64, values []float64) {
 		s.a, s.b = 0, 0
 		for _, v := range values {
 			s.a, s.b = addTo(s.a, s.b, v)
-			t.huge = t.huge || math.Abs(v) >= hugeValue
+			t.huge = t.huge || math.Abs(v) >= summary.Huge
 		}
 	}
 	t.add(s.first, s.last, s.a, s.b, s.to, s.endEvent)

@@ -1,22 +1,28 @@
 package released
 
 import (
+	"bytes"
 	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/node"
 	"github.com/quorate/quorate/internal/testing/testport"
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // versions lists the released versions, after one was recorded if that is asked for.
@@ -72,6 +78,44 @@ func TestWhatReleasesStoredIsAnsweredAsTheyDid(t *testing.T) {
 	}
 }
 
+// After an hour, the metadata leader has every file of a release written again. No answer changes.
+func TestWhatReleasesSealedIsWrittenAgainInTheNewestVersion(t *testing.T) {
+	for _, version := range versions(t) {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			file := filepath.Join("testdata", version, "stopped")
+			was, home := readExchanges(t, file+".answers"), unpack(t, file+".tar.zst")
+			var later atomic.Int64
+			nodes := startNodesAt(t, home, func() time.Time { return was.at.Add(time.Duration(later.Load())) })
+			was.compare(t, serversOf(nodes))
+			require.Positive(t, outdatedFiles(t, home))
+			require.Eventually(t, func() bool {
+				later.Store(max(later.Load()+int64(time.Second), int64(time.Hour)))
+				return outdatedFiles(t, home) == 0
+			}, 2*time.Minute, 20*time.Millisecond)
+			// A file no longer has the samples that were deleted since its seal, so its checksum may differ.
+			was.list = slices.DeleteFunc(was.list, func(q question) bool { return strings.Contains(string(q), "/admin/seal") })
+			was.compare(t, serversOf(nodes))
+			closeNodes(t, nodes)
+		})
+	}
+}
+
+// outdatedFiles counts the sealed files with samples that have not the newest version.
+func outdatedFiles(t *testing.T, home string) (n int) {
+	t.Helper()
+	paths, _ := filepath.Glob(filepath.Join(home, "*", "data", "sets", "*", "sealed-*.qblock"))
+	for _, path := range paths {
+		b, _ := os.ReadFile(path) // it may just have been replaced
+		const versionFromEnd = 16
+		if found, err := block.Identify(bytes.NewReader(b), int64(len(b))); err == nil && found.Summary.Samples > 0 &&
+			b[len(b)-versionFromEnd] != quorate.NewestFormat.Versions().Block {
+			n++
+		}
+	}
+	return n
+}
+
 // opened is a node of today's code.
 type opened struct{ *node.Node }
 
@@ -90,6 +134,12 @@ func serversOf(nodes []opened) []server {
 // startNodes starts today's code on each node's folder, with the settings that the
 // release had, and waits until all are ready. Their clocks begin at the given time.
 func startNodes(t *testing.T, home string, at time.Time) []opened {
+	t.Helper()
+	return startNodesAt(t, home, func() time.Time { return at })
+}
+
+// startNodesAt is startNodes for clocks that may be put forward.
+func startNodesAt(t *testing.T, home string, at func() time.Time) []opened {
 	t.Helper()
 	folders, err := os.ReadDir(home)
 	if err != nil {
@@ -117,7 +167,7 @@ func startNodes(t *testing.T, home string, at time.Time) []opened {
 		}
 		wait.Go(func() {
 			nodes[i].Node, errs[i] = node.Start(t.Context(), s, node.Options{
-				Version: "test", Registry: prometheus.NewPedanticRegistry(), Now: func() time.Time { return at.Add(time.Since(began)) },
+				Version: "test", Registry: prometheus.NewPedanticRegistry(), Now: func() time.Time { return at().Add(time.Since(began)) },
 				Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", folder.Name()),
 			})
 		})

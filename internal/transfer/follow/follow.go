@@ -179,7 +179,10 @@ func (r *run) plan(ctx context.Context, tenant *metasvc.Tenant, m *metasvc.Map) 
 func (r *run) sort(tenant *metasvc.Tenant, m *metasvc.Map) (gone []quorate.ReplicaSetID, due []*reader) {
 	last := newest(m)
 	for _, set := range m.Sets() {
-		if set.ID >= r.position.Next && m.BucketOf(set) != nil {
+		if set.ID < r.position.Next || m.BucketOf(set) == nil {
+			continue
+		}
+		if _, unread := r.position.index(set.Base); unread || !set.Rewritten { // or it has nothing new
 			r.position = r.position.with(set.ID, 0)
 		}
 	}
@@ -203,7 +206,7 @@ func (r *run) sort(tenant *metasvc.Tenant, m *metasvc.Map) (gone []quorate.Repli
 			_, waits = r.position.index(set.Base)
 		}
 		switch placed := isPlaced(tenant, bucket.Policy); {
-		case sealed && (!placed || at.Index >= set.Sealed.Index):
+		case sealed && (!placed || at.Index >= set.Sealed.Index || set.Rewritten && at.Index > 0):
 			r.position = r.position.without(set.ID)
 		case placed && set.State != metasvc.ReplicaSetForming && !waits:
 			due = append(due, &reader{run: r, set: set, start: bucket.Range.Start})

@@ -121,6 +121,20 @@ func TestSamplesOfAMergedBaseComeFromItsOverlay(t *testing.T) {
 	})
 }
 
+func TestAFileThatWasOnlyWrittenAgainIsReadInPlaceOfItsBaseAlone(t *testing.T) {
+	for from, wanted := range map[string]bool{"11": false, "21/20:2": false, "0": true, "10": true, "11/10:7": true, "21/20": true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{file: func(quorate.ReplicaSetID) error { return nil }}
+			again := set(20, 10, metasvc.ReplicaSetSealed)
+			again.Rewritten = true
+			w.sets(again)
+			if w.follow(t, from, func() {}); strings.Contains(w.notes, "file 20") != wanted || strings.Contains(w.notes, "lost") {
+				t.Errorf("from %s: %s", from, w.notes)
+			}
+		})
+	}
+}
+
 func TestABaseIsReadBeforeItsOverlay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{log: func(uint64) *router.LogPart {

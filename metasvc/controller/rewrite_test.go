@@ -1,0 +1,71 @@
+package controller
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+func TestSetsOfAnEarlierVersionAreWrittenAgainOneAtATime(t *testing.T) {
+	leader := metatest.NewCluster(t)
+	leader.Must(t, clusterstate.CreateTenant{Name: "brief", Policy: 1}, clusterstate.SetTenantRetention{Tenant: 1, Retention: time.Hour})
+	intent := clusterstate.IntentID(0)
+	seal := func(set quorate.ReplicaSetID) {
+		intent++
+		commands := metatest.SealedAs(set, intent, metatest.SealOf(), quorate.ReplicaID(set+1))
+		commands[1].(clusterstate.ReportSeal).Report.File.Samples = 1
+		leader.Must(t, commands...)
+	}
+	for set := range quorate.ReplicaSetID(4) {
+		start := 24 * int64(set)
+		if set == 3 {
+			leader.Must(t, clusterstate.ActivateFormat{Format: clusterstate.SummariesFormat, Term: 1})
+		}
+		leader.Must(t, metatest.PlanOn(metatest.Hours(start, start+24), "n1"), clusterstate.ReportFormed{Set: set + 1, Replica: quorate.ReplicaID(set + 2)})
+		seal(set + 1)
+	}
+	// The first day will be dropped within a week.
+	now := time.UnixMilli(metatest.Hours(0, 36).End).Add(clusterstate.DefaultPolicy().Retention - leastRewrittenLife)
+	plan := func(change func(*view)) (commands []clusterstate.Command) {
+		v := view{state: leader.Machine.Snapshot(), now: now, steady: true, beats: []Heartbeat{{Node: metatest.Node("n1", 1), Received: now}}}
+		change(&v)
+		for _, a := range planRewrite(v.index()) {
+			commands = append(commands, a.Command)
+		}
+		return commands
+	}
+	for why, change := range map[string]func(*view){
+		"a new leader":     func(v *view) { v.steady = false },
+		"a silent node":    func(v *view) { v.beats = nil },
+		"little space":     func(v *view) { v.beats[0].Space = SpaceAmple + 1 },
+		"broken replicas":  func(v *view) { v.beats[0].Sets = []SetBeat{{Replica: 3, Broken: true}, {Replica: 4, Broken: true}} },
+		"too many waiting": func(v *view) { v.waiting = 1000 },
+	} {
+		require.Empty(t, plan(change), why)
+	}
+	same := func(*view) {}
+	for i, base := range []quorate.ReplicaSetID{3, 2} {
+		overlay := quorate.ReplicaSetID(5 + i)
+		require.Equal(t, []clusterstate.Command{clusterstate.PlanOverlay{Base: base, Budget: defaultOldSets}}, plan(same))
+		leader.Must(t, plan(same)...)
+		require.Empty(t, plan(same), "while the overlay is formed")
+		leader.Must(t, clusterstate.ReportFormed{Set: overlay, Replica: quorate.ReplicaID(overlay + 1)})
+		leader.Must(t, clusterstate.EffectSet{Set: overlay, Announced: leader.Machine.Snapshot().Sets[overlay].Announced})
+		require.Equal(t, []clusterstate.Command{clusterstate.RequestSeal{Sets: []quorate.ReplicaSetID{overlay}}}, plan(same))
+		leader.Must(t, plan(same)...)
+		require.Empty(t, plan(same), "while it is sealed")
+		seals, err := planSeal(view{state: leader.Machine.Snapshot(), now: now}.index())
+		require.NoError(t, err)
+		require.Equal(t, metatest.SealOf(), seals[0].Command.(clusterstate.BeginIntent).Payload, "what a retention hides is kept")
+		seal(overlay)
+		sealed := leader.Machine.Snapshot().Sets[overlay]
+		require.True(t, sealed.Rewritten)
+		require.Equal(t, clusterstate.SummariesFormat, sealed.FileFormat())
+	}
+	require.Empty(t, plan(same))
+}

@@ -1,0 +1,104 @@
+package block
+
+import (
+	"fmt"
+	"sort"
+
+	"github.com/quorate/quorate/internal/base/cursor"
+)
+
+// In version 2, the entries of a kind with many pages are in pages of their own, the leaves. These
+// live in the page cache like all others. So the directory of a large file is as small as that of
+// a small one.
+
+// leafRule says when a writer lists pages in leaves.
+type leafRule struct {
+	direct int // how many pages of a kind the directory lists itself
+	each   int // how many a leaf lists
+}
+
+var defaultLeaves = leafRule{direct: 64, each: 512}
+
+// leafPage is a parsed leaf.
+type leafPage struct{ pages []pageEntry }
+
+func (p *leafPage) size() int                  { return sizeOf(p.pages) }
+func (p *leafPage) span() (first, rows uint32) { return p.pages[0].first, uint32(len(p.pages)) }
+
+// readLeaf decodes the body of the leaf that an entry describes.
+func readLeaf(body []byte, of *pageEntry) (*leafPage, error) {
+	c, codec := cursor.Cursor{B: body, Shortest: true}, entryCodec{version: version2}
+	p := &leafPage{pages: make([]pageEntry, c.Count(leastEntryBytes))}
+	for i := range p.pages {
+		if p.pages[i] = codec.read(&c, of.offset); p.pages[i].kind != of.kind || p.pages[i].leaf {
+			c.Fail()
+		}
+	}
+	if len(p.pages) == 0 || p.pages[0].continued != of.continued {
+		c.Fail()
+	}
+	return p, c.Finish(ErrDamaged, "leaf")
+}
+
+// leaf returns the entries of the n-th leaf of a kind.
+func (f *file) leaf(kind pageKind, n int) ([]pageEntry, error) {
+	key := pageKey{block: f.id, kind: kind | entryLeaf, page: uint32(n)}
+	if p, ok := f.leaves.get(key).(*leafPage); ok {
+		return p.pages, nil
+	}
+	e := &f.dir.sections[kind].leaves[n]
+	p, err := parsePage(f, e, n, make([]byte, e.length), func(body []byte) (*leafPage, error) { return readLeaf(body, e) })
+	if err != nil {
+		return nil, err
+	}
+	f.leaves.put(key, p)
+	return p.pages, nil
+}
+
+// count returns the number of pages of a kind.
+func (f *file) count(kind pageKind) int { return f.dir.sections[kind].count }
+
+// entry returns the entry of the i-th page of a kind.
+func (f *file) entry(kind pageKind, i int) (*pageEntry, error) {
+	s := &f.dir.sections[kind]
+	switch {
+	case i < 0 || i >= s.count:
+		return nil, fmt.Errorf("%w: there is no %v page %d", ErrDamaged, kind, i)
+	case s.leaves == nil:
+		return &s.pages[i], nil
+	}
+	each := int(s.leaves[0].rows)
+	pages, err := f.leaf(kind, i/each)
+	if err != nil {
+		return nil, err
+	}
+	return &pages[i%each], nil
+}
+
+// find returns the first page of a kind that may contain the row of a number, or else a later row.
+func (f *file) find(kind pageKind, number uint32) (int, error) {
+	s := &f.dir.sections[kind]
+	if s.leaves == nil {
+		return firstWith(s.pages, number), nil
+	}
+	n := firstWith(s.leaves, number)
+	pages, err := f.leaf(kind, n)
+	return n*int(s.leaves[0].rows) + firstWith(pages, number), err
+}
+
+func firstWith(pages []pageEntry, number uint32) int {
+	i := sort.Search(len(pages), func(i int) bool { return pages[i].first > number }) - 1
+	for i > 0 && pages[i].first == number && pages[i].continued {
+		i--
+	}
+	return max(i, 0)
+}
+
+// reaches reports whether there is an i-th page of a kind, and it begins at a row or before.
+func (f *file) reaches(kind pageKind, i int, number uint32) (bool, error) {
+	if i >= f.count(kind) {
+		return false, nil
+	}
+	e, err := f.entry(kind, i)
+	return err == nil && e.first <= number, err
+}

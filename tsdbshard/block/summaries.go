@@ -1,0 +1,155 @@
+package block
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/summary"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// Version 2 has two kinds of pages of blobs with summaries, by the number of the series. Those of
+// days are apart from everything else, because a long window needs nothing else of a series.
+
+// summariesTarget is the size at which a page of summaries is closed, before compression.
+const summariesTarget = 16 << 10
+
+// summariesWriter writes the summaries of series.
+type summariesWriter struct {
+	days, chunks blobWriter
+	start        int64 // of the block
+	maker        summary.Maker
+	encoder      summary.Encoder
+	row          []byte // scratch
+}
+
+func newSummariesWriter(f *fileWriter, start int64) *summariesWriter {
+	return &summariesWriter{days: newBlobWriter(f, pageDays, summariesTarget), chunks: newBlobWriter(f, pageChunks, summariesTarget), start: start}
+}
+
+func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk) error {
+	day, each, err := w.maker.Of(chunks)
+	if day != nil {
+		w.row = w.encoder.AppendDay(w.row[:0], day, w.start)
+		w.days.add(number, w.row)
+	}
+	if each != nil {
+		w.row = w.encoder.AppendChunks(w.row[:0], each)
+		w.chunks.add(number, w.row)
+	}
+	return err
+}
+
+func (w *summariesWriter) flush() {
+	w.days.flush()
+	w.chunks.flush()
+}
+
+// SummaryReader reads the summaries of a tenant's series by their refs. Ascending refs are fastest.
+// A result is valid until the next call of its method. The reader is for one goroutine.
+type SummaryReader struct {
+	f            *file
+	before       uint32 // the number of the series with ref 0
+	days, chunks blobFinder
+	decoder      summary.Decoder
+}
+
+// Open begins to read a tenant, and reports whether its block has summaries.
+func (r *SummaryReader) Open(t *CanonicalTenant) bool {
+	r.open(t.f, t.cache)
+	r.before = t.entry.firstSeries - 1
+	return t.f.dir.version >= version2
+}
+
+func (r *SummaryReader) open(f *file, c *Cache) {
+	r.f, r.days, r.chunks = f, blobFinder{f: f, cache: c, kind: pageDays}, blobFinder{f: f, cache: c, kind: pageChunks}
+}
+
+// Close lets go of the block. The reader keeps its scratch space for the next.
+func (r *SummaryReader) Close() { r.open(nil, nil) }
+
+// Day returns the summary of all samples of a series, or nil if it has none.
+func (r *SummaryReader) Day(ref uint32) (*summary.Day, error) {
+	row, err := r.days.row(r.before + ref)
+	if row == nil {
+		return nil, err
+	}
+	day, err := r.decoder.Day(row, r.f.dir.header.canonical.Range.Start)
+	if err != nil {
+		return nil, r.days.damaged(r.before+ref, err)
+	}
+	return day, nil
+}
+
+// Chunks returns the summaries of all n chunks of a series, or nil if it has none.
+func (r *SummaryReader) Chunks(ref uint32, n int) ([]summary.Chunk, error) {
+	row, err := r.chunks.row(r.before + ref)
+	if row == nil || n == 0 {
+		return nil, err
+	}
+	each, err := r.decoder.Chunks(row, n)
+	if err != nil {
+		return nil, r.chunks.damaged(r.before+ref, err)
+	}
+	return each, nil
+}
+
+// summariesVerifier computes the summaries of series again, and compares them with those stored.
+type summariesVerifier struct {
+	stored       SummaryReader
+	maker        summary.Maker
+	days, chunks uint64 // the rows that were found
+}
+
+func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk) error {
+	if v.stored.f.dir.version < version2 {
+		return nil
+	}
+	day, each, err := v.maker.Of(chunks)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	storedDay, err := v.stored.Day(number)
+	if err != nil {
+		return err
+	}
+	if (day == nil) != (storedDay == nil) || day != nil && *day != *storedDay {
+		return v.stored.days.damaged(number, fmt.Errorf("the summary is %+v, but the samples give %+v", storedDay, day))
+	}
+	storedEach, err := v.stored.Chunks(number, len(chunks))
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(each, storedEach) {
+		return v.stored.chunks.damaged(number, fmt.Errorf("the summaries of its %d chunks are not those of their samples", len(chunks)))
+	}
+	if day != nil {
+		v.days++
+	}
+	if each != nil {
+		v.chunks++
+	}
+	return nil
+}
+
+// VerifySummaries computes all summaries again from the samples, and compares them with those
+// stored. It is the part of Verify that a file's hash cannot replace, and takes far less memory.
+// The error wraps ErrDamaged, unless it is that of the context.
+func (c *Canonical) VerifySummaries(ctx context.Context) error {
+	if c.dir.version < version2 {
+		return nil
+	}
+	var v summariesVerifier
+	all := c.Series()
+	v.stored.open(c.file, all.samples)
+	for all.Next() {
+		if err := v.series(all.number-1, all.Chunks()); err != nil {
+			return err
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+	}
+	return all.Err()
+}

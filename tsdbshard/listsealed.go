@@ -1,0 +1,93 @@
+package tsdbshard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/tsdbshard/block"
+)
+
+// sealedLister writes the series of a sealed file to a page.
+type sealedLister struct {
+	page   listing.Page
+	pairs  []uint32
+	labels []listedLabel // of the previous series, which shares most labels with the next
+}
+
+var spareListers = sync.Pool{New: func() any { return new(sealedLister) }}
+
+// List is View.List. It reads only the index.
+func (v *SealedView) List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, _ *workers.Pool, send func(*listing.Page) error) error {
+	if v.masks.of(tenant) != nil {
+		return v.listMasked(ctx, tenant, mint, maxt, matchers, send)
+	}
+	series, err := v.block.TenantIn(tenant, mint, maxt).SeriesReader(nil, true)
+	if err != nil {
+		return err
+	}
+	selected, err := tsdb.PostingsForMatchers(ctx, series.Index(), slices.Clone(matchers)...)
+	if err != nil {
+		return fmt.Errorf("select series: %w", err)
+	}
+	l := spareListers.Get().(*sealedLister)
+	defer spareListers.Put(l)
+	for more := true; more && err == nil; {
+		l.page.Reset()
+		l.labels = l.labels[:0]
+		for n := 0; n < listedSeries*listedPages && err == nil && !l.page.IsFull(); n++ {
+			if more = selected.Next(); !more {
+				break
+			}
+			err = l.write(series, uint32(selected.At()))
+		}
+		if err = errors.Join(err, selected.Err(), ctx.Err()); err == nil && len(l.page.Ends) > 0 {
+			err = send(&l.page)
+		}
+	}
+	return err
+}
+
+// write writes a series, unless it has no samples in the reader's time.
+func (l *sealedLister) write(series *block.SeriesReader, ref uint32) (err error) {
+	if some, err := series.HasChunks(ref); !some {
+		return err
+	}
+	if l.pairs, err = series.AppendPairs(l.pairs[:0], ref); err != nil {
+		return err
+	}
+	for i, pair := range l.pairs {
+		switch {
+		case i == len(l.labels):
+			l.labels = append(l.labels, listedLabel{})
+		case l.labels[i].id == pair:
+			l.page.Again(l.labels[i].place)
+			continue
+		}
+		name, value, err := series.Pair(pair)
+		if err != nil {
+			return err
+		}
+		l.labels[i] = listedLabel{pair, l.page.Label(name, value)}
+	}
+	l.page.End()
+	return nil
+}
+
+func (v *SealedView) listMasked(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, send func(*listing.Page) error) (err error) {
+	q, err := tsdb.NewBlockQuerier(v.TenantIn(tenant, mint, maxt), mint, maxt)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, q.Close()) }()
+	return listing.Send(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, slices.Clone(matchers)...), send)
+}

@@ -1,0 +1,69 @@
+package tsdbshard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/block"
+)
+
+// VerifySealed reads the whole canonical block and compares its hash, length and counts
+// with its record. An error wraps ErrDamaged, ErrFormat or fs.ErrNotExist.
+func VerifySealed(ctx context.Context, cfg Config, file wire.SealedFile) error {
+	path := filepath.Join(cfg.Dir, SealedFileName(file))
+	found, err := verifyFile(ctx, cfg, path)
+	if err != nil {
+		return fmt.Errorf("canonical block %s of set %v: %w", path, cfg.Set, err)
+	}
+	if sealedFileOf(found) != file {
+		return fmt.Errorf("canonical block %s of set %v: %w: recorded as %+v, but the file is %+v", path, cfg.Set, ErrDamaged, file, sealedFileOf(found))
+	}
+	return nil
+}
+
+// ScrubSummaries computes the summaries of the file again, unless it has done so before: Scrub
+// shows that the bytes are still the same. If they are wrong, the error wraps ErrDamaged, and queries
+// read samples instead from then on. Another node's file would not help, since it has the same
+// bytes. pace is as for Scrub.
+func (s *Sealed) ScrubSummaries(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
+	if s.summariesChecked.Load() {
+		return nil
+	}
+	f, err := s.cfg.Disk.Open(s.path())
+	if err != nil {
+		return s.named(err)
+	}
+	c, err := block.OpenCanonical(&pacedFile{f, func(bytes int) error { return pace(ctx, min(bytes, writeBufferBytes)) }}, s.header)
+	if err != nil {
+		return s.named(errors.Join(blockError(err), f.Close()))
+	}
+	defer c.Release() //nolint:errcheck // only read from
+	err = c.VerifySummaries(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	s.summariesWrong.Store(err != nil)
+	s.summariesChecked.Store(err == nil)
+	if err != nil {
+		return s.named(blockError(err))
+	}
+	return nil
+}
+
+// pacedFile waits before each read.
+type pacedFile struct {
+	durable.File
+	wait func(bytes int) error
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *pacedFile) ReadAt(b []byte, offset int64) (int, error) {
+	if err := f.wait(len(b)); err != nil {
+		return 0, err
+	}
+	return f.File.ReadAt(b, offset)
+}
