@@ -59,7 +59,7 @@ func readShort(c *cursor.Cursor) float64 {
 	return math.Float64frombits(bits.ReverseBytes64(c.Uvarint()))
 }
 
-// AppendChunks appends the summaries of at least one chunk.
+// AppendChunks appends the summaries of 1 to MaxChunks chunks.
 func (e *Encoder) AppendChunks(dst []byte, chunks []Chunk) []byte {
 	for _, of := range [...]func(*Values) float64{
 		func(v *Values) float64 { return v.Min }, func(v *Values) float64 { return v.Max }, func(v *Values) float64 { return v.Sum },
@@ -119,8 +119,11 @@ func (r *Decoder) Day(row []byte, start int64) (_ *Day, err error) {
 	return d, nil
 }
 
-// Chunks decodes the summaries of n chunks, which is at least 1.
+// Chunks decodes the summaries of n chunks.
 func (r *Decoder) Chunks(row []byte, n int) (_ []Chunk, err error) {
+	if n < 1 || n > MaxChunks {
+		return nil, fmt.Errorf("%w: summaries of %d chunks", chunk.ErrDamaged, n)
+	}
 	c := cursor.Cursor{B: row}
 	r.values, r.chunks = r.values[:0], r.chunks[:0]
 	for range 3 {

@@ -55,9 +55,13 @@ type Chunk struct {
 	Known bool
 }
 
-// leastChunks is the number of chunks from which a series gets summaries of them. With fewer, a
-// window saves little, and they would take a twentieth of the file.
-const leastChunks = 4
+// WorthChunks reports whether the summaries of a series' n chunks are worth storing. Without a fall,
+// the ends of a chunk say enough. With few chunks, a window saves little, and the summaries would
+// take a twentieth of the file.
+func (d *Day) WorthChunks(n int) bool { return d.Falls > 0 && n >= 4 && n <= MaxChunks }
+
+// MaxChunks is the most chunks whose summaries can be encoded.
+const MaxChunks = chunk.MaxRows
 
 // Maker computes summaries. It keeps its scratch space. The zero value is ready to use.
 type Maker struct {
@@ -71,8 +75,8 @@ type Maker struct {
 // Of summarizes the chunks of a series. The results are valid until the next call.
 //
 // The day is nil if the series has no number, or an odd sample: a native histogram, NaN, -0, or
-// a value so large that the order of additions decides whether a sum overflows. The chunks are
-// summarized only if the series falls, since otherwise the ends of a chunk say enough.
+// a value so large that the order of additions decides whether a sum overflows. Its chunks have no
+// summaries either then.
 func (m *Maker) Of(chunks []chunk.Chunk) (day *Day, each []Chunk, err error) {
 	m.day, m.chunks = Day{}, m.chunks[:0]
 	for i := range chunks {
@@ -101,11 +105,8 @@ func (m *Maker) Of(chunks []chunk.Chunk) (day *Day, each []Chunk, err error) {
 		}
 		m.day.Restarts = m.day.Restarts || !c.HasOneStart() || !bytes.Equal(c.Starts, chunks[0].Starts)
 	}
-	switch {
-	case m.day.Samples == 0:
+	if m.day.Samples == 0 {
 		return nil, nil, nil
-	case m.day.Falls == 0 || len(chunks) < leastChunks:
-		return &m.day, nil, nil
 	}
 	return &m.day, m.chunks, nil
 }

@@ -90,10 +90,6 @@ func TestSummariesAreThoseOfTheSamplesAndOutliveTheirEncoding(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, day, decoded)
 
-		require.Equal(t, len(resets) > 0 && len(values) > 3*chunk.MaxFloatRows, each != nil)
-		if each == nil {
-			continue
-		}
 		for i, own := range slices.Collect(slices.Chunk(values, chunk.MaxFloatRows)) {
 			require.Equal(t, !slices.ContainsFunc(own, value.IsStaleNaN), each[i].Known)
 			if each[i].Known {
@@ -106,6 +102,18 @@ func TestSummariesAreThoseOfTheSamplesAndOutliveTheirEncoding(t *testing.T) {
 		require.Equal(t, each, again)
 	}
 	require.Greater(t, min(listed, ofChunks), 100)
+}
+
+func TestTheSummariesOfTheMostChunksOutliveTheirEncoding(t *testing.T) {
+	rng, each := rand.New(rand.NewPCG(24, 3)), make([]Chunk, MaxChunks)
+	for i := range each { // spikes, which become patches
+		each[i] = Chunk{Values: Values{Max: float64(rng.IntN(8) / 7 * rng.IntN(1<<30)), Sum: float64(rng.IntN(3))}, Known: true}
+	}
+	again, err := new(Decoder).Chunks(new(Encoder).AppendChunks(nil, each), len(each))
+	require.NoError(t, err)
+	require.Equal(t, each, again)
+	require.True(t, (&Day{Falls: 1}).WorthChunks(MaxChunks))
+	require.False(t, (&Day{Falls: 1}).WorthChunks(MaxChunks+1))
 }
 
 func TestASeriesWithAnOddSampleHasNoSummary(t *testing.T) {

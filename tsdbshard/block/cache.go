@@ -26,15 +26,23 @@ type pageKey struct {
 	page  uint32
 }
 
+// parsedRow marks the key of a row instead of a page. The key has the row's number.
+const parsedRow = 0x20
+
 type cached struct {
 	key  pageKey
-	page parsedPage
+	page cacheable
 }
 
-// parsedPage is a decoded page. It is immutable.
-type parsedPage interface {
+// cacheable is immutable.
+type cacheable interface {
 	// size is its memory in bytes.
 	size() int
+}
+
+// parsedPage is a decoded page.
+type parsedPage interface {
+	cacheable
 	// span returns the number of its first row, and how many rows it has.
 	span() (first, rows uint32)
 }
@@ -84,7 +92,7 @@ func (c *Cache) newID() uint64 {
 	return c.lastID
 }
 
-func (c *Cache) get(key pageKey) parsedPage {
+func (c *Cache) get(key pageKey) cacheable {
 	if c == nil {
 		return nil
 	}
@@ -98,7 +106,7 @@ func (c *Cache) get(key pageKey) parsedPage {
 	return e.Value.(*cached).page
 }
 
-func (c *Cache) put(key pageKey, p parsedPage) {
+func (c *Cache) put(key pageKey, p cacheable) {
 	if c == nil || int64(p.size()+cacheEntryBytes) > c.max {
 		return
 	}

@@ -109,6 +109,11 @@ func (t *CanonicalTenant) labelNames() ([]nameEntry, error) {
 	if t.known || t.entry.series == 0 {
 		return t.names, nil
 	}
+	key := pageKey{block: t.f.id, kind: pageNames | parsedRow, page: t.entry.firstSeries}
+	if names, ok := t.cache.get(key).(nameList); ok {
+		t.names, t.known = names, true
+		return names, nil
+	}
 	row, page, err := t.f.blob(t.cache, pageNames, t.entry.firstSeries)
 	if err != nil {
 		return nil, err
@@ -118,7 +123,18 @@ func (t *CanonicalTenant) labelNames() ([]nameEntry, error) {
 		return nil, t.f.at(pageNames, page, fmt.Errorf("tenant %v: %w", t.entry.id, err))
 	}
 	t.names, t.known = names, true
+	t.cache.put(key, nameList(names))
 	return names, nil
+}
+
+// nameList is the parsed names of a tenant.
+type nameList []nameEntry
+
+func (l nameList) size() (bytes int) {
+	for i := range l {
+		bytes += 24 + len(l[i].name)
+	}
+	return bytes
 }
 
 // Chunks returns a reader of the chunks that readers of Index return. It gives

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/quorate/quorate/internal/base/durable"
 )
@@ -99,11 +100,14 @@ func openDirectory(f io.ReaderAt, size int64) (*directory, error) {
 	return dir, nil
 }
 
-// readAt fills b. Its errors wrap ErrDamaged.
+// readAt fills b. Its errors wrap ErrDamaged, unless no descriptor was left for the file.
 func readAt(f io.ReaderAt, b []byte, offset int64) error {
 	n, err := f.ReadAt(b, offset)
 	if n == len(b) {
 		return nil
+	}
+	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		return err
 	}
 	if err == nil || errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF

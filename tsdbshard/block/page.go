@@ -29,27 +29,27 @@ type pageKind uint8
 
 // The kinds of pages. Files contain these numbers.
 const (
-	pageHeader      pageKind = 1
-	pageDefinitions pageKind = 2 // delta: labels of the series that it defines
-	pageNewest      pageKind = 3 // delta: newest sample of each series
-	pageSamples     pageKind = 4
-	pageExemplars   pageKind = 5
-	pageMetadata    pageKind = 6
-	pageShapes      pageKind = 7  // canonical: timestamps that chunks share
-	pageSeries      pageKind = 8  // canonical: labels and shapes of the series
-	pageNames       pageKind = 9  // canonical: label names of a tenant
-	pageValues      pageKind = 10 // canonical: values of the label names
-	pagePostings    pageKind = 11 // canonical: series of each label pair
-	pageDirectory   pageKind = 12
-	pageDays        pageKind = 13 // version 2: the summary of each series
-	pageChunks      pageKind = 14 // version 2: summaries of its chunks
-	pageLeaf        pageKind = 15 // version 2: entries of other pages
-	pageKinds                = 16
+	pageHeader         pageKind = 1
+	pageDefinitions    pageKind = 2 // delta: labels of the series that it defines
+	pageNewest         pageKind = 3 // delta: newest sample of each series
+	pageSamples        pageKind = 4
+	pageExemplars      pageKind = 5
+	pageMetadata       pageKind = 6
+	pageShapes         pageKind = 7  // canonical: timestamps that chunks share
+	pageSeries         pageKind = 8  // canonical: labels and shapes of the series
+	pageNames          pageKind = 9  // canonical: label names of a tenant
+	pageValues         pageKind = 10 // canonical: values of the label names
+	pagePostings       pageKind = 11 // canonical: series of each label pair
+	pageDirectory      pageKind = 12
+	pageDaySummaries   pageKind = 13 // version 2: the summary of each series
+	pageChunkSummaries pageKind = 14 // version 2: summaries of its chunks
+	pageLeaf           pageKind = 15 // version 2: entries of other pages
+	pageKinds                   = 16
 )
 
 // isListedIn reports whether entries of a version may have this kind.
 func (k pageKind) isListedIn(version uint8) bool {
-	return k >= pageHeader && k < pageDirectory || version >= version2 && (k == pageDays || k == pageChunks)
+	return k >= pageHeader && k < pageDirectory || version >= version2 && (k == pageDaySummaries || k == pageChunkSummaries)
 }
 
 // mayHaveLeaves reports whether leaves may list the pages of this kind. A canonical block has few
@@ -61,7 +61,7 @@ func (k pageKind) String() string {
 		pageHeader: "header", pageDefinitions: "definitions", pageNewest: "newest", pageSamples: "samples",
 		pageExemplars: "exemplars", pageMetadata: "metadata", pageShapes: "shapes", pageSeries: "series",
 		pageNames: "names", pageValues: "values", pagePostings: "postings", pageDirectory: "directory",
-		pageDays: "day summaries", pageChunks: "chunk summaries", pageLeaf: "leaf",
+		pageDaySummaries: "day summaries", pageChunkSummaries: "chunk summaries", pageLeaf: "leaf",
 	}
 	if int(k) < len(names) && names[k] != "" {
 		return names[k]

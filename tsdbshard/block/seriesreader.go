@@ -22,11 +22,23 @@ type SeriesReader struct {
 
 	ref     uint32
 	pairs   []uint32
-	runs    []byte   // the encoded shapes
-	shapes  []uint32 // scratch
-	skipped int      // see Position
-	name    int      // of the last Pair
+	runs    []byte        // the encoded shapes
+	shapes  []uint32      // scratch
+	skipped int           // see Position
+	name    int           // of the last Pair
+	last    writtenLabels // of AppendLabels
 	page    currentPage
+}
+
+// writtenLabels are the canonical labels of a series.
+type writtenLabels struct {
+	bytes []byte
+	pairs []writtenPair
+}
+
+type writtenPair struct {
+	number uint32
+	end    int // of its bytes
 }
 
 // pairRange is the numbers of a name's label pairs, end exclusive.
@@ -40,6 +52,13 @@ func (t *CanonicalTenant) SeriesReader(names []string, except bool) (*SeriesRead
 		return nil, err
 	}
 	s := &SeriesReader{index: newIndexReader(t, all), names: names, except: except}
+	// A long query has a reader for each of a thousand files, so its slices begin in one allocation.
+	room := new(struct {
+		pairs, shapes [24]uint32
+		written       [16]writtenPair
+		bytes         [256]byte
+	})
+	s.pairs, s.shapes, s.last = room.pairs[:0], room.shapes[:0], writtenLabels{room.bytes[:0], room.written[:0]}
 	for _, name := range names {
 		if n := s.index.name(name); n != nil {
 			s.wanted = append(s.wanted, pairRange{n.first, n.first + n.values})
@@ -119,14 +138,21 @@ func (s *SeriesReader) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
 	if err := s.read(ref); err != nil {
 		return nil, err
 	}
-	for _, p := range s.pairs {
+	// Neighbours begin with the same labels.
+	last, same, end := &s.last, 0, 0
+	for ; same < min(len(s.pairs), len(last.pairs)) && s.pairs[same] == last.pairs[same].number; same++ {
+		end = last.pairs[same].end
+	}
+	last.bytes, last.pairs = last.bytes[:end], last.pairs[:same]
+	for _, p := range s.pairs[same:] {
 		name, value, err := s.Pair(p)
 		if err != nil {
 			return nil, err
 		}
-		dst = wire.AppendLabel(dst, name, value)
+		last.bytes = wire.AppendLabel(last.bytes, name, value)
+		last.pairs = append(last.pairs, writtenPair{p, len(last.bytes)})
 	}
-	return dst, nil
+	return append(dst, last.bytes...), nil
 }
 
 // Pair returns the label of a number from AppendPairs. Ascending numbers are fastest.

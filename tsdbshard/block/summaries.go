@@ -25,7 +25,7 @@ type summariesWriter struct {
 }
 
 func newSummariesWriter(f *fileWriter, start int64) *summariesWriter {
-	return &summariesWriter{days: newBlobWriter(f, pageDays, summariesTarget), chunks: newBlobWriter(f, pageChunks, summariesTarget), start: start}
+	return &summariesWriter{days: newBlobWriter(f, pageDaySummaries, summariesTarget), chunks: newBlobWriter(f, pageChunkSummaries, summariesTarget), start: start}
 }
 
 func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk) error {
@@ -34,7 +34,7 @@ func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk) error {
 		w.row = w.encoder.AppendDay(w.row[:0], day, w.start)
 		w.days.add(number, w.row)
 	}
-	if each != nil {
+	if day != nil && day.WorthChunks(len(each)) {
 		w.row = w.encoder.AppendChunks(w.row[:0], each)
 		w.chunks.add(number, w.row)
 	}
@@ -63,7 +63,7 @@ func (r *SummaryReader) Open(t *CanonicalTenant) bool {
 }
 
 func (r *SummaryReader) open(f *file, c *Cache) {
-	r.f, r.days, r.chunks = f, blobFinder{f: f, cache: c, kind: pageDays}, blobFinder{f: f, cache: c, kind: pageChunks}
+	r.f, r.days, r.chunks = f, blobFinder{f: f, cache: c, kind: pageDaySummaries}, blobFinder{f: f, cache: c, kind: pageChunkSummaries}
 }
 
 // Close lets go of the block. The reader keeps its scratch space for the next.
@@ -85,7 +85,7 @@ func (r *SummaryReader) Day(ref uint32) (*summary.Day, error) {
 // Chunks returns the summaries of all n chunks of a series, or nil if it has none.
 func (r *SummaryReader) Chunks(ref uint32, n int) ([]summary.Chunk, error) {
 	row, err := r.chunks.row(r.before + ref)
-	if row == nil || n == 0 {
+	if row == nil {
 		return nil, err
 	}
 	each, err := r.decoder.Chunks(row, n)
@@ -96,6 +96,7 @@ func (r *SummaryReader) Chunks(ref uint32, n int) ([]summary.Chunk, error) {
 }
 
 // summariesVerifier computes the summaries of series again, and compares them with those stored.
+// A series need not have any.
 type summariesVerifier struct {
 	stored       SummaryReader
 	maker        summary.Maker
@@ -114,20 +115,20 @@ func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk) error {
 	if err != nil {
 		return err
 	}
-	if (day == nil) != (storedDay == nil) || day != nil && *day != *storedDay {
+	if storedDay != nil && (day == nil || *day != *storedDay) {
 		return v.stored.days.damaged(number, fmt.Errorf("the summary is %+v, but the samples give %+v", storedDay, day))
 	}
 	storedEach, err := v.stored.Chunks(number, len(chunks))
 	if err != nil {
 		return err
 	}
-	if !slices.Equal(each, storedEach) {
+	if storedEach != nil && !slices.Equal(each, storedEach) {
 		return v.stored.chunks.damaged(number, fmt.Errorf("the summaries of its %d chunks are not those of their samples", len(chunks)))
 	}
-	if day != nil {
+	if storedDay != nil {
 		v.days++
 	}
-	if each != nil {
+	if storedEach != nil {
 		v.chunks++
 	}
 	return nil

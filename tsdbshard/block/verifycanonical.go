@@ -46,7 +46,7 @@ func (v *verifier) counts(t *tenantVerifier) error {
 	}{
 		{pageSeries, uint64(v.found.Series)}, {pageSamples, samples}, {pageNames, t.withSeries},
 		{pageValues, t.pairs}, {pagePostings, t.pieces}, {pageShapes, t.shapes},
-		{pageDays, t.summaries.days}, {pageChunks, t.summaries.chunks},
+		{pageDaySummaries, t.summaries.days}, {pageChunkSummaries, t.summaries.chunks},
 	} {
 		if err := v.rows(want.kind, want.rows); err != nil {
 			return err

@@ -48,21 +48,21 @@ func TestSummariesAddAtMostATwentiethToADay(t *testing.T) {
 func TestVerifyFindsEveryWrongSummary(t *testing.T) {
 	s := mixedDay(t, 40, 60_000).series
 	at := slices.IndexFunc(s, func(s *modelSeries) bool {
-		_, each, _ := newSummariesWriter(nil, 0).maker.Of(s.chunks)
-		return each != nil
+		day, each, _ := newSummariesWriter(nil, 0).maker.Of(s.chunks)
+		return day != nil && day.WorthChunks(len(each))
 	})
 	for name, write := range map[string]func(w *summariesWriter){
 		"": func(*summariesWriter) {},
 		"a day": func(w *summariesWriter) {
 			day, _, _ := w.maker.Of(s[at].chunks)
 			day.Max = math.Nextafter(day.Max, math.Inf(1))
-			w.days = newBlobWriter(w.days.rows.f, pageDays, summariesTarget)
+			w.days = newBlobWriter(w.days.rows.f, pageDaySummaries, summariesTarget)
 			w.days.add(0, w.encoder.AppendDay(nil, day, w.start))
 		},
 		"a chunk": func(w *summariesWriter) {
 			_, each, _ := w.maker.Of(s[at].chunks)
 			each[1].Sum++
-			w.chunks = newBlobWriter(w.days.rows.f, pageChunks, summariesTarget)
+			w.chunks = newBlobWriter(w.days.rows.f, pageChunkSummaries, summariesTarget)
 			w.chunks.add(0, w.encoder.AppendChunks(nil, each))
 		},
 		"none": func(w *summariesWriter) { *w = *newSummariesWriter(w.days.rows.f, w.start) },
@@ -77,7 +77,7 @@ func TestVerifyFindsEveryWrongSummary(t *testing.T) {
 		require.NoError(t, err)
 		_, whole := Verify(t.Context(), fileOf(b.Bytes()), int64(b.Len()))
 		for _, err := range []error{whole, c.VerifySummaries(t.Context())} {
-			if name == "" {
+			if name == "" || name == "none" {
 				require.NoError(t, err)
 				continue
 			}
