@@ -1041,7 +1041,9 @@ type SetBeat struct {
 	Why    string `protobuf:"bytes,7,opt,name=why,proto3" json:"why,omitempty"`
 	// Tenants of which the sealed replica has no samples, among those in the answer to the last
 	// heartbeat.
-	Without       []uint64 `protobuf:"varint,8,rep,packed,name=without,proto3" json:"without,omitempty"`
+	Without []uint64 `protobuf:"varint,8,rep,packed,name=without,proto3" json:"without,omitempty"`
+	// The sealed replica's file was compared with its hash since the node started, and no damage is known.
+	Whole         bool `protobuf:"varint,9,opt,name=whole,proto3" json:"whole,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1130,6 +1132,13 @@ func (x *SetBeat) GetWithout() []uint64 {
 		return x.Without
 	}
 	return nil
+}
+
+func (x *SetBeat) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
 }
 
 type Introduction_Whereabouts struct {
@@ -1270,7 +1279,7 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x05pairs\x18\x01 \x03(\v2\x19.quorate.node.v1.PairBeatR\x05pairs\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\rR\x05nodes\x12<\n" +
 	"\rother_demands\x18\x03 \x03(\v2\x17.quorate.node.v1.DemandR\fotherDemands\x12'\n" +
-	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\xde\x01\n" +
+	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\xf4\x01\n" +
 	"\aSetBeat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\x04R\areplica\x12\x14\n" +
@@ -1279,7 +1288,8 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x10last_write_index\x18\x05 \x01(\x04R\x0elastWriteIndex\x12\x16\n" +
 	"\x06broken\x18\x06 \x01(\bR\x06broken\x12\x10\n" +
 	"\x03why\x18\a \x01(\tR\x03why\x12\x18\n" +
-	"\awithout\x18\b \x03(\x04R\awithout*4\n" +
+	"\awithout\x18\b \x03(\x04R\awithout\x12\x14\n" +
+	"\x05whole\x18\t \x01(\bR\x05whole*4\n" +
 	"\x05Space\x12\t\n" +
 	"\x05AMPLE\x10\x00\x12\a\n" +
 	"\x03LOW\x10\x01\x12\b\n" +

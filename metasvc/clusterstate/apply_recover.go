@@ -135,7 +135,7 @@ func (c Refound) apply(s *State, term uint64) any {
 	refounding := Refounding{Source: c.Source, Partial: c.LostUntil != 0 || c.IfUnwritten, Former: set.Holders()}
 	after.State, after.Moved = ReplicaSetOpen, true
 	after.Members, after.Formed, after.Joined = []Member{founder}, []quorate.ReplicaID{founder.Replica}, nil
-	after.Reports, after.Sealed, after.Done = nil, nil, nil
+	after.Reports, after.Sealed, after.Done, after.Rewritten = nil, nil, nil, false
 	after.SealAsked = set.SealAsked || set.Sealing() != nil || set.State == ReplicaSetSealed
 	// The old log may have versions that the map never confirmed. Each of them needed an
 	// entry of the metadata, so the index is beyond them, also after a restore.

@@ -95,6 +95,9 @@ type SetBeat struct {
 	// Without are tenants of which the sealed replica has no samples, among those whose
 	// samples are being removed.
 	Without []quorate.TenantID
+	// Whole is true if the sealed replica's file was compared with its hash since the node
+	// started, and no damage is known.
+	Whole bool
 }
 
 // Heartbeats keeps the last heartbeat of each node. Every node that may lead the

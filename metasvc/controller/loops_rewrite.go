@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -10,11 +11,20 @@ import (
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// leastRewrittenLife is how long retention must keep a set for a new version to be worth writing.
-const leastRewrittenLife = 7 * 24 * time.Hour
+const (
+	// leastRewrittenLife is how long retention must keep a set for a new version to be worth writing.
+	leastRewrittenLife = 7 * 24 * time.Hour
+	// A node must have rewriteRoom times a file free, and rewriteMargin more. The old file stays in the
+	// trash, and an open day takes several times its sealed size.
+	rewriteRoom, rewriteMargin = 10, 4 << 30
+	// rewritePause is how long an empty overlay waits for its seal. If a writer has asked for it, its
+	// samples have come by then.
+	rewritePause = 15 * time.Second
+)
 
 // planRewrite writes sealed sets of an earlier block version again, one at a time and the newest
-// first. It waits for everything that is more urgent: purges, late samples, repairs and full disks.
+// first. Nothing can cancel a seal, so it begins only those that should succeed. It waits for all
+// that is more urgent: purges, late samples and repairs.
 func planRewrite(v view) []Action {
 	if !v.steady || v.state.Format() < clusterstate.SummariesFormat || v.crowded() > 0 {
 		return nil
@@ -24,59 +34,90 @@ func planRewrite(v view) []Action {
 			return nil
 		}
 	}
-	var next *clusterstate.ReplicaSet
-	for _, set := range v.state.Sets {
-		if !v.isOutdated(set) {
-			continue
-		}
-		overlay := v.state.Sets[v.state.Buckets[set.Bucket].OverlayIDs[set.Shard]]
-		switch {
-		case overlay != nil && !overlay.Unwritten && overlay.State != clusterstate.ReplicaSetForming: // it has late samples, and its seal will come
-		case overlay == nil && !v.mayRewrite(set):
-		case next == nil || v.rewriteOrder(set, next) < 0:
-			next = set
-		}
-	}
+	next := v.nextRewrite()
 	if next == nil {
 		return nil
+	}
+	if overlay := v.overlayOf(next); overlay != nil {
+		if since, known := v.quiet[overlay.ID]; !known || v.now.Sub(since) < rewritePause {
+			return nil
+		}
 	}
 	return v.rewriteStep(LoopRewrite, fmt.Sprintf("write set %d again in a newer version", next.ID), next)
 }
 
+// nextRewrite returns the set that has had an empty overlay for the longest time, or else the newest
+// that may get one, or nil. It passes over a set whose file has turned out to be damaged.
+func (v view) nextRewrite() *clusterstate.ReplicaSet {
+	var due []*clusterstate.ReplicaSet
+	for _, set := range v.state.Sets {
+		if !v.isOutdated(set) {
+			continue
+		}
+		// An overlay with late samples is sealed in its own time.
+		if overlay := v.overlayOf(set); overlay == nil || overlay.Unwritten || overlay.State == clusterstate.ReplicaSetForming {
+			due = append(due, set)
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	whole := v.wholeReplicas()
+	if due = slices.DeleteFunc(due, func(set *clusterstate.ReplicaSet) bool { return !v.mayRewrite(set, whole) }); len(due) == 0 {
+		return nil
+	}
+	begun := func(set *clusterstate.ReplicaSet) quorate.ReplicaSetID {
+		return cmp.Or(v.state.Buckets[set.Bucket].OverlayIDs[set.Shard], math.MaxUint64)
+	}
+	return slices.MinFunc(due, func(a, b *clusterstate.ReplicaSet) int {
+		return cmp.Or(cmp.Compare(begun(a), begun(b)), cmp.Compare(b.Bounds.Range.Start, a.Bounds.Range.Start), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+func (v view) overlayOf(set *clusterstate.ReplicaSet) *clusterstate.ReplicaSet {
+	return v.state.Sets[v.state.Buckets[set.Bucket].OverlayIDs[set.Shard]]
+}
+
 // isOutdated reports whether a set is read from a file of an earlier version than seals write.
 func (v view) isOutdated(set *clusterstate.ReplicaSet) bool {
-	return set.State == clusterstate.ReplicaSetSealed && !set.Pending && set.Sealed.File.Samples > 0 &&
+	return set != nil && set.State == clusterstate.ReplicaSetSealed && !set.Pending && set.Sealed.File.Samples > 0 &&
 		set.FileFormat().Versions().Block < v.state.Format().Versions().Block && v.state.Buckets[set.Bucket].State == clusterstate.BucketOpen
 }
 
 // isRewrite reports whether the seal of a set only writes its base in a newer version. Such a seal
 // keeps the samples that a tenant's retention hides: an upgrade must not be what loses them.
 func (v view) isRewrite(set *clusterstate.ReplicaSet) bool {
-	return set.Base != 0 && set.Unwritten && v.isOutdated(v.state.Sets[set.Base])
+	return set.Unwritten && v.isOutdated(v.state.Sets[set.Base])
 }
 
-// mayRewrite reports whether a set will be kept for a while, and all its members are well.
-func (v view) mayRewrite(set *clusterstate.ReplicaSet) bool {
+// wholeReplicas returns the sealed replicas whose files are known to be whole.
+func (v view) wholeReplicas() map[quorate.ReplicaID]bool {
+	whole := make(map[quorate.ReplicaID]bool)
+	for node := range v.beatAt {
+		beat, _ := v.beatOf(node)
+		for _, s := range beat.Sets {
+			whole[s.Replica] = s.Whole
+		}
+	}
+	return whole
+}
+
+// mayRewrite reports whether a set will be kept for a while, and each member has a whole file and
+// room for another.
+func (v view) mayRewrite(set *clusterstate.ReplicaSet, whole map[quorate.ReplicaID]bool) bool {
 	kept := v.state.Policies[v.state.Buckets[set.Bucket].Policy].Retention - leastRewrittenLife
 	return set.Bounds.Range.End > v.now.Add(-kept).UnixMilli() && set.Intent == nil && set.Generation < clusterstate.MaxGeneration &&
 		!slices.ContainsFunc(set.Members, func(m clusterstate.Member) bool {
-			beat, heard := v.beatOf(m.Node)
-			return !heard || v.absent(m.Node) || v.sick[m] != "" || beat.Space > SpaceAmple || v.state.Nodes[m.Node].State != clusterstate.NodeActive
+			beat, _ := v.beatOf(m.Node)
+			return !whole[m.Replica] || v.absent(m.Node) || v.state.Nodes[m.Node].State != clusterstate.NodeActive ||
+				beat.Space > SpaceAmple || beat.Free < rewriteRoom*set.Sealed.File.Bytes+rewriteMargin
 		})
-}
-
-// rewriteOrder puts a set that is being written again first, and then the newest.
-func (v view) rewriteOrder(a, b *clusterstate.ReplicaSet) int {
-	begun := func(set *clusterstate.ReplicaSet) quorate.ReplicaSetID {
-		return v.state.Buckets[set.Bucket].OverlayIDs[set.Shard]
-	}
-	return cmp.Or(cmp.Compare(begun(b), begun(a)), cmp.Compare(b.Bounds.Range.Start, a.Bounds.Range.Start), cmp.Compare(a.ID, b.ID))
 }
 
 // rewriteStep returns the next step to write a sealed set again, if one is due: the set gets an
 // overlay, which is sealed at once.
 func (v view) rewriteStep(loop, why string, set *clusterstate.ReplicaSet) []Action {
-	switch overlay := v.state.Sets[v.state.Buckets[set.Bucket].OverlayIDs[set.Shard]]; {
+	switch overlay := v.overlayOf(set); {
 	case overlay == nil:
 		return []Action{action(loop, why, clusterstate.PlanOverlay{Base: set.ID, Budget: v.oldSetBudget()})}
 	case overlay.Writable() && !overlay.SealAsked && overlay.Intent == nil:

@@ -32,7 +32,11 @@ func TestSetsOfAnEarlierVersionAreWrittenAgainOneAtATime(t *testing.T) {
 	// The first day will be dropped within a week.
 	now := time.UnixMilli(metatest.Hours(0, 36).End).Add(clusterstate.DefaultPolicy().Retention - leastRewrittenLife)
 	plan := func(change func(*view)) (commands []clusterstate.Command) {
-		v := view{state: leader.Machine.Snapshot(), now: now, steady: true, beats: []Heartbeat{{Node: metatest.Node("n1", 1), Received: now}}}
+		v := view{state: leader.Machine.Snapshot(), now: now, steady: true, beats: []Heartbeat{{Node: metatest.Node("n1", 1), Received: now, Free: 1 << 40}}}
+		v.quiet = map[quorate.ReplicaSetID]time.Time{5: now.Add(-rewritePause), 6: now.Add(-rewritePause)}
+		for replica := range quorate.ReplicaID(6) {
+			v.beats[0].Sets = append(v.beats[0].Sets, SetBeat{Replica: replica, Whole: true})
+		}
 		change(&v)
 		for _, a := range planRewrite(v.index()) {
 			commands = append(commands, a.Command)
@@ -40,11 +44,12 @@ func TestSetsOfAnEarlierVersionAreWrittenAgainOneAtATime(t *testing.T) {
 		return commands
 	}
 	for why, change := range map[string]func(*view){
-		"a new leader":     func(v *view) { v.steady = false },
-		"a silent node":    func(v *view) { v.beats = nil },
-		"little space":     func(v *view) { v.beats[0].Space = SpaceAmple + 1 },
-		"broken replicas":  func(v *view) { v.beats[0].Sets = []SetBeat{{Replica: 3, Broken: true}, {Replica: 4, Broken: true}} },
-		"too many waiting": func(v *view) { v.waiting = 1000 },
+		"a new leader":       func(v *view) { v.steady = false },
+		"a silent node":      func(v *view) { v.beats = nil },
+		"little space":       func(v *view) { v.beats[0].Space = SpaceAmple + 1 },
+		"no room for a file": func(v *view) { v.beats[0].Free = rewriteMargin - 1 },
+		"damaged files":      func(v *view) { v.beats[0].Sets[3].Whole, v.beats[0].Sets[4].Whole = false, false },
+		"too many waiting":   func(v *view) { v.waiting = 1000 },
 	} {
 		require.Empty(t, plan(change), why)
 	}
@@ -56,9 +61,13 @@ func TestSetsOfAnEarlierVersionAreWrittenAgainOneAtATime(t *testing.T) {
 		require.Empty(t, plan(same), "while the overlay is formed")
 		leader.Must(t, clusterstate.ReportFormed{Set: overlay, Replica: quorate.ReplicaID(overlay + 1)})
 		leader.Must(t, clusterstate.EffectSet{Set: overlay, Announced: leader.Machine.Snapshot().Sets[overlay].Announced})
+		require.Empty(t, plan(func(v *view) { v.quiet[overlay] = now }), "a writer may have asked for the overlay")
 		require.Equal(t, []clusterstate.Command{clusterstate.RequestSeal{Sets: []quorate.ReplicaSetID{overlay}}}, plan(same))
 		leader.Must(t, plan(same)...)
 		require.Empty(t, plan(same), "while it is sealed")
+		if base == 3 {
+			require.Len(t, plan(func(v *view) { v.beats[0].Sets[4].Whole = false }), 1, "a damaged file holds up no other")
+		}
 		seals, err := planSeal(view{state: leader.Machine.Snapshot(), now: now}.index())
 		require.NoError(t, err)
 		require.Equal(t, metatest.SealOf(), seals[0].Command.(clusterstate.BeginIntent).Payload, "what a retention hides is kept")

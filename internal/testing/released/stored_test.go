@@ -86,11 +86,12 @@ func TestWhatReleasesSealedIsWrittenAgainInTheNewestVersion(t *testing.T) {
 			file := filepath.Join("testdata", version, "stopped")
 			was, home := readExchanges(t, file+".answers"), unpack(t, file+".tar.zst")
 			var later atomic.Int64
-			nodes := startNodesAt(t, home, func() time.Time { return was.at.Add(time.Duration(later.Load())) })
+			nodes := startNodesAt(t, home, func() time.Time { return was.at.Add(time.Duration(later.Load())) },
+				config.Override{Setting: "storage.scrub_every", Value: "1s"})
 			was.compare(t, serversOf(nodes))
 			require.Positive(t, outdatedFiles(t, home))
 			require.Eventually(t, func() bool {
-				later.Store(max(later.Load()+int64(time.Second), int64(time.Hour)))
+				later.Store(max(later.Load()+int64(250*time.Millisecond), int64(time.Hour)))
 				return outdatedFiles(t, home) == 0
 			}, 2*time.Minute, 20*time.Millisecond)
 			// A file no longer has the samples that were deleted since its seal, so its checksum may differ.
@@ -139,7 +140,7 @@ func startNodes(t *testing.T, home string, at time.Time) []opened {
 }
 
 // startNodesAt is startNodes for clocks that may be put forward.
-func startNodesAt(t *testing.T, home string, at func() time.Time) []opened {
+func startNodesAt(t *testing.T, home string, at func() time.Time, more ...config.Override) []opened {
 	t.Helper()
 	folders, err := os.ReadDir(home)
 	if err != nil {
@@ -161,13 +162,14 @@ func startNodesAt(t *testing.T, home string, at func() time.Time) []opened {
 		if len(folders) > 1 {
 			overrides = append(overrides, config.Override{Setting: "cluster.join", Value: strings.Join(addresses, ",")})
 		}
-		s, err := config.Load(filepath.Join(dir, "quorate.yml"), overrides...)
+		s, err := config.Load(filepath.Join(dir, "quorate.yml"), append(overrides, more...)...)
 		if err != nil {
 			t.Fatal(err)
 		}
 		wait.Go(func() {
 			nodes[i].Node, errs[i] = node.Start(t.Context(), s, node.Options{
 				Version: "test", Registry: prometheus.NewPedanticRegistry(), Now: func() time.Time { return at().Add(time.Since(began)) },
+				Free:   func(string) (int64, error) { return 1 << 40, nil },
 				Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", folder.Name()),
 			})
 		})
