@@ -44,7 +44,7 @@ func (r *columnReader) read(parts []part) (*kernel.Columns, error) {
 		}
 	}
 	c := &r.columns
-	c.Values, c.Histograms = c.Values[:0], nil
+	c.Values, c.Histograms, c.Unmarked = c.Values[:0], nil, false
 	if ofHistograms > 0 {
 		if !r.histograms || ofHistograms < len(parts) {
 			return nil, fmt.Errorf("native histograms: %w", kernel.ErrNotTaken)
@@ -54,7 +54,7 @@ func (r *columnReader) read(parts []part) (*kernel.Columns, error) {
 	if overlapping(parts) {
 		return c, r.merge(parts)
 	}
-	changed := false
+	changed, unmarked := false, true
 	var err error
 	for i := range parts {
 		p := &parts[i]
@@ -64,6 +64,7 @@ func (r *columnReader) read(parts []part) (*kernel.Columns, error) {
 		} else if c.Values, err = r.decoder.AppendValues(c.Values, &p.Chunk); err != nil {
 			return nil, err
 		}
+		unmarked = unmarked && p.tail.rows == 0 && !r.decoder.HadRare()
 		source := sourceOf(p, from)
 		if i < len(r.sources) && source.known() && r.sources[i] == source && len(c.Times) >= from+p.Rows {
 			continue
@@ -74,7 +75,7 @@ func (r *columnReader) read(parts []part) (*kernel.Columns, error) {
 		}
 		changed = r.put(from, r.other) || changed
 	}
-	r.sources = r.sources[:len(parts)]
+	r.sources, c.Unmarked = r.sources[:len(parts)], unmarked
 	r.end(len(c.Values), changed)
 	return c, nil
 }

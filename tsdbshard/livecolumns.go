@@ -107,7 +107,7 @@ func (l *liveColumns) read(img *image) (_ *kernel.Columns, ok bool, err error) {
 		return nil, false, nil
 	}
 	c := &l.columns
-	c.Values, c.Histograms = c.Values[:0], nil
+	c.Values, c.Histograms, c.Unmarked = c.Values[:0], nil, false
 	l.fresh = l.fresh[:0]
 	for i := range l.records {
 		r := &l.records[i]

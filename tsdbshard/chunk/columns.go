@@ -1,6 +1,9 @@
 package chunk
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // ColumnDecoder decodes the columns of Floats chunks separately, so that columns which
 // several chunks share are decoded only once. It keeps its scratch space. The zero
@@ -26,6 +29,13 @@ func (d *ColumnDecoder) HadRare() bool { return d.values.rare.values > 0 }
 // AppendTimes appends the timestamps of a Floats chunk. The error wraps ErrDamaged.
 func (c *Chunk) AppendTimes(dst []int64) ([]int64, error) {
 	from := len(dst)
+	if step, regular := c.regularStep(); regular {
+		dst = slices.Grow(dst, c.Rows)[:from+c.Rows]
+		for i, t := from, c.MinTime; i < len(dst); i, t = i+1, t+step {
+			dst[i] = t
+		}
+		return dst, nil
+	}
 	dst, err := readTimes(dst, c.Times, c.Rows, "column of timestamps")
 	if err != nil {
 		return nil, err

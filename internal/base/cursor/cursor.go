@@ -36,6 +36,16 @@ func (c *Cursor) Resume(b []byte) {
 
 // Uvarint reads an unsigned varint.
 func (c *Cursor) Uvarint() uint64 {
+	if b := c.B; len(b) > 1 { // most numbers are short
+		if b[0] < 0x80 {
+			c.B = c.B[1:]
+			return uint64(b[0])
+		}
+		if b[1]-1 < 0x7f {
+			c.B = c.B[2:]
+			return uint64(b[0]&0x7f) | uint64(b[1])<<7
+		}
+	}
 	v, n := binary.Uvarint(c.B)
 	if n <= 0 || c.Shortest && n > 1 && c.B[n-1] == 0 {
 		c.Fail()

@@ -170,10 +170,14 @@ func (p *pinning) takeAll(ctx context.Context) {
 	}
 }
 
+// sealedPins is how many sealed sets one goroutine pins. They wait for no other node.
+const sealedPins = 32
+
 // round asks one more node for each missing view. It reports whether there was a node
 // to ask.
 func (p *pinning) round(ctx context.Context) (asked bool) {
 	elsewhere := make(map[quorate.NodeID][]*want)
+	var sealed []*want
 	var all sync.WaitGroup
 	for _, w := range p.wants {
 		if w.layer != nil {
@@ -183,6 +187,8 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 		switch {
 		case !ok, p.router.peers == nil && node != p.router.self:
 			continue // a leader elsewhere may be named all the same
+		case node == p.router.self && w.set.State == metasvc.ReplicaSetSealed:
+			sealed = append(sealed, w)
 		case node == p.router.self:
 			all.Go(func() { p.pinHere(ctx, w) })
 		default:
@@ -190,6 +196,13 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 			w.answered = false
 		}
 		asked = true
+	}
+	for wants := range slices.Chunk(sealed, sealedPins) {
+		all.Go(func() {
+			for _, w := range wants {
+				p.pinHere(ctx, w)
+			}
+		})
 	}
 	for node, wants := range elsewhere {
 		all.Go(func() { p.pinAt(ctx, node, wants) })

@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -14,6 +15,8 @@ type Columns struct {
 	// Histograms replaces Values if the samples are native histograms; otherwise it is
 	// nil. The histograms stay valid when the columns change.
 	Histograms []*histogram.FloatHistogram
+	// Unmarked reports that Values are known to have no stale marker.
+	Unmarked bool
 	// Run changes whenever Times change. The series of one scrape usually share their
 	// times, and everything computed from them.
 	Run int
@@ -72,7 +75,7 @@ func NewEvaluator(plan *Plan) *Evaluator {
 func (e *Evaluator) Row(c *Columns, row []float64) Samples {
 	times, values, windows := c.Times, c.Values, &e.windows
 	switch {
-	case e.plan.Function != Newest && e.look(values):
+	case e.plan.Function != Newest && e.look(values, c.Unmarked):
 		values = e.withoutMarkers(c)
 		times, windows = e.times, &e.ownWindows
 		e.set(windows, e.times)
@@ -131,7 +134,7 @@ func (e *Evaluator) operate(row []float64) {
 }
 
 // look records the counter resets and reports whether there are stale markers.
-func (e *Evaluator) look(values []float64) (stale bool) {
+func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
 	e.resets = e.resets[:0]
 	if e.plan.Function.listsResets() {
 		for i := 1; i < len(values); i++ {
@@ -140,12 +143,7 @@ func (e *Evaluator) look(values []float64) (stale bool) {
 			}
 		}
 	}
-	for _, v := range values {
-		if v != v && IsMissing(v) {
-			return true
-		}
-	}
-	return false
+	return !unmarked && slices.ContainsFunc(values, IsMissing)
 }
 
 func (e *Evaluator) withoutMarkers(c *Columns) []float64 {
@@ -155,7 +153,7 @@ func (e *Evaluator) withoutMarkers(c *Columns) []float64 {
 			e.times, e.values = append(e.times, c.Times[i]), append(e.values, v)
 		}
 	}
-	e.look(e.values)
+	e.look(e.values, true)
 	return e.values
 }
 

@@ -3,7 +3,10 @@ package kernel
 import (
 	"slices"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/base/cursor"
 )
 
 // grouper selects the labels that identify the group of a series, from all of its labels.
@@ -27,6 +30,28 @@ func (g *grouper) keyOf(ls labels.Labels) []byte {
 	return g.key
 }
 
+// keyOfBytes is keyOf for labels that a Scanner has appended, and returns their variant too. The key
+// has the labels of the group in the same form.
+func (g *grouper) keyOfBytes(identity []byte) (key []byte, _ Variant, ok bool) {
+	var typ, unit []byte
+	g.key = g.key[:0]
+	c := cursor.Cursor{B: identity}
+	for len(c.B) > 0 {
+		label := c.B
+		name, value := c.Bytes(), c.Bytes()
+		if slices.ContainsFunc(g.names, func(n string) bool { return n == string(name) }) != g.except {
+			g.key = append(g.key, label[:len(label)-len(c.B)]...)
+		}
+		switch string(name) {
+		case model.MetricTypeLabel:
+			typ = value
+		case model.MetricUnitLabel:
+			unit = value
+		}
+	}
+	return g.key, variantWith(string(typ), string(unit)), !c.Bad
+}
+
 // labelsOf returns the labels of a series' group.
 func (g *grouper) labelsOf(ls labels.Labels) labels.Labels {
 	if g.except {
@@ -41,9 +66,7 @@ type labelGroups struct {
 	numbers map[string]int
 }
 
-// numberOf returns the number of a series' group.
-func (g *labelGroups) numberOf(ls labels.Labels) int { return g.number(g.keyOf(ls)) }
-
+// number returns the number of the group with a key.
 func (g *labelGroups) number(key []byte) int {
 	n, known := g.numbers[string(key)]
 	if !known {

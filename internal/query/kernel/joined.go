@@ -17,6 +17,7 @@ type Joined struct {
 	series   []joinedSeries
 	byLabels map[string]int
 	parts    int
+	builder  labels.ScratchBuilder
 }
 
 type joinedSeries struct {
@@ -60,7 +61,7 @@ func (j *Joined) Add(s *Source, room Room) error {
 		at, ok := j.byLabels[string(s.labels[from:to])]
 		if !ok {
 			identity := string(s.labels[from:to])
-			ls, _ := labelsOf(identity) // which a Scanner of this process has written
+			ls, _ := labelsOf(&j.builder, identity) // which a Scanner of this process has written
 			at = len(j.series)
 			j.series, j.byLabels[identity] = append(j.series, joinedSeries{labels: ls}), at
 		}
@@ -122,7 +123,7 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 	c := &s.columns
 	for _, n := range series {
 		c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
-		c.Run++
+		c.Run, c.Unmarked = c.Run+1, true
 		s.values = 0
 		for _, part := range s.series[n].parts {
 			if err := cmp.Or(s.append(part), s.reserve()); err != nil {
@@ -170,6 +171,7 @@ func (s *joinedScanner) append(part joinedPart) (err error) {
 		c.Times = append(grown(c.Times, to-from), more.Times[from:to]...)
 		if more.Histograms == nil {
 			c.Values = append(grown(c.Values, to-from), more.Values[from:to]...)
+			c.Unmarked = c.Unmarked && (more.Unmarked || !slices.ContainsFunc(more.Values[from:to], IsMissing))
 			s.values += to - from
 			return
 		}

@@ -26,7 +26,9 @@ type Merger struct {
 
 	series   []*merged // in order of appearance
 	byLabels map[string]*merged
-	sweepAt  int // the number of series at which those that have ended are dropped
+	last     *merged   // whose states were added last
+	spare    []*merged // have ended; new series take their memory
+	sweepAt  int       // the number of series at which those that have ended are dropped
 	groups   labelGroups
 	result   Result
 
@@ -34,6 +36,7 @@ type Merger struct {
 	cancelled func() error
 	rows      growing
 	resets    []float64 // scratch space
+	builder   labels.ScratchBuilder
 	// The memory of the series' labels and of their states, in states, and the values of rows without
 	// an aggregation.
 	labels, states, values int
@@ -47,8 +50,9 @@ type Merger struct {
 type merged struct {
 	Timeline
 	labels string
-	slice  int // of the last state
-	row    int // of the result
+	slice  int     // of the last state
+	row    int     // of the result
+	next   *merged // that followed it last time
 }
 
 const (
@@ -67,7 +71,7 @@ var errManyStates = fmt.Errorf("too many states: %w", ErrNotTaken)
 // Merger returns a merger for at least one step. The steps must ascend, and the plan's function
 // must have states.
 func (p *Plan) Merger(ctx context.Context, steps []int, room Room) *Merger {
-	m := &Merger{plan: p, steps: steps, ends: make([]int64, len(steps)), byLabels: make(map[string]*merged), room: room, cancelled: ctx.Err}
+	m := &Merger{plan: p, steps: steps, ends: make([]int64, len(steps)), byLabels: make(map[string]*merged), last: new(merged), room: room, cancelled: ctx.Err}
 	windows := make([]Slice, len(steps))
 	for i, step := range steps {
 		windows[i] = p.WindowOf(step)
@@ -110,7 +114,7 @@ func (m *Merger) reserveLocked() error {
 
 // reserve reserves the memory that the merger uses.
 func (m *Merger) reserve() error {
-	if m.states > max(mostStates, fewStates*len(m.series)) {
+	if m.states > max(mostStates, fewStates*(len(m.series)+len(m.spare))) {
 		return errManyStates
 	}
 	m.mu.Lock()
@@ -134,7 +138,7 @@ func (m *Merger) Add(of Slice, all []States) error {
 	for _, states := range all {
 		for c := (cursor.Cursor{B: states}); len(c.B) > 0; {
 			own, identity := c.Take(uint64(c.U32())), c.Bytes()
-			if c.Bad {
+			if c.Bad || len(identity) == 0 {
 				return errStates
 			}
 			if err := m.add(of, identity, own); err != nil {
@@ -148,12 +152,23 @@ func (m *Merger) Add(of Slice, all []States) error {
 	return nil
 }
 
-func (m *Merger) add(of Slice, identity, states []byte) (err error) {
-	s := m.byLabels[string(identity)]
-	if s == nil {
-		if s, err = m.newSeries(identity); err != nil {
-			return err
+// seriesOf finds or adds a series. Day after day, most come in the same order.
+func (m *Merger) seriesOf(identity []byte) (s *merged, err error) {
+	if s = m.last.next; s == nil || s.labels != string(identity) {
+		if s = m.byLabels[string(identity)]; s == nil {
+			s, err = m.newSeries(identity)
 		}
+	}
+	if err == nil {
+		m.last.next, m.last = s, s
+	}
+	return s, err
+}
+
+func (m *Merger) add(of Slice, identity, states []byte) error {
+	s, err := m.seriesOf(identity)
+	if err != nil {
+		return err
 	}
 	m.states -= s.size()
 	var next state
@@ -198,26 +213,32 @@ func (m *Merger) cut(s *merged, at int64) error {
 
 func (s *merged) size() int { return cap(s.states) + cap(s.resets)*8/stateBytes }
 
-func (m *Merger) newSeries(identity []byte) (*merged, error) {
-	s := &merged{Timeline: Timeline{function: m.plan.Function}, labels: string(identity)}
-	ls, ok := labelsOf(s.labels)
+func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
+	key, variant, ok := m.groups.keyOfBytes(identity)
 	if !ok {
 		return nil, errStates
 	}
 	if m.plan.DropsName() {
-		m.result.Variant.add(variantOf(ls))
+		m.result.Variant.add(variant)
 	}
-	if s.row = m.groups.numberOf(ls); s.row == len(m.result.Rows) {
-		m.result.Rows = append(m.result.Rows, Row{Labels: m.groups.labelsOf(ls), Partial: m.plan.Aggregation.partial(m.rows.steps)})
+	if n := len(m.spare) - 1; n >= 0 {
+		s, m.spare = m.spare[n], m.spare[:n]
+	} else {
+		s = &merged{Timeline: Timeline{function: m.plan.Function}}
+		m.labels += seriesStates
+	}
+	if s.labels, s.row = string(identity), m.groups.number(key); s.row == len(m.result.Rows) {
+		ls, _ := labelsOf(&m.builder, string(key))
+		m.result.Rows = append(m.result.Rows, Row{Labels: ls, Partial: m.plan.Aggregation.partial(m.rows.steps)})
 	}
 	m.series, m.byLabels[s.labels] = append(m.series, s), s
-	m.labels += seriesStates + len(identity)/stateBytes
+	m.labels += len(identity) / stateBytes
 	return s, nil
 }
 
 // labelsOf reads labels that a Scanner has appended.
-func labelsOf(identity string) (_ labels.Labels, ok bool) {
-	var b labels.ScratchBuilder
+func labelsOf(b *labels.ScratchBuilder, identity string) (_ labels.Labels, ok bool) {
+	b.Reset()
 	c := cursor.Cursor{B: []byte(identity)}
 	text := func() string {
 		n := len(c.Bytes())
@@ -258,8 +279,9 @@ func (m *Merger) sweep(before int64) error {
 			return false
 		}
 		delete(m.byLabels, s.labels)
-		m.states -= s.size()
-		m.labels -= seriesStates + len(s.labels)/stateBytes
+		m.labels -= len(s.labels) / stateBytes
+		s.reset()
+		s.labels, s.slice, m.spare = "", 0, append(m.spare, s)
 		return true
 	})
 	m.sweepAt = max(2*len(m.series), 1024)

@@ -23,6 +23,7 @@ type reader struct {
 	ends     []int64 // of the plan's windows
 	timeline Timeline
 	states   []States // of the series since takeStates
+	left     int      // how many series may still add theirs
 	labels   []byte   // scratch space
 
 	// histograms are those of the current series, in place of its row.
@@ -66,7 +67,7 @@ func (p *Plan) seeks() bool {
 // read calls visit with the row of each series, which is valid only during the call. It
 // returns the number of samples that were read. It stops at an error of visit.
 func (r *reader) read(series []uint32, visit func(series uint32, row []float64) error) (all Samples, err error) {
-	r.failed = nil
+	r.failed, r.left = nil, len(series)
 	note := func(series uint32) {
 		if r.failed == nil && r.variants.Namer != nil {
 			r.failed = r.variants.add(series)
@@ -82,7 +83,7 @@ func (r *reader) read(series []uint32, visit func(series uint32, row []float64) 
 			all.Add(samples)
 			note(series)
 		}
-		r.histograms = nil
+		r.histograms, r.left = nil, r.left-1
 		r.timeline.reset()
 	}
 	switch {
@@ -130,12 +131,15 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 // manyStates is the size in bytes at which States are closed, so that they fit a message.
 const manyStates = 256 << 10
 
+// usualLabelBytes is a guess of the labels of a series.
+const usualLabelBytes = 96
+
 func (r *reader) keepStates(series uint32, in []Slice) (err error) {
 	if r.timeline.huge {
 		return errHuge
 	}
 	if n := len(r.states); n == 0 || len(r.states[n-1]) >= manyStates {
-		r.states = append(r.states, make(States, 0, 4<<10))
+		r.states = append(r.states, make(States, 0, min(r.left*(len(in)*stateBytes+usualLabelBytes), manyStates+4<<10)))
 	}
 	last := &r.states[len(r.states)-1]
 	more := r.timeline.appendStates(*last, in)

@@ -30,7 +30,10 @@ const (
 func VariantLabels() []string { return []string{model.MetricTypeLabel, model.MetricUnitLabel} }
 
 func variantOf(ls labels.Labels) Variant {
-	typ, unit := ls.Get(model.MetricTypeLabel), ls.Get(model.MetricUnitLabel)
+	return variantWith(ls.Get(model.MetricTypeLabel), ls.Get(model.MetricUnitLabel))
+}
+
+func variantWith(typ, unit string) Variant {
 	if typ == "" && unit == "" {
 		return plainVariant
 	}

@@ -65,46 +65,45 @@ func (p *Pool) take(ctx context.Context) (from chan struct{}, err error) {
 // in the order of the blocks, so that the speed of the workers does not change a sum.
 func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(block int) (R, error), error), merge func(R) error) error {
 	q := inOrder[R]{merge: merge, early: make(map[int]R)}
-	group, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
 	take := func() (block int, ok bool) {
 		block = int(taken.Add(1)) - 1
 		return block, block < n
 	}
+	work := func(ctx context.Context) (err error) {
+		defer Recover(&err)
+		evaluate, err := begin()
+		for err == nil && taken.Load() < int64(n) {
+			err = oneBlock(ctx, p, take, evaluate, &q)
+		}
+		return err
+	}
+	if n == 1 {
+		return work(ctx)
+	}
+	group, ctx := errgroup.WithContext(ctx)
 	for range min(n, p.size()) {
-		group.Go(func() (err error) {
-			defer Recover(&err)
-			evaluate, err := begin()
-			if err != nil {
-				return err
-			}
-			for {
-				more, err := oneBlock(ctx, p, take, evaluate, &q)
-				if err != nil || !more {
-					return err
-				}
-			}
-		})
+		group.Go(func() error { return work(ctx) })
 	}
 	return group.Wait()
 }
 
 // oneBlock makes a worker evaluate the next block.
-func oneBlock[R any](ctx context.Context, p *Pool, take func() (int, bool), evaluate func(int) (R, error), q *inOrder[R]) (more bool, err error) {
+func oneBlock[R any](ctx context.Context, p *Pool, take func() (int, bool), evaluate func(int) (R, error), q *inOrder[R]) error {
 	from, err := p.take(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer func() { <-from }()
 	block, ok := take()
 	if !ok {
-		return false, nil
+		return nil
 	}
 	result, err := evaluate(block)
 	if err != nil {
-		return false, err
+		return err
 	}
-	return true, q.add(block, result)
+	return q.add(block, result)
 }
 
 // inOrder merges results in the order of their blocks.
