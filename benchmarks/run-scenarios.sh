@@ -2,8 +2,8 @@
 # Builds the server and runs it through the scenarios of benchmarks/scenarios,
 # those named or all: restart rollover idle history beside-queries neighbour limits
 # cluster-write cluster-idle. "history" needs the real Prometheus, of tools/prometheus or as built before in
-# PROMETHEUS=FILE. "months", which builds VictoriaMetrics, and "explosion", which needs root, run only
-# if they are named.
+# PROMETHEUS=FILE. "months", which builds VictoriaMetrics, "wide", and "explosion", which needs root,
+# run only if they are named.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

@@ -28,8 +28,8 @@ type cluster struct {
 // startCluster starts a cluster on a new directory and returns when all its
 // nodes are ready. Settings are lines of YAML.
 func (l *lab) startCluster(ctx context.Context, nodes int, settings ...string) (*cluster, error) { //nolint:unparam // each scenario says how many nodes it counts on
-	dir, err := os.MkdirTemp(l.dir, "cluster.")
-	if err != nil {
+	dir := filepath.Join(l.dir, "cluster")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	config := filepath.Join(dir, "quorate.yaml")

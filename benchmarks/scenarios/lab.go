@@ -26,7 +26,7 @@ type lab struct {
 	dir     string
 	port    int
 	running []*server
-	// within returns the command line that runs that of a cluster's node. Nil runs it as it is.
+	// within returns the command line that runs that of a node. Nil runs it as it is.
 	within func(node int, line ...string) []string
 
 	out      io.Writer
@@ -54,6 +54,31 @@ func (l *lab) killAll() {
 	}
 }
 
+// part returns a lab in a folder of its own, below keep unless that is empty.
+func (l *lab) part(keep, name string) *lab {
+	if keep == "" {
+		keep = l.dir
+	}
+	return &lab{quorate: l.quorate, dir: filepath.Join(keep, name), port: l.port, out: l.out}
+}
+
+// loadOnce empties the lab's folder and calls load with the present time, unless that has succeeded
+// before. It returns that time.
+func (l *lab) loadOnce(load func(end time.Time) error) (end time.Time, err error) {
+	loaded := filepath.Join(l.dir, "end")
+	if text, err := os.ReadFile(loaded); err == nil && end.UnmarshalText(text) == nil {
+		return end, nil
+	}
+	if err := errors.Join(os.RemoveAll(l.dir), os.MkdirAll(l.dir, 0o700)); err != nil {
+		return end, err
+	}
+	end = time.Now().Truncate(time.Second)
+	if err := load(end); err != nil {
+		return end, err
+	}
+	return end, os.WriteFile(loaded, []byte(end.Format(time.RFC3339)), 0o600)
+}
+
 // server is one process.
 type server struct {
 	name    string
@@ -72,8 +97,11 @@ func (l *lab) startQuorate(ctx context.Context, settings ...string) (*server, ti
 		return nil, 0, err
 	}
 	listen, admin := "127.0.0.1:"+strconv.Itoa(l.port), "127.0.0.1:"+strconv.Itoa(l.port+1)
-	return l.start(ctx, &server{name: "quorate", http: "http://" + listen, admin: "http://" + admin}, l.quorate,
-		"--config.file", config, "--data.dir", filepath.Join(l.dir, "data"), "--http.listen", listen, "--admin.listen", admin)
+	line := []string{l.quorate, "--config.file", config, "--data.dir", filepath.Join(l.dir, "data"), "--http.listen", listen, "--admin.listen", admin}
+	if l.within != nil {
+		line = l.within(0, line...)
+	}
+	return l.start(ctx, &server{name: "quorate", http: "http://" + listen, admin: "http://" + admin}, line[0], line[1:]...)
 }
 
 // startPrometheus starts a real Prometheus over a directory of blocks, which it

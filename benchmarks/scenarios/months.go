@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -22,7 +20,7 @@ type months struct {
 	Runs            int      `default:"5" help:"How often each query is asked."`
 	Only            string   `help:"Ask only the queries that contain this."`
 	Cluster         bool     `default:"true" negatable:"" help:"Also load and ask three nodes."`
-	Keep            string   `placeholder:"DIR" help:"Keep the data there, and load only what is missing. There is no cluster then."`
+	Keep            string   `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
 }
 
 // longQuery is a row of the table. In its text, $range is the whole time, and $window a step and a minute.
@@ -76,51 +74,48 @@ func (m *months) run(ctx context.Context, l *lab) error {
 		"realistic": {pods: 100, days: 30, interval: 30 * time.Second, realistic: true},
 	}
 	for _, name := range m.Data {
-		servers, end, err := m.prepare(ctx, l, name, all[name])
+		own := l.part(m.Keep, name)
+		var servers []*server
+		end, err := own.loadOnce(func(end time.Time) (err error) {
+			if servers, err = m.start(ctx, own); err != nil {
+				return err
+			}
+			if err := all[name].load(ctx, end, servers); err != nil {
+				return errors.Join(err, servers[1].explain())
+			}
+			return settleVictoriaMetrics(ctx, servers[0])
+		})
+		if err == nil && servers == nil {
+			servers, err = m.start(ctx, own)
+		}
 		if err == nil {
 			err = m.compare(ctx, l, name, all[name], servers, end)
 		}
-		if l.killAll(); err != nil {
+		if own.killAll(); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// prepare starts VictoriaMetrics, Quorate and perhaps a cluster, and returns them when they have the
-// dataset, with the time at which it ends.
-func (m *months) prepare(ctx context.Context, l *lab, name string, d dataset) (servers []*server, end time.Time, err error) {
-	own := &lab{quorate: l.quorate, dir: filepath.Join(cmp.Or(m.Keep, l.dir), name), port: l.port}
-	defer func() { l.running = append(l.running, own.running...) }()
-	loaded := filepath.Join(own.dir, "end")
-	if text, err := os.ReadFile(loaded); err != nil || end.UnmarshalText(text) != nil {
-		if err := errors.Join(os.RemoveAll(own.dir), os.MkdirAll(own.dir, 0o700)); err != nil {
-			return nil, end, err
-		}
-	}
+// start starts VictoriaMetrics, Quorate and perhaps a cluster, and returns a server of each.
+func (m *months) start(ctx context.Context, l *lab) ([]*server, error) {
 	settings, listen := "buckets: {retention: 2y}", "127.0.0.1:"+strconv.Itoa(l.port+2)
-	peer, _, err := own.start(ctx, &server{name: "victoriametrics", http: "http://" + listen}, m.VictoriaMetrics, "-httpListenAddr="+listen,
-		"-storageDataPath="+filepath.Join(own.dir, "victoriametrics"), "-retentionPeriod=2y", "-search.disableCache", "-loggerLevel=WARN")
+	peer, _, err := l.start(ctx, &server{name: "victoriametrics", http: "http://" + listen}, m.VictoriaMetrics, "-httpListenAddr="+listen,
+		"-storageDataPath="+filepath.Join(l.dir, "victoriametrics"), "-retentionPeriod=2y", "-search.disableCache", "-loggerLevel=WARN")
 	if err != nil {
-		return nil, end, err
+		return nil, err
 	}
-	one, _, err := own.startQuorate(ctx, settings)
-	if servers = []*server{peer, one}; err != nil || !end.IsZero() {
-		return servers, end, err
+	one, _, err := l.startQuorate(ctx, settings)
+	if err != nil || !m.Cluster {
+		return []*server{peer, one}, err
 	}
-	if m.Cluster && m.Keep == "" {
-		own.port += clusterPorts
-		three, err := own.startCluster(ctx, 3, settings)
-		if err != nil {
-			return nil, end, err
-		}
-		servers = append(servers, three.nodes[0])
+	l.port += clusterPorts
+	three, err := l.startCluster(ctx, 3, settings)
+	if err != nil {
+		return nil, err
 	}
-	end = time.Now().Truncate(time.Second)
-	if err := d.load(ctx, end, servers); err != nil {
-		return nil, end, errors.Join(err, one.explain())
-	}
-	return servers, end, errors.Join(settleVictoriaMetrics(ctx, peer), os.WriteFile(loaded, []byte(end.Format(time.RFC3339)), 0o600))
+	return []*server{peer, one, three.nodes[0]}, nil
 }
 
 // compare prints the table of a dataset.

@@ -24,24 +24,32 @@ func (d dataset) load(ctx context.Context, end time.Time, servers []*server) err
 	for i := range pods {
 		pods[i] = d.newPod(i, start)
 	}
+	return eachDay(ctx, end, d.days, servers[1:], func(ctx context.Context, writes *errgroup.Group, _, to time.Time) {
+		for _, p := range pods {
+			writes.Go(func() error { return writeToAll(ctx, p.until(to), servers) })
+		}
+	})
+}
+
+// eachDay calls write for some whole days and then for the rest, up to a time. It has servers seal
+// each whole day when its writes are done.
+func eachDay(ctx context.Context, end time.Time, days int, sealing []*server, write func(ctx context.Context, writes *errgroup.Group, from, to time.Time)) error {
 	seals, ctx := errgroup.WithContext(ctx)
 	seals.SetLimit(8)
-	for from := start; from.Before(end); from = from.Add(day) {
+	for from := end.Truncate(day).Add(-time.Duration(days) * day); from.Before(end); from = from.Add(day) {
 		to, whole := from.Add(day), !from.Add(day).After(end)
 		if !whole {
 			to = end
 		}
 		var writes errgroup.Group
 		writes.SetLimit(4)
-		for _, p := range pods {
-			writes.Go(func() error { return writeToAll(ctx, p.until(to), servers) })
-		}
+		write(ctx, &writes, from, to)
 		if err := writes.Wait(); err != nil {
 			return errors.Join(err, seals.Wait())
 		}
-		for i := 1; whole && i < len(servers); i++ {
+		for i := 0; whole && i < len(sealing); i++ {
 			seals.Go(func() error {
-				_, err := servers[i].seal(ctx, from)
+				_, err := sealing[i].seal(ctx, from)
 				return err
 			})
 		}
