@@ -64,7 +64,7 @@ bench: ## the load W1: 100k series x 100 rounds against a server built here
 prometheus: ## build the real Prometheus and promtool into BIN
 	tools/prometheus/build.sh $(BIN)
 
-ci: ## everything that CI runs, in twenty minutes
+ci: ## everything that CI runs, in a quarter of an hour
 	.ci/run
 
 soak: ## the long form of everything that CI runs, for hours
