@@ -134,6 +134,12 @@ const SummariesFormat quorate.Format = 6
 // begun. A replica that builds the file again must get the same bytes.
 func (s *ReplicaSet) FileFormat() quorate.Format { return max(s.SealFormat, quorate.OldestFormat) }
 
+// HasOlderFile reports whether a set is read from a file with samples whose version is older than
+// that of a format.
+func (s *ReplicaSet) HasOlderFile(than quorate.Format) bool {
+	return s.State == ReplicaSetSealed && !s.Pending && s.Sealed.File.Samples > 0 && s.FileFormat().Versions().Block < than.Versions().Block
+}
+
 // MemberOn returns the set's member on a node.
 func (s *ReplicaSet) MemberOn(node quorate.NodeID) (Member, bool) {
 	for _, m := range s.Members {

@@ -80,8 +80,7 @@ func (v view) overlayOf(set *clusterstate.ReplicaSet) *clusterstate.ReplicaSet {
 
 // isOutdated reports whether a set is read from a file of an earlier version than seals write.
 func (v view) isOutdated(set *clusterstate.ReplicaSet) bool {
-	return set != nil && set.State == clusterstate.ReplicaSetSealed && !set.Pending && set.Sealed.File.Samples > 0 &&
-		set.FileFormat().Versions().Block < v.state.Format().Versions().Block && v.state.Buckets[set.Bucket].State == clusterstate.BucketOpen
+	return set != nil && set.HasOlderFile(v.state.Format()) && v.state.Buckets[set.Bucket].State == clusterstate.BucketOpen
 }
 
 // isRewrite reports whether the seal of a set only writes its base in a newer version. Such a seal

@@ -15,6 +15,8 @@ type Format struct {
 	Newest quorate.Format `json:"newest"`
 	// WaitingFor lists the nodes that do not agree to Newest yet.
 	WaitingFor []FormatHolder `json:"waiting_for"`
+	// OlderFiles counts the sealed sets that are still to be written in the active format.
+	OlderFiles int `json:"older_files,omitempty"`
 }
 
 // FormatHolder is a node that holds back the activation of a format.
@@ -28,6 +30,11 @@ type FormatHolder struct {
 func (a *API) format(r *http.Request) (any, error) {
 	m, newest := a.client.Map(), quorate.SupportedFormats().Newest
 	f := Format{Active: m.Format(), Newest: newest, WaitingFor: []FormatHolder{}}
+	for _, set := range m.Sets() {
+		if set.HasOlderFile(f.Active) {
+			f.OlderFiles++
+		}
+	}
 	if f.Active == newest {
 		return f, nil
 	}

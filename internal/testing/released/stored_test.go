@@ -3,6 +3,7 @@ package released
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -22,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/node"
 	"github.com/quorate/quorate/internal/testing/testport"
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
 
@@ -89,13 +91,26 @@ func TestWhatReleasesSealedIsWrittenAgainInTheNewestVersion(t *testing.T) {
 			nodes := startNodesAt(t, home, func() time.Time { return was.at.Add(time.Duration(later.Load())) },
 				config.Override{Setting: "storage.scrub_every", Value: "1s"})
 			was.compare(t, serversOf(nodes))
+			older := func() bool {
+				return strings.Contains(nodes[0].server().ask(t, "- GET /api/v1/admin/format"), "older_files")
+			}
+			testwait.For(t, "the newest format", older)
 			require.Positive(t, outdatedFiles(t, home))
-			require.Eventually(t, func() bool {
-				later.Store(max(later.Load()+int64(250*time.Millisecond), int64(time.Hour)))
-				return outdatedFiles(t, home) == 0
-			}, 2*time.Minute, 20*time.Millisecond)
-			// A file no longer has the samples that were deleted since its seal, so its checksum may differ.
-			was.list = slices.DeleteFunc(was.list, func(q question) bool { return strings.Contains(string(q), "/admin/seal") })
+			for polls := 0; outdatedFiles(t, home) > 0; { // one file after the other
+				left := outdatedFiles(t, home)
+				testwait.For(t, "a file to be written again", func() bool {
+					later.Store(max(later.Load()+int64(time.Second), int64(time.Hour)))
+					if polls++; polls%10 == 0 { // a change of the metadata makes the leader look at its clock
+						nodes[0].server().write(t, fmt.Sprint("new-", polls), series{
+							labels: labels.FromStrings("__name__", "a"), times: []time.Time{was.at}, float: func(int) float64 { return 1 },
+						})
+					}
+					return outdatedFiles(t, home) < max(left, 1)
+				})
+			}
+			require.False(t, older())
+			// Checksums differ: files have lost what was deleted since their seal, and open sets have new tenants.
+			was.list = slices.DeleteFunc(was.list, func(q question) bool { return strings.Contains(string(q), "/admin/") })
 			was.compare(t, serversOf(nodes))
 			closeNodes(t, nodes)
 		})
