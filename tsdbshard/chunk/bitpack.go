@@ -149,7 +149,19 @@ func unpackFours(dst []int64, src []byte, width uint) int {
 // has the numbers' classes; widths has the width of each class. src has exactly the
 // bytes of all numbers.
 func unpackClasses(dst []int64, src []byte, widths *[maxClasses]uint8) {
-	at := uint(0)
+	at, done := uint(0), 0
+	if slices.Max(widths[:]) <= maxWidth { // one load has a whole number
+		var masks [maxClasses]uint64
+		for class, width := range widths {
+			masks[class] = 1<<width - 1
+		}
+		for last := len(src) - 8; done < len(dst) && int(at>>3) <= last; done++ {
+			class := dst[done] & (maxClasses - 1)
+			dst[done] = int64(binary.LittleEndian.Uint64(src[at>>3:at>>3+8]) >> (at & 7) & masks[class])
+			at += uint(widths[class])
+		}
+	}
+	dst = dst[done:]
 	for i, class := range dst {
 		width := uint(widths[class&(maxClasses-1)])
 		from := at >> 3

@@ -23,9 +23,10 @@ type Seeker struct {
 	packed  []byte
 	width   uint
 	patches []seekPatch
-	row     int    // up to which the deltas are added
-	sum     uint64 // of the packed residuals up to row
-	patched int    // the number of patches up to row
+	pairs   []int64 // scratch space for their gaps and values
+	row     int     // up to which the deltas are added
+	sum     uint64  // of the packed residuals up to row
+	patched int     // the number of patches up to row
 }
 
 // seekPatch is a residual that did not fit.
@@ -100,7 +101,9 @@ func (s *Seeker) openPacked(c *cursor.Cursor, head byte, first int64) bool {
 	more := int64(0)
 	for i := range s.patches {
 		p := &s.patches[i]
-		more += p.residual - int64(packedAt(s.packed, uint(p.row-1), s.width))
+		if more += p.residual; s.width > 0 {
+			more -= int64(packedAt(s.packed, uint(p.row-1), s.width))
+		}
 		p.more = more
 	}
 	return true
@@ -112,26 +115,28 @@ func (s *Seeker) readPatches(c *cursor.Cursor) bool {
 	if n >= uint64(s.rows) {
 		return false
 	}
-	var gaps, values []byte
-	var gapWidth, valueWidth uint
-	var least, row uint64
+	s.pairs = slices.Grow(s.pairs[:0], 2*int(n))[:2*n]
+	gaps, values, least := s.pairs[:n], s.pairs[n:], uint64(0)
 	if arePacked {
-		if gapWidth, valueWidth, least = uint(c.U8()), uint(c.U8()), c.Uvarint(); gapWidth > maxWidth || valueWidth > maxWidth {
+		gapWidth, valueWidth := int(c.U8()), int(c.U8())
+		least = c.Uvarint()
+		packedGaps, packedValues := c.Take(uint64(packedBytes(int(n), gapWidth))), c.Take(uint64(packedBytes(int(n), valueWidth)))
+		if c.Bad || gapWidth > maxWidth || valueWidth > maxWidth {
 			return false
 		}
-		gaps, values = c.Take(uint64(packedBytes(int(n), int(gapWidth)))), c.Take(uint64(packedBytes(int(n), int(valueWidth))))
+		unpack(gaps, packedGaps, gapWidth)
+		unpack(values, packedValues, valueWidth)
 	}
-	for i := uint(0); i < uint(n) && !c.Bad; i++ {
-		var gap, value uint64
-		if arePacked {
-			gap, value = packedAt(gaps, i, gapWidth), least+packedAt(values, i, valueWidth)
-		} else {
-			gap, value = c.Uvarint(), c.Uvarint()
-		}
-		if row += gap + 1; gap >= MaxRows || row >= uint64(s.rows) {
+	for i := 0; i < len(gaps) && !arePacked; i++ {
+		gaps[i], values[i] = int64(c.Uvarint()), int64(c.Uvarint())
+	}
+	s.patches = slices.Grow(s.patches, len(gaps))[:len(gaps)]
+	row := 0
+	for i, gap := range gaps {
+		if row += int(gap) + 1; uint64(gap) >= MaxRows || row >= s.rows {
 			return false
 		}
-		s.patches = append(s.patches, seekPatch{row: int(row), residual: unzigzag(value)})
+		s.patches[i].row, s.patches[i].residual = row, unzigzag(least+uint64(values[i]))
 	}
 	return !c.Bad
 }
