@@ -69,7 +69,10 @@ type sealedScanner struct {
 	run       int                    // of the last columns
 }
 
-var _ kernel.Seeker = (*sealedScanner)(nil)
+var (
+	_ kernel.Seeker  = (*sealedScanner)(nil)
+	_ kernel.Bounder = (*sealedScanner)(nil)
+)
 
 // scanSpace is the memory of one scan. A query over years has a scanner for each of many files,
 // and uses each for a moment.
@@ -155,6 +158,33 @@ func (s *sealedScanner) seek(space *scanSpace, ref uint32, day *summary.Day, in 
 		}
 	}
 	return space.states.read(space.chunks, each, in, to)
+}
+
+// AppendBounded appends the chunks of a series that has a summary and lies in a slice.
+func (s *sealedScanner) AppendBounded(dst []kernel.BoundedChunk, ref uint32, in kernel.Slice) (_ []kernel.BoundedChunk, ok bool, err error) {
+	space := spareScanSpace.Get().(*scanSpace)
+	defer spareScanSpace.Put(space)
+	defer space.summaries.Close()
+	if s.summaries == nil || !space.summaries.Open(s.summaries) || len(s.gone.of(ref)) > 0 {
+		return dst, false, nil
+	}
+	day, err := space.summaries.Day(ref)
+	if day == nil || day.First <= in.After || day.Last > in.UpTo {
+		return dst, false, err
+	}
+	if space.chunks, err = s.AppendChunks(space.chunks[:0], ref); err != nil {
+		return dst, false, err
+	}
+	skipped, all := s.Position()
+	each, err := space.summaries.Chunks(ref, all)
+	for i := range space.chunks {
+		c := kernel.BoundedChunk{Values: space.chunks[i].Values, Rows: space.chunks[i].Rows, Chunk: summary.Chunk{Values: day.Values, Known: !day.Markers}}
+		if each != nil {
+			c.Chunk = each[skipped+i]
+		}
+		dst = append(dst, c)
+	}
+	return dst, true, err
 }
 
 // decode returns the samples of the chunks that are not deleted, or nil if there are none.

@@ -20,7 +20,7 @@ func TestAWindowOverTheWholeSetReadsNoSampleUnlessSummariesAreWrong(t *testing.T
 	}
 	r.seal(wire.Seal{Intent: 1})
 	s := r.canonical(nil)
-	defer s.Close() //nolint:errcheck // only read from
+	defer s.Close()
 	paced := 0
 	pace := func(_ context.Context, bytes int) error { paced += bytes; return nil }
 	require.NoError(t, s.ScrubSummaries(t.Context(), pace))

@@ -122,6 +122,8 @@ func (w *wide) ask(ctx context.Context, l *lab, series int, q longQuery, end tim
 func medianWhile(ctx context.Context, short func(context.Context) error, long func() error) (float64, error) {
 	done := make(chan error, 1)
 	go func() { done <- long() }()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
 	var took []float64
 	for {
 		began := time.Now()
@@ -133,7 +135,7 @@ func medianWhile(ctx context.Context, short func(context.Context) error, long fu
 		case err := <-done:
 			slices.Sort(took)
 			return took[len(took)/2], err
-		case <-time.After(50 * time.Millisecond):
+		case <-tick.C:
 		}
 	}
 }

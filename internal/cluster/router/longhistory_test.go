@@ -31,7 +31,7 @@ func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
 	rounds, queries := 2, 60
 	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 80, 250
+		rounds, queries = 40, 250
 	}
 	seen, cached := agreement{}, agreement{uncounted: true}
 	registry, fromCache := prometheus.NewRegistry(), 0

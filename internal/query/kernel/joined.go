@@ -61,7 +61,7 @@ func (j *Joined) Add(s *Source, room Room) error {
 		at, ok := j.byLabels[string(s.labels[from:to])]
 		if !ok {
 			identity := string(s.labels[from:to])
-			ls, _ := labelsOf(&j.builder, identity) // which a Scanner of this process has written
+			ls := labelsOf(&j.builder, identity)
 			at = len(j.series)
 			j.series, j.byLabels[identity] = append(j.series, joinedSeries{labels: ls}), at
 		}
@@ -80,7 +80,7 @@ func (j *Joined) Evaluation(plan *Plan, room Room) *Evaluation {
 		e.Series[i] = uint32(i)
 	}
 	e.Scanner = func() (Scanner, error) {
-		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room}, nil
+		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, keepsMarkers: plan.Function == Newest || plan.TakesHistograms()}, nil
 	}
 	e.Variants = func() (Namer, error) { return &joinedNamer{j, newGrouper(VariantLabels(), false)}, nil }
 	return e
@@ -106,6 +106,8 @@ type joinedScanner struct {
 	joinedNamer
 	scanners     []Scanner // by source; nil until it is needed
 	columns      Columns
+	keepsMarkers bool
+	quantile     boundedQuantile
 	room         Room
 	values, held int // the memory of the columns, and what is reserved, in values as Prometheus counts them
 }
@@ -117,14 +119,9 @@ func (s *joinedScanner) AppendLabels(dst []byte, series uint32) ([]byte, error) 
 
 // Scan calls visit with the samples of series.
 func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) error {
-	if s.scanners == nil {
-		s.scanners = make([]Scanner, len(s.sources))
-	}
 	c := &s.columns
 	for _, n := range series {
-		c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
-		c.Run, c.Unmarked = c.Run+1, true
-		s.values = 0
+		s.begin()
 		for _, part := range s.series[n].parts {
 			if err := cmp.Or(s.append(part), s.reserve()); err != nil {
 				return err
@@ -138,6 +135,24 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 		}
 	}
 	return nil
+}
+
+// begin empties the columns for another series.
+func (s *joinedScanner) begin() {
+	c := &s.columns
+	c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
+	c.Run, c.Unmarked, s.values = c.Run+1, !s.keepsMarkers, 0
+}
+
+func (s *joinedScanner) scannerOf(part joinedPart) (_ Scanner, err error) {
+	if s.scanners == nil {
+		s.scanners = make([]Scanner, len(s.sources))
+	}
+	if s.scanners[part.source] == nil {
+		s.scanners[part.source], err = s.sources[part.source].scanner()
+		err = cmp.Or(err, s.room.Reserve(1, scannerSteps))
+	}
+	return s.scanners[part.source], err
 }
 
 const (
@@ -158,20 +173,20 @@ func (s *joinedScanner) reserve() error {
 }
 
 // append appends the samples of a part to the columns.
-func (s *joinedScanner) append(part joinedPart) (err error) {
+func (s *joinedScanner) append(part joinedPart) error {
 	source, c := s.sources[part.source], &s.columns
-	if s.scanners[part.source] == nil {
-		s.scanners[part.source], err = source.scanner()
-		if err = cmp.Or(err, s.room.Reserve(1, scannerSteps)); err != nil {
-			return err
-		}
+	scanner, err := s.scannerOf(part)
+	if err != nil {
+		return err
 	}
-	return s.scanners[part.source].Scan([]uint32{part.series}, func(_ uint32, more *Columns) {
+	return scanner.Scan([]uint32{part.series}, func(_ uint32, more *Columns) {
 		from, to := more.UpTo(source.time.After), more.UpTo(source.time.UpTo)
 		c.Times = append(grown(c.Times, to-from), more.Times[from:to]...)
 		if more.Histograms == nil {
 			c.Values = append(grown(c.Values, to-from), more.Values[from:to]...)
-			c.Unmarked = c.Unmarked && (more.Unmarked || !slices.ContainsFunc(more.Values[from:to], IsMissing))
+			if c.Unmarked && !more.Unmarked {
+				c.dropMarkers(len(c.Values) - (to - from))
+			}
 			s.values += to - from
 			return
 		}
@@ -184,6 +199,18 @@ func (s *joinedScanner) append(part joinedPart) (err error) {
 			s.values += h.Size() / histogramUnit
 		}
 	})
+}
+
+// dropMarkers removes the stale markers from a position on.
+func (c *Columns) dropMarkers(from int) {
+	kept := from
+	for i := from; i < len(c.Values); i++ {
+		if v := c.Values[i]; !IsMissing(v) {
+			c.Times[kept], c.Values[kept] = c.Times[i], v
+			kept++
+		}
+	}
+	c.Times, c.Values = c.Times[:kept], c.Values[:kept]
 }
 
 // grown doubles a column that is too short. append would add only a quarter to a long one.

@@ -228,7 +228,7 @@ func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 		m.labels += seriesStates
 	}
 	if s.labels, s.row = string(identity), m.groups.number(key); s.row == len(m.result.Rows) {
-		ls, _ := labelsOf(&m.builder, string(key))
+		ls := labelsOf(&m.builder, string(key))
 		m.result.Rows = append(m.result.Rows, Row{Labels: ls, Partial: m.plan.Aggregation.partial(m.rows.steps)})
 	}
 	m.series, m.byLabels[s.labels] = append(m.series, s), s
@@ -237,7 +237,7 @@ func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 }
 
 // labelsOf reads labels that a Scanner has appended.
-func labelsOf(b *labels.ScratchBuilder, identity string) (_ labels.Labels, ok bool) {
+func labelsOf(b *labels.ScratchBuilder, identity string) labels.Labels {
 	b.Reset()
 	c := cursor.Cursor{B: []byte(identity)}
 	text := func() string {
@@ -247,7 +247,7 @@ func labelsOf(b *labels.ScratchBuilder, identity string) (_ labels.Labels, ok bo
 	for len(c.B) > 0 && !c.Bad {
 		b.Add(text(), text())
 	}
-	return b.Labels(), !c.Bad
+	return b.Labels()
 }
 
 // slide evaluates a series' windows that end before a time.

@@ -12,9 +12,18 @@ type selector struct{ candidates []float64 }
 // quantile returns a quantile from 0 to 1 of at least one value, with the operations of
 // Prometheus' quantile. NaN is below all numbers.
 func (s *selector) quantile(q float64, values []float64) float64 {
-	rank := q * float64(len(values)-1)
-	lower := int(rank)
-	upper, weight := min(lower+1, len(values)-1), rank-math.Floor(rank)
+	lower, upper, weight := ranksOf(q, len(values))
+	return s.between(values, lower, upper, weight)
+}
+
+// ranksOf returns the ranks between which a quantile of n values lies, and the weight of the upper one.
+func ranksOf(q float64, n int) (lower, upper int, weight float64) {
+	rank := q * float64(n-1)
+	return int(rank), min(int(rank)+1, n-1), rank - math.Floor(rank)
+}
+
+// between returns the weighted mean of the values of two ranks, which are equal or neighbours.
+func (s *selector) between(values []float64, lower, upper int, weight float64) float64 {
 	below, found := s.narrow(values, lower, upper)
 	if !found {
 		below = s.collect(values, math.Inf(-1), math.Inf(1))

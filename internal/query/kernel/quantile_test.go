@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 func TestQuantilesAreThoseOfSortedValues(t *testing.T) {
@@ -41,4 +43,48 @@ func BenchmarkQuantile(b *testing.B) {
 		s.quantile(0.95, values)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(values)), "ns/sample")
+}
+
+func TestAQuantileOfBoundedChunksIsThatOfAllValues(t *testing.T) {
+	rng := rand.New(rand.NewPCG(24, 7))
+	var b boundedQuantile
+	decoded, all := 0, 0
+	for range 500 {
+		b.chunks, b.values = b.chunks[:0], b.values[:0]
+		var want []float64
+		v := 0.
+		for range rng.IntN(40) {
+			values := make([]float64, 1+rng.IntN(60))
+			for i := range values {
+				v += float64(rng.IntN(5) - 2)
+				values[i] = v
+			}
+			c := BoundedChunk{Rows: len(values)}
+			c.Min, c.Max, c.Known = slices.Min(values), slices.Max(values), true
+			switch rng.IntN(15) {
+			case 0:
+				values[0], c.Known = Missing(), false
+			case 1:
+				values[0] = math.NaN()
+				b.values, want = append(b.values, values...), append(want, values...)
+				continue
+			}
+			c.Values = new(chunk.Encoder).AppendColumn(nil, values)
+			b.chunks, want = append(b.chunks, c), append(want, slices.DeleteFunc(values, IsMissing)...)
+		}
+		q := []float64{0, 1, 0.95, rng.Float64()}[rng.IntN(4)]
+		got, n, err := b.of(q)
+		if err != nil || n != len(want) {
+			t.Fatalf("%d of %d values: %v", n, len(want), err)
+		}
+		if decoded, all = decoded+len(b.values), all+n; n == 0 {
+			continue
+		}
+		if wanted := new(selector).quantile(q, want); got != wanted && (got == got || wanted == wanted) {
+			t.Fatalf("quantile %v of %d values is %v, want %v", q, n, got, wanted)
+		}
+	}
+	if 2*decoded > all {
+		t.Errorf("%d of %d values were decoded", decoded, all)
+	}
 }

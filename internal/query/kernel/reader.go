@@ -14,8 +14,9 @@ type reader struct {
 	Scanner
 	evaluator *Evaluator
 	row       []float64
-	newest    newestScanner // nil unless the plan needs only newest samples
-	variants  variants      // without a Namer if the plan keeps the name
+	newest    newestScanner  // nil unless the plan needs only newest samples
+	quantiles *joinedScanner // nil unless the plan is one quantile over several storages
+	variants  variants       // without a Namer if the plan keeps the name
 	failed    error
 
 	seeker   Seeker  // nil unless the plan and the storage allow seeking
@@ -41,6 +42,9 @@ func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
 	r.evaluator.cancelled = ctx.Err
 	if p.Function == Newest && steps == 1 && len(p.Slices) == 0 {
 		r.newest, _ = s.(newestScanner)
+	}
+	if p.Function == QuantileOverTime && steps == 1 {
+		r.quantiles, _ = s.(*joinedScanner)
 	}
 	if seeker, ok := s.(Seeker); ok && p.seeks() {
 		r.seeker = seeker
@@ -91,6 +95,13 @@ func (r *reader) read(series []uint32, visit func(series uint32, row []float64) 
 		err = r.newest.ScanNewest(series, func(series uint32, value float64) {
 			r.row[0] = value
 			all.Add(r.evaluator.value(r.row))
+			note(series)
+		})
+	case r.quantiles != nil:
+		err = r.quantiles.scanQuantile(r.evaluator.plan, series, func(series uint32, value float64, samples int) {
+			r.row[0], r.evaluator.filled[0] = value, true
+			r.evaluator.operate(r.row)
+			all.Add(Samples{int64(samples), int64(samples), 1})
 			note(series)
 		})
 	case r.seeker != nil:

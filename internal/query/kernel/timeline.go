@@ -87,11 +87,14 @@ func (t *Timeline) TakesSummaries() bool { return t.function.combines() }
 
 // AddSummary adds n samples without stale markers, by the summary of their values.
 func (t *Timeline) AddSummary(first, last int64, n int, v *summary.Values) {
-	a, b := v.Sum, v.Carry
-	if t.function == MinOverTime {
+	var a, b float64
+	switch t.function {
+	case MinOverTime:
 		a = v.Min
-	} else if t.function == MaxOverTime {
+	case MaxOverTime:
 		a = v.Max
+	default:
+		a, b = v.Sum, v.Carry
 	}
 	t.add(first, last, a, b, uint32(n), 0)
 }
