@@ -381,13 +381,19 @@ func BenchmarkSeal(b *testing.B) {
 		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(n), "ns/sample")
 	})
 	b.Run("canonical block", func(b *testing.B) {
+		var took [2]time.Duration // in the oldest format, which has no summaries, and in the newest
 		n, bytes := 0, uint64(0)
 		for b.Loop() {
-			file, err := WriteCanonical(context.Background(), Sources{View: v}, Config{Dir: dir, Set: testSet}, index)
-			require.NoError(b, err)
-			n, bytes = n+series*rounds, file.Bytes
+			for i, format := range []quorate.Format{quorate.OldestFormat, quorate.NewestFormat} {
+				began := time.Now()
+				file, err := WriteCanonical(context.Background(), Sources{View: v}, Config{Dir: dir, Set: testSet, Format: func() quorate.Format { return format }}, index)
+				require.NoError(b, err)
+				took[i], bytes = took[i]+time.Since(began), file.Bytes
+			}
+			n += series * rounds
 		}
-		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(n), "ns/sample")
+		b.ReportMetric(float64(took[1].Nanoseconds())/float64(n), "ns/sample")
+		b.ReportMetric(float64(took[1])/float64(took[0]), "newest/oldest")
 		b.ReportMetric(float64(bytes)/(series*rounds), "B/sample")
 	})
 }

@@ -82,7 +82,7 @@ func canonicalOf(series int) (canonical []byte) {
 }
 
 func (s *shard) config() tsdbshard.Config {
-	return tsdbshard.Config{Dir: filepath.Join(s.dir, "shard"), Set: set}
+	return tsdbshard.Config{Dir: filepath.Join(s.dir, "shard"), Set: set, Format: func() quorate.Format { return quorate.NewestFormat }}
 }
 
 // prepare encodes the entries of a round: by definitions in the first, by refs

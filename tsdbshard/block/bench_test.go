@@ -211,6 +211,8 @@ func BenchmarkSizes(b *testing.B) {
 		{"canonical, 1000 tenants", func(w io.Writer) (Summary, error) { return writeBenchCanonical(w, sortedByLabels(data), 1000) }},
 	} {
 		b.Run(tc.name, func(b *testing.B) {
+			for b.Loop() { // which would drop the metrics if it came later
+			}
 			f, s := onDisk(b, tc.write)
 			dir, err := openDirectory(f, int64(s.Bytes))
 			require.NoError(b, err)
@@ -227,8 +229,6 @@ func BenchmarkSizes(b *testing.B) {
 				if n > 0 {
 					b.Logf("%-12v %5d pages %10d bytes", pageKind(k), o.count(pageKind(k)), n)
 				}
-			}
-			for b.Loop() {
 			}
 		})
 	}
