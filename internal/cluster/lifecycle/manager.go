@@ -222,7 +222,7 @@ func (m *Manager) forgetLocked(current *metasvc.Map) {
 }
 
 // dueLocked lists the due tasks, the most urgent first: open sets before sealed ones,
-// and newer before older, because writes go to the newest.
+// and newer before older, because writes go to the newest. Seals go in the order of their sets.
 func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 	var due []task
 	disputed := 0
@@ -265,16 +265,26 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 
 func byUrgency(a, b task) int {
 	switch {
-	case a.urgent() == b.urgent():
-		return cmp.Compare(b.set.ID, a.set.ID)
-	case a.urgent():
-		return -1
+	case a.rank() != b.rank():
+		return cmp.Compare(a.rank(), b.rank())
+	case a.what == workSeal:
+		return cmp.Compare(a.set.ID, b.set.ID)
 	}
-	return 1
+	return cmp.Compare(b.set.ID, a.set.ID)
 }
 
-func (t *task) urgent() bool {
-	return t.set.State == metasvc.ReplicaSetOpen || t.set.State == metasvc.ReplicaSetForming
+// rank is lowest for the most urgent tasks. A backfill brings one seal after the other. Those that
+// have begun must end first, or they would keep their memory and logs until the backfill is over.
+func (t *task) rank() int {
+	switch {
+	case t.what == workSwap:
+		return 1
+	case t.what == workSeal:
+		return 2
+	case t.set.State == metasvc.ReplicaSetOpen || t.set.State == metasvc.ReplicaSetForming:
+		return 0
+	}
+	return 3
 }
 
 // harmless reports whether a task may run with a map that is a copy from an earlier
