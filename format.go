@@ -41,6 +41,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 8, Entry: 2, Shard: 3, Block: 1}
 	case 6:
 		return Versions{Metadata: 9, Entry: 2, Shard: 3, Block: 2}
+	case 7:
+		return Versions{Metadata: 10, Entry: 2, Shard: 3, Block: 2}
 	}
 	return nextVersions
 }

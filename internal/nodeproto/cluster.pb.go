@@ -1043,7 +1043,9 @@ type SetBeat struct {
 	// heartbeat.
 	Without []uint64 `protobuf:"varint,8,rep,packed,name=without,proto3" json:"without,omitempty"`
 	// The sealed replica's file was compared with its hash since the node started, and no damage is known.
-	Whole         bool `protobuf:"varint,9,opt,name=whole,proto3" json:"whole,omitempty"`
+	Whole bool `protobuf:"varint,9,opt,name=whole,proto3" json:"whole,omitempty"`
+	// The replica reads a file from an archive.
+	Remote        bool `protobuf:"varint,10,opt,name=remote,proto3" json:"remote,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1137,6 +1139,13 @@ func (x *SetBeat) GetWithout() []uint64 {
 func (x *SetBeat) GetWhole() bool {
 	if x != nil {
 		return x.Whole
+	}
+	return false
+}
+
+func (x *SetBeat) GetRemote() bool {
+	if x != nil {
+		return x.Remote
 	}
 	return false
 }
@@ -1279,7 +1288,7 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x05pairs\x18\x01 \x03(\v2\x19.quorate.node.v1.PairBeatR\x05pairs\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\rR\x05nodes\x12<\n" +
 	"\rother_demands\x18\x03 \x03(\v2\x17.quorate.node.v1.DemandR\fotherDemands\x12'\n" +
-	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\xf4\x01\n" +
+	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\x8c\x02\n" +
 	"\aSetBeat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\x04R\areplica\x12\x14\n" +
@@ -1289,7 +1298,9 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x06broken\x18\x06 \x01(\bR\x06broken\x12\x10\n" +
 	"\x03why\x18\a \x01(\tR\x03why\x12\x18\n" +
 	"\awithout\x18\b \x03(\x04R\awithout\x12\x14\n" +
-	"\x05whole\x18\t \x01(\bR\x05whole*4\n" +
+	"\x05whole\x18\t \x01(\bR\x05whole\x12\x16\n" +
+	"\x06remote\x18\n" +
+	" \x01(\bR\x06remote*4\n" +
 	"\x05Space\x12\t\n" +
 	"\x05AMPLE\x10\x00\x12\a\n" +
 	"\x03LOW\x10\x01\x12\b\n" +

@@ -272,5 +272,5 @@ func (s *ReplicaSet) dropIntent() {
 			}
 		}
 	}
-	s.Intent = nil
+	s.Intent, s.Point = nil, ""
 }

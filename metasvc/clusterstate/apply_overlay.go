@@ -44,6 +44,9 @@ func (c PlanOverlay) apply(s *State, _ uint64) any {
 	overlay.Generation = base.Generation + 1
 	overlay.Pending = true
 	s.putSet(overlay)
+	if base.Cold { // the overlay's seal reads all of it
+		s.putSet(base.after(FileWarm))
+	}
 	changed := *bucket
 	changed.OverlayIDs = slices.Clone(bucket.OverlayIDs)
 	changed.OverlayIDs[base.Shard] = overlay.ID

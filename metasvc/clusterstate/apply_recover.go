@@ -121,6 +121,10 @@ func (c Refound) apply(s *State, term uint64) any {
 	if r := c.check(s, set); r != nil {
 		return r
 	}
+	return s.refound(set, c, term)
+}
+
+func (s *State) refound(set *ReplicaSet, c Refound, term uint64) IntentResult {
 	after := *set
 	if set.State == ReplicaSetSealed {
 		if overlay, promoted := s.unseal(&after, c); promoted {
@@ -136,6 +140,7 @@ func (c Refound) apply(s *State, term uint64) any {
 	after.State, after.Moved = ReplicaSetOpen, true
 	after.Members, after.Formed, after.Joined = []Member{founder}, []quorate.ReplicaID{founder.Replica}, nil
 	after.Reports, after.Sealed, after.Done, after.Rewritten = nil, nil, nil, false
+	after.Archived, after.AtOrigin, after.Cold, after.Point = false, false, false, c.Point
 	after.SealAsked = set.SealAsked || set.Sealing() != nil || set.State == ReplicaSetSealed
 	// The old log may have versions that the map never confirmed. Each of them needed an
 	// entry of the metadata, so the index is beyond them, also after a restore.
@@ -161,6 +166,8 @@ func (c Refound) check(s *State, set *ReplicaSet) *Refusal {
 		return Refuse(ReasonOutdated, "set %d has bounds version %d, and its refounding was decided at version %d", c.Set, set.Bounds.Version, c.Version)
 	case c.IfUnwritten && !set.KnownUnwritten(s.Index):
 		return Refuse(ReasonOutdated, "set %d may have samples", c.Set)
+	case c.Point != "" && (c.Source != 0 || set.State == ReplicaSetSealed):
+		return Refuse(ReasonInvalid, "set %d is sealed or has another source, so it cannot go on from a tail", c.Set)
 	case c.Source == 0:
 		return s.checkHolder(c.Node)
 	case node == nil || node.State == NodeRemoved || !slices.Contains(set.Holders(), Member{Node: c.Node, Replica: c.Source}):

@@ -65,6 +65,12 @@ const (
 	TypeLoseNodes          CommandType = 56
 	TypeRefound            CommandType = 57
 	TypeMarkWritten        CommandType = 58
+	TypeBeginArchive       CommandType = 59
+	TypeEndArchive         CommandType = 60
+	TypeNoteFiles          CommandType = 61
+	TypePlaceRestored      CommandType = 62
+	TypeFinishRestore      CommandType = 63
+	TypeReopenPolicy       CommandType = 64
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

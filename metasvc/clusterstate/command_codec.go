@@ -74,6 +74,12 @@ var commandForms = [...]commandForm{
 	TypeLoseNodes:          {"lose_nodes", structcodec.For[LoseNodes]()},
 	TypeRefound:            {"refound", structcodec.For[Refound]()},
 	TypeMarkWritten:        {"mark_written", structcodec.For[MarkWritten]()},
+	TypeBeginArchive:       {"begin_archive", structcodec.For[BeginArchive]()},
+	TypeEndArchive:         {"end_archive", structcodec.For[EndArchive]()},
+	TypeNoteFiles:          {"note_files", structcodec.For[NoteFiles]()},
+	TypePlaceRestored:      {"place_restored", structcodec.For[PlaceRestored]()},
+	TypeFinishRestore:      {"finish_restore", structcodec.For[FinishRestore]()},
+	TypeReopenPolicy:       {"reopen_policy", structcodec.For[ReopenPolicy]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -95,6 +101,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= TypeBeginArchive:
+		return ArchiveFormat
 	case t >= TypeLoseNodes:
 		return RecoveryFormat
 	case t >= TypeSetForwarder:

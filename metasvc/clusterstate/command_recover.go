@@ -32,6 +32,9 @@ type Refound struct {
 	LostUntil int64
 	// IfUnwritten refuses the command unless the set is known to have no samples.
 	IfUnwritten bool
+	// Point names a point of the archive. If it is not empty, the set goes on from its tail there,
+	// and Source is 0.
+	Point string `since:"10"`
 }
 
 // MarkWritten records that a set's leader is about to propose the set's first write.

@@ -42,6 +42,9 @@ type clusterView struct {
 	Joining   *memberView       `json:"meta_joining,omitempty"`
 	Format    quorate.Format    `json:"format"`
 	Overrides overridesView     `json:"overrides,omitempty"`
+	Archive   string            `json:"archive_marker,omitempty"`
+	Origin    string            `json:"restored_from,omitempty"`
+	Hold      bool              `json:"on_hold,omitempty"`
 	Changed   uint64            `json:"changed"`
 }
 
@@ -65,6 +68,7 @@ type policyView struct {
 	Retention   string           `json:"retention"`
 	FutureBound string           `json:"future_bound"`
 	Zones       []string         `json:"zones,omitempty"`
+	LocalFor    string           `json:"local_for,omitempty"`
 	Horizon     string           `json:"horizon,omitempty"`
 	Changed     uint64           `json:"changed"`
 }
@@ -211,6 +215,10 @@ type setView struct {
 	Unwritten     bool                  `json:"unwritten,omitempty"`
 	SealFormat    quorate.Format        `json:"seal_format,omitempty"`
 	Rewritten     bool                  `json:"rewritten,omitempty"`
+	Archived      bool                  `json:"archived,omitempty"`
+	AtOrigin      bool                  `json:"at_origin,omitempty"`
+	Cold          bool                  `json:"cold,omitempty"`
+	Point         string                `json:"point,omitempty"`
 	Changed       uint64                `json:"changed"`
 }
 
@@ -233,9 +241,8 @@ type tombstoneView struct {
 func (d *Dump) MarshalJSON() ([]byte, error) {
 	s := d.state
 	v := dumpView{
-		Cluster: clusterView{ID: d.Cluster, Created: quorate.FormatTime(s.Cluster.Created), Meta: viewMembers(s.Cluster.Meta),
-			Format: s.Format(), Overrides: viewOverrides(s.Cluster.Overrides), Changed: s.Cluster.ModIndex},
-		Index: d.Index, Epoch: Epoch(d.Index), Taken: quorate.FormatTime(d.Taken),
+		Cluster: viewCluster(s.Cluster),
+		Index:   d.Index, Epoch: Epoch(d.Index), Taken: quorate.FormatTime(d.Taken),
 		Counters: map[string]uint64{
 			"node": s.Last.Node, "tenant": s.Last.Tenant, "policy": s.Last.Policy, "bucket": s.Last.Bucket,
 			"set": s.Last.Set, "replica": s.Last.Replica, "intent": s.Last.Intent, "deletion": s.Last.Deletion, "token": s.Last.Token,
@@ -275,10 +282,27 @@ func viewNode(n *Node) nodeView {
 	return nodeView{Number: n.Number, ID: n.ID, State: n.State.String(), Roles: n.Roles.String(), Zone: n.Zone, Address: n.Address, Changed: n.ModIndex}
 }
 
+func viewCluster(c *Cluster) clusterView {
+	v := clusterView{
+		ID: c.ID, Created: quorate.FormatTime(c.Created), Meta: viewMembers(c.Meta), Format: c.format(),
+		Overrides: viewOverrides(c.Overrides), Hold: c.OnHold(), Changed: c.ModIndex,
+	}
+	if c.Archive.Marker != (ArchiveMarker{}) {
+		v.Archive = hex.EncodeToString(c.Archive.Marker[:])
+	}
+	if c.Origin != nil {
+		v.Origin = c.Origin.URL + "/" + c.Origin.Point
+	}
+	return v
+}
+
 func viewPolicy(p *Policy) policyView {
 	v := policyView{
 		ID: p.ID, Name: p.Name, Span: p.Span.String(), Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow.String(),
 		Retention: p.Retention.String(), FutureBound: p.FutureBound.String(), Zones: p.Zones, Changed: p.ModIndex,
+	}
+	if p.LocalFor != 0 {
+		v.LocalFor = p.LocalFor.String()
 	}
 	if p.Horizon != NoHorizon {
 		v.Horizon = quorate.FormatTime(p.Horizon)
@@ -369,6 +393,7 @@ func viewSet(s *ReplicaSet) setView {
 		Formed: s.Formed, Moved: s.Moved, Joined: s.Joined, Left: viewMembers(s.Left), Base: s.Base, Generation: s.Generation,
 		Pending: s.Pending, Announced: s.Announced, SealAsked: s.SealAsked, Dropped: s.Dropped, Changed: s.ModIndex,
 		Refoundings: s.Refoundings, Unwritten: s.Unwritten, SealFormat: s.SealFormat, Rewritten: s.Rewritten,
+		Archived: s.Archived, AtOrigin: s.AtOrigin, Cold: s.Cold, Point: s.Point,
 	}
 	if s.LostUntil != 0 {
 		v.LostUntil = quorate.FormatTime(s.LostUntil)

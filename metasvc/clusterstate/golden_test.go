@@ -30,6 +30,10 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 			command := v.value.(clusterstate.Command)
 			encoded := clusterstate.EncodeCommand(command)
 			add(fmt.Sprintf("command %s, %s", c.Type(), v.form), encoded)
+			if newer := clusterstate.AppendCommand(nil, command, clusterstate.ArchiveFormat.Versions().Metadata); len(newer) > len(encoded) {
+				encoded = newer
+				add(fmt.Sprintf("command %s in format 7, %s", c.Type(), v.form), encoded)
+			}
 			if decoded, err := clusterstate.DecodeCommand(encoded); err != nil || !reflect.DeepEqual(decoded, command) {
 				t.Errorf("%s, %s, decodes to %+v, %v", c.Type(), v.form, decoded, err)
 			}
@@ -69,6 +73,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 4", 4)
 	states("state of format 5", 5)
 	states("state of format 6", 6)
+	states("state of format 7", 7)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

@@ -312,6 +312,9 @@ func (s *ReplicaSet) checkIntents() error {
 // sealed as (PROTOCOL 14).
 func (s *ReplicaSet) checkSealed() error {
 	sealed, d := s.Sealed, s.Done
+	if s.Cold && !s.InArchive() || s.InArchive() && sealed == nil {
+		return fmt.Errorf("it is %s, cold: %t, in an archive: %t", s.State, s.Cold, s.InArchive())
+	}
 	for _, r := range s.Reports {
 		if r.Index == 0 {
 			return fmt.Errorf("replica %d reports a seal at log index 0", r.Replica)

@@ -122,10 +122,12 @@ func (p PolicySpec) check() *Refusal {
 		return Refuse(ReasonInvalid, "policy %q: late window %v is not between 0 and the retention of %v", p.Name, p.LateWindow, p.Retention)
 	case p.FutureBound < 0 || p.FutureBound > MaxSpan:
 		return Refuse(ReasonInvalid, "policy %q: future bound %v is not between 0 and %v", p.Name, p.FutureBound, MaxSpan)
+	case p.LocalFor < 0 || p.LocalFor > MaxRetention:
+		return Refuse(ReasonInvalid, "policy %q: local for %v is not between 0 and %v", p.Name, p.LocalFor, MaxRetention)
 	case len(p.Zones) > maxZones:
 		return Refuse(ReasonLimit, "policy %q: %d zones are over the limit of %d", p.Name, len(p.Zones), maxZones)
 	}
-	for _, d := range []time.Duration{p.Span, p.LateWindow, p.Retention, p.FutureBound} {
+	for _, d := range []time.Duration{p.Span, p.LateWindow, p.Retention, p.FutureBound, p.LocalFor} {
 		if d%time.Millisecond != 0 {
 			return Refuse(ReasonInvalid, "policy %q: %v is not a whole number of milliseconds", p.Name, d)
 		}

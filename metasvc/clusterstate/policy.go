@@ -44,13 +44,16 @@ type PolicySpec struct {
 	FutureBound time.Duration
 	// Zones are the zones in which replicas may be, sorted. None means any.
 	Zones []string
+	// LocalFor is how long after its end the nodes keep a bucket that the archive has. 0 means
+	// for ever.
+	LocalFor time.Duration `since:"10"`
 }
 
 // Equal reports whether two policies have the same fields.
 func (p PolicySpec) Equal(q PolicySpec) bool {
 	return p.Name == q.Name && p.Span == q.Span && p.Shards == q.Shards && p.Replicas == q.Replicas &&
 		p.LateWindow == q.LateWindow && p.Retention == q.Retention && p.FutureBound == q.FutureBound &&
-		slices.Equal(p.Zones, q.Zones)
+		slices.Equal(p.Zones, q.Zones) && p.LocalFor == q.LocalFor
 }
 
 // SpanStart returns the start (ms) of the span that contains ts. It also works for
@@ -72,7 +75,7 @@ type Policy struct {
 	ID quorate.PolicyID
 	PolicySpec
 	// Horizon is the end (ms) of the newest bucket that retention has dropped, or
-	// NoHorizon. It never falls. No bucket is created before it again (PROTOCOL
+	// NoHorizon. Only ReopenPolicy lowers it. No bucket is created before it (PROTOCOL
 	// 15), even if the retention is raised.
 	Horizon int64
 	// Reach is a time (ms) after all samples that were accepted under an earlier,
@@ -101,7 +104,7 @@ func (p *Policy) CheckTime(ts int64, now time.Time) error {
 			quorate.FormatTime(ts), prommodel.Duration(p.Retention), p.Name, quorate.FormatTime(oldest))
 	}
 	if ts < p.Horizon {
-		return quorate.Errorf(quorate.Invalid, "sample time %s lies before %s, where the retention of policy %q has dropped everything",
+		return quorate.Errorf(quorate.Invalid, "sample time %s lies before %s, where the retention of policy %q has dropped everything; quorate ctl policies reopen allows it again",
 			quorate.FormatTime(ts), quorate.FormatTime(p.Horizon), p.Name)
 	}
 	if newest := ms + p.FutureBound.Milliseconds(); ts > newest {

@@ -34,6 +34,10 @@ type Cluster struct {
 	// Overrides are the values for all tenants that differ from the built-in
 	// defaults, by rising name.
 	Overrides []Override `since:"6"`
+
+	Archive Archive `since:"10"`
+	// Origin is nil unless the cluster was restored from an archive.
+	Origin *Origin `since:"10"`
 }
 
 // Replica returns the replica of the metadata group on a node. It is a voter or the

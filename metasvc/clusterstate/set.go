@@ -125,7 +125,18 @@ type ReplicaSet struct {
 	// Rewritten is true for a sealed overlay that took no write. Its file has no sample that its
 	// base had not.
 	Rewritten bool `since:"9"`
+
+	// Archived is true if the cluster's archive has the sealed file. AtOrigin is true if it has
+	// not, and the archive from which the cluster was restored may still be needed for it.
+	Archived, AtOrigin bool `since:"10"`
+	// Cold is true if the members read the file from there, and need no copies (PROTOCOL 41).
+	Cold bool `since:"10"`
+	// Point names the point of an archive from whose tail the set is being refounded, or is empty.
+	Point string `since:"10"`
 }
+
+// InArchive reports whether the sealed file can be read from an archive.
+func (s *ReplicaSet) InArchive() bool { return s.Archived || s.AtOrigin }
 
 // SummariesFormat is the first format whose canonical blocks have summaries.
 const SummariesFormat quorate.Format = 6

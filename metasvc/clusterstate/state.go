@@ -113,6 +113,9 @@ func (s *State) Apply(c Command, term uint64) any {
 		// Encoded in the older format, the state would lack what the command records.
 		return Refuse(ReasonBusy, "%s needs format %d, and the cluster uses format %d until all nodes support a newer one", c.Type(), since, s.Format())
 	}
+	if s.Cluster.Placing() && waitsForPlacement(c) {
+		return Refuse(ReasonBusy, "%s must wait until the restored cluster has %d nodes", c.Type(), s.Cluster.Origin.Expect)
+	}
 	return c.apply(s, term)
 }
 

@@ -35,9 +35,9 @@ type Config struct {
 	// cluster may have different configurations, so there only AlterPolicy changes
 	// it. The zero value means DefaultPolicy().
 	DefaultPolicy clusterstate.PolicySpec
-	// RetentionAbsent and ReplicasAbsent mean that nobody has configured this value of
+	// RetentionAbsent, ReplicasAbsent and LocalForAbsent mean that nobody has configured this value of
 	// DefaultPolicy. It then does not lower the stored one.
-	RetentionAbsent, ReplicasAbsent bool
+	RetentionAbsent, ReplicasAbsent, LocalForAbsent bool
 	// Heartbeats returns the last heartbeat of each node, as this node received
 	// them. This node's own describes the state of its replicas. Nil means that
 	// there are none.

@@ -319,7 +319,7 @@ func (c *Controller) run(ctx context.Context, l loop, views func(*clusterstate.S
 	for range maxRounds {
 		var actions []Action
 		c.cfg.StateMachine.Read(func(s *clusterstate.State) {
-			actions, err = l.plan(views(s))
+			actions, err = l.due(views(s))
 		})
 		if err != nil || len(actions) == 0 {
 			return committed, err
@@ -468,7 +468,7 @@ func (c *Controller) DryRun() ([]Action, error) {
 		for range maxRounds {
 			v := c.view(s, now, held)
 			v.mapVersion = func() uint64 { return s.Index } // assume that this node's map follows at once
-			actions, err := l.plan(v)
+			actions, err := l.due(v)
 			if err != nil {
 				fail(l, err)
 				break

@@ -98,6 +98,8 @@ type SetBeat struct {
 	// Whole is true if the sealed replica's file was compared with its hash since the node
 	// started, and no damage is known.
 	Whole bool
+	// Remote is true if the replica reads a file from an archive.
+	Remote bool
 }
 
 // Heartbeats keeps the last heartbeat of each node. Every node that may lead the

@@ -30,7 +30,7 @@ func HeartbeatMessage(h Heartbeat) *nodeproto.Heartbeat {
 		s, b := &h.Sets[i], &beats[i]
 		b.Set, b.Replica, b.Leads = uint64(s.Set), uint64(s.Replica), s.Leads
 		b.AppliedIndex, b.LastWriteIndex = s.Applied, s.LastWrite
-		b.Whole, b.Broken, b.Why = s.Whole, s.Broken, nodeproto.Text(s.Why, len(s.Why))
+		b.Whole, b.Remote, b.Broken, b.Why = s.Whole, s.Remote, s.Broken, nodeproto.Text(s.Why, len(s.Why))
 		b.Without = tenantNumbers(s.Without)
 		m.Sets[i] = b
 	}
@@ -60,7 +60,7 @@ func ReadHeartbeat(m *nodeproto.Heartbeat) (Heartbeat, error) {
 		h.Sets = append(h.Sets, SetBeat{
 			Without: readTenants(s.GetWithout()),
 			Set:     quorate.ReplicaSetID(s.GetSet()), Replica: quorate.ReplicaID(s.GetReplica()), Leads: s.GetLeads(),
-			Applied: s.GetAppliedIndex(), LastWrite: s.GetLastWriteIndex(), Broken: s.GetBroken(), Why: s.GetWhy(), Whole: s.GetWhole(),
+			Applied: s.GetAppliedIndex(), LastWrite: s.GetLastWriteIndex(), Broken: s.GetBroken(), Why: s.GetWhy(), Whole: s.GetWhole(), Remote: s.GetRemote(),
 		})
 	}
 	h.Watched = milliseconds(m.GetWatchedMs())

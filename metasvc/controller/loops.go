@@ -14,6 +14,8 @@ const (
 	// LoopCluster records the cluster, and this node with its current
 	// configuration.
 	LoopCluster = "cluster"
+	// LoopRestore gives the sets of a restored cluster their members (PROTOCOL 42).
+	LoopRestore = "restore"
 	// LoopPolicy creates the configured default policy, and updates it while the
 	// cluster has only one node.
 	LoopPolicy = "policy"
@@ -41,6 +43,8 @@ const (
 	LoopPurge = "purge"
 	// LoopRewrite writes sealed sets of an earlier block version again.
 	LoopRewrite = "rewrite"
+	// LoopCold decides which sealed sets the archive alone has (PROTOCOL 41).
+	LoopCold = "cold"
 	// LoopPairs records which elections of HA replicas are in use, and removes the others
 	// (PROTOCOL 28).
 	LoopPairs = "pairs"
@@ -60,9 +64,18 @@ type loop struct {
 	plan func(view) ([]Action, error)
 }
 
+// due returns the loop's actions, unless a restore makes it wait.
+func (l loop) due(v view) ([]Action, error) {
+	if v.waits(l.name) {
+		return nil, nil
+	}
+	return l.plan(v)
+}
+
 func loops(cfg Config) []loop {
 	return []loop{
 		{LoopCluster, func(v view) ([]Action, error) { return planCluster(cfg, v), nil }},
+		{LoopRestore, planRestore},
 		{LoopPolicy, func(v view) ([]Action, error) { return planPolicy(cfg, v), nil }},
 		{LoopBuckets, planBuckets},
 		{LoopRetention, planRetention},
@@ -75,6 +88,7 @@ func loops(cfg Config) []loop {
 		{LoopFormat, func(v view) ([]Action, error) { return planFormat(cfg, v), nil }},
 		{LoopPurge, func(v view) ([]Action, error) { return planPurge(v), nil }},
 		{LoopRewrite, func(v view) ([]Action, error) { return planRewrite(v), nil }},
+		{LoopCold, func(v view) ([]Action, error) { return planCold(v), nil }},
 		{LoopPairs, func(v view) ([]Action, error) { return planPairs(v), nil }},
 		{LoopRules, func(v view) ([]Action, error) { return planRules(v), nil }},
 		{LoopForwarders, func(v view) ([]Action, error) { return planForwarders(v), nil }},
@@ -182,6 +196,9 @@ func hasPending(s *clusterstate.State) bool {
 		if e.Pending {
 			return true
 		}
+	}
+	if s.Cluster.OnHold() {
+		return false // rules and forwarders get no node
 	}
 	for _, g := range s.Rules {
 		if g.Node == (quorate.NodeID{}) {

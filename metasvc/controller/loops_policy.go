@@ -33,9 +33,15 @@ func planPolicy(cfg Config, v view) []Action {
 // shorter retention deletes samples.
 func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
 	want := cfg.DefaultPolicy
+	if s.Format() < clusterstate.ArchiveFormat {
+		want.LocalFor = 0 // the record has no field for it
+	}
 	stored := s.PolicyNamed(want.Name)
 	if stored == nil {
 		return want
+	}
+	if cfg.LocalForAbsent { // the cold days may not fit on the disk
+		want.LocalFor = stored.LocalFor
 	}
 	// The file of the last of several nodes had no effect until now, and may be out of date.
 	if cfg.RetentionAbsent || len(s.Nodes) > 1 {
@@ -101,6 +107,7 @@ func differing(want clusterstate.PolicySpec, s *clusterstate.State) (settings []
 		{"buckets.late_window", want.LateWindow != p.LateWindow},
 		{"buckets.retention", want.Retention != p.Retention},
 		{"buckets.future_bound", want.FutureBound != p.FutureBound},
+		{"buckets.local_for", want.LocalFor != p.LocalFor && want.LocalFor != 0},
 	} {
 		if setting.differs {
 			settings = append(settings, setting.name)

@@ -44,14 +44,14 @@ buckets:
 		known := false
 		for _, id := range slices.Concat(b.SetIDs, b.OverlayIDs) {
 			set := v.state.Sets[id]
-			if set == nil || !set.Writable() || set.Intent != nil || !early[id] && !v.ripe(b, set) || v.awaitsDeletions(set) || v.moves(b, set) {
+			if set == nil || !set.Writable() || set.Intent != nil || !early[id] && !v.ripe(b, set) || v.awaitsDeletions(set) || v.moves(b, set) || v.awaitsFiles(set) {
 				continue
 			}
 			if !known {
 				horizons, known = v.horizons(b), true
 			}
 			own := horizons
-			if v.isRewrite(set) {
+			if v.isRewrite(set) || v.state.Cluster.OnHold() {
 				own = slices.DeleteFunc(slices.Clone(own), func(h wire.Horizon) bool { return h.Oldest != nothingKept })
 			}
 			payload, err := v.sealPayload(own, set)

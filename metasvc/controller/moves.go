@@ -52,7 +52,7 @@ func (m *moves) well(set *clusterstate.ReplicaSet, member clusterstate.Member) b
 }
 
 // able reports whether a set can change its members. An open set needs a healthy
-// majority to agree, and a sealed one needs a healthy replica to copy.
+// majority to agree, and a sealed one needs a healthy replica or an archive to copy.
 func (m *moves) able(set *clusterstate.ReplicaSet) bool { return m.spare(set) >= 0 }
 
 // spare returns how many more members a set may lose before its members can no
@@ -65,6 +65,9 @@ func (m *moves) spare(set *clusterstate.ReplicaSet) int {
 		}
 	}
 	if set.State == clusterstate.ReplicaSetSealed {
+		if set.InArchive() {
+			well++
+		}
 		return well - 1
 	}
 	return well - len(set.Members)/2 - 1

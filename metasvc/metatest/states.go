@@ -80,6 +80,12 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.LoseNodes{Nodes: []quorate.NodeID{Node("n2", 1)}},
 		clusterstate.Refound{Set: 1, Version: 1, Node: Node("n1", 1), Source: 2, LostUntil: Hour},
 		clusterstate.MarkWritten{Set: 1},
+		clusterstate.BeginArchive{Archive: clusterstate.Archive{Marker: clusterstate.ArchiveMarker{7}, Epoch: 1}},
+		clusterstate.EndArchive{Marker: clusterstate.ArchiveMarker{7}},
+		clusterstate.NoteFiles{Marker: clusterstate.ArchiveMarker{7}, Change: clusterstate.FileCool, Sets: []quorate.ReplicaSetID{1, 3}},
+		clusterstate.PlaceRestored{Notes: []string{"fitted"}, Nodes: []quorate.NodeID{Node("n1", 1)}, Sets: [][]int{{0}, {0}}},
+		clusterstate.FinishRestore{},
+		clusterstate.ReopenPolicy{Policy: 1},
 	}
 }
 

@@ -58,7 +58,7 @@ func TestADrainThatCannotGoOnSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := nodes[(away+1)%len(nodes)]
-	if status, text := other.RequestAdmin(t, http.MethodPost, "/api/v1/admin/controllers/pause?loop=nope", nil); status != http.StatusNotFound || !strings.Contains(text, "it has cluster, policy") {
+	if status, text := other.RequestAdmin(t, http.MethodPost, "/api/v1/admin/controllers/pause?loop=nope", nil); status != http.StatusNotFound || !strings.Contains(text, "it has cluster, restore, policy") {
 		t.Errorf("a pause of nothing: %d %s", status, text)
 	}
 }

@@ -1,0 +1,132 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// planCold cools the archived sets that are older than their policy keeps them on the nodes, and
+// warms the others (PROTOCOL 41).
+func planCold(v view) (actions []Action) {
+	if v.state.Format() < clusterstate.ArchiveFormat {
+		return nil
+	}
+	var cool, warm, downloaded []quorate.ReplicaSetID
+	var whole map[quorate.ReplicaID]bool
+	for _, set := range v.state.Sets {
+		b := v.state.Buckets[set.Bucket]
+		if !set.InArchive() || set.State != clusterstate.ReplicaSetSealed || set.Pending || b.State != clusterstate.BucketOpen {
+			continue
+		}
+		local := v.state.Policies[b.Policy].LocalFor
+		switch old := local > 0 && v.state.ReadEnd(b) <= v.now.Add(-local).UnixMilli(); {
+		case set.Cold && !old:
+			warm = append(warm, set.ID)
+		case set.Cold:
+		case old && set.Archived && v.overlayOf(set) == nil:
+			cool = append(cool, set.ID)
+		case set.AtOrigin:
+			if whole == nil {
+				whole = v.wholeReplicas()
+			}
+			if !slices.ContainsFunc(set.Members, func(m clusterstate.Member) bool { return !whole[m.Replica] }) {
+				downloaded = append(downloaded, set.ID)
+			}
+		}
+	}
+	note := func(why string, change clusterstate.FileChange, sets []quorate.ReplicaSetID) {
+		if slices.Sort(sets); len(sets) > 0 {
+			actions = append(actions, action(LoopCold, fmt.Sprintf(why, some(sets)), clusterstate.NoteFiles{Marker: v.state.Cluster.Archive.Marker, Change: change, Sets: sets}))
+		}
+	}
+	note("keep sets %s in the archive alone", clusterstate.FileCool, cool)
+	note("fetch sets %s from the archive", clusterstate.FileWarm, warm)
+	note("record that the nodes have the restored sets %s", clusterstate.FileDownloaded, downloaded)
+	return actions
+}
+
+// awaitsFiles reports whether a member still reads a set or its base from an archive. A shard takes
+// no writes during its seal, so that must not depend on the archive (PROTOCOL 39).
+func (v view) awaitsFiles(set *clusterstate.ReplicaSet) bool {
+	return slices.ContainsFunc(set.Members, func(m clusterstate.Member) bool {
+		beat, _ := v.beatOf(m.Node)
+		return !v.absent(m.Node) && slices.ContainsFunc(beat.Sets, func(s SetBeat) bool { return s.Remote && (s.Set == set.ID || s.Set == set.Base) })
+	})
+}
+
+// planRestore gives the sets of a restored cluster their members, when its nodes have joined
+// (PROTOCOL 42).
+func planRestore(v view) ([]Action, error) {
+	s := v.state
+	if !s.Cluster.Placing() {
+		return nil, nil
+	}
+	if joined, expect := nodesInCluster(s), s.Cluster.Origin.Expect; joined < expect {
+		return nil, fmt.Errorf("%d of %d nodes have joined the restored cluster", joined, expect)
+	}
+	var c clusterstate.PlaceRestored
+	for _, n := range s.NodesByNumber() {
+		c.Nodes = append(c.Nodes, n.ID)
+	}
+	places := make(map[quorate.ReplicaSetID][]int)
+	for _, p := range clusterstate.ByKey(s.Policies) {
+		fitted, notes := fitPolicy(s, *p)
+		if len(notes) > 0 {
+			c.Policies, c.Notes = append(c.Policies, fitted.PolicySpec), append(c.Notes, notes...)
+		}
+		fitted.Shards = 0 // all shards of all buckets are spread together
+		for _, b := range s.BucketsOf[p.ID] {
+			fitted.Shards += len(b.SetIDs)
+		}
+		placement, err := place(s, &fitted, fitness{})
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range s.BucketsOf[p.ID] {
+			for shard, id := range b.SetIDs {
+				for _, node := range placement[shard] {
+					places[id] = append(places[id], slices.Index(c.Nodes, node))
+				}
+				places[b.OverlayIDs[shard]] = places[id]
+			}
+			placement = placement[len(b.SetIDs):]
+		}
+	}
+	for _, set := range clusterstate.ByKey(s.Sets) {
+		c.Sets = append(c.Sets, places[set.ID])
+	}
+	why := strings.Join(append([]string{fmt.Sprintf("place %d restored sets on %d nodes", len(c.Sets), len(c.Nodes))}, c.Notes...), "; ")
+	return []Action{action(LoopRestore, why, c)}, nil
+}
+
+// fitPolicy returns a policy for which the cluster has enough nodes, and says what it has changed.
+func fitPolicy(s *clusterstate.State, p clusterstate.Policy) (_ clusterstate.Policy, notes []string) {
+	anywhere := p
+	anywhere.Zones = nil
+	nodes := len(candidates(s, &anywhere, fitness{}))
+	if p.Replicas > nodes && nodes > 0 {
+		notes = append(notes, fmt.Sprintf("policy %q has %d replicas instead of %d, since there are no more data nodes", p.Name, nodes, p.Replicas))
+		p.Replicas = nodes
+	}
+	if len(candidates(s, &p, fitness{})) < p.Replicas && len(p.Zones) > 0 {
+		notes = append(notes, fmt.Sprintf("policy %q is no longer limited to the zones %s, since they have too few nodes", p.Name, strings.Join(p.Zones, ", ")))
+		p.Zones = nil
+	}
+	return p, notes
+}
+
+// waits reports whether a loop must not run in a restored cluster. On hold, nothing may remove
+// samples, fetch whole days, or send anything out.
+func (v view) waits(loop string) bool {
+	switch loop {
+	case LoopCluster, LoopRestore, LoopMeta:
+		return false
+	case LoopPolicy, LoopRetention, LoopPurge, LoopRewrite, LoopCold, LoopRules, LoopForwarders:
+		return v.state.Cluster.OnHold()
+	}
+	return v.state.Cluster.Placing()
+}
