@@ -19,9 +19,11 @@ import (
 type blockFile struct {
 	entry fileEntry
 	delta *block.Delta
-	cfg   *Config
-	log   *slog.Logger
-	names *sync.Mutex // the shard's
+	// arriving is nil unless the file was missing when it was opened.
+	arriving *arrivingFile
+	cfg      *Config
+	log      *slog.Logger
+	names    *sync.Mutex // the shard's
 
 	refs atomic.Int64
 	fate atomic.Int32
@@ -45,6 +47,13 @@ func (s *Shard) openBlockFile(e *fileEntry, firstRef uint32) (_ *blockFile, err 
 		}
 	}()
 	f, err := cfg.open(path)
+	var arriving *arrivingFile
+	if errors.Is(err, fs.ErrNotExist) {
+		if remote := cfg.remote(e.info()); remote != nil {
+			arriving = &arrivingFile{RemoteFile: remote, disk: cfg.Disk, path: path}
+			f, err = arriving, nil
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +64,7 @@ func (s *Shard) openBlockFile(e *fileEntry, firstRef uint32) (_ *blockFile, err 
 	if found := entryOf(e.lo, e.hi, delta.Summary(), e.sha256); found != *e {
 		return nil, errors.Join(fmt.Errorf("%w: the manifest says %+v, the file is %+v", ErrDamaged, *e, found), delta.Release())
 	}
-	b := &blockFile{entry: *e, delta: delta, cfg: cfg, log: s.log, names: &s.names}
+	b := &blockFile{entry: *e, delta: delta, arriving: arriving, cfg: cfg, log: s.log, names: &s.names}
 	b.refs.Store(1)
 	return b, nil
 }

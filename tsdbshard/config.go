@@ -22,6 +22,9 @@ type Config struct {
 	// Files bounds how many canonical blocks have a descriptor at a time. Sealed sets may
 	// share it. Nil means no bound.
 	Files *durable.OpenFiles
+	// Remote returns a block from an archive, or nil if the set has none. Blocks that are missing
+	// in Dir are read through it. It may be nil.
+	Remote func(FileInfo) durable.RemoteFile
 	// LargeSorts bounds, by its capacity, how many selections of many series are sorted at a
 	// time. Shards may share it. Nil means no bound.
 	LargeSorts chan struct{}
@@ -51,4 +54,11 @@ func (c *Config) format() quorate.Format {
 		return quorate.OldestFormat
 	}
 	return c.Format()
+}
+
+func (c *Config) remote(f FileInfo) durable.RemoteFile {
+	if c.Remote == nil {
+		return nil
+	}
+	return c.Remote(f)
 }

@@ -34,8 +34,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 		return nil, err
 	}
 	var summaries *block.CanonicalTenant
-	// For a small part of the day, it costs more to read summaries than they save.
-	if has := t.Meta(); !v.sealed.summariesWrong.Load() && min(maxt, has.MaxTime)-max(mint, has.MinTime) >= (has.MaxTime-has.MinTime)/4 {
+	if v.readsSummaries(t, mint, maxt) {
 		summaries = t
 	}
 	refs, err := refsOf(ctx, index, plan.Matchers)
@@ -58,6 +57,13 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 		return &sealedNamer{SeriesReader: series}, err
 	}
 	return e, nil
+}
+
+// readsSummaries reports whether a plan over a closed range uses a tenant's summaries. For a small
+// part of the day, they cost more than they save.
+func (v *SealedView) readsSummaries(t *block.CanonicalTenant, mint, maxt int64) bool {
+	has := t.Meta()
+	return !v.sealed.summariesWrong.Load() && min(maxt, has.MaxTime)-max(mint, has.MinTime) >= (has.MaxTime-has.MinTime)/4
 }
 
 // sealedScanner satisfies kernel.Seeker for the series of a sealed file.

@@ -115,7 +115,7 @@ func (f *frozenState) begin(index uint64) error {
 	if f.compact {
 		f.src.files = filesToCompact(files, &f.src)
 	} else {
-		f.src.files = filesToMerge(files, &f.src)
+		f.src.files = filesToMerge(afterRemote(files), &f.src)
 	}
 	f.merged = len(f.src.files)
 	if f.merged > 0 {

@@ -153,6 +153,9 @@ func (s *Salvage) openFile(e *fileEntry) (*blockFile, error) {
 	cfg := &s.shard.cfg
 	path := filepath.Join(cfg.Dir, e.name())
 	f, err := cfg.open(path)
+	if errors.Is(err, fs.ErrNotExist) && cfg.Remote != nil {
+		f, err = cfg.Remote(e.info()), nil
+	}
 	if err != nil {
 		return nil, err
 	}

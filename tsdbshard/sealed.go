@@ -22,6 +22,8 @@ type Sealed struct {
 	cfg    Config
 	header block.CanonicalHeader
 	file   wire.SealedFile
+	// remote is the file, if it is read from an archive.
+	remote durable.RemoteFile
 
 	uses atomic.Pointer[[]TenantUse] // of Use, after its first call
 	// The results of ScrubSummaries.
@@ -39,28 +41,38 @@ type Sealed struct {
 // sealedBlock is an open canonical block with its file.
 type sealedBlock struct {
 	*block.Canonical
-	file *durable.Reopening
+	file lentFile
 }
+
+// lentFile is a file whose descriptor may be closed between reads; see durable.Reopening.
+type lentFile interface {
+	durable.File
+	Wake() error
+	Rest() error
+	Keep() error
+}
+
+// undescribed is a file without a descriptor.
+type undescribed struct{ durable.RemoteFile }
+
+// Wake implements lentFile.
+func (undescribed) Wake() error { return nil }
+
+// Rest implements lentFile.
+func (undescribed) Rest() error { return nil }
+
+// Keep implements lentFile.
+func (undescribed) Keep() error { return nil }
 
 // OpenSealed opens the canonical block of a sealed set. It checks that the file exists,
 // belongs to this set, seal and time range, and has the length and counts recorded in
 // file. It reads only the end of the file; VerifySealed reads all of it. An error wraps
 // ErrDamaged, ErrFormat or fs.ErrNotExist.
 func OpenSealed(cfg Config, sealIndex uint64, bounds quorate.TimeRange, file wire.SealedFile) (*Sealed, error) {
-	if err := cfg.Validate(); err != nil {
+	s, err := newSealed(cfg, sealIndex, bounds, file)
+	if err != nil {
 		return nil, err
 	}
-	if cfg.Metrics == nil {
-		m, err := NewMetrics(nil)
-		if err != nil {
-			return nil, err
-		}
-		cfg.Metrics = m
-	}
-	if cfg.Files == nil {
-		cfg.Files = durable.NewOpenFiles(1)
-	}
-	s := &Sealed{cfg: cfg, header: block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: bounds}, file: file}
 	c, err := s.open()
 	if err != nil {
 		return nil, err
@@ -68,22 +80,44 @@ func OpenSealed(cfg Config, sealIndex uint64, bounds quorate.TimeRange, file wir
 	if err := c.Release(); err != nil {
 		return nil, s.named(err)
 	}
-	cfg.Metrics.sealedSets.Inc()
-	cfg.Metrics.sealedBytes.Add(float64(file.Bytes))
+	s.cfg.Metrics.sealedSets.Inc()
+	s.cfg.Metrics.sealedBytes.Add(float64(file.Bytes))
 	return s, nil
 }
 
-func (s *Sealed) path() string { return filepath.Join(s.cfg.Dir, SealedFileName(s.file)) }
+func newSealed(cfg Config, sealIndex uint64, bounds quorate.TimeRange, file wire.SealedFile) (_ *Sealed, err error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if cfg.Metrics == nil {
+		if cfg.Metrics, err = NewMetrics(nil); err != nil {
+			return nil, err
+		}
+	}
+	if cfg.Files == nil {
+		cfg.Files = durable.NewOpenFiles(1)
+	}
+	return &Sealed{cfg: cfg, header: block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: bounds}, file: file}, nil
+}
+
+func (s *Sealed) path() string {
+	if s.remote != nil {
+		return SealedFileName(s.file) + " in the archive"
+	}
+	return filepath.Join(s.cfg.Dir, SealedFileName(s.file))
+}
 
 // named adds the file's path to an error.
 func (s *Sealed) named(err error) error {
 	return fmt.Errorf("canonical block %s of set %v: %w", s.path(), s.cfg.Set, err)
 }
 
-func (s *Sealed) open() (*sealedBlock, error) {
-	f, err := s.cfg.Files.Open(s.cfg.Disk, s.path())
-	if err != nil {
-		return nil, s.named(err)
+func (s *Sealed) open() (_ *sealedBlock, err error) {
+	var f lentFile = undescribed{s.remote}
+	if s.remote == nil {
+		if f, err = s.cfg.Files.Open(s.cfg.Disk, s.path()); err != nil {
+			return nil, s.named(err)
+		}
 	}
 	cache := s.cfg.Cache
 	if cache == nil {
@@ -107,15 +141,21 @@ func (s *Sealed) open() (*sealedBlock, error) {
 
 // hold opens the block if necessary. It stays open until release. If the file has rested, hold
 // checks that it is still there, since a query can ask another node only before it begins.
-func (s *Sealed) hold() (*block.Canonical, error) {
+func (s *Sealed) hold() (_ *block.Canonical, err error) {
+	if s.remote != nil {
+		if err := s.remote.Reachable(); err != nil {
+			return nil, fmt.Errorf("its samples are in the archive: %w", err)
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var err error
+	if s.block == nil && !s.closed {
+		err = s.openLocked()
+	}
 	switch {
+	case err != nil:
 	case s.closed:
 		err = s.named(ErrNotOpen)
-	case s.block == nil:
-		s.block, err = s.open()
 	case !s.awake:
 		if err = s.block.file.Wake(); err != nil {
 			err = s.named(err)
@@ -129,6 +169,23 @@ func (s *Sealed) hold() (*block.Canonical, error) {
 	}
 	s.holders, s.used, s.awake = s.holders+1, true, true
 	return s.block.Canonical, nil
+}
+
+// openLocked opens the block. It releases the lock meanwhile, since an archive may take seconds.
+func (s *Sealed) openLocked() error {
+	s.mu.Unlock()
+	opened, err := s.open()
+	s.mu.Lock()
+	switch {
+	case s.closed || s.block != nil:
+		if err == nil {
+			_ = opened.Release() // it was only read from
+		}
+		return nil
+	case err == nil:
+		s.block = opened
+	}
+	return err
 }
 
 func (s *Sealed) release() {
@@ -220,7 +277,9 @@ func (s *Sealed) Close() (err error) {
 	s.closed = true
 	s.sleepLocked()
 	s.cfg.Metrics.sealedSets.Dec()
-	s.cfg.Metrics.sealedBytes.Sub(float64(s.file.Bytes))
+	if s.remote == nil {
+		s.cfg.Metrics.sealedBytes.Sub(float64(s.file.Bytes))
+	}
 	if s.holders > 0 {
 		err = s.block.file.Keep()
 	} else if s.block != nil {

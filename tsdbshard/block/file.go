@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 )
 
@@ -38,6 +39,9 @@ func openFile(f durable.File, options []Option) (*file, error) {
 		return nil, fmt.Errorf("open block: %w: %w", ErrDamaged, err)
 	}
 	dir, err := openDirectory(f, info.Size())
+	if forgot(f, err) {
+		dir, err = openDirectory(f, info.Size())
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open block %s: %w", info.Name(), err)
 	}
@@ -68,7 +72,9 @@ func openDirectory(f io.ReaderAt, size int64) (*directory, error) {
 		return nil, fmt.Errorf("footer: %w: file of %d bytes is too short", ErrDamaged, size)
 	}
 	tail := make([]byte, min(size, tailBytes))
-	if readAt(f, tail, size-int64(len(tail))) != nil { // a bad sector may be in another page
+	if err := readAt(f, tail, size-int64(len(tail))); quorate.KindOf(err) == quorate.Unavailable {
+		return nil, err
+	} else if err != nil { // a bad sector may be in another page
 		tail = tail[:footerBytes]
 		if err := readAt(f, tail, size-footerBytes); err != nil {
 			return nil, fmt.Errorf("footer at offset %d: %w", size-footerBytes, err)
@@ -100,13 +106,14 @@ func openDirectory(f io.ReaderAt, size int64) (*directory, error) {
 	return dir, nil
 }
 
-// readAt fills b. Its errors wrap ErrDamaged, unless no descriptor was left for the file.
+// readAt fills b. Its errors wrap ErrDamaged, unless no descriptor was left for the file,
+// or it is remote and cannot be reached.
 func readAt(f io.ReaderAt, b []byte, offset int64) error {
 	n, err := f.ReadAt(b, offset)
 	if n == len(b) {
 		return nil
 	}
-	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || quorate.KindOf(err) == quorate.Unavailable {
 		return err
 	}
 	if err == nil || errors.Is(err, io.EOF) {
@@ -127,17 +134,38 @@ func (f *file) read(kind pageKind, i int) ([]byte, error) {
 
 // readInto is read into a slice that has the page's length.
 func (f *file) readInto(page []byte, e *pageEntry, i int) ([]byte, error) {
-	if err := readAt(f.f, page, e.offset); err != nil {
-		return nil, f.atEntry(e, i, err)
-	}
-	body, err := pageBody(page, e.stored())
-	if err == nil && checksumOf(page) != e.checksum {
-		err = fmt.Errorf("%w: valid page, but not the one listed in the directory", ErrDamaged)
+	body, err := f.readOnce(page, e)
+	if forgot(f.f, err) {
+		body, err = f.readOnce(page, e)
 	}
 	if err != nil {
 		return nil, f.atEntry(e, i, err)
 	}
 	return body, nil
+}
+
+func (f *file) readOnce(page []byte, e *pageEntry) ([]byte, error) {
+	if err := readAt(f.f, page, e.offset); err != nil {
+		return nil, err
+	}
+	body, err := pageBody(page, e.stored())
+	if err == nil && checksumOf(page) != e.checksum {
+		err = fmt.Errorf("%w: valid page, but not the one listed in the directory", ErrDamaged)
+	}
+	return body, err
+}
+
+// forgot reports whether a read should be repeated, because the damage that it found may be in the
+// cache of a remote file. It empties that cache.
+func forgot(f durable.File, err error) bool {
+	if err == nil {
+		return false
+	}
+	remote, is := f.(durable.RemoteFile)
+	if is = is && errors.Is(err, ErrDamaged); is {
+		remote.Forget()
+	}
+	return is
 }
 
 // parsePage is readInto for a page that is parsed. It checks the page against its entry.

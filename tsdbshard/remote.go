@@ -1,0 +1,181 @@
+package tsdbshard
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/block"
+)
+
+// OpenRemote is OpenSealed for a canonical block that Config.Remote has. It reads nothing; the first
+// view checks the file.
+func OpenRemote(cfg Config, sealIndex uint64, bounds quorate.TimeRange, file wire.SealedFile) (*Sealed, error) {
+	s, err := newSealed(cfg, sealIndex, bounds, file)
+	if err != nil {
+		return nil, err
+	}
+	if s.remote = cfg.remote(SealedFileInfo(file)); s.remote == nil {
+		return nil, s.named(errors.New("no archive has it"))
+	}
+	s.cfg.Metrics.sealedSets.Inc()
+	return s, nil
+}
+
+// IsRemote reports whether the file is read from an archive.
+func (s *Sealed) IsRemote() bool { return s.remote != nil }
+
+// Prefetch is a read that is about to be made.
+type Prefetch struct {
+	Tenant   quorate.TenantID
+	Matchers []*labels.Matcher
+	// Mint and Maxt (ms) are both inclusive.
+	Mint, Maxt int64
+	// Samples is false if only labels are read. Plan is nil unless it is evaluated over this view alone.
+	Samples bool
+	Plan    *kernel.Plan
+	// Files is how many files the query reads from an archive.
+	Files int
+}
+
+// mostPrefetched bounds the series of one prefetch. The pages of more are mostly neighbours, which
+// are read ahead anyway.
+const mostPrefetched = 1 << 16
+
+// NeedsPrefetch reports whether a read may have to wait for an archive.
+func (v *SealedView) NeedsPrefetch() bool { return v.sealed.remote != nil && !v.sealed.remote.Cached() }
+
+// Prefetch fetches from the archive what a read will need, in a few round trips. Without it, the
+// read would wait for one page after the other, and hold a query worker meanwhile.
+func (v *SealedView) Prefetch(ctx context.Context, p Prefetch) error {
+	t := v.block.TenantIn(p.Tenant, p.Mint, p.Maxt)
+	if has := t.Meta(); !v.NeedsPrefetch() || has.MinTime > p.Maxt || has.MaxTime <= p.Mint {
+		return nil
+	}
+	index, err := t.Index()
+	if err != nil {
+		return err
+	}
+	refs, err := refsOf(ctx, index, p.Matchers)
+	if refs = refs[:min(len(refs), mostPrefetched)]; err != nil || len(refs) == 0 {
+		return err
+	}
+	reads, err := t.Reads()
+	if err != nil {
+		return err
+	}
+	fetch := func(err error) error {
+		if err != nil {
+			return err
+		}
+		return v.sealed.remote.Prefetch(ctx, reads.Take(), p.Files)
+	}
+	reads.AddLeaves(refs)
+	if err := fetch(nil); err != nil {
+		return err
+	}
+	var seeking *kernel.Seeking
+	if p.Plan != nil && v.readsSummaries(t, p.Mint, p.Maxt) {
+		seeking = p.Plan.Seeking()
+	}
+	if err := fetch(reads.AddIndex(refs, seeking != nil)); err != nil {
+		return err
+	}
+	var sampled []uint32
+	if p.Samples {
+		if sampled, err = v.sampled(t, p.Tenant, refs, seeking); err != nil { //nolint:contextcheck // other queries wait for the tombstones, too
+			return err
+		}
+	}
+	return fetch(reads.AddSeries(refs, sampled, seeking != nil && seeking.TakesSummaries()))
+}
+
+// sampled returns the series for which an evaluation needs more than their summaries.
+func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, refs []uint32, seeking *kernel.Seeking) (_ []uint32, err error) {
+	space := spareScanSpace.Get().(*scanSpace)
+	defer spareScanSpace.Put(space)
+	defer space.summaries.Close()
+	if seeking == nil || !space.summaries.Open(t) {
+		return refs, nil
+	}
+	var gone tombstoneList
+	if mask := v.masks.of(tenant); mask != nil {
+		if gone, err = mask.tombstones(t); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(refs), func(ref uint32) bool {
+		day, _ := space.summaries.Day(ref) // the evaluation meets the error again
+		return day != nil && len(gone.of(ref)) == 0 && seeking.Suffices(day)
+	}), nil
+}
+
+// arrivingFile is a delta block that is read from an archive until it is in the replica's directory.
+type arrivingFile struct {
+	durable.RemoteFile
+	disk durable.Disk
+	path string
+
+	mu    sync.Mutex
+	local durable.File // nil until it has arrived
+}
+
+// arrived returns the local file, or nil if there is none yet.
+func (f *arrivingFile) arrived() durable.File {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.local == nil {
+		if local, err := f.disk.Open(f.path); err == nil {
+			f.local = local
+		}
+	}
+	return f.local
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *arrivingFile) ReadAt(b []byte, offset int64) (int, error) {
+	if local := f.arrived(); local != nil {
+		return local.ReadAt(b, offset)
+	}
+	return f.RemoteFile.ReadAt(b, offset)
+}
+
+// Close implements io.Closer.
+func (f *arrivingFile) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.local == nil {
+		return nil
+	}
+	return f.local.Close()
+}
+
+// afterRemote returns the files after the last one that is read from an archive. A flush must not
+// wait for that (PROTOCOL 39), so it merges only these.
+func afterRemote(files []*blockFile) []*blockFile {
+	for i, f := range slices.Backward(files) {
+		if f.arriving != nil && f.arriving.arrived() == nil {
+			return files[i+1:]
+		}
+	}
+	return files
+}
+
+// ResumeRescue is NewRescue for a whole manifest at an index, whose blocks Config.Remote has.
+func ResumeRescue(ctx context.Context, to Config, payload []byte, index uint64) (*Rescue, error) {
+	shard, err := New(to)
+	if err != nil {
+		return nil, err
+	}
+	if err := shard.Open(ctx, payload, index); err != nil {
+		return nil, err
+	}
+	return &Rescue{shard: shard}, nil
+}
