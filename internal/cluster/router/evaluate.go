@@ -195,12 +195,16 @@ func (e *evaluation) run(ctx context.Context, tasks []evaluationTask, merger *ke
 	for node, list := range byNode {
 		if list[0].there != nil {
 			results[node] = e.evaluateThere(ctx, list)
-		} else {
-			results[node] = workers.NewAhead(ctx, len(list), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Result, error) {
-				return e.evaluateHere(ctx, list[i])
-			})
+			defer results[node].Stop()
 		}
-		defer results[node].Stop()
+	}
+	if here := byNode[quorate.NodeID{}]; len(here) > 0 {
+		e.prefetchTasks(ctx, here)
+		own := workers.NewAhead(ctx, len(here), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Result, error) {
+			return e.evaluateHere(ctx, here[i])
+		})
+		defer own.Stop()
+		results[quorate.NodeID{}] = own
 	}
 	keep := func(result *kernel.Result) {
 		queryctx.ReadingOf(ctx).AddSamples(result.Samples.Counted)

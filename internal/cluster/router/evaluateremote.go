@@ -74,6 +74,7 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 		rooms[i], releases[i] = r.servedRoom(int(m.GetMaxValues()))
 		defer releases[i]()
 	}
+	r.prefetchServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations)
 	results := workers.NewAhead(ctx, len(evaluations), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Result, error) {
 		result, err := r.evaluateServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations[i], rooms[i])
 		if errors.Is(err, kernel.ErrNotTaken) || err == nil && !m.GetHistograms() && result.HasHistograms() {
@@ -135,6 +136,25 @@ func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 		r.servedBytes.Add(-taken)
 		taken, released = 0, true
 	}
+}
+
+// prefetchServed fetches what another node's evaluations read from an archive.
+func (r *Router) prefetchServed(ctx context.Context, from quorate.NodeID, tenant quorate.TenantID, evaluations []*nodeproto.Evaluation) {
+	var all prefetches
+	for _, m := range evaluations {
+		layer, done, err := r.served.use(m.GetView(), from)
+		if err != nil {
+			continue // the evaluation meets it again
+		}
+		defer done()
+		if coldView(layer) == nil {
+			continue
+		}
+		if plan, err := readPlan(m.GetPlan()); err == nil {
+			all.add(layer, readOfPlan(tenant, plan, true))
+		}
+	}
+	all.run(ctx)
 }
 
 // evaluateServed evaluates a plan over one view.

@@ -45,6 +45,7 @@ func (q *querier) listShards(ctx context.Context, hints *storage.SelectHints, se
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, matchers := range selectors {
+		q.pinned.prefetch(ctx, tsdbshard.Prefetch{Tenant: q.tenant, Matchers: matchers, Mint: hints.Start, Maxt: hints.End})
 		shards := make([]func(func(*listing.Page) error) error, len(q.pinned.shards))
 		for i := range shards { // those on other nodes begin to send
 			shards[i] = q.list(ctx, &q.pinned.shards[i], hints, matchers)

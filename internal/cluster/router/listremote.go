@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/tsdbshard"
 )
 
 // remoteList is a list of series that another node is sending.
@@ -80,6 +81,7 @@ func (r *Router) handleList(ctx context.Context, from quorate.NodeID, b []byte, 
 	if err != nil {
 		return err
 	}
+	r.prefetchFor(ctx, from, req.GetView(), tsdbshard.Prefetch{Tenant: quorate.TenantID(req.GetTenant()), Matchers: matchers, Mint: req.GetStart(), Maxt: req.GetEnd()})
 	layer, done, err := r.served.use(req.GetView(), from)
 	if err != nil {
 		return err

@@ -29,6 +29,7 @@ type pinnedShard struct {
 	oldest        int64
 	bucket        quorate.BucketID
 	times         quorate.TimeRange // of which there may be samples
+	cold          bool              // its base may be read from an archive
 }
 
 // layers returns the layers of a shard, base first.

@@ -63,7 +63,7 @@ func (p *pinning) pin(ctx context.Context, mint, maxt int64) error {
 		p.result.remoteBytes.Store(math.MaxInt64)
 	}
 	for i, s := range plan {
-		p.result.shards[i] = pinnedShard{oldest: s.oldest, bucket: s.base.Bucket, times: s.base.ReadRange()}
+		p.result.shards[i] = pinnedShard{oldest: s.oldest, bucket: s.base.Bucket, times: s.base.ReadRange(), cold: isCold(s.base) || s.overlay != nil && s.base.InArchive()}
 		p.want(s.base, &p.result.shards[i].base, false)
 		if s.overlay != nil {
 			p.want(s.overlay, &p.result.shards[i].overlay, true)
@@ -187,7 +187,7 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 		switch {
 		case !ok, p.router.peers == nil && node != p.router.self:
 			continue // a leader elsewhere may be named all the same
-		case node == p.router.self && w.set.State == metasvc.ReplicaSetSealed:
+		case node == p.router.self && w.set.State == metasvc.ReplicaSetSealed && !isCold(w.set):
 			sealed = append(sealed, w)
 		case node == p.router.self:
 			all.Go(func() { p.pinHere(ctx, w) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -58,7 +59,7 @@ func (r *Router) chunkQuerier(ctx context.Context, of reading, mint, maxt int64)
 		queriers = append(queriers, q)
 	}
 	merge := storage.NewCompactingChunkSeriesMerger(storage.ChainedSeriesMerge)
-	return &chunkQuerier{ChunkQuerier: storage.NewMergeChunkQuerier(queriers, nil, merge), pinned: pinned}, nil
+	return &chunkQuerier{ChunkQuerier: storage.NewMergeChunkQuerier(queriers, nil, merge), pinned: pinned, tenant: of.tenant, mint: mint, maxt: maxt}, nil
 }
 
 // closeAll closes the queriers that were opened before an error.
@@ -132,6 +133,7 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 	if err != nil {
 		return storage.ErrSeriesSet(err)
 	}
+	q.pinned.prefetch(ctx, readOfSelect(q.tenant, q.mint, q.maxt, hints, matchers))
 	set := shards.Select(ctx, sorted, hints, matchers...)
 	if len(q.pinned.warnings) == 0 {
 		return set
@@ -141,22 +143,31 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 
 // LabelValues returns the values of a label over the series that match.
 func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	shards, err := q.shards()
-	if err != nil {
-		return nil, nil, err
-	}
-	values, warnings, err := shards.LabelValues(ctx, name, hints, matchers...)
-	return values, warnings.Merge(q.pinned.warnings), err
+	return q.labels(hints, func(from storage.Querier) ([]string, annotations.Annotations, error) {
+		return from.LabelValues(ctx, name, hints, slices.Clone(matchers)...)
+	})
 }
 
 // LabelNames returns the label names of the series that match.
 func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+	return q.labels(hints, func(from storage.Querier) ([]string, annotations.Annotations, error) {
+		return from.LabelNames(ctx, hints, slices.Clone(matchers)...)
+	})
+}
+
+// labelLister lists the names or the values of labels in a querier.
+type labelLister func(storage.Querier) ([]string, annotations.Annotations, error)
+
+func (q *querier) labels(hints *storage.LabelHints, list labelLister) ([]string, annotations.Annotations, error) {
+	if q.pinned.isCold() {
+		return q.coldLabels(hints, list)
+	}
 	shards, err := q.shards()
 	if err != nil {
 		return nil, nil, err
 	}
-	names, warnings, err := shards.LabelNames(ctx, hints, matchers...)
-	return names, warnings.Merge(q.pinned.warnings), err
+	found, warnings, err := list(shards)
+	return found, warnings.Merge(q.pinned.warnings), err
 }
 
 // Close closes the queriers, then releases the views.
@@ -171,11 +182,14 @@ func (q *querier) Close() error {
 // chunkQuerier is querier for chunks.
 type chunkQuerier struct {
 	storage.ChunkQuerier
-	pinned *pinned
+	pinned     *pinned
+	tenant     quorate.TenantID
+	mint, maxt int64
 }
 
 // Select returns the series that match.
 func (q *chunkQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
+	q.pinned.prefetch(ctx, readOfSelect(q.tenant, q.mint, q.maxt, hints, matchers))
 	set := q.ChunkQuerier.Select(ctx, sorted, hints, matchers...)
 	if len(q.pinned.warnings) == 0 {
 		return set

@@ -21,8 +21,9 @@ func (r *Router) handleSelect(ctx context.Context, from quorate.NodeID, b []byte
 	if err != nil {
 		return err
 	}
-	hints := readHints(req.GetHints())
-	q, done, err := r.openServed(readWindow(req.GetWindow()), from)
+	hints, in := readHints(req.GetHints()), readWindow(req.GetWindow())
+	r.prefetchFor(ctx, from, in.View, readOfSelect(in.Tenant, in.Mint, in.Maxt, hints, matchers))
+	q, done, err := r.openServed(in, from)
 	if err != nil {
 		return err
 	}
