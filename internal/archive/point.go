@@ -1,0 +1,216 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/base/structcodec"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+const pointMagic = "QPNT"
+
+var pointCodec = structcodec.For[Contents]()
+
+// Point is a cluster at one moment. It does not change once it is written.
+type Point struct {
+	Ref Ref
+	Contents
+	// State is the metadata. Its sets are sealed or open, and lie on a node that does not exist.
+	State *clusterstate.State
+}
+
+// Contents are the bytes of a point's own object.
+type Contents struct {
+	// Start is when its round began, in ms since the epoch.
+	Start int64
+	// Index is that of the metadata, and Metadata their object.
+	Index    uint64
+	Metadata File
+	// Sealed is the same for all points whose metadata name the same sealed files.
+	Sealed [16]byte
+	// Tails are those of the open sets that may have samples, by rising set.
+	Tails []Tail
+	// Behind are the shards that may lack writes from before Start.
+	Behind []Lag
+}
+
+// Lag says that a shard has the writes that were acknowledged before a time (ms). With 0, it has none.
+type Lag struct {
+	Bucket quorate.BucketID
+	Shard  int
+	Time   int64
+}
+
+// Tail returns the tail of a set, or nil if there is none.
+func (c *Contents) Tail(set quorate.ReplicaSetID) *Tail {
+	at, found := slices.BinarySearchFunc(c.Tails, set, func(t Tail, set quorate.ReplicaSetID) int { return cmp.Compare(t.Set, set) })
+	if !found {
+		return nil
+	}
+	return &c.Tails[at]
+}
+
+// SealedFile returns the object of a sealed set.
+func SealedFile(set *clusterstate.ReplicaSet) File {
+	file := tsdbshard.SealedFileInfo(set.Sealed.File)
+	file.Name = SetObject(set.ID, file.Name)
+	return file
+}
+
+// sealedFiles returns the objects of all sealed sets, by rising set.
+func sealedFiles(s *clusterstate.State) (files []File) {
+	for _, set := range clusterstate.ByKey(s.Sets) {
+		if set.Sealed != nil {
+			files = append(files, SealedFile(set))
+		}
+	}
+	return files
+}
+
+// ownFiles returns the objects that the contents name themselves.
+func (c *Contents) ownFiles() ([]File, error) {
+	all := []File{c.Metadata}
+	for i := range c.Tails {
+		files, err := c.Tails[i].Files()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, files...)
+	}
+	return all, nil
+}
+
+// Files returns all objects that a restore of the point needs.
+func (p *Point) Files() ([]File, error) {
+	files, err := p.ownFiles()
+	return append(files, sealedFiles(p.State)...), err
+}
+
+// Dump returns the point's metadata.
+func (p *Point) Dump() (*clusterstate.Dump, error) {
+	return clusterstate.DumpOf(p.State, time.UnixMilli(p.Start))
+}
+
+// Write uploads a composed point, and sets its Ref. known is an object of metadata that the
+// archive has, or zero. It is used again if they have not changed.
+func (f *Folder) Write(ctx context.Context, p *Point, number uint64, known File, now func() time.Time) (err error) {
+	content := zstd.EncodeTo(nil, clusterstate.AppendState(nil, p.State))
+	if p.Metadata = known; known.SHA256 != sha256.Sum256(content) {
+		p.Metadata, err = f.putBytes(ctx, content, func(hash []byte) string { return fmt.Sprintf("%s/%d-%x.qstate", statesFolder, p.Start, hash) })
+		if err != nil {
+			return err
+		}
+	}
+	sealed := sha256.New()
+	for _, file := range sealedFiles(p.State) {
+		_, _ = io.WriteString(sealed, file.Name) // a hash does not fail
+	}
+	p.Sealed = [16]byte(sealed.Sum(nil))
+	p.Ref = Ref{Cluster: f.Cluster, Number: number, End: now().UnixMilli(), Through: p.Start}
+	for _, l := range p.Behind {
+		p.Ref.Through = min(p.Ref.Through, l.Time)
+	}
+	return f.putPoint(ctx, &p.Contents, &p.Ref)
+}
+
+// putPoint uploads contents, and sets the hash of their ref.
+func (f *Folder) putPoint(ctx context.Context, c *Contents, ref *Ref) error {
+	_, err := f.putBytes(ctx, encode(pointMagic, pointCodec, c), func(hash []byte) string {
+		ref.hash = [8]byte(hash)
+		return ref.name()
+	})
+	return err
+}
+
+// PutBackup copies a point under a name. It expires at a time (ms), or never with 0.
+func (f *Folder) PutBackup(ctx context.Context, p *Point, name string, expires int64) (Ref, error) {
+	ref := p.Ref
+	ref.Backup, ref.Expires = name, expires
+	err := f.putPoint(ctx, &p.Contents, &ref)
+	return ref, err
+}
+
+// Remove deletes a point. The next collection deletes what only that point needs.
+func (f *Folder) Remove(ctx context.Context, ref Ref) error { return f.delete(ctx, ref.name()) }
+
+// Contents reads a point without its metadata.
+func (f *Folder) Contents(ctx context.Context, ref Ref) (*Contents, error) {
+	r, err := f.Read(ctx, ref.name(), 0, store.ToEnd)
+	if err != nil {
+		return nil, err
+	}
+	b, err := io.ReadAll(io.LimitReader(r, maxSmallBytes))
+	if err = errors.Join(err, r.Close()); err != nil {
+		return nil, err
+	}
+	if hash := sha256.Sum256(b); !bytes.HasPrefix(hash[:], ref.hash[:]) {
+		return nil, fmt.Errorf("%v/%s: %w: it does not have the hash in its name", f, ref.name(), ErrDamaged)
+	}
+	c, err := decode(pointMagic, pointCodec, b)
+	if err != nil {
+		return nil, fmt.Errorf("%v/%s: %w", f, ref.name(), err)
+	}
+	return c, nil
+}
+
+// Load reads a point.
+func (f *Folder) Load(ctx context.Context, ref Ref) (*Point, error) {
+	c, err := f.Contents(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	s, err := f.state(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return &Point{Ref: ref, Contents: *c, State: s}, nil
+}
+
+func (f *Folder) state(ctx context.Context, c *Contents) (s *clusterstate.State, err error) {
+	b, err := f.getBytes(ctx, c.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	r, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(4*maxSmallBytes))
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	if b, err = r.DecodeAll(b, nil); err == nil {
+		s, err = clusterstate.DecodeState(b, c.Index)
+	}
+	if err == nil && (s.Cluster == nil || s.Cluster.ID != f.Cluster) {
+		err = errors.New("the metadata are of another cluster; a cluster's folder must keep its name")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%v/%s: %w", f, c.Metadata.Name, err)
+	}
+	return s, nil
+}
+
+// requestsAtOnce is how many requests a task of this package sends at a time.
+const requestsAtOnce = 16
+
+// each calls do with the numbers below n, several at a time, until one call fails.
+func each(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+	all, running := errgroup.WithContext(ctx)
+	all.SetLimit(requestsAtOnce)
+	for i := 0; i < n && running.Err() == nil; i++ {
+		all.Go(func() error { return do(running, i) })
+	}
+	return cmp.Or(all.Wait(), ctx.Err())
+}

@@ -1,0 +1,119 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// Restore says how a new cluster is made from a point (PROTOCOL 42).
+type Restore struct {
+	Choice
+	// Tenant is the name of the only tenant that stays, or empty for all.
+	Tenant string
+	// Cluster is the new cluster, and Founder its first node. Expect is how many nodes it waits for.
+	Cluster quorate.ClusterID
+	Founder clusterstate.NodeSpec
+	Expect  int
+	Now     time.Time
+}
+
+// Restore returns the chosen point, and the metadata of a cluster that is restored from it.
+func (f *Folder) Restore(ctx context.Context, r Restore) (*Point, *clusterstate.Dump, error) {
+	c, err := f.Catalog(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := f.LoadChosen(ctx, c, r.Choice)
+	if err != nil {
+		return nil, nil, err
+	}
+	s := p.restored(f.URL, r)
+	// A token that was revoked since must not become valid again.
+	if newest := c.Newest(); newest != p.Ref {
+		later, err := f.Load(ctx, newest)
+		if err != nil && !IsLost(err) {
+			return nil, nil, err
+		}
+		maps.DeleteFunc(s.Tokens, func(id clusterstate.TokenID, _ *clusterstate.Token) bool {
+			return later != nil && later.State.Tokens[id] == nil
+		})
+	}
+	if r.Tenant != "" {
+		if err := keepTenant(s, r.Tenant, r.Now); err != nil {
+			return nil, nil, err
+		}
+	}
+	if s, err = checked(s); err != nil {
+		return nil, nil, err
+	}
+	dump, err := clusterstate.DumpOf(s, r.Now)
+	return p, dump, err
+}
+
+func (p *Point) restored(url string, r Restore) *clusterstate.State {
+	s, cluster := p.State.Clone(), *p.State.Cluster
+	cluster.ID, cluster.Created = r.Cluster, r.Now.UnixMilli()
+	cluster.Origin = &clusterstate.Origin{URL: url, Point: p.Ref.String(), Expect: max(r.Expect, 1), Placing: true, Hold: true, Notes: p.Gaps()}
+	s.Cluster = &cluster
+	placeOn(s, r.Founder)
+	for id, before := range s.Sets {
+		set := *before
+		set.Members = []clusterstate.Member{{Node: r.Founder.ID, Replica: before.Members[0].Replica}}
+		if set.Sealed != nil {
+			set.AtOrigin, set.Cold = true, s.Buckets[set.Bucket].OverlayIDs[set.Shard] == 0
+		} else if p.Tail(id) != nil {
+			set.Point = p.Ref.String()
+		}
+		s.Sets[id] = &set
+	}
+	for _, l := range p.Behind {
+		if l.Time == 0 {
+			s.Sets[s.Buckets[l.Bucket].SetIDs[l.Shard]].LostUntil = p.Start
+		}
+	}
+	return s
+}
+
+// Gaps says what a point lacks of the writes that were acknowledged before its round.
+func (p *Point) Gaps() (gaps []string) {
+	absent, oldest := 0, p.Start
+	for _, l := range p.Behind {
+		if l.Time == 0 {
+			absent++
+		} else {
+			oldest = min(oldest, l.Time)
+		}
+	}
+	if absent > 0 {
+		gaps = append(gaps, fmt.Sprintf("the point is incomplete: %d shards of buckets were not uploaded yet", absent))
+	}
+	if behind := len(p.Behind) - absent; behind > 0 {
+		gaps = append(gaps, fmt.Sprintf("%d shards of buckets may lack writes from %s on", behind, quorate.FormatTime(oldest)))
+	}
+	return gaps
+}
+
+// keepTenant begins the purge of all other tenants (PROTOCOL 30).
+func keepTenant(s *clusterstate.State, name string, now time.Time) error {
+	kept := s.TenantByName[name]
+	if kept == nil {
+		names := slices.Sorted(maps.Keys(s.TenantByName))
+		return quorate.Errorf(quorate.NotFound, "the point has no tenant %q; it has %d, beginning with %q", name, len(names), names[:min(len(names), 20)])
+	}
+	for id, t := range s.Tenants {
+		if id != kept.ID && t.Purge == 0 {
+			purged := *t
+			purged.Deleted, purged.Purge = now.UnixMilli(), clusterstate.IntentID(s.Last.Intent+1)
+			s.Tenants[id] = &purged
+		}
+	}
+	maps.DeleteFunc(s.Rules, func(_ clusterstate.RuleGroupID, g *clusterstate.RuleGroup) bool { return g.Tenant != kept.ID })
+	maps.DeleteFunc(s.Forwarders, func(_ clusterstate.ForwarderID, f *clusterstate.Forwarder) bool { return f.Tenant != kept.ID })
+	return nil
+}
