@@ -1,0 +1,280 @@
+package mount
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+)
+
+const (
+	// pieceBytes is the unit of the cache. It is the size of a page of samples.
+	pieceBytes = 32 << 10
+	// leastSlots is the size below which the cache does not shrink.
+	leastSlots = 16 << 20 / pieceBytes
+	// mostRequests bounds the reads into the cache that are under way.
+	mostRequests = 64
+)
+
+// key identifies a piece: the first bytes of its file's hash, and its number in the file.
+type key struct {
+	file  uint64
+	piece int64
+}
+
+// cache has pieces of files in the slots of one file. It evicts by the CLOCK algorithm. The pages in
+// the pieces have checksums, so the cache needs none.
+type cache struct {
+	path     string
+	most     int // slots
+	metrics  *metrics
+	requests chan struct{}
+
+	mu      sync.Mutex
+	file    *os.File // nil until it is needed
+	closed  bool
+	limit   int // the slots that the disk has room for
+	slots   []slot
+	hand    int
+	index   map[key]int32
+	pieces  map[uint64]int64 // how many of each file are in index
+	flights map[key]*flight
+	writes  uint64
+}
+
+type slot struct {
+	key key
+	// write numbers the write that has filled the slot. It is 0 while the slot has no piece.
+	write         uint64
+	filling, used bool
+}
+
+// flight is a request for consecutive pieces of a file.
+type flight struct {
+	first key
+	count int64
+	// data and err are valid when done is closed.
+	done chan struct{}
+	data []byte
+	err  error
+}
+
+// newCache removes the cache of an earlier process.
+func newCache(path string, bytes int64, m *metrics) (*cache, error) {
+	most := max(int(bytes/pieceBytes), 1)
+	c := &cache{
+		path: path, most: most, limit: min(most, 16*leastSlots), metrics: m, requests: make(chan struct{}, mostRequests),
+		index: make(map[key]int32), pieces: make(map[uint64]int64), flights: make(map[key]*flight),
+	}
+	return c, c.remove()
+}
+
+func (c *cache) remove() error {
+	if err := os.Remove(c.path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// read fills b from an offset in a piece, and reports whether the cache has it.
+func (c *cache) read(k key, b []byte, offset int64) bool {
+	c.mu.Lock()
+	at, found := c.index[k]
+	if !found {
+		c.mu.Unlock()
+		return false
+	}
+	c.slots[at].used = true
+	file, write := c.file, c.slots[at].write
+	c.mu.Unlock()
+
+	_, err := file.ReadAt(b, int64(at)*pieceBytes+offset)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case int(at) >= len(c.slots) || c.slots[at].write != write: // it was evicted meanwhile
+		return false
+	case err != nil:
+		c.evictLocked(int(at))
+		return false
+	}
+	c.metrics.hits.Inc()
+	return true
+}
+
+// lacksLocked reports whether a piece is neither here nor on its way.
+func (c *cache) lacksLocked(k key) bool {
+	_, found := c.index[k]
+	return !found && c.flights[k] == nil
+}
+
+// absent removes the pieces of a file that are here from a list, and marks them as used.
+func (c *cache) absent(file uint64, pieces []int64) []int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(pieces, func(piece int64) bool {
+		at, found := c.index[key{file, piece}]
+		if found {
+			c.slots[at].used = true
+		}
+		return found
+	})
+}
+
+// run returns how many pieces directly before one are here, up to most.
+func (c *cache) run(k key, most int64) (n int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for ; n < most; n++ {
+		if _, found := c.index[key{k.file, k.piece - n - 1}]; !found {
+			break
+		}
+	}
+	return n
+}
+
+// has returns how many pieces of a file are here.
+func (c *cache) has(file uint64) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pieces[file]
+}
+
+// claim returns the flight that brings a piece, or nil if the piece is here. If there is none, it
+// makes one, which the caller must land. That also brings the neighbours between first and last that
+// are lacking.
+func (c *cache) claim(k key, first, last int64) (f *flight, isNew bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.lacksLocked(k) {
+		return c.flights[k], false
+	}
+	f = &flight{first: k, count: 1, done: make(chan struct{})}
+	for f.first.piece > first && c.lacksLocked(key{k.file, f.first.piece - 1}) {
+		f.first.piece, f.count = f.first.piece-1, f.count+1
+	}
+	for f.first.piece+f.count <= last && c.lacksLocked(key{k.file, f.first.piece + f.count}) {
+		f.count++
+	}
+	for i := range f.count {
+		c.flights[key{k.file, f.first.piece + i}] = f
+	}
+	return f, true
+}
+
+// land ends a flight, and stores its pieces as far as the disk takes them.
+func (c *cache) land(f *flight, data []byte, err error) {
+	for i := int64(0); err == nil && i < f.count; i++ {
+		c.store(key{f.first.file, f.first.piece + i}, data[i*pieceBytes:min((i+1)*pieceBytes, int64(len(data)))])
+		c.metrics.misses.Inc()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range f.count {
+		delete(c.flights, key{f.first.file, f.first.piece + i})
+	}
+	f.data, f.err = data, err
+	close(f.done)
+}
+
+func (c *cache) store(k key, piece []byte) {
+	file, at := c.reserve()
+	if file == nil {
+		return
+	}
+	_, err := file.WriteAt(piece, int64(at)*pieceBytes)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.slots[at] = (slot{}); err == nil {
+		c.writes++
+		c.slots[at], c.index[k] = slot{key: k, write: c.writes, used: true}, int32(at) //nolint:gosec // 64 TiB
+		c.pieces[k.file]++
+	}
+}
+
+// reserve returns a slot that the caller must fill. The file is nil if there is none.
+func (c *cache) reserve() (_ *os.File, at int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.file == nil && !c.closed {
+		c.file, _ = os.OpenFile(c.path, os.O_CREATE|os.O_RDWR, 0o600) // or else reads go on without a cache
+	}
+	if c.file == nil {
+		return nil, 0
+	}
+	if len(c.slots) < c.limit {
+		c.slots = append(c.slots, slot{filling: true})
+		c.metrics.cached.Set(float64(len(c.slots)) * pieceBytes)
+		return c.file, len(c.slots) - 1
+	}
+	for range 2 * c.limit {
+		c.hand = (c.hand + 1) % c.limit
+		if s := &c.slots[c.hand]; s.used || s.filling {
+			s.used = false
+			continue
+		}
+		c.evictLocked(c.hand)
+		c.slots[c.hand].filling = true
+		return c.file, c.hand
+	}
+	return nil, 0
+}
+
+func (c *cache) evictLocked(at int) {
+	s := &c.slots[at]
+	if s.write == 0 {
+		return
+	}
+	delete(c.index, s.key)
+	if c.pieces[s.key.file]--; c.pieces[s.key.file] == 0 {
+		delete(c.pieces, s.key.file)
+	}
+	*s = slot{}
+}
+
+// forget removes the pieces of a file.
+func (c *cache) forget(file uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for at := range c.slots {
+		if c.slots[at].key.file == file {
+			c.evictLocked(at)
+		}
+	}
+}
+
+// capacity returns how many pieces fit.
+func (c *cache) capacity() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.limit
+}
+
+// fit lets the cache grow by so many bytes, or shrinks it if they are negative.
+func (c *cache) fit(spare int64) {
+	c.mu.Lock()
+	c.limit = min(max(len(c.slots)+int(spare/pieceBytes), leastSlots), c.most)
+	before := len(c.slots)
+	for n := before; n > c.limit && !c.slots[n-1].filling; n-- {
+		c.evictLocked(n - 1)
+		c.slots = c.slots[:n-1]
+	}
+	file, after := c.file, len(c.slots)
+	c.mu.Unlock()
+	if after < before { // no slot is added before the next call
+		_ = file.Truncate(int64(after) * pieceBytes) // or else it only takes more room
+		c.metrics.cached.Set(float64(after) * pieceBytes)
+	}
+}
+
+func (c *cache) close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	file := c.file
+	if c.closed = true; file == nil {
+		return nil
+	}
+	return errors.Join(file.Close(), c.remove())
+}

@@ -1,0 +1,118 @@
+package mount
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/base/instruments"
+)
+
+type metrics struct {
+	requests             *prometheus.CounterVec
+	failures             prometheus.Counter
+	uploaded, downloaded prometheus.Counter
+	away, cached         prometheus.Gauge
+	hits, misses         prometheus.Counter
+}
+
+func newMetrics() *metrics {
+	counter := func(name, help string) prometheus.Counter {
+		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+	}
+	gauge := func(name, help string) prometheus.Gauge {
+		return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
+	}
+	return &metrics{
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "quorate_archive_requests_total", Help: "Calls to archives, by operation: put, get, list or delete. A large put or list takes several requests.",
+		}, []string{"operation"}),
+		failures:   counter("quorate_archive_request_failures_total", "Calls to archives that failed."),
+		uploaded:   counter("quorate_archive_uploaded_bytes_total", "Bytes that this node has stored in the archive."),
+		downloaded: counter("quorate_archive_downloaded_bytes_total", "Bytes that this node has read from archives."),
+		away:       gauge("quorate_archive_unreachable", "1 if this node has an archive and cannot reach it."),
+		cached:     gauge("quorate_archive_cache_bytes", "Size of the cache of the archive on this node's disk."),
+		hits:       counter("quorate_archive_cache_hits_total", "Reads of pieces of archived files that the cache had."),
+		misses:     counter("quorate_archive_cache_misses_total", "Pieces of archived files that were fetched into the cache."),
+	}
+}
+
+func (m *metrics) register(r prometheus.Registerer) error {
+	for _, operation := range []string{"put", "get", "list", "delete"} {
+		m.requests.WithLabelValues(operation)
+	}
+	return instruments.Register(r, m.requests, m.failures, m.uploaded, m.downloaded, m.away, m.cached, m.hits, m.misses)
+}
+
+func (m *metrics) noteAway(err error) {
+	if err != nil {
+		m.away.Set(1)
+	} else {
+		m.away.Set(0)
+	}
+}
+
+// counted is a store that counts its calls and bytes.
+type counted struct {
+	store   store.Store
+	metrics *metrics
+}
+
+func (c counted) note(operation string, err error) error {
+	c.metrics.requests.WithLabelValues(operation).Inc()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		c.metrics.failures.Inc()
+	}
+	return err
+}
+
+// Put implements store.Store.
+func (c counted) Put(ctx context.Context, name string, size int64, content io.Reader) error {
+	err := c.store.Put(ctx, name, size, content)
+	if err == nil {
+		c.metrics.uploaded.Add(float64(size))
+	}
+	return c.note("put", err)
+}
+
+// Get implements store.Store.
+func (c counted) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	r, err := c.store.Get(ctx, name, offset, length)
+	if c.note("get", err) != nil {
+		return nil, err
+	}
+	return countedReader{r, c.metrics.downloaded}, nil
+}
+
+// List implements store.Store.
+func (c counted) List(ctx context.Context, folder string) ([]store.Object, error) {
+	objects, err := c.store.List(ctx, folder)
+	return objects, c.note("list", err)
+}
+
+// Folders implements store.Store.
+func (c counted) Folders(ctx context.Context) ([]string, error) {
+	folders, err := c.store.Folders(ctx)
+	return folders, c.note("list", err)
+}
+
+// Delete implements store.Store.
+func (c counted) Delete(ctx context.Context, name string) error {
+	return c.note("delete", c.store.Delete(ctx, name))
+}
+
+type countedReader struct {
+	io.ReadCloser
+	bytes prometheus.Counter
+}
+
+// Read implements io.Reader.
+func (r countedReader) Read(b []byte) (int, error) {
+	n, err := r.ReadCloser.Read(b)
+	r.bytes.Add(float64(n))
+	return n, err
+}

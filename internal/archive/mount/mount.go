@@ -1,0 +1,279 @@
+package mount
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// Config configures a Mount. Only URL and Registerer may be empty.
+type Config struct {
+	// URL is that of the cluster's own archive. Open opens its store, and OpenOrigin that of the origin.
+	URL              string
+	Open, OpenOrigin archive.Opener
+	Cluster          quorate.ClusterID
+	Map              func() *metasvc.Map
+	// CacheFile is the path of the cache, and CacheBytes its greatest size.
+	CacheFile  string
+	CacheBytes int64
+	// Spare returns how many more bytes the cache may take of its disk. If that is negative, it shrinks.
+	Spare      func() int64
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Mount reads archives. It is safe for concurrent use.
+type Mount struct {
+	cfg     Config
+	metrics *metrics
+	cache   *cache
+	own     *place // nil without a URL
+	// life ends with Close, which waits for running.
+	life    context.Context //nolint:containedctx // reads of files have no context of their own
+	end     context.CancelFunc
+	running sync.WaitGroup
+
+	mu     sync.Mutex
+	origin *place // nil until it is needed
+}
+
+var errNoURL = quorate.Errorf(quorate.Unavailable, "the cluster has an archive, and this node lacks the setting archive.url")
+
+// New returns a mount, which the caller must close. It does not wait for any archive.
+func New(ctx context.Context, cfg Config) (_ *Mount, err error) {
+	m := &Mount{cfg: cfg, metrics: newMetrics()}
+	if err := m.metrics.register(cfg.Registerer); err != nil {
+		return nil, err
+	}
+	if m.cache, err = newCache(cfg.CacheFile, cfg.CacheBytes, m.metrics); err != nil {
+		return nil, fmt.Errorf("cache of the archive: %w", err)
+	}
+	m.life, m.end = context.WithCancel(context.WithoutCancel(ctx))
+	if cfg.URL != "" {
+		if m.own, err = m.openPlace(cfg.URL, cfg.Open, cfg.Cluster, m.marker); err != nil { //nolint:contextcheck // it lives until Close
+			m.end()
+			return nil, fmt.Errorf("archive: %w", err)
+		}
+	}
+	m.running.Go(m.fitCache)
+	return m, nil
+}
+
+// marker returns the marker that the cluster's own archive must have, or zero if it has not begun.
+func (m *Mount) marker() (none clusterstate.ArchiveMarker) {
+	if c := m.cfg.Map().Cluster; c != nil {
+		return c.Archive.Marker
+	}
+	return none
+}
+
+// openPlace opens a folder, and watches whether it can be reached. marker is nil for the origin.
+func (m *Mount) openPlace(url string, open archive.Opener, cluster quorate.ClusterID, marker func() clusterstate.ArchiveMarker) (*place, error) {
+	at, err := store.Parse(url)
+	if err != nil {
+		return nil, err
+	}
+	s, err := open(at)
+	if err != nil {
+		return nil, err
+	}
+	p := newPlace(m.life, &archive.Folder{Store: counted{s, m.metrics}, URL: at.String(), Cluster: cluster}, marker, m.cfg.Logger, m.metrics)
+	m.running.Go(func() { p.watch(m.life) })
+	return p, nil
+}
+
+// fitCache adapts the cache to the free space, until Close.
+func (m *Mount) fitCache() {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-m.life.Done():
+			return
+		case <-tick.C:
+			m.cache.fit(m.cfg.Spare())
+		}
+	}
+}
+
+// originPlace returns the origin, or nil if the cluster has none.
+func (m *Mount) originPlace() (*place, error) {
+	c := m.cfg.Map().Cluster
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.origin != nil || c == nil || c.Origin == nil || m.life.Err() != nil {
+		return m.origin, nil
+	}
+	ref, err := archive.ParseRef(c.Origin.Point)
+	if err == nil {
+		m.origin, err = m.openPlace(c.Origin.URL, m.cfg.OpenOrigin, ref.Cluster, nil)
+	}
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Unavailable, "the archive from which the cluster was restored: %w", err)
+	}
+	return m.origin, nil
+}
+
+// placesOf returns where the blocks of a set may be, the most likely place first.
+func (m *Mount) placesOf(id quorate.ReplicaSetID) (places []*place, err error) {
+	current := m.cfg.Map()
+	// A set that is gone may still have readers.
+	set := current.Set(id)
+	if restored := metasvc.EpochOfID(uint64(id)) < metasvc.Epoch(current.Version); restored && (set == nil || set.Sealed == nil || !set.Archived) {
+		origin, unopened := m.originPlace()
+		if err = unopened; origin != nil {
+			places = append(places, origin)
+		}
+	}
+	switch {
+	case m.marker() == clusterstate.ArchiveMarker{}:
+	case m.own == nil:
+		err = errNoURL
+	default:
+		places = append(places, m.own)
+	}
+	if len(places) > 0 {
+		return places, nil
+	}
+	return nil, cmp.Or(err, quorate.Errorf(quorate.Unavailable, "the cluster has no archive: %w", fs.ErrNotExist))
+}
+
+// MayHave reports whether an archive may have blocks of a set.
+func (m *Mount) MayHave(set quorate.ReplicaSetID) bool {
+	_, err := m.placesOf(set)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// try calls read with the places of a set until it succeeds. The error wraps fs.ErrNotExist only if
+// that is so in all of them.
+func (m *Mount) try(ctx context.Context, set quorate.ReplicaSetID, read func(context.Context, *archive.Folder) error) error {
+	places, err := m.placesOf(set)
+	for _, p := range places {
+		failed := p.do(ctx, read)
+		if failed == nil {
+			return nil
+		}
+		if err == nil || errors.Is(err, fs.ErrNotExist) {
+			err = failed
+		}
+	}
+	return err
+}
+
+// reachable returns the reason if no place of a set can be reached.
+func (m *Mount) reachable(set quorate.ReplicaSetID) error {
+	places, err := m.placesOf(set)
+	if slices.ContainsFunc(places, func(p *place) bool { err = p.away(); return err == nil }) {
+		return nil
+	}
+	return err
+}
+
+// inFolder returns a set's block by its name in a folder.
+func inFolder(set quorate.ReplicaSetID, f archive.File) archive.File {
+	f.Name = archive.SetObject(set, f.Name)
+	return f
+}
+
+// Read reads a block of a set from an offset on, past the cache.
+func (m *Mount) Read(ctx context.Context, set quorate.ReplicaSetID, f archive.File, offset int64) (r io.ReadCloser, err error) {
+	err = m.try(ctx, set, func(_ context.Context, from *archive.Folder) (err error) {
+		r, err = from.Read(ctx, inFolder(set, f).Name, offset, store.ToEnd) // it outlives the attempt
+		return err
+	})
+	return r, err
+}
+
+// Check reads a whole block of a set. archive.IsLost says whether the error is about the block.
+func (m *Mount) Check(ctx context.Context, set quorate.ReplicaSetID, f archive.File) error {
+	return m.try(ctx, set, func(ctx context.Context, from *archive.Folder) error { return from.Check(ctx, inFolder(set, f)) })
+}
+
+// Tail returns a set's tail in a point, and the folder that has it.
+func (m *Mount) Tail(ctx context.Context, point string, set quorate.ReplicaSetID) (*archive.Folder, *archive.Tail, error) {
+	ref, err := archive.ParseRef(point)
+	if err != nil {
+		return nil, nil, err
+	}
+	p := m.own
+	if ref.Cluster != m.cfg.Cluster {
+		if p, err = m.originPlace(); err != nil {
+			return nil, nil, err
+		}
+	}
+	if p == nil {
+		return nil, nil, errNoURL
+	}
+	c, err := p.folder.Contents(ctx, ref)
+	if err != nil {
+		return nil, nil, err
+	}
+	if c.Tail(set) == nil {
+		return nil, nil, fmt.Errorf("point %s has no tail of set %v", point, set)
+	}
+	return p.folder, c.Tail(set), nil
+}
+
+// Own returns the cluster's own folder, after checking that it is there. Before the archive has
+// begun, that only checks the store.
+func (m *Mount) Own(ctx context.Context) (*archive.Folder, error) {
+	switch {
+	case m.own != nil:
+		return m.own.folder, m.own.probe(ctx)
+	case m.marker() != clusterstate.ArchiveMarker{}:
+		return nil, errNoURL
+	}
+	return nil, quorate.Errorf(quorate.NotFound, "the cluster has no archive: set archive.url on all nodes (docs/backup.md)")
+}
+
+// URL returns that of the cluster's own archive, or "" if this node has none.
+func (m *Mount) URL() string {
+	if m.own == nil {
+		return ""
+	}
+	return m.own.folder.URL
+}
+
+// Away returns why the cluster's own archive and its origin cannot be reached, as far as is known.
+func (m *Mount) Away() (own, origin error) {
+	if m.own != nil {
+		own = m.own.away()
+	} else if m.marker() != (clusterstate.ArchiveMarker{}) {
+		own = errNoURL
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.origin != nil {
+		origin = m.origin.away()
+	}
+	return own, origin
+}
+
+// Interrupt ends all reads, now and later. Nodes call it when they begin to stop.
+func (m *Mount) Interrupt() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.end()
+}
+
+// Close ends all reads and removes the cache.
+func (m *Mount) Close() error {
+	m.Interrupt()
+	m.running.Wait()
+	return m.cache.close()
+}

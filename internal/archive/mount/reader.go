@@ -1,0 +1,47 @@
+package mount
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/durable"
+)
+
+// readerCacheBytes is the size of a Reader's cache.
+const readerCacheBytes = 256 << 20
+
+// Reader reads the blocks of one folder in place, for a tool that is no node. It is safe for
+// concurrent use.
+type Reader struct {
+	folder *archive.Folder
+	cache  *cache
+	life   context.Context //nolint:containedctx // reads of files have no context of their own
+}
+
+// NewReader returns a reader whose reads end with the context. Its cache is a temporary file.
+func NewReader(ctx context.Context, f *archive.Folder) (*Reader, error) {
+	temporary, err := os.CreateTemp("", "quorate-archive-")
+	if err != nil {
+		return nil, err
+	}
+	c, err := newCache(temporary.Name(), readerCacheBytes, newMetrics()) // which removes the name
+	if err != nil {
+		return nil, errors.Join(err, temporary.Close())
+	}
+	c.file = temporary
+	return &Reader{folder: f, cache: c, life: ctx}, nil
+}
+
+// Open returns a block of a set. It sends no request.
+func (r *Reader) Open(set quorate.ReplicaSetID, f archive.File) durable.RemoteFile {
+	object := inFolder(set, f)
+	return newFile(r.life, r.cache, object, r.life.Err, func(ctx context.Context, b []byte, offset int64) error {
+		return readRange(ctx, r.folder, object.Name, b, offset)
+	})
+}
+
+// Close frees the cache.
+func (r *Reader) Close() error { return r.cache.close() }
