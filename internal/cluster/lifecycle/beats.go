@@ -26,7 +26,7 @@ func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 		if r == nil || r.id != id {
 			continue
 		}
-		beat := metasvc.SetBeat{Set: r.set, Replica: r.id}
+		beat := metasvc.SetBeat{Set: r.set, Replica: r.id, Remote: r.remote}
 		switch {
 		case r.group != nil:
 			beat.Applied = r.group.Status().AppliedIndex

@@ -72,6 +72,8 @@ type Config struct {
 	// Peers sends requests to the managers of other nodes. Nil means a single node:
 	// nothing is fetched, and sets have one replica.
 	Peers router.Peers
+	// Archive has the blocks that are missing on the disk. Nil means that there is none.
+	Archive Archive
 	// FetchBytesPerSecond bounds the rate of all fetches together, and of everything
 	// that is sent to other nodes together. Default: 64 MiB/s.
 	FetchBytesPerSecond int64

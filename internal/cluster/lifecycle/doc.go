@@ -14,7 +14,7 @@
 //   - Openers open, form, close and drop replicas, and change configurations.
 //   - Workers read every sample, for checksums, canonical files and their
 //     verification.
-//   - Fetchers wait for files of other nodes.
+//   - Fetchers wait for files of other nodes and of the archive.
 //
 // A replica has at most one task at a time. A sealed set needs neither a goroutine
 // nor a timer.
@@ -33,7 +33,7 @@
 //     file or verified its hash, wherever it came from (PROTOCOL 14). For a set in
 //     dispute, nothing is given up, and its log still serves reads.
 //  4. Only files in the trash are deleted. Only files that the map records as
-//     sealed (all but the canonical file), dropped or removed are moved to the
+//     sealed (all but the canonical file), cold, dropped or removed are moved to the
 //     trash (PROTOCOL 16). Unknown files are never deleted, not even in the trash.
 //     Files that may have the only copy of a sample go there only at an operator's
 //     command (PROTOCOL 37).
@@ -47,6 +47,8 @@
 //     confirmed it, and only then do the old ones leave (PROTOCOL 36).
 //  9. A replica is given up for differing samples only if a majority of the voters has
 //     the same other ones at the same log index, twice (PROTOCOL 35).
+//  10. A cold replica gives up its file only after this process has read the archive's copy
+//     (PROTOCOL 41).
 //
 // # Files below the data directory
 //

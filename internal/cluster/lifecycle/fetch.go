@@ -38,8 +38,8 @@ var (
 	errNoSources = quorate.Errorf(quorate.Unavailable, "no other node has a replica")
 )
 
-// fetchFile fetches one file of a set. It asks the given nodes in turn. If one fails,
-// the received part is kept, and the next node continues after it.
+// fetchFile fetches one file of a set. It asks the given nodes in turn, and then the archive. If one
+// fails, the received part is kept, and the next continues after it.
 func (m *Manager) fetchFile(ctx context.Context, cfg tsdbshard.Config, f tsdbshard.FileInfo, sources []quorate.NodeID) error {
 	select {
 	case m.fetchSlots <- struct{}{}:
@@ -49,6 +49,9 @@ func (m *Manager) fetchFile(ctx context.Context, cfg tsdbshard.Config, f tsdbsha
 	}
 	if err := m.space.admits(int64(f.Bytes)); err != nil {
 		return fmt.Errorf("fetch %s of set %v: %w", f.Name, cfg.Set, diskError{err})
+	}
+	if m.hasArchive(cfg.Set) {
+		sources = append(slices.Clip(sources), theArchive)
 	}
 	errs := []error{errNoSources}
 	for _, source := range sources {
@@ -65,12 +68,22 @@ func (m *Manager) fetchFile(ctx context.Context, cfg tsdbshard.Config, f tsdbsha
 			return err
 		}
 		m.noteFetch(cfg.Set, f, source, err)
-		errs = append(errs, fmt.Errorf("node %v: %w", source, err))
+		errs = append(errs, fmt.Errorf("%s: %w", sourceName(source), err))
 	}
 	if len(errs) > 1 {
 		errs = errs[1:]
 	}
 	return fmt.Errorf("fetch %s of set %v: %w", f.Name, cfg.Set, errors.Join(errs...))
+}
+
+// theArchive stands for the archive among the sources of a file.
+var theArchive quorate.NodeID
+
+func sourceName(source quorate.NodeID) string {
+	if source == theArchive {
+		return "the archive"
+	}
+	return "node " + source.String()
 }
 
 // noteFetch counts and logs that a node did not give a file. A damaged file is logged
@@ -81,7 +94,7 @@ func (m *Manager) noteFetch(set setID, f tsdbshard.FileInfo, source quorate.Node
 		reason, tell = "damaged", m.logger.Error
 	}
 	m.metrics.fetchFailures.WithLabelValues(reason).Inc()
-	tell("file was not fetched", "set", set, "file", f.Name, "from", source, "reason", reason, "err", err)
+	tell("file was not fetched", "set", set, "file", f.Name, "from", sourceName(source), "reason", reason, "err", err)
 }
 
 // diskError is an error of this node's own disk. Another source does not help.
@@ -113,12 +126,15 @@ func (m *Manager) fetchFrom(ctx context.Context, cfg tsdbshard.Config, f tsdbsha
 		return from > 0, err
 	}
 	m.metrics.fetched.Inc()
-	m.logger.Info("file fetched", "set", cfg.Set, "file", f.Name, "from", source, "bytes", f.Bytes, "resumed_at", from, "took", time.Since(start))
+	m.logger.Info("file fetched", "set", cfg.Set, "file", f.Name, "from", sourceName(source), "bytes", f.Bytes, "resumed_at", from, "took", time.Since(start))
 	return from > 0, m.cfg.moment(momentReceived)
 }
 
 // receive appends the data that a node sends to the received part of a file.
 func (m *Manager) receive(ctx context.Context, r *tsdbshard.FileReceiver, f tsdbshard.FileInfo, set setID, source quorate.NodeID) error {
+	if source == theArchive {
+		return m.fetchArchived(ctx, r, f, set)
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(stallAfter, func() { cancel(errStalled) })
@@ -160,21 +176,26 @@ func (m *Manager) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, 
 			return err
 		}
 		alive()
-		if err := m.fetching.WaitN(ctx, len(piece)); err != nil {
-			return err
-		}
-		switch _, err := r.Write(piece); {
-		case errors.Is(err, tsdbshard.ErrDamaged):
-			return err
-		case err != nil:
-			return diskError{err}
-		}
-		m.metrics.fetchedBytes.Add(float64(len(piece)))
-		if err := m.cfg.moment(momentPiece); err != nil {
+		if err := m.takePiece(ctx, r, piece); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// takePiece appends a piece to the received part of a file.
+func (m *Manager) takePiece(ctx context.Context, r *tsdbshard.FileReceiver, piece []byte) error {
+	if err := m.fetching.WaitN(ctx, len(piece)); err != nil {
+		return err
+	}
+	switch _, err := r.Write(piece); {
+	case errors.Is(err, tsdbshard.ErrDamaged):
+		return err
+	case err != nil:
+		return diskError{err}
+	}
+	m.metrics.fetchedBytes.Add(float64(len(piece)))
+	return m.cfg.moment(momentPiece)
 }
 
 // unexpected turns a premature end of a stream into an error.

@@ -40,6 +40,10 @@ const (
 // base. It is not a failure. The task is retried a little later.
 var errNotYet = errors.New("its time has not come")
 
+// errAway ends a task that needs the archive while that is away. The node reports this once, not
+// for each of a thousand replicas.
+var errAway = errors.New("the archive is away")
+
 // Manager keeps this node's replicas as the map has them. Run works until its context
 // ends. Then Close closes the open replicas. Between New and Close, the other methods
 // are safe for concurrent use.
@@ -186,6 +190,8 @@ const (
 	workHandOver   work = "hand over"
 	workMend       work = "mend"
 	workRefound    work = "refound"
+	workCool       work = "cool"
+	workDownload   work = "download"
 )
 
 // task is one task for one replica.
@@ -224,6 +230,9 @@ func (m *Manager) forgetLocked(current *metasvc.Map) {
 // dueLocked lists the due tasks, the most urgent first: open sets before sealed ones,
 // and newer before older, because writes go to the newest. Seals go in the order of their sets.
 func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
+	if current.Cluster.Placing() {
+		return nil // the sets have no members yet
+	}
 	var due []task
 	disputed := 0
 	for set, id := range current.LeftOn(m.cfg.Node) {
@@ -277,12 +286,14 @@ func byUrgency(a, b task) int {
 // have begun must end first, or they would keep their memory and logs until the backfill is over.
 func (t *task) rank() int {
 	switch {
-	case t.what == workSwap:
+	case t.what == workSwap, t.what == workMend:
 		return 1
 	case t.what == workSeal:
 		return 2
 	case t.set.State == metasvc.ReplicaSetOpen || t.set.State == metasvc.ReplicaSetForming:
 		return 0
+	case t.what == workCool, t.what == workDownload && t.set.AtOrigin: // there may be years of them
+		return 4
 	}
 	return 3
 }
@@ -297,7 +308,7 @@ func (t *task) harmless() bool {
 		return !t.set.MayForm(t.r.id)
 	case workOpenSealed:
 		return true
-	case workSeal, workSwap, workClear, workDrop, workJoin, workFetch, workJoined, workLeave, workMembers, workBounds, workHandOver, workMend, workRefound:
+	case workSeal, workSwap, workClear, workDrop, workJoin, workFetch, workJoined, workLeave, workMembers, workBounds, workHandOver, workMend, workRefound, workCool, workDownload:
 	}
 	return false
 }
@@ -324,13 +335,8 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 	switch {
 	case r.damageDueLocked() && (sealed && r.sealed != nil || set.State == metasvc.ReplicaSetOpen && r.group != nil && !hasFailed(r.group)):
 		t.what, t.run, t.lane = workMend, m.mend, m.workers
-	case sealed && r.sealed != nil && r.leftover:
-		t.what, t.run = workClear, m.clear
 	case sealed && r.sealed != nil:
-		if !joins(set, r) {
-			return t, false
-		}
-		t.what, t.run = workJoined, m.reportJoined
+		return m.sealedLocked(t)
 	case r.group != nil && hasFailed(r.group):
 		t.what, t.run = workReopen, m.handleFailure
 	case sealed && r.lacksFile:
@@ -350,10 +356,29 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 		if joins(set, r) {
 			t.what, t.run, t.lane = workJoin, m.join, m.fetchers
 		}
+	case r.remote:
+		t.what, t.run, t.lane = workDownload, m.downloadBlocks, m.fetchers
 	case set.State == metasvc.ReplicaSetOpen && m.sealDueLocked(set, r) && m.space.now() < metasvc.SpaceFull:
 		t.what, t.run, t.lane = workSeal, m.seal, m.workers
 	default:
 		return m.leadLocked(set, t)
+	}
+	return t, true
+}
+
+// sealedLocked returns the task of a replica that is served from its set's file, if it has one.
+func (m *Manager) sealedLocked(t task) (task, bool) {
+	switch set, r := t.set, t.r; {
+	case r.leftover:
+		t.what, t.run = workClear, m.clear
+	case r.remote && !set.Cold && !set.Pending && set.State == metasvc.ReplicaSetSealed:
+		t.what, t.run, t.lane = workDownload, m.warm, m.fetchers
+	case joins(set, r):
+		t.what, t.run = workJoined, m.reportJoined
+	case !r.remote && set.Cold && set.Archived && r.users == 0 && m.hasArchive(set.ID):
+		t.what, t.run, t.lane = workCool, m.cool, m.fetchers
+	default:
+		return t, false
 	}
 	return t, true
 }
@@ -404,6 +429,9 @@ func (m *Manager) do(ctx context.Context, t task) {
 	default:
 		t.r.pause = min(max(2*t.r.pause, firstPause), mostPause)
 		t.r.again = time.Now().Add(t.r.pause)
+		if errors.Is(err, errAway) {
+			return
+		}
 		m.metrics.failures.Inc()
 		m.logger.Error("replica work failed", "work", t.what, "set", t.set.ID, "replica", t.r.id, "err", err,
 			"again_in", t.r.pause, "for_good", t.r.forGood)

@@ -51,7 +51,7 @@ func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
 // only replica is left as it is, because nothing else has its samples.
 func (r *replica) damageDueLocked() bool { return r.damage != nil && !r.onlyCopy && r.isOpenLocked() }
 
-// mend examines a damaged replica. A sealed one gets its file from another node. One
+// mend examines a damaged replica. A sealed one gets its file from another node or the archive. One
 // that runs on its log is quarantined, so that the repair loop replaces it. Nothing is
 // given up if no other replica can stand in.
 func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
@@ -67,6 +67,9 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		// Its files may well match their hashes, and have samples that no other replica has.
 		return m.quarantine(ctx, r, fmt.Errorf("%w: %w", raftset.ErrDiverged, known))
 	}
+	if r.sealed != nil && r.remote {
+		return m.mendRemote(ctx, set, r)
+	}
 	found, err := m.examineFiles(ctx, r)
 	if err != nil {
 		return err
@@ -81,7 +84,12 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		m.mu.Unlock()
 		return nil
 	}
-	if !m.hasOthers(set) {
+	if r.sealed == nil && !m.hasOthers(set) {
+		if mended, err := m.restoreOpen(ctx, r, found); mended || err != nil {
+			return err
+		}
+	}
+	if !m.hasSources(set) {
 		m.mu.Lock()
 		r.onlyCopy = true
 		m.mu.Unlock()
@@ -173,7 +181,7 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 		m.logger.Warn("closing a damaged file failed", "set", r.set, "err", err)
 	}
 	m.metrics.mended.Inc()
-	m.logger.Info("damaged file was replaced by another node's", "set", r.set, "replica", r.id, "file", file.Name)
+	m.logger.Info("damaged file was replaced", "set", r.set, "replica", r.id, "file", file.Name)
 	return nil
 }
 

@@ -74,7 +74,7 @@ func newMetrics() *metrics {
 		damaged: counter("quorate_node_damaged_files_total",
 			"Times that a file of samples was found damaged."),
 		mended: counter("quorate_node_mended_files_total",
-			"Canonical files that were found damaged and replaced by another node's."),
+			"Files of samples that were found damaged and replaced by another node's or the archive's."),
 		scrubbed: counter("quorate_node_scrubbed_files_total",
 			"Files of samples that were read whole and found to be what their hash says."),
 		scrubbedBytes: counter("quorate_node_scrubbed_bytes_total",

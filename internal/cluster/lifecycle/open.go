@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -27,7 +28,7 @@ func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		return errors.Join(errNotYet, err)
 	}
 	if err != nil {
-		if ctx.Err() == nil {
+		if err = m.restoreClosed(ctx, r, err); ctx.Err() == nil {
 			m.mu.Lock()
 			r.forGood = isPermanent(err)
 			m.mu.Unlock()
@@ -86,6 +87,7 @@ func (m *Manager) shardConfig(r *replica) tsdbshard.Config {
 	return tsdbshard.Config{
 		Dir: setDir(m.cfg.DataDir, r.set, r.id), Set: r.set, Logger: m.logger, Metrics: m.shards, Cache: m.pages, Files: m.files, LargeSorts: m.largeSorts,
 		Format:  func() quorate.Format { return m.cfg.Client.Map().Format() },
+		Remote:  func(f tsdbshard.FileInfo) durable.RemoteFile { return m.remoteFile(r.set, f) },
 		Damaged: func(err error) { m.noteDamage(r, err) },
 	}
 }
@@ -158,6 +160,9 @@ func (m *Manager) handleFailure(ctx context.Context, set *metasvc.ReplicaSet, r 
 // ready.
 func (m *Manager) Ready(now int64) error {
 	current := m.cfg.Client.Map()
+	if current.Cluster.Placing() {
+		return fmt.Errorf("the restored cluster waits until %d nodes have joined (cluster.expect)", current.Cluster.Origin.Expect)
+	}
 	policies := current.Policies()
 	if len(policies) == 0 {
 		return errors.New("no policy exists yet")

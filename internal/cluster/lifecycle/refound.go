@@ -99,7 +99,11 @@ func (m *Manager) makeFounder(ctx context.Context, set *metasvc.ReplicaSet) erro
 		Set: set.ID, Voter: raftset.Member{Node: m.cfg.Node, Replica: set.Founder},
 		Index: count << refoundIndexShift, Term: count << refoundTermShift, Payload: tsdbshard.GenesisPayload(set.Bounds),
 	}
-	if refounding, _ := set.Refounding(); refounding.Source != 0 {
+	if set.Point != "" {
+		if err := m.resume(ctx, set, &start); err != nil {
+			return fmt.Errorf("read its tail in the archive: %w", err)
+		}
+	} else if refounding, _ := set.Refounding(); refounding.Source != 0 {
 		if err := m.rescue(ctx, set, refounding, &start); err != nil {
 			return fmt.Errorf("read replica %v: %w", refounding.Source, err)
 		}
@@ -132,10 +136,15 @@ func (m *Manager) rescue(ctx context.Context, set *metasvc.ReplicaSet, from meta
 	if damage := cmp.Or(remains.Damage, survey.Damage, end.Damage); damage != nil && !from.Partial {
 		return fmt.Errorf("it has damage that the plan did not announce; run quorate ctl recover --set=%d: %w", set.ID, damage)
 	}
-	start.Index = max(start.Index, (end.Index>>refoundIndexShift+1)<<refoundIndexShift)
-	start.Term = max(start.Term, (end.Term>>refoundTermShift+1)<<refoundTermShift)
+	beginAfter(start, end.Index, end.Term)
 	start.Payload, err = rescue.Finish(ctx, set.Bounds, start.Index)
 	return err
+}
+
+// beginAfter lets a new log begin far beyond the last known entry of the old one.
+func beginAfter(start *raftset.Refounding, index, term uint64) {
+	start.Index = max(start.Index, (index>>refoundIndexShift+1)<<refoundIndexShift)
+	start.Term = max(start.Term, (term>>refoundTermShift+1)<<refoundTermShift)
 }
 
 // replayToSeal loads a closed replica of a sealed set, and applies its log up to the seal.

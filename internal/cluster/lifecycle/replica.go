@@ -31,6 +31,8 @@ type replica struct {
 	// leftover means that the replica is sealed and its earlier files are not in the
 	// trash yet.
 	leftover bool
+	// remote means that the open replica reads a file from the archive.
+	remote bool
 	// users counts the overlays whose tasks read sealed.
 	users int
 	// dropped means that the drop was executed and reported.
@@ -121,7 +123,9 @@ func hasFailed(g *raftset.Group) bool {
 
 // serveOpen adds a replica that runs on its log to the router.
 func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.Shard) {
+	remote := len(m.absentBlocks(r, shard)) > 0
 	m.mu.Lock()
+	r.remote = remote
 	r.group, r.shard, r.broken, r.forGood, r.brokenSince = group, shard, nil, false, time.Time{}
 	m.mu.Unlock()
 	m.metrics.opened.Inc()
@@ -142,6 +146,9 @@ func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover boo
 	r.group, r.shard, r.sealed = nil, nil, sealed
 	r.broken, r.forGood, r.brokenSince, r.leftover = nil, false, time.Time{}, leftover
 	r.lacksFile, r.fetchFailed = false, false
+	if r.remote = sealed.IsRemote(); r.remote {
+		r.checked, r.received = time.Time{}, [32]byte{}
+	}
 	return group
 }
 
@@ -185,7 +192,7 @@ func (m *Manager) markBroken(r *replica, reason error, failFast bool) {
 	m.cfg.Replicas.Break(r.set, reason, failFast)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r.group, r.shard, r.sealed, r.broken = nil, nil, nil, reason
+	r.group, r.shard, r.sealed, r.remote, r.broken = nil, nil, nil, false, reason
 	if r.brokenSince.IsZero() {
 		r.brokenSince = time.Now()
 	}

@@ -71,7 +71,7 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 	for i, o := range all {
 		m.mu.Lock()
 		o.sealed, o.shard = o.r.sealed, o.r.shard
-		known := o.r.damage != nil
+		known := o.r.damage != nil || o.r.remote // quorate archive verify reads those
 		m.mu.Unlock()
 		if known {
 			continue

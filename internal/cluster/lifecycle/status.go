@@ -15,6 +15,8 @@ type SetStatus struct {
 	Replica quorate.ReplicaID
 	// Serving says where samples are read from: "log", "file", or "nothing".
 	Serving string
+	// Remote means that a file is read from the archive.
+	Remote bool
 	// Leader means that the replica leads its set. Learner means that it has no vote.
 	Leader, Learner bool
 	// Term, AppliedIndex, LastIndex and LogBytes are set if the replica runs on its
@@ -52,7 +54,9 @@ func (m *Manager) Sets() []SetStatus {
 		case r == nil || r.id != id:
 		case r.sealed != nil:
 			s.Serving = "file"
-			s.Files, s.FileBytes = 1, int64(r.sealed.File().Bytes) //nolint:gosec // a file's size
+			if !r.remote {
+				s.Files, s.FileBytes = 1, int64(r.sealed.File().Bytes) //nolint:gosec // a file's size
+			}
 			s.Samples, s.Series = r.sealed.File().Samples, r.sealed.File().Series
 		case r.group != nil:
 			s.Serving = "log"
@@ -66,7 +70,7 @@ func (m *Manager) Sets() []SetStatus {
 			s.Broken = r.broken
 		}
 		if r := m.replicas[set.ID]; r != nil && r.id == id {
-			s.Checked, s.Differs = r.checked, r.damage != nil || r.differs && r.sealed == nil
+			s.Remote, s.Checked, s.Differs = r.remote, r.checked, r.damage != nil || r.differs && r.sealed == nil
 		}
 		all = append(all, s)
 	}

@@ -34,7 +34,7 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			// Its own samples are not the agreed ones. Serving none is better than
 			// serving those.
 			group := r.group
-			m.markBroken(r, err, !m.hasOthers(set))
+			m.markBroken(r, err, !m.hasSources(set))
 			return errors.Join(err, group.Close())
 		}
 		return err
@@ -98,7 +98,7 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 // could build it. That is less work, and all nodes then serve the file that the leader
 // has verified.
 func (m *Manager) wantsFetch(set *metasvc.ReplicaSet, r *replica) bool {
-	others := m.hasOthers(set)
+	others := m.hasSources(set) || r.group == nil && m.hasArchive(set.ID) // a lost object may have been put back
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r.lacksFile = others && !r.fetchFailed
@@ -222,6 +222,8 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 	switch {
 	case err != nil:
 		return err
+	case !there && !logged && set.InArchive() && m.hasArchive(set.ID):
+		return m.openRemote(set, r)
 	case !there:
 		err = m.obtain(ctx, set, r, logged)
 	case leftover:
@@ -229,7 +231,7 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 		err = m.verify(ctx, set, r)
 	}
 	switch {
-	case errors.Is(err, tsdbshard.ErrDamaged) && there && (logged || m.hasOthers(set)):
+	case errors.Is(err, tsdbshard.ErrDamaged) && there && (logged || m.hasSources(set)):
 		if err := m.setAside(set, r, err); err != nil {
 			return err
 		}
@@ -243,7 +245,7 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 		return err
 	}
 	sealed, err := m.openFile(set, r)
-	if errors.Is(err, tsdbshard.ErrDamaged) && m.hasOthers(set) {
+	if errors.Is(err, tsdbshard.ErrDamaged) && m.hasSources(set) {
 		if err := m.setAside(set, r, err); err != nil {
 			return err
 		}

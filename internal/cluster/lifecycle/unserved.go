@@ -91,6 +91,7 @@ func (m *Manager) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
 	for set, id := range current.SetsOn(m.cfg.Node) {
 		switch r := m.replicas[set.ID]; {
 		case r == nil || r.id != id || set.State == metasvc.ReplicaSetDropping:
+		case r.sealed != nil && r.remote: // a start reads no file from the archive
 		case r.sealed != nil:
 			files = append(files, r.sealed)
 		case r.shard != nil:

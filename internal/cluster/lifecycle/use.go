@@ -1,7 +1,10 @@
 package lifecycle
 
 import (
+	"context"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/tsdbshard"
@@ -28,6 +31,7 @@ func (m *Manager) Use(now time.Time) map[quorate.TenantID]Use {
 	m.mu.Lock()
 	for _, r := range m.replicas {
 		switch {
+		case r.sealed != nil && r.remote: // it takes nothing of this node
 		case r.sealed != nil:
 			parts = append(parts, part{sealed: r.sealed, disk: float64(r.sealed.File().Bytes)})
 		case r.group != nil:
@@ -60,4 +64,26 @@ func (m *Manager) Use(now time.Time) map[quorate.TenantID]Use {
 		}
 	}
 	return total
+}
+
+// ReadTenants reads which tenants the sealed replicas have, also those in the archive. From then on,
+// Beats knows it.
+func (m *Manager) ReadTenants(ctx context.Context) {
+	var files []*tsdbshard.Sealed
+	m.mu.Lock()
+	for _, r := range m.replicas {
+		if r.sealed != nil {
+			files = append(files, r.sealed)
+		}
+	}
+	m.mu.Unlock()
+	var all errgroup.Group
+	all.SetLimit(diskWorkers())
+	for i := 0; i < len(files) && ctx.Err() == nil; i++ {
+		all.Go(func() error {
+			_, err := files[i].Use()
+			return err
+		})
+	}
+	_ = all.Wait() // the next call tries again
 }

@@ -1,0 +1,306 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// A block that is missing on the disk is read from the archive (PROTOCOL 41). That is how a cold
+// set lives, and how a restored or damaged replica begins.
+
+// Archive has blocks of sets. *mount.Mount satisfies it.
+type Archive interface {
+	// MayHave reports whether the cluster has an archive for a set. It sends no request.
+	MayHave(set quorate.ReplicaSetID) bool
+	// Open returns a block that is read in place. It sends no request.
+	Open(set quorate.ReplicaSetID, f tsdbshard.FileInfo) durable.RemoteFile
+	// Read reads a block from an offset on. The error wraps fs.ErrNotExist if it is not there.
+	Read(ctx context.Context, set quorate.ReplicaSetID, f tsdbshard.FileInfo, offset int64) (io.ReadCloser, error)
+	// Check reads a whole block. archive.IsLost says whether the error is about the block.
+	Check(ctx context.Context, set quorate.ReplicaSetID, f tsdbshard.FileInfo) error
+	// Tail returns a set's tail in a point, and the folder that has it.
+	Tail(ctx context.Context, point string, set quorate.ReplicaSetID) (*archive.Folder, *archive.Tail, error)
+}
+
+// The points between the steps of cooling.
+const momentCooled moment = "the cold replica is read from the archive, and its file is still here"
+
+// hasArchive reports whether an archive may have blocks of a set.
+func (m *Manager) hasArchive(set setID) bool {
+	return m.cfg.Archive != nil && m.cfg.Archive.MayHave(set)
+}
+
+// hasSources reports whether a set's files may be had from elsewhere.
+func (m *Manager) hasSources(set *metasvc.ReplicaSet) bool {
+	return m.hasOthers(set) || set.InArchive()
+}
+
+// remoteFile is tsdbshard.Config.Remote of a set.
+func (m *Manager) remoteFile(set setID, f tsdbshard.FileInfo) durable.RemoteFile {
+	if !m.hasArchive(set) {
+		return nil
+	}
+	return m.cfg.Archive.Open(set, f)
+}
+
+// openRemote serves a sealed replica from the archive.
+func (m *Manager) openRemote(set *metasvc.ReplicaSet, r *replica) error {
+	sealed, err := tsdbshard.OpenRemote(m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+	if err == nil {
+		m.serveSealed(r, sealed, false)
+	}
+	return err
+}
+
+// cool gives up the file of a cold set. It may be the last copy outside the archive, so the one there
+// is read first, weeks after its upload.
+func (m *Manager) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	marker := m.cfg.Client.Map().Cluster.Archive.Marker
+	switch err := m.cfg.Archive.Check(ctx, r.set, tsdbshard.SealedFileInfo(set.Sealed.File)); {
+	case archive.IsLost(err):
+		m.logger.Error("the archive has lost a file; it is uploaded again", "set", r.set, "err", err)
+		return m.cfg.Client.ChangeArchive(ctx, clusterstate.NoteFiles{Marker: marker, Change: clusterstate.FileMissing, Sets: []setID{r.set}})
+	case err != nil:
+		return errors.Join(errAway, err)
+	}
+	if err := m.cfg.Client.ConfirmMap(ctx); err != nil {
+		return errors.Join(errNotYet, err)
+	}
+	if now := m.cfg.Client.Map().Set(r.set); now == nil || !now.Cold || !now.Archived {
+		return nil
+	}
+	local := r.sealed
+	if err := m.openRemote(set, r); err != nil {
+		return err
+	}
+	if err := local.Close(); err != nil {
+		m.logger.Warn("closing a cold replica's file failed", "set", r.set, "err", err)
+	}
+	if err := m.cfg.moment(momentCooled); err != nil {
+		return err
+	}
+	entry, err := m.trash.newEntry(r.set, r.id)
+	if err != nil {
+		return err
+	}
+	if err := m.moveBlocks(set, r, entry); err != nil {
+		return err
+	}
+	m.logger.Info("set is cold and read from the archive", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "trash", entry)
+	return durable.SyncDir(filepath.Join(m.cfg.DataDir, SetsDir))
+}
+
+// warm fetches the file of a sealed replica that is read from the archive, and is not cold.
+func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	file := tsdbshard.SealedFileInfo(set.Sealed.File)
+	if err := m.download(ctx, set, r, file); err != nil {
+		if !set.InArchive() && ctx.Err() == nil {
+			m.noteDamage(r, fmt.Errorf("%w: the archive has lost the file: %w", tsdbshard.ErrDamaged, err))
+		}
+		return err
+	}
+	sealed, err := m.openFile(set, r)
+	if err != nil {
+		return err
+	}
+	remote := r.sealed
+	m.mu.Lock()
+	r.damage, r.onlyCopy, r.received, r.checked = nil, false, file.SHA256, m.cfg.Now()
+	m.mu.Unlock()
+	m.serveSealed(r, sealed, false)
+	return remote.Close()
+}
+
+// download fetches a block that can be read from the archive meanwhile, and puts it in place. That
+// is not worth the space that writes need.
+func (m *Manager) download(ctx context.Context, set *metasvc.ReplicaSet, r *replica, f tsdbshard.FileInfo) error {
+	if free, _ := m.Space(); free-int64(f.Bytes) < m.cfg.Space.Low { //nolint:gosec // a file's size
+		return quorate.Errorf(quorate.Unavailable, "set %v stays in the archive: its %d bytes would leave less than storage.low_space_bytes free", r.set, f.Bytes)
+	}
+	cfg := m.shardConfig(r)
+	if err := m.fetchFile(ctx, cfg, f, m.others(set)); err != nil {
+		return err
+	}
+	return tsdbshard.AdoptFile(cfg, f)
+}
+
+// absentBlocks returns the blocks of an open replica that are not in its directory.
+func (m *Manager) absentBlocks(r *replica, shard *tsdbshard.Shard) (absent []tsdbshard.FileInfo) {
+	if !m.hasArchive(r.set) {
+		return nil
+	}
+	for _, f := range shard.Files() {
+		if _, err := os.Stat(filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), f.Name)); errors.Is(err, fs.ErrNotExist) && isNamed(shard.Files(), f) {
+			absent = append(absent, f)
+		}
+	}
+	return absent
+}
+
+// downloadBlocks fetches the blocks that an open replica reads from the archive.
+func (m *Manager) downloadBlocks(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	for _, f := range m.absentBlocks(r, r.shard) {
+		if err := m.download(ctx, set, r, f); err != nil {
+			return err
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.remote = false
+	return nil
+}
+
+// restoreBlocks replaces the damaged ones among some blocks of an open replica by those of the archive.
+// It reports whether there were any. isLost says whether an error is for ever.
+func (m *Manager) restoreBlocks(ctx context.Context, r *replica, files []tsdbshard.FileInfo) (mended bool, err error) {
+	if !m.hasArchive(r.set) {
+		return false, nil
+	}
+	cfg := m.shardConfig(r)
+	for _, f := range files {
+		if err := tsdbshard.Scrub(ctx, cfg, f, nil); !errors.Is(err, tsdbshard.ErrDamaged) && !errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := m.fetchFile(ctx, cfg, f, nil); err != nil {
+			return false, err
+		}
+		if err := tsdbshard.AdoptFile(cfg, f); err != nil {
+			return false, err
+		}
+		mended = true
+		m.metrics.mended.Inc()
+		m.logger.Info("damaged block was replaced by the archive's", "set", r.set, "replica", r.id, "file", f.Name)
+	}
+	return mended, nil
+}
+
+// isLost reports whether an error of a fetch says that the archive has no whole copy.
+func isLost(err error) bool { return archive.IsLost(err) || errors.Is(err, tsdbshard.ErrDamaged) }
+
+// restoreClosed is restoreBlocks for a replica that could not be opened for a reason. It returns the
+// reason that is left, which is not permanent if another attempt may succeed.
+func (m *Manager) restoreClosed(ctx context.Context, r *replica, reason error) error {
+	if !errors.Is(reason, tsdbshard.ErrDamaged) || !m.hasArchive(r.set) {
+		return reason
+	}
+	remains, err := m.cfg.Host.Remains(r.set, r.id)
+	if err != nil {
+		return reason
+	}
+	files, _ := tsdbshard.FilesOf(remains.Payload) // none, if that is the damage
+	switch mended, err := m.restoreBlocks(ctx, r, files); {
+	case mended:
+		return fmt.Errorf("%w: %s", errNotYet, reason.Error())
+	case err != nil && !isLost(err):
+		return fmt.Errorf("%s; %w", reason.Error(), err)
+	}
+	return reason
+}
+
+// restoreOpen is restoreBlocks for a replica that runs. It closes the replica if it has mended it,
+// because the shard still has the damaged files open.
+func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (mended bool, err error) {
+	if mended, err = m.restoreBlocks(ctx, r, r.shard.Files()); isLost(err) {
+		return false, nil
+	} else if !mended {
+		return false, err
+	}
+	group := r.group
+	m.markBroken(r, damage, false)
+	err = group.Close()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.damage = nil
+	return true, err
+}
+
+// mendRemote examines a sealed replica that has read damage from the archive.
+func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	err := m.cfg.Archive.Check(ctx, r.set, tsdbshard.SealedFileInfo(set.Sealed.File))
+	if err != nil && !archive.IsLost(err) {
+		return errors.Join(errAway, err)
+	}
+	m.mu.Lock()
+	if r.onlyCopy = err != nil; err == nil {
+		r.damage = nil
+	}
+	m.mu.Unlock()
+	if err == nil {
+		return nil
+	}
+	// Another member may still have its copy.
+	m.logger.Error("the archive's file of a set is damaged or missing", "set", r.set, "err", err)
+	marker := m.cfg.Client.Map().Cluster.Archive.Marker
+	return m.cfg.Client.ChangeArchive(ctx, clusterstate.NoteFiles{Marker: marker, Change: clusterstate.FileMissing, Sets: []setID{r.set}})
+}
+
+// fetchArchived is receive for the archive.
+func (m *Manager) fetchArchived(ctx context.Context, r *tsdbshard.FileReceiver, f tsdbshard.FileInfo, set setID) error {
+	from, err := m.cfg.Archive.Read(ctx, set, f, int64(r.Offset())) //nolint:gosec // a file's size
+	if err != nil {
+		return err
+	}
+	defer from.Close() //nolint:errcheck // only read from
+	piece := make([]byte, pieceBytes)
+	for r.Offset() < f.Bytes {
+		n, err := io.ReadFull(from, piece[:min(pieceBytes, f.Bytes-r.Offset())])
+		if err != nil {
+			return unexpected(err)
+		}
+		if err := m.takePiece(ctx, r, piece[:n]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resume gives a refounded set its tail in a point. The tail's blocks stay in the archive.
+func (m *Manager) resume(ctx context.Context, set *metasvc.ReplicaSet, start *raftset.Refounding) (err error) {
+	if m.cfg.Archive == nil {
+		return errors.New("this node has no archive")
+	}
+	began := time.Now()
+	folder, tail, err := m.cfg.Archive.Tail(ctx, set.Point, set.ID)
+	if err != nil {
+		return err
+	}
+	rescue, err := tsdbshard.ResumeRescue(ctx, m.shardConfig(newReplica(set.ID, set.Founder)), tail.Manifest, tail.Index)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, rescue.Close()) }()
+	if err := folder.Replay(ctx, tail, func(e quorate.LogEntry) error { return rescue.Apply(e, false) }); err != nil { //nolint:contextcheck // Apply takes no context
+		return err
+	}
+	beginAfter(start, tail.Through, tail.Last.Term)
+	if start.Payload, err = rescue.Finish(ctx, set.Bounds, start.Index); err == nil {
+		m.logger.Info("tail of a set read from the archive", "set", set.ID, "point", set.Point, "pieces", len(tail.Pieces), "took", time.Since(began))
+	}
+	return err
+}
+
+// Log returns the group of a replica whose log and blocks may go to the archive.
+func (m *Manager) Log(set quorate.ReplicaSetID) (_ *raftset.Group, ok bool) {
+	h, ok := m.holds(set)
+	return h.group, ok && h.group != nil && !hasFailed(h.group) && !h.outvoted
+}
+
+// OpenBlock opens a block of a replica on this node's disk. The error wraps fs.ErrNotExist if it is not there.
+func (m *Manager) OpenBlock(set quorate.ReplicaSetID, name string) (*os.File, error) {
+	h, _ := m.holds(set)
+	return os.Open(filepath.Join(setDir(m.cfg.DataDir, set, h.replica), name))
+}
