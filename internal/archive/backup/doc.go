@@ -1,0 +1,12 @@
+// Package backup keeps a cluster's archive current (PROTOCOL 39 and 40).
+//
+// The metadata leader runs a round each minute. It asks all nodes for their uploads, and writes a
+// point with what they have uploaded. Every few hours it audits the archive, and collects garbage.
+//
+// # Invariants
+//
+//  1. An upload only reads a replica. No write, flush or seal waits for one.
+//  2. A tail grows only by entries of the log that it was made from.
+//  3. A sealed set counts as archived only after its object was read back.
+//  4. Progress is stored only in points and in the metadata. Whatever a node forgets is uploaded again.
+package backup

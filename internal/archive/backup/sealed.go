@@ -1,0 +1,82 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// sealedQueue uploads the files of sealed sets to one archive. The uploader's lock guards its fields.
+type sealedQueue struct {
+	u      *uploader
+	folder *archive.Folder
+
+	waiting []setID
+	running map[setID]bool
+	// ended has the results that are not reported yet.
+	ended map[setID]error
+	// idle is closed while nothing runs.
+	idle chan struct{}
+}
+
+func newSealedQueue(u *uploader, folder *archive.Folder) *sealedQueue {
+	q := &sealedQueue{u: u, folder: folder, running: make(map[setID]bool), ended: make(map[setID]error), idle: make(chan struct{})}
+	close(q.idle)
+	return q
+}
+
+// startLocked replaces the sets that wait, and returns the channel for the end of all uploads.
+func (q *sealedQueue) startLocked(sets []uint64) <-chan struct{} {
+	q.waiting = q.waiting[:0]
+	for _, id := range sets {
+		if _, ended := q.ended[setID(id)]; !ended && !q.running[setID(id)] {
+			q.waiting = append(q.waiting, setID(id))
+		}
+	}
+	if len(q.running) == 0 && len(q.waiting) > 0 {
+		q.idle = make(chan struct{})
+	}
+	q.fillLocked()
+	return q.idle
+}
+
+// fillLocked starts uploads until all lanes are busy.
+func (q *sealedQueue) fillLocked() {
+	for len(q.running) < sealedLanes && len(q.waiting) > 0 && q.u.life.Err() == nil && q.u.sealed == q {
+		id := q.waiting[0]
+		q.waiting, q.running[id] = q.waiting[1:], true
+		q.u.running.Go(func() {
+			err := q.upload(q.u.life, id)
+			q.u.mu.Lock()
+			defer q.u.mu.Unlock()
+			delete(q.running, id)
+			q.ended[id] = err
+			if away, _ := q.u.cfg.Mount.Away(); away != nil {
+				q.waiting = nil // they would all fail
+			}
+			if q.fillLocked(); len(q.running) == 0 {
+				close(q.idle)
+			}
+		})
+	}
+}
+
+// upload uploads a set's file, and reads it back.
+func (q *sealedQueue) upload(ctx context.Context, id setID) error {
+	set := q.u.cfg.Client.Map().Set(id)
+	if set == nil || set.Sealed == nil {
+		return fmt.Errorf("set %v is not sealed", id)
+	}
+	content, err := q.u.openBlock(ctx, id, tsdbshard.SealedFileInfo(set.Sealed.File))
+	if err != nil {
+		return err
+	}
+	defer content.Close() //nolint:errcheck // only read from
+	object := archive.SealedFile(set)
+	if err := q.folder.Put(ctx, object, content); err != nil {
+		return err
+	}
+	return q.folder.Check(ctx, object)
+}

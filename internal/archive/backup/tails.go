@@ -1,0 +1,235 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// pieceBytes is about how much of a log one object has at most.
+const pieceBytes = 8 << 20
+
+// errNeedsBlocks means that the log does not reach back to anything that the archive has.
+var errNeedsBlocks = errors.New("the archive lacks the blocks before the log")
+
+// openSet uploads the tail of a set during one term in which this node leads it.
+type openSet struct {
+	u       *uploader
+	folder  *archive.Folder
+	id      setID
+	founder quorate.ReplicaID
+	group   *raftset.Group
+	term    uint64
+	life    context.Context //nolint:containedctx // of its jobs
+	end     context.CancelFunc
+
+	// The uploader's lock guards the fields below.
+	log, flush job
+	// given is the tail of the last point, until it has been compared with the log.
+	given *archive.Tail
+	// tail is nil until the archive has a state of this log.
+	tail *archive.Tail
+	// manifest is the newest whose blocks are uploaded. stored has their names in the folder.
+	manifest *raftset.SeedInfo
+	stored   []string
+}
+
+// job is work of which one instance runs at a time.
+type job struct {
+	done chan struct{} // nil unless it runs
+	err  error         // of the last run
+}
+
+// newOpenSet returns nil unless this node leads the set. given is an encoded tail, or empty.
+func newOpenSet(u *uploader, folder *archive.Folder, id setID, given []byte) *openSet {
+	group, runs := u.cfg.Replicas.Log(id)
+	set := u.cfg.Client.Map().Set(id)
+	if !runs || set == nil || !set.HasMember(group.Replica()) { // a refounding may have replaced it
+		return nil
+	}
+	term, leads := group.Leadership()
+	if !leads {
+		return nil
+	}
+	o := &openSet{u: u, folder: folder, id: id, founder: set.Founder, group: group, term: term}
+	o.life, o.end = context.WithCancel(u.life)
+	if tail, err := archive.DecodeTail(given); err == nil && tail.Founder == o.founder {
+		blocks, _ := tail.Blocks() // without them, more is uploaded
+		o.given, o.stored = tail, namesOf(blocks)
+	}
+	return o
+}
+
+func namesOf(files []archive.File) (names []string) {
+	for _, f := range files {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+// isCurrent reports whether the term lasts.
+func (o *openSet) isCurrent() bool {
+	group, runs := o.u.cfg.Replicas.Log(o.id)
+	term, leads := o.group.Leadership()
+	return runs && group == o.group && leads && term == o.term
+}
+
+// runLocked starts a job unless it runs, and returns the channel for its end.
+func (o *openSet) runLocked(j *job, run func(context.Context) error) <-chan struct{} {
+	if j.done == nil {
+		j.done = make(chan struct{})
+		o.u.running.Go(func() {
+			err := run(o.life)
+			o.u.mu.Lock()
+			defer o.u.mu.Unlock()
+			close(j.done)
+			*j = job{err: err}
+		})
+	}
+	return j.done
+}
+
+// startLocked begins to upload everything that was acknowledged before a time (ms), which has passed.
+func (o *openSet) startLocked(start int64) <-chan struct{} {
+	return o.runLocked(&o.log, func(ctx context.Context) error {
+		if _, err := o.group.ConfirmRead(ctx); err != nil {
+			return err
+		}
+		o.u.mu.Lock()
+		flushed := o.runLocked(&o.flush, o.uploadBlocks)
+		o.u.mu.Unlock()
+		extend := func() error { return o.extend(ctx, start) }
+		if err := inLane(ctx, o.u.logs, extend); !errors.Is(err, errNeedsBlocks) {
+			return err
+		}
+		if err := waiting.On(ctx, flushed); err != nil {
+			return err
+		}
+		return inLane(ctx, o.u.logs, extend)
+	})
+}
+
+// extend uploads the log to its end.
+func (o *openSet) extend(ctx context.Context, start int64) error {
+	tail := o.base()
+	if tail == nil {
+		return errNeedsBlocks
+	}
+	for more := true; more; {
+		commands, through, err := o.group.Applied(tail.Through, pieceBytes)
+		switch {
+		case errors.Is(err, raftset.ErrLogDeleted):
+			return errNeedsBlocks
+		case err != nil:
+			return err
+		}
+		if tail, err = o.folder.Extend(ctx, tail, commands, through, o.u.cfg.Now().UnixMilli()); err != nil {
+			return err
+		}
+		size := 0
+		for _, c := range commands {
+			size += len(c.Data)
+		}
+		if more = size >= pieceBytes; !more {
+			tail.Time = start
+		}
+		o.u.mu.Lock()
+		o.tail = tail
+		o.u.mu.Unlock()
+	}
+	return nil
+}
+
+// base returns the tail to extend, with the newest manifest that the archive has, or nil if there is none.
+func (o *openSet) base() *archive.Tail {
+	o.u.mu.Lock()
+	given, tail, manifest := o.given, o.tail, o.manifest
+	o.u.mu.Unlock()
+	if tail == nil && given != nil && o.continues(given) {
+		tail = given
+	}
+	switch {
+	case manifest == nil:
+	case tail == nil:
+		tail = (&archive.Tail{Set: o.id, Founder: o.founder}).WithManifest(manifest.Index, manifest.Payload)
+	case manifest.Index > tail.Index:
+		tail = tail.WithManifest(manifest.Index, manifest.Payload)
+	}
+	return tail
+}
+
+// continues reports whether another leader's tail is known to be a beginning of this log. After disks
+// went back in time, the same indexes have other entries.
+func (o *openSet) continues(t *archive.Tail) bool {
+	if o.group.Status().AppliedIndex < t.Through {
+		return false
+	}
+	if t.Last == (archive.Mark{}) {
+		own, err := raftset.ParseSeed(o.group.Seed())
+		return err == nil && own.Index == t.Index && bytes.Equal(own.Payload, t.Manifest)
+	}
+	commands, _, err := o.group.Applied(t.Last.Index-1, 1)
+	return err == nil && len(commands) > 0 && archive.MarkOf(commands[0]) == t.Last
+}
+
+// uploadBlocks uploads the blocks of the present manifest that the archive lacks.
+func (o *openSet) uploadBlocks(ctx context.Context) error {
+	manifest, files, err := o.lacking()
+	if err != nil || len(files) == 0 {
+		return o.noteManifest(manifest, err)
+	}
+	return inLane(ctx, o.u.blocks, func() error {
+		manifest, files, err := o.lacking() // the wait may have been long
+		if err != nil {
+			return err
+		}
+		// A flush deletes the blocks that it has merged. An open file stays readable.
+		contents := make([]io.ReadCloser, len(files))
+		for i, f := range files {
+			if contents[i], err = o.u.openBlock(ctx, o.id, f); err != nil {
+				return err
+			}
+			defer contents[i].Close() //nolint:errcheck // only read from
+		}
+		for i, f := range files {
+			f.Name = archive.SetObject(o.id, f.Name)
+			if err := o.folder.Put(ctx, f, contents[i]); err != nil {
+				return err
+			}
+			o.u.mu.Lock()
+			o.stored = append(o.stored, f.Name)
+			o.u.mu.Unlock()
+		}
+		return o.noteManifest(manifest, nil)
+	})
+}
+
+// lacking returns the present manifest, and those of its blocks that are not uploaded.
+func (o *openSet) lacking() (*raftset.SeedInfo, []archive.File, error) {
+	manifest, err := raftset.ParseSeed(o.group.Seed())
+	if err != nil {
+		return nil, nil, err
+	}
+	files, err := tsdbshard.FilesOf(manifest.Payload)
+	o.u.mu.Lock()
+	defer o.u.mu.Unlock()
+	return &manifest, slices.DeleteFunc(files, func(f archive.File) bool { return slices.Contains(o.stored, archive.SetObject(o.id, f.Name)) }), err
+}
+
+// noteManifest records that the archive has the blocks of a manifest, unless there was an error.
+func (o *openSet) noteManifest(manifest *raftset.SeedInfo, err error) error {
+	if err == nil {
+		o.u.mu.Lock()
+		o.manifest = manifest
+		o.u.mu.Unlock()
+	}
+	return err
+}

@@ -1,0 +1,153 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// roundWait is how long a round waits for uploads. A node has answerTakes more for its response.
+const roundWait, answerTakes = 7 * time.Second, 2 * time.Second
+
+// uploads is what the metadata leader remembers of the nodes' uploads.
+type uploads struct {
+	*Service
+	generation uint64
+	// turns counts for each sealed set how often its upload has passed to the next member.
+	turns map[setID]int
+	// distrusted has the sets of whose tail an object is lost, and when (ms) that was found.
+	distrusted map[setID]int64
+	// failures are those of the last round, sorted. catchesUp means that its point was behind.
+	failures  []string
+	catchesUp bool
+}
+
+func newUploads(s *Service) *uploads {
+	return &uploads{Service: s, generation: rand.Uint64(), turns: make(map[setID]int), distrusted: make(map[setID]int64)} //nolint:gosec // no secret
+}
+
+// distrust makes a set's leader upload its whole tail again.
+func (u *uploads) distrust(set setID) {
+	u.distrusted[set] = u.cfg.Now().UnixMilli()
+	u.generation++
+}
+
+// waits reports whether a set is sealed, and its file must still be uploaded.
+func waits(m *metasvc.Map, set *metasvc.ReplicaSet) bool {
+	return set != nil && set.State == metasvc.ReplicaSetSealed && !set.Archived && archive.IsKept(m, set)
+}
+
+// requests returns what each node shall upload.
+func (u *uploads) requests(previous *archive.Point, start int64) map[quorate.NodeID]*nodeproto.UploadRequest {
+	m, all := u.cfg.Client.Map(), make(map[quorate.NodeID]*nodeproto.UploadRequest)
+	to := func(member metasvc.Member) *nodeproto.UploadRequest {
+		if all[member.Node] == nil {
+			all[member.Node] = &nodeproto.UploadRequest{Generation: u.generation, StartMs: start, WaitMs: uint64(roundWait.Milliseconds())}
+		}
+		return all[member.Node]
+	}
+	maps.DeleteFunc(u.turns, func(id setID, _ int) bool { return !waits(m, m.Set(id)) })
+	maps.DeleteFunc(u.distrusted, func(id setID, since int64) bool {
+		return tailIn(previous, id) == nil || tailIn(previous, id).Time > since
+	})
+	for _, set := range newestFirst(m.Sets()) {
+		switch {
+		case waits(m, set):
+			r := to(u.uploaderOf(set))
+			r.Sealed = append(r.Sealed, uint64(set.ID))
+		case set.Sealed == nil && set.State != metasvc.ReplicaSetForming && archive.IsKept(m, set):
+			open := &nodeproto.UploadRequest_Open{Set: uint64(set.ID)}
+			if _, lost := u.distrusted[set.ID]; !lost && tailIn(previous, set.ID) != nil {
+				open.Tail = tailIn(previous, set.ID).Encode()
+			}
+			for _, member := range set.Members {
+				to(member).Open = append(to(member).Open, open)
+			}
+		}
+	}
+	return all
+}
+
+func tailIn(p *archive.Point, set setID) *archive.Tail {
+	if p == nil {
+		return nil
+	}
+	return p.Tail(set)
+}
+
+// uploaderOf returns the member whose turn it is. The one that has built the file has it first.
+func (u *uploads) uploaderOf(set *metasvc.ReplicaSet) metasvc.Member {
+	first := slices.IndexFunc(set.Members, func(m metasvc.Member) bool {
+		return slices.ContainsFunc(set.Reports, func(r metasvc.SealReport) bool { return r.Replica == m.Replica && r.File != nil })
+	})
+	if first < 0 {
+		first = set.Shard
+	}
+	return set.Members[(first+u.turns[set.ID])%len(set.Members)]
+}
+
+// gather asks all nodes for their uploads. It returns the tails, and the sealed sets whose files
+// have arrived, in rising order.
+func (u *uploads) gather(ctx context.Context, previous *archive.Point, start int64) (tails map[setID]*archive.Tail, archived []setID) {
+	ctx, cancel := context.WithTimeout(ctx, roundWait+answerTakes)
+	defer cancel()
+	tails, u.failures = make(map[setID]*archive.Tail), nil
+	var mu sync.Mutex // guards the results and u
+	var asked sync.WaitGroup
+	for node, request := range u.requests(previous, start) {
+		asked.Go(func() {
+			answer, err := u.ask(ctx, node, request)
+			mu.Lock()
+			defer mu.Unlock()
+			u.noteFailures(node, request, answer, err)
+			for _, b := range answer.GetTails() {
+				if t, err := archive.DecodeTail(b); err == nil && (tails[t.Set] == nil || t.Time > tails[t.Set].Time) {
+					tails[t.Set] = t
+				}
+			}
+			for _, id := range answer.GetArchived() {
+				archived = append(archived, setID(id))
+			}
+		})
+	}
+	asked.Wait()
+	slices.Sort(u.failures)
+	slices.Sort(archived)
+	return tails, slices.Compact(archived)
+}
+
+func (u *uploads) ask(ctx context.Context, node quorate.NodeID, request *nodeproto.UploadRequest) (*nodeproto.UploadResponse, error) {
+	if node == u.cfg.Self {
+		return u.uploader.answer(ctx, request)
+	}
+	answer := new(nodeproto.UploadResponse)
+	if err := nodeproto.Call(request, answer, func(b []byte) ([]byte, error) { return u.cfg.Peers.Call(ctx, node, methodUpload, b) }); err != nil {
+		return nil, err
+	}
+	return answer, nil
+}
+
+// noteFailures remembers what a node could not do, and passes such files on to the next member.
+func (u *uploads) noteFailures(node quorate.NodeID, request *nodeproto.UploadRequest, answer *nodeproto.UploadResponse, err error) {
+	failed := answer.GetFailures()
+	for _, id := range request.GetSealed() {
+		if _, is := failed[id]; is || err != nil {
+			u.turns[setID(id)]++
+		}
+	}
+	if err != nil {
+		u.failures = append(u.failures, fmt.Sprintf("%s: %v", node.Name, err))
+	} else if len(failed) > 0 {
+		first := slices.Min(slices.Collect(maps.Keys(failed)))
+		u.failures = append(u.failures, fmt.Sprintf("%s has failed for %d sets; set %d: %s", node.Name, len(failed), first, failed[first]))
+	}
+}
