@@ -2,14 +2,15 @@ package config
 
 // spelled records which settings were given with exactly their default value. Any other
 // value shows by itself that it was given.
-type spelled struct{ retention, replicas bool }
+type spelled struct{ retention, replicas, localFor bool }
 
 // noteSpelled must be called after all settings are read.
 func (l *loader) noteSpelled() {
 	c := l.config
 	_, retention := l.origins["buckets.retention"]
 	_, replicas := l.origins["buckets.replicas"]
-	c.spelled = spelled{retention: retention && c.RetentionAbsent(), replicas: replicas && c.ReplicasAbsent()}
+	_, localFor := l.origins["buckets.local_for"]
+	c.spelled = spelled{retention: retention && c.RetentionAbsent(), replicas: replicas && c.ReplicasAbsent(), localFor: localFor && c.LocalForAbsent()}
 }
 
 // RetentionAbsent reports whether Buckets.Retention is only the default, which nobody has
@@ -22,3 +23,6 @@ func (c *Config) RetentionAbsent() bool {
 func (c *Config) ReplicasAbsent() bool {
 	return !c.spelled.replicas && c.Buckets.Replicas == Default().Buckets.Replicas
 }
+
+// LocalForAbsent reports the same of Buckets.LocalFor.
+func (c *Config) LocalForAbsent() bool { return !c.spelled.localFor && c.Buckets.LocalFor == 0 }

@@ -26,6 +26,8 @@ type Config struct {
 	Buckets      Buckets
 	Flush        Flush
 	Storage      Storage
+	Archive      Archive
+	Restore      Restore
 	Raft         Raft
 	Log          Log
 }
@@ -166,6 +168,7 @@ type Buckets struct {
 	LateWindow  time.Duration
 	Retention   time.Duration
 	FutureBound time.Duration
+	LocalFor    time.Duration
 }
 
 // Flush configures when a shard's memcache is written to a file: at the first of these
@@ -261,6 +264,7 @@ func Default() Config {
 			ShutdownTimeout:       4 * time.Second,
 		},
 		Storage: Storage{PageCacheBytes: 64 * MiB, TrashKeep: day, MinFreeBytes: 2 * GiB, LowSpaceBytes: GiB, FullSpaceBytes: 512 * MiB, ReserveSpaceBytes: 128 * MiB, ScrubBytesPerSecond: 4 * MiB, ScrubEvery: 7 * day, CompareEvery: 3 * time.Minute},
+		Archive: Archive{CacheBytes: 10 * GiB, Every: time.Minute, Keep: 7 * day},
 		Raft:    Raft{SegmentBytes: 8 * MiB},
 		Log:     Log{Level: "info", Format: "text"},
 	}

@@ -181,6 +181,7 @@ func (l *loader) checkTogether() {
 	}
 	l.checkExposure()
 	l.checkCluster()
+	l.checkArchive()
 }
 
 // checkExposure refuses to serve other machines without authentication unless that is

@@ -67,6 +67,7 @@ func settings(c *Config) []setting {
 	all = append(all, rulerSettings(&c.Ruler)...)
 	all = append(all, bucketSettings(&c.Buckets)...)
 	all = append(all, storageSettings(c)...)
+	all = append(all, archiveSettings(&c.Archive, &c.Restore)...)
 	return append(all,
 		setting{"log.level", "The least severe messages that are logged.",
 			live{choiceValue{&c.Log.Level, []string{"debug", "info", "warn", "error"}}}},
@@ -237,10 +238,12 @@ func bucketSettings(b *Buckets) []setting {
 			countValue{&b.Replicas, 1, 9}},
 		{"buckets.late_window", "How long a bucket waits for late samples after its end, before it is sealed: verified and written as its final files. While late samples keep arriving, it waits up to twice as long. At most `buckets.span`. Later samples are also accepted, at a higher cost; they are sealed when none has arrived for this time." + foundsPolicy,
 			durationValue{&b.LateWindow, time.Second, year}},
-		{"buckets.retention", "The maximum age of samples. Older ones are rejected (400), and a bucket is dropped when all of it is older. At least `buckets.span`. If you raise the retention, dropped buckets do not accept samples again. If the setting is absent, or the cluster once had more nodes, a longer stored retention stays." + foundsPolicy,
+		{"buckets.retention", "The maximum age of samples. Older ones are rejected (400), and a bucket is dropped when all of it is older. At least `buckets.span`. If you raise the retention, dropped buckets accept samples again only after `quorate ctl policies reopen`. If the setting is absent, or the cluster once had more nodes, a longer stored retention stays." + foundsPolicy,
 			durationValue{&b.Retention, minute, 100 * year}},
 		{"buckets.future_bound", "How far a sample's time may be ahead of the server's clock (400 above). At most `buckets.span`." + foundsPolicy,
 			durationValue{&b.FutureBound, time.Second, day}},
+		{"buckets.local_for", "How long after its end the nodes keep a sealed bucket. After that it is [cold](backup.md#cold-days): only the archive has it. 0s keeps it on the nodes. If the setting is absent, the stored value stays." + foundsPolicy,
+			durationValue{&b.LocalFor, 0, 100 * year}},
 	}
 }
 

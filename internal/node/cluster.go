@@ -105,6 +105,10 @@ func (n *Node) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	if !n.identity.Cluster.IsZero() {
 		return nil, forgetPromise(n.settings.DataDir) // it was kept up to here
 	}
+	origin, err := n.findOrigin(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("restore.from: %w", err)
+	}
 	decision, err := metalink.Discover(ctx, metalink.DiscoverConfig{
 		Port: n.port, Greeter: n.greeter, Addresses: n.joinAddresses(), Lookup: lookup, Expect: n.settings.Cluster.Expect, Logger: n.logger,
 	})
@@ -115,7 +119,15 @@ func (n *Node) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	if decision.Found {
 		cluster = quorate.NewClusterID()
 	}
-	if err := n.identity.enter(n.settings.DataDir, cluster, decision.Found); err != nil {
+	switch {
+	case origin != nil && origin.Cluster == cluster:
+		err = fmt.Errorf("restore.from: cluster.join leads to the running cluster %s, whose archive this is; give the nodes of a restore only each other's addresses", cluster)
+	case origin != nil && decision.Found:
+		err = n.foundFrom(ctx, origin, cluster)
+	default:
+		err = n.identity.enter(n.settings.DataDir, cluster, decision.Found)
+	}
+	if err != nil {
 		return nil, err
 	}
 	n.entered.Store(&cluster)
@@ -242,13 +254,13 @@ func (n *Node) beat() metasvc.Heartbeat {
 }
 
 // learn takes the metadata leader's answer to a heartbeat.
-func (n *Node) learn(answer metasvc.HeartbeatAnswer) {
+func (n *Node) learn(ctx context.Context, answer metasvc.HeartbeatAnswer) {
 	n.pairs.Learn(answer.Pairs)
 	n.limits.rates.Learn(answer.Nodes, answer.OtherDemands)
 	if n.removed.Store(&answer.Removed); len(answer.Removed) > 0 && !n.removed.looking.Swap(true) {
 		n.background.Go(func() {
 			defer n.removed.looking.Store(false)
-			n.costs.Used() // reads which tenants the sealed replicas have, and remembers it
+			n.replicas.ReadTenants(ctx)
 		})
 	}
 }

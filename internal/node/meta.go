@@ -212,6 +212,7 @@ func (n *Node) newController(s *metaService, group *raftset.Group, machine *meta
 
 		RetentionAbsent: n.settings.RetentionAbsent(),
 		ReplicasAbsent:  n.settings.ReplicasAbsent(),
+		LocalForAbsent:  n.settings.LocalForAbsent(),
 	})
 }
 
@@ -265,7 +266,8 @@ func (n *Node) runMeta(ctx context.Context) {
 			n.fail(err)
 		}
 	})
-	n.background.Go(func() { _ = s.link.Beat(ctx, beatEvery, n.beat, n.learn) }) // returns ctx's error
+	learn := func(answer metasvc.HeartbeatAnswer) { n.learn(ctx, answer) }
+	n.background.Go(func() { _ = s.link.Beat(ctx, beatEvery, n.beat, learn) }) // returns ctx's error
 	n.background.Go(func() { _ = s.link.Introduce(ctx, s.client.MapCurrent) })
 	if err := n.awaitMetaRemoval(ctx); err != nil {
 		if ctx.Err() == nil {

@@ -16,6 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive/backup"
+	"github.com/quorate/quorate/internal/archive/mount"
+	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -64,6 +67,8 @@ type Options struct {
 	// Free returns the free bytes of the file system of a directory; nil asks the
 	// operating system.
 	Free func(dir string) (int64, error)
+	// OpenStore opens the store of an archive; nil means store.Open.
+	OpenStore func(at store.Location, optionsFile string) (store.Store, error)
 }
 
 // Node is one running process of the cluster.
@@ -95,6 +100,8 @@ type Node struct {
 	meta       *metaService
 	pairs      *hatracker.Elections
 	open       *router.Replicas
+	mount      *mount.Mount
+	backups    *backup.Service
 	replicas   *lifecycle.Manager
 	managed    atomic.Pointer[lifecycle.Manager] // replicas, for whoever asks early
 	router     *router.Router
@@ -176,6 +183,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.lock, n.identity, err = openDir(n.settings.DataDir, n.settings.NodeName); err != nil {
 		return err
 	}
+	wasEmpty := n.identity.Cluster.IsZero()
 	known, err := n.meetCluster(ctx)
 	if err != nil {
 		return err
@@ -192,13 +200,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.pairs, err = n.openPairs(n.meta.client); err != nil {
 		return err
 	}
-	n.open = new(router.Replicas)
-	if n.replicas, err = n.newLifecycle(); err != nil {
+	if err := n.openReplicas(ctx); err != nil {
 		return err
-	}
-	n.managed.Store(n.replicas)
-	if err := n.discardLeft(); err != nil {
-		return fmt.Errorf("metadata replica that was removed: %w", err)
 	}
 	n.router = n.newRouter()
 	n.series.memory.serve()
@@ -209,13 +212,13 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.router.Register(n.port)
 	n.replicas.Register(n.port)
-	if err := n.openFollowing(); err != nil {
+	if err := errors.Join(n.openFollowing(), n.openBackups(background)); err != nil {
 		return err
 	}
 	n.operation = admin.New(admin.Config{
 		Node: n.identity.Node, Client: n.meta.client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, Stopping: n.stop.begun,
+		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, Stopping: n.stop.begun, Backups: n.backups,
 	})
 	n.background.Go(func() { n.runMeta(background) })
 	n.startingWith("waiting for the cluster to admit this node")
@@ -228,6 +231,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.background.Go(func() { n.replicas.Run(background) })
 	n.startingWith("waiting for the metadata leader")
 	n.awaitMetadata(ctx)
+	if err := n.checkRestored(wasEmpty); err != nil {
+		return err
+	}
 	n.awaitTenantsFile(ctx)
 	if err := n.serve(); err != nil {
 		return err
@@ -235,6 +241,22 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.listRules().Register() // its answers need the handlers
 	for _, run := range []func(context.Context){n.rules.Run, n.forwarders.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
 		n.background.Go(func() { run(background) })
+	}
+	return nil
+}
+
+// openReplicas makes the manager of the replicas, which does not run yet.
+func (n *Node) openReplicas(ctx context.Context) (err error) {
+	if n.mount, err = n.openMount(ctx); err != nil {
+		return err
+	}
+	n.open = new(router.Replicas)
+	if n.replicas, err = n.newLifecycle(); err != nil {
+		return err
+	}
+	n.managed.Store(n.replicas)
+	if err := n.discardLeft(); err != nil {
+		return fmt.Errorf("metadata replica that was removed: %w", err)
 	}
 	return nil
 }
@@ -297,6 +319,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Client:   n.meta.client,
 		Metadata: n.meta.here.Load,
 		Peers:    n.port,
+		Archive:  n.mount,
 		Replicas: n.open,
 		Series:   n.series.keeper,
 		Flush: lifecycle.FlushLimits{

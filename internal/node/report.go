@@ -26,6 +26,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.host.Held(),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(), Certificates: make(map[string]time.Time),
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.memory.report(), Rules: n.failingRules(),
+		Archive: n.archiveReport(),
 	}
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
 	for id, drops := range n.forwarders.Drops() {

@@ -199,7 +199,7 @@ func (n *Node) watchRoutes() (routes []route) {
 		return routes // the rest is among all others
 	}
 	for _, path := range []string{
-		"vitals", "nodes", "buckets", "cluster/sets", "replicas", "tenants", "tenants/top", "policies",
+		"vitals", "nodes", "buckets", "cluster/sets", "replicas", "tenants", "tenants/top", "policies", "archive",
 		"describe/node", "describe/tenant", "describe/policy", "describe/bucket", "describe/set",
 	} {
 		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.AdminCluster, handler: n.stop.interruptible(n.signed(own))})

@@ -106,6 +106,9 @@ func (n *Node) close() error {
 	}
 	n.relinquish(ctx)
 	errs := []error{n.drain(ctx)}
+	if n.mount != nil {
+		n.mount.Interrupt() // reads of cold files have no other context
+	}
 	if n.stopBackground != nil {
 		n.stopBackground()
 	}
@@ -118,6 +121,9 @@ func (n *Node) close() error {
 	}
 	if n.replicas != nil {
 		errs = append(errs, n.replicas.Close(ctx))
+	}
+	if n.mount != nil {
+		errs = append(errs, n.mount.Close())
 	}
 	if n.meta != nil {
 		errs = append(errs, n.meta.close())

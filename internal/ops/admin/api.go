@@ -88,6 +88,7 @@ type Config struct {
 	// Vitals remembers how this node has done.
 	Vitals  *vitals.Recorder
 	Queries Queries
+	Backups Backups
 	// Now is the clock.
 	Now    func() time.Time
 	Logger *slog.Logger
@@ -107,6 +108,7 @@ type API struct {
 
 	vital        *vitals.Recorder
 	queries      Queries
+	backups      Backups
 	replaceAfter time.Duration
 	position     func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
 	report       func() problems.Report
@@ -125,7 +127,7 @@ func New(c Config) *API {
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: registry.Registry{Client: c.Client}, metadata: c.Metadata, local: c.Replicas, peers: c.Peers,
 		costs: c.Costs, now: c.Now, logger: c.Logger, replaceAfter: c.ReplaceAfter, vital: c.Vitals, position: c.Position, report: c.Report,
-		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, stopping: c.Stopping,
+		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, stopping: c.Stopping, backups: c.Backups,
 	}
 	a.watcher = newWatcher(a)
 	a.handlePeers()
@@ -196,6 +198,14 @@ func (a *API) Register(mux *http.ServeMux) {
 
 		"GET /api/v1/admin/cluster/queries":         a.clusterQueries,
 		"POST /api/v1/admin/cluster/queries/cancel": a.cancelQuery,
+
+		"GET /api/v1/admin/archive":          a.archiveStatus,
+		"POST /api/v1/admin/archive/reset":   a.resetArchive,
+		"GET /api/v1/admin/backups":          a.listBackups,
+		"POST /api/v1/admin/backups/create":  a.createBackup,
+		"POST /api/v1/admin/backups/remove":  a.removeBackup,
+		"POST /api/v1/admin/restore/finish":  a.finishRestore,
+		"POST /api/v1/admin/policies/reopen": a.reopenPolicy,
 	} {
 		mux.Handle(pattern, gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			data, err := a.serveNewest(serve, r)

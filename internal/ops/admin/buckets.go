@@ -18,6 +18,9 @@ type Bucket struct {
 	Sets     int              `json:"sets"`
 	Sealed   int              `json:"sealed"`
 	Overlays int              `json:"overlays"`
+	// Archived counts the sealed sets that an archive has, and Cold those that only an archive has.
+	Archived int `json:"archived"`
+	Cold     int `json:"cold"`
 	// Replicas is how many the policy wants of each set.
 	Replicas int `json:"replicas"`
 	// Samples is null if no replica of an open set responds.
@@ -44,6 +47,12 @@ func listBucket(p *metasvc.Policy, b *metasvc.Bucket, open map[quorate.ReplicaSe
 	for shard, set := range b.Sets {
 		if set.Sealed != nil {
 			l.Sealed++
+		}
+		if set.InArchive() {
+			l.Archived++
+		}
+		if set.Cold {
+			l.Cold++
 		}
 		count(set)
 		if overlay := b.Overlays[shard]; overlay != nil {

@@ -21,17 +21,23 @@ type Policy struct {
 	Retention   string           `json:"retention"`
 	FutureBound string           `json:"future_bound"`
 	Zones       []string         `json:"zones"`
+	// LocalFor is empty if the nodes keep all buckets.
+	LocalFor string `json:"local_for,omitempty"`
 	// Warning says why tenants under the policy cannot write.
 	Warning string `json:"warning,omitempty"`
 }
 
 func (a *API) listPolicy(p *metasvc.Policy) Policy {
-	return Policy{
+	listed := Policy{
 		ID: p.ID, Name: p.Name, Span: model.Duration(p.Span).String(), Shards: p.Shards, Replicas: p.Replicas,
 		LateWindow: model.Duration(p.LateWindow).String(), Retention: model.Duration(p.Retention).String(),
 		FutureBound: model.Duration(p.FutureBound).String(), Zones: p.Zones,
 		Warning: a.tenancy.ReplicasWarning(p.PolicySpec),
 	}
+	if p.LocalFor > 0 {
+		listed.LocalFor = model.Duration(p.LocalFor).String()
+	}
+	return listed
 }
 
 func (a *API) policies(*http.Request) (any, error) {
@@ -75,7 +81,7 @@ func (a *API) describePolicy(r *http.Request) (any, error) {
 
 // The parameters for a change of a policy. They have the names of the settings that
 // create the default policy.
-var policyParameters = []string{"span", "shards", "replicas", "late_window", "retention", "future_bound"}
+var policyParameters = []string{"span", "shards", "replicas", "late_window", "retention", "future_bound", "local_for"}
 
 // policyValues reads the parameters that have a value.
 func policyValues(r *http.Request) map[string]string {

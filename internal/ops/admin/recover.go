@@ -51,6 +51,9 @@ func (a *API) recoverSets(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if w.point, err = a.backups.Newest(ctx); quorate.KindOf(err) != quorate.NotFound {
+		w.unread = err
+	}
 	plan, err := a.planRecovery(ctx, w, lost, numbers)
 	if err == nil && r.Method == http.MethodPost {
 		err = a.executeRecovery(ctx, plan, lost)
@@ -176,7 +179,7 @@ func (a *API) planRecovery(ctx context.Context, w *wreck, lost []quorate.NodeID,
 			return nil, quorate.Errorf(quorate.Invalid, "set %d has a leader, or gets one when its nodes run. Name nodes that are gone for ever in --lost; "+
 				"quorate ctl sets repair replaces a single replica", set.ID)
 		case named[set.ID] && p.Action == ActionCopy:
-			return nil, quorate.Errorf(quorate.Invalid, "set %d is sealed, and node %s has its file. If that is damaged, put it back from a backup (docs/recovery.md)", set.ID, p.Source)
+			return nil, quorate.Errorf(quorate.Invalid, "set %d is sealed, and %s has its file. If that is damaged, put it back from a backup (docs/recovery.md)", set.ID, p.Source)
 		case p != nil:
 			plan.Sets = append(plan.Sets, *p)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -33,6 +34,9 @@ const (
 	ActionCopy = "copy"
 )
 
+// SourceArchive is the source of a set that goes on from the archive. No node has this name.
+const SourceArchive = "(archive)"
+
 // RecoveredSet is the part of a plan for one set.
 type RecoveredSet struct {
 	ID     quorate.ReplicaSetID `json:"id"`
@@ -43,7 +47,7 @@ type RecoveredSet struct {
 	End    int64  `json:"end"`
 	State  string `json:"state"`
 	Action string `json:"action"`
-	// Source names the node whose replica is used, or is "".
+	// Source names the node whose replica is used, or is SourceArchive or "".
 	Source string `json:"source"`
 	// NewestSample is the time (ms) of the source's newest sample, or nil if there is none
 	// or it was not read.
@@ -65,6 +69,9 @@ type wreck struct {
 	status       map[metasvc.Member]ReplicaStatus
 	// remains has the replicas of the sets that need a closer look, if their nodes answer.
 	remains map[metasvc.Member]lifecycle.Remains
+	// point is the archive's newest, or nil. unread says why the archive could not be read.
+	point  *archive.Point
+	unread error
 	// given counts the sets that the plan starts empty on each node.
 	given map[quorate.NodeID]int
 }
@@ -183,6 +190,10 @@ func (w *wreck) plan(set *metasvc.ReplicaSet) (*RecoveredSet, error) {
 		if at := slices.IndexFunc(set.Members, func(m metasvc.Member) bool { return w.remains[m].File }); at >= 0 {
 			server, served = set.Members[at], true
 		}
+		if set.InArchive() && (!served || w.status[server].Differs || w.status[server].Remote) {
+			p.Action, p.Source, p.Why = ActionCopy, SourceArchive, "the archive has its file"
+			return p, nil
+		}
 		if served {
 			p.Action, p.Source, p.Why = ActionCopy, server.Node.Name, "its file has survived"
 			if w.status[server].Differs {
@@ -202,13 +213,46 @@ func (w *wreck) plan(set *metasvc.ReplicaSet) (*RecoveredSet, error) {
 	if overlay := w.m.BucketOf(set).Overlays[set.Shard]; overlay != nil && overlay != set && overlay.State != metasvc.ReplicaSetForming {
 		sources = nil // the overlay takes its place
 	}
-	if len(sources) > 0 {
+	tail := w.newerTail(set, sources)
+	if len(sources) > 0 && tail == nil {
 		w.refound(p, set, w.best(sources))
 	} else if err := w.empty(p, set, policy); err != nil {
 		return nil, err
 	}
-	w.excuse(p, set, policy)
+	if tail == nil && set.Point != "" && len(sources) == 0 { // its node was lost while it read the archive
+		p.Action, p.Source, p.Why = ActionRefound, SourceArchive, "it goes on from the same point as before"
+		p.command.Point, p.command.LostUntil = set.Point, 0
+		return p, nil
+	}
+	if tail == nil {
+		w.excuse(p, set, policy)
+		return p, nil
+	}
+	p.Action, p.Source, p.command.Point = ActionRefound, SourceArchive, w.point.Ref.String()
+	if p.Why = "the archive has only a part of its writes"; tail.Time > 0 {
+		p.Why = "the archive has its writes until " + quorate.FormatTime(tail.Time)
+	}
 	return p, nil
+}
+
+// newerTail returns an open set's tail in the archive if that has entries which no whole source has.
+func (w *wreck) newerTail(set *metasvc.ReplicaSet, sources []metasvc.Member) *archive.Tail {
+	if w.point == nil || set.Sealed != nil {
+		return nil
+	}
+	tail := w.point.Tail(set.ID)
+	if tail == nil || tail.Founder != set.Founder {
+		return nil
+	}
+	// The tail's entries are committed. A log that is as long, and not of an earlier term, has them.
+	files, _ := tail.Files()
+	if len(files) == 0 || slices.ContainsFunc(sources, func(m metasvc.Member) bool {
+		r := w.remains[m]
+		return r.Damage == "" && !r.Diverged && r.Index >= tail.Through && r.Term >= tail.Last.Term
+	}) {
+		return nil
+	}
+	return tail
 }
 
 func (w *wreck) refound(p *RecoveredSet, set *metasvc.ReplicaSet, source metasvc.Member) {
@@ -266,6 +310,9 @@ func (w *wreck) excuse(p *RecoveredSet, set *metasvc.ReplicaSet, policy *metasvc
 
 // warnings says what the operator has to do after the recovery.
 func (w *wreck) warnings() (list []string) {
+	if w.unread != nil {
+		list = append(list, fmt.Sprintf("the archive may have newer copies of open sets, and is not in this plan: %v", w.unread))
+	}
 	for _, p := range w.m.Policies() {
 		fit := 0
 		for _, n := range w.m.Nodes() {

@@ -19,6 +19,8 @@ type ReplicaStatus struct {
 	Replica quorate.ReplicaID    `json:"replica"`
 	// Serving says where samples are read from: log, file or nothing.
 	Serving string `json:"serving"`
+	// Remote means that it reads a file from an archive.
+	Remote bool `json:"remote,omitempty"`
 	// The following fields are for replicas that run on their log.
 	Leader        bool   `json:"leader,omitempty"`
 	Learner       bool   `json:"learner,omitempty"`
@@ -43,7 +45,7 @@ type ReplicaStatus struct {
 
 func replicaStatusOf(s lifecycle.SetStatus) ReplicaStatus {
 	r := ReplicaStatus{
-		Set: s.Record.ID, Replica: s.Replica, Serving: s.Serving, Leader: s.Leader, Learner: s.Learner, Term: s.Term,
+		Set: s.Record.ID, Replica: s.Replica, Serving: s.Serving, Remote: s.Remote, Leader: s.Leader, Learner: s.Learner, Term: s.Term,
 		Applied: s.AppliedIndex, Last: s.LastIndex, LogBytes: s.LogBytes, MemcacheBytes: s.MemcacheBytes,
 		Files: s.Files, FileBytes: s.FileBytes, Samples: s.Samples, Series: s.Series, Differs: s.Differs,
 	}

@@ -50,6 +50,7 @@ func policyChanges(from, to metasvc.PolicySpec) string {
 	note("span", model.Duration(from.Span), model.Duration(to.Span))
 	note("late window", model.Duration(from.LateWindow), model.Duration(to.LateWindow))
 	note("future bound", model.Duration(from.FutureBound), model.Duration(to.FutureBound))
+	note("local for", model.Duration(from.LocalFor), model.Duration(to.LocalFor))
 	note("zones", strings.Join(from.Zones, ","), strings.Join(to.Zones, ","))
 	return strings.Join(changed, ", ")
 }

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -111,12 +112,19 @@ const silentAfter = 6 * time.Second
 // that is not known, short is negative.
 func Find(p Picture) (list []Problem, short int) {
 	if p.Map.Cluster == nil {
-		return nil, -1
+		return []Problem{Starting(p.Self, "it has no metadata yet")}, -1
 	}
 	f := finder{Picture: p, silent: make(map[quorate.NodeID]time.Time)}
 	if p.Leader == (quorate.NodeID{}) || p.Beats == nil {
 		f.withoutMetadata()
 		return sorted(f.list), f.short
+	}
+	if origin := p.Map.Cluster.Origin; p.Map.Cluster.Placing() { // its sets have no members yet
+		f.add(Problem{
+			ID: "restore/placing", Level: Broken, What: fmt.Sprintf("The restored cluster has %d of %d nodes", len(p.Map.Nodes()), origin.Expect),
+			Effect: "It takes no requests yet.", Todo: "Start as many nodes as cluster.expect says.", Command: "quorate ctl nodes list",
+		})
+		return f.list, -1
 	}
 	f.broken = f.brokenReplicas()
 	f.nodes()
@@ -125,8 +133,11 @@ func Find(p Picture) (list []Problem, short int) {
 	f.few()
 	f.seals()
 	f.reports()
-	f.forwarders()
-	f.rules()
+	f.archive()
+	if !p.Map.Cluster.OnHold() {
+		f.forwarders()
+		f.rules()
+	}
 	f.tenants()
 	return sorted(f.list), f.short
 }

@@ -39,7 +39,9 @@ func (f *finder) atRisk(node quorate.NodeID) (sets int) {
 		needed := len(set.Members) - len(set.Members)/2
 		switch set.State {
 		case metasvc.ReplicaSetSealed:
-			needed = 1
+			if needed = 1; set.InArchive() {
+				needed = 0
+			}
 		case metasvc.ReplicaSetForming, metasvc.ReplicaSetDropping:
 			needed = 0
 		default:

@@ -42,6 +42,8 @@ type Report struct {
 	OpenFiles float64 `json:"open_files,omitempty"`
 	// Series is the memory of the node's series.
 	Series SeriesMemory `json:"series,omitzero"`
+	// Archive is how the node does with its cluster's archives.
+	Archive Archive `json:"archive,omitzero"`
 }
 
 // Drops is what a forwarder has given up.

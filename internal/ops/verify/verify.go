@@ -294,7 +294,7 @@ func (c *check) missing(replicas []found) {
 		for _, m := range set.Members {
 			key := replicaKey{set.ID, m.Replica}
 			switch {
-			case m.Node != c.identity.Node || !mustBeHere(set, m.Replica):
+			case m.Node != c.identity.Node || !mustBeHere(set, m.Replica) || set.InArchive():
 			case set.State == metasvc.ReplicaSetSealed && set.Sealed != nil:
 				c.missingBlock(set, key)
 			case live[key]:

@@ -13,7 +13,7 @@ import (
 // loggedParameters are the parameters of admin endpoints. None of them takes a secret. The log
 // leaves out all others, because a client may put a password into any.
 var loggedParameters = []string{
-	"add", "all", "all_tenants", "certificate", "end", "expires", "from", "future_bound", "id", "late_window", "limit", "loop", "lost", "match[]",
+	"add", "all", "all_tenants", "certificate", "end", "expires", "from", "future_bound", "id", "keep", "late_window", "limit", "local_for", "loop", "lost", "match[]",
 	"name", "node", "policy", "remove", "replica", "replicas", "retention", "scopes", "set", "shards", "span", "start", "tenant", "timeout", "to",
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // Registry changes the metadata by the names that operators use. All methods return when
@@ -112,6 +113,9 @@ func (r Registry) CreatePolicy(ctx context.Context, name string, values map[stri
 		return quorate.Errorf(quorate.Invalid, "policy %q: %w", name, err)
 	}
 	spec.Name = name
+	if err := r.checkLocalFor(spec); err != nil {
+		return err
+	}
 	if r.Client.Map().PolicyNamed(name) != nil {
 		return quorate.Errorf(quorate.Invalid, "policy %q exists", name)
 	}
@@ -156,7 +160,18 @@ func (r Registry) AlterPolicy(ctx context.Context, name string, values map[strin
 	if err != nil {
 		return quorate.Errorf(quorate.Invalid, "policy %q: %w", name, err)
 	}
+	if err := r.checkLocalFor(spec); err != nil {
+		return err
+	}
 	return r.Client.AlterPolicy(ctx, p.ID, spec)
+}
+
+// checkLocalFor refuses a value that the cluster's format would leave out.
+func (r Registry) checkLocalFor(p metasvc.PolicySpec) error {
+	if format := r.Client.Map().Format(); p.LocalFor > 0 && format < clusterstate.ArchiveFormat {
+		return quorate.Errorf(quorate.Invalid, "policy %q: local_for needs format %d, and the cluster uses format %d", p.Name, clusterstate.ArchiveFormat, format)
+	}
+	return nil
 }
 
 // isLone reports whether the cluster has only one node.
@@ -174,7 +189,7 @@ func (r Registry) isLone() bool {
 // The error names the value, but not the policy.
 func altered(p metasvc.PolicySpec, values map[string]string) (metasvc.PolicySpec, error) {
 	b, err := config.Buckets{
-		Span: p.Span, Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow, Retention: p.Retention, FutureBound: p.FutureBound,
+		Span: p.Span, Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow, Retention: p.Retention, FutureBound: p.FutureBound, LocalFor: p.LocalFor,
 	}.Altered(values)
 	if err != nil {
 		return p, err
@@ -185,6 +200,6 @@ func altered(p metasvc.PolicySpec, values map[string]string) (metasvc.PolicySpec
 // PolicyOf returns a policy with the values of the settings.
 func PolicyOf(p metasvc.PolicySpec, b config.Buckets) metasvc.PolicySpec {
 	p.Span, p.Shards, p.Replicas = b.Span, b.Shards, b.Replicas
-	p.LateWindow, p.Retention, p.FutureBound = b.LateWindow, b.Retention, b.FutureBound
+	p.LateWindow, p.Retention, p.FutureBound, p.LocalFor = b.LateWindow, b.Retention, b.FutureBound, b.LocalFor
 	return p
 }

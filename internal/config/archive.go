@@ -1,0 +1,111 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/internal/archive/store"
+)
+
+// Archive configures the directory or bucket with the cluster's backups and cold days.
+type Archive struct {
+	// URL is empty if there is none.
+	URL string
+	// OptionsFile has the endpoint and the keys of a bucket.
+	OptionsFile string
+	CacheBytes  Bytes
+	// Every is the time between two points, and Keep how long one of each hour stays.
+	Every, Keep time.Duration
+}
+
+// Restore says from which point of an archive the first start makes its cluster.
+type Restore struct {
+	// From is the archive's URL, or empty.
+	From        string
+	OptionsFile string
+	// Before and Backup choose another point than the newest.
+	Before, Backup string
+	// Tenant is the only one that stays, or empty.
+	Tenant string
+}
+
+// OriginOptionsFile returns the options file of the archive from which the cluster was restored.
+func (c *Config) OriginOptionsFile() string {
+	return cmp.Or(c.Restore.OptionsFile, c.Archive.OptionsFile)
+}
+
+// BeforeMs returns Before in ms since the epoch, or 0 if it is empty.
+func (r Restore) BeforeMs() int64 {
+	ms, _ := parseInstant(r.Before) // Load has checked it
+	return ms
+}
+
+func parseInstant(text string) (ms int64, err error) {
+	if text == "" {
+		return 0, nil
+	}
+	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
+		ms = at.UnixMilli()
+	} else if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds < 1e11 {
+		ms = int64(math.Round(seconds * 1000))
+	}
+	if ms <= 0 {
+		return 0, fmt.Errorf("%q is neither a time such as 2026-12-22T09:00:00Z nor seconds since 1970", text)
+	}
+	return ms, nil
+}
+
+const storeURLs = "`file:///DIR`, `s3://BUCKET/PATH`, `azure://CONTAINER/PATH`, or empty"
+
+func archiveSettings(a *Archive, r *Restore) []setting {
+	return []setting{
+		{"archive.url", "The [archive](backup.md) for backups and cold days. All nodes need the same one. A directory must exist, and be shared by all nodes.",
+			textValue{&a.URL, "URL", storeURLs, checkStoreURL}},
+		{"archive.options_file", "The [endpoint and keys](backup.md#stores) of a bucket, written as for Thanos. It is read at the start.",
+			textValue{&a.OptionsFile, "path", "a YAML file, or empty", anyText}},
+		{"archive.cache_bytes", "The disk space in `data_dir` for the parts of cold days that queries have read. The cache shrinks when less than `storage.min_free_bytes` is free.",
+			bytesValue{&a.CacheBytes, 16 * MiB, 16 * 1024 * GiB}},
+		{"archive.every", "The time between two points. A restore loses the writes since the last one. The setting of the metadata leader counts.",
+			durationValue{&a.Every, 100 * time.Millisecond, hour}},
+		{"archive.keep", "How long one point of each hour is kept. All points of the last day are kept. The setting of the metadata leader counts.",
+			durationValue{&a.Keep, day, 10 * year}},
+		{"restore.from", "The archive from which the first start [restores a cluster](backup.md#restore-a-cluster). Later starts ignore the section, except for its options file.",
+			textValue{&r.From, "URL", storeURLs, checkStoreURL}},
+		{"restore.options_file", "The endpoint and keys for `restore.from`, if they are not those of `archive.options_file`.",
+			textValue{&r.OptionsFile, "path", "a YAML file, or empty", anyText}},
+		{"restore.before", "Restores the newest point before this time, instead of the newest of all.",
+			textValue{&r.Before, "time", "RFC 3339, seconds since 1970, or empty", func(text string) error { _, err := parseInstant(text); return err }}},
+		{"restore.backup", "Restores the backup with this name.",
+			textValue{&r.Backup, "name", "a backup's name, or empty", anyText}},
+		{"restore.tenant", "Restores only this tenant.",
+			textValue{&r.Tenant, "name", "a tenant's name, or empty", anyText}},
+	}
+}
+
+func checkStoreURL(text string) error {
+	if text == "" {
+		return nil
+	}
+	_, err := store.Parse(text)
+	return err
+}
+
+// checkArchive checks the rules between the settings of archive and restore.
+func (l *loader) checkArchive() {
+	c := l.config
+	if c.Restore.Before != "" && c.Restore.Backup != "" {
+		l.failTogether("restore.before", "restore.backup", errors.New("and restore.backup each choose a point; give only one"))
+	}
+	for _, path := range []string{"restore.before", "restore.backup", "restore.tenant"} {
+		if c.Restore.From == "" && l.find(path).value.String() != "" {
+			l.failTogether(path, "restore.from", errors.New("needs restore.from, the URL of the archive"))
+		}
+	}
+	if c.Buckets.LocalFor > 0 && c.Archive.URL == "" {
+		l.failTogether("buckets.local_for", "archive.url", errors.New("needs archive.url, since older days live there"))
+	}
+}

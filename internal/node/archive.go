@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/backup"
+	"github.com/quorate/quorate/internal/archive/mount"
+	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/problems"
+)
+
+// archiveCacheName is the file in the data directory with the cache of the archive.
+const archiveCacheName = "archive.cache"
+
+// opener returns a function that opens stores with an options file.
+func (n *Node) opener(optionsFile string) archive.Opener {
+	open := n.options.OpenStore
+	if open == nil {
+		open = store.Open
+	}
+	return func(at store.Location) (store.Store, error) { return open(at, optionsFile) }
+}
+
+// openMount returns the node's access to its cluster's archive, and to the origin of a restore.
+func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
+	s := &n.settings
+	return mount.New(ctx, mount.Config{
+		URL: s.Archive.URL, Open: n.opener(s.Archive.OptionsFile), OpenOrigin: n.opener(s.OriginOptionsFile()),
+		Cluster: n.identity.Cluster, Map: n.meta.client.Map,
+		CacheFile: filepath.Join(s.DataDir, archiveCacheName), CacheBytes: int64(s.Archive.CacheBytes),
+		Spare: func() int64 {
+			manager := n.managed.Load()
+			if manager == nil {
+				return 0
+			}
+			free, _ := manager.Space()
+			return free - int64(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes))
+		},
+		Logger: n.logger, Registerer: n.options.Registry,
+	})
+}
+
+// openBackups starts this node's part of the backup. It ends with the context.
+func (n *Node) openBackups(ctx context.Context) (err error) {
+	n.backups, err = backup.New(ctx, backup.Config{
+		Self: n.identity.Node, Mount: n.mount, Client: n.meta.client, Replicas: n.replicas, Peers: n.port, Leader: n.meta.Leader,
+		Leadership: func() (uint64, bool) {
+			if group := n.meta.here.Load(); group != nil {
+				return group.Leadership()
+			}
+			return 0, false
+		},
+		Every: n.settings.Archive.Every, Keep: n.settings.Archive.Keep, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+	})
+	if err != nil {
+		return fmt.Errorf("backup: %w", err)
+	}
+	n.background.Go(func() { n.backups.Run(ctx) })
+	return nil
+}
+
+// archiveReport returns what the node says about its archives.
+func (n *Node) archiveReport() problems.Archive {
+	r := problems.Archive{URL: n.mount.URL(), Rounds: n.backups.Status()}
+	own, origin := n.mount.Away()
+	if own != nil {
+		r.Away = own.Error()
+	}
+	if origin != nil {
+		r.OriginAway = origin.Error()
+	}
+	return r
+}
+
+// CheckStores returns an error if an options file of the settings is invalid. It sends no request.
+func CheckStores(s *config.Config) error {
+	for _, of := range [][3]string{{"archive", s.Archive.URL, s.Archive.OptionsFile}, {"restore", s.Restore.From, s.OriginOptionsFile()}} {
+		if at, err := store.Parse(of[1]); err == nil {
+			if _, err := store.Open(at, of[2]); err != nil {
+				return fmt.Errorf("%s: %w", of[0], err)
+			}
+		}
+	}
+	return nil
+}

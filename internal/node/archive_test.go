@@ -1,0 +1,358 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/testing/faultstore"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
+)
+
+func isCurrent(s admin.ArchiveStatus) bool {
+	return s.Rounds != nil && s.Rounds.Point > 0 && s.Rounds.Behind == 0 && s.Files.Waiting.Sets == 0
+}
+
+func TestProtocol39NothingWaitsForAnArchiveThatHangs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	n := s.start(s.settings(1)...)[0]
+	write(t, n, "acme", s.clock.Now().Add(-time.Hour), fourJobs...)
+	backUp(t, n, "before")
+
+	s.store.Set(faultstore.Faults{Hang: 1})
+	s.writeDays(n, "acme", 1)
+	n.flushAll(t)
+	s.clock.Move(day)
+	write(t, n, "acme", s.clock.Now(), fourJobs...)
+	n.flushAll(t)
+	want := exported(t, n, "acme")
+	require.Len(t, want, 16)
+	require.Contains(t, awaitProblem(t, n, "archive/late", true).Effect, "A restore would lack writes from")
+
+	s.store.Set(faultstore.Faults{Fail: 1})
+	require.Contains(t, awaitProblem(t, n, "archive/away", true).Self, faultstore.ErrInjected.Error())
+	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=never", nil)
+	require.Equal(t, http.StatusServiceUnavailable, status, text)
+
+	s.store.Set(faultstore.Faults{})
+	awaitProblem(t, n, "archive/away", false)
+	awaitProblem(t, n, "archive/late", false)
+	awaitArchive(t, n, "the archive to catch up", isCurrent)
+	require.NoError(t, n.Close())
+	require.Equal(t, want, exported(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
+}
+
+func TestAnArchiveThatIsNotThereIsNamed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	n := s.start(settings)[0]
+	awaitArchive(t, n, "a point", isCurrent)
+	require.NoError(t, n.Close())
+	empty := t.TempDir()
+	for url, want := range map[string]string{"": "lacks the setting archive.url", "file://" + empty: "lacks the marker", "file://" + empty + "/x": "does not exist"} {
+		settings.Archive.URL = url
+		n = s.start(settings)[0]
+		require.Contains(t, awaitProblem(t, n, "archive/away", true).Self, want)
+		require.NoError(t, n.Close())
+	}
+	entries, err := os.ReadDir(empty)
+	require.NoError(t, err)
+	require.Empty(t, entries)
+}
+
+func TestProtocol40WhatTheArchiveLosesIsUploadedAgain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	n := s.start(s.settings(1)...)[0]
+	s.writeDays(n, "acme", 1)
+	n.flushAll(t)
+	write(t, n, "acme", s.clock.Now().Add(time.Second), fourJobs...)
+	backUp(t, n, "whole")
+	for _, path := range slices.Concat(s.objects(n, "sets/*/*"), s.objects(n, "states/*")) {
+		require.NoError(t, os.Remove(path))
+	}
+	s.clock.Move(2 * time.Hour)
+	testwait.For(t, "the sealed files to be back", func() bool { return len(s.objects(n, "sets/*/*.qblock")) == 2 })
+	backUp(t, n, "mended")
+	want := exported(t, n, "acme")
+	require.Equal(t, want, exported(t, s.start(s.restoring(1, config.Restore{Backup: "mended"})...)[0], "acme"))
+
+	// Nobody knows which files a point without its metadata needs, so nothing is deleted.
+	s.clock.Move(2 * time.Hour)
+	require.Contains(t, awaitProblem(t, n, "archive/uncollected", true).Self, ".qstate")
+	v, err := s.folder(n).Verify(t.Context(), archive.Choice{}, func(int64, int64) {})
+	require.NoError(t, err)
+	require.NotEmpty(t, v.Problems)
+}
+
+func TestProtocol41ColdDaysAreReadChangedAndWarmed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	nodes := s.start(s.settings(3)...)
+	n := nodes[0]
+	s.writeDays(n, "acme", 3)
+	want := exported(t, n, "acme")
+	n.client().Operate(t, http.MethodPost, "policies/alter?policy=default&local_for=2d", nil)
+	awaitSealedFiles(t, 6, nodes...) // the newest of three days stays
+	for _, n := range nodes {
+		require.Equal(t, want, exported(t, n, "acme"))
+		require.Equal(t, []string{"map[] 16"}, n.client().Query(t, "acme", "sum(count_over_time(m[9d]))", s.clock.Now().UnixMilli()))
+	}
+	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/reset", nil)
+	require.Contains(t, text, "is cold", status)
+
+	late := s.clock.Now().Add(-4*day + time.Minute)
+	write(t, n, "acme", late, fourJobs...)
+	deleteJob(t, n, "acme", "a")
+	n.client().Seal(t, late, nil)
+	awaitArchive(t, n, "the day to be cold again", func(s admin.ArchiveStatus) bool { return isCurrent(s) && s.Files.Cold.Sets == 4 })
+	awaitSealedFiles(t, 6, nodes...)
+	want = exported(t, n, "acme")
+	require.Len(t, want, 15)
+
+	s.store.Set(faultstore.Faults{Fail: 1})
+	require.Equal(t, problems.Broken, awaitProblem(t, n, "archive/away", true).Level)
+	testwait.For(t, "all nodes to notice", func() bool {
+		return !slices.ContainsFunc(nodes, func(n *Node) bool { away, _ := n.mount.Away(); return away == nil })
+	})
+	ask := "/api/v1/query?nocache=1&query=sum(count_over_time(m[9d]))"
+	status, text = n.client().Request(t, http.MethodGet, ask, nil, "X-Scope-OrgID", "acme")
+	require.Equal(t, http.StatusServiceUnavailable, status, text)
+	status, text = n.client().Request(t, http.MethodGet, ask+"&partial=allow", nil, "X-Scope-OrgID", "acme")
+	require.Equal(t, http.StatusOK, status, text)
+	require.Contains(t, text, "warnings")
+	require.Empty(t, n.replicas.Damaged())
+
+	s.store.Set(faultstore.Faults{})
+	n.client().Operate(t, http.MethodPost, "policies/alter?policy=default&local_for=0s", nil)
+	awaitSealedFiles(t, 18, nodes...)
+	n.client().Operate(t, http.MethodPost, "archive/reset", nil)
+	require.Equal(t, want, exported(t, n, "acme"))
+	awaitArchive(t, n, "a new archive", func(status admin.ArchiveStatus) bool { return isCurrent(status) && len(s.objects(n, "marker-*")) == 2 })
+}
+
+func TestProtocol41ADayDoesNotCoolOntoADamagedObject(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	n := s.start(settings)[0]
+	s.writeDays(n, "acme", 1)
+	want := exported(t, n, "acme")
+	awaitArchive(t, n, "the upload", isCurrent)
+	require.NoError(t, n.Close())
+	for _, path := range s.objects(n, "sets/*/*.qblock") {
+		flipByte(t, path)
+	}
+	settings.Buckets.LocalFor = time.Hour
+	n = s.start(settings)[0]
+	awaitSealedFiles(t, 0, n)
+	require.Equal(t, want, exported(t, n, "acme"))
+
+	require.NoError(t, n.Close())
+	settings.Archive.URL, settings.Buckets.LocalFor = s.url, 0 // an absent setting warms nothing
+	before := s.store.Gets()
+	n = s.start(settings)[0]
+	require.Less(t, s.store.Gets()-before, 20)
+	require.Equal(t, want, exported(t, n, "acme"))
+	require.Empty(t, sealedFiles(t, n))
+}
+
+func TestRetentionAndPurgesReachColdDays(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Buckets.LocalFor, settings.Buckets.Retention = time.Hour, 12*day
+	n := s.start(settings)[0]
+	for _, age := range []time.Duration{2 * day, 9 * day} {
+		write(t, n, "acme", s.clock.Now().Add(-age), fourJobs...)
+		write(t, n, "gone", s.clock.Now().Add(-age), fourJobs...)
+		n.client().Seal(t, s.clock.Now().Add(-age), nil)
+	}
+	awaitSealedFiles(t, 0, n)
+	n.client().Operate(t, http.MethodPost, "tenants/delete?tenant=gone", nil)
+	s.clock.Move(8 * day)
+	testwait.For(t, "the purge to begin", func() bool { return len(n.removed.tenants()) > 0 })
+	s.clock.Move(13 * time.Hour) // after a jump of the clock, nothing is dropped before midnight
+	testwait.Until(t, "one day of one tenant to be left", func() error {
+		var samples uint64
+		for _, set := range n.meta.client.Map().Sets() {
+			if set.Sealed != nil {
+				samples += set.Sealed.File.Samples
+			}
+		}
+		if samples != 4 {
+			return fmt.Errorf("the sealed files have %d samples", samples)
+		}
+		return nil
+	})
+	awaitSealedFiles(t, 0, n)
+	require.Len(t, exported(t, n, "acme"), 4)
+}
+
+func TestProtocol41AnOnlyCopyIsMendedFromTheArchive(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	n := s.start(settings)[0]
+	s.writeDays(n, "acme", 1)
+	n.flushAll(t)
+	testwait.For(t, "the blocks to be uploaded", func() bool { return len(s.objects(n, "sets/*/*.q[bd]*")) == 4 })
+	awaitArchive(t, n, "the upload", isCurrent)
+	want := exported(t, n, "acme")
+	require.NoError(t, n.Close())
+	blocks, err := filepath.Glob(filepath.Join(settings.DataDir, "sets/*/*.q[bd]*"))
+	require.NoError(t, err)
+	require.Len(t, blocks, 4)
+	whole := make(map[string]string)
+	for _, path := range blocks {
+		content, err := os.ReadFile(path)
+		require.NoError(t, err)
+		whole[path] = string(content)
+		flipByte(t, path)
+	}
+	n = s.start(settings)[0]
+	testwait.For(t, "the blocks to be mended", func() bool {
+		n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=m", nil, "X-Scope-OrgID", "acme") // it finds the damage
+		return !slices.ContainsFunc(blocks, func(path string) bool { content, _ := os.ReadFile(path); return string(content) != whole[path] })
+	})
+	require.Equal(t, want, exported(t, n, "acme"))
+}
+
+func TestARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(3)
+	for i := range settings {
+		settings[i].Buckets.Replicas, settings[i].Buckets.Shards = 1, 3
+	}
+	nodes := s.start(settings...)
+	n := nodes[0]
+	if n.meta.Leader() == nodes[2].identity.Node { // the only replica of the metadata
+		slices.Reverse(nodes)
+		n = nodes[0]
+	}
+	lost := "recover?lost=" + nodes[2].identity.Node.Name
+	testwait.For(t, "the heartbeats of all nodes", func() bool {
+		return slices.ContainsFunc(nodes, func(n *Node) bool { return len(n.meta.Heartbeats()) == 3 })
+	})
+	jobs := strings.Split("abcdefghijkl", "")
+	write(t, n, "acme", s.clock.Now().Add(-3*day), jobs...) // new buckets are spread over all nodes
+	write(t, n, "acme", s.clock.Now().Add(-4*day), jobs...)
+	n.client().Seal(t, s.clock.Now().Add(-4*day), nil)
+	backUp(t, n, "all")
+	want := exported(t, n, "acme")
+	require.NoError(t, nodes[2].Close())
+
+	var plan admin.Recovery
+	testwait.For(t, "the node to count as lost", func() bool {
+		status, _ := n.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+lost, nil)
+		return status == http.StatusOK
+	})
+	n.client().Operate(t, http.MethodPost, lost, &plan)
+	require.Empty(t, plan.Unfinished)
+	var actions []string
+	for _, set := range plan.Sets {
+		if set.Source == admin.SourceArchive {
+			actions = append(actions, set.Action)
+		}
+	}
+	require.ElementsMatch(t, []string{admin.ActionCopy, admin.ActionRefound}, actions, "%+v", plan)
+	awaitSealedFiles(t, 3, nodes[:2]...)
+	require.Equal(t, want, exported(t, n, "acme"))
+}
+
+func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	first := s.start(s.settings(1)...)[0]
+	s.writeDays(first, "acme", 2)
+	first.flushAll(t)
+	write(t, first, "acme", s.clock.Now().Add(time.Second), fourJobs...)
+	deleteJob(t, first, "acme", "b")
+	backUp(t, first, "b")
+	want := exported(t, first, "acme")
+	require.NoError(t, first.Close())
+	origin := slices.Concat(s.objects(first, "*/*"), s.objects(first, "*/*/*"))
+
+	s.clock.Move(29 * day) // retention is due for both sealed days
+	settings := s.restoring(3, config.Restore{})
+	for i := range settings {
+		settings[i].Archive.URL = s.url
+	}
+	nodes := s.start(settings...)
+	n := nodes[1]
+	require.NotEqual(t, first.cluster(), n.cluster())
+	awaitProblem(t, n, "restore/hold", true)
+	write(t, n, "acme", s.clock.Now(), "z")
+	want = append(want, sample{"z", s.clock.Now().Unix()})
+	got := exported(t, n, "acme")
+	require.Len(t, got, len(want)-6) // a query leaves out what is past its retention
+	s.clock.Move(2 * time.Hour)      // a leader drops nothing in its first hour
+	var actions []admin.Action
+	n.client().Operate(t, http.MethodGet, "controllers/plan", &actions)
+	require.False(t, slices.ContainsFunc(actions, func(a admin.Action) bool { return a.Loop == "retention" }), "%+v", actions)
+	n.client().Operate(t, http.MethodPost, "policies/alter?policy=default&retention=90d&replicas=3", nil)
+	require.Equal(t, want[:len(want)-1], exported(t, n, "acme")[:len(want)-1])
+	require.Empty(t, s.objects(n, "*"))
+	require.Equal(t, 4, archive.Count(n.meta.client.Map()).Cold.Sets)
+
+	n.client().Operate(t, http.MethodPost, "restore/finish", nil)
+	awaitArchive(t, n, "the origin to be free", func(s admin.ArchiveStatus) bool { return isCurrent(s) && !s.Restore.Needed })
+	require.Equal(t, origin, slices.Concat(s.objects(first, "*/*"), s.objects(first, "*/*/*")))
+	require.NoError(t, os.RemoveAll(filepath.Join(s.dir, first.cluster().String())))
+	want = exported(t, n, "acme")
+	require.Len(t, want, 13)
+	backUp(t, n, "own")
+	closeAll(t, nodes)
+	require.Equal(t, want, exported(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
+}
+
+func TestARestoreTakesATimeOrOneTenant(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	n := s.start(s.settings(1)...)[0]
+	write(t, n, "other", s.clock.Now().Add(-2*day), fourJobs...)
+	s.writeDays(n, "acme", 1)
+	backUp(t, n, "b")
+	want := exported(t, n, "acme")
+	s.clock.Move(time.Minute)
+	before := s.clock.Now().Add(-30 * time.Second).Format(time.RFC3339)
+	deleteJob(t, n, "acme", "a")
+	backUp(t, n, "later")
+
+	drill := s.start(s.restoring(1, config.Restore{Before: before, Tenant: "acme"})...)[0]
+	require.Equal(t, want, exported(t, drill, "acme"))
+	require.Empty(t, exported(t, drill, "other"))
+
+	for text, r := range map[string]config.Restore{
+		`there is no backup "x"`: {Backup: "x"}, `has no tenant "x"`: {Tenant: "x"}, "there is no point before": {Before: "1000"},
+		"has no archive of a cluster": {From: "file://" + t.TempDir()},
+	} {
+		_, err := s.launch(t.Context(), s.restoring(1, r)[0])
+		require.ErrorContains(t, err, text)
+	}
+	joins := s.restoring(1, config.Restore{})[0]
+	joins.NodeName, joins.Cluster.Join = "drill", n.port.Address()
+	_, err := s.launch(t.Context(), joins)
+	require.ErrorContains(t, err, "leads to the running cluster")
+
+	used := testserver.Settings(n.settings.DataDir)
+	used.Restore.From = s.url
+	require.NoError(t, n.Close())
+	_, err = s.launch(t.Context(), used)
+	require.ErrorContains(t, err, "nothing was restored")
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+)
+
+// findOrigin returns the folder from which a first start restores its cluster, or nil if it does not.
+// Each node looks for the point, so that a wrong URL ends them all before any has entered a cluster.
+func (n *Node) findOrigin(ctx context.Context) (*archive.Folder, error) {
+	if n.settings.Restore.From == "" {
+		return nil, nil //nolint:nilnil // see above
+	}
+	n.startingWith("reading the archive to restore")
+	folder, err := archive.Find(ctx, n.settings.Restore.From, n.opener(n.settings.OriginOptionsFile()))
+	if err != nil {
+		return nil, err
+	}
+	if _, _, err := folder.Restore(ctx, n.restoreOf(quorate.NewClusterID())); err != nil {
+		return nil, err
+	}
+	// An interrupted restore leaves a metadata replica that has never run.
+	return folder, os.RemoveAll(filepath.Join(n.settings.DataDir, raftDirName))
+}
+
+func (n *Node) restoreOf(cluster quorate.ClusterID) archive.Restore {
+	r := n.settings.Restore
+	return archive.Restore{
+		Choice: archive.Choice{Backup: r.Backup, Before: r.BeforeMs()}, Tenant: r.Tenant,
+		Cluster: cluster, Founder: n.spec(), Expect: n.settings.Cluster.Expect, Now: n.options.Now(),
+	}
+}
+
+// foundFrom founds a cluster with the metadata of a point (PROTOCOL 42).
+func (n *Node) foundFrom(ctx context.Context, origin *archive.Folder, cluster quorate.ClusterID) error {
+	point, dump, err := origin.Restore(ctx, n.restoreOf(cluster))
+	if err != nil {
+		return err
+	}
+	done, err := restoreMeta(ctx, RestoreOptions{Dir: n.settings.DataDir, Cluster: cluster, Dump: dump}, n.identity)
+	if err != nil {
+		return err
+	}
+	n.identity.Cluster, n.identity.MetaReplica = done.Cluster, done.Replica
+	n.logger.Info("cluster restored; it is on hold until quorate ctl restore finish", "from", origin.String(), "point", point.Ref.Number, "written", quorate.FormatTime(point.Ref.End))
+	for _, gap := range point.Gaps() {
+		n.logger.Warn("the restored point lacks writes", "what", gap)
+	}
+	return nil
+}
+
+// checkRestored returns an error if the operator has asked for a restore, and the node is in a
+// cluster that was never restored.
+func (n *Node) checkRestored(wasEmpty bool) error {
+	switch c := n.meta.client.Map().Cluster; {
+	case n.settings.Restore.From == "" || c == nil:
+	case c.Origin == nil:
+		return fmt.Errorf("restore.from: nothing was restored, since %s belongs to cluster %s; a restore needs empty data directories on all nodes", n.settings.DataDir, c.ID)
+	case !wasEmpty:
+		n.logger.Info("restore.from is ignored, since the cluster is restored already", "point", c.Origin.Point)
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// backupTimeout is how long a request waits for its backup by default.
+const backupTimeout = 9 * time.Minute
+
+// Backups are the points and backups of the cluster's archive. *backup.Service satisfies it.
+type Backups interface {
+	// Create makes a backup that is kept for a duration, or with 0 until it is removed.
+	Create(ctx context.Context, name string, keep time.Duration) (archive.Ref, error)
+	// Backups lists them, the oldest first.
+	Backups(ctx context.Context) ([]archive.Ref, error)
+	// Remove deletes one.
+	Remove(ctx context.Context, name string) error
+	// Newest returns the newest point. The error is of kind NotFound if there is none, or no archive.
+	Newest(ctx context.Context) (*archive.Point, error)
+}
+
+// ArchiveStatus is the response of GET /api/v1/admin/archive.
+type ArchiveStatus struct {
+	// URL is that of the cluster's folder, or empty if it has no archive.
+	URL string    `json:"url"`
+	Now time.Time `json:"now"`
+	// Rounds is nil if the metadata leader does not answer, or has no archive.
+	Rounds *archive.Progress `json:"rounds,omitempty"`
+	Files  archive.Census    `json:"files"`
+	// Unreachable says, by the names of nodes, why they cannot reach an archive.
+	Unreachable map[string]string `json:"unreachable,omitempty"`
+	// Restore is nil unless the cluster was restored from an archive.
+	Restore *RestoreStatus `json:"restore,omitempty"`
+}
+
+// RestoreStatus says from where a cluster was restored, and how far that has come.
+type RestoreStatus struct {
+	// From is the URL of the other cluster's folder.
+	From  string   `json:"from"`
+	Point Point    `json:"point"`
+	Hold  bool     `json:"hold"`
+	Notes []string `json:"notes,omitempty"`
+	// Needed is true while something may have to be read from there.
+	Needed bool `json:"needed"`
+}
+
+// Point describes a point or a backup.
+type Point struct {
+	Backup  string `json:"backup,omitempty"`
+	Number  uint64 `json:"point"`
+	Written string `json:"written"`
+	// Through is a time before which it has every acknowledged write. It is empty if the point is incomplete.
+	Through string `json:"complete_until"`
+	Expires string `json:"expires,omitempty"`
+}
+
+// PointOf describes a point.
+func PointOf(ref archive.Ref) Point {
+	p := Point{Backup: ref.Backup, Number: ref.Number, Written: quorate.FormatTime(ref.End)}
+	if ref.Through > 0 {
+		p.Through = quorate.FormatTime(ref.Through)
+	}
+	if ref.Expires > 0 {
+		p.Expires = quorate.FormatTime(ref.Expires)
+	}
+	return p
+}
+
+func (a *API) archiveStatus(r *http.Request) (any, error) {
+	m := a.client.Map()
+	if m.Cluster == nil {
+		return nil, quorate.Errorf(quorate.Unavailable, "this node has no metadata yet")
+	}
+	s := ArchiveStatus{Now: a.now().UTC(), Files: archive.Count(m), Unreachable: make(map[string]string)}
+	beats := a.clusterBeats(r.Context())
+	reports := a.reports(r.Context(), a.heardLately(beats))
+	for node, report := range reports {
+		if report.Archive.URL != "" && (s.URL == "" || node == a.metadata.Leader()) {
+			s.URL = (&archive.Folder{URL: report.Archive.URL, Cluster: m.Cluster.ID}).String()
+		}
+		if why := strings.TrimSpace(report.Archive.Away + " " + report.Archive.OriginAway); why != "" {
+			s.Unreachable[node.Name] = why
+		}
+	}
+	s.Rounds = reports[a.metadata.Leader()].Archive.Rounds
+	if origin := m.Cluster.Origin; origin != nil {
+		ref, err := archive.ParseRef(origin.Point)
+		if err != nil {
+			return nil, err
+		}
+		s.Restore = &RestoreStatus{
+			From: (&archive.Folder{URL: origin.URL, Cluster: ref.Cluster}).String(), Point: PointOf(ref), Hold: origin.Hold, Notes: origin.Notes,
+			Needed: origin.Hold || s.Files.AtOrigin.Sets > 0 || readsArchive(m, beats, func(set *metasvc.ReplicaSet) bool { return set.Sealed == nil }),
+		}
+	}
+	return s, nil
+}
+
+// readsArchive reports whether a replica of some sets may still read from an archive.
+func readsArchive(m *metasvc.Map, beats map[quorate.NodeID]metasvc.Heartbeat, concerns func(*metasvc.ReplicaSet) bool) bool {
+	for _, beat := range beats {
+		for _, s := range beat.Sets {
+			if set := m.Set(s.Set); s.Remote && set != nil && concerns(set) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(m.Sets(), func(set *metasvc.ReplicaSet) bool {
+		unheard := !slices.ContainsFunc(set.Members, func(member metasvc.Member) bool { _, heard := beats[member.Node]; return heard })
+		return concerns(set) && (set.Point != "" || unheard)
+	})
+}
+
+// resetArchive forgets the cluster's archive. If the nodes have a URL, a new one begins there.
+func (a *API) resetArchive(r *http.Request) (any, error) {
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return nil, err
+	}
+	m := a.client.Map()
+	if m.Cluster.Archive.Marker == (clusterstate.ArchiveMarker{}) {
+		return nil, quorate.Errorf(quorate.Invalid, "the cluster has no archive")
+	}
+	if archive.Count(m).Cold.Sets == 0 && readsArchive(m, a.clusterBeats(r.Context()), func(set *metasvc.ReplicaSet) bool { return !set.AtOrigin }) {
+		return nil, quorate.Errorf(quorate.Unavailable, "nodes are still fetching files from the archive, or do not answer; quorate ctl replicas list shows them")
+	}
+	return nil, a.client.ChangeArchive(r.Context(), clusterstate.EndArchive{Marker: m.Cluster.Archive.Marker})
+}
+
+func (a *API) finishRestore(r *http.Request) (any, error) {
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return nil, err
+	}
+	if m := a.client.Map(); m.Cluster.Origin == nil && metasvc.Epoch(m.Version) == 0 {
+		return nil, quorate.Errorf(quorate.Invalid, "the cluster was never restored")
+	}
+	return nil, a.client.ChangeArchive(r.Context(), clusterstate.FinishRestore{})
+}
+
+func (a *API) reopenPolicy(r *http.Request) (any, error) {
+	p, err := a.findPolicy(r.FormValue("policy"))
+	if err != nil {
+		return nil, err
+	}
+	return nil, a.client.ChangeArchive(r.Context(), clusterstate.ReopenPolicy{Policy: p.ID})
+}
+
+func (a *API) listBackups(r *http.Request) (any, error) {
+	refs, err := a.backups.Backups(r.Context())
+	list := make([]Point, len(refs))
+	for i, ref := range refs {
+		list[i] = PointOf(ref)
+	}
+	return list, err
+}
+
+func (a *API) createBackup(r *http.Request) (any, error) {
+	timeout, err := parseTimeout(r, backupTimeout)
+	if err != nil {
+		return nil, err
+	}
+	var keep time.Duration
+	if text := r.FormValue("keep"); text != "" {
+		if keep, err = config.ParseDuration(text); err != nil || keep < 0 {
+			return nil, quorate.Errorf(quorate.Invalid, "keep %q is not a duration such as 90d", text)
+		}
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	ref, err := a.backups.Create(ctx, r.FormValue("name"), keep)
+	return PointOf(ref), err
+}
+
+func (a *API) removeBackup(r *http.Request) (any, error) {
+	return nil, a.backups.Remove(r.Context(), r.FormValue("name"))
+}
