@@ -3,7 +3,7 @@
 //
 // Find lists the replicas at a path. Replica.Standing says what the metadata make of one; a
 // node reports by it, and an import chooses by it. Replica.Sources lists its sealed files and
-// its open part, and Source.Open reads one of them.
+// its open part, and Source.Open reads one of them. OpenArchived gives the sources of a point.
 //
 // # Invariants
 //

@@ -24,29 +24,28 @@ const cacheBytes = 64 << 20
 // Series is what can be read of one series.
 type Series = tsdbshard.SalvagedSeries
 
-// Source is a sealed file, or the blocks and the log of an open replica.
+// Source is a sealed file, or the blocks and the log of an open set.
 type Source struct {
-	// Path is the file, or the replica's directory.
-	Path    string
-	sealed  bool
-	replica Replica
+	// Path is the file, the replica's directory, or the set's folder in an archive.
+	Path string
+	open func(ctx context.Context, lost func(error)) (*Content, error)
 }
 
 // Sources returns the parts of a replica, the sealed files first.
 func (r Replica) Sources() (sources []Source) {
 	if r.Blocks != "" && !isDir(r.Blocks) {
-		return []Source{{Path: r.Blocks, sealed: true}}
+		return []Source{sealedAt(r.Blocks)}
 	}
 	names := namesIn(r.Blocks)
 	for _, name := range names {
 		whole, damaged := strings.CutSuffix(name, damagedSuffix)
 		if isSealedName(name) && (!damaged || !slices.Contains(names, whole)) {
-			sources = append(sources, Source{Path: filepath.Join(r.Blocks, name), sealed: true})
+			sources = append(sources, sealedAt(filepath.Join(r.Blocks, name)))
 		}
 	}
 	// A directory that cannot be listed is read as an open replica, which reports that.
 	if r.Log != "" || len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, deltaSuffix) }) {
-		sources = append(sources, Source{Path: r.Path(), replica: r})
+		sources = append(sources, Source{Path: r.Path(), open: r.open})
 	}
 	return sources
 }
@@ -82,11 +81,7 @@ type reader interface {
 // Open opens a source. It adds to losses what it cannot read, now and later. If that is all of
 // it, the content is nil. The error is the context's.
 func (s Source) Open(ctx context.Context, losses *Losses) (*Content, error) {
-	open := s.openReplica
-	if s.sealed {
-		open = s.openSealed
-	}
-	c, err := open(ctx, losses.add)
+	c, err := s.open(ctx, losses.add)
 	if err != nil && ctx.Err() == nil {
 		losses.add(fmt.Errorf("all of %s: %w", s.Path, err))
 		return nil, nil
@@ -94,8 +89,8 @@ func (s Source) Open(ctx context.Context, losses *Losses) (*Content, error) {
 	return c, err
 }
 
-func (s Source) openReplica(ctx context.Context, lost func(error)) (_ *Content, err error) {
-	r := s.replica
+func (r Replica) open(ctx context.Context, lost func(error)) (*Content, error) {
+	path := r.Path()
 	if r.Set == 0 {
 		r.Set = setOfBlocks(r.Blocks)
 	}
@@ -110,9 +105,14 @@ func (s Source) openReplica(ctx context.Context, lost func(error)) (_ *Content, 
 	if r.Log != "" {
 		index, err = r.replay(ctx, shard, lost)
 	} else if index, err = shard.Load(ctx, nil, 0); index > 1 {
-		lost(fmt.Errorf("%s has no directory below %s/: the samples after log entry %d are missing, and deletions are not known", s.Path, raftName, index))
+		lost(fmt.Errorf("%s has no directory below %s/: the samples after log entry %d are missing, and deletions are not known", path, raftName, index))
 	}
-	c := &Content{Set: r.Set, Version: fmt.Sprintf("replica %d of set %d at entry %d", r.ID, r.Set, index), reader: openReplica{shard}}
+	return finish(shard, &Content{Set: r.Set, Version: fmt.Sprintf("replica %d of set %d at entry %d", r.ID, r.Set, index)}, err)
+}
+
+// finish completes the content of a shard that has read everything, unless that has failed.
+func finish(shard *tsdbshard.Salvage, c *Content, err error) (*Content, error) {
+	c.reader = openReplica{shard}
 	var times tsdbshard.TimeSpan
 	if err == nil {
 		c.Tenants, times, err = shard.Finish()

@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate/internal/datadir/salvage"
 )
 
 const (
@@ -29,6 +31,8 @@ type ImportConfig struct {
 	// own files. Servers are read by remote read. At least one of either is required.
 	Paths   []string
 	Servers []Endpoint
+	// Archive, unless nil, is read instead of any of those.
+	Archive *salvage.Archived
 	// Stored is for Quorate's own files.
 	Stored StoredConfig
 	// Selection selects the samples to import.
@@ -95,7 +99,7 @@ func (c *ImportConfig) Validate() error {
 	if c.Replace {
 		errs = append(errs, c.Admin.Validate())
 	}
-	if len(c.Paths)+len(c.Servers) == 0 {
+	if len(c.Paths)+len(c.Servers) == 0 && c.Archive == nil {
 		errs = append(errs, errors.New("nothing to import"))
 	}
 	for i := range c.Servers {

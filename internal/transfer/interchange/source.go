@@ -38,6 +38,9 @@ func (b *blockDir) open(ctx context.Context) (source, error) {
 // into which OpenMetrics files and the samples of servers are divided. Quorate's own files
 // are in the order of their sets.
 func (i *importer) findSources(ctx context.Context) ([]blockDir, error) {
+	if i.cfg.Archive != nil {
+		return i.archivedBlocks(ctx)
+	}
 	if replicas, err := i.findStored(); err != nil {
 		return nil, err
 	} else if len(replicas) > 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -119,6 +120,33 @@ func (i *importer) storedBlocks(ctx context.Context, replicas []salvage.Replica)
 			if some {
 				blocks = append(blocks, b)
 			}
+		}
+	}
+	if err := p.assign(i.cfg.Stored, i.cfg.Endpoint.Tenant); err != nil {
+		return nil, err
+	}
+	return p.selected(blocks), nil
+}
+
+// archivedBlocks is storedBlocks for a point of an archive.
+func (i *importer) archivedBlocks(ctx context.Context) (blocks []blockDir, err error) {
+	p := &storedPlan{tenants: make(map[quorate.TenantID]*StoredTenant)}
+	i.stored = p
+	if i.cfg.Stored.Metadata, err = i.cfg.Archive.Point.Dump(); err != nil {
+		return nil, err
+	}
+	selectors := i.selectors
+	if len(i.cfg.External.Added) > 0 { // they may select by these
+		selectors = nil
+	}
+	mint, maxt := i.cfg.Selection.clip(math.MinInt64, math.MaxInt64)
+	for _, source := range i.cfg.Archive.Sources(mint, maxt, selectors) {
+		b, some, err := i.survey(ctx, source, true)
+		if err != nil {
+			return nil, err
+		}
+		if some {
+			blocks = append(blocks, b)
 		}
 	}
 	if err := p.assign(i.cfg.Stored, i.cfg.Endpoint.Tenant); err != nil {

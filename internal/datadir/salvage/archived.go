@@ -1,0 +1,95 @@
+package salvage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/mount"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/tsdbshard"
+	"github.com/quorate/quorate/tsdbshard/block"
+)
+
+// Archived is a point of an archive, whose blocks are read in place. It must be closed.
+type Archived struct {
+	Point  *archive.Point
+	folder *archive.Folder
+	reader *mount.Reader
+}
+
+// OpenArchived opens a point. Its reads end with the context.
+func OpenArchived(ctx context.Context, folder *archive.Folder, choice archive.Choice) (*Archived, error) {
+	catalog, err := folder.Catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a := &Archived{folder: folder}
+	if a.Point, err = folder.LoadChosen(ctx, catalog, choice); err != nil {
+		return nil, err
+	}
+	a.reader, err = mount.NewReader(ctx, folder)
+	return a, err
+}
+
+// Close frees the cache.
+func (a *Archived) Close() error { return a.reader.Close() }
+
+// Sources returns the sets that may have samples in a closed range (ms), a base before its overlay.
+// Of sealed sets, only the series that match one of the selectors are read, if there are any.
+func (a *Archived) Sources(mint, maxt int64, selectors [][]*labels.Matcher) (sources []Source) {
+	for _, set := range clusterstate.ByKey(a.Point.State.Sets) {
+		s := Source{Path: fmt.Sprintf("%v/%s", a.folder, archive.SetObject(set.ID, ""))}
+		switch times, tail := set.ReadRange(), a.Point.Tail(set.ID); {
+		case times.Start > maxt || times.End <= mint:
+			continue
+		case set.Sealed != nil:
+			s.open = func(ctx context.Context, lost func(error)) (*Content, error) {
+				f := a.reader.Open(set.ID, tsdbshard.SealedFileInfo(set.Sealed.File))
+				id, err := block.Identify(f, int64(set.Sealed.File.Bytes)) //nolint:gosec // a file's size
+				if err != nil {
+					return nil, err
+				}
+				return openSealed(f, id, s.Path, selection{ctx, selectors}, lost)
+			}
+		case tail != nil:
+			s.open = func(ctx context.Context, lost func(error)) (*Content, error) { return a.openTail(ctx, tail, lost) }
+		default:
+			continue
+		}
+		sources = append(sources, s)
+	}
+	return sources
+}
+
+func (a *Archived) openTail(ctx context.Context, tail *archive.Tail, lost func(error)) (*Content, error) {
+	empty, err := os.MkdirTemp("", "quorate-tail-") // all blocks are missing there, and so are read in place
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(empty) //nolint:errcheck // it takes no space
+	shard, err := tsdbshard.NewSalvage(tsdbshard.Config{
+		Dir: empty, Set: tail.Set, Cache: block.NewCache(cacheBytes),
+		Remote: func(f tsdbshard.FileInfo) durable.RemoteFile { return a.reader.Open(tail.Set, f) },
+	}, lost)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := shard.Load(ctx, tail.Manifest, tail.Index); err != nil {
+		return nil, errors.Join(err, shard.Close())
+	}
+	err = a.folder.Replay(ctx, tail, func(e quorate.LogEntry) error { //nolint:contextcheck // Apply takes no context
+		shard.Apply(e, false)
+		return nil
+	})
+	if err != nil && ctx.Err() == nil {
+		lost(err)
+	}
+	return finish(shard, &Content{Set: tail.Set, Version: fmt.Sprintf("set %d at entry %d", tail.Set, tail.Through)}, ctx.Err())
+}
