@@ -58,6 +58,7 @@ type commandLine struct {
 	Import      importCommand     `cmd:"" help:"Write the samples of Prometheus TSDB blocks to a running server."`
 	Export      exportCommand     `cmd:"" help:"Write the samples of a running server as Prometheus TSDB blocks."`
 	Verify      verifyCommand     `cmd:"" help:"Check the data directory of a stopped server."`
+	Archive     archiveCommand    `cmd:"" help:"List or check the points of an archive, without a server."`
 	Ctl         ctlCommand        `cmd:"" help:"Inspect and administer a running cluster."`
 	Config      configCommand     `cmd:"" help:"Check a configuration file."`
 	Completion  completionCommand `cmd:"" help:"Print a script for shell completion."`
@@ -158,6 +159,13 @@ type serveCommand struct {
 	Local      int     `name:"cluster.local" placeholder:"N" help:"Run a test cluster of N nodes (2 to 9) on this machine. Each node is a separate process, with HTTP on port 9240, 9250, 9260 and so on. Sets have three replicas."`
 	LogLevel   *string `name:"log.level" placeholder:"LEVEL" help:"Minimum level of logged messages: debug, info, warn or error (default info)."`
 	LogFormat  *string `name:"log.format" placeholder:"FORMAT" help:"Log format: text or json (default text)."`
+
+	ArchiveURL     *string `name:"archive.url" placeholder:"URL" help:"The archive for backups and cold days, such as file:///mnt/archive or s3://BUCKET/PATH."`
+	ArchiveOptions *string `name:"archive.options-file" placeholder:"FILE" help:"The endpoint and keys of the archive's bucket."`
+	RestoreFrom    *string `name:"restore.from" placeholder:"URL" help:"At the first start, restore the cluster from this archive."`
+	RestoreBefore  *string `name:"restore.before" placeholder:"TIME" help:"Restore the newest point before this time."`
+	RestoreBackup  *string `name:"restore.backup" placeholder:"NAME" help:"Restore this backup."`
+	RestoreTenant  *string `name:"restore.tenant" placeholder:"NAME" help:"Restore only this tenant."`
 }
 
 // Help returns the detailed help.
@@ -183,6 +191,12 @@ func (c *serveCommand) overrides() []config.Override {
 		{"--buckets.replicas", "buckets.replicas", c.Replicas},
 		{"--log.level", "log.level", c.LogLevel},
 		{"--log.format", "log.format", c.LogFormat},
+		{"--archive.url", "archive.url", c.ArchiveURL},
+		{"--archive.options-file", "archive.options_file", c.ArchiveOptions},
+		{"--restore.from", "restore.from", c.RestoreFrom},
+		{"--restore.before", "restore.before", c.RestoreBefore},
+		{"--restore.backup", "restore.backup", c.RestoreBackup},
+		{"--restore.tenant", "restore.tenant", c.RestoreTenant},
 	} {
 		if flag.value != nil {
 			given = append(given, config.Override{Origin: flag.name, Setting: flag.setting, Value: *flag.value})

@@ -194,6 +194,7 @@ func TestEveryFlagOverridesItsSetting(t *testing.T) {
 		DataDir: value("d"), HTTPListen: value("127.0.0.1:1"), Admin: value("127.0.0.1:2"),
 		NodeName: value("n"), PeerListen: value("127.0.0.1:3"), Join: value("127.0.0.1:4"), Expect: value("1"),
 		Zone: value("z"), Replicas: value("3"), LogLevel: value("warn"), LogFormat: value("json"),
+		ArchiveURL: value("s3://a"), ArchiveOptions: value("o"), RestoreFrom: value("s3://r"), RestoreBefore: value("9"), RestoreBackup: value(""), RestoreTenant: value("t"),
 	}
 	got, err := config.Load("", line.overrides()...)
 	if err != nil {
@@ -204,6 +205,7 @@ func TestEveryFlagOverridesItsSetting(t *testing.T) {
 	want.NodeName, want.Peer.Listen, want.Buckets.Replicas = "n", "127.0.0.1:3", 3
 	want.Cluster.Join, want.Cluster.Expect, want.Cluster.Zone = "127.0.0.1:4", 1, "z"
 	want.Log = config.Log{Level: "warn", Format: "json"}
+	want.Archive.URL, want.Archive.OptionsFile, want.Restore = "s3://a", "o", config.Restore{From: "s3://r", Before: "9", Tenant: "t"}
 	if got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}

@@ -24,12 +24,15 @@ type ctlCommand struct {
 	Status      ctlStatus      `cmd:"" help:"Say what is wrong in the cluster, and what to do about it."`
 	Ready       ctlReady       `cmd:"" help:"Check whether a node accepts writes and queries."`
 	Recover     ctlRecover     `cmd:"" help:"Go on after the loss of nodes, or with a damaged set."`
+	Archive     ctlArchive     `cmd:"" help:"The archive: status, reset."`
+	Backups     ctlBackups     `cmd:"" help:"Named backups in the archive: list, create, remove."`
+	Restore     ctlRestore     `cmd:"" help:"A cluster that was restored from an archive: finish."`
 	Nodes       ctlNodes       `cmd:"" help:"Nodes: list, describe, drain, undrain, remove, ok-to-stop."`
 	Format      ctlFormat      `cmd:"" help:"Show the format of stored data, and the nodes that hold back a newer one."`
 	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, describe, create, limits, retention, move, rename, unalias, delete, recover."`
 	Tokens      ctlTokens      `cmd:"" help:"Access tokens: list, create, revoke."`
 	Forwarders  ctlForwarders  `cmd:"" help:"Forwarders to other remote-write endpoints: list, set, remove."`
-	Policies    ctlPolicies    `cmd:"" help:"Policies: list, describe, create, alter."`
+	Policies    ctlPolicies    `cmd:"" help:"Policies: list, describe, create, alter, reopen."`
 	Pairs       ctlPairs       `cmd:"" help:"HA clusters of Prometheus servers: list."`
 	Buckets     ctlBuckets     `cmd:"" help:"Time buckets: list, describe, cut, seal."`
 	Sets        ctlSets        `cmd:"" help:"Sets: list, describe, transfer, add, remove, move, checksum, repair."`

@@ -31,9 +31,14 @@ type member struct{ *node.Node }
 
 func startMembers(t *testing.T, settings ...config.Config) []member {
 	t.Helper()
+	return startMembersAt(t, time.Now, settings...)
+}
+
+func startMembersAt(t *testing.T, now func() time.Time, settings ...config.Config) []member {
+	t.Helper()
 	members := testserver.StartAll(t, settings, func(ctx context.Context, s config.Config) (member, error) {
 		logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError})).With("node", s.NodeName)
-		n, err := node.Start(ctx, s, node.Options{Version: "test", Logger: logger, Registry: prometheus.NewRegistry()})
+		n, err := node.Start(ctx, s, node.Options{Version: "test", Logger: logger, Registry: prometheus.NewRegistry(), Now: now})
 		if err == nil {
 			t.Cleanup(func() { _ = n.Close() })
 		}
@@ -134,15 +139,15 @@ func TestASingleNodeIsToldThatWaitingDoesNotHelp(t *testing.T) {
 // The node that is asked has no replica of any set, and none of the metadata.
 func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 	t.Parallel()
-	settings := testserver.Founders(t, 3)
+	settings, archive := testserver.Founders(t, 3), "file://"+t.TempDir()
 	for i := range settings {
-		settings[i].Buckets.Shards = 1
+		settings[i].Buckets.Shards, settings[i].Archive.URL = 1, archive
 	}
 	startMembers(t, settings...)
 	added := func(name, roles string) member {
 		s := testserver.Settings(t.TempDir())
 		s.NodeName, s.Cluster, s.Buckets = name, settings[0].Cluster, settings[0].Buckets
-		s.Cluster.Roles = roles
+		s.Cluster.Roles, s.Archive.URL = roles, archive
 		return startMembers(t, s)[0]
 	}
 	gateway := added("gateway", "gateway")
@@ -173,6 +178,7 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 		"tokens create reader --scopes=read --tenant=globex", "tokens list", "tokens revoke reader",
 		"forwarders set mirror DIR/mirror.yml --tenant=globex", "forwarders list", "forwarders remove mirror --tenant=globex",
 		"tenants delete globex --yes", "tenants recover globex",
+		"archive status", "backups create first --keep=1d", "backups list", "backups remove first --yes", "archive reset --yes", "policies reopen",
 		"buckets list", "buckets describe BUCKET", "buckets seal PAST", "buckets cut",
 		"replicas list", "sets list", "sets describe SET", "sets checksum SET", "sets transfer SET REPLICA1",
 		"sets move SET REPLICA0 spare", "sets add SET NODE0", "sets remove SET REPLICA2 --yes", "sets repair SET REPLICA1",
@@ -182,7 +188,7 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 		gateway.succeeds(t, fill.Replace(command))
 	}
 	// These have nothing to act on.
-	for command, text := range map[string]string{"queries cancel 1": "no query", "recover --lost=spare": "is not lost"} {
+	for command, text := range map[string]string{"queries cancel 1": "no query", "recover --lost=spare": "is not lost", "restore finish": "never restored"} {
 		gateway.answers(t, command, exitFailed, text)
 		commands = append(commands, command)
 	}

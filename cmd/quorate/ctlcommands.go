@@ -118,6 +118,7 @@ type ctlPolicies struct {
 	Describe ctlPoliciesDescribe `cmd:"" help:"Show a policy and its buckets."`
 	Create   ctlPoliciesCreate   `cmd:"" help:"Create a policy, to place tenants under it."`
 	Alter    ctlPoliciesAlter    `cmd:"" help:"Change a policy for the whole cluster."`
+	Reopen   ctlPoliciesReopen   `cmd:"" help:"Let the days that retention has dropped take samples again, to import them."`
 }
 
 type ctlPoliciesDescribe struct {
@@ -134,7 +135,7 @@ type ctlPoliciesList struct{ adminFlags }
 func (c *ctlPoliciesList) run(ctx context.Context, p process) error {
 	return c.list(ctx, p, "policies", nil, column{"policy", "name"}, column{"span", "span"}, column{"shards", "shards"},
 		column{"replicas", "replicas"}, column{"late window", "late_window"}, column{"retention", "retention"},
-		column{"future bound", "future_bound"}, column{"zones", "zones"})
+		column{"future bound", "future_bound"}, column{"zones", "zones"}, column{"local for", "local_for"})
 }
 
 type ctlBuckets struct {
@@ -157,7 +158,8 @@ type ctlBucketsList struct{ adminFlags }
 
 func (c *ctlBucketsList) run(ctx context.Context, p process) error {
 	return c.list(ctx, p, "buckets", nil, column{"bucket", "bucket"}, column{"policy", "policy"}, column{"start", "start"}, column{"end", "end"},
-		column{"state", "state"}, column{"sets", "sets"}, column{"sealed", "sealed"}, column{"overlays", "overlays"}, column{"samples", "samples"})
+		column{"state", "state"}, column{"sets", "sets"}, column{"sealed", "sealed"}, column{"overlays", "overlays"}, column{"samples", "samples"},
+		column{"cold", "cold"})
 }
 
 type ctlBucketsCut struct {
@@ -351,7 +353,7 @@ func (c *ctlReplicasList) run(ctx context.Context, p process) error {
 	return c.list(ctx, p, "replicas", parameters, column{"set", "set"}, column{"replica", "replica"}, column{"node", "node"},
 		column{"role", "role"}, column{"leader", "leader"}, column{"state", "state"}, column{"serving", "serving"},
 		column{"applied", "applied_index"}, column{"lag", "lag"}, column{"files", "files"}, column{"bytes", "file_bytes"},
-		column{"log bytes", "log_bytes"}, column{"broken", "broken"})
+		column{"log bytes", "log_bytes"}, column{"broken", "broken"}, column{"remote", "remote"})
 }
 
 // given returns the parameters that have a value.

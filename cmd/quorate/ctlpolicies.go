@@ -14,13 +14,14 @@ type policyValues struct {
 	Span        string `name:"span" placeholder:"DURATION" help:"Time span of a bucket; applies to buckets planned from now on."`
 	LateWindow  string `name:"late-window" placeholder:"DURATION" help:"How long a bucket waits for late samples after its end."`
 	FutureBound string `name:"future-bound" placeholder:"DURATION" help:"How far in the future a sample's timestamp may be."`
+	LocalFor    string `name:"local-for" placeholder:"DURATION" help:"How long after its end the nodes keep a bucket that the archive has; 0s for ever."`
 }
 
 // parameters returns the values that were given.
 func (v *policyValues) parameters(policy string) url.Values {
 	parameters := given(map[string]string{
 		"retention": v.Retention, "replicas": v.Replicas, "shards": v.Shards,
-		"span": v.Span, "late_window": v.LateWindow, "future_bound": v.FutureBound,
+		"span": v.Span, "late_window": v.LateWindow, "future_bound": v.FutureBound, "local_for": v.LocalFor,
 	})
 	parameters.Set("policy", policy)
 	return parameters

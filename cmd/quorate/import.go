@@ -20,6 +20,8 @@ import (
 type importCommand struct {
 	endpointFlags
 	storedFlags
+	optionsFlag
+	pointFlags
 
 	Match           []string `name:"match" sep:"none" placeholder:"SELECTOR" help:"Import only series that match, such as '{job=\"node\"}'. May be given several times; a series must match at least one."`
 	From            *instant `name:"from" placeholder:"TIME" help:"Import samples at or after this time (RFC 3339, or seconds since 1970)."`
@@ -37,7 +39,7 @@ type importCommand struct {
 	ContinueOnError bool     `name:"continue-on-error" help:"Skip and count samples that the server rejects."`
 	GiveUpAfter     duration `name:"give-up-after" default:"10m" placeholder:"DURATION" help:"How long to retry while the server is unreachable or overloaded (default ${default})."`
 
-	Paths []string `arg:"" name:"PATH" help:"A TSDB data directory with blocks, a single block, an OpenMetrics file, or the URL of a running Prometheus, such as http://127.0.0.1:9090. Or Quorate's own files: a data directory, a replica's directory, or a sealed file."`
+	Paths []string `arg:"" name:"PATH" help:"A TSDB data directory with blocks, a single block, an OpenMetrics file, or the URL of a running Prometheus, such as http://127.0.0.1:9090. Or Quorate's own files: a data directory, a replica's directory, or a sealed file. Or the URL of an archive."`
 }
 
 // Help returns the detailed help.
@@ -49,6 +51,8 @@ The samples of a running server (a URL) are read by remote read, two hours at a 
 An OpenMetrics file must have timestamps, and "# EOF" at its end, as for promtool tsdb create-blocks-from openmetrics. Each day of it is written to a temporary block first.
 
 Quorate's own files are never changed. They know tenants by number. Each tenant's samples go to its name in the metadata of their data directory, or of --metadata; --tenant reads only that tenant. A tenant without a name needs --tenant-id and --tenant. Exemplars and metadata of metrics are imported too. Damaged parts are listed and skipped, and the exit code is then 1.
+
+An archive (file://, s3://, azure://) is read like such files, at the point that --before or --backup chooses. docs/backup.md says how that undoes a deletion.
 
 Floats, native histograms, staleness markers and start timestamps are imported exactly as they are in the blocks. An import can be repeated: samples that the server already has do no harm. If the server has another value of a series at the same timestamp, that value stays, unless --replace deletes it first.
 
@@ -74,7 +78,7 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 		return usageError{err}
 	}
 	stored, err := c.stored(c.SourceTenant)
-	if err != nil {
+	if err = errors.Join(err, c.checkArchive()); err != nil {
 		return usageError{err}
 	}
 	if !c.DryRun && stored == (interchange.StoredConfig{}) {
@@ -92,7 +96,7 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	if err := cfg.Validate(); err != nil {
 		return usageError{err}
 	}
-	report, err := interchange.Import(ctx, cfg)
+	report, err := c.importFrom(ctx, cfg)
 	screen.close()
 	err = errors.Join(err, printStored(p.stdout, report))
 	if c.DryRun && err == nil {

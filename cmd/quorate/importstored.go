@@ -2,15 +2,20 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/datadir/identity"
+	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/transfer/interchange"
 )
 
@@ -37,6 +42,38 @@ func (f *storedFlags) stored(sourceTenant string) (cfg interchange.StoredConfig,
 		}
 	}
 	return cfg, nil
+}
+
+// checkArchive checks that an archive is the only source, and has all flags that are for it.
+func (c *importCommand) checkArchive() error {
+	switch archived := slices.ContainsFunc(c.Paths, store.IsURL); {
+	case !archived && (c.choice() != archive.Choice{} || c.OptionsFile != ""):
+		return errors.New("--before, --backup and --options-file are for the URL of an archive, such as file:///mnt/archive; --to limits the times of samples")
+	case archived && (len(c.Paths) > 1 || c.Replace || c.Unused || c.Metadata != ""):
+		return errors.New("an archive is imported alone, and without --replace, --unused and --metadata")
+	}
+	return nil
+}
+
+// importFrom runs an import, after opening its archive if it has one.
+func (c *importCommand) importFrom(ctx context.Context, cfg interchange.ImportConfig) (report interchange.ImportReport, err error) {
+	if !store.IsURL(c.Paths[0]) {
+		return interchange.Import(ctx, cfg)
+	}
+	folder, err := archive.Find(ctx, c.Paths[0], c.open)
+	if err != nil {
+		return report, err
+	}
+	if cfg.Archive, err = salvage.OpenArchived(ctx, folder, c.choice()); err != nil {
+		return report, err
+	}
+	cfg.Paths = nil
+	cfg.Logger.Info("reading " + describePoint(cfg.Archive.Point.Ref))
+	for _, gap := range cfg.Archive.Point.Gaps() {
+		cfg.Logger.Warn(gap)
+	}
+	report, err = interchange.Import(ctx, cfg)
+	return report, errors.Join(err, cfg.Archive.Close())
 }
 
 // refuseDataDirs refuses a whole data directory of Quorate. It is easily given in place of

@@ -168,11 +168,10 @@ func (c *serveCommand) localNodes(cfg config.Config) ([]localNode, error) {
 		}
 		// Do not pass settings that only the file has, so that a reload can change
 		// them.
-		if c.LogLevel != nil {
-			n.args = append(n.args, "--log.level="+*c.LogLevel)
-		}
-		if c.LogFormat != nil {
-			n.args = append(n.args, "--log.format="+*c.LogFormat)
+		for _, o := range c.overrides() {
+			if section, _, _ := strings.Cut(o.Setting, "."); section == "log" || section == "archive" || section == "restore" {
+				n.args = append(n.args, o.Origin+"="+o.Value)
+			}
 		}
 		if c.ConfigFile != "" {
 			n.args = append(n.args, "--config.file="+c.ConfigFile)

@@ -1,0 +1,163 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/ops/admin"
+)
+
+// archiveCommand has the commands that read an archive without a server.
+type archiveCommand struct {
+	List   archiveList   `cmd:"" help:"List the points and backups of an archive."`
+	Verify archiveVerify `cmd:"" help:"Check that an archive can be restored."`
+}
+
+// optionsFlag says how a store is reached.
+type optionsFlag struct {
+	OptionsFile string `name:"options-file" placeholder:"FILE" help:"The endpoint and keys of the archive's bucket, as for archive.options_file."`
+}
+
+func (f *optionsFlag) open(at store.Location) (store.Store, error) {
+	return store.Open(at, f.OptionsFile)
+}
+
+// pointFlags choose a point of an archive.
+type pointFlags struct {
+	Before *instant `name:"before" xor:"point" placeholder:"TIME" help:"Of an archive, read the newest point before this time (default: the newest of all)."`
+	Backup string   `name:"backup" xor:"point" placeholder:"NAME" help:"Of an archive, read this backup."`
+}
+
+func (f *pointFlags) choice() archive.Choice {
+	c := archive.Choice{Backup: f.Backup}
+	if f.Before != nil {
+		c.Before = max(timeOf(f.Before), 1) // 0 would choose the newest
+	}
+	return c
+}
+
+type archiveList struct {
+	optionsFlag
+	All  bool   `name:"all" help:"List every point, not only the newest ten and the oldest."`
+	JSON bool   `name:"json" help:"Print all points as JSON."`
+	URL  string `arg:"" name:"URL" help:"The archive, such as s3://BUCKET/PATH, or the folder of one cluster in it."`
+}
+
+// listedFolder is one cluster in the output of archive list.
+type listedFolder struct {
+	URL     string        `json:"url"`
+	Points  []admin.Point `json:"points"`
+	Backups []admin.Point `json:"backups"`
+}
+
+func (c *archiveList) run(ctx context.Context, p process) error {
+	folders, err := archive.Folders(ctx, c.URL, c.open)
+	if err != nil {
+		return err
+	}
+	var all []listedFolder
+	for _, f := range folders {
+		catalog, err := f.Catalog(ctx)
+		if err != nil {
+			return err
+		}
+		all = append(all, listedFolder{URL: f.String(), Points: pointsOf(catalog.Points), Backups: pointsOf(catalog.Backups)})
+	}
+	if c.JSON {
+		data, err := json.Marshal(all)
+		return errors.Join(err, printJSON(p.stdout, data))
+	}
+	for _, f := range all {
+		if err := c.print(p.stdout, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func pointsOf(refs []archive.Ref) []admin.Point {
+	points := make([]admin.Point, len(refs))
+	for i, ref := range refs {
+		points[i] = admin.PointOf(ref)
+	}
+	return points
+}
+
+var pointColumns = []column{{"point", "point"}, {"written", "written"}, {"complete until", "complete_until"}, {"backup", "backup"}, {"expires", "expires"}}
+
+func (c *archiveList) print(w io.Writer, f listedFolder) error {
+	const newest = 10
+	shown, more := f.Points, ""
+	if n := len(shown); !c.All && n > newest+1 {
+		shown, more = slices.Concat(shown[:1], shown[n-newest:]), "; --all lists all"
+	}
+	data, err := json.Marshal(slices.Concat([]admin.Point{}, shown, f.Backups))
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintf(w, "%s has %d points and %d backups%s\n", f.URL, len(f.Points), len(f.Backups), more); err != nil || len(shown)+len(f.Backups) == 0 {
+		return err
+	}
+	return printTable(w, data, pointColumns)
+}
+
+type archiveVerify struct {
+	optionsFlag
+	pointFlags
+	URL string `arg:"" name:"URL" help:"The archive, or the folder of one cluster in it."`
+}
+
+// Help returns the detailed help.
+func (*archiveVerify) Help() string {
+	return `Checks that the objects of all points and backups exist. Reads every byte that one point needs, and compares it with its hash. Nothing is written, and the cluster may run.
+
+The exit code is 0 if that point is complete and nothing is missing or damaged, 2 if the archive could not be checked, and else 1.`
+}
+
+func (c *archiveVerify) run(ctx context.Context, p process) error {
+	folder, err := archive.Find(ctx, c.URL, c.open)
+	if err != nil {
+		return usageError{err}
+	}
+	screen := newScreen(p.stderr, "bytes")
+	v, err := folder.Verify(ctx, c.choice(), screen.show)
+	if screen.close(); err != nil {
+		return usageError{err}
+	}
+	var text strings.Builder
+	if v.Point != nil && v.Point.Ref.Through == 0 {
+		v.Problems = append(v.Problems, v.Point.Gaps()...)
+	}
+	for _, problem := range v.Problems {
+		fmt.Fprintf(&text, "problem: %s\n", problem)
+	}
+	if v.Point != nil {
+		fmt.Fprintf(&text, "%s: read %d objects of %v; looked for the objects of %d points and backups\n", describePoint(v.Point.Ref), v.Objects, roundBytes(v.Bytes), v.Points)
+	}
+	if _, err := io.WriteString(p.stdout, text.String()); err != nil || len(v.Problems) == 0 {
+		return err
+	}
+	return fmt.Errorf("%v: %d problems found", folder, len(v.Problems))
+}
+
+func describePoint(ref archive.Ref) string {
+	return fmt.Sprintf("point %d of %s", ref.Number, quorate.FormatTime(ref.End))
+}
+
+// roundBytes writes a size for people.
+func roundBytes(n uint64) string {
+	for i, unit := range []string{"TiB", "GiB", "MiB", "KiB"} {
+		if value := float64(n) / float64(uint64(1)<<(40-10*i)); value >= 1 {
+			return fmt.Sprintf("%.1f %s", value, unit)
+		}
+	}
+	return fmt.Sprintf("%d B", n)
+}

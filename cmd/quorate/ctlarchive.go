@@ -1,0 +1,195 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/ops/admin"
+)
+
+type ctlArchive struct {
+	Status ctlArchiveStatus `cmd:"" help:"Show the newest point, the backlog, the cold days and the state of a restore."`
+	Reset  ctlArchiveReset  `cmd:"" help:"Forget the archive, after archive.url was changed or removed."`
+}
+
+type ctlArchiveStatus struct{ adminFlags }
+
+func (c *ctlArchiveStatus) run(ctx context.Context, p process) error {
+	data, err := c.get(ctx, p, "archive", nil)
+	if err != nil {
+		return err
+	}
+	if c.Output == "json" {
+		return printJSON(p.stdout, data)
+	}
+	var status admin.ArchiveStatus
+	if err := json.Unmarshal(data, &status); err != nil {
+		return fmt.Errorf("read the response of %s: %w", c.URL.Host, err)
+	}
+	return writeAligned(p.stdout, describeArchive(status))
+}
+
+// facts are lines with a name, a tab and a value.
+type facts struct{ strings.Builder }
+
+func (f *facts) add(name, format string, values ...any) {
+	fmt.Fprintf(f, "%s\t%s\n", name, strings.Join(strings.Fields(fmt.Sprintf(format, values...)), " "))
+}
+
+func amount(a archive.Amount) string { return fmt.Sprintf("%d (%s)", a.Sets, roundBytes(a.Bytes)) }
+
+func describeArchive(s admin.ArchiveStatus) string {
+	var f facts
+	f.add("archive", "%s", cmp.Or(s.URL, "none; set archive.url on all nodes (docs/backup.md)"))
+	for _, node := range slices.Sorted(maps.Keys(s.Unreachable)) {
+		f.add("unreachable", "%s: %s", node, s.Unreachable[node])
+	}
+	switch {
+	case s.URL == "":
+	case s.Restore != nil && s.Restore.Hold:
+		f.add("newest point", "none is written on hold")
+	case s.Rounds == nil:
+		f.add("newest point", "unknown: the metadata leader does not answer, or lacks archive.url")
+	default:
+		f.addRounds(s.Rounds, s.Now)
+		f.add("sealed sets", "%s uploaded, %s waiting", amount(s.Files.Archived), amount(s.Files.Waiting))
+	}
+	if s.URL != "" || s.Restore != nil {
+		f.add("cold sets", "%s", amount(s.Files.Cold))
+	}
+	if s.Restore != nil {
+		f.addRestore(s.Restore, s.Files)
+	}
+	return f.String()
+}
+
+func (f *facts) addRounds(r *archive.Progress, now time.Time) {
+	ago := func(t time.Time) string {
+		return fmt.Sprintf("%s (%v ago)", t.UTC().Format(time.RFC3339), max(now.Sub(t), 0).Round(time.Second))
+	}
+	if r.Point == 0 {
+		f.add("newest point", "none is known")
+	} else {
+		f.add("newest point", "%d, written %s, needs %s", r.Point, ago(r.Written), roundBytes(r.Bytes))
+		if r.Through.IsZero() {
+			f.add("complete until", "it is incomplete: %d shards of buckets are behind or missing", r.Behind)
+		} else {
+			f.add("complete until", "%s", ago(r.Through))
+		}
+	}
+	for _, failure := range append([]string{r.Error, r.Uncollected}, r.Failures...) {
+		if failure != "" {
+			f.add("failure", "%s", failure)
+		}
+	}
+	if c := r.Collection; !r.Collected.IsZero() {
+		f.add("collected", "%s: %d points need %s; %d objects deleted, %d missing", ago(r.Collected), c.Points, roundBytes(c.Bytes), c.Deleted, c.Missing)
+	}
+}
+
+func (f *facts) addRestore(r *admin.RestoreStatus, files archive.Census) {
+	f.add("restored from", "%s, point %d of %s", r.From, r.Point.Number, r.Point.Written)
+	for _, note := range r.Notes {
+		f.add("note", "%s", note)
+	}
+	switch {
+	case r.Hold:
+		f.add("restore", "on hold until quorate ctl restore finish")
+	case r.Needed:
+		f.add("restore", "keep that folder: files are being copied from it; sealed sets left: %s", amount(files.AtOrigin))
+	default:
+		f.add("restore", "done; this cluster no longer needs that folder")
+	}
+}
+
+type ctlArchiveReset struct {
+	adminFlags
+	confirmation
+}
+
+// Help returns the detailed help.
+func (*ctlArchiveReset) Help() string {
+	return `No object is deleted. If the nodes have an archive.url, a new archive begins there, and everything is uploaded. It is refused while days are cold.`
+}
+
+func (c *ctlArchiveReset) run(ctx context.Context, p process) error {
+	if err := c.confirm(ctx, p, "Forget the archive? The cluster has no current backup until a new one is uploaded."); err != nil {
+		return err
+	}
+	return c.tell(ctx, p, "archive/reset", nil, nil, func() string { return "the archive is forgotten" })
+}
+
+type ctlBackups struct {
+	List   ctlBackupsList   `cmd:"" help:"List the backups."`
+	Create ctlBackupsCreate `cmd:"" help:"Keep the cluster's present state in the archive, under a name."`
+	Remove ctlBackupsRemove `cmd:"" help:"Remove a backup."`
+}
+
+type ctlBackupsList struct{ adminFlags }
+
+func (c *ctlBackupsList) run(ctx context.Context, p process) error {
+	return c.list(ctx, p, "backups", nil, pointColumns...)
+}
+
+type ctlBackupsCreate struct {
+	adminFlags
+	Name string `arg:"" placeholder:"NAME" help:"The backup's name."`
+	Keep string `name:"keep" placeholder:"DURATION" help:"How long it is kept (default: until it is removed)."`
+}
+
+func (c *ctlBackupsCreate) run(ctx context.Context, p process) error {
+	var made admin.Point
+	return c.tell(ctx, p, "backups/create", given(map[string]string{"name": c.Name, "keep": c.Keep}), &made, func() string {
+		return fmt.Sprintf("backup %s has every write that was acknowledged before %s", made.Backup, made.Through)
+	})
+}
+
+type ctlBackupsRemove struct {
+	adminFlags
+	confirmation
+	Name string `arg:"" placeholder:"NAME" help:"The backup's name."`
+}
+
+func (c *ctlBackupsRemove) run(ctx context.Context, p process) error {
+	if err := c.confirm(ctx, p, fmt.Sprintf("Remove backup %s? Samples that only it has are deleted.", c.Name)); err != nil {
+		return err
+	}
+	return c.tell(ctx, p, "backups/remove", url.Values{"name": {c.Name}}, nil, func() string { return "backup " + c.Name + " is removed" })
+}
+
+type ctlRestore struct {
+	Finish ctlRestoreFinish `cmd:"" help:"End the hold of a restored cluster."`
+}
+
+type ctlRestoreFinish struct {
+	adminFlags
+	confirmation
+}
+
+func (c *ctlRestoreFinish) run(ctx context.Context, p process) error {
+	if err := c.confirm(ctx, p, "End the hold? Retention deletes samples again, and rules send alerts."); err != nil {
+		return err
+	}
+	return c.tell(ctx, p, "restore/finish", nil, nil, func() string {
+		return `the hold has ended; "quorate ctl archive status" shows what is still being copied`
+	})
+}
+
+type ctlPoliciesReopen struct {
+	adminFlags
+	Policy string `arg:"" optional:"" default:"default" placeholder:"POLICY" help:"The policy's name (default ${default})."`
+}
+
+func (c *ctlPoliciesReopen) run(ctx context.Context, p process) error {
+	return c.tell(ctx, p, "policies/reopen", url.Values{"policy": {c.Policy}}, nil, func() string {
+		return "the dropped days of policy " + c.Policy + " take samples again, as far as its retention reaches"
+	})
+}
