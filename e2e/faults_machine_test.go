@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -41,7 +42,7 @@ func allFaults() []fault {
 		{wrongClock, "behind", func(r *trial) { r.skewClock(-1, false) }},
 		{wrongClock, "ahead, with a restart", func(r *trial) { r.skewClock(+1, true) }},
 		{wrongClock, "behind, with a restart", func(r *trial) { r.skewClock(-1, true) }},
-	}, operatorFaults()...)
+	}, slices.Concat(operatorFaults(), archiveFaults())...)
 }
 
 func (r *trial) start(nodes ...*server) {
@@ -246,8 +247,19 @@ func (v *volume) fail(t *testing.T) {
 
 func (v *volume) remount(t *testing.T) {
 	t.Helper()
-	mustRun(t, "", "umount", v.dir)
+	if err := v.tryRemount(t); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// tryRemount returns an error if a file is open.
+func (v *volume) tryRemount(t *testing.T) error {
+	t.Helper()
+	if ended := runTool(t, "", "umount", v.dir); ended.code != 0 {
+		return fmt.Errorf("umount: %s", ended.stderr)
+	}
 	mustRun(t, "", "mount", "-o", "loop", v.image, v.dir)
+	return nil
 }
 
 // fill takes all but some bytes of the volume, until free is called.

@@ -25,6 +25,7 @@ flush: {max_memcache_bytes: 256KiB, max_age: 20s}
 raft: {segment_bytes: 256KiB}
 buckets: {shards: 2, future_bound: 2h}
 storage: {trash_keep: 1m}
+archive: {every: 3s}
 http: {allow_insecure: true, enable_admin_api: true}
 peer: {allow_insecure: true}
 `
@@ -52,6 +53,7 @@ type trial struct {
 	folder  string // of logs and history
 	hosts   *hosts // 1 to 3 have the nodes, 4 to 6 their copies
 	disks   map[*server]*volume
+	archive *volume
 	load    *load
 	checker *checker
 	// wholeAt is a time before which all promised samples are on all nodes.
@@ -92,6 +94,7 @@ func TestFaults(t *testing.T) {
 	}
 	r.readFromAll(r.load.writers[0].start - 2*time.Hour.Milliseconds())
 	r.awaitEqual()
+	r.drill()
 }
 
 // setting returns the value of the variable QUORATE_FAULTS_<name>, if it has one.
@@ -160,9 +163,11 @@ func newTrial(t *testing.T, binary string, seed uint64) *trial {
 	}
 	r := &trial{t: t, random: rand.New(rand.NewPCG(seed, 1)), folder: folder, hosts: newHosts(t, 6), disks: map[*server]*volume{}}
 	r.cluster = newClusterOn(t, r.hosts, binary, faultSettings, 1, 2, 3)
+	r.archive = newVolume(t)
+	r.must(os.Mkdir(r.archiveDir(), 0o700))
 	for _, s := range r.nodes {
 		r.disks[s] = newVolume(t)
-		s.args = append(s.args, "--data.dir="+r.dataDir(s))
+		s.args = append(s.args, "--data.dir="+r.dataDir(s), "--archive.url="+r.archiveURL())
 		r.keepLogs(s, s.name())
 		r.must(os.WriteFile(filepath.Join(s.dir, hoursOffFile), []byte{0}, 0o600))
 	}
