@@ -3,7 +3,7 @@
 # those named or all: restart rollover idle history beside-queries neighbour limits
 # cluster-write cluster-idle. "history" needs the real Prometheus, of tools/prometheus or as built before in
 # PROMETHEUS=FILE. "months", which builds VictoriaMetrics, "wide", and "explosion", which needs root,
-# run only if they are named.
+# run only if they are named. So do "cold" and "archive-write", which install MinIO.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -23,6 +23,9 @@ for name in "${@:-restart rollover idle history beside-queries neighbour limits 
 		elif [ "$scenario" = months ]; then
 			tools/vmagent/build.sh "$tmp" victoria-metrics
 			more=(--victoriametrics "$tmp/victoria-metrics")
+		elif [ "$scenario" = cold ] || [ "$scenario" = archive-write ]; then
+			[ -n "${QUORATE_MINIO:-}" ] || tools/minio/install.sh "$tmp"
+			more=(--minio "${QUORATE_MINIO:-$tmp/minio/bin/minio}")
 		fi
 		"$tmp/scenarios" --quorate "$tmp/quorate" --dir "$tmp" "$scenario" ${more[@]+"${more[@]}"}
 		echo

@@ -30,6 +30,9 @@ type commandLine struct {
 	Months   months   `cmd:"" help:"Queries over a month and a year beside VictoriaMetrics."`
 	Wide     wide     `cmd:"" help:"A year of many series in little memory and with few open files."`
 
+	Cold         coldDays     `cmd:"" help:"Restore a year from a bucket, and query it in place."`
+	ArchiveWrite archiveWrite `cmd:"" help:"What an archive costs writes."`
+
 	BesideQueries besideQueries `cmd:"" help:"Latencies of writes beside broad queries."`
 
 	Neighbour neighbour `cmd:"" help:"What a tenant feels of another one that is far over its limits."`
@@ -63,7 +66,7 @@ type scenario interface {
 func (cl *commandLine) run(ctx context.Context, parsed *kong.Context, out io.Writer) error {
 	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History, "months": &cl.Months, "wide": &cl.Wide,
 		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits,
-		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion}
+		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion, "cold": &cl.Cold, "archive-write": &cl.ArchiveWrite}
 	dir, err := os.MkdirTemp(cl.Dir, "quorate-scenario.")
 	if err != nil {
 		return err

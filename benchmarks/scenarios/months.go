@@ -80,7 +80,7 @@ func (m *months) run(ctx context.Context, l *lab) error {
 			if servers, err = m.start(ctx, own); err != nil {
 				return err
 			}
-			if err := all[name].load(ctx, end, servers); err != nil {
+			if err := all[name].load(ctx, end, servers, servers[1:]...); err != nil {
 				return errors.Join(err, servers[1].explain())
 			}
 			return settleVictoriaMetrics(ctx, servers[0])
@@ -100,7 +100,7 @@ func (m *months) run(ctx context.Context, l *lab) error {
 
 // start starts VictoriaMetrics, Quorate and perhaps a cluster, and returns a server of each.
 func (m *months) start(ctx context.Context, l *lab) ([]*server, error) {
-	settings, listen := "buckets: {retention: 2y}", "127.0.0.1:"+strconv.Itoa(l.port+2)
+	settings, listen := longRetention, "127.0.0.1:"+strconv.Itoa(l.port+2)
 	peer, _, err := l.start(ctx, &server{name: "victoriametrics", http: "http://" + listen}, m.VictoriaMetrics, "-httpListenAddr="+listen,
 		"-storageDataPath="+filepath.Join(l.dir, "victoriametrics"), "-retentionPeriod=2y", "-search.disableCache", "-loggerLevel=WARN")
 	if err != nil {
@@ -126,11 +126,11 @@ func (m *months) compare(ctx context.Context, l *lab, name string, d dataset, se
 		if !strings.Contains(q.text, m.Only) {
 			continue
 		}
-		whole, err := m.medians(ctx, servers, q.path(d.days, end.Truncate(day)))
+		whole, err := medians(ctx, servers, q.path(d.days, end.Truncate(day)), m.Runs)
 		if err != nil {
 			return err
 		}
-		now, err := m.medians(ctx, servers[:2], q.path(d.days, end))
+		now, err := medians(ctx, servers[:2], q.path(d.days, end), m.Runs)
 		if err != nil {
 			return err
 		}
@@ -144,9 +144,9 @@ func (m *months) compare(ctx context.Context, l *lab, name string, d dataset, se
 }
 
 // medians asks servers in turns, and returns the median time of each in ms.
-func (m *months) medians(ctx context.Context, servers []*server, path string) ([]float64, error) {
+func medians(ctx context.Context, servers []*server, path string, runs int) ([]float64, error) {
 	took := make([][]float64, len(servers))
-	for range max(m.Runs, 1) {
+	for range max(runs, 1) {
 		for i, s := range servers {
 			began := time.Now()
 			body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1"+path, nil)

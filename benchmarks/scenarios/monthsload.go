@@ -16,15 +16,14 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
-// load writes a dataset to servers, day by day up to a time. It seals the past days of all but the
-// first, which is VictoriaMetrics.
-func (d dataset) load(ctx context.Context, end time.Time, servers []*server) error {
+// load writes a dataset to servers, day by day up to a time. Some of them seal the past days.
+func (d dataset) load(ctx context.Context, end time.Time, servers []*server, sealing ...*server) error {
 	start := end.Truncate(day).Add(-time.Duration(d.days) * day)
 	pods := make([]*pod, d.pods)
 	for i := range pods {
 		pods[i] = d.newPod(i, start)
 	}
-	return eachDay(ctx, end, d.days, servers[1:], func(ctx context.Context, writes *errgroup.Group, _, to time.Time) {
+	return eachDay(ctx, end, d.days, sealing, func(ctx context.Context, writes *errgroup.Group, _, to time.Time) {
 		for _, p := range pods {
 			writes.Go(func() error { return writeToAll(ctx, p.until(to), servers) })
 		}
