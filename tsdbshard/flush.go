@@ -112,10 +112,11 @@ func (f *frozenState) begin(index uint64) error {
 	if fresh && index <= f.src.lo {
 		return fmt.Errorf("%w: the last manifest has index %d", errWrongIndex, f.src.lo)
 	}
-	if f.compact {
+	local := afterRemote(files)
+	if f.compact = f.compact && len(local) == len(files); f.compact {
 		f.src.files = filesToCompact(files, &f.src)
 	} else {
-		f.src.files = filesToMerge(afterRemote(files), &f.src)
+		f.src.files = filesToMerge(local, &f.src)
 	}
 	f.merged = len(f.src.files)
 	if f.merged > 0 {
