@@ -373,6 +373,9 @@ func (m *Manager) sealedLocked(t task) (task, bool) {
 		t.what, t.run = workClear, m.clear
 	case r.remote && !set.Cold && !set.Pending && set.State == metasvc.ReplicaSetSealed:
 		t.what, t.run, t.lane = workDownload, m.warm, m.fetchers
+		return t, m.cfg.Now().Sub(r.lostAt) >= lostAgain
+	case joins(set, r) && r.remote:
+		t.what, t.run, t.lane = workJoined, m.joinCold, m.fetchers
 	case joins(set, r):
 		t.what, t.run = workJoined, m.reportJoined
 	case !r.remote && set.Cold && set.Archived && r.users == 0 && m.hasArchive(set.ID):

@@ -39,6 +39,9 @@ type Archive interface {
 // The points between the steps of cooling.
 const momentCooled moment = "the cold replica is read from the archive, and its file is still here"
 
+// lostAgain is the pause between two attempts to fetch a file that was lost. Each may read all of it.
+const lostAgain = 10 * time.Minute
+
 // hasArchive reports whether an archive may have blocks of a set.
 func (m *Manager) hasArchive(set setID) bool {
 	return m.cfg.Archive != nil && m.cfg.Archive.MayHave(set)
@@ -108,18 +111,59 @@ func (m *Manager) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	file := tsdbshard.SealedFileInfo(set.Sealed.File)
 	if err := m.download(ctx, set, r, file); err != nil {
-		if !set.InArchive() && ctx.Err() == nil {
+		if !set.InArchive() && isLost(err) {
+			m.mu.Lock()
+			r.lostAt = m.cfg.Now()
+			m.mu.Unlock()
 			m.noteDamage(r, fmt.Errorf("%w: the archive has lost the file: %w", tsdbshard.ErrDamaged, err))
 		}
 		return err
 	}
+	return m.serveFetched(set, r)
+}
+
+// joinCold completes a new replica of a cold set. If the member that it replaces has not given up its
+// file yet, nobody may have read the archive's copy. So this one takes the file over, and cools by itself.
+func (m *Manager) joinCold(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	_, leaves, _ := set.MemberChange()
+	if leaves.Replica == 0 || leaves.Node == m.cfg.Node {
+		return m.reportJoined(ctx, set, r)
+	}
+	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
+	switch _, err := m.fetchFrom(ctx, cfg, file, leaves.Node); {
+	case err == nil:
+		if err := tsdbshard.AdoptFile(cfg, file); err != nil {
+			return err
+		}
+		return m.serveFetched(set, r)
+	case errors.As(err, new(diskError)) || ctx.Err() != nil:
+		return err
+	}
+	return m.reportJoined(ctx, set, r) // it has none, or is gone
+}
+
+// openDamaged serves what can be read of the archive's file, for a replica that cannot get a whole
+// one for a reason. It returns the reason if the archive has no file either.
+func (m *Manager) openDamaged(ctx context.Context, set *metasvc.ReplicaSet, r *replica, reason error) error {
+	if !m.hasArchive(set.ID) || joins(set, r) {
+		return reason
+	}
+	object, err := m.cfg.Archive.Read(ctx, set.ID, tsdbshard.SealedFileInfo(set.Sealed.File), 0)
+	if err != nil {
+		return reason
+	}
+	return errors.Join(object.Close(), m.openRemote(set, r))
+}
+
+// serveFetched lets a replica that was read from the archive serve the file that it has fetched.
+func (m *Manager) serveFetched(set *metasvc.ReplicaSet, r *replica) error {
 	sealed, err := m.openFile(set, r)
 	if err != nil {
 		return err
 	}
 	remote := r.sealed
 	m.mu.Lock()
-	r.damage, r.onlyCopy, r.received, r.checked = nil, false, file.SHA256, m.cfg.Now()
+	r.damage, r.onlyCopy, r.received, r.checked = nil, false, set.Sealed.File.Hash, m.cfg.Now()
 	m.mu.Unlock()
 	m.serveSealed(r, sealed, false)
 	return remote.Close()

@@ -33,6 +33,8 @@ type replica struct {
 	leftover bool
 	// remote means that the open replica reads a file from the archive.
 	remote bool
+	// lostAt is when neither a node nor the archive had a whole file for it.
+	lostAt time.Time
 	// users counts the overlays whose tasks read sealed.
 	users int
 	// dropped means that the drop was executed and reported.

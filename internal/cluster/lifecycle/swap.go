@@ -225,7 +225,9 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 	case !there && !logged && set.InArchive() && m.hasArchive(set.ID):
 		return m.openRemote(set, r)
 	case !there:
-		err = m.obtain(ctx, set, r, logged)
+		if err = m.obtain(ctx, set, r, logged); errors.Is(err, errNoFile) && !logged {
+			return m.openDamaged(ctx, set, r, err)
+		}
 	case leftover:
 		// The file will replace the log, so verify all of it first.
 		err = m.verify(ctx, set, r)
