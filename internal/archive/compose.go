@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -95,15 +96,16 @@ func (c *composer) addBucket(b *clusterstate.BucketRecord) {
 	bucket.SetIDs, bucket.OverlayIDs = make([]quorate.ReplicaSetID, len(b.SetIDs)), make([]quorate.ReplicaSetID, len(b.SetIDs))
 	c.point.State.Buckets[b.ID] = &bucket
 	for shard := range b.SetIDs {
-		if time := c.addShard(&bucket, shard); time < c.point.Start {
-			c.point.Behind = append(c.point.Behind, Lag{Bucket: b.ID, Shard: shard, Time: time})
+		if until := c.addShard(&bucket, shard); until < c.point.Start {
+			c.point.Behind = append(c.point.Behind, Lag{Bucket: b.ID, Shard: shard, Time: until})
 		}
 	}
 }
 
 // addShard adds the sets of a shard, and returns the time before which they have every write.
-func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (time int64) {
-	earlier, time := c.earlier(b, shard)
+func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (until int64) {
+	earlier, until := c.earlier(b, shard)
+	until = c.notAhead(until)
 	sets := c.setsOf(c.current, b.ID, shard)
 	last := sets[len(sets)-1]
 	tail := c.tails[last.ID]
@@ -115,24 +117,36 @@ func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (time int64
 	case last.Sealed != nil || last.KnownUnwritten(c.current.Index):
 		c.add(b, c.current, sets, nil)
 		return c.point.Start
-	case tail != nil && (tail.Time >= time || earlier == nil):
+	case tail != nil && tail.Time == c.point.Start:
 		c.add(b, c.current, sets, tail)
 		return tail.Time
+	case tail != nil && (c.notAhead(tail.Time) >= until || earlier == nil):
+		c.add(b, c.current, sets, tail)
+		return c.notAhead(tail.Time)
 	}
 	if earlier != nil {
 		c.add(b, c.previous.State, earlier, c.previous.Tail(earlier[len(earlier)-1].ID))
-		return time
+		return until
 	}
 	empty := &clusterstate.ReplicaSet{
 		ID: sets[0].ID, Bucket: b.ID, Shard: shard, Members: sets[0].Members, Bounds: quorate.Bounds{Version: sets[0].Bounds.Version, Range: b.Range},
 	}
 	c.add(b, c.current, []*clusterstate.ReplicaSet{empty}, nil)
-	return time
+	return until
+}
+
+// notAhead returns the time of an earlier round as one before this round. If the clock has gone back,
+// nobody knows how long ago that was, and rounds are at most an hour apart.
+func (c *composer) notAhead(ms int64) int64 {
+	if ms > c.point.Start {
+		return c.point.Start - time.Hour.Milliseconds()
+	}
+	return min(ms, c.point.Start-1)
 }
 
 // earlier returns the sets and the time of a shard in the previous point. If that has no such
 // bucket, all its writes came later.
-func (c *composer) earlier(b *clusterstate.BucketRecord, shard int) (sets []*clusterstate.ReplicaSet, time int64) {
+func (c *composer) earlier(b *clusterstate.BucketRecord, shard int) (sets []*clusterstate.ReplicaSet, until int64) {
 	if c.previous == nil {
 		return nil, 0
 	}
@@ -140,13 +154,13 @@ func (c *composer) earlier(b *clusterstate.BucketRecord, shard int) (sets []*clu
 	case before == nil:
 		return nil, c.previous.Start
 	case before.Policy != b.Policy || before.Range.Start != b.Range.Start || len(before.SetIDs) != len(b.SetIDs):
-		return nil, 0 // the metadata went back in time, and gave the number again
+		return nil, 0 // the metadata went back in until, and gave the number again
 	}
-	time, behind := c.lags[Lag{Bucket: b.ID, Shard: shard}]
+	until, behind := c.lags[Lag{Bucket: b.ID, Shard: shard}]
 	if !behind {
-		time = c.previous.Start
+		until = c.previous.Start
 	}
-	return c.setsOf(c.previous.State, b.ID, shard), time
+	return c.setsOf(c.previous.State, b.ID, shard), until
 }
 
 // setsOf returns the base of a shard, and its overlay if that may have samples.

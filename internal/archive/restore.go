@@ -34,15 +34,8 @@ func (f *Folder) Restore(ctx context.Context, r Restore) (*Point, *clusterstate.
 		return nil, nil, err
 	}
 	s := p.restored(f.URL, r)
-	// A token that was revoked since must not become valid again.
-	if newest := c.Newest(); newest != p.Ref {
-		later, err := f.Load(ctx, newest)
-		if err != nil && !IsLost(err) {
-			return nil, nil, err
-		}
-		maps.DeleteFunc(s.Tokens, func(id clusterstate.TokenID, _ *clusterstate.Token) bool {
-			return later != nil && later.State.Tokens[id] == nil
-		})
+	if err := f.revoke(ctx, c, p, s); err != nil {
+		return nil, nil, err
 	}
 	if r.Tenant != "" {
 		if err := keepTenant(s, r.Tenant, r.Now); err != nil {
@@ -54,6 +47,27 @@ func (f *Folder) Restore(ctx context.Context, r Restore) (*Point, *clusterstate.
 	}
 	dump, err := clusterstate.DumpOf(s, r.Now)
 	return p, dump, err
+}
+
+// revoke removes the tokens from a restored state that the newest readable point lacks.
+func (f *Folder) revoke(ctx context.Context, c Catalog, restored *Point, s *clusterstate.State) error {
+	for _, ref := range slices.Backward(c.all()) {
+		later := restored
+		if ref != restored.Ref {
+			var err error
+			if later, err = f.Load(ctx, ref); IsLost(err) {
+				continue
+			} else if err != nil {
+				return err
+			}
+		}
+		if ref != c.Newest() && len(s.Tokens) > 0 {
+			s.Cluster.Origin.Notes = append(s.Cluster.Origin.Notes, "tokens that were revoked after "+quorate.FormatTime(ref.End)+" are valid again, since the later points are damaged")
+		}
+		maps.DeleteFunc(s.Tokens, func(id clusterstate.TokenID, _ *clusterstate.Token) bool { return later.State.Tokens[id] == nil })
+		break
+	}
+	return nil
 }
 
 func (p *Point) restored(url string, r Restore) *clusterstate.State {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"strings"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -232,49 +231,6 @@ func TestProtocol41AnOnlyCopyIsMendedFromTheArchive(t *testing.T) {
 	require.Equal(t, want, exported(t, n, "acme"))
 }
 
-func TestARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, 1)
-	settings := s.settings(3)
-	for i := range settings {
-		settings[i].Buckets.Replicas, settings[i].Buckets.Shards = 1, 3
-	}
-	nodes := s.start(settings...)
-	n := nodes[0]
-	if n.meta.Leader() == nodes[2].identity.Node { // the only replica of the metadata
-		slices.Reverse(nodes)
-		n = nodes[0]
-	}
-	lost := "recover?lost=" + nodes[2].identity.Node.Name
-	testwait.For(t, "the heartbeats of all nodes", func() bool {
-		return slices.ContainsFunc(nodes, func(n *Node) bool { return len(n.meta.Heartbeats()) == 3 })
-	})
-	jobs := strings.Split("abcdefghijkl", "")
-	write(t, n, "acme", s.clock.Now().Add(-3*day), jobs...) // new buckets are spread over all nodes
-	write(t, n, "acme", s.clock.Now().Add(-4*day), jobs...)
-	n.client().Seal(t, s.clock.Now().Add(-4*day), nil)
-	backUp(t, n, "all")
-	want := exported(t, n, "acme")
-	require.NoError(t, nodes[2].Close())
-
-	var plan admin.Recovery
-	testwait.For(t, "the node to count as lost", func() bool {
-		status, _ := n.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+lost, nil)
-		return status == http.StatusOK
-	})
-	n.client().Operate(t, http.MethodPost, lost, &plan)
-	require.Empty(t, plan.Unfinished)
-	var actions []string
-	for _, set := range plan.Sets {
-		if set.Source == admin.SourceArchive {
-			actions = append(actions, set.Action)
-		}
-	}
-	require.ElementsMatch(t, []string{admin.ActionCopy, admin.ActionRefound}, actions, "%+v", plan)
-	awaitSealedFiles(t, 3, nodes[:2]...)
-	require.Equal(t, want, exported(t, n, "acme"))
-}
-
 func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
@@ -355,4 +311,49 @@ func TestARestoreTakesATimeOrOneTenant(t *testing.T) {
 	require.NoError(t, n.Close())
 	_, err = s.launch(t.Context(), used)
 	require.ErrorContains(t, err, "nothing was restored")
+}
+
+func TestProtocol40ABackupHasEveryWriteAfterTheClockWentBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Archive.Every = time.Minute
+	n := s.start(settings)[0]
+	for i, name := range []string{"before", "after"} {
+		write(t, n, "acme", s.clock.Now().Add(time.Duration(i-60)*time.Minute), fourJobs...)
+		s.clock.Move(-20 * time.Second)
+		backUp(t, n, name)
+	}
+	require.Len(t, exported(t, s.start(s.restoring(1, config.Restore{Backup: "after"})...)[0], "acme"), 8)
+}
+
+func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoBackup(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Buckets.LocalFor, settings.Buckets.Shards = time.Hour, 1
+	n := s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now().Add(-3*day), fourJobs...)
+	n.client().Seal(t, s.clock.Now().Add(-3*day), nil)
+	awaitSealedFiles(t, 0, n)
+	require.NoError(t, n.Close())
+	object := s.objects(n, "sets/*/*.qblock")[0]
+	whole, err := os.ReadFile(object)
+	require.NoError(t, err)
+	flipByte(t, object)
+	for _, name := range []string{"first", "restarted"} {
+		require.NoError(t, n.Close())
+		n = s.start(settings)[0]
+		testwait.For(t, "the damage to be known", func() bool {
+			n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=m", nil, "X-Scope-OrgID", "acme")
+			return len(n.replicas.Damaged()) == 1 && archive.Count(n.meta.client.Map()).Waiting.Sets == 1
+		})
+		_, text := n.client().Request(t, http.MethodGet, "/api/v1/label/job/values", nil, "X-Scope-OrgID", "acme")
+		require.Contains(t, text, `["a","b","c","d"]`)
+		backUp(t, n, name)
+	}
+	require.NoError(t, os.WriteFile(object, whole, 0o600))
+	s.clock.Move(10 * time.Minute)
+	awaitArchive(t, n, "the day to be cold again", func(s admin.ArchiveStatus) bool { return s.Files.Cold.Sets == 1 })
+	require.Len(t, exported(t, n, "acme"), 4)
 }

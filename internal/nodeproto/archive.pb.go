@@ -113,7 +113,9 @@ type UploadResponse struct {
 	// The sealed sets whose files it has uploaded and read back.
 	Archived []uint64 `protobuf:"varint,2,rep,packed,name=archived,proto3" json:"archived,omitempty"`
 	// Why its last upload for a set has failed.
-	Failures      map[uint64]string `protobuf:"bytes,3,rep,name=failures,proto3" json:"failures,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Failures map[uint64]string `protobuf:"bytes,3,rep,name=failures,proto3" json:"failures,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The sealed sets among those of which it has no whole file.
+	Lacking       []uint64 `protobuf:"varint,4,rep,packed,name=lacking,proto3" json:"lacking,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -165,6 +167,13 @@ func (x *UploadResponse) GetArchived() []uint64 {
 func (x *UploadResponse) GetFailures() map[uint64]string {
 	if x != nil {
 		return x.Failures
+	}
+	return nil
+}
+
+func (x *UploadResponse) GetLacking() []uint64 {
+	if x != nil {
+		return x.Lacking
 	}
 	return nil
 }
@@ -291,11 +300,12 @@ const file_internal_nodeproto_archive_proto_rawDesc = "" +
 	"\x06sealed\x18\x05 \x03(\x04R\x06sealed\x1a,\n" +
 	"\x04Open\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x12\n" +
-	"\x04tail\x18\x02 \x01(\fR\x04tail\"\xca\x01\n" +
+	"\x04tail\x18\x02 \x01(\fR\x04tail\"\xe4\x01\n" +
 	"\x0eUploadResponse\x12\x14\n" +
 	"\x05tails\x18\x01 \x03(\fR\x05tails\x12\x1a\n" +
 	"\barchived\x18\x02 \x03(\x04R\barchived\x12I\n" +
-	"\bfailures\x18\x03 \x03(\v2-.quorate.node.v1.UploadResponse.FailuresEntryR\bfailures\x1a;\n" +
+	"\bfailures\x18\x03 \x03(\v2-.quorate.node.v1.UploadResponse.FailuresEntryR\bfailures\x12\x18\n" +
+	"\alacking\x18\x04 \x03(\x04R\alacking\x1a;\n" +
 	"\rFailuresEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"<\n" +

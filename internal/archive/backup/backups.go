@@ -52,7 +52,6 @@ func (s *Service) answerBackup(ctx context.Context, _ quorate.NodeID, r *nodepro
 
 // create is Create on the metadata leader.
 func (s *Service) create(ctx context.Context, name string, keep time.Duration) (ref archive.Ref, err error) {
-	asked := s.cfg.Now()
 	err = inLane(ctx, s.creating, func() error {
 		existing, err := s.Backups(ctx)
 		if err != nil {
@@ -61,7 +60,7 @@ func (s *Service) create(ctx context.Context, name string, keep time.Duration) (
 		if slices.ContainsFunc(existing, func(r archive.Ref) bool { return r.Backup == name }) {
 			return quorate.Errorf(quorate.Invalid, "the backup %q exists; choose another name, or remove it first", name)
 		}
-		o := s.complete(ctx, asked.UnixMilli())
+		o := s.complete(ctx)
 		if o.err != nil {
 			return o.err
 		}
@@ -75,13 +74,18 @@ func (s *Service) create(ctx context.Context, name string, keep time.Duration) (
 	return ref, err
 }
 
-// complete runs rounds until a point has every write from before a time (ms).
-func (s *Service) complete(ctx context.Context, before int64) outcome {
+// complete runs rounds until a point has every write from before the first of them.
+func (s *Service) complete(ctx context.Context) outcome {
+	var first int64
 	late := quorate.Errorf(quorate.Unavailable, "no backup was made: the metadata leader began no round in time")
 	for pause := leadPoll; ; pause = min(2*pause, againAfter) {
-		switch o, ran := s.askRound(ctx); {
+		o, ran := s.askRound(ctx)
+		if ran && o.err == nil && first == 0 {
+			first = o.point.Start
+		}
+		switch {
 		case !ran:
-		case o.err != nil || o.point.Ref.Through >= before:
+		case o.err != nil || o.point.Ref.Through >= first || len(o.point.Behind) == 0:
 			return o
 		default:
 			why := "their uploads go on"

@@ -123,6 +123,7 @@ func (t *tenure) round(ctx context.Context) (*clusterstate.State, outcome) {
 	if state.Cluster.Archive.Marker != c.marker || !t.lasts() {
 		return nil, outcome{err: errDeposed}
 	}
+	c.uploads.passOverLost(state, c.previous)
 	p, err := archive.Compose(state, tails, c.previous, start)
 	if err != nil && c.previous != nil { // it may be of a history that the metadata have abandoned
 		t.cfg.Logger.Warn("the next point does not build on the last one", "err", err)

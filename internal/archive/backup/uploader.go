@@ -118,6 +118,9 @@ func (u *uploader) report() *nodeproto.UploadResponse {
 		}
 	}
 	for id, err := range u.sealed.ended {
+		if archive.IsLost(err) {
+			r.Lacking = append(r.Lacking, uint64(id))
+		}
 		if err != nil {
 			r.Failures[uint64(id)] = nodeproto.Text(err.Error(), mostReason)
 		} else {

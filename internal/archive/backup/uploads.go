@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // roundWait is how long a round waits for uploads. A node has answerTakes more for its response.
@@ -24,6 +25,8 @@ type uploads struct {
 	generation uint64
 	// turns counts for each sealed set how often its upload has passed to the next member.
 	turns map[setID]int
+	// lacking has, for each of them, the nodes that have no whole file.
+	lacking map[setID][]quorate.NodeID
 	// distrusted has the sets of whose tail an object is lost, and when (ms) that was found.
 	distrusted map[setID]int64
 	// failures are those of the last round, sorted. catchesUp means that its point was behind.
@@ -32,7 +35,10 @@ type uploads struct {
 }
 
 func newUploads(s *Service) *uploads {
-	return &uploads{Service: s, generation: rand.Uint64(), turns: make(map[setID]int), distrusted: make(map[setID]int64)} //nolint:gosec // no secret
+	return &uploads{
+		Service: s, generation: rand.Uint64(), //nolint:gosec // no secret
+		turns: make(map[setID]int), lacking: make(map[setID][]quorate.NodeID), distrusted: make(map[setID]int64),
+	}
 }
 
 // distrust makes a set's leader upload its whole tail again.
@@ -56,6 +62,7 @@ func (u *uploads) requests(previous *archive.Point, start int64) map[quorate.Nod
 		return all[member.Node]
 	}
 	maps.DeleteFunc(u.turns, func(id setID, _ int) bool { return !waits(m, m.Set(id)) })
+	maps.DeleteFunc(u.lacking, func(id setID, _ []quorate.NodeID) bool { return !waits(m, m.Set(id)) })
 	maps.DeleteFunc(u.distrusted, func(id setID, since int64) bool {
 		return tailIn(previous, id) == nil || tailIn(previous, id).Time > since
 	})
@@ -144,10 +151,31 @@ func (u *uploads) noteFailures(node quorate.NodeID, request *nodeproto.UploadReq
 			u.turns[setID(id)]++
 		}
 	}
+	for _, id := range answer.GetLacking() {
+		if !slices.Contains(u.lacking[setID(id)], node) {
+			u.lacking[setID(id)] = append(u.lacking[setID(id)], node)
+		}
+	}
 	if err != nil {
 		u.failures = append(u.failures, fmt.Sprintf("%s: %v", node.Name, err))
 	} else if len(failed) > 0 {
 		first := slices.Min(slices.Collect(maps.Keys(failed)))
 		u.failures = append(u.failures, fmt.Sprintf("%s has failed for %d sets; set %d: %s", node.Name, len(failed), first, failed[first]))
+	}
+}
+
+// passOverLost changes a copy of the metadata, so that a file counts as archived if it once was, and
+// no member has it either. The archive then has all that is left of it. Waiting for more would keep
+// every later point incomplete.
+func (u *uploads) passOverLost(s *clusterstate.State, previous *archive.Point) {
+	for id, nodes := range u.lacking {
+		set := s.Sets[id]
+		if set == nil || set.Sealed == nil || previous == nil || slices.ContainsFunc(set.Members, func(m metasvc.Member) bool { return !slices.Contains(nodes, m.Node) }) {
+			continue
+		}
+		if before := previous.State.Sets[id]; before != nil && before.Sealed != nil && before.Sealed.File == set.Sealed.File {
+			named := *set
+			named.Archived, s.Sets[id] = true, &named
+		}
 	}
 }
