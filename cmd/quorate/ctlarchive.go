@@ -65,6 +65,9 @@ func describeArchive(s admin.ArchiveStatus) string {
 	if s.URL != "" || s.Restore != nil {
 		f.add("cold sets", "%s", amount(s.Files.Cold))
 	}
+	if s.Fetching > 0 {
+		f.add("being fetched", "%d sets, which need the archive until then", s.Fetching)
+	}
 	if s.Restore != nil {
 		f.addRestore(s.Restore, s.Files)
 	}

@@ -18,6 +18,8 @@ type ctlRecover struct {
 	Lost []string `name:"lost" placeholder:"NODE" help:"The nodes whose disks are lost for ever, all at once."`
 	Sets []string `name:"set" placeholder:"ID" help:"Sets that cannot get a leader, or whose only replica is damaged."`
 	Yes  bool     `name:"yes" help:"Execute the plan. Without this flag, nothing is changed."`
+
+	WithoutArchive bool `name:"without-archive" help:"Execute the plan even if the cluster's archive cannot be read."`
 }
 
 // Help returns the detailed help.
@@ -38,7 +40,11 @@ func (c *ctlRecover) run(ctx context.Context, p process) error {
 	if c.Yes {
 		request = c.post
 	}
-	data, err := request(ctx, p, "recover", url.Values{"lost": c.Lost, "set": c.Sets})
+	parameters := url.Values{"lost": c.Lost, "set": c.Sets}
+	if c.WithoutArchive {
+		parameters.Set("without_archive", "true")
+	}
+	data, err := request(ctx, p, "recover", parameters)
 	if err != nil {
 		return err
 	}

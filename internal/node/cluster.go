@@ -107,7 +107,7 @@ func (n *Node) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	}
 	origin, err := n.findOrigin(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("restore.from: %w", err)
+		return nil, fmt.Errorf("restore.from (remove it if this node joins a running cluster): %w", err)
 	}
 	decision, err := metalink.Discover(ctx, metalink.DiscoverConfig{
 		Port: n.port, Greeter: n.greeter, Addresses: n.joinAddresses(), Lookup: lookup, Expect: n.settings.Cluster.Expect, Logger: n.logger,
@@ -121,7 +121,7 @@ func (n *Node) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	}
 	switch {
 	case origin != nil && origin.Cluster == cluster:
-		err = fmt.Errorf("restore.from: cluster.join leads to the running cluster %s, whose archive this is; give the nodes of a restore only each other's addresses", cluster)
+		err = fmt.Errorf("restore.from: cluster.join leads to the running cluster %s, whose archive this is; give the nodes of a restore only each other's addresses, or remove restore.from to join it", cluster)
 	case origin != nil && decision.Found:
 		err = n.foundFrom(ctx, origin, cluster)
 	default:

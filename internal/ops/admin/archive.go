@@ -37,6 +37,8 @@ type ArchiveStatus struct {
 	// Rounds is nil if the metadata leader does not answer, or has no archive.
 	Rounds *archive.Progress `json:"rounds,omitempty"`
 	Files  archive.Census    `json:"files"`
+	// Fetching counts the sets that are not cold, and may still be read from an archive.
+	Fetching int `json:"fetching"`
 	// Unreachable says, by the names of nodes, why they cannot reach an archive.
 	Unreachable map[string]string `json:"unreachable,omitempty"`
 	// Restore is nil unless the cluster was restored from an archive.
@@ -92,6 +94,7 @@ func (a *API) archiveStatus(r *http.Request) (any, error) {
 			s.Unreachable[node.Name] = why
 		}
 	}
+	s.Fetching = readArchive(m, beats, func(set *metasvc.ReplicaSet) bool { return !set.Cold && (set.InArchive() || m.Cluster.Origin != nil) })
 	s.Rounds = reports[a.metadata.Leader()].Archive.Rounds
 	if origin := m.Cluster.Origin; origin != nil {
 		ref, err := archive.ParseRef(origin.Point)
@@ -100,25 +103,28 @@ func (a *API) archiveStatus(r *http.Request) (any, error) {
 		}
 		s.Restore = &RestoreStatus{
 			From: (&archive.Folder{URL: origin.URL, Cluster: ref.Cluster}).String(), Point: PointOf(ref), Hold: origin.Hold, Notes: origin.Notes,
-			Needed: origin.Hold || s.Files.AtOrigin.Sets > 0 || readsArchive(m, beats, func(set *metasvc.ReplicaSet) bool { return set.Sealed == nil }),
+			Needed: origin.Hold || s.Files.AtOrigin.Sets > 0 || readArchive(m, beats, func(set *metasvc.ReplicaSet) bool { return set.Sealed == nil }) > 0,
 		}
 	}
 	return s, nil
 }
 
-// readsArchive reports whether a replica of some sets may still read from an archive.
-func readsArchive(m *metasvc.Map, beats map[quorate.NodeID]metasvc.Heartbeat, concerns func(*metasvc.ReplicaSet) bool) bool {
+// readArchive counts those of some sets that may still be read from an archive: a replica says so, or
+// no replica says anything.
+func readArchive(m *metasvc.Map, beats map[quorate.NodeID]metasvc.Heartbeat, concerns func(*metasvc.ReplicaSet) bool) (sets int) {
+	remote := make(map[quorate.ReplicaSetID]bool)
 	for _, beat := range beats {
 		for _, s := range beat.Sets {
-			if set := m.Set(s.Set); s.Remote && set != nil && concerns(set) {
-				return true
-			}
+			remote[s.Set] = remote[s.Set] || s.Remote
 		}
 	}
-	return slices.ContainsFunc(m.Sets(), func(set *metasvc.ReplicaSet) bool {
-		unheard := !slices.ContainsFunc(set.Members, func(member metasvc.Member) bool { _, heard := beats[member.Node]; return heard })
-		return concerns(set) && (set.Point != "" || unheard)
-	})
+	for _, set := range m.Sets() {
+		heard := slices.ContainsFunc(set.Members, func(member metasvc.Member) bool { _, heard := beats[member.Node]; return heard })
+		if archive.IsKept(m, set) && concerns(set) && (remote[set.ID] || set.Point != "" || !heard) {
+			sets++
+		}
+	}
+	return sets
 }
 
 // resetArchive forgets the cluster's archive. If the nodes have a URL, a new one begins there.
@@ -130,7 +136,7 @@ func (a *API) resetArchive(r *http.Request) (any, error) {
 	if m.Cluster.Archive.Marker == (clusterstate.ArchiveMarker{}) {
 		return nil, quorate.Errorf(quorate.Invalid, "the cluster has no archive")
 	}
-	if archive.Count(m).Cold.Sets == 0 && readsArchive(m, a.clusterBeats(r.Context()), func(set *metasvc.ReplicaSet) bool { return !set.AtOrigin }) {
+	if readArchive(m, a.clusterBeats(r.Context()), func(set *metasvc.ReplicaSet) bool { return !set.AtOrigin && !set.Cold }) > 0 {
 		return nil, quorate.Errorf(quorate.Unavailable, "nodes are still fetching files from the archive, or do not answer; quorate ctl replicas list shows them")
 	}
 	return nil, a.client.ChangeArchive(r.Context(), clusterstate.EndArchive{Marker: m.Cluster.Archive.Marker})

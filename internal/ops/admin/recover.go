@@ -14,10 +14,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 const (
@@ -51,11 +53,17 @@ func (a *API) recoverSets(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.point, err = a.backups.Newest(ctx); quorate.KindOf(err) != quorate.NotFound {
-		w.unread = err
+	if w.m.Cluster.Archive.Marker != (clusterstate.ArchiveMarker{}) {
+		w.archive = (&archive.Folder{URL: a.report().Archive.URL, Cluster: w.m.Cluster.ID}).String()
+		if w.point, err = a.backups.Newest(ctx); quorate.KindOf(err) != quorate.NotFound {
+			w.unread = err
+		}
 	}
 	plan, err := a.planRecovery(ctx, w, lost, numbers)
 	if err == nil && r.Method == http.MethodPost {
+		if w.unread != nil && r.FormValue("without_archive") != "true" && slices.ContainsFunc(plan.Sets, func(s RecoveredSet) bool { return s.MayLoseWrites }) {
+			return nil, quorate.Errorf(quorate.Unavailable, "nothing was changed, since the archive may have writes that this plan loses. Try again, or add --without-archive: %w", w.unread)
+		}
 		err = a.executeRecovery(ctx, plan, lost)
 	}
 	if err != nil {

@@ -69,9 +69,10 @@ type wreck struct {
 	status       map[metasvc.Member]ReplicaStatus
 	// remains has the replicas of the sets that need a closer look, if their nodes answer.
 	remains map[metasvc.Member]lifecycle.Remains
-	// point is the archive's newest, or nil. unread says why the archive could not be read.
-	point  *archive.Point
-	unread error
+	// archive is the URL of the cluster's folder, and point its newest, or nil. unread says why it could not be read.
+	archive string
+	point   *archive.Point
+	unread  error
 	// given counts the sets that the plan starts empty on each node.
 	given map[quorate.NodeID]int
 }
@@ -213,46 +214,14 @@ func (w *wreck) plan(set *metasvc.ReplicaSet) (*RecoveredSet, error) {
 	if overlay := w.m.BucketOf(set).Overlays[set.Shard]; overlay != nil && overlay != set && overlay.State != metasvc.ReplicaSetForming {
 		sources = nil // the overlay takes its place
 	}
-	tail := w.newerTail(set, sources)
-	if len(sources) > 0 && tail == nil {
+	if len(sources) > 0 && !w.isArchiveNewer(set, w.best(sources)) {
 		w.refound(p, set, w.best(sources))
 	} else if err := w.empty(p, set, policy); err != nil {
 		return nil, err
 	}
-	if tail == nil && set.Point != "" && len(sources) == 0 { // its node was lost while it read the archive
-		p.Action, p.Source, p.Why = ActionRefound, SourceArchive, "it goes on from the same point as before"
-		p.command.Point, p.command.LostUntil = set.Point, 0
-		return p, nil
-	}
-	if tail == nil {
-		w.excuse(p, set, policy)
-		return p, nil
-	}
-	p.Action, p.Source, p.command.Point = ActionRefound, SourceArchive, w.point.Ref.String()
-	if p.Why = "the archive has only a part of its writes"; tail.Time > 0 {
-		p.Why = "the archive has its writes until " + quorate.FormatTime(tail.Time)
-	}
+	w.excuse(p, set, policy)
+	w.useArchive(p, set)
 	return p, nil
-}
-
-// newerTail returns an open set's tail in the archive if that has entries which no whole source has.
-func (w *wreck) newerTail(set *metasvc.ReplicaSet, sources []metasvc.Member) *archive.Tail {
-	if w.point == nil || set.Sealed != nil {
-		return nil
-	}
-	tail := w.point.Tail(set.ID)
-	if tail == nil || tail.Founder != set.Founder {
-		return nil
-	}
-	// The tail's entries are committed. A log that is as long, and not of an earlier term, has them.
-	files, _ := tail.Files()
-	if len(files) == 0 || slices.ContainsFunc(sources, func(m metasvc.Member) bool {
-		r := w.remains[m]
-		return r.Damage == "" && !r.Diverged && r.Index >= tail.Through && r.Term >= tail.Last.Term
-	}) {
-		return nil
-	}
-	return tail
 }
 
 func (w *wreck) refound(p *RecoveredSet, set *metasvc.ReplicaSet, source metasvc.Member) {

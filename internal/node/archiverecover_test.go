@@ -1,0 +1,169 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/testing/faultstore"
+	"github.com/quorate/quorate/internal/testing/testwait"
+)
+
+var twelveJobs = strings.Split("abcdefghijkl", "") // in all of three shards
+
+// unreplicated starts three nodes, each of which has one shard of a new bucket. The last has no metadata.
+func (s *site) unreplicated() []*Node {
+	settings := s.settings(3)
+	for i := range settings {
+		settings[i].Buckets.Replicas, settings[i].Buckets.Shards = 1, 3
+	}
+	nodes := s.start(settings...)
+	if nodes[0].meta.Leader() == nodes[2].identity.Node {
+		slices.Reverse(nodes)
+	}
+	testwait.For(s.t, "the heartbeats of all nodes", func() bool {
+		return slices.ContainsFunc(nodes, func(n *Node) bool { return len(n.meta.Heartbeats()) == 3 })
+	})
+	return nodes
+}
+
+// lose stops a node, and returns the request for its recovery when that is allowed.
+func lose(t *testing.T, survivor, lost *Node) string {
+	t.Helper()
+	require.NoError(t, lost.Close())
+	request := "recover?lost=" + lost.identity.Node.Name
+	testwait.For(t, "the node to count as lost", func() bool {
+		status, _ := survivor.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+request, nil)
+		return status == http.StatusOK
+	})
+	return request
+}
+
+// choosy is a store that can refuse the objects of sets.
+type choosy struct {
+	store.Store
+	refuses atomic.Bool
+}
+
+func (c *choosy) Put(ctx context.Context, name string, size int64, content io.Reader) error {
+	if c.refuses.Load() && strings.Contains(name, "/sets/") {
+		return errors.New("refused")
+	}
+	return c.Store.Put(ctx, name, size, content)
+}
+
+func newChoosySite(t *testing.T) (*site, *choosy) {
+	s := newSite(t, 1)
+	c := &choosy{Store: s.sound}
+	s.store = faultstore.New(c, s.clock.Now, 1)
+	return s, c
+}
+
+func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
+	t.Parallel()
+	s, c := newChoosySite(t)
+	nodes := s.unreplicated()
+	n, open, sealed, unsent := nodes[0], s.clock.Now().Add(-3*day), s.clock.Now().Add(-4*day), s.clock.Now().Add(-5*day)
+	for _, at := range []time.Time{open, sealed, unsent} {
+		write(t, n, "acme", at, twelveJobs...)
+	}
+	n.client().Seal(t, sealed, nil)
+	backUp(t, n, "all")
+	c.refuses.Store(true)
+	n.client().Seal(t, unsent, nil)
+	want := slices.DeleteFunc(exported(t, n, "acme"), func(s sample) bool { return s.at == unsent.Unix() })
+	request := lose(t, n, nodes[2])
+
+	s.store.Set(faultstore.Faults{Fail: 1})
+	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/"+request, nil)
+	require.Contains(t, text, "nothing was changed, since the archive", status)
+	s.store.Set(faultstore.Faults{})
+	var plan admin.Recovery
+	n.client().Operate(t, http.MethodPost, request, &plan)
+	require.Empty(t, plan.Unfinished)
+	byDay := make(map[int64]string)
+	for _, set := range plan.Sets {
+		byDay[set.Start] = set.Action + " " + set.Source + ": " + set.Why
+	}
+	for at, action := range map[time.Time]string{open: `^refound \(archive\)`, sealed: `^copy \(archive\)`, unsent: `^empty .* quorate import --before=\S+ --from=\S+ --to=\S+ file:`} {
+		require.Regexp(t, action, byDay[at.Truncate(day).UnixMilli()])
+	}
+	testwait.For(t, "the sealed set to have a new member", func() bool {
+		status, _ := n.client().Request(t, http.MethodGet, "/api/v1/query?query=count_over_time(m[9d])", nil, "X-Scope-OrgID", "acme")
+		return status == http.StatusOK
+	})
+	require.Subset(t, exported(t, n, "acme"), want)
+}
+
+func TestProtocol41ADamagedReplicaIsNotGivenUpForAnOlderTail(t *testing.T) {
+	t.Parallel()
+	s, c := newChoosySite(t)
+	settings := s.settings(1)[0]
+	settings.Buckets.Shards = 1
+	n, at := s.start(settings)[0], s.clock.Now().Add(-time.Hour)
+	write(t, n, "acme", at, fourJobs...)
+	backUp(t, n, "old")
+	c.refuses.Store(true)
+	n.flushAll(t)
+	write(t, n, "acme", at.Add(time.Second), "x", "y", "z")
+	require.NoError(t, n.Close())
+	blocks, err := filepath.Glob(filepath.Join(settings.DataDir, "sets/*/*.qdelta"))
+	require.NoError(t, err)
+	flipByte(t, blocks[0])
+	n, err = s.launch(t.Context(), settings)
+	require.NoError(t, err)
+	var plan admin.Recovery
+	set, _, _ := strings.Cut(filepath.Base(filepath.Dir(blocks[0])), "-")
+	testwait.For(t, "the replica to be opened", func() bool {
+		status, _ := n.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/recover?set="+set, nil)
+		return status == http.StatusOK
+	})
+	n.client().Operate(t, http.MethodPost, "recover?set="+set, &plan)
+	require.Contains(t, plan.Sets[0].Why, "quorate import --before=")
+	require.Contains(t, exported(t, n, "acme"), sample{"z", at.Unix() + 1})
+}
+
+func TestProtocol41AColdSetThatMovesKeepsItsFileUntilTheArchiveIsRead(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	nodes := s.unreplicated()
+	n, at := nodes[0], s.clock.Now().Add(-4*day)
+	write(t, n, "acme", at, twelveJobs...)
+	n.client().Seal(t, at, nil)
+	backUp(t, n, "all")
+	s.store.Set(faultstore.Faults{Fail: 1})
+	for _, path := range s.objects(n, "sets/*/*.qblock") {
+		require.NoError(t, os.Remove(path))
+	}
+	n.client().Operate(t, http.MethodPost, "policies/alter?policy=default&local_for=1d", nil)
+	awaitArchive(t, n, "the day to be cold", func(s admin.ArchiveStatus) bool { return s.Files.Cold.Sets == 3 })
+	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[2].identity.Node.Name, nil)
+	awaitSealedFiles(t, 0, nodes[2])
+	require.Len(t, exported(t, n, "acme"), 12)
+
+	s.store.Set(faultstore.Faults{})
+	awaitSealedFiles(t, 0, nodes...)
+	leaves := slices.IndexFunc(nodes[:2], func(other *Node) bool { return other.identity.Node != n.meta.Leader() })
+	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[leaves].identity.Node.Name, nil)
+	testwait.For(t, "the cold sets to move", func() bool {
+		for set := range n.meta.client.Map().SetsOn(nodes[leaves].identity.Node) {
+			if set.Cold {
+				return false
+			}
+		}
+		return true
+	})
+	require.Len(t, exported(t, n, "acme"), 12)
+}
