@@ -27,6 +27,9 @@ after(async () => {
 
 const visit = (address, steps, options) => visitWith(browser, address, steps, options);
 
+/** verdict is the heading of the full server's overview. One of its rules fails on purpose. */
+const verdict = 'Samples are written and read. 1 thing needs you.';
+
 /** pages are the addresses that are looked at in both modes and on a phone. */
 const pages = {
   overview: 'ui/',
@@ -57,7 +60,7 @@ for (const [name, path] of Object.entries(pages)) {
 
 test('the address of the server leads to the overview', () => visit(full.base, async page => {
   assert.match(page.url(), /\/ui\/$/);
-  await page.getByRole('heading', { name: 'Everything is all right.' }).waitFor();
+  await page.getByRole('heading', { name: verdict }).waitFor();
 }));
 
 test('an empty cluster shows how to send samples', () => visit(empty.base, async page => {
@@ -80,7 +83,7 @@ test('the keys are listed, and lead to pages', () => visit(full.base + 'ui/nothi
   await page.keyboard.press('Escape');
   await page.keyboard.press('g');
   await page.keyboard.press('o');
-  await page.getByRole('heading', { name: 'Everything is all right.' }).waitFor();
+  await page.getByRole('heading', { name: verdict }).waitFor();
 }));
 
 const many = 'ui/query?g0.expr=rate(http_requests_total[5m])&g0.range_input=1h';
@@ -595,7 +598,7 @@ for (const [how, answer] of [['does not answer', route => route.abort()], ['hang
     const page = await browser.newPage();
     await page.clock.install();
     await page.goto(full.base + 'ui/');
-    await page.getByRole('heading', { name: 'Everything is all right.' }).waitFor();
+    await page.getByRole('heading', { name: verdict }).waitFor();
     await page.route('**/api/**', answer);
     await page.clock.runFor(17_000);
     await page.getByRole('heading', { name: 'It is not known how the cluster is.' }).waitFor();
@@ -603,7 +606,7 @@ for (const [how, answer] of [['does not answer', route => route.abort()], ['hang
     await page.getByText(/^This is how it was at \d\d:\d\d:\d\d/).waitFor();
     await page.unroute('**/api/**');
     await page.getByRole('button', { name: 'Try again' }).click();
-    await page.getByRole('heading', { name: 'Everything is all right.' }).waitFor();
+    await page.getByRole('heading', { name: verdict }).waitFor();
     await page.close();
   });
 }
