@@ -23,13 +23,15 @@ type Set struct {
 	Leader  string               `json:"leader,omitempty"`
 	Change  string               `json:"change,omitempty"`
 	Broken  []string             `json:"broken"`
+	// Cold means that only an archive has the set's file.
+	Cold bool `json:"cold,omitempty"`
 }
 
 func listClusterSet(set *metasvc.ReplicaSet, leaders map[quorate.ReplicaSetID]string, broken map[quorate.ReplicaSetID][]string) Set {
 	l := Set{
 		Set: set.ID, Bucket: set.Bucket, Shard: set.Shard, Start: quorate.FormatTime(set.Bounds.Range.Start),
 		End: quorate.FormatTime(set.Bounds.Range.End), State: set.State.String(), Base: set.Base,
-		Leader: leaders[set.ID], Broken: broken[set.ID], Members: []string{},
+		Leader: leaders[set.ID], Broken: broken[set.ID], Members: []string{}, Cold: set.Cold,
 	}
 	for _, m := range set.Members {
 		l.Members = append(l.Members, listedMember(m))

@@ -107,6 +107,8 @@ export interface ReplicaSet {
   change?: string;
   /** broken are members with the reason. */
   broken: string[] | null;
+  /** cold means that only an archive has its file. */
+  cold?: boolean;
 
   // What follows comes with detail=1, as far as it is known. Sizes are those of one replica.
   samples?: number;
@@ -126,6 +128,8 @@ export interface Replica {
   role: string;
   leader?: boolean;
   serving: string;
+  /** remote means that it reads a file from an archive. */
+  remote?: boolean;
   applied_index?: number;
   log_bytes?: number;
   memcache_bytes?: number;

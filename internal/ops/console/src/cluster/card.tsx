@@ -100,19 +100,19 @@ function Facts({ set }: { set: SetDetails }) {
   const checked = set.replicas.flatMap(r => (r.checked_at ? [Date.parse(r.checked_at)] : []));
   return (
     <dl class="facts">
-      <Fact name="State">{set.state}</Fact>
+      <Fact name="State">{set.state}{set.cold && ', cold: only in the archive'}</Fact>
       {set.policy && <Fact name="Policy">{set.policy}</Fact>}
       {set.change && <Fact name="Change">{set.change}</Fact>}
       {samples !== undefined && <Fact name="Samples">{short(samples)}</Fact>}
       {series !== undefined && <Fact name="Series">{short(series)}</Fact>}
-      {size !== undefined && <Fact name="Size of a replica">{bytes(size)}</Fact>}
+      {size !== undefined && <Fact name={set.cold ? 'Size' : 'Size of a replica'}>{bytes(size)}</Fact>}
       {!!set.sealed && !!samples && <Fact name="Bytes a sample">{short(set.sealed.bytes / samples)}</Fact>}
       {checked.length > 0 && <Fact name="Last checked">{ago(Math.min(...checked))}</Fact>}
     </dl>
   );
 }
 
-function Fact({ name, children }: { name: string; children: ComponentChildren }) {
+export function Fact({ name, children }: { name: string; children: ComponentChildren }) {
   return <div><dt>{name}</dt><dd>{children}</dd></div>;
 }
 
@@ -128,7 +128,7 @@ function Replicas({ set, nodes, sums }: { set: SetDetails; nodes: Node[]; sums?:
       { head: 'Role', cell: r => (r.leader ? <b>leads</b> : r.role) },
       { head: 'State', cell: r => <State replica={r} /> },
       { head: 'Entries behind', number: true, cell: r => (r.lag === undefined ? '–' : whole(r.lag)) },
-      { head: 'Size', number: true, cell: r => (r.broken ? '–' : bytes(sizeOf(r))) },
+      { head: 'Size', number: true, cell: r => (r.broken || set.cold && r.remote ? '–' : bytes(sizeOf(r))) },
       { head: 'Checksum', cell: r => <Sum replica={r} set={set} own={sums?.find(s => s.replica === r.replica)} verdict={verdicts?.get(r.replica)} /> },
     ]} />
   );
@@ -136,7 +136,7 @@ function Replicas({ set, nodes, sums }: { set: SetDetails; nodes: Node[]; sums?:
 
 function State({ replica }: { replica: Replica }) {
   if (replica.broken) return <span class="warn-ink words">{replica.broken}</span>;
-  return <>{replica.serving === 'nothing' ? <span class="warn-ink">serves nothing</span> : `serves from its ${replica.serving}`}</>;
+  return <>{replica.serving === 'nothing' ? <span class="warn-ink">serves nothing</span> : replica.remote ? 'serves from the archive' : `serves from its ${replica.serving}`}</>;
 }
 
 /** Sum is a replica's checksum: the one just computed, or else what is on record since the seal. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bucket, ReplicaSet } from './answers';
-import { describe, layout, troublesOf } from './cells';
+import { describe, layout, sizesOf, troublesOf } from './cells';
 
 const day = (n: number) => new Date(Date.UTC(2026, 11, n)).toISOString();
 const bucket = (id: number, sets = 1): Bucket => ({ bucket: id, policy: 'default', start: day(id), end: day(id + 1), state: 'open', sets, sealed: 0, overlays: 0, samples: 0 });
@@ -56,4 +56,18 @@ test('no trouble is hidden: in another policy, in late samples, or as a replica 
   const { cells } = layout(buckets.slice(0, 3), sets, silent, Date.parse(day(9)));
   assert.deepEqual(cells.map(c => [c.set.set, c.mark, c.short]), [[1, 'sealed', true], [90, 'differs', false], [3, 'sealed', false]]);
   assert.equal(describe(cells[0]!, silent, 0), 'Set 1, 2026-12-01, shard 0: sealed on n1, n2, 1 replica is missing');
+});
+
+test('a cold set is marked, and takes no disk space', () => {
+  const sets = [set(1, 'sealed', { cold: true, bytes: 1024 }), set(2, 'sealed', { bytes: 100 })];
+  const { cells } = layout([bucket(1), bucket(2)], sets, new Set(), Date.parse(day(9)));
+  assert.deepEqual(cells.map(c => c.cold), [true, false]);
+  assert.equal(describe(cells[0]!, new Set(), 0), 'Set 1, 2026-12-01, shard 0: sealed on n1, n2, cold, 1.0 KiB');
+  assert.deepEqual(sizesOf(sets), { disks: 200, cold: 1024 });
+});
+
+test('a cell of several sets is cold if all of them are', () => {
+  const sets = Array.from({ length: 128 }, (_, shard) => set(shard + 1, 'sealed', { bucket: 1, shard, cold: shard < 3 }));
+  const { cells } = layout([bucket(1, 128)], sets, new Set(), Date.parse(day(9)));
+  assert.deepEqual(cells.slice(0, 3).map(c => c.cold), [true, false, false]);
 });

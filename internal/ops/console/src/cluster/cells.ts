@@ -21,6 +21,8 @@ export interface Cell {
   missing: number;
   /** late means that the sealed set takes late samples. */
   late: boolean;
+  /** cold means that all sets of the cell are only in an archive. */
+  cold: boolean;
   /** behind is how many entries the last follower lacks, if that is too many. */
   behind: number;
   /** level is how dark the cell is, from 1 to 5, where size or check are shown; 0 is unknown. */
@@ -103,6 +105,16 @@ export function troublesOf(buckets: Bucket[], sets: ReplicaSet[], silent: Set<st
   return { differ: count(differing), short: count(lacking), policies: [...policies] };
 }
 
+/** sizesOf returns the size of all replicas on the nodes' disks, and that of the sets that are only in an archive. */
+export function sizesOf(sets: ReplicaSet[]): { disks: number; cold: number } {
+  const sizes = { disks: 0, cold: 0 };
+  for (const { bytes: size = 0, cold, members } of sets) {
+    if (cold) sizes.cold += size;
+    else sizes.disks += size * members.length;
+  }
+  return sizes;
+}
+
 function differs(set: ReplicaSet): boolean {
   return set.state === 'disputed' || !!set.differing?.length;
 }
@@ -160,14 +172,14 @@ export function urgencyOf(cell: Cell): number {
 function worse(a: Cell | undefined, b: Cell): Cell {
   if (!a) return b;
   const [first, second] = urgencyOf(b) > urgencyOf(a) ? [b, a] : [a, b];
-  return { ...first, others: [...first.others, second.set, ...second.others], level: Math.max(a.level, b.level) };
+  return { ...first, others: [...first.others, second.set, ...second.others], level: Math.max(a.level, b.level), cold: a.cold && b.cold };
 }
 
 function cellOf(set: ReplicaSet, bucket: Bucket, ahead: boolean, late: boolean, silent: Set<string>): Cell {
   const nodes = set.members.map(nodeOf);
   const behind = set.lag ? Math.max(0, ...Object.values(set.lag)) : 0;
   return {
-    set, others: [], late, nodes, level: 0,
+    set, others: [], late, nodes, level: 0, cold: !!set.cold,
     mark: differs(set) ? 'differs' : set.state === 'sealed' ? 'sealed' : ahead ? 'planned' : 'open',
     short: isShort(set, bucket, silent), missing: missing(set, bucket),
     behind: behind > farBehind ? behind : 0,
@@ -179,6 +191,7 @@ export function describe(cell: Cell, silent: Set<string>, now: number): string {
   const { set, nodes, others } = cell;
   const away = nodes.filter(node => silent.has(node));
   const words = [`${cell.mark === 'planned' ? 'planned' : set.state} on ${nodes.join(', ')}`];
+  if (set.cold) words.push('cold');
   if (set.differing?.length) words.push(many(set.differing.length, 'replica differs', 'replicas differ'));
   if (cell.missing) words.push(many(cell.missing, 'replica is missing', 'replicas are missing'));
   if (away.length) words.push(`${away.join(' and ')} ${away.length === 1 ? 'does' : 'do'} not answer`);

@@ -101,7 +101,7 @@ export function SetGrid({ layout: { columns, rows, cells, shards }, view, number
 function classOf(cell: Cell, view: View, only: string): string {
   const pale = only && !cell.nodes.includes(only) ? ' pale' : '';
   if (view !== 'state') return `cell level${cell.level}${pale}`;
-  return `cell ${cell.mark}${cell.short ? ' short' : ''}${cell.late ? ' late' : ''}${pale}`;
+  return `cell ${cell.mark}${cell.cold ? ' cold' : ''}${cell.short ? ' short' : ''}${cell.late ? ' late' : ''}${pale}`;
 }
 
 /** Members are the numbers of a set's nodes, the leader's first, and what is to be said of today's sets. */

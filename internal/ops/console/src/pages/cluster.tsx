@@ -2,8 +2,9 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { go, place, to } from '../address';
 import { answering, type Bucket, type Node, type Problem, type ReplicaSet, silent } from '../cluster/answers';
+import { ArchiveState } from '../cluster/archivestate';
 import { SetCard } from '../cluster/card';
-import { type Layout, layout, type Troubles, troublesOf, urgencyOf, type View } from '../cluster/cells';
+import { type Layout, layout, sizesOf, type Troubles, troublesOf, urgencyOf, type View } from '../cluster/cells';
 import { has, SetGrid } from '../cluster/grid';
 import { NodeTable } from '../cluster/nodes';
 import { numbersOf } from '../cluster/numbers';
@@ -88,6 +89,7 @@ export function Cluster() {
           <SetCard key={chosen} id={chosen} nodes={nodes.data} others={cell ? [cell.set, ...cell.others].filter(s => s.set !== chosen) : []} choose={choose} changed={sets.again} />
         </section>
       )}
+      <ArchiveState />
     </>
   );
 }
@@ -100,8 +102,8 @@ function useDrawn(what: unknown) {
 }
 
 function totals(sets: ReplicaSet[]) {
-  const size = sets.reduce((sum, set) => sum + (set.bytes ?? 0) * set.members.length, 0);
-  return <>{many(sets.length, 'set')}, {bytes(size)} on disk with all replicas. <span class="wide-only">Bars show the size of a day.</span></>;
+  const { disks, cold } = sizesOf(sets);
+  return <>{many(sets.length, 'set')}, {bytes(disks)} on disk with all replicas{cold > 0 && `, ${bytes(cold)} cold`}. <span class="wide-only">Bars show the size of a day.</span></>;
 }
 
 /** urgent returns the set that needs a look most, or else one that takes samples now. */
@@ -128,6 +130,7 @@ function Sentence({ laid, troubles, policy, sure, nodes }: { laid: Layout; troub
 function Key({ laid: { cells, columns, rows, sets }, view }: { laid: Layout; view: View }) {
   const marks: [string, string, string, boolean][] = view === 'state' ? [
     ['cell sealed', '', 'sealed', cells.some(c => c.mark === 'sealed')],
+    ['cell sealed cold', '', 'cold: only in the archive', cells.some(c => c.cold)],
     ['cell open', '', 'waits to be sealed', rows.some(row => row.some((c, i) => c?.mark === 'open' && columns[i]!.when === 'past'))],
     ['cell sealed short', '', 'lacks a replica', cells.some(c => c.short)],
     ['cell differs', '≠', 'copies differ', cells.some(c => c.mark === 'differs')],
@@ -136,7 +139,7 @@ function Key({ laid: { cells, columns, rows, sets }, view }: { laid: Layout; vie
     ['cell level1', '', view === 'size' ? 'half as large as the others of its day' : 'checked today or yesterday', true],
     ['cell level3', '', view === 'size' ? 'as large' : 'some days ago', true],
     ['cell level5', '', view === 'size' ? 'twice as large' : 'a week ago', true],
-    ['cell level0', '', view === 'size' ? 'not known' : 'not since its nodes started', cells.some(c => !c.level)],
+    ['cell level0', '', view === 'size' ? 'not known' : `not since its nodes started${cells.some(c => c.cold) ? ', or cold' : ''}`, cells.some(c => !c.level)],
   ];
   marks.push(['leads', '1', 'number of the node that leads', cells.some(c => c.mark === 'open')]);
   return (

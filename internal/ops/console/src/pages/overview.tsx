@@ -2,6 +2,7 @@
 import { to } from '../address';
 import type { Bucket, ClusterEvent, Node, Problem, Vitals } from '../cluster/answers';
 import { answering, isEmpty, silent } from '../cluster/answers';
+import { type ArchiveStatus, summarize } from '../cluster/archive';
 import { ago, HOUR, many, moment, short, when } from '../format';
 import { POLL, useLive } from '../live';
 import { Copy } from '../parts/controls';
@@ -18,6 +19,7 @@ export function Overview() {
   const problems = useLive<Problem[]>('admin/problems', {}, POLL / 2);
   const nodes = useLive<Node[]>(ofCluster('admin/nodes'));
   const buckets = useLive<Bucket[]>(ofCluster('admin/buckets'));
+  const archive = useLive<ArchiveStatus>(ofCluster('admin/archive'));
   const events = useLive<ClusterEvent[]>('admin/events', { limit: '50' });
   const vitals = useLive<Vitals>(ofCluster('admin/vitals'), { window: '3h' }, 30_000);
   // The first hours of this are those of the day before, which do not change.
@@ -28,7 +30,7 @@ export function Overview() {
   return (
     <>
       <Age of={problems} />
-      <Verdict problems={problems.fresh} nodes={answers} buckets={buckets.data} />
+      <Verdict problems={problems.fresh} nodes={answers} buckets={buckets.data} archive={archive.fresh} />
       {problems.data.length > 0 && <div class="problems">{problems.data.map(p => <Trouble key={p.id} problem={p} />)}</div>}
       <div class={vitals.data ? 'two' : ''}>
         {vitals.data && <Signals vitals={vitals.data} before={before.data} marks={problems.data.map(p => Date.parse(p.since))} />}
@@ -55,7 +57,7 @@ export function verdict(problems: Problem[], cluster = true): { kind: Kind; text
   return { kind: 'good', text: 'Everything is all right.' };
 }
 
-function Verdict({ problems, nodes, buckets }: { problems?: Problem[]; nodes: string; buckets?: Bucket[] }) {
+function Verdict({ problems, nodes, buckets, archive }: { problems?: Problem[]; nodes: string; buckets?: Bucket[]; archive?: ArchiveStatus }) {
   // What was right a while ago may not be now.
   const { kind, text } = problems ? verdict(problems, seesCluster()) : { kind: 'warn' as const, text: 'It is not known how the cluster is.' };
   const facts = [nodes];
@@ -64,6 +66,8 @@ function Verdict({ problems, nodes, buckets }: { problems?: Problem[]; nodes: st
     const samples = buckets.reduce((sum, b) => sum + (b.samples ?? 0), 0);
     facts.push(many(buckets.reduce((sum, b) => sum + b.sets, 0), 'set') + (known ? ` with ${short(samples)} ${samples === 1 ? 'sample' : 'samples'}.` : '.'));
   }
+  const backup = archive && summarize(archive);
+  if (backup && !backup.none) facts.push(backup.sentence);
   return (
     <div class="verdict">
       <Icon kind={kind} />
