@@ -235,3 +235,63 @@ groups:
       summary: A forwarder cannot send samples on.
       description: "The endpoints of {{ $value }} forwarders take no samples. They are sent later, as long as the retention keeps them."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateforwarderstuck
+
+  - alert: QuorateArchiveUnreachable
+    expr: quorate_archive_unreachable > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A node cannot reach the archive.
+      description: "{{ $labels.instance }} cannot reach the archive (value {{ $value }}). New samples may not be backed up, and queries over cold days fail."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveunreachable
+
+  # Only the metadata leader has the metrics of the backup, and a new one begins with 0. The ranges
+  # bridge an election. An hour is the longest archive.every.
+  - alert: QuorateBackupBehind
+    expr: time() - (max by (cluster) (max_over_time(quorate_archive_complete_timestamp_seconds[10m])) > 0) > 3600
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The backup is behind.
+      description: "A restore would lack the writes of the last {{ $value | humanizeDuration }}."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratebackupbehind
+
+  # A first upload may take days. It is left out as long as its backlog shrinks.
+  - alert: QuorateBackupIncomplete
+    expr: |
+      max by (cluster) (max_over_time(quorate_archive_waiting_bytes[10m]))
+        and max by (cluster) (max_over_time(quorate_archive_complete_timestamp_seconds[10m])) == 0
+        unless max by (cluster) (quorate_archive_waiting_bytes) < max by (cluster) (max_over_time(quorate_archive_waiting_bytes[1h]))
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: No complete point is known, and the upload does not advance.
+      description: "A restore may lack samples. Sealed files that wait for upload: {{ $value | humanize1024 }}B."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratebackupincomplete
+
+  # A new leader collects after 65 minutes. The ranges of this alert and the next bridge that time.
+  - alert: QuorateArchiveObjectsMissing
+    expr: max by (cluster) (max_over_time(quorate_archive_missing_objects[2h])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: The archive has lost objects.
+      description: "Objects that points need and the archive lacks: {{ $value }}. These points cannot be restored whole."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveobjectsmissing
+
+  - alert: QuorateArchiveNotCollected
+    expr: max by (cluster) (max_over_time(quorate_archive_collection_failed[90m])) > 0
+    for: 6h
+    labels: {severity: warning}
+    annotations:
+      summary: Old points of the archive are not deleted.
+      description: "The collection has failed for hours (value {{ $value }}). The archive grows, and lost objects may go unnoticed."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchivenotcollected
+
+  - alert: QuorateRestoreOnHold
+    expr: sum by (cluster) (quorate_restore_on_hold) > 0
+    for: 6h
+    labels: {severity: warning}
+    annotations:
+      summary: A restored cluster is still on hold.
+      description: "Nodes on hold: {{ $value }}. Backups, retention, purges, rules and forwarders wait."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterestoreonhold

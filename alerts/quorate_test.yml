@@ -398,3 +398,155 @@ tests:
         summary: A forwarder cannot send samples on.
         description: "The endpoints of 1 forwarders take no samples. They are sent later, as long as the retention keeps them."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateforwarderstuck
+
+- name: QuorateArchiveUnreachable
+  interval: 1m
+  input_series:
+  - {series: 'quorate_archive_unreachable{instance="a"}', values: '1x20'}
+  - {series: 'quorate_archive_unreachable{instance="b"}', values: '0x9 1x4 0x5'}
+  alert_rule_test:
+  - alertname: QuorateArchiveUnreachable
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: A node cannot reach the archive.
+        description: "a cannot reach the archive (value 1). New samples may not be backed up, and queries over cold days fail."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveunreachable
+
+# No point is complete after the 10th minute. The alert outlasts an election, and ends with the next complete point.
+- name: QuorateBackupBehind
+  interval: 1m
+  input_series:
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="a"}', values: '0+60x10 600x87 stale'}
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="b"}', values: '_x100 0 600x19 7260+60x10'}
+  - {series: 'quorate_archive_waiting_bytes{instance="a"}', values: '0x98 stale'}
+  - {series: 'quorate_archive_waiting_bytes{instance="b"}', values: '_x100 0x31'}
+  alert_rule_test:
+  - alertname: QuorateBackupBehind
+    eval_time: 100m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: The backup is behind.
+        description: "A restore would lack the writes of the last 1h 30m 0s."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratebackupbehind
+  - {alertname: QuorateBackupIncomplete, eval_time: 100m, exp_alerts: []}
+  - {alertname: QuorateBackupBehind, eval_time: 122m, exp_alerts: []}
+
+# A first upload advances for an hour, and then stops.
+- name: QuorateBackupIncomplete
+  interval: 1m
+  input_series:
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="a"}', values: '0x200'}
+  - {series: 'quorate_archive_waiting_bytes{instance="a"}', values: '65536-1024x60 4096x139'}
+  alert_rule_test:
+  - alertname: QuorateBackupIncomplete
+    eval_time: 190m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: No complete point is known, and the upload does not advance.
+        description: "A restore may lack samples. Sealed files that wait for upload: 4kiB."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratebackupincomplete
+  - {alertname: QuorateBackupIncomplete, eval_time: 150m, exp_alerts: []}
+  - {alertname: QuorateBackupBehind, eval_time: 190m, exp_alerts: []}
+
+# The leader has not read the archive since its start, and no sealed set waits.
+- name: QuorateBackupIncomplete without a backlog
+  interval: 1m
+  input_series:
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="a"}', values: '0x70'}
+  - {series: 'quorate_archive_waiting_bytes{instance="a"}', values: '0x70'}
+  alert_rule_test:
+  - alertname: QuorateBackupIncomplete
+    eval_time: 70m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: No complete point is known, and the upload does not advance.
+        description: "A restore may lack samples. Sealed files that wait for upload: 0B."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratebackupincomplete
+
+# A new leader has not collected yet.
+- name: QuorateArchiveObjectsMissing
+  interval: 1m
+  input_series:
+  - {series: 'quorate_archive_missing_objects{instance="a"}', values: '0x9 3x9 stale'}
+  - {series: 'quorate_archive_missing_objects{instance="b"}', values: '_x20 0x130'}
+  alert_rule_test:
+  - alertname: QuorateArchiveObjectsMissing
+    eval_time: 30m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: The archive has lost objects.
+        description: "Objects that points need and the archive lacks: 3. These points cannot be restored whole."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveobjectsmissing
+  - {alertname: QuorateArchiveObjectsMissing, eval_time: 150m, exp_alerts: []}
+
+# The first collection of a new leader fails too.
+- name: QuorateArchiveNotCollected
+  interval: 5m
+  input_series:
+  - {series: 'quorate_archive_collection_failed{instance="a"}', values: '1x35 stale'}
+  - {series: 'quorate_archive_collection_failed{instance="b"}', values: '_x36 0x12 1x30'}
+  alert_rule_test:
+  - alertname: QuorateArchiveNotCollected
+    eval_time: 370m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: Old points of the archive are not deleted.
+        description: "The collection has failed for hours (value 1). The archive grows, and lost objects may go unnoticed."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchivenotcollected
+  - {alertname: QuorateArchiveNotCollected, eval_time: 5h, exp_alerts: []}
+
+- name: QuorateRestoreOnHold
+  interval: 5m
+  input_series:
+  - {series: 'quorate_restore_on_hold{instance="a"}', values: '1x80'}
+  - {series: 'quorate_restore_on_hold{instance="b"}', values: '1x80'}
+  alert_rule_test:
+  - alertname: QuorateRestoreOnHold
+    eval_time: 370m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: A restored cluster is still on hold.
+        description: "Nodes on hold: 2. Backups, retention, purges, rules and forwarders wait."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterestoreonhold
+  - {alertname: QuorateRestoreOnHold, eval_time: 5h, exp_alerts: []}
+
+# It takes six hours. Meanwhile a day is sealed, the leader changes, and one collection is refused.
+- name: a long first upload
+  interval: 5m
+  input_series:
+  - {series: 'up{job="quorate", instance="a"}', values: '1x96'}
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="a"}', values: '0x47 stale'}
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="b"}', values: '_x48 0x23 21600+300x24'}
+  - {series: 'quorate_archive_waiting_bytes{instance="a"}', values: '6000-100x23 4800-100x23 stale'}
+  - {series: 'quorate_archive_waiting_bytes{instance="b"}', values: '_x48 2400-100x24 0x23'}
+  - {series: 'quorate_archive_collection_failed{instance="b"}', values: '_x48 0x12 1x12 0x22'}
+  promql_expr_test:
+  - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[8h]))', eval_time: 8h, exp_samples: []}
+
+- name: a point each hour
+  interval: 5m
+  input_series:
+  - {series: 'up{job="quorate", instance="a"}', values: '1x47'}
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="a"}', values: '1x12 3601x11 7201x11 10801x10'}
+  - {series: 'quorate_archive_waiting_bytes{instance="a"}', values: '0x47'}
+  promql_expr_test:
+  - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[235m]))', eval_time: 235m, exp_samples: []}
+
+- name: an archive that is ended
+  interval: 5m
+  input_series:
+  - {series: 'up{job="quorate", instance="a"}', values: '1x48'}
+  - {series: 'quorate_archive_complete_timestamp_seconds{instance="a"}', values: '1+300x6 stale'}
+  - {series: 'quorate_archive_waiting_bytes{instance="a"}', values: '0x6 stale'}
+  - {series: 'quorate_archive_unreachable{instance="a"}', values: '0x48'}
+  - {series: 'quorate_restore_on_hold{instance="a"}', values: '0x48'}
+  promql_expr_test:
+  - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[4h]))', eval_time: 4h, exp_samples: []}

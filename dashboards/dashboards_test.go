@@ -20,12 +20,13 @@ func TestEveryQueryParsesAndKeepsToTheChosenNodes(t *testing.T) {
 	if len(queries) < 50 {
 		t.Fatalf("%d queries found, want those of every panel", len(queries))
 	}
+	ofLeader := regexp.MustCompile(`quorate_meta_|quorate_archive_(complete|point|waiting|cold|missing|collection)_`)
 	for _, q := range queries {
 		if _, err := q.Parse(); err != nil {
 			t.Error(err)
 		}
 		nodes := strings.Contains(q.Expr, `cluster=~"$cluster", instance=~"$instance"`)
-		clusterWide := strings.Contains(q.Expr, `quorate_meta_`) && strings.Contains(q.Expr, `cluster=~"$cluster"`)
+		clusterWide := ofLeader.MatchString(q.Expr) && strings.Contains(q.Expr, `cluster=~"$cluster"`)
 		if !strings.HasPrefix(q.Panel, "$") && !nodes && !clusterWide {
 			t.Errorf("%s, %q: %s does not select by $cluster and $instance", q.File, q.Panel, q.Expr)
 		}

@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// Every metric that a dashboard asks for is there on a cluster that was used a little.
+// Every metric that a dashboard asks for is there on a cluster with an archive that was used a little.
 func TestDashboardsAskForWhatAClusterExposes(t *testing.T) {
 	names, err := dashboards.Metrics()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, now := startCluster(t, 3, killSettings), time.Now()
+	c, now := startCluster(t, 3, killSettings+fmt.Sprintf("archive: {url: %q}\n", "file://"+t.TempDir())), time.Now()
 	for _, s := range c.nodes {
 		if status, text := (request{body: write1(t, sample1(now, "__name__", "used"))}).post(t, s); status/100 != 2 {
 			t.Fatalf("status %d: %s", status, text)

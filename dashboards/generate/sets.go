@@ -1,7 +1,7 @@
 package main
 
 func sets() board {
-	return board{uid: "quorate-sets", title: "Quorate / Sets and Raft", about: "ReplicaSets (one for each shard of each day), their logs, files and repairs.", rows: []row{
+	return board{uid: "quorate-sets", title: "Quorate / Sets and Raft", about: "ReplicaSets (one for each shard of each day), their logs, files and repairs, and the archive.", rows: []row{
 		{"Sets", []panel{
 			graph("Sets by state", "short", "ReplicaSets of the cluster. Normal are open ones for today and the next days, and sealed ones for the past. A disputed one needs an operator.",
 				query{"{{state}}", `max by (state) (quorate_meta_replica_sets{$cluster_wide})`}),
@@ -48,5 +48,6 @@ func sets() board {
 				query{"damaged on {{instance}}", `sum by (instance) (increase(quorate_node_damaged_files_total{$nodes}[$__range]))`},
 				query{"repaired on {{instance}}", `sum by (instance) (increase(quorate_node_mended_files_total{$nodes}[$__range]))`}).limits(1, 1),
 		}},
+		archive(),
 	}}
 }

@@ -26,21 +26,25 @@ import (
 
 	"github.com/quorate/quorate/dashboards"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// TestMonitoringOfALoadedCluster has a cluster of three store its own metrics, as a
-// Prometheus beside it would. Every panel of the dashboards must have data then, and no
-// alert may have a reason, although a sender makes mistakes.
+// TestMonitoringOfALoadedCluster has a cluster of three with an archive store its own
+// metrics, as a Prometheus beside it would. Every panel of the dashboards must have data then,
+// and no alert may have a reason, although a sender makes mistakes.
 func TestMonitoringOfALoadedCluster(t *testing.T) {
 	t.Parallel()
 	settings, ca := testserver.Founders(t, 3), newAuthority(t)
+	archiveURL := "file://" + t.TempDir()
 	for i := range settings {
 		ca.certify(&settings[i])
+		settings[i].Archive.URL, settings[i].Archive.Every = archiveURL, time.Second
 	}
 	nodes := startNodes(t, settings...)
 	nodes[0].awaitMetaVoters(t, 3)
+	awaitArchive(t, nodes[0], "a complete point", func(s admin.ArchiveStatus) bool { return s.Rounds != nil && !s.Rounds.Through.IsZero() })
 	for _, n := range nodes {
 		n.options.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
@@ -82,6 +86,29 @@ func TestMonitoringOfALoadedCluster(t *testing.T) {
 		}
 		return nodes[0].healthy(t, rules, at)
 	})
+}
+
+// TestNoAlertAsksForAnArchive: a cluster without one gives its alerts no reason, however long they wait.
+func TestNoAlertAsksForAnArchive(t *testing.T) {
+	t.Parallel()
+	settings := testserver.Founders(t, 1)[0]
+	settings.Buckets.Replicas = 1
+	n, now := startNodes(t, settings)[0], time.Now()
+	n.work(t, now)
+	n.scrape(t, now)
+	asked := 0
+	for _, rule := range alertRules(t) {
+		if !strings.Contains(rule.Expr, "quorate_archive_") && !strings.Contains(rule.Expr, "quorate_restore_") {
+			continue
+		}
+		asked++
+		if found := n.client().Query(t, "", rule.Expr, now.UnixMilli()); len(found) > 0 {
+			t.Errorf("%s has a reason without an archive: %v", rule.Alert, found)
+		}
+	}
+	if asked == 0 {
+		t.Error("no alert is about the archive")
+	}
 }
 
 // checkAsked checks that all metrics exist that an alert asks for.
