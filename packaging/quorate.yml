@@ -11,3 +11,12 @@ data_dir: /var/lib/quorate
 
 # buckets:
 #   retention: 90d
+
+# Backups and cold days (/usr/share/doc/quorate/backup.md). A change needs a restart.
+# Every user can read this file, so the keys have their own, which only root and the service can read:
+#   sudo install -m 640 -o root -g quorate bucket.yml /etc/quorate/
+# For a directory, the URL is like file:///mnt/archive. It must belong to the user quorate, and may be
+# anywhere but in /home, /root, /tmp, /var/tmp, /usr, /boot and /etc.
+# archive:
+#   url: s3://my-bucket/quorate
+#   options_file: /etc/quorate/bucket.yml

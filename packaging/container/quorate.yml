@@ -3,3 +3,8 @@ data_dir: /var/lib/quorate
 http:
   listen: 0.0.0.0:9240
   allow_insecure: true
+
+# Backups and cold days (docs/backup.md). Mount the file with the keys; never build it into the image.
+# archive:
+#   url: s3://my-bucket/quorate
+#   options_file: /etc/quorate/bucket.yml

@@ -11,3 +11,6 @@ configMapGenerator:
 - name: quorate
   files:
   - quorate.yml
+# For an archive, also set its URL in quorate.yml:
+# patches:
+# - path: archive.yaml

@@ -16,3 +16,8 @@ cluster:
   expect: 3
 buckets:
   replicas: 3
+# Backups and cold days (docs/backup.md). This file becomes a ConfigMap, so never put keys here:
+# archive.yaml mounts them from a Secret.
+# archive:
+#   url: s3://my-bucket/quorate
+#   options_file: /etc/quorate-archive/bucket.yml
