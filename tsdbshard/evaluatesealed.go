@@ -37,9 +37,11 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	if v.readsSummaries(t, mint, maxt) {
 		summaries = t
 	}
-	refs, err := refsOf(ctx, index, plan.Matchers)
-	if err != nil {
-		return nil, err
+	refs := v.prefetched.Swap(nil).of(tenant, plan)
+	if refs == nil {
+		if refs, err = refsOf(ctx, index, plan.Matchers); err != nil {
+			return nil, err
+		}
 	}
 	var gone tombstoneList
 	if mask := v.masks.of(tenant); mask != nil {

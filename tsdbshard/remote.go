@@ -49,6 +49,27 @@ type Prefetch struct {
 // are read ahead anyway.
 const mostPrefetched = 1 << 16
 
+// mostRemembered bounds the series that a view keeps from a prefetch. A query may have a thousand views.
+const mostRemembered = 4096
+
+// prefetched are the series of a plan, which its evaluation need not select again.
+type prefetched struct {
+	Prefetch
+	refs []uint32
+}
+
+// of returns the series if they are those of a plan, or else nil. p may be nil.
+func (p *prefetched) of(tenant quorate.TenantID, plan *kernel.Plan) []uint32 {
+	if mint, maxt := plan.Range(); p == nil || p.Tenant != tenant || p.Mint != mint || p.Maxt != maxt || !slices.EqualFunc(p.Matchers, plan.Matchers, isSameMatcher) {
+		return nil
+	}
+	return p.refs
+}
+
+func isSameMatcher(a, b *labels.Matcher) bool {
+	return a.Type == b.Type && a.Name == b.Name && a.Value == b.Value
+}
+
 // NeedsPrefetch reports whether a read may have to wait for an archive.
 func (v *SealedView) NeedsPrefetch() bool { return v.sealed.remote != nil && !v.sealed.remote.Cached() }
 
@@ -64,6 +85,9 @@ func (v *SealedView) Prefetch(ctx context.Context, p Prefetch) error {
 		return err
 	}
 	refs, err := refsOf(ctx, index, p.Matchers)
+	if err == nil && p.Plan != nil && len(refs) <= mostRemembered {
+		defer v.prefetched.Store(&prefetched{p, refs})
+	}
 	if refs = refs[:min(len(refs), mostPrefetched)]; err != nil || len(refs) == 0 {
 		return err
 	}

@@ -142,10 +142,8 @@ func (s *Sealed) open() (_ *sealedBlock, err error) {
 // hold opens the block if necessary. It stays open until release. If the file has rested, hold
 // checks that it is still there, since a query can ask another node only before it begins.
 func (s *Sealed) hold() (_ *block.Canonical, err error) {
-	if s.remote != nil {
-		if err := s.remote.Reachable(); err != nil {
-			return nil, fmt.Errorf("its samples are in the archive: %w", err)
-		}
+	if s.remote != nil && s.remote.Reachable() != nil { // the reason is for operators, and the same for all sets
+		return nil, quorate.Errorf(quorate.Unavailable, "its samples are in the archive, which cannot be reached")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

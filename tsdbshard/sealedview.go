@@ -21,6 +21,8 @@ type SealedView struct {
 	block  *block.Canonical
 	masks  *sealedMasks // nil if nothing was deleted
 	closed atomic.Bool
+	// prefetched is what the last Prefetch has selected for a plan.
+	prefetched atomic.Pointer[prefetched]
 }
 
 // Tenant returns the samples of one tenant. An unknown tenant is empty.
