@@ -59,7 +59,7 @@ func readRange(ctx context.Context, from *archive.Folder, name string, b []byte,
 	if err != nil {
 		return err
 	}
-	defer r.Close() //nolint:errcheck // only read from
+	defer r.Close()
 	if _, err = io.ReadFull(r, b); err != nil && quorate.KindOf(err) != quorate.Unavailable {
 		return quorate.Errorf(quorate.Unavailable, "read %v/%s: it ends before byte %d: %w", from, name, offset+int64(len(b)), err)
 	}

@@ -16,16 +16,13 @@ type metrics struct {
 	requests             *prometheus.CounterVec
 	failures             prometheus.Counter
 	uploaded, downloaded prometheus.Counter
-	away, cached         prometheus.Gauge
+	cached               prometheus.Gauge
 	hits, misses         prometheus.Counter
 }
 
 func newMetrics() *metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
-	gauge := func(name, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 	}
 	return &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -34,26 +31,25 @@ func newMetrics() *metrics {
 		failures:   counter("quorate_archive_request_failures_total", "Calls to archives that failed."),
 		uploaded:   counter("quorate_archive_uploaded_bytes_total", "Bytes that this node has stored in the archive."),
 		downloaded: counter("quorate_archive_downloaded_bytes_total", "Bytes that this node has read from archives."),
-		away:       gauge("quorate_archive_unreachable", "1 if this node has an archive and cannot reach it."),
-		cached:     gauge("quorate_archive_cache_bytes", "Size of the cache of the archive on this node's disk."),
+		cached:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_archive_cache_bytes", Help: "Size of the cache of the archive on this node's disk."}),
 		hits:       counter("quorate_archive_cache_hits_total", "Reads of pieces of archived files that the cache had."),
 		misses:     counter("quorate_archive_cache_misses_total", "Pieces of archived files that were fetched into the cache."),
 	}
 }
 
-func (m *metrics) register(r prometheus.Registerer) error {
+func (m *metrics) register(r prometheus.Registerer, away func() (own, origin error)) error {
+	unreachable := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "quorate_archive_unreachable", Help: "1 if this node cannot reach its cluster's archive, or lacks its URL, or cannot read from the archive that was restored.",
+	}, func() float64 {
+		if errors.Join(away()) != nil {
+			return 1
+		}
+		return 0
+	})
 	for _, operation := range []string{"put", "get", "list", "delete"} {
 		m.requests.WithLabelValues(operation)
 	}
-	return instruments.Register(r, m.requests, m.failures, m.uploaded, m.downloaded, m.away, m.cached, m.hits, m.misses)
-}
-
-func (m *metrics) noteAway(err error) {
-	if err != nil {
-		m.away.Set(1)
-	} else {
-		m.away.Set(0)
-	}
+	return instruments.Register(r, m.requests, m.failures, m.uploaded, m.downloaded, unreachable, m.cached, m.hits, m.misses)
 }
 
 // counted is a store that counts its calls and bytes.

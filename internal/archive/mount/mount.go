@@ -57,18 +57,18 @@ var errNoURL = quorate.Errorf(quorate.Unavailable, "the cluster has an archive, 
 // New returns a mount, which the caller must close. It does not wait for any archive.
 func New(ctx context.Context, cfg Config) (_ *Mount, err error) {
 	m := &Mount{cfg: cfg, metrics: newMetrics()}
-	if err := m.metrics.register(cfg.Registerer); err != nil {
-		return nil, err
-	}
 	if m.cache, err = newCache(cfg.CacheFile, cfg.CacheBytes, m.metrics); err != nil {
 		return nil, fmt.Errorf("cache of the archive: %w", err)
 	}
 	m.life, m.end = context.WithCancel(context.WithoutCancel(ctx))
 	if cfg.URL != "" {
-		if m.own, err = m.openPlace(cfg.URL, cfg.Open, cfg.Cluster, m.marker); err != nil { //nolint:contextcheck // it lives until Close
+		if m.own, err = m.openPlace(cfg.URL, cfg.Open, cfg.Cluster, m.marker); err != nil {
 			m.end()
 			return nil, fmt.Errorf("archive: %w", err)
 		}
+	}
+	if err := m.metrics.register(cfg.Registerer, m.Away); err != nil {
+		return nil, errors.Join(err, m.Close())
 	}
 	m.running.Go(m.fitCache)
 	return m, nil
@@ -92,7 +92,7 @@ func (m *Mount) openPlace(url string, open archive.Opener, cluster quorate.Clust
 	if err != nil {
 		return nil, err
 	}
-	p := newPlace(m.life, &archive.Folder{Store: counted{s, m.metrics}, URL: at.String(), Cluster: cluster}, marker, m.cfg.Logger, m.metrics)
+	p := newPlace(m.life, &archive.Folder{Store: counted{s, m.metrics}, URL: at.String(), Cluster: cluster}, marker, m.cfg.Logger)
 	m.running.Go(func() { p.watch(m.life) })
 	return p, nil
 }

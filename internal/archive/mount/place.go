@@ -30,35 +30,30 @@ type place struct {
 	folder  *archive.Folder
 	marker  func() clusterstate.ArchiveMarker // nil for the origin
 	logger  *slog.Logger
-	metrics *metrics
 	life    context.Context //nolint:containedctx // of the mount
 	suspect chan struct{}   // has room for one signal
 
 	mu sync.Mutex
-	// up ends when a probe fails, and its cause says why.
-	up   context.Context //nolint:containedctx // it ends the reads that are under way
-	fail context.CancelCauseFunc
+	// reason says why the last probe has failed, or is nil. up ends with it, and so do the reads under way.
+	reason error
+	up     context.Context //nolint:containedctx // see above
+	fail   context.CancelCauseFunc
 }
 
-func newPlace(life context.Context, f *archive.Folder, marker func() clusterstate.ArchiveMarker, logger *slog.Logger, m *metrics) *place {
-	p := &place{folder: f, marker: marker, logger: logger, metrics: m, life: life, suspect: make(chan struct{}, 1)}
+func newPlace(life context.Context, f *archive.Folder, marker func() clusterstate.ArchiveMarker, logger *slog.Logger) *place {
+	p := &place{folder: f, marker: marker, logger: logger, life: life, suspect: make(chan struct{}, 1)}
 	p.up, p.fail = context.WithCancelCause(life)
 	return p
 }
 
-func (p *place) current() context.Context {
+// away returns why the place cannot be read, or nil.
+func (p *place) away() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.up
-}
-
-// away returns why the last probe has failed, or nil.
-func (p *place) away() error {
-	err := context.Cause(p.current())
-	if err != nil && p.life.Err() != nil {
+	if p.life.Err() != nil {
 		return quorate.Errorf(quorate.Unavailable, "the node stops")
 	}
-	return err
+	return p.reason
 }
 
 func (p *place) doubt() {
@@ -70,10 +65,12 @@ func (p *place) doubt() {
 
 // do calls read with a context that ends if the place turns out to be away.
 func (p *place) do(ctx context.Context, read func(context.Context, *archive.Folder) error) error {
-	up := p.current()
-	if up.Err() != nil {
-		return p.away()
+	if err := p.away(); err != nil {
+		return err
 	}
+	p.mu.Lock()
+	up := p.up
+	p.mu.Unlock()
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(up, func() { cancel(context.Cause(up)) })() //nolint:contextcheck // either context ends the read
@@ -139,9 +136,6 @@ func (p *place) probe(ctx context.Context) error {
 	case err != nil:
 		p.trip(err)
 	}
-	if p.marker != nil {
-		p.metrics.noteAway(err)
-	}
 	return err
 }
 
@@ -149,7 +143,8 @@ func (p *place) probe(ctx context.Context) error {
 func (p *place) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.up.Err() != nil {
+	if p.reason != nil {
+		p.reason = nil
 		p.up, p.fail = context.WithCancelCause(p.life)
 	}
 }
@@ -158,7 +153,6 @@ func (p *place) reset() {
 func (p *place) trip(reason error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.fail(reason)
-	p.up, p.fail = context.WithCancelCause(p.life)
+	p.reason = reason
 	p.fail(reason)
 }
