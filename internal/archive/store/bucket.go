@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"path"
 	"strings"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/go-kit/log"
 	"github.com/minio/minio-go/v7"
 	"github.com/thanos-io/objstore"
@@ -144,15 +146,24 @@ func (b *bucket) explain(err error) error {
 		return fs.ErrNotExist
 	}
 	var answer minio.ErrorResponse
-	_ = errors.As(err, &answer)
+	if verbose := (*azcore.ResponseError)(nil); errors.As(err, &verbose) {
+		answer.Code, err = verbose.ErrorCode, fmt.Errorf("%d %s", verbose.StatusCode, verbose.ErrorCode)
+	} else {
+		_ = errors.As(err, &answer)
+	}
 	err = b.withoutSecrets(err)
 	switch answer.Code {
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken":
 		return fmt.Errorf("the store does not accept access_key and secret_key: %w", err)
-	case "AccessDenied":
-		return fmt.Errorf("there are no keys, or they may not put, get, list and delete the objects: %w", err)
-	case "NoSuchBucket":
+	case "AuthenticationFailed":
+		return fmt.Errorf("the store does not accept the account and its key: %w", err)
+	case "AccessDenied", "AuthorizationFailure", "AuthorizationPermissionMismatch":
+		return fmt.Errorf("the keys are missing or wrong, or they may not put, get, list and delete the objects: %w", err)
+	case "NoSuchBucket", "ContainerNotFound":
 		return fmt.Errorf("the bucket %q does not exist: %w", b.objects.Name(), err)
+	}
+	if strings.Contains(err.Error(), http.ErrSchemeMismatch.Error()) {
+		return fmt.Errorf("%w; for plain HTTP, set insecure: true", err)
 	}
 	return err
 }

@@ -129,3 +129,21 @@ func TestRefusalsOfABucketAreExplained(t *testing.T) {
 	_, err := s.Get(t.Context(), "NoSuchKey", 0, ToEnd)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }
+
+func TestRefusalsOfAContainerAreExplained(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		code := filepath.Base(r.URL.Path)
+		w.Header().Set("X-Ms-Error-Code", code)
+		w.WriteHeader(map[bool]int{true: http.StatusNotFound, false: http.StatusForbidden}[strings.HasSuffix(code, "NotFound")])
+	}))
+	defer server.Close()
+	s := mustOpen(t, "azure://metrics", "{storage_account: a, storage_connection_string: 'AccountName=a;AccountKey=aHVudGVyMg==;BlobEndpoint="+server.URL+"'}")
+	for code, want := range map[string]string{"AuthenticationFailed": "does not accept the account", "ContainerNotFound": `"metrics" does not exist`} {
+		_, err := s.Get(t.Context(), code, 0, ToEnd)
+		require.ErrorContains(t, err, want)
+		require.NotErrorIs(t, err, fs.ErrNotExist)
+	}
+	_, err := s.Get(t.Context(), "BlobNotFound", 0, ToEnd)
+	require.ErrorIs(t, err, fs.ErrNotExist)
+}
