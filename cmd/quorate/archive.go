@@ -140,16 +140,13 @@ func (c *archiveVerify) run(ctx context.Context, p process) error {
 		fmt.Fprintf(&text, "problem: %s\n", problem)
 	}
 	if v.Point != nil {
-		fmt.Fprintf(&text, "%s: read %d objects of %v; looked for the objects of %d points and backups\n", describePoint(v.Point.Ref), v.Objects, roundBytes(v.Bytes), v.Points)
+		fmt.Fprintf(&text, "point %d of %s: read %d objects of %v; looked for the objects of %d points and backups\n",
+			v.Point.Ref.Number, quorate.FormatTime(v.Point.Ref.End), v.Objects, roundBytes(v.Bytes), v.Points)
 	}
 	if _, err := io.WriteString(p.stdout, text.String()); err != nil || len(v.Problems) == 0 {
 		return err
 	}
 	return fmt.Errorf("%v: %d problems found", folder, len(v.Problems))
-}
-
-func describePoint(ref archive.Ref) string {
-	return fmt.Sprintf("point %d of %s", ref.Number, quorate.FormatTime(ref.End))
 }
 
 // roundBytes writes a size for people.

@@ -41,7 +41,7 @@ func (c *ctlArchiveStatus) run(ctx context.Context, p process) error {
 type facts struct{ strings.Builder }
 
 func (f *facts) add(name, format string, values ...any) {
-	fmt.Fprintf(f, "%s\t%s\n", name, strings.Join(strings.Fields(fmt.Sprintf(format, values...)), " "))
+	fmt.Fprintf(&f.Builder, "%s\t%s\n", name, strings.Join(strings.Fields(fmt.Sprintf(format, values...)), " "))
 }
 
 func amount(a archive.Amount) string { return fmt.Sprintf("%d (%s)", a.Sets, roundBytes(a.Bytes)) }

@@ -105,6 +105,9 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	if report.Requests > 0 || err == nil {
 		err = errors.Join(err, printImport(p.stdout, report, c.Replace))
 	}
+	if err == nil && report.Series == 0 && len(c.Match) > 0 {
+		_, err = fmt.Fprintln(p.stderr, "note: nothing was sent; --match has selected no samples that were not imported before")
+	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted; run the same command again to resume: %w", err)
 	}

@@ -68,9 +68,9 @@ func (c *importCommand) importFrom(ctx context.Context, cfg interchange.ImportCo
 		return report, err
 	}
 	cfg.Paths = nil
-	cfg.Logger.Info("reading " + describePoint(cfg.Archive.Point.Ref))
+	cfg.Logger.Info("reading the archive", "point", cfg.Archive.Point.Ref.Number, "written", quorate.FormatTime(cfg.Archive.Point.Ref.End))
 	for _, gap := range cfg.Archive.Point.Gaps() {
-		cfg.Logger.Warn(gap)
+		cfg.Logger.Warn("the point lacks writes", "what", gap)
 	}
 	report, err = interchange.Import(ctx, cfg)
 	return report, errors.Join(err, cfg.Archive.Close())

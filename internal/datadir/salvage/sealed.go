@@ -34,7 +34,10 @@ type selection struct {
 func (s selection) refs(tenant *block.CanonicalTenant, skip uint32) (iter.Seq[uint64], error) {
 	if len(s.selectors) == 0 {
 		return func(yield func(uint64) bool) {
-			for ref := uint64(skip) + 1; ref <= tenant.NumSeries() && yield(ref); ref++ { //nolint:revive // yield is its body
+			for ref := uint64(skip) + 1; ref <= tenant.NumSeries(); ref++ {
+				if !yield(ref) {
+					return
+				}
 			}
 		}, nil
 	}
@@ -98,8 +101,16 @@ func openSealed(f durable.File, id block.Identity, path string, only selection, 
 
 // Count implements reader.
 func (s sealedFile) Count(id quorate.TenantID) (series, samples uint64) {
-	stats := s.block.Tenant(id).Meta().Stats
-	return stats.NumSeries, stats.NumSamples
+	tenant := s.block.Tenant(id)
+	stats := tenant.Meta().Stats
+	refs, err := s.only.refs(tenant, 0)
+	if err != nil || len(s.only.selectors) == 0 { // Each meets the error again
+		return stats.NumSeries, stats.NumSamples
+	}
+	for range refs {
+		series++
+	}
+	return series, uint64(float64(stats.NumSamples) * float64(series) / float64(max(stats.NumSeries, 1)))
 }
 
 // Metadata implements reader.
