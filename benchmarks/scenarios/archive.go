@@ -87,7 +87,7 @@ func (c *coldDays) compare(ctx context.Context, l *lab, b *bucket, local *server
 	if err := writeToAll(ctx, dataset{pods: 1, interval: time.Minute}.newPod(0, time.Now()).until(time.Now().Add(time.Second)), []*server{s}); err != nil {
 		return err
 	}
-	if _, err := s.query(ctx, "count(last_over_time(up[2d]))", time.Now(), nil); err != nil {
+	if _, err := s.query(ctx, "count(last_over_time(up[2d]))", time.Now()); err != nil {
 		return err
 	}
 	l.printf("The restored node took a write and answered a query after %.1f s.\n\n", time.Since(began).Seconds())

@@ -124,7 +124,7 @@ func (x *explosionLoad) disturb(life, ctx context.Context, l *lab, border time.T
 
 func (x *explosionLoad) report(ctx context.Context, l *lab, peaks []int64) error {
 	window := strconv.Itoa(int(time.Since(x.began).Seconds()) + 60)
-	stored, err := x.cluster.nodes[0].query(ctx, "sum(count_over_time(known["+window+"s]))", time.Now().Add(time.Second), nil)
+	stored, err := x.cluster.nodes[0].query(ctx, "sum(count_over_time(known["+window+"s]))", time.Now().Add(time.Second))
 	if err != nil {
 		return err
 	}

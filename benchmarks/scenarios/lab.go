@@ -249,9 +249,9 @@ type sealedSet struct {
 }
 
 // query asks an instant query for its one value.
-func (s *server) query(ctx context.Context, expr string, at time.Time, header http.Header) (float64, error) {
+func (s *server) query(ctx context.Context, expr string, at time.Time) (float64, error) {
 	values := url.Values{"query": {expr}, "time": {strconv.FormatInt(at.Unix(), 10)}, "timeout": {"2m"}}
-	body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1/query?"+values.Encode(), header)
+	body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1/query?"+values.Encode(), nil)
 	if err != nil {
 		return 0, err
 	}

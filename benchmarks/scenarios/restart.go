@@ -65,7 +65,7 @@ func (r *restart) run(ctx context.Context, l *lab) error {
 		n := float64(w.Samples())
 		l.printf("| %s | %.2f | %.2f | %.0f | %.0f | %.0f |\n", how, took.Seconds(), cpu.Seconds(), n/took.Seconds(), n/cpu.Seconds(), mb(rss))
 	}
-	found, err := s.query(ctx, fmt.Sprintf("sum(count_over_time(http_requests_total[%ds]))", int(w.End().Sub(start).Seconds())+1), w.End(), nil)
+	found, err := s.query(ctx, fmt.Sprintf("sum(count_over_time(http_requests_total[%ds]))", int(w.End().Sub(start).Seconds())+1), w.End())
 	if err != nil {
 		return err
 	}

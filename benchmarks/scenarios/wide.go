@@ -90,7 +90,7 @@ func (w *wide) ask(ctx context.Context, l *lab, series int, q longQuery, end tim
 	}
 	long := s.http + "/api/v1" + q.path(w.Days, end)
 	short := func(ctx context.Context) error {
-		_, err := s.query(ctx, `requests_total{pod="pod-7"}`, end.Add(time.Minute-time.Hour), nil)
+		_, err := s.query(ctx, `requests_total{pod="pod-7"}`, end.Add(time.Minute-time.Hour))
 		return err
 	}
 	alone, err := medianWhile(ctx, short, func() error { return waiting.For(ctx, time.Second) })

@@ -173,7 +173,7 @@ func (f *Folder) copyTo(ctx context.Context, w io.Writer, file File) error {
 	if err != nil {
 		return err
 	}
-	defer r.Close() //nolint:errcheck // only read from
+	defer r.Close()
 	_, err = io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: r, want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, 256<<10)))
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%v/%s: %w", f, file.Name, err)

@@ -4,13 +4,16 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/archive/backup"
 	"github.com/quorate/quorate/internal/archive/mount"
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // archiveCacheName is the file in the data directory with the cache of the archive.
@@ -66,6 +69,8 @@ func (n *Node) openBackups(ctx context.Context) (err error) {
 // archiveReport returns what the node says about its archives.
 func (n *Node) archiveReport() problems.Archive {
 	r := problems.Archive{URL: n.mount.URL(), Rounds: n.backups.Status()}
+	r.HidesTenants = n.meta.client.Map().Cluster.OnHold() && !n.settings.MultiTenancy.Enabled &&
+		slices.ContainsFunc(n.meta.client.Tenants(), func(t metasvc.Tenant) bool { return t.Name != quorate.AnonymousTenant && t.Deleted == 0 })
 	own, origin := n.mount.Away()
 	if own != nil {
 		r.Away = own.Error()

@@ -66,6 +66,8 @@ func TestAnArchiveThatIsNotThereIsNamed(t *testing.T) {
 		settings.Archive.URL = url
 		n = s.start(settings)[0]
 		require.Contains(t, awaitProblem(t, n, "archive/away", true).Self, want)
+		_, metrics := n.client().Request(t, http.MethodGet, "/metrics", nil)
+		require.Contains(t, metrics, "quorate_archive_unreachable 1")
 		require.NoError(t, n.Close())
 	}
 	entries, err := os.ReadDir(empty)
@@ -293,6 +295,10 @@ func TestARestoreTakesATimeOrOneTenant(t *testing.T) {
 	drill := s.start(s.restoring(1, config.Restore{Before: before, Tenant: "acme"})...)[0]
 	require.Equal(t, want, exported(t, drill, "acme"))
 	require.Empty(t, exported(t, drill, "other"))
+
+	single := s.restoring(1, config.Restore{})[0]
+	single.MultiTenancy.Enabled = false
+	require.Contains(t, awaitProblem(t, s.start(single)[0], "restore/hold", true).Effect, "multi_tenancy.enabled is off")
 
 	for text, r := range map[string]config.Restore{
 		`there is no backup "x"`: {Backup: "x"}, `has no tenant "x"`: {Tenant: "x"}, "there is no point before": {Before: "1000"},

@@ -155,7 +155,7 @@ func exported(t *testing.T, n *Node, tenant string) (all []sample) {
 		}
 		require.NoError(t, json.Unmarshal([]byte(line), &series), line)
 		for i, ms := range series.Timestamps {
-			require.Equal(t, float64(ms/1000), series.Values[i], line)
+			require.InDelta(t, ms/1000, series.Values[i], 0, line)
 			all = append(all, sample{series.Metric["job"], ms / 1000})
 		}
 	}

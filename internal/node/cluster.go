@@ -107,7 +107,10 @@ func (n *Node) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	}
 	origin, err := n.findOrigin(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("restore.from (remove it if this node joins a running cluster): %w", err)
+		if n.settings.Cluster.Join != "" {
+			err = fmt.Errorf("%w\nA node that joins a running cluster must not have restore.from", err)
+		}
+		return nil, fmt.Errorf("restore.from: %w", err)
 	}
 	decision, err := metalink.Discover(ctx, metalink.DiscoverConfig{
 		Port: n.port, Greeter: n.greeter, Addresses: n.joinAddresses(), Lookup: lookup, Expect: n.settings.Cluster.Expect, Logger: n.logger,

@@ -19,7 +19,7 @@ func (s *Service) Create(ctx context.Context, name string, keep time.Duration) (
 	if err := archive.CheckBackupName(name); err != nil {
 		return archive.Ref{}, err
 	}
-	if _, err := s.cfg.Mount.Own(ctx); err != nil {
+	if err := s.checkUnused(ctx, name); err != nil {
 		return archive.Ref{}, err
 	}
 	leader := s.cfg.Leader()
@@ -52,13 +52,9 @@ func (s *Service) answerBackup(ctx context.Context, _ quorate.NodeID, r *nodepro
 
 // create is Create on the metadata leader.
 func (s *Service) create(ctx context.Context, name string, keep time.Duration) (ref archive.Ref, err error) {
-	err = inLane(ctx, s.creating, func() error {
-		existing, err := s.Backups(ctx)
-		if err != nil {
+	err = inLane(ctx, s.creating, func() (err error) {
+		if err := s.checkUnused(ctx, name); err != nil {
 			return err
-		}
-		if slices.ContainsFunc(existing, func(r archive.Ref) bool { return r.Backup == name }) {
-			return quorate.Errorf(quorate.Invalid, "the backup %q exists; choose another name, or remove it first", name)
 		}
 		o := s.complete(ctx)
 		if o.err != nil {
@@ -72,6 +68,14 @@ func (s *Service) create(ctx context.Context, name string, keep time.Duration) (
 		return err
 	})
 	return ref, err
+}
+
+func (s *Service) checkUnused(ctx context.Context, name string) error {
+	existing, err := s.Backups(ctx)
+	if slices.ContainsFunc(existing, func(r archive.Ref) bool { return r.Backup == name }) {
+		return quorate.Errorf(quorate.Invalid, "the backup %q exists; choose another name, or remove it first", name)
+	}
+	return err
 }
 
 // complete runs rounds until a point has every write from before the first of them.

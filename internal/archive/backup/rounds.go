@@ -32,6 +32,7 @@ type tenure struct {
 	offered clusterstate.ArchiveMarker
 	chain   *chain // nil until the archive has been read
 	audits  audits
+	warned  bool // of the present failure
 }
 
 // chain is what the next point of an archive builds on.
@@ -89,7 +90,9 @@ func (t *tenure) run(ctx context.Context) {
 		}
 		if o.err != nil {
 			next.Reset(min(pause, t.cfg.Every))
-			pause = min(2*pause, againAfter)
+			if pause = min(2*pause, againAfter); errors.Is(o.err, errOnHold) {
+				pause = time.Second
+			}
 			continue
 		}
 		if pause = leadPoll; o.point.Start > o.point.Ref.Through && !t.chain.uploads.catchesUp {

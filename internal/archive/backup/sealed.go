@@ -73,7 +73,7 @@ func (q *sealedQueue) upload(ctx context.Context, id setID) error {
 	if err != nil {
 		return err
 	}
-	defer content.Close() //nolint:errcheck // only read from
+	defer content.Close()
 	object := archive.SealedFile(set)
 	if err := q.folder.Put(ctx, object, content); err != nil {
 		return err

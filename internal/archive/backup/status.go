@@ -10,6 +10,9 @@ import (
 	"github.com/quorate/quorate/internal/base/instruments"
 )
 
+// startTakes is how long a new cluster may take to activate its format. Failures until then are not logged.
+const startTakes = 3 * time.Second
+
 // Status returns how the rounds do, or nil unless this node runs them.
 func (s *Service) Status() *archive.Progress {
 	s.mu.Lock()
@@ -31,14 +34,18 @@ func (t *tenure) noteRound(o outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	status, failure := t.status, ""
-	if o.err != nil {
+	if errors.Is(o.err, errOnHold) {
+		status.Since = t.cfg.Now() // the rounds begin with its end
+	} else if o.err != nil {
 		failure = o.err.Error()
 	}
 	switch {
 	case errors.Is(o.err, errOnHold), errors.Is(o.err, errDeposed):
-	case o.err != nil && status.Error == "":
+	case o.err != nil && !t.warned && t.cfg.Now().Sub(status.Since) > startTakes:
+		t.warned = true
 		t.cfg.Logger.Warn("no point was written to the archive", "err", o.err)
-	case o.err == nil && status.Error != "":
+	case o.err == nil && t.warned:
+		t.warned = false
 		t.cfg.Logger.Info("points are written to the archive", "point", o.point.Ref.Number)
 	}
 	if status.Error = failure; t.chain == nil || t.chain.previous == nil {

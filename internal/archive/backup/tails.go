@@ -197,7 +197,7 @@ func (o *openSet) uploadBlocks(ctx context.Context) error {
 			if contents[i], err = o.u.openBlock(ctx, o.id, f); err != nil {
 				return err
 			}
-			defer contents[i].Close() //nolint:errcheck // only read from
+			defer contents[i].Close()
 		}
 		for i, f := range files {
 			f.Name = archive.SetObject(o.id, f.Name)

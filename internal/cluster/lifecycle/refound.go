@@ -81,7 +81,11 @@ func (m *Manager) refound(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if err := m.cfg.Client.ConfirmIntent(ctx, set.ID, set.Intent.ID, founder.Index); err != nil {
 		return fmt.Errorf("confirm the refounding of set %v: %w", set.ID, err)
 	}
-	m.logger.Warn("set refounded", "set", set.ID, "replica", set.Founder, "range", set.Bounds.Range, "index", founder.Index)
+	tell := m.logger.Warn
+	if m.cfg.Client.Map().Cluster.OnHold() { // a restore refounds every open set
+		tell = m.logger.Info
+	}
+	tell("set refounded", "set", set.ID, "replica", set.Founder, "range", set.Bounds.Range, "index", founder.Index)
 	return nil
 }
 

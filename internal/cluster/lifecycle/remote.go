@@ -298,7 +298,7 @@ func (m *Manager) fetchArchived(ctx context.Context, r *tsdbshard.FileReceiver, 
 	if err != nil {
 		return err
 	}
-	defer from.Close() //nolint:errcheck // only read from
+	defer from.Close()
 	piece := make([]byte, pieceBytes)
 	for r.Offset() < f.Bytes {
 		n, err := io.ReadFull(from, piece[:min(pieceBytes, f.Bytes-r.Offset())])

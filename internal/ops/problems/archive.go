@@ -16,6 +16,8 @@ type Archive struct {
 	// Away says why it cannot reach the archive, and OriginAway the same of the one that was restored.
 	Away       string `json:"away,omitempty"`
 	OriginAway string `json:"origin_away,omitempty"`
+	// HidesTenants means that the restored cluster has named tenants, and the node has no multi-tenancy.
+	HidesTenants bool `json:"hides_tenants,omitempty"`
 	// Rounds is nil unless it writes the points.
 	Rounds *archive.Progress `json:"rounds,omitempty"`
 }
@@ -115,6 +117,9 @@ func (f *finder) hold() {
 		ID: "restore/hold", Level: Attention, What: "The restored cluster is on hold", Since: time.UnixMilli(f.Map.Cluster.Created),
 		Effect: "Writes and queries work. Backups, retention, purges, rules and forwarders wait.",
 		Todo:   "Check the samples, and the retention of each policy and tenant. Unless this is a drill, end the hold.", Command: "quorate ctl restore finish",
+	}
+	if f.Reports[f.Self].Archive.HidesTenants {
+		p.Effect += " The samples of named tenants cannot be queried, since multi_tenancy.enabled is off."
 	}
 	if len(origin.Notes) > 0 {
 		p.Effect += " Note that " + strings.Join(origin.Notes, "; ") + "."
