@@ -2,8 +2,10 @@ package archive
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -171,4 +173,33 @@ func FuzzDecodeTail(f *testing.F) {
 			require.Equal(t, tail, again)
 		}
 	})
+}
+
+// meddling is a store that calls a function before each read.
+type meddling struct {
+	store.Store
+	before func(name string)
+}
+
+func (m meddling) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	m.before(name)
+	return m.Store.Get(ctx, name, offset, length)
+}
+
+func TestAPointThatIsCollectedWhileItIsReadLacksNothing(t *testing.T) {
+	t.Parallel()
+	var clock testserver.Clock
+	s := richState(t)
+	f := newFolder(t, s.Cluster.ID, &clock)
+	p, reader := richPoint(t, f, s, 1, &clock), *f
+	require.NoError(t, f.delete(t.Context(), p.Metadata.Name))
+	_, err := f.Named(t.Context(), []Ref{p.Ref})
+	require.True(t, IsLost(err))
+	reader.Store = meddling{f.Store, func(name string) {
+		if strings.HasSuffix(name, p.Metadata.Name) {
+			require.NoError(t, f.Remove(t.Context(), p.Ref))
+		}
+	}}
+	_, err = reader.Named(t.Context(), []Ref{p.Ref})
+	require.NoError(t, err)
 }

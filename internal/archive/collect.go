@@ -158,7 +158,7 @@ func isGarbage(name string, newest *Point, current *clusterstate.State) bool {
 // has been removed since it was listed.
 func (f *Folder) Named(ctx context.Context, refs []Ref) (map[string]File, error) {
 	var mu sync.Mutex
-	named, bySealed := make(map[string]File), make(map[[16]byte][]*Contents)
+	named, bySealed := make(map[string]File), make(map[[16]byte][]*Point)
 	err := each(ctx, len(refs), func(ctx context.Context, i int) error {
 		c, err := f.Contents(ctx, refs[i])
 		if errors.Is(err, fs.ErrNotExist) {
@@ -172,25 +172,37 @@ func (f *Folder) Named(ctx context.Context, refs []Ref) (map[string]File, error)
 		for _, file := range files {
 			named[file.Name] = file
 		}
-		bySealed[c.Sealed] = append(bySealed[c.Sealed], &Contents{Index: c.Index, Metadata: c.Metadata})
+		bySealed[c.Sealed] = append(bySealed[c.Sealed], &Point{Ref: refs[i], Contents: Contents{Index: c.Index, Metadata: c.Metadata}})
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, alike := range bySealed {
-		var s *clusterstate.State
-		for _, c := range alike { // any of them will do
-			if s, err = f.state(ctx, c); !IsLost(err) {
-				break
-			}
-		}
+		files, err := f.sealedOf(ctx, alike)
 		if err != nil {
 			return nil, err
 		}
-		for _, file := range sealedFiles(s) {
+		for _, file := range files {
 			named[file.Name] = file
 		}
 	}
 	return named, nil
+}
+
+// sealedOf returns the sealed files of points that all have the same ones, or none if all have been removed.
+func (f *Folder) sealedOf(ctx context.Context, alike []*Point) (_ []File, lost error) {
+	for _, p := range alike {
+		s, err := f.state(ctx, &p.Contents)
+		if err == nil {
+			return sealedFiles(s), nil
+		}
+		if !IsLost(err) {
+			return nil, err
+		}
+		if _, again := f.Contents(ctx, p.Ref); !errors.Is(again, fs.ErrNotExist) {
+			lost = err
+		}
+	}
+	return nil, lost
 }

@@ -21,7 +21,7 @@ type Progress struct {
 	// Through is that of its Ref, and zero if it is incomplete. Behind counts the shards that it repeats or lacks.
 	Through time.Time `json:"through,omitzero"`
 	Behind  int       `json:"behind"`
-	// Collection is the last that has succeeded. Uncollected says why the last one has not.
+	// Collection is the last that has succeeded, and Collected when it began. Uncollected says why the last one has not.
 	Collected   time.Time  `json:"collected,omitzero"`
 	Collection  Collection `json:"collection,omitzero"`
 	Uncollected string     `json:"uncollected,omitempty"`

@@ -74,7 +74,7 @@ func runArchiveModel(t *testing.T, seed uint64) {
 		m.round()
 	}
 	m.collect()
-	require.NotZero(t, m.node.backups.Status().Collection.Deleted+m.checkPoints())
+	require.NotZero(t, m.checkPoints(), "no point has expired")
 	m.check(exported(t, m.node, "acme"), archive.Ref{Through: m.now() + 1, End: m.now() + 1})
 	t.Logf("%d samples, %d of them deleted; %d points restored", len(m.written), len(m.deleted), len(m.restored))
 }
@@ -140,8 +140,8 @@ func (m *archiveModel) round() {
 // collect lets more than the grace of objects pass, and waits for a collection that begins under faults.
 func (m *archiveModel) collect() {
 	m.round()
+	began := m.clock.Now().Add(archive.Grace)
 	m.clock.Move(archive.Grace + time.Hour)
-	began := m.clock.Now()
 	m.disturb()
 	testwait.For(m.t, "a collection", func() bool {
 		m.round()
@@ -168,6 +168,9 @@ func (m *archiveModel) checkObjects() []archive.Ref {
 // checkPoints restores each kept point, and returns how many earlier ones are gone. Points with the same
 // objects are restored once.
 func (m *archiveModel) checkPoints() (gone int) {
+	require.NoError(m.t, m.node.Close()) // or a point may expire while it is restored
+	m.store.Set(faultstore.Faults{})
+	defer func() { m.node = m.start(m.settings)[0] }()
 	gone = len(m.restored)
 	contents := make(map[string][]sample)
 	for _, ref := range m.checkObjects() {
@@ -193,6 +196,7 @@ func (m *archiveModel) restore(p *archive.Point) []sample {
 	copied, err := m.folder(m.node).PutBackup(m.t.Context(), p, name, 0)
 	require.NoError(m.t, err)
 	settings := m.restoring(1, config.Restore{Backup: name})[0]
+	settings.Buckets.Retention = m.settings.Buckets.Retention
 	n := m.start(settings)[0]
 	all := exported(m.t, n, "acme")
 	require.NoError(m.t, n.Close())

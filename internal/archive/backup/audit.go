@@ -54,7 +54,7 @@ func (t *tenure) audit(ctx context.Context, state *clusterstate.State, collectin
 			done, err = listing.Collect(ctx, newest, state, t.cfg.Keep)
 		}
 		if ctx.Err() == nil {
-			t.noteCollection(done, err)
+			t.noteCollection(now, done, err)
 		}
 		a.failed.Store(err != nil)
 		a.running.Store(false)

@@ -63,7 +63,7 @@ func (t *tenure) noteRound(o outcome) {
 	}
 }
 
-func (t *tenure) noteCollection(c archive.Collection, err error) {
+func (t *tenure) noteCollection(began time.Time, c archive.Collection, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
@@ -72,7 +72,7 @@ func (t *tenure) noteCollection(c archive.Collection, err error) {
 		return
 	}
 	t.cfg.Logger.Info("archive collected", "points", c.Points, "bytes", c.Bytes, "deleted", c.Deleted, "missing", c.Missing)
-	t.status.Uncollected, t.status.Collected, t.status.Collection = "", t.cfg.Now(), c
+	t.status.Uncollected, t.status.Collected, t.status.Collection = "", began, c
 }
 
 var (
