@@ -130,3 +130,22 @@ func TestANodeWhoseMetadataReplicaWasNeverMadeStartsWithout(t *testing.T) {
 		t.Error("voters are not known for what they are")
 	}
 }
+
+// The group has one voter, and gives up its learner. Nobody tells the learner.
+func TestALearnerThatIsGivenUpFollowsAnotherNode(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1) // by its clock a learner's last answer is old, so it is never promoted
+	nodes := s.unreplicated()
+	var learner *Node
+	testwait.For(t, "a learner", func() bool {
+		for _, n := range nodes {
+			if n.meta.here.Load() != nil && !n.hasMeta() && n.meta.Controller() != nil {
+				learner = n
+			}
+		}
+		return learner != nil
+	})
+	learner.client().Operate(t, http.MethodPost, "nodes/drain?node="+learner.identity.Node.Name, nil)
+	testwait.For(t, "the learner to be closed", func() bool { return learner.meta.here.Load() == nil })
+	write(t, learner, "a-new-tenant", s.clock.Now(), "a") // it needs a current map
+}

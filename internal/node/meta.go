@@ -57,6 +57,9 @@ type metaService struct {
 	// left is the newest replica of this node that was removed from the group, or 0.
 	// Only run uses it, and the start before run.
 	left quorate.ReplicaID
+	// memberAt is the index of a record of the cluster that has this node's replica, or 0.
+	// It is used like left.
+	memberAt uint64
 	// aside is this node's replica while it has diverged and is still a member, or 0.
 	aside atomic.Uint64
 }
@@ -168,25 +171,31 @@ func (n *Node) startMetaReplica(ctx context.Context, s *metaService, replica quo
 	return nil
 }
 
-// metaReplicaRemoved reports whether other nodes say that this node's replica is no
-// longer a member of the metadata group. The group itself does not tell a member that
-// was offline when it was removed. IDs are never reused. So a record without the
-// replica is final if it is newer than one that has the replica. Any other record may
-// be from before the replica joined. If nobody answers, the replica counts as a member,
-// because all nodes may be starting at once.
+// metaReplicaRemoved reports whether this node's replica is no longer a member of the
+// metadata group. The group itself does not tell a member that was offline when it was
+// removed. IDs are never reused. So a record without the replica is final if it is
+// newer than one that has the replica, or if it names a later replica. Any other record
+// may be from before the replica joined. If nobody answers, the replica counts as a
+// member, because all nodes may be starting at once.
 func (n *Node) metaReplicaRemoved(ctx context.Context, s *metaService) bool {
-	isMember := func(c *metasvc.Cluster) bool {
-		m, member := c.Replica(n.identity.Node)
-		return member && m.Replica == n.identity.MetaReplica
+	replica, own := n.identity.MetaReplica, s.client.Map().Cluster
+	has := func(c *metasvc.Cluster) bool {
+		return votes(c, replica) || c.MetaJoining != nil && c.MetaJoining.Replica == replica
 	}
-	own := s.client.Map().Cluster
-	if own == nil || len(own.Meta) < 2 || !isMember(own) {
-		return false
+	switch {
+	case own == nil || len(own.Meta) == 1 && votes(own, replica):
+		return false // the only voter has nobody to ask
+	case has(own):
+		s.memberAt = own.ModIndex
 	}
 	ctx, cancel := context.WithTimeout(ctx, removedTimeout)
 	defer cancel()
 	record, err := s.link.ClusterRecord(ctx)
-	return err == nil && record.ModIndex > own.ModIndex && !isMember(record)
+	if err != nil || has(record) {
+		return false
+	}
+	isLater := func(m metasvc.Member) bool { return m.Replica > replica }
+	return s.memberAt != 0 && record.ModIndex > s.memberAt || slices.ContainsFunc(record.Meta, isLater) || record.MetaJoining != nil && isLater(*record.MetaJoining)
 }
 
 func (n *Node) newController(s *metaService, group *raftset.Group, machine *metasvc.StateMachine, metrics prometheus.Registerer) (*metasvc.Controller, error) {
@@ -396,9 +405,11 @@ func (n *Node) joinMeta(ctx context.Context, replica quorate.ReplicaID) error {
 	if err := n.meta.client.ConfirmMap(ctx); err != nil {
 		return err
 	}
-	if joining := n.meta.client.Map().Cluster.MetaJoining; joining == nil || joining.Replica != replica {
+	cluster := n.meta.client.Map().Cluster
+	if cluster.MetaJoining == nil || cluster.MetaJoining.Replica != replica {
 		return fmt.Errorf("the metadata group no longer wants replica %d", replica)
 	}
+	n.meta.memberAt = cluster.ModIndex
 	seed, err := n.meta.link.Seed(ctx)
 	if err != nil {
 		return err
