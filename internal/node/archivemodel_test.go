@@ -125,7 +125,10 @@ func (m *archiveModel) kill() {
 
 func (m *archiveModel) disturb() {
 	all := []faultstore.Faults{{Fail: 0.2}, {Lose: 0.3}, {Hang: 0.2}, {Fail: 0.1, Lose: 0.1, Hang: 0.1}, {Fail: 1}, {Hang: 1}}
-	m.store.Set(all[m.random.IntN(len(all))])
+	faults := all[m.random.IntN(len(all))]
+	faults.Only = []string{"", "/sets/", ".qlog", ".qblock"}[m.random.IntN(4)] // points are still written
+	m.store.Set(faults)
+	m.write()
 	m.node.client().RequestAdmin(m.t, http.MethodPost, fmt.Sprintf("/api/v1/admin/backups/create?timeout=300ms&keep=2d&name=n%d", m.random.Uint32()), nil)
 }
 

@@ -1,21 +1,16 @@
 package node
 
 import (
-	"context"
-	"errors"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/faultstore"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -51,29 +46,12 @@ func lose(t *testing.T, survivor, lost *Node) string {
 	return request
 }
 
-// choosy is a store that can refuse the objects of sets.
-type choosy struct {
-	store.Store
-	refuses atomic.Bool
-}
-
-func (c *choosy) Put(ctx context.Context, name string, size int64, content io.Reader) error {
-	if c.refuses.Load() && strings.Contains(name, "/sets/") {
-		return errors.New("refused")
-	}
-	return c.Store.Put(ctx, name, size, content)
-}
-
-func newChoosySite(t *testing.T) (*site, *choosy) {
-	s := newSite(t, 1)
-	c := &choosy{Store: s.sound}
-	s.store = faultstore.New(c, s.clock.Now, 1)
-	return s, c
-}
+// withoutSets lets points be written, and nothing of sets.
+var withoutSets = faultstore.Faults{Fail: 1, Only: "/sets/"}
 
 func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
 	t.Parallel()
-	s, c := newChoosySite(t)
+	s := newSite(t, 1)
 	nodes := s.unreplicated()
 	n, open, sealed, unsent := nodes[0], s.clock.Now().Add(-3*day), s.clock.Now().Add(-4*day), s.clock.Now().Add(-5*day)
 	for _, at := range []time.Time{open, sealed, unsent} {
@@ -81,7 +59,7 @@ func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
 	}
 	n.client().Seal(t, sealed, nil)
 	backUp(t, n, "all")
-	c.refuses.Store(true)
+	s.store.Set(withoutSets)
 	n.client().Seal(t, unsent, nil)
 	want := slices.DeleteFunc(exported(t, n, "acme"), func(s sample) bool { return s.at == unsent.Unix() })
 	request := lose(t, n, nodes[2])
@@ -109,19 +87,20 @@ func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
 
 func TestProtocol41ADamagedReplicaIsNotGivenUpForAnOlderTail(t *testing.T) {
 	t.Parallel()
-	s, c := newChoosySite(t)
+	s := newSite(t, 1)
 	settings := s.settings(1)[0]
 	settings.Buckets.Shards = 1
 	n, at := s.start(settings)[0], s.clock.Now().Add(-time.Hour)
 	write(t, n, "acme", at, fourJobs...)
 	backUp(t, n, "old")
-	c.refuses.Store(true)
+	s.store.Set(withoutSets)
 	n.flushAll(t)
 	write(t, n, "acme", at.Add(time.Second), "x", "y", "z")
 	require.NoError(t, n.Close())
 	blocks, err := filepath.Glob(filepath.Join(settings.DataDir, "sets/*/*.qdelta"))
 	require.NoError(t, err)
 	flipByte(t, blocks[0])
+	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qlog"})
 	n, err = s.launch(t.Context(), settings)
 	require.NoError(t, err)
 	var plan admin.Recovery

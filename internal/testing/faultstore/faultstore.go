@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +22,8 @@ type Faults struct {
 	Fail, Lose float64
 	// Hang waits until the faults change, and then does it, even if the caller has given up.
 	Hang float64
+	// Only limits them to the objects whose names contain it.
+	Only string
 }
 
 // Store passes requests on to another store. It is safe for concurrent use.
@@ -60,9 +63,12 @@ func (s *Store) Gets() int {
 }
 
 // do runs a request under the faults. One that repeats may still run after its caller has left.
-func (s *Store) do(ctx context.Context, repeats bool, request func(context.Context) error) error {
+func (s *Store) do(ctx context.Context, name string, repeats bool, request func(context.Context) error) error {
 	s.mu.Lock()
 	f, drawn, changed := s.faults, s.random.Float64(), s.changed
+	if !strings.Contains(name, f.Only) {
+		f = Faults{}
+	}
 	hangs := drawn >= f.Fail+f.Lose && drawn < f.Fail+f.Lose+f.Hang
 	if hangs && repeats {
 		s.late.Go(func() {
@@ -89,7 +95,7 @@ func (s *Store) do(ctx context.Context, repeats bool, request func(context.Conte
 
 // Put implements store.Store.
 func (s *Store) Put(ctx context.Context, name string, size int64, content io.Reader) error {
-	return s.do(ctx, false, func(ctx context.Context) error {
+	return s.do(ctx, name, false, func(ctx context.Context) error {
 		s.mu.Lock()
 		s.written[name] = s.now()
 		s.mu.Unlock()
@@ -102,7 +108,7 @@ func (s *Store) Get(ctx context.Context, name string, offset, length int64) (r i
 	s.mu.Lock()
 	s.gets++
 	s.mu.Unlock()
-	err = s.do(ctx, false, func(ctx context.Context) (err error) {
+	err = s.do(ctx, name, false, func(ctx context.Context) (err error) {
 		r, err = s.inner.Get(ctx, name, offset, length)
 		return err
 	})
@@ -114,7 +120,7 @@ func (s *Store) Get(ctx context.Context, name string, offset, length int64) (r i
 
 // List implements store.Store.
 func (s *Store) List(ctx context.Context, folder string) (objects []store.Object, err error) {
-	err = s.do(ctx, false, func(ctx context.Context) (err error) {
+	err = s.do(ctx, folder, false, func(ctx context.Context) (err error) {
 		objects, err = s.inner.List(ctx, folder)
 		return err
 	})
@@ -130,7 +136,7 @@ func (s *Store) List(ctx context.Context, folder string) (objects []store.Object
 
 // Folders implements store.Store.
 func (s *Store) Folders(ctx context.Context) (folders []string, err error) {
-	err = s.do(ctx, false, func(ctx context.Context) (err error) {
+	err = s.do(ctx, "", false, func(ctx context.Context) (err error) {
 		folders, err = s.inner.Folders(ctx)
 		return err
 	})
@@ -139,5 +145,5 @@ func (s *Store) Folders(ctx context.Context) (folders []string, err error) {
 
 // Delete implements store.Store.
 func (s *Store) Delete(ctx context.Context, name string) error {
-	return s.do(ctx, true, func(ctx context.Context) error { return s.inner.Delete(ctx, name) })
+	return s.do(ctx, name, true, func(ctx context.Context) error { return s.inner.Delete(ctx, name) })
 }
