@@ -74,7 +74,7 @@ func TestMonthsLoadsAndAsksAllServersAlike(t *testing.T) {
 		peer, first := newRecorder(t)
 		own, second := newRecorder(t)
 		servers := []*server{first, second}
-		require.NoError(t, d.load(t.Context(), end, servers))
+		require.NoError(t, d.load(t.Context(), end, servers, second))
 		require.Equal(t, peer.newest, own.newest)
 		require.Equal(t, 2*podSeries*(8*24+12), own.samples)
 		require.Len(t, own.newest, 4*podSeries, "each pod is replaced once")
