@@ -6,7 +6,8 @@
 // measured with it gets the same bytes. [Run] sends it in two phases, "new" (the
 // first round, in which every series is created) and "steady" (all later
 // rounds), and returns a [Report]: throughput, latency, and the CPU time and
-// memory of the server's processes as /proc tells them.
+// memory of the server's processes as /proc tells them. A [Feed] sends it
+// round by round instead, for runs of hours whose pace changes.
 //
 // Invariants:
 //   - Only the public HTTP API is used, and only on loopback.

@@ -38,6 +38,7 @@ func (p Protocol) versionHeader() string {
 type body struct {
 	compressed []byte
 	samples    int
+	histograms int // those of the samples that are native histograms
 	rawBytes   int // before compression
 }
 
@@ -57,29 +58,47 @@ type stream struct {
 	// labelsEnd says where each ends.
 	symbols, labels []byte
 	labelsEnd       []int
+	// replaced is the sum of the generations of the targets that labels has.
+	replaced int
 
+	*buffers
+}
+
+// buffers hold the request that is being made. The streams of a connection
+// share them: for a million series, their own would take 750 MB.
+type buffers struct {
+	sample          [127]byte
 	raw, compressed []byte
 }
 
 // newStream encodes the labels of the series from first up to last.
-func newStream(w *Workload, protocol Protocol, first, last int) *stream {
-	s := &stream{w: w, protocol: protocol, first: first, last: last, values: newValues(w, first, last)}
-	if protocol == RemoteWrite2 {
+func newStream(w *Workload, protocol Protocol, first, last int, shared *buffers) *stream {
+	s := &stream{w: w, protocol: protocol, first: first, last: last, values: newValues(w, first, last), buffers: shared}
+	s.encodeSeries()
+	return s
+}
+
+// encodeSeries encodes the labels that the series have in the present round.
+func (s *stream) encodeSeries() {
+	s.symbols, s.labels, s.labelsEnd = s.symbols[:0], s.labels[:0], s.labelsEnd[:0]
+	if s.protocol == RemoteWrite2 {
 		s.encodeReferences()
 	} else {
 		s.encodeLabels()
 	}
-	return s
 }
 
 // next returns the request of the next round. Its bytes are valid until the
-// next call.
+// next call on a stream with the same buffers.
 func (s *stream) next() body {
+	if replaced := s.w.replaced(s.first, s.last, s.values.round); replaced != s.replaced {
+		s.replaced = replaced
+		s.encodeSeries()
+	}
 	s.raw = append(s.raw[:0], s.symbols...)
 	start := 0
-	var sample [2 + 8 + binary.MaxVarintLen64]byte
 	for k, end := range s.labelsEnd {
-		s.appendSeries(s.labels[start:end], s.sample(sample[:0], s.first+k))
+		s.appendSeries(s.labels[start:end], s.first+k)
 		start = end
 	}
 	s.values.next()
@@ -89,23 +108,26 @@ func (s *stream) next() body {
 	return body{
 		compressed: s2.EncodeSnappy(s.compressed[:cap(s.compressed)], s.raw),
 		samples:    s.last - s.first,
+		histograms: len(s.values.histograms),
 		rawBytes:   len(s.raw),
 	}
 }
 
 // Field tags: number<<3 | wire type.
 const (
-	v1RequestSeries = 1<<3 | 2
-	v1SeriesLabels  = 1<<3 | 2
-	v1SeriesSamples = 2<<3 | 2
-	v1LabelName     = 1<<3 | 2
-	v1LabelValue    = 2<<3 | 2
+	v1RequestSeries    = 1<<3 | 2
+	v1SeriesLabels     = 1<<3 | 2
+	v1SeriesSamples    = 2<<3 | 2
+	v1SeriesHistograms = 4<<3 | 2
+	v1LabelName        = 1<<3 | 2
+	v1LabelValue       = 2<<3 | 2
 
-	v2RequestSymbols = 4<<3 | 2
-	v2RequestSeries  = 5<<3 | 2
-	v2SeriesRefs     = 1<<3 | 2
-	v2SeriesSamples  = 2<<3 | 2
-	v2SeriesMetadata = 5<<3 | 2
+	v2RequestSymbols   = 4<<3 | 2
+	v2RequestSeries    = 5<<3 | 2
+	v2SeriesRefs       = 1<<3 | 2
+	v2SeriesSamples    = 2<<3 | 2
+	v2SeriesHistograms = 3<<3 | 2
+	v2SeriesMetadata   = 5<<3 | 2
 
 	sampleValue     = 1<<3 | 1
 	sampleTimestamp = 2 << 3 // a varint, wire type 0
@@ -113,10 +135,8 @@ const (
 
 // encodeLabels encodes each series' labels as RemoteWrite1 has them.
 func (s *stream) encodeLabels() {
-	var labels []Label
 	var pair []byte
-	for i := s.first; i < s.last; i++ {
-		labels = s.w.Labels(labels[:0], i)
+	for labels := range s.w.labelsIn(s.first, s.last, s.values.round) {
 		for _, l := range labels {
 			pair = appendField(pair[:0], v1LabelName, l.Name)
 			pair = appendField(pair, v1LabelValue, l.Value)
@@ -129,7 +149,6 @@ func (s *stream) encodeLabels() {
 // encodeReferences encodes the symbol table and each series' references into it
 // as RemoteWrite2 has them.
 func (s *stream) encodeReferences() {
-	var labels []Label
 	var refs []byte
 	table := map[string]uint64{}
 	symbol := func(text string) uint64 {
@@ -142,8 +161,7 @@ func (s *stream) encodeReferences() {
 		return ref
 	}
 	symbol("") // the first symbol is empty by the specification
-	for i := s.first; i < s.last; i++ {
-		labels = s.w.Labels(labels[:0], i)
+	for labels := range s.w.labelsIn(s.first, s.last, s.values.round) {
 		refs = refs[:0]
 		for _, l := range labels {
 			refs = binary.AppendUvarint(refs, symbol(l.Name))
@@ -154,34 +172,41 @@ func (s *stream) encodeReferences() {
 	}
 }
 
-// sample appends the message of series i's sample to dst. As in all of proto3, a
+// appendFloat appends the message of a float sample to dst. As in all of proto3, a
 // zero is not written.
-func (s *stream) sample(dst []byte, i int) []byte {
-	if v := s.values.at(i); v != 0 {
+func appendFloat(dst []byte, v float64, timestamp int64) []byte {
+	if v != 0 {
 		dst = append(dst, sampleValue)
 		dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(v))
 	}
 	dst = append(dst, sampleTimestamp)
-	return binary.AppendUvarint(dst, uint64(s.w.Timestamp(i, s.values.round)))
+	return binary.AppendUvarint(dst, uint64(timestamp))
 }
 
-// appendSeries appends one series with one sample to the request. The sample is
+// appendSeries appends series i with its sample to the request. The sample is
 // shorter than 128 bytes, so that its length takes one byte.
-func (s *stream) appendSeries(labels, sample []byte) {
-	requestField, sampleField := byte(v1RequestSeries), byte(v1SeriesSamples)
-	size := len(labels) + 2 + len(sample)
+func (s *stream) appendSeries(labels []byte, i int) {
+	requestField, sampleField, histogramField := byte(v1RequestSeries), byte(v1SeriesSamples), byte(v1SeriesHistograms)
+	size := len(labels) + 2
 	if s.protocol == RemoteWrite2 {
-		requestField, sampleField = v2RequestSeries, v2SeriesSamples
+		requestField, sampleField, histogramField = v2RequestSeries, v2SeriesSamples, v2SeriesHistograms
 		size += 2
 	}
-	s.raw = append(s.raw, requestField)
-	s.raw = binary.AppendUvarint(s.raw, uint64(size))
-	s.raw = append(s.raw, labels...)
-	s.raw = append(s.raw, sampleField, byte(len(sample)))
-	s.raw = append(s.raw, sample...)
-	if s.protocol == RemoteWrite2 {
-		s.raw = append(s.raw, v2SeriesMetadata, 0) // empty, but not nullable in Prometheus' own message
+	sample, timestamp := s.sample[:0], s.w.Timestamp(i, s.values.round)
+	if s.w.metric(i).kind == nativeHistogram {
+		sample, sampleField = s.values.histograms[i].appendTo(sample, timestamp), histogramField
+	} else {
+		sample = appendFloat(sample, s.values.at(i), timestamp)
 	}
+	raw := append(s.raw, requestField)
+	raw = binary.AppendUvarint(raw, uint64(size+len(sample)))
+	raw = append(raw, labels...)
+	raw = append(raw, sampleField, byte(len(sample)))
+	raw = append(raw, sample...)
+	if s.protocol == RemoteWrite2 {
+		raw = append(raw, v2SeriesMetadata, 0) // empty, but not nullable in Prometheus' own message
+	}
+	s.raw = raw
 }
 
 func appendField[T string | []byte](dst []byte, tag byte, text T) []byte {

@@ -129,7 +129,7 @@ func BenchmarkEncode(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			s := newStream(w, p, 0, 2000)
+			s := newStream(w, p, 0, 2000, new(buffers))
 			for b.Loop() {
 				s.next()
 			}

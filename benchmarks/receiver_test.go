@@ -23,10 +23,11 @@ type receiver struct {
 	t *testing.T
 	*httptest.Server
 
-	mu       sync.Mutex
-	samples  map[string][]prompb.Sample // by labels, in order of arrival
-	requests []*http.Request
-	bodies   [][]byte
+	mu         sync.Mutex
+	samples    map[string][]prompb.Sample    // by labels, in order of arrival
+	histograms map[string][]prompb.Histogram // likewise
+	requests   []*http.Request
+	bodies     [][]byte
 	// refuse answers a request by its number from 0, before anything is kept;
 	// nil takes all.
 	refuse func(n int) (status int)
@@ -38,7 +39,7 @@ type receiver struct {
 
 func newReceiver(t *testing.T) *receiver {
 	t.Helper()
-	r := &receiver{t: t, samples: map[string][]prompb.Sample{}}
+	r := &receiver{t: t, samples: map[string][]prompb.Sample{}, histograms: map[string][]prompb.Histogram{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /api/v1/write", r.write)
 	mux.HandleFunc("GET /api/v1/query", r.query)
@@ -90,13 +91,19 @@ func (r *receiver) write(w http.ResponseWriter, req *http.Request) {
 			return
 		}
 	}
-	if !r.forget {
-		for _, s := range series {
-			key := labelsKey(s.Labels)
+	histograms := 0
+	for _, s := range series {
+		histograms += len(s.Histograms)
+		switch key := labelsKey(s.Labels); {
+		case r.forget:
+		case len(s.Histograms) > 0:
+			r.histograms[key] = append(r.histograms[key], s.Histograms...)
+		default:
 			r.samples[key] = append(r.samples[key], s.Samples...)
 		}
 	}
-	w.Header().Set("X-Prometheus-Remote-Write-Samples-Written", strconv.Itoa(len(series)+r.miscount))
+	w.Header().Set("X-Prometheus-Remote-Write-Histograms-Written", strconv.Itoa(histograms))
+	w.Header().Set("X-Prometheus-Remote-Write-Samples-Written", strconv.Itoa(len(series)-histograms+r.miscount))
 	w.WriteHeader(http.StatusNoContent)
 }
 
@@ -115,6 +122,11 @@ func (r *receiver) query(w http.ResponseWriter, req *http.Request) {
 	for labels, samples := range r.samples {
 		if strings.HasPrefix(labels, `__name__="`+m[1]+`",`) {
 			n += len(samples)
+		}
+	}
+	for labels, histograms := range r.histograms {
+		if strings.HasPrefix(labels, `__name__="`+m[1]+`",`) {
+			n += len(histograms)
 		}
 	}
 	fmt.Fprintf(w, `{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[0,"%d"]}]}}`, n)
@@ -155,6 +167,9 @@ func decodeV2(t *testing.T, raw []byte) []prompb.TimeSeries {
 		}
 		for _, sample := range s.Samples {
 			plain.Samples = append(plain.Samples, prompb.Sample{Value: sample.Value, Timestamp: sample.Timestamp})
+		}
+		for _, h := range s.Histograms {
+			plain.Histograms = append(plain.Histograms, prompb.FromIntHistogram(h.Timestamp, h.ToIntHistogram()))
 		}
 		series = append(series, plain)
 	}

@@ -36,6 +36,8 @@ type sender struct {
 
 	measured
 	failures []string
+	// observe, if not nil, is told of each request.
+	observe func(Request)
 }
 
 // measured is what a sender counts in one phase.
@@ -80,8 +82,9 @@ func (s *sender) prepare(ctx context.Context, w *Workload) error {
 	if !s.cfg.Live {
 		s.bodies = make([][]body, w.cfg.Rounds)
 	}
+	shared := new(buffers)
 	for _, b := range s.batches {
-		stream := newStream(w, s.cfg.Protocol, b.first, b.last)
+		stream := newStream(w, s.cfg.Protocol, b.first, b.last, shared)
 		if s.cfg.Live {
 			s.streams = append(s.streams, stream)
 			continue
@@ -140,6 +143,9 @@ func (s *sender) sendOne(ctx context.Context, b body, due time.Time) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if s.observe != nil {
+		s.observe(Request{Due: due, Start: start, End: end, Samples: Counts{Floats: int64(b.samples - b.histograms), Histograms: int64(b.histograms)}, Err: err})
+	}
 	s.latencies = append(s.latencies, end.Sub(start))
 	if !s.cfg.Around.IsZero() {
 		s.ends = append(s.ends, end)
@@ -190,13 +196,15 @@ func (s *sender) post(ctx context.Context, b body) error {
 	if resp.StatusCode/100 != 2 {
 		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(text)))
 	}
-	return s.checkWritten(resp.Header, b.samples)
+	if err := s.checkWritten(resp.Header, "X-Prometheus-Remote-Write-Samples-Written", b.samples-b.histograms); err != nil || b.histograms == 0 {
+		return err
+	}
+	return s.checkWritten(resp.Header, "X-Prometheus-Remote-Write-Histograms-Written", b.histograms)
 }
 
 // checkWritten compares remote write 2.0's count of written samples, which its
 // receivers must send, with what was sent.
-func (s *sender) checkWritten(h http.Header, sent int) error {
-	const name = "X-Prometheus-Remote-Write-Samples-Written"
+func (s *sender) checkWritten(h http.Header, name string, sent int) error {
 	if s.cfg.Protocol != RemoteWrite2 {
 		return nil
 	}

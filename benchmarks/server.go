@@ -116,8 +116,8 @@ func (r *run) fetchProfile(ctx context.Context, p Profile) error {
 // count_over_time drops the name, and series of different metrics would collide.
 func (r *run) readBack(ctx context.Context, report *Report) error {
 	report.ReadBack = 0
-	for _, m := range metrics {
-		n, err := r.countSamples(ctx, m.name)
+	for _, m := range r.workload.metrics {
+		n, err := r.countSamples(ctx, m.name, r.workload.cfg.Start.Add(-time.Second), r.workload.End())
 		if err != nil {
 			return fmt.Errorf("read back %s: %w", m.name, err)
 		}
@@ -129,9 +129,10 @@ func (r *run) readBack(ctx context.Context, report *Report) error {
 	return nil
 }
 
-func (r *run) countSamples(ctx context.Context, metric string) (int64, error) {
-	end := r.workload.End()
-	span := end.Sub(r.workload.cfg.Start) + time.Second
+// countSamples counts a metric's samples after one time and up to another, which is
+// in whole seconds.
+func (r *run) countSamples(ctx context.Context, metric string, after, end time.Time) (int64, error) {
+	span := end.Sub(after)
 	query := fmt.Sprintf("sum(count_over_time(%s{cluster=%q}[%dms]))", metric, clusterName(r.workload.cfg.Seed), span.Milliseconds())
 	values := url.Values{"query": {query}, "time": {strconv.FormatInt(end.Unix(), 10)}}
 	header := http.Header{}

@@ -6,22 +6,26 @@ import "math"
 type kind uint8
 
 const (
-	integerCounter kind = iota // grows by whole numbers each round
-	secondsCounter             // grows by milliseconds, counted in seconds
-	decimalGauge               // wanders, two decimals
-	byteGauge                  // wanders, multiples of 4096
-	constantGauge              // never moves
-	bucketCounter              // cumulative histogram bucket that moves in one round of six
-	fullFloatGauge             // all 53 bits of the mantissa
+	integerCounter  kind = iota // grows by whole numbers each round
+	secondsCounter              // grows by milliseconds, counted in seconds
+	decimalGauge                // wanders, two decimals
+	byteGauge                   // wanders, multiples of 4096
+	constantGauge               // never moves
+	bucketCounter               // cumulative histogram bucket that moves in one round of six
+	fullFloatGauge              // all 53 bits of the mantissa
+	nativeHistogram             // whole histograms; only with WorkloadConfig.NativeHistograms
 )
+
+// metric is a family of series.
+type metric struct {
+	name string
+	kind kind
+}
 
 // metrics are what each target exposes: 30 % integer counters, 10 % seconds
 // counters, 16 % decimal gauges, 8 % byte gauges, 16 % constants, 16 % rarely
 // moving buckets and 4 % floats that no decimal encoding shortens.
-var metrics = [...]struct {
-	name string
-	kind kind
-}{
+var metrics = [...]metric{
 	{"http_requests_total", integerCounter},
 	{"http_request_body_bytes_total", integerCounter},
 	{"http_response_body_bytes_total", integerCounter},
@@ -83,19 +87,23 @@ var (
 )
 
 // values makes the samples of a range of series round after round. It keeps one
-// number a series; the rest is a hash of seed, series and round. It is not safe
-// for concurrent use.
+// number a series, and the buckets of native histograms; the rest is a hash of
+// seed, series and round. It is not safe for concurrent use.
 type values struct {
 	w           *Workload
 	first       int
 	accumulated []int64
+	histograms  map[int]*histogram // by series
 	round       int
 }
 
 func newValues(w *Workload, first, last int) *values {
-	v := &values{w: w, first: first, accumulated: make([]int64, last-first)}
+	v := &values{w: w, first: first, accumulated: make([]int64, last-first), histograms: map[int]*histogram{}}
 	for i := range v.accumulated {
 		v.accumulated[i] = v.initial(first + i)
+		if w.metric(first+i).kind == nativeHistogram {
+			v.histograms[first+i] = newHistogram(mix(w.cfg.Seed, uint64(first+i)))
+		}
 	}
 	return v
 }
@@ -106,11 +114,14 @@ func (v *values) next() {
 	for i := range v.accumulated {
 		v.accumulated[i] += v.step(v.first + i)
 	}
+	for _, h := range v.histograms {
+		h.observe(v.round)
+	}
 }
 
 func (v *values) initial(i int) int64 {
 	h := mix(v.w.cfg.Seed, uint64(i))
-	switch metrics[i%seriesPerTarget/seriesPerMetric].kind {
+	switch v.w.metric(i).kind {
 	case integerCounter, secondsCounter:
 		return int64(h % 1_000_000)
 	case decimalGauge:
@@ -122,7 +133,7 @@ func (v *values) initial(i int) int64 {
 	case bucketCounter:
 		// Cumulative over the bounds: later buckets start no lower.
 		return int64(1000 * (i%seriesPerMetric + 1))
-	case fullFloatGauge:
+	case fullFloatGauge, nativeHistogram:
 	}
 	return 0
 }
@@ -130,7 +141,7 @@ func (v *values) initial(i int) int64 {
 // step is what a series gains in the present round.
 func (v *values) step(i int) int64 {
 	h := mix(mix(v.w.cfg.Seed, uint64(i)), uint64(v.round))
-	switch metrics[i%seriesPerTarget/seriesPerMetric].kind {
+	switch v.w.metric(i).kind {
 	case integerCounter:
 		// Each series has a rate of its own, from idle to a thousand a round.
 		rate := mix(v.w.cfg.Seed, uint64(i)) >> 20 % 10
@@ -143,7 +154,7 @@ func (v *values) step(i int) int64 {
 		return int64(h%65) - 32
 	case bucketCounter:
 		return v.observed(i)
-	case constantGauge, fullFloatGauge:
+	case constantGauge, fullFloatGauge, nativeHistogram:
 	}
 	return 0
 }
@@ -162,7 +173,7 @@ func (v *values) observed(i int) int64 {
 // the present round.
 func (v *values) at(i int) float64 {
 	a := v.accumulated[i-v.first]
-	switch metrics[i%seriesPerTarget/seriesPerMetric].kind {
+	switch v.w.metric(i).kind {
 	case secondsCounter:
 		return float64(a) / 1000
 	case decimalGauge:
@@ -172,6 +183,8 @@ func (v *values) at(i int) float64 {
 	case fullFloatGauge:
 		h := mix(mix(v.w.cfg.Seed, uint64(i)), uint64(v.round))
 		return math.Float64frombits(h>>12|1<<62) - 2 // 0 to 2, every bit of the mantissa in use
+	case nativeHistogram:
+		return float64(v.histograms[i].count)
 	case integerCounter, constantGauge, bucketCounter:
 	}
 	return float64(a)

@@ -20,7 +20,8 @@ const (
 // of all targets. It is immutable and safe for concurrent use.
 type Workload struct {
 	cfg     WorkloadConfig
-	targets []target
+	targets []target // those of the first round
+	metrics [len(metrics)]metric
 }
 
 // WorkloadConfig shapes a Workload.
@@ -36,6 +37,13 @@ type WorkloadConfig struct {
 	Start time.Time
 	// Seed chooses the values, the jitter and the targets' offsets.
 	Seed uint64
+	// Churn is the share of the targets that are replaced in an hour, such as
+	// 0.1. A successor has other labels, and takes over the numbers of the
+	// series. At most all targets are replaced in each round.
+	Churn float64
+	// NativeHistograms is how many of a target's 8 histogram metrics are native
+	// ones. Each of them is 2 % of the series.
+	NativeHistograms int
 }
 
 // NewWorkload makes a workload. Its error names the setting and the rule.
@@ -52,8 +60,12 @@ func NewWorkload(cfg WorkloadConfig) (*Workload, error) {
 		return nil, fmt.Errorf("interval %s: want at least 100ms", cfg.Interval)
 	case cfg.Start.IsZero():
 		return nil, errors.New("start time is not set; see RecentStart")
+	case !(cfg.Churn >= 0 && cfg.Churn*cfg.Interval.Hours() <= 1):
+		return nil, fmt.Errorf("churn of %g an hour: want 0 to %g", cfg.Churn, 1/cfg.Interval.Hours())
+	case cfg.NativeHistograms < 0 || cfg.NativeHistograms > histogramMetrics:
+		return nil, fmt.Errorf("%d native histograms: want 0 to %d", cfg.NativeHistograms, histogramMetrics)
 	}
-	w := &Workload{cfg: cfg}
+	w := &Workload{cfg: cfg, metrics: withNativeHistograms(cfg.NativeHistograms)}
 	for i := range (cfg.Series + seriesPerTarget - 1) / seriesPerTarget {
 		w.targets = append(w.targets, newTarget(cfg, i))
 	}
@@ -100,10 +112,18 @@ func (w *Workload) LabelBytes() float64 {
 type Label struct{ Name, Value string }
 
 // Labels appends the labels of series i to dst, in the order of their names: 12
-// of a plain series, 13 of a histogram's bucket.
+// of a plain series, 13 of a histogram's bucket. With churn, they are those of
+// the first round.
 func (w *Workload) Labels(dst []Label, i int) []Label {
-	t := &w.targets[i/seriesPerTarget]
-	m := &metrics[i%seriesPerTarget/seriesPerMetric]
+	return w.labelsOn(dst, &w.targets[i/seriesPerTarget], i)
+}
+
+// metric returns the metric of series i.
+func (w *Workload) metric(i int) *metric { return &w.metrics[i%seriesPerTarget/seriesPerMetric] }
+
+// labelsOn appends the labels that series i has on a target.
+func (w *Workload) labelsOn(dst []Label, t *target, i int) []Label {
+	m := w.metric(i)
 	variant := i % seriesPerMetric
 	handler, method := handlers[variant%len(handlers)], methods[variant/len(handlers)]
 	if m.kind == bucketCounter {
@@ -141,7 +161,7 @@ func (w *Workload) Timestamp(i, round int) int64 {
 }
 
 // Each calls f for the samples of the series from first up to last, round by
-// round. It ends with f's first error.
+// round. The value of a native histogram is its count. It ends with f's first error.
 func (w *Workload) Each(first, last int, f func(round, series int, t int64, v float64) error) error {
 	values := newValues(w, first, last)
 	for round := range w.cfg.Rounds {
