@@ -4,6 +4,7 @@
 # cluster-write cluster-idle. "history" needs the real Prometheus, of tools/prometheus or as built before in
 # PROMETHEUS=FILE. "months", which builds VictoriaMetrics, "wide", and "explosion", which needs root,
 # run only if they are named. So do "cold" and "archive-write", which install MinIO.
+# So does "day", which takes hours and leaves its results in ./day.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

@@ -273,14 +273,17 @@ func (s *server) query(ctx context.Context, expr string, at time.Time) (float64,
 }
 
 // diskUsage sums the lengths of the files below a directory whose name ends so.
+// Files that a running server removes meanwhile do not count.
 func diskUsage(dir, suffix string) (total int64, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, suffix) {
-			return err
+		if err == nil && !d.IsDir() && strings.HasSuffix(path, suffix) {
+			var info fs.FileInfo
+			if info, err = d.Info(); err == nil {
+				total += info.Size()
+			}
 		}
-		info, err := d.Info()
-		if err == nil {
-			total += info.Size()
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
 		}
 		return err
 	})

@@ -1,0 +1,36 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// profile writes CPU profiles of all nodes until ctx ends. Nobody knows how long a phase will take, so
+// each profile is short, and `go tool pprof` adds up those of a phase. One that spans two is left out.
+func (r *dayRun) profile(ctx context.Context) error {
+	dir := filepath.Join(r.Out, "profiles")
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	for _, s := range r.cluster.nodes {
+		g.Go(func() error {
+			for n := 0; ; n++ {
+				phase := r.record.now().phase
+				profile, err := s.call(ctx, http.MethodGet, fmt.Sprintf("%s/debug/pprof/profile?seconds=%.0f", s.admin, max(1, r.Interval.Seconds()*2/3)), nil)
+				if err == nil && r.record.now().phase == phase {
+					err = os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%04d-%s.pprof", phase, n, s.name)), profile, 0o644)
+				}
+				if err != nil {
+					return err
+				}
+			}
+		})
+	}
+	return g.Wait()
+}
