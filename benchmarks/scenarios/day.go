@@ -53,15 +53,17 @@ type dayRun struct {
 }
 
 func (d *dayInTheLife) run(ctx context.Context, l *lab) error {
+	var failed error
 	if !d.Redraw {
-		if _, err := d.measure(ctx, l); err != nil {
-			return err
+		var result *dayResult
+		if result, failed = d.measure(ctx, l); result == nil {
+			return failed
 		}
 	}
-	return drawDay(filepath.Join(d.Out, dayTimelineFile), filepath.Join(d.Out, dayPictureFile))
+	return errors.Join(failed, drawDay(filepath.Join(d.Out, dayTimelineFile), filepath.Join(d.Out, dayPictureFile)))
 }
 
-// measure runs the day and prints its summary.
+// measure runs the day and prints its summary. A day that has run to its end has a result, also if it failed.
 func (d *dayInTheLife) measure(ctx context.Context, l *lab) (_ *dayResult, err error) {
 	plan, err := d.planAt(time.Now())
 	if err != nil {

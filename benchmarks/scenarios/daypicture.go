@@ -46,7 +46,7 @@ const (
 	// dayPoints is the most points of a curve.
 	dayPoints = 400
 	// The sizes of the picture.
-	dayWidth, dayChartHeight, dayTitleHeight, dayMargin vg.Length = 660, 104, 22, 12
+	dayWidth, dayChartHeight, dayTitleHeight, dayMargin vg.Length = 660, 104, 22, 16
 )
 
 // drawDay draws a timeline as SVG.
@@ -134,7 +134,7 @@ func (c dayChart) drawTitle(on draw.Canvas, chart vg.Rectangle) {
 			style := dayText(10)
 			style.Color, style.XAlign = curveColor(i), draw.XRight
 			on.FillText(style, at, curve.name)
-			at.X -= style.Width(curve.name) + 14
+			at.X -= style.Width(curve.name) + 20
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // profile writes CPU profiles of all nodes until ctx ends. Nobody knows how long a phase will take, so
-// each profile is short, and `go tool pprof` adds up those of a phase. One that spans two is left out.
+// each profile is short, and `go tool pprof` adds up those of a phase. One that spans two has both names.
 func (r *dayRun) profile(ctx context.Context) error {
 	dir := filepath.Join(r.Out, "profiles")
 	if err := os.Mkdir(dir, 0o755); err != nil {
@@ -23,7 +23,10 @@ func (r *dayRun) profile(ctx context.Context) error {
 			for n := 0; ; n++ {
 				phase := r.record.now().phase
 				profile, err := s.call(ctx, http.MethodGet, fmt.Sprintf("%s/debug/pprof/profile?seconds=%.0f", s.admin, max(1, r.Interval.Seconds()*2/3)), nil)
-				if err == nil && r.record.now().phase == phase {
+				if next := r.record.now().phase; next != phase {
+					phase += "+" + next
+				}
+				if err == nil {
 					err = os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%04d-%s.pprof", phase, n, s.name)), profile, 0o644)
 				}
 				if err != nil {

@@ -25,7 +25,7 @@ type dayResult struct {
 	loaded, counted dayUsage
 
 	ruleEvaluations, ruleFailures, ruleResults float64
-	// registered is the number of series that were registered in the next bucket before it began.
+	// registered counts how often a series was registered in the next bucket before that began.
 	registered float64
 }
 
@@ -103,7 +103,7 @@ func (r *dayRun) summary() string {
 		ratio = fmt.Sprintf("%.1f / %.1f ms = %.2f", ms(sealing), ms(rest), ms(sealing)/ms(rest))
 	}
 	row("p99 while sealing / p99 at rest", "%s", ratio)
-	row("midnight", "%.0f s behind the clock; %.0f series were registered ahead", result.behind.Seconds(), result.registered)
+	row("midnight", "%.0f s behind the clock; %.0f registrations of series in the next bucket", result.behind.Seconds(), result.registered)
 	row("seal", "%.1f s; in the archive %.1f s later", phases[phaseSeal].seconds(), phases[phaseUpload].seconds())
 	row("bytes per sample on a node's disk", "%.2f in the sealed day; %.2f for all files at their peak (%.2f GB)",
 		float64(result.sealed.Bytes)/sealed, float64(result.peakDisk)/float64(r.Nodes)/samples, float64(result.peakDisk)/float64(r.Nodes)/gb)
