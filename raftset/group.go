@@ -30,6 +30,7 @@ type Group struct {
 	roster    *roster
 	progress  *progress
 	gate      *gate
+	pace      *pace
 	seen      sightings
 	opened    time.Time
 	openedIn  uint64 // the term that the replica was in then

@@ -21,6 +21,7 @@ type guardedLog struct {
 	replay    *replay
 	metrics   *metrics
 	roster    *roster
+	pace      *pace
 
 	// bytes counts the data of the commands that were in the log when the
 	// replica opened, and of all stored since.
@@ -85,6 +86,9 @@ func (s *guardedLog) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Lo
 // StoreLogs implements raft.LogStore. It may return its error: the library then
 // steps down without acknowledging anything.
 func (s *guardedLog) StoreLogs(logs []*raft.Log) error {
+	if len(logs) > 0 {
+		s.pace.store(logs[len(logs)-1].Index)
+	}
 	start := time.Now()
 	if err := s.append(func() error { return s.Log.StoreLogs(logs) }); err != nil {
 		return err

@@ -61,6 +61,7 @@ func NewHost(cfg HostConfig) (*Host, error) {
 	h.scratch.New = func() any { return &scratch{} }
 	if _, alone := cfg.Messenger.(noMessenger); !alone {
 		time.AfterFunc(cfg.HeartbeatTimeout, h.missLeaders)
+		time.AfterFunc(cfg.HeartbeatTimeout, h.pulse)
 	}
 	return h, nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -118,7 +119,10 @@ func (t *peerTransport) start(run func()) bool {
 // while there is something to hand over; idle groups have none.
 type inbox struct {
 	transport *peerTransport
-	installed installs // the goroutine's alone
+	// The goroutine alone uses the next three. header is that of the last sender.
+	installed installs
+	sender    Member
+	header    raft.RPCHeader
 
 	mu      sync.Mutex
 	waiting []inbound
@@ -196,9 +200,11 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 	if err := g.gate.admit(in.request); err != nil {
 		return nil, err
 	}
-	header := raft.RPCHeader{
-		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(in.sender.serverID()), Addr: []byte(in.sender.address()),
+	if in.sender != b.sender {
+		id := []byte(in.sender.serverID()) // which is its address too
+		b.sender, b.header = in.sender, raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: id, Addr: id}
 	}
+	header := b.header
 	switch in.kind {
 	case askAppend:
 		r, err := in.appended()
@@ -208,6 +214,9 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 		r.RPCHeader = header
 		if err := g.checkAppend(in.sender, r); err != nil {
 			return nil, err
+		}
+		if isHeartbeat(r) {
+			return b.heartbeat(r, 0)
 		}
 		g.clip(r)
 		return b.append(r)
@@ -220,7 +229,7 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 			return nil, fmt.Errorf("%w: a heartbeat has %d entries", errMalformed, len(r.Entries))
 		}
 		r.RPCHeader = header
-		return b.promise(in.sender, r)
+		return b.heartbeat(r, b.transport.keepPromise(in.sender, r.Term))
 	case askVote:
 		r := in.vote()
 		r.RPCHeader = header
@@ -240,6 +249,7 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 			return nil, refuse(refusedStale)
 		}
 		b.transport.promise.call(in.term)
+		g.pace.wake()
 		return b.feed(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}})
 	case askInstall:
 		return b.install(in, header)
@@ -273,10 +283,9 @@ func (g *Group) mayRun(term uint64) bool {
 	return ok && self.suffrage == raft.Voter && g.raft.CurrentTerm() == term && g.raft.State() == raft.Follower
 }
 
-// promise has the library handle a heartbeat that asks for a promise. The library
-// takes it if it is of no earlier term; a promise made for nothing does no harm.
-func (b *inbox) promise(leader Member, r *raft.AppendEntriesRequest) ([]byte, error) {
-	answer := promised{span: b.transport.keepPromise(leader, r.Term)}
+// heartbeat has the library handle one, after the replica has promised for a span. The
+// library takes it if it is of no earlier term; a promise made for nothing does no harm.
+func (b *inbox) heartbeat(r *raft.AppendEntriesRequest, span time.Duration) ([]byte, error) {
 	response, err := b.consume(raft.RPC{Command: r})
 	if err != nil {
 		return nil, err
@@ -285,9 +294,9 @@ func (b *inbox) promise(leader Member, r *raft.AppendEntriesRequest) ([]byte, er
 	if !ok {
 		return nil, fmt.Errorf("a heartbeat was answered with a %T", response)
 	}
-	answer.AppendEntriesResponse = *entries
-	if !entries.Success {
-		answer.span = 0
+	answer := heartbeatAnswer{AppendEntriesResponse: *entries}
+	if entries.Success {
+		answer.span, answer.committed = span, b.transport.group.raft.CommitIndex()
 	}
 	return reply(&answer)
 }

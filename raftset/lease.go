@@ -99,31 +99,6 @@ func (l *lease) covers(term uint64, servers []server, self quorate.ReplicaID, no
 	return bound > all/2
 }
 
-// askPromise sends a heartbeat that asks for a promise.
-func (t *peerTransport) askPromise(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	to, err := ParseMember(string(id))
-	if err != nil {
-		return err
-	}
-	sent := leaseclock.Now()
-	message, err := t.to(id, askPromise).appendRequest(args)
-	if err != nil {
-		return err
-	}
-	l := t.control(message)
-	l.heartbeat = true
-	var answer promised
-	if err := t.call(id, l, &answer); err != nil {
-		return err
-	}
-	*resp = answer.AppendEntriesResponse
-	if resp.Success && resp.Term == args.Term {
-		t.lease.promised(args.Term, to.Replica, sent, answer.span)
-	}
-	t.noteAppend(id, args, resp)
-	return nil
-}
-
 // hasLease tells whether nobody else can lead while this replica finds itself
 // leading in a term: at the moment of the call, and before that.
 func (t *peerTransport) hasLease(term uint64) bool {

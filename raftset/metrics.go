@@ -15,6 +15,7 @@ type metrics struct {
 	broken      prometheus.Gauge
 	quarantined prometheus.Counter
 	held        prometheus.Gauge
+	quiet       prometheus.Gauge
 
 	// Proposals by outcome.
 	applied, rejected, overloaded, unknown prometheus.Counter
@@ -47,6 +48,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	confirmed := b.counters("quorate_raft_confirmed_reads_total", "Confirmed reads of sets with several voters, by what confirmed them: lease (promises that a majority had given before), round (a majority was asked).", "by")
 	m := &metrics{
 		groups:      b.gauge("quorate_raft_groups", "Replicas that are open on this node, broken ones included."),
+		quiet:       b.gauge("quorate_raft_quiet_groups", "Open replicas that have had no write lately, and share one timer."),
 		broken:      b.gauge("quorate_raft_broken_replicas", "Replicas that failed, were stopped, and have not been closed since."),
 		quarantined: b.counter("quorate_raft_quarantined_replicas_total", "Replicas whose directory was found damaged and renamed aside."),
 		held:        b.gauge("quorate_raft_held_replicas", "Open replicas that neither vote nor count, because their disk went back in time and they have not caught up yet."),

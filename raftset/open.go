@@ -248,7 +248,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 		stopped:  make(chan struct{}),
 		failed:   make(chan struct{}),
 	}
-	g.gate = newGate(g)
+	g.gate, g.pace = newGate(g), &pace{group: g}
 	g.transport = h.cfg.newTransport(g)
 	brake := newReplay(0, g.guard.halted)
 	if len(book.latest().servers) == 1 {
@@ -258,7 +258,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 	behind := newCatchUp(o.tail, logger)
 	g.log = &guardedLog{
 		Log: o.log, guard: g.guard, append: h.writer(g.guard, m.set, m.replica, "append to the log"),
-		manifests: o.manifests, replay: brake, metrics: h.metrics, roster: book, catchUp: behind, appends: &h.appends,
+		manifests: o.manifests, replay: brake, metrics: h.metrics, roster: book, pace: g.pace, catchUp: behind, appends: &h.appends,
 	}
 	g.log.bytes.Store(o.tail.bytes)
 	g.proposer = newProposer(g)
@@ -277,7 +277,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 	go g.supervise()
 	go g.proposer.run()
 	if single {
-		g.elect()
+		g.pace.elect()
 	}
 	return g, nil
 }
@@ -315,23 +315,6 @@ func (h *Host) raftConfig(local Member, logger *slog.Logger) *raft.Config {
 		NoSnapshotRestoreOnStart: true,
 		NoLegacyTelemetry:        true,
 		ShutdownOnRemove:         false,
-	}
-}
-
-// elect has a follower look now whether it has a leader, and run if it has
-// none, rather than when its timer ends: the library's followers look when a
-// timeout is shortened. So the one voter of a set leads in milliseconds, others
-// do as soon as the vigil misses their leader, and timeouts need not be
-// shortened for it, which would wake every idle group at their pace.
-func (g *Group) elect() {
-	rc := g.raft.ReloadableConfig()
-	timeout := g.host.cfg.HeartbeatTimeout
-	for _, d := range []time.Duration{timeout + time.Millisecond, timeout} {
-		rc.HeartbeatTimeout, rc.ElectionTimeout = d, d
-		if err := g.raft.ReloadConfig(rc); err != nil {
-			// NewRaft accepted both values; the election only comes later.
-			g.logger.Warn("failed to start an election early", "err", err)
-		}
 	}
 }
 

@@ -154,9 +154,9 @@ func TestAnswersAreReadAsWritten(t *testing.T) {
 	for _, want := range []any{
 		&raft.AppendEntriesResponse{Term: 300, LastLog: 1000, Success: true},
 		&raft.AppendEntriesResponse{Term: 300, LastLog: 1000, NoRetryBackoff: true},
-		&promised{AppendEntriesResponse: raft.AppendEntriesResponse{Term: 300, Success: true}, span: 900 * time.Millisecond},
-		&promised{AppendEntriesResponse: raft.AppendEntriesResponse{Term: 300}},
-		&promised{span: maxPromise},
+		&heartbeatAnswer{AppendEntriesResponse: raft.AppendEntriesResponse{Term: 300, Success: true}, span: 900 * time.Millisecond, committed: 77},
+		&heartbeatAnswer{AppendEntriesResponse: raft.AppendEntriesResponse{Term: 300}},
+		&heartbeatAnswer{span: maxPromise},
 		&raft.RequestVoteResponse{Term: 300, Granted: true},
 		&raft.RequestPreVoteResponse{Term: 300},
 		&raft.InstallSnapshotResponse{Term: 300, Success: true},
@@ -181,7 +181,7 @@ func TestAnswersAreReadAsWritten(t *testing.T) {
 	if m, err := openReply(terms); err != nil || !slices.Equal(m.terms, []uint64{5, 1 << 40, 0}) {
 		t.Errorf("terms are read as %+v, %v", m, err)
 	}
-	tooLong, err := reply(&promised{span: maxPromise + time.Millisecond})
+	tooLong, err := reply(&heartbeatAnswer{span: maxPromise + time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +189,7 @@ func TestAnswersAreReadAsWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := readReply(m, &promised{}); !errors.Is(err, errMalformed) {
+	if err := readReply(m, &heartbeatAnswer{}); !errors.Is(err, errMalformed) {
 		t.Errorf("a promise for longer than anybody makes is read: %v", err)
 	}
 	for v := refusedMalformed; v <= refusedNoSpace; v++ {
@@ -269,7 +269,7 @@ func FuzzAnswer(f *testing.F) {
 			return
 		}
 		for _, r := range []any{
-			&raft.AppendEntriesResponse{}, &promised{}, &raft.RequestVoteResponse{}, &raft.RequestPreVoteResponse{}, &raft.InstallSnapshotResponse{}, nil,
+			&raft.AppendEntriesResponse{}, &heartbeatAnswer{}, &raft.RequestVoteResponse{}, &raft.RequestPreVoteResponse{}, &raft.InstallSnapshotResponse{}, nil,
 		} {
 			if err := readReply(m, r); err != nil && !errors.Is(err, errMalformed) {
 				t.Errorf("%v does not wrap errMalformed", err)

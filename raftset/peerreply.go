@@ -23,6 +23,7 @@ const (
 	responsePromise   = 8
 	responseTerms     = 9
 	responseRollCall  = 10
+	responseCommitted = 11
 )
 
 // verdict says how a message was met. The numbers are those of
@@ -84,6 +85,7 @@ type response struct {
 	lastIndex uint64
 	noBackoff bool
 	promise   uint64 // in milliseconds
+	committed uint64
 	terms     []uint64
 	rollCall  []byte // an encoded nodeproto.RollCall
 }
@@ -108,15 +110,18 @@ func (r *response) encode() []byte {
 			b = protowire.AppendVarint(b, term)
 		}
 	}
-	return sealMessage(nodeproto.AppendBytes(b, responseRollCall, r.rollCall))
+	b = nodeproto.AppendBytes(b, responseRollCall, r.rollCall)
+	return sealMessage(nodeproto.AppendUint(b, responseCommitted, r.committed))
 }
 
-// promised is the answer to a heartbeat that asks for a promise: span is for how
-// long after it left the replica votes for nobody else, in whole milliseconds; 0
-// promises nothing.
-type promised struct {
+// heartbeatAnswer is the library's answer to a heartbeat, and what raftset adds to it.
+type heartbeatAnswer struct {
 	raft.AppendEntriesResponse
+	// span is for how long after the answer left the replica votes for nobody else, in
+	// whole milliseconds; 0 promises nothing.
 	span time.Duration
+	// committed is the replica's commit index. Older versions say 0.
+	committed uint64
 }
 
 // refusedError tells why a member did not answer what it was asked.
@@ -173,6 +178,8 @@ func openReply(message []byte) (*response, error) {
 			m.noBackoff = r.Bool()
 		case responsePromise:
 			m.promise = r.Uint()
+		case responseCommitted:
+			m.committed = r.Uint()
 		case responseTerms:
 			m.terms = r.AppendUints(m.terms)
 		case responseRollCall:
@@ -195,9 +202,9 @@ func reply(answer any) ([]byte, error) {
 	switch r := answer.(type) {
 	case *raft.AppendEntriesResponse:
 		m.appended(r)
-	case *promised:
+	case *heartbeatAnswer:
 		m.appended(&r.AppendEntriesResponse)
-		m.promise = uint64(r.span / time.Millisecond)
+		m.promise, m.committed = uint64(r.span/time.Millisecond), r.committed
 	case *raft.RequestVoteResponse:
 		m.term, m.success = r.Term, r.Granted
 	case *raft.RequestPreVoteResponse:
@@ -224,12 +231,12 @@ func readReply(m *response, answer any) error {
 	switch r := answer.(type) {
 	case *raft.AppendEntriesResponse:
 		m.readAppended(r)
-	case *promised:
+	case *heartbeatAnswer:
 		if m.promise > uint64(maxPromise/time.Millisecond) {
 			return fmt.Errorf("%w: a promise for %d ms is over the limit of %v", errMalformed, m.promise, maxPromise)
 		}
 		m.readAppended(&r.AppendEntriesResponse)
-		r.span = time.Duration(m.promise) * time.Millisecond
+		r.span, r.committed = time.Duration(m.promise)*time.Millisecond, m.committed
 	case *raft.RequestVoteResponse:
 		r.Term, r.Granted = m.term, m.success
 	case *raft.RequestPreVoteResponse:

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/leaseclock"
 )
 
 const (
@@ -165,11 +166,7 @@ func (t *peerTransport) appendLetter(id raft.ServerID, args *raft.AppendEntriesR
 		}
 	}
 	message, err := t.to(id, askAppend).appendRequest(args)
-	l := letter{lane: LaneData, message: message, timeout: dataTimeout}
-	if isHeartbeat(args) {
-		l.lane, l.timeout, l.heartbeat = LaneControl, t.group.host.cfg.HeartbeatTimeout, true
-	}
-	return l, err
+	return letter{lane: LaneData, message: message, timeout: dataTimeout}, err
 }
 
 // isHeartbeat tells heartbeats, which may overtake entries, from the empty
@@ -200,20 +197,49 @@ func (t *peerTransport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, ar
 	if err := t.group.gate.mayLead(); err != nil {
 		return err
 	}
-	if isHeartbeat(args) && t.group.host.cfg.ReadLease {
-		return t.askPromise(id, args, resp)
+	if isHeartbeat(args) {
+		return t.heartbeat(id, args, resp)
 	}
 	l, err := t.appendLetter(id, args)
 	if err != nil {
 		return err
 	}
 	if err := t.call(id, l, resp); err != nil {
-		if l.lane == LaneData {
-			t.pause()
-		}
+		t.pause()
 		return err
 	}
 	t.noteAppend(id, args, resp)
+	return nil
+}
+
+// heartbeat sends one at the host's next beat. With a read lease, it asks for a promise.
+func (t *peerTransport) heartbeat(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	g := t.group
+	to, err := ParseMember(string(id))
+	if err != nil {
+		return err
+	}
+	kind, sent := askAppend, leaseclock.Moment{}
+	if g.host.cfg.ReadLease {
+		kind, sent = askPromise, leaseclock.Now()
+	}
+	message, err := t.to(id, kind).appendRequest(args)
+	if err != nil {
+		return err
+	}
+	l := t.control(message)
+	l.heartbeat = true
+	var answer heartbeatAnswer
+	if err := t.call(id, l, &answer); err != nil {
+		g.pace.wake() // the library's pause after a failure grows with its timeout
+		return err
+	}
+	*resp = answer.AppendEntriesResponse
+	if kind == askPromise && resp.Success && resp.Term == args.Term {
+		t.lease.promised(args.Term, to.Replica, sent, answer.span)
+	}
+	t.noteAppend(id, args, resp)
+	g.progress.knows(args.Term, to.Replica, answer.committed)
 	return nil
 }
 

@@ -85,6 +85,9 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if err != nil {
 		return nil, err
 	}
+	if len(args.Entries) == 0 {
+		p.awaitWork()
+	}
 	if err := p.transport.group.gate.mayLead(); err != nil {
 		return nil, err
 	}
@@ -115,6 +118,18 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		f.settle(p.land(f, to, answer, err))
 	})
 	return f, nil
+}
+
+// awaitWork holds back the empty message by which the library repeats its commit index,
+// while the group is quiet. Every member knows that index then.
+func (p *pipeline) awaitWork() {
+	if woken := p.transport.group.pace.asleep(); woken != nil {
+		select {
+		case <-woken:
+		case <-p.failed:
+		case <-p.transport.closed:
+		}
+	}
 }
 
 // errTooFarBehind ends a pipeline to a member that needs more than a pipeline

@@ -20,8 +20,10 @@ type progress struct {
 
 // standing is one member's progress in one term.
 type standing struct {
-	match   uint64
-	contact time.Time
+	match uint64
+	// committed is the commit index in its last answer to a heartbeat.
+	committed uint64
+	contact   time.Time
 }
 
 // heard notes an answer to something that was sent in term; match is up to where
@@ -42,6 +44,16 @@ func (p *progress) heard(term uint64, replica quorate.ReplicaID, match uint64) {
 		p.news.tell()
 	}
 	p.peers[replica] = s
+}
+
+// knows notes the commit index that a member has answered to a heartbeat of term.
+func (p *progress) knows(term uint64, replica quorate.ReplicaID, committed uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s, ok := p.peers[replica]; ok && term == p.term {
+		s.committed = committed
+		p.peers[replica] = s
+	}
 }
 
 // of returns a member's standing in term.

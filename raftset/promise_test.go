@@ -13,13 +13,13 @@ import (
 )
 
 // promised asks a replica for a promise in a leader's name.
-func (n *node) promised(t *testing.T, leader Member, term uint64) promised {
+func (n *node) promised(t *testing.T, leader Member, term uint64) heartbeatAnswer {
 	t.Helper()
 	message, err := n.from(leader, askPromise).appendRequest(&raft.AppendEntriesRequest{Term: term})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var p promised
+	var p heartbeatAnswer
 	n.answer(t, leader, message, &p)
 	return p
 }

@@ -270,6 +270,7 @@ func (p *proposer) submit(f *flight) {
 	}
 	f.term = term
 	p.flights.push(f)
+	g.pace.wake() // before the main loop waits for the disk
 	g.raft.ApplyLog(raft.Log{Data: f.data}, 0)
 	if now, leader := g.Leadership(); !leader || now != term {
 		if p.flights.drop(f) {

@@ -70,7 +70,7 @@ func (g *Group) missLeader(now time.Time) (again time.Duration) {
 	if wait >= 0 {
 		return wait + 1
 	}
-	g.elect()
+	g.pace.elect()
 	return timeout / vigilAgain
 }
 

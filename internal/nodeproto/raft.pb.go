@@ -559,7 +559,10 @@ type RaftResponse struct {
 	// not run there.
 	Terms []uint64 `protobuf:"varint,9,rep,packed,name=terms,proto3" json:"terms,omitempty"`
 	// To ROLL_CALL.
-	RollCall      *RollCall `protobuf:"bytes,10,opt,name=roll_call,json=rollCall,proto3" json:"roll_call,omitempty"`
+	RollCall *RollCall `protobuf:"bytes,10,opt,name=roll_call,json=rollCall,proto3" json:"roll_call,omitempty"`
+	// To a heartbeat: the replica's commit index. A leader stops repeating its own to members
+	// that have it.
+	CommitIndex   uint64 `protobuf:"varint,11,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -662,6 +665,13 @@ func (x *RaftResponse) GetRollCall() *RollCall {
 		return x.RollCall
 	}
 	return nil
+}
+
+func (x *RaftResponse) GetCommitIndex() uint64 {
+	if x != nil {
+		return x.CommitIndex
+	}
+	return 0
 }
 
 // RollCall is a replica's answer to ROLL_CALL.
@@ -839,7 +849,7 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\rCONFIGURATION\x10\x05\"2\n" +
 	"\x04Seat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
-	"\areplica\x18\x02 \x01(\x04R\areplica\"\xa5\x04\n" +
+	"\areplica\x18\x02 \x01(\x04R\areplica\"\xc8\x04\n" +
 	"\fRaftResponse\x12\x1f\n" +
 	"\bchecksum\x18\x01 \x01(\aH\x00R\bchecksum\x88\x01\x01\x12?\n" +
 	"\averdict\x18\x02 \x01(\x0e2%.quorate.node.v1.RaftResponse.VerdictR\averdict\x12\x16\n" +
@@ -854,7 +864,8 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"promise_ms\x18\b \x01(\x04R\tpromiseMs\x12\x14\n" +
 	"\x05terms\x18\t \x03(\x04R\x05terms\x126\n" +
 	"\troll_call\x18\n" +
-	" \x01(\v2\x19.quorate.node.v1.RollCallR\brollCall\"\xb4\x01\n" +
+	" \x01(\v2\x19.quorate.node.v1.RollCallR\brollCall\x12!\n" +
+	"\fcommit_index\x18\v \x01(\x04R\vcommitIndex\"\xb4\x01\n" +
 	"\aVerdict\x12\f\n" +
 	"\bANSWERED\x10\x00\x12\r\n" +
 	"\tMALFORMED\x10\x01\x12\f\n" +

@@ -1,0 +1,149 @@
+package raftset
+
+import (
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// pulsesPerTimeout is how many heartbeats a quiet leader sends in a heartbeat timeout.
+// A group falls quiet after as many pulses without work.
+const pulsesPerTimeout = 4
+
+// pulse is the one timer of a host's quiet groups. A wake-up costs many times what a
+// heartbeat does, so they all do their work in the same one.
+func (h *Host) pulse() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		return
+	}
+	now, quiet := time.Now(), 0
+	for _, g := range h.groups {
+		if g != nil && g.pace.pulse(now) {
+			quiet++
+		}
+	}
+	h.metrics.quiet.Set(float64(quiet))
+	time.AfterFunc(h.cfg.HeartbeatTimeout/pulsesPerTimeout, h.pulse)
+}
+
+// pace sets the library's timeouts, and lets a group without writes fall quiet. The
+// library's timers of a quiet group stand still: the host's pulse has its leader send
+// heartbeats, and the vigil watches for its followers. The heartbeats are the same, and so
+// are terms, votes and promises.
+type pace struct {
+	group *Group
+
+	mu sync.Mutex
+	// stored is the last entry that was given to the log, whose write may not have ended.
+	stored uint64
+	// calm counts the pulses in a row that found no work.
+	calm int
+	// woken is nil unless the group is quiet. It is closed when that ends.
+	woken chan struct{}
+}
+
+// pulse lets the group fall quiet, or wakes it. It reports whether the group is quiet,
+// and never blocks.
+func (p *pace) pulse(now time.Time) (quiet bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.isCalmLocked(now) {
+		p.wakeLocked()
+		return false
+	}
+	switch p.calm++; {
+	case p.calm <= pulsesPerTimeout:
+		return false
+	case p.woken == nil:
+		p.woken = make(chan struct{})
+		p.setLocked(never)
+	case p.group.raft.State() == raft.Leader && len(p.group.roster.latest().servers) > 1:
+		p.hurryLocked(never)
+	}
+	return true
+}
+
+// isCalmLocked reports whether the library has nothing to do but heartbeats. A quiet
+// leader's pass through its main loop, which must wait neither for the disk nor for the
+// state machine.
+func (p *pace) isCalmLocked(now time.Time) bool {
+	g := p.group
+	last, recently := g.raft.LastIndex(), now.Add(-g.host.cfg.HeartbeatTimeout/2)
+	if g.guard.over() || !g.gate.isOpen() || g.raft.AppliedIndex() < max(last, p.stored) {
+		return false
+	}
+	term, leads := g.Leadership()
+	if !leads {
+		return g.raft.State() == raft.Follower && g.raft.LastContact().After(recently)
+	}
+	for _, s := range g.roster.latest().servers {
+		if s.Replica == g.local.Replica {
+			continue
+		}
+		if other, _ := g.progress.of(term, s.Replica); other.committed != last || other.match != last || other.contact.Before(recently) {
+			return false
+		}
+	}
+	return true
+}
+
+// wake gives the library its timers back.
+func (p *pace) wake() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wakeLocked()
+}
+
+// store wakes the group for entries up to an index, before the log is given them.
+func (p *pace) store(index uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stored = index
+	p.wakeLocked()
+}
+
+func (p *pace) wakeLocked() {
+	p.calm = 0
+	if p.woken != nil {
+		p.setLocked(p.group.host.cfg.HeartbeatTimeout)
+		close(p.woken)
+		p.woken = nil
+	}
+}
+
+// asleep returns a channel that is closed when the group wakes, or nil if it is not quiet.
+func (p *pace) asleep() <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.woken
+}
+
+// elect has a follower look now whether it has a leader, and run if it has none. So the
+// one voter of a set leads in milliseconds, and others do as soon as the vigil misses
+// their leader.
+func (p *pace) elect() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wakeLocked()
+	p.hurryLocked(p.group.host.cfg.HeartbeatTimeout)
+}
+
+// hurryLocked ends the library's timers now, which it does whenever a timeout is
+// shortened: a leader sends heartbeats, and a follower looks for its leader.
+func (p *pace) hurryLocked(timeout time.Duration) {
+	p.setLocked(timeout + time.Millisecond)
+	p.setLocked(timeout)
+}
+
+func (p *pace) setLocked(timeout time.Duration) {
+	g := p.group
+	rc := g.raft.ReloadableConfig()
+	rc.HeartbeatTimeout, rc.ElectionTimeout = timeout, timeout
+	if err := g.raft.ReloadConfig(rc); err != nil {
+		// No timeout here is shorter than the one that NewRaft has accepted.
+		g.logger.Warn("failed to change the heartbeat timeout", "err", err)
+	}
+}
