@@ -41,8 +41,13 @@ type FS interface {
 type osFS struct{}
 
 func (osFS) Create(path string) (File, error) {
-	return os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	return &growingFile{File: f, os: f}, nil
 }
+
 func (osFS) Open(path string) (File, error)            { return os.Open(path) }
 func (osFS) Rename(from, to string) error              { return os.Rename(from, to) }
 func (osFS) Remove(path string) error                  { return os.Remove(path) }
@@ -56,4 +61,26 @@ func (osFS) SyncDir(dir string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
+}
+
+// writebackBytes is how much of a new file may wait in memory for the disk.
+const writebackBytes = 1 << 20
+
+// growingFile passes its bytes on to the disk while it is written. Otherwise its fsync would
+// write all of them at once, and the fsyncs of the logs would wait behind it.
+type growingFile struct {
+	File
+	os              *os.File
+	written, passed int64
+}
+
+func (f *growingFile) Write(b []byte) (int, error) {
+	n, err := f.File.Write(b)
+	f.written += int64(n)
+	// Whole multiples, so that no page is written twice.
+	if whole := f.written &^ (writebackBytes - 1); whole > f.passed {
+		startWriteback(f.os, f.passed, whole-f.passed)
+		f.passed = whole
+	}
+	return n, err
 }

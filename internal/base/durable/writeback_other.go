@@ -1,0 +1,8 @@
+//go:build !linux
+
+package durable
+
+import "os"
+
+// startWriteback is not supported on this platform. The file's fsync writes everything.
+func startWriteback(*os.File, int64, int64) {}
