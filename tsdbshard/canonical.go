@@ -107,7 +107,6 @@ type logicalMerger struct {
 	sink      logicalSink
 	base      *baseCursor // nil without a base
 	baseBlock *block.Canonical
-	visited   int
 	g         *gatherer
 	// Scratch space.
 	parts []part
@@ -248,8 +247,8 @@ func deletedFrom(deletions []wire.NumberedDeletion, tenant quorate.TenantID, can
 // finish merges the parts of the current series and sends it to the sink, unless
 // nothing is left of it.
 func (m *logicalMerger) finish() error {
-	if m.visited++; m.visited%checkContextEvery == 0 && m.ctx.Err() != nil {
-		return m.ctx.Err()
+	if err := m.ctx.Err(); err != nil {
+		return err
 	}
 	oldest := m.oldest(m.out.tenant)
 	var err error
@@ -359,7 +358,7 @@ func WriteCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 // Seal does the work of WriteCanonical and Checksum in one walk over the sources. The
 // returned checksum is that of the written content and of the content read back.
 func Seal(ctx context.Context, src Sources, cfg Config, sealIndex uint64) (wire.SealedFile, [sha256.Size]byte, error) {
-	file, sum, err := writeCanonical(ctx, src, cfg, sealIndex)
+	file, sum, err := writeCanonical(cfg.Workers.Yielding(ctx), src, cfg, sealIndex)
 	if err != nil {
 		return wire.SealedFile{}, [sha256.Size]byte{}, fmt.Errorf("write canonical block of set %v: %w", cfg.Set, err)
 	}

@@ -42,7 +42,7 @@ const (
 // of them writes.
 func Checksum(ctx context.Context, src Sources) ([sha256.Size]byte, error) {
 	h := newLogicalHash()
-	if err := src.walk(ctx, h); err != nil {
+	if err := src.walk(src.View.shard.cfg.Workers.Yielding(ctx), h); err != nil {
 		return [sha256.Size]byte{}, err
 	}
 	return h.sum(), nil
@@ -230,9 +230,9 @@ func checksumOf(ctx context.Context, c *block.Canonical) (sum [sha256.Size]byte,
 	s := logicalSeries{}
 	var dec chunk.Decoder
 	cursor := c.Series()
-	for n := 0; cursor.Next(); n++ {
-		if n%checkContextEvery == 0 && ctx.Err() != nil {
-			return sum, ctx.Err()
+	for cursor.Next() {
+		if err := ctx.Err(); err != nil {
+			return sum, err
 		}
 		s.tenant, s.labels, s.exemplars = cursor.Tenant(), cursor.Labels(), cursor.Exemplars()
 		s.samples = s.samples[:0]

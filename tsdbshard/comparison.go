@@ -117,6 +117,7 @@ type Digest struct {
 func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	d := digester{view: v, hash: newLogicalHash(), g: gatherAll()}
 	d.g.brief = true
+	ctx = v.shard.cfg.Workers.Yielding(ctx)
 	v.shard.mu.RLock()
 	d.tenants = v.st.table.tenants // append-only
 	v.shard.mu.RUnlock()

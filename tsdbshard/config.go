@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
 
@@ -28,6 +29,9 @@ type Config struct {
 	// LargeSorts bounds, by its capacity, how many selections of many series are sorted at a
 	// time. Shards may share it. Nil means no bound.
 	LargeSorts chan struct{}
+	// Workers are the processors that flushes, seals and comparisons share with queries. Nil
+	// means that they yield to nobody.
+	Workers *workers.Pool
 	// Set is the ReplicaSet. Files of other sets are refused.
 	Set quorate.ReplicaSetID
 	// Format returns the format in which manifests and the canonical block are written. Nil means the oldest.

@@ -124,7 +124,11 @@ func writeDelta(ctx context.Context, src *deltaSource, w io.Writer) (block.Summa
 	return m.w.Finish()
 }
 
-// goOn is called once per page of series and returns an error to stop.
+// rowsPerCheck is how many series are merged between two checks of the context, which is
+// where a flush yields.
+const rowsPerCheck = 16
+
+// goOn returns an error to stop.
 func (m *deltaMerger) goOn(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -152,7 +156,7 @@ func (m *deltaMerger) definitions(ctx context.Context) error {
 // series writes the samples of each series, merged over files and memcaches.
 func (m *deltaMerger) series(ctx context.Context) error {
 	for ref := uint32(0); ref < m.src.next; ref++ {
-		if ref&pageMask == 0 {
+		if ref%rowsPerCheck == 0 {
 			if err := m.goOn(ctx); err != nil {
 				return err
 			}

@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/ruler"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
@@ -58,7 +59,7 @@ type Options struct {
 	Live *config.Live
 	// Registry registers the metrics of all packages. /metrics serves it.
 	Registry *prometheus.Registry
-	// Processors bounds how many processors queries use; zero means GOMAXPROCS.
+	// Processors bounds how many processors queries and background work use; zero means GOMAXPROCS.
 	Processors int
 	// Fatal ends the process at once. It is called when a disk hangs. Nil panics.
 	Fatal func(reason error)
@@ -99,6 +100,7 @@ type Node struct {
 	metaOf     atomic.Pointer[metaService] // meta, for whoever asks early
 	meta       *metaService
 	pairs      *hatracker.Elections
+	workers    *workers.Pool
 	open       *router.Replicas
 	mount      *mount.Mount
 	backups    *backup.Service
@@ -200,12 +202,14 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.pairs, err = n.openPairs(n.meta.client); err != nil {
 		return err
 	}
+	processors := cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0))
+	n.workers = workers.New(processors)
 	if err := n.openReplicas(ctx); err != nil {
 		return err
 	}
 	n.router = n.newRouter()
 	n.series.memory.serve()
-	n.vitals = vitals.New(n.options.Now, cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0)), func() float64 { return lifecycle.DiskUsed(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
+	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return lifecycle.DiskUsed(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.client.TenantName}
 	if err := instruments.Register(n.options.Registry, n.costs, n.series.memory); err != nil {
 		return fmt.Errorf("register the metrics of tenants and series: %w", err)
@@ -266,7 +270,7 @@ func (n *Node) newRouter() *router.Router {
 	return router.New(router.Config{
 		Meta: router.ClientMeta{Client: n.meta.client}, Replicas: n.open, Compact: n.replicas.Compact,
 		Self: n.identity.Node, Peers: n.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
-		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Processors: n.options.Processors,
+		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: n.workers,
 		RouteCacheBytes: serieslimit.RouteShare(n.memoryLimit()), ListBytes: n.memoryLimit() / listPart,
 		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
@@ -322,6 +326,8 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Archive:  n.mount,
 		Replicas: n.open,
 		Series:   n.series.keeper,
+
+		Processors: n.workers,
 		Flush: lifecycle.FlushLimits{
 			MemcacheBytes:      int64(s.Flush.MaxMemcacheBytes),
 			TotalMemcacheBytes: int64(s.Flush.MaxTotalMemcacheBytes),

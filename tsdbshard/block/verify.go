@@ -54,7 +54,6 @@ type verifier struct {
 	entries [pageKinds][]pageEntry // of all pages, from the directory or its leaves
 	found   Summary
 	tenants map[quorate.TenantID]struct{}
-	steps   int
 	times   []quorate.TimeRange // time range of the chunks in each samples page, end inclusive
 	decoder chunk.Decoder
 	samples []chunk.Sample // scratch
@@ -67,14 +66,6 @@ func (v *verifier) meet(page int, c *chunk.Chunk) {
 	}
 	t := &v.times[page]
 	t.Start, t.End = min(t.Start, c.MinTime), max(t.End, c.MaxTime)
-}
-
-// step checks the context periodically.
-func (v *verifier) step() error {
-	if v.steps++; v.steps%checkContextEvery == 0 {
-		return v.stop()
-	}
-	return nil
 }
 
 // placed is a page or a leaf with its number among those of its kind.
@@ -117,7 +108,7 @@ func (v *verifier) bytes(size int64) (hash [32]byte, err error) {
 	sha, end := sha256.New(), int64(0)
 	var page []byte
 	for _, p := range pages {
-		if err := v.step(); err != nil {
+		if err := v.stop(); err != nil {
 			return hash, err
 		}
 		page = slices.Grow(page[:0], int(p.length))[:p.length]
@@ -172,7 +163,7 @@ func (v *verifier) exemplars(end uint32) error {
 	}
 	rows := uint64(0)
 	err := v.f.eachBlob(nil, pageExemplars, 0, end-1, func(page int, number uint32, row []byte) (err error) {
-		if err := v.step(); err != nil {
+		if err := v.stop(); err != nil {
 			return err
 		}
 		list, err = readExemplars(list[:0], row)
@@ -215,7 +206,7 @@ func (v *verifier) metadata() error {
 	last, some := "", false
 	for i, e := range v.entries[pageMetadata] {
 		err := v.f.rowsOf(pageMetadata, i, func(c *cursor.Cursor, first bool, _ uint32) error {
-			if err := v.step(); err != nil {
+			if err := v.stop(); err != nil {
 				return err
 			}
 			tenant, m, err := readMetadata(c)

@@ -95,7 +95,7 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 	var previous []byte
 	own := emptySummary()
 	for i := range e.series {
-		if err := t.v.step(); err != nil {
+		if err := t.v.stop(); err != nil {
 			return err
 		}
 		if !t.cursor.Next() {
@@ -154,7 +154,7 @@ func (t *tenantVerifier) values(e tenantEntry) error {
 			case !ok || found != number:
 				failed = fmt.Errorf("%w: value %q of %q is pair %d, but is found as %d", ErrDamaged, value, n.name, number, found)
 			default:
-				failed = t.v.step()
+				failed = t.v.stop()
 			}
 			last, some = value, true
 			return failed == nil
@@ -209,7 +209,7 @@ func (t *tenantVerifier) postings(e tenantEntry) error {
 			return fmt.Errorf("%w: postings of pair %d do not match the series", ErrDamaged, i)
 		}
 		from = to
-		if err := t.v.step(); err != nil {
+		if err := t.v.stop(); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 func (v *verifier) delta() error {
 	d := &Delta{file: v.f}
 	err := d.Definitions(func(ref uint32, tenant quorate.TenantID, canonical []byte) error {
-		if err := v.step(); err != nil {
+		if err := v.stop(); err != nil {
 			return err
 		}
 		if err := wire.CheckLabels(canonical); err != nil {
@@ -37,7 +37,7 @@ func (v *verifier) deltaRows(d *Delta) error {
 	rows := d.Rows()
 	rows.meet = v.meet
 	for rows.Next() {
-		if err := v.step(); err != nil {
+		if err := v.stop(); err != nil {
 			return err
 		}
 		if err := v.chunks(rows.Chunks(), quorate.Forever); err != nil {

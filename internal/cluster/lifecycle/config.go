@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -69,6 +70,8 @@ type Config struct {
 	// Workers bounds how many replicas' samples are read in parallel, for a checksum or
 	// a canonical file. Default: 2, or 1 on a single CPU.
 	Workers int
+	// Processors are shared by flushes, seals and queries. Nil means that they do not yield to each other.
+	Processors *workers.Pool
 	// Peers sends requests to the managers of other nodes. Nil means a single node:
 	// nothing is fetched, and sets have one replica.
 	Peers router.Peers

@@ -37,8 +37,8 @@ type Config struct {
 	// other nodes and holds until it ends. A query that needs more fails with kind
 	// TooLarge. Zero means 512 MiB.
 	MaxRemoteBytes int64
-	// Processors bounds how many processors queries use; zero means GOMAXPROCS.
-	Processors int
+	// Workers are the processors that queries use; nil means all.
+	Workers *workers.Pool
 	// ResultCacheBytes bounds the memory of the cache for query results. Zero disables
 	// the cache.
 	ResultCacheBytes int64
@@ -109,7 +109,7 @@ func New(c Config) *Router {
 		logger:  c.Logger,
 		metrics: newMetrics(c.Registerer),
 		caches:  make(map[quorate.TenantID]*routeCache),
-		workers: workers.New(cmp.Or(c.Processors, runtime.GOMAXPROCS(0))),
+		workers: cmp.Or(c.Workers, workers.New(runtime.GOMAXPROCS(0))),
 		results: resultcache.New(c.ResultCacheBytes, c.Registerer),
 	}
 	r.routeMemory.most, r.lists = c.RouteCacheBytes, newLargeLists(c.ListBytes)

@@ -1,2 +1,2 @@
-// Package workers shares the processors among the queries of a process.
+// Package workers shares the processors among the queries and the background work of a process.
 package workers

@@ -1,0 +1,65 @@
+package workers
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// inBackground runs jobs of a second each side by side, and returns when all have ended by
+// the clock of the bubble.
+func inBackground(t *testing.T, p *Pool, jobs int, beforeEachStep func()) time.Duration {
+	t.Helper()
+	const step = turn / 10
+	began := time.Now()
+	var all sync.WaitGroup
+	for range jobs {
+		all.Go(func() {
+			ctx := p.Yielding(t.Context())
+			for range time.Second / step {
+				beforeEachStep()
+				if err := ctx.Err(); err != nil {
+					t.Error(err)
+				}
+				<-time.After(step)
+			}
+		})
+	}
+	all.Wait()
+	return time.Since(began)
+}
+
+func TestBackgroundWorkLeavesACoreToWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2)
+		require.InDelta(t, 1, inBackground(t, p, 2, func() {}).Seconds(), 0.1)
+		require.InDelta(t, 2, inBackground(t, p, 2, p.NoteWrite).Seconds(), 0.2)
+	})
+}
+
+func TestQueriesDoNotStarveBackgroundWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(1)
+		_, err := p.take(t.Context())
+		require.NoError(t, err)
+		require.InDelta(t, 4, inBackground(t, p, 1, func() {}).Seconds(), 0.4)
+	})
+}
+
+func TestBackgroundWorkThatWaitsForADiskKeepsNoWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, began := New(1), time.Now()
+		ctx, cancel := context.WithCancel(t.Context())
+		yielding := p.Yielding(ctx)
+		require.NoError(t, yielding.Err())
+		_, err := p.take(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, turn, time.Since(began))
+		cancel()
+		require.ErrorIs(t, yielding.Err(), context.Canceled)
+	})
+}
