@@ -15,10 +15,9 @@ import (
 
 // The points between the steps of a seal.
 const (
-	momentSealed      moment = "the seal stands in the log"
-	momentChecksummed moment = "the checksum is known"
-	momentBuilt       moment = "the canonical file is built"
-	momentReported    moment = "the map has the report"
+	momentSealed   moment = "the seal stands in the log"
+	momentExamined moment = "the checksum is known, and a leader has built the file"
+	momentReported moment = "the map has the report"
 )
 
 // reportOf returns a replica's report of its set's seal, or nil if there is none.
@@ -132,31 +131,22 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		return err
 	}
 	defer release()
-	if !r.seal.known {
-		checksum, err := tsdbshard.Checksum(ctx, src)
-		if err != nil {
-			return err
-		}
-		m.mu.Lock()
-		r.seal.checksum, r.seal.known = checksum, true
-		m.mu.Unlock()
-		if err := m.cfg.moment(momentChecksummed); err != nil {
-			return err
-		}
+	var checksum [32]byte
+	var built *wire.SealedFile
+	if build {
+		cfg := m.shardConfig(r)
+		cfg.Format, built = set.FileFormat, new(wire.SealedFile)
+		*built, checksum, err = tsdbshard.Seal(ctx, src, cfg, info.Index)
+	} else {
+		checksum, err = tsdbshard.Checksum(ctx, src)
 	}
-	if !build {
-		return nil
-	}
-	cfg := m.shardConfig(r)
-	cfg.Format = set.FileFormat
-	file, err := tsdbshard.WriteCanonical(ctx, src, cfg, info.Index)
 	if err != nil {
 		return err
 	}
 	m.mu.Lock()
-	r.seal.built = &file
+	r.seal.checksum, r.seal.known, r.seal.built = checksum, true, built
 	m.mu.Unlock()
-	return m.cfg.moment(momentBuilt)
+	return m.cfg.moment(momentExamined)
 }
 
 // sources pins the samples that a seal covers: the replica's own and, for an overlay,

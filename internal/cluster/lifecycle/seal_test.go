@@ -87,7 +87,7 @@ func TestProtocol3ASealedSetIsServedFromItsFileAlsoAfterARestart(t *testing.T) {
 func TestASealThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
 	t.Parallel()
 	for _, at := range []moment{
-		momentSealed, momentChecksummed, momentBuilt, momentReported,
+		momentSealed, momentExamined, momentReported,
 		momentVerified, momentServed, momentStopped, momentLogGone, momentCleared,
 	} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
@@ -152,7 +152,7 @@ func TestProtocol15LateSamplesGoToAnOverlayThatTakesItsBasesPlace(t *testing.T) 
 
 func TestTheSealOfAnOverlayThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
 	t.Parallel()
-	for _, at := range []moment{momentSealed, momentBuilt, momentReported, momentServed, momentStopped, momentCleared, momentHidden, momentMoved} {
+	for _, at := range []moment{momentSealed, momentExamined, momentReported, momentServed, momentStopped, momentCleared, momentHidden, momentMoved} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
 			t.Parallel()
 			r, base, _ := sealedRig(t)
