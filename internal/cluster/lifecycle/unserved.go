@@ -45,7 +45,7 @@ func (m *Manager) Unserved(ctx context.Context) (Unserved, error) {
 
 func (m *Manager) unservedLocked(ctx context.Context) (u Unserved, err error) {
 	// The map has a replica before its files exist, so the files are listed first.
-	replicas, err := salvage.InDataDir(m.cfg.DataDir)
+	replicas, err := salvage.OthersInDataDir(m.cfg.DataDir, m.inUse())
 	if err != nil {
 		return u, err
 	}
@@ -80,6 +80,19 @@ func (m *Manager) unservedLocked(ctx context.Context) (u Unserved, err error) {
 		u.Nameless, err = m.nameless(current)
 	}
 	return u, err
+}
+
+// inUse returns the members whose sets are sealed, or that run on their logs.
+func (m *Manager) inUse() map[setID]quorate.ReplicaID {
+	members := make(map[setID]quorate.ReplicaID)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for set, id := range m.cfg.Client.Map().SetsOn(m.cfg.Node) {
+		if r := m.replicas[set.ID]; r != nil && r.id == id && (set.Sealed != nil || r.group != nil) {
+			members[set.ID] = id
+		}
+	}
+	return members
 }
 
 // nameless returns the tenants without a record that have samples in the sets of a map, except

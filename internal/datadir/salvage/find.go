@@ -78,12 +78,21 @@ func Find(path string) ([]Replica, error) {
 	if filepath.Base(path) == setsName { // it stands for all samples of its data directory
 		return InDataDir(filepath.Dir(path))
 	}
-	return below(path)
+	return below(nil, path)
 }
 
 // InDataDir returns the replicas of a data directory, by set. It leaves out the trash.
-func InDataDir(dir string) ([]Replica, error) {
-	return below(filepath.Join(dir, setsName), filepath.Join(dir, raftName), filepath.Join(dir, KeptDir))
+func InDataDir(dir string) ([]Replica, error) { return OthersInDataDir(dir, nil) }
+
+// OthersInDataDir is InDataDir without the files that known replicas have in their place. It
+// does not look at those: a node may have ten thousand.
+func OthersInDataDir(dir string, known map[quorate.ReplicaSetID]quorate.ReplicaID) ([]Replica, error) {
+	names := make(map[string]bool, len(known))
+	for set, id := range known {
+		names[set.String()+"-"+id.String()] = true
+	}
+	isKnown := func(parent, name string) bool { return names[name] && filepath.Base(parent) != KeptDir }
+	return below(isKnown, filepath.Join(dir, setsName), filepath.Join(dir, raftName), filepath.Join(dir, KeptDir))
 }
 
 // At returns the files of a replica that are in their place in a data directory.
@@ -92,14 +101,17 @@ func At(dir string, set quorate.ReplicaSetID, id quorate.ReplicaID) Replica {
 	return Replica{Set: set, ID: id, Log: logAt(filepath.Join(dir, raftName, name)), Blocks: ifDir(filepath.Join(dir, setsName, name))}
 }
 
-// below returns the replicas in some directories, which may be missing.
-func below(dirs ...string) (found []Replica, err error) {
+// below returns the replicas in some directories, which may be missing. skip may be nil.
+func below(skip func(dir, name string) bool, dirs ...string) (found []Replica, err error) {
 	for _, dir := range dirs {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		for _, e := range entries {
+			if skip != nil && skip(dir, e.Name()) {
+				continue
+			}
 			if r, ok := replicaAt(filepath.Join(dir, e.Name())); ok {
 				found = append(found, r)
 			}
