@@ -100,23 +100,23 @@ func TestProtocol17OldBucketsAreSealedWhenQuiet(t *testing.T) {
 		}
 		expect(3*time.Hour, "open") // nobody reports: not known to be quiet
 		p.still()
-		expect(90*time.Minute, "open")
+		expect(3*time.Minute, "open")
 		moved := map[quorate.ReplicaSetID]uint64{}
 		for _, set := range p.setsAt(t, ts) {
 			moved[set.ID] = 8
 		}
 		p.progress.Store(&moved) // a sample came
-		expect(119*time.Minute, "open")
+		expect(4*time.Minute, "open")
 		p.leader.Set(func(l *metatest.Leader) { l.Term++ }) // another leader's timers start anew
-		expect(119*time.Minute, "open")
+		expect(4*time.Minute, "open")
 		p.progress.Store(new(map[quorate.ReplicaSetID]uint64))
 		expect(time.Minute, "open")
 		p.progress.Store(&moved) // reported again, it starts anew
-		expect(119*time.Minute, "open")
+		expect(4*time.Minute, "open")
 		p.leader.Set(func(l *metatest.Leader) { l.Elsewhere = true })
 		expect(time.Minute, "open")
 		p.leader.Set(func(l *metatest.Leader) { l.Elsewhere = false }) // and so it does for who leads again
-		expect(119*time.Minute, "open")
+		expect(4*time.Minute, "open")
 		expect(2*time.Minute, "sealed")
 	})
 }

@@ -19,6 +19,9 @@ const (
 	maxQuiet = 24 * time.Hour
 	// minQuiet is the shortest such time. It covers several passes.
 	minQuiet = time.Minute
+	// backfillQuiet is the longest such time for the first set of a past day. A backfill
+	// opens hundreds of them. If it comes back to one, that costs one more seal.
+	backfillQuiet = 5 * time.Minute
 	// absentAfter is how long a node may be silent before the judge stops waiting
 	// for it and it gets no new replicas. A restart takes less time, and seals are
 	// not urgent.
@@ -90,7 +93,11 @@ func (v view) ripe(b *clusterstate.BucketRecord, set *clusterstate.ReplicaSet) b
 		late := known && v.now.Sub(since) < minQuiet
 		return !late || b.Range.End <= now-2*p.LateWindow.Milliseconds()
 	}
-	return known && v.now.Sub(since) >= quietWindow(p.LateWindow, set.Generation)
+	window := quietWindow(p.LateWindow, set.Generation)
+	if set.Base == 0 {
+		window = min(window, backfillQuiet)
+	}
+	return known && v.now.Sub(since) >= window
 }
 
 // quietWindow returns how long a set of a generation must be quiet. It is the late
