@@ -261,7 +261,7 @@ func storageSettings(c *Config) []setting {
 			durationValue{&c.Flush.ShutdownTimeout, 0, hour}},
 		{"storage.page_cache_bytes", "The memory for the pages of blocks that queries read most recently, for all shards together. The system's free memory caches the files as well.",
 			bytesValue{&c.Storage.PageCacheBytes, MiB, 1024 * GiB}},
-		{"storage.trash_keep", "How long unneeded files stay in `data_dir`/trash before they are deleted: dropped buckets, and the logs and earlier blocks of sealed ones.",
+		{"storage.trash_keep", "How long unneeded files stay in `data_dir`/trash before they are deleted: dropped buckets, and the logs and earlier blocks of sealed ones. The latter go earlier, the oldest first, while they take more than 256 MiB and more than the node's sealed files.",
 			durationValue{&c.Storage.TrashKeep, time.Second, year}},
 		{"storage.min_free_bytes", "Below this much free space on the file system of `data_dir`, the files in the trash are deleted at once, the oldest first.",
 			bytesValue{&c.Storage.MinFreeBytes, 0, 1024 * GiB}},

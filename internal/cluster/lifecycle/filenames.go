@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
@@ -61,25 +62,24 @@ func trashName(ms int64, set setID, replica quorate.ReplicaID, count int) string
 	return name
 }
 
-// parseTrashName returns when a trash entry was made. ok is false for names of another
-// form, which do not belong to the trash.
-func parseTrashName(name string) (ms int64, ok bool) {
+// parseTrashName returns when a trash entry was made, and of which replica. ok is false for
+// names of another form, which do not belong to the trash.
+func parseTrashName(name string) (e trashEntry, ok bool) {
 	digits, rest, found := strings.Cut(name, "-set-")
 	ms, err := strconv.ParseInt(digits, 10, 64)
 	if !found || err != nil || ms < 0 {
-		return 0, false
+		return e, false
 	}
-	var set setID
-	var replica quorate.ReplicaID
 	count := 0
 	rest, number, counted := strings.Cut(rest, ".")
 	if counted {
 		if count, err = strconv.Atoi(number); err != nil || count < 1 {
-			return 0, false
+			return e, false
 		}
 	}
-	if n, err := fmt.Sscanf(rest, "%d-%d", &set, &replica); err != nil || n != 2 {
-		return 0, false
+	e = trashEntry{name: name, made: time.UnixMilli(ms)}
+	if n, err := fmt.Sscanf(rest, "%d-%d", &e.set, &e.replica); err != nil || n != 2 {
+		return e, false
 	}
-	return ms, trashName(ms, set, replica, count) == name
+	return e, trashName(ms, e.set, e.replica, count) == name
 }

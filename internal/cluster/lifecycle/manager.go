@@ -109,7 +109,7 @@ func New(cfg Config) (*Manager, error) {
 	if err := m.metrics.register(cfg.Registerer); err != nil {
 		return nil, fmt.Errorf("register lifecycle metrics: %w", err)
 	}
-	if m.trash, err = openTrash(cfg, m.metrics); err != nil {
+	if m.trash, err = openTrash(cfg, m.metrics, m.soundlySealed); err != nil {
 		return nil, err
 	}
 	if err := m.findings.load(cfg.DataDir); err != nil {

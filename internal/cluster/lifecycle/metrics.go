@@ -107,7 +107,7 @@ func newMetrics() *metrics {
 			"Entries in the trash when it was last looked at."),
 		removed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_node_trash_removed_total",
-			Help: "Entries removed from the trash, by reason: old, or space when that was short.",
+			Help: "Entries removed from the trash, by reason: old, space when that was short, or sealed when the logs of sealed sets took more space than the sealed files.",
 		}, []string{"reason"}),
 	}
 }

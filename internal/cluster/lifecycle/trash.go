@@ -13,10 +13,15 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/metasvc"
 )
 
-// sweepEvery is how often the trash is checked.
-const sweepEvery = 30 * time.Second
+const (
+	// sweepEvery is how often the trash is checked.
+	sweepEvery = 30 * time.Second
+	// leastSealedTrash is the space that the logs and blocks of sealed sets may always take.
+	leastSealedTrash = 256 << 20
+)
 
 // TrashLimits say how long files stay in the trash.
 type TrashLimits struct {
@@ -43,12 +48,15 @@ type trash struct {
 	free    func(dir string) (int64, error)
 	logger  *slog.Logger
 	metrics *metrics
+	// sealed returns the replicas that are served from a sound file on this disk, and how many
+	// bytes their entries may take.
+	sealed func() (replicas map[quorate.ReplicaID]bool, room int64)
 }
 
-func openTrash(cfg Config, m *metrics) (*trash, error) {
+func openTrash(cfg Config, m *metrics, sealed func() (map[quorate.ReplicaID]bool, int64)) (*trash, error) {
 	t := &trash{
 		dir: filepath.Join(cfg.DataDir, TrashDir), limits: cfg.Trash,
-		now: cfg.Now, free: cfg.Free, logger: cfg.Logger, metrics: m,
+		now: cfg.Now, free: cfg.Free, logger: cfg.Logger, metrics: m, sealed: sealed,
 	}
 	for _, dir := range []string{t.dir, filepath.Join(cfg.DataDir, SetsDir)} {
 		if err := durable.MkdirAll(dir); err != nil {
@@ -90,8 +98,10 @@ func (t *trash) run(ctx context.Context) {
 
 // trashEntry is one directory in the trash.
 type trashEntry struct {
-	name string
-	made time.Time
+	name    string
+	made    time.Time
+	set     setID
+	replica quorate.ReplicaID
 }
 
 // sweep deletes the entries that are old enough and, while space is short, the oldest
@@ -118,8 +128,67 @@ func (t *trash) sweep(ctx context.Context) error {
 		}
 		entries = entries[1:]
 	}
-	t.metrics.trashed.Set(float64(len(entries)))
-	return nil
+	removed, err := t.trim(ctx, entries)
+	t.metrics.trashed.Set(float64(len(entries) - removed))
+	return err
+}
+
+// trim deletes what sealed sets have left behind, except the newest entries that fit into
+// their room. A backfill seals years in a day, and its logs take five times their space.
+func (t *trash) trim(ctx context.Context, entries []trashEntry) (removed int, err error) {
+	if len(entries) == 0 {
+		return 0, nil
+	}
+	sealed, room := t.sealed()
+	for _, e := range slices.Backward(entries) {
+		if !sealed[e.replica] || ctx.Err() != nil {
+			continue
+		}
+		if room >= 0 {
+			bytes, err := t.size(e)
+			if err != nil {
+				return removed, err
+			}
+			if room -= bytes; room >= 0 {
+				continue
+			}
+		}
+		if err := t.remove(e, "sealed"); err != nil {
+			return removed, err
+		}
+		removed++
+	}
+	return removed, nil
+}
+
+func (t *trash) size(e trashEntry) (bytes int64, err error) {
+	err = filepath.WalkDir(filepath.Join(t.dir, e.name), func(_ string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		info, err := d.Info()
+		if err == nil {
+			bytes += info.Size()
+		}
+		return err
+	})
+	return bytes, err
+}
+
+// soundlySealed is trash.sealed. The room is that of the sealed files themselves.
+func (m *Manager) soundlySealed() (replicas map[quorate.ReplicaID]bool, room int64) {
+	current, replicas := m.cfg.Client.Map(), make(map[quorate.ReplicaID]bool)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range m.replicas {
+		set := current.Set(r.set)
+		if r.sealed == nil || r.remote || r.leftover || r.differs || r.damage != nil || set == nil || set.State != metasvc.ReplicaSetSealed {
+			continue
+		}
+		replicas[r.id] = !r.busy
+		room += int64(set.Sealed.File.Bytes)
+	}
+	return replicas, max(room, leastSealedTrash)
 }
 
 // list returns the entries, the oldest first. Other files in the trash directory are
@@ -130,8 +199,8 @@ func (t *trash) list() (entries []trashEntry, err error) {
 		return nil, err
 	}
 	for _, e := range names {
-		if ms, ok := parseTrashName(e.Name()); ok && e.IsDir() {
-			entries = append(entries, trashEntry{name: e.Name(), made: time.UnixMilli(ms)})
+		if entry, ok := parseTrashName(e.Name()); ok && e.IsDir() {
+			entries = append(entries, entry)
 		}
 	}
 	slices.SortFunc(entries, func(a, b trashEntry) int { return a.made.Compare(b.made) })

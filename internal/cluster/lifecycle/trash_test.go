@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
 )
 
 // clockAt is a wall clock that tests move.
@@ -23,7 +26,8 @@ func (c *clockAt) now() time.Time { return c.at }
 // trashFor makes a trash with a clock and a file system that has so much space.
 func trashFor(t *testing.T, limits TrashLimits, clock *clockAt, free *int64) *trash {
 	t.Helper()
-	tr, err := openTrash(Config{DataDir: t.TempDir(), Trash: limits.withDefaults(), Now: clock.now, Logger: slog.New(slog.DiscardHandler)}, newMetrics())
+	tr, err := openTrash(Config{DataDir: t.TempDir(), Trash: limits.withDefaults(), Now: clock.now, Logger: slog.New(slog.DiscardHandler)}, newMetrics(),
+		func() (map[quorate.ReplicaID]bool, int64) { return nil, 0 })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,6 +94,23 @@ func TestTheTrashGivesSpaceBackAtOnceWhenItIsShort(t *testing.T) {
 	if got := testutil.ToFloat64(tr.metrics.removed.WithLabelValues("space")); got != 2 {
 		t.Errorf("%v removals count as for space, want 2", got)
 	}
+}
+
+func TestProtocol16OnlyWhatSealedSetsLeftIsDeletedForItsSize(t *testing.T) {
+	clock, free := &clockAt{time.UnixMilli(1000)}, int64(1)
+	tr := trashFor(t, TrashLimits{Keep: time.Hour}, clock, &free)
+	tr.sealed = func() (map[quorate.ReplicaID]bool, int64) {
+		return map[quorate.ReplicaID]bool{2: true, 3: true, 5: true, 6: true}, 250
+	}
+	for i, bytes := range []int{1000, 1, 100, 1000, 100, 100} {
+		clock.at = clock.at.Add(time.Second)
+		entry, err := tr.newEntry(7, quorate.ReplicaID(i+1))
+		require.NoError(t, err)
+		require.NoError(t, os.Mkdir(filepath.Join(entry, trashedLog), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(entry, trashedLog, "segment"), make([]byte, bytes), 0o600))
+	}
+	require.NoError(t, tr.sweep(t.Context()))
+	require.Equal(t, []string{"2000-set-7-1", "5000-set-7-4", "6000-set-7-5", "7000-set-7-6"}, tr.names(t))
 }
 
 func TestProtocol16TheTrashDeletesNothingThatItDoesNotKnow(t *testing.T) {
@@ -160,7 +181,8 @@ func FuzzTrashName(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		ms, ok := parseTrashName(name)
+		e, ok := parseTrashName(name)
+		ms := e.made.UnixMilli()
 		if !ok {
 			return
 		}
