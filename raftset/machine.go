@@ -103,6 +103,7 @@ func (m *machine) apply(logs []*raft.Log) error {
 			return fmt.Errorf("apply entry %d: %w", l.Index, err)
 		}
 	}
+	m.proposer.group.announce(logs[len(logs)-1])
 	clear(m.entries)
 	m.news.tell()
 	return nil
