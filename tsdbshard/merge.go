@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -210,9 +212,12 @@ func (m *deltaMerger) row(ref uint32) error {
 	return m.w.Row(ref, block.Newest{Kind: uint8(newest.kind), Time: newest.time, Bits: newest.bits, Start: newest.start}, m.chunks)
 }
 
-// keepRows is the number of samples from which a chunk is copied into a merged block
-// unchanged. Shorter ones are encoded again together with their neighbours.
-const keepRows = chunk.MaxFloatRows / 2
+// isHalfFull reports whether a chunk is copied into a merged block unchanged. Shorter ones
+// are encoded again together with their neighbours. Chunks of histograms fill up by bytes.
+func isHalfFull(c *chunk.Chunk) bool {
+	isHistograms := c.Kind == chunk.Histograms || c.Kind == chunk.FloatHistograms
+	return c.Rows >= chunk.MaxFloatRows/2 || isHistograms && len(c.Values) >= chunkenc.TargetBytesPerHistogramChunk/2
+}
 
 // encode builds m.chunks from m.parts. If samples were deleted or parts overlap, it
 // encodes all of them again: a histogram chunk records whether its first sample is a
@@ -230,7 +235,7 @@ func (m *deltaMerger) encode(masked bool) error {
 	m.samples = m.samples[:0]
 	for i := range m.parts {
 		p := &m.parts[i]
-		if p.Rows < keepRows {
+		if !isHalfFull(&p.Chunk) {
 			if m.samples, err = m.g.decode(m.samples, p); err != nil {
 				return err
 			}
