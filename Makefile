@@ -6,7 +6,7 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 3m
 
-.PHONY: help build console test-console packages test-packages run test race lint fuzz e2e faults mutants bench prometheus ci soak clean
+.PHONY: help build console test-console packages test-packages run test race lint fuzz e2e faults mutants bench compare prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
@@ -60,6 +60,10 @@ mutants: ## expect the faults to find each guard that is switched off; needs roo
 
 bench: ## the load W1: 100k series x 100 rounds against a server built here
 	benchmarks/run-w1.sh
+
+compare: ## Quorate beside its peers, which are built into BIN/peers; OPTIONS=--help
+	$(GO) build -o $(BIN)/ ./cmd/quorate ./benchmarks/scenarios
+	$(BIN)/scenarios --quorate=$(BIN)/quorate compare --peers=$(BIN)/peers --picture=$(BIN)/compare.svg $(OPTIONS)
 
 prometheus: ## build the real Prometheus and promtool into BIN
 	tools/prometheus/build.sh $(BIN)

@@ -30,7 +30,8 @@ type commandLine struct {
 	Months   months   `cmd:"" help:"Queries over a month and a year beside VictoriaMetrics."`
 	Wide     wide     `cmd:"" help:"A year of many series in little memory and with few open files."`
 
-	Day dayInTheLife `cmd:"" help:"A day of a million series: churn, dashboards, rules, midnight, the seal and an archive."`
+	Day     dayInTheLife `cmd:"" help:"A day of a million series: churn, dashboards, rules, midnight, the seal and an archive."`
+	Compare comparison   `cmd:"" help:"Quorate and its peers under the same load, in one table."`
 
 	Cold         coldDays     `cmd:"" help:"Restore a year from a bucket, and query it in place."`
 	ArchiveWrite archiveWrite `cmd:"" help:"What an archive costs writes."`
@@ -67,7 +68,7 @@ type scenario interface {
 
 func (cl *commandLine) run(ctx context.Context, parsed *kong.Context, out io.Writer) error {
 	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History, "months": &cl.Months, "wide": &cl.Wide,
-		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits, "day": &cl.Day,
+		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits, "day": &cl.Day, "compare": &cl.Compare,
 		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion, "cold": &cl.Cold, "archive-write": &cl.ArchiveWrite}
 	dir, err := os.MkdirTemp(cl.Dir, "quorate-scenario.")
 	if err != nil {

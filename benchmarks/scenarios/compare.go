@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/benchmarks"
+)
+
+// comparison gives Quorate and its peers the same bytes, one after the other, and prints one table.
+type comparison struct {
+	Systems []string `placeholder:"NAME" help:"Some of quorate, prometheus, victoriametrics, quorate-3, victoriametrics-3, thanos-3 and cortex-3 (all)."`
+	Peers   string   `default:"bin/peers" placeholder:"DIR" help:"Where built peers are kept. Missing ones are built."`
+	Tools   string   `default:"tools" placeholder:"DIR" help:"The repository's scripts that build peers."`
+	Picture string   `placeholder:"FILE" help:"Draw the table into this file, as SVG or PNG."`
+	Queries bool     `help:"Ask all dashboard queries, and print a second table with them."`
+
+	Series    int  `default:"100000" help:"Series."`
+	Rounds    int  `default:"60" help:"Samples per series in the steady phase."`
+	DaySeries int  `default:"500" help:"Series of the day."`
+	DayRounds int  `default:"5760" help:"Samples per series, spread over the day."`
+	LastDay   bool `help:"The day is the last 24 hours, not yesterday."`
+	Times     int  `default:"21" help:"How often a query is asked, at most."`
+}
+
+// comparedLoads are what each system is sent. The first three follow each other, with the same series.
+type comparedLoads struct {
+	first, steady, beforeKill benchmarks.WorkloadConfig
+	day                       benchmarks.WorkloadConfig
+}
+
+// loads returns the same loads for all systems.
+func (c *comparison) loads(now time.Time) comparedLoads {
+	const interval, roundsBeforeKill = 15 * time.Second, 3
+	// VictoriaMetrics hides the last 30 s from queries.
+	next := benchmarks.RecentStart(now.Add(-time.Minute), 1+c.Rounds+roundsBeforeKill+3, interval)
+	following := func(rounds int) benchmarks.WorkloadConfig {
+		w := benchmarks.WorkloadConfig{Series: c.Series, Rounds: rounds, Interval: interval, Start: next, Seed: 1}
+		next = next.Add(time.Duration(rounds) * interval)
+		return w
+	}
+	end := now.Truncate(day)
+	if c.LastDay {
+		end = now.Add(-time.Minute).Truncate(time.Second)
+	}
+	return comparedLoads{
+		first: following(1), steady: following(c.Rounds), beforeKill: following(roundsBeforeKill),
+		day: benchmarks.WorkloadConfig{Series: c.DaySeries, Rounds: c.DayRounds, Interval: day / time.Duration(c.DayRounds), Start: end.Add(-day), Seed: 1},
+	}
+}
+
+// selected returns the systems to compare, after a check of the options.
+func (c *comparison) selected() ([]system, error) {
+	if min(c.Series, c.DaySeries, c.Times) < 1 || min(c.Rounds, c.DayRounds) < 2 {
+		return nil, errors.New("want --series, --day-series and --times of at least 1, and --rounds and --day-rounds of at least 2")
+	}
+	all := systems()
+	var names []string
+	for _, s := range all {
+		names = append(names, s.name)
+	}
+	for _, name := range c.Systems {
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("--systems names %q: want some of %s", name, strings.Join(names, ", "))
+		}
+	}
+	return slices.DeleteFunc(all, func(s system) bool { return len(c.Systems) > 0 && !slices.Contains(c.Systems, s.name) }), nil
+}
+
+func (c *comparison) run(ctx context.Context, l *lab) error {
+	selected, err := c.selected()
+	if err != nil {
+		return err
+	}
+	// All are built first, so that the samples are recent when they are sent.
+	var trials []*trial
+	var absent []string
+	for _, s := range selected {
+		binary, err := c.binary(ctx, l, s)
+		if err != nil {
+			absent = append(absent, fmt.Sprintf("%s is not built: %v.", s.title, err))
+			continue
+		}
+		trials = append(trials, &trial{options: c, binary: binary, outcome: outcome{system: s}})
+	}
+	loads := c.loads(time.Now())
+	var outcomes []outcome
+	var failures error
+	for _, t := range trials {
+		fmt.Fprintln(os.Stderr, "measuring", t.title)
+		if err := t.run(ctx, l, loads); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			absent = append(absent, t.title+" failed during the measurement.")
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", t.title, err))
+			continue
+		}
+		outcomes = append(outcomes, t.outcome)
+	}
+	c.print(l, loads, outcomes, absent)
+	if c.Picture != "" && len(outcomes) > 0 {
+		failures = errors.Join(failures, drawComparison(c.Picture, outcomes))
+	}
+	return failures
+}
+
+// binary returns the program of a system.
+func (c *comparison) binary(ctx context.Context, l *lab, s system) (string, error) {
+	switch {
+	case s.unbuildable != "":
+		return "", errors.New(s.unbuildable)
+	case s.program == "":
+		return l.quorate, nil
+	}
+	return s.provide(ctx, c.Tools, c.Peers)
+}

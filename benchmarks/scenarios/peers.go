@@ -1,0 +1,94 @@
+package main
+
+import (
+	"context"
+	"debug/buildinfo"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// system is Quorate or a peer, in one shape: a column of the comparison.
+type system struct {
+	name, title string
+	replicas    int
+	// fsyncs tells whether a write is answered only after an fsync. It is read from the code, not measured.
+	fsyncs bool
+	// lag is how long work on a write may wait after the answer, while the processes are idle.
+	lag time.Duration
+
+	// program is a peer's binary, and empty for Quorate. build is the script in tools that makes it, with
+	// the arguments that follow the directory.
+	program string
+	build   []string
+	// unbuildable says why there is no such script.
+	unbuildable string
+
+	// start starts all processes on the lab's directory, and returns when they are ready.
+	start func(ctx context.Context, l *lab, binary string) (*deployment, error)
+	// compact brings a day of samples into the files that keep them for long. It returns the bytes
+	// that one replica of a sample takes in them.
+	compact func(ctx context.Context, d *deployment, start time.Time, samples int) (float64, error)
+}
+
+// systems are all that can be compared, in the order of the table.
+func systems() []system {
+	return []system{
+		{name: "quorate", title: "Quorate", replicas: 1, fsyncs: true, start: deployQuorate, compact: compactQuorate},
+		{
+			name: "prometheus", title: "Prometheus", replicas: 1,
+			program: "prometheus", build: []string{"prometheus/build.sh"}, start: deployPrometheus, compact: compactPrometheus,
+		},
+		{
+			// It keeps rows in a buffer for 2 s, and parts in memory for 5 s (-inmemoryDataFlushInterval).
+			name: "victoriametrics", title: "VictoriaMetrics", replicas: 1, lag: 8 * time.Second,
+			program: "victoria-metrics", build: []string{"vmagent/build.sh", "victoria-metrics"}, start: deployVictoriaMetrics, compact: compactVictoriaMetrics,
+		},
+		{name: "quorate-3", title: "Quorate ×3", replicas: 3, fsyncs: true, start: deployQuorateCluster, compact: compactQuorate},
+		{
+			name: "victoriametrics-3", title: "VictoriaMetrics cluster ×3", replicas: 3,
+			unbuildable: "its Go module, version v1.151.0-cluster, could not be downloaded, so `tools` has no build of it",
+		},
+		{
+			name: "thanos-3", title: "Thanos ×3", replicas: 3,
+			program: "thanos", build: []string{"thanos/build.sh"}, start: deployThanos, compact: compactThanos,
+		},
+		{
+			name: "cortex-3", title: "Cortex ×3", replicas: 3,
+			program: "cortex", build: []string{"cortex/build.sh"}, start: deployCortex, compact: compactCortex,
+		},
+	}
+}
+
+// provide returns a peer's binary in a directory. It builds the binary unless it is there.
+func (s system) provide(ctx context.Context, tools, dir string) (string, error) {
+	binary := filepath.Join(dir, s.program)
+	if _, err := os.Stat(binary); err == nil {
+		return filepath.Abs(binary)
+	}
+	script := filepath.Join(tools, s.build[0])
+	if out, err := exec.CommandContext(ctx, script, append([]string{dir}, s.build[1:]...)...).CombinedOutput(); err != nil {
+		const enough = 300
+		return "", fmt.Errorf("%s: %w: %s", script, err, strings.TrimSpace(string(out[max(0, len(out)-enough):])))
+	}
+	return filepath.Abs(binary)
+}
+
+// prometheusModule matches the version of Prometheus' Go module, in which 3.15.0 is v0.315.0.
+var prometheusModule = regexp.MustCompile(`^v0\.(3)0?(\d+)\.`)
+
+// versionOf returns the version of the module from which a binary was built.
+func versionOf(binary string) (string, error) {
+	info, err := buildinfo.ReadFile(binary)
+	if err != nil {
+		return "", err
+	}
+	if info.Main.Path == "github.com/prometheus/prometheus" {
+		return prometheusModule.ReplaceAllString(info.Main.Version, "v$1.$2."), nil
+	}
+	return info.Main.Version, nil
+}

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+func deployQuorate(ctx context.Context, l *lab, _ string) (*deployment, error) {
+	s, _, err := l.startQuorate(ctx, "log: {level: warn}", "peer: {listen: '127.0.0.1:0'}")
+	if err != nil {
+		return nil, err
+	}
+	return &deployment{lab: l, servers: []*server{s}, writes: []string{s.http + "/api/v1/write"}, reads: s}, nil
+}
+
+func deployQuorateCluster(ctx context.Context, l *lab, _ string) (*deployment, error) {
+	c, err := l.startCluster(ctx, 3)
+	if err != nil {
+		return nil, err
+	}
+	d := &deployment{lab: l, servers: c.nodes, reads: c.nodes[0]}
+	for _, s := range c.nodes {
+		d.writes = append(d.writes, s.http+"/api/v1/write")
+	}
+	return d, nil
+}
+
+// compactQuorate seals the day, as the server does by itself two hours after midnight.
+func compactQuorate(ctx context.Context, d *deployment, start time.Time, _ int) (float64, error) {
+	sets, err := d.reads.seal(ctx, start)
+	if err != nil {
+		return 0, err
+	}
+	var size, samples int64
+	for _, set := range sets {
+		size, samples = size+set.Bytes, samples+set.Samples
+	}
+	if samples == 0 {
+		return 0, errors.New("the sealed day has no samples")
+	}
+	return float64(size) / float64(samples), nil
+}
