@@ -6,9 +6,6 @@
 #   SERIES=1000000 ROUNDS=10   W2
 #   RATE=50000                 W3: latency at a fixed rate
 #   PROTOCOL=2.0               remote write 2.0
-#   SYSTEM=prometheus          the real Prometheus instead, of tools/prometheus
-#                              or as built before in PROMETHEUS=FILE
-#   SYSTEM=victoriametrics     VictoriaMetrics, of tools/vmagent or in VICTORIAMETRICS=FILE
 #   PROFILE=cpu.pprof          a CPU profile of the steady phase
 #   DATA=DIR                   where the data directory is made (TMPDIR or /tmp)
 #   PORT=19240                 HTTP; Quorate takes the next two ports, too
@@ -21,9 +18,7 @@ port=${PORT:-19240}
 http=127.0.0.1:$port
 admin=127.0.0.1:$((port + 1))
 tmp=$(mktemp -d "${DATA:-${TMPDIR:-/tmp}}/quorate-w1.XXXXXX")
-read_back=http://$http/api/v1/query
 server=''
-measure=()
 trap stop_hard EXIT
 trap explain ERR
 
@@ -41,56 +36,22 @@ explain() {
 	fi
 }
 
-start_quorate() {
-	go build -o "$tmp/" ./cmd/quorate
-	"$tmp/quorate" --data.dir "$tmp/data" --log.level warn \
-		--http.listen "$http" --admin.listen "$admin" --peer.listen "127.0.0.1:$((port + 2))" >"$tmp/server.log" 2>&1 &
-	server=$!
-	measure=(--metrics "http://$http/metrics" --log-bytes-metric quorate_raft_entry_bytes_total)
-}
+go build -o "$tmp/" ./cmd/quorate ./benchmarks/loadgen
+"$tmp/quorate" --data.dir "$tmp/data" --log.level warn \
+	--http.listen "$http" --admin.listen "$admin" --peer.listen "127.0.0.1:$((port + 2))" >"$tmp/server.log" 2>&1 &
+server=$!
 
-start_prometheus() {
-	if [ -z "${PROMETHEUS:-}" ]; then
-		tools/prometheus/build.sh "$tmp"
-	fi
-	admin=$http # one listener serves all
-	echo 'global: {}' >"$tmp/prometheus.yml"
-	"${PROMETHEUS:-$tmp/prometheus}" --config.file="$tmp/prometheus.yml" --storage.tsdb.path="$tmp/data" \
-		--web.enable-remote-write-receiver --web.enable-admin-api --web.listen-address="$http" \
-		--storage.tsdb.retention.time=30d --log.level=warn >"$tmp/server.log" 2>&1 &
-	server=$!
-}
-
-# VictoriaMetrics shows a sample seconds after its answer, so nothing is read back.
-start_victoriametrics() {
-	if [ -z "${VICTORIAMETRICS:-}" ]; then
-		tools/vmagent/build.sh "$tmp" victoria-metrics
-	fi
-	admin=$http read_back=''
-	"${VICTORIAMETRICS:-$tmp/victoria-metrics}" -storageDataPath="$tmp/data" -httpListenAddr="$http" \
-		-loggerLevel=WARN >"$tmp/server.log" 2>&1 &
-	server=$!
-}
-
-case ${SYSTEM:=quorate} in
-quorate | prometheus | victoriametrics) "start_$SYSTEM" ;;
-*)
-	echo "SYSTEM=$SYSTEM: want quorate, prometheus or victoriametrics" >&2
-	exit 2
-	;;
-esac
-go build -o "$tmp/" ./benchmarks/loadgen
-
+measure=(--metrics "http://$http/metrics" --log-bytes-metric quorate_raft_entry_bytes_total)
 if [ -n "${PROFILE:-}" ]; then
 	measure+=(--profile "http://$admin/debug/pprof/profile" --profile-out "$PROFILE")
 fi
 "$tmp/loadgen" \
 	--url "http://$http/api/v1/write" \
 	--ready "http://$http/-/ready" \
-	--read-back "$read_back" \
+	--read-back "http://$http/api/v1/query" \
 	--series "${SERIES:-100000}" --rounds "${ROUNDS:-100}" --rate "${RATE:-0}" \
 	--protocol "${PROTOCOL:-1.0}" --pid "$server" \
-	${measure[@]+"${measure[@]}"} "$@"
+	"${measure[@]}" "$@"
 echo "data directory: $(du -sk "$tmp/data" | cut -f1) KiB"
 
 # A drained stop is part of what is run: the server must exit with 0.
