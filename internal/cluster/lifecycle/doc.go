@@ -58,5 +58,6 @@
 //	findings                                 known damage, for the next start
 //	trash/<unix ms>-set-<set>-<replica>/     what was given up then:
 //	    sets/  raft/                         parts of these directories, or all
+//	    replaced                             marks those whose samples a sealed file has
 //	salvage/<set>-<replica>/                 the same, if no other replica may have its samples
 package lifecycle

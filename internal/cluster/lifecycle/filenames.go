@@ -33,6 +33,8 @@ const (
 	trashedSets = "sets"
 	// trashedLog is the part that has the log.
 	trashedLog = "raft"
+	// replacedFile in a trash entry says that a sealed file has exactly the entry's samples.
+	replacedFile = "replaced"
 	// dismissedFile in SalvageDir has a line for each tenant without a record whose samples are
 	// no longer reported.
 	dismissedFile = "dismissed-tenants"

@@ -106,13 +106,18 @@ func (m *Manager) wantsFetch(set *metasvc.ReplicaSet, r *replica) bool {
 	return r.lacksFile
 }
 
+// ownChecksum returns the checksum of the replica's own samples at the seal.
+func ownChecksum(set *metasvc.ReplicaSet, r *replica) (checksum [32]byte, known bool) {
+	if report := reportOf(set, r.id); !r.seal.known && report != nil {
+		return report.Checksum, true
+	}
+	return r.seal.checksum, r.seal.known
+}
+
 // differs reports whether the replica's own samples are known to differ from those that
 // its set was sealed with. It counts each such replica once.
 func (m *Manager) differs(set *metasvc.ReplicaSet, r *replica) bool {
-	own, known := r.seal.checksum, r.seal.known
-	if report := reportOf(set, r.id); !known && report != nil {
-		own, known = report.Checksum, true
-	}
+	own, known := ownChecksum(set, r)
 	if !known || own == set.Sealed.Checksum {
 		return false
 	}
@@ -305,6 +310,11 @@ func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	}
 	if err := m.moveBesideFile(set, r, entry); err != nil {
 		return err
+	}
+	if own, known := ownChecksum(set, r); known && own == set.Sealed.Checksum {
+		if err := m.trash.markReplaced(entry); err != nil {
+			return err
+		}
 	}
 	m.mu.Lock()
 	r.leftover = false

@@ -80,6 +80,14 @@ func (t *trash) newEntry(set setID, replica quorate.ReplicaID) (string, error) {
 	}
 }
 
+// markReplaced allows trim to delete an entry. It leaves those alone that are kept for salvage.
+func (t *trash) markReplaced(entry string) error {
+	if filepath.Dir(entry) != t.dir {
+		return nil
+	}
+	return durable.WriteFile(filepath.Join(entry, replacedFile), nil)
+}
+
 // run empties the trash until the context ends.
 func (t *trash) run(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
@@ -144,6 +152,9 @@ func (t *trash) trim(ctx context.Context, entries []trashEntry) (removed int, er
 		if !sealed[e.replica] || ctx.Err() != nil {
 			continue
 		}
+		if _, err := os.Stat(filepath.Join(t.dir, e.name, replacedFile)); err != nil {
+			continue
+		}
 		if room >= 0 {
 			bytes, err := t.size(e)
 			if err != nil {
@@ -182,7 +193,7 @@ func (m *Manager) soundlySealed() (replicas map[quorate.ReplicaID]bool, room int
 	defer m.mu.Unlock()
 	for _, r := range m.replicas {
 		set := current.Set(r.set)
-		if r.sealed == nil || r.remote || r.leftover || r.differs || r.damage != nil || set == nil || set.State != metasvc.ReplicaSetSealed {
+		if r.sealed == nil || r.remote || r.leftover || r.damage != nil || set == nil || set.State != metasvc.ReplicaSetSealed {
 			continue
 		}
 		replicas[r.id] = !r.busy

@@ -100,7 +100,7 @@ func TestProtocol16OnlyWhatSealedSetsLeftIsDeletedForItsSize(t *testing.T) {
 	clock, free := &clockAt{time.UnixMilli(1000)}, int64(1)
 	tr := trashFor(t, TrashLimits{Keep: time.Hour}, clock, &free)
 	tr.sealed = func() (map[quorate.ReplicaID]bool, int64) {
-		return map[quorate.ReplicaID]bool{2: true, 3: true, 5: true, 6: true}, 250
+		return map[quorate.ReplicaID]bool{2: true, 3: true, 4: true, 5: true, 6: true}, 250
 	}
 	for i, bytes := range []int{1000, 1, 100, 1000, 100, 100} {
 		clock.at = clock.at.Add(time.Second)
@@ -108,6 +108,9 @@ func TestProtocol16OnlyWhatSealedSetsLeftIsDeletedForItsSize(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.Mkdir(filepath.Join(entry, trashedLog), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(entry, trashedLog, "segment"), make([]byte, bytes), 0o600))
+		if i+1 != 4 { // it was discarded from salvage, or differed. The file of replica 1 is damaged.
+			require.NoError(t, tr.markReplaced(entry))
+		}
 	}
 	require.NoError(t, tr.sweep(t.Context()))
 	require.Equal(t, []string{"2000-set-7-1", "5000-set-7-4", "6000-set-7-5", "7000-set-7-6"}, tr.names(t))
