@@ -19,8 +19,8 @@ func (g *Group) announce(entry *raft.Log) {
 	}
 }
 
-// sendCommit implements transport. It sends what the library's empty append would be, behind
-// the entries. The answers do not matter: the library repeats it.
+// sendCommit implements transport. It sends what the library's empty append would be. A
+// member that lags rejects it. The answers do not matter: the library repeats it.
 func (t *peerTransport) sendCommit(entry position) {
 	g := t.group
 	args := raft.AppendEntriesRequest{Term: entry.term, PrevLogEntry: entry.index, PrevLogTerm: entry.term, LeaderCommitIndex: entry.index}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// beatsPerTimeout is how many beats a heartbeat timeout has. A leader's pause
+// beatsPerTimeout is how many beats a heartbeat timeout has. An active leader's pause
 // between two heartbeats, which the library makes a tenth to a fifth of the
 // timeout, stays under a quarter of it (see vigilTurn).
 const beatsPerTimeout = 40

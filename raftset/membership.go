@@ -192,6 +192,7 @@ func (g *Group) makeChange(ctx context.Context, c memberChange) error {
 		return err
 	}
 	deadline, _ := ctx.Deadline()
+	g.pace.wake() // before the main loop waits for the disk
 	c.request(base.index, max(time.Until(deadline), time.Millisecond))
 	for {
 		news := g.news.wait()

@@ -29,9 +29,9 @@ func (h *Host) pulse() {
 	time.AfterFunc(h.cfg.HeartbeatTimeout/pulsesPerTimeout, h.pulse)
 }
 
-// pace sets the library's timeouts, and lets a group without writes fall quiet. The
-// library's timers of a quiet group stand still: the host's pulse has its leader send
-// heartbeats, and the vigil watches for its followers. The heartbeats are the same, and so
+// pace sets the library's timeouts, and lets a group without writes fall quiet. A
+// quiet group has no timers for heartbeats: the host's pulse has its leader send
+// them, and the vigil watches for its followers. The heartbeats are the same, and so
 // are terms, votes and promises.
 type pace struct {
 	group *Group

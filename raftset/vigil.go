@@ -8,8 +8,8 @@ import (
 
 const (
 	// vigilTurn is the part of a heartbeat timeout that lies between the turns of
-	// two voters to run for leader. It is longer than a leader's pause between two
-	// heartbeats, so that two voters seldom run at once and split the votes.
+	// two voters to run for leader. Their last heartbeats are less far apart, so
+	// that two voters seldom run at once and split the votes.
 	vigilTurn = 4
 	// vigilAgain is the part of a heartbeat timeout after which a replica is
 	// checked again that already misses its leader, or runs for leader.
