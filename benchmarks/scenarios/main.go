@@ -28,6 +28,7 @@ type commandLine struct {
 	Idle     idle     `cmd:"" help:"What sealed sets and tenants cost a server that does nothing."`
 	History  history  `cmd:"" help:"Range queries over a day of sealed buckets beside a real Prometheus."`
 	Months   months   `cmd:"" help:"Queries over a month and a year beside VictoriaMetrics."`
+	Backfill backfill `cmd:"" help:"A past year by remote write, beside VictoriaMetrics."`
 	Wide     wide     `cmd:"" help:"A year of many series in little memory and with few open files."`
 
 	Day     dayInTheLife `cmd:"" help:"A day of a million series: churn, dashboards, rules, midnight, the seal and an archive."`
@@ -67,7 +68,7 @@ type scenario interface {
 }
 
 func (cl *commandLine) run(ctx context.Context, parsed *kong.Context, out io.Writer) error {
-	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History, "months": &cl.Months, "wide": &cl.Wide,
+	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History, "months": &cl.Months, "wide": &cl.Wide, "backfill": &cl.Backfill,
 		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits, "day": &cl.Day, "compare": &cl.Compare,
 		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion, "cold": &cl.Cold, "archive-write": &cl.ArchiveWrite}
 	dir, err := os.MkdirTemp(cl.Dir, "quorate-scenario.")

@@ -100,22 +100,28 @@ func (m *months) run(ctx context.Context, l *lab) error {
 
 // start starts VictoriaMetrics, Quorate and perhaps a cluster, and returns a server of each.
 func (m *months) start(ctx context.Context, l *lab) ([]*server, error) {
-	settings, listen := longRetention, "127.0.0.1:"+strconv.Itoa(l.port+2)
-	peer, _, err := l.start(ctx, &server{name: "victoriametrics", http: "http://" + listen}, m.VictoriaMetrics, "-httpListenAddr="+listen,
-		"-storageDataPath="+filepath.Join(l.dir, "victoriametrics"), "-retentionPeriod=2y", "-search.disableCache", "-loggerLevel=WARN")
+	peer, err := startLongVictoriaMetrics(ctx, l, m.VictoriaMetrics)
 	if err != nil {
 		return nil, err
 	}
-	one, _, err := l.startQuorate(ctx, settings)
+	one, _, err := l.startQuorate(ctx, longRetention)
 	if err != nil || !m.Cluster {
 		return []*server{peer, one}, err
 	}
 	l.port += clusterPorts
-	three, err := l.startCluster(ctx, 3, settings)
+	three, err := l.startCluster(ctx, 3, longRetention)
 	if err != nil {
 		return nil, err
 	}
 	return []*server{peer, one, three.nodes[0]}, nil
+}
+
+// startLongVictoriaMetrics starts one that keeps two years, and caches no results.
+func startLongVictoriaMetrics(ctx context.Context, l *lab, binary string) (*server, error) {
+	listen := l.address(0, 2)
+	s, _, err := l.start(ctx, &server{name: "victoriametrics", http: "http://" + listen}, binary, "-httpListenAddr="+listen,
+		"-storageDataPath="+filepath.Join(l.dir, "victoriametrics"), "-retentionPeriod=2y", "-search.disableCache", "-loggerLevel=WARN")
+	return s, err
 }
 
 // compare prints the table of a dataset.
