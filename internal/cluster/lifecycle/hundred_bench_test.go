@@ -1,0 +1,27 @@
+package lifecycle
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testing/testcpu"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// BenchmarkHundredNodes measures the pass of one node of docs/sizing.md over its sealed replicas,
+// when nothing is due.
+func BenchmarkHundredNodes(b *testing.B) {
+	leader, _ := metatest.HundredNodes(b)
+	current := clusterstate.MapOf(leader.Machine.Snapshot())
+	m := bareManager()
+	m.cfg.Node = metatest.OneOfHundred(7).ID
+	for set, id := range current.SetsOn(m.cfg.Node) {
+		r := newReplica(set.ID, id)
+		if r.busy = set.Sealed == nil; !r.busy {
+			r.sealed = new(tsdbshard.Sealed)
+		}
+		m.replicas[set.ID] = r
+	}
+	testcpu.Loop(b, func() { m.reconcile(b.Context(), current) })
+}
