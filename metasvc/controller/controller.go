@@ -219,10 +219,10 @@ func (c *Controller) pass(ctx context.Context) error {
 	var undecided []quorate.ReplicaSetID
 	var settings, kept []string
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
-		v := views(s)
+		v := views(s).unsettled()
 		undecided = v.undecided()
 		settings, kept = differing(c.cfg.DefaultPolicy, s), c.cfg.keptValues(s)
-		pending := hasPending(s)
+		pending := hasPending(v.state)
 		c.soon = c.soon || pending || v.crowded() > 0
 		c.lapse = v.nextLapse()
 		c.mapLags = pending && c.cfg.MapVersion != nil && c.cfg.MapVersion() < s.Index

@@ -79,8 +79,8 @@ func loops(cfg Config) []loop {
 		{LoopPolicy, func(v view) ([]Action, error) { return planPolicy(cfg, v), nil }},
 		{LoopBuckets, planBuckets},
 		{LoopRetention, planRetention},
-		{LoopSeal, planSeal},
-		{LoopJudge, func(v view) ([]Action, error) { return planJudge(v), nil }},
+		{LoopSeal, func(v view) ([]Action, error) { return planSeal(v.unsettled()) }},
+		{LoopJudge, func(v view) ([]Action, error) { return planJudge(v.unsettled()), nil }},
 		{LoopBounds, func(v view) ([]Action, error) { return planBounds(v), nil }},
 		{LoopRepair, func(v view) ([]Action, error) { return planRepair(cfg, v) }},
 		{LoopDrain, func(v view) ([]Action, error) { return planDrain(cfg, v) }},
@@ -92,7 +92,7 @@ func loops(cfg Config) []loop {
 		{LoopPairs, func(v view) ([]Action, error) { return planPairs(v), nil }},
 		{LoopRules, func(v view) ([]Action, error) { return planRules(v), nil }},
 		{LoopForwarders, func(v view) ([]Action, error) { return planForwarders(v), nil }},
-		{LoopEffect, func(v view) ([]Action, error) { return planEffect(v), nil }},
+		{LoopEffect, func(v view) ([]Action, error) { return planEffect(v.unsettled()), nil }},
 	}
 }
 

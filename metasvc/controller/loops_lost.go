@@ -80,7 +80,7 @@ func (v view) leaves(node quorate.NodeID) bool {
 // no samples (PROTOCOL 36). All others need an operator.
 func (m *moves) refoundUnwritten(cfg Config) (actions []Action) {
 	v := m.v
-	for _, set := range clusterstate.ByKey(v.state.Sets) {
+	for _, set := range clusterstate.ByKey(v.unsettledState().Sets) {
 		if !set.KnownUnwritten(v.state.Index) || set.State != clusterstate.ReplicaSetOpen ||
 			v.state.Buckets[set.Bucket].State == clusterstate.BucketDropping || v.mayForm(cfg, set) || v.sawWrites(set.ID) {
 			continue

@@ -153,7 +153,7 @@ func (v view) joiningFor(change clusterstate.IntentID) time.Duration {
 
 // moving returns the sets whose members are changing, by ID.
 func (v view) moving() (list []*clusterstate.ReplicaSet) {
-	for _, set := range v.state.Sets {
+	for _, set := range v.unsettledState().Sets {
 		if set.Intent != nil && set.Intent.Kind == clusterstate.IntentMembers {
 			list = append(list, set)
 		}
@@ -164,7 +164,7 @@ func (v view) moving() (list []*clusterstate.ReplicaSet) {
 
 // followBases moves overlays to the nodes of their bases, one replica at a time.
 func (m *moves) followBases() (actions []Action) {
-	for _, b := range clusterstate.ByKey(m.v.state.Buckets) {
+	for _, b := range clusterstate.ByKey(m.v.unsettledState().Buckets) {
 		for shard, id := range b.OverlayIDs {
 			overlay, base := m.v.state.Sets[id], m.v.state.Sets[b.SetIDs[shard]]
 			if overlay == nil || base == nil || base.Intent != nil || b.State == clusterstate.BucketDropping || m.left <= 0 ||
@@ -243,7 +243,7 @@ func (m *moves) restore(state clusterstate.ReplicaSetState) (actions []Action) {
 // their nodes are lost.
 func (m *moves) replan(cfg Config) (actions []Action) {
 	v := m.v
-	for _, b := range clusterstate.ByKey(v.state.Buckets) {
+	for _, b := range clusterstate.ByKey(v.unsettledState().Buckets) {
 		if b.State == clusterstate.BucketDropping {
 			continue
 		}

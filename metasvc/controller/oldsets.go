@@ -57,7 +57,7 @@ func (v view) oldSetBudget() int {
 // budget, or to make room for waiting requests. Sets that are being sealed already
 // count as gone.
 func (v view) crowded() int {
-	open, sealing := v.state.OldSets()
+	open, sealing := v.unsettledState().OldSets()
 	budget := v.oldSetBudget()
 	return max(0, open-sealing+max(budget/spareOldSets, v.waiting)-budget)
 }

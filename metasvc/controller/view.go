@@ -2,6 +2,7 @@ package controller
 
 import (
 	"cmp"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -11,7 +12,9 @@ import (
 // view is the input of a loop's decisions.
 type view struct {
 	state *clusterstate.State
-	now   time.Time
+	// unsettledState returns the state of unsettled. index sets it.
+	unsettledState func() *clusterstate.State
+	now            time.Time
 	// self is this node.
 	self quorate.NodeID
 	// term is the metadata group's term in which this node leads. leadingSince is
@@ -48,8 +51,10 @@ type view struct {
 	steady bool
 }
 
-// index prepares the heartbeats for lookups.
+// index prepares the state and the heartbeats for lookups.
 func (v view) index() view {
+	s := v.state
+	v.unsettledState = sync.OnceValue(func() *clusterstate.State { return withoutSettled(s) })
 	v.beatAt = make(map[quorate.NodeID]int, len(v.beats))
 	v.sick = make(map[clusterstate.Member]string)
 	for i, b := range v.beats {
