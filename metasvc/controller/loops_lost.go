@@ -78,11 +78,11 @@ func (v view) leaves(node quorate.NodeID) bool {
 
 // refoundUnwritten refounds the sets that have lost their majority and are known to have
 // no samples (PROTOCOL 36). All others need an operator.
-func (m *moves) refoundUnwritten(cfg Config) (actions []Action) {
+func (m *moves) refoundUnwritten() (actions []Action) {
 	v := m.v
 	for _, set := range clusterstate.ByKey(v.unsettledState().Sets) {
 		if !set.KnownUnwritten(v.state.Index) || set.State != clusterstate.ReplicaSetOpen ||
-			v.state.Buckets[set.Bucket].State == clusterstate.BucketDropping || v.mayForm(cfg, set) || v.sawWrites(set.ID) {
+			v.state.Buckets[set.Bucket].State == clusterstate.BucketDropping || m.mayForm(set) || v.sawWrites(set.ID) {
 			continue
 		}
 		c := clusterstate.Refound{Set: set.ID, Version: set.Bounds.Version, IfUnwritten: true}

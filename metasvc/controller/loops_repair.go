@@ -29,33 +29,12 @@ func planRepair(cfg Config, v view) ([]Action, error) {
 		return given, nil
 	}
 	m := newMoves(cfg, v)
-	if refounded := m.refoundUnwritten(cfg); len(refounded) > 0 {
+	if refounded := m.refoundUnwritten(); len(refounded) > 0 {
 		return refounded, nil
 	}
-	var patients []patient
-	for _, b := range clusterstate.ByKey(v.state.Buckets) {
-		for shard, id := range b.SetIDs {
-			set := v.state.Sets[id]
-			if set == nil || b.State == clusterstate.BucketDropping || set.State == clusterstate.ReplicaSetForming {
-				continue
-			}
-			overlay := v.state.Sets[b.OverlayIDs[shard]]
-			for _, member := range set.Members {
-				p := patient{set: set, member: member, why: v.lost(cfg, set, member), spare: m.spare(set)}
-				p.sick, p.ill = set, member
-				if on, also := overlayMember(overlay, member.Node); p.why == "" && also {
-					p.sick, p.ill, p.why = overlay, on, v.lost(cfg, overlay, on)
-				}
-				if p.why != "" {
-					patients = append(patients, p)
-				}
-			}
-		}
-	}
-	slices.SortStableFunc(patients, func(a, b patient) int { return cmp.Compare(a.spare, b.spare) })
 	var actions []Action
 	begun := make(map[quorate.ReplicaSetID]bool)
-	for _, p := range patients {
+	for _, p := range m.patients() {
 		switch {
 		case begun[p.set.ID]:
 		case p.spare < 0:
@@ -68,9 +47,9 @@ func planRepair(cfg Config, v view) ([]Action, error) {
 		}
 	}
 	actions = append(actions, m.followBases()...)
-	actions = append(actions, m.restore(clusterstate.ReplicaSetOpen)...)
-	actions = append(actions, m.restore(clusterstate.ReplicaSetSealed)...)
-	actions = append(actions, m.replan(cfg)...)
+	actions = append(actions, m.restore(v.unsettledState(), clusterstate.ReplicaSetOpen)...)
+	actions = append(actions, m.restore(v.state, clusterstate.ReplicaSetSealed)...)
+	actions = append(actions, m.replan()...)
 	if len(actions) > 0 {
 		return actions, nil // what failed will fail again after these actions
 	}
@@ -89,6 +68,32 @@ type patient struct {
 	spare int
 }
 
+// patients returns the members that must be replaced, the most urgent first.
+func (m *moves) patients() (patients []patient) {
+	s := m.v.state
+	for _, b := range clusterstate.ByKey(s.Buckets) {
+		for shard, id := range b.SetIDs {
+			set := s.Sets[id]
+			if set == nil || b.State == clusterstate.BucketDropping || set.State == clusterstate.ReplicaSetForming {
+				continue
+			}
+			overlay := s.Sets[b.OverlayIDs[shard]]
+			for _, member := range set.Members {
+				p := patient{set: set, member: member, sick: set, ill: member, why: m.whyLost(set, member)}
+				if on, also := overlayMember(overlay, member.Node); p.why == "" && also {
+					p.sick, p.ill, p.why = overlay, on, m.whyLost(overlay, on)
+				}
+				if p.why != "" {
+					p.spare = m.spare(set)
+					patients = append(patients, p)
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(patients, func(a, b patient) int { return cmp.Compare(a.spare, b.spare) })
+	return patients
+}
+
 func overlayMember(overlay *clusterstate.ReplicaSet, node quorate.NodeID) (clusterstate.Member, bool) {
 	if overlay == nil || overlay.State == clusterstate.ReplicaSetForming {
 		return clusterstate.Member{}, false
@@ -96,12 +101,12 @@ func overlayMember(overlay *clusterstate.ReplicaSet, node quorate.NodeID) (clust
 	return overlay.MemberOn(node)
 }
 
-// lost returns why a member must be replaced, or "" if it need not be.
-func (v view) lost(cfg Config, set *clusterstate.ReplicaSet, member clusterstate.Member) string {
-	if why := v.gone(cfg, member.Node); why != "" {
+// whyLost returns why a member must be replaced, or "" if it need not be.
+func (m *moves) whyLost(set *clusterstate.ReplicaSet, member clusterstate.Member) string {
+	if why := m.gone[member.Node]; why != "" {
 		return why
 	}
-	if why := v.sick[member]; why != "" {
+	if why := m.v.sick[member]; why != "" {
 		return why
 	}
 	if set.Moved && !set.HasFormed(member.Replica) {
@@ -202,11 +207,14 @@ func (m *moves) follow(base, overlay *clusterstate.ReplicaSet) (Action, bool) {
 // replica belongs to an overlay, only that one leaves, and then the overlay follows
 // its base again.
 func (m *moves) mend(p patient) (Action, bool) {
+	if m.left <= 0 {
+		return Action{}, false
+	}
 	if _, possible := m.target(p.set, p.member); possible || m.v.absent(p.member.Node) ||
 		m.fit.space[p.member.Node] > SpaceAmple || !m.holds(p.set, p.member.Node) {
 		return m.replace(LoopRepair, p.why, p.set, p.member)
 	}
-	if m.left <= 0 || !m.movable(p.sick) {
+	if !m.movable(p.sick) {
 		return Action{}, false
 	}
 	if !m.standsWithout(p.sick, p.ill.Replica) {
@@ -217,13 +225,13 @@ func (m *moves) mend(p patient) (Action, bool) {
 		p.sick, quorate.NodeID{}, p.ill.Replica), true
 }
 
-// restore adds replicas to the sets in a state that have fewer than their policy
+// restore adds replicas to those sets of s that are in a state and have fewer than their policy
 // requires. Either one was removed, or the policy's number was raised. Overlays follow.
-func (m *moves) restore(state clusterstate.ReplicaSetState) (actions []Action) {
-	for _, b := range clusterstate.ByKey(m.v.state.Buckets) {
-		want := m.v.state.Policies[b.Policy].Replicas
+func (m *moves) restore(s *clusterstate.State, state clusterstate.ReplicaSetState) (actions []Action) {
+	for _, b := range clusterstate.ByKey(s.Buckets) {
+		want := s.Policies[b.Policy].Replicas
 		for _, id := range b.SetIDs {
-			set := m.v.state.Sets[id]
+			set := s.Sets[id]
 			if set == nil || set.State != state || b.State == clusterstate.BucketDropping || len(set.Members) >= want || m.left <= 0 || !m.movable(set) || !m.able(set) {
 				continue
 			}
@@ -241,7 +249,7 @@ func (m *moves) restore(state clusterstate.ReplicaSetState) (actions []Action) {
 
 // replan replaces sets that are still forming and never can, because too many of
 // their nodes are lost.
-func (m *moves) replan(cfg Config) (actions []Action) {
+func (m *moves) replan() (actions []Action) {
 	v := m.v
 	for _, b := range clusterstate.ByKey(v.unsettledState().Buckets) {
 		if b.State == clusterstate.BucketDropping {
@@ -249,7 +257,7 @@ func (m *moves) replan(cfg Config) (actions []Action) {
 		}
 		for _, id := range slices.Concat(b.SetIDs, b.OverlayIDs) {
 			set := v.state.Sets[id]
-			if set == nil || set.State != clusterstate.ReplicaSetForming || v.mayForm(cfg, set) {
+			if set == nil || set.State != clusterstate.ReplicaSetForming || m.mayForm(set) {
 				continue
 			}
 			c := clusterstate.ReplanSet{Set: id, Term: v.term}
@@ -270,10 +278,10 @@ func (m *moves) replan(cfg Config) (actions []Action) {
 }
 
 // mayForm reports whether a majority of a forming set has formed or still may.
-func (v view) mayForm(cfg Config, set *clusterstate.ReplicaSet) bool {
+func (m *moves) mayForm(set *clusterstate.ReplicaSet) bool {
 	hope := 0
 	for _, member := range set.Members {
-		if v.lost(cfg, set, member) == "" {
+		if m.whyLost(set, member) == "" {
 			hope++
 		}
 	}

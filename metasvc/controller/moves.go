@@ -24,6 +24,10 @@ type moves struct {
 	joining map[quorate.NodeID]int
 	// load is the number of replicas on each node. It is nil until it is needed.
 	load map[quorate.NodeID]int
+	// holders are the candidates of the policies for which they were needed.
+	holders map[quorate.PolicyID][]*candidate
+	// gone says for each node whose replicas must be replaced why that is so.
+	gone map[quorate.NodeID]string
 	// waiting are the sets that need a replica which no node can take. lost are the
 	// sets whose members can no longer be changed.
 	waiting, lost []quorate.ReplicaSetID
@@ -31,6 +35,12 @@ type moves struct {
 
 func newMoves(cfg Config, v view) *moves {
 	m := &moves{v: v, fit: v.fitness(), left: cfg.MaxMoves, perNode: cfg.MaxMovesPerNode, joining: make(map[quorate.NodeID]int)}
+	m.gone = make(map[quorate.NodeID]string)
+	for id := range v.state.Nodes {
+		if why := v.gone(cfg, id); why != "" {
+			m.gone[id] = why
+		}
+	}
 	for _, set := range v.moving() {
 		if !m.able(set) {
 			continue // a change that cannot proceed must not block others
@@ -90,10 +100,24 @@ func (m *moves) standsWithout(set *clusterstate.ReplicaSet, leaves quorate.Repli
 	return well > (len(set.Members)-1)/2
 }
 
+// candidates returns the nodes that may have replicas of a set's policy. The caller must not change
+// them. A lost node has thousands of sets, so they are listed once.
+func (m *moves) candidates(set *clusterstate.ReplicaSet) []*candidate {
+	policy := m.v.state.Buckets[set.Bucket].Policy
+	list, known := m.holders[policy]
+	if !known {
+		if m.holders == nil {
+			m.holders = make(map[quorate.PolicyID][]*candidate)
+		}
+		list = candidates(m.v.state, m.v.state.Policies[policy], m.fit)
+		m.holders[policy] = list
+	}
+	return list
+}
+
 // holds reports whether a node may have replicas of a set's policy.
 func (m *moves) holds(set *clusterstate.ReplicaSet, node quorate.NodeID) bool {
-	policy := m.v.state.Policies[m.v.state.Buckets[set.Bucket].Policy]
-	return slices.ContainsFunc(candidates(m.v.state, policy, m.fit), func(c *candidate) bool { return c.node.ID == node })
+	return slices.ContainsFunc(m.candidates(set), func(c *candidate) bool { return c.node.ID == node })
 }
 
 // replace moves a member's replica to another node, if the budget allows it and a
@@ -132,15 +156,13 @@ func (m *moves) begin(loop, why string, set *clusterstate.ReplicaSet, add quorat
 // returns no node for now: a worse zone would be permanent. possible reports
 // whether there is any suitable node at all.
 func (m *moves) target(set *clusterstate.ReplicaSet, leaves clusterstate.Member) (to quorate.NodeID, possible bool) {
-	policy := m.v.state.Policies[m.v.state.Buckets[set.Bucket].Policy]
 	zones := make(map[string]int)
 	for _, member := range set.Members {
 		if node := m.v.state.Nodes[member.Node]; member != leaves && node != nil {
 			zones[node.Zone]++
 		}
 	}
-	list := candidates(m.v.state, policy, m.fit)
-	list = slices.DeleteFunc(list, func(c *candidate) bool {
+	list := slices.DeleteFunc(slices.Clone(m.candidates(set)), func(c *candidate) bool {
 		return c.space > SpaceAmple || m.v.state.CheckJoins(set, c.node.ID) != nil
 	})
 	if len(list) == 0 {

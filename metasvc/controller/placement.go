@@ -65,9 +65,7 @@ func candidates(s *clusterstate.State, p *clusterstate.Policy, fit fitness) (lis
 	for _, c := range list {
 		most = max(most, fit.free[c.node.ID])
 	}
-	replicas, leaders := load(s)
 	for _, c := range list {
-		c.replicas, c.leaders = replicas[c.node.ID], leaders[c.node.ID]
 		c.space, c.weight = fit.space[c.node.ID], freeSteps
 		if free, known := fit.free[c.node.ID]; known {
 			// Round up: the emptiest node gets all steps, and a full one gets one.
@@ -92,6 +90,10 @@ func place(s *clusterstate.State, p *clusterstate.Policy, fit fitness) ([][]quor
 	list := candidates(s, p, fit)
 	if len(list) < p.Replicas {
 		return nil, quorate.Errorf(quorate.Unavailable, "policy %q wants %d replicas on distinct data nodes, and only %d fit", p.Name, p.Replicas, len(list))
+	}
+	replicas, leaders := load(s)
+	for _, c := range list {
+		c.replicas, c.leaders = replicas[c.node.ID], leaders[c.node.ID]
 	}
 	placement := make([][]quorate.NodeID, p.Shards)
 	zones := make(map[string]int)
