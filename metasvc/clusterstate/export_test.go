@@ -20,6 +20,3 @@ func (m *Map) Tables() any { return m.tables }
 
 // DeletionTable has the deletions by set.
 func (m *Map) DeletionTable() any { return m.tables.deletions }
-
-// ForgetTables has the next map make its tables anew.
-func (m *Mirror) ForgetTables() { m.tables = nil }

@@ -20,10 +20,12 @@ func BenchmarkMapOfAYear(b *testing.B) {
 	mirror := clusterstate.NewMirror()
 	s := leader.Machine.Snapshot()
 	mirror.Apply(clusterstate.Batch{To: s.Index, Changes: s.ChangesSince(0)})
+	change := clusterstate.Batch{To: s.Index, Changes: []clusterstate.Change{{Kind: clusterstate.KindReplicaSet, ID: 1, Record: s.Sets[1]}}}
+	mirror.Build()
 	b.Run("build", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			mirror.ForgetTables()
+			mirror.Apply(change)
 			mirror.Build()
 		}
 	})

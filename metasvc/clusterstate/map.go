@@ -5,7 +5,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"sort"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
@@ -75,10 +74,11 @@ type Map struct {
 // needs no new tables.
 type mapTables struct {
 	nodes    []*Node // by number
+	nodeByID map[quorate.NodeID]*Node
 	policies []*Policy
 	// lines are the policies' buckets, by rising policy.
 	lines []bucketLine
-	sets  []*ReplicaSet // by ID
+	sets  setTable
 	// byID are the buckets of lines, by ID.
 	byID      map[quorate.BucketID]*Bucket
 	deletions map[quorate.ReplicaSetID][]wire.NumberedDeletion
@@ -251,14 +251,7 @@ func (m *Map) PolicyNamed(name string) *Policy {
 func (m *Map) Nodes() []*Node { return m.tables.nodes }
 
 // Node returns a node, or nil if the cluster has none with that ID.
-func (m *Map) Node(id quorate.NodeID) *Node {
-	for _, n := range m.tables.nodes {
-		if n.ID == id {
-			return n
-		}
-	}
-	return nil
-}
+func (m *Map) Node(id quorate.NodeID) *Node { return m.tables.nodeByID[id] }
 
 // BucketOf returns the bucket of a set, or nil if it does not exist or is being
 // dropped.
@@ -274,24 +267,17 @@ func (m *Map) DeletionsOf(set quorate.ReplicaSetID) []wire.NumberedDeletion {
 
 // Sets returns all ReplicaSets by ID, including overlays and dropped ones, but not
 // the metadata group.
-func (m *Map) Sets() []*ReplicaSet { return m.tables.sets }
+func (m *Map) Sets() []*ReplicaSet { return m.tables.sets.all }
 
 // Set returns a ReplicaSet, or nil if it does not exist.
-func (m *Map) Set(id quorate.ReplicaSetID) *ReplicaSet {
-	sets := m.tables.sets
-	i := sort.Search(len(sets), func(i int) bool { return sets[i].ID >= id })
-	if i < len(sets) && sets[i].ID == id {
-		return sets[i]
-	}
-	return nil
-}
+func (m *Map) Set(id quorate.ReplicaSetID) *ReplicaSet { return m.tables.sets.all.find(id) }
 
 // SetsOn yields the ReplicaSets that have a replica on a node, by ID, each with
 // that replica. The replica is a member, or is joining (Changing). Overlays and
 // dropped sets are included.
 func (m *Map) SetsOn(node quorate.NodeID) iter.Seq2[*ReplicaSet, quorate.ReplicaID] {
 	return func(yield func(*ReplicaSet, quorate.ReplicaID) bool) {
-		for _, s := range m.tables.sets {
+		for _, s := range m.tables.sets.onNode[node] {
 			member, here := s.MemberOn(node)
 			if !here && s.Intent != nil {
 				member, _, _ = s.MemberChange()
@@ -309,7 +295,7 @@ func (m *Map) SetsOn(node quorate.NodeID) iter.Seq2[*ReplicaSet, quorate.Replica
 // (Client.ReportLeft).
 func (m *Map) LeftOn(node quorate.NodeID) iter.Seq2[*ReplicaSet, quorate.ReplicaID] {
 	return func(yield func(*ReplicaSet, quorate.ReplicaID) bool) {
-		for _, s := range m.tables.sets {
+		for _, s := range m.tables.sets.onNode[node] {
 			for _, left := range s.Left {
 				if left.Node == node && !yield(s, left.Replica) {
 					return

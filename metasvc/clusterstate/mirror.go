@@ -16,7 +16,12 @@ type Mirror struct {
 	nodes    map[uint64]*Node
 	policies map[quorate.PolicyID]*Policy
 	buckets  map[quorate.BucketID]*BucketRecord
-	sets     map[quorate.ReplicaSetID]*ReplicaSet
+	// sets and built are the sets and buckets of the last tables. changed has the sets that have
+	// changed since, with nil for removed ones. stale has the buckets that must be built again.
+	sets    setTable
+	built   map[quorate.BucketID]*Bucket
+	changed map[quorate.ReplicaSetID]*ReplicaSet
+	stale   map[quorate.BucketID]bool
 	// deletions are decoded once, when they arrive.
 	deletions map[uint64]mirroredDeletion
 	slots     *tenantSlots
@@ -52,7 +57,9 @@ func NewMirror() *Mirror {
 		nodes:    make(map[uint64]*Node),
 		policies: make(map[quorate.PolicyID]*Policy),
 		buckets:  make(map[quorate.BucketID]*BucketRecord),
-		sets:     make(map[quorate.ReplicaSetID]*ReplicaSet),
+		sets:     setTable{onNode: make(map[quorate.NodeID]setList)},
+		changed:  make(map[quorate.ReplicaSetID]*ReplicaSet),
+		stale:    make(map[quorate.BucketID]bool),
 
 		deletions: make(map[uint64]mirroredDeletion),
 		tokens:    make(map[TokenID]*Token),
@@ -121,9 +128,9 @@ func (m *Mirror) applyTables(c Change) {
 	case *Policy:
 		m.policies[r.ID] = r
 	case *BucketRecord:
-		m.buckets[r.ID] = r
+		m.buckets[r.ID], m.stale[r.ID] = r, true
 	case *ReplicaSet:
-		m.sets[r.ID] = r
+		m.changed[r.ID], m.stale[r.Bucket] = r, true
 	case *DeletionRecord:
 		known := m.deletions[r.ID]
 		if known.record == nil { // the body never changes
@@ -148,7 +155,7 @@ func (m *Mirror) remove(c Change) {
 	case KindBucket:
 		delete(m.buckets, quorate.BucketID(c.ID))
 	case KindReplicaSet:
-		delete(m.sets, quorate.ReplicaSetID(c.ID))
+		m.changed[quorate.ReplicaSetID(c.ID)] = nil // its bucket is dropped, or names another set by now
 	case KindDeletion:
 		delete(m.deletions, c.ID)
 	case KindToken:
@@ -172,35 +179,14 @@ func (m *Mirror) Build() *Map {
 }
 
 func (m *Mirror) buildTables() *mapTables {
-	t := &mapTables{
-		nodes:    ByKey(m.nodes),
-		policies: ByKey(m.policies),
-		sets:     ByKey(m.sets),
-		byID:     make(map[quorate.BucketID]*Bucket, len(m.buckets)),
+	if len(m.changed) > 0 {
+		m.sets, m.changed = m.sets.with(m.changed), make(map[quorate.ReplicaSetID]*ReplicaSet)
 	}
-	all := slices.SortedFunc(maps.Values(m.buckets), func(a, b *BucketRecord) int {
-		return cmp.Or(cmp.Compare(a.Policy, b.Policy), cmp.Compare(a.Range.Start, b.Range.Start))
-	})
-	for _, r := range all {
-		if r.State == BucketDropping {
-			continue // nobody reads or writes it, and its sets are removed one by one
-		}
-		b := &Bucket{BucketRecord: *r, Sets: make([]*ReplicaSet, len(r.SetIDs)), Overlays: make([]*ReplicaSet, len(r.SetIDs))}
-		for shard, id := range r.SetIDs {
-			b.Sets[shard] = m.sets[id]
-			b.Overlays[shard] = m.sets[r.OverlayIDs[shard]]
-		}
-		if n := len(t.lines); n == 0 || t.lines[n-1].policy != r.Policy {
-			t.lines = append(t.lines, bucketLine{policy: r.Policy})
-		}
-		l := &t.lines[len(t.lines)-1]
-		l.ends = append(l.ends, r.Range.End)
-		l.buckets = append(l.buckets, b)
-		if b.Cut && b.readEnd() > b.Range.End {
-			l.past = append(l.past, b)
-		}
-		t.byID[b.ID] = b
+	t := &mapTables{nodes: ByKey(m.nodes), nodeByID: make(map[quorate.NodeID]*Node, len(m.nodes)), policies: ByKey(m.policies), sets: m.sets}
+	for _, n := range t.nodes {
+		t.nodeByID[n.ID] = n
 	}
+	m.buildLines(t)
 	if m.pending == nil && len(m.deletions) > 0 {
 		m.buildDeletions()
 	}
@@ -223,6 +209,46 @@ func (m *Mirror) buildTables() *mapTables {
 	t.elections, t.groups, t.rules = m.byGroup, m.groups, m.ruleList
 	t.forwarders = ByKey(m.forwarders)
 	return t
+}
+
+// buildLines adds the buckets to new tables. It shares those that have not changed with the last
+// tables.
+func (m *Mirror) buildLines(t *mapTables) {
+	t.byID = make(map[quorate.BucketID]*Bucket, len(m.buckets))
+	all := slices.SortedFunc(maps.Values(m.buckets), func(a, b *BucketRecord) int {
+		return cmp.Or(cmp.Compare(a.Policy, b.Policy), cmp.Compare(a.Range.Start, b.Range.Start))
+	})
+	for _, r := range all {
+		if r.State == BucketDropping {
+			continue // nobody reads or writes it, and its sets are removed one by one
+		}
+		b := m.built[r.ID]
+		if m.stale[r.ID] {
+			b = m.buildBucket(r)
+		}
+		if n := len(t.lines); n == 0 || t.lines[n-1].policy != r.Policy {
+			t.lines = append(t.lines, bucketLine{policy: r.Policy})
+		}
+		l := &t.lines[len(t.lines)-1]
+		l.ends = append(l.ends, r.Range.End)
+		l.buckets = append(l.buckets, b)
+		if b.Cut && b.readEnd() > b.Range.End {
+			l.past = append(l.past, b)
+		}
+		t.byID[b.ID] = b
+	}
+	m.built, m.stale = t.byID, make(map[quorate.BucketID]bool)
+}
+
+func (m *Mirror) buildBucket(r *BucketRecord) *Bucket {
+	b := &Bucket{BucketRecord: *r, Sets: make([]*ReplicaSet, len(r.SetIDs)), Overlays: make([]*ReplicaSet, len(r.SetIDs))}
+	for shard, id := range r.SetIDs {
+		b.Sets[shard] = m.sets.all.find(id)
+		if overlay := r.OverlayIDs[shard]; overlay != 0 {
+			b.Overlays[shard] = m.sets.all.find(overlay)
+		}
+	}
+	return b
 }
 
 func (m *Mirror) buildDeletions() {

@@ -35,6 +35,7 @@ func TestRandomLivesKeepThePromises(t *testing.T) {
 			clusterstate.PlanBucket{Policy: 1, Range: quorate.TimeRange{Start: 10, End: 20}, HashVersion: 1, Placement: metatest.NodesOf("n2 n1")},
 		})
 		model.Apply(rt, leader, metatest.Covered(metatest.Policy("p1", nil).Retention.Milliseconds(), 4, 8))
+		var built []mapAt
 		for range rapid.IntRange(60, 200).Draw(rt, "entries") {
 			leader.Term += uint64(rapid.SampledFrom([]int{0, 0, 0, 1}).Draw(rt, "new_term"))
 			gen := genLife(machine.Snapshot(), leader.Term)
@@ -42,12 +43,16 @@ func TestRandomLivesKeepThePromises(t *testing.T) {
 			noError(rt, machine.Snapshot().Check())
 			if rapid.Bool().Draw(rt, "follow") {
 				follow(t, rt, machine, watch, mirror)
+				built = append(built, mapAt{mirror.Build(), machine.Snapshot()})
 			}
 			if rapid.Bool().Draw(rt, "follow_remote") {
 				followRemote(t, rt, machine, remoteAt, remote)
 			}
 		}
 		follow(t, rt, machine, watch, mirror)
+		for _, at := range built { // only now, since later maps must not have changed them
+			at.check(rt)
+		}
 		followRemote(t, rt, machine, remoteAt, remote)
 		sameFollower(rt, remote.Snapshot(), machine.Snapshot())
 		if got, want := mirror.Build().Tables(), clusterstate.MapOf(machine.Snapshot()).Tables(); !reflect.DeepEqual(got, want) {
