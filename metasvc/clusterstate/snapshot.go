@@ -2,6 +2,7 @@ package clusterstate
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
@@ -29,11 +30,16 @@ type encodedState struct {
 
 var stateCodec = structcodec.For[encodedState]()
 
+// usualSetBytes is a little more than a sealed set of three replicas takes in an encoding. A buffer
+// that grows step by step allocates six times its size (BenchmarkHundredNodes).
+const usualSetBytes = 512
+
 // AppendState appends the whole state except its index. The index is stored beside
 // it, in the manifest or in the map file's header. docs/format/metadata.md
 // specifies the layout.
 func AppendState(dst []byte, s *State) []byte {
 	version := s.Format().Versions().Metadata
+	dst = slices.Grow(dst, usualSetBytes*len(s.Sets))
 	return stateCodec.Append(append(dst, version), &encodedState{
 		Last:       s.Last,
 		Cluster:    s.Cluster,

@@ -56,6 +56,7 @@ func ReadHeartbeat(m *nodeproto.Heartbeat) (Heartbeat, error) {
 		Free: m.GetFreeBytes(), Space: space,
 		Formats: quorate.FormatRange{Oldest: quorate.Format(m.GetOldestFormat()), Newest: quorate.Format(m.GetNewestFormat())},
 	}
+	h.Sets = slices.Grow(h.Sets, len(m.GetSets())) // a node has thousands
 	for _, s := range m.GetSets() {
 		h.Sets = append(h.Sets, SetBeat{
 			Without: readTenants(s.GetWithout()),

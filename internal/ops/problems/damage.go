@@ -46,6 +46,7 @@ func (f *finder) brokenReplicas() map[replicaOn]string {
 }
 
 func (f *finder) copiesOf(set *metasvc.ReplicaSet) (c copies) {
+	c.whole = make([]quorate.NodeID, 0, len(set.Members))
 	for _, m := range set.Members {
 		_, silent := f.silent[m.Node]
 		_, broken := f.broken[replicaOn{set.ID, m.Node}]

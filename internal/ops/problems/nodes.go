@@ -127,11 +127,14 @@ func (f *finder) hasRoomFor(set *metasvc.ReplicaSet) bool {
 
 // draining adds a node that is to be emptied and cannot be.
 func (f *finder) draining(n *metasvc.Node) {
+	if n.State != metasvc.NodeDraining {
+		return
+	}
 	replicas := 0
 	for range f.Map.SetsOn(n.ID) {
 		replicas++
 	}
-	if n.State != metasvc.NodeDraining || replicas == 0 || f.hasRoom(n) {
+	if replicas == 0 || f.hasRoom(n) {
 		return
 	}
 	f.add(Problem{
