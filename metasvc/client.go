@@ -32,6 +32,9 @@ const (
 	// at once. A larger batch is a resync. Its tenants are cached when somebody
 	// asks for them.
 	warmChanges = 256
+	// mapBytesPerSecond limits how much the writes of the map file take of the disk. The
+	// file is written whole, and has 80 MB for five years of a hundred shards.
+	mapBytesPerSecond = 4 << 20
 )
 
 // Client gives a node access to the metadata. It serves reads from memory: a watch
@@ -297,8 +300,8 @@ func (c *Client) renew(ctx context.Context) error {
 	}
 }
 
-// persist writes the map file after changes, at most once per PersistEvery, until
-// ctx ends. Then it writes what is not written yet.
+// persist writes the map file after changes, until ctx ends. Then it writes what is
+// not written yet. It pauses for PersistEvery after each write, or longer after a large one.
 func (c *Client) persist(ctx context.Context) error {
 	if c.cfg.Dir == "" {
 		return nil
@@ -311,33 +314,35 @@ func (c *Client) persist(ctx context.Context) error {
 		if err != nil {
 			break
 		}
-		if c.writeMap() == nil {
+		size, err := c.writeMap()
+		if err == nil {
 			written = m
 		}
-		pause.Reset(c.cfg.PersistEvery)
+		pause.Reset(max(c.cfg.PersistEvery, time.Duration(size)*time.Second/mapBytesPerSecond))
 		select {
 		case <-ctx.Done():
 		case <-pause.C:
 		}
 	}
 	if c.Map() != written {
-		_ = c.writeMap() // writeMap has logged the error
+		_, _ = c.writeMap() // writeMap has logged the error
 	}
 	return ctx.Err()
 }
 
-// writeMap writes the map file. It logs only the first of several failures in a
-// row: the copy is needed only for a start without a metadata leader, and persist
-// retries.
-func (c *Client) writeMap() error {
+// writeMap writes the map file, and returns its size. It logs only the first of several
+// failures in a row: the copy is needed only for a start without a metadata leader, and
+// persist retries.
+func (c *Client) writeMap() (size int, err error) {
 	path := filepath.Join(c.cfg.Dir, MapFile)
-	err := durable.WriteFile(path, clusterstate.EncodeMapFile(c.machine.Snapshot()))
+	file := clusterstate.EncodeMapFile(c.machine.Snapshot())
+	err = durable.WriteFile(path, file)
 	c.metrics.mapWrites.WithLabelValues(resultOf(err)).Inc()
 	if err != nil && !c.unwritten {
 		c.logger.Warn("copy of the map cannot be written", "path", path, "err", err)
 	}
 	c.unwritten = err != nil
-	return err
+	return len(file), err
 }
 
 // Dump returns the metadata that this node has. If confirmed is true, the leader

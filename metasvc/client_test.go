@@ -1,6 +1,7 @@
 package metasvc
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -503,6 +504,28 @@ func TestMapFileIsWrittenOncePerPeriod(t *testing.T) {
 	if err != nil || len(s.Tenants) != 100 {
 		t.Errorf("the last write has %d of 100 tenants, %v", len(s.Tenants), err)
 	}
+}
+
+func TestALargeMapFileIsWrittenLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, takes = mapBytesPerSecond / 10, time.Second / 10
+		dir, leader := t.TempDir(), metatest.NewCluster(t)
+		leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1}, CreateTenant{Name: "acme", Policy: 1},
+			clusterstate.SetRules{Tenant: 1, Namespace: "a", Groups: []clusterstate.RuleText{{Name: "large", Text: strings.Repeat("x", size)}}})
+		c := openClient(t, leader, func(cfg *ClientConfig) { cfg.Dir, cfg.PersistEvery = dir, time.Millisecond })
+		for i := range 100 {
+			pass(takes / 10)
+			leader.Must(t, CreateTenant{Name: fmt.Sprint("t", i), Policy: 1})
+		}
+		pass(2 * takes)
+		if n := testutil.ToFloat64(c.metrics.mapWrites.WithLabelValues(resultOK)); n < 10 || n > 12 {
+			t.Errorf("the file was written %v times in the time for 10 writes and the last one", n)
+		}
+		b, err := os.ReadFile(filepath.Join(dir, MapFile))
+		if err != nil || !bytes.Equal(b, clusterstate.EncodeMapFile(leader.Machine.Snapshot())) {
+			t.Errorf("the file lacks the last change: %v", err)
+		}
+	})
 }
 
 func TestAMapThatCannotBeWrittenIsWrittenLater(t *testing.T) {

@@ -51,7 +51,7 @@ type ClientConfig struct {
 	// overlay, once there is room for it. 0 means 5 s.
 	FormTimeout time.Duration
 	// PersistEvery is the minimum time between two writes of the map file. 0 means
-	// 1 s.
+	// 1 s. A large file is written less often: 4 MiB take a second.
 	PersistEvery time.Duration
 	// Now is the clock. Its readings must include monotonic time. Nil means
 	// time.Now.
