@@ -46,8 +46,6 @@ type Client struct {
 	logger  *slog.Logger
 	metrics *clientMetrics
 
-	// started is the map at the start: the one from the file, or the empty one.
-	started *Map
 	current atomic.Pointer[Map]
 	moved   signal // signals that current was replaced
 	lease   *lease
@@ -91,17 +89,18 @@ func OpenClient(ctx context.Context, cfg ClientConfig) (*Client, error) {
 	if c.metrics, err = newClientMetrics(cfg.Registerer, c.MapCurrent, c.Map); err != nil {
 		return nil, fmt.Errorf("metadata client metrics: %w", err)
 	}
-	if c.started, err = c.load(); err != nil {
+	started, err := c.load()
+	if err != nil {
 		return nil, err
 	}
-	c.current.Store(c.started)
-	c.metrics.mapVersion.Set(float64(c.started.Version))
+	c.current.Store(started)
+	c.metrics.mapVersion.Set(float64(started.Version))
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	c.stop = stop
 	c.group, running = errgroup.WithContext(running)
 	c.group.Go(func() error { return c.follow(running) })
 	c.group.Go(func() error { return c.renew(running) })
-	c.group.Go(func() error { return c.persist(running) })
+	c.group.Go(func() error { return c.persist(running, started) })
 	return c, nil
 }
 
@@ -302,13 +301,13 @@ func (c *Client) renew(ctx context.Context) error {
 
 // persist writes the map file after changes, until ctx ends. Then it writes what is
 // not written yet. It pauses for PersistEvery after each write, or longer after a large one.
-func (c *Client) persist(ctx context.Context) error {
+// written is the map that the file has.
+func (c *Client) persist(ctx context.Context, written *Map) error {
 	if c.cfg.Dir == "" {
 		return nil
 	}
 	pause := time.NewTimer(c.cfg.PersistEvery)
 	defer pause.Stop()
-	written := c.started
 	for ctx.Err() == nil {
 		m, err := c.AwaitMap(ctx, written)
 		if err != nil {

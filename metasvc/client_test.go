@@ -8,12 +8,14 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -504,6 +506,31 @@ func TestMapFileIsWrittenOncePerPeriod(t *testing.T) {
 	if err != nil || len(s.Tenants) != 100 {
 		t.Errorf("the last write has %d of 100 tenants, %v", len(s.Tenants), err)
 	}
+}
+
+// The map from the file has its own copy of every record.
+func TestTheLoadedMapIsFreedWhenItIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, leader := t.TempDir(), metatest.NewCluster(t)
+		if err := os.WriteFile(filepath.Join(dir, MapFile), clusterstate.EncodeMapFile(leader.Machine.Snapshot()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		later := metatest.NewLeader(metatest.OpenMachine(t))
+		later.Leading = false
+		c := openClient(t, later, func(cfg *ClientConfig) { cfg.Dir = dir })
+		loaded := weak.Make(c.Map().LoadedState())
+		if loaded.Value() == nil {
+			t.Fatal("the map is not from the file")
+		}
+		if _, err := later.Machine.ApplyBatch(leader.Entries); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		runtime.GC()
+		if loaded.Value() != nil {
+			t.Error("the state from the file is still in memory")
+		}
+	})
 }
 
 func TestALargeMapFileIsWrittenLessOften(t *testing.T) {
