@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/faultstore"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
 )
 
 func isCurrent(s admin.ArchiveStatus) bool {
@@ -260,6 +261,12 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	got := exported(t, n, "acme")
 	require.Len(t, got, len(want)-6) // a query leaves out what is past its retention
 	s.clock.Move(2 * time.Hour)      // a leader drops nothing in its first hour
+	moved := s.clock.Now()
+	testwait.For(t, "the leader to hear the new time from all", func() bool {
+		return slices.ContainsFunc(nodes, func(leader *Node) bool {
+			return len(slices.DeleteFunc(leader.meta.Heartbeats(), func(b metasvc.Heartbeat) bool { return b.Clock.Before(moved) })) == len(nodes)
+		})
+	})
 	var actions []admin.Action
 	n.client().Operate(t, http.MethodGet, "controllers/plan", &actions)
 	require.False(t, slices.ContainsFunc(actions, func(a admin.Action) bool { return a.Loop == "retention" }), "%+v", actions)
