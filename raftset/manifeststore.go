@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/raftset/record"
 )
 
-// maxPayloadBytes bounds the payload a snapshot may write into a manifest: the
-// payload names files, it does not hold them.
-const maxPayloadBytes = 64 << 20
+// maxPayloadBytes bounds the payload a snapshot may write into a manifest. That of
+// the metadata is their whole state: 80 MB after five years of a hundred shards.
+const maxPayloadBytes = 256 << 20
 
 // manifestStore is the raft.SnapshotStore of one replica. Its only record is
 // the manifest (PROTOCOL 21).

@@ -15,8 +15,8 @@ import (
 
 // These are the defaults of the limits.
 const (
-	// DefaultMaxMessageBytes is several times the size of the largest log entry.
-	DefaultMaxMessageBytes = 80 << 20
+	// DefaultMaxMessageBytes is a little more than the largest snapshot of the metadata.
+	DefaultMaxMessageBytes = 272 << 20
 	// DefaultMaxConnections is enough for three connections from each node of a
 	// cluster, and more.
 	DefaultMaxConnections = 512
