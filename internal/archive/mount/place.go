@@ -64,6 +64,8 @@ func (p *place) doubt() {
 }
 
 // do calls read with a context that ends if the place turns out to be away.
+//
+//nolint:contextcheck // either context ends the read
 func (p *place) do(ctx context.Context, read func(context.Context, *archive.Folder) error) error {
 	if err := p.away(); err != nil {
 		return err
@@ -73,7 +75,7 @@ func (p *place) do(ctx context.Context, read func(context.Context, *archive.Fold
 	p.mu.Unlock()
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(up, func() { cancel(context.Cause(up)) })() //nolint:contextcheck // either context ends the read
+	defer context.AfterFunc(up, func() { cancel(context.Cause(up)) })()
 	defer time.AfterFunc(suspectAfter, p.doubt).Stop()
 	err := read(reading, p.folder)
 	switch {

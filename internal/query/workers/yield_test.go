@@ -25,7 +25,7 @@ func inBackground(t *testing.T, p *Pool, jobs int, beforeEachStep func()) time.D
 				if err := ctx.Err(); err != nil {
 					t.Error(err)
 				}
-				<-time.After(step)
+				<-time.NewTimer(step).C
 			}
 		})
 	}
