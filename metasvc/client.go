@@ -46,6 +46,7 @@ type Client struct {
 	logger  *slog.Logger
 	metrics *clientMetrics
 
+	written *Map // what the file has; only persist uses it
 	current atomic.Pointer[Map]
 	moved   signal // signals that current was replaced
 	lease   *lease
@@ -89,18 +90,17 @@ func OpenClient(ctx context.Context, cfg ClientConfig) (*Client, error) {
 	if c.metrics, err = newClientMetrics(cfg.Registerer, c.MapCurrent, c.Map); err != nil {
 		return nil, fmt.Errorf("metadata client metrics: %w", err)
 	}
-	started, err := c.load()
-	if err != nil {
+	if c.written, err = c.load(); err != nil {
 		return nil, err
 	}
-	c.current.Store(started)
-	c.metrics.mapVersion.Set(float64(started.Version))
+	c.current.Store(c.written)
+	c.metrics.mapVersion.Set(float64(c.written.Version))
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	c.stop = stop
 	c.group, running = errgroup.WithContext(running)
 	c.group.Go(func() error { return c.follow(running) })
 	c.group.Go(func() error { return c.renew(running) })
-	c.group.Go(func() error { return c.persist(running, started) })
+	c.group.Go(func() error { return c.persist(running) })
 	return c, nil
 }
 
@@ -301,21 +301,20 @@ func (c *Client) renew(ctx context.Context) error {
 
 // persist writes the map file after changes, until ctx ends. Then it writes what is
 // not written yet. It pauses for PersistEvery after each write, or longer after a large one.
-// written is the map that the file has.
-func (c *Client) persist(ctx context.Context, written *Map) error {
+func (c *Client) persist(ctx context.Context) error {
 	if c.cfg.Dir == "" {
 		return nil
 	}
 	pause := time.NewTimer(c.cfg.PersistEvery)
 	defer pause.Stop()
 	for ctx.Err() == nil {
-		m, err := c.AwaitMap(ctx, written)
+		m, err := c.AwaitMap(ctx, c.written)
 		if err != nil {
 			break
 		}
 		size, err := c.writeMap()
 		if err == nil {
-			written = m
+			c.written = m
 		}
 		pause.Reset(max(c.cfg.PersistEvery, time.Duration(size)*time.Second/mapBytesPerSecond))
 		select {
@@ -323,7 +322,7 @@ func (c *Client) persist(ctx context.Context, written *Map) error {
 		case <-pause.C:
 		}
 	}
-	if c.Map() != written {
+	if c.Map() != c.written {
 		_, _ = c.writeMap() // writeMap has logged the error
 	}
 	return ctx.Err()
