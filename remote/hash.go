@@ -3,6 +3,7 @@ package remote
 import (
 	"hash/maphash"
 	"math/bits"
+	"unsafe"
 
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -35,9 +36,11 @@ func newHasher() *hasher {
 	return h
 }
 
-// labelBytes hashes the encoded labels of an RW 1.0 series.
+// labelBytes hashes the encoded labels of an RW 1.0 series. Comparable takes them in one
+// piece. Bytes would set up its keys again for every 128 bytes.
 func (h *hasher) labelBytes(b []byte) wire.SeriesKey {
-	return wire.SeriesKey{Hi: maphash.Bytes(h.v1[0], b), Lo: maphash.Bytes(h.v1[1], b)}
+	text := unsafe.String(unsafe.SliceData(b), len(b))
+	return wire.SeriesKey{Hi: maphash.Comparable(h.v1[0], text), Lo: maphash.Comparable(h.v1[1], text)}
 }
 
 func (h *hasher) symbol(b []byte) symbolHash {
