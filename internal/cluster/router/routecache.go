@@ -1,6 +1,7 @@
 package router
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate/internal/wire"
@@ -77,18 +78,21 @@ func (c *cachedRoute) learn(set setNumber, ref wire.SeriesRef, keep keepSets) {
 func newRouteCache(limit int) *routeCache { return &routeCache{limit: limit, memory: new(routeMemory)} }
 
 // lookup fills routes[i] for each series that it knows, and appends the positions of
-// the others to missing.
+// the others to missing. Their routes are arbitrary.
 func (c *routeCache) lookup(series []wire.RequestSeries, routes []cachedRoute, missing []int32) []int32 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	for i := range series {
+	known := len(missing)
+	displaced := c.young.findAtHome(series, routes, missing)
+	missing = displaced[:known]
+	for _, i := range displaced[known:] {
 		key := series[i].Key
 		if r := c.young.find(key); r != nil {
 			routes[i] = *r
 		} else if r := c.old.find(key); r != nil {
 			routes[i] = *r
 		} else {
-			missing = append(missing, int32(i))
+			missing = append(missing, i)
 		}
 	}
 	return missing
@@ -153,6 +157,26 @@ func (t *routeTable) find(key wire.SeriesKey) *cachedRoute {
 			return nil
 		}
 	}
+}
+
+// findAtHome fills routes[i] from the first slot that series[i] can be in, and appends
+// the positions of those that are not there to others. No branch depends on a slot, so
+// the processor waits for many of them at once.
+func (t *routeTable) findAtHome(series []wire.RequestSeries, routes []cachedRoute, others []int32) []int32 {
+	slots := t.slots
+	if len(slots) == 0 {
+		slots = make([]routeSlot, 1)
+	}
+	n, mask := len(others), uint64(len(slots)-1)
+	others = slices.Grow(others, len(series))[:n+len(series)]
+	for i := range series {
+		key := slotKey(series[i].Key)
+		s := &slots[key.Lo&mask]
+		routes[i], others[n] = s.route, int32(i)
+		differs := s.key.Hi ^ key.Hi | (s.key.Lo ^ key.Lo)
+		n += int((differs | -differs) >> 63)
+	}
+	return others[:n]
 }
 
 // insert adds a key that the table does not have and returns its route, which is valid
