@@ -76,6 +76,18 @@ type growingFile struct {
 	types.WritableFile
 	zeroed int64 // from there on nothing is written
 	size   int64
+	named  bool // its directory was fsynced
+}
+
+// Sync makes what was written durable. raft-wal's own also fsyncs the directory, once. After
+// that, the file's time of modification is not worth a second write to the disk.
+func (f *growingFile) Sync() error {
+	if file, ok := f.WritableFile.(durable.OSFile); ok && f.named {
+		return durable.SyncData(file)
+	}
+	err := f.WritableFile.Sync()
+	f.named = err == nil
+	return err
 }
 
 // WriteAt first zeroes more of the segment if p reaches beyond the zeros. The

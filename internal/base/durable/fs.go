@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"syscall"
 )
 
 // File is an open file.
@@ -15,6 +16,13 @@ type File interface {
 	// Sync makes the written data durable.
 	Sync() error
 	Stat() (fs.FileInfo, error)
+}
+
+// OSFile is a file of the operating system, such as an *os.File.
+type OSFile interface {
+	syscall.Conn
+	Name() string
+	Sync() error
 }
 
 // FS is the file system interface of a Disk. Its errors wrap those of io/fs, as the
