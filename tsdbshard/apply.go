@@ -290,32 +290,51 @@ func (w *batchWriter) stored(t int64) {
 	w.mint, w.maxt = min(w.mint, t), max(w.maxt, t)
 }
 
+// floats applies the floats. Nearly all follow a float of their series, and have the time of
+// the row before. Those need no further look.
 func (w *batchWriter) floats() error {
-	b, live := w.batch, w.st.live
+	b, table, live := w.batch, w.st.table, w.st.live
+	newest, s := newestSample{kind: kindFloat}, newestSample{kind: kindFloat}
+	stored := false // whether a sample with the time of s was stored
 	for i, row := range b.Series {
-		ref := w.ref(row)
-		s := newestSample{time: b.Timestamps[i], bits: math.Float64bits(b.Values[i]), kind: kindFloat}
-		if len(b.StartTimestamps) > 0 {
-			s.start = b.StartTimestamps[i]
-		}
-		newest := w.st.table.newestOf(ref)
-		var err error
-		switch w.judgeSample(wire.SectionFloats, i, &newest, &s) {
-		case inOrder:
-			w.st.table.setNewest(ref, &s)
-			live.appendFloat(ref, &newest, &s)
-		case late:
-			err = live.addOutOfOrder(ref, outOfOrderSample{t: s.time, st: s.start, v: b.Values[i]})
-		case refused:
+		ref, t := w.ref(row), b.Timestamps[i]
+		known := table.row(ref)
+		if !stored || t != s.time || t <= known.time || !known.hasPlainFloat() || len(b.StartTimestamps) > 0 {
+			v, err := w.float(i, ref)
+			if err != nil {
+				return fmt.Errorf("float row %d: %w", i, err)
+			}
+			s.time, stored = t, v == inOrder
 			continue
-		case duplicate:
 		}
-		if err != nil {
-			return fmt.Errorf("float row %d: %w", i, err)
-		}
+		newest.time, newest.bits, s.bits = known.time, known.bits, math.Float64bits(b.Values[i])
+		known.time, known.bits = t, s.bits
+		live.appendFloat(ref, &newest, &s)
 		w.result.Floats++
 	}
 	return nil
+}
+
+// float judges and applies any row of floats.
+func (w *batchWriter) float(i int, ref uint32) (v verdict, err error) {
+	b := w.batch
+	s := newestSample{time: b.Timestamps[i], bits: math.Float64bits(b.Values[i]), kind: kindFloat}
+	if len(b.StartTimestamps) > 0 {
+		s.start = b.StartTimestamps[i]
+	}
+	newest := w.st.table.newestOf(ref)
+	switch v = w.judgeSample(wire.SectionFloats, i, &newest, &s); v {
+	case inOrder:
+		w.st.table.setNewest(ref, &s)
+		w.st.live.appendFloat(ref, &newest, &s)
+	case late:
+		err = w.st.live.addOutOfOrder(ref, outOfOrderSample{t: s.time, st: s.start, v: b.Values[i]})
+	case refused:
+		return v, nil
+	case duplicate:
+	}
+	w.result.Floats++
+	return v, err
 }
 
 func (w *batchWriter) histograms() error {

@@ -54,6 +54,9 @@ const (
 	maxTenants     = 1 << (32 - rowTenantShift)
 )
 
+// hasPlainFloat reports whether the newest sample is a float without a start timestamp.
+func (r *tableRow) hasPlainFloat() bool { return r.flags&(rowKindMask|rowStarted) == uint32(kindFloat) }
+
 var errTableFull = errors.New("the set cannot store more series")
 
 // hashMultiplier mixes the tenant into hashes.
