@@ -75,6 +75,9 @@ const (
 	blockValues = 64 << 10
 )
 
+// spareGroups is how many merged results of blocks wait for a worker to use their memory again.
+const spareGroups = 4
+
 // Run evaluates the plan. Its error wraps ErrNotTaken if kernels do not support the
 // plan or the result would have too many values.
 func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) {
@@ -113,11 +116,17 @@ func (e *Evaluation) addStates(more []States) error {
 
 func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uint32, steps int) (*Result, error) {
 	all, room := newGroups(e.Plan, steps), growing{Room: e.Room, steps: steps}
+	merged := make(chan *groups, spareGroups)
 	err := workers.InBlocks(ctx, w, len(blocks), func() (func(int) (*groups, error), error) {
 		r, err := e.reader(ctx, steps)
 		var key []byte
 		return func(n int) (found *groups, err error) {
-			found = newGroups(e.Plan, steps)
+			select {
+			case found = <-merged:
+				found.reset()
+			default:
+				found = newGroups(e.Plan, steps)
+			}
 			found.samples, err = r.read(blocks[n], func(series uint32, row []float64) (err error) {
 				if key, err = r.AppendKey(key[:0], series); err != nil {
 					return err
@@ -134,7 +143,12 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uin
 		}, err
 	}, func(found *groups) error {
 		all.merge(found)
-		return cmp.Or(e.addStates(found.states), room.to(len(all.rows)))
+		err := cmp.Or(e.addStates(found.states), room.to(len(all.rows)))
+		select {
+		case merged <- found:
+		default:
+		}
+		return err
 	})
 	if err != nil {
 		return nil, err

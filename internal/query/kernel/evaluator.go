@@ -137,6 +137,9 @@ func (e *Evaluator) operate(row []float64) {
 func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
 	e.resets = e.resets[:0]
 	if e.plan.Function.listsResets() {
+		if rises(values) {
+			return false
+		}
 		for i := 1; i < len(values); i++ {
 			if values[i] < values[i-1] {
 				e.resets = append(e.resets, int32(i))
@@ -144,6 +147,18 @@ func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
 		}
 	}
 	return !unmarked && slices.ContainsFunc(values, IsMissing)
+}
+
+// rises reports whether no value is NaN or below the one before.
+func rises(values []float64) bool {
+	before := math.Inf(-1)
+	for _, v := range values {
+		if !(v >= before) {
+			return false
+		}
+		before = v
+	}
+	return true
 }
 
 func (e *Evaluator) withoutMarkers(c *Columns) []float64 {

@@ -36,18 +36,32 @@ func (g *groups) of(key []byte, series uint32) *Partial {
 	at, ok := g.byKey[string(key)]
 	if !ok {
 		at = len(g.rows)
-		g.rows = append(g.rows, keyedRow{g.plan.Aggregation.partial(g.steps), slices.Clone(key), series})
+		g.rows = slices.Grow(g.rows, 1)[:at+1]
+		row := &g.rows[at]
+		if row.Counts == nil {
+			row.Partial = g.plan.Aggregation.partial(g.steps)
+		} else {
+			row.reset()
+		}
+		row.key, row.series = append(row.key[:0], key...), series
 		g.byKey[string(key)] = at
 	}
 	g.last = at
 	return &g.rows[at].Partial
 }
 
+// reset forgets all groups, and keeps their memory for others.
+func (g *groups) reset() {
+	g.rows, g.states = g.rows[:0], nil
+	clear(g.byKey)
+}
+
+// merge adds other groups. These must be reset before their next use.
 func (g *groups) merge(other *groups) {
 	g.samples.Add(other.samples)
 	g.states = append(g.states, other.states...)
 	if len(g.rows) == 0 {
-		g.rows, g.byKey, g.last = other.rows, other.byKey, other.last
+		g.rows, other.rows, g.byKey, other.byKey, g.last = other.rows, g.rows, other.byKey, g.byKey, other.last
 		return
 	}
 	for i := range other.rows {

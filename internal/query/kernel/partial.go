@@ -97,29 +97,30 @@ func (p *Partial) addValue(a Aggregation, step int, v float64) {
 // steps returns the number of steps.
 func (p *Partial) steps() int { return max(len(p.Values), len(p.Counts)) }
 
-// addRow adds a row to sums. It takes a fifth of the time of a query with many series.
+// addRow adds a row to sums.
 func addRow(sums, carries []float64, counts []uint32, row []float64) {
 	sums, carries, counts = sums[:len(row)], carries[:len(row)], counts[:len(row)]
 	for i, v := range row {
-		if v != v && IsMissing(v) {
+		switch total, lost := twoSum(sums[i], v); {
+		case lost == lost && counts[i] > 0:
+			sums[i], carries[i] = total, carries[i]+lost
+		case IsMissing(v):
 			continue
-		}
-		if counts[i]++; counts[i] == 1 {
+		case counts[i] == 0:
 			sums[i] = v
-			continue
-		}
-		sum := sums[i]
-		total := sum + v
-		switch {
-		case math.Abs(total) > math.MaxFloat64:
-			carries[i] = 0
-		case math.Abs(sum) >= math.Abs(v):
-			carries[i] += (sum - total) + v
 		default:
-			carries[i] += (v - total) + sum
+			sums[i], carries[i] = addTo(sums[i], carries[i], v)
 		}
-		sums[i] = total
+		counts[i]++
 	}
+}
+
+// twoSum returns a sum and its exact rounding error. Unlike addTo it has no branch. The error
+// is NaN if a number is not finite, or too close to that.
+func twoSum(a, b float64) (sum, lost float64) {
+	sum = a + b
+	ofB := sum - a
+	return sum, (a - (sum - ofB)) + (b - ofB)
 }
 
 // replaces reports whether a value replaces another in Min or Max. Any number replaces
@@ -150,6 +151,14 @@ func (p *Partial) part(from, to int) Partial {
 	return part
 }
 
+// reset empties the partial of an aggregation.
+func (p *Partial) reset() {
+	clear(p.Values)
+	clear(p.Carries)
+	clear(p.Counts)
+	p.Histograms = nil
+}
+
 func (p *Partial) clone() Partial {
 	return Partial{slices.Clone(p.Values), slices.Clone(p.Carries), slices.Clone(p.Counts), cloneSums(p.Histograms)}
 }
@@ -177,26 +186,38 @@ func (p *Partial) merge(a Aggregation, other *Partial, first int) {
 		}
 		return
 	}
+	if a.sums() {
+		into := p.part(first, first+len(other.Counts))
+		into.mergeSums(other)
+		return
+	}
 	for from, n := range other.Counts {
 		i := first + from
-		switch {
-		case n == 0:
-			continue
-		case a.counts():
-		case p.Counts[i] == 0:
-			p.Values[i] = other.Values[from]
-			if a.sums() {
-				p.Carries[i] = other.Carries[from]
-			}
-		case a.sums():
-			p.Values[i], p.Carries[i] = addTo(p.Values[i], p.Carries[i], other.Values[from])
-			if !math.IsInf(p.Values[i], 0) {
-				p.Carries[i] += other.Carries[from]
-			}
-		case a.replaces(p.Values[i], other.Values[from]):
+		if n > 0 && !a.counts() && (p.Counts[i] == 0 || a.replaces(p.Values[i], other.Values[from])) {
 			p.Values[i] = other.Values[from]
 		}
 		p.Counts[i] += n
+	}
+}
+
+// mergeSums is merge for sums of the same steps.
+func (p *Partial) mergeSums(other *Partial) {
+	n := len(other.Counts)
+	sums, carries, counts := p.Values[:n], p.Carries[:n], p.Counts[:n]
+	values, theirCarries := other.Values[:n], other.Carries[:n]
+	for i, more := range other.Counts {
+		switch total, lost := twoSum(sums[i], values[i]); {
+		case more == 0:
+		case counts[i] == 0:
+			sums[i], carries[i] = values[i], theirCarries[i]
+		case lost == lost:
+			sums[i], carries[i] = total, carries[i]+lost+theirCarries[i]
+		default:
+			if sums[i], carries[i] = addTo(sums[i], carries[i], values[i]); !math.IsInf(sums[i], 0) {
+				carries[i] += theirCarries[i]
+			}
+		}
+		counts[i] += more
 	}
 }
 

@@ -7,6 +7,10 @@ func (e *Evaluator) rates(row, values []float64, windows []window) {
 	counter := e.plan.Function != Delta
 	resets := e.resets
 	row = row[:len(windows)]
+	if counter && len(resets) == 0 {
+		e.plan.risingRates(row, values, windows)
+		return
+	}
 	for i := range windows {
 		w := &windows[i]
 		if w.last < 0 {
@@ -14,7 +18,7 @@ func (e *Evaluator) rates(row, values []float64, windows []window) {
 			continue
 		}
 		first := values[w.first]
-		difference, factor := values[w.last]-first, w.factor
+		difference := values[w.last] - first
 		if counter {
 			for len(resets) > 0 && resets[0] <= w.first {
 				resets = resets[1:]
@@ -25,18 +29,30 @@ func (e *Evaluator) rates(row, values []float64, windows []window) {
 				}
 				difference += values[at-1]
 			}
-			if difference > 0 && first >= 0 && !surelyBeganBefore(w, first, difference) {
-				if zero := w.interval * (first / difference); zero < w.toStart {
-					factor = e.plan.factor(w, zero)
-				}
-			}
 		}
-		row[i] = difference * factor
+		row[i] = e.plan.rate(w, first, difference)
 	}
 }
 
-// rate is one step of rates, for a difference that includes the resets. rates does not call
-// it, because the compiler would not inline it.
+// risingRates is rates for a counter without resets. Its loop has no call for most steps.
+func (p *Plan) risingRates(row, values []float64, windows []window) {
+	row = row[:len(windows)]
+	for i := range windows {
+		w := &windows[i]
+		if w.last < 0 {
+			row[i] = Missing()
+			continue
+		}
+		first := values[w.first]
+		difference := values[w.last] - first
+		row[i] = difference * w.factor
+		if !surelyBeganBefore(w, first, difference) && difference != 0 {
+			row[i] = p.rate(w, first, difference)
+		}
+	}
+}
+
+// rate is one step of rates, for a difference that includes the resets.
 func (p *Plan) rate(w *window, first, difference float64) float64 {
 	if p.Function != Delta && difference > 0 && first >= 0 && !surelyBeganBefore(w, first, difference) {
 		if zero := w.interval * (first / difference); zero < w.toStart {

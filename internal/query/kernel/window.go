@@ -22,32 +22,35 @@ type windows struct {
 }
 
 func (ws *windows) set(p *Plan, times []int64) {
-	ws.steps = p.appendWindows(ws.steps[:0], times)
-	ws.samples = Samples{}
+	ws.steps = slices.Grow(ws.steps[:0], p.Steps())[:p.Steps()]
+	p.place(ws.steps, times)
+	var samples Samples
 	read := int32(0) // number of samples already counted
 	for i := range ws.steps {
 		w := &ws.steps[i]
 		if w.last >= 0 {
-			ws.samples.Windows++
+			samples.Windows++
 		}
 		if end := w.first + w.count; w.count > 0 {
-			ws.samples.Counted += int64(w.count)
-			ws.samples.Read += int64(end - max(w.first, read))
+			samples.Counted += int64(w.count)
+			samples.Read += int64(end - max(w.first, read))
 			read = end
 		}
 	}
+	ws.samples = samples
 }
 
 // farSamples is the distance from which the end of a window is found by a binary search.
 const farSamples = 128
 
-// appendWindows appends the window of each step. Its left end is exclusive.
-func (p *Plan) appendWindows(dst []window, times []int64) []window {
+// place sets the window of each step. Its left end is exclusive.
+func (p *Plan) place(windows []window, times []int64) {
 	hidden, _ := slices.BinarySearch(times, p.Oldest)
 	first, next := hidden, hidden // next is the first sample after the window
 	least := int32(p.Function.leastSamples())
-	for at := p.Start; at <= p.End; at += p.Step {
-		end := at - p.Offset
+	extrapolates := p.Function == Rate || p.Function == Increase || p.Function == Delta
+	for i := range windows {
+		end := p.Start + int64(i)*p.Step - p.Offset
 		start := end - p.Window
 		if far := next + farSamples; far < len(times) && times[far] <= end {
 			next = far + upTo(times[far:], end)
@@ -55,29 +58,27 @@ func (p *Plan) appendWindows(dst []window, times []int64) []window {
 		for next < len(times) && times[next] <= end {
 			next++
 		}
-		w := window{last: -1}
+		w := &windows[i]
+		*w = window{last: -1}
 		if p.Function == Newest {
 			if next > hidden && times[next-1] > start {
 				w.first, w.last = int32(next-1), int32(next-1)
 			}
-			dst = append(dst, w)
 			continue
 		}
 		for first < next && times[first] <= start {
 			first++
 		}
 		w.first, w.count = int32(first), int32(next-first)
-		if w.count >= least {
-			w.last = int32(next - 1)
-			if p.Function == Rate || p.Function == Increase || p.Function == Delta {
-				w.extrapolate(p, start, end, times[first], times[next-1])
-			} else if least > 1 {
-				w.interval = float64(times[next-1]-times[next-2]) / 1000
-			}
+		if w.count < least {
+			continue
 		}
-		dst = append(dst, w)
+		if w.last = int32(next - 1); extrapolates {
+			w.extrapolate(p, start, end, times[first], times[next-1])
+		} else if least > 1 {
+			w.interval = float64(times[next-1]-times[next-2]) / 1000
+		}
 	}
-	return dst
 }
 
 // extrapolate computes how far the first and the last sample are extrapolated: up to
