@@ -82,10 +82,21 @@ type scanner struct {
 	parts   []part
 }
 
+// records returns about how many records of the live memcache the last series needed.
+func (s *scanner) records() int {
+	if s.live != nil {
+		return len(s.live.records)
+	}
+	return len(s.parts)
+}
+
 // Scan calls visit with the samples of series.
 func (s *scanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
 	s.images = s.view.liveImages(s.images[:0], refs)
 	for i, ref := range refs {
+		if i%loadedSeries == 1 { // the first shows how many records a series needs
+			loadChains(s.view.liveChunks, s.images[i:], s.records())
+		}
 		if err := s.read(ref, &s.images[i], visit); err != nil {
 			return err
 		}
@@ -161,6 +172,7 @@ type grouping struct {
 	catalog *catalog
 	names   []uint32 // the numbers of their names
 	except  bool     // all labels but these identify the group
+	builder labels.ScratchBuilder
 }
 
 func (r *indexReader) grouping(names []string, except bool) grouping {
@@ -200,7 +212,8 @@ func (g *grouping) AppendKey(key []byte, ref uint32) ([]byte, error) {
 
 // Labels returns the labels that identify a series' group.
 func (g *grouping) Labels(ref uint32) (labels.Labels, error) {
-	var b labels.ScratchBuilder
+	b := &g.builder
+	b.Reset()
 	it, _ := g.catalog.ids(ref)
 	for id, ok := it.next(); ok; id, ok = it.next() {
 		if g.has(id) {

@@ -123,6 +123,32 @@ func appendChain(g *gatherer, dst []part, blocks [][]byte, last slabPos, ordered
 	return dst
 }
 
+// loadedSeries is how many chains loadChains follows side by side.
+const loadedSeries = 32
+
+// loadChains brings the newest records of the first series into the processor's cache. A
+// record names the one before, so a single chain waits for memory at each record, and
+// many chains wait together.
+func loadChains(blocks [][]byte, series []image, records int) {
+	var all [loadedSeries]slabPos
+	chains := all[:min(len(series), loadedSeries)]
+	for i := range chains {
+		chains[i] = series[i].row.last
+	}
+	for more := true; more && records >= 0; records-- {
+		more = false
+		for i, at := range chains {
+			if at == 0 {
+				continue
+			}
+			b := at.from(blocks)
+			if chains[i] = 0; b[0]&recordLinked != 0 {
+				chains[i], more = slabPos(binary.LittleEndian.Uint32(b[1:])), true
+			}
+		}
+	}
+}
+
 // readRecord returns the chunk at a position, and the position of the previous one in
 // the chain.
 func readRecord(blocks [][]byte, at slabPos) (c chunk.Chunk, before slabPos) {

@@ -83,13 +83,22 @@ func unpack(dst []int64, src []byte, width int) {
 		return
 	}
 	// The rest starts in the last 8 bytes.
-	var last [8]byte
-	copy(last[:], src[at>>3:])
-	word := binary.LittleEndian.Uint64(last[:]) >> (at & 7)
-	for ; i < len(dst); i++ {
-		dst[i] = int64(word & mask)
-		word >>= step
+	word := lastWord(src) >> ((at - 8*uint(max(len(src)-8, 0))) & 63)
+	for rest := dst[i:]; len(rest) > 0; rest = rest[1:] {
+		rest[0] = int64(word & mask)
+		word >>= step & 63
 	}
+}
+
+// lastWord returns the last 8 bytes as a little-endian number, or all if there are fewer.
+func lastWord(b []byte) (word uint64) {
+	if len(b) >= 8 {
+		return binary.LittleEndian.Uint64(b[len(b)-8:])
+	}
+	for i, c := range b {
+		word |= uint64(c) << (8 * uint(i) & 63)
+	}
+	return word
 }
 
 // unpackEights unpacks numbers of up to 7 bits in groups of eight, each of which is in
