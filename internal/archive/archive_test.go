@@ -143,7 +143,9 @@ func TestProtocol42ARestoreHasNoSecretsAndNoRevokedTokens(t *testing.T) {
 	require.NotEmpty(t, s.Tokens)
 	f := newFolder(t, s.Cluster.ID, &clock)
 	first := richPoint(t, f, s, 1, &clock)
-	for _, forwarder := range s.Forwarders {
+	for id, forwarder := range s.Forwarders {
+		require.NotEmpty(t, forwarder.Position)
+		require.Empty(t, first.State.Forwarders[id].Position, "a restored cluster would reject it")
 		require.False(t, bytes.Contains(clusterstate.AppendState(nil, first.State), []byte(forwarder.Text)))
 	}
 	clock.Move(time.Minute)
