@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -242,6 +243,8 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	first.flushAll(t)
 	write(t, first, "acme", s.clock.Now().Add(time.Second), fourJobs...)
 	deleteJob(t, first, "acme", "b")
+	status, text := first.client().Request(t, http.MethodPost, "/config/v1/rules/n", strings.NewReader("{name: g, rules: [{alert: A, expr: absent(vector(1))}]}"), "X-Scope-OrgID", "acme")
+	require.Equal(t, http.StatusAccepted, status, text)
 	backUp(t, first, "b")
 	want := exported(t, first, "acme")
 	require.NoError(t, first.Close())
@@ -273,6 +276,7 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	n.client().Operate(t, http.MethodPost, "policies/alter?policy=default&retention=90d&replicas=3", nil)
 	require.Equal(t, want[:len(want)-1], exported(t, n, "acme")[:len(want)-1])
 	require.Empty(t, s.objects(n, "*"))
+	require.Zero(t, n.metric(t, "quorate_rule_groups_unassigned"), "it would fire an alert")
 	require.Equal(t, 4, archive.Count(n.meta.client.Map()).Cold.Sets)
 
 	n.client().Operate(t, http.MethodPost, "restore/finish", nil)

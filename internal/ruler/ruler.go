@@ -94,7 +94,9 @@ func (r *Ruler) Run(ctx context.Context) {
 		if err != nil {
 			break // only because the context has ended
 		}
-		r.follow(ctx, m.RuleGroups())
+		if !m.Cluster.OnHold() { // else no group has a node, and that is no failure
+			r.follow(ctx, m.RuleGroups())
+		}
 		seen = m
 	}
 	r.follow(ctx, nil)
