@@ -233,7 +233,9 @@ func (f *frozenState) Published() {
 		old = st.files[kept:]
 		before := st.fileBytes()
 		st.files = append(slices.Clip(st.files[:kept]), f.file)
-		st.frozen = st.frozen[len(f.src.frozen):] // only deletes have appended to it: a Freeze would have made f void
+		// Only deletes have appended to it: a Freeze would have made f void. A part of the same
+		// array, even an empty one, would keep the flushed memcaches in memory.
+		st.frozen = append([]frozenCache(nil), st.frozen[len(f.src.frozen):]...)
 		st.filesNext = f.src.next
 		s.metrics.files.Add(float64(1 - f.merged))
 		s.retired = append(slices.DeleteFunc(s.retired, (*blockFile).gone), old...)
@@ -245,7 +247,7 @@ func (f *frozenState) Published() {
 	if f.compact {
 		s.compacted = f.request
 	}
-	s.setMemcacheBytes(st.memcacheBytes())
+	s.measureMemcaches(st)
 	s.metrics.flushes.WithLabelValues("published").Inc()
 	s.mu.Unlock()
 	for _, b := range old {

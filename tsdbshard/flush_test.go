@@ -7,7 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -24,6 +26,18 @@ func everything(t int64) *wire.Batch {
 		b.histogram(canonical("__name__", "h", "i", fmt.Sprint(i)), t, 0, h.H, h.FH)
 	}
 	return &b.Batch
+}
+
+func TestAFlushFreesTheMemcache(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 1000))
+	r.write(everything(1))
+	flushed := weak.Make(r.shard.st.live)
+	r.flush()
+	runtime.GC()
+	require.Nil(t, flushed.Value())
+	require.Zero(t, r.shard.MemcacheSeries())
+	r.write(&batchOf(1, 1).float(metricA(), 2, 1).float(metricA(), 3, 1.1).float(metricB(), 2, 1).Batch)
+	require.EqualValues(t, 2, r.shard.MemcacheSeries())
 }
 
 func fileNames(t *testing.T, dir string) []string {

@@ -32,6 +32,7 @@ type memcache struct {
 	times  timesMemo
 	enc    tailEncoder
 	bytes  int64 // approximate memory
+	series int64 // with a tail or a rowExtra; one that had both counts twice
 	dirty  bool
 	// exemplarRefs lists the series with exemplars in this memcache, in the order of
 	// their first one.
@@ -179,6 +180,7 @@ func (m *memcache) extraOf(row *memRow) *rowExtra {
 		m.extras = append(m.extras, &rowExtra{epoch: m.epoch})
 		row.extra = uint32(len(m.extras))
 		m.bytes += extraBytes
+		m.series++
 	}
 	x := m.extras[row.extra-1]
 	if x.epoch == m.epoch {
@@ -292,6 +294,8 @@ func (m *memcache) growTail(row *memRow, n uint) bool {
 	if row.tail != 0 {
 		copy(at.from(m.room.blocks)[:row.used], row.tail.from(m.room.blocks))
 		m.give(row.tail, int(row.size))
+	} else if row.last == 0 {
+		m.series++
 	}
 	row.tail, row.size = at, uint8(size)
 	return true

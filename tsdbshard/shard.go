@@ -32,6 +32,7 @@ type Shard struct {
 	refs       []uint32
 
 	memcacheBytes atomic.Int64
+	liveSeries    atomic.Int64
 	footprint     atomic.Pointer[Footprint]
 
 	// persisting is held while a Persist runs. Restore and Close wait on it for a
@@ -192,20 +193,25 @@ func (s *Shard) account(next *state) {
 			s.metrics.lingering.Add(s.st.lingering)
 		}
 	}
-	bytes, tombstones := int64(0), tombstoneList(nil)
+	var tombstones tombstoneList
 	if next != nil {
 		s.metrics.files.Add(float64(len(next.files)))
 		tombstones = next.tombstones
 		s.metrics.series.Add(float64(next.table.next))
 		s.metrics.fileBytes.Add(float64(next.fileBytes()))
-		bytes = next.memcacheBytes()
 	}
-	s.setMemcacheBytes(bytes)
+	s.measureMemcaches(next)
 	s.setFootprint(next)
 	s.setTombstones(tombstones)
 }
 
-func (s *Shard) setMemcacheBytes(bytes int64) {
+// measureMemcaches notes the size of the memcaches of a state, which may be nil.
+func (s *Shard) measureMemcaches(st *state) {
+	var bytes, series int64
+	if st != nil {
+		bytes, series = st.memcacheBytes(), st.live.series
+	}
+	s.liveSeries.Store(series)
 	s.metrics.memcache.Add(float64(bytes - s.memcacheBytes.Swap(bytes)))
 }
 
@@ -241,6 +247,9 @@ func (s *Shard) LastWriteIndex() uint64 {
 // MemcacheBytes returns the approximate memory in bytes of the samples that are not yet
 // in a block, in the live and the frozen memcaches.
 func (s *Shard) MemcacheBytes() int64 { return s.memcacheBytes.Load() }
+
+// MemcacheSeries returns about how many series have samples in the live memcache.
+func (s *Shard) MemcacheSeries() int64 { return s.liveSeries.Load() }
 
 // FileSize returns the number of this replica's blocks and their total size in bytes.
 func (s *Shard) FileSize() (count int, bytes int64) {

@@ -4,12 +4,19 @@ package config
 // rest is for garbage and series. If the series take more, queries get less.
 const fitted = 0.75
 
-type borrowable struct{ writes, queries Bytes }
+type borrowable struct{ writes, queries, memcaches Bytes }
 
 // Borrowable returns by how much ShareMemory has lowered the budgets for writes and queries.
 // Writes may use this much more while queries leave it unused, and vice versa.
 func (c *Config) Borrowable() (writes, queries Bytes) {
 	return c.borrowable.writes, c.borrowable.queries
+}
+
+// MemcachesMayGrow reports whether nobody has chosen other limits for the memcaches. Then they
+// grow with the number of series.
+func (c *Config) MemcachesMayGrow() bool {
+	usual := Default().Flush
+	return c.Flush.MaxMemcacheBytes == usual.MaxMemcacheBytes && c.Flush.MaxTotalMemcacheBytes+c.borrowable.memcaches == usual.MaxTotalMemcacheBytes
 }
 
 // ShareMemory lowers the budgets for writes, queries and caches so that together they fit
@@ -46,6 +53,10 @@ func (c Config) ShareMemory(memory int64) Config {
 			*b.setting = min(max(part/MiB*MiB, b.least), b.usual)
 		}
 	}
-	c.borrowable = borrowable{given.Write.MaxInFlightBytes - c.Write.MaxInFlightBytes, given.Query.MaxMemoryBytes - c.Query.MaxMemoryBytes}
+	c.borrowable = borrowable{
+		writes:    given.Write.MaxInFlightBytes - c.Write.MaxInFlightBytes,
+		queries:   given.Query.MaxMemoryBytes - c.Query.MaxMemoryBytes,
+		memcaches: given.Flush.MaxTotalMemcacheBytes - c.Flush.MaxTotalMemcacheBytes,
+	}
 	return c
 }

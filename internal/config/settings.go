@@ -236,7 +236,7 @@ func bucketSettings(b *Buckets) []setting {
 			countValue{&b.Shards, 1, 1024}},
 		{"buckets.replicas", "The replication factor: how many nodes hold each set of a new bucket. A write is acknowledged when a majority of them has it on disk. A cluster with fewer data nodes takes no writes. Use an odd number: an even one survives no more failures than the odd one below it. If the number grows, existing sets get more replicas; if it falls, they keep theirs." + foundsPolicy,
 			countValue{&b.Replicas, 1, 9}},
-		{"buckets.late_window", "How long a bucket waits for late samples after its end, before it is sealed: verified and written as its final files. While late samples keep arriving, it waits up to twice as long. At most `buckets.span`. Later samples are also accepted, at a higher cost; they are sealed when none has arrived for this time." + foundsPolicy,
+		{"buckets.late_window", "How long a bucket waits for late samples after its end, before it is sealed: verified and written as its final files. While late samples keep arriving, it waits up to twice as long. At most `buckets.span`. Later samples are also accepted, at a higher cost; they are sealed when none has arrived for this time, and later if that happens repeatedly. A past day that was empty waits five minutes at most." + foundsPolicy,
 			durationValue{&b.LateWindow, time.Second, year}},
 		{"buckets.retention", "The maximum age of samples. Older ones are rejected (400), and a bucket is dropped when all of it is older. At least `buckets.span`. If you raise the retention, dropped buckets accept samples again only after `quorate ctl policies reopen`. If the setting is absent, or the cluster once had more nodes, a longer stored retention stays." + foundsPolicy,
 			durationValue{&b.Retention, minute, 100 * year}},
@@ -249,9 +249,9 @@ func bucketSettings(b *Buckets) []setting {
 
 func storageSettings(c *Config) []setting {
 	return []setting{
-		{"flush.max_memcache_bytes", "The maximum memory for the unflushed samples of one shard. Above it, they are written to a file.",
+		{"flush.max_memcache_bytes", "The maximum memory for the unflushed samples of one shard. Above it, they are written to a file. While this setting and the next have their defaults, it is at least 384 bytes for each series with such samples.",
 			bytesValue{&c.Flush.MaxMemcacheBytes, 64 * KiB, 16 * GiB}},
-		{"flush.max_total_memcache_bytes", "The maximum memory for the unflushed samples of all shards together. Above it, the largest shards are flushed. At least `flush.max_memcache_bytes`.",
+		{"flush.max_total_memcache_bytes", "The maximum memory for the unflushed samples of all shards together. Above it, the largest shards are flushed. At least `flush.max_memcache_bytes`. The default also grows with the series, into half of the [memory that they leave free](sizing.md#when-series-do-not-fit).",
 			bytesValue{&c.Flush.MaxTotalMemcacheBytes, 64 * KiB, 256 * GiB}},
 		{"flush.max_log_bytes", "The maximum growth of a shard's log before the shard is flushed. It limits how much a restart replays.",
 			bytesValue{&c.Flush.MaxLogBytes, 64 * KiB, 64 * GiB}},
@@ -261,7 +261,7 @@ func storageSettings(c *Config) []setting {
 			durationValue{&c.Flush.ShutdownTimeout, 0, hour}},
 		{"storage.page_cache_bytes", "The memory for the pages of blocks that queries read most recently, for all shards together. The system's free memory caches the files as well.",
 			bytesValue{&c.Storage.PageCacheBytes, MiB, 1024 * GiB}},
-		{"storage.trash_keep", "How long unneeded files stay in `data_dir`/trash before they are deleted: dropped buckets, and the logs and earlier blocks of sealed ones. The latter go earlier, the oldest first, while they take more than 256 MiB and more than the node's sealed files.",
+		{"storage.trash_keep", "How long unneeded files stay in `data_dir`/trash before they are deleted: dropped buckets, cold days, and the logs and earlier blocks of sealed ones. The latter go earlier, the oldest first, while they take more than 256 MiB and more than the node's sealed files.",
 			durationValue{&c.Storage.TrashKeep, time.Second, year}},
 		{"storage.min_free_bytes", "Below this much free space on the file system of `data_dir`, the files in the trash are deleted at once, the oldest first.",
 			bytesValue{&c.Storage.MinFreeBytes, 0, 1024 * GiB}},

@@ -1,9 +1,11 @@
 package node
 
 import (
+	"math"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
 )
 
 // sharedMemory is the memory that writes and queries lend each other on a node with little
@@ -56,6 +58,20 @@ func (n *Node) spareForQueries(s *config.Config) func() int64 {
 	}
 }
 
+// spareForMemcaches returns a function for what the memcaches may use beyond their budget, or
+// nil if their limits were chosen. It is half of the share that the series leave free.
+func (n *Node) spareForMemcaches(s *config.Config) func() int64 {
+	if !s.MemcachesMayGrow() {
+		return nil
+	}
+	return func() int64 {
+		if n.series.memory.limit == 0 {
+			return math.MaxInt64
+		}
+		return max(serieslimit.SeriesShare(n.series.memory.limit)-n.series.memory.gate.Need(), 0) / 2
+	}
+}
+
 // listPart is the part of the process's memory that a list of series may take.
 const listPart = 32
 
@@ -69,6 +85,12 @@ func (n *Node) largeSorts() int {
 // all of their budget, so half of it counts. The series count one and a half times: sorts, seals,
 // lists and the rows that views keep all grow with them, and reserve nothing.
 func (n *Node) besideQueries(s *config.Config) func() int64 {
-	budgets := int64(s.Flush.MaxTotalMemcacheBytes + s.Storage.PageCacheBytes + s.Query.ResultCacheBytes + s.Write.MaxInFlightBytes/2)
-	return func() int64 { return budgets + (n.series.memory.Usage().Held()+n.replicas.LingeringBytes())*3/2 }
+	budgets, forMemcaches := int64(s.Storage.PageCacheBytes+s.Query.ResultCacheBytes+s.Write.MaxInFlightBytes/2), int64(s.Flush.MaxTotalMemcacheBytes)
+	return func() int64 {
+		memcaches := int64(0)
+		for _, r := range n.open.Open() {
+			memcaches += r.Shard().MemcacheBytes()
+		}
+		return budgets + max(memcaches, forMemcaches) + (n.series.memory.Usage().Held()+n.replicas.LingeringBytes())*3/2
+	}
 }

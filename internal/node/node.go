@@ -331,6 +331,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Flush: lifecycle.FlushLimits{
 			MemcacheBytes:      int64(s.Flush.MaxMemcacheBytes),
 			TotalMemcacheBytes: int64(s.Flush.MaxTotalMemcacheBytes),
+			Spare:              n.spareForMemcaches(&s),
 			LogBytes:           int64(s.Flush.MaxLogBytes),
 			Age:                s.Flush.MaxAge,
 			ShutdownTimeout:    s.Flush.ShutdownTimeout,

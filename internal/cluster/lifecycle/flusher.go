@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -28,6 +29,13 @@ const (
 	// replayQuickly is the size of a log that a restart replays at once. A shutdown
 	// does not flush for less.
 	replayQuickly = 1 << 20
+	// seriesBytes is what a series takes in a memcache with about 120 floats, half a
+	// chunk. Its first few take a third of that. A flush frees that third only until the
+	// next scrapes, and merges decode and encode shorter chunks again and again.
+	seriesBytes = 384
+	// idleAfter is the time without a new entry after which a memcache has no more than its
+	// plain limit. So yesterday's memory is free soon after midnight.
+	idleAfter = 30 * time.Second
 )
 
 // FlushLimits say when to flush a replica.
@@ -38,6 +46,9 @@ type FlushLimits struct {
 	// TotalMemcacheBytes is the total size of the node's memcaches above which shards
 	// are flushed, the largest first. Default: 256 MiB.
 	TotalMemcacheBytes int64
+	// Spare, unless nil, lets both limits grow to seriesBytes for each series with
+	// unflushed samples. It returns the most by which the total may grow.
+	Spare func() int64
 	// LogBytes is how much a log may grow after a flush before the next one. It bounds
 	// how much a restart replays. Default: 256 MiB.
 	LogBytes int64
@@ -64,6 +75,14 @@ func (l FlushLimits) withDefaults() FlushLimits {
 	return l
 }
 
+// grown returns a limit of memcaches that have so many series.
+func (l FlushLimits) grown(limit, series int64) int64 {
+	if l.Spare == nil {
+		return limit
+	}
+	return max(limit, series*seriesBytes)
+}
+
 // flushable is the part of a raftset.Group that the flusher needs.
 type flushable interface {
 	Status() raftset.Status
@@ -75,6 +94,8 @@ type flushTarget struct {
 	group flushable
 	// memcacheBytes returns the memory of the replica's unflushed samples.
 	memcacheBytes func() int64
+	// series returns how many series have them.
+	series func() int64
 	// logBytes is the replica's own FlushLimits.LogBytes.
 	logBytes int64
 }
@@ -86,15 +107,22 @@ type flusher struct {
 	limits  FlushLimits
 	targets func() []flushTarget
 	logger  *slog.Logger
-	// due is when a replica with unflushed entries is flushed because of its age.
-	// notBefore is the end of the pause after a failed flush. Only run uses both.
-	due, notBefore map[setID]time.Time
+	// Only run uses these. notBefore is the end of the pause after a failed flush.
+	unflushed map[setID]unflushed
+	notBefore map[setID]time.Time
+}
+
+// unflushed is what the flusher has seen of a replica with unflushed entries.
+type unflushed struct {
+	due     time.Time // when it is flushed because of its age
+	applied uint64
+	written time.Time // when applied was first seen
 }
 
 func newFlusher(limits FlushLimits, targets func() []flushTarget, logger *slog.Logger) *flusher {
 	return &flusher{
 		limits: limits, targets: targets, logger: logger,
-		due: make(map[setID]time.Time), notBefore: make(map[setID]time.Time),
+		unflushed: make(map[setID]unflushed), notBefore: make(map[setID]time.Time),
 	}
 }
 
@@ -104,13 +132,13 @@ func (m *Manager) flushTargets() []flushTarget {
 	var targets []flushTarget
 	if group := m.cfg.Metadata(); group != nil {
 		none := func() int64 { return 0 }
-		targets = append(targets, flushTarget{group, none, min(m.cfg.Flush.LogBytes, metaLogBytes)})
+		targets = append(targets, flushTarget{group, none, none, min(m.cfg.Flush.LogBytes, metaLogBytes)})
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.replicas {
 		if r.group != nil {
-			targets = append(targets, flushTarget{r.group, r.shard.MemcacheBytes, m.cfg.Flush.LogBytes})
+			targets = append(targets, flushTarget{r.group, r.shard.MemcacheBytes, r.shard.MemcacheSeries, m.cfg.Flush.LogBytes})
 		}
 	}
 	return targets
@@ -140,18 +168,22 @@ func (f *flusher) pass(ctx context.Context, now time.Time) {
 			f.flush(ctx, t, status, now)
 		}
 	}
-	total := int64(0)
+	var total, series int64
 	for _, t := range targets {
-		total += t.memcacheBytes()
+		total, series = total+t.memcacheBytes(), series+t.series()
 	}
-	if total <= f.limits.TotalMemcacheBytes {
+	limit := f.limits.TotalMemcacheBytes
+	if grown := f.limits.grown(limit, series); total > limit && grown > limit {
+		limit += min(grown-limit, f.limits.Spare())
+	}
+	if total <= limit {
 		return
 	}
 	slices.SortFunc(targets, func(a, b flushTarget) int { return cmp.Compare(b.memcacheBytes(), a.memcacheBytes()) })
 	for _, t := range targets {
 		before := t.memcacheBytes()
 		status := t.group.Status()
-		if total <= f.limits.TotalMemcacheBytes || before == 0 {
+		if total <= limit || before == 0 {
 			return
 		}
 		if now.Before(f.notBefore[status.Set]) {
@@ -164,20 +196,15 @@ func (f *flusher) pass(ctx context.Context, now time.Time) {
 
 // forget removes the times of replicas that are not open any more.
 func (f *flusher) forget(targets []flushTarget) {
-	if len(f.due)+len(f.notBefore) <= 2*len(targets) {
+	if len(f.unflushed)+len(f.notBefore) <= 2*len(targets) {
 		return
 	}
 	open := make(map[setID]bool, len(targets))
 	for _, t := range targets {
 		open[t.group.Status().Set] = true
 	}
-	for _, times := range []map[setID]time.Time{f.due, f.notBefore} {
-		for set := range times {
-			if !open[set] {
-				delete(times, set)
-			}
-		}
-	}
+	maps.DeleteFunc(f.unflushed, func(set setID, _ unflushed) bool { return !open[set] })
+	maps.DeleteFunc(f.notBefore, func(set setID, _ time.Time) bool { return !open[set] })
 }
 
 func (f *flusher) flush(ctx context.Context, t flushTarget, status raftset.Status, now time.Time) {
@@ -190,25 +217,32 @@ func (f *flusher) flush(ctx context.Context, t flushTarget, status raftset.Statu
 		}
 		return
 	}
-	delete(f.due, status.Set)
+	delete(f.unflushed, status.Set)
 	f.logger.Debug("flushed", "set", status.Set, "index", status.AppliedIndex, "took", time.Since(start))
 }
 
 func (f *flusher) isDue(t flushTarget, status raftset.Status, now time.Time) bool {
 	if !hasUnflushed(status) {
-		delete(f.due, status.Set)
+		delete(f.unflushed, status.Set)
 		return false
 	}
-	due, waiting := f.due[status.Set]
+	u, waiting := f.unflushed[status.Set]
 	if !waiting {
 		half := f.limits.Age / 2
-		due = now.Add(half + rand.N(half+1))
-		f.due[status.Set] = due
+		u.due = now.Add(half + rand.N(half+1))
 	}
+	if u.applied != status.AppliedIndex {
+		u.applied, u.written = status.AppliedIndex, now
+	}
+	f.unflushed[status.Set] = u
 	if now.Before(f.notBefore[status.Set]) {
 		return false
 	}
-	return now.After(due) || t.memcacheBytes() >= f.limits.MemcacheBytes || status.LogBytes >= t.logBytes
+	limit := f.limits.MemcacheBytes
+	if now.Sub(u.written) < idleAfter {
+		limit = f.limits.grown(limit, t.series())
+	}
+	return now.After(u.due) || t.memcacheBytes() >= limit || status.LogBytes >= t.logBytes
 }
 
 func hasUnflushed(s raftset.Status) bool { return s.LogBytes > 0 && s.AppliedIndex > s.ManifestIndex }

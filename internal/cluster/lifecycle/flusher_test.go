@@ -19,9 +19,10 @@ const mib = 1 << 20
 // fakeGroup is a replica whose flush takes a while and writes out everything,
 // or fails.
 type fakeGroup struct {
-	set   setID
-	takes time.Duration
-	fails error
+	set    setID
+	takes  time.Duration
+	fails  error
+	series int64
 
 	mu       sync.Mutex
 	memcache int64
@@ -70,6 +71,8 @@ func holding(memcache, log int64) *fakeGroup {
 
 var errDisk = errors.New("input/output error")
 
+func (g *fakeGroup) of(series int64) *fakeGroup { g.series = series; return g }
+
 func (g *fakeGroup) failing() *fakeGroup { g.fails = errDisk; return g }
 
 func (g *fakeGroup) slow(takes time.Duration) *fakeGroup { g.takes = takes; return g }
@@ -81,7 +84,7 @@ func flusherOf(limits FlushLimits, groups ...*fakeGroup) *flusher {
 	}
 	return newFlusher(limits, func() (targets []flushTarget) {
 		for _, g := range groups {
-			targets = append(targets, flushTarget{g, g.bytes, limits.LogBytes})
+			targets = append(targets, flushTarget{g, g.bytes, func() int64 { return g.series }, limits.LogBytes})
 		}
 		return targets
 	}, slog.New(slog.DiscardHandler))
@@ -95,6 +98,40 @@ func flushedOf(groups []*fakeGroup) (flushed []int) {
 		}
 	}
 	return flushed
+}
+
+// Half a million series fill 64 MiB with their first six samples.
+func TestMemcachesGrowWithTheirSeries(t *testing.T) {
+	spare := func(bytes int64) func() int64 { return func() int64 { return bytes } }
+	for name, tc := range map[string]struct {
+		spare  func() int64
+		groups []*fakeGroup
+		want   []int
+	}{
+		"a shard with many series":   {spare(0), []*fakeGroup{holding(100*mib, 1).of(500_000), holding(64*mib, 1).of(1000)}, []int{1}},
+		"up to its series' share":    {spare(0), []*fakeGroup{holding(190*mib, 1).of(500_000)}, []int{0}},
+		"all into spare memory":      {spare(1000 * mib), []*fakeGroup{holding(170*mib, 1).of(500_000), holding(160*mib, 1).of(500_000)}, nil},
+		"and no further":             {spare(50 * mib), []*fakeGroup{holding(170*mib, 1).of(500_000), holding(160*mib, 1).of(500_000)}, []int{0}},
+		"not if the limits were set": {nil, []*fakeGroup{holding(100*mib, 1).of(500_000)}, []int{0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			flusherOf(FlushLimits{Spare: tc.spare}, tc.groups...).pass(t.Context(), time.Now())
+			if got := flushedOf(tc.groups); !slices.Equal(got, tc.want) {
+				t.Errorf("flushed %v, want %v", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestAGrownMemcacheIsFlushedWhenItsWritesEnd(t *testing.T) {
+	groups := []*fakeGroup{holding(100*mib, 1).of(500_000), holding(100*mib, 1).of(500_000)}
+	f, now := flusherOf(FlushLimits{Spare: func() int64 { return 0 }}, groups...), time.Now()
+	f.pass(t.Context(), now)
+	groups[0].index++
+	f.pass(t.Context(), now.Add(idleAfter))
+	if got := flushedOf(groups); !slices.Equal(got, []int{1}) {
+		t.Errorf("flushed %v, want the one without new entries", got)
+	}
 }
 
 func TestWhatIsFlushed(t *testing.T) {
@@ -153,10 +190,10 @@ func TestTheTimesOfReplicasThatAreGoneAreForgotten(t *testing.T) {
 	f := flusherOf(FlushLimits{}, groups...)
 	f.pass(t.Context(), time.Now())
 	left := groups[:1]
-	f.targets = func() []flushTarget { return []flushTarget{{left[0], left[0].bytes, mib}} }
+	f.targets = func() []flushTarget { return []flushTarget{{left[0], left[0].bytes, func() int64 { return 0 }, mib}} }
 	f.pass(t.Context(), time.Now())
-	if len(f.due) != 1 {
-		t.Errorf("the flusher remembers %d replicas, want 1", len(f.due))
+	if len(f.unflushed) != 1 {
+		t.Errorf("the flusher remembers %d replicas, want 1", len(f.unflushed))
 	}
 }
 
