@@ -407,15 +407,17 @@ func readBack(ctx context.Context, cfg Config, path string, header block.Canonic
 		return errors.Join(blockError(err), f.Close())
 	}
 	defer c.Release() //nolint:errcheck // only read from
-	summary, err := block.Verify(ctx, f, int64(file.Bytes))
+	h := newLogicalHash()
+	summary, err := block.VerifyEach(ctx, f, int64(file.Bytes), func(s *block.SeriesCursor, samples []sample) error {
+		return h.series(&logicalSeries{tenant: s.Tenant(), labels: s.Labels(), samples: samples, exemplars: s.Exemplars()})
+	})
+	if err == nil {
+		err = c.MetadataAll(h.metadata)
+	}
 	if err != nil {
 		return blockError(err)
 	}
-	got, err := checksumOf(ctx, c)
-	if err != nil {
-		return blockError(err)
-	}
-	if got != want || sealedFileOf(summary) != *file {
+	if got := h.sum(); got != want || sealedFileOf(summary) != *file {
 		return fmt.Errorf("%w: checksum %x of %+v, want %x of %+v", errReadBack, got, sealedFileOf(summary), want, *file)
 	}
 	return nil

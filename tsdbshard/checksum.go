@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"hash"
 	"math"
+	"math/bits"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
@@ -13,8 +15,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
-	"github.com/quorate/quorate/tsdbshard/block"
-	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // The stream that a logical checksum hashes; docs/format/checksum.md specifies it.
@@ -34,6 +34,8 @@ const (
 
 	// checksumBufferBytes is how much of the stream is hashed at once.
 	checksumBufferBytes = 64 << 10
+	// floatsAtOnce is how many floats are added to it between two looks at its size.
+	floatsAtOnce = 1024
 )
 
 // Checksum returns the logical checksum of PROTOCOL 14: the SHA-256 of the decoded
@@ -88,9 +90,12 @@ func (h *logicalHash) series(s *logicalSeries) error {
 	h.samples += uint64(len(s.samples))
 	h.buf = binary.AppendUvarint(append(h.buf, recordSeries), uint64(s.tenant))
 	h.buf = cursor.AppendBytes(h.buf, s.labels)
-	for i := range s.samples {
-		h.buf = appendLogicalSample(h.buf, &s.samples[i])
-		h.flush()
+	for rest := s.samples; len(rest) > 0; h.flush() {
+		var n int
+		if h.buf, n = appendPlainFloats(h.buf, rest[:min(len(rest), floatsAtOnce)]); n == 0 {
+			h.buf, n = appendLogicalSample(h.buf, &rest[0]), 1
+		}
+		rest = rest[n:]
 	}
 	h.buf = binary.AppendUvarint(append(h.buf, sampleEnd), uint64(len(s.exemplars)))
 	for i := range s.exemplars {
@@ -121,6 +126,33 @@ func (h *logicalHash) sum() (sum [sha256.Size]byte) {
 	h.buf = h.buf[:0]
 	h.sha.Sum(sum[:0])
 	return sum
+}
+
+// appendPlainFloats is appendLogicalSample for the first samples, as long as they are floats
+// without a start timestamp, and their time takes at most 8 bytes. It returns their number.
+func appendPlainFloats(dst []byte, samples []sample) (_ []byte, n int) {
+	const most = 1 + 8 + 1 + 8 // bytes of kind, time, start and value
+	at := len(dst)
+	dst = slices.Grow(dst, most*len(samples))[:at+most*len(samples)]
+	for ; n < len(samples); n++ {
+		s := &samples[n]
+		t := uint64(s.T) << 1 // zigzag, if it is not negative
+		if s.H != nil || s.FH != nil || s.ST != 0 || uint64(s.T) >= 1<<55 {
+			break
+		}
+		// The groups of 7 bits move apart, and all but the last get the bit that says so.
+		size := (bits.Len64(t|1) + 6) / 7
+		t = t&0x000000000fffffff | t&0x00fffffff0000000<<4
+		t = t&0x00003fff00003fff | t&0x0fffc0000fffc000<<2
+		t = t&0x007f007f007f007f | t&0x3f803f803f803f80<<1
+		out := dst[at : at+most]
+		out[0] = sampleFloat
+		binary.LittleEndian.PutUint64(out[1:], t|0x0080808080808080>>(64-8*size))
+		out[1+size] = 0
+		binary.LittleEndian.PutUint64(out[2+size:], math.Float64bits(s.V))
+		at += 10 + size
+	}
+	return dst[:at], n
 }
 
 func appendLogicalSample(dst []byte, s *sample) []byte {
@@ -222,34 +254,4 @@ func appendBuckets(dst []byte, spans []histogram.Span, add func(dst []byte, i in
 		}
 	}
 	return append(dst, 0)
-}
-
-// checksumOf returns the logical checksum of a canonical block.
-func checksumOf(ctx context.Context, c *block.Canonical) (sum [sha256.Size]byte, err error) {
-	h := newLogicalHash()
-	s := logicalSeries{}
-	var dec chunk.Decoder
-	cursor := c.Series()
-	for cursor.Next() {
-		if err := ctx.Err(); err != nil {
-			return sum, err
-		}
-		s.tenant, s.labels, s.exemplars = cursor.Tenant(), cursor.Labels(), cursor.Exemplars()
-		s.samples = s.samples[:0]
-		for _, c := range cursor.Chunks() {
-			if s.samples, err = dec.AppendTo(s.samples, &c); err != nil {
-				return sum, err
-			}
-		}
-		if err := h.series(&s); err != nil {
-			return sum, err
-		}
-	}
-	if err := cursor.Err(); err != nil {
-		return sum, err
-	}
-	if err := c.MetadataAll(h.metadata); err != nil {
-		return sum, err
-	}
-	return h.sum(), nil
 }

@@ -1,16 +1,20 @@
 package tsdbshard
 
 import (
+	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"math"
 	"os"
-
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // TestChecksumGolden checks the test vectors of docs/format/checksum.md: the hashed
@@ -49,4 +53,51 @@ func TestChecksumGolden(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, string(golden), got, name)
 	}
+}
+
+func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
+	times := []int64{0, -1, math.MinInt64, math.MaxInt64}
+	for shift := range 63 {
+		times = append(times, 1<<shift-1, 1<<shift, 0x5a5a5a5a5a5a5a5a>>shift)
+	}
+	for _, at := range times {
+		s := sample{T: at, V: 0.1}
+		got, n := appendPlainFloats([]byte("before"), []sample{s, s, {T: 1, ST: 1}, s})
+		if at < 0 || at >= 1<<55 {
+			require.Zero(t, n, "time %d", at)
+			continue
+		}
+		require.Equal(t, 2, n, "time %d", at)
+		require.Equal(t, appendLogicalSample(appendLogicalSample([]byte("before"), &s), &s), got, "time %d", at)
+	}
+}
+
+// checksumOf returns the logical checksum of a canonical block.
+func checksumOf(ctx context.Context, c *block.Canonical) (sum [sha256.Size]byte, err error) {
+	h := newLogicalHash()
+	s := logicalSeries{}
+	var dec chunk.Decoder
+	cursor := c.Series()
+	for cursor.Next() {
+		if err := ctx.Err(); err != nil {
+			return sum, err
+		}
+		s.tenant, s.labels, s.exemplars = cursor.Tenant(), cursor.Labels(), cursor.Exemplars()
+		s.samples = s.samples[:0]
+		for _, c := range cursor.Chunks() {
+			if s.samples, err = dec.AppendTo(s.samples, &c); err != nil {
+				return sum, err
+			}
+		}
+		if err := h.series(&s); err != nil {
+			return sum, err
+		}
+	}
+	if err := cursor.Err(); err != nil {
+		return sum, err
+	}
+	if err := c.MetadataAll(h.metadata); err != nil {
+		return sum, err
+	}
+	return h.sum(), nil
 }

@@ -22,11 +22,17 @@ import (
 // Verify holds one page of each kind and, for a canonical block, 8 bytes for each label
 // of each series of one tenant at a time. It does not close f.
 func Verify(ctx context.Context, f durable.File, size int64) (Summary, error) {
+	return VerifyEach(ctx, f, size, nil)
+}
+
+// VerifyEach is Verify, and shows each series of a canonical block to a function, with the
+// samples that it has decoded. They are valid during the call.
+func VerifyEach(ctx context.Context, f durable.File, size int64, each func(*SeriesCursor, []chunk.Sample) error) (Summary, error) {
 	dir, err := openDirectory(f, size)
 	if err != nil {
 		return Summary{}, fmt.Errorf("verify block: %w", err)
 	}
-	v := &verifier{stop: ctx.Err, f: newFile(f, dir, nil), found: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
+	v := &verifier{stop: ctx.Err, each: each, f: newFile(f, dir, nil), found: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
 	if v.found.Hash, err = v.bytes(size); err != nil {
 		return Summary{}, fmt.Errorf("verify block: %w", err)
 	}
@@ -49,14 +55,15 @@ func Verify(ctx context.Context, f durable.File, size int64) (Summary, error) {
 
 // verifier reads a block and counts its content.
 type verifier struct {
-	stop    func() error // returns an error to stop reading
+	stop    func() error                              // returns an error to stop reading
+	each    func(*SeriesCursor, []chunk.Sample) error // may be nil
 	f       *file
 	entries [pageKinds][]pageEntry // of all pages, from the directory or its leaves
 	found   Summary
 	tenants map[quorate.TenantID]struct{}
 	times   []quorate.TimeRange // time range of the chunks in each samples page, end inclusive
 	decoder chunk.Decoder
-	samples []chunk.Sample // scratch
+	samples []chunk.Sample // of the last chunk, or of the last row for each
 }
 
 // meet is called with each chunk and its samples page.
@@ -136,12 +143,16 @@ func (v *verifier) chunks(chunks []chunk.Chunk, within quorate.TimeRange) (err e
 	if err := checkChunks(chunks); err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
+	v.samples = v.samples[:0]
 	for i := range chunks {
-		c := &chunks[i]
-		if v.samples, err = v.decoder.AppendTo(v.samples[:0], c); err != nil {
+		c, from := &chunks[i], 0
+		if v.each != nil {
+			from = len(v.samples)
+		}
+		if v.samples, err = v.decoder.AppendTo(v.samples[:from], c); err != nil {
 			return fmt.Errorf("%w: chunk %d: %w", ErrDamaged, i, err)
 		}
-		s := v.samples
+		s := v.samples[from:]
 		ascending := len(s) == c.Rows && s[0].T == c.MinTime && s[len(s)-1].T == c.MaxTime
 		for k := 1; ascending && k < len(s); k++ {
 			ascending = s[k-1].T < s[k].T

@@ -115,6 +115,11 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 		if err := t.summaries.series(e.firstSeries+i, chunks); err != nil {
 			return err
 		}
+		if t.v.each != nil {
+			if err := t.v.each(t.cursor, t.v.samples); err != nil {
+				return err
+			}
+		}
 		for _, n := range t.cursor.runs {
 			t.shapes = max(t.shapes, uint64(n)+1)
 		}
