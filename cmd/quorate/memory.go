@@ -1,7 +1,11 @@
 package main
 
 import (
+	"context"
 	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -23,3 +27,38 @@ func limitMemory(setting config.Bytes) {
 
 // memoryLimit returns Go's memory limit, or math.MaxInt64 if there is none.
 func memoryLimit() int64 { return debug.SetMemoryLimit(-1) } // a negative value only reads it
+
+// collectorPercent returns GOGC for a heap of so many live bytes. Writes hardly allocate, and a
+// large heap is mostly series and samples without pointers, which cost a collection nothing.
+// So it may grow by a half while it is small, and by a fifth when it is large.
+func collectorPercent(live uint64) int {
+	const garbage, least, most = 256 << 20, 20, 50
+	return int(min(max(100*garbage/max(live, 1), least), most))
+}
+
+// paceCollector keeps GOGC at collectorPercent, until ctx ends or stop is called.
+func paceCollector(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		tick := time.NewTicker(2 * time.Second)
+		defer tick.Stop()
+		for current := 0; ; {
+			metrics.Read(live)
+			if percent := collectorPercent(live[0].Value.Uint64()); percent != current {
+				current = percent
+				debug.SetGCPercent(percent)
+			}
+			select {
+			case <-tick.C:
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}

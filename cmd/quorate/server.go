@@ -9,7 +9,6 @@ import (
 	"math"
 	"os"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -25,7 +24,9 @@ func serve(ctx context.Context, settings *config.Live, hangups <-chan os.Signal,
 	logger := newLogger(settings, p.stderr)
 	processors := runtime.GOMAXPROCS(0)
 	raiseGOMAXPROCS(os.Getenv("GOMAXPROCS"))
-	lowerGOGC(os.Getenv("GOGC"))
+	if os.Getenv("GOGC") == "" {
+		defer paceCollector(ctx)()
+	}
 	if memoryLimit() == math.MaxInt64 {
 		logger.Warn("memory limit not set: the memory of this machine is unknown")
 	}
@@ -130,15 +131,5 @@ func newRegistry() (*prometheus.Registry, error) {
 func raiseGOMAXPROCS(fromEnvironment string) {
 	if fromEnvironment == "" {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
-	}
-}
-
-// lowerGOGC makes the garbage collector start when the heap has grown by half instead
-// of doubled, unless the environment sets GOGC. Writes hardly allocate, so the
-// collector rarely runs in either case. With 100,000 series under full load, the peak
-// RSS is 204 MB instead of 235, and the CPU per sample is the same within the noise.
-func lowerGOGC(fromEnvironment string) {
-	if fromEnvironment == "" {
-		debug.SetGCPercent(50)
 	}
 }
