@@ -72,10 +72,20 @@ type readFunc func([]byte) (int, error)
 // Read implements io.Reader.
 func (f readFunc) Read(b []byte) (int, error) { return f(b) }
 
+// asking calls the context's Err before each read. That is where work in the background yields.
+func asking(ctx context.Context, r io.Reader) io.Reader {
+	return readFunc(func(b []byte) (int, error) {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		return r.Read(b)
+	})
+}
+
 // Put uploads an object. If the content does not have the file's hash, nothing is stored, and the
 // error wraps ErrDamaged.
 func (f *Folder) Put(ctx context.Context, file File, content io.Reader) error {
-	checked := &checkedReader{from: content, want: file, hash: sha256.New()}
+	checked := &checkedReader{from: asking(ctx, content), want: file, hash: sha256.New()}
 	err := f.put(ctx, file.Name, int64(file.Bytes), checked) //nolint:gosec // a file's size
 	if err != nil && ctx.Err() == nil && errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("upload %s: its source is a %w", file.Name, ErrDamaged)
@@ -174,7 +184,7 @@ func (f *Folder) copyTo(ctx context.Context, w io.Writer, file File) error {
 		return err
 	}
 	defer r.Close()
-	_, err = io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: r, want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, 256<<10)))
+	_, err = io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: asking(ctx, r), want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, 256<<10)))
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%v/%s: %w", f, file.Name, err)
 	}

@@ -51,6 +51,7 @@ func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
 func (n *Node) openBackups(ctx context.Context) (err error) {
 	n.backups, err = backup.New(ctx, backup.Config{
 		Self: n.identity.Node, Mount: n.mount, Client: n.meta.client, Replicas: n.replicas, Peers: n.port, Leader: n.meta.Leader,
+		Yielding: n.workers.Yielding,
 		Leadership: func() (uint64, bool) {
 			if group := n.meta.here.Load(); group != nil {
 				return group.Leadership()

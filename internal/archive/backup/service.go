@@ -51,6 +51,8 @@ type Config struct {
 	Client   *metasvc.Client
 	Replicas Replicas
 	Peers    Peers
+	// Yielding returns the context of one upload of blocks, which yields to requests.
+	Yielding func(context.Context) context.Context
 	// Leader returns the node that leads the metadata, or zero if none is known.
 	Leader func() quorate.NodeID
 	// Leadership returns the term of the metadata group, if this node leads it.

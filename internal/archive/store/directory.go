@@ -97,7 +97,7 @@ func write(ctx context.Context, file string, size int64, content io.Reader) (err
 	if err != nil {
 		return err
 	}
-	if _, err = io.CopyN(f, content, size); err == nil {
+	if _, err = io.CopyN(durable.Growing(f), content, size); err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {

@@ -53,7 +53,7 @@ func (osFS) Create(path string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &growingFile{File: f, os: f}, nil
+	return Growing(f), nil
 }
 
 func (osFS) Open(path string) (File, error)            { return os.Open(path) }
@@ -74,8 +74,10 @@ func (osFS) SyncDir(dir string) error {
 // writebackBytes is how much of a new file may wait in memory for the disk.
 const writebackBytes = 1 << 20
 
-// growingFile passes its bytes on to the disk while it is written. Otherwise its fsync would
-// write all of them at once, and the fsyncs of the logs would wait behind it.
+// Growing returns a new file that passes its bytes on to the disk while it is written, and no
+// faster than the disk takes them. Otherwise the fsyncs of the logs would wait behind them all.
+func Growing(f *os.File) File { return &growingFile{File: f, os: f} }
+
 type growingFile struct {
 	File
 	os              *os.File
@@ -86,8 +88,8 @@ func (f *growingFile) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
 	f.written += int64(n)
 	// Whole multiples, so that no page is written twice.
-	if whole := f.written &^ (writebackBytes - 1); whole > f.passed {
-		startWriteback(f.os, f.passed, whole-f.passed)
+	if whole := f.written &^ (writebackBytes - 1); err == nil && whole > f.passed {
+		err = writeBack(f.os, f.passed, whole)
 		f.passed = whole
 	}
 	return n, err

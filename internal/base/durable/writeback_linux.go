@@ -8,10 +8,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// startWriteback has the disk begin to write a range of a file, and does not wait for it.
-// The file's fsync reports what fails.
-func startWriteback(f *os.File, offset, length int64) {
-	_ = unix.SyncFileRange(int(f.Fd()), offset, length, unix.SYNC_FILE_RANGE_WRITE)
+// writeBack waits for what the disk is writing of a file before an offset, and has it begin
+// with the bytes from there to another. An error that it returns is one that the file's fsync
+// no longer reports.
+func writeBack(f *os.File, from, to int64) error {
+	err := unix.SyncFileRange(int(f.Fd()), max(from-writebackBytes, 0), writebackBytes, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
+	if err == nil {
+		err = unix.SyncFileRange(int(f.Fd()), from, to-from, unix.SYNC_FILE_RANGE_WRITE)
+	}
+	// Some kernels and sandboxes lack the call.
+	if err == nil || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPERM) {
+		return nil
+	}
+	return &os.PathError{Op: "write back", Path: f.Name(), Err: err}
 }
 
 // SyncData is f.Sync, but leaves out what no read needs, such as the time of modification.
