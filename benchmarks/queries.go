@@ -1,7 +1,9 @@
 package benchmarks
 
 import (
+	"bytes"
 	"cmp"
+	"compress/gzip"
 	"context"
 	"fmt"
 	"io"
@@ -98,8 +100,12 @@ type QueryTimes struct {
 func MeasureQuery(ctx context.Context, server string, q Query, w WorkloadConfig, times int, p Processes) (t QueryTimes, err error) {
 	t.Query = q
 	target := func(time int) string { return server + q.Path + "?" + q.at(w, time).Encode() }
-	if t.Bytes, err = ask(ctx, target(0)); err != nil {
+	first, err := ask(ctx, target(0))
+	if err != nil {
 		return t, err
+	}
+	if t.Bytes = len(first); !hasSeries(first) {
+		return t, fmt.Errorf("%s: the answer has no series", q.Name)
 	}
 	before, err := p.CPU()
 	if err != nil {
@@ -174,22 +180,32 @@ func (q Query) at(w WorkloadConfig, another int) url.Values {
 	return v
 }
 
-// ask returns the length of an answer, which must be a 200.
-func ask(ctx context.Context, target string) (bytes int, err error) {
+// hasSeries reports whether an answer, which may be compressed, has a result or a list of series.
+func hasSeries(answer []byte) bool {
+	if r, err := gzip.NewReader(bytes.NewReader(answer)); err == nil {
+		if answer, err = io.ReadAll(r); err != nil {
+			return false
+		}
+	}
+	return bytes.Contains(answer, []byte(`"metric"`)) || bytes.Contains(answer, []byte(`"__name__"`))
+}
+
+// ask returns an answer as it was sent. It must be a 200.
+func ask(ctx context.Context, target string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	// Set here, so that nobody decompresses: that would be the client's time.
 	req.Header.Set("Accept-Encoding", "gzip")
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: %s: %.200s", target, resp.Status, body)
 	}
-	return len(body), err
+	return body, err
 }

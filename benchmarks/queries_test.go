@@ -14,13 +14,13 @@ func TestQueriesAreAskedForTheTimeOfTheWorkload(t *testing.T) {
 	var asked []string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, fmt.Sprint(r.URL.Path, " ", r.FormValue("time"), r.FormValue("start"), "-", r.FormValue("end"), " by ", r.FormValue("step"), r.FormValue("nocache")))
-		fmt.Fprint(w, "answer")
+		fmt.Fprint(w, `"metric"`)
 	}))
 	defer server.Close()
 	w := WorkloadConfig{Start: start, Rounds: 11, Interval: 15 * time.Second}
 	for _, q := range []Query{{Path: "/api/v1/query"}, {Path: "/api/v1/query_range", Reload: Again}, {Path: "/api/v1/series"}, {Path: "/api/v1/query_range", Reload: MovingEnd}} {
 		got, err := MeasureQuery(t.Context(), server.URL, q, w, 3, Processes{})
-		if err != nil || got.Bytes != len("answer") || got.Median <= 0 {
+		if err != nil || got.Bytes != len(`"metric"`) || got.Median <= 0 {
 			t.Errorf("%+v, %v", got, err)
 		}
 	}
@@ -48,6 +48,17 @@ func TestAQueryThatFailsIsAnError(t *testing.T) {
 	defer server.Close()
 	_, err := MeasureQuery(t.Context(), server.URL, Queries()[0], WorkloadConfig{Rounds: 1}, 1, Processes{})
 	if err == nil || !strings.Contains(err.Error(), "too much") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAnEmptyAnswerIsNotTimed(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"status":"success","data":{"resultType":"matrix","result":[]}}`)
+	}))
+	defer server.Close()
+	_, err := MeasureQuery(t.Context(), server.URL, Queries()[0], WorkloadConfig{Rounds: 1}, 1, Processes{})
+	if err == nil || !strings.Contains(err.Error(), "no series") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/benchmarks"
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
@@ -25,7 +27,7 @@ func (b *backfill) run(ctx context.Context, l *lab) error {
 	if err != nil {
 		return err
 	}
-	err = b.measure(ctx, l, peer, filepath.Join(l.dir, peer.name), data, end, func() error { return settleVictoriaMetrics(ctx, peer) })
+	err = b.measure(ctx, l, peer, filepath.Join(l.dir, peer.name, "data"), data, end, func() error { return settleVictoriaMetrics(ctx, peer) })
 	if l.killAll(); err != nil {
 		return err
 	}
@@ -58,11 +60,29 @@ func (b *backfill) measure(ctx context.Context, l *lab, s *server, dir string, d
 	}
 	bytes, err := diskUsage(dir, "")
 	l.printf(" %.0f |\n", mb(bytes))
-	return err
+	return errors.Join(err, b.count(ctx, s, data, end.Truncate(day)))
+}
+
+// count checks that a server has all samples of the whole days.
+func (b *backfill) count(ctx context.Context, s *server, data dataset, midnight time.Time) error {
+	missing := data.pods * podSeries * b.Days * int(day/data.interval)
+	for _, name := range []string{"requests_total", "latency_seconds_bucket", "memory_bytes", "up"} {
+		found, err := s.query(ctx, fmt.Sprintf("sum(count_over_time(%s[%dd]))", name, b.Days), midnight)
+		if err != nil {
+			return err
+		}
+		missing -= int(found)
+	}
+	if missing != 0 {
+		return fmt.Errorf("%s: %w: %d are missing", s.name, benchmarks.ErrReadBack, missing)
+	}
+	return nil
 }
 
 // awaitSeals waits until only the groups of a new node are left, and the trash has been checked.
 func awaitSeals(ctx context.Context, s *server) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Hour)
+	defer cancel()
 	var failed error
 	err := waiting.Until(ctx, time.Second, func() bool {
 		families, err := s.metrics(ctx)

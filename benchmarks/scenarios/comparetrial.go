@@ -127,10 +127,14 @@ func (t *trial) measureKill(ctx context.Context, d *deployment, loads comparedLo
 	if _, err := d.settle(ctx, t.lag); err != nil {
 		return err
 	}
-	return retryQuery(ctx, func(ctx context.Context) (err error) {
+	err = retryQuery(ctx, func(ctx context.Context) (err error) {
 		t.missing, err = d.missing(ctx, loads.first, loads.steady, loads.beforeKill)
 		return err
 	})
+	if err == nil && t.fsyncs && t.missing != 0 {
+		return fmt.Errorf("%w: %d acknowledged samples are missing after the kill", benchmarks.ErrReadBack, t.missing)
+	}
+	return err
 }
 
 // measureDay measures the files of a day, and queries over it.

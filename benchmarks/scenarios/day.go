@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -21,6 +22,7 @@ type dayInTheLife struct {
 	Night      time.Duration `default:"2h" help:"The part of these hours that follows midnight."`
 	Nodes      int           `default:"1" enum:"1,3" help:"Nodes: 1, or 3 with three replicas."`
 	Interval   time.Duration `default:"15s" help:"Time between two samples of a series. Dashboards, rules and the archive keep in step with it."`
+	Protocol   string        `default:"1.0" enum:"1.0,2.0" help:"The version of remote write. The generator needs much less CPU time for 2.0."`
 	Churn      float64       `default:"0.1" help:"The share of the series that are replaced in an hour."`
 	Histograms int           `default:"1" help:"Metrics with native histograms, 0 to 8. Each is 2 % of the series."`
 	Hold       time.Duration `default:"4m" help:"How long the real rate is held around midnight, at rest, and at least from the seal on."`
@@ -75,6 +77,9 @@ func (d *dayInTheLife) measure(ctx context.Context, l *lab) (_ *dayResult, err e
 	if err != nil {
 		return nil, err
 	}
+	if err := d.checkDisk(l.dir, w.Samples()); err != nil {
+		return nil, err
+	}
 	if err := os.Mkdir(d.Out, 0o755); err != nil { // an earlier run has taken hours, and stays
 		return nil, fmt.Errorf("--out must be a new directory: %w", err)
 	}
@@ -83,7 +88,10 @@ func (d *dayInTheLife) measure(ctx context.Context, l *lab) (_ *dayResult, err e
 	if err := r.start(ctx, l); err != nil {
 		return nil, err
 	}
-	cfg := benchmarks.Config{QueryURL: r.cluster.nodes[0].http + "/api/v1/query", Concurrency: 3 + d.Nodes}
+	cfg := benchmarks.Config{
+		QueryURL: r.cluster.nodes[0].http + "/api/v1/query", Protocol: benchmarks.Protocol(d.Protocol), Concurrency: 3 + d.Nodes,
+		MaxErrors: 10_000, // one fails the day, but a short refusal must not cost its figures
+	}
 	for _, s := range r.cluster.nodes {
 		cfg.URLs = append(cfg.URLs, s.http+"/api/v1/write")
 	}
@@ -100,6 +108,23 @@ func (d *dayInTheLife) measure(ctx context.Context, l *lab) (_ *dayResult, err e
 	summary := r.summary()
 	l.printf("%s", summary)
 	return &r.result, errors.Join(counting, r.result.check(), os.WriteFile(filepath.Join(d.Out, daySummaryFile), []byte(summary), 0o644), r.cluster.stop())
+}
+
+// checkDisk returns an error if the files of some samples would fill a directory's disk.
+func (d *dayInTheLife) checkDisk(dir string, samples int) error {
+	const onNode, sealed, archived = 3, 1.3, 7 // bytes for each sample, at the peak
+	need := float64(samples) * (onNode*float64(d.Nodes) + sealed)
+	if !d.LateArchive {
+		need += float64(samples) * archived
+	}
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(dir, &disk); err != nil {
+		return err
+	}
+	if free := float64(disk.Bavail) * float64(disk.Bsize); free < need {
+		return fmt.Errorf("the day needs about %.0f GB, and %s has %.0f free; set TMPDIR, --late-archive or fewer --series", need/1e9, dir, free/1e9)
+	}
+	return nil
 }
 
 // start starts the servers.

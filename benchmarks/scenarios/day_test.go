@@ -37,7 +37,7 @@ func TestAShortDayIsSealedArchivedAndCounted(t *testing.T) {
 	var out strings.Builder
 	l := newServerLab(t, &out)
 	d := &dayInTheLife{
-		Series: 1000, Hours: 0.025, Night: 30 * time.Second, Nodes: 1, Interval: 250 * time.Millisecond,
+		Series: 1000, Hours: 0.025, Night: 30 * time.Second, Nodes: 1, Protocol: "2.0", Interval: 250 * time.Millisecond,
 		Churn: 60, Histograms: 1, Hold: 2 * time.Second, Speed: 200_000, Out: filepath.Join(t.TempDir(), "day"),
 	}
 	result, err := d.measure(t.Context(), l)
@@ -67,10 +67,11 @@ func TestAShortDayIsSealedArchivedAndCounted(t *testing.T) {
 
 func TestADayFailsUnlessAllIsWell(t *testing.T) {
 	all := benchmarks.Counts{Floats: 98, Histograms: 2}
-	require.NoError(t, (&dayResult{acknowledged: all, found: all}).check())
+	require.NoError(t, (&dayResult{acknowledged: all, found: all, ruleResults: 1}).check())
+	require.ErrorContains(t, (&dayResult{acknowledged: all, found: all}).check(), "no result")
 	require.ErrorIs(t, (&dayResult{acknowledged: all, found: benchmarks.Counts{Floats: 99, Histograms: 1}}).check(), benchmarks.ErrReadBack)
 	require.ErrorIs(t, (&dayResult{failures: 1, firstFailure: os.ErrClosed}).check(), os.ErrClosed)
-	require.Error(t, (&dayResult{ruleFailures: 1}).check())
+	require.Error(t, (&dayResult{ruleFailures: 1, ruleResults: 1}).check())
 }
 
 func TestTheDayIsOneBucketThatEndsWhenItsSamplesAreSent(t *testing.T) {

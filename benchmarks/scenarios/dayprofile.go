@@ -30,7 +30,8 @@ func (r *dayRun) profile(ctx context.Context) error {
 					err = os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%04d-%s.pprof", phase, n, s.name)), profile, 0o644)
 				}
 				if err != nil {
-					return err
+					r.record.failed(ctx, fmt.Errorf("profile: %w", err))
+					return nil
 				}
 			}
 		})

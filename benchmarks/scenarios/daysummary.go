@@ -24,7 +24,7 @@ type dayResult struct {
 	// loaded is the usage after the last write, and counted that after the count.
 	loaded, counted dayUsage
 
-	ruleEvaluations, ruleFailures, ruleResults float64
+	ruleEvaluations, ruleFailures, ruleMisses, ruleResults float64
 	// registered counts how often a series was registered in the next bucket before that began.
 	registered float64
 }
@@ -53,6 +53,7 @@ func (r *dayRun) readCounters(ctx context.Context) error {
 		evaluations := families["quorate_rule_evaluations_total"]
 		r.result.ruleEvaluations += sum(evaluations, "")
 		r.result.ruleFailures += sum(evaluations, "") - sum(evaluations, "ok")
+		r.result.ruleMisses += sum(families["quorate_rule_group_evaluations_missed_total"], "")
 		r.result.registered += sum(families["quorate_router_warmed_series_total"], "")
 	}
 	return nil
@@ -69,6 +70,9 @@ func (r *dayResult) check() error {
 	}
 	if r.ruleFailures > 0 {
 		errs = append(errs, fmt.Errorf("%.0f evaluations of rules failed", r.ruleFailures))
+	}
+	if r.ruleResults == 0 {
+		errs = append(errs, errors.New("the rules stored no result"))
 	}
 	return errors.Join(errs...)
 }
@@ -89,13 +93,14 @@ func (r *dayRun) summary() string {
 	latency, delay := worstMinute(r.record.holds)
 	const mib, gb = 1 << 20, 1e9
 
-	fmt.Fprintf(&b, "%d series every %v for %.1f hours, %g %% churn an hour, %d %% native histograms; nodes: %d\n\n| | |\n|---|---|\n",
-		r.Series, r.Interval, r.feed.Time().Sub(r.plan.start).Hours(), 100*r.Churn, 2*r.Histograms, r.Nodes)
+	fmt.Fprintf(&b, "%d series every %v for %.1f hours, %g %% churn an hour, %d %% native histograms; remote write %s; nodes: %d\n\n| | |\n|---|---|\n",
+		r.Series, r.Interval, r.feed.Time().Sub(r.plan.start).Hours(), 100*r.Churn, 2*r.Histograms, r.Protocol, r.Nodes)
 	row("samples", "%d floats, %d histograms", result.acknowledged.Floats, result.acknowledged.Histograms)
 	row("missing", "%d floats, %d histograms; counted in %.0f s", result.acknowledged.Floats-result.found.Floats,
 		result.acknowledged.Histograms-result.found.Histograms, result.counted.at.Sub(result.loaded.at).Seconds())
 	row("failed requests", "%d", result.failures)
-	row("rules", "%.0f evaluations, %.0f failed; the first rule stored results %.0f times", result.ruleEvaluations, result.ruleFailures, result.ruleResults)
+	row("rules", "%.0f evaluations, %.0f failed, %.0f turns of a group missed; the first rule stored results %.0f times",
+		result.ruleEvaluations, result.ruleFailures, result.ruleMisses, result.ruleResults)
 	row("peak memory of a node", "%d MiB; %d MiB with the count", result.loaded.peakRSS/mib, result.counted.peakRSS/mib)
 	row(fmt.Sprintf("p99 of writes in the worst minute at %.0f samples/s", float64(r.Series)/r.Interval.Seconds()), "%.1f ms; %.1f ms since they were due", ms(latency), ms(delay))
 	ratio := "no write ended during the seal"
