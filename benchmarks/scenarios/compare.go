@@ -21,7 +21,7 @@ type comparison struct {
 	Queries bool     `help:"Ask all dashboard queries, and print a second table with them."`
 
 	Series    int  `default:"100000" help:"Series."`
-	Rounds    int  `default:"60" help:"Samples per series in the steady phase."`
+	Rounds    int  `default:"100" help:"Samples per series in the steady phase."`
 	DaySeries int  `default:"500" help:"Series of the day."`
 	DayRounds int  `default:"5760" help:"Samples per series, spread over the day."`
 	LastDay   bool `help:"The day is the last 24 hours, not yesterday."`
