@@ -48,7 +48,7 @@ func (q *sealedQueue) fillLocked() {
 		id := q.waiting[0]
 		q.waiting, q.running[id] = q.waiting[1:], true
 		q.u.running.Go(func() {
-			err := q.upload(q.u.cfg.Yielding(q.u.life), id)
+			err := q.upload(q.u.life, id)
 			q.u.mu.Lock()
 			defer q.u.mu.Unlock()
 			delete(q.running, id)
@@ -75,6 +75,7 @@ func (q *sealedQueue) upload(ctx context.Context, id setID) error {
 	}
 	defer content.Close()
 	object := archive.SealedFile(set)
+	ctx = q.u.cfg.Yielding(ctx)
 	if err := q.folder.Put(ctx, object, content); err != nil {
 		return err
 	}
