@@ -17,7 +17,7 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 	l := newServerLab(t, &out)
 	c := comparison{
 		Systems: []string{"quorate", "prometheus", "victoriametrics-3"}, Peers: dir, Tools: dir, Picture: filepath.Join(dir, "compare.svg"),
-		Queries: true, Series: 1000, Rounds: 4, DaySeries: 500, DayRounds: 24, Times: 1,
+		Queries: true, Series: 1000, Rounds: 4, DaySeries: 500, DayRounds: 720, Times: 1,
 	}
 	require.NoError(t, c.run(t.Context(), l))
 
@@ -36,7 +36,7 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 		require.Equal(t, r.name != "acknowledged samples missing after it", value > 0, "%s is %v", r.name, value)
 	}
 	require.Regexp(t, `^[\d.,]+ / [\d.,]+$`, cells["`/series of {job=\"checkout\"}`"])
-	require.Contains(t, out.String(), "1,000 series × 4 rounds over 6 connections; 3,000 samples just before the kill; a day of 500 series every 1h0m0s.")
+	require.Contains(t, out.String(), "1,000 series × 4 rounds over 6 connections; 3,000 samples just before the kill; a day of 500 series every 2m0s.")
 	require.Contains(t, out.String(), "Prometheus is not built: "+filepath.Join(dir, "prometheus", "build.sh"))
 	require.Contains(t, out.String(), "VictoriaMetrics cluster ×3 is not built: ")
 	require.Contains(t, out.String(), "- Quorate: `quorate --config.file DIR/quorate.yaml --data.dir DIR/data ")
