@@ -45,9 +45,22 @@ type LogPart struct {
 
 // ReadLog returns what a tenant has written to a set after a position, which is an index of
 // the set's log. If there is nothing new, it waits a little and returns an empty part. After
-// LogEnd, it returns the present position at once. The set's leader answers. Errors are of
-// kind Unavailable as long as the set has a log.
-func (r *Router) ReadLog(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (*LogPart, error) {
+// LogEnd, it returns the present position, and waits for a leader as a query does. The set's
+// leader answers. Errors are of kind Unavailable as long as the set has a log.
+func (r *Router) ReadLog(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (part *LogPart, err error) {
+	if after != LogEnd { // a subscriber asks again by itself
+		return r.readLogOnce(ctx, tenant, set, after)
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.queryTimeout)
+	defer cancel()
+	err = retry(ctx, func(ctx context.Context) (err error) {
+		part, err = r.readLogOnce(ctx, tenant, set, after)
+		return err
+	})
+	return part, err
+}
+
+func (r *Router) readLogOnce(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (*LogPart, error) {
 	request := &nodeproto.LogRequest{Tenant: uint64(tenant), After: after, WaitMs: uint64(logWait.Milliseconds())}
 	replica, err := r.replicas.Get(set)
 	var part *nodeproto.LogPart
