@@ -97,8 +97,9 @@ func write(ctx context.Context, file string, size int64, content io.Reader) (err
 	if err != nil {
 		return err
 	}
-	if _, err = io.CopyN(durable.Growing(f), content, size); err == nil {
-		err = f.Sync()
+	growing := durable.Growing(f)
+	if _, err = io.CopyN(growing, content, size); err == nil {
+		err = growing.Sync()
 	}
 	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
 		err = durable.Rename(unfinished, file)

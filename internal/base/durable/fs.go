@@ -70,27 +70,3 @@ func (osFS) SyncDir(dir string) error {
 	}
 	return errors.Join(d.Sync(), d.Close())
 }
-
-// writebackBytes is how much of a new file may wait in memory for the disk.
-const writebackBytes = 1 << 20
-
-// Growing returns a new file that passes its bytes on to the disk while it is written, and no
-// faster than the disk takes them. Otherwise the fsyncs of the logs would wait behind them all.
-func Growing(f *os.File) File { return &growingFile{File: f, os: f} }
-
-type growingFile struct {
-	File
-	os              *os.File
-	written, passed int64
-}
-
-func (f *growingFile) Write(b []byte) (int, error) {
-	n, err := f.File.Write(b)
-	f.written += int64(n)
-	// Whole multiples, so that no page is written twice.
-	if whole := f.written &^ (writebackBytes - 1); err == nil && whole > f.passed {
-		err = writeBack(f.os, f.passed, whole)
-		f.passed = whole
-	}
-	return n, err
-}

@@ -8,16 +8,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// writeBack waits for what the disk is writing of a file before an offset, and has it begin
-// with the bytes from there to another. An error that it returns is one that the file's fsync
-// no longer reports.
-func writeBack(f *os.File, from, to int64) error {
-	err := unix.SyncFileRange(int(f.Fd()), max(from-writebackBytes, 0), writebackBytes, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
-	if err == nil {
-		err = unix.SyncFileRange(int(f.Fd()), from, to-from, unix.SYNC_FILE_RANGE_WRITE)
+// writeBack has the disk begin with the piece of a file that ends at an offset, and waits for the
+// piece before. An error that it returns is one that the file's fsync no longer reports.
+func writeBack(f *os.File, end int64) error {
+	// Some kernels and sandboxes lack the call. This form of it leaves errors of the disk to the fsync.
+	begun := unix.SyncFileRange(int(f.Fd()), end-pieceBytes, pieceBytes, unix.SYNC_FILE_RANGE_WRITE) == nil
+	if !begun || end == pieceBytes {
+		return nil
 	}
-	// Some kernels and sandboxes lack the call.
-	if err == nil || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPERM) {
+	err := unix.SyncFileRange(int(f.Fd()), end-2*pieceBytes, pieceBytes, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
+	if err == nil || errors.Is(err, unix.ENOSYS) { // a sandbox may lack only this form
 		return nil
 	}
 	return &os.PathError{Op: "write back", Path: f.Name(), Err: err}
