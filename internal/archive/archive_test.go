@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,6 +43,34 @@ func TestAnUploadFromADamagedSourceStoresNothing(t *testing.T) {
 	}
 	require.NoError(t, f.Put(t.Context(), file, strings.NewReader("whole")))
 	require.NoError(t, f.Check(t.Context(), file))
+}
+
+// askedContext counts the calls of Err.
+type askedContext struct {
+	context.Context //nolint:containedctx // it is one
+	asked           atomic.Int64
+}
+
+func (c *askedContext) Err() error {
+	c.asked.Add(1)
+	return nil
+}
+
+// readingWhole is a store that reads an object in one piece, as S3's client reads a part.
+type readingWhole struct{ store.Store }
+
+func (readingWhole) Put(_ context.Context, _ string, size int64, content io.Reader) error {
+	_, err := io.ReadFull(content, make([]byte, size))
+	return err
+}
+
+func TestAnUploadYieldsOftenWhateverItsStoreReads(t *testing.T) {
+	t.Parallel()
+	const reads = 16
+	f, content := &Folder{Store: readingWhole{}}, make([]byte, reads*readBytes)
+	ctx := &askedContext{Context: t.Context()}
+	require.NoError(t, f.Put(ctx, File{Name: "sets/1/x", Bytes: reads * readBytes, SHA256: sha256.Sum256(content)}, bytes.NewReader(content)))
+	require.GreaterOrEqual(t, ctx.asked.Load(), int64(reads))
 }
 
 func TestATailReplaysTheCommandsAfterItsManifest(t *testing.T) {

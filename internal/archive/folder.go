@@ -72,13 +72,16 @@ type readFunc func([]byte) (int, error)
 // Read implements io.Reader.
 func (f readFunc) Read(b []byte) (int, error) { return f(b) }
 
+// readBytes is the most that is read and hashed at a time. A store may ask for 16 MiB.
+const readBytes = 256 << 10
+
 // asking calls the context's Err before each read. That is where work in the background yields.
 func asking(ctx context.Context, r io.Reader) io.Reader {
 	return readFunc(func(b []byte) (int, error) {
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
-		return r.Read(b)
+		return r.Read(b[:min(len(b), readBytes)])
 	})
 }
 
@@ -184,7 +187,7 @@ func (f *Folder) copyTo(ctx context.Context, w io.Writer, file File) error {
 		return err
 	}
 	defer r.Close()
-	_, err = io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: asking(ctx, r), want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, 256<<10)))
+	_, err = io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: asking(ctx, r), want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, readBytes)))
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%v/%s: %w", f, file.Name, err)
 	}
