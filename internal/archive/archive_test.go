@@ -174,7 +174,8 @@ func TestProtocol42ARestoreHasNoSecretsAndNoRevokedTokens(t *testing.T) {
 	first := richPoint(t, f, s, 1, &clock)
 	for id, forwarder := range s.Forwarders {
 		require.NotEmpty(t, forwarder.Position)
-		require.Empty(t, first.State.Forwarders[id].Position, "a restored cluster would reject it")
+		first.State.Forwarders[id].Position = forwarder.Position // as in the first points of format 7
+		require.Empty(t, first.restored(f.URL, Restore{}).Forwarders[id].Position, "a restored cluster would reject it")
 		require.False(t, bytes.Contains(clusterstate.AppendState(nil, first.State), []byte(forwarder.Text)))
 	}
 	clock.Move(time.Minute)

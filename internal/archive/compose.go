@@ -69,7 +69,7 @@ func withoutSets(from *clusterstate.State) *clusterstate.State {
 	for id, g := range from.Rules {
 		s.Rules[id] = &clusterstate.RuleGroup{ID: id, Tenant: g.Tenant, Namespace: g.Namespace, RuleText: g.RuleText, ModIndex: changedAt}
 	}
-	for id, f := range from.Forwarders { // a position means nothing in another cluster, whose logs go on differently
+	for id, f := range from.Forwarders {
 		s.Forwarders[id] = &clusterstate.Forwarder{ID: id, Tenant: f.Tenant, Name: f.Name, Text: RemovedText, ModIndex: changedAt}
 	}
 	return s

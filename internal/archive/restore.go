@@ -86,6 +86,11 @@ func (p *Point) restored(url string, r Restore) *clusterstate.State {
 		}
 		s.Sets[id] = &set
 	}
+	for id, before := range s.Forwarders { // a position means nothing here, where the logs go on differently
+		forwarder := *before
+		forwarder.Position = ""
+		s.Forwarders[id] = &forwarder
+	}
 	for _, l := range p.Behind {
 		if l.Time == 0 {
 			s.Sets[s.Buckets[l.Bucket].SetIDs[l.Shard]].LostUntil = p.Start

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -288,6 +289,29 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	backUp(t, n, "own")
 	closeAll(t, nodes)
 	require.Equal(t, want, exported(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
+}
+
+func TestARestoredForwarderSendsWhatIsWrittenOnHold(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	first := s.start(s.settings(1)...)[0]
+	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
+	defer endpoint.Close()
+	set := func(n *Node) {
+		status, text := n.setForwarder(t, "name=a&tenant=acme", "url: "+endpoint.URL)
+		require.Equal(t, http.StatusOK, status, text)
+	}
+	write(t, first, "acme", s.clock.Now(), "a")
+	set(first)
+	backUp(t, first, "b")
+	require.NoError(t, first.Close())
+
+	n := s.start(s.restoring(1, config.Restore{})...)[0]
+	awaitProblem(t, n, "restore/hold", true)
+	set(n)
+	write(t, n, "acme", s.clock.Now().Add(time.Second), fourJobs...)
+	n.client().Operate(t, http.MethodPost, "restore/finish", nil)
+	testwait.For(t, "the samples to be sent", func() bool { return n.forwarded(t) == len(fourJobs) })
 }
 
 func TestARestoreTakesATimeOrOneTenant(t *testing.T) {

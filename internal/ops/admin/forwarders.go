@@ -80,8 +80,10 @@ func (a *API) setForwarder(r *http.Request) (any, error) {
 		return nil, err
 	}
 	command.Text = string(text)
-	known := slices.ContainsFunc(a.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == command.Tenant && f.Name == command.Name })
-	if from := r.URL.Query().Get("from"); from != "" || !known {
+	hasPosition := slices.ContainsFunc(a.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool {
+		return f.Tenant == command.Tenant && f.Name == command.Name && f.Position != "" // a restored one has none
+	})
+	if from := r.URL.Query().Get("from"); from != "" || !hasPosition {
 		// What is written after the answer must not be missing at the endpoint.
 		if command.Position, err = a.position(r.Context(), command.Tenant, from); err != nil {
 			return nil, err
