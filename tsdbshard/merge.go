@@ -130,7 +130,7 @@ func writeDelta(ctx context.Context, src *deltaSource, w io.Writer) (block.Summa
 // where a flush yields.
 const rowsPerCheck = 16
 
-// goOn returns an error to stop.
+// goOn returns an error to stop. It waits while an entry is applied, so it is called seldom.
 func (m *deltaMerger) goOn(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -158,12 +158,17 @@ func (m *deltaMerger) definitions(ctx context.Context) error {
 // series writes the samples of each series, merged over files and memcaches.
 func (m *deltaMerger) series(ctx context.Context) error {
 	for ref := uint32(0); ref < m.src.next; ref++ {
-		if ref%rowsPerCheck == 0 {
-			if err := m.goOn(ctx); err != nil {
-				return err
-			}
+		var err error
+		switch {
+		case ref&pageMask == 0:
+			err = m.goOn(ctx)
+		case ref%rowsPerCheck == 0:
+			err = ctx.Err()
 		}
-		if err := m.row(ref); err != nil {
+		if err == nil {
+			err = m.row(ref)
+		}
+		if err != nil {
 			return err
 		}
 	}
