@@ -20,6 +20,8 @@ type Pool struct {
 	spare     chan struct{}
 	lastWrite atomic.Int64 // ns since the pool was made
 	made      time.Time
+	// evaluating counts the calls of InBlocks that have not returned.
+	evaluating atomic.Int64
 }
 
 // busyFor is how long after a write the spare worker stays free.
@@ -64,6 +66,8 @@ func (p *Pool) take(ctx context.Context) (from chan struct{}, err error) {
 // function for one block after the other. merge receives the results one at a time and
 // in the order of the blocks, so that the speed of the workers does not change a sum.
 func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(block int) (R, error), error), merge func(R) error) error {
+	p.evaluating.Add(1)
+	defer p.evaluating.Add(-1)
 	q := inOrder[R]{merge: merge, early: make(map[int]R)}
 	var taken atomic.Int64
 	take := func() (block int, ok bool) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 
 // Yielding returns a context for one goroutine's long work in the background, such as a
 // flush or a seal. Its Err waits for a worker whenever the last turn is over. So the work
-// shares the processors with queries, and leaves the spare one to writes. It must call Err
+// leaves most of a busy worker to queries, and the spare one to writes. It must call Err
 // often, and without a lock. It may wait for a disk: a turn ends by itself.
 //
 // A nil pool returns ctx.
@@ -44,6 +46,10 @@ func (y *yielding) Err() error {
 func (y *yielding) awaitTurn() {
 	ctx, cancel := context.WithTimeout(y.Context, patience)
 	defer cancel()
+	// A block of a query is far shorter than a turn. Taken in turns, the query would hardly advance.
+	if p := y.pool; p.evaluating.Load() > 0 && len(p.always) == cap(p.always) {
+		_ = waiting.For(ctx, patience-turn) // take returns its error
+	}
 	from, err := y.pool.take(ctx)
 	y.hasTurn.Store(true)
 	time.AfterFunc(turn, func() {

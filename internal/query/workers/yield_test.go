@@ -50,6 +50,21 @@ func TestQueriesDoNotStarveBackgroundWork(t *testing.T) {
 	})
 }
 
+func TestAQueryKeepsMostOfAWorkerBesideBackgroundWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const block = turn / 10
+		p, began := New(2), time.Now()
+		var background sync.WaitGroup
+		defer background.Wait()
+		background.Go(func() { inBackground(t, p, 1, p.NoteWrite) })
+		p.NoteWrite()
+		evaluate := func(int) (time.Time, error) { return <-time.NewTimer(block).C, nil }
+		require.NoError(t, InBlocks(t.Context(), p, int(time.Second/block),
+			func() (func(int) (time.Time, error), error) { return evaluate, nil }, func(time.Time) error { return nil }))
+		require.InDelta(t, 1.5, time.Since(began).Seconds(), 0.15)
+	})
+}
+
 func TestBackgroundWorkThatWaitsForADiskKeepsNoWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, began := New(1), time.Now()
