@@ -14,7 +14,7 @@ func nodes() board {
 				`sum by (instance) (go_memstats_heap_alloc_bytes{$nodes}) / sum by (instance) (go_gc_gomemlimit_bytes{$nodes})`).limits(0.8, 0.95),
 			perNode("Series as part of their memory", "percentunit", "What the series need at the end of the bucket, as a part of what they may take. From 100 % on, new series are rejected.",
 				`sum by (instance) (quorate_series_memory_needed_bytes{$nodes}) / sum by (instance) (quorate_series_memory_limit_bytes{$nodes})`).limits(0.8, 1),
-			perNode("Samples in memory", "bytes", "Samples that no file has yet. At flush.max_total_memcache_bytes, the largest sets are flushed.",
+			perNode("Samples in memory", "bytes", "Samples that no file has yet. At flush.max_total_memcache_bytes, whose default grows with the series, the largest sets are flushed.",
 				`sum by (instance) (quorate_shard_memcache_bytes{$nodes})`),
 			perNode("Garbage collection", "percentunit", "Part of the time for which the garbage collector stops the process. Normal is below 0.1 %.",
 				`sum by (instance) (rate(go_gc_duration_seconds_sum{$nodes}[$__rate_interval]))`),

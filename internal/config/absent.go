@@ -2,7 +2,7 @@ package config
 
 // spelled records which settings were given with exactly their default value. Any other
 // value shows by itself that it was given.
-type spelled struct{ retention, replicas, localFor bool }
+type spelled struct{ retention, replicas, localFor, memcaches bool }
 
 // noteSpelled must be called after all settings are read.
 func (l *loader) noteSpelled() {
@@ -10,7 +10,12 @@ func (l *loader) noteSpelled() {
 	_, retention := l.origins["buckets.retention"]
 	_, replicas := l.origins["buckets.replicas"]
 	_, localFor := l.origins["buckets.local_for"]
-	c.spelled = spelled{retention: retention && c.RetentionAbsent(), replicas: replicas && c.ReplicasAbsent(), localFor: localFor && c.LocalForAbsent()}
+	_, memcache := l.origins["flush.max_memcache_bytes"]
+	_, allMemcaches := l.origins["flush.max_total_memcache_bytes"]
+	c.spelled = spelled{
+		retention: retention && c.RetentionAbsent(), replicas: replicas && c.ReplicasAbsent(), localFor: localFor && c.LocalForAbsent(),
+		memcaches: (memcache || allMemcaches) && c.MemcachesMayGrow(),
+	}
 }
 
 // RetentionAbsent reports whether Buckets.Retention is only the default, which nobody has

@@ -23,3 +23,21 @@ func TestADefaultThatIsWrittenDownIsNotAbsent(t *testing.T) {
 		}
 	}
 }
+
+func TestALimitOfMemcachesThatIsWrittenDownDoesNotGrow(t *testing.T) {
+	for content, grows := range map[string]bool{
+		"flush: {max_age: 5m}":                      true,
+		"flush: {max_memcache_bytes: 64MiB}":        false,
+		"flush: {max_memcache_bytes: 128MiB}":       false,
+		"flush: {max_total_memcache_bytes: 256MiB}": false,
+	} {
+		path := filepath.Join(t.TempDir(), "quorate.yml")
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, err := Load(path)
+		if small := c.ShareMemory(int64(GiB)); err != nil || c.MemcachesMayGrow() != grows || small.MemcachesMayGrow() != grows {
+			t.Errorf("%q: may grow: %v, in 1 GiB: %v, error %v", content, c.MemcachesMayGrow(), small.MemcachesMayGrow(), err)
+		}
+	}
+}

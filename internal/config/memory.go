@@ -12,11 +12,11 @@ func (c *Config) Borrowable() (writes, queries Bytes) {
 	return c.borrowable.writes, c.borrowable.queries
 }
 
-// MemcachesMayGrow reports whether nobody has chosen other limits for the memcaches. Then they
+// MemcachesMayGrow reports whether nobody has chosen limits for the memcaches. Then they
 // grow with the number of series.
 func (c *Config) MemcachesMayGrow() bool {
 	usual := Default().Flush
-	return c.Flush.MaxMemcacheBytes == usual.MaxMemcacheBytes && c.Flush.MaxTotalMemcacheBytes+c.borrowable.memcaches == usual.MaxTotalMemcacheBytes
+	return !c.spelled.memcaches && c.Flush.MaxMemcacheBytes == usual.MaxMemcacheBytes && c.Flush.MaxTotalMemcacheBytes+c.borrowable.memcaches == usual.MaxTotalMemcacheBytes
 }
 
 // ShareMemory lowers the budgets for writes, queries and caches so that together they fit

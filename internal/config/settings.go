@@ -249,9 +249,9 @@ func bucketSettings(b *Buckets) []setting {
 
 func storageSettings(c *Config) []setting {
 	return []setting{
-		{"flush.max_memcache_bytes", "The maximum memory for the unflushed samples of one shard. Above it, they are written to a file. While this setting and the next have their defaults, it is at least 384 bytes for each series with such samples.",
+		{"flush.max_memcache_bytes", "The maximum memory for the unflushed samples of one shard. Above it, they are written to a file. Unless this setting or the next is given, it is at least 384 bytes for each series with such samples.",
 			bytesValue{&c.Flush.MaxMemcacheBytes, 64 * KiB, 16 * GiB}},
-		{"flush.max_total_memcache_bytes", "The maximum memory for the unflushed samples of all shards together. Above it, the largest shards are flushed. At least `flush.max_memcache_bytes`. The default also grows with the series, into half of the [memory that they leave free](sizing.md#when-series-do-not-fit).",
+		{"flush.max_total_memcache_bytes", "The maximum memory for the unflushed samples of all shards together. Above it, the largest shards are flushed. At least `flush.max_memcache_bytes`. Unless one of the two is given, it grows with the series, into half of the [memory that they leave free](sizing.md#when-series-do-not-fit).",
 			bytesValue{&c.Flush.MaxTotalMemcacheBytes, 64 * KiB, 256 * GiB}},
 		{"flush.max_log_bytes", "The maximum growth of a shard's log before the shard is flushed. It limits how much a restart replays.",
 			bytesValue{&c.Flush.MaxLogBytes, 64 * KiB, 64 * GiB}},
