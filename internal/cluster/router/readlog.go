@@ -54,7 +54,12 @@ func (r *Router) ReadLog(ctx context.Context, tenant quorate.TenantID, set quora
 	ctx, cancel := context.WithTimeout(ctx, r.queryTimeout)
 	defer cancel()
 	err = retry(ctx, func(ctx context.Context) (err error) {
-		part, err = r.readLogOnce(ctx, tenant, set, after)
+		if part, err = r.readLogOnce(ctx, tenant, set, after); !isRetriable(err) {
+			return err
+		}
+		if record, gone := r.newestRecord(ctx, set); gone != nil || record.Sealed != nil { // no leader will come
+			return quorate.Errorf(quorate.Unavailable, "follow set %v: it was sealed or dropped meanwhile", set)
+		}
 		return err
 	})
 	return part, err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -325,6 +326,24 @@ func TestANodeThatDiesCostsAnElection(t *testing.T) {
 	}
 	if err := r.writeBy(own, manySeries(20, r.start+2)...); err != nil {
 		t.Errorf("the node that is back cannot write: %v", err)
+	}
+}
+
+func TestTheEndOfALogIsAwaitedOnlyWhileTheSetHasOne(t *testing.T) {
+	t.Parallel()
+	r := newReplicatedRig(t)
+	if err := r.writeBy(r.Router, manySeries(20, r.start)...); err != nil {
+		t.Fatal(err)
+	}
+	dead := r.leaderOf(r.sets[0])
+	asker := r.homes[r.nodes[(slices.Index(r.nodes, dead)+1)%len(r.nodes)]]
+	asker.queryTimeout = testwait.Deadline
+	r.network.setDown(dead, true)
+	if part, err := asker.ReadLog(t.Context(), r.tenant, r.sets[0], LogEnd); err != nil || part.Next == 0 {
+		t.Errorf("during an election, the end of the log is %+v, %v", part, err)
+	}
+	if _, err := asker.ReadLog(t.Context(), r.tenant, 1<<20, LogEnd); quorate.KindOf(err) != quorate.Unavailable || errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("a dropped set gives %v; want Unavailable without a wait", err)
 	}
 }
 
