@@ -32,28 +32,29 @@ func (q *request) metadata(r row) wire.Metadata {
 	return m
 }
 
-func (q *request) placeRow(r row) {
+// placeRow returns the part that has taken a sample or exemplar, or nil.
+func (q *request) placeRow(r row) *part {
 	t := q.timestamp(r)
 	b := q.current
 	if b == nil || !b.valid.Contains(t) {
 		if b = q.bucketAt(r, t); b == nil {
-			return
+			return nil
 		}
 		q.current = b
 	}
 	if r.section == wire.SectionMetadata {
 		q.placeMetadata(b, r)
-		return
+		return nil
 	}
 	shard := int(q.routes[r.series].hash % uint64(len(b.chains)))
 	p := q.partFor(b, shard)
 	if p == nil {
 		q.parkShard(b.bucket, shard, r)
-		return
+		return nil
 	}
 	name, ok := q.nameIn(p, r.series)
 	if !ok {
-		return
+		return nil
 	}
 	p.batch.Check += p.lastCheck
 	p.rows[r.section-wire.SectionFloats] = append(p.rows[r.section-wire.SectionFloats], r)
@@ -81,6 +82,27 @@ func (q *request) placeRow(r row) {
 		q.fill(p, len(e.Labels))
 	case wire.SectionMetadata: // placed above
 	}
+	return p
+}
+
+// placeRun adds the floats from..end of a series to the part that has just taken the one before,
+// while they are of its bucket, and fit into part and turn. It returns how many it has added.
+// A backfill has thousands of them.
+func (q *request) placeRun(p *part, series int32, from, end uint32) uint32 {
+	room := min(maxPartRows-p.batch.Rows(), (turnBytes-q.turn.bytes)/turnRowBytes)
+	to, rows := from, &p.rows[0]
+	for ; to < end && int(to-from) < room && q.current.valid.Contains(q.in.Timestamps[to]); to++ {
+		*rows = append(*rows, row{wire.SectionFloats, series, to})
+		p.batch.Series = append(p.batch.Series, p.lastRow)
+		p.batch.Check += p.lastCheck
+	}
+	p.batch.Timestamps = append(p.batch.Timestamps, q.in.Timestamps[from:to]...)
+	p.batch.Values = append(p.batch.Values, q.in.Values[from:to]...)
+	if len(q.in.StartTimestamps) > 0 {
+		p.batch.StartTimestamps = append(p.batch.StartTimestamps, q.in.StartTimestamps[from:to]...)
+	}
+	q.turn.bytes += int(to-from) * turnRowBytes
+	return to - from
 }
 
 // placeMetadata sends metadata to the set of the current bucket that the family's name

@@ -100,7 +100,9 @@ func (q *request) placeUntil(s wire.Section, series int32, next *uint32, end uin
 			return false
 		}
 		q.turn.bytes += turnRowBytes
-		q.placeRow(row{s, series, at})
+		if p := q.placeRow(row{s, series, at}); at+1 < end && p != nil && s == wire.SectionFloats {
+			at += q.placeRun(p, series, at+1, end)
+		}
 	}
 	*next = end
 	return true

@@ -2,6 +2,7 @@ package router
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -71,4 +72,26 @@ func TestLabelsWithoutMemoryAreUnavailable(t *testing.T) {
 	if !errors.Is(err, full) || quorate.KindOf(err) != quorate.Unavailable || result.Floats != 2 || result.Refused != 0 {
 		t.Errorf("got %+v, %v; want two samples stored and the error of the third", result, err)
 	}
+}
+
+// A backfill sends few series with many samples each, and they are new in their bucket.
+func BenchmarkAppendRuns(b *testing.B) {
+	const series, samples = 20, 1440
+	r := newRig(b)
+	s := &sent{metrics: make([]metric, series)}
+	for i := range series * samples {
+		m := &s.metrics[i/samples]
+		m.floats = append(m.floats, float{at(int64(i%samples) - samples), float64(i * i % 1000)})
+	}
+	in, made := s.request(), uint64(0)
+	for b.Loop() {
+		for i := range s.metrics {
+			made++
+			s.metrics[i].labels, in.Series[i].Key.Lo = labels.FromStrings("__name__", fmt.Sprint("m", made)), made
+		}
+		if _, err := r.Append(b.Context(), r.tenant, in); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/(series*samples), "ns/sample")
 }
