@@ -290,8 +290,8 @@ func (w *batchWriter) stored(t int64) {
 	w.mint, w.maxt = min(w.mint, t), max(w.maxt, t)
 }
 
-// floats applies the floats. Nearly all follow a float of their series, and have the time of
-// the row before. Those need no further look.
+// floats applies the floats. Nearly all follow a float of their series, and need only a look at
+// their time. In a scrape, it is that of the row before, and they need none.
 func (w *batchWriter) floats() error {
 	b, table, live := w.batch, w.st.table, w.st.live
 	newest, s := newestSample{kind: kindFloat}, newestSample{kind: kindFloat}
@@ -299,13 +299,16 @@ func (w *batchWriter) floats() error {
 	for i, row := range b.Series {
 		ref, t := w.ref(row), b.Timestamps[i]
 		known := table.row(ref)
-		if !stored || t != s.time || t <= known.time || !known.hasPlainFloat() || len(b.StartTimestamps) > 0 {
-			v, err := w.float(i, ref)
-			if err != nil {
+		isNewTime := !stored || t != s.time
+		if t <= known.time || !known.hasPlainFloat() || len(b.StartTimestamps) > 0 || isNewTime && !w.st.bounds.Range.Contains(t) {
+			if err := w.float(i, ref); err != nil {
 				return fmt.Errorf("float row %d: %w", i, err)
 			}
-			s.time, stored = t, v == inOrder
 			continue
+		}
+		if isNewTime {
+			w.stored(t)
+			s.time, stored = t, true
 		}
 		newest.time, newest.bits, s.bits = known.time, known.bits, math.Float64bits(b.Values[i])
 		known.time, known.bits = t, s.bits
@@ -316,25 +319,25 @@ func (w *batchWriter) floats() error {
 }
 
 // float judges and applies any row of floats.
-func (w *batchWriter) float(i int, ref uint32) (v verdict, err error) {
+func (w *batchWriter) float(i int, ref uint32) (err error) {
 	b := w.batch
 	s := newestSample{time: b.Timestamps[i], bits: math.Float64bits(b.Values[i]), kind: kindFloat}
 	if len(b.StartTimestamps) > 0 {
 		s.start = b.StartTimestamps[i]
 	}
 	newest := w.st.table.newestOf(ref)
-	switch v = w.judgeSample(wire.SectionFloats, i, &newest, &s); v {
+	switch w.judgeSample(wire.SectionFloats, i, &newest, &s) {
 	case inOrder:
 		w.st.table.setNewest(ref, &s)
 		w.st.live.appendFloat(ref, &newest, &s)
 	case late:
 		err = w.st.live.addOutOfOrder(ref, outOfOrderSample{t: s.time, st: s.start, v: b.Values[i]})
 	case refused:
-		return v, nil
+		return nil
 	case duplicate:
 	}
 	w.result.Floats++
-	return v, err
+	return err
 }
 
 func (w *batchWriter) histograms() error {

@@ -61,17 +61,22 @@ func (c *changes) note(index uint64, t int64) {
 	if index == c.index && t >= c.from && t < c.to {
 		return
 	}
-	c.noteRange(index, t, t)
-	r := c.times(c.slice(t))
+	slice := c.slice(t)
+	c.noteSlices(index, slice, slice)
+	r := c.times(slice)
 	c.index, c.from, c.to = index, r.Start, r.End
 }
 
 // noteRange is note for a closed range.
 func (c *changes) noteRange(index uint64, mint, maxt int64) {
+	c.noteSlices(index, c.slice(mint), c.slice(maxt))
+}
+
+func (c *changes) noteSlices(index, first, last uint64) {
 	if c.last == nil {
 		c.last = make([]uint64, changeSlices)
 	}
-	for i := c.slice(mint); i <= c.slice(maxt); i++ {
+	for i := first; i <= last; i++ {
 		c.last[i] = index
 	}
 }
