@@ -13,7 +13,7 @@ import (
 
 // backfill sends a past year by remote write, day after day, and leaves the rest to the server.
 type backfill struct {
-	VictoriaMetrics string `required:"" name:"victoriametrics" placeholder:"FILE" help:"A built VictoriaMetrics."`
+	VictoriaMetrics string `name:"victoriametrics" placeholder:"FILE" help:"A built VictoriaMetrics, which gets the same year first."`
 	Days            int    `default:"365" help:"Days of 400 series with a sample every minute."`
 }
 
@@ -23,13 +23,15 @@ const sweptAfter = 35 * time.Second
 func (b *backfill) run(ctx context.Context, l *lab) error {
 	data, end := dataset{pods: 20, days: b.Days, interval: time.Minute}, time.Now()
 	l.printf("| system | s until all is acknowledged | CPU s by then | s until it is at rest | CPU s by then | MB on disk at rest |\n|---|---|---|---|---|---|\n")
-	peer, err := startLongVictoriaMetrics(ctx, l, b.VictoriaMetrics)
-	if err != nil {
-		return err
-	}
-	err = b.measure(ctx, l, peer, filepath.Join(l.dir, peer.name, "data"), data, end, func() error { return settleVictoriaMetrics(ctx, peer) })
-	if l.killAll(); err != nil {
-		return err
+	if b.VictoriaMetrics != "" {
+		peer, err := startLongVictoriaMetrics(ctx, l, b.VictoriaMetrics)
+		if err != nil {
+			return err
+		}
+		err = b.measure(ctx, l, peer, filepath.Join(l.dir, peer.name, "data"), data, end, func() error { return settleVictoriaMetrics(ctx, peer) })
+		if l.killAll(); err != nil {
+			return err
+		}
 	}
 	own, _, err := l.startQuorate(ctx, longRetention)
 	if err != nil {
