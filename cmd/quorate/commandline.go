@@ -55,7 +55,7 @@ type commandLine struct {
 	Version kong.VersionFlag `name:"version" help:"Print the version and exit."`
 
 	Serve       serveCommand      `cmd:"" default:"withargs" help:"Run a server. This is what quorate does without a command."`
-	Import      importCommand     `cmd:"" help:"Write the samples of Prometheus TSDB blocks to a running server."`
+	Import      importCommand     `cmd:"" help:"Write the samples of files, an archive or another server to a running server."`
 	Export      exportCommand     `cmd:"" help:"Write the samples of a running server as Prometheus TSDB blocks."`
 	Verify      verifyCommand     `cmd:"" help:"Check the data directory of a stopped server."`
 	Archive     archiveCommand    `cmd:"" help:"List or check the points of an archive, without a server."`
