@@ -108,6 +108,19 @@ func BenchmarkShardHash(b *testing.B) {
 	}
 }
 
+func BenchmarkCheckLabels(b *testing.B) {
+	labels := exampleLabels()
+	for name, check := range map[string]func([]byte) error{"short": CheckLabels, "any": checkAnyLabels} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if err := check(labels); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
 func perRow(b *testing.B, bytes int) {
 	b.Helper()
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/benchRows, "ns/row")

@@ -65,6 +65,34 @@ func (it *LabelIter) Value() []byte { return it.value }
 // CheckLabels checks that bytes are a canonical label encoding: well formed, at least
 // one label, names in strictly ascending order, no empty names or values.
 func CheckLabels(canonical []byte) error {
+	if areShortLabels(canonical) {
+		return nil
+	}
+	return checkAnyLabels(canonical)
+}
+
+// areShortLabels reports whether bytes are canonical labels whose lengths take one byte each.
+// Nearly all are, and every replica checks each new series.
+func areShortLabels(b []byte) bool {
+	isShort := func(at int) bool { return at < len(b) && b[at]-1 < 0x7f }
+	var previous []byte
+	for at := 0; isShort(at); {
+		value := at + 1 + int(b[at])
+		if !isShort(value) {
+			return false
+		}
+		name := b[at+1 : value]
+		if len(previous) > 0 && previous[0] >= name[0] && string(previous) >= string(name) {
+			return false
+		}
+		if previous, at = name, value+1+int(b[value]); at == len(b) {
+			return true
+		}
+	}
+	return false
+}
+
+func checkAnyLabels(canonical []byte) error {
 	it := IterLabels(canonical)
 	var previous []byte
 	n := 0

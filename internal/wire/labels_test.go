@@ -32,6 +32,26 @@ func TestLabelsComeBackAsTheyWent(t *testing.T) {
 	})
 }
 
+func TestShortLabelsAreJudgedAsAnyOthers(t *testing.T) {
+	const symbols, longest = "\x00\x01\x02a", 9
+	accepted := 0
+	var extend func(b []byte)
+	extend = func(b []byte) {
+		short := areShortLabels(b)
+		if short != (checkAnyLabels(b) == nil) {
+			t.Fatalf("%q is taken for canonical: %v", b, short)
+		}
+		if short {
+			accepted++
+		}
+		for i := 0; i < len(symbols) && len(b) < longest; i++ {
+			extend(append(b, symbols[i]))
+		}
+	}
+	extend(nil)
+	require.Greater(t, accepted, 1000)
+}
+
 // TestProtocol12ShardHashGoldenVectors checks the shard hash against the vectors of
 // testdata/shardhash.txt, which docs/format/entry.md publishes. They must never change,
 // because they determine where data is stored (PROTOCOL 12).
