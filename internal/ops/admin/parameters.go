@@ -28,7 +28,8 @@ func parseTimeout(r *http.Request, usual time.Duration) (time.Duration, error) {
 }
 
 // parseInstant reads a time in the formats of Prometheus' API: RFC 3339, or seconds
-// since the epoch with an optional fraction. It returns milliseconds.
+// since the epoch with an optional fraction. A date is the start of that day in UTC. It returns
+// milliseconds.
 func parseInstant(name, text string) (int64, error) {
 	if text == "" {
 		return 0, quorate.Errorf(quorate.Invalid, "the parameter %s is missing: RFC 3339 or unix seconds", name)
@@ -36,11 +37,12 @@ func parseInstant(name, text string) (int64, error) {
 	if seconds, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(seconds) < math.MaxInt64/1000 {
 		return int64(math.Round(seconds * 1000)), nil
 	}
-	at, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil {
-		return 0, quorate.Errorf(quorate.Invalid, "%s %q is neither RFC 3339 nor unix seconds", name, text)
+	for _, layout := range []string{time.RFC3339Nano, time.DateOnly} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at.UnixMilli(), nil
+		}
 	}
-	return at.UnixMilli(), nil
+	return 0, quorate.Errorf(quorate.Invalid, "%s %q is neither RFC 3339 nor unix seconds, nor a date such as 2026-12-21", name, text)
 }
 
 func parseNumber[N ~uint64](r *http.Request, name string) (N, error) {
