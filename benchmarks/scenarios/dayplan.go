@@ -28,11 +28,11 @@ func (d *dayInTheLife) planAt(now time.Time) (p dayPlan, err error) {
 	length := time.Duration(d.Hours*float64(time.Hour)) - d.Night
 	switch {
 	case d.Interval <= 0 || d.Hold < 2*d.Interval:
-		return p, fmt.Errorf("hold of %v: want at least two intervals of %v", d.Hold, d.Interval)
+		return p, fmt.Errorf("--hold is %v, and must be at least twice --interval (%v), which must be over 0", d.Hold, d.Interval)
 	case d.Night < 2*d.Hold:
-		return p, fmt.Errorf("night of %v: want at least two holds of %v", d.Night, d.Hold)
+		return p, fmt.Errorf("--night is %v, and must be at least twice --hold (%v)", d.Night, d.Hold)
 	case length < d.Night:
-		return p, fmt.Errorf("%g hours: want at least two nights of %v", d.Hours, d.Night)
+		return p, fmt.Errorf("--hours is %g, and must be at least twice --night (%v)", d.Hours, d.Night)
 	case d.Speed < 0:
 		return p, fmt.Errorf("speed of %g samples a second: want more than 0", d.Speed)
 	}

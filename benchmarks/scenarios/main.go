@@ -51,7 +51,7 @@ type commandLine struct {
 
 func main() {
 	var cl commandLine
-	parsed := kong.Parse(&cl, kong.Name("scenarios"), kong.UsageOnError(),
+	parsed := kong.Parse(&cl, kong.Name("scenarios"), kong.ShortUsageOnError(),
 		kong.Description("Runs a built server through situations that decide whether it is fit for use, and prints what it measures."))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := cl.run(ctx, parsed, os.Stdout)
