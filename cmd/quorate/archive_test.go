@@ -85,9 +85,11 @@ func TestAnImportFromTheArchiveUndoesAShortRetention(t *testing.T) {
 		m = startMembersAt(t, clock.Now, s)[0]
 		return testserver.Server{HTTP: m.HTTPAddr()}
 	}
+	// Nothing is dropped on a cluster's first day, or in a leader's first hour.
+	clock.Move(24 * time.Hour)
 	restart(6 * 24 * time.Hour)
 	testwait.For(t, "the oldest day to be dropped", func() bool {
-		clock.Move(time.Minute) // a leader drops nothing in its first hour
+		clock.Move(5 * time.Minute)
 		return strings.Contains(m.succeeds(t, "policies describe"), "horizon")
 	})
 	server := restart(31 * 24 * time.Hour)
