@@ -3,7 +3,6 @@ package node
 import (
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -234,14 +233,13 @@ func (n *Node) work(t *testing.T, at time.Time) {
 	}
 	for _, query := range []string{"sum(m)", "sum(m)", "sum("} {
 		path := fmt.Sprintf("/api/v1/query_range?start=%d&end=%d&step=15&query=%s", at.Unix()-1800, at.Unix(), url.QueryEscape(query))
-		if status, text := n.client().Request(t, http.MethodGet, path, nil); status != http.StatusOK && status != http.StatusBadRequest {
+		status, text := testserver.Retry(t, query, func() (int, string) { return n.client().Request(t, http.MethodGet, path, nil) })
+		if status != http.StatusOK && status != http.StatusBadRequest {
 			t.Fatalf("%s: %d %s", query, status, text)
 		}
 	}
 	n.flushAll(t)
-	if err := n.meta.client.ConfirmMap(t.Context()); err != nil { // asks the metadata leader
-		t.Fatal(err)
-	}
+	testwait.Until(t, "the metadata leader to answer", func() error { return n.meta.client.ConfirmMap(t.Context()) })
 }
 
 // scrape stores the node's metrics in the cluster, as Prometheus does.
@@ -270,14 +268,8 @@ func (n *Node) scrape(t *testing.T, at time.Time) {
 // store writes series. Like a sender, it tries again if a set has no leader.
 func (n *Node) store(t *testing.T, series []prompb.TimeSeries) {
 	t.Helper()
-	testwait.Until(t, "a write", func() error {
-		status, text := n.client().Send(t, "/api/v1/write", series)
-		if status != http.StatusNoContent && status != http.StatusServiceUnavailable {
-			t.Fatalf("write: %d %s", status, text)
-		}
-		if status == http.StatusServiceUnavailable {
-			return errors.New(text)
-		}
-		return nil
-	})
+	status, text := testserver.Retry(t, "a write", func() (int, string) { return n.client().Send(t, "/api/v1/write", series) })
+	if status != http.StatusNoContent {
+		t.Fatalf("write: %d %s", status, text)
+	}
 }

@@ -138,11 +138,11 @@ func (s Server) WriteJobs(t testing.TB, at time.Time, value float64) {
 const SumAndCount = "sum by (job) (sum_over_time(m[3h])) + 1000 * sum by (job) (count_over_time(m[3h]))"
 
 // Query returns the instant vector of an expression at a time, as "labels value"
-// lines.
+// lines. It is sent with Retry.
 func (s Server) Query(t testing.TB, tenant, expression string, at int64) []string {
 	t.Helper()
 	path := fmt.Sprintf("/api/v1/query?query=%s&time=%d.%03d", url.QueryEscape(expression), at/1000, at%1000)
-	status, text := s.Request(t, http.MethodGet, path, nil, "X-Scope-OrgID", tenant)
+	status, text := Retry(t, expression, func() (int, string) { return s.Request(t, http.MethodGet, path, nil, "X-Scope-OrgID", tenant) })
 	if status != http.StatusOK {
 		t.Fatalf("query %s: %d %s", expression, status, text)
 	}
