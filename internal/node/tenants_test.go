@@ -92,9 +92,11 @@ func TestLimitsActAtOnce(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
-	n := startNode(t, s)
+	var clock testserver.Clock
+	clock.MoveToNoon()
+	n := startNodeAt(t, s, clock.Now)
 	n.awaitFormat(t)
-	c, now := n.client(), time.Now().UnixMilli()
+	c, now := n.client(), clock.Now().UnixMilli()
 	write := func(tenant, name string, want int, says string) {
 		t.Helper()
 		now++

@@ -211,8 +211,10 @@ func TestTheLateWindowSealsByItself(t *testing.T) {
 
 func TestAdminRequestsThatCannotBeServedSayWhy(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
-	now := time.Now()
+	var clock testserver.Clock
+	clock.MoveToNoon()
+	n := startNode(t, testserver.HourlySettings(t.TempDir()), clock.Now)
+	now := clock.Now().Add(time.Minute)
 	for name, tc := range map[string]struct {
 		method, path string
 		status       int
