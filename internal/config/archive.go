@@ -65,7 +65,7 @@ func archiveSettings(a *Archive, r *Restore) []setting {
 	return []setting{
 		{"archive.url", "The [archive](backup.md) for backups and cold days. All nodes need the same one. A directory must exist, and be shared by all nodes.",
 			textValue{&a.URL, "URL", storeURLs, checkStoreURL}},
-		{"archive.options_file", "The [endpoint and keys](backup.md#stores) of a bucket, written as for Thanos. It is read at the start.",
+		{"archive.options_file", "The [endpoint and keys](stores.md) of a bucket, written as for Thanos. It is read at the start.",
 			textValue{&a.OptionsFile, "path", "a YAML file, or empty", anyText}},
 		{"archive.cache_bytes", "The disk space in `data_dir` for the parts of cold days that queries have read. The cache shrinks when less than `storage.min_free_bytes` is free.",
 			bytesValue{&a.CacheBytes, 16 * MiB, 16 * 1024 * GiB}},
