@@ -160,7 +160,7 @@ func (d *directory) List(ctx context.Context, folder string) ([]Object, error) {
 			var info fs.FileInfo
 			if err == nil && e.Type().IsRegular() {
 				if info, err = e.Info(); err == nil {
-					objects = append(objects, Object{Name: name, Written: info.ModTime()})
+					objects = append(objects, Object{Name: name, Size: info.Size(), Written: info.ModTime()})
 				}
 			}
 			if errors.Is(err, fs.ErrNotExist) { // it was deleted meanwhile, or the folder is empty

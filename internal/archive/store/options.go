@@ -1,65 +1,77 @@
 package store
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"strings"
 
-	"go.yaml.in/yaml/v2" // as the library's types expect
+	"go.yaml.in/yaml/v2" // as Thanos' types expect
 )
 
-// options are the fields of an options file.
-type options map[any]any
+var (
+	// yamlValue matches where the YAML library repeats the start of a value.
+	yamlValue = regexp.MustCompile("`[^`]*`|'[^']*'")
+	// yamlField matches an unknown field. If no space follows its colon, its name includes the value.
+	yamlField = regexp.MustCompile(`field ([\w.-]*).* not found`)
+	// yamlNoise matches what says nothing about the file.
+	yamlNoise = regexp.MustCompile(`yaml: unmarshal errors:\s*| in type .*`)
+)
 
-// signature matches the secret part of an Azure URL with a shared access signature.
-var signature = regexp.MustCompile(`sig=[^&\s"]+`)
-
-// yamlValue matches where the YAML library repeats the start of a value.
-var yamlValue = regexp.MustCompile("`[^`]*`|'[^']*'")
-
-// readOptions reads a bucket file of Thanos, or only its part config.
-func readOptions(file string) (options, error) {
+// readOptions sets the fields of a configuration from a bucket file of Thanos, or from only its part
+// config. It rejects whatever it would have to ignore: a lost endpoint means another store.
+func readOptions[C any](file, kind string, config *C) error {
 	if file == "" {
-		return options{}, nil
+		return nil
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("options file: %v", err) //nolint:errorlint // fs.ErrNotExist is for objects
+		return err
 	}
-	var all map[any]any
-	if err := yaml.Unmarshal(text, &all); err != nil {
-		return nil, fmt.Errorf("options file %s: %s", file, yamlValue.ReplaceAllString(err.Error(), "a value"))
+	var fields map[string]any
+	if err := decodeStrictly(text, &fields); err != nil {
+		return fmt.Errorf("%s: %w", file, err)
 	}
-	if prefix, _ := all["prefix"].(string); prefix != "" {
-		return nil, fmt.Errorf("options file %s has the prefix %q; make it the path of the URL", file, prefix)
+	whole := struct {
+		Type, Prefix string
+		Config       *C
+	}{Type: kind, Config: config}
+	// The text is decoded again, because the map has numbers where keys consist of digits.
+	if _, nested := fields["config"]; nested {
+		err = decodeStrictly(text, &whole)
+	} else if len(fields) > 0 {
+		err = decodeStrictly(text, config)
 	}
-	if config, whole := all["config"].(map[any]any); whole {
-		return config, nil
-	}
-	return all, nil
-}
-
-// decode sets the fields of a library's configuration. It rejects unknown ones.
-func (o options) decode(config any) error {
-	text, err := yaml.Marshal(o)
-	if err == nil {
-		err = yaml.UnmarshalStrict(text, config)
-	}
-	if err != nil { // its line numbers are not those of the file
-		text := regexp.MustCompile(`yaml: unmarshal errors:\s*|line \d+: | in type \S+`).ReplaceAllString(err.Error(), "")
-		return fmt.Errorf("%s", yamlValue.ReplaceAllString(text, "a value"))
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: %w", file, err)
+	case whole.Config == nil:
+		return fmt.Errorf("%s has nothing below config", file)
+	case whole.Prefix != "":
+		return fmt.Errorf("%s has the prefix %q; make it the path of the URL", file, whole.Prefix)
+	case !strings.EqualFold(whole.Type, kind):
+		return fmt.Errorf("%s has the type %q, but the URL needs %s", file, whole.Type, kind)
 	}
 	return nil
 }
 
-// secrets returns the values that no message may have.
-func (o options) secrets() (list []string) {
-	for _, name := range []string{"access_key", "secret_key", "session_token", "storage_account_key", "storage_connection_string", "client_secret"} {
-		value := strings.TrimSpace(fmt.Sprint(o[name]))
-		if o[name] != nil && len(value) >= 4 { // a shorter one would be found in any text
-			list = append(list, value)
+// decodeStrictly rejects unknown and repeated fields, and further documents. Its errors have no values.
+func decodeStrictly(text []byte, into any) error {
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder.SetStrict(true)
+	err := decoder.Decode(into)
+	for err == nil {
+		var next any
+		if err = decoder.Decode(&next); next != nil {
+			return errors.New("it has more than one YAML document")
 		}
 	}
-	return list
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	message := yamlField.ReplaceAllString(yamlNoise.ReplaceAllString(err.Error(), ""), "field $1 is unknown, or wrongly indented")
+	return errors.New(yamlValue.ReplaceAllString(message, "a value"))
 }

@@ -40,6 +40,8 @@ const ToEnd = -1
 // Object is an entry of a listing.
 type Object struct {
 	Name string
+	// Size is in bytes.
+	Size int64
 	// Written is by the store's own clock.
 	Written time.Time
 }

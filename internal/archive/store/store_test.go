@@ -70,6 +70,7 @@ func TestADirectoryKeepsWholeObjects(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, objects, 1)
 	require.Equal(t, "c/sets/1/x", objects[0].Name)
+	require.EqualValues(t, 10, objects[0].Size)
 	folders, err := s.Folders(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []string{"c"}, folders)
@@ -101,8 +102,11 @@ func TestWrongOptionsAreNamedWithoutTheirValues(t *testing.T) {
 	const keys = "access_key: somebody\nsecret_key: hunter2\n"
 	for options, want := range map[string]string{
 		keys + "endpoint: http://127.0.0.1:1": "without a scheme", keys + "bucket: other": `names the bucket "other"`,
-		keys + "secretkey: hunter2": "secretkey not found", keys + "insecure: hunter2": "a value", "secret_key: 'hunter2": "bucket.yml",
-		"prefix: p\nconfig: {secret_key: hunter2}": "path of the URL",
+		keys + "secretkey: hunter2": "line 3: field secretkey is unknown", keys + "insecure: hunter2": "a value", "secret_key: 'hunter2": "bucket.yml",
+		"prefix: p\nconfig: {secret_key: hunter2}": "path of the URL", "config: {secret_key: hunter2}\nendpoint: e": "line 2: field endpoint is unknown",
+		keys + "secret_key: hunter2": "already set", keys + "---\nendpoint: e": "more than one", "type: GCS\nconfig: {}": "needs S3",
+		"type: S3\nconfig:": "nothing below config", "{secret_key:hunter2}": "field secret_key is unknown", keys + "endpoint:": "HOST:PORT",
+		"secret_key: hunter2": "or neither", keys + "part_size: 16": "5 MiB", keys + "sse_config: {type: SSE-C, encryption_key: hunter2}": "name a file",
 	} {
 		_, err := openWith(t, "s3://b", options)
 		require.ErrorContains(t, err, want)
@@ -114,7 +118,7 @@ func TestWrongOptionsAreNamedWithoutTheirValues(t *testing.T) {
 func TestRefusalsOfABucketAreExplained(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		code := filepath.Base(r.URL.Path)
+		code := filepath.Base(r.URL.Path + r.FormValue("prefix"))
 		w.WriteHeader(map[bool]int{true: http.StatusNotFound, false: http.StatusForbidden}[strings.HasPrefix(code, "NoSuch")])
 		_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>somebody has hunter2</Message></Error>", code)
 	}))
@@ -126,13 +130,15 @@ func TestRefusalsOfABucketAreExplained(t *testing.T) {
 		require.NotErrorIs(t, err, fs.ErrNotExist)
 		require.NotRegexp(t, "somebody|hunter2", err.Error())
 	}
-	_, err := s.Get(t.Context(), "NoSuchKey", 0, ToEnd)
-	require.ErrorIs(t, err, fs.ErrNotExist)
 }
 
 func TestRefusalsOfAContainerAreExplained(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("comp") == "list" {
+			fmt.Fprint(w, "<EnumerationResults><Blobs/></EnumerationResults>")
+			return
+		}
 		code := filepath.Base(r.URL.Path)
 		w.Header().Set("X-Ms-Error-Code", code)
 		w.WriteHeader(map[bool]int{true: http.StatusNotFound, false: http.StatusForbidden}[strings.HasSuffix(code, "NotFound")])

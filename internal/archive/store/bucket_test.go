@@ -1,0 +1,137 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+)
+
+// s3Served opens a bucket whose requests go to a handler.
+func s3Served(t *testing.T, options string, serve http.HandlerFunc) Store {
+	server := httptest.NewServer(serve)
+	t.Cleanup(server.Close)
+	return mustOpen(t, "s3://metrics/q", fmt.Sprintf("{access_key: 00417, secret_key: 1e10, insecure: true, region: r, endpoint: '%v', %s}", server.Listener.Addr(), options))
+}
+
+func TestKeysOfDigitsAreText(t *testing.T) {
+	t.Parallel()
+	keys, err := s3Served(t, "", nil).(*bucket).service.(*s3Service).client.GetCreds()
+	require.NoError(t, err)
+	require.Equal(t, "00417 1e10", keys.AccessKeyID+" "+keys.SecretAccessKey)
+}
+
+func TestOnlyAListingProvesThatAnObjectIsAbsent(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		get, list int
+		name      string
+		absent    bool
+	}{{404, 200, "x", true}, {403, 200, "x", true}, {403, 200, "xy", false}, {403, 403, "x", false}, {404, 404, "x", false}} {
+		s := s3Served(t, "", func(w http.ResponseWriter, r *http.Request) {
+			if !r.URL.Query().Has("prefix") {
+				w.WriteHeader(c.get)
+			} else if w.WriteHeader(c.list); c.list == http.StatusOK {
+				fmt.Fprint(w, "<ListBucketResult><Contents><Key>q/xy</Key><Size>1</Size></Contents></ListBucketResult>")
+			}
+		})
+		_, err := s.Get(t.Context(), c.name, 0, ToEnd)
+		require.Error(t, err)
+		require.Equal(t, c.absent, errors.Is(err, fs.ErrNotExist), "%v: %v", c, err)
+		require.Equal(t, c.absent, s.Delete(t.Context(), c.name) == nil, c)
+	}
+}
+
+func TestAListingHasSizes(t *testing.T) {
+	t.Parallel()
+	objects, err := s3Served(t, "", func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("prefix") != "q/c/" {
+			http.ServeContent(w, r, "", time.Now(), strings.NewReader("abc"))
+			return
+		}
+		fmt.Fprint(w, `<ListBucketResult><Contents><Key>q/c/</Key></Contents>
+			<Contents><Key>q/c/x</Key><Size>7</Size></Contents><Contents><Key>q/c/y</Key></Contents></ListBucketResult>`)
+	}).List(t.Context(), "c")
+	require.NoError(t, err)
+	require.Equal(t, []Object{{Name: "c/x", Size: 7}, {Name: "c/y", Size: 3}}, objects)
+}
+
+func TestOnlyTheFailedPartIsRepeated(t *testing.T) {
+	t.Parallel()
+	requests := make(chan string, 100)
+	s := s3Served(t, "part_size: 5242880", func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		switch requests <- r.Method + r.FormValue("partNumber"); len(requests) {
+		case 3:
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case 4:
+			panic(http.ErrAbortHandler)
+		default:
+			fmt.Fprint(w, "<Result><UploadId>1</UploadId><Bucket>metrics</Bucket></Result>")
+		}
+	})
+	content := strings.Repeat("x", 5<<20+1)
+	require.NoError(t, put(t, s, "x", content))
+	require.ErrorContains(t, s.Put(t.Context(), "x", 6<<20, iotest.ErrReader(errors.New("broken"))), "broken")
+	close(requests)
+	for _, want := range []string{"POST", "PUT1", "PUT2", "PUT2", "PUT2", "POST", "POST", "DELETE", ""} {
+		require.Equal(t, want, <-requests)
+	}
+}
+
+func TestAFileInOneRequestIsStreamed(t *testing.T) {
+	t.Parallel()
+	begun := make(chan struct{})
+	s := s3Served(t, "disable_multipart: true", func(_ http.ResponseWriter, r *http.Request) {
+		close(begun)
+		_, _ = io.Copy(io.Discard, r.Body)
+	})
+	var reports atomic.Int64
+	ctx, cancel := context.WithTimeout(WithProgress(t.Context(), func() { reports.Add(1) }), time.Minute)
+	defer cancel()
+	rest := readFunc(func(b []byte) (int, error) { return len(b), waiting.On(ctx, begun) })
+	require.NoError(t, s.Put(ctx, "x", PartBytes+1, io.MultiReader(bytes.NewReader(make([]byte, 1<<20)), rest)))
+	require.Greater(t, reports.Load(), int64(16))
+}
+
+func TestARequestIsRetriedWhileThatMayHelp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		run := func(request func(context.Context) error) (tries int, err error) {
+			err = retry(t.Context(), func(ctx context.Context) error { tries++; return request(ctx) })
+			return tries, err
+		}
+		for status, want := range map[int]int{503: mostRetries + 1, 429: mostRetries + 1, 403: 1, 501: 1} {
+			tries, err := run(func(context.Context) error { return minio.ErrorResponse{StatusCode: status} })
+			require.Error(t, err)
+			require.Equal(t, want, tries, status)
+		}
+		tries, err := run(func(ctx context.Context) error { return waiting.For(ctx, time.Hour) })
+		require.ErrorIs(t, err, ErrStalled)
+		require.Equal(t, mostRetries+1, tries)
+
+		_, err = run(func(ctx context.Context) (err error) {
+			for range 60 {
+				err = waiting.For(ctx, time.Minute)
+				reportProgress(ctx)
+			}
+			return err
+		})
+		require.NoError(t, err, "a slow request is not a stalled one")
+	})
+}
