@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// readStall is how long a store may send nothing. writeStall is longer, because a library sends
-	// a whole part of an upload between two reads of its content.
+	// readStall is how long a store may send nothing. writeStall is longer, because a bucket first
+	// retries a part that has stalled.
 	readStall, writeStall = 30 * time.Second, 2 * time.Minute
 	listTimeout           = 10 * time.Minute
 	// maxSmallBytes bounds the objects that are read into memory: points, states and pieces.
@@ -30,7 +30,7 @@ const (
 var (
 	// ErrDamaged is wrapped if bytes are not those that their name or record says.
 	ErrDamaged = errors.New("damaged object")
-	errStalled = errors.New("the store does not answer")
+	errStalled = store.ErrStalled
 )
 
 // File describes an object.
@@ -100,8 +100,9 @@ func (f *Folder) put(ctx context.Context, name string, size int64, content io.Re
 	ctx, timer, stop := watch(ctx, writeStall)
 	defer stop()
 	unreadable := make(chan error, 1) // libraries do not pass it on
-	err := f.Store.Put(ctx, f.path(name), size, readFunc(func(b []byte) (int, error) {
-		timer.Reset(writeStall)
+	progress := func() { timer.Reset(writeStall) }
+	err := f.Store.Put(store.WithProgress(ctx, progress), f.path(name), size, readFunc(func(b []byte) (int, error) {
+		progress()
 		n, err := content.Read(b)
 		if err != nil && !errors.Is(err, io.EOF) && len(unreadable) == 0 {
 			unreadable <- err
@@ -182,12 +183,9 @@ func (r *objectReader) Close() error {
 
 // copyTo writes a whole object to w, and compares it with its hash.
 func (f *Folder) copyTo(ctx context.Context, w io.Writer, file File) error {
-	r, err := f.Read(ctx, file.Name, 0, store.ToEnd)
-	if err != nil {
-		return err
-	}
+	r := f.readResuming(ctx, file)
 	defer r.Close()
-	_, err = io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: asking(ctx, r), want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, readBytes)))
+	_, err := io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: asking(ctx, r), want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, readBytes)))
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%v/%s: %w", f, file.Name, err)
 	}
