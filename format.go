@@ -43,6 +43,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 9, Entry: 2, Shard: 3, Block: 2}
 	case 7:
 		return Versions{Metadata: 10, Entry: 2, Shard: 3, Block: 2}
+	case 8:
+		return Versions{Metadata: 11, Entry: 2, Shard: 3, Block: 2}
 	}
 	return nextVersions
 }

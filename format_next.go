@@ -4,6 +4,6 @@ package quorate
 
 // NewestFormat is the format after the newest. It differs from it by its versions alone:
 // tests upgrade clusters to it.
-const NewestFormat Format = 8
+const NewestFormat Format = 9
 
-var nextVersions = Versions{Metadata: 11, Entry: 3, Shard: 4, Block: 2}
+var nextVersions = Versions{Metadata: 12, Entry: 3, Shard: 4, Block: 2}

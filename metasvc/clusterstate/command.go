@@ -71,6 +71,9 @@ const (
 	TypePlaceRestored      CommandType = 62
 	TypeFinishRestore      CommandType = 63
 	TypeReopenPolicy       CommandType = 64
+	TypeAnnouncePoint      CommandType = 65
+	TypeKeepFork           CommandType = 66
+	TypeChangeFork         CommandType = 67
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

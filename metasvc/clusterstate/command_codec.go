@@ -80,6 +80,9 @@ var commandForms = [...]commandForm{
 	TypePlaceRestored:      {"place_restored", structcodec.For[PlaceRestored]()},
 	TypeFinishRestore:      {"finish_restore", structcodec.For[FinishRestore]()},
 	TypeReopenPolicy:       {"reopen_policy", structcodec.For[ReopenPolicy]()},
+	TypeAnnouncePoint:      {"announce_point", structcodec.For[AnnouncePoint]()},
+	TypeKeepFork:           {"keep_fork", structcodec.For[KeepFork]()},
+	TypeChangeFork:         {"change_fork", structcodec.For[ChangeFork]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -101,6 +104,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= TypeAnnouncePoint:
+		return HistoryFormat
 	case t >= TypeBeginArchive:
 		return ArchiveFormat
 	case t >= TypeLoseNodes:

@@ -143,6 +143,9 @@ func (d *Dump) Restore(node NodeSpec) (Restored, error) {
 	member := Member{Node: node.ID, Replica: quorate.ReplicaID(s.Last.Replica)}
 	cluster := *s.Cluster
 	cluster.Meta, cluster.MetaJoining = []Member{member}, nil
+	if cluster.History.Point.Number != 0 && cluster.Archive.Epoch == epoch-1 {
+		cluster.Archive.Epoch = epoch // what only the archive has is kept as a fork
+	}
 	s.putCluster(&cluster)
 	// The lost group may have committed records after the dump. No tombstone says
 	// that they are gone. So followers can learn it only from the whole state.

@@ -74,6 +74,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 5", 5)
 	states("state of format 6", 6)
 	states("state of format 7", 7)
+	states("state of format 8", 8)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

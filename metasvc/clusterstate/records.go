@@ -38,6 +38,8 @@ type Cluster struct {
 	Archive Archive `since:"10"`
 	// Origin is nil unless the cluster was restored from an archive.
 	Origin *Origin `since:"10"`
+	// History outlasts the Archive, since the next one may begin in the same folder.
+	History History `since:"11"`
 }
 
 // Replica returns the replica of the metadata group on a node. It is a voter or the

@@ -86,6 +86,11 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.PlaceRestored{Notes: []string{"fitted"}, Nodes: []quorate.NodeID{Node("n1", 1)}, Sets: [][]int{{0}, {0}}},
 		clusterstate.FinishRestore{},
 		clusterstate.ReopenPolicy{Policy: 1},
+		clusterstate.AnnouncePoint{Point: clusterstate.PointID{Number: 2, Hash: 1 << 63}, Parent: clusterstate.PointID{History: 7, Number: 1, Hash: 9}},
+		clusterstate.KeepFork{Next: 5, Fork: clusterstate.Fork{
+			Point: clusterstate.PointID{Number: 2, Hash: 3}, Cause: clusterstate.ForkShards, Shards: []clusterstate.BucketShard{{Bucket: 4, Shard: 1}},
+		}},
+		clusterstate.ChangeFork{Fork: clusterstate.Fork{Point: clusterstate.PointID{Number: 2, Hash: 3}, State: clusterstate.ForkTaking, Failure: "why"}},
 	}
 }
 

@@ -1,0 +1,105 @@
+package clusterstate
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate"
+)
+
+// HistoryFormat is the first format in which the metadata know the points of their archive.
+const HistoryFormat quorate.Format = 8
+
+// HistoryID is a random number, or 0 for a cluster's first history. A point has the writes of all
+// earlier points with its HistoryID.
+type HistoryID uint64
+
+// PointID identifies a point of an archive. The zero value means none.
+type PointID struct {
+	History HistoryID
+	Number  uint64
+	// Hash is the one in the point's name.
+	Hash uint64
+}
+
+// String returns the form that operators see and type.
+func (p PointID) String() string { return fmt.Sprintf("%d-%08x", p.Number, p.Hash>>32) }
+
+// History tells the cluster's own points from those of another past, or of a copy of its disks
+// (PROTOCOL 43).
+type History struct {
+	ID HistoryID
+	// Point was announced last, and may not have been written. Parent is the one on which it builds.
+	Point, Parent PointID
+	// Forks are in the order in which they were found.
+	Forks []Fork
+}
+
+// ForkCause says why a cluster may lack the writes of a point.
+type ForkCause uint8
+
+// The causes of forks.
+const (
+	// ForkRollback means that the cluster's disks went back in time, or that a copy of them ran meanwhile.
+	ForkRollback ForkCause = iota + 1
+	// ForkRestoredMeta means that the metadata were restored from a state before the point.
+	ForkRestoredMeta
+	// ForkRival means that another cluster wrote the point while this one ran.
+	ForkRival
+	// ForkShards means that some shards went on without all of their samples in the point.
+	ForkShards
+	// ForkOrigin is ForkShards for the point from which the cluster was restored.
+	ForkOrigin
+)
+
+// ForkState says what happens to a fork.
+type ForkState uint8
+
+// The states of a fork.
+const (
+	// ForkKept waits for an operator.
+	ForkKept ForkState = iota
+	// ForkTaking is being taken back. It is kept again if samples cannot be read or stored.
+	ForkTaking
+	// ForkSalvaging is ForkTaking with such a loss accepted.
+	ForkSalvaging
+	// ForkEnded was taken back or given up, and has no record.
+	ForkEnded
+)
+
+// Fork is a point with writes that the cluster may lack.
+type Fork struct {
+	Point PointID
+	Cause ForkCause
+	// Shards are those that may have such writes. None means all.
+	Shards []BucketShard
+	State  ForkState
+	// Failure says why the last attempt has not taken everything back, or is empty.
+	Failure string
+}
+
+// BucketShard is one shard of a bucket, whichever sets it has.
+type BucketShard struct {
+	Bucket quorate.BucketID
+	Shard  int
+}
+
+// Has reports whether a set of the fork's point belongs to the fork.
+func (f Fork) Has(set *ReplicaSet) bool {
+	return len(f.Shards) == 0 || slices.Contains(f.Shards, BucketShard{set.Bucket, set.Shard})
+}
+
+// Is reports whether two records are of the same writes.
+func (f Fork) Is(other Fork) bool {
+	return f.Point == other.Point && slices.Equal(f.Shards, other.Shards)
+}
+
+// precedes reports whether two forks have all shards, and the other has all writes of this one.
+func (f Fork) precedes(other Fork) bool {
+	return len(f.Shards)+len(other.Shards) == 0 && f.Point.History == other.Point.History && f.Point.Number < other.Point.Number
+}
+
+// Keeps reports whether the writes of a fork are recorded already.
+func (h *History) Keeps(f Fork) bool {
+	return slices.ContainsFunc(h.Forks, func(known Fork) bool { return f.Is(known) || f.precedes(known) })
+}
