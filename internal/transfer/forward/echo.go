@@ -4,18 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"math"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/lookup"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -39,12 +35,8 @@ type EchoFilter struct {
 	Logger   *slog.Logger
 }
 
-const (
-	// lookupTimeout leaves a write the time to be stored after a lookup that hangs.
-	lookupTimeout = 10 * time.Second
-	// maxMatchedValues limits the values of a label in a lookup, since matchers are slow to compile.
-	maxMatchedValues = 200
-)
+// lookupTimeout leaves a write the time to be stored after a lookup that hangs.
+const lookupTimeout = 10 * time.Second
 
 // Append appends the rows that are no echo. Echoes count as stored duplicates.
 func (f EchoFilter) Append(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error) {
@@ -65,23 +57,22 @@ func (f EchoFilter) Append(ctx context.Context, tenant quorate.TenantID, in *wir
 
 // echoes finds the rows of a request that are already stored.
 type echoes struct {
-	in *wire.WriteRequest
-	// series has the positions in the request of each series, by its canonical labels.
-	series map[string][]int
+	in     *wire.WriteRequest
+	series lookup.Series
 	// floats, histograms and exemplars are true for each row that is stored.
 	floats, histograms, exemplars []bool
 }
 
 func newEchoes(in *wire.WriteRequest) *echoes {
 	e := &echoes{
-		in: in, series: make(map[string][]int, len(in.Series)),
+		in: in, series: make(lookup.Series, len(in.Series)),
 		floats: make([]bool, len(in.Timestamps)), histograms: make([]bool, len(in.Histograms)), exemplars: make([]bool, len(in.Exemplars)),
 	}
 	var canonical []byte
 	for i := range in.Series {
 		var err error
 		if canonical, err = in.Labels.CanonicalLabels(canonical[:0], i); err == nil { // Append reports the others
-			e.series[string(canonical)] = append(e.series[string(canonical)], i)
+			e.series.Add(canonical, i)
 		}
 	}
 	return e
@@ -95,13 +86,6 @@ func (e *echoes) rowsOf(i int) (from, to wire.RequestSeries) {
 	return from, e.in.Series[i]
 }
 
-// positionsOf returns where the request has a series.
-func (e *echoes) positionsOf(series labels.Labels) []int {
-	canonical := make([]byte, 0, 512)
-	series.Range(func(l labels.Label) { canonical = wire.AppendLabel(canonical, l.Name, l.Value) })
-	return e.series[string(canonical)]
-}
-
 // find marks the rows that are stored. The marks are right even after an error.
 func (e *echoes) find(ctx context.Context, store Store, tenant quorate.TenantID) error {
 	if len(e.series) == 0 {
@@ -109,50 +93,12 @@ func (e *echoes) find(ctx context.Context, store Store, tenant quorate.TenantID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	matchers, err := e.matchers()
-	if err != nil {
-		return err
-	}
-	return errors.Join(e.findSamples(ctx, store, tenant, matchers), e.findExemplars(ctx, store, tenant, matchers))
-}
-
-// matchers selects all series of the request, and few others: by the labels that all of them have.
-func (e *echoes) matchers() ([]*labels.Matcher, error) {
-	series, values := make(map[string]int), make(map[string]map[string]bool)
-	for canonical := range e.series {
-		for rest := canonical; rest != ""; {
-			var name, value string
-			name, rest = cut(rest)
-			value, rest = cut(rest)
-			if series[name]++; values[name] == nil {
-				values[name] = make(map[string]bool)
-			}
-			if len(values[name]) <= maxMatchedValues || name == labels.MetricName {
-				values[name][value] = true
-			}
-		}
-	}
-	var matchers []*labels.Matcher
-	for name, of := range values {
-		if series[name] < len(e.series) || len(of) > maxMatchedValues && name != labels.MetricName {
-			continue
-		}
-		quoted := slices.Sorted(maps.Keys(of))
-		for i := range quoted {
-			quoted[i] = regexp.QuoteMeta(quoted[i])
-		}
-		m, err := labels.NewMatcher(labels.MatchRegexp, name, strings.Join(quoted, "|"))
-		if err != nil {
-			return nil, err
-		}
-		matchers = append(matchers, m)
-	}
-	return matchers, nil
+	return errors.Join(e.findSamples(ctx, store, tenant), e.findExemplars(ctx, store, tenant))
 }
 
 // findSamples marks the samples whose series has one at their time. The value does not matter,
 // since the first sample of a time stays.
-func (e *echoes) findSamples(ctx context.Context, store Store, tenant quorate.TenantID, matchers []*labels.Matcher) error {
+func (e *echoes) findSamples(ctx context.Context, store Store, tenant quorate.TenantID) error {
 	times := slices.Clone(e.in.Timestamps)
 	for _, h := range e.in.Histograms {
 		times = append(times, h.Timestamp)
@@ -160,44 +106,32 @@ func (e *echoes) findSamples(ctx context.Context, store Store, tenant quorate.Te
 	if len(times) == 0 {
 		return nil
 	}
-	hints := &storage.SelectHints{Start: slices.Min(times), End: slices.Max(times)}
-	q, err := store.Querier(ctx, tenant, hints.Start, hints.End)
+	mint, maxt := slices.Min(times), slices.Max(times)
+	q, err := store.Querier(ctx, tenant, mint, maxt)
 	if err != nil {
 		return err
 	}
 	defer q.Close() //nolint:errcheck // all data has been read
-	var it chunkenc.Iterator
-	set := q.Select(ctx, false, hints, matchers...)
-	for set.Next() {
-		positions := e.positionsOf(set.At().Labels())
-		if len(positions) == 0 {
-			continue
+	return e.series.Times(ctx, q, mint, maxt, func(i int, stored []int64) {
+		from, to := e.rowsOf(i)
+		for row := from.FloatEnd; row < to.FloatEnd; row++ {
+			_, e.floats[row] = slices.BinarySearch(stored, e.in.Timestamps[row])
 		}
-		times = times[:0]
-		for it = set.At().Iterator(it); it.Next() != chunkenc.ValNone; {
-			times = append(times, it.AtT())
+		for row := from.HistogramEnd; row < to.HistogramEnd; row++ {
+			_, e.histograms[row] = slices.BinarySearch(stored, e.in.Histograms[row].Timestamp)
 		}
-		if err := it.Err(); err != nil {
-			return err
-		}
-		for _, i := range positions {
-			from, to := e.rowsOf(i)
-			for row := from.FloatEnd; row < to.FloatEnd; row++ {
-				_, e.floats[row] = slices.BinarySearch(times, e.in.Timestamps[row])
-			}
-			for row := from.HistogramEnd; row < to.HistogramEnd; row++ {
-				_, e.histograms[row] = slices.BinarySearch(times, e.in.Histograms[row].Timestamp)
-			}
-		}
-	}
-	return set.Err()
+	})
 }
 
 // findExemplars marks the exemplars that are not newer than the newest of their series. A set
 // keeps only the last few, so an echo may be gone already.
-func (e *echoes) findExemplars(ctx context.Context, store Store, tenant quorate.TenantID, matchers []*labels.Matcher) error {
+func (e *echoes) findExemplars(ctx context.Context, store Store, tenant quorate.TenantID) error {
 	if len(e.in.Exemplars) == 0 {
 		return nil
+	}
+	matchers, err := e.series.Matchers()
+	if err != nil {
+		return err
 	}
 	q, err := store.ExemplarQuerier(ctx, tenant)
 	if err != nil {
@@ -213,7 +147,7 @@ func (e *echoes) findExemplars(ctx context.Context, store Store, tenant quorate.
 		for _, x := range series.Exemplars {
 			newest = max(newest, x.Ts)
 		}
-		for _, i := range e.positionsOf(series.SeriesLabels) {
+		for _, i := range e.series.Positions(series.SeriesLabels) {
 			from, to := e.rowsOf(i)
 			for row := from.ExemplarEnd; row < to.ExemplarEnd; row++ {
 				e.exemplars[row] = e.in.Exemplars[row].Timestamp <= newest
