@@ -4,10 +4,10 @@ package quorate
 // deletions. Tools that use several listeners compare it before they delete anything.
 const ClusterHeader = "X-Quorate-Cluster"
 
-// ImportHeader marks a write request as an import of old data; its value does not
-// matter. If there is no room for the data yet, such a request gets a 503 with
-// Retry-After, so that it is sent again. Without the header, the data would be rejected
-// with a 400 so that the sender continues. `quorate import` sets it.
+// ImportHeader marks a write request as an import of old data. `quorate import` sets it. If there
+// is no room for the data yet, such a request gets a 503 with Retry-After, so that it is sent
+// again. Without the header, it would get a 400 so that the sender continues. HA deduplication
+// drops nothing of an import. With the value "stored", it keeps the replica label too.
 const ImportHeader = "X-Quorate-Import"
 
 // ForwardedHeader marks a write request of a forwarder; its value does not matter. If the tenant

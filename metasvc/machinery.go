@@ -29,6 +29,7 @@ type (
 	MetaGroup          = controller.MetaGroup
 	NodeLoad           = controller.NodeLoad
 	PairBeat           = controller.PairBeat
+	SampleSpan         = controller.SampleSpan
 	SetBeat            = controller.SetBeat
 	Space              = controller.Space
 )

@@ -199,6 +199,7 @@ func BenchmarkLimits(b *testing.B) {
 		{"none", nil},
 		{"rates", []limits.Override{{Name: "ingestion_rate", Value: "1e12"}, {Name: "request_rate", Value: "1e12"}}},
 		{"rates and labels", []limits.Override{{Name: "ingestion_rate", Value: "1e12"}, {Name: "max_label_names_per_series", Value: "50"}}},
+		{"HA pair", []limits.Override{{Name: "accept_ha_samples", Value: "true"}, {Name: "ha_replica_label", Value: "job"}}},
 		{"relabelling", []limits.Override{{Name: "metric_relabel_configs", Value: `[{"regex":"pod","action":"labeldrop"}]`}}},
 	} {
 		b.Run(c.name, func(b *testing.B) {

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
@@ -30,6 +31,9 @@ type Config struct {
 	// stored: those at times for which keeps returns true. An error of kind Unavailable
 	// means that the sender must send the samples again. Nil stores all.
 	Turn func(ctx context.Context, server Server) (keeps func(t int64) bool, err error)
+	// Deduplicator replaces Turn unless it is nil. It sees all servers of a request together, and
+	// learns what was stored.
+	Deduplicator haclaim.Judge
 	// Wrote is told how many samples of a tenant were stored. It may be nil.
 	Wrote func(tenant quorate.TenantID, samples int)
 	// Refused is told how many samples of a tenant were refused, and over which of its limits.

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -197,6 +199,10 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	q.version, q.held, q.size = v, &held, r.ContentLength
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
 	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
+	q.imported = q.Backfill && !q.Forwarded // a forwarder may pass on both servers of a pair
+	if r.Header.Get(quorate.ImportHeader) == writepath.StoredImport {
+		options = withoutPairs(options)
+	}
 	if err := h.open(r.Context(), name, options, buf, q); err != nil {
 		return outcome{version: v, err: err}
 	}
@@ -221,7 +227,7 @@ func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome
 	if q.refusals.refused.rows > 0 {
 		refused = q.refusals.refused.at
 	}
-	return outcome{version: q.version, result: result, err: judge(result, err, &q.refusals), refused: refused, warning: warn(result, &q.refusals)}
+	return outcome{version: q.version, result: result, err: judge(result, err, &q.refusals), refused: refused, warning: cmp.Or(q.warning, warn(result, &q.refusals))}
 }
 
 // refused reports refused samples of a tenant. limit names the limit that they are over.

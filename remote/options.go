@@ -15,6 +15,16 @@ func (h *Handler) optionsOf(ctx context.Context, tenant string) (name string, op
 	return h.config.TenantLimits(ctx, tenant)
 }
 
+// withoutPairs returns a tenant's options with HA deduplication turned off.
+func withoutPairs(options *limits.Limits) *limits.Limits {
+	if options == nil || !options.Pairs.Enabled {
+		return options
+	}
+	changed := *options
+	changed.Pairs.Enabled, changed.LabelRules = false, ^options.LabelRules
+	return &changed
+}
+
 // adopt makes the tenant's options apply to the request. They replace the common limits
 // for labels.
 func (q *request) adopt(options *limits.Limits, common LabelLimits) {

@@ -26,7 +26,7 @@ type outcome struct {
 	warning string
 }
 
-// headerWarning reports problems that lost no samples. Query responses have it, too.
+// headerWarning reports problems that do not fail the request. Query responses have it, too.
 const headerWarning = "X-Quorate-Warning"
 
 // The headers with the written counts in RW 2.0.

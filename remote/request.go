@@ -68,6 +68,10 @@ type request struct {
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
 	leftOut int
+	// imported means that HA deduplication drops nothing. warning is its first warning.
+	imported bool
+	warning  string
+	claims   claims
 	// maxHistogramBytes is the maximum size of a histogram's message.
 	maxHistogramBytes int
 	// maxRows is Config.MaxRows. rowsLeft counts down from it in each part.
@@ -134,6 +138,7 @@ func (q *request) beginPart() {
 	q.Labels = q
 	q.messages, q.arena = q.messages[:0], q.arena[:0]
 	q.metadata.reset()
+	q.claims.reset()
 	clear(q.refusals.labels)
 }
 
@@ -155,6 +160,8 @@ func (q *request) release() {
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
 	q.paidRows, q.paidSymbols, q.Forwarded = 0, 0, false
+	q.imported, q.warning = false, ""
+	q.claims.reset()
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
 	const keepRows, keepBytes = 64 << 10, 1 << 20

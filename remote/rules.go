@@ -16,6 +16,8 @@ import (
 type fact struct {
 	// dropped means that relabelling drops the series.
 	dropped bool
+	// up means that a server of a pair sends the series, and that its metric is up.
+	up bool
 	// server is the server of a pair that sends the series, or nil.
 	server *server
 }
@@ -64,6 +66,7 @@ func (f *seriesFacts) of(q *request, i int, rules uint64) fact {
 			f.forget()
 		}
 		found.server = known
+		found.up = slices.ContainsFunc(pairs, func(p labelPair) bool { return string(p.name) == metricName && string(p.value) == "up" })
 	}
 	_, keep := q.changeLabels(pairs)
 	found.dropped = !keep

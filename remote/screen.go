@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -32,15 +33,15 @@ func (h *Handler) screen(ctx context.Context, tenant quorate.TenantID, q *reques
 		return wire.WriteResult{}, nil
 	}
 	s := screen{handler: h, ctx: ctx, tenant: tenant, request: q, rules: q.labelRules()}
-	if q.options.Pairs.Enabled {
-		s.sent = q.newest()
-	}
 	now := h.config.Now()
 	if d := time.Duration(q.options.PastBound); d > 0 {
 		s.oldest = now.Add(-d).UnixMilli()
 	}
 	if d := time.Duration(q.options.FutureBound); d > 0 {
 		s.newest = now.Add(d).UnixMilli()
+	}
+	if q.options.Pairs.Enabled {
+		s.deduplicate(now)
 	}
 	s.run()
 	out := s.removed[leftOut]
@@ -58,23 +59,15 @@ type screen struct {
 	rules   uint64 // the request's labelRules
 	// oldest and newest bound the times of samples (ms); 0 means no bound.
 	oldest, newest int64
-	// sent is the time of the newest sample.
-	sent int64
 
-	// at and series are the current series' position and fact.
-	at     int
-	series fact
-	// turns has the decisions about the servers in this part.
-	turns map[*server]turn
+	// at is the position of the current series. dropped means that relabelling drops it, and
+	// verdict is that of HA deduplication, or nil.
+	at      int
+	dropped bool
+	verdict *haclaim.Verdict
 	// removed counts the removed rows.
 	removed [fates]rows
 	err     error // the first of the withheld samples
-}
-
-// turn says which samples of a server are stored.
-type turn struct {
-	keeps func(int64) bool // nil keeps all
-	err   error
 }
 
 // run moves the rows that stay to the front of their columns.
@@ -134,15 +127,20 @@ func (s *screen) run() {
 
 // begin makes series i the current one.
 func (s *screen) begin(i int) {
-	s.at, s.series = i, fact{}
-	if s.options.Pairs.Enabled || len(s.options.Relabel) > 0 {
-		s.series = s.handler.facts.of(s.request, i, s.rules)
+	s.at, s.dropped, s.verdict = i, false, nil
+	switch {
+	case !s.options.Pairs.Enabled:
+		s.dropped = len(s.options.Relabel) > 0 && s.handler.facts.of(s.request, i, s.rules).dropped
+	case s.claims.of[i] >= 0:
+		s.verdict = &s.claims.Claims[s.claims.of[i]].Verdict
+	default:
+		s.dropped = s.claims.of[i] == relabelledAway
 	}
 }
 
 // fateOf judges a sample of the current series at a time.
 func (s *screen) fateOf(t int64) fate {
-	if s.series.dropped {
+	if s.dropped {
 		return leftOut
 	}
 	if s.outOfBounds(t) {
@@ -151,22 +149,21 @@ func (s *screen) fateOf(t int64) fate {
 		})
 		return refused
 	}
-	if s.series.server == nil {
+	if s.verdict == nil {
 		return stays
 	}
-	decision := s.turnOf(s.series.server)
-	switch {
-	case quorate.KindOf(decision.err) == quorate.Invalid && decision.err != nil:
+	switch err := s.verdict.Err; {
+	case err != nil && quorate.KindOf(err) == quorate.Invalid:
 		s.refusals.refuse(refusedPair, s.messages[s.at], 1, func() string {
-			return fmt.Sprintf("series %s of tenant %q: %v", s.describe(s.messages[s.at]), s.tenantName, decision.err)
+			return fmt.Sprintf("series %s of tenant %q: %v", s.describe(s.messages[s.at]), s.tenantName, err)
 		})
 		return refused
-	case decision.err != nil:
+	case err != nil:
 		if s.err == nil {
-			s.err = decision.err
+			s.err = err
 		}
 		return withheld
-	case decision.keeps != nil && !decision.keeps(t):
+	case !s.keeps(t):
 		return leftOut
 	}
 	return stays
@@ -184,20 +181,4 @@ func (s *screen) boundOf(t int64) string {
 	}
 	return fmt.Sprintf("sample time %s lies %s %s, the bound by the limit %s of %v of tenant %q",
 		quorate.FormatTime(t), side, quorate.FormatTime(bound), limit, value, s.tenantName)
-}
-
-// turnOf returns which samples of a server are stored.
-func (s *screen) turnOf(of *server) turn {
-	if known, ok := s.turns[of]; ok {
-		return known
-	}
-	var t turn
-	if decide := s.handler.config.Turn; decide != nil {
-		t.keeps, t.err = decide(s.ctx, Server{Tenant: s.tenant, Pair: of.pair, Replica: of.replica, Options: s.options.Pairs, Newest: s.sent})
-	}
-	if s.turns == nil {
-		s.turns = make(map[*server]turn)
-	}
-	s.turns[of] = t
-	return t
 }

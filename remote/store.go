@@ -96,6 +96,9 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 	}
 	if err == nil || kindOf(err) == quorate.Invalid {
 		h.metadata.stored(q)
+		if result.Floats+result.Histograms > 0 {
+			q.claims.stored()
+		}
 	}
 	if h.config.Wrote != nil {
 		h.config.Wrote(tenant, result.Floats+result.Histograms)

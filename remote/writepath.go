@@ -103,7 +103,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.Backfill = v, &held, -1, s.from.Backfill
-	q.admitted = !s.admitted.IsZero()
+	q.admitted, q.imported = !s.admitted.IsZero(), s.from.Import
 	q.listRejected()
 	turn, err := h.turnToParse(ctx, name, options)
 	if err != nil {

@@ -98,7 +98,7 @@ func (n *Node) writeConfig(s *config.Config) remote.Config {
 			MaxValueBytes: int(s.Write.MaxLabelValueBytes),
 			SortUnsorted:  s.Write.SortUnsortedLabels,
 		},
-		Turn:             n.turn,
+		Deduplicator:     n.pairs,
 		MaxWireBytes:     int64(s.Write.MaxWireBytes),
 		MaxDecodedBytes:  int64(s.Write.MaxDecodedBytes),
 		MaxInflightBytes: int64(s.Write.MaxInFlightBytes),

@@ -2,23 +2,33 @@ package node
 
 import (
 	"context"
-	"time"
 
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/metasvc"
-	"github.com/quorate/quorate/remote"
 )
 
 // openPairs returns the elections among Prometheus servers with the same series, as the
 // metadata client of this node knows them.
 func (n *Node) openPairs(client *metasvc.Client) (*hatracker.Elections, error) {
-	return hatracker.New(hatracker.Config{Metadata: client, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry})
+	return hatracker.New(hatracker.Config{
+		Metadata: client, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+		Querier: func(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+			return n.router.Querier(ctx, tenant, mint, maxt) // the router is built later
+		},
+	})
 }
 
-// turn tells the write handler which samples of such a server are stored.
-func (n *Node) turn(ctx context.Context, s remote.Server) (keeps func(t int64) bool, err error) {
-	return n.pairs.Turn(ctx, hatracker.Replica{
-		Tenant: s.Tenant, Group: s.Pair, Name: s.Replica,
-		Failover: time.Duration(s.Options.Failover), MaxGroups: s.Options.Max,
-	}, s.Newest)
+// pairWarnings returns what HA deduplication has warned senders of lately.
+func (n *Node) pairWarnings() map[quorate.TenantID]problems.PairWarning {
+	warnings := make(map[quorate.TenantID]problems.PairWarning)
+	for id, why := range n.pairs.Warnings() {
+		if name, ok := n.meta.client.TenantName(id); ok {
+			warnings[id] = problems.PairWarning{Tenant: name, Why: why}
+		}
+	}
+	return warnings
 }

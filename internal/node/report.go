@@ -28,6 +28,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.memory.report(), Rules: n.failingRules(),
 		Archive: n.archiveReport(),
 	}
+	r.Pairs = n.pairWarnings()
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
 	for id, drops := range n.forwarders.Drops() {
 		r.Dropped[id] = problems.Drops(drops)

@@ -824,10 +824,12 @@ type PairBeat struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Election uint64                 `protobuf:"varint,1,opt,name=election,proto3" json:"election,omitempty"`
 	Round    uint64                 `protobuf:"varint,2,opt,name=round,proto3" json:"round,omitempty"`
-	// The time since the node last received samples of the replica, in ms.
+	// The time since the node last stored newer samples of the replica, in ms.
 	AgeMs uint64 `protobuf:"varint,3,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
 	// The time of the newest sample that the node may have stored of it, in ms since 1970.
-	NewestMs      int64 `protobuf:"zigzag64,4,opt,name=newest_ms,json=newestMs,proto3" json:"newest_ms,omitempty"`
+	NewestMs int64 `protobuf:"zigzag64,4,opt,name=newest_ms,json=newestMs,proto3" json:"newest_ms,omitempty"`
+	// What the node has stored of it. Older versions send none.
+	Spans         *PairSpans `protobuf:"bytes,5,opt,name=spans,proto3" json:"spans,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -890,6 +892,83 @@ func (x *PairBeat) GetNewestMs() int64 {
 	return 0
 }
 
+func (x *PairBeat) GetSpans() *PairSpans {
+	if x != nil {
+		return x.Spans
+	}
+	return nil
+}
+
+// PairSpans are sample times in ms since 1970. The ends are exclusive.
+type PairSpans struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	StoredStartMs int64                  `protobuf:"zigzag64,1,opt,name=stored_start_ms,json=storedStartMs,proto3" json:"stored_start_ms,omitempty"`
+	StoredEndMs   int64                  `protobuf:"zigzag64,2,opt,name=stored_end_ms,json=storedEndMs,proto3" json:"stored_end_ms,omitempty"`
+	// For requests that were ahead of the node's clock.
+	EarlyStartMs  int64 `protobuf:"zigzag64,3,opt,name=early_start_ms,json=earlyStartMs,proto3" json:"early_start_ms,omitempty"`
+	EarlyEndMs    int64 `protobuf:"zigzag64,4,opt,name=early_end_ms,json=earlyEndMs,proto3" json:"early_end_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PairSpans) Reset() {
+	*x = PairSpans{}
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PairSpans) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PairSpans) ProtoMessage() {}
+
+func (x *PairSpans) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PairSpans.ProtoReflect.Descriptor instead.
+func (*PairSpans) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PairSpans) GetStoredStartMs() int64 {
+	if x != nil {
+		return x.StoredStartMs
+	}
+	return 0
+}
+
+func (x *PairSpans) GetStoredEndMs() int64 {
+	if x != nil {
+		return x.StoredEndMs
+	}
+	return 0
+}
+
+func (x *PairSpans) GetEarlyStartMs() int64 {
+	if x != nil {
+		return x.EarlyStartMs
+	}
+	return 0
+}
+
+func (x *PairSpans) GetEarlyEndMs() int64 {
+	if x != nil {
+		return x.EarlyEndMs
+	}
+	return 0
+}
+
 // Demand is how much of its rates a tenant asks for, whether it gets it or not. 1 stands for
 // a whole limit.
 type Demand struct {
@@ -903,7 +982,7 @@ type Demand struct {
 
 func (x *Demand) Reset() {
 	*x = Demand{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +994,7 @@ func (x *Demand) String() string {
 func (*Demand) ProtoMessage() {}
 
 func (x *Demand) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1007,7 @@ func (x *Demand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Demand.ProtoReflect.Descriptor instead.
 func (*Demand) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{12}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Demand) GetTenant() string {
@@ -970,7 +1049,7 @@ type HeartbeatResult struct {
 
 func (x *HeartbeatResult) Reset() {
 	*x = HeartbeatResult{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -982,7 +1061,7 @@ func (x *HeartbeatResult) String() string {
 func (*HeartbeatResult) ProtoMessage() {}
 
 func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -995,7 +1074,7 @@ func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResult.ProtoReflect.Descriptor instead.
 func (*HeartbeatResult) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{13}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *HeartbeatResult) GetPairs() []*PairBeat {
@@ -1052,7 +1131,7 @@ type SetBeat struct {
 
 func (x *SetBeat) Reset() {
 	*x = SetBeat{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1143,7 @@ func (x *SetBeat) String() string {
 func (*SetBeat) ProtoMessage() {}
 
 func (x *SetBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1156,7 @@ func (x *SetBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBeat.ProtoReflect.Descriptor instead.
 func (*SetBeat) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{14}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SetBeat) GetSet() uint64 {
@@ -1162,7 +1241,7 @@ type Introduction_Whereabouts struct {
 
 func (x *Introduction_Whereabouts) Reset() {
 	*x = Introduction_Whereabouts{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1174,7 +1253,7 @@ func (x *Introduction_Whereabouts) String() string {
 func (*Introduction_Whereabouts) ProtoMessage() {}
 
 func (x *Introduction_Whereabouts) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1274,12 +1353,19 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x03cpu\x18\x02 \x01(\x01R\x03cpu\x12!\n" +
 	"\fmemory_bytes\x18\x03 \x01(\x04R\vmemoryBytes\x12\x1d\n" +
 	"\n" +
-	"disk_bytes\x18\x04 \x01(\x04R\tdiskBytes\"p\n" +
+	"disk_bytes\x18\x04 \x01(\x04R\tdiskBytes\"\xa2\x01\n" +
 	"\bPairBeat\x12\x1a\n" +
 	"\belection\x18\x01 \x01(\x04R\belection\x12\x14\n" +
 	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x15\n" +
 	"\x06age_ms\x18\x03 \x01(\x04R\x05ageMs\x12\x1b\n" +
-	"\tnewest_ms\x18\x04 \x01(\x12R\bnewestMs\"V\n" +
+	"\tnewest_ms\x18\x04 \x01(\x12R\bnewestMs\x120\n" +
+	"\x05spans\x18\x05 \x01(\v2\x1a.quorate.node.v1.PairSpansR\x05spans\"\x9f\x01\n" +
+	"\tPairSpans\x12&\n" +
+	"\x0fstored_start_ms\x18\x01 \x01(\x12R\rstoredStartMs\x12\"\n" +
+	"\rstored_end_ms\x18\x02 \x01(\x12R\vstoredEndMs\x12$\n" +
+	"\x0eearly_start_ms\x18\x03 \x01(\x12R\fearlyStartMs\x12 \n" +
+	"\fearly_end_ms\x18\x04 \x01(\x12R\n" +
+	"earlyEndMs\"V\n" +
 	"\x06Demand\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x18\n" +
 	"\asamples\x18\x02 \x01(\x01R\asamples\x12\x1a\n" +
@@ -1320,7 +1406,7 @@ func file_internal_nodeproto_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_nodeproto_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_internal_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_internal_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_internal_nodeproto_cluster_proto_goTypes = []any{
 	(Space)(0),                       // 0: quorate.node.v1.Space
 	(*MetaNode)(nil),                 // 1: quorate.node.v1.MetaNode
@@ -1335,35 +1421,37 @@ var file_internal_nodeproto_cluster_proto_goTypes = []any{
 	(*Heartbeat)(nil),                // 10: quorate.node.v1.Heartbeat
 	(*NodeLoad)(nil),                 // 11: quorate.node.v1.NodeLoad
 	(*PairBeat)(nil),                 // 12: quorate.node.v1.PairBeat
-	(*Demand)(nil),                   // 13: quorate.node.v1.Demand
-	(*HeartbeatResult)(nil),          // 14: quorate.node.v1.HeartbeatResult
-	(*SetBeat)(nil),                  // 15: quorate.node.v1.SetBeat
-	(*Introduction_Whereabouts)(nil), // 16: quorate.node.v1.Introduction.Whereabouts
-	(*NodeID)(nil),                   // 17: quorate.node.v1.NodeID
+	(*PairSpans)(nil),                // 13: quorate.node.v1.PairSpans
+	(*Demand)(nil),                   // 14: quorate.node.v1.Demand
+	(*HeartbeatResult)(nil),          // 15: quorate.node.v1.HeartbeatResult
+	(*SetBeat)(nil),                  // 16: quorate.node.v1.SetBeat
+	(*Introduction_Whereabouts)(nil), // 17: quorate.node.v1.Introduction.Whereabouts
+	(*NodeID)(nil),                   // 18: quorate.node.v1.NodeID
 }
 var file_internal_nodeproto_cluster_proto_depIdxs = []int32{
-	17, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
-	17, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
-	17, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
-	17, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
+	18, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
+	18, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
+	18, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
+	18, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
 	1,  // 4: quorate.node.v1.HelloResponse.meta_nodes:type_name -> quorate.node.v1.MetaNode
 	1,  // 5: quorate.node.v1.LeaderResponse.leader:type_name -> quorate.node.v1.MetaNode
-	16, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
-	17, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
+	17, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
+	18, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
 	0,  // 8: quorate.node.v1.Heartbeat.space:type_name -> quorate.node.v1.Space
-	15, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
+	16, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
 	12, // 10: quorate.node.v1.Heartbeat.pairs:type_name -> quorate.node.v1.PairBeat
 	12, // 11: quorate.node.v1.Heartbeat.wanted_pairs:type_name -> quorate.node.v1.PairBeat
-	13, // 12: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
+	14, // 12: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
 	11, // 13: quorate.node.v1.Heartbeat.load:type_name -> quorate.node.v1.NodeLoad
-	12, // 14: quorate.node.v1.HeartbeatResult.pairs:type_name -> quorate.node.v1.PairBeat
-	13, // 15: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
-	17, // 16: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
-	17, // [17:17] is the sub-list for method output_type
-	17, // [17:17] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	13, // 14: quorate.node.v1.PairBeat.spans:type_name -> quorate.node.v1.PairSpans
+	12, // 15: quorate.node.v1.HeartbeatResult.pairs:type_name -> quorate.node.v1.PairBeat
+	14, // 16: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
+	18, // 17: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
+	18, // [18:18] is the sub-list for method output_type
+	18, // [18:18] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_cluster_proto_init() }
@@ -1378,7 +1466,7 @@ func file_internal_nodeproto_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_cluster_proto_rawDesc), len(file_internal_nodeproto_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

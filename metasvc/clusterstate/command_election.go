@@ -19,11 +19,12 @@ type Elect struct {
 	Now int64
 	// Round is the round that is to end, or 0 if the proposer knows of no election.
 	Round uint64
-	// Failover is how long the elected replica must be silent.
+	// Failover is how long the elected replica must be silent. It is 0 for one that sends, but
+	// is far behind.
 	Failover time.Duration
 	// Term is the metadata group's term in which the leader found the elected replica
-	// silent, and From the earliest start of the turn. If Term is 0, the leader fills in
-	// both (Controller.Decide). They are not needed for a first turn.
+	// silent, and From the earliest start of the turn. If Term is 0, the leader fills it in
+	// and raises From (Controller.Decide). They are not needed for a first turn.
 	Term uint64
 	From int64
 }

@@ -117,6 +117,9 @@ func pairMessages(pairs []PairBeat) []*nodeproto.PairBeat {
 		messages[i] = &nodeproto.PairBeat{
 			Election: uint64(p.Election), Round: p.Round, AgeMs: uint64(max(0, p.Age.Milliseconds())), NewestMs: p.Newest,
 		}
+		if p.HasSpans {
+			messages[i].Spans = &nodeproto.PairSpans{StoredStartMs: p.Stored.Start, StoredEndMs: p.Stored.End, EarlyStartMs: p.Early.Start, EarlyEndMs: p.Early.End}
+		}
 	}
 	return messages
 }
@@ -124,8 +127,12 @@ func pairMessages(pairs []PairBeat) []*nodeproto.PairBeat {
 // readPairs decodes the output of pairMessages. It returns the reports in order.
 func readPairs(messages []*nodeproto.PairBeat) (pairs []PairBeat) {
 	for _, m := range messages {
+		spans := m.GetSpans()
 		pairs = append(pairs, PairBeat{
 			Election: clusterstate.ElectionID(m.GetElection()), Round: m.GetRound(), Age: milliseconds(m.GetAgeMs()), Newest: m.GetNewestMs(),
+			HasSpans: spans != nil,
+			Stored:   SampleSpan{spans.GetStoredStartMs(), spans.GetStoredEndMs()},
+			Early:    SampleSpan{spans.GetEarlyStartMs(), spans.GetEarlyEndMs()},
 		})
 	}
 	slices.SortFunc(pairs, PairBeat.Compare)

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -20,7 +21,7 @@ const (
 )
 
 // elect completes a node's proposal to elect another replica. It refuses the proposal
-// unless the elected replica has been silent for the failover time, and this node has led
+// unless the elected replica has been silent for the time that it names, and this node has led
 // for as long (PROTOCOL 17, 28).
 func (v view) elect(c clusterstate.Elect) (clusterstate.Elect, *clusterstate.Refusal) {
 	e, _ := v.state.ElectionOf(c.Tenant, c.Group)
@@ -36,7 +37,7 @@ func (v view) elect(c clusterstate.Elect) (clusterstate.Elect, *clusterstate.Ref
 		return c, clusterstate.Refuse(clusterstate.ReasonBusy, "cluster %q: replica %q may have been silent for only %v, and %v are needed to elect %q",
 			e.Group, e.Current().Replica, silent.Truncate(time.Millisecond), c.Failover, c.Replica)
 	}
-	c.Term, c.Now, c.From = v.term, v.now.UnixMilli(), e.Current().From
+	c.Term, c.Now, c.From = v.term, v.now.UnixMilli(), max(c.From, e.Current().From)
 	if heard {
 		c.From = max(c.From, last.Newest+1)
 	}
@@ -67,7 +68,7 @@ func (v view) turnStart(e *clusterstate.Election) int64 {
 	last, heard := LastHeard(slices.Values(v.beats), e.ID, e.Round-1, v.now)
 	lastHeard := v.now.Add(-last.Age)
 	ahead := time.Duration(0) // of the replica's clock
-	if heard {
+	if heard && last.Newest != math.MinInt64 {
 		from = max(from, last.Newest+1)
 		ahead = max(0, time.UnixMilli(last.Newest).Sub(lastHeard.Round(0)))
 	}

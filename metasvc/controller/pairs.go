@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -11,18 +12,57 @@ import (
 )
 
 // Prometheus servers with the same series, such as an HA pair, are the replicas of one
-// group, and one of them at a time is stored (PROTOCOL 28). Nodes report when they last
-// received samples of the elected ones.
+// group, and one of them at a time is stored (PROTOCOL 28). Nodes report what they have
+// stored of the elected ones.
 
 // PairBeat is a node's report about the replica that was elected in one round of an
 // election.
 type PairBeat struct {
 	Election clusterstate.ElectionID
 	Round    uint64
-	// Age is the time since the node last received samples of the replica.
+	// Age is the time since the node last stored newer samples of the replica. If it has
+	// stored none, it counts from the first request.
 	Age time.Duration
 	// Newest is the time (ms) of the newest sample that the node may have stored of it.
+	// It is math.MinInt64 if all were early.
 	Newest int64
+	// Stored is the last span without a gap that the node has stored. Early is the same for
+	// requests that were ahead of its clock. HasSpans is false for versions that report neither.
+	Stored, Early SampleSpan
+	HasSpans      bool
+}
+
+// StoredSpan returns Stored, or for an older version all time up to Newest.
+func (p PairBeat) StoredSpan() SampleSpan {
+	if p.HasSpans {
+		return p.Stored
+	}
+	return SampleSpan{math.MinInt64, p.Newest + 1}
+}
+
+// SampleSpan is a range of sample times in ms. End is exclusive.
+type SampleSpan struct{ Start, End int64 }
+
+// Empty reports whether the span has no time.
+func (s SampleSpan) Empty() bool { return s.End <= s.Start }
+
+// Last returns the last time of the span, or math.MinInt64 if it is empty.
+func (s SampleSpan) Last() int64 {
+	if s.Empty() {
+		return math.MinInt64
+	}
+	return s.End - 1
+}
+
+// Join returns one span over both if they are at most gap apart, and otherwise the later one.
+func (s SampleSpan) Join(other SampleSpan, gap time.Duration) SampleSpan {
+	if other.Last() > s.Last() {
+		s, other = other, s
+	}
+	if !other.Empty() && s.Start <= other.End+gap.Milliseconds() {
+		s.Start = min(s.Start, other.Start)
+	}
+	return s
 }
 
 // Compare orders reports by election and round.
@@ -31,8 +71,8 @@ func (p PairBeat) Compare(other PairBeat) int {
 }
 
 // LastHeard combines what heartbeats report about one round of an election: the lowest
-// age, counted up to now, and the newest sample. heard is false if no node has received
-// samples of the replica since it started.
+// age, counted up to now, the newest sample and the last spans.
+// heard is false if no node has received samples of the replica since it started.
 func LastHeard(beats iter.Seq[Heartbeat], election clusterstate.ElectionID, round uint64, now time.Time) (last PairBeat, heard bool) {
 	for beat := range beats {
 		i, found := slices.BinarySearchFunc(beat.Pairs, PairBeat{Election: election, Round: round}, PairBeat.Compare)
@@ -41,6 +81,10 @@ func LastHeard(beats iter.Seq[Heartbeat], election clusterstate.ElectionID, roun
 		}
 		p := beat.Pairs[i]
 		p.Age += now.Sub(beat.Received)
+		if heard && (p.HasSpans || last.HasSpans) {
+			p.Stored, p.Early = p.StoredSpan().Join(last.StoredSpan(), 0), p.Early.Join(last.Early, 0)
+			p.HasSpans = true
+		}
 		if heard {
 			p.Age, p.Newest = min(p.Age, last.Age), max(p.Newest, last.Newest)
 		}

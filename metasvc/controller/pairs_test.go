@@ -2,7 +2,9 @@ package controller
 
 import (
 	"errors"
+	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -168,5 +170,22 @@ func TestNodesLearnWhatOthersHaveReceived(t *testing.T) {
 	got := h.Pairs([]PairBeat{{Election: 1, Round: 2}, {Election: 1, Round: 3}, {Election: 2, Round: 1}})
 	if want := []PairBeat{{Election: 1, Round: 2, Age: time.Minute + time.Second, Newest: 10}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestSpansOfNodesAreJoined(t *testing.T) {
+	for name, tc := range map[string]struct {
+		other PairBeat
+		want  SampleSpan
+	}{
+		"they overlap":      {PairBeat{HasSpans: true, Stored: SampleSpan{15, 30}}, SampleSpan{10, 30}},
+		"they are apart":    {PairBeat{HasSpans: true, Stored: SampleSpan{25, 30}}, SampleSpan{25, 30}},
+		"nothing is stored": {PairBeat{HasSpans: true, Newest: 50}, SampleSpan{10, 20}},
+		"an older version":  {PairBeat{Newest: 50}, SampleSpan{math.MinInt64, 51}},
+	} {
+		beats := []Heartbeat{{Pairs: []PairBeat{{HasSpans: true, Stored: SampleSpan{10, 20}}}}, {Pairs: readPairs(pairMessages([]PairBeat{tc.other}))}}
+		if last, _ := LastHeard(slices.Values(beats), 0, 0, time.Time{}); last.StoredSpan() != tc.want {
+			t.Errorf("%s: got %v, want %v", name, last.StoredSpan(), tc.want)
+		}
 	}
 }

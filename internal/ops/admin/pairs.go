@@ -17,7 +17,7 @@ type Pair struct {
 	Replica string `json:"replica"`
 	// Since is the sample time from which it counts.
 	Since string `json:"since"`
-	// LastSample is the time of its newest sample. It is empty if no node has received
+	// LastSample is the time of its newest sample. It is empty if no node has stored
 	// one since it started, or if the metadata leader does not answer.
 	LastSample string `json:"last_sample,omitempty"`
 	// Pending is true while some nodes may not know of the election.
@@ -38,8 +38,9 @@ func (a *API) pairs(r *http.Request) (any, error) {
 		if current.From != math.MinInt64 {
 			p.Since = quorate.FormatTime(current.From)
 		}
-		if last, heard := metasvc.LastHeard(maps.Values(beats), e.ID, e.Round, now); heard {
-			p.LastSample = quorate.FormatTime(last.Newest)
+		last, heard := metasvc.LastHeard(maps.Values(beats), e.ID, e.Round, now)
+		if stored := last.StoredSpan().Join(last.Early, 0); heard && !stored.Empty() {
+			p.LastSample = quorate.FormatTime(stored.Last())
 		}
 		list = append(list, p)
 	}

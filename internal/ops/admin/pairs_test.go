@@ -60,8 +60,8 @@ func TestPairsShowTheServersThatAreStored(t *testing.T) {
 		t.Errorf("the first server counts from %s", since)
 	}
 
-	clock.Move(time.Minute)
-	second := first.Add(time.Minute)
+	clock.Move(2 * time.Minute)
+	second := first.Add(2 * time.Minute)
 	send("b", second, 2)
 	send("a", second, 1)
 	if since, err := time.Parse(time.RFC3339, listed("b", second)); err != nil || !since.After(first) || since.After(second) {

@@ -139,6 +139,7 @@ func Find(p Picture) (list []Problem, short int) {
 		f.rules()
 	}
 	f.tenants()
+	f.pairs()
 	return sorted(f.list), f.short
 }
 

@@ -25,6 +25,9 @@ func ForOperators(found []Problem) []Problem {
 	list = abridge(list, rulesPrefix, func(left int) Problem {
 		return Problem{What: "Rules of " + moreTenants(left) + " fail", Effect: rulesEffect, Todo: rulesTodo}
 	})
+	list = abridge(list, pairsPrefix, func(left int) Problem {
+		return Problem{What: "HA deduplication cannot match some series of " + moreTenants(left), Effect: pairsEffect, Todo: pairsTodo}
+	})
 	return abridge(list, nearPrefix, func(left int) Problem {
 		return Problem{
 			What: "Near their limit of series: " + moreTenants(left), Effect: "Nobody notices it yet.",
@@ -47,7 +50,7 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 	}
 	own = ForOperators(own)
 	for i := range own {
-		if !strings.HasPrefix(own[i].ID, rulesPrefix) {
+		if !strings.HasPrefix(own[i].ID, rulesPrefix) && !strings.HasPrefix(own[i].ID, pairsPrefix) {
 			own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""
 		}
 	}

@@ -25,6 +25,8 @@ type Report struct {
 	// Disagreeing are the open sets whose replica on the node differs from another one, while no
 	// majority has the same samples.
 	Disagreeing []quorate.ReplicaSetID `json:"disagreeing,omitempty"`
+	// Pairs are the recent warnings of HA deduplication.
+	Pairs map[quorate.TenantID]PairWarning `json:"pairs,omitempty"`
 	// Unserved are samples on the node's disk that no query finds.
 	Unserved *Unserved `json:"unserved,omitempty"`
 	// Held are the sets whose replica on the node neither votes nor counts, and why.

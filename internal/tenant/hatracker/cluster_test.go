@@ -2,15 +2,26 @@ package hatracker_test
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/storage/remote"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
@@ -21,6 +32,7 @@ type cluster struct {
 	t      *testing.T
 	leader *metatest.Leader
 	nodes  []*node
+	store  *store
 
 	mu             sync.Mutex // guards what follows, and the nodes' fields
 	random         *rand.Rand
@@ -32,6 +44,7 @@ func newCluster(t *testing.T, seed uint64, nodes int) *cluster {
 	t.Helper()
 	c := &cluster{t: t, leader: metatest.NewCluster(t), random: rand.New(rand.NewPCG(seed, 1)), stopController: func() {}}
 	c.leader.Must(t, metasvc.ActivateFormat{Format: quorate.NewestFormat, Term: 1}, metasvc.CreateTenant{Name: "acme", Policy: 1})
+	c.store = &store{t: t, at: make(map[int64]string), filled: make(map[int64]bool)}
 	c.changeLeader()
 	for i := range nodes {
 		name := string(rune('1' + i))
@@ -120,7 +133,7 @@ func (n *node) start() {
 	if n.client, err = metasvc.OpenClient(n.t.Context(), metasvc.ClientConfig{StateMachine: n.machine, Leader: n}); err != nil {
 		n.t.Fatal(err)
 	}
-	if n.elections, err = hatracker.New(hatracker.Config{Metadata: n.client}); err != nil {
+	if n.elections, err = hatracker.New(hatracker.Config{Metadata: n.client, Querier: n.store.querier}); err != nil {
 		n.t.Fatal(err)
 	}
 	follow, beat := n.run(n.follow), n.run(n.beat)
@@ -208,15 +221,32 @@ type store struct {
 	t  *testing.T
 	mu sync.Mutex // guards what follows
 	at map[int64]string
+	// filled are the samples that a lookup let in. The owner of their period may still send its own.
+	filled map[int64]bool
 }
 
-func (s *store) add(t int64, replica string) {
+func (s *store) add(t int64, replica string, fills bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if other := s.at[t]; other != "" && other != replica {
+	if other := s.at[t]; other != "" && other != replica && !fills && !s.filled[t] {
 		s.t.Errorf("the sample at %v is stored from %s and from %s", time.UnixMilli(t).UTC(), other, replica)
 	}
-	s.at[t] = replica
+	s.at[t], s.filled[t] = replica, fills
+}
+
+// querier serves the samples as the series up.
+func (s *store) querier(_ context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	series := &prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: "up"}}}
+	for _, t := range slices.Sorted(maps.Keys(s.at)) {
+		if mint <= t && t <= maxt {
+			series.Samples = append(series.Samples, prompb.Sample{Timestamp: t})
+		}
+	}
+	return &storage.MockQuerier{SelectMockFunction: func(bool, *storage.SelectHints, ...*labels.Matcher) storage.SeriesSet {
+		return remote.FromQueryResult(false, &prompb.QueryResult{Timeseries: []*prompb.TimeSeries{series}})
+	}}, nil
 }
 
 // of returns whose sample is stored at a time.
@@ -239,8 +269,7 @@ func (s *store) longestGap(from, to time.Time) (gap time.Duration) {
 	return max(gap, to.Sub(last))
 }
 
-// prometheus is a server that scrapes once a second and sends all it has to any node. What
-// is refused it sends again.
+// prometheus is a server that scrapes and sends batches to any node. It retries a batch after a 503.
 type prometheus struct {
 	name string
 	// slow is by how much its clock is behind.
@@ -250,6 +279,12 @@ type prometheus struct {
 	only int
 	// unsent is true while it scrapes and cannot send.
 	unsent atomic.Bool
+	// scrapes tells in which seconds of a minute it scrapes. Nil stands for all.
+	scrapes []int
+	// jump is by how much its clock has been set forward.
+	jump atomic.Int64
+	// overloaded makes it send one sample in ten seconds. rejected makes the storage reject all.
+	overloaded, rejected atomic.Bool
 }
 
 const failover = 30 * time.Second
@@ -259,19 +294,30 @@ func (p *prometheus) run(c *cluster, s *store) (stop func()) {
 		tick := time.NewTicker(time.Second)
 		defer tick.Stop()
 		var queue []int64
+		batch := 0
 		for {
 			select {
 			case <-ctx.Done():
 				return
 			case now := <-tick.C:
 				if p.off.Load() {
-					queue = nil
+					queue, batch = nil, 0
 					continue
 				}
-				queue = append(queue, now.Add(-p.slow).Truncate(time.Second).UnixMilli())
+				if p.scrapes == nil || slices.Contains(p.scrapes, now.Second()) {
+					queue = append(queue, now.Add(time.Duration(p.jump.Load())-p.slow).Truncate(time.Second).UnixMilli())
+				}
 			}
-			if !p.unsent.Load() && p.send(ctx, c, s, queue) {
-				queue = nil
+			if len(queue) == 0 || p.unsent.Load() || p.overloaded.Load() && time.Now().Second()%10 != 0 {
+				continue
+			}
+			if p.overloaded.Load() {
+				batch = 1
+			} else if batch == 0 {
+				batch = min(len(queue), 10)
+			}
+			if p.send(ctx, c, s, queue[:batch]) {
+				queue, batch = queue[batch:], 0
 			}
 		}
 	})
@@ -285,20 +331,55 @@ func (p *prometheus) send(ctx context.Context, c *cluster, s *store, queue []int
 	c.mu.Lock()
 	elections := n.elections
 	c.mu.Unlock()
-	keeps, err := elections.Turn(ctx, hatracker.Replica{Tenant: 1, Group: "eu", Name: p.name, Failover: failover}, queue[len(queue)-1])
-	if err != nil {
-		if quorate.KindOf(err) != quorate.Unavailable && ctx.Err() == nil {
-			c.t.Errorf("%s gets %v", p.name, err)
+	r := request(claim("eu", p.name, queue...))
+	elections.Decide(ctx, r)
+	v := r.Claims[0].Verdict
+	if v.Err != nil {
+		return quorate.KindOf(v.Err) == quorate.Invalid
+	}
+	doubts := []haclaim.Doubt{{Claim: &r.Claims[0], Labels: wire.AppendLabel(nil, "__name__", "up")}}
+	if doubts[0].Times = slices.DeleteFunc(slices.Clone(queue), func(at int64) bool { return fate(v, at) != haclaim.LookUp }); len(doubts[0].Times) > 0 {
+		if err := elections.LookUp(ctx, r, doubts); err != nil {
+			c.t.Error(err)
 		}
-		return false
 	}
 	c.delay(500 * time.Millisecond) // the write is under way
+	if p.rejected.Load() {
+		return true
+	}
 	for _, at := range queue {
-		if keeps(at) {
-			s.add(at, p.name)
+		if fills := slices.Contains(doubts[0].Times, at); fills || fate(v, at) == haclaim.Store {
+			s.add(at, p.name, fills)
 		}
 	}
+	if v.Stored != nil {
+		v.Stored()
+	}
 	return true
+}
+
+// claim is what the write handler makes of one series.
+func claim(cluster, replica string, times ...int64) haclaim.Claim {
+	c := haclaim.Claim{Cluster: cluster, Replica: replica, Series: 1, Newest: haclaim.None, Early: haclaim.None}
+	for _, t := range times {
+		if t > time.Now().Add(failover).UnixMilli() {
+			c.Early = max(c.Early, t)
+		} else {
+			c.Newest = max(c.Newest, t)
+		}
+	}
+	return c
+}
+
+func request(claims ...haclaim.Claim) *haclaim.Request {
+	return &haclaim.Request{Tenant: 1, Claims: claims, Options: limits.Pairs{ClusterLabel: "cluster", ReplicaLabel: "__replica__", Failover: model.Duration(failover)}}
+}
+
+func fate(v haclaim.Verdict, t int64) haclaim.Fate {
+	if v.Fate == nil {
+		return haclaim.Store
+	}
+	return v.Fate(t)
 }
 
 // pass lets time pass.

@@ -2,9 +2,10 @@
 //
 // Such servers, usually an HA pair, are the replicas of one group. The metadata say for
 // each group from which sample time on each replica was elected, so all nodes choose alike
-// (PROTOCOL 28). This package follows the elections on the write path, notes when samples
-// of elected replicas arrive, and proposes another replica when one is silent.
+// (PROTOCOL 28). A replica's samples of its own period are stored.
 //
-// A request gets one of three answers: its samples are stored, they are dropped because the
-// elected replica has the same ones, or the sender must keep them and send them again.
+// For the others, the nodes track the span of sample times that is stored of the elected replica
+// (sight.go). A sample within the span is dropped. One after it stays with its sender, until the
+// span reaches it or the sender is elected (elections.go). One before it is looked up in the
+// storage (copies.go). senders.go finds the group of series that have labels of their own.
 package hatracker

@@ -4,24 +4,20 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/metasvc"
 )
 
 const (
-	// droppedWithin is the part of the failover time for which the elected replica may be
-	// silent until the samples of others are no longer dropped.
-	droppedWithin = 3
-	// maxAhead limits how far ahead of the clock an elected replica's newest sample counts.
-	// Otherwise one sample of the far future would delay the next replica until then.
-	maxAhead = time.Minute
 	// proposeEvery is the shortest pause between two proposals for a group.
 	proposeEvery = time.Second
 	// proposeTimeout limits how long a request waits for the answer to a proposal.
@@ -46,6 +42,8 @@ type Metadata interface {
 // Config configures Elections.
 type Config struct {
 	Metadata Metadata
+	// Querier reads the stored samples of a tenant.
+	Querier func(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)
 	// Now is the clock. Its readings must include monotonic time. Nil means time.Now.
 	Now func() time.Time
 	// Logger receives the log. Nil discards it.
@@ -54,23 +52,29 @@ type Config struct {
 	Registerer prometheus.Registerer
 }
 
-// Replica identifies a Prometheus server among those with the same series.
-type Replica struct {
-	Tenant quorate.TenantID
-	// Group is the value of the cluster label.
-	Group string
-	// Name is the value of the replica label.
-	Name string
-	// Failover is how long the elected replica must be silent before another one is
-	// elected. It is at least limits.MinFailover.
-	Failover time.Duration
-	// MaxGroups is the maximum number of groups of the tenant. 0 means no limit.
-	MaxGroups int
+// replica is the sender of a request.
+type replica struct {
+	sender
+	timing timing
+	// maxGroups is the maximum number of groups of the tenant. 0 means no limit.
+	maxGroups int
+	// newest and early are as in haclaim.Claim.
+	newest, early int64
+}
+
+// last returns the sample time that the sender has reached. Early samples count only if there
+// are no others: beside others, they come from a target's clock and not from the sender's.
+func (r *replica) last() int64 {
+	if r.newest == haclaim.None {
+		return r.early
+	}
+	return r.newest
 }
 
 // Elections tells whose samples are stored. It is safe for concurrent use.
 type Elections struct {
 	meta    Metadata
+	querier func(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)
 	now     func() time.Time
 	started time.Time
 	lease   lease
@@ -79,11 +83,16 @@ type Elections struct {
 
 	// sights has a *sight for each round that matters. Report removes the others.
 	sights sync.Map
+	// homes have sent the metric up, and mixed have shared a request with another home. guests
+	// have followed a home. filling have had samples stored outside their own periods.
+	homes, mixed, guests, filling recent
+	// warnings has a warning for each TenantID.
+	warnings sync.Map
 }
 
 // New returns Elections that have seen no samples yet.
 func New(cfg Config) (*Elections, error) {
-	e := &Elections{meta: cfg.Metadata, now: cfg.Now, logger: cfg.Logger}
+	e := &Elections{meta: cfg.Metadata, querier: cfg.Querier, now: cfg.Now, logger: cfg.Logger}
 	if e.now == nil {
 		e.now = time.Now
 	}
@@ -101,59 +110,77 @@ func New(cfg Config) (*Elections, error) {
 // clock returns the time since a day before the start.
 func (e *Elections) clock(now time.Time) time.Duration { return now.Sub(e.started) + longAgo }
 
-// Turn returns which samples of a replica are stored, by their time in ms. All others are
-// dropped, because another replica has the same ones. newest is the time of the newest
-// sample of the request. Call it once per request and replica, just before the samples are
-// stored.
-//
-// If the error is of kind Unavailable, the sender must keep the samples and send them
-// again, because they may be needed. It is of kind Invalid if a name breaks a rule or the
-// tenant has too many groups.
-func (e *Elections) Turn(ctx context.Context, r Replica, newest int64) (keeps func(t int64) bool, err error) {
-	r.Failover = max(r.Failover, time.Duration(limits.MinFailover))
+// judge returns the verdict on a replica's samples in one request.
+func (e *Elections) judge(ctx context.Context, r *replica) haclaim.Verdict {
 	for {
-		m := e.meta.Map()
-		election := m.Election(r.Tenant, r.Group)
+		m, now := e.meta.Map(), e.now()
+		if err := checkClock(m, r, now); err != nil {
+			return haclaim.Verdict{Err: err}
+		}
+		election := m.Election(r.tenant, r.group)
 		if election == nil {
 			if err := e.begin(ctx, r); err != nil {
-				return nil, err
+				return haclaim.Verdict{Err: err}
 			}
 			continue
 		}
-		elected := election.Current().Replica == r.Name
-		now := e.now()
-		s := e.sightOf(election, e.clock(now))
+		current, s := election.Current(), e.sightOf(election, e.clock(now))
+		elected := current.Replica == r.name
 		if elected {
-			s.receive(e.clock(now), min(newest, now.Add(maxAhead).UnixMilli()))
+			s.receive(e.clock(now), r)
 			// The order matters (PROTOCOL 28). If the map has no later election after the
 			// samples were noted, the report under such a map will contain them.
-			if next := e.meta.Map(); next != m && next.Election(r.Tenant, r.Group) != election {
+			if next := e.meta.Map(); next != m && next.Election(r.tenant, r.group) != election {
 				continue
 			}
 		}
+		var v haclaim.Verdict
+		last, early, covered := r.last(), r.newest == haclaim.None, int64(math.MaxInt64)
 		switch {
 		case !e.lease.holds(now):
-			return nil, e.deferred("cluster %q: this node does not reach the metadata leader, which may have elected another replica than %q", r.Group, election.Current().Replica)
-		case !election.Settled(newest):
-			return nil, e.deferred("cluster %q: replica %q is being elected", r.Group, election.Current().Replica)
-		case !elected && newest >= election.Current().From:
-			if err := e.standBy(ctx, r, election, s); err != nil {
-				return nil, err
-			}
+			v.Err = e.deferred("cluster %q: this node does not reach the metadata leader, which may have elected another replica than %q", r.group, current.Replica)
+		case !election.Settled(max(r.newest, r.early)):
+			v.Err = e.deferred("cluster %q: replica %q is being elected", r.group, current.Replica)
+		case last == haclaim.None: // there are only exemplars
+		case elected:
+			v.Stored = func() { s.confirm(e.clock(e.now()), last, early) }
+		case last >= current.From:
+			covered, v.Err = e.standBy(ctx, r, election, s.compare(e.clock(now), now.UnixMilli(), r))
 		}
-		if len(election.Turns) == 1 {
-			return always(elected), nil
+		if !elected || len(election.Turns) > 1 {
+			v.Fate = fates(election, r.name, covered)
 		}
-		return func(t int64) bool { return election.Stores(r.Name, t) }, nil
+		return v
 	}
 }
 
-// always returns a function without a closure, for groups that never had a failover.
-func always(keeps bool) func(int64) bool {
-	if keeps {
-		return func(int64) bool { return true }
+// fates judges the samples of a replica. The elected one's are known to be stored from covered on.
+func fates(election *metasvc.Election, name string, covered int64) func(int64) haclaim.Fate {
+	current := election.Current()
+	from, usual := max(covered, current.From), haclaim.Drop
+	if current.Replica == name {
+		from, usual = current.From, haclaim.Store
 	}
-	return func(int64) bool { return false }
+	return func(t int64) haclaim.Fate {
+		switch {
+		case t >= from:
+			return usual
+		case election.Stores(name, t):
+			return haclaim.Store
+		}
+		return haclaim.LookUp
+	}
+}
+
+// checkClock rejects a request that is further ahead than any policy accepts. Its sender must
+// neither be elected nor wait until that time comes.
+func checkClock(m *metasvc.Map, r *replica, now time.Time) error {
+	accepts := func(p *metasvc.Policy) bool { return r.early <= now.Add(p.FutureBound).UnixMilli() }
+	if r.newest != haclaim.None || slices.ContainsFunc(m.Policies(), accepts) || len(m.Policies()) == 0 {
+		return nil
+	}
+	return quorate.Errorf(quorate.Invalid, "sample time %s is further in the future than buckets.future_bound allows; check the clock of replica %q of cluster %q",
+		quorate.FormatTime(r.early), r.name, r.group)
 }
 
 // deferred returns the error for samples that the sender must keep.
@@ -172,7 +199,7 @@ func (e *Elections) sightOf(election *metasvc.Election, now time.Duration) *sigh
 }
 
 // begin elects the first replica of a group, unless another node has done so.
-func (e *Elections) begin(ctx context.Context, r Replica) error {
+func (e *Elections) begin(ctx context.Context, r *replica) error {
 	command := e.command(r)
 	if err := e.meta.Map().CheckElect(command); err != nil {
 		return err
@@ -180,29 +207,25 @@ func (e *Elections) begin(ctx context.Context, r Replica) error {
 	return e.elect(ctx, command)
 }
 
-// standBy returns nil if the samples of a replica that is not elected can be dropped. If
-// the elected one is silent, they may be needed, so it returns an error. After the failover
-// time, it proposes the replica.
-func (e *Elections) standBy(ctx context.Context, r Replica, election *metasvc.Election, s *sight) error {
-	s.wanted.Store(true)
-	now := e.clock(e.now())
-	silent, known := s.silence(now)
-	if known && silent <= r.Failover/droppedWithin {
-		return nil
+// standBy returns from which time on the samples of a replica that is not elected can be dropped.
+// It returns an error if they may be needed, and proposes the replica when that is due.
+func (e *Elections) standBy(ctx context.Context, r *replica, election *metasvc.Election, s standing) (int64, error) {
+	if s.covered {
+		return s.start, nil
 	}
-	last := s.proposed.Load()
-	if silent >= r.Failover && now-time.Duration(last) >= proposeEvery && s.proposed.CompareAndSwap(last, int64(now)) {
+	if s.propose {
 		command := e.command(r)
-		command.Round = election.Round
+		command.Round, command.From, command.Failover = election.Round, s.from, s.silence
 		if err := e.elect(ctx, command); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	return e.deferred("cluster %q: replica %q is silent, and replica %q may take over", r.Group, election.Current().Replica, r.Name)
+	return 0, e.deferred("cluster %q: the samples of the elected replica %q have not reached %s yet, so replica %q must keep its own",
+		r.group, election.Current().Replica, quorate.FormatTime(r.last()), r.name)
 }
 
-func (e *Elections) command(r Replica) metasvc.Elect {
-	return metasvc.Elect{Tenant: r.Tenant, Group: r.Group, Replica: r.Name, MaxGroups: r.MaxGroups, Now: e.now().UnixMilli(), Failover: r.Failover}
+func (e *Elections) command(r *replica) metasvc.Elect {
+	return metasvc.Elect{Tenant: r.tenant, Group: r.group, Replica: r.name, MaxGroups: r.maxGroups, Now: e.now().UnixMilli(), Failover: time.Duration(r.timing)}
 }
 
 func (e *Elections) elect(ctx context.Context, command metasvc.Elect) error {
@@ -222,11 +245,14 @@ func (e *Elections) elect(ctx context.Context, command metasvc.Elect) error {
 	return nil
 }
 
-// Report adds to a heartbeat what this node has received of elected replicas. The
+// Report adds to a heartbeat what this node has stored of elected replicas. The
 // heartbeat's MapVersion must already be set: the leader relies on that order.
 func (e *Elections) Report(beat metasvc.Heartbeat) metasvc.Heartbeat {
 	now := e.clock(e.now())
 	beat.Watched = now - longAgo
+	for _, r := range []*recent{&e.homes, &e.mixed, &e.guests, &e.filling} {
+		r.expire(e.now())
+	}
 	e.sights.Range(func(k, v any) bool {
 		key, s := k.(round), v.(*sight)
 		// A sight may be younger than any map that was read before Range came to it.
@@ -234,12 +260,11 @@ func (e *Elections) Report(beat metasvc.Heartbeat) metasvc.Heartbeat {
 			e.sights.Delete(key)
 			return true
 		}
-		p := metasvc.PairBeat{Election: key.election, Round: key.number}
-		if s.wanted.Swap(false) {
-			beat.WantedPairs = append(beat.WantedPairs, p)
+		p, has, wants := s.report(now, key)
+		if wants {
+			beat.WantedPairs = append(beat.WantedPairs, metasvc.PairBeat{Election: key.election, Round: key.number})
 		}
-		if received := s.received.Load(); received != 0 {
-			p.Age, p.Newest = now-time.Duration(received), s.newest.Load()
+		if has {
 			beat.Pairs = append(beat.Pairs, p)
 		}
 		return true
@@ -259,7 +284,7 @@ func (e *Elections) Learn(known []metasvc.PairBeat) {
 	now := e.clock(e.now())
 	for _, p := range known {
 		if s, ok := e.sights.Load(round{p.Election, p.Round}); ok {
-			raise(&s.(*sight).heard, int64(max(1, now-p.Age)))
+			s.(*sight).learn(now, p)
 		}
 	}
 }

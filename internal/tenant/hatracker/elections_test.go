@@ -11,7 +11,6 @@ import (
 type scene struct {
 	*cluster
 
-	store   *store
 	servers map[string]*prometheus
 }
 
@@ -19,7 +18,7 @@ type scene struct {
 func play(t *testing.T, seed uint64, servers []*prometheus, story func(scene)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := scene{newCluster(t, seed, 3), &store{t: t, at: make(map[int64]string)}, make(map[string]*prometheus)}
+		s := scene{newCluster(t, seed, 3), make(map[string]*prometheus)}
 		pass(failover) // the leader judges nothing before
 		for _, p := range servers {
 			s.servers[p.name] = p
@@ -143,6 +142,98 @@ func TestProtocol28NothingIsStoredTwice(t *testing.T) {
 			})
 		})
 	}
+}
+
+// rounds returns the number of elections, with the first one.
+func (s scene) rounds() uint64 { return s.nodes[0].client.Map().Election(1, "eu").Round }
+
+func TestAHealthyPairHoldsNoElections(t *testing.T) {
+	for name, servers := range map[string][]*prometheus{
+		"a scrape a minute":       {{name: "a", only: 1, scrapes: []int{35}}, {name: "b", only: 2, scrapes: []int{20}}},
+		"the same by any node":    {{name: "a", scrapes: []int{35}}, {name: "b", scrapes: []int{50}}},
+		"targets close together":  {{name: "a", scrapes: []int{35, 40, 45}}, {name: "b", scrapes: []int{0, 20, 50}}},
+		"both clocks ahead":       {{name: "a", slow: -5 * time.Minute}, {name: "b", slow: -5 * time.Minute}},
+		"both clocks behind":      {{name: "a", slow: time.Hour}, {name: "b", slow: time.Hour}},
+		"the other's clock ahead": {{name: "a"}, {name: "b", slow: -2 * time.Minute}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, 1, servers, func(s scene) {
+				start := time.Now()
+				pass(6 * time.Minute)
+				for at := start; time.Since(at) > 0; at = at.Add(time.Second) {
+					if s.store.of(at.Add(-servers[0].slow)) == "b" {
+						t.Fatalf("the sample at %v is b's", at)
+					}
+				}
+				if s.rounds() != 1 {
+					t.Errorf("there were %d elections", s.rounds())
+				}
+			})
+		})
+	}
+}
+
+func TestProtocol28ASampleIsDroppedOnlyIfItsCopyIsStored(t *testing.T) {
+	for name, tc := range map[string]struct {
+		trouble func(s scene, a, b *prometheus)
+		rounds  uint64
+	}{
+		"a clock jumps far ahead":  {func(_ scene, a, _ *prometheus) { a.jump.Store(int64(2 * time.Hour)) }, 2},
+		"a clock jumps ahead":      {func(_ scene, a, _ *prometheus) { a.jump.Store(int64(9 * time.Minute)) }, 2},
+		"a clock jumps back":       {func(_ scene, a, _ *prometheus) { a.jump.Store(int64(-time.Hour)) }, 2},
+		"all samples are rejected": {func(_ scene, a, _ *prometheus) { a.rejected.Store(true) }, 2},
+		"a sender falls behind":    {func(_ scene, a, _ *prometheus) { a.overloaded.Store(true) }, 2},
+		"it dies with its backlog": {func(_ scene, a, _ *prometheus) {
+			a.overloaded.Store(true)
+			pass(40 * time.Second)
+			a.off.Store(true)
+		}, 2},
+		"it dies with its node": {func(s scene, a, _ *prometheus) {
+			a.off.Store(true)
+			pass(25 * time.Second)
+			s.nodes[0].restart()
+		}, 2},
+		"both catch up after an outage": {func(_ scene, a, b *prometheus) {
+			a.unsent.Store(true)
+			b.unsent.Store(true)
+			pass(5 * time.Minute)
+			a.unsent.Store(false)
+			pass(4 * time.Second)
+			b.unsent.Store(false)
+		}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b := &prometheus{name: "a", only: 1}, &prometheus{name: "b", only: 2}
+			play(t, 1, []*prometheus{a, b}, func(s scene) {
+				start := time.Now()
+				pass(90 * time.Second)
+				tc.trouble(s, a, b)
+				pass(2 * time.Minute)
+				if gap := s.store.longestGap(start, time.Now()); gap > failover/3+time.Second || s.rounds() != tc.rounds {
+					t.Errorf("there is a gap of %v after %d elections, want %d elections", gap, s.rounds(), tc.rounds)
+				}
+			})
+		})
+	}
+}
+
+// TestABacklogFillsWhatTheElectedServerMissed: it was off while the other one could not send.
+func TestABacklogFillsWhatTheElectedServerMissed(t *testing.T) {
+	a, b := &prometheus{name: "a", only: 1}, &prometheus{name: "b", only: 2}
+	play(t, 1, []*prometheus{a, b}, func(s scene) {
+		start := time.Now()
+		b.unsent.Store(true)
+		pass(time.Minute)
+		a.off.Store(true)
+		pass(5 * time.Minute)
+		a.off.Store(false)
+		pass(time.Minute)
+		b.unsent.Store(false)
+		pass(time.Minute)
+		if gap, before := s.store.longestGap(start, time.Now()), s.store.of(start.Add(30*time.Second)); gap > failover*5/2 || before != "a" {
+			t.Errorf("there is a gap of %v, and the samples before it are %q's", gap, before)
+		}
+	})
 }
 
 // troubleNode cuts a node off from the leader, restarts it, changes the leader, or does

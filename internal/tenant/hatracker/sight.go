@@ -2,10 +2,11 @@ package hatracker
 
 import (
 	"math"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -15,53 +16,167 @@ type round struct {
 	number   uint64
 }
 
-// sight is what this node knows about the arrival of samples of the replica that was
-// elected in one round. Times are readings of Elections.clock, and 0 stands for never.
+// timing is a failover time. The other durations of a group follow from it.
+type timing time.Duration
+
+// lead is how far a dropped sample may be ahead of the elected replica's stored ones.
+func (t timing) lead() time.Duration { return time.Duration(t) / 3 }
+
+// pause is the silence that marks a replica as one that sends in bursts.
+func (t timing) pause() time.Duration { return time.Duration(t) * 3 / 4 }
+
+// interval is the longest scrape interval that causes no elections.
+func (t timing) interval() time.Duration { return time.Duration(t) * 2 }
+
+// gap is the longest silence of a healthy replica: an interval, and the delay of a batch.
+func (t timing) gap() time.Duration { return time.Duration(t) * 5 / 2 }
+
+// sight is what this node knows about the replica that was elected in one round. Times of type
+// Duration are readings of Elections.clock, and 0 stands for never. Sample times are in ms.
 type sight struct {
 	tenant quorate.TenantID
 	group  string
 	// since is when the node first needed to know.
 	since time.Duration
-	// received is when samples last arrived at this node, and newest the time (ms) of the
-	// newest one. heard is when samples last arrived at any node, as the leader says.
-	received, newest, heard atomic.Int64
-	// wanted is true if the next heartbeat must ask the leader for heard.
-	wanted atomic.Bool
-	// proposed is when this node last proposed another replica.
-	proposed atomic.Int64
+
+	mu     sync.Mutex // guards what follows
+	timing timing
+	// newest is the newest sample that this node may have stored.
+	newest int64
+	// own is what this node has stored, and all what any node has.
+	own, all progress
+	// resumed is when the replica's last pause ended.
+	resumed time.Duration
+
+	// wanted is when another replica last sent, and proposed when one was last proposed.
+	wanted, proposed time.Duration
+	// lag is the lowest age (ms) at which samples of other replicas have arrived. It is negative
+	// for a clock that is ahead.
+	lag int64
+	// dropped is the newest sample of theirs that this node has dropped.
+	dropped int64
 }
 
-// precision is the precision of received. Requests write it only so often, because all
-// requests of a group share it.
-const precision = 50 * time.Millisecond
+// progress is what is stored of a replica.
+type progress struct {
+	stored, early metasvc.SampleSpan
+	// at is when a span last grew. Until then, it is when the first samples arrived.
+	at time.Duration
+}
+
+// add extends the spans, and reports whether either ends later now.
+func (p *progress) add(stored, early metasvc.SampleSpan, gap time.Duration) bool {
+	grows := stored.Last() > p.stored.Last() || early.Last() > p.early.Last()
+	p.stored, p.early = p.stored.Join(stored, gap), p.early.Join(early, gap)
+	return grows
+}
 
 func newSight(e *metasvc.Election, now time.Duration) *sight {
-	s := &sight{tenant: e.Tenant, group: e.Group, since: now}
-	s.newest.Store(math.MinInt64)
-	return s
+	return &sight{tenant: e.Tenant, group: e.Group, since: now, newest: haclaim.None, dropped: haclaim.None, lag: math.MaxInt64}
 }
 
-// receive notes samples that have just arrived.
-func (s *sight) receive(now time.Duration, newest int64) {
-	raise(&s.newest, newest)
-	if now-time.Duration(s.received.Load()) >= precision {
-		raise(&s.received, int64(now))
+// receive notes samples of the elected replica that are about to be stored.
+func (s *sight) receive(now time.Duration, r *replica) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.timing, s.newest = r.timing, max(s.newest, r.newest)
+	if s.own.at == 0 {
+		s.own.at = now
 	}
 }
 
-// silence returns for how long no node has received samples. known is false if none is
-// known to have received any. The time then counts from when the node first asked.
-func (s *sight) silence(now time.Duration) (silent time.Duration, known bool) {
-	last := time.Duration(max(s.received.Load(), s.heard.Load()))
-	if last == 0 {
-		return now - s.since, false
+// confirm notes that a request of the elected replica is stored, up to a sample time.
+func (s *sight) confirm(now time.Duration, last int64, isEarly bool) {
+	stored, early := metasvc.SampleSpan{Start: last, End: last + 1}, metasvc.SampleSpan{}
+	if isEarly {
+		stored, early = early, stored
 	}
-	return now - last, true
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.own.add(stored, early, s.timing.gap()) {
+		s.own.at = now
+		s.advance(now, stored, early)
+	}
 }
 
-// raise sets a value to v unless it is higher.
-func raise(value *atomic.Int64, v int64) {
-	for old := value.Load(); old < v && !value.CompareAndSwap(old, v); {
-		old = value.Load()
+// learn takes what the metadata leader knows from all nodes.
+func (s *sight) learn(now time.Duration, p metasvc.PairBeat) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.advance(max(1, now-p.Age), p.StoredSpan(), p.Early)
+}
+
+// advance adds what a node had stored at a time. The caller holds mu.
+func (s *sight) advance(at time.Duration, stored, early metasvc.SampleSpan) {
+	if !s.all.add(stored, early, s.timing.gap()) {
+		return
 	}
+	silent := at - s.all.at
+	if silent > s.timing.pause() {
+		s.resumed = at
+	}
+	if silent > s.timing.gap() && s.all.at != 0 {
+		s.lag = math.MaxInt64 // after an outage, the others have a backlog too
+	}
+	s.all.at = max(s.all.at, at)
+}
+
+// report returns this node's part of a heartbeat, if it has one, and whether it needs the others'.
+func (s *sight) report(now time.Duration, key round) (p metasvc.PairBeat, has, wants bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return metasvc.PairBeat{
+		Election: key.election, Round: key.number, Age: max(0, now-s.own.at), Newest: s.newest,
+		HasSpans: true, Stored: s.own.stored, Early: s.own.early,
+	}, s.own.at != 0, s.wanted != 0 && now-s.wanted < remember
+}
+
+// standing is how a request of another replica relates to what is stored of the elected one.
+type standing struct {
+	// covered means that the request's samples from start on can be dropped.
+	covered bool
+	start   int64
+	// propose means that its sender should be elected, from the sample time from. The leader has to
+	// confirm that the elected replica was silent for as long as silence.
+	propose bool
+	from    int64
+	silence time.Duration
+}
+
+// compare judges a request of a replica that is not elected. wall is the node's clock in ms.
+func (s *sight) compare(now time.Duration, wall int64, r *replica) standing {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last, failover := r.last(), time.Duration(r.timing)
+	s.timing, s.wanted, s.lag = r.timing, now, min(s.lag, wall-max(0, last))
+
+	// Early samples are copies only for a replica whose clock is ahead as well.
+	span := s.all.stored
+	if s.all.early.Last() <= wall-min(0, s.lag)+failover.Milliseconds() {
+		span = span.Join(s.all.early, r.timing.gap())
+	}
+	if !span.Empty() && last <= span.Last()+r.timing.lead().Milliseconds() {
+		s.dropped = max(s.dropped, last)
+		return standing{covered: true, start: span.Start}
+	}
+
+	// Only a whole interval without a pause shows that silence is unusual for the replica.
+	patience, heard := r.timing.gap(), s.all.at
+	if heard == 0 {
+		heard = s.since
+	} else if heard-s.resumed >= r.timing.interval() {
+		patience = failover
+	}
+	result := standing{from: s.dropped + 1}
+	switch {
+	case now-s.proposed < proposeEvery:
+	case now-heard >= patience:
+		result.propose, result.silence = true, patience
+	case now-s.since >= r.timing.gap(): // a newly elected replica first sends its backlog
+		result.propose = span.Last() < wall-max(0, s.lag)-(patience+failover).Milliseconds()
+	}
+	if result.propose {
+		s.proposed = now
+	}
+	return result
 }

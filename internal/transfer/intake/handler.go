@@ -103,7 +103,8 @@ func parametersOf(r *http.Request) (url.Values, error) {
 // senderOf returns the sender of a request.
 func senderOf(r *http.Request, tenants tenancy.Config) (writepath.Sender, error) {
 	tenant, err := tenants.FromRequest(r)
-	return writepath.Sender{Tenant: tenant, Address: r.RemoteAddr, Backfill: r.Header.Get(quorate.ImportHeader) != ""}, err
+	imported := r.Header.Get(quorate.ImportHeader) != ""
+	return writepath.Sender{Tenant: tenant, Address: r.RemoteAddr, Backfill: imported, Import: imported}, err
 }
 
 // Refuse writes an error as text.

@@ -60,7 +60,7 @@ func newOutbox(cancel context.CancelFunc, i *importer) *outbox {
 		importer: i, cancel: cancel, slots: make(chan struct{}, i.cfg.Concurrency), saved: time.Now(),
 		sender: &sender{
 			endpoint: &i.cfg.Endpoint, client: i.cfg.Endpoint.client(i.cfg.Concurrency),
-			retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger},
+			retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger}, stored: i.stored != nil,
 		},
 	}
 	o.idle = sync.NewCond(&o.mu)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 const (
@@ -29,6 +30,8 @@ type sender struct {
 	endpoint *Endpoint
 	client   *http.Client
 	retrier  *retrier
+	// stored means that the series come from files of Quorate.
+	stored bool
 }
 
 // to returns a sender for another tenant, or s if the name is empty.
@@ -38,7 +41,7 @@ func (s *sender) to(tenant string) *sender {
 	}
 	endpoint := *s.endpoint
 	endpoint.Tenant = tenant
-	return &sender{endpoint: &endpoint, client: s.client, retrier: s.retrier}
+	return &sender{endpoint: &endpoint, client: s.client, retrier: s.retrier, stored: s.stored}
 }
 
 // newWrite returns the request for a body of an import.
@@ -80,6 +83,9 @@ func (s *sender) attempt(ctx context.Context, body []byte, sent counts) (outcome
 	req, err := s.endpoint.newWrite(ctx, body)
 	if err != nil {
 		return outcome{}, fmt.Errorf("%w: %w", errPermanent, err)
+	}
+	if s.stored {
+		req.Header.Set(quorate.ImportHeader, writepath.StoredImport)
 	}
 	resp, err := s.client.Do(req)
 	if err != nil {

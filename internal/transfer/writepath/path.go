@@ -8,6 +8,10 @@ type Path interface {
 	Begin(ctx context.Context, from Sender) (Request, error)
 }
 
+// StoredImport is the value of quorate.ImportHeader for series that Quorate has stored before. They
+// keep the label that HA deduplication would remove, since it may be all that tells them apart.
+const StoredImport = "stored"
+
 // Sender says whose samples a request has, and how they come.
 type Sender struct {
 	// Tenant is the valid name of a tenant, which need not exist yet.
@@ -16,6 +20,8 @@ type Sender struct {
 	Address string
 	// Backfill means that the samples are most often old ones. See quorate.ImportHeader.
 	Backfill bool
+	// Import means that the sender has set that header, so HA deduplication drops nothing.
+	Import bool
 	// Stream means that the request may have no end. It meets the tenant's rates again
 	// whenever it has exceeded the size or the time that a remote write request may have.
 	Stream bool
