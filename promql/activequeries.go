@@ -149,8 +149,8 @@ func (q *activeQuery) describe() activeQueryJSON {
 	}
 }
 
-// withinJSON returns the nearest time that JSON can have. A client that sends milliseconds for
-// seconds asks about the year 58,000, and no list with its query could be encoded.
+// withinJSON returns the nearest time that JSON can have. A client may ask about a year
+// after 9999, and then no list with its query could be encoded.
 func withinJSON(t time.Time) time.Time {
 	if first := time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC); t.Before(first) {
 		return first

@@ -118,7 +118,7 @@ func TestRunningQueriesAreListedAndCancelled(t *testing.T) {
 func TestQueriesAboutAnyTimeAreListed(t *testing.T) {
 	asked := make(chan struct{})
 	s, public := newServer(t, multiTenant, func(c *promql.Config) { c.Queryable = unanswering{c.Queryable, asked} })
-	for seconds, year := range map[string]int{"1798165000": 2026, "1798165000000": 9999, "-1798165000000": 0} {
+	for seconds, year := range map[string]int{"1798165000": 2026, "900000000000000": 9999, "-900000000000000": 0} {
 		answered := make(chan struct{})
 		go func() {
 			defer close(answered)

@@ -2,14 +2,9 @@ package promql
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"net/http"
-	"strconv"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/timestamp"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/quorate/quorate"
@@ -131,37 +126,4 @@ func (a *API) parseSelection(r *http.Request) (d selection, err error) {
 		return d, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %w", "match[]", err)
 	}
 	return d, nil
-}
-
-// timeParam reads a parameter that is a time, in milliseconds since the epoch.
-func timeParam(r *http.Request, name string, absent time.Time) (int64, error) {
-	s := r.FormValue(name)
-	if s == "" {
-		return timestamp.FromTime(absent), nil
-	}
-	t, err := parseTime(s)
-	if err != nil {
-		return 0, quorate.Errorf(quorate.Invalid, "invalid parameter %q: invalid time value for '%s': %w", name, name, err)
-	}
-	return timestamp.FromTime(t), nil
-}
-
-// parseTime parses a time like upstream's API, which does not export its function:
-// seconds since the epoch with decimals, RFC 3339, or the text of one of upstream's
-// bounds, whose years the standard library formats but does not parse.
-func parseTime(s string) (time.Time, error) {
-	if t, err := strconv.ParseFloat(s, 64); err == nil {
-		seconds, fraction := math.Modf(t)
-		fraction = math.Round(fraction*1000) / 1000
-		return time.Unix(int64(seconds), int64(fraction*float64(time.Second))).UTC(), nil
-	}
-	if t, err := time.Parse(time.RFC3339Nano, s); err == nil {
-		return t, nil
-	}
-	for _, bound := range []time.Time{apiv1.MinTime, apiv1.MaxTime} {
-		if s == bound.Format(time.RFC3339Nano) {
-			return bound, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("cannot parse %q to a valid timestamp", s)
 }

@@ -33,7 +33,7 @@ func (a *API) sourceAt(c quorate.Consistency) (Queryable, error) {
 // It leaves the parsed form for upstream's handlers.
 func parametersOf(r *http.Request) (url.Values, error) {
 	if r.Method == http.MethodGet {
-		return r.URL.Query(), nil
+		return queryOf(r)
 	}
 	// Clients write the type in many ways:
 	// "Application/X-WWW-Form-Urlencoded;charset=UTF-8". If only its parameters are
@@ -46,7 +46,7 @@ func parametersOf(r *http.Request) (url.Values, error) {
 	case "multipart/form-data":
 		err = r.ParseMultipartForm(formMemory)
 	default:
-		return r.URL.Query(), nil
+		return queryOf(r)
 	}
 	if err != nil && !errors.Is(err, mime.ErrInvalidMediaParameter) {
 		return nil, quorate.Errorf(quorate.Invalid, "error parsing form values: %w", err)
@@ -54,16 +54,22 @@ func parametersOf(r *http.Request) (url.Values, error) {
 	return r.Form, nil
 }
 
+// queryOf returns the parameters in a request's URL. URL.Query would drop malformed ones, and the
+// request would then select more than it says.
+func queryOf(r *http.Request) (url.Values, error) {
+	parameters, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "error parsing form values: %w", err)
+	}
+	return parameters, nil
+}
+
 // formMemory is the maximum part of a multipart form that is kept in memory, as in
 // upstream's handlers. The rest goes to temporary files.
 const formMemory = 32 << 20
 
 // consistencyOf reads the consistency that a request asks for.
-func consistencyOf(r *http.Request) (quorate.Consistency, error) {
-	parameters, err := parametersOf(r)
-	if err != nil {
-		return 0, err
-	}
+func consistencyOf(r *http.Request, parameters url.Values) (quorate.Consistency, error) {
 	given := slices.Concat(r.Header.Values(ConsistencyHeader), parameters[consistencyParameter])
 	if len(given) == 0 {
 		return quorate.ConsistencyDefault, nil

@@ -27,9 +27,6 @@ const (
 	// mostAge how old they may be (buckets.retention).
 	mostAhead = 24 * time.Hour
 	mostAge   = 101 * 365 * 24 * time.Hour
-	// leastUnixMillis is the number from which on a time is in milliseconds: in seconds, it
-	// would be in the year 5138.
-	leastUnixMillis = 1e11
 )
 
 // exportShape is a text format for samples.
@@ -89,10 +86,10 @@ func (a *API) parseExport(r *http.Request) (*export, error) {
 	}
 	now := a.config.Now()
 	latest := now.Add(mostAhead).UnixMilli()
-	if e.mint, err = exportTime(r, "start", 0); err != nil {
+	if e.mint, err = timeParam(r, "start", time.UnixMilli(0)); err != nil {
 		return nil, err
 	}
-	if e.maxt, err = exportTime(r, "end", latest); err != nil {
+	if e.maxt, err = timeParam(r, "end", time.UnixMilli(latest)); err != nil {
 		return nil, err
 	}
 	if e.maxt < e.mint && r.Form.Get("end") != "" {
@@ -107,24 +104,6 @@ func (a *API) parseExport(r *http.Request) (*export, error) {
 		e.rows = min(rows, sampletext.MaxRows)
 	}
 	return e, nil
-}
-
-// exportTime reads a time, in ms. It accepts what Prometheus' API and VictoriaMetrics' users
-// write most: also milliseconds, and times without a zone, which are in UTC.
-func exportTime(r *http.Request, name string, absent int64) (int64, error) {
-	text := r.Form.Get(name)
-	if seconds, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(seconds) {
-		if math.Abs(seconds) >= leastUnixMillis {
-			seconds /= 1000
-		}
-		return int64(math.Round(min(max(seconds, -leastUnixMillis), leastUnixMillis) * 1000)), nil // an infinity, too
-	}
-	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateTime, time.DateOnly} {
-		if at, err := time.Parse(layout, text); err == nil {
-			return at.UnixMilli(), nil
-		}
-	}
-	return timeParam(r, name, time.UnixMilli(absent))
 }
 
 // export is one export under way.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -44,6 +45,7 @@ type request struct {
 	consistency quorate.Consistency
 	chunks      chunkForm
 	header      http.Header // nil for an evaluation without a request
+	parameters  url.Values  // of the URL and the body
 	// ended returns the reason why the request was cancelled, or nil.
 	ended func() error
 	// unanswered reports that the response was not encoded because the request had
@@ -74,6 +76,15 @@ func withRequest(ctx context.Context, r *request) context.Context {
 func requestOf(ctx context.Context) (*request, bool) {
 	r, ok := ctx.Value(requestKey{}).(*request)
 	return r, ok
+}
+
+// parametersIn returns the parameters of the context's request. A handler that changes them for
+// upstream must also make them the request's Form.
+func parametersIn(ctx context.Context) url.Values {
+	if r, ok := requestOf(ctx); ok {
+		return r.parameters
+	}
+	return nil
 }
 
 // tenantOf returns the tenant of the context's request, for changes of its data. It
@@ -160,14 +171,18 @@ func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *req
 	if err != nil {
 		return nil, nil, err
 	}
-	consistency, err := consistencyOf(r)
+	parameters, err := parametersOf(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	consistency, err := consistencyOf(r, parameters)
 	if err != nil {
 		return nil, nil, err
 	}
 	if ctx, err = answeringFor(ctx, r); err != nil {
 		return nil, nil, err
 	}
-	req := &request{ended: ctx.Err, header: r.Header, consistency: consistency}
+	req := &request{ended: ctx.Err, header: r.Header, parameters: parameters, consistency: consistency}
 	if req.source, err = a.sourceAt(consistency); err != nil {
 		return nil, nil, err
 	}

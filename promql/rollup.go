@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,14 +14,11 @@ import (
 // alone means the same if the range is the query's lookback time.
 func (a *API) withDefaultRollup(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		// An earlier handler has refused a request whose parameters cannot be parsed.
-		if parameters, err := parametersOf(r); err == nil {
-			if selector, ok := a.defaultRollup(parameters.Get("query")); ok {
-				r, parameters = r.Clone(r.Context()), maps.Clone(parameters)
-				parameters.Set("query", selector.VectorSelector.String())
-				parameters.Set("lookback_delta", strconv.FormatFloat(selector.Range.Seconds(), 'f', -1, 64))
-				r.Form = parameters
-			}
+		parameters := parametersIn(r.Context())
+		if selector, ok := a.defaultRollup(parameters.Get("query")); ok {
+			parameters.Set("query", selector.VectorSelector.String())
+			parameters.Set("lookback_delta", strconv.FormatFloat(selector.Range.Seconds(), 'f', -1, 64))
+			r.Form = parameters
 		}
 		next(w, r)
 	}

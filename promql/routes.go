@@ -22,10 +22,11 @@ type route struct {
 
 // routes returns all endpoints below the Prefixes. theirs returns upstream's handler.
 func (a *API) routes(theirs func(path string) http.HandlerFunc, registry features.Collector) []route {
+	timed := func(path string) http.HandlerFunc { return a.withTimes(theirs(path)) }
 	routes := []route{
-		{"GET POST", "/query", a.withDefaultRollup(theirs("/query"))},
-		{"GET POST", "/query_range", theirs("/query_range")},
-		{"GET POST", "/query_exemplars", a.withFunctionsChecked(theirs("/query_exemplars"))},
+		{"GET POST", "/query", a.withDefaultRollup(timed("/query"))},
+		{"GET POST", "/query_range", timed("/query_range")},
+		{"GET POST", "/query_exemplars", a.withFunctionsChecked(timed("/query_exemplars"))},
 		{"GET POST", "/format_query", a.withFunctionsChecked(theirs("/format_query"))},
 		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs("/parse_query"))},
 		{"POST", "/read", a.read(a.upstreamRead())},
@@ -33,11 +34,11 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET POST", "/export/csv", a.serveExport(csvRowsOf)},
 
 		{"GET POST", "/series", a.serveSeries},
-		{"GET POST", "/labels", a.withLabelLists(theirs("/labels"))},
-		{"GET POST", "/label/{name}/values", withLabelName(a.withLabelLists(theirs("/label/:name/values")))}, // Grafana uses POST
-		{"GET POST", "/search/metric_names", a.withLabelLists(a.described(theirs("/search/metric_names")))},
-		{"GET POST", "/search/label_names", a.withLabelLists(theirs("/search/label_names"))},
-		{"GET POST", "/search/label_values", a.withLabelLists(theirs("/search/label_values"))},
+		{"GET POST", "/labels", a.withLabelLists(timed("/labels"))},
+		{"GET POST", "/label/{name}/values", withLabelName(a.withLabelLists(timed("/label/:name/values")))}, // Grafana uses POST
+		{"GET POST", "/search/metric_names", a.withLabelLists(a.described(timed("/search/metric_names")))},
+		{"GET POST", "/search/label_names", a.withLabelLists(timed("/search/label_names"))},
+		{"GET POST", "/search/label_values", a.withLabelLists(timed("/search/label_values"))},
 		{"GET HEAD", "/metadata", a.serveMetadata},
 
 		{"GET HEAD POST", "/status/tsdb", a.serveTSDBStatus}, // a selector may be too long for an address

@@ -113,16 +113,17 @@ func TestWrongArgumentsOfAToolHaveACodeOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestTimesAreReadInTwoForms(t *testing.T) {
+func TestTimesAreReadInAllForms(t *testing.T) {
 	for text, want := range map[string]int64{
 		"2026-11-21T00:00:00Z": 1795219200000, "2026-11-21T01:00:00+01:00": 1795219200000, "1795219200": 1795219200000, "1.5": 1500,
+		"2026-11-21": 1795219200000, "1795219200000": 1795219200000,
 	} {
 		var at instant
 		if err := at.UnmarshalText([]byte(text)); err != nil || at.ms != want {
 			t.Errorf("%s is read as %d, %v; want %d", text, at.ms, err, want)
 		}
 	}
-	for _, text := range []string{"", "now", "NaN", "1e300", "2026-11-21"} {
+	for _, text := range []string{"", "now", "NaN", "1e300", "1795219200000000"} {
 		var at instant
 		if err := at.UnmarshalText([]byte(text)); err == nil {
 			t.Errorf("%q is read as %d", text, at.ms)

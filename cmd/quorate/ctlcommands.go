@@ -173,7 +173,7 @@ func (c *ctlBucketsCut) run(ctx context.Context, p process) error {
 
 type ctlBucketsSeal struct {
 	adminFlags
-	Start  string `arg:"" placeholder:"TIME" help:"A time in the bucket (a date, RFC 3339, or seconds since 1970)."`
+	Start  string `arg:"" placeholder:"TIME" help:"A time in the bucket (RFC 3339, a date, or seconds or milliseconds since 1970)."`
 	Policy string `name:"policy" default:"default" placeholder:"NAME" help:"The policy (default ${default})."`
 }
 

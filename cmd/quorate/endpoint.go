@@ -2,13 +2,11 @@ package main
 
 import (
 	"errors"
-	"fmt"
-	"math"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/transfer/interchange"
 )
@@ -44,24 +42,13 @@ func (u *baseURL) UnmarshalText(text []byte) error {
 
 func (u *baseURL) url() *url.URL { return (*url.URL)(u) }
 
-// instant is a time in RFC 3339 or in seconds since 1970.
+// instant is a time in one of timetext.Forms.
 type instant struct{ ms int64 }
 
 // UnmarshalText parses the user's input.
-func (t *instant) UnmarshalText(text []byte) error {
-	if seconds, err := strconv.ParseFloat(string(text), 64); err == nil {
-		if ms := seconds * 1000; ms > -1<<53 && ms < 1<<53 {
-			t.ms = int64(math.Round(ms))
-			return nil
-		}
-		return fmt.Errorf("%s is not a time", text)
-	}
-	at, err := time.Parse(time.RFC3339, string(text))
-	if err != nil {
-		return fmt.Errorf("%q is not a time such as 2026-11-20T00:00:00Z, or seconds since 1970", text)
-	}
-	t.ms = at.UnixMilli()
-	return nil
+func (t *instant) UnmarshalText(text []byte) (err error) {
+	t.ms, err = timetext.Parse(string(text))
+	return err
 }
 
 // duration is a time span in the format of the server's settings, such as 1d12h.

@@ -13,7 +13,7 @@ import (
 type exportCommand struct {
 	endpointFlags
 
-	From        *instant `name:"from" required:"" placeholder:"TIME" help:"Export samples at or after this time (RFC 3339, or seconds since 1970)."`
+	From        *instant `name:"from" required:"" placeholder:"TIME" help:"Export samples at or after this time (RFC 3339, a date, or seconds or milliseconds since 1970)."`
 	To          *instant `name:"to" required:"" placeholder:"TIME" help:"Export samples before this time."`
 	Match       string   `name:"match" placeholder:"SELECTOR" help:"Export only series that match, such as '{job=\"node\"}' (default: all with a name)."`
 	BlockSpan   duration `name:"block-span" default:"2h" placeholder:"DURATION" help:"Time span of a block (default ${default}, as in Prometheus). Blocks start at multiples of it."`

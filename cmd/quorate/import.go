@@ -24,7 +24,7 @@ type importCommand struct {
 	pointFlags
 
 	Match           []string `name:"match" sep:"none" placeholder:"SELECTOR" help:"Import only series that match, such as '{job=\"node\"}'. May be given several times; a series must match at least one."`
-	From            *instant `name:"from" placeholder:"TIME" help:"Import samples at or after this time (RFC 3339, or seconds since 1970)."`
+	From            *instant `name:"from" placeholder:"TIME" help:"Import samples at or after this time (RFC 3339, a date, or seconds or milliseconds since 1970)."`
 	To              *instant `name:"to" placeholder:"TIME" help:"Import samples before this time."`
 	ExternalLabels  string   `name:"external-labels" default:"all" placeholder:"NAME,..." help:"The external labels of Thanos' blocks to add to their series: all, none, or a list (default ${default})."`
 	ReplicaLabel    []string `name:"replica-label" placeholder:"NAME" help:"An external label to leave out because it only distinguishes copies of the same series. May be given several times."`
@@ -65,6 +65,9 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	external, err := c.external()
 	if err != nil {
 		return usageError{err}
+	}
+	if c.To != nil && c.To.ms == 0 { // a Selection would take it for no limit
+		return usageError{errors.New("--to is the start of 1970; leave it out to import everything")}
 	}
 	if c.Replace != (c.AdminURL != nil) {
 		return usageError{errors.New("--replace and --admin-url must be given together: only the admin listener can delete samples")}

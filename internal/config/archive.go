@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
-	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/base/timetext"
 )
 
 // Archive configures the directory or bucket with the cluster's backups and cold days.
@@ -48,15 +47,10 @@ func parseInstant(text string) (ms int64, err error) {
 	if text == "" {
 		return 0, nil
 	}
-	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
-		ms = at.UnixMilli()
-	} else if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds < 1e11 {
-		ms = int64(math.Round(seconds * 1000))
+	if ms, err = timetext.Parse(text); err == nil && ms <= 0 {
+		err = fmt.Errorf("%q is not after the start of 1970", text)
 	}
-	if ms <= 0 {
-		return 0, fmt.Errorf("%q is neither a time such as 2026-12-22T09:00:00Z nor seconds since 1970", text)
-	}
-	return ms, nil
+	return ms, err
 }
 
 const storeURLs = "`file:///DIR`, `s3://BUCKET/PATH`, `azure://CONTAINER/PATH`, or empty"
@@ -78,7 +72,7 @@ func archiveSettings(a *Archive, r *Restore) []setting {
 		{"restore.options_file", "The endpoint and keys for `restore.from`, if they are not those of `archive.options_file`.",
 			textValue{&r.OptionsFile, "path", "a YAML file, or empty", anyText}},
 		{"restore.before", "Restores the newest point before this time, instead of the newest of all.",
-			textValue{&r.Before, "time", "RFC 3339, seconds since 1970, or empty", func(text string) error { _, err := parseInstant(text); return err }}},
+			textValue{&r.Before, "time", "RFC 3339, a date, seconds or milliseconds since 1970, or empty", func(text string) error { _, err := parseInstant(text); return err }}},
 		{"restore.backup", "Restores the backup with this name.",
 			textValue{&r.Backup, "name", "a backup's name, or empty", anyText}},
 		{"restore.tenant", "Restores only this tenant.",

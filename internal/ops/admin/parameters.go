@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -27,22 +27,16 @@ func parseTimeout(r *http.Request, usual time.Duration) (time.Duration, error) {
 	return time.Duration(d), nil
 }
 
-// parseInstant reads a time in the formats of Prometheus' API: RFC 3339, or seconds
-// since the epoch with an optional fraction. A date is the start of that day in UTC. It returns
-// milliseconds.
+// parseInstant reads a parameter that is a time, in milliseconds.
 func parseInstant(name, text string) (int64, error) {
 	if text == "" {
-		return 0, quorate.Errorf(quorate.Invalid, "the parameter %s is missing: RFC 3339 or unix seconds", name)
+		return 0, quorate.Errorf(quorate.Invalid, "the parameter %s is missing: %s", name, timetext.Forms)
 	}
-	if seconds, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(seconds) < math.MaxInt64/1000 {
-		return int64(math.Round(seconds * 1000)), nil
+	ms, err := timetext.Parse(text)
+	if err != nil {
+		return 0, quorate.Errorf(quorate.Invalid, "%s %w", name, err)
 	}
-	for _, layout := range []string{time.RFC3339Nano, time.DateOnly} {
-		if at, err := time.Parse(layout, text); err == nil {
-			return at.UnixMilli(), nil
-		}
-	}
-	return 0, quorate.Errorf(quorate.Invalid, "%s %q is neither RFC 3339 nor unix seconds, nor a date such as 2026-12-21", name, text)
+	return ms, nil
 }
 
 func parseNumber[N ~uint64](r *http.Request, name string) (N, error) {

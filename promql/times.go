@@ -1,0 +1,64 @@
+package promql
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/prometheus/model/timestamp"
+	apiv1 "github.com/prometheus/prometheus/web/api/v1"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
+)
+
+// timeParam reads a parameter that is a time, in milliseconds since the epoch.
+func timeParam(r *http.Request, name string, absent time.Time) (int64, error) {
+	text := r.FormValue(name)
+	if text == "" {
+		return timestamp.FromTime(absent), nil
+	}
+	ms, err := timetext.Parse(text)
+	if err == nil || errors.Is(err, timetext.ErrRange) {
+		return ms, nil
+	}
+	for _, bound := range []time.Time{apiv1.MinTime, apiv1.MaxTime} { // Go formats their years, but does not parse them
+		if text == bound.Format(time.RFC3339Nano) {
+			return timestamp.FromTime(bound), nil
+		}
+	}
+	if !errors.Is(err, timetext.ErrUnit) {
+		err = fmt.Errorf("cannot parse %q to a valid timestamp", text) // upstream's text
+	}
+	return 0, invalidTime(name, err)
+}
+
+func invalidTime(name string, err error) error {
+	return quorate.Errorf(quorate.Invalid, "invalid parameter %q: invalid time value for '%s': %w", name, name, err)
+}
+
+// withTimes gives a handler of upstream its times in seconds. It would read milliseconds as the far
+// future. Texts that are no time are left for it to judge.
+func (a *API) withTimes(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		parameters := parametersIn(r.Context())
+		for _, name := range []string{"start", "end", "time"} {
+			text := parameters.Get(name)
+			if text == "" {
+				continue
+			}
+			ms, err := timetext.Parse(text)
+			if errors.Is(err, timetext.ErrUnit) {
+				a.refuse(w, invalidTime(name, err))
+				return
+			}
+			if seconds := strconv.FormatFloat(float64(ms)/1000, 'f', -1, 64); err == nil && seconds != text {
+				parameters.Set(name, seconds)
+				r.Form = parameters
+			}
+		}
+		next(w, r)
+	}
+}
