@@ -55,6 +55,9 @@ func call[T any](ctx context.Context, d *directory, run func() (T, error)) (none
 	if err := waiting.On(ctx, done); err != nil {
 		return none, err
 	}
+	if errors.Is(failed, fs.ErrPermission) {
+		failed = fmt.Errorf("%w for UID %d; nodes with different UIDs need a common group that may write to all of %s", failed, os.Getuid(), d.root)
+	}
 	return result, failed
 }
 
@@ -82,21 +85,30 @@ func (d *directory) Put(ctx context.Context, name string, size int64, content io
 		if err := d.mounted(top); err != nil {
 			return none, err
 		}
-		return none, write(ctx, filepath.Join(d.root, name), size, content)
+		return none, d.write(ctx, name, size, content)
 	})
 	return err
 }
 
 // write publishes a file. Several nodes may write the same one, so each has a temporary name of its own.
-func write(ctx context.Context, file string, size int64, content io.Reader) (err error) {
+func (d *directory) write(ctx context.Context, name string, size int64, content io.Reader) error {
+	shared, err := sharingOf(d.root)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(d.root, name)
 	if err := durable.MkdirAll(filepath.Dir(file)); err != nil {
 		return err
+	}
+	for folder := path.Dir(name); folder != path.Dir(folder); folder = path.Dir(folder) {
+		shared.apply(filepath.Join(d.root, folder)) // also old ones, since a crash may have come between
 	}
 	unfinished := filepath.Join(filepath.Dir(file), UnfinishedPrefix+rand.Text())
 	f, err := os.OpenFile(unfinished, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
+	shared.apply(unfinished)
 	growing := durable.Growing(f)
 	if _, err = io.CopyN(growing, content, size); err == nil {
 		err = growing.Sync()

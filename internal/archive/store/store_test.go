@@ -81,6 +81,27 @@ func TestADirectoryKeepsWholeObjects(t *testing.T) {
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }
 
+func TestObjectsAreSharedWithThoseWhoMayWriteToTheDirectory(t *testing.T) {
+	t.Parallel()
+	for mode, want := range map[fs.FileMode]struct{ file, writers fs.FileMode }{
+		0o755: {0o600, 0o200}, 0o775: {0o640, 0o220}, 0o777: {0o644, 0o222}, 0o777 | fs.ModeSticky: {0o600, 0o200},
+	} {
+		root := t.TempDir()
+		require.NoError(t, os.Chmod(root, mode))
+		s := mustOpen(t, "file://"+root, "")
+		require.NoError(t, errors.Join(put(t, s, "c/marker", "m"), put(t, s, "c/sets/1/x", "x")))
+		modeOf := func(name string) fs.FileMode {
+			info, err := os.Stat(filepath.Join(root, name))
+			require.NoError(t, err)
+			return info.Mode()
+		}
+		require.Equal(t, want.file, modeOf("c/sets/1/x"), mode)
+		for _, folder := range []string{"c", "c/sets", "c/sets/1"} {
+			require.Equal(t, want.writers, modeOf(folder)&0o222, mode)
+		}
+	}
+}
+
 func TestNothingIsWrittenBelowAnEmptyMountPoint(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
