@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,6 +34,8 @@ type blockDir struct {
 	thanos thanosMeta
 	// external are the labels added to the block's series during import.
 	external labels.Labels
+	// skipped says why the block is not imported, or is empty.
+	skipped string
 	// opener opens the samples if they are not in a directory.
 	opener func(context.Context) (source, error)
 	// stored is set for Quorate's own files, and version tells their contents apart.
@@ -46,20 +47,23 @@ func (b *blockDir) id() string { return b.meta.ULID.String() }
 
 // findBlocks lists the blocks at the paths in order of time. A path is a block or a
 // data directory with blocks. Blocks that were compacted into others are left out, and
-// so are duplicates.
-func findBlocks(paths []string, logger *slog.Logger) ([]blockDir, error) {
+// so are duplicates. Those that are skipped for another reason are returned apart.
+func findBlocks(paths []string, logger *slog.Logger) (blocks, skipped []blockDir, _ error) {
 	found := map[ulid.ULID]blockDir{}
 	for _, path := range paths {
-		blocks, err := blocksAt(path, logger)
+		here, err := blocksAt(path, logger)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		for _, b := range blocks {
-			found[b.meta.ULID] = b
+		for _, b := range here {
+			if b.skipped == "" {
+				found[b.meta.ULID] = b
+			} else {
+				skipped = append(skipped, b)
+			}
 		}
 	}
 	superseded := supersededBlocks(found)
-	blocks := make([]blockDir, 0, len(found))
 	for id, b := range found {
 		if into, old := superseded[id]; old {
 			logger.Info("block skipped: it was compacted into another", "block", b.dir, "into", into)
@@ -70,7 +74,7 @@ func findBlocks(paths []string, logger *slog.Logger) ([]blockDir, error) {
 	slices.SortFunc(blocks, func(a, b blockDir) int {
 		return cmp.Or(cmp.Compare(a.meta.MinTime, b.meta.MinTime), a.meta.ULID.Compare(b.meta.ULID))
 	})
-	return blocks, nil
+	return blocks, skipped, nil
 }
 
 // supersededBlocks returns the blocks that were compacted into others, each with the
@@ -83,7 +87,7 @@ func supersededBlocks(found map[ulid.ULID]blockDir) map[ulid.ULID]string {
 	bySource := map[ulid.ULID][]ulid.ULID{}
 	for id, b := range found {
 		for _, parent := range b.meta.Compaction.Parents {
-			if old, here := found[parent.ULID]; here && parent.ULID != id && maps.Equal(old.thanos.internal(), b.thanos.internal()) {
+			if old, here := found[parent.ULID]; here && parent.ULID != id && old.thanos.sameSeries(&b.thanos) {
 				superseded[parent.ULID] = b.dir
 			}
 		}
@@ -100,7 +104,7 @@ func supersededBlocks(found map[ulid.ULID]blockDir) map[ulid.ULID]string {
 			into := found[other]
 			if len(into.meta.Compaction.Sources) > len(sources) && !slices.ContainsFunc(sources, func(source ulid.ULID) bool {
 				return !slices.Contains(bySource[source], other)
-			}) && maps.Equal(b.thanos.internal(), into.thanos.internal()) {
+			}) && b.thanos.sameSeries(&into.thanos) {
 				superseded[id] = into.dir
 			}
 		}
@@ -108,7 +112,7 @@ func supersededBlocks(found map[ulid.ULID]blockDir) map[ulid.ULID]string {
 	return superseded
 }
 
-// blocksAt lists the block or blocks at one path.
+// blocksAt lists the block or blocks at one path, also the skipped ones.
 func blocksAt(path string, logger *slog.Logger) ([]blockDir, error) {
 	if b, err := readBlock(path); err == nil {
 		if every := b.thanos.downsampled(); every > 0 {
@@ -123,39 +127,41 @@ func blocksAt(path string, logger *slog.Logger) ([]blockDir, error) {
 		return nil, err
 	}
 	var blocks []blockDir
-	head, passed := false, 0
+	head, usable := false, 0
 	for _, e := range entries {
 		if e.Name() == "wal" || e.Name() == "chunks_head" {
 			head = true
 			continue
 		}
-		if _, err := ulid.ParseStrict(e.Name()); err != nil || !e.IsDir() {
+		id, err := ulid.ParseStrict(e.Name())
+		if err != nil || e.Type().IsRegular() {
 			continue
 		}
 		b, err := readBlock(filepath.Join(path, e.Name()))
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			logger.Warn("block skipped: it has no meta.json and is incomplete", "block", filepath.Join(path, e.Name()))
-			passed++
+			b.dir, b.meta.ULID, b.skipped = filepath.Join(path, e.Name()), id, skipIncomplete
 		case err != nil:
 			return nil, err
 		case b.thanos.downsampled() > 0:
 			logger.Info("block skipped: it is downsampled and has aggregates instead of samples", "block", b.dir, "resolution", b.thanos.downsampled())
-			passed++
+			b.skipped = skipDownsampled
 		case b.isMarked():
 			logger.Info("block skipped: it is marked for deletion", "block", b.dir, "mark", deletionMark)
-			passed++
+			b.skipped = skipMarked
 		default:
-			blocks = append(blocks, b)
+			usable++
 		}
+		blocks = append(blocks, b)
 	}
 	switch {
-	case len(blocks) > 0 && head:
+	case usable > 0 && head:
 		logger.Warn("the head is not imported: it has the samples that are not yet in a block, about the last 2 to 3 hours (a snapshot by Prometheus' admin API has them in a block)", "path", path)
 	case head:
 		return nil, fmt.Errorf("%s is a TSDB directory without blocks: its samples are in the head (wal, chunks_head), which cannot be imported; import a snapshot by Prometheus' admin API, which has them in a block", path)
-	case len(blocks) == 0 && passed > 0:
-		return nil, fmt.Errorf("%s has no block that can be imported: all %d are incomplete, downsampled or marked for deletion", path, passed)
+	case usable == 0 && len(blocks) > 0:
+		return nil, fmt.Errorf("%s has no block that can be imported: all %d are incomplete, downsampled or marked for deletion", path, len(blocks))
 	case len(blocks) == 0:
 		return nil, fmt.Errorf("%s is neither a TSDB block nor a directory of blocks", path)
 	}

@@ -123,7 +123,7 @@ func exportAll(t *testing.T, cfg ExportConfig) ExportReport {
 // blocksIn lists the blocks in a directory in order of time.
 func blocksIn(t *testing.T, dir string) (dirs []string, metas []tsdb.BlockMeta) {
 	t.Helper()
-	blocks, err := findBlocks([]string{dir}, slog.New(slog.DiscardHandler))
+	blocks, _, err := findBlocks([]string{dir}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

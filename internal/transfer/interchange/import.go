@@ -196,6 +196,7 @@ type importer struct {
 	selectors [][]*labels.Matcher
 	blocks    []blockDir
 	stored    *storedPlan // nil unless the blocks are Quorate's own
+	missed    error       // about skipped blocks; it fails the import at its end
 	state     *importState
 	record    *importRecord
 	batch     *batch
@@ -254,7 +255,7 @@ func (i *importer) run(ctx context.Context) (err error) {
 	defer cancel()
 	i.out = newOutbox(cancel, i)
 	if err := i.out.close(i.sendAll(ctx, d)); err != nil || i.stored == nil {
-		return err
+		return errors.Join(err, i.missed)
 	}
 	return i.endStored()
 }

@@ -59,9 +59,12 @@ func (i *importer) findSources(ctx context.Context) ([]blockDir, error) {
 		}
 		all = append(all, blocks...)
 	}
-	blocks, err := findBlocks(dirs, i.cfg.Logger)
+	blocks, skipped, err := findBlocks(dirs, i.cfg.Logger)
 	if err != nil {
 		return nil, err
+	}
+	if i.missed = checkSkipped(skipped, blocks, i.cfg.Selection); i.missed != nil && i.cfg.DryRun {
+		i.cfg.Logger.Warn("the import will be incomplete", "err", i.missed)
 	}
 	all = append(all, blocks...)
 	for n := range i.cfg.Servers {

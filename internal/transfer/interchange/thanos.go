@@ -1,6 +1,7 @@
 package interchange
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +25,33 @@ type thanosMeta struct {
 		// Resolution (ms) is 0 for a block with raw samples.
 		Resolution int64 `json:"resolution"`
 	} `json:"downsample"`
+	// Extensions have any form that their writer likes.
+	Extensions json.RawMessage `json:"extensions"`
+}
+
+// shard is one of the parts into which a compactor has split the series of its sources.
+type shard struct{ index, of int }
+
+// shard returns a block's shard of Mimir or partition of Cortex. A whole block is the only one of 1.
+func (m *thanosMeta) shard() (s shard) {
+	if _, err := fmt.Sscanf(m.Labels["__compactor_shard_id__"], "%d_of_%d", &s.index, &s.of); err == nil {
+		return s
+	}
+	var cortex struct {
+		Partition struct {
+			ID    int `json:"partition_id"`
+			Count int `json:"partition_count"`
+		} `json:"partition_info"`
+	}
+	if json.Unmarshal(m.Extensions, &cortex) == nil && cortex.Partition.Count > 1 {
+		return shard{cortex.Partition.ID, cortex.Partition.Count}
+	}
+	return shard{of: 1}
+}
+
+// sameSeries reports whether two blocks have the same part of their sources' series.
+func (m *thanosMeta) sameSeries(other *thanosMeta) bool {
+	return m.shard() == other.shard() && maps.Equal(m.internal(), other.internal())
 }
 
 // downsampled returns the resolution of a block that has aggregates instead of samples,

@@ -171,7 +171,7 @@ func TestABucketOfThanos(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log bytes.Buffer
-	found, err := findBlocks([]string{dir}, slog.New(slog.NewTextHandler(&log, nil)))
+	found, _, err := findBlocks([]string{dir}, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,10 +187,10 @@ func TestABucketOfThanos(t *testing.T) {
 			t.Errorf("nothing is said of %s:\n%s", left, &log)
 		}
 	}
-	if _, err := findBlocks([]string{aggregates}, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "downsampled to a resolution of 5m0s") {
+	if _, _, err := findBlocks([]string{aggregates}, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "downsampled to a resolution of 5m0s") {
 		t.Errorf("of a downsampled block alone: %v", err)
 	}
-	if named, err := findBlocks([]string{marked}, slog.New(slog.DiscardHandler)); err != nil || len(named) != 1 {
+	if named, _, err := findBlocks([]string{marked}, slog.New(slog.DiscardHandler)); err != nil || len(named) != 1 {
 		t.Errorf("a marked block that is named: %v, %v", named, err)
 	}
 }
@@ -204,7 +204,7 @@ func TestAShardDoesNotTakeTheWholeBlocksPlace(t *testing.T) {
 		parent := map[string]any{"ulid": filepath.Base(whole), "minTime": 0, "maxTime": 1}
 		meta["compaction"] = map[string]any{"level": 2, "sources": []string{filepath.Base(whole)}, "parents": []any{parent}}
 	})
-	found, err := findBlocks([]string{dir}, slog.New(slog.DiscardHandler))
+	found, _, err := findBlocks([]string{dir}, slog.New(slog.DiscardHandler))
 	if err != nil || len(found) != 2 {
 		t.Errorf("%d blocks are imported, want both: %v", len(found), err)
 	}

@@ -1,0 +1,63 @@
+package interchange
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestAnImportFailsIfItSkipsSamples(t *testing.T) {
+	for reason, spoil := range map[string]func(block string) error{
+		skipIncomplete:  func(block string) error { return os.Remove(filepath.Join(block, metaFile)) },
+		skipMarked:      func(block string) error { return os.WriteFile(filepath.Join(block, deletionMark), nil, 0o600) },
+		skipDownsampled: func(block string) error { ofThanos(t, block, 300_000, nil); return nil },
+	} {
+		dir := t.TempDir()
+		skipped, other := up(t, dir, 0), up(t, dir, 1)
+		require.NoError(t, spoil(skipped))
+		cfg := ImportConfig{Endpoint: new(receiver).endpoint(), Paths: []string{dir}}
+		report, err := Import(t.Context(), cfg)
+		require.ErrorContains(t, err, skipped)
+		require.ErrorContains(t, err, reason)
+		require.EqualValues(t, 20, report.Samples, "the other block is imported")
+
+		later := cfg
+		later.Selection.From = noon + hour
+		_, err = Import(t.Context(), later)
+		require.Equal(t, reason == skipIncomplete, err != nil, "only meta.json has the time of a block: %v", err)
+
+		changeMeta(t, other, func(meta map[string]any) {
+			meta["compaction"] = map[string]any{"sources": []string{filepath.Base(skipped)}}
+		})
+		importAll(t, cfg)
+	}
+}
+
+func TestOnlyAllPartitionsOfCortexReplaceTheirSource(t *testing.T) {
+	dir := t.TempDir()
+	whole := up(t, dir, 0)
+	addPartition := func(id int) {
+		changeMeta(t, up(t, dir, 0), func(meta map[string]any) {
+			meta["compaction"] = map[string]any{"sources": []string{filepath.Base(whole)}, "parents": []any{map[string]any{"ulid": filepath.Base(whole)}}}
+			meta["thanos"] = map[string]any{"extensions": map[string]any{"partition_info": map[string]int{"partition_count": 2, "partition_id": id}}}
+		})
+	}
+	cfg := ImportConfig{Endpoint: new(receiver).endpoint(), Paths: []string{dir}}
+	addPartition(0)
+	require.Len(t, importAll(t, cfg).Blocks, 2)
+
+	require.NoError(t, os.WriteFile(filepath.Join(whole, deletionMark), nil, 0o600))
+	_, err := Import(t.Context(), cfg)
+	require.ErrorContains(t, err, whole)
+	addPartition(1)
+	importAll(t, cfg)
+}
+
+func TestALinkToABlockIsImported(t *testing.T) {
+	dir, elsewhere := t.TempDir(), up(t, t.TempDir(), 1)
+	up(t, dir, 0)
+	require.NoError(t, os.Symlink(elsewhere, filepath.Join(dir, filepath.Base(elsewhere))))
+	require.Len(t, importAll(t, ImportConfig{Endpoint: new(receiver).endpoint(), Paths: []string{dir}}).Blocks, 2)
+}
