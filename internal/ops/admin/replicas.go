@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -228,7 +230,10 @@ func (a *API) replicas(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	broken := r.FormValue("broken") == "true"
+	broken, err := strconv.ParseBool(cmp.Or(r.FormValue("broken"), "false"))
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "broken %q is neither true nor false", r.FormValue("broken"))
+	}
 	list := a.gatherReplicas(r.Context(), set, func(s *metasvc.ReplicaSet) bool { return node == (quorate.NodeID{}) || isOn(s, node) })
 	list = slices.DeleteFunc(list, func(l Replica) bool {
 		return node != (quorate.NodeID{}) && l.on != node || broken && l.Broken == ""
