@@ -68,7 +68,7 @@ func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	tenant, err := tenantOf(r.Context())
-	for _, matchers := range request.selectors {
+	for _, matchers := range filterOf(r.Context()).Narrow(request.selectors...) {
 		if err != nil || !tenant.Found {
 			break
 		}

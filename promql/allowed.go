@@ -12,11 +12,7 @@ import (
 )
 
 // answeringFor returns a request's context with the options for its response.
-func answeringFor(ctx context.Context, r *http.Request) (context.Context, error) {
-	parameters, err := parametersOf(r)
-	if err != nil {
-		return nil, err
-	}
+func answeringFor(ctx context.Context, r *http.Request, parameters url.Values) (context.Context, error) {
 	if wantsNoCache(r, parameters) {
 		ctx = queryctx.WithoutCache(ctx)
 	}

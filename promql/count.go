@@ -87,6 +87,11 @@ func (a *API) parseCount(r *http.Request, limit int) (q cardinality.Question, er
 	default:
 		return q, quorate.Errorf(quorate.Invalid, "status/tsdb takes one match[], not %d", len(selectors))
 	}
+	narrowed := filterOf(r.Context()).Narrow(q.Matchers)
+	if len(narrowed) > 1 {
+		return q, quorate.Errorf(quorate.Invalid, "status/tsdb takes one extra_filters[], not %d", len(narrowed))
+	}
+	q.Matchers = narrowed[0]
 	return q, nil
 }
 

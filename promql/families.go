@@ -41,23 +41,27 @@ var suffixes = []struct {
 	{"_created", []model.MetricType{model.MetricTypeCounter, model.MetricTypeHistogram, model.MetricTypeSummary}},
 }
 
-// describe returns the metadata of a metric's family. Senders name the family of a
-// counter with or without _total.
+// describe returns the metadata of a metric's family.
 func (f families) describe(metric string) (metadata.Metadata, bool) {
-	if m, ok := f[metric]; ok {
-		return m, true
+	m, ok := f[f.nameFor(metric)]
+	return m, ok
+}
+
+// nameFor returns the name of a metric's family, or the metric's own if there is none. Senders name
+// the family of a counter with or without _total.
+func (f families) nameFor(metric string) string {
+	if _, ok := f[metric]; ok {
+		return metric
 	}
 	for _, s := range suffixes {
-		family, found := strings.CutSuffix(metric, s.suffix)
-		if !found {
-			continue
-		}
-		if m, ok := f[family]; ok && slices.Contains(s.types, m.Type) {
-			return m, true
+		if family, found := strings.CutSuffix(metric, s.suffix); found && slices.Contains(s.types, f[family].Type) {
+			return family
 		}
 	}
-	m, ok := f[metric+"_total"]
-	return m, ok && m.Type == model.MetricTypeCounter
+	if f[metric+"_total"].Type == model.MetricTypeCounter {
+		return metric + "_total"
+	}
+	return metric
 }
 
 func (f families) bytes() (n int) {

@@ -129,11 +129,7 @@ func (q *federatedQuerier[S, Set]) union(hints *storage.LabelHints, matchers []*
 		if warnings.Merge(more); err != nil {
 			return nil, warnings, err
 		}
-		all = append(all, list...)
-		slices.Sort(all)
-		if all = slices.Compact(all); hints != nil && hints.Limit > 0 {
-			all = all[:min(len(all), hints.Limit)]
-		}
+		all = joinLabels(all, list, hints)
 	}
 	return all, warnings, nil
 }

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/util/annotations"
 
@@ -34,6 +36,9 @@ func (a *API) serveMetadata(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	families, warnings, err := metadataOf(r.Context(), r.FormValue("metric"))
+	if err == nil && len(filterOf(r.Context())) > 0 {
+		families, err = a.withSeries(r.Context(), families, &warnings)
+	}
 	if err != nil {
 		a.refuse(w, err)
 		return
@@ -51,6 +56,23 @@ func (a *API) serveMetadata(w http.ResponseWriter, r *http.Request) {
 		data[name] = entries
 	}
 	a.respond(w, data, warnings)
+}
+
+// withSeries returns the families of which the request can read a series in the last day. Metadata
+// has no labels that a filter could match.
+func (a *API) withSeries(ctx context.Context, all map[string][]metadata.Metadata, warnings *annotations.Annotations) (map[string][]metadata.Metadata, error) {
+	now := a.config.Now()
+	q := a.source.querier(now.Add(-24*time.Hour).UnixMilli(), now.UnixMilli())
+	defer q.Close() //nolint:errcheck // all data has been read
+	metrics, more, err := q.LabelValues(ctx, labels.MetricName, nil)
+	warnings.Merge(more)
+	known, used := newestOf(all), make(map[string]bool, len(metrics))
+	for _, metric := range metrics {
+		used[known.nameFor(metric)] = true
+	}
+	kept := maps.Clone(all)
+	maps.DeleteFunc(kept, func(family string, _ []metadata.Metadata) bool { return !used[family] })
+	return kept, err
 }
 
 // metadataOf returns the metadata of a family, or of all if it is empty, for the tenant

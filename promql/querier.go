@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 var errQuerierClosed = errors.New("querier used after Close")
@@ -30,6 +31,7 @@ type reading struct {
 	source Queryable
 	tenant Tenant
 	chunks chunkForm
+	filter seriesfilter.Filter
 }
 
 // Querier never fails, because it opens nothing before the first read.
@@ -44,7 +46,7 @@ func (q *queryable) querier(mint, maxt int64) *querier {
 			if err != nil || !of.tenant.Found {
 				return emptyQuerier(of.tenant), err
 			}
-			return of.source.Querier(ctx, of.tenant.ID, mint, maxt)
+			return of.querier(ctx, mint, maxt)
 		},
 	}}}
 }
@@ -78,6 +80,7 @@ func (q *queryable) ExemplarQuerier(ctx context.Context) (storage.ExemplarQuerie
 	}
 	return &exemplarQuerier{
 		inner:  inner,
+		filter: of.filter,
 		failed: func(err error) error { return fromStorage(ctx, err) },
 		warn:   func(of annotations.Annotations) { noteWarnings(ctx, of) },
 	}, nil
@@ -180,12 +183,8 @@ func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selector
 	if err != nil {
 		return nil, err
 	}
-	l, ok := inner.(lister)
-	if !ok {
-		l = seriesLister{inner}
-	}
 	var stopped error
-	warnings, err := l.List(ctx, hints, selectors, func(page *listing.Page) error {
+	warnings, err := listerOf(inner).List(ctx, hints, selectors, func(page *listing.Page) error {
 		stopped = send(page)
 		return stopped
 	})
@@ -193,6 +192,13 @@ func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selector
 		return warnings, stopped
 	}
 	return warnings, fromStorage(ctx, errors.Join(err, ctx.Err()))
+}
+
+func listerOf(q storage.Querier) lister {
+	if l, ok := q.(lister); ok {
+		return l
+	}
+	return seriesLister{q}
 }
 
 // seriesLister lists the series of any querier.
@@ -292,6 +298,7 @@ func (s chunkSeriesSet) Err() error { return s.failed(s.ChunkSeriesSet.Err()) }
 
 type exemplarQuerier struct {
 	inner  storage.ExemplarQuerier
+	filter seriesfilter.Filter
 	failed func(error) error
 	warn   func(annotations.Annotations)
 }
@@ -300,7 +307,7 @@ func (q *exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher
 	if c, ok := q.inner.(io.Closer); ok {
 		defer c.Close() //nolint:errcheck // a completely read view has nothing to lose
 	}
-	results, err := q.inner.Select(start, end, matchers...)
+	results, err := q.inner.Select(start, end, q.filter.Narrow(matchers...)...)
 	if err != nil {
 		return nil, q.failed(err)
 	}

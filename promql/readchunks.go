@@ -51,9 +51,9 @@ func chunkFormOf(r *http.Request) (chunkForm, error) {
 // chunkQuerier opens a querier with the requested kind of chunks.
 func (r reading) chunkQuerier(ctx context.Context, mint, maxt int64) (storage.ChunkQuerier, error) {
 	if r.chunks == anyChunks {
-		return r.source.ChunkQuerier(ctx, r.tenant.ID, mint, maxt)
+		return r.storedChunks(ctx, mint, maxt)
 	}
-	q, err := r.source.Querier(ctx, r.tenant.ID, mint, maxt)
+	q, err := r.querier(ctx, mint, maxt)
 	if err != nil {
 		return nil, err
 	}

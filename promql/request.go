@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
@@ -46,6 +47,7 @@ type request struct {
 	chunks      chunkForm
 	header      http.Header // nil for an evaluation without a request
 	parameters  url.Values  // of the URL and the body
+	filter      seriesfilter.Filter
 	// ended returns the reason why the request was cancelled, or nil.
 	ended func() error
 	// unanswered reports that the response was not encoded because the request had
@@ -109,7 +111,7 @@ func readOf(ctx context.Context) (reading, error) {
 	if !ok {
 		return reading{}, errNoRequest
 	}
-	return reading{r.source, r.tenant, r.chunks}, nil
+	return reading{r.source, r.tenant, r.chunks, r.filter}, nil
 }
 
 func noteFailure(ctx context.Context, err error) {
@@ -165,7 +167,7 @@ func (r *request) failed() error {
 }
 
 // admit returns the context for an HTTP request, with its tenant and its data source. It fails
-// if the request has no valid tenant or consistency.
+// if the request has no valid tenant, consistency or filter.
 func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *request, error) {
 	names, err := a.config.Tenancy.ForRead(r)
 	if err != nil {
@@ -179,10 +181,15 @@ func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *req
 	if err != nil {
 		return nil, nil, err
 	}
-	if ctx, err = answeringFor(ctx, r); err != nil {
+	if ctx, err = answeringFor(ctx, r, parameters); err != nil {
 		return nil, nil, err
 	}
 	req := &request{ended: ctx.Err, header: r.Header, parameters: parameters, consistency: consistency}
+	if seriesfilter.Given(parameters) {
+		if req.filter, err = seriesfilter.Of(r); err != nil {
+			return nil, nil, err
+		}
+	}
 	if req.source, err = a.sourceAt(consistency); err != nil {
 		return nil, nil, err
 	}

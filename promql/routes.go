@@ -11,6 +11,8 @@ import (
 	router "github.com/prometheus/common/route"
 	"github.com/prometheus/prometheus/util/features"
 	"github.com/prometheus/prometheus/util/httputil"
+
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 // route is an endpoint below each of the Prefixes.
@@ -23,6 +25,7 @@ type route struct {
 // routes returns all endpoints below the Prefixes. theirs returns upstream's handler.
 func (a *API) routes(theirs func(path string) http.HandlerFunc, registry features.Collector) []route {
 	timed := func(path string) http.HandlerFunc { return a.withTimes(theirs(path)) }
+	lists := func(next http.HandlerFunc) http.HandlerFunc { return withBareMatch(a.withLabelLists(next)) }
 	routes := []route{
 		{"GET POST", "/query", a.withDefaultRollup(timed("/query"))},
 		{"GET POST", "/query_range", timed("/query_range")},
@@ -34,24 +37,27 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET POST", "/export/csv", a.serveExport(csvRowsOf)},
 
 		{"GET POST", "/series", a.serveSeries},
-		{"GET POST", "/labels", a.withLabelLists(timed("/labels"))},
-		{"GET POST", "/label/{name}/values", withLabelName(a.withLabelLists(timed("/label/:name/values")))}, // Grafana uses POST
-		{"GET POST", "/search/metric_names", a.withLabelLists(a.described(timed("/search/metric_names")))},
-		{"GET POST", "/search/label_names", a.withLabelLists(timed("/search/label_names"))},
-		{"GET POST", "/search/label_values", a.withLabelLists(timed("/search/label_values"))},
+		{"GET POST", "/labels", lists(timed("/labels"))},
+		{"GET POST", "/label/{name}/values", withLabelName(lists(timed("/label/:name/values")))}, // Grafana uses POST
+		{"GET POST", "/search/metric_names", lists(a.described(timed("/search/metric_names")))},
+		{"GET POST", "/search/label_names", lists(timed("/search/label_names"))},
+		{"GET POST", "/search/label_values", lists(timed("/search/label_values"))},
 		{"GET HEAD", "/metadata", a.serveMetadata},
 
-		{"GET HEAD POST", "/status/tsdb", a.serveTSDBStatus}, // a selector may be too long for an address
+		{"GET HEAD POST", "/status/tsdb", withBareMatch(a.serveTSDBStatus)}, // a selector may be too long for an address
 		{"GET HEAD", "/status/buildinfo", a.serveBuildInfo},
-		{"GET HEAD", "/status/active_queries", a.serveActiveQueries(false)},
-		{"DELETE", "/status/active_queries/{id}", a.serveCancelQuery(false)},
+		{"GET HEAD", "/status/active_queries", seriesfilter.Reject(a.serveActiveQueries(false))},
+		{"DELETE", "/status/active_queries/{id}", seriesfilter.Reject(a.serveCancelQuery(false))},
 		{"GET", "/features", a.serveFeatures(registry)},
 		{"GET", "/openapi.yaml", a.serveOpenAPI()},
 		{"POST", "/write", theirs("/write")}, // which says that it is not enabled
 		{"POST", "/otlp/v1/metrics", a.serveNotOffered},
 	}
+	for _, path := range []string{"/rules", "/alerts", "/status/self_metrics"} {
+		routes = append(routes, route{"GET", path, seriesfilter.Reject(theirs(path))})
+	}
 	for _, path := range []string{
-		"/rules", "/alerts", "/alertmanagers", "/status/config", "/status/flags", "/status/runtimeinfo", "/status/self_metrics",
+		"/alertmanagers", "/status/config", "/status/flags", "/status/runtimeinfo",
 		// These are empty.
 		"/scrape_pools", "/scrape_pools/config", "/targets", "/targets/metadata", "/targets/relabel_steps",
 		"/status/tsdb/blocks", "/status/walreplay", "/notifications", "/notifications/live",

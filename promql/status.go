@@ -63,7 +63,7 @@ func (a *API) serveTSDBStatus(w http.ResponseWriter, r *http.Request) {
 		a.refuse(w, quorate.Errorf(quorate.Invalid, "limit %q must be a number from 1 to %d", r.FormValue("limit"), maxStatsLimit))
 		return
 	}
-	if r.Form.Has("match[]") || r.Form.Has("by") {
+	if r.Form.Has("match[]") || r.Form.Has("by") || len(filterOf(r.Context())) > 0 {
 		a.serveSeriesCount(w, r, limit)
 		return
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/console"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
@@ -91,9 +92,9 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	for _, path := range promql.FederatePaths() {
 		routes = append(routes, route{pattern: path, need: access.Read, handler: answers})
 	}
-	routes = append(routes, n.ruleRoutes()...)
+	routes = append(routes, unfiltered(n.ruleRoutes())...)
 	routes = append(routes, n.followRoutes()...)
-	routes = append(routes, n.watchRoutes()...)
+	routes = append(routes, unfiltered(n.watchRoutes())...)
 	if !n.settings.HTTP.EnableAdminAPI {
 		for _, prefix := range promql.Prefixes() { // which says so to everybody who is known
 			routes = append(routes, route{pattern: prefix + "/admin/", need: access.Anyone, handler: answers})
@@ -105,6 +106,14 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	for _, r := range n.adminRoutes() {
 		r.handler = httpserver.SameOrigin(r.handler)
 		routes = append(routes, r)
+	}
+	return routes
+}
+
+// unfiltered makes routes reject the parameters that confine a request to some series.
+func unfiltered(routes []route) []route {
+	for i := range routes {
+		routes[i].handler = seriesfilter.Reject(routes[i].handler.ServeHTTP)
 	}
 	return routes
 }
@@ -246,6 +255,7 @@ func (n *Node) adminRoutes() []route {
 		{pattern: promql.Prefix + "/admin/queries", need: access.AdminCluster, handler: queries},
 		{pattern: promql.Prefix + "/admin/queries/", need: access.AdminCluster, handler: queries},
 	}
+	routes = unfiltered(routes)
 	deletions := n.queries.AdminHandler()
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.AdminTenant, handler: deletions})

@@ -13,6 +13,7 @@ import (
 // loggedParameters are the parameters of admin endpoints. None of them takes a secret. The log
 // leaves out all others, because a client may put a password into any.
 var loggedParameters = []string{
+	"extra_filters", "extra_filters[]", "extra_label",
 	"add", "all", "all_tenants", "certificate", "end", "expires", "from", "future_bound", "id", "keep", "late_window", "limit", "local_for", "loop", "lost", "match[]",
 	"name", "node", "policy", "remove", "replica", "replicas", "retention", "scopes", "set", "shards", "span", "start", "tenant", "timeout", "to",
 	"without_archive",
@@ -29,6 +30,9 @@ func parametersOf(r *http.Request) (logged url.Values, document bool) {
 		logged = r.URL.Query()
 	}
 	maps.DeleteFunc(logged, func(name string, _ []string) bool { return unknown(name) })
+	if err != nil { // or else the handler would act without the malformed parameters
+		r.Form, r.PostForm = nil, nil
+	}
 	return logged, document
 }
 

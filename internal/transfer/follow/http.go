@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 	"github.com/quorate/quorate/internal/wire"
@@ -53,6 +54,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "this node already serves %d streams, try another one", maxStreams))
 		return
 	}
+	filter, err := filterOf(r)
+	if err != nil {
+		httperror.Refuse(w, err)
+		return
+	}
 	c, from, err := h.parse(r)
 	if err != nil {
 		httperror.Refuse(w, err)
@@ -60,7 +66,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/stream+json; charset=utf-8")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold lines back
-	s := &stream{w: w, control: http.NewResponseController(w)}
+	s := &stream{w: w, control: http.NewResponseController(w), filter: filter}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	if err := s.Reached(from); err != nil {
@@ -78,6 +84,20 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Logger.Warn("a stream of writes has ended", "err", err)
 		panic(http.ErrAbortHandler) // so that the client sees that it has not all
 	}
+}
+
+// filterOf returns the series that a request follows.
+func filterOf(r *http.Request) (seriesfilter.Filter, error) {
+	extra, err := seriesfilter.Of(r)
+	if err != nil {
+		return nil, err
+	}
+	query := r.URL.Query()
+	if query.Has("start") || query.Has("end") {
+		return nil, quorate.Errorf(quorate.Invalid, "a stream takes a position, not start or end; /api/v1/export reads a time range")
+	}
+	selected, err := seriesfilter.Parse("match[]", append(query["match[]"], query["match"]...))
+	return extra.And(selected), err
 }
 
 // parse returns what the request follows, and from where.
@@ -138,6 +158,7 @@ type stream struct {
 	control  *http.ResponseController
 	lines    sampletext.JSONLines
 	runs     runs
+	filter   seriesfilter.Filter
 	text     []byte
 	position Position
 }
@@ -192,6 +213,9 @@ func (s *stream) Rows(_ context.Context, rows []wire.Batch) error {
 	defer s.mu.Unlock()
 	for i := range rows {
 		err := s.runs.each(&rows[i], func(run *sampletext.Run) error {
+			if !s.filter.Admits(run.Series) {
+				return nil
+			}
 			if s.text = s.lines.Append(s.text, run); len(s.text) < 64<<10 {
 				return nil
 			}

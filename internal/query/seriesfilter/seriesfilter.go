@@ -1,0 +1,141 @@
+// Package seriesfilter reads the parameters extra_label and extra_filters[]. Proxies and data sources
+// that were made for VictoriaMetrics add them to confine a request to some series.
+//
+// An endpoint either obeys them or rejects them. It never ignores them.
+package seriesfilter
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
+)
+
+// mostGiven limits the alternatives, each of which costs a read, and the labels.
+const mostGiven = 64
+
+// Filter admits the series that match at least one of its selectors. An empty Filter admits all.
+type Filter [][]*labels.Matcher
+
+// Of returns the filter of a request. The caller has parsed the form in its body, if there is one.
+// A series must pass the URL's filter and the body's, so a client cannot widen what a proxy has
+// added. Errors are of kind Invalid.
+func Of(r *http.Request) (Filter, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "error parsing form values: %w", err)
+	}
+	inURL, err := parse(query)
+	if err != nil {
+		return nil, err
+	}
+	inBody, err := parse(r.PostForm)
+	if err != nil {
+		return nil, err
+	}
+	if n := max(len(inURL), 1) * max(len(inBody), 1); n > mostGiven {
+		return nil, quorate.Errorf(quorate.Invalid, "extra_filters[] gives %d alternatives, the limit is %d", n, mostGiven)
+	}
+	return inURL.And(inBody), nil
+}
+
+// Given reports whether parameters have a filter, valid or not.
+func Given(parameters url.Values) bool {
+	for name := range parameters {
+		if isFilter(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// isFilter also knows misspelt names, so that they are rejected.
+func isFilter(name string) bool {
+	return strings.HasPrefix(name, "extra_label") || strings.HasPrefix(name, "extra_filter")
+}
+
+func parse(parameters url.Values) (Filter, error) {
+	for name := range parameters {
+		if isFilter(name) && name != "extra_label" && name != "extra_filters[]" && name != "extra_filters" {
+			return nil, quorate.Errorf(quorate.Invalid, "unknown parameter %q: use extra_label or extra_filters[]", name)
+		}
+	}
+	alternatives, err := Parse("extra_filters[]", slices.Concat(parameters["extra_filters[]"], parameters["extra_filters"]))
+	if err != nil || !parameters.Has("extra_label") {
+		return alternatives, err
+	}
+	var required []*labels.Matcher
+	for _, text := range parameters["extra_label"] {
+		name, value, found := strings.Cut(text, "=")
+		if !found || name == "" || !utf8.ValidString(text) {
+			return nil, quorate.Errorf(quorate.Invalid, "extra_label is %q, must be name=value with the name of a label", text)
+		}
+		if required = append(required, &labels.Matcher{Type: labels.MatchEqual, Name: name, Value: value}); len(required) > mostGiven {
+			return nil, quorate.Errorf(quorate.Invalid, "extra_label is given for more than %d labels", mostGiven)
+		}
+	}
+	return alternatives.Narrow(required), nil
+}
+
+// Parse returns the filter with the selectors of a parameter. Errors are of kind Invalid.
+func Parse(parameter string, selectors []string) (Filter, error) {
+	if len(selectors) > mostGiven {
+		return nil, quorate.Errorf(quorate.Invalid, "%s gives %d alternatives, the limit is %d", parameter, len(selectors), mostGiven)
+	}
+	f, err := parser.NewParser(parser.Options{}).ParseMetricSelectors(selectors)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %w", parameter, err)
+	}
+	return f, nil
+}
+
+// And returns the filter of the series that pass both.
+func (f Filter) And(other Filter) Filter {
+	if len(other) == 0 {
+		return f
+	}
+	return f.Narrow(other...)
+}
+
+// Narrow returns selectors for the series that pass the filter and match one of the given selectors.
+// A series may match several of them.
+func (f Filter) Narrow(selectors ...[]*labels.Matcher) (narrowed [][]*labels.Matcher) {
+	if len(f) == 0 {
+		return selectors
+	}
+	for _, matchers := range selectors {
+		for _, alternative := range f {
+			narrowed = append(narrowed, slices.Concat(matchers, alternative))
+		}
+	}
+	return narrowed
+}
+
+// Admits reports whether a series passes the filter.
+func (f Filter) Admits(series labels.Labels) bool {
+	return len(f) == 0 || slices.ContainsFunc(f, func(matchers []*labels.Matcher) bool {
+		return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(series.Get(m.Name)) })
+	})
+}
+
+// Reject guards an endpoint that cannot be confined to some series. It does not read the body.
+func Reject(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		f, err := Of(r)
+		if len(f) > 0 {
+			err = quorate.Errorf(quorate.Invalid, "%s cannot be narrowed by extra_label or extra_filters[]", r.URL.Path)
+		}
+		if err != nil {
+			httperror.Refuse(w, err)
+			return
+		}
+		next(w, r)
+	}
+}
