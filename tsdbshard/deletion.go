@@ -99,7 +99,7 @@ func (t *table) forget(series refRuns) {
 func (s *Shard) selectSeries(d *wire.Deletion) (refRuns, error) {
 	v := &View{shard: s, st: s.st, catalog: s.st.table.catalog()}
 	r := &indexReader{tv: v.tenant(d.Tenant)}
-	selected, err := tsdb.PostingsForMatchers(uncanceled{}, r, slices.Clone(d.Matchers)...)
+	selected, err := tsdb.PostingsForMatchers(uncanceled{}, r, d.IndexMatchers()...)
 	if err != nil {
 		return nil, err
 	}

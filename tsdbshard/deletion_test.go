@@ -380,3 +380,21 @@ func TestDirectoriesOfDifferentBlocksDiffer(t *testing.T) {
 		seen[e.directory] = says
 	}
 }
+
+func TestACommittedDeletionWithABlankMatcherIsApplied(t *testing.T) {
+	for kind, deleted := range map[labels.MatchType]int{labels.MatchEqual: 1, labels.MatchRegexp: 1, labels.MatchNotEqual: 0, labels.MatchNotRegexp: 0} {
+		matchers := []*labels.Matcher{named("a"), labels.MustNewMatcher(kind, "", "")}
+		r := newRig(t, t.TempDir(), openRange(0, 100))
+		both := batchOf(1, 1).float(canonical("__name__", "a"), 1, 1).float(canonical("__name__", "b"), 1, 1)
+		r.write(&both.Batch)
+		require.Equal(t, deleted, r.delete(0, 100, matchers...).Series, kind)
+
+		r.write(&both.Batch)
+		r.seal(wire.Seal{Intent: 1})
+		sealed := r.canonical(nil)
+		left := dumpSealed(t, sealed, []wire.NumberedDeletion{{ID: 1, Deletion: wire.Deletion{Tenant: 1, MaxTime: 100, Matchers: matchers}}}, 1)
+		require.Len(t, left[1].samples, 2-deleted, kind)
+		require.NoError(t, sealed.Close())
+		require.NoError(t, r.shard.Close())
+	}
+}

@@ -103,7 +103,7 @@ func (m *tenantMask) tombstones(t *block.CanonicalTenant) (tombstoneList, error)
 	}
 	var list tombstoneList
 	for _, d := range m.deletions {
-		selected, err := tsdb.PostingsForMatchers(uncanceled{}, index, slices.Clone(d.Deletion.Matchers)...)
+		selected, err := tsdb.PostingsForMatchers(uncanceled{}, index, d.Deletion.IndexMatchers()...)
 		if err != nil {
 			return nil, fmt.Errorf("select for deletion %d: %w", d.ID, err)
 		}

@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -43,7 +44,7 @@ func (d *Deletion) Append(dst []byte) []byte {
 	return dst
 }
 
-// Check checks the deletion against the rules that Decode enforces. The error has the
+// Check checks the deletion before it is proposed. The error has the
 // kind Invalid and names the rule.
 func (d *Deletion) Check() error {
 	switch {
@@ -51,11 +52,33 @@ func (d *Deletion) Check() error {
 		return quorate.Errorf(quorate.Invalid, "deletion: start %s is after end %s", quorate.FormatTime(d.MinTime), quorate.FormatTime(d.MaxTime))
 	case len(d.Matchers) == 0 || len(d.Matchers) > MaxDeletionMatchers:
 		return quorate.Errorf(quorate.Invalid, "deletion: %d matchers, want 1 to %d", len(d.Matchers), MaxDeletionMatchers)
+	case slices.ContainsFunc(d.Matchers, isBlank):
+		return quorate.Errorf(quorate.Invalid, "deletion: a matcher has neither a label name nor a value")
 	}
 	if n := len(d.Append(nil)); n > MaxDeletionBytes {
 		return quorate.Errorf(quorate.Invalid, "deletion: %d bytes of matchers are over the limit of %d", n, MaxDeletionBytes)
 	}
 	return nil
+}
+
+// isBlank reports whether Prometheus' index takes a matcher for the key of all series.
+func isBlank(m *labels.Matcher) bool { return m.Name == "" && m.Value == "" }
+
+// IndexMatchers returns a copy of the matchers for tsdb.PostingsForMatchers, which fails at a blank
+// matcher among others. Logs of older releases may have one.
+func (d *Deletion) IndexMatchers() []*labels.Matcher {
+	matchers := slices.Clone(d.Matchers)
+	for i, m := range matchers {
+		if !isBlank(m) || len(matchers) == 1 {
+			continue
+		}
+		same := labels.MatchNotRegexp
+		if m.Matches("") {
+			same = labels.MatchRegexp
+		}
+		matchers[i] = labels.MustNewMatcher(same, labels.MetricName, ".*")
+	}
+	return matchers
 }
 
 // DecodeDeletion decodes what Append encoded. The error wraps ErrCorrupt.

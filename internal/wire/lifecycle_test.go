@@ -133,3 +133,9 @@ func FuzzLifecycleCommands(f *testing.F) {
 		}
 	})
 }
+
+func TestADeletionWithABlankMatcherIsNotProposed(t *testing.T) {
+	d := testDeletion()
+	d.Matchers = append(d.Matchers, labels.MustNewMatcher(labels.MatchEqual, "", ""))
+	require.ErrorContains(t, d.Check(), "neither a label name nor a value")
+}
