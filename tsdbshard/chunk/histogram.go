@@ -35,6 +35,7 @@ func (k Kind) encoding() chunkenc.Encoding {
 // ready to use.
 type Open struct {
 	kind       Kind
+	far        bool           // the last histogram has far buckets
 	chunk      chunkenc.Chunk // nil while there is no sample
 	app        chunkenc.Appender
 	mint, maxt int64
@@ -68,10 +69,12 @@ func (o *Open) Append(s Sample) (before Chunk, full bool, err error) {
 		kind = FloatHistograms
 	}
 	var previous chunkenc.Appender
-	if o.chunk != nil && (o.kind != kind || o.isFull()) {
+	far := hasFarBuckets(&s)
+	if o.chunk != nil && (o.kind != kind || o.isFull() || far || o.far) {
 		before, full, previous = o.Chunk(), true, o.app
 		o.chunk = nil
 	}
+	o.far = far
 	if o.chunk == nil {
 		o.kind = kind
 		if o.chunk, err = chunkenc.NewEmptyChunk(kind.encoding()); err != nil {
@@ -118,6 +121,26 @@ func (o *Open) append(previous chunkenc.Appender, s Sample) (before Chunk, err e
 func (o *Open) isFull() bool {
 	n := o.chunk.NumSamples()
 	return n >= maxHistogramRows || n >= minHistogramRows && len(o.chunk.Bytes()) >= targetHistogramBytes
+}
+
+// hasFarBuckets reports whether a histogram needs a chunk of its own. chunkenc joins the spans of
+// a chunk's histograms, and cuts the distances between them to 32 bits (expandSpansBothWays).
+func hasFarBuckets(s *Sample) bool {
+	if s.H != nil {
+		return reachFar(s.H.PositiveSpans) || reachFar(s.H.NegativeSpans)
+	}
+	return reachFar(s.FH.PositiveSpans) || reachFar(s.FH.NegativeSpans)
+}
+
+func reachFar(spans []histogram.Span) bool {
+	const far = 1 << 29 // the bucket of the largest float has an index of 2^18
+	index := int64(0)
+	for _, s := range spans {
+		if index += int64(s.Offset) + int64(s.Length); index < -far || index > far {
+			return true
+		}
+	}
+	return false
 }
 
 var errHistogramShape = errors.New("spans and buckets of a histogram do not match")
