@@ -74,14 +74,14 @@ type Maker struct {
 
 // Of summarizes the chunks of a series. The results are valid until the next call.
 //
-// The day is nil if the series has no number, or an odd sample: a native histogram, NaN, -0, or
-// a value so large that the order of additions decides whether a sum overflows. Its chunks have no
-// summaries either then.
+// The day is nil if the series has no number, 2^32 of them, or an odd sample: a native histogram,
+// NaN, -0, or a value so large that the order of additions decides whether a sum overflows. Its
+// chunks have no summaries either then.
 func (m *Maker) Of(chunks []chunk.Chunk) (day *Day, each []Chunk, err error) {
 	m.day, m.chunks = Day{}, m.chunks[:0]
 	for i := range chunks {
 		c := &chunks[i]
-		if c.Kind != chunk.Floats {
+		if c.Kind != chunk.Floats || uint64(m.day.Samples)+uint64(c.Rows) > math.MaxUint32 {
 			return nil, nil, nil
 		}
 		if m.values, err = m.decoder.AppendValues(m.values[:0], c); err != nil {

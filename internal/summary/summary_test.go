@@ -193,3 +193,10 @@ func BenchmarkSummaries(b *testing.B) {
 		})
 	}
 }
+
+func TestASeriesWhoseSamplesCannotBeCountedHasNoSummary(t *testing.T) {
+	chunks := append(chunksOf(t, 1, 2), chunk.Chunk{Kind: chunk.Floats, Rows: math.MaxUint32 - 1}) // stands for many
+	day, _, err := new(Maker).Of(chunks)
+	require.NoError(t, err)
+	require.Nil(t, day)
+}
