@@ -49,6 +49,26 @@ func (c *Canonical) MetadataAll(visit func(quorate.TenantID, wire.Metadata) erro
 	return c.metadata(visit)
 }
 
+// IndexSize returns the stored bytes of the names that cannot be spread over pages: those of
+// labels, and those of metric families in the directory. entries counts series, label pairs and
+// metadata.
+func (c *Canonical) IndexSize() (nameBytes, entries int64, err error) {
+	for e := range c.dir.tenants.all {
+		entries += int64(e.series) + int64(e.pairs)
+	}
+	for _, e := range c.dir.sections[pageMetadata].pages {
+		nameBytes, entries = nameBytes+int64(len(e.key)), entries+int64(e.rows)
+	}
+	for i := range c.count(pageNames) {
+		e, err := c.entry(pageNames, i)
+		if err != nil {
+			return 0, 0, err
+		}
+		nameBytes += int64(e.length)
+	}
+	return nameBytes, entries, nil
+}
+
 // privateCacheBytes is the size of a reader's own cache if the block has none.
 const privateCacheBytes = 8 << 20
 

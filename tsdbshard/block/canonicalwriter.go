@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/quorate/quorate"
@@ -128,8 +129,8 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	if err := checkChunks(chunks); err != nil {
 		return err
 	}
-	if len(chunks) > maxSeriesChunks {
-		return fmt.Errorf("%d chunks exceed the limit of %d", len(chunks), maxSeriesChunks)
+	if uint64(w.shapes.table.n)+uint64(len(chunks)) > math.MaxUint32 {
+		return errTooManyShapes
 	}
 	if n, r := len(chunks), w.header.canonical.Range; n > 0 && (!r.Contains(chunks[0].MinTime) || !r.Contains(chunks[n-1].MaxTime)) {
 		return fmt.Errorf("samples from %d to %d are outside %v", chunks[0].MinTime, chunks[n-1].MaxTime, r)
@@ -257,11 +258,11 @@ func (w *indexWriter) end(t *tenantEntry) {
 
 	// One array holds all lists: ends[i] is the current end of the list of pair i.
 	lists := make([]uint32, w.total)
-	ends := make([]uint32, len(order))
-	at := uint32(0)
+	ends := make([]int, len(order))
+	at := 0
 	for i, n := range order {
 		ends[i] = at
-		at += w.table.pair(n).series
+		at += int(w.table.pair(n).series)
 	}
 	c := cursor.Cursor{B: w.rows}
 	for i := range w.n {
@@ -276,7 +277,7 @@ func (w *indexWriter) end(t *tenantEntry) {
 		w.series.add(w.next, w.row)
 		w.next++
 	}
-	from := uint32(0)
+	from := 0
 	for i, to := range ends {
 		for list := lists[from:to]; len(list) > 0; {
 			n := min(postingsPiece, len(list))

@@ -91,7 +91,7 @@ func (t *CanonicalTenant) shapesOf(dst []uint32, number uint32) ([]uint32, error
 	}
 	c := cursor.Cursor{B: row}
 	skipPairs(&c)
-	if dst = readShapeRuns(&c, dst); c.Bad {
+	if dst = readShapeRuns(&c, dst, t.f.mostChunks()); c.Bad {
 		return dst, t.f.at(pageSeries, page, fmt.Errorf("%w: row of series %d", ErrDamaged, number))
 	}
 	return dst, nil

@@ -122,7 +122,7 @@ func (f *fileWriter) writeLeaves() {
 			continue
 		}
 		f.entries = slices.DeleteFunc(f.entries, func(e pageEntry) bool { return e.kind == pageKind(kind) })
-		for listed := range slices.Chunk(pages, f.leaves.each) {
+		for listed := range slices.Chunk(pages, f.leaves.eachOf(pages)) {
 			e := pageEntry{kind: pageKind(kind), leaf: true, first: listed[0].first, continued: listed[0].continued, rows: uint32(len(listed))}
 			f.writePage(e, appendEntries(nil, f.version, listed), true)
 		}

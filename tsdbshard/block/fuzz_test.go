@@ -41,7 +41,7 @@ func FuzzPage(f *testing.F) {
 		// Add a valid checksum, so that the fuzzer gets past it.
 		body, err := pageBody(binary.LittleEndian.AppendUint32(slices.Clone(framed), checksum(framed)), pageSeries)
 		refuses(t, err)
-		if err == nil && len(body) > maxBodyBytes {
+		if err == nil && len(body) > max(len(framed), mostCompressed) {
 			t.Fatalf("a body of %d bytes", len(body))
 		}
 	})
@@ -173,6 +173,6 @@ func fuzzBlobs(t *testing.T, body []byte) {
 		refuses(t, err)
 		c := cursor.Cursor{B: row}
 		readPairs(&c, nil, 1<<32-1)
-		readShapeRuns(&c, nil)
+		readShapeRuns(&c, nil, 1<<20)
 	}
 }

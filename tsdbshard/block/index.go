@@ -333,7 +333,7 @@ func (r *indexReader) Series(ref storage.SeriesRef, builder *labels.ScratchBuild
 		return err
 	}
 	c := cursor.Cursor{B: rest}
-	r.runs = readShapeRuns(&c, r.runs[:0])
+	r.runs = readShapeRuns(&c, r.runs[:0], r.t.f.mostChunks())
 	if c.Bad {
 		return r.damaged(number, "shapes")
 	}

@@ -19,6 +19,15 @@ type leafRule struct {
 
 var defaultLeaves = leafRule{direct: 64, each: 512}
 
+// eachOf returns how many of these pages a leaf lists: fewer than usual if their keys are huge.
+func (r leafRule) eachOf(pages []pageEntry) int {
+	longest := 1
+	for i := range pages {
+		longest = max(longest, len(pages[i].key))
+	}
+	return max(min(r.each, mostCompressed/longest), 1)
+}
+
 // leafPage is a parsed leaf.
 type leafPage struct{ pages []pageEntry }
 

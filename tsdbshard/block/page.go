@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"math"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -17,9 +18,12 @@ const (
 	pageTailBytes  = 4 // CRC32C of everything before it
 	pageFrameBytes = pageHeadBytes + pageTailBytes
 
-	// maxBodyBytes is the maximum size of a page's body before compression. Pages are
-	// closed far below it; only a single huge row comes close.
-	maxBodyBytes = 1 << 28
+	// maxBodyBytes is the maximum size of a page's body. Pages are closed far below it;
+	// only a single huge row or the directory comes close.
+	maxBodyBytes = math.MaxUint32 - pageFrameBytes
+	// mostCompressed is the largest body that is compressed. It bounds what a small page can
+	// make a reader allocate.
+	mostCompressed = 1 << 28
 
 	flagZstd = 1 // the body is its uncompressed length and a zstd frame
 )
@@ -83,13 +87,13 @@ const leastCompressed = 256
 // compressed if that saves at least a tenth. Otherwise the time to decompress is not
 // worth it.
 func appendPage(dst []byte, kind pageKind, body []byte, compress bool) ([]byte, error) {
-	if len(body) > maxBodyBytes {
-		return dst, fmt.Errorf("%v page of %d bytes exceeds the limit of %d", kind, len(body), maxBodyBytes)
+	if int64(len(body)) > maxBodyBytes {
+		return dst, fmt.Errorf("%v page of %d bytes exceeds the limit of %d", kind, len(body), int64(maxBodyBytes))
 	}
 	from := len(dst)
 	dst = append(dst, byte(kind), 0, 0, 0, 0, 0)
 	at := len(dst)
-	compress = compress && len(body) >= leastCompressed
+	compress = compress && len(body) >= leastCompressed && len(body) <= mostCompressed
 	if compress {
 		dst = zstd.EncodeTo(binary.AppendUvarint(dst, uint64(len(body))), body)
 		dst[from+1] = flagZstd
@@ -128,7 +132,7 @@ func decompress(body []byte) ([]byte, error) {
 	c := cursor.Cursor{B: body}
 	n := c.Uvarint()
 	var h zstd.Header
-	if err := h.Decode(c.B); c.Bad || err != nil || n > maxBodyBytes || !h.HasFCS || h.FrameContentSize != n {
+	if err := h.Decode(c.B); c.Bad || err != nil || n > mostCompressed || !h.HasFCS || h.FrameContentSize != n {
 		return nil, fmt.Errorf("%w: bad length of a compressed page", ErrDamaged)
 	}
 	if most, one := frameBound(c.B, &h); !one || n > most {

@@ -73,12 +73,14 @@ func skipPairs(c *cursor.Cursor) {
 	}
 }
 
-// maxSeriesChunks is the maximum number of chunks of a series. A run of shapes takes a
-// few bytes whatever its length, so readers must not trust any length.
-const maxSeriesChunks = 1 << 20
+// mostChunks bounds the chunks of a series. Each of them has another shape.
+func (f *file) mostChunks() uint64 {
+	return uint64(f.count(pageShapes)) * (shapesTarget/leastShapeBytes + 1)
+}
 
-// readShapeRuns appends the shapes of a series' chunks.
-func readShapeRuns(c *cursor.Cursor, dst []uint32) []uint32 {
+// readShapeRuns appends the shapes of a series' chunks, up to a limit. A run of shapes takes a
+// few bytes whatever its length, so readers must not trust any length.
+func readShapeRuns(c *cursor.Cursor, dst []uint32, limit uint64) []uint32 {
 	next := uint64(0)
 	for first := true; len(c.B) > 0; first = false {
 		if first {
@@ -87,7 +89,7 @@ func readShapeRuns(c *cursor.Cursor, dst []uint32) []uint32 {
 			next += uint64(c.Varint())
 		}
 		run := c.Uvarint()
-		if next > math.MaxUint32 || run >= maxSeriesChunks || next+run > math.MaxUint32 || uint64(len(dst))+run >= maxSeriesChunks {
+		if next > math.MaxUint32 || run >= limit || next+run > math.MaxUint32 || uint64(len(dst))+run >= limit {
 			c.Fail()
 			break
 		}

@@ -90,7 +90,7 @@ func (s *SeriesCursor) read() error {
 		return err
 	}
 	c := cursor.Cursor{B: rest}
-	if s.runs = readShapeRuns(&c, s.runs[:0]); c.Bad {
+	if s.runs = readShapeRuns(&c, s.runs[:0], s.f.mostChunks()); c.Bad {
 		return r.damaged(s.number, "shapes")
 	}
 	s.chunks = s.chunks[:0]

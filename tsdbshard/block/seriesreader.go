@@ -188,7 +188,7 @@ func (s *SeriesReader) HasChunks(ref uint32) (bool, error) {
 // readShapes returns the shapes of the series that was read last.
 func (s *SeriesReader) readShapes() ([]uint32, error) {
 	c := cursor.Cursor{B: s.runs}
-	if s.shapes = readShapeRuns(&c, s.shapes[:0]); c.Bad {
+	if s.shapes = readShapeRuns(&c, s.shapes[:0], s.index.t.f.mostChunks()); c.Bad {
 		return nil, s.index.damaged(s.index.t.entry.firstSeries+s.ref-1, "shapes")
 	}
 	return s.shapes, nil

@@ -1,0 +1,56 @@
+package block
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+func TestAPageThatIsTooLargeToDecompressIsStoredAsItIs(t *testing.T) {
+	const size = mostCompressed + 1
+	page, err := appendPage(make([]byte, 0, size+pageFrameBytes), pageNames, make([]byte, size), true)
+	require.NoError(t, err)
+	body, err := pageBody(page, pageNames)
+	require.NoError(t, err)
+	if len(body) != size {
+		t.Errorf("read %d bytes, want %d", len(body), size)
+	}
+}
+
+func TestLeavesListFewerPagesIfTheirKeysAreHuge(t *testing.T) {
+	for length, want := range map[int]int{0: 512, 64 << 10: 512, 8 << 20: 32} {
+		require.Equal(t, want, defaultLeaves.eachOf([]pageEntry{{}, {key: strings.Repeat("x", length)}}))
+	}
+}
+
+// Each reset of a histogram begins a chunk, and so does each change between floats and histograms.
+func TestASeriesMayHaveMoreThanAMillionChunks(t *testing.T) {
+	var enc chunk.Encoder
+	chunks := make([]chunk.Chunk, 1<<20+1)
+	for i := range chunks {
+		_, err := enc.AppendChunks(chunks[:i], []chunk.Sample{{T: testStart + int64(i)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	var b bytes.Buffer
+	w := newTestWriter(&b)
+	require.NoError(t, w.Series(1, wire.AppendLabel(nil, "a", "b"), chunks, nil))
+	_, err := w.Finish()
+	require.NoError(t, err)
+	found, err := Verify(t.Context(), fileOf(b.Bytes()), int64(b.Len()))
+	require.NoError(t, err)
+	require.EqualValues(t, 1<<20+1, found.Samples)
+}
+
+func TestTheNumbersOfShapesDoNotWrapAround(t *testing.T) {
+	long, _ := longRow(t)
+	w := newTestWriter(new(bytes.Buffer))
+	w.shapes.table.n = 1<<32 - 2
+	require.ErrorIs(t, w.Series(1, wire.AppendLabel(nil, "a", "b"), long, nil), errTooManyShapes)
+}
