@@ -103,9 +103,6 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 	var counts applyCounters
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.st.live.full() {
-		s.st.freezeLive()
-	}
 	before := s.st.table.next
 	for k := range batches {
 		n := len(batches[k].Histograms)
@@ -162,6 +159,7 @@ func (w *batchWriter) apply() error {
 	if err := w.define(); err != nil {
 		return err
 	}
+	w.st.makeRoom()
 	info := emptyTenantInfo()
 	w.mint, w.maxt = info.mint, info.maxt
 	if err := w.floats(); err != nil {
@@ -304,6 +302,7 @@ func (w *batchWriter) floats() error {
 			if err := w.float(i, ref); err != nil {
 				return fmt.Errorf("float row %d: %w", i, err)
 			}
+			live = w.st.live
 			continue
 		}
 		if isNewTime {
@@ -320,6 +319,7 @@ func (w *batchWriter) floats() error {
 
 // float judges and applies any row of floats.
 func (w *batchWriter) float(i int, ref uint32) (err error) {
+	w.st.makeRoom() // the row may close chunks of histograms, which are far larger than it
 	b := w.batch
 	s := newestSample{time: b.Timestamps[i], bits: math.Float64bits(b.Values[i]), kind: kindFloat}
 	if len(b.StartTimestamps) > 0 {
@@ -341,9 +341,10 @@ func (w *batchWriter) float(i int, ref uint32) (err error) {
 }
 
 func (w *batchWriter) histograms() error {
-	b, live := w.batch, w.st.live
+	b := w.batch
 	for i, row := range b.HistogramSeries {
-		ref := w.ref(row)
+		w.st.makeRoom()
+		ref, live := w.ref(row), w.st.live
 		encoded, decoded := b.Histograms[i], w.decoded[i]
 		s := newestSample{time: b.HistogramTimestamps[i], bits: wire.HistogramIdentity(encoded), kind: kindHistogram}
 		if len(b.HistogramStartTimestamps) > 0 {

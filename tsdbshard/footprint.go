@@ -32,7 +32,7 @@ const (
 
 	// A seal sorts the series, numbers the labels, and builds the postings.
 	sealBytesPerSeries  = 40
-	sealBytesPerLabel   = 48
+	sealBytesPerLabel   = 52
 	sealBytesPerPosting = 8
 )
 
@@ -44,15 +44,18 @@ func (s *Shard) Footprint() Footprint {
 	return Footprint{}
 }
 
-// setFootprint publishes the footprint of a state, which is nil after Close.
+// setFootprint publishes the footprint and the fill of a state, which is nil after Close.
 func (s *Shard) setFootprint(st *state) {
 	var f Footprint
+	var fill Fill
 	if st != nil {
-		f = st.table.footprint()
+		f, fill = st.table.footprint(), st.table.fill()
 	}
 	if f != s.Footprint() {
-		changed := f // so that only a change allocates
-		s.footprint.Store(&changed)
+		s.footprint.Store(new(f))
+	}
+	if fill != s.Fill() {
+		s.fill.Store(new(fill))
 	}
 }
 

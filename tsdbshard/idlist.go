@@ -115,8 +115,11 @@ func (l *longList) bytes() int64 { return int64(cap(l.open)) + int64(cap(l.block
 // closeRun moves the last run to the open block.
 func (l *longList) closeRun(slab *slab) {
 	n := l.end - l.start
-	before := l.bytes()
-	defer func() { slab.beside += l.bytes() - before }()
+	before, open := l.bytes(), len(l.open)
+	defer func() {
+		slab.beside += l.bytes() - before
+		slab.due += int64(len(l.open) - open)
+	}()
 	l.open = appendRun(l.open, l.openEnd, l.start, n)
 	l.openEnd = l.end
 	l.total += n

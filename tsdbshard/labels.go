@@ -27,6 +27,8 @@ type labelTable struct {
 	pages []*[labelPageRows]labelRow
 	next  uint32
 	names []*labelName
+	// nameBytes is the length of all names.
+	nameBytes int64
 	// previous are the labels of the series defined last. The next series usually
 	// shares all but one or two of them. same marks those that the series before it
 	// had, too: only these are tried first.
@@ -111,6 +113,7 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 		_, text := t.slab.add(name)
 		t.names = append(t.names, &labelName{tenant: tn.index, text: textOf(text)})
 		tn.names[textOf(text)] = n
+		t.nameBytes += int64(len(name))
 	}
 	id := t.next
 	t.next++

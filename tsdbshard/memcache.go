@@ -113,10 +113,6 @@ const (
 	exemplarBytes   = int64(unsafe.Sizeof(exemplarRow{}))
 )
 
-// full reports whether positions in the memcache are about to run out. It must then be
-// frozen before the next entry.
-func (m *memcache) full() bool { return m.room.full() }
-
 // row returns a series' row for writing.
 func (m *memcache) row(ref uint32) *memRow {
 	page := int(ref >> rowPageBits)

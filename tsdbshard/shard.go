@@ -34,6 +34,7 @@ type Shard struct {
 	memcacheBytes atomic.Int64
 	liveSeries    atomic.Int64
 	footprint     atomic.Pointer[Footprint]
+	fill          atomic.Pointer[Fill]
 
 	// persisting is held while a Persist runs. Restore and Close wait on it for a
 	// Persist that they made void.

@@ -9,10 +9,9 @@ const (
 	slabFirstBlock = 4 << 10 // small, so that an idle shard costs nothing
 	slabBlockBits  = 20
 	slabMaxBlock   = 1 << slabBlockBits
-	// slabFull is the number of blocks at which a slab counts as full. It is three
-	// quarters of the range of positions, so that no single entry or series can exceed
-	// the range.
-	slabFull = 3 << (32 - slabBlockBits - 2)
+	// slabFull is the number of blocks at which a slab counts as full. The positions that
+	// are left suffice for one series, or for the floats of one batch.
+	slabFull = 1<<(32-slabBlockBits) - 256
 )
 
 // slabPos is the position of bytes in a slab: block number and offset. Zero means none.
@@ -27,6 +26,8 @@ type slab struct {
 	bytes  int64 // sum of the lengths of all blocks
 	// beside is the memory that the slab's users have allocated outside of it.
 	beside int64
+	// due are the bytes of open list blocks, which move into the slab when they are closed.
+	due int64
 }
 
 // alloc reserves n bytes. Callers must check regularly whether the slab is full.

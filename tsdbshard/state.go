@@ -88,6 +88,14 @@ func (st *state) freezeLive() {
 	st.live, st.liveSamples = &memcache{epoch: st.epoch}, 0
 }
 
+// makeRoom replaces the live memcache if its positions are about to run out. It may be called
+// within a write entry: no tombstone has that index, so the same ones mask both memcaches.
+func (st *state) makeRoom() {
+	if st.live.room.full() {
+		st.freezeLive()
+	}
+}
+
 // needed returns the tombstones that mask a file or a frozen memcache. The first of
 // these has the lowest end.
 func (l tombstoneList) needed(files []*blockFile, frozen []frozenCache) tombstoneList {
@@ -123,6 +131,8 @@ func (st *state) setMetadata(tn *tenant, m wire.Metadata) bool {
 	}
 	if st.table.slab.beside += metadataBytes(m); known {
 		st.table.slab.beside -= metadataBytes(old)
+	} else {
+		st.table.familyBytes += int64(len(m.Family))
 	}
 	shared := slices.ContainsFunc(st.views, func(v *View) bool { return v.epoch > tn.metadataEpoch })
 	switch {

@@ -78,6 +78,8 @@ type table struct {
 	byID    map[quorate.TenantID]*tenant
 	// postings is the number of labels of all series together.
 	postings int64
+	// familyBytes is the length of the names of all metric families with metadata.
+	familyBytes int64
 	// Scratch space.
 	ids    []uint32
 	record []byte
@@ -220,7 +222,7 @@ func (t *table) define(tn *tenant, canonical []byte) (ref uint32, isNew bool, er
 		return ref, false, nil
 	}
 	ref = t.next
-	// The result must depend only on the series defined before.
+	// Leaders reject new series long before this; see Capacity.
 	if ref > uint32(wire.MaxSeriesRef) || t.slab.full() || len(t.tenants) > maxTenants {
 		return 0, false, fmt.Errorf("define series %d: %w", ref, errTableFull)
 	}
