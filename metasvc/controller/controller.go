@@ -94,6 +94,7 @@ type Controller struct {
 	quiet   quietSets
 	// admissions decides, for Decide, which commands may open sets for old samples.
 	admissions *admissions
+	size       stateSize
 
 	// These fields belong to Run.
 	// soon is true if the next pass should run early, because there is more to do.
@@ -122,7 +123,7 @@ func NewController(cfg Config) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Controller{cfg: cfg, admissions: newAdmissions()}
+	c := &Controller{cfg: cfg, admissions: newAdmissions(), size: stateSize{limit: maxStateBytes}}
 	if c.metrics, err = newControllerMetrics(cfg.Registerer); err != nil {
 		return nil, fmt.Errorf("metadata controller metrics: %w", err)
 	}

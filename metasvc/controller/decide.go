@@ -16,13 +16,17 @@ import (
 // such a command. Other commands are returned unchanged.
 //
 // The error is of kind Unavailable, or a *Refusal if the leader itself refuses the
-// command: there is no room for old samples, or the elected replica is not silent.
+// command: the metadata is full, there is no room for old samples, or the elected replica
+// is not silent.
 func (c *Controller) Decide(ctx context.Context, command []byte) ([]byte, error) {
 	decoded, err := clusterstate.DecodeCommand(command)
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "metadata command: %w", err)
 	}
-	var refused *clusterstate.Refusal
+	refused := c.admitGrowth(decoded, len(command))
+	if refused != nil {
+		return nil, refused
+	}
 	switch decoded.(type) {
 	case clusterstate.PlanBucket, clusterstate.PlanOverlay:
 		c.cfg.StateMachine.Read(func(s *clusterstate.State) {
