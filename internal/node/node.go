@@ -44,6 +44,7 @@ import (
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/remote"
+	"github.com/quorate/quorate/tsdbshard"
 )
 
 // metadataTimeout bounds how long a start waits for the metadata leader.
@@ -70,6 +71,8 @@ type Options struct {
 	Free func(dir string) (int64, error)
 	// OpenStore opens the store of an archive; nil means store.Open.
 	OpenStore func(at store.Location, optionsFile string) (store.Store, error)
+	// Capacity is the fill from which a set gets no new series; zero means tsdbshard.Capacity.
+	Capacity tsdbshard.Fill
 }
 
 // Node is one running process of the cluster.
@@ -326,6 +329,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Archive:  n.mount,
 		Replicas: n.open,
 		Series:   n.series.keeper,
+		Capacity: n.options.Capacity,
 
 		Processors: n.workers,
 		Flush: lifecycle.FlushLimits{

@@ -33,6 +33,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	for id, drops := range n.forwarders.Drops() {
 		r.Dropped[id] = problems.Drops(drops)
 	}
+	r.Capacity = n.capacityReport()
 	certificates{n.settings}.each(func(listener string, expiry time.Time, err error) {
 		if err != nil {
 			expiry = time.Time{}
@@ -40,6 +41,18 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		r.Certificates[listener] = expiry
 	})
 	return r
+}
+
+// capacityReport returns how near the node's replicas are to their fixed limits.
+func (n *Node) capacityReport() problems.Capacity {
+	var c problems.Capacity
+	for _, r := range n.open.Open() {
+		c.Note(r.Set(), problems.FixedLimit(r.NearestLimit()))
+	}
+	if controller := n.meta.Controller(); controller != nil {
+		c.Metadata.Used, c.Metadata.Limit = controller.StateBytes()
+	}
+	return c
 }
 
 // memoryUsed returns which part of Go's memory limit the last garbage collection has left in use.

@@ -102,8 +102,8 @@ type BatchResult struct {
 	Excess      []int
 	SeriesLimit int
 	PerMetric   bool
-	// NoMemory, unless it is empty, says which node has no memory for Excess. They are over no
-	// limit of the tenant then.
+	// NoMemory, unless it is empty, says which node has no memory for Excess, or that the set is
+	// full. They are over no limit of the tenant then.
 	NoMemory string
 	// MemoryComes means that sets are being sealed, and that this will make room for Excess.
 	MemoryComes bool

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
 )
 
 const (
@@ -39,6 +40,8 @@ type Config struct {
 	Metadata func() *raftset.Group
 	// Series keeps the tenants' limits of active series. Nil means that there are none.
 	Series *serieslimit.Keeper
+	// Capacity is the fill from which a set gets no new series. Zero means tsdbshard.Capacity.
+	Capacity tsdbshard.Fill
 	// SealBytes bounds the memory of the seals that run together. A larger seal runs alone. Zero
 	// means no bound.
 	SealBytes int64

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -134,7 +135,22 @@ func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.S
 	served := router.NewReplica(r.set, group, shard, router.ClientMeta{Client: m.cfg.Client})
 	served.AdmitBy(func() error { return m.refused(r) })
 	served.LimitSeries(m.cfg.Series)
+	served.LimitFill(cmp.Or(m.cfg.Capacity, tsdbshard.Capacity()), func() (tsdbshard.Fill, bool) { return m.baseFill(r.set) })
 	m.cfg.Replicas.Add(served)
+}
+
+// baseFill returns the fill of the set below an overlay. It is zero for other sets.
+func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, known bool) {
+	set := m.cfg.Client.Map().Set(id)
+	if set == nil || set.Base == 0 {
+		return tsdbshard.Fill{}, set != nil
+	}
+	base, unpin := m.pinBase(set.Base)
+	defer unpin()
+	if base == nil {
+		return tsdbshard.Fill{}, false
+	}
+	return base.Fill()
 }
 
 // serveSealed adds a sealed replica to the router, in place of the previous one. The

@@ -10,7 +10,7 @@ import (
 // shortFor is how long after a rejection a set counts as being without memory.
 const shortFor = time.Minute
 
-// noteNoMemory records that new series were just rejected for lack of memory.
+// noteNoMemory records that new series were just rejected for lack of memory, or that the set is full.
 func (r *Replica) noteNoMemory() {
 	now := time.Now()
 	r.noMemory.Store(&now)

@@ -29,7 +29,8 @@ type Replica struct {
 	// admit is called before each proposal. Nil admits all.
 	admit func() error
 	// series limits the tenants' series. Nil admits all.
-	series *serieslimit.Keeper
+	series   *serieslimit.Keeper
+	capacity capacity
 	// noMemory is when new series were last rejected for lack of memory, or nil.
 	noMemory atomic.Pointer[time.Time]
 
@@ -58,7 +59,7 @@ var (
 
 // NewReplica returns an open replica, made of a group and its shard.
 func NewReplica(set quorate.ReplicaSetID, group *raftset.Group, shard *tsdbshard.Shard, meta Meta) *Replica {
-	return &Replica{set: set, group: group, shard: shard, meta: meta}
+	return &Replica{set: set, group: group, shard: shard, meta: meta, capacity: capacity{limit: tsdbshard.Capacity()}}
 }
 
 // AdmitBy sets a function that can refuse writes and deletions before they are
@@ -117,11 +118,21 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 				NoMemory: admission.NoMemory, MemoryComes: admission.MemoryComes,
 			}, nil
 		}
-		result, err := propose[*wire.BatchResult](ctx, r, wire.KindWrite, r.withoutNewFamilies(batch))
+		result, err := r.proposeWrite(ctx, batch)
 		admission.Done(err == nil && result.Status == wire.BatchApplied)
 		return result, err
 	}
-	return propose[*wire.BatchResult](ctx, r, wire.KindWrite, batch)
+	return r.proposeWrite(ctx, batch)
+}
+
+// proposeWrite proposes a batch that the set has room for.
+func (r *Replica) proposeWrite(ctx context.Context, batch []byte) (*wire.BatchResult, error) {
+	if _, leads := r.group.Leadership(); leads { // a follower may lack series that the set has
+		if rejected := r.rejectIfFull(batch); rejected != nil {
+			return rejected, nil
+		}
+	}
+	return propose[*wire.BatchResult](ctx, r, wire.KindWrite, r.withoutNewFamilies(batch))
 }
 
 // Delete proposes one encoded wire.Deletion and returns the result of Apply. This

@@ -132,6 +132,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.disagreements()
 	f.few()
 	f.seals()
+	f.capacity()
 	f.reports()
 	f.archive()
 	if !p.Map.Cluster.OnHold() {

@@ -44,6 +44,8 @@ type Report struct {
 	OpenFiles float64 `json:"open_files,omitempty"`
 	// Series is the memory of the node's series.
 	Series SeriesMemory `json:"series,omitzero"`
+	// Capacity is how near its replicas are to their fixed limits.
+	Capacity Capacity `json:"capacity,omitzero"`
 	// Archive is how the node does with its cluster's archives.
 	Archive Archive `json:"archive,omitzero"`
 }

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		lower     func(*tsdbshard.Fill)
+		afterSeal int
+	}{
+		"bytes of labels":            {func(f *tsdbshard.Fill) { f.LabelBytes = 10 << 20 }, http.StatusNoContent},
+		"bytes of names":             {func(f *tsdbshard.Fill) { f.NameBytes = 11 }, http.StatusBadRequest},
+		"series and distinct labels": {func(f *tsdbshard.Fill) { f.Entries = 2000 }, http.StatusBadRequest},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, options := testserver.Settings(t.TempDir()), Options{Capacity: tsdbshard.Capacity()}
+			s.Buckets.Shards = 1
+			c.lower(&options.Capacity)
+			n, at := startNodeWith(t, s, options), time.Now().Add(-72*time.Hour).Truncate(time.Minute)
+			status, text := n.importText(t, urls(0, at))
+			for group := 1; status == http.StatusNoContent && group < 10; group++ {
+				status, text = n.importText(t, urls(group, at))
+			}
+			require.Equal(t, http.StatusBadRequest, status)
+			require.Contains(t, text, name)
+
+			at = at.Add(time.Second)
+			status, _ = n.importText(t, urls(10, at)+urls(0, at))
+			require.Equal(t, http.StatusBadRequest, status)
+			got := n.client().Query(t, "", fmt.Sprintf("count(timestamp(requests_total) == %d)", at.Unix()), at.UnixMilli())
+			require.Regexp(t, `\b500]$`, fmt.Sprint(got))
+
+			id := ""
+			for set := range n.capacityReport().Sets {
+				id = fmt.Sprintf("capacity/%d", set)
+			}
+			require.Equal(t, problems.Broken, awaitProblem(t, n, id, true).Level)
+			n.client().Operate(t, http.MethodPost, fmt.Sprintf("seal?start=%d", at.Unix()), new(any))
+			awaitProblem(t, n, id, false)
+			status, text = n.importText(t, urls(10, at))
+			require.Equal(t, c.afterSeal, status, "%.300s", text)
+		})
+	}
+}
