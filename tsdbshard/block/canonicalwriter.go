@@ -21,6 +21,12 @@ const namesTarget = 16 << 10
 // maxShapeMemory bounds the memory of the shapes that a writer remembers.
 const maxShapeMemory = 64 << 20
 
+// Readers before longSeriesFormat take a series of more than shortSeriesChunks for damage.
+const (
+	longSeriesFormat  quorate.Format = 8
+	shortSeriesChunks                = 1 << 20
+)
+
 // CanonicalWriter writes a canonical block in one pass over its series. It keeps
 // no bytes that are passed to it. Samples are written immediately. In memory it holds the
 // index of one tenant at a time (DESIGN.md has bytes per series), up to 64 MiB of
@@ -28,6 +34,7 @@ const maxShapeMemory = 64 << 20
 // that error.
 type CanonicalWriter struct {
 	f       *fileWriter
+	format  quorate.Format
 	header  header
 	summary Summary
 
@@ -55,7 +62,7 @@ func NewCanonicalWriter(w io.Writer, h CanonicalHeader) *CanonicalWriter {
 
 // NewCanonicalWriterOf starts a canonical block of a format on w. The caller publishes the file.
 func NewCanonicalWriterOf(format quorate.Format, w io.Writer, h CanonicalHeader) *CanonicalWriter {
-	c := &CanonicalWriter{header: header{kind: kindCanonical, canonical: h}, summary: emptySummary()}
+	c := &CanonicalWriter{format: format, header: header{kind: kindCanonical, canonical: h}, summary: emptySummary()}
 	c.f = newFileWriter(w, format.Versions().Block, &c.header)
 	if c.f.version >= version2 {
 		c.summaries = newSummariesWriter(c.f, h.Range.Start)
@@ -128,6 +135,9 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	}
 	if err := checkChunks(chunks); err != nil {
 		return err
+	}
+	if len(chunks) > shortSeriesChunks && w.format < longSeriesFormat {
+		return fmt.Errorf("%d chunks need format %d, and the cluster uses format %d", len(chunks), longSeriesFormat, w.format)
 	}
 	if uint64(w.shapes.table.n)+uint64(len(chunks)) > math.MaxUint32 {
 		return errTooManyShapes

@@ -39,6 +39,8 @@ func TestASeriesMayHaveMoreThanAMillionChunks(t *testing.T) {
 		}
 	}
 	var b bytes.Buffer
+	old := NewCanonicalWriterOf(7, new(bytes.Buffer), testCanonical)
+	require.ErrorContains(t, old.Series(1, wire.AppendLabel(nil, "a", "b"), chunks, nil), "need format 8")
 	w := newTestWriter(&b)
 	require.NoError(t, w.Series(1, wire.AppendLabel(nil, "a", "b"), chunks, nil))
 	_, err := w.Finish()
