@@ -54,3 +54,17 @@ func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 		})
 	}
 }
+
+func TestTheWayOutOfAFullSetAltersNoPolicyOfASingleNode(t *testing.T) {
+	t.Parallel()
+	ahead := time.Until(time.Now().Truncate(24 * time.Hour).Add(25 * time.Hour)) // far from the end of a bucket
+	options := Options{Capacity: tsdbshard.Capacity(), Now: func() time.Time { return time.Now().Add(ahead) }}
+	options.Capacity.Entries = 1
+	n := startNodeWith(t, testserver.Settings(t.TempDir()), options)
+	n.importText(t, urls(0, options.Now()))
+	full := n.capacityReport().Sets
+	require.NotEmpty(t, full)
+	for set := range full {
+		require.Equal(t, "quorate ctl buckets cut --policy=default", awaitProblem(t, n, fmt.Sprintf("capacity/%d", set), true).Command)
+	}
+}

@@ -77,6 +77,9 @@ func (f *finder) fullSet(set *metasvc.ReplicaSet, l FixedLimit) {
 	case end.Sub(f.Now) < policy.FutureBound+cutTakes:
 		p.Self = "Its bucket ends at " + quorate.FormatTime(bucket.Range.End) + ". The next one has new sets."
 		p.Todo, p.Command = "If a label has too many values, drop it at the sender.", "quorate ctl tenants top --by series"
+	case len(f.Map.Nodes()) == 1: // its policy may follow its settings
+		p.Todo = "If a label has too many values, drop it at the sender. Otherwise raise buckets.shards and restart. Then begin a new bucket."
+		p.Command = "quorate ctl buckets cut --policy=" + policy.Name
 	default:
 		p.Todo = "If a label has too many values, drop it at the sender. Then begin a new bucket with more shards."
 		p.Command = fmt.Sprintf("quorate ctl policies alter %s --shards=%d && quorate ctl buckets cut --policy=%[1]s",
