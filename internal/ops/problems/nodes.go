@@ -78,7 +78,7 @@ func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 		ID: silentPrefix + n.ID.String(), Level: Attention, What: n.ID.Name + " does not answer", Since: heard, Nodes: []string{n.ID.Name},
 		Effect:  nothingLost + setsHave(replicas) + " a replica less.",
 		Todo:    "Look at the machine and its network (" + n.Address + "). If it comes back, nothing else is to be done.",
-		Command: "quorate ctl nodes describe " + n.ID.Name,
+		Command: f.describeNode(n),
 	}
 	switch left := heard.Add(f.ReplaceAfter).Sub(f.Now); {
 	case replicas == 0:
@@ -96,6 +96,17 @@ func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 		p.Self = "Its replicas are copied to other nodes, as far as these have room."
 	}
 	f.add(p)
+}
+
+// describeNode is the command that shows a node. A name that two nodes have is not enough for it.
+func (f *finder) describeNode(n *metasvc.Node) string {
+	const command = "quorate ctl nodes describe "
+	for _, other := range f.Map.Nodes() {
+		if other.ID != n.ID && other.ID.Name == n.ID.Name && other.State != metasvc.NodeRemoved {
+			return command + n.ID.String()
+		}
+	}
+	return command + n.ID.Name
 }
 
 // hasSuccessor reports whether a node has joined under the name of another one, as after a lost disk.
@@ -147,8 +158,7 @@ func (f *finder) draining(n *metasvc.Node) {
 func (f *finder) space(n *metasvc.Node, beat metasvc.Heartbeat) {
 	p := Problem{
 		ID: "space/" + n.ID.String(), Nodes: []string{n.ID.Name},
-		Todo:    "Free space or add a node. A shorter retention frees space, too.",
-		Command: "quorate ctl nodes describe " + n.ID.Name,
+		Todo: "Free space or add a node. A shorter retention frees space, too.",
 	}
 	switch {
 	case beat.Space >= metasvc.SpaceFull:
@@ -160,6 +170,7 @@ func (f *finder) space(n *metasvc.Node, beat metasvc.Heartbeat) {
 	default:
 		return
 	}
+	p.Command = f.describeNode(n)
 	f.add(p)
 }
 

@@ -85,6 +85,20 @@ func (s *story) says(want ...string) []Problem {
 	return found
 }
 
+func TestTheCommandTellsALostNodeFromItsSuccessor(t *testing.T) {
+	leader, successor := metatest.NewCluster(t), metatest.NodeSpec("n2", "b")
+	successor.ID = metatest.Node("n2", 2)
+	for i, joins := range []clusterstate.NodeSpec{metatest.NodeSpec("n2", "b"), successor} {
+		leader.Must(t, clusterstate.AdmitNode{Node: joins})
+		p := pictureOf(clusterstate.MapOf(leader.Machine.Snapshot()), time.UnixMilli(30*metatest.Hour))
+		delete(p.Beats, node("n2"))
+		want := "quorate ctl nodes describe " + []string{"n2", node("n2").String()}[i]
+		if found, _ := Find(p); len(found) != 1 || found[0].Command != want {
+			t.Errorf("the problems are %+v, want one with %q", found, want)
+		}
+	}
+}
+
 func TestANodeStaysSilentUnderANewMetadataLeader(t *testing.T) {
 	s := newStory(t)
 	s.stop("n3")
