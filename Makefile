@@ -4,7 +4,7 @@
 GO       ?= go
 BIN      ?= bin
 FUZZTIME ?= 6s
-DURATION ?= 3m
+DURATION ?= 0s
 
 .PHONY: help build console test-console packages test-packages run test race lint fuzz e2e faults mutants bench compare prometheus ci soak clean
 

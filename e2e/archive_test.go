@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
-	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -169,7 +168,7 @@ func checkRestored(t *testing.T, s *server, past, live *load, destroyed time.Tim
 		t.Fatal(err)
 	}
 	through, c := status.Restore.Point.Through, newChecker(live)
-	c.announce(loss{period{slices.MaxFunc([]time.Time{through, destroyed.Add(-75 * time.Second)}, time.Time.Compare), destroyed}, 0, math.MaxInt64})
+	c.announce(lossOfAll(period{slices.MaxFunc([]time.Time{through, destroyed.Add(-75 * time.Second)}, time.Time.Compare), destroyed}))
 	for _, tenant := range live.tenants() {
 		testwait.Until(t, "an answer", func() error { return c.read(t.Context(), s.url(""), tenant, 0, live.end()) })
 	}

@@ -35,11 +35,18 @@ func TestTheCheckerFindsEachKindOfViolation(t *testing.T) {
 	type read = []*prompb.TimeSeries
 	all, firstOnly := read{tick(0), tick(1), tick(2)}, read{tick(0), tick(1)}
 	with := func(more *prompb.TimeSeries) []read { return []read{append(slices.Clone(all), more)} }
-	lossOf := func(from, to int) []loss { return []loss{{period{second(from), second(to)}, 0, math.MaxInt64}} }
+	lossOf := func(from, to int) []loss { return []loss{lossOfAll(period{second(from), second(to)})} }
+	isFirst := func(id sampleID) bool { return id.series == 0 }
+	narrow := func(c *checker) *checker { c.narrow(); return c }
+	settle := func(c *checker) *checker { c.settle(); return c }
+	branch := func(c *checker) *checker { return settle(c).branch(second(30)) }
+	earlier := func(c *checker) *checker { return c.branch(second(15)) }
 
 	for name, c := range map[string]struct {
 		reads  []read
 		losses []loss
+		then   func(*checker) *checker
+		later  []read
 		want   readBack
 	}{
 		"all of it":                      {reads: []read{all}},
@@ -68,17 +75,33 @@ func TestTheCheckerFindsEachKindOfViolation(t *testing.T) {
 		"older than the snapshot":        {reads: []read{{}}, losses: lossOf(15, 25), want: readBack{announced: 1, lost: 1}},
 		"written after the disaster":     {reads: []read{firstOnly}, losses: lossOf(5, 15), want: readBack{lost: 1}},
 		"missed before the disaster":     {reads: []read{firstOnly}, losses: lossOf(15, 7200), want: readBack{lost: 1}},
-		"announced for another day":      {reads: []read{firstOnly}, losses: []loss{{period{second(15), second(25)}, 0, w.time(2)}}, want: readBack{lost: 1}},
+		"announced for another day":      {reads: []read{firstOnly}, losses: []loss{{period{second(15), second(25)}, 0, w.time(2), nil}}, want: readBack{lost: 1}},
+		"announced for one series":       {reads: []read{{}}, losses: []loss{{period{second(0), second(25)}, 0, w.time(3), isFirst}}, want: readBack{announced: 1, lost: 1}},
+
+		"taken back":                   {reads: []read{firstOnly}, losses: lossOf(15, 25), then: narrow, later: []read{all}},
+		"not taken back":               {reads: []read{firstOnly}, losses: lossOf(15, 25), then: narrow, later: []read{firstOnly}, want: readBack{lost: 1}},
+		"stale beside a loss":          {reads: []read{{}}, losses: lossOf(15, 25), then: narrow, later: []read{all}, want: readBack{stale: 1}},
+		"lost for good":                {reads: []read{firstOnly}, losses: lossOf(15, 25), then: settle, later: []read{firstOnly}, want: readBack{announced: 1}},
+		"back, and lost later":         {reads: []read{firstOnly, all}, losses: lossOf(15, 25), then: settle, later: []read{firstOnly}, want: readBack{lost: 1}},
+		"a restore of an earlier time": {then: earlier, later: []read{{}}, want: readBack{lost: 1}},
+		"a restore lacks more":         {reads: []read{{tick(0)}}, losses: lossOf(0, 25), then: branch, later: []read{{}}, want: readBack{announced: 1, lost: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			checked := newChecker(l)
-			for _, series := range c.reads {
-				if err := checked.begin("node", "pear", 0, math.MaxInt64).finish(remote.FromQueryResult(false, &prompb.QueryResult{Timeseries: series})); err != nil {
-					t.Fatal(err)
+			check := func(reads []read) {
+				for _, series := range reads {
+					if err := checked.begin("node", "pear", 0, math.MaxInt64).finish(remote.FromQueryResult(false, &prompb.QueryResult{Timeseries: series})); err != nil {
+						t.Fatal(err)
+					}
 				}
 			}
+			check(c.reads)
 			for _, l := range c.losses {
 				checked.announce(l)
+			}
+			if c.then != nil {
+				checked = c.then(checked)
+				check(c.later)
 			}
 			got := checked.verdict()
 			if len(got.problems) != c.want.violations() {

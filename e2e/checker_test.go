@@ -3,6 +3,8 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -23,6 +25,8 @@ import (
 // read has it, and lost otherwise. A read must have nothing that was not sent.
 type checker struct {
 	load *load
+	// horizon is the time from which promises do not count, unless it is zero.
+	horizon time.Time
 
 	mu      sync.Mutex
 	clients map[[2]string]remote.ReadClient // by server and tenant
@@ -35,11 +39,11 @@ type checker struct {
 
 // miss is a promised sample that a read did not have.
 type miss struct {
-	promise   period    // the write or read that promised it
-	by        string    // the server that first answered without it
-	at        time.Time // when it did
-	back      bool      // the last read had it
-	announced bool
+	promise period    // the write or read that promised it
+	by      string    // the server that first answered without it
+	at      time.Time // when it did
+	back    bool      // the last read had it
+	settled bool      // it is lost for good, as announced
 }
 
 // stray is a sample that should not be where a read had it.
@@ -55,11 +59,17 @@ type loss struct {
 	period
 	// start and end limit the samples' own times, in ms; end is excluded.
 	start, end int64
+	// series limits their series, unless it is nil.
+	series func(sampleID) bool
 }
 
+// lossOfAll is the loss of all that was promised in a period.
+func lossOfAll(promised period) loss { return loss{period: promised, end: math.MaxInt64} }
+
 // covers tells whether the loss explains a miss of a sample of some time.
-func (l loss) covers(m *miss, ts int64) bool {
-	return ts >= l.start && ts < l.end && !m.promise.to.Before(l.from) && !m.promise.from.After(l.to) && m.at.After(l.to)
+func (l loss) covers(id sampleID, m *miss, ts int64) bool {
+	return ts >= l.start && ts < l.end && !m.promise.to.Before(l.from) && !m.promise.from.After(l.to) && m.at.After(l.to) &&
+		(l.series == nil || l.series(id))
 }
 
 // readBack is what a checker has found. A wrong sample counts once, however often it is read.
@@ -197,6 +207,47 @@ func (c *checker) announce(l loss) {
 	c.losses = append(c.losses, l)
 }
 
+func (c *checker) excusedLocked(id sampleID, m *miss) bool {
+	ts := c.load.writers[id.writer].time(id.tick)
+	return m.settled || slices.ContainsFunc(c.losses, func(l loss) bool { return l.covers(id, m, ts) })
+}
+
+// narrow replaces the announced losses. Earlier reads stay excused, but later ones must have
+// the other samples again. No read may be under way.
+func (c *checker) narrow(to ...loss) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.missed, func(id sampleID, m *miss) bool { return !m.settled && c.excusedLocked(id, m) })
+	c.losses = to
+}
+
+// settle ends the announced losses. Only the samples that the last read lacked stay excused.
+func (c *checker) settle() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, m := range c.missed {
+		if m.settled = c.excusedLocked(id, m); m.settled && m.back {
+			delete(c.missed, id)
+		}
+	}
+	c.losses = nil
+}
+
+// branch returns a checker for the promises before a time, without the settled losses. Its reads
+// do not affect this checker.
+func (c *checker) branch(horizon time.Time) *checker {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b := newChecker(c.load)
+	b.horizon, b.shown = horizon, maps.Clone(c.shown)
+	for id, m := range c.missed {
+		if m.settled {
+			b.missed[id] = new(*m)
+		}
+	}
+	return b
+}
+
 // broke counts a broken expectation.
 func (c *checker) broke(err error) {
 	c.mu.Lock()
@@ -212,14 +263,12 @@ func (c *checker) verdict() readBack {
 	found := c.found
 	found.problems = slices.Clone(found.problems)
 	for id, m := range c.missed {
-		ts := c.load.writers[id.writer].time(id.tick)
-		m.announced = m.announced || slices.ContainsFunc(c.losses, func(l loss) bool { return l.covers(m, ts) })
-		kind := "lost"
+		kind, excused := "lost", c.excusedLocked(id, m)
 		switch {
-		case m.announced && !m.back:
+		case excused && !m.back:
 			found.announced++
 			continue
-		case m.announced:
+		case excused:
 			continue
 		case m.back:
 			kind = "stale"
@@ -370,6 +419,7 @@ func (r *reading) judgeLocked(id sampleID, sent attempt, has bool, ended time.Ti
 		}
 		promised = shown && promise.to.Before(r.began)
 	}
+	promised = promised && (r.horizon.IsZero() || promise.to.Before(r.horizon))
 	// A write that is sent again after a loss makes a new promise.
 	if promised && !has && (m == nil || m.promise != promise) {
 		r.missed[id] = &miss{promise: promise, by: r.base, at: ended}

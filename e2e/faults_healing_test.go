@@ -8,15 +8,36 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
-// awaitHealed waits, under load, until the cluster can endure the next fault: each node takes
-// writes, and has a voter of each group that has caught up.
-func (r *trial) awaitHealed() {
+// heal does what the status says until it is all right, and checks that this is true. It then
+// waits until the cluster can endure the next fault. It needs the load.
+func (r *trial) heal() {
+	r.note("healing")
+	since, o := time.Now(), newOperator(r)
+	r.await(`the status to lead to "all right"`, every(statusEvery, o.attendAndCheck))
+	r.note("all right")
+	r.stopReaders()
+	r.checker.narrow(r.harm.excused...)
+	r.startReaders()
+	r.checkPromises(o.at, since)
+	r.note("that is true")
+	r.awaitRedundancy(o)
+	r.harm = harm{}
+}
+
+// awaitRedundancy waits until each node takes writes, each group has all its voters, and these
+// and the archive have caught up. The status is all right then.
+func (r *trial) awaitRedundancy(o *operator) {
 	since := time.Now()
 	var marks map[uint64]uint64 // by set that is written to: an index that was applied after since
-	r.await("the cluster to heal", func() error {
+	r.await("the cluster to be whole", every(statusEvery, func() error {
+		if err := o.attend(); err != nil {
+			since, marks = time.Now(), nil // a command may have imported samples
+			return err
+		}
 		if err := errors.Join(r.allReady(), r.acked(since, r.nodes...)); err != nil {
 			return err
 		}
@@ -34,24 +55,24 @@ func (r *trial) awaitHealed() {
 				return fmt.Errorf("%+v has not come to index %d", replica, marks[replica.Set])
 			}
 		}
-		return nil
-	})
+		_, err = r.archivedAfter(o.at, since)
+		return err
+	}))
 	r.wholeAt = since
 }
 
-// allReady returns an error if a node is not ready, and ends the run if one has ended.
 func (r *trial) allReady() (err error) {
 	for _, s := range r.nodes {
-		if s.hasExited() && s == r.mayEnd {
-			r.mayEnd = nil
-			r.start(s)
-		}
-		r.expectRunning(s)
-		if status, text := s.within(r.t, 10*time.Second, http.MethodGet, "/-/ready", nil); status != http.StatusOK {
-			err = errors.Join(err, fmt.Errorf("%s is not ready: %s", s.name(), text))
-		}
+		err = errors.Join(err, r.ready(s))
 	}
 	return err
+}
+
+func (r *trial) ready(s *server) error {
+	if status, text := s.within(r.t, 10*time.Second, http.MethodGet, "/-/ready", nil); status != http.StatusOK {
+		return fmt.Errorf("%s is not ready: %s", s.name(), text)
+	}
+	return nil
 }
 
 func (r *trial) expectRunning(nodes ...*server) {
@@ -66,7 +87,7 @@ func (r *trial) expectRunning(nodes ...*server) {
 // request that they sent after a time.
 func (r *trial) acked(since time.Time, by ...*server) error {
 	for _, w := range r.load.writers {
-		if s := r.nodes[w.number%len(r.nodes)]; slices.Contains(by, s) && !w.ackedSince(since) {
+		if s := r.nodes[w.number%faultReplicas]; slices.Contains(by, s) && !w.ackedSince(since) {
 			return fmt.Errorf("%s acknowledges nothing of writer %d", s.name(), w.number)
 		}
 	}
@@ -84,14 +105,14 @@ func (r *trial) awaitWrites(by ...*server) {
 
 // listedReplica is what GET /api/v1/admin/replicas says of one.
 type listedReplica struct {
-	Set                uint64
+	Set, Replica       uint64
 	Node, Role, Broken string
 	Leader             bool
 	Applied            uint64 `json:"applied_index"`
 }
 
-// voters returns the replicas of the open sets, if all sets and the metadata have a leader and
-// a sound voter on each node.
+// voters returns the replicas of the open sets, if each has a leader and three sound voters,
+// and the metadata have a voter on each node.
 func (r *trial) voters() ([]listedReplica, error) {
 	var nodes []struct{ Name, State, Meta string }
 	var replicas []listedReplica
@@ -104,7 +125,7 @@ func (r *trial) voters() ([]listedReplica, error) {
 			keepers = append(keepers, n.Name)
 		}
 	}
-	if slices.Sort(keepers); !slices.Equal(keepers, []string{"node-1", "node-2", "node-3"}) {
+	if slices.Sort(keepers); strings.Join(keepers, ",") != names(r.nodes) {
 		return nil, fmt.Errorf("the nodes are %+v", nodes)
 	}
 	replicas = slices.DeleteFunc(replicas, func(l listedReplica) bool { return l.Role == "left" || l.Role == "copy" })
@@ -117,26 +138,37 @@ func (r *trial) voters() ([]listedReplica, error) {
 		led[l.Set] = led[l.Set] || l.Leader
 	}
 	for set, n := range members {
-		if n != len(r.nodes) || !led[set] {
+		if n != faultReplicas || !led[set] {
 			return nil, fmt.Errorf("set %d has %d voters; it has a leader: %t", set, n, led[set])
 		}
 	}
 	return replicas, nil
 }
 
+// listedSet is what GET /api/v1/admin/cluster/sets says of one.
+type listedSet struct {
+	Set        uint64
+	Shard      int
+	Start, End time.Time
+	Cold       bool
+}
+
+// setsAt returns the sets for the samples of a time.
+func (r *trial) setsAt(s *server, at time.Time) (sets []listedSet, err error) {
+	err = s.adminData(r.t, "cluster/sets", &sets)
+	return slices.DeleteFunc(sets, func(l listedSet) bool { return at.Before(l.Start) || !at.Before(l.End) }), err
+}
+
 // marks returns the leader's applied index for each set that is being written to.
 func (r *trial) marks(replicas []listedReplica) (map[uint64]uint64, error) {
-	var sets []struct {
-		Set        uint64
-		Start, End time.Time
-	}
-	if err := r.nodes[0].adminData(r.t, "cluster/sets", &sets); err != nil {
+	sets, err := r.setsAt(r.nodes[0], time.Now())
+	if err != nil {
 		return nil, err
 	}
-	marks, now := map[uint64]uint64{}, time.Now()
+	marks := map[uint64]uint64{}
 	for _, set := range sets {
 		for _, l := range replicas {
-			if l.Set == set.Set && l.Leader && set.Start.Before(now) && set.End.After(now) {
+			if l.Set == set.Set && l.Leader {
 				marks[l.Set] = l.Applied
 			}
 		}
@@ -144,12 +176,12 @@ func (r *trial) marks(replicas []listedReplica) (map[uint64]uint64, error) {
 	return marks, nil
 }
 
-// readFrom checks all that a node has from a time on.
+// readFrom checks what a node has of the past days, and from a time on.
 func (r *trial) readFrom(ctx context.Context, s *server, from int64) error {
 	for _, tenant := range r.load.tenants() {
 		if err := r.checker.read(ctx, s.url(""), tenant, from, time.Now().Add(2*time.Hour).UnixMilli()); err != nil {
 			return err
 		}
 	}
-	return nil
+	return r.checker.read(ctx, s.url(""), r.past.tenant, 0, r.midnight(pastDays).UnixMilli())
 }

@@ -42,7 +42,7 @@ func allFaults() []fault {
 		{wrongClock, "behind", func(r *trial) { r.skewClock(-1, false) }},
 		{wrongClock, "ahead, with a restart", func(r *trial) { r.skewClock(+1, true) }},
 		{wrongClock, "behind, with a restart", func(r *trial) { r.skewClock(-1, true) }},
-	}, slices.Concat(operatorFaults(), archiveFaults())...)
+	}, slices.Concat(operatorFaults(), disasters(), dayFaults(), archiveFaults(), objectFaults(), fiveNodeFaults())...)
 }
 
 func (r *trial) start(nodes ...*server) {
@@ -192,7 +192,7 @@ func (r *trial) fillDisk(leave int64) {
 	r.note("fill the disk of %s", a.name())
 	free := r.disks[a].fill(r.t, leave)
 	if leave == 0 {
-		r.mayEnd = a
+		r.harm.mayEnd = a
 	}
 	r.hold(2*time.Second, 3*time.Second)
 	r.awaitWrites(b, c)

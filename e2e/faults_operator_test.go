@@ -3,10 +3,7 @@
 package e2e
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -33,12 +30,7 @@ func operatorFaults() []fault {
 		{"new address", "all nodes", func(r *trial) { r.move(3) }},
 		{"disk rolled back", "one node", (*trial).rollBackOne},
 		{"disk rolled back", "the only other holder of some writes is down", (*trial).rollBackAHolder},
-		{"cluster restored", "in any order", (*trial).restoreInAnyOrder},
-		{"cluster restored", "the newest node comes late", (*trial).restoreTheNewestLast},
-		{"cluster restored", "two nodes, while the third is paused", (*trial).restoreBehindAPause},
 		{"disk emptied", "one node", (*trial).emptyOne},
-		{"majority lost and recovered", "the last node is up to date", func(r *trial) { r.loseMajority(false) }},
-		{"majority lost and recovered", "the last node is behind", func(r *trial) { r.loseMajority(true) }},
 	}
 	for _, count := range []int{1, 3} {
 		for _, join := range []string{"old", "own"} {
@@ -89,13 +81,6 @@ func (r *trial) putBack(snapshots ...snapshot) {
 	}
 }
 
-// restore is putBack for a majority. That implies the loss of what was promised since the
-// oldest snapshot, which is the first.
-func (r *trial) restore(snapshots ...snapshot) {
-	r.checker.announce(loss{period{snapshots[0].at, time.Now()}, math.MinInt64, math.MaxInt64})
-	r.putBack(snapshots...)
-}
-
 func (r *trial) empty(nodes ...*server) {
 	r.note("empty the disk of %s", names(nodes))
 	for _, s := range nodes {
@@ -115,27 +100,32 @@ func (r *trial) move(count int) {
 		for _, s := range nodes {
 			s.peer = fmt.Sprintf("%s:%d", r.hosts.address(r.host(s)), 10000+r.random.IntN(10000))
 		}
-		r.join = r.nodes[0].peer + "," + r.nodes[1].peer + "," + r.nodes[2].peer
-		for _, s := range r.nodes {
-			s.setJoin(r.join)
-		}
+		r.setNodes(r.nodes)
 	})
+}
+
+// copiesOf makes nodes on other hosts from snapshots. They have each other's addresses to join.
+func (r *trial) copiesOf(snapshots []snapshot) (copies []*server) {
+	beside := newClusterOn(r.t, r.hosts, r.nodes[0].binary, faultSettings, copyHost, copyHost+1, copyHost+2)
+	for _, taken := range snapshots {
+		s := beside.nodes[r.host(taken.of)-1]
+		s.args = append(s.args, "--archive.url="+r.archiveURL())
+		r.must(os.Rename(taken.dir, filepath.Join(s.dir, "data")))
+		r.keepLogs(s, "beside-"+s.name())
+		copies = append(copies, s)
+	}
+	return copies
 }
 
 // startCopies starts copies of some nodes on other hosts. Each must end, say that it is a
 // copy, and acknowledge nothing.
 func (r *trial) startCopies(count int, ownJoin bool, original string) {
 	originals := shuffled(r.random, r.nodes)[:count]
-	beside := newClusterOn(r.t, r.hosts, originals[0].binary, faultSettings, 4, 5, 6)
-	var copies []*server
-	for _, taken := range r.pauseAndCopy(originals...) {
-		s := beside.nodes[r.host(taken.of)-1]
-		r.must(os.Rename(taken.dir, filepath.Join(s.dir, "data")))
-		r.keepLogs(s, "beside-"+s.name())
-		if !ownJoin {
+	copies := r.copiesOf(r.pauseAndCopy(originals...))
+	if !ownJoin {
+		for _, s := range copies {
 			s.setJoin(r.join)
 		}
-		copies = append(copies, s)
 	}
 	if original != originalPaused {
 		r.resume(originals...)
@@ -200,73 +190,6 @@ func (r *trial) rollBackAHolder() {
 	r.start(c)
 }
 
-// allowWrites gives nodes the time to take writes, which they may or may not.
-func (r *trial) allowWrites(within time.Duration, by ...*server) {
-	since := time.Now()
-	if r.poll(within, func() error { return r.acked(since, by...) }) == nil {
-		r.note("%s take writes", names(by))
-		r.hold(time.Second, 2*time.Second)
-	}
-}
-
-// restoreInAnyOrder puts all disks back from snapshots of different age.
-func (r *trial) restoreInAnyOrder() {
-	var taken []snapshot
-	for _, s := range shuffled(r.random, r.nodes) {
-		taken = append(taken, r.snapshot(s)...)
-		r.hold(0, overtaken)
-	}
-	r.kill(r.nodes...)
-	r.restore(taken...)
-	a, b, c := r.pick()
-	r.start(a)
-	r.hold(0, time.Second)
-	r.start(b)
-	r.allowWrites(6*time.Second, a, b)
-	r.start(c)
-}
-
-// restoreTheNewestLast lets two older nodes write a history that contradicts what the newest
-// has flushed.
-func (r *trial) restoreTheNewestLast() {
-	a, b, c := r.pick()
-	taken := r.snapshot(a, b)
-	r.hold(time.Second, overtaken)
-	status, body := post(r.t, c.adminURL("flush"))
-	r.expect(status/100 == 2, "%s does not flush: %d %s", c.name(), status, body)
-	taken = append(taken, r.snapshot(c)...)
-	r.kill(r.nodes...)
-	r.restore(taken...)
-	r.start(a, b)
-	r.allowWrites(6*time.Second, a, b)
-	r.start(c)
-}
-
-// restoreBehindAPause lets two nodes forget series, and give their refs to others. The third
-// has not noticed, and goes on writing by the refs that it has cached.
-func (r *trial) restoreBehindAPause() {
-	a, b, c := r.pick()
-	taken := r.snapshot(a, b)
-	r.hold(2*time.Second, overtaken)
-	r.pause(c)
-	r.kill(a, b)
-	r.restore(taken...)
-	r.start(a, b)
-	r.allowWrites(30*time.Second, a, b) // their starts wait for the paused node
-	r.resume(c)
-}
-
-// ctl runs a command of `quorate ctl` on the host of a node.
-func (r *trial) ctl(s *server, args ...string) (stdout string, err error) {
-	binary, all := s.command(append([]string{"ctl"}, args...)...)
-	ended := runTool(r.t, s.dir, binary, all...)
-	r.note("ctl %s on %s: exit code %d %s", strings.Join(args, " "), s.name(), ended.code, firstLine([]byte(ended.stderr)))
-	if ended.code != 0 {
-		return "", errors.New(ended.stderr)
-	}
-	return ended.stdout, nil
-}
-
 // emptyOne starts a node on an empty disk, under its old name. Nothing may be lost.
 func (r *trial) emptyOne() {
 	a, b, c := r.pick()
@@ -274,59 +197,4 @@ func (r *trial) emptyOne() {
 	r.empty(a)
 	r.awaitWrites(b, c)
 	r.start(a)
-}
-
-// loseMajority empties two disks, and follows docs/recovery.md on the third node.
-func (r *trial) loseMajority(behind bool) {
-	a, b, c := r.pick()
-	if behind {
-		r.isolate(c)
-		r.awaitWrites(a, b)
-	}
-	r.kill(a, b)
-	r.empty(a, b)
-	r.expectRunning(c)
-	code, _ := c.terminate(r.t)
-	r.expect(code == 0, "%s stops with exit code %d", c.name(), code)
-	disaster := time.Now()
-	r.reconnect()
-
-	var identity struct {
-		Cluster string `json:"cluster_id"`
-	}
-	content, err := os.ReadFile(filepath.Join(r.dataDir(c), "identity"))
-	r.must(err)
-	r.must(json.Unmarshal(content, &identity))
-	_, err = r.ctl(c, "meta", "restore", "--data.dir="+r.dataDir(c), "--cluster="+identity.Cluster, "--yes")
-	r.expect(err == nil, "the metadata are not restored: %v", err)
-	r.start(c)
-	var plan string
-	r.await("the recovery", every(time.Second, func() (err error) {
-		r.expectRunning(c)
-		plan, err = r.ctl(c, "recover", "--lost="+names([]*server{a, b}), "--yes", "-o", "json")
-		return err
-	}))
-	r.announce(plan, period{r.wholeAt, disaster})
-	r.start(a, b)
-}
-
-// announce tells the checker what the plan of a recovery says may be lost. The checker is
-// stricter than the plan: the last node must keep what it is known to have had. And since it
-// does not know the shard of a series, all shards of a time must announce their loss.
-func (r *trial) announce(plan string, promised period) {
-	var parsed struct {
-		Sets []struct {
-			Start, End int64
-			MayLose    bool `json:"may_lose_writes"`
-		}
-	}
-	r.must(json.Unmarshal([]byte(plan), &parsed))
-	shards := map[loss]int{}
-	for _, set := range parsed.Sets {
-		if l := (loss{promised, set.Start, set.End}); set.MayLose {
-			if shards[l]++; shards[l] == faultShards {
-				r.checker.announce(l)
-			}
-		}
-	}
 }

@@ -37,10 +37,10 @@ func newTable(seed uint64, faults []fault) *table {
 // add counts what happens during a fault that does not end the run.
 func (b *table) add(kind string, r *trial, undergo func()) {
 	began, before := time.Now(), r.checker.verdict()
-	ackedBefore, _, _ := r.load.count()
+	ackedBefore, _, _ := r.checker.load.count()
 	undergo()
 	took, after := time.Since(began), r.checker.verdict()
-	ackedAfter, _, _ := r.load.count()
+	ackedAfter, _, _ := r.checker.load.count()
 	row := b.rows[kind]
 	row.times++
 	row.acked += ackedAfter - ackedBefore
@@ -80,7 +80,7 @@ func (r *trial) conclude(b *table) {
 		}
 	}
 	found := r.checker.verdict()
-	acked, _, _ := r.load.count()
+	acked, _, _ := r.checker.load.count()
 	if found.violations() > 0 {
 		r.note("%s %d lost, %d invented, %d in a wrong series, %d stale, %d broken expectations; %s",
 			violated, found.lost, found.invented, found.misplaced, found.stale, found.broken, found.problems[0])
@@ -93,18 +93,19 @@ func (r *trial) conclude(b *table) {
 		r.must(os.RemoveAll(r.folder))
 		return
 	}
-	r.t.Logf("seed %d; the schedule, the history, and the logs and data of the nodes are in %s", b.seed, r.folder)
+	r.t.Logf("seed %d; the schedule, the commands, the history, the archive, and the logs and data of the nodes are in %s", b.seed, r.folder)
 	r.must(os.WriteFile(filepath.Join(r.folder, "history.txt"), r.history(found), 0o600))
 	for _, s := range r.nodes {
 		s.kill(r.t)
 		runTool(r.t, "", "cp", "-a", r.dataDir(s), s.logs) // the disk may be empty, or fail
 	}
+	runTool(r.t, "", "cp", "-a", r.archiveDir(), r.folder)
 }
 
 // history lists the problems, and then the last attempt of each request.
 func (r *trial) history(found readBack) []byte {
 	text := []byte(strings.Join(slices.Concat(found.problems, []string{"writer tick sample-time sent acknowledged\n"}), "\n"))
-	for _, w := range r.load.writers {
+	for _, w := range r.checker.load.writers {
 		for tick, sent := range w.ticks {
 			switch sent.outcome {
 			case acked:

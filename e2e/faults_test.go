@@ -30,16 +30,21 @@ http: {allow_insecure: true, enable_admin_api: true}
 peer: {allow_insecure: true}
 `
 	faultShards = 2 // as in faultSettings
+	// faultReplicas is also the usual number of nodes.
+	faultReplicas = 3
+	// The nodes have the hosts from 1, their copies those from copyHost, and restores the last.
+	copyHost, restoreHost = 6, 9
 	// nextFault marks the start of a fault in the schedule.
 	nextFault = "==="
-	// roundEvery says how many rounds a run has at least: 20 in an hour.
-	roundEvery = 3 * time.Minute
+	// patience is how long the cluster may take for one step, on a busy machine.
+	patience = 4 * time.Minute
 )
 
 // fault is something that happens to a cluster that is whole.
 type fault struct {
 	kind, form string
-	// do brings the fault about and removes its cause. All nodes run when it returns.
+	// do brings the fault about and removes its cause. All nodes run when it returns,
+	// except those that are lost.
 	do func(*trial)
 }
 
@@ -48,26 +53,28 @@ func (f fault) String() string { return f.kind + ": " + f.form }
 // trial is a cluster under load and faults.
 type trial struct {
 	*cluster
-	t       *testing.T
-	random  *rand.Rand
-	folder  string // of logs and history
-	hosts   *hosts // 1 to 3 have the nodes, 4 to 6 their copies
-	disks   map[*server]*volume
-	archive *volume
-	load    *load
-	checker *checker
-	// wholeAt is a time before which all promised samples are on all nodes.
+	t           *testing.T
+	random      *rand.Rand
+	folder      string // of logs and history
+	hosts       *hosts
+	disks       map[*server]*volume
+	spares      []*server // the fourth and the fifth node
+	archive     *volume
+	load        *load   // of the present
+	past        *writer // of past days
+	checker     *checker
+	stopReaders func()
+	// wholeAt is a time before which all promised samples are on all their replicas, and in the archive.
 	wholeAt time.Time
-	// mayEnd is a node that may end by itself under the current fault. It is started again.
-	mayEnd *server
+	harm    harm
 }
 
-// Three nodes go through faults in random order, while clients write and read. The run ends
+// A cluster goes through faults in random order, while clients write and read. The run ends
 // at the first violation. docs/reliability.md describes it.
 func TestFaults(t *testing.T) {
 	seed := setting(t, "SEED", rand.Uint64N(1e9), func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) })
-	duration := setting(t, "DURATION", roundEvery, time.ParseDuration)
-	rounds := setting(t, "ROUNDS", max(1, int(duration/roundEvery)), strconv.Atoi)
+	duration := setting(t, "DURATION", 0, time.ParseDuration)
+	rounds := setting(t, "ROUNDS", 1, strconv.Atoi)
 	only := setting(t, "ONLY", regexp.MustCompile(""), regexp.Compile)
 
 	faults := slices.DeleteFunc(allFaults(), func(f fault) bool { return !only.MatchString(f.String()) })
@@ -86,15 +93,17 @@ func TestFaults(t *testing.T) {
 	t.Logf("seed %d; logs in %s", seed, r.folder)
 	table := newTable(seed, faults)
 	defer r.conclude(table)
+	r.undergo(fault{"no fault", "a sealed day and a cold day are written", (*trial).writeFirstDays})
 	cards := deck{faults: faults, random: rand.New(rand.NewPCG(seed, 0))}
-	for round := 0; round < rounds || time.Since(table.began) < duration; round++ {
+	for round := 0; ; round++ {
 		for _, f := range cards.round() {
+			if round >= rounds && time.Since(table.began) >= duration {
+				r.readFromAll(0)
+				return
+			}
 			table.add(f.kind, r, func() { r.undergo(f) })
 		}
 	}
-	r.readFromAll(r.load.writers[0].start - 2*time.Hour.Milliseconds())
-	r.awaitEqual()
-	r.drill()
 }
 
 // setting returns the value of the variable QUORATE_FAULTS_<name>, if it has one.
@@ -161,15 +170,12 @@ func newTrial(t *testing.T, binary string, seed uint64) *trial {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &trial{t: t, random: rand.New(rand.NewPCG(seed, 1)), folder: folder, hosts: newHosts(t, 6), disks: map[*server]*volume{}}
+	r := &trial{t: t, random: rand.New(rand.NewPCG(seed, 1)), folder: folder, hosts: newHosts(t, restoreHost), disks: map[*server]*volume{}}
 	r.cluster = newClusterOn(t, r.hosts, binary, faultSettings, 1, 2, 3)
 	r.archive = newVolume(t)
 	r.must(os.Mkdir(r.archiveDir(), 0o700))
 	for _, s := range r.nodes {
-		r.disks[s] = newVolume(t)
-		s.args = append(s.args, "--data.dir="+r.dataDir(s), "--archive.url="+r.archiveURL())
-		r.keepLogs(s, s.name())
-		r.must(os.WriteFile(filepath.Join(s.dir, hoursOffFile), []byte{0}, 0o600))
+		r.equip(s)
 	}
 	r.start(r.nodes...)
 	r.awaitWhole(t)
@@ -183,9 +189,17 @@ func newTrial(t *testing.T, binary string, seed uint64) *trial {
 		w.urls, w.at, w.patient = w.urls[w.at:w.at+1], 0, true
 		w.step, w.width, w.churn = 200, 30, 3
 	}
-	r.checker = newChecker(r.load)
-	r.load.run(t.Context(), r.awaitHealed, r.checker.broke)
+	r.past = newPastWriter(len(r.load.writers))
+	r.checker = newChecker(&load{writers: append(slices.Clone(r.load.writers), r.past)})
 	return r
+}
+
+// equip gives a node a disk, the archive and a clock.
+func (r *trial) equip(s *server) {
+	r.disks[s] = newVolume(r.t)
+	s.args = append(s.args, "--data.dir="+r.dataDir(s), "--archive.url="+r.archiveURL())
+	r.keepLogs(s, s.name())
+	r.must(os.WriteFile(filepath.Join(s.dir, hoursOffFile), []byte{0}, 0o600))
 }
 
 func (r *trial) dataDir(s *server) string { return filepath.Join(r.disks[s].dir, "data") }
@@ -195,26 +209,29 @@ func (r *trial) keepLogs(s *server, name string) {
 	r.must(os.MkdirAll(s.logs, 0o750))
 }
 
-// undergo has a fault happen under load, waits until the cluster is whole again, and checks it.
+// undergo has a fault happen under load, heals the cluster, and checks it.
 func (r *trial) undergo(f fault) {
 	r.note("%s %v", nextFault, f)
-	began := time.Now()
 	r.load.run(r.t.Context(), func() {
-		defer r.checker.watch(r.t.Context(), r.nodes)()
+		r.startReaders()
+		defer func() { r.stopReaders() }()
 		f.do(r)
-		r.note("healing")
-		r.awaitHealed()
+		r.heal()
 	}, r.checker.broke)
-	r.mayEnd = nil
-	r.readFromAll(began.Add(-time.Minute).UnixMilli())
+	r.readFromAll(r.lately())
 	r.awaitEqual()
 }
 
-// readFromAll has each node answer with all samples from a time on, and ends the run if
-// anything has been violated.
+func (r *trial) startReaders() { r.stopReaders = r.checker.watch(r.t.Context(), r.nodes) }
+
+// lately is a time (ms) before the present samples that the last fault may have touched.
+func (r *trial) lately() int64 { return max(0, r.wholeAt.Add(-time.Minute).UnixMilli()) }
+
+// readFromAll has each node answer with the past days and all samples from a time on. It ends
+// the run if anything has been violated.
 func (r *trial) readFromAll(from int64) {
 	for _, s := range r.nodes {
-		r.await(s.name()+" to answer a read", func() error { return r.readFrom(r.t.Context(), s, from) })
+		r.insist(s.name()+" answers no read", func() error { return r.readFrom(r.t.Context(), s, from) })
 	}
 	if found := r.checker.verdict(); found.violations() > 0 {
 		r.t.FailNow()
@@ -223,7 +240,7 @@ func (r *trial) readFromAll(from int64) {
 
 func (r *trial) awaitEqual() {
 	r.await("the replicas to be equal", func() error {
-		_, err := r.compareReplicas(r.t, len(r.nodes))
+		_, err := r.compareReplicas(r.t, faultReplicas)
 		r.expect(!errors.Is(err, errDiverged), "%v", err)
 		return err
 	})
@@ -231,14 +248,13 @@ func (r *trial) awaitEqual() {
 
 // await polls until the cluster does what is expected of it, and ends the run if it does not.
 func (r *trial) await(what string, attempt func() error) {
-	const patience = 2 * time.Minute
 	err := r.poll(patience, attempt)
 	r.expect(err == nil, "waited %v for %s: %v", patience, what, err)
 }
 
 // poll returns the last error of an attempt that did not succeed in time.
-func (r *trial) poll(patience time.Duration, attempt func() error) error {
-	for deadline := time.Now().Add(patience); ; let(r.t, 200*time.Millisecond) {
+func (r *trial) poll(within time.Duration, attempt func() error) error {
+	for deadline := time.Now().Add(within); ; let(r.t, 200*time.Millisecond) {
 		if err := attempt(); err == nil || time.Now().After(deadline) {
 			return err
 		}
@@ -265,7 +281,12 @@ func (r *trial) must(err error) {
 func (r *trial) note(format string, args ...any) {
 	line := clockTime(time.Now()) + " " + fmt.Sprintf(format, args...)
 	fmt.Println(line)
-	f, err := os.OpenFile(filepath.Join(r.folder, "schedule.txt"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	r.record("schedule.txt", line)
+}
+
+// record adds a line to a file beside the logs.
+func (r *trial) record(file, line string) {
+	f, err := os.OpenFile(filepath.Join(r.folder, file), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	r.must(err)
 	_, err = fmt.Fprintln(f, line)
 	r.must(errors.Join(err, f.Close()))
@@ -283,6 +304,11 @@ func (r *trial) hold(least, most time.Duration) {
 }
 
 func (r *trial) host(s *server) int { return slices.Index(r.nodes, s) + 1 }
+
+// running returns the nodes whose processes have not ended.
+func (r *trial) running() []*server {
+	return slices.DeleteFunc(slices.Clone(r.nodes), func(s *server) bool { return s.hasExited() })
+}
 
 func names(nodes []*server) string {
 	var list []string

@@ -81,11 +81,7 @@ func (h *hosts) cut(t *testing.T, i, j int) {
 func (h *hosts) heal(t *testing.T) {
 	t.Helper()
 	for i := 1; i <= h.count; i++ {
-		for j := 1; j <= h.count; j++ {
-			if i != j {
-				ipQuietly(t, "-n", h.name(i), "route", "del", "blackhole", h.address(j)+"/32")
-			}
-		}
+		ip(t, "-n", h.name(i), "route", "flush", "type", "blackhole")
 	}
 }
 
