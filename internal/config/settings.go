@@ -88,7 +88,7 @@ func listenerSettings(c *Config) []setting {
 			boolValue{&c.HTTP.EnableAdminAPI}},
 		{"http.allowed_hosts", "The allowed `Host` headers, without ports; `*.example.com` allows all subdomains. Other names are rejected (403), also for writes, which protects against DNS rebinding. IP addresses and `localhost` are always allowed. Empty allows every name.",
 			list{textValue{&c.HTTP.AllowedHosts, "names", "`name,name,…`, or empty", checkHosts}}},
-		{"http.authenticate_probes", "Requires a token or a password for `/-/healthy`, `/-/ready`, `/ping` and `/health` too, if other requests need one.",
+		{"http.authenticate_probes", "Requires a token or a password for `/-/healthy`, `/-/ready`, `/ready`, `/ping` and `/health` too, if other requests need one.",
 			boolValue{&c.HTTP.AuthenticateProbes}},
 		{"http.cors_origin", "The origins whose web pages may query. It must match the whole origin, such as `https://.*\\.example\\.com`. The default allows all, as in Prometheus; `none` allows none.",
 			textValue{&c.HTTP.CORSOrigin, "regexp", "a regular expression", checkRegexp}},

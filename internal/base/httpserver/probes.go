@@ -9,11 +9,14 @@ import (
 	"github.com/quorate/quorate/internal/base/httperror"
 )
 
+// mimirReady is Mimir's name for /-/ready. Pyrra asks for it before it stores rules.
+const mimirReady = "/ready"
+
 // isProbe reports whether a request is a health or readiness probe.
 func isProbe(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	return (r.Method == http.MethodGet || r.Method == http.MethodHead) &&
-		(path == "/-/healthy" || path == "/-/ready" || path == influxPing || path == influxHealth)
+		(path == "/-/healthy" || path == "/-/ready" || path == mimirReady || path == influxPing || path == influxHealth)
 }
 
 // serveKnownProbe answers a probe if its sender is known. If that is not certain yet, it

@@ -132,6 +132,7 @@ func TestProbesAreAnsweredFromTheFirstMoment(t *testing.T) {
 	expect(http.MethodGet, "/-/healthy", http.StatusOK, "healthy")
 	expect(http.MethodHead, "/-/healthy", http.StatusOK, "")
 	expect(http.MethodGet, "/-/ready", http.StatusServiceUnavailable, waits)
+	expect(http.MethodGet, "/ready", http.StatusServiceUnavailable, waits)
 	expect(http.MethodHead, "/-/ready/", http.StatusServiceUnavailable, "")
 	expect(http.MethodGet, "/ping", http.StatusNoContent, "")
 	expect(http.MethodGet, "/health", http.StatusServiceUnavailable, `"status":"fail"`)
@@ -139,6 +140,7 @@ func TestProbesAreAnsweredFromTheFirstMoment(t *testing.T) {
 	s.Handle(echo())
 	expect(http.MethodGet, "/health", http.StatusOK, `"status":"pass"`)
 	expect(http.MethodGet, "/-/ready", http.StatusOK, "ready")
+	expect(http.MethodGet, "/ready", http.StatusOK, "ready")
 	expect(http.MethodPost, "/write", http.StatusOK, "POST /write")
 }
 
@@ -158,7 +160,7 @@ func TestProbesNeedNoPasswordUnlessAskedFor(t *testing.T) {
 		if authenticated {
 			without = http.StatusUnauthorized
 		}
-		for _, path := range []string{"/-/healthy", "/-/ready", "/health", "/ping?verbose=true"} {
+		for _, path := range []string{"/-/healthy", "/-/ready", "/ready", "/health", "/ping?verbose=true"} {
 			if status, _ := ask(t, s, http.MethodGet, path, nil); status != without {
 				t.Errorf("%s without a password: %d, want %d", path, status, without)
 			}
