@@ -44,6 +44,8 @@ type Config struct {
 	Rules func(tenants ...quorate.TenantID) apiv1.RulesRetriever
 	// Notified are the Alertmanagers that /alertmanagers lists. Every reader sees the URLs.
 	Notified []*url.URL
+	// Discovered replaces Notified by a list that may change, unless it is nil.
+	Discovered apiv1.AlertmanagerRetriever
 	// Queryable is the data source. Required.
 	Queryable Queryable
 	// Consistent returns the data source for requests with another consistency than the

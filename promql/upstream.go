@@ -67,7 +67,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		a.source,
 		func(context.Context) apiv1.ScrapePoolsRetriever { return nothing },
 		func(context.Context) apiv1.TargetRetriever { return nothing },
-		func(context.Context) apiv1.AlertmanagerRetriever { return alertmanagers(a.config.Notified) },
+		a.alertmanagers,
 		defaultConfig,
 		a.flags(),
 		apiv1.GlobalURLOptions{},
@@ -185,6 +185,13 @@ func (a *API) selfMetrics() ([]*dto.MetricFamily, error) {
 			return slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == "tenant" })
 		})
 	}), err
+}
+
+func (a *API) alertmanagers(context.Context) apiv1.AlertmanagerRetriever {
+	if a.config.Discovered != nil {
+		return a.config.Discovered
+	}
+	return alertmanagers(a.config.Notified)
 }
 
 // alertmanagers are a fixed list, so none is dropped.

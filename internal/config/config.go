@@ -23,6 +23,7 @@ type Config struct {
 	Query        Query
 	OTLP         OTLP
 	Ruler        Ruler
+	Alerting     string // Prometheus' section as YAML; Alertmanagers reads it
 	Buckets      Buckets
 	Flush        Flush
 	Storage      Storage
@@ -126,6 +127,8 @@ type Ruler struct {
 	ExternalLabels string
 	// ExternalURL is the address of this server in notifications.
 	ExternalURL string
+	// TenantLabel is the label that names the tenant in notifications.
+	TenantLabel string
 }
 
 // Write limits the resources of one request, and of all requests in flight together.

@@ -48,10 +48,13 @@ func (l *Live) Current() *Config { return l.current.Load() }
 // Change is a setting whose value has changed.
 type Change struct{ Setting, From, To string }
 
-// shown formats a value for people. Passwords in URLs are left out.
+// shown formats a value for people. Secrets are left out.
 func shown(v value) string {
 	if urls, ok := v.(urlsValue); ok {
 		return urls.redacted()
+	}
+	if _, ok := v.(sectionValue); ok && v.String() != "" {
+		return "(not shown)"
 	}
 	return v.String()
 }

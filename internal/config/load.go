@@ -110,9 +110,17 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 func (l *loader) readValue(from, path string, node *yaml.Node) {
 	s := l.find(path)
 	_, isLabels := s.value.(labelsValue)
+	_, isSection := s.value.(sectionValue)
 	switch elements, isList := scalars(node); {
 	case node.Kind == yaml.AliasNode:
 		l.fail(from, path, errors.New("is an alias; write the value itself"))
+	case isSection && node.ShortTag() == "!!null": // all its lines are commented out
+	case isSection:
+		if text, err := yaml.Marshal(node); err != nil {
+			l.fail(from, path, err)
+		} else {
+			l.set(from, path, string(text))
+		}
 	case isList && s.isList():
 		l.set(from, path, strings.Join(elements, ","))
 	case isLabels && node.Kind == yaml.MappingNode:

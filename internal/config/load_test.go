@@ -13,7 +13,7 @@ import (
 func TestAnErrorNamesFileLineSettingAndRule(t *testing.T) {
 	for name, c := range map[string]struct{ file, want string }{
 		"an unknown setting":          {"log:\n  levle: info", `:2: log.levle: is not a setting; known here: level, format`},
-		"an unknown section":          {"\nquerry:\n  timeout: 1m", `:2: querry: is not a setting; known here: node_name, data_dir, memory_bytes, http, `},
+		"an unknown section":          {"\nquerry:\n  timeout: 1m", `:2: querry: is not a setting; known here: node_name, data_dir, memory_bytes, alerting, http, `},
 		"a setting used as a section": {"data_dir:\n  x: 1", `:2: data_dir: wants one path, not a list or a section`},
 		"a section used as a setting": {"log: info", `:1: log: is not a list of`},
 		"a list as the file":          {"- a\n- b", `:1: the file: is not a list of`},

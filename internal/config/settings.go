@@ -57,6 +57,8 @@ func settings(c *Config) []setting {
 			textValue{&c.DataDir, "path", "not empty", checkNotEmpty}},
 		{"memory_bytes", "The memory limit of the process. 0 means GOMEMLIMIT, or else nine tenths of the machine's or container's memory. If `write.max_in_flight_bytes`, `query.max_memory_bytes`, `query.max_remote_bytes`, `query.result_cache_bytes`, `flush.max_total_memcache_bytes` and `storage.page_cache_bytes` total more than three quarters of it, those at their default are reduced. Writes and queries then borrow each other's unused memory, up to their defaults. Series may take three fifths, at the expense of queries; [further series are rejected](sizing.md#when-series-do-not-fit) (400).",
 			bytesValue{&c.MemoryBytes, 0, 64 * 1024 * GiB}},
+		{"alerting", "The Alertmanagers with TLS, authorization, relabelling and discovery, [as in Prometheus](rules.md#notifications). Give all nodes the same section.",
+			sectionValue{textValue{&c.Alerting, "section", "`alertmanagers` and `alert_relabel_configs`", checkAlerting}}},
 	}
 	all = append(all, listenerSettings(c)...)
 	all = append(all, accessSettings(&c.Access)...)
@@ -143,12 +145,14 @@ func checkTranslationStrategy(name string) error {
 
 func rulerSettings(r *Ruler) []setting {
 	return []setting{
-		{"ruler.alertmanager_url", "The Alertmanagers; each gets all notifications. A URL may have a path, and a user with a password. With multi-tenancy, a header names the tenant. Empty for no notifications.",
+		{"ruler.alertmanager_url", "The Alertmanagers; each gets all notifications. A URL may have a path, and a user with a password. With multi-tenancy, a header names the tenant. They are added to those of `alerting`.",
 			urlsValue{textValue{&r.AlertmanagerURL, "URLs", "`http://host:port,…`, or empty", checkURLs}}},
 		{"ruler.external_labels", "Labels for `$externalLabels` in templates. They are added to all notifications that lack them, but not to stored results. In a file they may be written as in Prometheus: `{cluster: eu}`. Give all nodes the same ones.",
 			labelsValue{textValue{&r.ExternalLabels, "labels", "`name=value,…`, or empty", checkLabels}}},
 		{"ruler.external_url", "The server's public URL, for links in notifications and for `$externalURL` in templates.",
 			textValue{&r.ExternalURL, "URL", "`http://host:port/path`, or empty", checkURL}},
+		{"ruler.tenant_label", "The label that names the tenant in all notifications. It replaces an alert's own label of that name. Set it if several tenants have alerting rules.",
+			textValue{&r.TenantLabel, "label name", "letters, digits and `_`, or empty", checkTenantLabel}},
 	}
 }
 

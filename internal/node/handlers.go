@@ -154,7 +154,7 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 	return promql.Config{
 		Queryable:    n.router,
 		Rules:        n.rulesOf,
-		Notified:     n.rules.Alertmanagers(),
+		Discovered:   n.rules.Notifier(),
 		Consistent:   func(c quorate.Consistency) promql.Queryable { return n.router.Reads(c) },
 		Tenants:      n.tenantNames(),
 		TenantLimits: n.limits.of,

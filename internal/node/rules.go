@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/internal/ruler/notify"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
@@ -36,14 +37,19 @@ func (n *Node) newRuler() (*ruler.Ruler, error) {
 	if err != nil {
 		return nil, err
 	}
-	notify := ruler.Alertmanagers{URLs: config.Split(n.settings.Ruler.AlertmanagerURL), ExternalLabels: labels.FromMap(external)}
+	alerting, err := n.settings.Alertmanagers()
+	if err != nil {
+		return nil, err
+	}
+	to := notify.Config{Alerting: alerting, ExternalLabels: labels.FromMap(external), TenantLabel: n.settings.Ruler.TenantLabel}
+	var externalURL *url.URL
 	if text := n.settings.Ruler.ExternalURL; text != "" {
-		if notify.ExternalURL, err = url.Parse(text); err != nil {
+		if externalURL, err = url.Parse(text); err != nil {
 			return nil, err
 		}
 	}
 	if n.settings.MultiTenancy.Enabled {
-		notify.TenantHeader = tenancyOf(&n.settings).HeaderName()
+		to.TenantHeader = tenancyOf(&n.settings).HeaderName()
 	}
 	return ruler.New(ruler.Config{
 		Metadata: n.meta.client,
@@ -51,12 +57,13 @@ func (n *Node) newRuler() (*ruler.Ruler, error) {
 		Query: func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error) {
 			return n.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
 		},
-		Samples:       func(tenant quorate.TenantID) storage.Queryable { return promql.ForTenant(n.router, tenant) },
-		Write:         n.writeResults,
-		Alertmanagers: notify,
-		Served:        func(tenant string) bool { return n.settings.MultiTenancy.Enabled || tenant == quorate.AnonymousTenant },
-		Logger:        n.logger,
-		Registerer:    n.options.Registry,
+		Samples:     func(tenant quorate.TenantID) storage.Queryable { return promql.ForTenant(n.router, tenant) },
+		Write:       n.writeResults,
+		Notify:      to,
+		ExternalURL: externalURL,
+		Served:      func(tenant string) bool { return n.settings.MultiTenancy.Enabled || tenant == quorate.AnonymousTenant },
+		Logger:      n.logger,
+		Registerer:  n.options.Registry,
 	})
 }
 

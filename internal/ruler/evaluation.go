@@ -87,10 +87,10 @@ func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 }
 
 func (r *Ruler) externalURL() *url.URL {
-	if r.config.Alertmanagers.ExternalURL == nil {
+	if r.config.ExternalURL == nil {
 		return new(url.URL)
 	}
-	return r.config.Alertmanagers.ExternalURL
+	return r.config.ExternalURL
 }
 
 // change evaluates the group as its record says from now on.
@@ -111,7 +111,7 @@ func (e *evaluation) update() {
 		evaluate = func(context.Context, *rules.Group, time.Time) {}
 	}
 	before := e.manager.RuleGroups()
-	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, e.ruler.config.Alertmanagers.ExternalLabels, e.ruler.externalURL().String(), evaluate)
+	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, e.ruler.config.Notify.ExternalLabels, e.ruler.externalURL().String(), evaluate)
 	groups := e.manager.RuleGroups()
 	if err := cmp.Or(invalid, failed); err != nil {
 		e.logger.Error("rule group cannot be evaluated", "err", err)

@@ -8,9 +8,8 @@ import (
 
 // metrics are the metrics of a Ruler.
 type metrics struct {
-	evaluations   *prometheus.CounterVec
-	missed        prometheus.Counter
-	notifications *prometheus.CounterVec
+	evaluations *prometheus.CounterVec
+	missed      prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, of *Ruler) (*metrics, error) {
@@ -21,18 +20,14 @@ func newMetrics(r prometheus.Registerer, of *Ruler) (*metrics, error) {
 		missed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_rule_group_evaluations_missed_total", Help: "Evaluations of rule groups that were skipped, because the one before took too long or the node had no current map.",
 		}),
-		notifications: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_alert_notifications_total", Help: "Requests with alerts to Alertmanagers, by result: ok or failed.",
-		}, []string{"result"}),
 	}
 	for _, result := range []string{"ok", "failed"} {
 		m.evaluations.WithLabelValues(result)
-		m.notifications.WithLabelValues(result)
 	}
 	gauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
 	}
-	return m, instruments.Register(r, m.evaluations, m.missed, m.notifications,
+	return m, instruments.Register(r, m.evaluations, m.missed,
 		gauge("quorate_rule_groups", "Rule groups that this node evaluates.", of.groups),
 		gauge("quorate_rule_groups_failing", "Rule groups of this node that are not evaluated, or have a rule that fails or whose results are not all stored.",
 			func() float64 { return float64(len(of.failing())) }),

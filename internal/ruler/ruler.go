@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ruler/notify"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -46,7 +48,11 @@ type Config struct {
 	// Write stores series of a tenant, as writepath.StoreSeries does.
 	Write func(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error)
 
-	Alertmanagers Alertmanagers
+	// Notify says where alerts go. Its external labels are also $externalLabels in templates.
+	Notify notify.Config
+	// ExternalURL is the address under which people reach this server, for links in
+	// notifications. Nil means that there is none.
+	ExternalURL *url.URL
 	// Served reports whether requests can name a tenant.
 	Served func(tenant string) bool
 
@@ -56,11 +62,11 @@ type Config struct {
 
 // Ruler evaluates the rule groups of this node.
 type Ruler struct {
-	config    Config
-	metrics   *metrics
-	unread    *rules.Metrics // of all rule managers: own ones take 150 KiB for each group
-	notifiers *notifiers
-	send      func(tenant quorate.TenantID, name string, alerts []*notifier.Alert) // by the notifiers
+	config   Config
+	metrics  *metrics
+	unread   *rules.Metrics // of all rule managers: own ones take 150 KiB for each group
+	notifier *notify.Notifier
+	send     func(tenant quorate.TenantID, name string, alerts []*notifier.Alert) // by the notifier
 
 	mu sync.Mutex
 	// running are the groups that this node evaluates.
@@ -79,15 +85,16 @@ func New(config Config) (*Ruler, error) {
 	if r.metrics, err = newMetrics(config.Registerer, r); err != nil {
 		return nil, err
 	}
-	if r.notifiers, err = newNotifiers(config.Alertmanagers, r.metrics, config.Logger); err != nil {
+	if r.notifier, err = notify.New(config.Notify, config.Logger, config.Registerer); err != nil {
 		return nil, err
 	}
-	r.send = r.notifiers.send
+	r.send = r.notifier.Send
 	return r, nil
 }
 
 // Run evaluates the groups that the map gives to this node, until the context ends.
 func (r *Ruler) Run(ctx context.Context) {
+	r.notifier.Start(ctx)
 	var seen *metasvc.Map
 	for {
 		m, err := r.config.Metadata.AwaitMap(ctx, seen)
@@ -101,7 +108,7 @@ func (r *Ruler) Run(ctx context.Context) {
 	}
 	r.follow(ctx, nil)
 	r.background.Wait()
-	r.notifiers.close()
+	r.notifier.Close()
 }
 
 // follow starts, changes and stops evaluations, so that those of this node's groups run.
@@ -132,7 +139,7 @@ func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 		}
 	}
 	r.unassigned = unassigned
-	r.notifiers.keep(tenants)
+	r.notifier.Keep(tenants)
 }
 
 // groups returns the number of groups that this node evaluates.

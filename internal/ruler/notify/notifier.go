@@ -1,0 +1,166 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/config"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/relabel"
+	"github.com/prometheus/prometheus/notifier"
+
+	"github.com/quorate/quorate"
+)
+
+// drainTimeout bounds how long Close waits for Alertmanagers.
+const drainTimeout = 5 * time.Second
+
+// Config says where alerts go, and with which labels.
+type Config struct {
+	// Alerting is the validated section of Prometheus' configuration.
+	Alerting config.AlertingConfig
+	// ExternalLabels are added to alerts that lack them.
+	ExternalLabels labels.Labels
+	// TenantLabel names the tenant in each alert, and TenantHeader in each request. Empty means
+	// that none does.
+	TenantLabel, TenantHeader string
+}
+
+// Notifier sends the alerts of all tenants of a node. It is safe for concurrent use.
+type Notifier struct {
+	config  Config
+	logger  *slog.Logger
+	metrics *metrics
+	// resolver gets no alerts. It turns targets into URLs, which only a manager can do.
+	resolver *manager
+	targets  atomic.Pointer[targets]
+	ledger   ledger
+	running  sync.WaitGroup
+	ended    chan struct{} // is closed some time after Close, and ends all requests
+
+	mu       sync.Mutex
+	closed   bool
+	outboxes map[quorate.TenantID]*outbox
+}
+
+// New creates a Notifier, which knows no Alertmanager until Start is called. It fails if a file for
+// TLS cannot be read.
+func New(c Config, logger *slog.Logger, registerer prometheus.Registerer) (*Notifier, error) {
+	n := &Notifier{config: c, logger: logger, outboxes: make(map[quorate.TenantID]*outbox), ended: make(chan struct{})}
+	n.ledger.accounts = make(map[quorate.TenantID]*account)
+	n.targets.Store(new(targets))
+	err := c.checkHeaders()
+	if err == nil {
+		n.resolver, err = newManager(c.Alerting.AlertmanagerConfigs, new(notifier.Options), slog.New(slog.DiscardHandler))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("alerting: %w", err)
+	}
+	if n.metrics, err = newMetrics(registerer, n.Status); err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// checkHeaders rejects a header that would give each request a second tenant.
+func (c Config) checkHeaders() error {
+	for _, entry := range c.Alerting.AlertmanagerConfigs {
+		if entry.HTTPClientConfig.HTTPHeaders == nil {
+			continue
+		}
+		for name := range entry.HTTPClientConfig.HTTPHeaders.Headers {
+			if strings.EqualFold(name, c.TenantHeader) {
+				return fmt.Errorf("http_headers must not have %s: with multi-tenancy, it names the tenant of the alerts", name)
+			}
+		}
+	}
+	return nil
+}
+
+// Start finds the Alertmanagers, and follows them until the context ends. It waits a few seconds at
+// most for the first ones.
+func (n *Notifier) Start(ctx context.Context) {
+	n.running.Go(n.resolver.run)
+	n.retarget(ctx, nil)
+	if err := n.discover(ctx); err != nil {
+		n.logger.Error("discovery of Alertmanagers does not start", "err", err) // the Status says that it finds none
+	}
+}
+
+// Send queues alerts of a tenant, which has the given name now.
+func (n *Notifier) Send(tenant quorate.TenantID, name string, alerts []*notifier.Alert) {
+	alerts = n.config.labelled(name, alerts)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.closed || len(alerts) == 0 {
+		return
+	}
+	to := n.targets.Load()
+	why := to.lack
+	if len(to.active) > 0 {
+		if err := n.enqueueLocked(tenant, name, alerts); err != nil {
+			why = err.Error()
+		}
+	}
+	n.ledger.noteQueued(tenant, alerts, why)
+}
+
+func (n *Notifier) enqueueLocked(tenant quorate.TenantID, name string, alerts []*notifier.Alert) error {
+	if n.outboxes[tenant] == nil {
+		o, err := n.openOutbox(tenant, name)
+		if err != nil {
+			return err
+		}
+		n.outboxes[tenant] = o
+	}
+	return n.outboxes[tenant].add(alerts)
+}
+
+// labelled returns the alerts with their final labels, without those that relabelling drops. A
+// manager could relabel them, but would not say which ones are left.
+func (c Config) labelled(tenant string, alerts []*notifier.Alert) (kept []*notifier.Alert) {
+	for _, a := range alerts {
+		b := labels.NewBuilder(c.ExternalLabels)
+		a.Labels.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
+		if c.TenantLabel != "" {
+			b.Set(c.TenantLabel, tenant) // over the rule's own, so that no tenant can pose as another
+		}
+		if relabel.ProcessBuilder(b, c.Alerting.AlertRelabelConfigs...) {
+			final := *a
+			final.Labels = b.Labels()
+			kept = append(kept, &final)
+		}
+	}
+	return kept
+}
+
+// Keep forgets all tenants but the given ones. Their queued alerts are still sent.
+func (n *Notifier) Keep(tenants map[quorate.TenantID]bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	maps.DeleteFunc(n.outboxes, func(tenant quorate.TenantID, o *outbox) bool {
+		if !tenants[tenant] {
+			o.manager.Stop()
+		}
+		return !tenants[tenant]
+	})
+	n.ledger.keep(tenants)
+}
+
+// Close sends what is queued and stops. The context of Start must have ended.
+func (n *Notifier) Close() {
+	n.mu.Lock()
+	n.closed = true
+	n.mu.Unlock()
+	n.Keep(nil)
+	n.resolver.Stop()
+	defer time.AfterFunc(drainTimeout, func() { close(n.ended) }).Stop()
+	n.running.Wait()
+}
