@@ -29,6 +29,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		Archive: n.archiveReport(),
 	}
 	r.Pairs = n.pairWarnings()
+	r.Notifications = n.notifications()
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
 	for id, drops := range n.forwarders.Drops() {
 		r.Dropped[id] = problems.Drops(drops)
@@ -71,4 +72,14 @@ func filesUsed() float64 {
 		return 0
 	}
 	return float64(len(open)) / float64(limit.Cur)
+}
+
+// notifications returns how the node does with the alerts of its rules.
+func (n *Node) notifications() problems.Notifications {
+	status := n.rules.Notifier().Status()
+	report := problems.Notifications{Undelivered: make(map[string]problems.Undelivered), Unlabelled: status.Unlabelled[:min(2, len(status.Unlabelled))]}
+	for to, u := range status.Undelivered {
+		report.Undelivered[to] = problems.Undelivered(u)
+	}
+	return report
 }

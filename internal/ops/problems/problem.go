@@ -62,6 +62,8 @@ type Problem struct {
 	// Tenant is the name of the one that it is about.
 	Tenant   string           `json:"tenant,omitempty"`
 	TenantID quorate.TenantID `json:"tenant_id,omitempty"`
+	// affected are the tenants whose alerts it holds up.
+	affected []quorate.TenantID
 }
 
 // Picture is what a node knows about the cluster at one moment.
@@ -138,6 +140,7 @@ func Find(p Picture) (list []Problem, short int) {
 	if !p.Map.Cluster.OnHold() {
 		f.forwarders()
 		f.rules()
+		f.notifications()
 	}
 	f.tenants()
 	f.pairs()

@@ -44,7 +44,7 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 		switch {
 		case p.TenantID != 0 && covers(p.TenantID):
 			own = append(own, p)
-		case p.TenantID == 0 && p.Level == Broken:
+		case p.TenantID == 0 && p.Level == Broken && !strings.HasPrefix(p.ID, alertsPrefix):
 			broken = append(broken, p)
 		}
 	}
@@ -54,6 +54,7 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 			own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""
 		}
 	}
+	own = sorted(append(own, undeliveredFor(found, covers)...))
 	if len(broken) == 0 {
 		return own
 	}

@@ -20,6 +20,8 @@ type Report struct {
 	Dropped map[metasvc.ForwarderID]Drops `json:"dropped,omitempty"`
 	// Rules are the failing rule groups of the node, and those that no node has.
 	Rules map[metasvc.RuleGroupID]FailingRules `json:"rules,omitempty"`
+	// Notifications is how the node does with the alerts of its rules.
+	Notifications Notifications `json:"notifications,omitzero"`
 	// Damaged are the sets of which the node has a damaged file, and what is wrong with it.
 	Damaged map[quorate.ReplicaSetID]string `json:"damaged,omitempty"`
 	// Disagreeing are the open sets whose replica on the node differs from another one, while no
