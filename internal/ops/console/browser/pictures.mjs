@@ -65,7 +65,7 @@ const rules = `groups:
   - {alert: NoRequests, expr: "sum(rate(http_requests_total[5m])) == 0", for: 5m}
 `;
 
-const nodes = await startCluster('multi_tenancy: {enabled: true}', ', shards: 8');
+const nodes = await startCluster('multi_tenancy: {enabled: true}\nalerting: {alert_relabel_configs: [{action: drop}]}', ', shards: 8');
 const { base } = nodes[0];
 const admin = base + 'api/v1/admin/';
 const browser = await launch();

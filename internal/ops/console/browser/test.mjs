@@ -27,8 +27,8 @@ after(async () => {
 
 const visit = (address, steps, options) => visitWith(browser, address, steps, options);
 
-/** verdict is the heading of the full server's overview. One of its rules fails on purpose. */
-const verdict = 'Samples are written and read. 1 thing needs you.';
+/** verdict is the heading of the full server's overview. One of its rules fails on purpose, and it has no Alertmanager. */
+const verdict = 'Samples are written and read. 2 things need you.';
 
 /** pages are the addresses that are looked at in both modes and on a phone. */
 const pages = {
@@ -522,6 +522,7 @@ test('alerts are counted in one way, and no more is said than is known', () => v
 test('what fires comes first, and leads to its query', () => visit(full.base + 'ui/alerts', async page => {
   await page.getByText('1 alert fires').waitFor({ timeout: 15_000 });
   await page.getByText('It is <b>always</b> so.').waitFor();
+  await page.getByText('Firing alerts are not sent to an Alertmanager').waitFor({ timeout: 15_000 });
   await page.getByText('many-to-many matching not allowed').waitFor({ timeout: 15_000 });
   await page.getByRole('link', { name: 'Open the query of Always' }).click();
   await page.getByRole('img', { name: /^1 series/ }).waitFor();

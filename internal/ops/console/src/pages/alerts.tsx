@@ -2,6 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import { go, place, to } from '../address';
 import { type Alert, entriesOf, type Entry, type Group, type Status, verdictOf } from '../alerts';
+import type { Problem } from '../cluster/answers';
 import { curl } from '../commands';
 import { moment, promSpan, SECOND, short, when } from '../format';
 import { useLive } from '../live';
@@ -24,6 +25,7 @@ const shown: Record<Status, { word: string; kind?: Kind }> = {
 
 export function Alerts() {
   const live = useLive<{ groups: Group[] }>('rules');
+  const undelivered = useLive<Problem[]>('admin/problems').fresh?.filter(p => p.id.startsWith('alerts/')).map(p => p.what) ?? [];
   const entries = useMemo(() => entriesOf(live.data?.groups ?? []), [live.data]);
   if (!live.data) return <Opening name="Alerts" of={live} what="the rules" />;
   const partial = live.warnings.length > 0;
@@ -37,7 +39,7 @@ export function Alerts() {
       <p class="lead">{rules}. Silences and receivers are in the Alertmanager.</p>
       <section>
         <Age of={live} />
-        {live.warnings.map(text => <Notice key={text} kind="warn"><span class="words">{text}</span></Notice>)}
+        {[...live.warnings, ...undelivered].map(text => <Notice key={text} kind="warn"><span class="words">{text}</span></Notice>)}
         <Segments label="Which rules" options={[['', `Need a look: ${urgent.length}`], ['all', `All ${entries.length}`]]} value={all ? 'all' : ''} pick={show => go(to('alerts', show ? { show } : {}), true)} />
         {all || urgent.length ? <Rules entries={all ? entries : urgent} /> : <Blank title="No rule needs a look">{calm}</Blank>}
       </section>
