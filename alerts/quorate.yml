@@ -227,6 +227,24 @@ groups:
       description: "{{ $value }} rule groups fail. Their alerts may not fire, and their series have gaps."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulesfailing
 
+  - alert: QuorateAlertmanagersUnreachable
+    expr: sum by (cluster) (quorate_alertmanagers_unreachable) > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: Alerts of rules in Quorate reach no Alertmanager.
+      description: "Nodes whose alerts reach nobody: {{ $value }}."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratealertmanagersunreachable
+
+  - alert: QuorateAlertsUndelivered
+    expr: sum by (cluster) (quorate_alerts_undelivered) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Alerts of rules in Quorate are not delivered.
+      description: "{{ $value }} alerts have not reached an Alertmanager, or there is none."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratealertsundelivered
+
   - alert: QuorateForwarderStuck
     expr: sum by (cluster) (quorate_forwarders_failing) > 0
     for: 15m

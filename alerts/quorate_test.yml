@@ -384,6 +384,40 @@ tests:
         description: "3 rule groups fail. Their alerts may not fire, and their series have gaps."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulesfailing
 
+- name: QuorateAlertmanagersUnreachable
+  interval: 1m
+  input_series:
+  - {series: 'quorate_alertmanagers_unreachable{instance="a"}', values: '1x20'}
+  - {series: 'quorate_alertmanagers_unreachable{instance="b"}', values: '0x20'}
+  alert_rule_test:
+  - alertname: QuorateAlertmanagersUnreachable
+    eval_time: 4m # a restart of the Alertmanager
+  - alertname: QuorateAlertmanagersUnreachable
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {severity: critical}
+      exp_annotations:
+        summary: Alerts of rules in Quorate reach no Alertmanager.
+        description: "Nodes whose alerts reach nobody: 1."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratealertmanagersunreachable
+
+- name: QuorateAlertsUndelivered
+  interval: 1m
+  input_series:
+  - {series: 'quorate_alerts_undelivered{instance="a"}', values: '3x20'}
+  - {series: 'quorate_alerts_undelivered{instance="b"}', values: '0x20'}
+  alert_rule_test:
+  - alertname: QuorateAlertsUndelivered
+    eval_time: 4m # a restart of the Alertmanager
+  - alertname: QuorateAlertsUndelivered
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: Alerts of rules in Quorate are not delivered.
+        description: "3 alerts have not reached an Alertmanager, or there is none."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratealertsundelivered
+
 - name: QuorateForwarderStuck
   interval: 1m
   input_series:
