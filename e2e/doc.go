@@ -12,6 +12,7 @@
 //	QUORATE_PROMTOOL       its promtool; default: ../tools/prometheus/build.sh
 //	QUORATE_VMAGENT        the real vmagent; default: ../tools/vmagent/build.sh
 //	QUORATE_VMALERT        the real vmalert; default: ../tools/vmagent/build.sh
+//	QUORATE_ALERTMANAGER   the real Alertmanager; default: Debian's prometheus-alertmanager
 //	QUORATE_COLLECTOR      a real OpenTelemetry collector; default: ../tools/collector/build.sh
 //	QUORATE_MIMIRTOOL      the real mimirtool; default: ../tools/mimirtool/build.sh
 //	QUORATE_SOAK           1 runs the long form of each test: more rounds, longer loads

@@ -87,13 +87,7 @@ func TestRulesOutliveTheirNodes(t *testing.T) {
 	if soaking() {
 		rules, groups, alerts = rules+ordinaryRules, 2, append(alerts, "Ordinary")
 	}
-	testwait.Until(t, "rules to be set", every(time.Second, func() error { // once the nodes have agreed on the newest format
-		status, text := c.nodes[0].within(t, 10*time.Second, http.MethodPost, "/config/v1/rules/watched.yml", []byte(rules))
-		if status != http.StatusAccepted {
-			return fmt.Errorf("%d %s", status, text)
-		}
-		return nil
-	}))
+	c.nodes[0].postUntilAccepted(t, "/config/v1/rules/watched.yml", rules)
 	for _, alert := range alerts {
 		testwait.For(t, "alert "+alert, func() bool { return len(receiver.of(alert)) > 0 })
 	}
@@ -195,13 +189,7 @@ rules:
 func TestRulesHaveTheResultsOfPrometheus(t *testing.T) {
 	quorate := startServer(t, "log: {level: warn}\n")
 	prometheus := newPrometheus(t, prometheusConfig{Quorate: quorate.address, Shop: startShop(t).address, Protobuf: remoteWrite2, Rules: comparedRules})
-	testwait.Until(t, "rules to be set", every(time.Second, func() error {
-		status, text := quorate.within(t, 10*time.Second, http.MethodPost, "/config/v1/rules/rules.yml", []byte(comparedRules))
-		if status != http.StatusAccepted {
-			return fmt.Errorf("%d %s", status, text)
-		}
-		return nil
-	}))
+	quorate.postUntilAccepted(t, "/config/v1/rules/rules.yml", comparedRules)
 	const offset, begins = 5 * time.Second, 20 * time.Second // until both know their alerts
 	let(t, begins)
 	length := inForm(15*time.Second, 3*time.Minute)
