@@ -77,7 +77,7 @@ func (f *finder) fullSet(set *metasvc.ReplicaSet, l FixedLimit) {
 	case end.Sub(f.Now) < policy.FutureBound+cutTakes:
 		p.Self = "Its bucket ends at " + quorate.FormatTime(bucket.Range.End) + ". The next one has new sets."
 		p.Todo, p.Command = "If a label has too many values, drop it at the sender.", "quorate ctl tenants top --by series"
-	case len(f.Map.Nodes()) == 1: // its policy may follow its settings
+	case f.followsSettings(policy):
 		p.Todo = "If a label has too many values, drop it at the sender. Otherwise raise buckets.shards and restart. Then begin a new bucket."
 		p.Command = "quorate ctl buckets cut --policy=" + policy.Name
 	default:
@@ -86,6 +86,17 @@ func (f *finder) fullSet(set *metasvc.ReplicaSet, l FixedLimit) {
 			policy.Name, min(max(2*len(bucket.Sets), policy.Shards), metasvc.MaxShards))
 	}
 	f.add(p)
+}
+
+// followsSettings reports whether a policy is the default one of a single node, which ctl cannot alter.
+func (f *finder) followsSettings(p *metasvc.Policy) bool {
+	nodes := 0
+	for _, n := range f.Map.Nodes() {
+		if n.State != metasvc.NodeRemoved {
+			nodes++
+		}
+	}
+	return nodes == 1 && p.Name == metasvc.DefaultPolicyName
 }
 
 // cutTakes is a little more than a bucket lasts after a cut, beyond the future bound.
