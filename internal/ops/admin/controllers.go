@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
@@ -54,7 +53,7 @@ func (a *API) control(r controlRequest) (any, error) {
 		if !leads {
 			return nil, quorate.Errorf(quorate.Unavailable, "node %s does not lead the metadata group", a.self.Name)
 		}
-		return time.Since(since), nil
+		return a.now().Sub(since), nil
 	case "pause":
 		return nil, c.Pause(r.Loop)
 	case "resume":
