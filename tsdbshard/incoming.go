@@ -48,6 +48,12 @@ func FilesOf(payload []byte) ([]FileInfo, error) {
 	return files, nil
 }
 
+// HasSeal reports whether the state in a manifest's payload is sealed.
+func HasSeal(payload []byte) (bool, error) {
+	m, err := decodeManifest(payload)
+	return err == nil && m.seal != nil, err
+}
+
 func (e *fileEntry) info() FileInfo {
 	return FileInfo{Name: e.name(), Bytes: e.bytes, SHA256: e.sha256}
 }

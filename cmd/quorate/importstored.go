@@ -48,7 +48,7 @@ func (f *storedFlags) stored(sourceTenant string) (cfg interchange.StoredConfig,
 func (c *importCommand) checkArchive() error {
 	switch archived := slices.ContainsFunc(c.Paths, store.IsURL); {
 	case !archived && (c.choice() != archive.Choice{} || c.OptionsFile != ""):
-		return errors.New("--before, --backup and --options-file are for the URL of an archive, such as file:///mnt/archive; --to limits the times of samples")
+		return errors.New("--before, --backup, --point and --options-file are for the URL of an archive, such as file:///mnt/archive; --to limits the times of samples")
 	case archived && (len(c.Paths) > 1 || c.Replace || c.Unused || c.Metadata != ""):
 		return errors.New("an archive is imported alone, and without --replace, --unused and --metadata")
 	}
@@ -64,7 +64,15 @@ func (c *importCommand) importFrom(ctx context.Context, cfg interchange.ImportCo
 	if err != nil {
 		return report, err
 	}
-	if cfg.Archive, err = salvage.OpenArchived(ctx, folder, c.choice()); err != nil {
+	catalog, err := folder.Catalog(ctx)
+	if err != nil {
+		return report, err
+	}
+	point, err := folder.LoadChosen(ctx, catalog, c.choice())
+	if err != nil {
+		return report, err
+	}
+	if cfg.Archive, err = salvage.OpenArchived(ctx, folder, point, ""); err != nil {
 		return report, err
 	}
 	cfg.Paths = nil

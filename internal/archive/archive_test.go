@@ -88,7 +88,7 @@ func TestATailReplaysTheCommandsAfterItsManifest(t *testing.T) {
 		require.Equal(t, quorate.LogEntry{Index: next, Term: 1 + next%2, Data: []byte{byte(1 + next%2)}}, e)
 		next++
 		return nil
-	}))
+	}, nil))
 	require.Equal(t, uint64(42), next)
 	require.Len(t, tail.Pieces, 18)
 }
@@ -117,7 +117,8 @@ func richPoint(t *testing.T, f *Folder, s *clusterstate.State, number uint64, cl
 	t.Helper()
 	p, err := Compose(s, nil, nil, clock.Now().UnixMilli())
 	require.NoError(t, err)
-	require.NoError(t, f.Write(t.Context(), p, number, File{}, clock.Now))
+	require.NoError(t, f.Prepare(t.Context(), p, number, File{}, clock.Now))
+	require.NoError(t, f.Write(t.Context(), p))
 	return p
 }
 

@@ -13,11 +13,21 @@ import (
 // Catalog has the points and the backups of a folder, the oldest first.
 type Catalog struct{ Points, Backups []Ref }
 
-// Choice selects a point: a backup, or else the newest that has ended before a time (ms). The zero
-// value selects the newest.
+// Choice selects a point: a backup, one with an ID, or else the newest that has ended before a time
+// (ms). The zero value selects the newest.
 type Choice struct {
-	Backup string
-	Before int64
+	Backup, Point string
+	Before        int64
+}
+
+func (c Choice) fits(ref Ref) bool {
+	switch {
+	case c.Backup != "":
+		return ref.Backup == c.Backup
+	case c.Point != "":
+		return strings.EqualFold(ref.ID().String(), c.Point)
+	}
+	return c.Before == 0 || ref.End < c.Before
 }
 
 // Opener opens the store at a location.
@@ -80,11 +90,14 @@ func Find(ctx context.Context, url string, open Opener) (*Folder, error) {
 
 // Catalog lists the points and backups.
 func (f *Folder) Catalog(ctx context.Context) (c Catalog, err error) {
-	if c.Points, err = f.refs(ctx, pointsFolder); err == nil {
+	if c.Points, err = f.Points(ctx); err == nil {
 		c.Backups, err = f.Backups(ctx)
 	}
 	return c, err
 }
+
+// Points lists the points, the oldest first.
+func (f *Folder) Points(ctx context.Context) ([]Ref, error) { return f.refs(ctx, pointsFolder) }
 
 // Backups lists the backups, the oldest first.
 func (f *Folder) Backups(ctx context.Context) ([]Ref, error) { return f.refs(ctx, backupsFolder) }
@@ -127,7 +140,7 @@ func (c Catalog) Newest() Ref {
 func (c Catalog) Choose(choice Choice) (Ref, error) {
 	all := c.all()
 	for _, ref := range slices.Backward(all) {
-		if choice.Backup != "" && ref.Backup == choice.Backup || choice.Backup == "" && (choice.Before == 0 || ref.End < choice.Before) {
+		if choice.fits(ref) {
 			return ref, nil
 		}
 	}
@@ -138,6 +151,8 @@ func (c Catalog) Choose(choice Choice) (Ref, error) {
 			names = append(names, ref.Backup)
 		}
 		return Ref{}, quorate.Errorf(quorate.NotFound, "there is no backup %q; there are %q", choice.Backup, names)
+	case choice.Point != "":
+		return Ref{}, quorate.Errorf(quorate.NotFound, "there is no point with the ID %.40q; quorate archive list --all shows the IDs", choice.Point)
 	case len(all) == 0:
 		return Ref{}, quorate.Errorf(quorate.NotFound, "there is no point")
 	}

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
-
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -25,29 +22,6 @@ const (
 // ErrForked is wrapped if the points of the last hour are not one sequence.
 var ErrForked = errors.New("two clusters with the same ID may be writing to the archive")
 
-// Listing has all objects of a folder.
-type Listing struct {
-	Catalog
-	folder  *Folder
-	written map[string]time.Time
-}
-
-// List lists the folder.
-func (f *Folder) List(ctx context.Context) (*Listing, error) {
-	objects, err := f.list(ctx, "")
-	l := &Listing{Catalog: f.catalogOf(objects), folder: f, written: make(map[string]time.Time, len(objects))}
-	for _, o := range objects {
-		l.written[o.Name] = o.Written
-	}
-	return l, err
-}
-
-// Has reports whether the listing has an object.
-func (l *Listing) Has(file File) bool {
-	_, has := l.written[file.Name]
-	return has
-}
-
 // Collection is the result of Listing.Collect.
 type Collection struct {
 	// Points is the number of kept points and backups, and Bytes the size of the objects that they name.
@@ -61,7 +35,8 @@ type Collection struct {
 // Collect deletes the points that are not kept, and then the objects that nothing needs (PROTOCOL
 // 40). newest is the point that the caller has just written, and current are its metadata now.
 func (l *Listing) Collect(ctx context.Context, newest *Point, current *clusterstate.State, keep time.Duration) (c Collection, err error) {
-	now, listed := l.written[newest.Ref.name()]
+	own, listed := l.objects[newest.Ref.name()]
+	now := own.Written
 	if !listed {
 		return c, fmt.Errorf("the listing of %v lacks the point that was just written", l.folder)
 	}
@@ -84,8 +59,8 @@ func (l *Listing) Collect(ctx context.Context, newest *Point, current *clusterst
 		return c, err
 	}
 	var garbage []string
-	for name, written := range l.written {
-		if _, needed := named[name]; !needed && !written.IsZero() && now.Sub(written) > Grace && isGarbage(name, newest, current) {
+	for name, o := range l.objects {
+		if _, needed := named[name]; !needed && !o.Written.IsZero() && now.Sub(o.Written) > Grace && isGarbage(name, newest, current) {
 			garbage = append(garbage, name)
 		}
 	}
@@ -99,7 +74,7 @@ func (l *Listing) Collect(ctx context.Context, newest *Point, current *clusterst
 func (l *Listing) checkSequence(newest Ref, now time.Time) error {
 	var last Ref
 	for _, ref := range l.Points {
-		if now.Sub(l.written[ref.name()]) > time.Hour {
+		if now.Sub(l.objects[ref.name()].Written) > time.Hour {
 			continue
 		}
 		if ref.Number == last.Number || ref.End < last.End || ref.Number > newest.Number {
@@ -127,7 +102,10 @@ func (c Catalog) keep(keep time.Duration, now int64) (kept, expired []Ref) {
 		if lastOfHour {
 			hours, hour = hours+1, own
 		}
-		add(ref, hours <= denseHours || lastOfHour && hours <= int(keep/time.Hour)+1 || ref.Through > 0 && !complete)
+		recent := hours <= denseHours
+		hourly := lastOfHour && hours <= int(keep/time.Hour)+1
+		newestComplete := ref.Through > 0 && !complete
+		add(ref, recent || hourly || newestComplete)
 		complete = complete || ref.Through > 0
 	}
 	for _, ref := range c.Backups {
@@ -152,57 +130,4 @@ func isGarbage(name string, newest *Point, current *clusterstate.State) bool {
 	}
 	tail := newest.Tail(set.ID)
 	return m[2] != "" && tail != nil && number(m[2]) <= tail.Index
-}
-
-// Named returns the objects that some points name, by their names. It passes over a point that
-// has been removed since it was listed.
-func (f *Folder) Named(ctx context.Context, refs []Ref) (map[string]File, error) {
-	var mu sync.Mutex
-	named, bySealed := make(map[string]File), make(map[[16]byte][]*Point)
-	err := each(ctx, len(refs), func(ctx context.Context, i int) error {
-		c, err := f.Contents(ctx, refs[i])
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		files, err := c.ownFiles()
-		mu.Lock()
-		defer mu.Unlock()
-		for _, file := range files {
-			named[file.Name] = file
-		}
-		bySealed[c.Sealed] = append(bySealed[c.Sealed], &Point{Ref: refs[i], Contents: Contents{Index: c.Index, Metadata: c.Metadata}})
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, alike := range bySealed {
-		files, err := f.sealedOf(ctx, alike)
-		if err != nil {
-			return nil, err
-		}
-		for _, file := range files {
-			named[file.Name] = file
-		}
-	}
-	return named, nil
-}
-
-// sealedOf returns the sealed files of points that all have the same ones, or none if all have been removed.
-func (f *Folder) sealedOf(ctx context.Context, alike []*Point) (_ []File, lost error) {
-	for _, p := range alike {
-		s, err := f.state(ctx, &p.Contents)
-		if err == nil {
-			return sealedFiles(s), nil
-		}
-		if !IsLost(err) {
-			return nil, err
-		}
-		if _, again := f.Contents(ctx, p.Ref); !errors.Is(again, fs.ErrNotExist) {
-			lost = err
-		}
-	}
-	return nil, lost
 }

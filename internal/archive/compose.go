@@ -64,6 +64,7 @@ func withoutSets(from *clusterstate.State) *clusterstate.State {
 	s := clusterstate.New()
 	s.Index, s.Last = from.Index, from.Last
 	s.Cluster = &clusterstate.Cluster{ID: from.Cluster.ID, Created: from.Cluster.Created, Format: from.Cluster.Format, Overrides: from.Cluster.Overrides}
+	s.Cluster.History = clusterstate.History{ID: from.Cluster.History.ID, Forks: from.Cluster.History.Forks}
 	placeOn(s, clusterstate.NodeSpec{ID: nowhere, Roles: clusterstate.AllRoles})
 	s.Policies, s.Tenants, s.Tokens, s.Elections = from.Policies, from.Tenants, from.Tokens, from.Elections
 	for id, g := range from.Rules {
@@ -109,11 +110,19 @@ func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (until int6
 	sets := c.setsOf(c.current, b.ID, shard)
 	last := sets[len(sets)-1]
 	tail := c.tails[last.ID]
-	if tail != nil && tail.Founder != last.Founder {
+	if tail != nil && (tail.Founder != last.Founder || last.Sealed != nil) {
 		tail = nil
 	}
+	waits := sets[0].Sealed != nil && !sets[0].Archived
 	switch {
-	case sets[0].Sealed != nil && !sets[0].Archived:
+	case waits && earlier != nil && earlier[0].Sealed != nil && earlier[0].Sealed.File == sets[0].Sealed.File:
+		// The archive has lost the file. Points go on naming it, so that what is left of it stays.
+		if last.Sealed != nil || tail != nil {
+			c.add(b, c.current, sets, tail)
+			return 0
+		}
+		until = 0
+	case waits:
 	case last.Sealed != nil || last.KnownUnwritten(c.current.Index):
 		c.add(b, c.current, sets, nil)
 		return c.point.Start

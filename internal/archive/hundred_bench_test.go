@@ -16,7 +16,10 @@ func BenchmarkHundredNodes(b *testing.B) {
 	round := func(previous *Point) {
 		p, err := Compose(leader.Machine.Snapshot(), nil, previous, now.UnixMilli())
 		if err == nil {
-			err = folder.Write(b.Context(), p, last.Ref.Number+1, last.Metadata, now.UTC)
+			err = folder.Prepare(b.Context(), p, last.Ref.Number+1, last.Metadata, now.UTC)
+		}
+		if err == nil {
+			err = folder.Write(b.Context(), p)
 		}
 		if err != nil {
 			b.Fatal(err)

@@ -48,7 +48,7 @@ type Contents struct {
 	Behind []Lag
 }
 
-// Lag says that a shard has the writes that were acknowledged before a time (ms). With 0, it has none.
+// Lag says that a shard has the writes that were acknowledged before a time (ms). With 0, it may lack any.
 type Lag struct {
 	Bucket quorate.BucketID
 	Shard  int
@@ -100,14 +100,35 @@ func (p *Point) Files() ([]File, error) {
 	return append(files, sealedFiles(p.State)...), err
 }
 
+// FilesOf returns the objects of one of the point's sets.
+func (p *Point) FilesOf(set *clusterstate.ReplicaSet) ([]File, error) {
+	if set.Sealed != nil {
+		return []File{SealedFile(set)}, nil
+	}
+	if tail := p.Tail(set.ID); tail != nil {
+		return tail.Files()
+	}
+	return nil, nil
+}
+
+// Lacks reports whether the point promises nothing of a set's shard.
+func (c *Contents) Lacks(set *clusterstate.ReplicaSet) bool {
+	return slices.Contains(c.Behind, Lag{Bucket: set.Bucket, Shard: set.Shard})
+}
+
+func (c *Contents) markLacking(set *clusterstate.ReplicaSet) {
+	c.Behind = slices.DeleteFunc(c.Behind, func(l Lag) bool { return l.Bucket == set.Bucket && l.Shard == set.Shard })
+	c.Behind = append(c.Behind, Lag{Bucket: set.Bucket, Shard: set.Shard})
+}
+
 // Dump returns the point's metadata.
 func (p *Point) Dump() (*clusterstate.Dump, error) {
 	return clusterstate.DumpOf(p.State, time.UnixMilli(p.Start))
 }
 
-// Write uploads a composed point, and sets its Ref. known is an object of metadata that the
-// archive has, or zero. It is used again if they have not changed.
-func (f *Folder) Write(ctx context.Context, p *Point, number uint64, known File, now func() time.Time) (err error) {
+// Prepare uploads the metadata of a composed point, and sets its Ref. known is an object of metadata
+// that the archive has, or zero. It is used again if they have not changed.
+func (f *Folder) Prepare(ctx context.Context, p *Point, number uint64, known File, now func() time.Time) (err error) {
 	content := zstd.EncodeTo(nil, clusterstate.AppendState(nil, p.State))
 	if p.Metadata = known; known.SHA256 != sha256.Sum256(content) {
 		p.Metadata, err = f.putBytes(ctx, content, func(hash []byte) string { return fmt.Sprintf("%s/%d-%x.qstate", statesFolder, p.Start, hash) })
@@ -124,6 +145,13 @@ func (f *Folder) Write(ctx context.Context, p *Point, number uint64, known File,
 	for _, l := range p.Behind {
 		p.Ref.Through = min(p.Ref.Through, l.Time)
 	}
+	hash := sha256.Sum256(encode(pointMagic, pointCodec, &p.Contents))
+	p.Ref.hash = [8]byte(hash[:])
+	return nil
+}
+
+// Write uploads a prepared point.
+func (f *Folder) Write(ctx context.Context, p *Point) error {
 	return f.putPoint(ctx, &p.Contents, &p.Ref)
 }
 

@@ -1,8 +1,12 @@
 package archive
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -21,10 +25,93 @@ type Progress struct {
 	// Through is that of its Ref, and zero if it is incomplete. Behind counts the shards that it repeats or lacks.
 	Through time.Time `json:"through,omitzero"`
 	Behind  int       `json:"behind"`
+	// Checked is when the objects of a point were last found in a listing.
+	Checked time.Time `json:"checked,omitzero"`
+	// Doubted is when it last withdrew Through, until the next complete point.
+	Doubted time.Time `json:"doubted,omitzero"`
+	// Forks is the number of forks that the newest point names.
+	Forks int `json:"forks,omitempty"`
+	// Lost are the sealed sets of which neither the archive nor a member has a whole file.
+	Lost []quorate.ReplicaSetID `json:"lost,omitempty"`
+	// Losses are those of the last survey. Surveying means that they may be out of date.
+	Losses    Losses `json:"losses,omitzero"`
+	Surveying bool   `json:"surveying,omitempty"`
 	// Collection is the last that has succeeded, and Collected when it began. Uncollected says why the last one has not.
 	Collected   time.Time  `json:"collected,omitzero"`
 	Collection  Collection `json:"collection,omitzero"`
 	Uncollected string     `json:"uncollected,omitempty"`
+}
+
+// Losses sum up a Survey.
+type Losses struct {
+	// Objects is the number of lost objects, and Example the name of one.
+	Objects int    `json:"objects"`
+	Example string `json:"example,omitempty"`
+	// Points counts the points that need them, and Backups names such backups.
+	Points  int      `json:"points"`
+	Backups []string `json:"backups,omitempty"`
+}
+
+// Losses sums up the survey.
+func (s Survey) Losses() (l Losses) {
+	if l.Objects = len(s.Objects); l.Objects > 0 {
+		l.Example = s.Objects[0]
+	}
+	for _, ref := range slices.Concat(s.Lacking, s.Unreadable) {
+		if ref.Backup == "" {
+			l.Points++
+		} else {
+			l.Backups = append(l.Backups, ref.Backup)
+		}
+	}
+	return l
+}
+
+// String says what cannot be restored.
+func (l Losses) String() string {
+	backups := ""
+	if len(l.Backups) > 0 {
+		backups = " and the backups " + strings.Join(l.Backups, ", ")
+	}
+	return fmt.Sprintf("%d earlier points%s need %d objects that are missing or damaged, such as %s", l.Points, backups, l.Objects, l.Example)
+}
+
+// CheckOptions say how a running cluster checks its archive.
+type CheckOptions struct {
+	// All reads every object of the newest point, whatever their size.
+	All bool
+	// AcceptLoss adopts an emptied folder, and gives up what earlier points lack.
+	AcceptLoss bool
+}
+
+// CheckReport is the result of such a check.
+type CheckReport struct {
+	// Bytes is the size of the newest point's objects. Read is how much of that was compared with its hash.
+	Bytes uint64 `json:"bytes"`
+	Read  uint64 `json:"read_bytes"`
+	// Found is the number of them that were missing or damaged.
+	Found int `json:"found"`
+	// Through is that of the point after the check. If it is zero, Incomplete says why.
+	Through    time.Time `json:"through,omitzero"`
+	Incomplete string    `json:"incomplete,omitempty"`
+	// Losses are those of earlier points. Accepted means that they were given up.
+	Losses   Losses `json:"losses,omitzero"`
+	Accepted bool   `json:"accepted,omitempty"`
+}
+
+// Taking says how far the metadata leader is with taking a fork back.
+type Taking struct {
+	// Done of the fork's Sets are taken back.
+	Done int `json:"done"`
+	Sets int `json:"sets"`
+	// Waits says what has held it up since a time, or is empty.
+	Waits string    `json:"waits,omitempty"`
+	Since time.Time `json:"since,omitzero"`
+}
+
+// IsStuck reports whether the wait is longer than that for a new set or an election.
+func (t Taking) IsStuck(now time.Time) bool {
+	return t.Waits != "" && now.Sub(t.Since) > 20*time.Second
 }
 
 // Amount is a number of sealed sets, and the size of their files.

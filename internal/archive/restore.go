@@ -33,6 +33,18 @@ func (f *Folder) Restore(ctx context.Context, r Restore) (*Point, *clusterstate.
 	if err != nil {
 		return nil, nil, err
 	}
+	if r.Backup == "" && r.Point == "" {
+		if err := c.checkUnforked(p); err != nil {
+			return nil, nil, err
+		}
+	}
+	l, err := f.List(ctx)
+	if err == nil {
+		_, err = l.MarkLosses(ctx, p)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
 	s := p.restored(f.URL, r)
 	if err := f.revoke(ctx, c, p, s); err != nil {
 		return nil, nil, err
@@ -72,7 +84,7 @@ func (f *Folder) revoke(ctx context.Context, c Catalog, restored *Point, s *clus
 
 func (p *Point) restored(url string, r Restore) *clusterstate.State {
 	s, cluster := p.State.Clone(), *p.State.Cluster
-	cluster.ID, cluster.Created = r.Cluster, r.Now.UnixMilli()
+	cluster.ID, cluster.Created, cluster.History = r.Cluster, r.Now.UnixMilli(), clusterstate.History{}
 	cluster.Origin = &clusterstate.Origin{URL: url, Point: p.Ref.String(), Expect: max(r.Expect, 1), Placing: true, Hold: true, Notes: p.Gaps()}
 	s.Cluster = &cluster
 	placeOn(s, r.Founder)
@@ -110,10 +122,15 @@ func (p *Point) Gaps() (gaps []string) {
 		}
 	}
 	if absent > 0 {
-		gaps = append(gaps, fmt.Sprintf("the point is incomplete: %d shards of buckets were not uploaded yet", absent))
+		gaps = append(gaps, fmt.Sprintf("the point is incomplete: %d shards of buckets were not uploaded yet, or have lost objects", absent))
+	} else if p.Ref.Through == 0 {
+		gaps = append(gaps, "the point is incomplete: the archive has lost objects of it")
 	}
 	if behind := len(p.Behind) - absent; behind > 0 {
 		gaps = append(gaps, fmt.Sprintf("%d shards of buckets may lack writes from %s on", behind, quorate.FormatTime(oldest)))
+	}
+	for _, fork := range p.State.Cluster.History.Forks {
+		gaps = append(gaps, fmt.Sprintf("another point has writes that this one may lack; quorate import --point=%v adds them", fork.Point))
 	}
 	return gaps
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/structcodec"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -32,7 +33,7 @@ type Tail struct {
 	// Pieces have the commands after Index, up to Through. The first may have earlier ones too.
 	Pieces  []Piece
 	Through uint64
-	// Last identifies the last command in Pieces. It is zero if there is none.
+	// Last identifies the last command that a piece has, or had before the manifest replaced it. It may be zero.
 	Last Mark
 }
 
@@ -63,11 +64,11 @@ func (t *Tail) WithManifest(index uint64, manifest []byte) *Tail {
 	next := *t
 	next.Index, next.Manifest, next.Through = index, manifest, max(t.Through, index)
 	next.Pieces = slices.DeleteFunc(slices.Clone(t.Pieces), func(p Piece) bool { return p.Last <= index })
-	if len(next.Pieces) == 0 {
-		next.Last = Mark{}
-	}
 	return &next
 }
+
+// End returns an index after which the tail has no command.
+func (t *Tail) End() uint64 { return max(t.Index, t.Last.Index) }
 
 // Blocks returns the objects that the manifest names.
 func (t *Tail) Blocks() ([]File, error) {
@@ -110,23 +111,25 @@ func (f *Folder) Extend(ctx context.Context, t *Tail, commands []quorate.LogEntr
 // piecesAhead is how many pieces Replay reads at a time.
 const piecesAhead = 8
 
-// Replay calls apply with the commands after a tail's manifest, in order.
-func (f *Folder) Replay(ctx context.Context, t *Tail, apply func(quorate.LogEntry) error) error {
+// Replay calls apply with the commands after a tail's manifest, in order. A piece that is missing or
+// damaged is an error. If lost is not nil, it is called with that error instead, and the replay goes on.
+func (f *Folder) Replay(ctx context.Context, t *Tail, apply func(quorate.LogEntry) error, lost func(error)) error {
 	for some := range slices.Chunk(t.Pieces, piecesAhead) {
-		contents := make([][]byte, len(some))
-		err := each(ctx, len(some), func(ctx context.Context, i int) (err error) {
-			contents[i], err = f.getBytes(ctx, some[i].File)
-			return err
+		pieces, losses := make([][]quorate.LogEntry, len(some)), make([]error, len(some))
+		err := each(ctx, len(some), func(ctx context.Context, i int) error {
+			if pieces[i], losses[i] = f.commands(ctx, some[i]); lost != nil && IsLost(losses[i]) {
+				return nil
+			}
+			return losses[i]
 		})
 		if err != nil {
 			return err
 		}
-		for i, content := range contents {
-			commands, err := decode(pieceMagic, pieceCodec, content)
-			if err != nil {
-				return fmt.Errorf("%v/%s: %w", f, some[i].File.Name, err)
+		for i, commands := range pieces {
+			if losses[i] != nil {
+				lost(losses[i])
 			}
-			for _, c := range *commands {
+			for _, c := range commands {
 				if c.Index <= t.Index {
 					continue
 				}
@@ -137,4 +140,35 @@ func (f *Folder) Replay(ctx context.Context, t *Tail, apply func(quorate.LogEntr
 		}
 	}
 	return nil
+}
+
+func (f *Folder) commands(ctx context.Context, p Piece) ([]quorate.LogEntry, error) {
+	content, err := f.getBytes(ctx, p.File)
+	if err != nil {
+		return nil, err
+	}
+	commands, err := decode(pieceMagic, pieceCodec, content)
+	if err != nil {
+		return nil, fmt.Errorf("%v/%s: %w", f, p.File.Name, err)
+	}
+	return *commands, nil
+}
+
+// PassesSeal reports whether a tail has another entry at the index where its set was sealed. It is then
+// of a log that the set has lost.
+func (f *Folder) PassesSeal(ctx context.Context, t *Tail, seal uint64) (bool, error) {
+	if seal <= t.Index {
+		sealed, err := tsdbshard.HasSeal(t.Manifest)
+		return !sealed, err
+	}
+	at := slices.IndexFunc(t.Pieces, func(p Piece) bool { return p.Last >= seal })
+	if at < 0 {
+		return false, nil
+	}
+	commands, err := f.commands(ctx, t.Pieces[at])
+	if at = slices.IndexFunc(commands, func(c quorate.LogEntry) bool { return c.Index == seal }); at < 0 {
+		return true, err
+	}
+	entry, err := new(wire.Decoder).Decode(commands[at].Data)
+	return entry.Kind != wire.KindSeal, err
 }

@@ -25,7 +25,6 @@ type Verification struct {
 // hashes. It calls progress with the bytes that are done, one call at a time. The error says why
 // the check could not be made.
 func (f *Folder) Verify(ctx context.Context, choice Choice, progress func(done, total int64)) (v Verification, err error) {
-	// Objects are written before their points, and a listing is not of one moment.
 	c, err := f.Catalog(ctx)
 	if err != nil {
 		return v, err
@@ -40,51 +39,49 @@ func (f *Folder) Verify(ctx context.Context, choice Choice, progress func(done, 
 	if err != nil {
 		return v, err
 	}
-	problems, err := f.missing(ctx, c)
+	survey, err := f.Survey(ctx, nil)
 	if err != nil {
 		return v, err
 	}
-	for _, file := range files {
-		v.Objects, v.Bytes = v.Objects+1, v.Bytes+file.Bytes
+	problems := make(map[string]string)
+	for _, name := range survey.Objects {
+		problems[name] = fmt.Sprintf("%v/%s is missing or damaged; a point needs it", f, name)
 	}
-	var mu sync.Mutex
+	v.Objects, v.Bytes = len(files), SizeOf(files)
 	var done uint64
-	err = each(ctx, len(files), func(ctx context.Context, i int) error {
-		err := f.Check(ctx, files[i])
-		mu.Lock()
-		defer mu.Unlock()
-		done += files[i].Bytes
+	err = f.CheckAll(ctx, files, func(file File, loss error) {
+		done += file.Bytes
 		progress(int64(done), int64(v.Bytes)) //nolint:gosec // sizes of files
-		switch {
-		case errors.Is(err, ErrDamaged):
-			problems[files[i].Name] = err.Error()
-		case IsLost(err):
-			problems[files[i].Name] = fmt.Sprintf("%v/%s is missing", f, files[i].Name)
-		default:
-			return err
+		if errors.Is(loss, ErrDamaged) {
+			problems[file.Name] = loss.Error()
+		} else if loss != nil {
+			problems[file.Name] = fmt.Sprintf("%v/%s is missing", f, file.Name)
 		}
-		return nil
 	})
 	v.Problems = slices.Sorted(maps.Values(problems))
 	return v, err
 }
 
-// missing returns a problem for each object that a point of the catalog needs and the folder lacks.
-func (f *Folder) missing(ctx context.Context, c Catalog) (map[string]string, error) {
-	l, err := f.List(ctx)
-	if err != nil {
-		return nil, err
-	}
-	// A collection deletes points first. Those that it has not yet deleted had their objects when these were listed.
-	named, err := f.Named(ctx, c.all())
-	if IsLost(err) {
-		return map[string]string{"": err.Error()}, nil
-	}
-	problems := make(map[string]string)
-	for name, file := range named {
-		if !l.Has(file) {
-			problems[name] = fmt.Sprintf("%v/%s is missing; another point needs it", f, name)
+// CheckAll reads whole objects. It calls checked for one at a time, with the reason if that is
+// missing or damaged. The error says why the check could not be made.
+func (f *Folder) CheckAll(ctx context.Context, files []File, checked func(file File, loss error)) error {
+	var mu sync.Mutex
+	return each(ctx, len(files), func(ctx context.Context, i int) error {
+		err := f.Check(ctx, files[i])
+		if err != nil && !IsLost(err) {
+			return err
 		}
+		mu.Lock()
+		defer mu.Unlock()
+		checked(files[i], err)
+		return nil
+	})
+}
+
+// SizeOf returns the size of some objects.
+func SizeOf(files []File) (bytes uint64) {
+	for _, file := range files {
+		bytes += file.Bytes
 	}
-	return problems, err
+	return bytes
 }

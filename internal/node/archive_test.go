@@ -78,31 +78,6 @@ func TestAnArchiveThatIsNotThereIsNamed(t *testing.T) {
 	require.Empty(t, entries)
 }
 
-func TestProtocol40WhatTheArchiveLosesIsUploadedAgain(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, 1)
-	n := s.start(s.settings(1)...)[0]
-	s.writeDays(n, "acme", 1)
-	n.flushAll(t)
-	write(t, n, "acme", s.clock.Now().Add(time.Second), fourJobs...)
-	backUp(t, n, "whole")
-	for _, path := range slices.Concat(s.objects(n, "sets/*/*"), s.objects(n, "states/*")) {
-		require.NoError(t, os.Remove(path))
-	}
-	s.clock.Move(2 * time.Hour)
-	testwait.For(t, "the sealed files to be back", func() bool { return len(s.objects(n, "sets/*/*.qblock")) == 2 })
-	backUp(t, n, "mended")
-	want := exported(t, n, "acme")
-	require.Equal(t, want, exported(t, s.start(s.restoring(1, config.Restore{Backup: "mended"})...)[0], "acme"))
-
-	// Nobody knows which files a point without its metadata needs, so nothing is deleted.
-	s.clock.Move(2 * time.Hour)
-	require.Contains(t, awaitProblem(t, n, "archive/uncollected", true).Self, ".qstate")
-	v, err := s.folder(n).Verify(t.Context(), archive.Choice{}, func(int64, int64) {})
-	require.NoError(t, err)
-	require.NotEmpty(t, v.Problems)
-}
-
 func TestProtocol41ColdDaysAreReadChangedAndWarmed(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
@@ -168,9 +143,9 @@ func TestProtocol41ADayDoesNotCoolOntoADamagedObject(t *testing.T) {
 
 	require.NoError(t, n.Close())
 	settings.Archive.URL, settings.Buckets.LocalFor = s.url, 0 // an absent setting warms nothing
-	before := s.store.Gets()
+	before := s.store.BlockGets()
 	n = s.start(settings)[0]
-	require.Less(t, s.store.Gets()-before, 20)
+	require.Equal(t, before, s.store.BlockGets())
 	require.Equal(t, want, exported(t, n, "acme"))
 	require.Empty(t, sealedFiles(t, n))
 }
@@ -368,7 +343,7 @@ func TestProtocol40ABackupHasEveryWriteAfterTheClockWentBack(t *testing.T) {
 	require.Len(t, exported(t, s.start(s.restoring(1, config.Restore{Backup: "after"})...)[0], "acme"), 8)
 }
 
-func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoBackup(t *testing.T) {
+func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	settings := s.settings(1)[0]
@@ -382,7 +357,7 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoBackup(t *testi
 	whole, err := os.ReadFile(object)
 	require.NoError(t, err)
 	flipByte(t, object)
-	for _, name := range []string{"first", "restarted"} {
+	for range 2 {
 		require.NoError(t, n.Close())
 		n = s.start(settings)[0]
 		testwait.For(t, "the damage to be known", func() bool {
@@ -391,7 +366,9 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoBackup(t *testi
 		})
 		_, text := n.client().Request(t, http.MethodGet, "/api/v1/label/job/values", nil, "X-Scope-OrgID", "acme")
 		require.Contains(t, text, `["a","b","c","d"]`)
-		backUp(t, n, name)
+		awaitArchive(t, n, "a point that lacks only that shard", func(s admin.ArchiveStatus) bool {
+			return s.Rounds != nil && len(s.Rounds.Lost) == 1 && s.Rounds.Behind == 1 && s.Rounds.Through.IsZero()
+		})
 	}
 	require.NoError(t, os.WriteFile(object, whole, 0o600))
 	s.clock.Move(10 * time.Minute)

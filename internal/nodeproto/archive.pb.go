@@ -232,6 +232,61 @@ func (x *BackupRequest) GetKeepMs() uint64 {
 	return 0
 }
 
+// CheckRequest asks the metadata leader to check the archive.
+type CheckRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It reads every object of the newest point.
+	All bool `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"`
+	// It adopts an emptied folder, and gives up what earlier points lack.
+	AcceptLoss    bool `protobuf:"varint,2,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckRequest) Reset() {
+	*x = CheckRequest{}
+	mi := &file_internal_nodeproto_archive_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckRequest) ProtoMessage() {}
+
+func (x *CheckRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_archive_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
+func (*CheckRequest) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_archive_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *CheckRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *CheckRequest) GetAcceptLoss() bool {
+	if x != nil {
+		return x.AcceptLoss
+	}
+	return false
+}
+
 type UploadRequest_Open struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Set   uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
@@ -243,7 +298,7 @@ type UploadRequest_Open struct {
 
 func (x *UploadRequest_Open) Reset() {
 	*x = UploadRequest_Open{}
-	mi := &file_internal_nodeproto_archive_proto_msgTypes[3]
+	mi := &file_internal_nodeproto_archive_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -255,7 +310,7 @@ func (x *UploadRequest_Open) String() string {
 func (*UploadRequest_Open) ProtoMessage() {}
 
 func (x *UploadRequest_Open) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_archive_proto_msgTypes[3]
+	mi := &file_internal_nodeproto_archive_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -311,7 +366,11 @@ const file_internal_nodeproto_archive_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"<\n" +
 	"\rBackupRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
-	"\akeep_ms\x18\x02 \x01(\x04R\x06keepMsB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
+	"\akeep_ms\x18\x02 \x01(\x04R\x06keepMs\"A\n" +
+	"\fCheckRequest\x12\x10\n" +
+	"\x03all\x18\x01 \x01(\bR\x03all\x12\x1f\n" +
+	"\vaccept_loss\x18\x02 \x01(\bR\n" +
+	"acceptLossB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
 var (
 	file_internal_nodeproto_archive_proto_rawDescOnce sync.Once
@@ -325,17 +384,18 @@ func file_internal_nodeproto_archive_proto_rawDescGZIP() []byte {
 	return file_internal_nodeproto_archive_proto_rawDescData
 }
 
-var file_internal_nodeproto_archive_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_internal_nodeproto_archive_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_internal_nodeproto_archive_proto_goTypes = []any{
 	(*UploadRequest)(nil),      // 0: quorate.node.v1.UploadRequest
 	(*UploadResponse)(nil),     // 1: quorate.node.v1.UploadResponse
 	(*BackupRequest)(nil),      // 2: quorate.node.v1.BackupRequest
-	(*UploadRequest_Open)(nil), // 3: quorate.node.v1.UploadRequest.Open
-	nil,                        // 4: quorate.node.v1.UploadResponse.FailuresEntry
+	(*CheckRequest)(nil),       // 3: quorate.node.v1.CheckRequest
+	(*UploadRequest_Open)(nil), // 4: quorate.node.v1.UploadRequest.Open
+	nil,                        // 5: quorate.node.v1.UploadResponse.FailuresEntry
 }
 var file_internal_nodeproto_archive_proto_depIdxs = []int32{
-	3, // 0: quorate.node.v1.UploadRequest.open:type_name -> quorate.node.v1.UploadRequest.Open
-	4, // 1: quorate.node.v1.UploadResponse.failures:type_name -> quorate.node.v1.UploadResponse.FailuresEntry
+	4, // 0: quorate.node.v1.UploadRequest.open:type_name -> quorate.node.v1.UploadRequest.Open
+	5, // 1: quorate.node.v1.UploadResponse.failures:type_name -> quorate.node.v1.UploadResponse.FailuresEntry
 	2, // [2:2] is the sub-list for method output_type
 	2, // [2:2] is the sub-list for method input_type
 	2, // [2:2] is the sub-list for extension type_name
@@ -354,7 +414,7 @@ func file_internal_nodeproto_archive_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_archive_proto_rawDesc), len(file_internal_nodeproto_archive_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

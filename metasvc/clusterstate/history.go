@@ -52,6 +52,21 @@ const (
 	ForkOrigin
 )
 
+// String explains the cause.
+func (c ForkCause) String() string {
+	switch c {
+	case ForkRollback:
+		return "the disks went back in time, or a copy of them has run"
+	case ForkRestoredMeta:
+		return "it is newer than the restored metadata"
+	case ForkRival:
+		return "a second cluster with this ID wrote it"
+	case ForkShards, ForkOrigin:
+		return "sets go on from replicas that may have less"
+	}
+	return fmt.Sprintf("ForkCause(%d)", uint8(c))
+}
+
 // ForkState says what happens to a fork.
 type ForkState uint8
 

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,76 +21,58 @@ var errRestoredMetadata = errors.New("the metadata were restored, and may lack d
 // audits is the schedule of a tenure's audits.
 type audits struct {
 	due time.Time
-	// running is true until a collection has ended, and failed if that has failed.
+	// running is true until an audit has ended, and failed if its collection has failed.
 	running, failed atomic.Bool
 	began           time.Time
 }
 
-// audit looks for lost objects and starts a collection, if that is due. state are the metadata from
-// which the last point was composed. The listing comes before the next point, so that any later
-// point in it is another cluster's.
-func (t *tenure) audit(ctx context.Context, state *clusterstate.State, collecting *sync.WaitGroup) {
-	a, now := &t.audits, t.cfg.Now()
+// audit starts a collection and a survey in the background, as far as they are due. state are the
+// metadata from which the last point was composed.
+func (t *tenure) audit(ctx context.Context, state *clusterstate.State, background *sync.WaitGroup) {
+	a, now, folder := &t.audits, t.cfg.Now(), t.chain.folder
 	if a.failed.Swap(false) {
 		a.due = a.began.Add(firstAuditAfter)
 	}
-	if now.Before(a.due) || a.running.Swap(true) {
+	collects := !now.Before(a.due) && len(state.Cluster.History.Forks) == 0
+	// Uploads that are under way may make earlier points whole again.
+	status := t.Status()
+	surveys := status.Surveying && (!status.Through.IsZero() || len(status.Lost) > 0)
+	if !collects && !surveys || a.running.Swap(true) {
 		return
 	}
-	a.began, a.due = now, now.Add(auditEvery)
-	newest := t.chain.previous
-	listing, err := t.chain.folder.List(ctx)
-	if err == nil {
-		t.chain.number = max(t.chain.number, listing.Newest().Number)
-		err = t.mend(ctx, listing, state)
+	collect := func() {}
+	if collects {
+		a.began, a.due = now, now.Add(auditEvery)
+		collect = t.prepareCollection(ctx, state)
 	}
-	if err == nil && state.Cluster.Archive.Epoch != metasvc.Epoch(state.Index) {
-		err = errRestoredMetadata
-	}
-	collecting.Go(func() {
-		var done archive.Collection
-		if err == nil {
-			done, err = listing.Collect(ctx, newest, state, t.cfg.Keep)
+	background.Go(func() {
+		defer a.running.Store(false)
+		collect()
+		if _, err := t.survey(ctx, folder, false); err != nil && ctx.Err() == nil {
+			t.cfg.Logger.Warn("the earlier points of the archive were not checked", "err", err)
 		}
-		if ctx.Err() == nil {
-			t.noteCollection(now, done, err)
-		}
-		a.failed.Store(err != nil)
-		a.running.Store(false)
 	})
 }
 
-// mend has everything uploaded again that the last point needs and the archive has lost.
-func (t *tenure) mend(ctx context.Context, listing *archive.Listing, state *clusterstate.State) error {
-	c := t.chain
-	if !listing.Has(c.metadata) {
-		c.metadata = archive.File{}
+// prepareCollection lists the folder, and returns the function that collects it. The listing comes
+// before the next point, so that any later point in it is another cluster's.
+func (t *tenure) prepareCollection(ctx context.Context, state *clusterstate.State) func() {
+	began, newest := t.audits.began, t.chain.previous
+	listing, err := t.chain.folder.List(ctx)
+	if err == nil && state.Cluster.Archive.Epoch != metasvc.Epoch(state.Index) {
+		err = errRestoredMetadata
 	}
-	for i := range c.previous.Tails {
-		tail := &c.previous.Tails[i]
-		if files, _ := tail.Files(); slices.ContainsFunc(files, func(f archive.File) bool { return !listing.Has(f) }) {
-			t.cfg.Logger.Error("the archive has lost a part of an open set; it is uploaded again", "set", tail.Set)
-			c.uploads.distrust(tail.Set)
+	return func() {
+		var done archive.Collection
+		if err == nil {
+			err = inLane(ctx, t.auditing, func() (err error) {
+				done, err = listing.Collect(ctx, newest, state, t.cfg.Keep)
+				return err
+			})
 		}
-	}
-	var lost []setID
-	for _, set := range clusterstate.ByKey(state.Sets) {
-		if !set.Archived || listing.Has(archive.SealedFile(set)) {
-			continue
+		if ctx.Err() == nil {
+			t.noteCollection(began, done, err)
 		}
-		// The listing may be wrong, and a cold set would no longer be read.
-		if err := c.folder.Check(ctx, archive.SealedFile(set)); archive.IsLost(err) {
-			lost = append(lost, set.ID)
-		} else if err != nil {
-			return err
-		}
+		t.audits.failed.Store(err != nil)
 	}
-	if len(lost) == 0 {
-		return nil
-	}
-	if _, err := t.cfg.Mount.Own(ctx); err != nil { // a directory may have lost its file system meanwhile
-		return err
-	}
-	t.cfg.Logger.Error("the archive has lost the files of sealed sets; they are uploaded again if a node has them", "sets", lost)
-	return t.cfg.Client.ChangeArchive(ctx, clusterstate.NoteFiles{Marker: c.marker, Change: clusterstate.FileMissing, Sets: lost})
 }

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -22,43 +24,25 @@ func (s *Service) Create(ctx context.Context, name string, keep time.Duration) (
 	if err := s.checkUnused(ctx, name); err != nil {
 		return archive.Ref{}, err
 	}
-	leader := s.cfg.Leader()
-	switch leader {
-	case quorate.NodeID{}:
-		return archive.Ref{}, quorate.Errorf(quorate.Unavailable, "nobody is known to lead the metadata group")
-	case s.cfg.Self:
-		return s.create(ctx, name, keep)
-	}
-	var answer nodeproto.AdminResponse
-	var text string
 	request := &nodeproto.BackupRequest{Name: name, KeepMs: uint64(keep.Milliseconds())} //nolint:gosec // not negative
-	if err := nodeproto.Call(request, &answer, func(b []byte) ([]byte, error) { return s.cfg.Peers.Call(ctx, leader, methodBackup, b) }); err != nil {
-		return archive.Ref{}, err
-	}
-	if err := json.Unmarshal(answer.GetJson(), &text); err != nil {
+	text, err := onLeader(ctx, s, methodBackup, request, s.create)
+	if err != nil {
 		return archive.Ref{}, err
 	}
 	return archive.ParseRef(text)
 }
 
-func (s *Service) answerBackup(ctx context.Context, _ quorate.NodeID, r *nodeproto.BackupRequest) (*nodeproto.AdminResponse, error) {
-	ref, err := s.create(ctx, r.GetName(), time.Duration(r.GetKeepMs())*time.Millisecond) //nolint:gosec // it was a duration
-	if err != nil {
-		return nil, err
-	}
-	b, err := json.Marshal(ref.String())
-	return &nodeproto.AdminResponse{Json: b}, err
-}
-
-// create is Create on the metadata leader.
-func (s *Service) create(ctx context.Context, name string, keep time.Duration) (ref archive.Ref, err error) {
+// create is Create on the metadata leader. It returns the backup's Ref as a text.
+func (s *Service) create(ctx context.Context, r *nodeproto.BackupRequest) (_ string, err error) {
+	var ref archive.Ref
+	name, keep := r.GetName(), time.Duration(r.GetKeepMs())*time.Millisecond //nolint:gosec // it was a duration
 	err = inLane(ctx, s.creating, func() (err error) {
 		if err := s.checkUnused(ctx, name); err != nil {
 			return err
 		}
 		o := s.complete(ctx)
 		if o.err != nil {
-			return o.err
+			return fmt.Errorf("no backup was made: %w", o.err)
 		}
 		var expires int64
 		if keep > 0 {
@@ -67,7 +51,7 @@ func (s *Service) create(ctx context.Context, name string, keep time.Duration) (
 		ref, err = o.folder.PutBackup(ctx, o.point, name, expires)
 		return err
 	})
-	return ref, err
+	return ref.String(), err
 }
 
 func (s *Service) checkUnused(ctx context.Context, name string) error {
@@ -81,47 +65,51 @@ func (s *Service) checkUnused(ctx context.Context, name string) error {
 // complete runs rounds until a point has every write from before the first of them.
 func (s *Service) complete(ctx context.Context) outcome {
 	var first int64
-	late := quorate.Errorf(quorate.Unavailable, "no backup was made: the metadata leader began no round in time")
+	late := outcome{err: errNoRound}
 	for pause := leadPoll; ; pause = min(2*pause, againAfter) {
-		o, ran := s.askRound(ctx)
-		if ran && o.err == nil && first == 0 {
+		o := s.askRound(ctx)
+		if o.err == nil && first == 0 {
 			first = o.point.Start
 		}
-		switch {
-		case !ran:
+		switch status := s.Status(); {
+		case errors.Is(o.err, errNoRound):
 		case o.err != nil || o.point.Ref.Through >= first || len(o.point.Behind) == 0:
 			return o
+		case status == nil:
+		case len(status.Lost) > 0:
+			o.err = quorate.Errorf(quorate.Unavailable, "neither the archive nor a node has the whole file of %d sealed sets, such as set %d; quorate ctl status says what to do", len(status.Lost), status.Lost[0])
+			return o
 		default:
-			why := "their uploads go on"
-			if status := s.Status(); status != nil && len(status.Failures) > 0 {
-				why = strings.Join(status.Failures, "; ")
-			}
-			late = quorate.Errorf(quorate.Unavailable, "no backup was made: the archive lacks writes of %d shards of buckets: %s", len(o.point.Behind), why)
+			why := cmp.Or(strings.Join(status.Failures, "; "), "their uploads go on")
+			late = outcome{err: quorate.Errorf(quorate.Unavailable, "the archive lacks writes of %d shards of buckets: %s", len(o.point.Behind), why)}
 		}
 		if _, leads := s.cfg.Leadership(); !leads {
 			return outcome{err: errDeposed}
 		}
 		if waiting.For(ctx, pause) != nil {
-			return outcome{err: late}
+			return late
 		}
 	}
 }
 
-// askRound waits for a round that begins after the call. It gives up if none begins soon.
-func (s *Service) askRound(ctx context.Context) (o outcome, ran bool) {
-	soon, cancel := context.WithTimeout(ctx, roundWait)
+var errNoRound = quorate.Errorf(quorate.Unavailable, "the metadata leader has finished no round in time")
+
+// askRound waits for a round that begins after the call, and looks for all objects of its point. It
+// gives up if none begins soon.
+func (s *Service) askRound(ctx context.Context) outcome {
+	soon, cancel := context.WithTimeout(ctx, 2*(roundWait+answerTakes))
 	defer cancel()
 	result := make(chan outcome, 1)
 	select {
 	case s.wanted <- result:
 	case <-soon.Done():
-		return o, false
+		return outcome{err: errNoRound}
 	}
 	select {
-	case o = <-result:
-		return o, true
+	case o := <-result:
+		return o
 	case <-ctx.Done():
-		return o, false
+		return outcome{err: errNoRound}
 	}
 }
 
@@ -158,17 +146,4 @@ func (s *Service) Remove(ctx context.Context, name string) error {
 		}
 	}
 	return nil
-}
-
-// Newest returns the newest point. The error is of kind NotFound if there is none, or no archive.
-func (s *Service) Newest(ctx context.Context) (*archive.Point, error) {
-	folder, err := s.cfg.Mount.Own(ctx)
-	if err != nil {
-		return nil, err
-	}
-	catalog, err := folder.Catalog(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return folder.LoadChosen(ctx, catalog, archive.Choice{})
 }

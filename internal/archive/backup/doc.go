@@ -1,4 +1,4 @@
-// Package backup keeps a cluster's archive current (PROTOCOL 39 and 40).
+// Package backup keeps a cluster's archive current (PROTOCOL 39, 40, 43 and 44).
 //
 // The metadata leader runs a round each minute. It asks all nodes for their uploads, and writes a
 // point with what they have uploaded. Every few hours it audits the archive, and collects garbage.
@@ -9,4 +9,6 @@
 //  2. A tail grows only by entries of the log that it was made from.
 //  3. A sealed set counts as archived only after its object was read back.
 //  4. Progress is stored only in points and in the metadata. Whatever a node forgets is uploaded again.
+//  5. A point is announced in the metadata before it is written. Any other new point is kept as a fork first.
+//  6. A leader claims nothing of the archive before it has found the objects of a point.
 package backup

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/mount"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -27,7 +28,8 @@ var (
 // tenure runs the rounds during one term of the metadata group. One goroutine owns its fields.
 type tenure struct {
 	*Service
-	term uint64
+	term  uint64
+	since time.Time
 	// offered is the marker for an archive that has not begun.
 	offered clusterstate.ArchiveMarker
 	chain   *chain // nil until the archive has been read
@@ -44,17 +46,23 @@ type chain struct {
 	metadata archive.File
 	number   uint64
 	uploads  *uploads
+	// basis are the metadata from which the last point of this tenure was composed, or nil.
+	basis *clusterstate.State
+	// checked is when a point's objects were last looked for. It is zero if the next round must do that.
+	checked time.Time
 }
 
 // outcome is the result of a round.
 type outcome struct {
 	folder *archive.Folder
 	point  *archive.Point
-	err    error
+	// lost is the number of objects that the round has found to be lost.
+	lost int
+	err  error
 }
 
 func newTenure(s *Service, term uint64) *tenure {
-	t := &tenure{Service: s, term: term, audits: audits{due: s.cfg.Now().Add(firstAuditAfter)}}
+	t := &tenure{Service: s, term: term, since: s.cfg.Now(), audits: audits{due: s.cfg.Now().Add(firstAuditAfter)}}
 	_, _ = rand.Read(t.offered[:]) // it does not fail
 	return t
 }
@@ -66,22 +74,19 @@ func (t *tenure) lasts() bool {
 
 // run runs rounds until the context ends.
 func (t *tenure) run(ctx context.Context) {
-	t.setStatus(&archive.Progress{Since: t.cfg.Now(), Every: t.cfg.Every})
+	t.setStatus(&archive.Progress{Since: t.since, Every: t.cfg.Every, Surveying: true})
 	defer t.setStatus(nil)
-	var collecting sync.WaitGroup
-	defer collecting.Wait()
+	var background sync.WaitGroup
+	defer background.Wait()
 	next := time.NewTimer(0)
 	defer next.Stop()
 	for pause := leadPoll; ; {
-		var caller chan outcome
-		select {
-		case <-ctx.Done():
+		caller := t.await(ctx, next)
+		if ctx.Err() != nil && caller == nil {
 			return
-		case <-next.C:
-		case caller = <-t.wanted:
 		}
 		next.Reset(t.cfg.Every)
-		state, o := t.round(ctx)
+		o := t.round(ctx, caller != nil)
 		if ctx.Err() != nil {
 			o.err = errDeposed
 		}
@@ -95,52 +100,146 @@ func (t *tenure) run(ctx context.Context) {
 			}
 			continue
 		}
-		if pause = leadPoll; o.point.Start > o.point.Ref.Through && !t.chain.uploads.catchesUp {
+		behind := o.point.Start > o.point.Ref.Through
+		if pause = leadPoll; o.lost > 0 || behind && !t.chain.uploads.catchesUp {
 			next.Reset(min(againAfter, t.cfg.Every)) // an election, a seal or a new bucket should not cost a whole round
 		}
-		t.chain.uploads.catchesUp = o.point.Start > o.point.Ref.Through
-		t.audit(ctx, state, &collecting)
+		t.chain.uploads.catchesUp = behind
+		t.audit(ctx, t.chain.basis, &background)
 	}
 }
 
-// round writes a point, and returns it with the metadata from which it was composed.
-func (t *tenure) round(ctx context.Context) (*clusterstate.State, outcome) {
-	c, err := t.open(ctx)
-	if err != nil {
-		return nil, outcome{err: err}
+// await waits until a round is due or the context ends. It returns the caller that wants the round, if any.
+func (t *tenure) await(ctx context.Context, next *time.Timer) (caller chan outcome) {
+	look := time.NewTicker(time.Second)
+	defer look.Stop()
+	for !t.isOutdated() {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-next.C:
+			return nil
+		case caller = <-t.wanted:
+			return caller
+		case <-look.C:
+		}
 	}
-	start := t.cfg.Now().UnixMilli()
+	t.chain.basis, t.chain.checked = nil, time.Time{}
+	t.doubt(0)
+	return nil
+}
+
+// isOutdated reports whether a read has found a file to be lost since the last point, or a fork has
+// begun or ended.
+func (t *tenure) isOutdated() bool {
+	m := t.cfg.Client.Map()
+	if t.chain == nil || t.chain.basis == nil {
+		return false
+	}
+	before := t.chain.basis
+	return len(before.Cluster.History.Forks) != len(m.Cluster.History.Forks) || slices.ContainsFunc(m.Sets(), func(set *metasvc.ReplicaSet) bool {
+		return set.ModIndex > before.Index && !set.Archived && before.Sets[set.ID] != nil && before.Sets[set.ID].Archived
+	})
+}
+
+// round writes a point. It first looks for the point's objects if that is asked for, or due.
+func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
+	c, err := t.open(ctx)
+	if errors.Is(err, mount.ErrNoMarker) {
+		t.doubt(0)
+	}
+	if t.chain != nil && (asked || err != nil) { // anything may have happened to an archive that was away
+		t.chain.checked = time.Time{}
+	}
+	if err != nil {
+		return outcome{err: err}
+	}
+	p, state, err := t.compose(ctx)
+	if err != nil {
+		return outcome{err: err}
+	}
+	checked := c.checked
+	damaged, noted := t.newlyDamaged()
+	if now := t.cfg.Now(); len(damaged) > 0 || now.Sub(checked) >= listEvery || c.previous.Ref.Through == 0 {
+		checked = now
+		o.lost, err = t.mend(ctx, p, state, damaged)
+	}
+	if err == nil {
+		err = t.write(ctx, p)
+	}
+	if err != nil {
+		return outcome{err: err}
+	}
+	noted()
+	if c.previous != nil && (c.previous.Ref.Through == 0) != (p.Ref.Through == 0) {
+		t.doubt(0) // earlier points may share what was lost, or what is back
+	}
+	c.previous, c.metadata, c.basis, c.checked = p, p.Metadata, state, checked
+	o.folder, o.point = c.folder, p
+	return o
+}
+
+// compose gathers the nodes' uploads, and returns their point with the metadata from which it was composed.
+func (t *tenure) compose(ctx context.Context) (*archive.Point, *clusterstate.State, error) {
+	c, start := t.chain, t.cfg.Now().UnixMilli()
 	if err := t.cfg.Client.ConfirmMap(ctx); err != nil {
-		return nil, outcome{err: err}
+		return nil, nil, err
 	}
 	tails, archived := c.uploads.gather(ctx, c.previous, start)
-	if len(archived) > 0 {
-		if err := t.cfg.Client.ChangeArchive(ctx, clusterstate.NoteFiles{Marker: c.marker, Change: clusterstate.FileArchived, Sets: archived}); err != nil {
-			return nil, outcome{err: err}
-		}
+	if err := t.noteFiles(ctx, c.marker, clusterstate.FileArchived, archived); err != nil {
+		return nil, nil, err
+	}
+	if err := t.lookForForks(ctx); err != nil {
+		return nil, nil, err
 	}
 	state, err := t.cfg.Client.State(ctx)
 	if err != nil {
-		return nil, outcome{err: err}
+		return nil, nil, err
 	}
 	if state.Cluster.Archive.Marker != c.marker || !t.lasts() {
-		return nil, outcome{err: errDeposed}
+		return nil, nil, errDeposed
 	}
-	c.uploads.passOverLost(state, c.previous)
 	p, err := archive.Compose(state, tails, c.previous, start)
 	if err != nil && c.previous != nil { // it may be of a history that the metadata have abandoned
 		t.cfg.Logger.Warn("the next point does not build on the last one", "err", err)
 		p, err = archive.Compose(state, tails, nil, start)
 	}
-	if err == nil {
-		c.number++ // also if the write fails, since the store may have the point all the same
-		err = c.folder.Write(ctx, p, c.number, c.metadata, t.cfg.Now)
-	}
+	return p, state, err
+}
+
+// lookForForks keeps every point whose writes the next one may lack.
+func (t *tenure) lookForForks(ctx context.Context) error {
+	c := t.chain
+	points, err := c.folder.Points(ctx)
 	if err != nil {
-		return nil, outcome{err: err}
+		return err
 	}
-	c.previous, c.metadata = p, p.Metadata
-	return state, outcome{folder: c.folder, point: p}
+	listed := archive.Catalog{Points: points}
+	if c.number = max(c.number, listed.Newest().Number); !listed.Has(c.previous.ID()) {
+		c.checked = time.Time{}
+	}
+	if err := t.keepForks(ctx, c.folder, points, c.previous, t.since); err != nil {
+		return err
+	}
+	return t.keepLongerTails(ctx, c.folder, c.previous)
+}
+
+// write announces a point in the metadata, and then uploads it.
+func (t *tenure) write(ctx context.Context, p *archive.Point) error {
+	c, history := t.chain, t.cfg.Client.Map().Cluster.History
+	for _, fork := range history.Forks { // it may be a backup whose point has expired
+		c.number = max(c.number, fork.Point.Number)
+	}
+	c.number = max(c.number, history.Point.Number) + 1 // also if the write fails, since the store may have the point all the same
+	if err := c.folder.Prepare(ctx, p, c.number, c.metadata, t.cfg.Now); err != nil {
+		return err
+	}
+	if p.State.Format() >= clusterstate.HistoryFormat {
+		if err := t.cfg.Client.ChangeArchive(ctx, clusterstate.AnnouncePoint{Point: p.ID(), Parent: c.previous.ID()}); err != nil {
+			return quorate.Errorf(quorate.Unavailable, "announce the point: %w", err)
+		}
+	}
+	return c.folder.Write(ctx, p)
 }
 
 // open returns the chain of the cluster's archive, if that can be reached. It begins an archive if
@@ -164,34 +263,19 @@ func (t *tenure) open(ctx context.Context) (*chain, error) {
 		return t.chain, nil
 	}
 	c := &chain{folder: folder, marker: m.Cluster.Archive.Marker, uploads: newUploads(t.Service)}
-	if err := c.load(ctx); err != nil {
+	if c.previous, err = t.loadOwn(ctx, folder, t.since); err != nil {
 		return nil, err
+	}
+	if c.previous != nil {
+		c.metadata, c.number = c.previous.Metadata, c.previous.Ref.Number
 	}
 	if c.marker == (clusterstate.ArchiveMarker{}) {
 		if err := t.begin(ctx, c); err != nil {
 			return nil, err
 		}
 	}
-	if c.previous != nil && c.previous.Index > t.cfg.Client.Map().Version {
-		c.previous = nil // disks with the metadata went back in time
-	}
 	t.chain = c
 	return c, nil
-}
-
-// load reads the newest point.
-func (c *chain) load(ctx context.Context) error {
-	catalog, err := c.folder.Catalog(ctx)
-	newest := catalog.Newest()
-	if c.number = newest.Number; err != nil || newest.Number == 0 {
-		return err
-	}
-	if c.previous, err = c.folder.Load(ctx, newest); archive.IsLost(err) {
-		return nil
-	} else if err == nil {
-		c.metadata = c.previous.Metadata
-	}
-	return err
 }
 
 // begin writes a marker, and records it in the metadata.

@@ -79,5 +79,8 @@ func (q *sealedQueue) upload(ctx context.Context, id setID) error {
 	if err := q.folder.Put(ctx, object, content); err != nil {
 		return err
 	}
-	return q.folder.Check(ctx, object)
+	if err := q.folder.Check(ctx, object); err != nil {
+		return fmt.Errorf("read it back: %s", err.Error()) // not wrapped, since this node's file is not the one that is lost
+	}
+	return nil
 }

@@ -23,6 +23,7 @@ import (
 const (
 	methodUpload = "archive.upload"
 	methodBackup = "archive.backup"
+	methodCheck  = "archive.check"
 )
 
 // leadPoll is how often a node looks whether it leads the metadata.
@@ -72,20 +73,25 @@ type Service struct {
 	wanted chan chan outcome
 	// creating is held while a backup is made, so that no two get the same name.
 	creating chan struct{}
+	// auditing is held during a collection or a survey.
+	auditing chan struct{}
 
 	mu     sync.Mutex
 	status *archive.Progress // nil unless this node runs the rounds
+	doubts doubts
 }
 
 // New returns a service, which answers other nodes from now on. Its uploads end with the context.
 // The caller must call Run with the same one.
 func New(ctx context.Context, cfg Config) (*Service, error) {
-	s := &Service{cfg: cfg, wanted: make(chan chan outcome), creating: make(chan struct{}, 1)}
+	s := &Service{cfg: cfg, wanted: make(chan chan outcome), creating: make(chan struct{}, 1), auditing: make(chan struct{}, 1)}
+	s.doubts.damaged = make(map[archive.File]bool)
 	s.uploader = newUploader(ctx, &s.cfg)
 	cfg.Peers.Handle(methodUpload, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.UploadRequest) (*nodeproto.UploadResponse, error) {
 		return s.uploader.answer(ctx, r)
 	}))
-	cfg.Peers.Handle(methodBackup, nodeproto.Answer(s.answerBackup))
+	cfg.Peers.Handle(methodBackup, nodeproto.Answer(asJSON(s.create)))
+	cfg.Peers.Handle(methodCheck, nodeproto.Answer(asJSON(s.check)))
 	return s, instruments.Register(cfg.Registerer, collector{s})
 }
 

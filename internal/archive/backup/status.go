@@ -30,6 +30,15 @@ func (s *Service) setStatus(status *archive.Progress) {
 	s.status = status
 }
 
+// change changes the status under the lock, if this node runs the rounds.
+func (s *Service) change(do func(*archive.Progress)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.status != nil {
+		do(s.status)
+	}
+}
+
 func (t *tenure) noteRound(o outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -48,19 +57,17 @@ func (t *tenure) noteRound(o outcome) {
 		t.warned = false
 		t.cfg.Logger.Info("points are written to the archive", "point", o.point.Ref.Number)
 	}
-	if status.Error = failure; t.chain == nil || t.chain.previous == nil {
+	if status.Error = failure; o.err != nil {
 		return
 	}
-	p := t.chain.previous
+	p := o.point
+	status.Checked, status.Forks, status.Lost = t.chain.checked, len(p.State.Cluster.History.Forks), t.chain.uploads.lost()
 	status.Point, status.Written, status.Behind, status.Failures = p.Ref.Number, time.UnixMilli(p.Ref.End).UTC(), len(p.Behind), t.chain.uploads.failures
 	if status.Through = (time.Time{}); p.Ref.Through > 0 {
 		status.Through = time.UnixMilli(p.Ref.Through).UTC()
 	}
 	files, _ := p.Files() // their leaders have parsed the manifests
-	status.Bytes = 0
-	for _, f := range files {
-		status.Bytes += f.Bytes
-	}
+	status.Bytes = archive.SizeOf(files)
 }
 
 func (t *tenure) noteCollection(began time.Time, c archive.Collection, err error) {
@@ -85,9 +92,11 @@ var (
 	coldBytes = prometheus.NewDesc("quorate_archive_cold_bytes",
 		"Size of the sealed files that only an archive has. Only the metadata leader has this metric.", nil, nil)
 	missingObjects = prometheus.NewDesc("quorate_archive_missing_objects",
-		"Objects that kept points need and the archive lacked at the last collection. Only the metadata leader has this metric.", nil, nil)
+		"Objects that kept points need and the archive lacked at the last check. Only the metadata leader has this metric.", nil, nil)
 	collectionFailed = prometheus.NewDesc("quorate_archive_collection_failed",
 		"1 if the last collection of the archive has failed or was refused. Only the metadata leader has this metric.", nil, nil)
+	forks = prometheus.NewDesc("quorate_archive_forks",
+		"Points of the archive with writes that the cluster may lack. Only the metadata leader has this metric.", nil, nil)
 	onHold = prometheus.NewDesc("quorate_restore_on_hold", "1 while the cluster is restored from an archive, and on hold.", nil, nil)
 )
 
@@ -96,7 +105,7 @@ type collector struct{ *Service }
 
 // Describe implements prometheus.Collector.
 func (collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{completeTime, pointBytes, waitingBytes, coldBytes, missingObjects, collectionFailed, onHold} {
+	for _, d := range []*prometheus.Desc{completeTime, pointBytes, waitingBytes, coldBytes, missingObjects, collectionFailed, forks, onHold} {
 		to <- d
 	}
 }
@@ -106,7 +115,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value float64) { to <- instruments.Constant(d, prometheus.GaugeValue, value) }
 	truth := map[bool]float64{true: 1}
 	m, status := c.cfg.Client.Map(), c.Status()
-	if gauge(onHold, truth[m.Cluster.OnHold()]); status == nil || m.Cluster.OnHold() {
+	if gauge(onHold, truth[m.Cluster.OnHold()]); status == nil || m.Cluster == nil || m.Cluster.OnHold() {
 		return
 	}
 	files := archive.Count(m)
@@ -114,6 +123,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	gauge(pointBytes, float64(status.Bytes))
 	gauge(waitingBytes, float64(files.Waiting.Bytes))
 	gauge(coldBytes, float64(files.Cold.Bytes))
-	gauge(missingObjects, float64(status.Collection.Missing))
+	gauge(missingObjects, float64(status.Losses.Objects))
+	gauge(forks, float64(len(m.Cluster.History.Forks)))
 	gauge(collectionFailed, truth[status.Uncollected != ""])
 }

@@ -103,6 +103,9 @@ func (o *openSet) startLocked(start int64) <-chan struct{} {
 		if _, err := o.group.ConfirmRead(ctx); err != nil {
 			return err
 		}
+		if err := o.compare(ctx); err != nil {
+			return err
+		}
 		o.u.mu.Lock()
 		flushed := o.runLocked(&o.flush, o.uploadBlocks)
 		o.u.mu.Unlock()
@@ -151,11 +154,8 @@ func (o *openSet) extend(ctx context.Context, start int64) error {
 // base returns the tail to extend, with the newest manifest that the archive has, or nil if there is none.
 func (o *openSet) base() *archive.Tail {
 	o.u.mu.Lock()
-	given, tail, manifest := o.given, o.tail, o.manifest
+	tail, manifest := o.tail, o.manifest
 	o.u.mu.Unlock()
-	if tail == nil && given != nil && o.continues(given) {
-		tail = given
-	}
 	switch {
 	case manifest == nil:
 	case tail == nil:
@@ -166,18 +166,48 @@ func (o *openSet) base() *archive.Tail {
 	return tail
 }
 
-// continues reports whether another leader's tail is known to be a beginning of this log. After disks
-// went back in time, the same indexes have other entries.
-func (o *openSet) continues(t *archive.Tail) bool {
-	if o.group.Status().AppliedIndex < t.Through {
-		return false
+// compare takes over the given tail if it is known to be a beginning of this log. If it is known not
+// to be, disks went back in time, and its point is kept as a fork before another tail replaces it.
+func (o *openSet) compare(ctx context.Context) error {
+	o.u.mu.Lock()
+	given := o.given
+	o.u.mu.Unlock()
+	if given == nil {
+		return nil
 	}
-	if t.Last == (archive.Mark{}) {
-		own, err := raftset.ParseSeed(o.group.Seed())
-		return err == nil && own.Index == t.Index && bytes.Equal(own.Payload, t.Manifest)
+	continues, contradicts, err := o.relate(given)
+	if m := o.u.cfg.Client.Map(); contradicts && m.Set(o.id) != nil {
+		err = o.u.cfg.keep(ctx, forkOf(m.Set(o.id), m.Cluster.History.Point))
 	}
-	commands, _, err := o.group.Applied(t.Last.Index-1, 1)
-	return err == nil && len(commands) > 0 && archive.MarkOf(commands[0]) == t.Last
+	if err != nil {
+		return err
+	}
+	o.u.mu.Lock()
+	defer o.u.mu.Unlock()
+	if o.given = nil; continues {
+		given.Through, o.tail = given.End(), given // the entries in between were not compared
+	}
+	return nil
+}
+
+// relate compares a tail with the log. Nothing is known if that part of the log is deleted.
+func (o *openSet) relate(t *archive.Tail) (continues, contradicts bool, err error) {
+	if o.group.Status().AppliedIndex < t.End() {
+		return false, true, nil
+	}
+	if t.Last != (archive.Mark{}) {
+		switch commands, _, err := o.group.Applied(t.Last.Index-1, 1); {
+		case errors.Is(err, raftset.ErrLogDeleted):
+		case err != nil:
+			return false, false, err
+		case len(commands) == 0 || archive.MarkOf(commands[0]) != t.Last:
+			return false, true, nil
+		case t.Last.Index >= t.Index:
+			return true, false, nil
+		}
+	}
+	own, err := raftset.ParseSeed(o.group.Seed())
+	return err == nil && own.Index == t.End() && bytes.Equal(own.Payload, t.Manifest), false, err
 }
 
 // uploadBlocks uploads the blocks of the present manifest that the archive lacks.

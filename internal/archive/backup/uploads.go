@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
-	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // roundWait is how long a round waits for uploads. A node has answerTakes more for its response.
@@ -22,13 +21,12 @@ const roundWait, answerTakes = 7 * time.Second, 2 * time.Second
 // uploads is what the metadata leader remembers of the nodes' uploads.
 type uploads struct {
 	*Service
+	// generation changes when the nodes must not rely on what they have uploaded.
 	generation uint64
 	// turns counts for each sealed set how often its upload has passed to the next member.
 	turns map[setID]int
 	// lacking has, for each of them, the nodes that have no whole file.
 	lacking map[setID][]quorate.NodeID
-	// distrusted has the sets of whose tail an object is lost, and when (ms) that was found.
-	distrusted map[setID]int64
 	// failures are those of the last round, sorted. catchesUp means that its point was behind.
 	failures  []string
 	catchesUp bool
@@ -37,14 +35,8 @@ type uploads struct {
 func newUploads(s *Service) *uploads {
 	return &uploads{
 		Service: s, generation: rand.Uint64(), //nolint:gosec // no secret
-		turns: make(map[setID]int), lacking: make(map[setID][]quorate.NodeID), distrusted: make(map[setID]int64),
+		turns: make(map[setID]int), lacking: make(map[setID][]quorate.NodeID),
 	}
-}
-
-// distrust makes a set's leader upload its whole tail again.
-func (u *uploads) distrust(set setID) {
-	u.distrusted[set] = u.cfg.Now().UnixMilli()
-	u.generation++
 }
 
 // waits reports whether a set is sealed, and its file must still be uploaded.
@@ -63,9 +55,6 @@ func (u *uploads) requests(previous *archive.Point, start int64) map[quorate.Nod
 	}
 	maps.DeleteFunc(u.turns, func(id setID, _ int) bool { return !waits(m, m.Set(id)) })
 	maps.DeleteFunc(u.lacking, func(id setID, _ []quorate.NodeID) bool { return !waits(m, m.Set(id)) })
-	maps.DeleteFunc(u.distrusted, func(id setID, since int64) bool {
-		return tailIn(previous, id) == nil || tailIn(previous, id).Time > since
-	})
 	for _, set := range newestFirst(m.Sets()) {
 		switch {
 		case waits(m, set):
@@ -73,8 +62,8 @@ func (u *uploads) requests(previous *archive.Point, start int64) map[quorate.Nod
 			r.Sealed = append(r.Sealed, uint64(set.ID))
 		case set.Sealed == nil && set.State != metasvc.ReplicaSetForming && archive.IsKept(m, set):
 			open := &nodeproto.UploadRequest_Open{Set: uint64(set.ID)}
-			if _, lost := u.distrusted[set.ID]; !lost && tailIn(previous, set.ID) != nil {
-				open.Tail = tailIn(previous, set.ID).Encode()
+			if tail := tailIn(previous, set.ID); tail != nil && !previous.Lacks(set) { // or it may have lost objects
+				open.Tail = tail.Encode()
 			}
 			for _, member := range set.Members {
 				to(member).Open = append(to(member).Open, open)
@@ -164,18 +153,15 @@ func (u *uploads) noteFailures(node quorate.NodeID, request *nodeproto.UploadReq
 	}
 }
 
-// passOverLost changes a copy of the metadata, so that a file counts as archived if it once was, and
-// no member has it either. The archive then has all that is left of it. Waiting for more would keep
-// every later point incomplete.
-func (u *uploads) passOverLost(s *clusterstate.State, previous *archive.Point) {
+// lost returns the sealed sets that wait for a file which no member has, in rising order.
+func (u *uploads) lost() (sets []setID) {
+	m := u.cfg.Client.Map()
 	for id, nodes := range u.lacking {
-		set := s.Sets[id]
-		if set == nil || set.Sealed == nil || previous == nil || slices.ContainsFunc(set.Members, func(m metasvc.Member) bool { return !slices.Contains(nodes, m.Node) }) {
-			continue
-		}
-		if before := previous.State.Sets[id]; before != nil && before.Sealed != nil && before.Sealed.File == set.Sealed.File {
-			named := *set
-			named.Archived, s.Sets[id] = true, &named
+		mayHave := func(member metasvc.Member) bool { return !slices.Contains(nodes, member.Node) }
+		if set := m.Set(id); waits(m, set) && !slices.ContainsFunc(set.Members, mayHave) {
+			sets = append(sets, id)
 		}
 	}
+	slices.Sort(sets)
+	return sets
 }

@@ -61,7 +61,7 @@ func readRange(ctx context.Context, from *archive.Folder, name string, b []byte,
 	}
 	defer r.Close()
 	if _, err = io.ReadFull(r, b); err != nil && quorate.KindOf(err) != quorate.Unavailable {
-		return quorate.Errorf(quorate.Unavailable, "read %v/%s: it ends before byte %d: %w", from, name, offset+int64(len(b)), err)
+		return quorate.Errorf(quorate.Unavailable, "read %v/%s: %w: it ends before byte %d: %w", from, name, archive.ErrDamaged, offset+int64(len(b)), err)
 	}
 	return err
 }

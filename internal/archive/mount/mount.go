@@ -21,13 +21,15 @@ import (
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// Config configures a Mount. Only URL and Registerer may be empty.
+// Config configures a Mount. Only the URLs and Registerer may be empty.
 type Config struct {
 	// URL is that of the cluster's own archive. Open opens its store, and OpenOrigin that of the origin.
 	URL              string
 	Open, OpenOrigin archive.Opener
-	Cluster          quorate.ClusterID
-	Map              func() *metasvc.Map
+	// OriginURL is where the origin is now. Empty means where it was at the restore.
+	OriginURL string
+	Cluster   quorate.ClusterID
+	Map       func() *metasvc.Map
 	// CacheFile is the path of the cache, and CacheBytes its greatest size.
 	CacheFile  string
 	CacheBytes int64
@@ -62,7 +64,7 @@ func New(ctx context.Context, cfg Config) (_ *Mount, err error) {
 	}
 	m.life, m.end = context.WithCancel(context.WithoutCancel(ctx))
 	if cfg.URL != "" {
-		if m.own, err = m.openPlace(cfg.URL, cfg.Open, cfg.Cluster, m.marker); err != nil {
+		if m.own, err = m.openPlace(cfg.URL, cfg.Open, cfg.Cluster, m.findOwn); err != nil {
 			m.end()
 			return nil, fmt.Errorf("archive: %w", err)
 		}
@@ -82,18 +84,22 @@ func (m *Mount) marker() (none clusterstate.ArchiveMarker) {
 	return none
 }
 
-// openPlace opens a folder, and watches whether it can be reached. marker is nil for the origin.
-func (m *Mount) openPlace(url string, open archive.Opener, cluster quorate.ClusterID, marker func() clusterstate.ArchiveMarker) (*place, error) {
+// openPlace opens a folder, and watches whether find can reach it.
+func (m *Mount) openPlace(url string, open archive.Opener, cluster quorate.ClusterID, find finder) (*place, error) {
 	at, err := store.Parse(url)
 	if err != nil {
 		return nil, err
+	}
+	isOrigin := cluster != m.cfg.Cluster
+	if parent, last := at.Parent(); isOrigin && last == cluster.String() {
+		at = parent
 	}
 	s, err := open(at)
 	if err != nil {
 		return nil, err
 	}
-	p := newPlace(m.life, &archive.Folder{Store: counted{s, m.metrics}, URL: at.String(), Cluster: cluster}, marker, m.cfg.Logger)
-	m.running.Go(func() { p.watch(m.life) })
+	p := newPlace(m.life, &archive.Folder{Store: counted{s, m.metrics}, URL: at.String(), Cluster: cluster}, find, m.cfg.Logger)
+	m.running.Go(func() { p.watch(m.life, func() bool { return !isOrigin || m.needsOrigin() }) })
 	return p, nil
 }
 
@@ -111,6 +117,13 @@ func (m *Mount) fitCache() {
 	}
 }
 
+// needsOrigin reports whether the metadata know a set that only the origin may have.
+func (m *Mount) needsOrigin() bool {
+	current := m.cfg.Map()
+	return current.Cluster != nil && current.Cluster.Origin != nil &&
+		slices.ContainsFunc(current.Sets(), func(set *metasvc.ReplicaSet) bool { return set.AtOrigin && archive.IsKept(current, set) })
+}
+
 // originPlace returns the origin, or nil if the cluster has none.
 func (m *Mount) originPlace() (*place, error) {
 	c := m.cfg.Map().Cluster
@@ -121,7 +134,7 @@ func (m *Mount) originPlace() (*place, error) {
 	}
 	ref, err := archive.ParseRef(c.Origin.Point)
 	if err == nil {
-		m.origin, err = m.openPlace(c.Origin.URL, m.cfg.OpenOrigin, ref.Cluster, nil)
+		m.origin, err = m.openPlace(cmp.Or(m.cfg.OriginURL, c.Origin.URL), m.cfg.OpenOrigin, ref.Cluster, findOrigin)
 	}
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Unavailable, "the archive from which the cluster was restored: %w", err)
@@ -204,29 +217,86 @@ func (m *Mount) Check(ctx context.Context, set quorate.ReplicaSetID, f archive.F
 	return m.try(ctx, set, func(ctx context.Context, from *archive.Folder) error { return from.Check(ctx, inFolder(set, f)) })
 }
 
+// CheckSealed is Check for the file of a sealed set.
+func (m *Mount) CheckSealed(ctx context.Context, set *metasvc.ReplicaSet) error {
+	return m.try(ctx, set.ID, func(ctx context.Context, from *archive.Folder) error { return from.Check(ctx, archive.SealedFile(set)) })
+}
+
 // Tail returns a set's tail in a point, and the folder that has it.
 func (m *Mount) Tail(ctx context.Context, point string, set quorate.ReplicaSetID) (*archive.Folder, *archive.Tail, error) {
 	ref, err := archive.ParseRef(point)
 	if err != nil {
 		return nil, nil, err
 	}
-	p := m.own
+	find := m.Own
 	if ref.Cluster != m.cfg.Cluster {
-		if p, err = m.originPlace(); err != nil {
-			return nil, nil, err
-		}
+		find = m.Origin
 	}
-	if p == nil {
-		return nil, nil, errNoURL
+	folder, err := find(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
-	c, err := p.folder.Contents(ctx, ref)
+	c, err := folder.Contents(ctx, ref)
 	if err != nil {
 		return nil, nil, err
 	}
 	if c.Tail(set) == nil {
 		return nil, nil, fmt.Errorf("point %s has no tail of set %v", point, set)
 	}
-	return p.folder, c.Tail(set), nil
+	return folder, c.Tail(set), nil
+}
+
+// CheckTail reads all objects of a set's tail in a point. archive.IsLost says whether the error is about them.
+func (m *Mount) CheckTail(ctx context.Context, point string, set quorate.ReplicaSetID) (lost error) {
+	folder, tail, err := m.Tail(ctx, point, set)
+	if err != nil {
+		return err
+	}
+	files, err := tail.Files()
+	if err == nil {
+		err = folder.CheckAll(ctx, files, func(_ archive.File, loss error) { lost = cmp.Or(lost, loss) })
+	}
+	return cmp.Or(err, lost)
+}
+
+// Origin returns the folder from which the cluster was restored, after checking that it is there.
+func (m *Mount) Origin(ctx context.Context) (*archive.Folder, error) {
+	p, err := m.originPlace()
+	if p == nil {
+		return nil, cmp.Or(err, quorate.Errorf(quorate.NotFound, "the cluster was not restored from an archive"))
+	}
+	return p.folder, p.probe(ctx)
+}
+
+// FolderOf returns the folder with the point of a fork, after checking that it is there.
+func (m *Mount) FolderOf(ctx context.Context, fork clusterstate.Fork) (*archive.Folder, error) {
+	if fork.Cause == clusterstate.ForkOrigin {
+		return m.Origin(ctx)
+	}
+	return m.Own(ctx)
+}
+
+// LoadFork reads the point of a fork; see archive.Folder.LoadLatest.
+func (m *Mount) LoadFork(ctx context.Context, fork clusterstate.Fork) (*archive.Point, error) {
+	folder, err := m.FolderOf(ctx, fork)
+	if err != nil {
+		return nil, err
+	}
+	catalog, err := folder.Catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return folder.LoadLatest(ctx, catalog, fork.Point)
+}
+
+// OriginURL returns that of the folder from which the cluster was restored, or "" if this node has not opened one.
+func (m *Mount) OriginURL() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.origin == nil {
+		return ""
+	}
+	return m.origin.folder.String()
 }
 
 // Own returns the cluster's own folder, after checking that it is there. Before the archive has
@@ -255,6 +325,9 @@ func (m *Mount) Away() (own, origin error) {
 		own = m.own.away()
 	} else if m.marker() != (clusterstate.ArchiveMarker{}) {
 		own = errNoURL
+	}
+	if m.needsOrigin() {
+		_, origin = m.originPlace() // no query may have needed it yet
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

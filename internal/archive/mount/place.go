@@ -10,11 +10,10 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
-	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 const (
-	// probeEvery is how often the cluster's own archive is probed, and probeAgain how often one that is away.
+	// probeEvery is how often an archive is probed, and probeAgain how often one that is away.
 	probeEvery, probeAgain = 30 * time.Second, time.Second
 	probeTimeout           = 10 * time.Second
 	// suspectAfter is how long a read may take before its store is probed.
@@ -28,7 +27,7 @@ const (
 // read does not, it only causes a probe.
 type place struct {
 	folder  *archive.Folder
-	marker  func() clusterstate.ArchiveMarker // nil for the origin
+	find    finder
 	logger  *slog.Logger
 	life    context.Context //nolint:containedctx // of the mount
 	suspect chan struct{}   // has room for one signal
@@ -40,8 +39,8 @@ type place struct {
 	fail   context.CancelCauseFunc
 }
 
-func newPlace(life context.Context, f *archive.Folder, marker func() clusterstate.ArchiveMarker, logger *slog.Logger) *place {
-	p := &place{folder: f, marker: marker, logger: logger, life: life, suspect: make(chan struct{}, 1)}
+func newPlace(life context.Context, f *archive.Folder, find finder, logger *slog.Logger) *place {
+	p := &place{folder: f, find: find, logger: logger, life: life, suspect: make(chan struct{}, 1)}
 	p.up, p.fail = context.WithCancelCause(life)
 	return p
 }
@@ -90,8 +89,8 @@ func (p *place) do(ctx context.Context, read func(context.Context, *archive.Fold
 	return err
 }
 
-// watch probes the place until the context ends.
-func (p *place) watch(ctx context.Context) {
+// watch probes the place until the context ends. Unless it is known to be needed, that takes a failed read.
+func (p *place) watch(ctx context.Context, needed func() bool) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for failed := 0; ; {
@@ -103,12 +102,12 @@ func (p *place) watch(ctx context.Context) {
 			failed = 0
 		}
 		switch err := p.probe(ctx); {
-		case err != nil && p.marker == nil && failed == originProbes:
+		case err != nil && failed >= originProbes && !needed():
 			p.reset() // the next read finds out
 		case err != nil:
 			failed++
 			timer.Reset(probeAgain)
-		case p.marker != nil:
+		case needed():
 			timer.Reset(probeEvery)
 		}
 	}
@@ -116,16 +115,9 @@ func (p *place) watch(ctx context.Context) {
 
 // probe finds out whether the place is there. Its error does not wrap fs.ErrNotExist.
 func (p *place) probe(ctx context.Context) error {
-	var marker clusterstate.ArchiveMarker
-	if p.marker != nil {
-		marker = p.marker()
-	}
 	probing, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	found, err := p.folder.HasMarker(probing, marker)
-	if err == nil && !found && marker != (clusterstate.ArchiveMarker{}) {
-		err = quorate.Errorf(quorate.Unavailable, "%v lacks the marker of this cluster's archive: the URL is wrong, or the directory is not mounted, or not shared by all nodes", p.folder)
-	}
+	err := p.find(probing, p.folder)
 	switch was := p.away(); {
 	case ctx.Err() != nil:
 		return quorate.Errorf(quorate.Unavailable, "archive %s: %w", p.folder.URL, ctx.Err())

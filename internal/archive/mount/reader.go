@@ -21,9 +21,10 @@ type Reader struct {
 	life   context.Context //nolint:containedctx // reads of files have no context of their own
 }
 
-// NewReader returns a reader whose reads end with the context. Its cache is a temporary file.
-func NewReader(ctx context.Context, f *archive.Folder) (*Reader, error) {
-	temporary, err := os.CreateTemp("", "quorate-archive-")
+// NewReader returns a reader whose reads end with the context. Its cache is a temporary file in a
+// directory, or with "" in the system's.
+func NewReader(ctx context.Context, f *archive.Folder, dir string) (*Reader, error) {
+	temporary, err := os.CreateTemp(dir, "quorate-archive-")
 	if err != nil {
 		return nil, err
 	}

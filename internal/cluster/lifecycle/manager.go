@@ -371,6 +371,8 @@ func (m *Manager) sealedLocked(t task) (task, bool) {
 	switch set, r := t.set, t.r; {
 	case r.leftover:
 		t.what, t.run = workClear, m.clear
+	case m.mayBeBackLocked(set, r):
+		t.what, t.run, t.lane = workMend, m.mendRemote, m.workers
 	case r.remote && !set.Cold && !set.Pending && set.State == metasvc.ReplicaSetSealed:
 		t.what, t.run, t.lane = workDownload, m.warm, m.fetchers
 		return t, m.cfg.Now().Sub(r.lostAt) >= lostAgain

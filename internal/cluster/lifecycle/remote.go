@@ -62,9 +62,40 @@ func (m *Manager) remoteFile(set setID, f tsdbshard.FileInfo) durable.RemoteFile
 
 // openRemote serves a sealed replica from the archive.
 func (m *Manager) openRemote(set *metasvc.ReplicaSet, r *replica) error {
-	sealed, err := tsdbshard.OpenRemote(m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+	cfg := m.shardConfig(r)
+	cfg.Remote = func(f tsdbshard.FileInfo) durable.RemoteFile {
+		if file := m.remoteFile(r.set, f); file != nil {
+			return watchedFile{file, func(err error) { m.noteDamage(r, err) }}
+		}
+		return nil
+	}
+	sealed, err := tsdbshard.OpenRemote(cfg, set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
 	if err == nil {
 		m.serveSealed(r, sealed, false)
+	}
+	return err
+}
+
+// watchedFile calls lost when a read finds its object missing or too short.
+type watchedFile struct {
+	durable.RemoteFile
+	lost func(error)
+}
+
+// ReadAt implements io.ReaderAt.
+func (f watchedFile) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := f.RemoteFile.ReadAt(b, offset)
+	return n, f.note(err)
+}
+
+// Prefetch implements durable.RemoteFile.
+func (f watchedFile) Prefetch(ctx context.Context, ranges []durable.Range, files int) error {
+	return f.note(f.RemoteFile.Prefetch(ctx, ranges, files))
+}
+
+func (f watchedFile) note(err error) error {
+	if err != nil && archive.IsLost(err) {
+		f.lost(err)
 	}
 	return err
 }
@@ -111,7 +142,7 @@ func (m *Manager) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	file := tsdbshard.SealedFileInfo(set.Sealed.File)
 	if err := m.download(ctx, set, r, file); err != nil {
-		if !set.InArchive() && isLost(err) {
+		if isLost(err) {
 			m.mu.Lock()
 			r.lostAt = m.cfg.Now()
 			m.mu.Unlock()
@@ -272,6 +303,12 @@ func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (me
 	return true, err
 }
 
+// mayBeBackLocked reports whether the lost file of a replica that reads the archive is worth another look.
+func (m *Manager) mayBeBackLocked(set *metasvc.ReplicaSet, r *replica) bool {
+	waited := m.cfg.Now().Sub(r.lostAt)
+	return r.remote && r.onlyCopy && (set.Archived && waited >= reconcileEvery || set.Cold && waited >= lostAgain)
+}
+
 // mendRemote examines a sealed replica that has read damage from the archive.
 func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	err := m.cfg.Archive.Check(ctx, r.set, tsdbshard.SealedFileInfo(set.Sealed.File))
@@ -280,7 +317,9 @@ func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *re
 	}
 	m.mu.Lock()
 	if r.onlyCopy = err != nil; err == nil {
-		r.damage = nil
+		r.damage, r.lostAt = nil, time.Time{}
+	} else {
+		r.lostAt = m.cfg.Now()
 	}
 	m.mu.Unlock()
 	if err == nil {
@@ -327,7 +366,7 @@ func (m *Manager) resume(ctx context.Context, set *metasvc.ReplicaSet, start *ra
 		return err
 	}
 	defer func() { err = errors.Join(err, rescue.Close()) }()
-	if err := folder.Replay(ctx, tail, func(e quorate.LogEntry) error { return rescue.Apply(e, false) }); err != nil { //nolint:contextcheck // Apply takes no context
+	if err := folder.Replay(ctx, tail, func(e quorate.LogEntry) error { return rescue.Apply(e, false) }, nil); err != nil { //nolint:contextcheck // Apply takes no context
 		return err
 	}
 	beginAfter(start, tail.Through, tail.Last.Term)
@@ -345,6 +384,9 @@ func (m *Manager) Log(set quorate.ReplicaSetID) (_ *raftset.Group, ok bool) {
 
 // OpenBlock opens a block of a replica on this node's disk. The error wraps fs.ErrNotExist if it is not there.
 func (m *Manager) OpenBlock(set quorate.ReplicaSetID, name string) (*os.File, error) {
-	h, _ := m.holds(set)
-	return os.Open(filepath.Join(setDir(m.cfg.DataDir, set, h.replica), name))
+	var own metasvc.Member // by the map, since the replica may not be open yet
+	if record := m.cfg.Client.Map().Set(set); record != nil {
+		own, _ = record.MemberOn(m.cfg.Node)
+	}
+	return os.Open(filepath.Join(setDir(m.cfg.DataDir, set, own.Replica), name))
 }

@@ -19,23 +19,19 @@ import (
 
 // Archived is a point of an archive, whose blocks are read in place. It must be closed.
 type Archived struct {
-	Point  *archive.Point
-	folder *archive.Folder
-	reader *mount.Reader
+	Point *archive.Point
+	// Only is the one set to read, or 0 for all.
+	Only    quorate.ReplicaSetID
+	folder  *archive.Folder
+	reader  *mount.Reader
+	scratch string
 }
 
-// OpenArchived opens a point. Its reads end with the context.
-func OpenArchived(ctx context.Context, folder *archive.Folder, choice archive.Choice) (*Archived, error) {
-	catalog, err := folder.Catalog(ctx)
-	if err != nil {
-		return nil, err
-	}
-	a := &Archived{folder: folder}
-	if a.Point, err = folder.LoadChosen(ctx, catalog, choice); err != nil {
-		return nil, err
-	}
-	a.reader, err = mount.NewReader(ctx, folder)
-	return a, err
+// OpenArchived opens a point. Its reads end with the context. Temporary files go to the directory
+// scratch, or with "" to the system's.
+func OpenArchived(ctx context.Context, folder *archive.Folder, p *archive.Point, scratch string) (*Archived, error) {
+	reader, err := mount.NewReader(ctx, folder, scratch)
+	return &Archived{Point: p, folder: folder, reader: reader, scratch: scratch}, err
 }
 
 // Close frees the cache.
@@ -47,7 +43,7 @@ func (a *Archived) Sources(mint, maxt int64, selectors [][]*labels.Matcher) (sou
 	for _, set := range clusterstate.ByKey(a.Point.State.Sets) {
 		s := Source{Path: fmt.Sprintf("%v/%s", a.folder, archive.SetObject(set.ID, ""))}
 		switch times, tail := set.ReadRange(), a.Point.Tail(set.ID); {
-		case times.Start > maxt || times.End <= mint:
+		case times.Start > maxt || times.End <= mint || a.Only != 0 && set.ID != a.Only:
 			continue
 		case set.Sealed != nil:
 			s.open = func(ctx context.Context, lost func(error)) (*Content, error) {
@@ -69,7 +65,7 @@ func (a *Archived) Sources(mint, maxt int64, selectors [][]*labels.Matcher) (sou
 }
 
 func (a *Archived) openTail(ctx context.Context, tail *archive.Tail, lost func(error)) (*Content, error) {
-	empty, err := os.MkdirTemp("", "quorate-tail-") // all blocks are missing there, and so are read in place
+	empty, err := os.MkdirTemp(a.scratch, "quorate-tail-") // all blocks are missing there, and so are read in place
 	if err != nil {
 		return nil, err
 	}
@@ -84,9 +80,14 @@ func (a *Archived) openTail(ctx context.Context, tail *archive.Tail, lost func(e
 	if _, err := shard.Load(ctx, tail.Manifest, tail.Index); err != nil {
 		return nil, errors.Join(err, shard.Close())
 	}
+	gap := false
 	err = a.folder.Replay(ctx, tail, func(e quorate.LogEntry) error { //nolint:contextcheck // Apply takes no context
-		shard.Apply(e, false)
+		shard.Apply(e, gap)
+		gap = false
 		return nil
+	}, func(err error) {
+		gap = true
+		lost(err)
 	})
 	if err != nil && ctx.Err() == nil {
 		lost(err)

@@ -55,8 +55,8 @@ func (s *Store) Set(f Faults) {
 	s.mu.Unlock()
 }
 
-// Gets returns the number of reads so far.
-func (s *Store) Gets() int {
+// BlockGets returns the number of reads of sealed files so far.
+func (s *Store) BlockGets() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.gets
@@ -106,7 +106,9 @@ func (s *Store) Put(ctx context.Context, name string, size int64, content io.Rea
 // Get implements store.Store.
 func (s *Store) Get(ctx context.Context, name string, offset, length int64) (r io.ReadCloser, err error) {
 	s.mu.Lock()
-	s.gets++
+	if strings.HasSuffix(name, ".qblock") {
+		s.gets++
+	}
 	s.mu.Unlock()
 	err = s.do(ctx, name, false, func(ctx context.Context) (err error) {
 		r, err = s.inner.Get(ctx, name, offset, length)

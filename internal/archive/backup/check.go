@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/mount"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+const (
+	// usualRead is how many bytes a check reads unless it is asked for all. Stores charge for them.
+	usualRead = 1 << 30
+	// mendWait is how long it waits for uploads.
+	mendWait = 2 * time.Minute
+)
+
+// Check compares the archive with what its points name, and has lost objects uploaded again
+// (PROTOCOL 44). The error says why the check could not be made.
+func (s *Service) Check(ctx context.Context, o archive.CheckOptions) (archive.CheckReport, error) {
+	if s.cfg.Mount.URL() == "" {
+		_, err := s.cfg.Mount.Own(ctx)
+		return archive.CheckReport{}, err
+	}
+	return onLeader(ctx, s, methodCheck, &nodeproto.CheckRequest{All: o.All, AcceptLoss: o.AcceptLoss}, s.check)
+}
+
+// check is Check on the metadata leader.
+func (s *Service) check(ctx context.Context, r *nodeproto.CheckRequest) (report archive.CheckReport, err error) {
+	if err := s.adopt(ctx, r.GetAcceptLoss()); err != nil {
+		return report, err
+	}
+	before := s.foundLost()
+	first := s.askRound(ctx)
+	if first.err != nil {
+		return report, first.err
+	}
+	if report, err = s.read(ctx, first.folder, first.point, r.GetAll()); err != nil {
+		return report, err
+	}
+	mending, cancel := context.WithTimeout(ctx, mendWait)
+	defer cancel()
+	last := s.complete(mending)
+	if report.Found = s.foundLost() - before; last.err != nil {
+		report.Incomplete = last.err.Error()
+	} else {
+		report.Through = time.UnixMilli(last.point.Ref.Through).UTC()
+	}
+	// Uploads that are still under way may make earlier points whole again.
+	report.Accepted = r.GetAcceptLoss() && last.err == nil
+	report.Losses, err = s.survey(ctx, first.folder, report.Accepted)
+	return report, err
+}
+
+// adopt makes a folder without the marker the cluster's archive again, if its loss is accepted.
+func (s *Service) adopt(ctx context.Context, acceptLoss bool) error {
+	folder, err := s.cfg.Mount.Own(ctx)
+	m := s.cfg.Client.Map()
+	switch {
+	case !errors.Is(err, mount.ErrNoMarker):
+		return err
+	case !acceptLoss:
+		return quorate.Errorf(quorate.Unavailable, "%w. If it was emptied for good, add --accept-loss: the nodes upload what they have. "+
+			"The earlier points and backups are lost then, and so are %d cold sets", err, archive.Count(m).Cold.Sets)
+	}
+	s.cfg.Logger.Warn("a folder without the marker is adopted as the archive", "url", folder.String())
+	return folder.PutMarker(ctx, m.Cluster.Archive.Marker)
+}
+
+// read compares objects of a point with their hashes, the newest sets first. The next round learns of
+// those that are damaged, and the metadata of sealed files that were lost and are back.
+func (s *Service) read(ctx context.Context, folder *archive.Folder, p *archive.Point, all bool) (report archive.CheckReport, err error) {
+	m := s.cfg.Client.Map()
+	chosen, missed := []archive.File{p.Metadata}, make(map[archive.File]setID)
+	report.Bytes, report.Read = p.Metadata.Bytes, p.Metadata.Bytes
+	for _, set := range newestFirst(clusterstate.ByKey(p.State.Sets)) {
+		files, err := p.FilesOf(set)
+		if err != nil {
+			return report, err
+		}
+		if set.Sealed != nil && waits(m, m.Set(set.ID)) {
+			missed[archive.SealedFile(m.Set(set.ID))] = set.ID
+		}
+		for _, file := range files {
+			if report.Bytes += file.Bytes; all || missed[file] != 0 || report.Read+file.Bytes <= usualRead {
+				chosen, report.Read = append(chosen, file), report.Read+file.Bytes
+			}
+		}
+	}
+	var back []setID
+	err = folder.CheckAll(ctx, chosen, func(file archive.File, loss error) {
+		if errors.Is(loss, archive.ErrDamaged) {
+			s.noteDamaged(file)
+		} else if loss == nil && missed[file] != 0 {
+			back = append(back, missed[file])
+		}
+	})
+	slices.Sort(back)
+	return report, cmp.Or(err, s.noteFiles(ctx, m.Cluster.Archive.Marker, clusterstate.FileArchived, back))
+}
