@@ -303,6 +303,9 @@ func (p *storedPlan) selected(blocks []blockDir) (some []blockDir) {
 	return some
 }
 
+// ErrIncomplete is wrapped if an import has sent all that it can, and its files have more.
+var ErrIncomplete = errors.New("samples are left out")
+
 // incomplete returns an error if the files have samples that an import of everything has not
 // sent. Their owner must not take it for done, and delete them.
 func (p *storedPlan) incomplete(cfg *ImportConfig) error {
@@ -319,5 +322,8 @@ func (p *storedPlan) incomplete(cfg *ImportConfig) error {
 	if all := cfg.Stored.TenantID == 0 && cfg.Stored.TenantName == "" && cfg.Endpoint.Tenant == ""; all && len(nameless) > 0 {
 		errs = append(errs, fmt.Errorf("the tenants %d have no name, so their samples were not sent: import each with --tenant-id=NUMBER --tenant=NAME", nameless))
 	}
-	return errors.Join(errs...)
+	if len(errs) > 0 {
+		return fmt.Errorf("%w: %w", ErrIncomplete, errors.Join(errs...))
+	}
+	return nil
 }
