@@ -34,10 +34,11 @@ func (f *optionsFlag) open(at store.Location) (store.Store, error) {
 type pointFlags struct {
 	Before *instant `name:"before" xor:"point" placeholder:"TIME" help:"Of an archive, read the newest point before this time (default: the newest of all)."`
 	Backup string   `name:"backup" xor:"point" placeholder:"NAME" help:"Of an archive, read this backup."`
+	Point  string   `name:"point" xor:"point" placeholder:"ID" help:"Of an archive, read the point with this ID."`
 }
 
 func (f *pointFlags) choice() archive.Choice {
-	c := archive.Choice{Backup: f.Backup}
+	c := archive.Choice{Backup: f.Backup, Point: f.Point}
 	if f.Before != nil {
 		c.Before = max(timeOf(f.Before), 1) // 0 would choose the newest
 	}
@@ -91,7 +92,7 @@ func pointsOf(refs []archive.Ref) []admin.Point {
 	return points
 }
 
-var pointColumns = []column{{"point", "point"}, {"written", "written"}, {"complete until", "complete_until"}, {"backup", "backup"}, {"expires", "expires"}}
+var pointColumns = []column{{"point", "point"}, {"written", "written"}, {"complete until", "complete_until"}, {"backup", "backup"}, {"expires", "expires"}, {"id", "id"}}
 
 func (c *archiveList) print(w io.Writer, f listedFolder) error {
 	const newest = 10

@@ -165,6 +165,7 @@ type serveCommand struct {
 	RestoreFrom    *string `name:"restore.from" placeholder:"URL" help:"At the first start, restore the cluster from this archive."`
 	RestoreBefore  *string `name:"restore.before" placeholder:"TIME" help:"Restore the newest point before this time."`
 	RestoreBackup  *string `name:"restore.backup" placeholder:"NAME" help:"Restore this backup."`
+	RestorePoint   *string `name:"restore.point" placeholder:"ID" help:"Restore the point with this ID."`
 	RestoreTenant  *string `name:"restore.tenant" placeholder:"NAME" help:"Restore only this tenant."`
 }
 
@@ -196,6 +197,7 @@ func (c *serveCommand) overrides() []config.Override {
 		{"--restore.from", "restore.from", c.RestoreFrom},
 		{"--restore.before", "restore.before", c.RestoreBefore},
 		{"--restore.backup", "restore.backup", c.RestoreBackup},
+		{"--restore.point", "restore.point", c.RestorePoint},
 		{"--restore.tenant", "restore.tenant", c.RestoreTenant},
 	} {
 		if flag.value != nil {

@@ -24,7 +24,7 @@ type ctlCommand struct {
 	Status      ctlStatus      `cmd:"" help:"Say what is wrong in the cluster, and what to do about it."`
 	Ready       ctlReady       `cmd:"" help:"Check whether a node accepts writes and queries."`
 	Recover     ctlRecover     `cmd:"" help:"Go on after the loss of nodes, or with a damaged set."`
-	Archive     ctlArchive     `cmd:"" help:"The archive: status, reset."`
+	Archive     ctlArchive     `cmd:"" help:"The archive: status, check, take-back, give-up, reset."`
 	Backups     ctlBackups     `cmd:"" help:"Named backups in the archive: list, create, remove."`
 	Restore     ctlRestore     `cmd:"" help:"A cluster that was restored from an archive: finish."`
 	Nodes       ctlNodes       `cmd:"" help:"Nodes: list, describe, drain, undrain, remove, ok-to-stop."`
@@ -54,6 +54,8 @@ type adminFlags struct {
 	ctlFlags `kong:"-"`
 
 	body []byte // of the request, if it has one
+	// patient means that the request may take any time.
+	patient bool
 }
 
 // inheritor is a command that needs the flags of ctl.
@@ -92,8 +94,11 @@ const nameAdminListener = "set --url to the admin listener of a node (its settin
 
 // exchange sends a request and returns the response, whatever its status.
 func (f *adminFlags) exchange(ctx context.Context, method, path string, parameters url.Values) (adminAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, ctlTimeout)
-	defer cancel()
+	if !f.patient {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, ctlTimeout)
+		defer cancel()
+	}
 	target := f.URL.url().JoinPath("api/v1/admin", path)
 	target.RawQuery = parameters.Encode()
 	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(f.body))

@@ -16,8 +16,11 @@ import (
 )
 
 type ctlArchive struct {
-	Status ctlArchiveStatus `cmd:"" help:"Show the newest point, the backlog, the cold days and the state of a restore."`
-	Reset  ctlArchiveReset  `cmd:"" help:"Forget the archive, after archive.url was changed or removed."`
+	Status   ctlArchiveStatus   `cmd:"" help:"Show the newest point, the backlog, the cold days and the state of a restore."`
+	Check    ctlArchiveCheck    `cmd:"" help:"Look for lost objects, and have them uploaded again."`
+	TakeBack ctlArchiveTakeBack `cmd:"" help:"Take back the samples that the archive has and the cluster lacks."`
+	GiveUp   ctlArchiveGiveUp   `cmd:"" help:"Give those samples up."`
+	Reset    ctlArchiveReset    `cmd:"" help:"Forget the archive, after archive.url was changed or removed."`
 }
 
 type ctlArchiveStatus struct{ adminFlags }
@@ -65,11 +68,14 @@ func describeArchive(s admin.ArchiveStatus) string {
 	if s.URL != "" || s.Restore != nil {
 		f.add("cold sets", "%s", amount(s.Files.Cold))
 	}
+	if s.Forks > 0 {
+		f.add("forks", "%d, with writes that the cluster may lack; see quorate ctl archive take-back", s.Forks)
+	}
 	if s.Fetching > 0 {
 		f.add("being fetched", "%d sets, which need the archive until then", s.Fetching)
 	}
 	if s.Restore != nil {
-		f.addRestore(s.Restore, s.Files)
+		f.addRestore(s.Restore, s.Files, s.URL != "")
 	}
 	return f.String()
 }
@@ -82,11 +88,20 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 		f.add("newest point", "none is known")
 	} else {
 		f.add("newest point", "%d, written %s, needs %s", r.Point, ago(r.Written), roundBytes(r.Bytes))
-		if r.Through.IsZero() {
-			f.add("complete until", "it is incomplete: %d shards of buckets are behind or missing", r.Behind)
-		} else {
+		switch {
+		case !r.Through.IsZero():
 			f.add("complete until", "%s", ago(r.Through))
+		case r.Behind > 0:
+			f.add("complete until", "it is incomplete: %d shards of buckets are behind or missing", r.Behind)
+		default:
+			f.add("complete until", "unknown until the archive is checked")
 		}
+	}
+	if !r.Checked.IsZero() {
+		f.add("checked", "%s", ago(r.Checked))
+	}
+	if r.Losses.Objects > 0 {
+		f.add("lost", "%v", r.Losses)
 	}
 	for _, failure := range append([]string{r.Error, r.Uncollected}, r.Failures...) {
 		if failure != "" {
@@ -98,7 +113,7 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 	}
 }
 
-func (f *facts) addRestore(r *admin.RestoreStatus, files archive.Census) {
+func (f *facts) addRestore(r *admin.RestoreStatus, files archive.Census, hasArchive bool) {
 	f.add("restored from", "%s, point %d of %s", r.From, r.Point.Number, r.Point.Written)
 	for _, note := range r.Notes {
 		f.add("note", "%s", note)
@@ -106,6 +121,8 @@ func (f *facts) addRestore(r *admin.RestoreStatus, files archive.Census) {
 	switch {
 	case r.Hold:
 		f.add("restore", "on hold until quorate ctl restore finish")
+	case r.Needed && !hasArchive && files.Cold.Sets > 0:
+		f.add("restore", "keep that folder: cold days stay there until the cluster has an archive.url, or their policy no local_for")
 	case r.Needed:
 		f.add("restore", "keep that folder: files are being copied from it; sealed sets left: %s", amount(files.AtOrigin))
 	default:
@@ -114,6 +131,7 @@ func (f *facts) addRestore(r *admin.RestoreStatus, files archive.Census) {
 }
 
 type ctlArchiveReset struct {
+	lossFlag
 	adminFlags
 	confirmation
 }
@@ -127,7 +145,7 @@ func (c *ctlArchiveReset) run(ctx context.Context, p process) error {
 	if err := c.confirm(ctx, p, "Forget the archive? The cluster has no current backup until a new one is uploaded."); err != nil {
 		return err
 	}
-	return c.tell(ctx, p, "archive/reset", nil, nil, func() string { return "the archive is forgotten" })
+	return c.tell(ctx, p, "archive/reset", c.accepted(url.Values{}), nil, func() string { return "the archive is forgotten" })
 }
 
 type ctlBackups struct {
@@ -182,7 +200,7 @@ func (c *ctlRestoreFinish) run(ctx context.Context, p process) error {
 		return err
 	}
 	return c.tell(ctx, p, "restore/finish", nil, nil, func() string {
-		return `the hold has ended; "quorate ctl archive status" shows what is still being copied`
+		return `the hold has ended; "quorate ctl status" shows what still needs the old folder`
 	})
 }
 

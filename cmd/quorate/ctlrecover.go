@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,18 +16,19 @@ import (
 
 type ctlRecover struct {
 	adminFlags
+	lossFlag
 	Lost []string `name:"lost" placeholder:"NODE" help:"The nodes whose disks are lost for ever, all at once."`
-	Sets []string `name:"set" placeholder:"ID" help:"Sets that cannot get a leader, or whose only replica is damaged."`
+	Sets []string `name:"set" placeholder:"ID" help:"Sets that cannot get a leader, or of which no whole copy is left."`
 	Yes  bool     `name:"yes" help:"Execute the plan. Without this flag, nothing is changed."`
 
-	WithoutArchive bool `name:"without-archive" help:"Execute the plan even if the cluster's archive cannot be read."`
+	WithoutArchive bool `name:"without-archive" help:"The same as --accept-loss."`
 }
 
 // Help returns the detailed help.
 func (*ctlRecover) Help() string {
 	return `It prints a plan that says for each set what may be lost. With --yes, the lost nodes are
-removed for ever, and each set goes on from the best copy that is left. If the lost nodes can come
-back, start them instead: that loses nothing.
+removed for ever, and each set goes on from the best copy that is left. What only the archive has
+is taken back. If the lost nodes can come back, start them instead: that loses nothing.
 
 The metadata must have a leader. If they have lost their majority too, run "quorate ctl meta
 restore" first. docs/recovery.md has all steps.`
@@ -40,9 +42,10 @@ func (c *ctlRecover) run(ctx context.Context, p process) error {
 	if c.Yes {
 		request = c.post
 	}
-	parameters := url.Values{"lost": c.Lost, "set": c.Sets}
-	if c.WithoutArchive {
-		parameters.Set("without_archive", "true")
+	c.AcceptLoss = c.AcceptLoss || c.WithoutArchive
+	parameters := c.accepted(url.Values{"lost": c.Lost, "set": c.Sets})
+	if c.AcceptLoss {
+		parameters.Set("without_archive", "true") // for a node of an earlier version
 	}
 	data, err := request(ctx, p, "recover", parameters)
 	if err != nil {
@@ -55,17 +58,17 @@ func (c *ctlRecover) run(ctx context.Context, p process) error {
 	if c.Output == "json" {
 		err = printJSON(p.stdout, data)
 	} else {
-		_, err = fmt.Fprint(p.stdout, describeRecovery(plan))
+		_, err = fmt.Fprint(p.stdout, describeRecovery(plan, c.AcceptLoss))
 	}
 	if err == nil && plan.Unfinished != "" {
 		return fmt.Errorf("the recovery has begun and is not finished: %s", plan.Unfinished)
 	}
-	return err
+	return cmp.Or(err, failureOf(plan.TakenBack))
 }
 
 // describeRecovery returns a plan as a text. Sealed sets that have survived are only counted,
 // because there may be thousands.
-func describeRecovery(plan admin.Recovery) string {
+func describeRecovery(plan admin.Recovery, lossAccepted bool) string {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	listed, copied, risky := 0, 0, 0
@@ -102,7 +105,15 @@ func describeRecovery(plan admin.Recovery) string {
 	if len(plan.Lost) > 0 {
 		fmt.Fprintf(&text, "Nodes that are removed for ever: %s.\n", strings.Join(plan.Lost, ", "))
 	}
+	if forks := plan.TakenBack.Forks; len(forks) > 0 {
+		text.WriteString("\nSamples of these points of the archive are taken back:\n" + describeForks(forks) + "\n")
+		if plan.Executed {
+			text.WriteString(describeTaking(plan.TakenBack, lossAccepted))
+		}
+	}
 	switch {
+	case !plan.Executed && plan.AvoidableLoss != "":
+		fmt.Fprintf(&text, "Note that %s.\nNothing was changed. If that cannot be brought back, add --yes --accept-loss to execute this plan.\n", plan.AvoidableLoss)
 	case !plan.Executed:
 		text.WriteString("Nothing was changed. Add --yes to execute this plan.\n")
 	case plan.Unfinished == "":

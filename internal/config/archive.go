@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/archive/store"
@@ -26,8 +27,8 @@ type Restore struct {
 	// From is the archive's URL, or empty.
 	From        string
 	OptionsFile string
-	// Before and Backup choose another point than the newest.
-	Before, Backup string
+	// Before, Backup and Point choose another point than the newest.
+	Before, Backup, Point string
 	// Tenant is the only one that stays, or empty.
 	Tenant string
 }
@@ -67,7 +68,7 @@ func archiveSettings(a *Archive, r *Restore) []setting {
 			durationValue{&a.Every, 100 * time.Millisecond, hour}},
 		{"archive.keep", "How long one point of each hour is kept. All points of the last day are kept. The setting of the metadata leader counts.",
 			durationValue{&a.Keep, day, 10 * year}},
-		{"restore.from", "The archive from which the first start [restores a cluster](backup.md#restore-a-cluster). Later starts ignore the section, except for its options file.",
+		{"restore.from", "The archive from which the first start [restores a cluster](backup.md#restore-a-cluster). Later starts restore nothing, and read the days that are not copied yet from here.",
 			textValue{&r.From, "URL", storeURLs, checkStoreURL}},
 		{"restore.options_file", "The endpoint and keys for `restore.from`, if they are not those of `archive.options_file`.",
 			textValue{&r.OptionsFile, "path", "a YAML file, or empty", anyText}},
@@ -75,6 +76,8 @@ func archiveSettings(a *Archive, r *Restore) []setting {
 			textValue{&r.Before, "time", "RFC 3339, a date, seconds or milliseconds since 1970, or empty", func(text string) error { _, err := parseInstant(text); return err }}},
 		{"restore.backup", "Restores the backup with this name.",
 			textValue{&r.Backup, "name", "a backup's name, or empty", anyText}},
+		{"restore.point", "Restores the point with this ID, as `quorate archive list` shows it.",
+			textValue{&r.Point, "ID", "a point's ID, or empty", anyText}},
 		{"restore.tenant", "Restores only this tenant.",
 			textValue{&r.Tenant, "name", "a tenant's name, or empty", anyText}},
 	}
@@ -91,10 +94,11 @@ func checkStoreURL(text string) error {
 // checkArchive checks the rules between the settings of archive and restore.
 func (l *loader) checkArchive() {
 	c := l.config
-	if c.Restore.Before != "" && c.Restore.Backup != "" {
-		l.failTogether("restore.before", "restore.backup", errors.New("and restore.backup each choose a point; give only one"))
+	chosen := slices.DeleteFunc([]string{"restore.before", "restore.backup", "restore.point"}, func(path string) bool { return l.find(path).value.String() == "" })
+	if len(chosen) > 1 {
+		l.failTogether(chosen[0], chosen[1], errors.New("and "+chosen[1]+" each choose a point; give only one"))
 	}
-	for _, path := range []string{"restore.before", "restore.backup", "restore.tenant"} {
+	for _, path := range append(chosen, "restore.tenant") {
 		if c.Restore.From == "" && l.find(path).value.String() != "" {
 			l.failTogether(path, "restore.from", errors.New("needs restore.from, the URL of the archive"))
 		}

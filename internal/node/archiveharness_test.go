@@ -217,6 +217,33 @@ func awaitProblem(t *testing.T, n *Node, id string, exists bool) (found problems
 	return found
 }
 
+// awaitAllRight waits until the cluster has no problem.
+func awaitAllRight(t *testing.T, n *Node) {
+	t.Helper()
+	testwait.Until(t, "everything to be all right", func() error {
+		var list []problems.Problem
+		if n.client().Operate(t, http.MethodGet, "problems", &list); len(list) > 0 {
+			return fmt.Errorf("the problems are %+v", list)
+		}
+		return nil
+	})
+}
+
+func checkArchive(t *testing.T, n *Node, parameters string) (report archive.CheckReport) {
+	t.Helper()
+	n.client().Operate(t, http.MethodPost, "archive/check?"+parameters, &report)
+	return report
+}
+
+// jobsOf returns the job of each of a tenant's samples, sorted.
+func jobsOf(t *testing.T, n *Node, tenant string) (jobs []string) {
+	t.Helper()
+	for _, s := range exported(t, n, tenant) {
+		jobs = append(jobs, s.job)
+	}
+	return jobs
+}
+
 // sealedFiles returns the paths of a node's sealed files.
 func sealedFiles(t *testing.T, n *Node) []string {
 	t.Helper()

@@ -61,7 +61,7 @@ func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
 	backUp(t, n, "all")
 	s.store.Set(withoutSets)
 	n.client().Seal(t, unsent, nil)
-	want := slices.DeleteFunc(exported(t, n, "acme"), func(s sample) bool { return s.at == unsent.Unix() })
+	want := exported(t, n, "acme")
 	request := lose(t, n, nodes[2])
 
 	s.store.Set(faultstore.Faults{Fail: 1})
@@ -75,14 +75,15 @@ func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
 	for _, set := range plan.Sets {
 		byDay[set.Start] = set.Action + " " + set.Source + ": " + set.Why
 	}
-	for at, action := range map[time.Time]string{open: `^refound \(archive\)`, sealed: `^copy \(archive\)`, unsent: `^empty .* quorate import --before=\S+ --from=\S+ --to=\S+ file:`} {
+	for at, action := range map[time.Time]string{open: `^refound \(archive\)`, sealed: `^copy \(archive\)`, unsent: `^empty .* is taken back`} {
 		require.Regexp(t, action, byDay[at.Truncate(day).UnixMilli()])
 	}
 	testwait.For(t, "the sealed set to have a new member", func() bool {
 		status, _ := n.client().Request(t, http.MethodGet, "/api/v1/query?query=count_over_time(m[9d])", nil, "X-Scope-OrgID", "acme")
 		return status == http.StatusOK
 	})
-	require.Subset(t, exported(t, n, "acme"), want)
+	awaitProblem(t, n, "archive/taking", false)
+	require.Equal(t, want, exported(t, n, "acme"))
 }
 
 func TestProtocol41ADamagedReplicaIsNotGivenUpForAnOlderTail(t *testing.T) {
@@ -109,9 +110,11 @@ func TestProtocol41ADamagedReplicaIsNotGivenUpForAnOlderTail(t *testing.T) {
 		status, _ := n.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/recover?set="+set, nil)
 		return status == http.StatusOK
 	})
-	n.client().Operate(t, http.MethodPost, "recover?set="+set, &plan)
-	require.Contains(t, plan.Sets[0].Why, "quorate import --before=")
-	require.Contains(t, exported(t, n, "acme"), sample{"z", at.Unix() + 1})
+	n.client().Operate(t, http.MethodPost, "recover?timeout=5s&set="+set, &plan)
+	require.Contains(t, plan.Sets[0].Why, "is taken back")
+	s.store.Set(faultstore.Faults{})
+	awaitProblem(t, n, "archive/taking", false)
+	require.Equal(t, strings.Split("abcdxyz", ""), jobsOf(t, n, "acme"))
 }
 
 func TestProtocol41AColdSetThatMovesKeepsItsFileUntilTheArchiveIsRead(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/archive/backup"
 	"github.com/quorate/quorate/internal/archive/mount"
 	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/archive/takeback"
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -107,6 +108,7 @@ type Node struct {
 	open       *router.Replicas
 	mount      *mount.Mount
 	backups    *backup.Service
+	taker      *takeback.Taker
 	replicas   *lifecycle.Manager
 	managed    atomic.Pointer[lifecycle.Manager] // replicas, for whoever asks early
 	router     *router.Router
@@ -225,7 +227,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.operation = admin.New(admin.Config{
 		Node: n.identity.Node, Client: n.meta.client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, Stopping: n.stop.begun, Backups: n.backups,
+		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, Stopping: n.stop.begun, Backups: n.backups, Archives: n.mount,
 	})
 	n.background.Go(func() { n.runMeta(background) })
 	n.startingWith("waiting for the cluster to admit this node")
@@ -246,7 +248,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.Run, n.forwarders.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
+	for _, run := range []func(context.Context){n.rules.Run, n.forwarders.Run, n.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil

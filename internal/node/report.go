@@ -30,6 +30,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	}
 	r.Pairs = n.pairWarnings()
 	r.Notifications = n.notifications()
+	r.DataDir, r.MapVersion = n.absoluteDir(), n.meta.client.Map().Version
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
 	for id, drops := range n.forwarders.Drops() {
 		r.Dropped[id] = problems.Drops(drops)

@@ -31,7 +31,7 @@ func (n *Node) findOrigin(ctx context.Context) (*archive.Folder, error) {
 func (n *Node) restoreOf(cluster quorate.ClusterID) archive.Restore {
 	r := n.settings.Restore
 	return archive.Restore{
-		Choice: archive.Choice{Backup: r.Backup, Before: r.BeforeMs()}, Tenant: r.Tenant,
+		Choice: archive.Choice{Backup: r.Backup, Point: r.Point, Before: r.BeforeMs()}, Tenant: r.Tenant,
 		Cluster: cluster, Founder: n.spec(), Expect: n.settings.Cluster.Expect, Now: n.options.Now(),
 	}
 }
@@ -62,7 +62,7 @@ func (n *Node) checkRestored(wasEmpty bool) error {
 	case c.Origin == nil:
 		return fmt.Errorf("restore.from: nothing was restored, since %s belongs to cluster %s; a restore needs empty data directories on all nodes", n.settings.DataDir, c.ID)
 	case !wasEmpty:
-		n.logger.Info("restore.from is ignored, since the cluster is restored already", "point", c.Origin.Point)
+		n.logger.Info("nothing is restored, since the cluster is restored already", "point", c.Origin.Point)
 	}
 	return nil
 }

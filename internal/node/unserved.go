@@ -13,12 +13,9 @@ func (n *Node) unserved(ctx context.Context) *problems.Unserved {
 	if err == nil && len(found.Unknown)+len(found.Kept)+len(found.SealedSince)+len(found.Nameless) == 0 {
 		return nil
 	}
-	u := &problems.Unserved{Dir: n.settings.DataDir, Nameless: found.Nameless}
+	u := &problems.Unserved{Dir: n.absoluteDir(), Nameless: found.Nameless}
 	if err != nil {
 		u.Failure = err.Error()
-	}
-	if dir, err := filepath.Abs(u.Dir); err == nil {
-		u.Dir = dir
 	}
 	for _, r := range found.Unknown {
 		u.Unknown = append(u.Unknown, r.Set)
@@ -34,4 +31,12 @@ func (n *Node) unserved(ctx context.Context) *problems.Unserved {
 		u.SealedSince = append(u.SealedSince, r.Set)
 	}
 	return u
+}
+
+// absoluteDir returns the data directory as commands in another directory need it.
+func (n *Node) absoluteDir() string {
+	if dir, err := filepath.Abs(n.settings.DataDir); err == nil {
+		return dir
+	}
+	return n.settings.DataDir
 }

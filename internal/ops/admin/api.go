@@ -86,9 +86,10 @@ type Config struct {
 	// Stopping reports whether this node has begun to stop.
 	Stopping func() bool
 	// Vitals remembers how this node has done.
-	Vitals  *vitals.Recorder
-	Queries Queries
-	Backups Backups
+	Vitals   *vitals.Recorder
+	Queries  Queries
+	Backups  Backups
+	Archives Archives
 	// Now is the clock.
 	Now    func() time.Time
 	Logger *slog.Logger
@@ -109,6 +110,7 @@ type API struct {
 	vital        *vitals.Recorder
 	queries      Queries
 	backups      Backups
+	archives     Archives
 	replaceAfter time.Duration
 	position     func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
 	report       func() problems.Report
@@ -127,7 +129,7 @@ func New(c Config) *API {
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: registry.Registry{Client: c.Client}, metadata: c.Metadata, local: c.Replicas, peers: c.Peers,
 		costs: c.Costs, now: c.Now, logger: c.Logger, replaceAfter: c.ReplaceAfter, vital: c.Vitals, position: c.Position, report: c.Report,
-		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, stopping: c.Stopping, backups: c.Backups,
+		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, stopping: c.Stopping, backups: c.Backups, archives: c.Archives,
 	}
 	a.watcher = newWatcher(a)
 	a.handlePeers()
@@ -138,7 +140,9 @@ func New(c Config) *API {
 
 // Register adds the endpoints to a listener's mux.
 func (a *API) Register(mux *http.ServeMux) {
-	for pattern, serve := range map[string]func(*http.Request) (any, error){
+	a.register(mux, a.archiveEndpoints())
+	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.serveDump)
+	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.problems,
 		"GET /api/v1/admin/events":              a.events,
 		"GET /api/v1/admin/vitals":              a.vitals,
@@ -198,21 +202,22 @@ func (a *API) Register(mux *http.ServeMux) {
 
 		"GET /api/v1/admin/cluster/queries":         a.clusterQueries,
 		"POST /api/v1/admin/cluster/queries/cancel": a.cancelQuery,
+	})
+}
 
-		"GET /api/v1/admin/archive":          a.archiveStatus,
-		"POST /api/v1/admin/archive/reset":   a.resetArchive,
-		"GET /api/v1/admin/backups":          a.listBackups,
-		"POST /api/v1/admin/backups/create":  a.createBackup,
-		"POST /api/v1/admin/backups/remove":  a.removeBackup,
-		"POST /api/v1/admin/restore/finish":  a.finishRestore,
-		"POST /api/v1/admin/policies/reopen": a.reopenPolicy,
-	} {
+// endpoints has what serves each pattern.
+type endpoints map[string]func(*http.Request) (any, error)
+
+func (a *API) register(mux *http.ServeMux, all endpoints) {
+	for pattern, serve := range all {
 		mux.Handle(pattern, gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			data, err := a.serveNewest(serve, r)
+			if r.Method == http.MethodPost {
+				a.watcher.outdated.Store(true)
+			}
 			respond(w, r, data, err)
 		})))
 	}
-	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.serveDump)
 }
 
 // serveNewest serves a request. If that finds something missing, which another node may have

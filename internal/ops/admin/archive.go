@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -25,8 +26,40 @@ type Backups interface {
 	Backups(ctx context.Context) ([]archive.Ref, error)
 	// Remove deletes one.
 	Remove(ctx context.Context, name string) error
-	// Newest returns the newest point. The error is of kind NotFound if there is none, or no archive.
+	// Check has lost objects uploaded again, and says what stays lost.
+	Check(ctx context.Context, o archive.CheckOptions) (archive.CheckReport, error)
+	// Keep records a fork.
+	Keep(ctx context.Context, fork clusterstate.Fork) error
+	// Newest returns the cluster's newest own point. The error is of kind NotFound if there is none, or no archive.
 	Newest(ctx context.Context) (*archive.Point, error)
+}
+
+// Archives reads the cluster's archive, and the one from which it was restored. *mount.Mount satisfies it.
+type Archives interface {
+	// CheckSealed reads a set's file. archive.IsLost says whether the error is about the file.
+	CheckSealed(ctx context.Context, set *metasvc.ReplicaSet) error
+	// CheckTail does the same for its tail in a point.
+	CheckTail(ctx context.Context, point string, set quorate.ReplicaSetID) error
+	// LoadFork reads the point of a fork.
+	LoadFork(ctx context.Context, fork clusterstate.Fork) (*archive.Point, error)
+	// OriginURL returns where this node reads the restored folder, or "".
+	OriginURL() string
+}
+
+func (a *API) archiveEndpoints() endpoints {
+	return endpoints{
+		"GET /api/v1/admin/archive":            a.archiveStatus,
+		"POST /api/v1/admin/archive/check":     a.checkArchive,
+		"GET /api/v1/admin/archive/forks":      a.listForks,
+		"POST /api/v1/admin/archive/take-back": a.takeForksBack,
+		"POST /api/v1/admin/archive/give-up":   a.giveForksUp,
+		"POST /api/v1/admin/archive/reset":     a.resetArchive,
+		"GET /api/v1/admin/backups":            a.listBackups,
+		"POST /api/v1/admin/backups/create":    a.createBackup,
+		"POST /api/v1/admin/backups/remove":    a.removeBackup,
+		"POST /api/v1/admin/restore/finish":    a.finishRestore,
+		"POST /api/v1/admin/policies/reopen":   a.reopenPolicy,
+	}
 }
 
 // ArchiveStatus is the response of GET /api/v1/admin/archive.
@@ -37,6 +70,8 @@ type ArchiveStatus struct {
 	// Rounds is nil if the metadata leader does not answer, or has no archive.
 	Rounds *archive.Progress `json:"rounds,omitempty"`
 	Files  archive.Census    `json:"files"`
+	// Forks counts the points with writes that the cluster may lack.
+	Forks int `json:"forks,omitempty"`
 	// Fetching counts the sets that are not cold, and may still be read from an archive.
 	Fetching int `json:"fetching"`
 	// Unreachable says, by the names of nodes, why they cannot reach an archive.
@@ -58,8 +93,10 @@ type RestoreStatus struct {
 
 // Point describes a point or a backup.
 type Point struct {
-	Backup  string `json:"backup,omitempty"`
-	Number  uint64 `json:"point"`
+	Backup string `json:"backup,omitempty"`
+	Number uint64 `json:"point"`
+	// ID tells it from a point of another history with the same number.
+	ID      string `json:"id"`
 	Written string `json:"written"`
 	// Through is a time before which it has every acknowledged write. It is empty if the point is incomplete.
 	Through string `json:"complete_until"`
@@ -68,7 +105,7 @@ type Point struct {
 
 // PointOf describes a point.
 func PointOf(ref archive.Ref) Point {
-	p := Point{Backup: ref.Backup, Number: ref.Number, Written: quorate.FormatTime(ref.End)}
+	p := Point{Backup: ref.Backup, Number: ref.Number, ID: ref.ID().String(), Written: quorate.FormatTime(ref.End)}
 	if ref.Through > 0 {
 		p.Through = quorate.FormatTime(ref.Through)
 	}
@@ -83,7 +120,7 @@ func (a *API) archiveStatus(r *http.Request) (any, error) {
 	if m.Cluster == nil {
 		return nil, quorate.Errorf(quorate.Unavailable, "this node has no metadata yet")
 	}
-	s := ArchiveStatus{Now: a.now().UTC(), Files: archive.Count(m), Unreachable: make(map[string]string)}
+	s := ArchiveStatus{Now: a.now().UTC(), Files: archive.Count(m), Forks: len(m.Cluster.History.Forks), Unreachable: make(map[string]string)}
 	beats := a.clusterBeats(r.Context())
 	reports := a.reports(r.Context(), a.heardLately(beats))
 	for node, report := range reports {
@@ -102,7 +139,8 @@ func (a *API) archiveStatus(r *http.Request) (any, error) {
 			return nil, err
 		}
 		s.Restore = &RestoreStatus{
-			From: (&archive.Folder{URL: origin.URL, Cluster: ref.Cluster}).String(), Point: PointOf(ref), Hold: origin.Hold, Notes: origin.Notes,
+			From:  cmp.Or(a.archives.OriginURL(), (&archive.Folder{URL: origin.URL, Cluster: ref.Cluster}).String()),
+			Point: PointOf(ref), Hold: origin.Hold, Notes: origin.Notes,
 			Needed: origin.Hold || s.Files.AtOrigin.Sets > 0 || readArchive(m, beats, func(set *metasvc.ReplicaSet) bool { return set.Sealed == nil }) > 0,
 		}
 	}
@@ -139,7 +177,30 @@ func (a *API) resetArchive(r *http.Request) (any, error) {
 	if readArchive(m, a.clusterBeats(r.Context()), func(set *metasvc.ReplicaSet) bool { return !set.AtOrigin && !set.Cold }) > 0 {
 		return nil, quorate.Errorf(quorate.Unavailable, "nodes are still fetching files from the archive, or do not answer; quorate ctl replicas list shows them")
 	}
-	return nil, a.client.ChangeArchive(r.Context(), clusterstate.EndArchive{Marker: m.Cluster.Archive.Marker})
+	forks := slices.DeleteFunc(slices.Clone(m.Cluster.History.Forks), func(f clusterstate.Fork) bool { return f.Cause == clusterstate.ForkOrigin })
+	if len(forks) > 0 && !acceptsLoss(r) {
+		return nil, quorate.Errorf(quorate.Invalid, "point %v of the archive has writes that the cluster may lack: run quorate ctl archive take-back first, or add --accept-loss", forks[0].Point)
+	}
+	if err := a.client.ChangeArchive(r.Context(), clusterstate.EndArchive{Marker: m.Cluster.Archive.Marker}); err != nil {
+		return nil, err
+	}
+	return nil, a.changeForks(r.Context(), forks, clusterstate.ForkEnded)
+}
+
+func (a *API) checkArchive(r *http.Request) (any, error) {
+	report, err := a.backups.Check(r.Context(), archive.CheckOptions{All: r.FormValue("all") == "true", AcceptLoss: acceptsLoss(r)})
+	return a.besideForks(r.Context(), report), err
+}
+
+// besideForks warns that a claim about the newest point is only about the cluster's own history.
+func (a *API) besideForks(ctx context.Context, claim any) any {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	_ = a.client.ConfirmMap(ctx) // without a leader, there is no claim either
+	if c := a.client.Map().Cluster; c == nil || len(c.History.Forks) == 0 {
+		return claim
+	}
+	return warned{claim, []string{"this is only about the writes that the cluster has now. The archive has others, which it may lack; see quorate ctl status"}}
 }
 
 func (a *API) finishRestore(r *http.Request) (any, error) {
@@ -183,7 +244,7 @@ func (a *API) createBackup(r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	ref, err := a.backups.Create(ctx, r.FormValue("name"), keep)
-	return PointOf(ref), err
+	return a.besideForks(ctx, PointOf(ref)), err
 }
 
 func (a *API) removeBackup(r *http.Request) (any, error) {

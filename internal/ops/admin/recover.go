@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
@@ -53,21 +52,27 @@ func (a *API) recoverSets(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.m.Cluster.Archive.Marker != (clusterstate.ArchiveMarker{}) {
-		w.archive = (&archive.Folder{URL: a.report().Archive.URL, Cluster: w.m.Cluster.ID}).String()
-		if w.point, err = a.backups.Newest(ctx); quorate.KindOf(err) != quorate.NotFound {
-			w.unread = err
-		}
-	}
+	w.archived = a.readArchived(ctx, w.m)
 	plan, err := a.planRecovery(ctx, w, lost, numbers)
-	if err == nil && r.Method == http.MethodPost {
-		if w.unread != nil && r.FormValue("without_archive") != "true" && slices.ContainsFunc(plan.Sets, func(s RecoveredSet) bool { return s.MayLoseWrites }) {
-			return nil, quorate.Errorf(quorate.Unavailable, "nothing was changed, since the archive may have writes that this plan loses. Try again, or add --without-archive: %w", w.unread)
-		}
-		err = a.executeRecovery(ctx, plan, lost)
-	}
 	if err != nil {
 		return nil, err
+	}
+	forks, accepted := forksOf(plan, a.client.Map(), lost), acceptsLoss(r) || r.FormValue("without_archive") == "true"
+	plan.TakenBack, plan.AvoidableLoss = a.describeForks(ctx, forks), w.avoidableLoss(plan)
+	switch {
+	case r.Method != http.MethodPost:
+	case plan.AvoidableLoss != "" && !accepted:
+		return nil, quorate.Errorf(quorate.Unavailable, "nothing was changed, since %s. Bring that back and try again, or add --accept-loss", plan.AvoidableLoss)
+	default:
+		if err := a.executeRecovery(ctx, plan, lost, forks, taking(accepted)); err != nil {
+			return nil, err
+		}
+		a.awaitRecovery(ctx, plan)
+		if plan.Unfinished != "" || w.unread != nil {
+			plan.TakenBack.Running = "that waits for the sets or the archive"
+		} else {
+			plan.TakenBack.Running, plan.TakenBack.Failure = a.awaitForks(ctx, forks)
+		}
 	}
 	return warned{plan, w.warnings()}, nil
 }
@@ -166,10 +171,11 @@ func (a *API) planRecovery(ctx context.Context, w *wreck, lost []quorate.NodeID,
 	if err != nil {
 		return nil, err
 	}
+	w.named = named
 	sets := slices.DeleteFunc(slices.Clone(w.m.Sets()), func(set *metasvc.ReplicaSet) bool {
 		return !named[set.ID] && (len(lost) == 0 || !w.live(set) || !w.hit(set))
 	})
-	if err := a.readRemains(ctx, w, sets, named); err != nil {
+	if err := a.readRemains(ctx, w, sets); err != nil {
 		return nil, err
 	}
 	plan := &Recovery{Lost: []string{}, Sets: []RecoveredSet{}}
@@ -187,7 +193,7 @@ func (a *API) planRecovery(ctx context.Context, w *wreck, lost []quorate.NodeID,
 			return nil, quorate.Errorf(quorate.Invalid, "set %d has a leader, or gets one when its nodes run. Name nodes that are gone for ever in --lost; "+
 				"quorate ctl sets repair replaces a single replica", set.ID)
 		case named[set.ID] && p.Action == ActionCopy:
-			return nil, quorate.Errorf(quorate.Invalid, "set %d is sealed, and %s has its file. If that is damaged, put it back from a backup (docs/recovery.md)", set.ID, p.Source)
+			return nil, quorate.Errorf(quorate.Invalid, "set %d is sealed, and %s has its file, in which no damage is known. If a file was put back into the archive, run quorate ctl archive check", set.ID, p.Source)
 		case p != nil:
 			plan.Sets = append(plan.Sets, *p)
 		}
@@ -212,12 +218,12 @@ func (w *wreck) setsNumbered(numbers []string) (map[quorate.ReplicaSetID]bool, e
 }
 
 // readRemains has the nodes read their replicas of the sets that are named or do not work.
-func (a *API) readRemains(ctx context.Context, w *wreck, sets []*metasvc.ReplicaSet, named map[quorate.ReplicaSetID]bool) error {
+func (a *API) readRemains(ctx context.Context, w *wreck, sets []*metasvc.ReplicaSet) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(remainsAtOnce)
 	var mu sync.Mutex // guards w.remains
 	for _, set := range sets {
-		if _, served := w.server(set); served && (!named[set.ID] || len(set.Members) > 1) {
+		if _, served := w.server(set); served && (!w.named[set.ID] || len(set.Members) > 1 && set.Sealed == nil) {
 			continue
 		}
 		for _, m := range set.Holders() {
@@ -259,9 +265,14 @@ func (a *API) localRemains(ctx context.Context, r *nodeproto.ReplicaRequest) (li
 	return a.local.Remains(ctx, set, quorate.ReplicaID(r.GetReplica()))
 }
 
-// executeRecovery records a plan in the metadata, and waits for its sets. After an error,
+// executeRecovery records a plan in the metadata, and gives its forks a state. After an error,
 // nothing is given up that the same request would not give up again.
-func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorate.NodeID) error {
+func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorate.NodeID, forks []clusterstate.Fork, state clusterstate.ForkState) error {
+	for _, fork := range forks { // before a point can have the sets without these samples
+		if err := a.backups.Keep(ctx, fork); err != nil {
+			return err
+		}
+	}
 	if a.client.Map().Format() < metasvc.RecoveryFormat {
 		if err := a.client.ActivateFormat(ctx, metasvc.RecoveryFormat); err != nil {
 			return err
@@ -283,6 +294,11 @@ func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorat
 		return err
 	}
 	plan.Executed = true
+	return a.changeForks(ctx, forks, state)
+}
+
+// awaitRecovery waits for the sets of an executed plan.
+func (a *API) awaitRecovery(ctx context.Context, plan *Recovery) {
 	var pending error
 	_ = waiting.Until(ctx, recoverPoll, func() (done bool) { // pending says more than a timeout
 		done, pending = a.recovered(ctx, plan)
@@ -291,7 +307,6 @@ func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorat
 	if pending != nil {
 		plan.Unfinished = pending.Error()
 	}
-	return nil
 }
 
 func (a *API) refoundAll(ctx context.Context, plan *Recovery, chosen func(RecoveredSet) bool) error {

@@ -2,14 +2,15 @@ package admin
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // Recovery is the plan of a recovery (PROTOCOL 36).
@@ -22,6 +23,11 @@ type Recovery struct {
 	Lost []string `json:"lost"`
 	// Sets are the sets that need a recovery. All others lose nothing.
 	Sets []RecoveredSet `json:"sets"`
+	// TakenBack are the points of the archive whose samples are written to the cluster afterwards.
+	TakenBack Forks `json:"taken_back"`
+	// AvoidableLoss names what an operator may be able to bring back. Unless it is empty, the plan is
+	// executed only if the loss is accepted.
+	AvoidableLoss string `json:"avoidable_loss,omitempty"`
 }
 
 // What a recovery does with a set.
@@ -57,6 +63,9 @@ type RecoveredSet struct {
 	Why           string `json:"why"`
 
 	command metasvc.Refound
+	// unusable says why the plan does without a better copy, or is nil. fork is nil unless an archive may have more.
+	unusable error
+	fork     *clusterstate.Fork
 }
 
 // wreck is what is known about a cluster when a recovery is planned.
@@ -69,10 +78,9 @@ type wreck struct {
 	status       map[metasvc.Member]ReplicaStatus
 	// remains has the replicas of the sets that need a closer look, if their nodes answer.
 	remains map[metasvc.Member]lifecycle.Remains
-	// archive is the URL of the cluster's folder, and point its newest, or nil. unread says why it could not be read.
-	archive string
-	point   *archive.Point
-	unread  error
+	// named are the sets that the operator has named.
+	named map[quorate.ReplicaSetID]bool
+	archived
 	// given counts the sets that the plan starts empty on each node.
 	given map[quorate.NodeID]int
 }
@@ -188,18 +196,7 @@ func (w *wreck) plan(set *metasvc.ReplicaSet) (*RecoveredSet, error) {
 	}
 	server, served := w.server(set)
 	if set.State == metasvc.ReplicaSetSealed {
-		if at := slices.IndexFunc(set.Members, func(m metasvc.Member) bool { return w.remains[m].File }); at >= 0 {
-			server, served = set.Members[at], true
-		}
-		if set.InArchive() && (!served || w.status[server].Differs || w.status[server].Remote) {
-			p.Action, p.Source, p.Why = ActionCopy, SourceArchive, "the archive has its file"
-			return p, nil
-		}
-		if served {
-			p.Action, p.Source, p.Why = ActionCopy, server.Node.Name, "its file has survived"
-			if w.status[server].Differs {
-				p.MayLoseWrites, p.Why = true, "the only file that is left is damaged: queries that touch the damage fail"
-			}
+		if w.copyFile(p, set) {
 			return p, nil
 		}
 	} else if damagedAlone := len(set.Holders()) == 1 && w.remains[server].Damage != ""; !damagedAlone && (served || w.hasMajority(set)) {
@@ -214,14 +211,78 @@ func (w *wreck) plan(set *metasvc.ReplicaSet) (*RecoveredSet, error) {
 	if overlay := w.m.BucketOf(set).Overlays[set.Shard]; overlay != nil && overlay != set && overlay.State != metasvc.ReplicaSetForming {
 		sources = nil // the overlay takes its place
 	}
-	if len(sources) > 0 && !w.isArchiveNewer(set, w.best(sources)) {
+	return p, w.goOn(p, set, sources, policy)
+}
+
+// copyFile plans new copies of a sealed set's file, and reports whether there is one to copy. A damaged
+// one is given up only if the operator has named the set.
+func (w *wreck) copyFile(p *RecoveredSet, set *metasvc.ReplicaSet) bool {
+	damaged := ""
+	for _, m := range set.Members {
+		switch s := w.status[m]; {
+		case w.lost[m.Node] || !w.remains[m].File && (s.Serving != "file" || s.Remote):
+		case s.Differs:
+			damaged = m.Node.Name
+		default:
+			p.Action, p.Source, p.Why = ActionCopy, m.Node.Name, "its file has survived"
+			return true
+		}
+	}
+	inArchive := set.InArchive()
+	readsArchive := slices.ContainsFunc(set.Members, func(m metasvc.Member) bool { return w.status[m].Remote })
+	if w.named[set.ID] && inArchive || !inArchive && readsArchive {
+		p.unusable = w.checkSealed(set)
+		inArchive = p.unusable == nil
+	}
+	switch {
+	case inArchive:
+		p.Action, p.Source, p.Why = ActionCopy, SourceArchive, "the archive has its file"
+	case damaged != "" && w.named[set.ID]:
+		p.unusable = errors.New("its file on " + damaged + " is damaged, and is set aside for quorate import --unused")
+	case damaged != "":
+		p.Action, p.Source, p.unusable = ActionCopy, damaged, nil
+		p.MayLoseWrites, p.Why = true, "the only file that is left is damaged: queries that touch the damage fail"
+	}
+	return p.Action == ActionCopy
+}
+
+// goOn plans to refound a set from the best of its sources and its tail, or else empty.
+func (w *wreck) goOn(p *RecoveredSet, set *metasvc.ReplicaSet, sources []metasvc.Member, policy *metasvc.Policy) error {
+	point := w.betterPoint(set, sources)
+	if point != "" {
+		p.unusable = w.checkTail(point, set.ID)
+	}
+	resumes := point != "" && p.unusable == nil
+	if len(sources) > 0 && !resumes {
 		w.refound(p, set, w.best(sources))
 	} else if err := w.empty(p, set, policy); err != nil {
-		return nil, err
+		return err
 	}
 	w.excuse(p, set, policy)
-	w.useArchive(p, set)
-	return p, nil
+	switch {
+	case resumes:
+		w.resume(p, set, point, sources)
+		return nil
+	case p.unusable != nil:
+		p.MayLoseWrites, p.command.LostUntil, p.Why = true, w.now.UnixMilli(), "its best copy cannot be read whole: "+p.unusable.Error()
+	case p.Action == ActionEmpty && p.MayLoseWrites && w.hasShard(set):
+		p.Why = "no replica is left, and the archive lacks its last file"
+	}
+	w.takeBack(p, set)
+	return nil
+}
+
+// avoidableLoss returns the AvoidableLoss of a plan.
+func (w *wreck) avoidableLoss(plan *Recovery) string {
+	for _, p := range plan.Sets {
+		switch {
+		case p.MayLoseWrites && w.unread != nil:
+			return fmt.Sprintf("the archive may have writes that this plan loses, and cannot be read: %v", w.unread)
+		case p.unusable != nil:
+			return fmt.Sprintf("the best copy of set %d cannot be read whole: %v", p.ID, p.unusable)
+		}
+	}
+	return ""
 }
 
 func (w *wreck) refound(p *RecoveredSet, set *metasvc.ReplicaSet, source metasvc.Member) {

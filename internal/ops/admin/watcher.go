@@ -46,6 +46,8 @@ type watcher struct {
 	asked  atomic.Int64 // when somebody last asked, in ns
 	begun  atomic.Bool  // whether somebody looks
 	short  atomic.Int64 // the sets that lack a usable replica, or -1
+	// outdated means that a command has ended since the last request, which may have changed the problems.
+	outdated atomic.Bool
 	// tenants are those with limits, as of the last time that the nodes were asked.
 	tenants atomic.Pointer[[]problems.Tenant]
 
@@ -90,7 +92,7 @@ func (w *watcher) run(ctx context.Context) {
 				w.found = nil
 			}
 			w.asked.Store(time.Now().UnixNano())
-			if w.found == nil || time.Since(w.looked) > lookAgain {
+			if w.outdated.Swap(false) || w.found == nil || time.Since(w.looked) > lookAgain {
 				w.look(ctx)
 			}
 			answer <- w.found

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // Archive is what a node says about its cluster's archives.
@@ -16,113 +18,138 @@ type Archive struct {
 	// Away says why it cannot reach the archive, and OriginAway the same of the one that was restored.
 	Away       string `json:"away,omitempty"`
 	OriginAway string `json:"origin_away,omitempty"`
+	// NoMarker means that the store answers, and lacks the archive.
+	NoMarker bool `json:"no_marker,omitempty"`
 	// HidesTenants means that the restored cluster has named tenants, and the node has no multi-tenancy.
 	HidesTenants bool `json:"hides_tenants,omitempty"`
 	// Rounds is nil unless it writes the points.
 	Rounds *archive.Progress `json:"rounds,omitempty"`
+	// Taking is zero unless it takes a fork back.
+	Taking archive.Taking `json:"taking,omitzero"`
 }
 
 const (
 	// A backup is late after lateRounds rounds, and lateAfter at the earliest.
 	lateRounds, lateAfter = 3, 10 * time.Minute
 	archiveStatus         = "quorate ctl archive status"
+	archiveCheck          = "quorate ctl archive check"
+	coldQueriesFail       = "Queries over days that only the archive has fail, or leave them out with a warning if partial=allow is set."
 )
 
 // archive adds the problems of backups, cold days and a restore.
 func (f *finder) archive() {
-	files := archive.Count(f.Map)
-	away := f.away("archive/away", "the archive", files.Cold.Sets-min(files.Cold.Sets, files.AtOrigin.Sets), func(a Archive) string { return a.Away })
-	if files.AtOrigin.Sets > 0 || f.Map.Cluster.OnHold() {
-		f.away("archive/origin", "the archive from which the cluster was restored", max(files.AtOrigin.Sets, 1), func(a Archive) string { return a.OriginAway })
+	f.restore()
+	f.forks()
+	leader := f.Reports[f.Leader].Archive
+	away := f.ownAway()
+	rounds := cmp.Or(leader.Rounds, &archive.Progress{Since: f.Now}) // they begin in a moment
+	if len(rounds.Lost) > 0 {
+		f.add(Problem{
+			ID: "archive/lost", Level: Broken, What: have(rounds.Lost) + " no whole file, neither in the archive nor on a node", Sets: rounds.Lost,
+			Effect: "Queries that need the lost samples fail. New points have all other samples, but no named backup can be made.",
+			Todo: "If the store keeps versions, put the files back below sets/, and run " + archiveCheck + ". " +
+				"Otherwise, the command prints a plan that keeps what can be read.",
+			Command: recoverCommand(nil, rounds.Lost),
+		})
+		return // it is the cause of all that follows
 	}
-	if f.Map.Cluster.OnHold() {
-		f.hold()
+	if away || f.Map.Cluster.OnHold() || leader.URL == "" {
 		return
 	}
-	rounds := f.Reports[f.Leader].Archive.Rounds
-	if rounds == nil {
-		return
-	}
-	if !away {
-		f.lateBackup(rounds, files)
-	}
-	if rounds.Uncollected != "" {
+	f.lateBackup(rounds)
+	if rounds.Losses.Objects > 0 {
+		f.add(Problem{
+			ID: "archive/missing", Level: Attention, What: "Earlier points of the archive cannot be restored whole",
+			Effect: rounds.Losses.String() + ".", Self: "What the nodes still have is uploaded again, so new points are whole.",
+			Todo:    "Find out what deletes objects, such as an expiry rule. Put them back if the store keeps versions, and run the command. With --accept-loss, it gives them up.",
+			Command: archiveCheck,
+		})
+	} else if rounds.Uncollected != "" {
 		f.add(Problem{
 			ID: "archive/uncollected", Level: Attention, What: "Old points of the archive are not deleted",
 			Effect: "The archive grows. Backups go on.", Self: "It tries again each hour. The reason is: " + rounds.Uncollected,
-			Todo: "Remove the cause. If two clusters run on copies of the same disks, stop one.", Command: archiveStatus,
-		})
-	}
-	if missing := rounds.Collection.Missing; missing > 0 {
-		f.add(Problem{
-			ID: "archive/missing", Level: Attention, What: fmt.Sprintf("The archive has lost %d objects", missing), Since: rounds.Collected,
-			Effect: "Points that need them cannot be restored whole.", Self: "What the nodes still have is uploaded again.",
-			Todo: "Find out what deletes objects, such as an expiry rule. Put them back if the bucket keeps versions.", Command: "quorate archive verify " + f.Reports[f.Leader].Archive.URL,
+			Todo: "Remove the cause.", Command: archiveStatus,
 		})
 	}
 }
 
-// away adds a problem if nodes cannot reach an archive that alone has so many sets, and reports whether it has.
-func (f *finder) away(id, which string, sets int, reason func(Archive) string) bool {
-	var nodes []string
-	var why string
-	for _, n := range f.Map.Nodes() {
-		if r := reason(f.Reports[n.ID].Archive); r != "" {
-			nodes, why = append(nodes, n.ID.Name), cmp.Or(why, n.ID.Name+" says: "+r)
-		}
-	}
-	if len(nodes) == 0 {
+// ownAway adds a problem if nodes cannot reach the cluster's own archive, and reports whether it has.
+func (f *finder) ownAway() bool {
+	p, away := f.away("the archive", func(a Archive) string { return a.Away })
+	if !away {
 		return false
 	}
-	p := Problem{
-		ID: id, Level: Attention, What: fmt.Sprintf("%s cannot reach %s", and(nodes), which), Nodes: nodes,
-		Effect: "Writes and queries work, but new samples are not backed up.", Self: "It catches up when the archive is back. " + why,
-		Todo: "Remove the cause that the node names. Other keys or another URL need a restart.", Command: archiveStatus,
+	p.ID, p.Level, p.Effect = "archive/away", Attention, "Writes and queries work, but new samples are not backed up."
+	p.Todo, p.Command = "Remove the cause that the node names. Other keys or another URL need a restart.", archiveStatus
+	if len(f.onlyInArchive(func(set *metasvc.ReplicaSet) bool { return !set.AtOrigin && !f.Map.Cluster.OnHold() })) > 0 {
+		p.Level, p.Effect = Broken, coldQueriesFail+" New samples are not backed up."
 	}
-	if sets > 0 {
-		p.Level, p.Effect = Broken, "Queries over days that only the archive has fail, or leave them out with a warning if partial=allow is set."
+	if f.Reports[f.Leader].Archive.NoMarker {
+		p.Todo, p.Command = p.Todo+" If the archive was emptied for good, the command says what is lost, and fills it again with --accept-loss.", archiveCheck
 	}
 	f.add(p)
 	return true
 }
 
-func (f *finder) lateBackup(r *archive.Progress, files archive.Census) {
-	failing := r.Error != "" || len(r.Failures) > 0
-	since := r.Through
-	if since.IsZero() {
-		since = r.Since
+// away begins the problem of the nodes that cannot reach an archive, if there are any.
+func (f *finder) away(which string, reason func(Archive) string) (p Problem, some bool) {
+	for _, n := range f.Map.Nodes() {
+		if r := reason(f.Reports[n.ID].Archive); r != "" {
+			p.Nodes, p.Self = append(p.Nodes, n.ID.Name), cmp.Or(p.Self, "It catches up when the archive is back. "+n.ID.Name+" says: "+r)
+		}
 	}
-	// A store that refuses the first writes is named at once.
-	if f.Now.Sub(since) < max(lateAfter, lateRounds*r.Every) && (r.Point > 0 || r.Error == "" || f.Now.Sub(r.Since) < silentAfter) {
-		return
+	if len(p.Nodes) == 0 {
+		return p, false
 	}
+	p.What = fmt.Sprintf("%s cannot reach %s", and(p.Nodes), which)
+	return p, true
+}
+
+// onlyInArchive returns those of some sets that queries read from an archive. The heartbeats count,
+// since a set that is no longer cold may still wait for its file.
+func (f *finder) onlyInArchive(concerns func(*metasvc.ReplicaSet) bool) (sets []quorate.ReplicaSetID) {
+	remote := make(map[quorate.ReplicaSetID]bool)
+	for _, beat := range f.Beats {
+		for _, s := range beat.Sets {
+			if s.Remote {
+				remote[s.Set] = true
+			}
+		}
+	}
+	for _, set := range f.Map.Sets() {
+		if (set.Cold || set.Point != "" || remote[set.ID]) && concerns(set) && archive.IsKept(f.Map, set) {
+			sets = append(sets, set.ID)
+		}
+	}
+	return sets
+}
+
+// lateBackup adds a problem unless the newest point is checked, complete and recent.
+func (f *finder) lateBackup(r *archive.Progress) {
+	files := archive.Count(f.Map)
 	p := Problem{
-		ID: "archive/late", Level: Mending, What: "The archive has no complete point yet", Since: since, Effect: "A restore would lack samples.",
+		ID: "archive/late", Level: Mending, What: "The archive has no complete point yet", Effect: "A restore may lack samples.",
 		Self: fmt.Sprintf("Uploads go on: %d of %d sealed sets are there.", files.Archived.Sets, files.Archived.Sets+files.Waiting.Sets),
 		Todo: "Nothing, as long as the number rises.", Command: archiveStatus,
 	}
-	if !r.Through.IsZero() {
-		p.What, p.Effect = "The archive is behind", "A restore would lack writes from "+r.Through.UTC().Format(time.RFC3339)+" on."
+	overdue := f.Now.Sub(cmp.Or(r.Through, r.Doubted, r.Since)) >= max(lateAfter, lateRounds*r.Every)
+	due := r.Since
+	if r.Point > 0 {
+		due = r.Written.Add(r.Every)
 	}
-	if failing || files.Waiting.Sets == 0 {
+	refused := r.Error != "" && f.Now.Sub(due) >= silentAfter
+	switch {
+	case !r.Through.IsZero() && (overdue || refused):
+		p.What, p.Effect, p.Since = "The archive is behind", "A restore would lack writes from "+r.Through.UTC().Format(time.RFC3339)+" on.", r.Through
+	case r.Through.IsZero() && (overdue || refused || r.Behind > 0):
+	case r.Through.IsZero() || r.Surveying || r.Forks != len(f.Map.Cluster.History.Forks):
+		p = Problem{ID: "archive/checking", Level: Mending, What: "The archive is being checked", Effect: "It is not known yet what a restore would have.", Todo: "Nothing."}
+	default:
+		return
+	}
+	if refused || overdue && (len(r.Failures) > 0 || files.Waiting.Sets == 0) {
 		p.Level, p.Todo = Attention, "Remove the cause, and start the nodes that do not answer."
 		p.Self = "It tries again in each round. The reason is: " + cmp.Or(r.Error, strings.Join(r.Failures, "; "), "sets have no leader, or their uploads are slow")
-	}
-	f.add(p)
-}
-
-func (f *finder) hold() {
-	origin := f.Map.Cluster.Origin
-	p := Problem{
-		ID: "restore/hold", Level: Attention, What: "The restored cluster is on hold", Since: time.UnixMilli(f.Map.Cluster.Created),
-		Effect: "Writes and queries work. Backups, retention, purges, rules and forwarders wait.",
-		Todo:   "Check the samples, and the retention of each policy and tenant. Unless this is a drill, end the hold.", Command: "quorate ctl restore finish",
-	}
-	if f.Reports[f.Self].Archive.HidesTenants {
-		p.Effect += " The samples of named tenants cannot be queried, since multi_tenancy.enabled is off."
-	}
-	if len(origin.Notes) > 0 {
-		p.Effect += " Note that " + strings.Join(origin.Notes, "; ") + "."
 	}
 	f.add(p)
 }

@@ -139,8 +139,11 @@ func (f *finder) damage(d damage) {
 		f.beyondRepair(d.stuck, Problem{
 			ID: "damage/stuck", Level: Attention, What: have(d.stuck) + " too few whole copies to replace the others",
 			Effect: "Queries that read a damaged copy may fail.",
-			Todo:   "Keep all files. Remove the cause that the node names, and restart it. If that fails, quorate ctl recover --set prints a plan (docs/recovery.md).",
+			Todo:   "Keep all files. Remove the cause that the node names, and restart it. If that fails, the command prints a plan (docs/recovery.md).",
 		})
+	}
+	if rounds := f.Reports[f.Leader].Archive.Rounds; rounds != nil { // the archive's problem names those
+		d.lost = slices.DeleteFunc(d.lost, func(set quorate.ReplicaSetID) bool { return slices.Contains(rounds.Lost, set) })
 	}
 	if len(d.lost) > 0 {
 		f.beyondRepair(d.lost, Problem{
@@ -148,7 +151,7 @@ func (f *finder) damage(d damage) {
 			Effect: "Queries that read the damaged samples fail.",
 			Todo: "Keep all files, and remove the cause that the node names. The file of a sealed set never changes: stop the node, " +
 				"put the file back from a backup, and check it with quorate verify. For an open set, or without a backup, " +
-				recoverCommand(nil, d.lost) + " prints a plan that keeps what can be read (docs/recovery.md).",
+				"the command prints a plan that keeps what can be read (docs/recovery.md).",
 		})
 	}
 }
@@ -156,7 +159,7 @@ func (f *finder) damage(d damage) {
 // beyondRepair adds a problem with damage that the cluster cannot mend, and its cause in the first set.
 func (f *finder) beyondRepair(sets []quorate.ReplicaSetID, p Problem) {
 	bad := f.copiesOf(f.Map.Set(sets[0])).bad()
-	p.Sets, p.Nodes, p.Command = sets, namesOf(bad), describe(sets)
+	p.Sets, p.Nodes, p.Command = sets, namesOf(bad), recoverCommand(nil, sets)
 	p.Effect += " " + f.reason(sets[0], bad[0])
 	f.add(p)
 }

@@ -1,6 +1,9 @@
 package problems
 
 import (
+	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -51,7 +54,7 @@ func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 		ID: WithoutLeader, Level: Broken, What: have(sets) + " no leader", Sets: sets, Nodes: f.silentOf(sets), Since: f.silentSince(sets),
 		Effect: "Their samples are neither written nor read. Senders keep fresh samples and send them again.",
 		Self:   "A leader is elected within seconds when a majority of a set's replicas answers.",
-		Todo:   "Look at the network between their nodes, and whether their replicas are broken.", Command: describe(sets),
+		Todo:   "Look at the network between their nodes, and whether their replicas are broken.",
 	}
 	if len(p.Nodes) > 0 {
 		p.Todo, p.Command = "Start "+and(p.Nodes)+"."+ifLost, recoverCommand(p.Nodes, sets)
@@ -59,8 +62,8 @@ func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 			p.Todo += " It works only once the metadata have a leader, so repair that first."
 		}
 	} else {
-		p.Todo += " If too many are broken or lost, " + recoverCommand(nil, sets) + " prints a plan (docs/recovery.md)."
-		p.Since = f.Leaderless[sets[0]]
+		p.Todo += " If too many are broken or lost, the command prints a plan (docs/recovery.md)."
+		p.Since, p.Command = f.Leaderless[sets[0]], recoverCommand(nil, sets)
 	}
 	f.add(p)
 }
@@ -72,9 +75,12 @@ func (f *finder) withoutMetadata() {
 	if since.IsZero() {
 		since = f.Now
 	}
+	newest := f.Self
 	for _, n := range f.Map.Nodes() {
-		if _, told := f.Reports[n.ID]; !told && n.State != metasvc.NodeRemoved {
+		if r, told := f.Reports[n.ID]; !told && n.State != metasvc.NodeRemoved {
 			f.addSilent(n, since)
+		} else if r.MapVersion > f.Reports[newest].MapVersion {
+			newest = n.ID
 		}
 	}
 	f.sets()
@@ -87,7 +93,8 @@ func (f *finder) withoutMetadata() {
 		Effect: "New tenants, new buckets and all changes have to wait. A set that loses its leader takes no writes.",
 		Self:   "A new leader is elected within seconds if a majority of " + and(members) + " runs.",
 		Todo: "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. " +
-			"If a majority is lost for ever, stop a survivor, run quorate ctl meta restore --data.dir=DIR --cluster=" + f.Map.Cluster.ID.String() +
-			" --yes, start it, and run quorate ctl recover --lost=NODES (docs/recovery.md).",
+			"If a majority is lost for ever, stop " + newest.Name + ", run the command on its machine with --yes, and start it. " +
+			"Then run quorate ctl recover --lost=" + cmp.Or(strings.Join(slices.Compact(slices.Sorted(slices.Values(f.Unheard()))), ","), "NODES") + " (docs/recovery.md).",
+		Command: "quorate ctl meta restore --data.dir=" + shellWord(cmp.Or(f.Reports[newest].DataDir, "DIR")) + " --cluster=" + f.Map.Cluster.ID.String(),
 	})
 }

@@ -17,7 +17,7 @@ func recoverCommand(nodes []string, sets []quorate.ReplicaSetID) string {
 	if len(nodes) > 0 {
 		return "quorate ctl recover --lost=" + strings.Join(nodes, ",")
 	}
-	const most = 20
+	const most = 100
 	numbers := make([]string, min(len(sets), most))
 	for i := range numbers {
 		numbers[i] = fmt.Sprint(uint64(sets[i]))

@@ -12,6 +12,9 @@ import (
 
 // Report is what a node says about itself. A value that it does not know is zero.
 type Report struct {
+	// DataDir is the absolute path of its data directory, and MapVersion the index of its metadata.
+	DataDir    string `json:"data_dir,omitempty"`
+	MapVersion uint64 `json:"map_version,omitempty"`
 	// Starting says what the node waits for before it takes requests.
 	Starting string `json:"starting,omitempty"`
 	// Forwarders are those of the node that send nothing, and why.

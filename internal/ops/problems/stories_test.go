@@ -213,7 +213,7 @@ func TestTwoNodesGoAndOneComesBack(t *testing.T) {
 	s.Leader, s.Beats, s.LostSince = quorate.NodeID{}, nil, lost
 	s.pass(time.Minute)
 	found := s.says("broken: Set 2 has no leader", blind, "attention: n2 does not answer", "attention: n3 does not answer")
-	if !strings.Contains(found[1].Todo, "ctl meta restore") || !strings.Contains(found[2].Effect, "may be lost") {
+	if !strings.Contains(found[1].Command, "ctl meta restore") || !strings.Contains(found[1].Todo, "--lost=n2,n3 ") || !strings.Contains(found[2].Effect, "may be lost") {
 		t.Errorf("without a majority: %+v", found[1:3])
 	}
 	if !strings.HasPrefix(found[0].Todo, "Start n2 and n3.") || found[0].Command != "quorate ctl recover --lost=n2,n3" {

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/archive"
+)
+
+type ctlArchiveCheck struct {
+	adminFlags
+	lossFlag
+	All bool `name:"all" help:"Read every byte of the newest point, however long that takes (default: the newest GiB)."`
+}
+
+// Help returns the detailed help.
+func (*ctlArchiveCheck) Help() string {
+	return `It compares the names and sizes of the objects of all points and backups, and reads those of the newest point. The nodes upload again what is lost. The exit code is 1 if something stays lost.
+
+With --accept-loss, an emptied folder becomes the archive again. Earlier points and backups that lack samples are marked as incomplete, and those that cannot be read at all are deleted.`
+}
+
+func (c *ctlArchiveCheck) run(ctx context.Context, p process) error {
+	var r archive.CheckReport
+	c.patient = c.All
+	switch err := c.tell(ctx, p, "archive/check", c.accepted(url.Values{"all": {strconv.FormatBool(c.All)}}), &r, func() string { return describeCheck(r) }); {
+	case err != nil:
+		return err
+	case r.Incomplete != "":
+		return errors.New("the newest point is incomplete: " + r.Incomplete)
+	case r.Losses.Objects > 0 && !r.Accepted:
+		return errors.New("earlier points cannot be restored whole. Put their objects back and check again, or add --accept-loss to give them up")
+	}
+	return nil
+}
+
+func describeCheck(r archive.CheckReport) string {
+	lines := []string{fmt.Sprintf("Looked for the objects of all points, and read %s of the %s that the newest needs.", roundBytes(r.Read), roundBytes(r.Bytes))}
+	if r.Read < r.Bytes {
+		lines[0] += " --all reads the rest."
+	}
+	if r.Found > 0 {
+		lines = append(lines, fmt.Sprintf("It had lost %d objects. The nodes upload what they have.", r.Found))
+	}
+	if r.Incomplete == "" {
+		lines = append(lines, "The newest point is complete until "+r.Through.Format(time.RFC3339)+".")
+	}
+	if r.Losses.Objects > 0 {
+		if lines = append(lines, r.Losses.String()+"."); r.Accepted {
+			lines = append(lines, "They are marked as incomplete now, or deleted if they could not be read at all.")
+		}
+	}
+	return strings.Join(lines, "\n")
+}

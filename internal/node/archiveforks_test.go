@@ -1,0 +1,171 @@
+package node
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/testing/faultstore"
+	"github.com/quorate/quorate/internal/testing/testwait"
+)
+
+// snapshot stops a node, and returns its settings with a copy of its disk.
+func snapshot(t *testing.T, n *Node) config.Config {
+	t.Helper()
+	require.NoError(t, n.Close())
+	return onCopy(t, n.settings)
+}
+
+// takeBack takes all forks back, and returns why one is kept.
+func takeBack(t *testing.T, n *Node, parameters string) (failure string) {
+	t.Helper()
+	testwait.For(t, "the forks to be taken back", func() bool {
+		var result admin.Forks
+		n.client().Operate(t, http.MethodPost, "archive/take-back?"+parameters, &result)
+		failure = result.Failure
+		return result.Running == ""
+	})
+	return failure
+}
+
+func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	n := s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now().Add(-time.Hour), fourJobs...)
+	backUp(t, n, "early")
+	older, olderAgain := snapshot(t, n), snapshot(t, n)
+	n = s.start(settings)[0]
+	awaitAllRight(t, n) // a restart is no fork
+	s.writeDays(n, "acme", 1)
+	write(t, n, "later", s.clock.Now(), "a")
+	checkArchive(t, n, "")
+	want := exported(t, n, "acme")
+	require.NoError(t, n.Close())
+
+	// Its set and its tenant get the numbers of those that it has lost.
+	n = s.start(older)[0]
+	write(t, n, "other", s.clock.Now().Add(-5*day), "b")
+	checkArchive(t, n, "")
+	require.Equal(t, "quorate ctl archive take-back", awaitProblem(t, n, "archive/fork", true).Command)
+	require.NoError(t, n.Close())
+
+	n = s.start(olderAgain)[0]
+	awaitArchive(t, n, "both lost histories", func(s admin.ArchiveStatus) bool { return s.Forks == 2 && isCurrent(s) })
+	s.clock.Move(2 * time.Hour)
+	checkArchive(t, n, "")
+	require.Zero(t, n.backups.Status().Collected)
+	require.Empty(t, n.backups.Status().Uncollected, "no collection was even tried")
+	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=beside", nil)
+	require.Contains(t, text, "The archive has others", status)
+
+	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qblock"})
+	n.client().Operate(t, http.MethodPost, "archive/take-back?accept_loss=true&timeout=2s", nil)
+	testwait.For(t, "a failing store not to count as a loss", func() bool { return strings.Contains(n.taker.Status().Waits, "injected") })
+	s.store.Set(faultstore.Faults{})
+	awaitAllRight(t, n)
+	for _, n := range []*Node{n, s.start(s.restoring(1, config.Restore{})...)[0]} {
+		require.Equal(t, want, exported(t, n, "acme"))
+		require.Equal(t, []string{"a"}, jobsOf(t, n, "later"))
+		require.Equal(t, []string{"b"}, jobsOf(t, n, "other"))
+	}
+}
+
+func TestProtocol43TwoWritersNoticeEachOtherAndARestoreDoesNotChoose(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Archive.Every = time.Hour
+	n := s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now(), "both")
+	backUp(t, n, "early")
+	clone := s.start(snapshot(t, n))[0]
+	n = s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now(), "production")
+	write(t, clone, "acme", s.clock.Now(), "test")
+	for i, n := range []*Node{clone, n, clone} {
+		backUp(t, n, string(rune('a'+i)))
+	}
+	for _, n := range []*Node{n, clone} {
+		require.Contains(t, awaitProblem(t, n, "archive/fork", true).What, "A second cluster")
+	}
+	require.NoError(t, clone.Close())
+	checkArchive(t, n, "")
+	_, err := s.launch(t.Context(), s.restoring(1, config.Restore{})[0])
+	require.ErrorContains(t, err, "several histories")
+	ids := regexp.MustCompile(`--restore.point=(\S+)`).FindAllStringSubmatch(err.Error(), -1)
+	require.Equal(t, []string{"both", "test"}, jobsOf(t, s.start(s.restoring(1, config.Restore{Point: ids[len(ids)-1][1]})...)[0], "acme"))
+
+	n.client().Operate(t, http.MethodPost, "archive/give-up", nil)
+	awaitAllRight(t, n)
+	require.Equal(t, []string{"both", "production"}, jobsOf(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
+}
+
+func TestProtocol43AnOnlyReplicaThatWentBackIsAForkAndALossMustBeAccepted(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	nodes := s.unreplicated()
+	n, at := nodes[0], s.clock.Now().Add(-3*day)
+	write(t, n, "acme", at, twelveJobs...)
+	backUp(t, n, "early")
+	early := s.objects(n, "sets/*/*.qlog")
+	older := snapshot(t, nodes[2])
+	third := s.start(nodes[2].settings)[0]
+	write(t, n, "acme", at.Add(time.Second), "m", "n", "o", "p", "q", "r", "s", "t", "u", "v", "w", "x")
+	backUp(t, n, "later")
+	want := exported(t, n, "acme")
+	require.NoError(t, third.Close())
+
+	s.start(older)
+	awaitProblem(t, n, "archive/fork", true)
+	require.NotEqual(t, want, exported(t, n, "acme"))
+	for _, path := range early {
+		flipByte(t, path)
+	}
+	require.Contains(t, takeBack(t, n, ""), "cannot be read")
+	require.Equal(t, want, exported(t, n, "acme"), "the pieces after a damaged one are read")
+	require.Contains(t, awaitProblem(t, n, "archive/fork", true).Todo, "--accept-loss")
+	require.Empty(t, takeBack(t, n, "accept_loss=true"))
+	awaitProblem(t, n, "archive/fork", false)
+}
+
+func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(3)
+	nodes := s.start(settings...)
+	n, old := nodes[0], s.clock.Now().Add(-4*day)
+	n.awaitMetaVoters(t, 3)
+	write(t, n, "acme", old, fourJobs...)
+	n.client().Seal(t, old, nil)
+	write(t, n, "acme", old.Add(day), fourJobs...)
+	awaitSealedFiles(t, 6, nodes...)
+	backUp(t, n, "early")
+	require.NoError(t, nodes[2].Close())
+	write(t, n, "acme", old.Add(day+time.Hour), fourJobs...)
+	n.client().Seal(t, old.Add(day), nil)
+	write(t, n, "later", s.clock.Now(), fourJobs...)
+	backUp(t, n, "later")
+	want := exported(t, n, "acme")
+	closeAll(t, nodes[:2])
+
+	_, err := RestoreMeta(t.Context(), RestoreOptions{Dir: settings[2].DataDir, Cluster: n.cluster()})
+	require.NoError(t, err)
+	n, err = s.launch(t.Context(), settings[2])
+	require.NoError(t, err)
+	var plan admin.Recovery
+	n.client().Operate(t, http.MethodPost, "recover?lost=node-1,node-2", &plan)
+	require.Len(t, plan.TakenBack.Forks, 1)
+	settings[0].DataDir, settings[1].DataDir = t.TempDir(), t.TempDir()
+	s.start(settings[:2]...)
+	awaitAllRight(t, n)
+	require.Equal(t, want, exported(t, n, "acme"))
+	require.Equal(t, fourJobs, jobsOf(t, n, "later"))
+}

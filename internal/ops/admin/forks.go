@@ -1,0 +1,157 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// Fork describes a point of the archive with writes that the cluster may lack (PROTOCOL 43).
+type Fork struct {
+	Point   string `json:"point"`
+	Why     string `json:"why"`
+	Written string `json:"written,omitempty"`
+	// Sets counts the sets that may have such writes, and Bytes is their size. From and To bound the times of their samples.
+	Sets  int    `json:"sets"`
+	Bytes uint64 `json:"bytes"`
+	From  string `json:"from,omitempty"`
+	To    string `json:"to,omitempty"`
+	// Loss says what is known to be unreadable, or to be rejected by the cluster.
+	Loss string `json:"loss,omitempty"`
+}
+
+// Forks says what a request does with forks.
+type Forks struct {
+	Forks []Fork `json:"forks"`
+	// Running says why some are still being taken back, and Failure why one is kept after an attempt.
+	Running string `json:"running,omitempty"`
+	Failure string `json:"failure,omitempty"`
+}
+
+// acceptsLoss reports whether a request has the parameter that accepts a loss.
+func acceptsLoss(r *http.Request) bool { return r.FormValue("accept_loss") == "true" }
+
+func (a *API) listForks(r *http.Request) (any, error) {
+	forks, err := a.findForks(r)
+	return a.describeForks(r.Context(), forks), err
+}
+
+func (a *API) takeForksBack(r *http.Request) (any, error) {
+	timeout, err := parseTimeout(r, backupTimeout)
+	if err != nil {
+		return nil, err
+	}
+	forks, err := a.findForks(r)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	result := a.describeForks(ctx, forks)
+	if err := a.changeForks(ctx, forks, taking(acceptsLoss(r))); err != nil {
+		return nil, err
+	}
+	result.Running, result.Failure = a.awaitForks(ctx, forks)
+	return result, nil
+}
+
+func (a *API) giveForksUp(r *http.Request) (any, error) {
+	forks, err := a.findForks(r)
+	if err != nil {
+		return nil, err
+	}
+	result := a.describeForks(r.Context(), forks)
+	return result, a.changeForks(r.Context(), forks, clusterstate.ForkEnded)
+}
+
+// findForks returns the forks at the point in the parameter point, or without that all.
+func (a *API) findForks(r *http.Request) ([]clusterstate.Fork, error) {
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return nil, err
+	}
+	forks, id := slices.Clone(a.client.Map().Cluster.History.Forks), r.FormValue("point")
+	if id == "" {
+		return forks, nil
+	}
+	if forks = slices.DeleteFunc(forks, func(f clusterstate.Fork) bool { return !strings.EqualFold(f.Point.String(), id) }); len(forks) == 0 {
+		return nil, quorate.Errorf(quorate.NotFound, "the cluster has no fork at a point with the ID %.40q; quorate ctl archive take-back lists them", id)
+	}
+	return forks, nil
+}
+
+func (a *API) describeForks(ctx context.Context, forks []clusterstate.Fork) Forks {
+	all := Forks{Forks: make([]Fork, len(forks))}
+	for i, fork := range forks {
+		all.Forks[i] = a.describeFork(ctx, fork)
+	}
+	return all
+}
+
+func (a *API) describeFork(ctx context.Context, fork clusterstate.Fork) Fork {
+	d := Fork{Point: fork.Point.String(), Why: fork.Cause.String(), Loss: fork.Failure}
+	p, err := a.archives.LoadFork(ctx, fork)
+	if err != nil {
+		d.Loss = err.Error()
+		return d
+	}
+	d.Written = quorate.FormatTime(p.Ref.End)
+	var times []int64
+	for _, set := range p.Beyond(a.client.Map(), fork) {
+		files, _ := p.FilesOf(set) // taking it back says what is wrong
+		d.Sets, d.Bytes = d.Sets+1, d.Bytes+archive.SizeOf(files)
+		times = append(times, set.ReadRange().Start, set.ReadRange().End)
+	}
+	if d.Sets > 0 {
+		d.From, d.To = quorate.FormatTime(slices.Min(times)), quorate.FormatTime(slices.Max(times))
+	}
+	return d
+}
+
+// taking returns the state in which a fork is taken back.
+func taking(acceptLoss bool) clusterstate.ForkState {
+	if acceptLoss {
+		return clusterstate.ForkSalvaging
+	}
+	return clusterstate.ForkTaking
+}
+
+func (a *API) changeForks(ctx context.Context, forks []clusterstate.Fork, to clusterstate.ForkState) error {
+	for _, fork := range forks {
+		fork.State, fork.Failure = to, ""
+		if err := a.client.ChangeArchive(ctx, clusterstate.ChangeFork{Fork: fork}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitForks waits while forks are being taken back and that goes on. Both texts are empty if all
+// have ended.
+func (a *API) awaitForks(ctx context.Context, forks []clusterstate.Fork) (running, failure string) {
+	_ = waiting.Until(ctx, 2*recoverPoll, func() bool { // running says more than a timeout
+		running, failure = "", ""
+		underWay := false
+		for _, fork := range a.client.Map().Cluster.History.Forks {
+			if slices.ContainsFunc(forks, fork.Is) {
+				underWay, failure = underWay || fork.State != clusterstate.ForkKept, cmp.Or(failure, fork.Failure)
+			}
+		}
+		if !underWay {
+			return true
+		}
+		leader := a.metadata.Leader()
+		asked := slices.DeleteFunc(a.others(), func(n quorate.NodeID) bool { return n != leader })
+		state := a.reports(ctx, asked)[leader].Archive.Taking
+		running = cmp.Or(state.Waits, fmt.Sprintf("%d of %d sets are done", state.Done, state.Sets))
+		return state.IsStuck(a.now())
+	})
+	return running, failure
+}

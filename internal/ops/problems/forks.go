@@ -1,0 +1,50 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// forks adds the points of the archive with writes that the cluster may lack.
+func (f *finder) forks() {
+	all := f.Map.Cluster.History.Forks
+	kept := slices.DeleteFunc(slices.Clone(all), func(fork clusterstate.Fork) bool { return fork.State != clusterstate.ForkKept })
+	if len(kept) < len(all) {
+		f.taking()
+	}
+	if len(kept) == 0 {
+		return
+	}
+	last := kept[len(kept)-1]
+	p := Problem{
+		ID: "archive/fork", Level: Attention, What: "The archive has writes that this cluster may lack",
+		Effect:  fmt.Sprintf("Queries and new backups are without them. They are in point %v: %v.", last.Point, last.Cause),
+		Self:    "Backups go on, and nothing is deleted from the archive.",
+		Todo:    "The command prints a plan, and takes the samples back with --yes. If they are not wanted, run quorate ctl archive give-up instead.",
+		Command: "quorate ctl archive take-back",
+	}
+	if slices.ContainsFunc(kept, func(fork clusterstate.Fork) bool { return fork.Cause == clusterstate.ForkRival }) {
+		p.What = "A second cluster has written to the archive"
+		p.Todo = "One of the two runs on copies of the other's disks. First stop the copy, or remove its archive.url. " + p.Todo
+	}
+	if at := slices.IndexFunc(kept, func(fork clusterstate.Fork) bool { return fork.Failure != "" }); at >= 0 {
+		p.Self += " The last attempt says: " + kept[at].Failure
+		p.Todo += " With --accept-loss, it leaves out what cannot be read or stored."
+	}
+	f.add(p)
+}
+
+func (f *finder) taking() {
+	state := f.Reports[f.Leader].Archive.Taking
+	p := Problem{
+		ID: "archive/taking", Level: Mending, What: "Samples are being taken back from the archive", Effect: "Queries lack them until then.",
+		Self: fmt.Sprintf("%d of %d sets are done.", state.Done, state.Sets), Todo: "Nothing.",
+	}
+	if state.IsStuck(f.Now) {
+		p.Level, p.Self = Attention, p.Self+" It keeps trying. The reason is: "+state.Waits
+		p.Todo = "Remove the cause; a policy needs as many nodes as it has replicas. If the samples are not wanted, run quorate ctl archive give-up."
+	}
+	f.add(p)
+}
