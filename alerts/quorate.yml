@@ -287,22 +287,32 @@ groups:
       description: "A restore may lack samples. Sealed files that wait for upload: {{ $value | humanize1024 }}B."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratebackupincomplete
 
-  # A new leader collects after 65 minutes. The ranges of this alert and the next bridge that time.
+  - alert: QuorateArchiveForked
+    expr: max by (cluster) (max_over_time(quorate_archive_forks[2m])) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: The archive has writes that the cluster may lack.
+      description: "Points with such writes: {{ $value }}. Disks went back in time, or a copy of them writes to the same archive."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveforked
+
+  # The range bridges the first check of a new leader.
   - alert: QuorateArchiveObjectsMissing
-    expr: max by (cluster) (max_over_time(quorate_archive_missing_objects[2h])) > 0
+    expr: max by (cluster) (max_over_time(quorate_archive_missing_objects[15m])) > 0
     labels: {severity: warning}
     annotations:
       summary: The archive has lost objects.
       description: "Objects that points need and the archive lacks: {{ $value }}. These points cannot be restored whole."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveobjectsmissing
 
+  # A new leader collects after 65 minutes. The range bridges that time.
   - alert: QuorateArchiveNotCollected
     expr: max by (cluster) (max_over_time(quorate_archive_collection_failed[90m])) > 0
     for: 6h
     labels: {severity: warning}
     annotations:
       summary: Old points of the archive are not deleted.
-      description: "The collection has failed for hours (value {{ $value }}). The archive grows, and lost objects may go unnoticed."
+      description: "The collection has failed for hours (value {{ $value }}). The archive grows."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchivenotcollected
 
   - alert: QuorateRestoreOnHold

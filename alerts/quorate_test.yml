@@ -502,7 +502,22 @@ tests:
         description: "A restore may lack samples. Sealed files that wait for upload: 0B."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratebackupincomplete
 
-# A new leader has not collected yet.
+- name: QuorateArchiveForked
+  interval: 1m
+  input_series:
+  - {series: 'quorate_archive_forks{instance="a"}', values: '1x20 0x10'}
+  alert_rule_test:
+  - alertname: QuorateArchiveForked
+    eval_time: 15m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: The archive has writes that the cluster may lack.
+        description: "Points with such writes: 1. Disks went back in time, or a copy of them writes to the same archive."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveforked
+  - {alertname: QuorateArchiveForked, eval_time: 25m, exp_alerts: []}
+
+# A new leader has not checked the archive yet.
 - name: QuorateArchiveObjectsMissing
   interval: 1m
   input_series:
@@ -517,7 +532,7 @@ tests:
         summary: The archive has lost objects.
         description: "Objects that points need and the archive lacks: 3. These points cannot be restored whole."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchiveobjectsmissing
-  - {alertname: QuorateArchiveObjectsMissing, eval_time: 150m, exp_alerts: []}
+  - {alertname: QuorateArchiveObjectsMissing, eval_time: 40m, exp_alerts: []}
 
 # The first collection of a new leader fails too.
 - name: QuorateArchiveNotCollected
@@ -532,7 +547,7 @@ tests:
     - exp_labels: {severity: warning}
       exp_annotations:
         summary: Old points of the archive are not deleted.
-        description: "The collection has failed for hours (value 1). The archive grows, and lost objects may go unnoticed."
+        description: "The collection has failed for hours (value 1). The archive grows."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratearchivenotcollected
   - {alertname: QuorateArchiveNotCollected, eval_time: 5h, exp_alerts: []}
 
