@@ -33,10 +33,11 @@ func BenchmarkQuery(b *testing.B) {
 	}
 	mux := http.NewServeMux()
 	api.Register(mux)
-	for _, query := range []string{"1+1", "sum by (job) (rate(http_requests_total[5m]))"} {
-		b.Run(query, func(b *testing.B) {
+	const rates = "sum by (job) (rate(http_requests_total[5m]))"
+	for _, c := range []struct{ query, filter string }{{"1+1", ""}, {rates, ""}, {rates, "&extra_label=team=a"}} {
+		b.Run(c.query+c.filter, func(b *testing.B) {
 			b.ReportAllocs()
-			target := "/api/v1/query?time=1700000000&query=" + url.QueryEscape(query)
+			target := "/api/v1/query?time=1700000000&query=" + url.QueryEscape(c.query) + c.filter
 			for b.Loop() {
 				w := httptest.NewRecorder()
 				mux.ServeHTTP(w, httptest.NewRequestWithContext(b.Context(), http.MethodGet, target, nil))
