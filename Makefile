@@ -6,7 +6,7 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 0s
 
-.PHONY: help build console test-console packages test-packages run test race lint fuzz e2e faults mutants bench compare prometheus ci soak clean
+.PHONY: help build console test-console packages test-packages run test race lint fuzz e2e faults mutants ha-pair bench compare prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
@@ -57,6 +57,9 @@ faults: ## a cluster under random faults for DURATION; needs root (docs/reliabil
 
 mutants: ## expect the faults to find each guard that is switched off; needs root
 	$(FAULTS) -run='^TestMutants$$/($(ONLY))'
+
+ha-pair: ## two real Prometheus servers with default intervals, each killed in turn; a quarter of an hour
+	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -v -run=^TestAPairWithDefaultIntervals .
 
 bench: ## the load W1: 100k series x 100 rounds against a server built here
 	benchmarks/run-w1.sh

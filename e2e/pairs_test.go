@@ -16,21 +16,15 @@ import (
 func TestAPairOfPrometheusServersIsStoredOnce(t *testing.T) {
 	const failover = 10 * time.Second
 	c := startCluster(t, 3, "log: {level: warn}\n")
-	testwait.Until(t, "the option to be set", every(time.Second, func() error { // once the nodes have agreed on the newest format
-		r := runTool(t, c.nodes[0].dir, c.nodes[0].binary, "ctl", "tenants", "limits", "--url=http://"+c.nodes[0].admin,
-			"--all", "accept_ha_samples=true", "ha_tracker_failover_timeout="+failover.String())
-		if r.code != 0 {
-			return fmt.Errorf("%s", r.stderr)
-		}
-		return nil
-	}))
+	c.deduplicate(t, "ha_tracker_failover_timeout="+failover.String())
 	shop := startShop(t)
 	servers := map[string]*realPrometheus{}
 	for i, replica := range []string{"a", "b"} {
 		servers[replica] = newPrometheus(t, prometheusConfig{Quorate: c.nodes[i].address, Shop: shop.address, Protobuf: remoteWrite2, Replica: replica})
 	}
-	rounds, start := inForm(1, 10), time.Now()
 	elected := c.electedPrometheus(t, "")
+	let(t, 3*time.Second) // scrapes before the elected server's first have no copy, and are stored too
+	rounds, start := inForm(1, 10), time.Now()
 	let(t, 5*time.Second)
 	for range rounds {
 		servers[elected].kill(t)
@@ -41,17 +35,44 @@ func TestAPairOfPrometheusServersIsStoredOnce(t *testing.T) {
 		let(t, inForm(3*time.Second, 25*time.Second))
 	}
 
+	switches, longest := compareScrapes(t, c, servers, `up{job="shop"}`, start)
+	if switches != rounds {
+		t.Errorf("the stored samples change between the servers %d times, want %d", switches, rounds)
+	}
+	if longest > failover+5*time.Second {
+		t.Errorf("the longest gap is %v", longest)
+	}
+	t.Logf("%d failovers, the longest gap is %v", rounds, longest)
+}
+
+// deduplicate turns HA deduplication on, with further limits.
+func (c *cluster) deduplicate(t *testing.T, limits ...string) {
+	t.Helper()
+	args := append([]string{"ctl", "tenants", "limits", "--url=http://" + c.nodes[0].admin, "--all", "accept_ha_samples=true"}, limits...)
+	testwait.Until(t, "the option to be set", every(time.Second, func() error { // once the nodes have agreed on the newest format
+		r := runTool(t, c.nodes[0].dir, c.nodes[0].binary, args...)
+		if r.code != 0 {
+			return fmt.Errorf("%s", r.stderr)
+		}
+		return nil
+	}))
+}
+
+// compareScrapes returns how often the stored samples of a series change from one server to the
+// other, and their longest gap.
+func compareScrapes(t *testing.T, c *cluster, servers map[string]*realPrometheus, selector string, start time.Time) (switches int, longest time.Duration) {
+	t.Helper()
+	stored := timesOf(t, c.nodes[2].url(""), selector, start)
 	scraped := map[string]string{} // the server by the time of its scrape
 	for replica, server := range servers {
-		for _, at := range scrapes(t, server.url(""), start) {
+		for _, at := range timesOf(t, server.url(""), selector, start) {
 			if _, both := scraped[at]; both {
 				replica = "both"
 			}
 			scraped[at] = replica
 		}
 	}
-	stored := scrapes(t, c.nodes[2].url(""), start)
-	switches, longest, last, before := 0, time.Duration(0), "", time.Time{}
+	last, before := "", time.Time{}
 	for _, text := range stored {
 		by := scraped[text]
 		if by == "" {
@@ -67,13 +88,7 @@ func TestAPairOfPrometheusServersIsStoredOnce(t *testing.T) {
 		}
 		before = at
 	}
-	if switches != rounds+1 {
-		t.Errorf("the stored samples change between the servers %d times, want %d", switches-1, rounds)
-	}
-	if longest > failover+5*time.Second {
-		t.Errorf("the longest gap is %v", longest)
-	}
-	t.Logf("%d failovers, %d samples of one series, the longest gap is %v", rounds, len(stored), longest)
+	return switches - 1, longest
 }
 
 // electedPrometheus waits until another server than the given one is stored, and returns it.
@@ -94,12 +109,6 @@ func (c *cluster) electedPrometheus(t *testing.T, before string) (replica string
 		return nil
 	}))
 	return replica
-}
-
-// scrapes returns the times of the samples that a server has of one target's series.
-func scrapes(t *testing.T, base string, since time.Time) []string {
-	t.Helper()
-	return timesOf(t, base, `up{job="shop"}`, since)
 }
 
 // timesOf returns the times of the samples that a server has of a series.

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -25,6 +26,7 @@ type prometheusConfig struct {
 	Protobuf           string // the message of remote write
 	Replica            string // names one of an HA pair; empty for a lone Prometheus
 	Rules              string // a group of rules, whose results are not sent
+	Template           string // replaces prometheusYAML
 	Scrape             bool
 }
 
@@ -116,7 +118,7 @@ func (p *realPrometheus) start(t *testing.T) {
 func (p *realPrometheus) writeConfig(t *testing.T) {
 	t.Helper()
 	var out strings.Builder
-	if err := template.Must(template.New("").Parse(prometheusYAML)).Execute(&out, p.config); err != nil {
+	if err := template.Must(template.New("").Parse(cmp.Or(p.config.Template, prometheusYAML))).Execute(&out, p.config); err != nil {
 		t.Fatal(err)
 	}
 	groups := "groups:\n- " + strings.ReplaceAll(strings.TrimSpace(p.config.Rules), "\n", "\n  ")
