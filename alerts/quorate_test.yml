@@ -89,8 +89,9 @@ tests:
 - name: QuorateWritesFailing
   interval: 1m
   input_series:
-  - {series: 'quorate_remote_write_requests_total{instance="a", code="204"}', values: '0+90x15'}
-  - {series: 'quorate_remote_write_requests_total{instance="a", code="503"}', values: '0+10x15'}
+  - {series: 'quorate_remote_write_requests_total{instance="a", code="204"}', values: '0+50x15'}
+  - {series: 'quorate_remote_write_requests_total{instance="a", code="503"}', values: '0+50x15'}
+  - {series: 'quorate_pairs_deferred_requests_total{instance="a"}', values: '0+40x15'}
   alert_rule_test:
   - alertname: QuorateWritesFailing
     eval_time: 15m
