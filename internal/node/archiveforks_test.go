@@ -139,6 +139,7 @@ func TestProtocol43AnOnlyReplicaThatWentBackIsAForkAndALossMustBeAccepted(t *tes
 func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
+	s.clock.Move(time.Since(s.clock.Now())) // the metadata group grows only by the real clock
 	settings := s.settings(3)
 	nodes := s.start(settings...)
 	n, old := nodes[0], s.clock.Now().Add(-4*day)
