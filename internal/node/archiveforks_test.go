@@ -1,8 +1,10 @@
 package node
 
 import (
+	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -169,4 +171,30 @@ func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	awaitAllRight(t, n)
 	require.Equal(t, want, exported(t, n, "acme"))
 	require.Equal(t, fourJobs, jobsOf(t, n, "later"))
+}
+
+// The index of a manifest counts changes of members, which are no commands.
+func TestAFlushAfterAChangeOfMembersIsNoFork(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	nodes := s.unreplicated()
+	n, at := nodes[0], s.clock.Now().Add(-3*day)
+	write(t, n, "acme", at, twelveJobs...)
+	m := n.meta.client.Map()
+	set := m.Bucket(m.Policies()[0].ID, at.UnixMilli()).Sets[0]
+	holder := slices.IndexFunc(nodes, func(n *Node) bool { return n.identity.Node == set.Members[0].Node })
+	n.client().Operate(t, http.MethodPost, fmt.Sprintf("sets/members?set=%d&add=%s", set.ID, nodes[(holder+1)%3].identity.Node.Name), nil)
+	testwait.For(t, "a second member", func() bool { return len(n.meta.client.Map().Set(set.ID).Members) == 2 })
+	nodes[holder].flushAll(t)
+	backUp(t, n, "early")
+	testwait.For(t, "the upload of the block", func() bool { return len(s.objects(n, fmt.Sprintf("sets/%d/*.qdelta", set.ID))) > 0 })
+	backUp(t, n, "flushed")
+
+	// After the loss of any object, all leaders compare their logs with the archive.
+	for _, path := range s.objects(n, "sets/*/*.qlog") {
+		removeFile(t, path)
+	}
+	require.Positive(t, checkArchive(t, n, "").Found)
+	require.NoError(t, n.meta.client.ConfirmMap(t.Context()))
+	require.Empty(t, n.meta.client.Map().Cluster.History.Forks)
 }

@@ -192,7 +192,7 @@ func (o *openSet) compare(ctx context.Context) error {
 
 // relate compares a tail with the log. Nothing is known if that part of the log is deleted.
 func (o *openSet) relate(t *archive.Tail) (continues, contradicts bool, err error) {
-	if o.group.Status().AppliedIndex < t.End() {
+	if o.group.Status().CommitIndex < t.End() { // unlike the applied index, it counts changes of members, as a manifest does
 		return false, true, nil
 	}
 	if t.Last != (archive.Mark{}) {
