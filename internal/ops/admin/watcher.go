@@ -269,6 +269,25 @@ func (w *watcher) look(ctx context.Context) {
 	w.short.Store(int64(short))
 	w.leaderless = p.Leaderless
 	w.found, w.looked = append([]problems.Problem{}, w.memory.Note(p.Now, found, p.Unheard()...)...), time.Now()
+	if len(w.found) == 0 {
+		w.found = append(w.found, w.unknown(ctx, p)...)
+	}
+}
+
+// unknown returns a problem for each node that a new metadata leader has not heard yet, and that does
+// not answer either. It may have been gone for long, so nobody knows that all is right.
+func (w *watcher) unknown(ctx context.Context, p problems.Picture) (list []problems.Problem) {
+	unheard := slices.DeleteFunc(w.api.others(), func(node quorate.NodeID) bool { _, heard := p.Beats[node]; return heard })
+	if len(unheard) == 0 {
+		return nil
+	}
+	reports := w.api.reports(ctx, unheard)
+	for _, node := range unheard {
+		if _, answers := reports[node]; !answers {
+			list = append(list, problems.Unheard(node, p.LeadingSince))
+		}
+	}
+	return list
 }
 
 // ShortSets returns how many sets lack a usable replica, as of the last look, or NaN if that is not

@@ -98,3 +98,11 @@ func (f *finder) withoutMetadata() {
 		Command: "quorate ctl meta restore --data.dir=" + shellWord(cmp.Or(f.Reports[newest].DataDir, "DIR")) + " --cluster=" + f.Map.Cluster.ID.String(),
 	})
 }
+
+// Unheard describes a node that does not answer in the first seconds of a metadata leader.
+func Unheard(node quorate.NodeID, since time.Time) Problem {
+	return Problem{
+		ID: "unheard/" + node.String(), Level: Mending, Nodes: []string{node.Name}, Since: since,
+		What: "The metadata leader has not heard from " + node.Name + " yet", Effect: "It is not known yet whether its sets work.", Todo: "Ask again in a few seconds.",
+	}
+}
