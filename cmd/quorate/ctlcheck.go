@@ -15,12 +15,12 @@ import (
 type ctlArchiveCheck struct {
 	adminFlags
 	lossFlag
-	All bool `name:"all" help:"Read every byte of the newest point, however long that takes (default: the newest GiB)."`
+	All bool `name:"all" help:"Read every byte of all points and backups, however long that takes (default: the newest GiB)."`
 }
 
 // Help returns the detailed help.
 func (*ctlArchiveCheck) Help() string {
-	return `It compares the names and sizes of the objects of all points and backups, and reads those of the newest point. The nodes upload again what is lost. The exit code is 1 if something stays lost.
+	return `It compares the names and sizes of the objects of all points and backups, and reads the newest GiB. The nodes upload again what is lost. The exit code is 1 if something stays lost.
 
 With --accept-loss, an emptied folder becomes the archive again. Earlier points and backups that lack samples are marked as incomplete, and those that cannot be read at all are deleted.`
 }
@@ -40,12 +40,12 @@ func (c *ctlArchiveCheck) run(ctx context.Context, p process) error {
 }
 
 func describeCheck(r archive.CheckReport) string {
-	lines := []string{fmt.Sprintf("Looked for the objects of all points, and read %s of the %s that the newest needs.", roundBytes(r.Read), roundBytes(r.Bytes))}
+	lines := []string{fmt.Sprintf("Looked for the objects of all points, and read %s of their %s.", roundBytes(r.Read), roundBytes(r.Bytes))}
 	if r.Read < r.Bytes {
 		lines[0] += " --all reads the rest."
 	}
 	if r.Found > 0 {
-		lines = append(lines, fmt.Sprintf("It had lost %d objects. The nodes upload what they have.", r.Found))
+		lines = append(lines, fmt.Sprintf("The newest point had lost %d objects. The nodes upload what they have.", r.Found))
 	}
 	if r.Incomplete == "" {
 		lines = append(lines, "The newest point is complete until "+r.Through.Format(time.RFC3339)+".")

@@ -60,7 +60,7 @@ func (l *Listing) Collect(ctx context.Context, newest *Point, current *clusterst
 	}
 	var garbage []string
 	for name, o := range l.objects {
-		if _, needed := named[name]; !needed && !o.Written.IsZero() && now.Sub(o.Written) > Grace && isGarbage(name, newest, current) {
+		if _, needed := named[name]; !needed && !o.Written.IsZero() && now.Sub(o.Written) > Grace && (isGarbage(name, newest, current) || l.isOldNote(o)) {
 			garbage = append(garbage, name)
 		}
 	}

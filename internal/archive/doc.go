@@ -9,7 +9,7 @@
 //
 // # Invariants
 //
-//  1. No object changes. Its name has its hash, so an upload may be repeated.
+//  1. No object changes, except notes of damage. Its name has its hash, so an upload may be repeated.
 //  2. An object exists before a point names it. A point is deleted before its objects.
 //  3. The metadata of a point pass clusterstate's checks before it is written.
 //  4. An object whose name has no known form is never deleted.

@@ -90,7 +90,7 @@ func (f *Folder) Heads(ctx context.Context, refs []Ref) ([]*Point, error) {
 // operator knows which of them is production's.
 func (c Catalog) checkUnforked(p *Point) error {
 	var others strings.Builder
-	for _, ref := range c.Points {
+	for _, ref := range slices.CompactFunc(c.all(), func(a, b Ref) bool { return a.Is(b.ID()) }) {
 		kept := slices.ContainsFunc(p.State.Cluster.History.Forks, func(f clusterstate.Fork) bool { return len(f.Shards) == 0 && ref.Is(f.Point) })
 		twin := ref.Number == p.Ref.Number && !ref.Is(p.ID()) && p.State.Format() >= clusterstate.HistoryFormat
 		if kept || twin {
@@ -105,14 +105,14 @@ func (c Catalog) checkUnforked(p *Point) error {
 }
 
 // Beyond returns the sets of a fork's point that may have samples which a cluster lacks, a base
-// before its overlay.
-func (p *Point) Beyond(m *clusterstate.Map, fork clusterstate.Fork) []*clusterstate.ReplicaSet {
+// before its overlay. givenUp are sets that the cluster is about to lose.
+func (p *Point) Beyond(m *clusterstate.Map, fork clusterstate.Fork, givenUp ...quorate.ReplicaSetID) []*clusterstate.ReplicaSet {
 	return slices.DeleteFunc(clusterstate.ByKey(p.State.Sets), func(set *clusterstate.ReplicaSet) bool {
 		files, err := p.FilesOf(set)
 		if !fork.Has(set) || err == nil && len(files) == 0 {
 			return true
 		}
 		own := m.Set(set.ID)
-		return set.Sealed != nil && own != nil && own.Sealed != nil && own.Sealed.Checksum == set.Sealed.Checksum
+		return set.Sealed != nil && own != nil && own.Sealed != nil && own.Sealed.Checksum == set.Sealed.Checksum && !slices.Contains(givenUp, set.ID)
 	})
 }

@@ -25,17 +25,10 @@ func (f *Folder) List(ctx context.Context) (*Listing, error) {
 	return l, err
 }
 
-// Has reports whether the listing has an object, with the right size.
+// Has reports whether the listing has an object, with the right size and no known damage.
 func (l *Listing) Has(file File) bool {
 	o, has := l.objects[file.Name]
-	return has && uint64(o.Size) == file.Bytes //nolint:gosec // a file's size
-}
-
-// Exclude takes out objects that are known to be damaged.
-func (l *Listing) Exclude(damaged []File) {
-	for _, file := range damaged {
-		l.objects[file.Name] = store.Object{Name: file.Name, Size: -1}
-	}
+	return has && uint64(o.Size) == file.Bytes && !l.IsDamaged(file.Name) //nolint:gosec // a file's size
 }
 
 // askFor adds those of some objects that exist and were not listed. A network file system may list

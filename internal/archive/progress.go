@@ -36,6 +36,8 @@ type Progress struct {
 	// Losses are those of the last survey. Surveying means that they may be out of date.
 	Losses    Losses `json:"losses,omitzero"`
 	Surveying bool   `json:"surveying,omitempty"`
+	// Unsurveyed says why the last survey has failed, or is empty.
+	Unsurveyed string `json:"unsurveyed,omitempty"`
 	// Collection is the last that has succeeded, and Collected when it began. Uncollected says why the last one has not.
 	Collected   time.Time  `json:"collected,omitzero"`
 	Collection  Collection `json:"collection,omitzero"`
@@ -78,7 +80,7 @@ func (l Losses) String() string {
 
 // CheckOptions say how a running cluster checks its archive.
 type CheckOptions struct {
-	// All reads every object of the newest point, whatever their size.
+	// All reads every object of all points, whatever their size.
 	All bool
 	// AcceptLoss adopts an emptied folder, and gives up what earlier points lack.
 	AcceptLoss bool
@@ -86,10 +88,10 @@ type CheckOptions struct {
 
 // CheckReport is the result of such a check.
 type CheckReport struct {
-	// Bytes is the size of the newest point's objects. Read is how much of that was compared with its hash.
+	// Bytes is the size of the objects of all points. Read is how much of that was compared with its hash.
 	Bytes uint64 `json:"bytes"`
 	Read  uint64 `json:"read_bytes"`
-	// Found is the number of them that were missing or damaged.
+	// Found is the number of the newest point's objects that were missing or damaged.
 	Found int `json:"found"`
 	// Through is that of the point after the check. If it is zero, Incomplete says why.
 	Through    time.Time `json:"through,omitzero"`

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -17,9 +18,8 @@ type Survey struct {
 	Objects []string
 }
 
-// Survey looks for the objects of all points. It reads no samples, so the caller names those objects
-// that are known to be damaged.
-func (f *Folder) Survey(ctx context.Context, damaged []File) (Survey, error) {
+// Survey looks for the objects of all points. It reads no samples.
+func (f *Folder) Survey(ctx context.Context) (Survey, error) {
 	// Objects are written before their points, and deleted after them. So a point that is there before
 	// and after the listing had its objects all the time.
 	c, err := f.Catalog(ctx)
@@ -30,7 +30,6 @@ func (f *Folder) Survey(ctx context.Context, damaged []File) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
-	l.Exclude(damaged)
 	s, lacking, err := l.survey(ctx, c.all())
 	if err == nil {
 		err = l.askFor(ctx, slices.Clone(lacking))
@@ -83,7 +82,7 @@ func (f *Folder) Accept(ctx context.Context, s Survey) error {
 }
 
 // Named returns the objects that some points name, by their names. It passes over a point that
-// has been removed since it was listed.
+// has been removed since it was listed. If the error is a loss, the objects of all other points are returned.
 func (f *Folder) Named(ctx context.Context, refs []Ref) (map[string]File, error) {
 	var unknown error
 	named := make(map[string]File)
@@ -92,7 +91,7 @@ func (f *Folder) Named(ctx context.Context, refs []Ref) (map[string]File, error)
 			named[file.Name] = file
 		}
 	}, func(_ Ref, _ string, err error) { unknown = err })
-	return named, errors.Join(err, unknown)
+	return named, cmp.Or(err, unknown)
 }
 
 // walk calls need with points and objects that each of them names. It calls lost with the points

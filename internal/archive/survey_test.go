@@ -48,7 +48,7 @@ func TestProtocol44AnAcceptedLossLeavesABackupThatClaimsNothing(t *testing.T) {
 	require.NoError(t, err)
 	f.Store = staleStore{f.Store}
 	survey := func() Survey {
-		found, err := f.Survey(t.Context(), nil)
+		found, err := f.Survey(t.Context())
 		require.NoError(t, err)
 		return found
 	}

@@ -39,7 +39,7 @@ func (f *Folder) Verify(ctx context.Context, choice Choice, progress func(done, 
 	if err != nil {
 		return v, err
 	}
-	survey, err := f.Survey(ctx, nil)
+	survey, err := f.Survey(ctx)
 	if err != nil {
 		return v, err
 	}

@@ -57,9 +57,13 @@ func TestProtocol44WhatTheArchiveLosesIsUploadedAgainBeforeAnythingIsClaimed(t *
 		notice func(*site, *Node) *Node
 	}{
 		"removed, and a backup": {removeFile, func(s *site, n *Node) *Node { backUp(s.t, n, "mended"); return n }},
-		"rotten, and a check":   {flipByte, func(s *site, n *Node) *Node { require.NotZero(s.t, checkArchive(s.t, n, "").Found); return n }},
-		"removed, and an hour":  {removeFile, func(s *site, n *Node) *Node { s.clock.Move(time.Hour); return n }},
-		"short, and a start":    {shorten, func(s *site, n *Node) *Node { require.NoError(s.t, n.Close()); return s.start(n.settings)[0] }},
+		"rotten, a check, and a start": {flipByte, func(s *site, n *Node) *Node {
+			require.NotZero(s.t, checkArchive(s.t, n, "").Found)
+			require.NoError(s.t, n.Close())
+			return s.start(n.settings)[0]
+		}},
+		"removed, and an hour": {removeFile, func(s *site, n *Node) *Node { s.clock.Move(time.Hour); return n }},
+		"short, and a start":   {shorten, func(s *site, n *Node) *Node { require.NoError(s.t, n.Close()); return s.start(n.settings)[0] }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -235,7 +235,7 @@ func (x *BackupRequest) GetKeepMs() uint64 {
 // CheckRequest asks the metadata leader to check the archive.
 type CheckRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// It reads every object of the newest point.
+	// It reads every object of all points.
 	All bool `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"`
 	// It adopts an emptied folder, and gives up what earlier points lack.
 	AcceptLoss    bool `protobuf:"varint,2,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
@@ -291,7 +291,9 @@ type UploadRequest_Open struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Set   uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
 	// The set's tail in the last point (docs/format/archive.md), or empty.
-	Tail          []byte `protobuf:"bytes,2,opt,name=tail,proto3" json:"tail,omitempty"`
+	Tail []byte `protobuf:"bytes,2,opt,name=tail,proto3" json:"tail,omitempty"`
+	// The same instead, if it may have lost objects. It is compared with the log, and not extended.
+	LostTail      []byte `protobuf:"bytes,3,opt,name=lost_tail,json=lostTail,proto3" json:"lost_tail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -340,11 +342,18 @@ func (x *UploadRequest_Open) GetTail() []byte {
 	return nil
 }
 
+func (x *UploadRequest_Open) GetLostTail() []byte {
+	if x != nil {
+		return x.LostTail
+	}
+	return nil
+}
+
 var File_internal_nodeproto_archive_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_archive_proto_rawDesc = "" +
 	"\n" +
-	" internal/nodeproto/archive.proto\x12\x0fquorate.node.v1\"\xe2\x01\n" +
+	" internal/nodeproto/archive.proto\x12\x0fquorate.node.v1\"\xff\x01\n" +
 	"\rUploadRequest\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -352,10 +361,11 @@ const file_internal_nodeproto_archive_proto_rawDesc = "" +
 	"\bstart_ms\x18\x02 \x01(\x03R\astartMs\x12\x17\n" +
 	"\await_ms\x18\x03 \x01(\x04R\x06waitMs\x127\n" +
 	"\x04open\x18\x04 \x03(\v2#.quorate.node.v1.UploadRequest.OpenR\x04open\x12\x16\n" +
-	"\x06sealed\x18\x05 \x03(\x04R\x06sealed\x1a,\n" +
+	"\x06sealed\x18\x05 \x03(\x04R\x06sealed\x1aI\n" +
 	"\x04Open\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x12\n" +
-	"\x04tail\x18\x02 \x01(\fR\x04tail\"\xe4\x01\n" +
+	"\x04tail\x18\x02 \x01(\fR\x04tail\x12\x1b\n" +
+	"\tlost_tail\x18\x03 \x01(\fR\blostTail\"\xe4\x01\n" +
 	"\x0eUploadResponse\x12\x14\n" +
 	"\x05tails\x18\x01 \x03(\fR\x05tails\x12\x1a\n" +
 	"\barchived\x18\x02 \x03(\x04R\barchived\x12I\n" +

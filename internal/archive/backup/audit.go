@@ -23,7 +23,8 @@ type audits struct {
 	due time.Time
 	// running is true until an audit has ended, and failed if its collection has failed.
 	running, failed atomic.Bool
-	began           time.Time
+	// began is when the last collection did, and surveyed the last survey.
+	began, surveyed time.Time
 }
 
 // audit starts a collection and a survey in the background, as far as they are due. state are the
@@ -36,12 +37,16 @@ func (t *tenure) audit(ctx context.Context, state *clusterstate.State, backgroun
 	collects := !now.Before(a.due) && len(state.Cluster.History.Forks) == 0
 	// Uploads that are under way may make earlier points whole again.
 	status := t.Status()
-	surveys := status.Surveying && (!status.Through.IsZero() || len(status.Lost) > 0)
+	pause := listEvery
+	if status.Unsurveyed != "" {
+		pause = time.Minute
+	}
+	surveys := (status.Surveying && status.Unsurveyed == "" || now.Sub(a.surveyed) >= pause) && (!status.Through.IsZero() || len(status.Lost) > 0)
 	if !collects && !surveys || a.running.Swap(true) {
 		return
 	}
 	collect := func() {}
-	if collects {
+	if a.surveyed = now; collects {
 		a.began, a.due = now, now.Add(auditEvery)
 		collect = t.prepareCollection(ctx, state)
 	}
@@ -50,6 +55,7 @@ func (t *tenure) audit(ctx context.Context, state *clusterstate.State, backgroun
 		collect()
 		if _, err := t.survey(ctx, folder, false); err != nil && ctx.Err() == nil {
 			t.cfg.Logger.Warn("the earlier points of the archive were not checked", "err", err)
+			t.change(func(status *archive.Progress) { status.Unsurveyed = err.Error() })
 		}
 	})
 }

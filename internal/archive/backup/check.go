@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -73,34 +74,62 @@ func (s *Service) adopt(ctx context.Context, acceptLoss bool) error {
 	return folder.PutMarker(ctx, m.Cluster.Archive.Marker)
 }
 
-// read compares objects of a point with their hashes, the newest sets first. The next round learns of
-// those that are damaged, and the metadata of sealed files that were lost and are back.
-func (s *Service) read(ctx context.Context, folder *archive.Folder, p *archive.Point, all bool) (report archive.CheckReport, err error) {
-	m := s.cfg.Client.Map()
-	chosen, missed := []archive.File{p.Metadata}, make(map[archive.File]setID)
-	report.Bytes, report.Read = p.Metadata.Bytes, p.Metadata.Bytes
-	for _, set := range newestFirst(clusterstate.ByKey(p.State.Sets)) {
-		files, err := p.FilesOf(set)
-		if err != nil {
-			return report, err
+// read compares objects with their hashes. It notes those that are damaged, and those that were lost
+// and are back.
+func (s *Service) read(ctx context.Context, folder *archive.Folder, newest *archive.Point, all bool) (report archive.CheckReport, err error) {
+	listing, err := folder.List(ctx)
+	if err != nil {
+		return report, err
+	}
+	files, err := byUrgency(ctx, folder, listing.Catalog, newest)
+	if err != nil {
+		return report, err
+	}
+	m, missed := s.cfg.Client.Map(), make(map[archive.File]setID)
+	for _, set := range m.Sets() {
+		if waits(m, set) {
+			missed[archive.SealedFile(set)] = set.ID
 		}
-		if set.Sealed != nil && waits(m, m.Set(set.ID)) {
-			missed[archive.SealedFile(m.Set(set.ID))] = set.ID
-		}
-		for _, file := range files {
-			if report.Bytes += file.Bytes; all || missed[file] != 0 || report.Read+file.Bytes <= usualRead {
-				chosen, report.Read = append(chosen, file), report.Read+file.Bytes
-			}
+	}
+	var chosen []archive.File
+	for _, file := range files {
+		if report.Bytes += file.Bytes; all || missed[file] != 0 || listing.IsDamaged(file.Name) || report.Read+file.Bytes <= usualRead {
+			chosen, report.Read = append(chosen, file), report.Read+file.Bytes
 		}
 	}
 	var back []setID
+	var unnoted error
 	err = folder.CheckAll(ctx, chosen, func(file archive.File, loss error) {
-		if errors.Is(loss, archive.ErrDamaged) {
-			s.noteDamaged(file)
-		} else if loss == nil && missed[file] != 0 {
+		switch noted := listing.IsDamaged(file.Name); {
+		case errors.Is(loss, archive.ErrDamaged) && !noted:
+			unnoted = cmp.Or(unnoted, folder.NoteDamage(ctx, file))
+		case loss == nil && noted:
+			unnoted = cmp.Or(unnoted, folder.ForgetDamage(ctx, file))
+		}
+		if loss == nil && missed[file] != 0 {
 			back = append(back, missed[file])
 		}
 	})
 	slices.Sort(back)
-	return report, cmp.Or(err, s.noteFiles(ctx, m.Cluster.Archive.Marker, clusterstate.FileArchived, back))
+	return report, cmp.Or(err, unnoted, s.noteFiles(ctx, m.Cluster.Archive.Marker, clusterstate.FileArchived, back))
+}
+
+// byUrgency returns the objects of all points. Those of the newest come first, by the times of their samples.
+func byUrgency(ctx context.Context, folder *archive.Folder, c archive.Catalog, newest *archive.Point) ([]archive.File, error) {
+	files := []archive.File{newest.Metadata}
+	for _, set := range newestFirst(clusterstate.ByKey(newest.State.Sets)) {
+		more, err := newest.FilesOf(set)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, more...)
+	}
+	others, err := folder.Named(ctx, slices.Concat(c.Points, c.Backups))
+	if err != nil && !archive.IsLost(err) { // the survey reports that
+		return nil, err
+	}
+	for _, file := range files {
+		delete(others, file.Name)
+	}
+	return slices.AppendSeq(files, maps.Values(others)), nil
 }

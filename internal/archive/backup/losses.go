@@ -2,50 +2,19 @@ package backup
 
 import (
 	"context"
-	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// listEvery is how often a round lists the whole folder without a reason.
+// listEvery is how often the objects of all points are looked for without a reason.
 const listEvery = time.Hour
 
 // doubts is what is known to be wrong with the archive. The service's lock guards it.
 type doubts struct {
-	// damaged has the objects that a read has found damaged, which no listing shows. The value is
-	// true until a point has taken that into account.
-	damaged map[archive.File]bool
 	// raised counts the reasons for a survey, and found the lost objects.
 	raised, found int
-}
-
-func (s *Service) noteDamaged(file archive.File) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.doubts.damaged[file] = true
-}
-
-// newlyDamaged returns the damaged objects that no point has taken into account. The caller calls
-// done when one has.
-func (s *Service) newlyDamaged() (files []archive.File, done func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for file, isNew := range s.doubts.damaged {
-		if isNew {
-			files = append(files, file)
-		}
-	}
-	return files, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for _, file := range files {
-			s.doubts.damaged[file] = false
-		}
-	}
 }
 
 // doubt withdraws all claims about the archive, until the next point and the next survey. lost is the
@@ -54,7 +23,7 @@ func (s *Service) doubt(lost int) {
 	s.change(func(status *archive.Progress) {
 		s.doubts.raised++
 		s.doubts.found += lost
-		status.Through, status.Doubted, status.Surveying = time.Time{}, s.cfg.Now(), true
+		status.Through, status.Doubted, status.Surveying, status.Unsurveyed = time.Time{}, s.cfg.Now(), true, ""
 	})
 }
 
@@ -66,13 +35,12 @@ func (s *Service) foundLost() int {
 
 // mend looks for the objects of a composed point. It marks what is lost in the point, has that
 // uploaded again, and returns the number of such objects.
-func (t *tenure) mend(ctx context.Context, p *archive.Point, state *clusterstate.State, damaged []archive.File) (int, error) {
+func (t *tenure) mend(ctx context.Context, p *archive.Point, state *clusterstate.State) (int, error) {
 	c := t.chain
 	listing, err := c.folder.List(ctx)
 	if err != nil {
 		return 0, err
 	}
-	listing.Exclude(damaged)
 	lost, err := listing.MarkLosses(ctx, p)
 	if err != nil {
 		return 0, err
@@ -113,11 +81,7 @@ func (s *Service) survey(ctx context.Context, folder *archive.Folder, accept boo
 		s.mu.Lock()
 		raised := s.doubts.raised
 		s.mu.Unlock()
-		damaged, err := s.stillDamaged(ctx, folder)
-		if err != nil {
-			return err
-		}
-		found, err := folder.Survey(ctx, damaged)
+		found, err := folder.Survey(ctx)
 		if err == nil {
 			_, err = s.cfg.Mount.Own(ctx) // as in mend
 		}
@@ -130,27 +94,10 @@ func (s *Service) survey(ctx context.Context, folder *archive.Folder, accept boo
 				if status.Losses.Objects > 0 && len(found.Objects) == 0 {
 					status.Uncollected = "" // the losses were its cause, or the next collection says so again
 				}
-				status.Losses, status.Surveying = found.Losses(), s.doubts.raised != raised
+				status.Losses, status.Surveying, status.Unsurveyed = found.Losses(), s.doubts.raised != raised, ""
 			})
 		}
 		return err
 	})
 	return losses, err
-}
-
-// stillDamaged reads the damaged objects again, and forgets those that were replaced or deleted.
-func (s *Service) stillDamaged(ctx context.Context, folder *archive.Folder) (damaged []archive.File, err error) {
-	s.mu.Lock()
-	known := slices.Collect(maps.Keys(s.doubts.damaged))
-	s.mu.Unlock()
-	err = folder.CheckAll(ctx, known, func(file archive.File, loss error) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if errors.Is(loss, archive.ErrDamaged) {
-			damaged = append(damaged, file)
-		} else {
-			delete(s.doubts.damaged, file)
-		}
-	})
-	return damaged, err
 }

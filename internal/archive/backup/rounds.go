@@ -159,10 +159,9 @@ func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
 		return outcome{err: err}
 	}
 	checked := c.checked
-	damaged, noted := t.newlyDamaged()
-	if now := t.cfg.Now(); len(damaged) > 0 || now.Sub(checked) >= listEvery || c.previous.Ref.Through == 0 {
+	if now := t.cfg.Now(); now.Sub(checked) >= listEvery || c.previous == nil || c.previous.Ref.Through == 0 {
 		checked = now
-		o.lost, err = t.mend(ctx, p, state, damaged)
+		o.lost, err = t.mend(ctx, p, state)
 	}
 	if err == nil {
 		err = t.write(ctx, p)
@@ -170,7 +169,6 @@ func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
 	if err != nil {
 		return outcome{err: err}
 	}
-	noted()
 	if c.previous != nil && (c.previous.Ref.Through == 0) != (p.Ref.Through == 0) {
 		t.doubt(0) // earlier points may share what was lost, or what is back
 	}

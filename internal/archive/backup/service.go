@@ -85,7 +85,6 @@ type Service struct {
 // The caller must call Run with the same one.
 func New(ctx context.Context, cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, wanted: make(chan chan outcome), creating: make(chan struct{}, 1), auditing: make(chan struct{}, 1)}
-	s.doubts.damaged = make(map[archive.File]bool)
 	s.uploader = newUploader(ctx, &s.cfg)
 	cfg.Peers.Handle(methodUpload, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.UploadRequest) (*nodeproto.UploadResponse, error) {
 		return s.uploader.answer(ctx, r)

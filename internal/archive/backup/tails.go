@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -33,8 +34,10 @@ type openSet struct {
 
 	// The uploader's lock guards the fields below.
 	log, flush job
-	// given is the tail of the last point, until it has been compared with the log.
-	given *archive.Tail
+	// given is the tail of the last point, until it has been compared with the log. givenLost means
+	// that it may have lost objects.
+	given     *archive.Tail
+	givenLost bool
 	// tail is nil until the archive has a state of this log.
 	tail *archive.Tail
 	// manifest is the newest whose blocks are uploaded. stored has their names in the folder.
@@ -48,8 +51,9 @@ type job struct {
 	err  error         // of the last run
 }
 
-// newOpenSet returns nil unless this node leads the set. given is an encoded tail, or empty.
-func newOpenSet(u *uploader, folder *archive.Folder, id setID, given []byte) *openSet {
+// newOpenSet returns nil unless this node leads the set.
+func newOpenSet(u *uploader, folder *archive.Folder, asked *nodeproto.UploadRequest_Open) *openSet {
+	id := setID(asked.GetSet())
 	group, runs := u.cfg.Replicas.Log(id)
 	set := u.cfg.Client.Map().Set(id)
 	if !runs || set == nil || !set.HasMember(group.Replica()) { // a refounding may have replaced it
@@ -61,9 +65,11 @@ func newOpenSet(u *uploader, folder *archive.Folder, id setID, given []byte) *op
 	}
 	o := &openSet{u: u, folder: folder, id: id, founder: set.Founder, group: group, term: term}
 	o.life, o.end = context.WithCancel(u.life)
-	if tail, err := archive.DecodeTail(given); err == nil && tail.Founder == o.founder {
+	if tail, err := archive.DecodeTail(asked.GetTail()); err == nil && tail.Founder == o.founder {
 		blocks, _ := tail.Blocks() // without them, more is uploaded
 		o.given, o.stored = tail, namesOf(blocks)
+	} else if tail, err := archive.DecodeTail(asked.GetLostTail()); err == nil && tail.Founder == o.founder {
+		o.given, o.givenLost = tail, true
 	}
 	return o
 }
@@ -184,7 +190,7 @@ func (o *openSet) compare(ctx context.Context) error {
 	}
 	o.u.mu.Lock()
 	defer o.u.mu.Unlock()
-	if o.given = nil; continues {
+	if o.given = nil; continues && !o.givenLost {
 		given.Through, o.tail = given.End(), given // the entries in between were not compared
 	}
 	return nil

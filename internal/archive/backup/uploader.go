@@ -94,7 +94,7 @@ func (u *uploader) start(folder *archive.Folder, marker clusterstate.ArchiveMark
 		o := before[id]
 		if o != nil && !forget && o.isCurrent() {
 			delete(before, id)
-		} else if o = newOpenSet(u, folder, id, asked.GetTail()); o == nil {
+		} else if o = newOpenSet(u, folder, asked); o == nil {
 			continue
 		}
 		u.open[id], jobs = o, append(jobs, o.startLocked(r.GetStartMs()))

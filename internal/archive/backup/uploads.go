@@ -62,7 +62,9 @@ func (u *uploads) requests(previous *archive.Point, start int64) map[quorate.Nod
 			r.Sealed = append(r.Sealed, uint64(set.ID))
 		case set.Sealed == nil && set.State != metasvc.ReplicaSetForming && archive.IsKept(m, set):
 			open := &nodeproto.UploadRequest_Open{Set: uint64(set.ID)}
-			if tail := tailIn(previous, set.ID); tail != nil && !previous.Lacks(set) { // or it may have lost objects
+			if tail := tailIn(previous, set.ID); tail != nil && previous.Lacks(set) {
+				open.LostTail = tail.Encode()
+			} else if tail != nil {
 				open.Tail = tail.Encode()
 			}
 			for _, member := range set.Members {

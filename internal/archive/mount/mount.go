@@ -212,16 +212,6 @@ func (m *Mount) Read(ctx context.Context, set quorate.ReplicaSetID, f archive.Fi
 	return r, err
 }
 
-// Check reads a whole block of a set. archive.IsLost says whether the error is about the block.
-func (m *Mount) Check(ctx context.Context, set quorate.ReplicaSetID, f archive.File) error {
-	return m.try(ctx, set, func(ctx context.Context, from *archive.Folder) error { return from.Check(ctx, inFolder(set, f)) })
-}
-
-// CheckSealed is Check for the file of a sealed set.
-func (m *Mount) CheckSealed(ctx context.Context, set *metasvc.ReplicaSet) error {
-	return m.try(ctx, set.ID, func(ctx context.Context, from *archive.Folder) error { return from.Check(ctx, archive.SealedFile(set)) })
-}
-
 // Tail returns a set's tail in a point, and the folder that has it.
 func (m *Mount) Tail(ctx context.Context, point string, set quorate.ReplicaSetID) (*archive.Folder, *archive.Tail, error) {
 	ref, err := archive.ParseRef(point)
@@ -244,19 +234,6 @@ func (m *Mount) Tail(ctx context.Context, point string, set quorate.ReplicaSetID
 		return nil, nil, fmt.Errorf("point %s has no tail of set %v", point, set)
 	}
 	return folder, c.Tail(set), nil
-}
-
-// CheckTail reads all objects of a set's tail in a point. archive.IsLost says whether the error is about them.
-func (m *Mount) CheckTail(ctx context.Context, point string, set quorate.ReplicaSetID) (lost error) {
-	folder, tail, err := m.Tail(ctx, point, set)
-	if err != nil {
-		return err
-	}
-	files, err := tail.Files()
-	if err == nil {
-		err = folder.CheckAll(ctx, files, func(_ archive.File, loss error) { lost = cmp.Or(lost, loss) })
-	}
-	return cmp.Or(err, lost)
 }
 
 // Origin returns the folder from which the cluster was restored, after checking that it is there.

@@ -57,14 +57,20 @@ func (f *finder) archive() {
 		return
 	}
 	f.lateBackup(rounds)
-	if rounds.Losses.Objects > 0 {
+	switch {
+	case rounds.Unsurveyed != "":
+		f.add(Problem{
+			ID: "archive/unchecked", Level: Attention, What: "Earlier points of the archive cannot be checked", Effect: "It is not known whether they can be restored.",
+			Self: "It tries again each minute. The reason is: " + rounds.Unsurveyed, Todo: "Remove the cause, and run the command.", Command: archiveCheck,
+		})
+	case rounds.Losses.Objects > 0:
 		f.add(Problem{
 			ID: "archive/missing", Level: Attention, What: "Earlier points of the archive cannot be restored whole",
 			Effect: rounds.Losses.String() + ".", Self: "What the nodes still have is uploaded again, so new points are whole.",
 			Todo:    "Find out what deletes objects, such as an expiry rule. Put them back if the store keeps versions, and run the command. With --accept-loss, it gives them up.",
 			Command: archiveCheck,
 		})
-	} else if rounds.Uncollected != "" {
+	case rounds.Uncollected != "":
 		f.add(Problem{
 			ID: "archive/uncollected", Level: Attention, What: "Old points of the archive are not deleted",
 			Effect: "The archive grows. Backups go on.", Self: "It tries again each hour. The reason is: " + rounds.Uncollected,
@@ -142,7 +148,7 @@ func (f *finder) lateBackup(r *archive.Progress) {
 	case !r.Through.IsZero() && (overdue || refused):
 		p.What, p.Effect, p.Since = "The archive is behind", "A restore would lack writes from "+r.Through.UTC().Format(time.RFC3339)+" on.", r.Through
 	case r.Through.IsZero() && (overdue || refused || r.Behind > 0):
-	case r.Through.IsZero() || r.Surveying || r.Forks != len(f.Map.Cluster.History.Forks):
+	case r.Through.IsZero() || r.Surveying && r.Unsurveyed == "" || r.Forks != len(f.Map.Cluster.History.Forks):
 		p = Problem{ID: "archive/checking", Level: Mending, What: "The archive is being checked", Effect: "It is not known yet what a restore would have.", Todo: "Nothing."}
 	default:
 		return

@@ -1,0 +1,48 @@
+package mount
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Check reads a whole block of a set. archive.IsLost says whether the error is about the block.
+func (m *Mount) Check(ctx context.Context, set quorate.ReplicaSetID, f archive.File) error {
+	return m.try(ctx, set, func(ctx context.Context, from *archive.Folder) error { return m.check(ctx, from, inFolder(set, f)) })
+}
+
+// CheckSealed is Check for the file of a sealed set.
+func (m *Mount) CheckSealed(ctx context.Context, set *metasvc.ReplicaSet) error {
+	return m.try(ctx, set.ID, func(ctx context.Context, from *archive.Folder) error {
+		return m.check(ctx, from, archive.SealedFile(set))
+	})
+}
+
+// CheckTail is Check for all objects of a set's tail in a point.
+func (m *Mount) CheckTail(ctx context.Context, point string, set quorate.ReplicaSetID) error {
+	folder, tail, err := m.Tail(ctx, point, set)
+	if err != nil {
+		return err
+	}
+	files, err := tail.Files()
+	if err != nil {
+		return err
+	}
+	return m.check(ctx, folder, files...)
+}
+
+// check reads objects, and notes those that are damaged in the cluster's own folder.
+func (m *Mount) check(ctx context.Context, folder *archive.Folder, files ...archive.File) (lost error) {
+	err := folder.CheckAll(ctx, files, func(file archive.File, loss error) {
+		if lost = cmp.Or(lost, loss); errors.Is(loss, archive.ErrDamaged) && folder.Cluster == m.cfg.Cluster {
+			if err := folder.NoteDamage(ctx, file); err != nil {
+				m.cfg.Logger.Warn("damage in the archive was not noted there", "object", file.Name, "err", err)
+			}
+		}
+	})
+	return cmp.Or(err, lost)
+}
