@@ -28,7 +28,7 @@ func (f lossFlag) accepted(parameters url.Values) url.Values {
 // forkFlags choose forks, and say whether to change them.
 type forkFlags struct {
 	adminFlags
-	Point string `arg:"" optional:"" placeholder:"POINT" help:"The ID of one fork's point (default: all forks)."`
+	Point string `arg:"" optional:"" placeholder:"POINT" help:"The ID of one fork's point (default: all forks; give-up leaves those that are being taken back)."`
 	Yes   bool   `name:"yes" help:"Execute the plan. Without this flag, nothing is changed."`
 }
 
@@ -50,7 +50,7 @@ func (f *forkFlags) settle(ctx context.Context, p process, path string, paramete
 	case f.Output == "json":
 		err = printJSON(p.stdout, data)
 	case len(result.Forks) == 0:
-		_, err = fmt.Fprintln(p.stdout, "No fork is known.")
+		_, err = fmt.Fprintln(p.stdout, "No fork waits for a decision.")
 	default:
 		_, err = fmt.Fprint(p.stdout, describeForks(result.Forks), "\n", done(result))
 	}
@@ -77,7 +77,7 @@ type ctlArchiveGiveUp struct{ forkFlags }
 
 func (c *ctlArchiveGiveUp) run(ctx context.Context, p process) error {
 	const plan = "Nothing was changed. Add --yes to give up the samples that only these points have.\n"
-	return c.settle(ctx, p, "archive/give-up", url.Values{}, plan, func(admin.Forks) string { return "These points are given up. They expire like any other.\n" })
+	return c.settle(ctx, p, "archive/give-up", url.Values{"kept": {"true"}}, plan, func(admin.Forks) string { return "These points are given up. They expire like any other.\n" })
 }
 
 // describeForks returns forks as a table.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/testing/faultstore"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
@@ -163,13 +164,42 @@ func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	require.NoError(t, err)
 	n, err = s.launch(t.Context(), settings[2])
 	require.NoError(t, err)
+	var list []problems.Problem
+	n.client().Operate(t, http.MethodGet, "problems", &list)
+	require.NotEmpty(t, list, "not even in a leader's first seconds")
 	var plan admin.Recovery
 	n.client().Operate(t, http.MethodPost, "recover?lost=node-1,node-2", &plan)
 	require.Len(t, plan.TakenBack.Forks, 1)
+	awaitProblem(t, n, "archive/taking", false)
+	require.Equal(t, want, exported(t, n, "acme"))
+	require.Equal(t, fourJobs, jobsOf(t, n, "later"))
 	settings[0].DataDir, settings[1].DataDir = t.TempDir(), t.TempDir()
 	s.start(settings[:2]...)
 	awaitAllRight(t, n)
-	require.Equal(t, want, exported(t, n, "acme"))
+}
+
+func TestProtocol43ATenantThatIsRejectedHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	n := s.start(s.settings(1)...)[0]
+	write(t, n, "acme", s.clock.Now(), "a")
+	backUp(t, n, "early")
+	older := snapshot(t, n)
+	n = s.start(n.settings)[0]
+	write(t, n, "later", s.clock.Now(), fourJobs...)
+	write(t, n, "acme", s.clock.Now().Add(-2*day), "b")
+	backUp(t, n, "later")
+	require.NoError(t, n.Close())
+
+	older.MultiTenancy.CreateTenants = false
+	n = s.start(older)[0]
+	backUp(t, n, "beside")
+	drill := s.start(s.restoring(1, config.Restore{Backup: "beside"})...)[0]
+	require.Contains(t, awaitProblem(t, drill, "restore/hold", true).Effect, "quorate import --point=")
+	require.Contains(t, takeBack(t, n, ""), "were rejected")
+	require.Equal(t, []string{"a", "b"}, jobsOf(t, n, "acme"))
+	n.client().Operate(t, http.MethodPost, "tenants/create?tenant=later", nil)
+	require.Empty(t, takeBack(t, n, ""))
 	require.Equal(t, fourJobs, jobsOf(t, n, "later"))
 }
 

@@ -76,8 +76,10 @@ const (
 	ForkKept ForkState = iota
 	// ForkTaking is being taken back. It is kept again if samples cannot be read or stored.
 	ForkTaking
-	// ForkSalvaging is ForkTaking with such a loss accepted.
+	// ForkSalvaging is ForkTaking for which the loss of what cannot be read is accepted.
 	ForkSalvaging
+	// ForkFinishing also accepts the loss of what the cluster rejects.
+	ForkFinishing
 	// ForkEnded was taken back or given up, and has no record.
 	ForkEnded
 )

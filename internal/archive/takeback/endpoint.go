@@ -23,9 +23,12 @@ type inProcess struct{ *Taker }
 func (t inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer r.Body.Close()
 	w := &response{header: make(http.Header), status: http.StatusOK}
-	if t.cfg.Writes.ServeHTTP(w, r.Clone(r.Context())); w.status > http.StatusBadRequest {
+	switch t.cfg.Writes.ServeHTTP(w, r.Clone(r.Context())); {
+	case w.status >= http.StatusInternalServerError || w.status == http.StatusTooManyRequests:
 		t.noteWait(strings.TrimSpace(w.String()))
-	} else if w.status < http.StatusBadRequest {
+	case w.status >= http.StatusBadRequest:
+		w.status = http.StatusBadRequest // after any other, such as for an unknown tenant, an import would not go on
+	default:
 		t.noteWait("")
 	}
 	return &http.Response{StatusCode: w.status, Header: w.header, Body: io.NopCloser(w), Request: r}, nil

@@ -16,7 +16,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,12 +33,15 @@ import (
 const (
 	// poll is how often the metadata are looked at.
 	poll = 500 * time.Millisecond
+	// A write is retried for shortWait while other sets are left, and else for longWait. Then its set begins again.
+	shortWait, longWait = 15 * time.Second, time.Hour
 	// mostReason bounds the text of a failure.
 	mostReason = 600
 )
 
 // errLoss is wrapped if samples cannot be read or stored, and waiting will not help.
-var errLoss = errors.New("not all samples can be taken back")
+// errRejected is wrapped too if the cluster has rejected some.
+var errLoss, errRejected = errors.New("not all samples can be taken back"), errors.New("were rejected")
 
 // Config configures a Taker. All fields are required.
 type Config struct {
@@ -126,12 +129,12 @@ func (t *Taker) settle(ctx context.Context, fork clusterstate.Fork) {
 	case err == nil:
 		t.cfg.Logger.Info("fork taken back", "point", fork.Point.String())
 		fork.State = clusterstate.ForkEnded
-	case fork.State == clusterstate.ForkSalvaging:
+	case fork.State == clusterstate.ForkFinishing, fork.State == clusterstate.ForkSalvaging && !errors.Is(err, errRejected):
 		t.cfg.Logger.Warn("fork taken back with an accepted loss", "point", fork.Point.String(), "err", err)
 		fork.State = clusterstate.ForkEnded
 	default:
 		t.cfg.Logger.Error("fork taken back only in part; it is kept", "point", fork.Point.String(), "err", err)
-		fork.State, fork.Failure = clusterstate.ForkKept, nodeproto.Text(err.Error(), mostReason)
+		fork.State, fork.Failure = clusterstate.ForkKept, nodeproto.Text(strings.ReplaceAll(err.Error(), "\n", "; "), mostReason)
 	}
 	_ = t.persist(ctx, func() error { return t.cfg.Client.ChangeArchive(ctx, clusterstate.ChangeFork{Fork: fork}) }) // or the next leader does it all again
 }
@@ -149,7 +152,7 @@ func (t *Taker) persist(ctx context.Context, step func() error) error {
 	}
 }
 
-// take imports all that can be read and stored of a fork. It returns the first loss.
+// take imports all that can be read and stored of a fork. It returns the losses.
 func (t *Taker) take(ctx context.Context, fork clusterstate.Fork) (loss error) {
 	var p *archive.Point
 	if err := t.persist(ctx, func() (err error) { p, err = t.load(ctx, fork); return err }); err != nil {
@@ -159,13 +162,20 @@ func (t *Taker) take(ctx context.Context, fork clusterstate.Fork) (loss error) {
 		loss = fmt.Errorf("%w: point %v is missing or damaged, so point %v was read instead", errLoss, fork.Point, p.ID())
 	}
 	sets := p.Beyond(t.cfg.Client.Map(), fork)
-	for done, set := range sets {
-		t.noteDone(done, len(sets))
-		if loss = cmp.Or(loss, t.persist(ctx, func() error { return t.takeSet(ctx, fork, p, set) })); ctx.Err() != nil {
-			return ctx.Err()
+	var later []*clusterstate.ReplicaSet // a day that waits for new nodes must not hold up the others
+	for i := 0; i < len(sets) && ctx.Err() == nil; i++ {
+		t.noteDone(i-len(later), len(sets))
+		if err := t.takeSet(ctx, fork, p, sets[i], shortWait); err == nil || errors.Is(err, errLoss) {
+			loss = errors.Join(loss, err)
+		} else {
+			later = append(later, sets[i])
 		}
 	}
-	return loss
+	for i := 0; i < len(later) && ctx.Err() == nil; i++ {
+		t.noteDone(len(sets)-len(later)+i, len(sets))
+		loss = errors.Join(loss, t.persist(ctx, func() error { return t.takeSet(ctx, fork, p, later[i], longWait) }))
+	}
+	return cmp.Or(ctx.Err(), loss)
 }
 
 func (t *Taker) load(ctx context.Context, fork clusterstate.Fork) (*archive.Point, error) {
@@ -177,7 +187,7 @@ func (t *Taker) load(ctx context.Context, fork clusterstate.Fork) (*archive.Poin
 }
 
 // takeSet imports one set of a point, as far as the point's own retention reaches.
-func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.Point, set *clusterstate.ReplicaSet) error {
+func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.Point, set *clusterstate.ReplicaSet, patience time.Duration) error {
 	folder, err := t.cfg.Mount.FolderOf(ctx, fork)
 	if err != nil {
 		return err
@@ -187,11 +197,12 @@ func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.
 	if err != nil {
 		return err
 	}
-	defer source.Close()
+	defer source.Close() //nolint:errcheck // it only frees a cache
 	source.Only = set.ID
 	retention := p.State.Policies[p.State.Buckets[set.Bucket].Policy].Retention
 	report, err := interchange.Import(ctx, interchange.ImportConfig{
-		Archive: source, Endpoint: t.endpoint(), ContinueOnError: true, Selection: interchange.Selection{From: t.cfg.Now().Add(-retention).UnixMilli()},
+		Archive: source, Endpoint: t.endpoint(), ContinueOnError: true, Patience: patience,
+		Selection: interchange.Selection{From: t.cfg.Now().Add(-retention).UnixMilli()},
 	})
 	if err == nil && report.Refused == 0 {
 		return nil
@@ -202,7 +213,8 @@ func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.
 		return cmp.Or(away, failure())
 	case err != nil && !errors.Is(err, interchange.ErrIncomplete):
 		return err
+	case report.Refused > 0:
+		return fmt.Errorf("%w: %d of set %d %w: %s", errLoss, report.Refused, set.ID, errRejected, strings.Join(append(report.Refusals[:1], report.Unreadable...), "; "))
 	}
-	reasons := slices.Concat(report.Unreadable, report.Refusals, []string{fmt.Sprint(err)})
-	return fmt.Errorf("%w: of set %d, %d parts cannot be read and %d samples were rejected: %s", errLoss, set.ID, len(report.Unreadable), report.Refused, reasons[0])
+	return fmt.Errorf("%w: parts of set %d cannot be read: %s", errLoss, set.ID, cmp.Or(strings.Join(report.Unreadable, "; "), err.Error()))
 }

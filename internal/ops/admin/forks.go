@@ -40,7 +40,7 @@ type Forks struct {
 func acceptsLoss(r *http.Request) bool { return r.FormValue("accept_loss") == "true" }
 
 func (a *API) listForks(r *http.Request) (any, error) {
-	forks, err := a.findForks(r)
+	forks, err := a.findForks(r, r.FormValue("kept") == "true")
 	return a.describeForks(r.Context(), forks), err
 }
 
@@ -49,14 +49,18 @@ func (a *API) takeForksBack(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	forks, err := a.findForks(r)
+	forks, err := a.findForks(r, false)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	result := a.describeForks(ctx, forks)
-	if err := a.changeForks(ctx, forks, taking(acceptsLoss(r))); err != nil {
+	state := clusterstate.ForkTaking
+	if acceptsLoss(r) {
+		state = clusterstate.ForkFinishing
+	}
+	if err := a.changeForks(ctx, forks, state); err != nil {
 		return nil, err
 	}
 	result.Running, result.Failure = a.awaitForks(ctx, forks)
@@ -64,7 +68,7 @@ func (a *API) takeForksBack(r *http.Request) (any, error) {
 }
 
 func (a *API) giveForksUp(r *http.Request) (any, error) {
-	forks, err := a.findForks(r)
+	forks, err := a.findForks(r, true)
 	if err != nil {
 		return nil, err
 	}
@@ -72,14 +76,15 @@ func (a *API) giveForksUp(r *http.Request) (any, error) {
 	return result, a.changeForks(r.Context(), forks, clusterstate.ForkEnded)
 }
 
-// findForks returns the forks at the point in the parameter point, or without that all.
-func (a *API) findForks(r *http.Request) ([]clusterstate.Fork, error) {
+// findForks returns the forks at the point in the parameter point. Without that, it returns all, or
+// only those that are not being taken back.
+func (a *API) findForks(r *http.Request, onlyKept bool) ([]clusterstate.Fork, error) {
 	if err := a.client.ConfirmMap(r.Context()); err != nil {
 		return nil, err
 	}
 	forks, id := slices.Clone(a.client.Map().Cluster.History.Forks), r.FormValue("point")
 	if id == "" {
-		return forks, nil
+		return slices.DeleteFunc(forks, func(f clusterstate.Fork) bool { return onlyKept && f.State != clusterstate.ForkKept }), nil
 	}
 	if forks = slices.DeleteFunc(forks, func(f clusterstate.Fork) bool { return !strings.EqualFold(f.Point.String(), id) }); len(forks) == 0 {
 		return nil, quorate.Errorf(quorate.NotFound, "the cluster has no fork at a point with the ID %.40q; quorate ctl archive take-back lists them", id)
@@ -87,15 +92,15 @@ func (a *API) findForks(r *http.Request) ([]clusterstate.Fork, error) {
 	return forks, nil
 }
 
-func (a *API) describeForks(ctx context.Context, forks []clusterstate.Fork) Forks {
+func (a *API) describeForks(ctx context.Context, forks []clusterstate.Fork, givenUp ...quorate.ReplicaSetID) Forks {
 	all := Forks{Forks: make([]Fork, len(forks))}
 	for i, fork := range forks {
-		all.Forks[i] = a.describeFork(ctx, fork)
+		all.Forks[i] = a.describeFork(ctx, fork, givenUp)
 	}
 	return all
 }
 
-func (a *API) describeFork(ctx context.Context, fork clusterstate.Fork) Fork {
+func (a *API) describeFork(ctx context.Context, fork clusterstate.Fork, givenUp []quorate.ReplicaSetID) Fork {
 	d := Fork{Point: fork.Point.String(), Why: fork.Cause.String(), Loss: fork.Failure}
 	p, err := a.archives.LoadFork(ctx, fork)
 	if err != nil {
@@ -104,7 +109,7 @@ func (a *API) describeFork(ctx context.Context, fork clusterstate.Fork) Fork {
 	}
 	d.Written = quorate.FormatTime(p.Ref.End)
 	var times []int64
-	for _, set := range p.Beyond(a.client.Map(), fork) {
+	for _, set := range p.Beyond(a.client.Map(), fork, givenUp...) {
 		files, _ := p.FilesOf(set) // taking it back says what is wrong
 		d.Sets, d.Bytes = d.Sets+1, d.Bytes+archive.SizeOf(files)
 		times = append(times, set.ReadRange().Start, set.ReadRange().End)
@@ -113,14 +118,6 @@ func (a *API) describeFork(ctx context.Context, fork clusterstate.Fork) Fork {
 		d.From, d.To = quorate.FormatTime(slices.Min(times)), quorate.FormatTime(slices.Max(times))
 	}
 	return d
-}
-
-// taking returns the state in which a fork is taken back.
-func taking(acceptLoss bool) clusterstate.ForkState {
-	if acceptLoss {
-		return clusterstate.ForkSalvaging
-	}
-	return clusterstate.ForkTaking
 }
 
 func (a *API) changeForks(ctx context.Context, forks []clusterstate.Fork, to clusterstate.ForkState) error {

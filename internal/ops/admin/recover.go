@@ -58,13 +58,13 @@ func (a *API) recoverSets(r *http.Request) (any, error) {
 		return nil, err
 	}
 	forks, accepted := forksOf(plan, a.client.Map(), lost), acceptsLoss(r) || r.FormValue("without_archive") == "true"
-	plan.TakenBack, plan.AvoidableLoss = a.describeForks(ctx, forks), w.avoidableLoss(plan)
+	plan.TakenBack, plan.AvoidableLoss = a.describeForks(ctx, forks, plan.refounded()...), w.avoidableLoss(plan)
 	switch {
 	case r.Method != http.MethodPost:
 	case plan.AvoidableLoss != "" && !accepted:
 		return nil, quorate.Errorf(quorate.Unavailable, "nothing was changed, since %s. Bring that back and try again, or add --accept-loss", plan.AvoidableLoss)
 	default:
-		if err := a.executeRecovery(ctx, plan, lost, forks, taking(accepted)); err != nil {
+		if err := a.executeRecovery(ctx, plan, lost, forks); err != nil {
 			return nil, err
 		}
 		a.awaitRecovery(ctx, plan)
@@ -265,10 +265,11 @@ func (a *API) localRemains(ctx context.Context, r *nodeproto.ReplicaRequest) (li
 	return a.local.Remains(ctx, set, quorate.ReplicaID(r.GetReplica()))
 }
 
-// executeRecovery records a plan in the metadata, and gives its forks a state. After an error,
+// executeRecovery records a plan in the metadata, and has its forks taken back. After an error,
 // nothing is given up that the same request would not give up again.
-func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorate.NodeID, forks []clusterstate.Fork, state clusterstate.ForkState) error {
+func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorate.NodeID, forks []clusterstate.Fork) error {
 	for _, fork := range forks { // before a point can have the sets without these samples
+		fork.State, fork.Failure = clusterstate.ForkKept, ""
 		if err := a.backups.Keep(ctx, fork); err != nil {
 			return err
 		}
@@ -294,7 +295,12 @@ func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorat
 		return err
 	}
 	plan.Executed = true
-	return a.changeForks(ctx, forks, state)
+	for i, fork := range forks {
+		if err := a.changeForks(ctx, forks[i:i+1], max(fork.State, clusterstate.ForkTaking)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // awaitRecovery waits for the sets of an executed plan.

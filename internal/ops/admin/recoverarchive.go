@@ -110,6 +110,9 @@ func (w *wreck) takeBack(p *RecoveredSet, set *metasvc.ReplicaSet) {
 	case fork.Point.Number == 0:
 	case w.m.Format() >= clusterstate.HistoryFormat:
 		fork.Shards = []clusterstate.BucketShard{{Bucket: set.Bucket, Shard: set.Shard}}
+		if p.unusable != nil || w.unread != nil { // the plan names this loss, and no other
+			fork.State = clusterstate.ForkSalvaging
+		}
 		p.fork, p.Why = &fork, p.Why+"; what can be read of it in the archive is taken back"
 	case w.point != nil:
 		p.Why += fmt.Sprintf("; afterwards, take back what the archive has: quorate import --point=%v --from=%s --to=%s %s",
@@ -137,7 +140,7 @@ func forksOf(plan *Recovery, m *metasvc.Map, lost []quorate.NodeID) (forks []clu
 		if p.fork == nil {
 			continue
 		}
-		if at := slices.IndexFunc(forks, func(f clusterstate.Fork) bool { return f.Point == p.fork.Point }); at >= 0 {
+		if at := slices.IndexFunc(forks, func(f clusterstate.Fork) bool { return f.Point == p.fork.Point && f.State == p.fork.State }); at >= 0 {
 			forks[at].Shards = append(forks[at].Shards, p.fork.Shards...)
 		} else {
 			forks = append(forks, *p.fork)

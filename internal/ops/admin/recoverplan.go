@@ -30,6 +30,16 @@ type Recovery struct {
 	AvoidableLoss string `json:"avoidable_loss,omitempty"`
 }
 
+// refounded returns the sets that get a new log.
+func (r *Recovery) refounded() (sets []quorate.ReplicaSetID) {
+	for _, p := range r.Sets {
+		if p.Action != ActionCopy {
+			sets = append(sets, p.ID)
+		}
+	}
+	return sets
+}
+
 // What a recovery does with a set.
 const (
 	// ActionRefound continues the set from the files of one replica.

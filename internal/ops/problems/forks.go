@@ -11,8 +11,8 @@ import (
 func (f *finder) forks() {
 	all := f.Map.Cluster.History.Forks
 	kept := slices.DeleteFunc(slices.Clone(all), func(fork clusterstate.Fork) bool { return fork.State != clusterstate.ForkKept })
-	if len(kept) < len(all) {
-		f.taking()
+	if at := slices.IndexFunc(all, func(fork clusterstate.Fork) bool { return fork.State != clusterstate.ForkKept }); at >= 0 {
+		f.taking(all[at])
 	}
 	if len(kept) == 0 {
 		return
@@ -36,7 +36,7 @@ func (f *finder) forks() {
 	f.add(p)
 }
 
-func (f *finder) taking() {
+func (f *finder) taking(fork clusterstate.Fork) {
 	state := f.Reports[f.Leader].Archive.Taking
 	p := Problem{
 		ID: "archive/taking", Level: Mending, What: "Samples are being taken back from the archive", Effect: "Queries lack them until then.",
@@ -44,7 +44,7 @@ func (f *finder) taking() {
 	}
 	if state.IsStuck(f.Now) {
 		p.Level, p.Self = Attention, p.Self+" It keeps trying. The reason is: "+state.Waits
-		p.Todo = "Remove the cause; a policy needs as many nodes as it has replicas. If the samples are not wanted, run quorate ctl archive give-up."
+		p.Todo = "Remove the cause; a policy needs as many nodes as it has replicas. If the samples are not wanted, run quorate ctl archive give-up " + fork.Point.String() + "."
 	}
 	f.add(p)
 }
