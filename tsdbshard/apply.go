@@ -125,7 +125,7 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 		results[k] = &w.result
 	}
 	s.st.advance(index)
-	s.measureMemcaches(s.st)
+	s.measureData(s.st)
 	s.setFootprint(s.st)
 	counts.addTo(s.metrics)
 	s.metrics.series.Add(float64(s.st.table.next - before))

@@ -1,6 +1,8 @@
 package tsdbshard
 
-// Fill is how much a set has of the things that are addressed by 32 bits. It only grows.
+import "github.com/quorate/quorate/internal/wire"
+
+// Fill is how much a set has of the things that are addressed by 32 bits.
 type Fill struct {
 	// LabelBytes are the labels and postings of an open set in memory.
 	LabelBytes int64
@@ -8,22 +10,41 @@ type Fill struct {
 	NameBytes int64
 	// Entries are the series and distinct labels, which a canonical block numbers.
 	Entries int64
+	// Samples stand for the chunks, whose timestamps a canonical block numbers. Deleted and
+	// repeated samples count until a flush merges them away.
+	Samples int64
+	// DataBytes are the files and memcaches. A flush may merge them into one block, whose
+	// directory is one page.
+	DataBytes int64
 }
 
-// Capacity returns the fill from which a set must get no new series and metric families. The
-// caller checks it before the log. Apply, flushes and seals have room for a third more, which
-// covers the batches that are on their way. docs/fixed-limits.md lists all limits.
+// Capacity returns the fill from which a set must get no new series and metric families, or,
+// for Samples and DataBytes, no writes. The caller checks it before the log. Apply, flushes and
+// seals have room for the batches that are on their way. docs/fixed-limits.md lists all limits.
 func Capacity() Fill {
 	// Replicas of older releases stop at 3 GiB of labels.
-	return Fill{LabelBytes: 2816 << 20, NameBytes: 1 << 30, Entries: 1 << 31}
+	return Fill{LabelBytes: 2816 << 20, NameBytes: 1 << 30, Entries: 1 << 31, Samples: 250e9, DataBytes: 1 << 40}
 }
 
 // Fill returns the fill of the shard, without that of a base. It does not wait for Apply.
 func (s *Shard) Fill() Fill {
-	if f := s.fill.Load(); f != nil {
-		return *f
+	var f Fill
+	if ofTable := s.fill.Load(); ofTable != nil {
+		f = *ofTable
 	}
-	return Fill{}
+	f.Samples, f.DataBytes = s.samples.Load(), s.fileBytes.Load()+s.memcacheBytes.Load()
+	return f
+}
+
+func (st *state) samples() int64 {
+	n := st.liveSamples
+	for _, m := range st.frozen {
+		n += m.samples
+	}
+	for _, f := range st.files {
+		n += f.entry.samples
+	}
+	return int64(n)
 }
 
 func (t *table) fill() Fill {
@@ -34,17 +55,22 @@ func (t *table) fill() Fill {
 	}
 }
 
-// Fill returns what the set adds to the fill of its overlay, whose seal merges both. It is not
-// known while the file is only in an archive, or cannot be read.
-func (s *Sealed) Fill() (_ Fill, known bool) {
-	if s.remote != nil { // a write must not wait for the archive
-		return Fill{}, false
+// BaseFill returns what a sealed file adds to the fill of its overlay, whose seal merges both.
+// While s is nil, only in an archive or unreadable, the result lacks the names and labels.
+func BaseFill(file wire.SealedFile, s *Sealed) (_ Fill, complete bool) {
+	f := Fill{Entries: int64(file.Series), Samples: int64(file.Samples), DataBytes: int64(file.Bytes)}
+	if s == nil || s.remote != nil { // a write must not wait for the archive
+		return f, false
 	}
 	c, err := s.hold()
 	if err != nil {
-		return Fill{}, false
+		return f, false
 	}
 	defer s.release()
 	nameBytes, entries, err := c.IndexSize()
-	return Fill{NameBytes: nameBytes, Entries: entries}, err == nil
+	if err != nil {
+		return f, false
+	}
+	f.NameBytes, f.Entries = nameBytes, entries
+	return f, true
 }

@@ -43,8 +43,11 @@ func TestTheFillCountsEachNameOnceAndSurvivesARestart(t *testing.T) {
 	r.write(&b.Batch)
 	want := Fill{LabelBytes: slabMaxBlock + 2*4, NameBytes: int64(len("family" + "id" + "odd")), Entries: 10 + 12}
 	want.LabelBytes += 2 + 1 // the runs in the lists of the two names
+	want.Samples, want.DataBytes = 10, r.shard.st.live.bytes
 	require.Equal(t, want, r.shard.Fill())
 	r.flush()
+	want.DataBytes = int64(r.shard.st.files[0].entry.bytes)
+	require.Equal(t, want, r.shard.Fill())
 	r.reopen()
 	defer r.shard.Close()
 	require.Equal(t, want, r.shard.Fill())
@@ -52,10 +55,14 @@ func TestTheFillCountsEachNameOnceAndSurvivesARestart(t *testing.T) {
 	r.seal(wire.Seal{Intent: 1})
 	sealed := r.canonical(nil)
 	defer sealed.Close()
-	base, known := sealed.Fill()
+	base, known := BaseFill(sealed.file, sealed)
 	require.True(t, known)
 	require.Equal(t, want.Entries+1, base.Entries, "with the metadata")
 	require.GreaterOrEqual(t, base.NameBytes, want.NameBytes)
+
+	base, known = BaseFill(sealed.file, &Sealed{remote: farFile{}})
+	require.False(t, known)
+	require.Equal(t, Fill{Entries: 10, Samples: 10, DataBytes: int64(sealed.file.Bytes)}, base, "in the archive")
 }
 
 func TestAMemcacheThatFillsWithinAnEntryIsReplaced(t *testing.T) {

@@ -247,7 +247,7 @@ func (f *frozenState) Published() {
 	if f.compact {
 		s.compacted = f.request
 	}
-	s.measureMemcaches(st)
+	s.measureData(st)
 	s.metrics.flushes.WithLabelValues("published").Inc()
 	s.mu.Unlock()
 	for _, b := range old {

@@ -54,7 +54,7 @@ func (s *Shard) setFootprint(st *state) {
 	if f != s.Footprint() {
 		s.footprint.Store(new(f))
 	}
-	if fill != s.Fill() {
+	if old := s.fill.Load(); old == nil || fill != *old {
 		s.fill.Store(new(fill))
 	}
 }

@@ -33,8 +33,10 @@ type Shard struct {
 
 	memcacheBytes atomic.Int64
 	liveSeries    atomic.Int64
+	samples       atomic.Int64
+	fileBytes     atomic.Int64
 	footprint     atomic.Pointer[Footprint]
-	fill          atomic.Pointer[Fill]
+	fill          atomic.Pointer[Fill] // of the table
 
 	// persisting is held while a Persist runs. Restore and Close wait on it for a
 	// Persist that they made void.
@@ -201,18 +203,20 @@ func (s *Shard) account(next *state) {
 		s.metrics.series.Add(float64(next.table.next))
 		s.metrics.fileBytes.Add(float64(next.fileBytes()))
 	}
-	s.measureMemcaches(next)
+	s.measureData(next)
 	s.setFootprint(next)
 	s.setTombstones(tombstones)
 }
 
-// measureMemcaches notes the size of the memcaches of a state, which may be nil.
-func (s *Shard) measureMemcaches(st *state) {
-	var bytes, series int64
+// measureData notes the size of the memcaches and files of a state, which may be nil.
+func (s *Shard) measureData(st *state) {
+	var bytes, series, samples, fileBytes int64
 	if st != nil {
-		bytes, series = st.memcacheBytes(), st.live.series
+		bytes, series, samples, fileBytes = st.memcacheBytes(), st.live.series, st.samples(), st.fileBytes()
 	}
 	s.liveSeries.Store(series)
+	s.samples.Store(samples)
+	s.fileBytes.Store(fileBytes)
 	s.metrics.memcache.Add(float64(bytes - s.memcacheBytes.Swap(bytes)))
 }
 

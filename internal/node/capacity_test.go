@@ -68,3 +68,36 @@ func TestTheWayOutOfAFullSetAltersNoPolicyOfASingleNode(t *testing.T) {
 		require.Equal(t, "quorate ctl buckets cut --policy=default", awaitProblem(t, n, fmt.Sprintf("capacity/%d", set), true).Command)
 	}
 }
+
+func TestASetThatIsFullOfSamplesRejectsKnownSeries(t *testing.T) {
+	t.Parallel()
+	for name, lower := range map[string]func(*tsdbshard.Fill){
+		"500 samples":        func(f *tsdbshard.Fill) { f.Samples = 500 },
+		"1000 bytes of data": func(f *tsdbshard.Fill) { f.DataBytes = 1000 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, options := testserver.Settings(t.TempDir()), Options{Capacity: tsdbshard.Capacity()}
+			s.Buckets.Shards = 1
+			lower(&options.Capacity)
+			n, at := startNodeWith(t, s, options), time.Now().Add(-72*time.Hour).Truncate(time.Minute)
+			status, _ := n.importText(t, urls(0, at))
+			require.Equal(t, http.StatusNoContent, status)
+			rejects := func() {
+				status, text := n.importText(t, urls(0, at.Add(time.Second)))
+				require.Equal(t, http.StatusBadRequest, status)
+				require.Contains(t, text, name)
+			}
+			rejects()
+
+			id := ""
+			for set := range n.capacityReport().Sets {
+				id = fmt.Sprintf("capacity/%d", set)
+			}
+			require.Contains(t, awaitProblem(t, n, id, true).Effect, "All writes")
+			n.client().Operate(t, http.MethodPost, fmt.Sprintf("seal?start=%d", at.Unix()), new(any))
+			awaitProblem(t, n, id, false)
+			rejects() // the overlay counts its base
+		})
+	}
+}

@@ -103,7 +103,7 @@ type BatchResult struct {
 	SeriesLimit int
 	PerMetric   bool
 	// NoMemory, unless it is empty, says which node has no memory for Excess, or that the set is
-	// full. They are over no limit of the tenant then.
+	// full. They are over no limit of the tenant then. Without Excess, the set takes no row at all.
 	NoMemory string
 	// MemoryComes means that sets are being sealed, and that this will make room for Excess.
 	MemoryComes bool

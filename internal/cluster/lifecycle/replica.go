@@ -140,17 +140,19 @@ func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.S
 }
 
 // baseFill returns the fill of the set below an overlay. It is zero for other sets.
-func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, known bool) {
-	set := m.cfg.Client.Map().Set(id)
+func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, complete bool) {
+	current := m.cfg.Client.Map()
+	set := current.Set(id)
 	if set == nil || set.Base == 0 {
 		return tsdbshard.Fill{}, set != nil
 	}
-	base, unpin := m.pinBase(set.Base)
-	defer unpin()
-	if base == nil {
+	record := current.Set(set.Base)
+	if record == nil || record.Sealed == nil {
 		return tsdbshard.Fill{}, false
 	}
-	return base.Fill()
+	base, unpin := m.pinBase(set.Base)
+	defer unpin()
+	return tsdbshard.BaseFill(record.Sealed.File, base)
 }
 
 // serveSealed adds a sealed replica to the router, in place of the previous one. The

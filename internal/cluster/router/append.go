@@ -175,7 +175,7 @@ func (p *part) check() error {
 			return fmt.Errorf("set %v refuses series %d of %d", p.set, i, len(p.defined))
 		}
 	}
-	if p.result.Status == wire.BatchTooManySeries && len(p.result.Excess) == 0 {
+	if p.result.Status == wire.BatchTooManySeries && len(p.result.Excess) == 0 && p.result.NoMemory == "" {
 		return fmt.Errorf("set %v refuses series and names none", p.set)
 	}
 	if p.result.Refused == 0 {
@@ -264,7 +264,7 @@ func (q *request) refuseExcess(p *part) {
 	}
 	for _, rows := range p.rows {
 		for _, r := range rows {
-			if !excess[r.series] {
+			if len(excess) > 0 && !excess[r.series] { // a set that names none takes no row
 				q.pending.add(atOnce, p.err, r)
 				continue
 			}

@@ -24,6 +24,8 @@ type FixedLimit struct {
 	Limit int64  `json:"limit"`
 	// Lasting means that a seal does not free it.
 	Lasting bool `json:"lasting,omitempty"`
+	// AllSeries means that known series are rejected at the limit, too.
+	AllSeries bool `json:"all_series,omitempty"`
 }
 
 func (l FixedLimit) part() float64 { return float64(l.Used) / float64(max(l.Limit, 1)) }
@@ -66,6 +68,9 @@ func (f *finder) fullSet(set *metasvc.ReplicaSet, l FixedLimit) {
 	if l.Used >= l.Limit {
 		p.Level, p.What = Broken, fmt.Sprintf("Set %d is full", set.ID)
 		p.Effect = "Samples of its new series are rejected (400), and metadata of new metrics are dropped. Known series are stored. " + facts
+		if l.AllSeries {
+			p.Effect = "All writes to it are rejected (400). " + facts
+		}
 	}
 	switch end := time.UnixMilli(bucket.Range.End); {
 	case !end.After(f.Now):
