@@ -90,6 +90,19 @@ func TestAPlacementThatIsOvertakenRefusesNoRow(t *testing.T) {
 	}
 }
 
+func TestFullMetadataRejectsOldRowsUnlessTheyAreImported(t *testing.T) {
+	r := newRig(t)
+	refused := &metasvc.Refusal{Reason: metasvc.ReasonLimit, Rule: "the metadata is full"}
+	r.meta = refusingMeta{r.meta, &quorate.Error{Kind: refused.Kind(), Err: refused}}
+	for backfill, want := range map[bool]quorate.ErrorKind{false: quorate.Invalid, true: quorate.Unavailable} {
+		in := (&sent{metrics: []metric{{labels.FromStrings("__name__", "m"), []float{{at(-24 * 3600), 1}, {at(-10), 1}}}}}).request()
+		in.Backfill = backfill
+		if result, err := r.Append(t.Context(), r.tenant, in); quorate.KindOf(err) != want || result.Floats != 1 {
+			t.Errorf("backfill %v: got %+v, %v; want one row written, and %v", backfill, result, err, want)
+		}
+	}
+}
+
 func TestOfSeveralFailuresTheStrongestCounts(t *testing.T) {
 	large := quorate.Errorf(quorate.TooLarge, "too large")
 	internal := errors.New("a fault")

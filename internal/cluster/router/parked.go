@@ -149,6 +149,8 @@ func (q *request) giveUpParked(p *parkedRows) {
 			return
 		}
 		q.refuseParked(p, "no_room", fmt.Errorf("%w; send old data with `quorate import`, which waits for room", p.err))
+	case overFixedLimit(p.err) && !q.in.Backfill: // an import waits: it may bring the only copy, from a fork
+		q.refuseParked(p, "no_room", p.err)
 	case errors.Is(p.err, errDisputed):
 		q.refuseParked(p, "disputed", p.err)
 	case quorate.KindOf(p.err) == quorate.Invalid && !refusedByMetadata(p.err):
@@ -162,4 +164,10 @@ func (q *request) refuseParked(p *parkedRows, reason string, why error) {
 	for _, r := range p.rows {
 		q.refuseTime(r, reason, why)
 	}
+}
+
+// overFixedLimit reports whether the metadata refused a command at a limit that waiting does not lift.
+func overFixedLimit(err error) bool {
+	refused, ok := errors.AsType[*metasvc.Refusal](err)
+	return ok && refused.Reason == metasvc.ReasonLimit
 }
