@@ -60,8 +60,10 @@ func (c *Controller) admitGrowth(command clusterstate.Command, bytes int) *clust
 // adds reports whether users can add much to the state by commands like this one.
 func adds(command clusterstate.Command) bool {
 	switch c := command.(type) {
-	case clusterstate.CreateTenant, clusterstate.RenameTenant, clusterstate.MoveTenant, clusterstate.CreateToken:
+	case clusterstate.CreateTenant, clusterstate.RenameTenant, clusterstate.MoveTenant:
 		return true
+	case clusterstate.CreateToken: // an operator may need one to make room, and MaxTokens bounds them
+		return !c.Token.AllTenants
 	case clusterstate.SetOverrides:
 		return slices.ContainsFunc(c.Changes, func(o clusterstate.Override) bool { return o.Value != "" })
 	case clusterstate.SetRules:

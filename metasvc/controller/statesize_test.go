@@ -35,6 +35,8 @@ func TestFullMetadataRefusesAdditionsUntilSomethingIsRemoved(t *testing.T) {
 	require.Nil(t, c.admitGrowth(clusterstate.PlanBucket{}, 0), "the current bucket")
 	require.NotNil(t, c.admitGrowth(clusterstate.SetOverrides{Changes: []clusterstate.Override{{Name: "a", Value: "1"}}}, 0))
 	require.Nil(t, c.admitGrowth(clusterstate.SetOverrides{Changes: []clusterstate.Override{{Name: "a"}}}, 0), "a removal")
+	require.NotNil(t, c.admitGrowth(clusterstate.CreateToken{Token: clusterstate.TokenSpec{Tenants: []quorate.TenantID{1}}}, 0))
+	require.Nil(t, c.admitGrowth(clusterstate.CreateToken{Token: clusterstate.TokenSpec{AllTenants: true}}, 0), "an operator's token")
 
 	c.size.limit, _ = c.StateBytes()
 	tenant, _ := w.cfg.StateMachine.Tenant(large)
