@@ -305,8 +305,11 @@ func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (me
 
 // mayBeBackLocked reports whether the lost file of a replica that reads the archive is worth another look.
 func (m *Manager) mayBeBackLocked(set *metasvc.ReplicaSet, r *replica) bool {
+	if !r.remote || !r.onlyCopy {
+		return false
+	}
 	waited := m.cfg.Now().Sub(r.lostAt)
-	return r.remote && r.onlyCopy && (set.Archived && waited >= reconcileEvery || set.Cold && waited >= lostAgain)
+	return set.Archived && waited >= reconcileEvery || set.Cold && waited >= lostAgain
 }
 
 // mendRemote examines a sealed replica that has read damage from the archive.
