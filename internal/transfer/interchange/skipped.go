@@ -27,6 +27,9 @@ func (b *blockDir) origins() []ulid.ULID {
 
 // hasChunks reports whether a block may hold samples.
 func (b *blockDir) hasChunks() bool {
+	if _, err := os.Stat(b.dir); err != nil {
+		return true // such as a link to a disk that is not mounted
+	}
 	files, err := os.ReadDir(filepath.Join(b.dir, "chunks"))
 	return len(files) > 0 || err != nil && !errors.Is(err, os.ErrNotExist)
 }

@@ -61,3 +61,24 @@ func TestALinkToABlockIsImported(t *testing.T) {
 	require.NoError(t, os.Symlink(elsewhere, filepath.Join(dir, filepath.Base(elsewhere))))
 	require.Len(t, importAll(t, ImportConfig{Endpoint: new(receiver).endpoint(), Paths: []string{dir}}).Blocks, 2)
 }
+
+func TestADanglingLinkToABlockFailsTheImport(t *testing.T) {
+	dir, elsewhere := t.TempDir(), up(t, t.TempDir(), 1)
+	up(t, dir, 0)
+	link := filepath.Join(dir, filepath.Base(elsewhere))
+	require.NoError(t, os.Symlink(elsewhere, link))
+	require.NoError(t, os.RemoveAll(elsewhere))
+	_, err := Import(t.Context(), ImportConfig{Endpoint: new(receiver).endpoint(), Paths: []string{dir}})
+	require.ErrorContains(t, err, link)
+}
+
+func TestAnIncompleteImportReplacesNothing(t *testing.T) {
+	dir, server := t.TempDir(), new(receiver).endpoint()
+	up(t, dir, 0)
+	overlapping := up(t, dir, 0)
+	require.NoError(t, os.Remove(filepath.Join(overlapping, metaFile)))
+	report, err := Import(t.Context(), ImportConfig{Endpoint: server, Admin: server, Replace: true, Paths: []string{dir}})
+	require.ErrorContains(t, err, "nothing is replaced")
+	require.ErrorContains(t, err, overlapping)
+	require.Empty(t, report.Blocks)
+}

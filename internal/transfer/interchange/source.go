@@ -63,7 +63,11 @@ func (i *importer) findSources(ctx context.Context) ([]blockDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	if i.missed = checkSkipped(skipped, blocks, i.cfg.Selection); i.missed != nil && i.cfg.DryRun {
+	i.missed = checkSkipped(skipped, blocks, i.cfg.Selection)
+	if i.missed != nil && i.cfg.Replace { // it might delete the server's copy of the skipped samples
+		return nil, fmt.Errorf("nothing is replaced, because %w", i.missed)
+	}
+	if i.missed != nil && i.cfg.DryRun {
 		i.cfg.Logger.Warn("the import will be incomplete", "err", i.missed)
 	}
 	all = append(all, blocks...)
