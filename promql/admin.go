@@ -2,7 +2,9 @@ package promql
 
 import (
 	"context"
+	"io"
 	"net/http"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
@@ -63,6 +65,9 @@ func (a *API) adminRoutes(enabled bool) (routes []route) {
 // deleted.
 func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
 	request, err := a.parseSelection(r)
+	if err == nil {
+		err = checkBodyIsForm(r)
+	}
 	if err != nil {
 		a.refuse(w, err)
 		return
@@ -75,6 +80,20 @@ func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
 		err = a.config.Admin.DeleteSeries(r.Context(), tenant.ID, request.mint, request.maxt, matchers...)
 	}
 	a.done(w, err)
+}
+
+// checkBodyIsForm rejects a body whose parameters were not read, because they may narrow a deletion.
+// It accepts the empty JSON that some clients send with every POST.
+func checkBodyIsForm(r *http.Request) error {
+	if r.Body == nil || len(r.PostForm) > 0 {
+		return nil
+	}
+	const enough = 16
+	body, err := io.ReadAll(io.LimitReader(r.Body, enough))
+	if text := strings.TrimSpace(string(body)); err == nil && len(body) < enough && (text == "" || text == "{}" || text == "null") {
+		return nil
+	}
+	return quorate.Errorf(quorate.Invalid, "the body is not a form: send parameters in the URL, or as application/x-www-form-urlencoded")
 }
 
 // serveCleanTombstones responds after the space is free.

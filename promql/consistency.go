@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"errors"
 	"mime"
 	"net/http"
 	"net/url"
@@ -42,13 +41,14 @@ func parametersOf(r *http.Request) (url.Values, error) {
 	var err error
 	switch mediaType {
 	case "application/x-www-form-urlencoded":
+		r.Header.Set("Content-Type", mediaType) // or else that error would hide those of the form
 		err = r.ParseForm()
 	case "multipart/form-data":
 		err = r.ParseMultipartForm(formMemory)
 	default:
 		return queryOf(r)
 	}
-	if err != nil && !errors.Is(err, mime.ErrInvalidMediaParameter) {
+	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "error parsing form values: %w", err)
 	}
 	return r.Form, nil

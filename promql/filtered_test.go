@@ -65,3 +65,22 @@ func TestADeletionObeysOrRejectsTheFilter(t *testing.T) {
 	s.do(t, http.MethodPost, path+`extra_label=a=b=c&extra_filters[]={x="1"}&extra_filters[]={y="2"}`, "")
 	a.expects(t, `delete of tenant 1 from ever to ever: [__name__="up" a="b=c" x="1"]`, `delete of tenant 1 from ever to ever: [__name__="up" a="b=c" y="2"]`)
 }
+
+func TestADeletionRejectsABodyThatItWouldIgnore(t *testing.T) {
+	a := &admin{}
+	s := serve(t, withAdmin(a, true))
+	const path = "/api/v1/admin/tsdb/delete_series?match[]=up"
+	for contentType, body := range map[string]string{"": "extra_label=a=b", "text/plain": "end=1", "application/json": `{"extra_label": "a=b"}`} {
+		s.do(t, http.MethodPost, path, body, "Content-Type", contentType).refuses(t, http.StatusBadRequest, "bad_data", "not a form")
+	}
+	s.do(t, http.MethodPost, path, "{}\n", "Content-Type", "application/json")
+	a.expects(t, `delete of tenant 1 from ever to ever: [__name__="up"]`)
+}
+
+func TestAMalformedContentTypeHidesNoMalformedFilter(t *testing.T) {
+	s := serve(t)
+	for inURL, body := range map[string]string{"query=up": "extra_label=a=100%", "extra_label=a=100%": "query=up"} {
+		s.do(t, http.MethodPost, "/api/v1/query?"+inURL, body, "Content-Type", "application/x-www-form-urlencoded; charset").
+			refuses(t, http.StatusBadRequest, "bad_data", "escape")
+	}
+}
