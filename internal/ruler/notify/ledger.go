@@ -42,6 +42,8 @@ type account struct {
 	backlogs map[string]*backlog // by the URL of the Alertmanager
 	// notifies means that a request has been made.
 	notifies bool
+	// noClient means that no request can be made, for example because a file for TLS is gone.
+	noClient bool
 }
 
 func (a *account) add(alertmanager, why string, alerts ...*notifier.Alert) {
@@ -78,10 +80,11 @@ func (l *ledger) accountLocked(tenant quorate.TenantID) *account {
 }
 
 // noteQueued records why firing alerts are not in all queues. An empty why means that they are.
-func (l *ledger) noteQueued(tenant quorate.TenantID, alerts []*notifier.Alert, why string) {
+func (l *ledger) noteQueued(tenant quorate.TenantID, alerts []*notifier.Alert, why string, noClient bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a := l.accountLocked(tenant)
+	a.noClient = noClient
 	for _, alert := range alerts {
 		if why != "" && !alert.Resolved() {
 			a.add(unqueued, why, alert)

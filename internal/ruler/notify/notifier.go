@@ -103,13 +103,13 @@ func (n *Notifier) Send(tenant quorate.TenantID, name string, alerts []*notifier
 		return
 	}
 	to := n.targets.Load()
-	why := to.lack
+	why, noClient := to.lack, false
 	if len(to.active) > 0 {
 		if err := n.enqueueLocked(tenant, name, alerts); err != nil {
-			why = err.Error()
+			why, noClient = err.Error(), n.outboxes[tenant] == nil
 		}
 	}
-	n.ledger.noteQueued(tenant, alerts, why)
+	n.ledger.noteQueued(tenant, alerts, why, noClient)
 }
 
 func (n *Notifier) enqueueLocked(tenant quorate.TenantID, name string, alerts []*notifier.Alert) error {

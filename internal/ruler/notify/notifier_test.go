@@ -3,6 +3,7 @@ package notify
 import (
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -21,6 +22,7 @@ import (
 	_ "github.com/prometheus/prometheus/discovery/file"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/notifier"
+	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v2"
 
 	"github.com/quorate/quorate"
@@ -233,6 +235,12 @@ func TestAlertsFollowTheDiscovery(t *testing.T) {
 	}
 	list(old)
 	n := start(t, Config{}, `alertmanagers: [{file_sd_configs: [{files: [%q], refresh_interval: 1s}]}]`, file)
+	testwait.Until(t, "the first discovery", func() error { // on a busy machine, Start does not wait for it
+		if lack := n.targets.Load().lack; lack != "" {
+			return errors.New(lack)
+		}
+		return nil
+	})
 	n.Send(1, "bakery", firing("A"))
 	awaitUndelivered(t, n, Undelivered{Alerts: 1, Why: "502", Down: true})
 	list(next)
@@ -264,4 +272,18 @@ func TestAnUnusableClientFailsTheStart(t *testing.T) {
 			t.Errorf("%s: %v", entry, err)
 		}
 	}
+}
+
+func TestAlertingIsDownWhileATenantHasNoClient(t *testing.T) {
+	a, file := newAlertmanager(t, httptest.NewTLSServer, http.StatusOK), filepath.Join(t.TempDir(), "ca.pem")
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.Certificate().Raw})
+	require.NoError(t, os.WriteFile(file, ca, 0o600))
+	n := start(t, Config{}, `alertmanagers: [{scheme: https, tls_config: {ca_file: %q}, static_configs: [{targets: [%q]}]}]`, file, a.Listener.Addr())
+	require.NoError(t, os.Remove(file))
+	n.Send(1, "bakery", append(firing("A"), firing("B")...))
+	require.True(t, n.Status().Undelivered[unqueued].Down)
+	require.NoError(t, os.WriteFile(file, ca, 0o600))
+	n.Send(1, "bakery", firing("A"))
+	a.await(t, `{alertname="A"}`)
+	awaitUndelivered(t, n, Undelivered{Alerts: 1, Why: "ca.pem"})
 }

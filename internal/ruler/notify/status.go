@@ -52,6 +52,9 @@ func (n *Notifier) Status() Status {
 
 // reaches reports whether an Alertmanager is left that is not known to be down.
 func (a *account) reaches(current *targets) bool {
+	if a.noClient {
+		return false
+	}
 	for _, u := range current.active {
 		if b := a.backlogs[u.String()]; b == nil || !b.down {
 			return true
