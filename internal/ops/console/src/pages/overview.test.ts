@@ -65,13 +65,15 @@ test('the time before a server knows anything is left out', () => {
   assert.equal(of(values(359, 360)).series[0]!.length, 20);
 });
 
-test('a problem of a tenant leads to its limits, or else to its metrics', () => {
+test('a problem with a limit leads to the limits of its tenant, or else to its metrics', () => {
   const full = { ...problem('attention', 'excess/1/x'), tenant: 'acme' };
   const who = { user: '', may: ['query', 'admin'], all_tenants: true, tenants: [], header: 'X-Scope-OrgID' };
   sender.value = who;
   assert.deepEqual(linkOf(full), { text: 'See its metrics', address: 'metrics?tenant=acme' });
   sender.value = { ...who, admin_api: true };
   assert.deepEqual(linkOf(full), { text: 'Change the limit', address: 'tenants?limits=acme' });
+  assert.equal(linkOf({ ...full, id: 'near/1' })!.text, 'Change the limit');
+  for (const id of ['rules/1', 'pairs/1']) assert.equal(linkOf({ ...full, id })!.text, 'See its metrics');
   sender.value = undefined;
   assert.equal(linkOf(problem('attention'))!.text, 'Show its sets');
 });

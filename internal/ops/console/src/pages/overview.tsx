@@ -49,8 +49,7 @@ export function verdict(problems: Problem[], cluster = true): { kind: Kind; text
   if (stuck) return { kind: 'bad', text: `${stuck.what}: writes and queries fail there.` };
   if (broken) return { kind: 'bad', text: `${many(broken, 'thing does', 'things do')} not work.` };
   if (!cluster && !problems.length) return { kind: 'good', text: 'The cluster works, and you are within your limits.' };
-  if (!cluster && attention) return { kind: 'warn', text: `${many(attention, 'thing needs', 'things need')} you.` };
-  if (attention) return { kind: 'warn', text: `Samples are written and read. ${many(attention, 'thing needs', 'things need')} you.` };
+  if (attention) return { kind: 'warn', text: `${cluster ? 'Samples are written and read. ' : ''}${many(attention, 'thing needs', 'things need')} you.` };
   const near = problems.filter(p => p.id.startsWith('near/')).length; // a limit, which does not mend itself
   if (near && near === problems.length) return { kind: 'good', text: `Everything works. ${near > 1 ? 'Some tenants are' : 'A tenant is'} near a limit.` };
   if (problems.length) return { kind: 'work', text: `Everything works. ${many(problems.length - near, 'thing is', 'things are')} being repaired.` };
@@ -80,8 +79,8 @@ function Verdict({ problems, nodes, buckets, archive }: { problems?: Problem[]; 
 }
 
 /** linkOf leads to the tenant, the set or the node that a problem is about, if it is about one. */
-export function linkOf({ sets = [], nodes = [], tenant }: Problem): { text: string; address: string } | undefined {
-  if (tenant && mayChange()) return { text: 'Change the limit', address: to('tenants', { limits: tenant }) };
+export function linkOf({ id, sets = [], nodes = [], tenant }: Problem): { text: string; address: string } | undefined {
+  if (tenant && /^(excess|near)/.test(id) && mayChange()) return { text: 'Change the limit', address: to('tenants', { limits: tenant }) };
   if (tenant && sender.value?.may.includes('query')) return { text: 'See its metrics', address: to('metrics', sender.value.header ? { tenant } : {}) };
   if (sets.length) return { text: sets.length > 1 ? 'Show the first set' : 'Show the set', address: to('cluster', { set: String(sets[0]) }) };
   return nodes.length === 1 ? { text: 'Show its sets', address: to('cluster', { node: nodes[0]! }) } : undefined;
