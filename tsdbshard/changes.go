@@ -103,6 +103,7 @@ func (c *changes) after(index uint64) (times []quorate.TimeRange) {
 type SampleState struct {
 	origin *origin // nil for a sealed set
 	number uint64  // the applied index, or a hash of the IDs of the deletions since the seal
+	file   uint64  // the beginning of a sealed file's hash
 }
 
 // SampleState returns the state of the view's samples.
@@ -129,10 +130,10 @@ func (v *View) Set() quorate.ReplicaSetID { return v.shard.cfg.Set }
 // Set returns the view's set.
 func (v *SealedView) Set() quorate.ReplicaSetID { return v.sealed.cfg.Set }
 
-// SampleState returns the state of the view's samples. Only deletions change the
-// samples of a sealed set.
+// SampleState returns the state of the view's samples. Deletions change the samples of
+// a sealed set. So does a recovery, after which the set is sealed with another file.
 func (v *SealedView) SampleState(tenant quorate.TenantID) SampleState {
-	var s SampleState
+	s := SampleState{file: binary.LittleEndian.Uint64(v.sealed.file.Hash[:])}
 	if mask := v.masks.of(tenant); mask != nil {
 		var ids []byte
 		for i := range mask.deletions {

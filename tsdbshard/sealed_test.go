@@ -91,6 +91,22 @@ func TestProtocol23AViewWithoutADescriptorOutlivesItsFile(t *testing.T) {
 	require.NoError(t, sets[2].Close())
 }
 
+// A recovery opens a sealed set again, under the same ID.
+func TestASetThatIsSealedWithAnotherFileHasChanged(t *testing.T) {
+	viewWith := func(v float64) *SealedView {
+		r := newRig(t, t.TempDir(), openRange(0, 100))
+		r.write(oneFloat(10, v))
+		r.seal(wire.Seal{Intent: 1})
+		view, err := r.canonical(nil).View(nil)
+		require.NoError(t, err)
+		t.Cleanup(view.Close)
+		return view
+	}
+	state := viewWith(1).SampleState(1)
+	require.Empty(t, viewWith(1).ChangedSince(1, state))
+	require.Equal(t, anyTime, viewWith(2).ChangedSince(1, state))
+}
+
 func TestTenantsThatASealedSetDoesNotHave(t *testing.T) {
 	_, s := sealedRig(t)
 	tenants := []quorate.TenantID{1, 99}
