@@ -36,8 +36,8 @@ groups:
   - alert: QuorateWritesFailing
     # The standby of a healthy HA pair gets 503 between the elected server's scrapes.
     expr: |
-      sum by (cluster) (rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_pairs_deferred_requests_total[5m]))
-        / sum by (cluster) (rate(quorate_remote_write_requests_total[5m])) > 0.05
+      sum by (cluster) (rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_remote_write_standby_requests_total[5m]))
+        / sum by (cluster) (rate(quorate_remote_write_requests_total[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])) > 0.05
     for: 5m
     labels: {severity: critical}
     annotations:

@@ -85,13 +85,14 @@ tests:
         summary: Some shards have no quorum.
         description: "ReplicaSets without a leader: 2. Their samples are neither stored nor readable."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratesetswithoutleader
-# A tenth of the requests fails.
+# A tenth of the requests fails, for lack of the metadata leader. The waits of a standby do not count.
 - name: QuorateWritesFailing
   interval: 1m
   input_series:
-  - {series: 'quorate_remote_write_requests_total{instance="a", code="204"}', values: '0+50x15'}
-  - {series: 'quorate_remote_write_requests_total{instance="a", code="503"}', values: '0+50x15'}
-  - {series: 'quorate_pairs_deferred_requests_total{instance="a"}', values: '0+40x15'}
+  - {series: 'quorate_remote_write_requests_total{instance="a", code="204"}', values: '0+90x15'}
+  - {series: 'quorate_remote_write_requests_total{instance="a", code="503"}', values: '0+410x15'}
+  - {series: 'quorate_pairs_deferred_requests_total{instance="a"}', values: '0+410x15'}
+  - {series: 'quorate_remote_write_standby_requests_total{instance="a"}', values: '0+400x15'}
   alert_rule_test:
   - alertname: QuorateWritesFailing
     eval_time: 15m

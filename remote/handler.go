@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
@@ -153,6 +154,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) finish(ctx context.Context, address string, o outcome, start time.Time) {
 	code := status(o.err)
 	h.metrics.answered(o.version, code, h.config.Now().Sub(start))
+	if errors.Is(o.err, haclaim.ErrStandby) {
+		h.metrics.standby.Inc()
+	}
 	if o.err != nil {
 		h.log(ctx, address, o, code)
 	}

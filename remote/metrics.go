@@ -22,6 +22,8 @@ type metrics struct {
 	refusedStored prometheus.Counter
 	// refusedExemplars counts the exemplars that the Appender refused.
 	refusedExemplars prometheus.Counter
+	// standby counts the requests whose only error is haclaim.ErrStandby.
+	standby prometheus.Counter
 	// leftOut counts the samples that a tenant's options exclude.
 	leftOut      prometheus.Counter
 	wireBytes    prometheus.Counter
@@ -35,6 +37,10 @@ func newMetrics(r prometheus.Registerer, bytes, requests *budget) (*metrics, err
 			Name: "quorate_remote_write_requests_total",
 			Help: "Remote write requests answered, by protocol version and status code.",
 		}, []string{"version", "code"}),
+		standby: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "quorate_remote_write_standby_requests_total",
+			Help: "Remote write requests answered with 503 only because an HA standby waits for the elected replica's next samples.",
+		}),
 		dup: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_remote_write_duplicate_rows_total",
 			Help: "Rows of remote write requests that were already stored with identical bits.",
@@ -80,7 +86,7 @@ func newMetrics(r prometheus.Registerer, bytes, requests *budget) (*metrics, err
 		Name: "quorate_remote_write_inflight_requests",
 		Help: "Remote write requests being parsed and stored.",
 	}, func() float64 { return float64(requests.used.Load()) })
-	if err := instruments.Register(r, m.requests, rows, m.dup, m.leftOut, refused, size, inflightBytes, inflightRequests, m.duration); err != nil {
+	if err := instruments.Register(r, m.requests, m.standby, rows, m.dup, m.leftOut, refused, size, inflightBytes, inflightRequests, m.duration); err != nil {
 		return nil, fmt.Errorf("register metrics of remote write: %w", err)
 	}
 	return m, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -67,9 +68,9 @@ func warn(result wire.WriteResult, r *refusals) string {
 }
 
 // stronger returns the error on which the sender must act, which is the one with the
-// higher status code. Of equals it returns the first.
+// higher status code. Of equals it returns the first, unless that is only a standby's wait.
 func stronger(a, b error) error {
-	if status(b) > status(a) {
+	if first, second := status(a), status(b); second > first || second == first && errors.Is(a, haclaim.ErrStandby) {
 		return b
 	}
 	return a

@@ -67,7 +67,9 @@ type screen struct {
 	verdict *haclaim.Verdict
 	// removed counts the removed rows.
 	removed [fates]rows
-	err     error // the first of the withheld samples
+	// err is the strongest error of the withheld samples, and withholder the last verdict in it.
+	err        error
+	withholder *haclaim.Verdict
 }
 
 // run moves the rows that stay to the front of their columns.
@@ -159,8 +161,8 @@ func (s *screen) fateOf(t int64) fate {
 		})
 		return refused
 	case err != nil:
-		if s.err == nil {
-			s.err = err
+		if s.withholder != s.verdict {
+			s.err, s.withholder = stronger(s.err, err), s.verdict
 		}
 		return withheld
 	case !s.keeps(t):

@@ -4,6 +4,7 @@ package haclaim
 
 import (
 	"context"
+	"errors"
 	"math"
 
 	"github.com/quorate/quorate"
@@ -45,6 +46,10 @@ type Claim struct {
 
 	Verdict Verdict
 }
+
+// ErrStandby is in a Verdict's error if its sender only waits for the elected replica's next
+// samples. That happens in a healthy pair, so it is no failure.
+var ErrStandby = errors.New("the standby must keep its samples")
 
 // Verdict says what happens to the samples of a claim. The zero value stores all.
 type Verdict struct {

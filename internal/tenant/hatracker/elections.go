@@ -220,8 +220,8 @@ func (e *Elections) standBy(ctx context.Context, r *replica, election *metasvc.E
 			return 0, err
 		}
 	}
-	return 0, e.deferred("cluster %q: the samples of the elected replica %q have not reached %s yet, so replica %q must keep its own",
-		r.group, election.Current().Replica, quorate.FormatTime(r.last()), r.name)
+	return 0, e.deferred("cluster %q, replica %q: the elected replica %q has not reached %s yet, so %w",
+		r.group, r.name, election.Current().Replica, quorate.FormatTime(r.last()), haclaim.ErrStandby)
 }
 
 func (e *Elections) command(r *replica) metasvc.Elect {

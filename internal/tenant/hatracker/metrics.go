@@ -20,7 +20,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		}),
 		deferred: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_pairs_deferred_requests_total",
-			Help: "Write requests that were answered with 503 because the elected replica of their HA cluster is silent or behind, or another one is being elected.",
+			Help: "Write requests that were answered with 503 because the elected replica of their HA cluster is silent or behind, another one is being elected, or this node does not reach the metadata leader.",
 		}),
 	}
 	return m, instruments.Register(reg, m.elections, m.deferred)

@@ -1,6 +1,7 @@
 package hatracker_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -68,6 +69,22 @@ func TestProtocol28AnElectionOvertakesARequest(t *testing.T) {
 		}
 		if err := decide(t, elections, request(claim("eu", "a", 2000))).Err; quorate.KindOf(err) != quorate.Unavailable {
 			t.Errorf("while another replica is being elected, the answer is %v", err)
+		}
+	})
+}
+
+func TestAStandbysWaitDiffersFromALostLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newCluster(t, 1, 1).nodes[0]
+		pass(10 * time.Second)
+		decide(t, n.elections, request(claim("eu", "a", time.Now().UnixMilli())))
+		for _, cut := range []bool{false, true} {
+			n.cut.Store(cut)
+			pass(20 * time.Second)
+			err := decide(t, n.elections, request(claim("eu", "b", time.Now().UnixMilli()))).Err
+			if quorate.KindOf(err) != quorate.Unavailable || errors.Is(err, haclaim.ErrStandby) == cut {
+				t.Errorf("cut off: %t; the answer is %v", cut, err)
+			}
 		}
 	})
 }
