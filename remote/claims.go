@@ -173,6 +173,9 @@ func (s *screen) lookUp(doubts []haclaim.Doubt, series []int) {
 	err := s.handler.config.Deduplicator.LookUp(s.ctx, &s.claims.Request, doubts)
 	if err != nil {
 		err = quorate.Errorf(quorate.Unavailable, "look up the other HA replica's samples: %w", err)
+		for i := range s.claims.Claims { // all of them, since claims may share a verdict
+			s.claims.Claims[i].Verdict.Stored = nil
+		}
 	}
 	for i, d := range doubts {
 		s.claims.missing[series[i]], d.Claim.Verdict.Err = d.Times, err

@@ -48,3 +48,13 @@ func TestAStandbysWaitCountsOnceAndHidesNoFailure(t *testing.T) {
 		require.Equal(t, want, int(testutil.ToFloat64(h.metrics.standby)), clusters)
 	}
 }
+
+func TestSamplesWhoseLookupFailsAreNotReportedAsStored(t *testing.T) {
+	reports := 0
+	stored := func() { reports++ }
+	v := verdicts{"eu": {Stored: stored}, "old": {Stored: stored, Fate: func(int64) haclaim.Fate { return haclaim.LookUp }}}
+	v.send(t, "old eu", http.StatusServiceUnavailable)
+	require.Zero(t, reports)
+	v.send(t, "eu", http.StatusNoContent)
+	require.Equal(t, 1, reports)
+}
