@@ -32,12 +32,13 @@ type PairBeat struct {
 	HasSpans      bool
 }
 
-// StoredSpan returns Stored, or for an older version all time up to Newest.
+// StoredSpan returns Stored, or for an older version only the time Newest. Nodes keep the start of
+// a span, so a guess at it would outlast the upgrade.
 func (p PairBeat) StoredSpan() SampleSpan {
-	if p.HasSpans {
+	if p.HasSpans || p.Newest == math.MinInt64 {
 		return p.Stored
 	}
-	return SampleSpan{math.MinInt64, p.Newest + 1}
+	return SampleSpan{p.Newest, p.Newest + 1}
 }
 
 // SampleSpan is a range of sample times in ms. End is exclusive.

@@ -181,7 +181,8 @@ func TestSpansOfNodesAreJoined(t *testing.T) {
 		"they overlap":      {PairBeat{HasSpans: true, Stored: SampleSpan{15, 30}}, SampleSpan{10, 30}},
 		"they are apart":    {PairBeat{HasSpans: true, Stored: SampleSpan{25, 30}}, SampleSpan{25, 30}},
 		"nothing is stored": {PairBeat{HasSpans: true, Newest: 50}, SampleSpan{10, 20}},
-		"an older version":  {PairBeat{Newest: 50}, SampleSpan{math.MinInt64, 51}},
+		"an older version":  {PairBeat{Newest: 50}, SampleSpan{50, 51}},
+		"only early ones":   {PairBeat{Newest: math.MinInt64}, SampleSpan{10, 20}},
 	} {
 		beats := []Heartbeat{{Pairs: []PairBeat{{HasSpans: true, Stored: SampleSpan{10, 20}}}}, {Pairs: readPairs(pairMessages([]PairBeat{tc.other}))}}
 		if last, _ := LastHeard(slices.Values(beats), 0, 0, time.Time{}); last.StoredSpan() != tc.want {
