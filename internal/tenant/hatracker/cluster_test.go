@@ -223,6 +223,8 @@ type store struct {
 	at map[int64]string
 	// filled are the samples that a lookup let in. The owner of their period may still send its own.
 	filled map[int64]bool
+	// read is the total length of the ranges of all queriers.
+	read time.Duration
 }
 
 func (s *store) add(t int64, replica string, fills bool) {
@@ -238,6 +240,7 @@ func (s *store) add(t int64, replica string, fills bool) {
 func (s *store) querier(_ context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.read += time.Duration(maxt-mint) * time.Millisecond
 	series := &prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: "up"}}}
 	for _, t := range slices.Sorted(maps.Keys(s.at)) {
 		if mint <= t && t <= maxt {

@@ -1,9 +1,11 @@
 package hatracker
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
@@ -14,13 +16,35 @@ import (
 	"github.com/quorate/quorate/internal/tenant/haclaim"
 )
 
+// apart is the distance from which samples get lookups of their own. Otherwise, one sample with a
+// wrong time would make a request read the whole history of its series, and time out at each retry.
+const apart = time.Hour
+
 // LookUp implements haclaim.Judge. It keeps the samples that fall into a gap of their series.
 func (e *Elections) LookUp(ctx context.Context, r *haclaim.Request, doubts []haclaim.Doubt) error {
-	gap := timingOf(r).gap().Milliseconds()
-	series, mint, maxt := make(lookup.Series, len(doubts)), int64(math.MaxInt64), int64(math.MinInt64)
+	rest := make([]*haclaim.Doubt, len(doubts))
+	for i := range doubts {
+		rest[i] = &doubts[i]
+	}
+	slices.SortFunc(rest, func(a, b *haclaim.Doubt) int { return cmp.Compare(a.Times[0], b.Times[0]) })
+	for len(rest) > 0 {
+		n, mint, maxt := 1, rest[0].Times[0], slices.Max(rest[0].Times)
+		for ; n < len(rest) && rest[n].Times[0] < maxt+apart.Milliseconds(); n++ {
+			maxt = max(maxt, slices.Max(rest[n].Times))
+		}
+		if err := e.lookUpRange(ctx, r, rest[:n], mint, maxt); err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	return nil
+}
+
+// lookUpRange resolves doubts whose samples are from mint to maxt.
+func (e *Elections) lookUpRange(ctx context.Context, r *haclaim.Request, doubts []*haclaim.Doubt, mint, maxt int64) error {
+	gap, series := timingOf(r).gap().Milliseconds(), make(lookup.Series, len(doubts))
 	for i, d := range doubts {
 		series.Add(d.Labels, i)
-		mint, maxt = min(mint, d.Times[0]), max(maxt, d.Times[len(d.Times)-1])
 	}
 	mint, maxt = max(mint, math.MinInt64+gap)-gap, min(maxt, math.MaxInt64-gap)+gap
 	q, err := e.querier(ctx, r.Tenant, mint, maxt)
@@ -30,7 +54,7 @@ func (e *Elections) LookUp(ctx context.Context, r *haclaim.Request, doubts []hac
 	defer q.Close() //nolint:errcheck // all data has been read
 	known := make([]bool, len(doubts))
 	err = series.Times(ctx, q, mint, maxt, func(i int, stored []int64) {
-		d := &doubts[i]
+		d := doubts[i]
 		d.Times = slices.DeleteFunc(d.Times, func(t int64) bool { return hasCopy(stored, t, gap) })
 		if known[i] = len(stored) > 0; known[i] && len(d.Times) > 0 {
 			e.filling.note(senderOf(r, d.Claim), e.now())
@@ -40,8 +64,8 @@ func (e *Elections) LookUp(ctx context.Context, r *haclaim.Request, doubts []hac
 		return err
 	}
 	unknown := make(map[*haclaim.Claim][]*haclaim.Doubt)
-	for i := range doubts {
-		if d := &doubts[i]; !known[i] {
+	for i, d := range doubts {
+		if !known[i] {
 			unknown[d.Claim] = append(unknown[d.Claim], d)
 		}
 	}
