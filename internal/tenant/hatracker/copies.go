@@ -88,14 +88,12 @@ func hasCopy(stored []int64, t, gap int64) bool {
 // that its own replica has sent, so they are dropped if the group has other samples of that time.
 // That does not hold for a sender that is filling a gap, since these samples may be its own.
 func (e *Elections) judgeUnknown(ctx context.Context, q storage.Querier, r *haclaim.Request, c *haclaim.Claim, doubts []*haclaim.Doubt) error {
-	first, last := int64(math.MaxInt64), int64(math.MinInt64)
-	for _, d := range doubts {
-		first, last = min(first, d.Times[0]), max(last, d.Times[len(d.Times)-1])
-	}
+	probes := probesOf(doubts, timingOf(r).gap().Milliseconds())
+	first, last := probes[0], probes[len(probes)-1]
 	from, election := senderOf(r, c), e.meta.Map().Election(r.Tenant, c.Cluster)
-	drop := election != nil && last < election.Current().From && !e.filling.has(from)
+	drop := election != nil && last < election.Current().From && !e.filling.has(from) && len(probes) <= maxProbes
 	group := &labels.Matcher{Type: labels.MatchEqual, Name: r.Options.ClusterLabel, Value: c.Cluster}
-	for _, t := range []int64{first, last} {
+	for _, t := range probes {
 		if !drop {
 			break
 		}
@@ -114,6 +112,26 @@ func (e *Elections) judgeUnknown(ctx context.Context, q storage.Querier, r *hacl
 	e.warn(r, "%d series that only replica %q of HA cluster %q has are dropped, because another replica was stored at %s; to store them, send them with the header %s",
 		len(doubts), c.Replica, c.Cluster, quorate.FormatTime(first), quorate.ImportHeader)
 	return nil
+}
+
+// maxProbes limits the reads of judgeUnknown. Series that need more are stored.
+const maxProbes = 8
+
+// probesOf returns the first and the last time of the samples, and so many others that each sample
+// is at one of them, or between two that are at most gap apart.
+func probesOf(doubts []*haclaim.Doubt, gap int64) (probes []int64) {
+	times := make([]int64, 0, len(doubts))
+	for _, d := range doubts {
+		times = append(times, d.Times...)
+	}
+	slices.Sort(times)
+	times = slices.Compact(times)
+	for i, t := range times {
+		if i == 0 || i == len(times)-1 || times[i+1] > probes[len(probes)-1]+gap {
+			probes = append(probes, t)
+		}
+	}
+	return probes
 }
 
 // hasSample reports whether any matching series has a sample from mint to maxt.

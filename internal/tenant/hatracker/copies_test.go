@@ -34,3 +34,16 @@ func TestAStrayTimeDoesNotWidenALookup(t *testing.T) {
 		require.Equal(t, 2*150*time.Second+time.Second, c.store.read, "two ranges, with 75 s on each side")
 	})
 }
+
+func TestASeriesThatSpansAGapOfAnEndedPeriodIsStored(t *testing.T) {
+	play(t, 1, []*prometheus{{name: "a"}, {name: "b"}}, func(s scene) {
+		s.servers["a"].off.Store(true)
+		pass(2 * time.Minute)
+		s.store.add(0, "a", false)
+		s.store.add(600_000, "a", false)
+		s.servers["b"].off.Store(true)
+		pass(6 * time.Minute) // the nodes forget whether b has filled a gap
+		require.Empty(t, s.nodes[0].lookUp("other", 0, 600_000))
+		require.Contains(t, s.nodes[0].lookUp("other", 0, 300_000, 600_000), int64(300_000))
+	})
+}
