@@ -153,7 +153,9 @@ func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	awaitSealedFiles(t, 6, nodes...)
 	backUp(t, n, "early")
 	require.NoError(t, nodes[2].Close())
-	write(t, n, "acme", old.Add(day+time.Hour), fourJobs...)
+	backUp(t, n, "without")
+	write(t, n, "acme", old.Add(day+time.Second), fourJobs...)
+	s.clock.Move(2 * time.Minute) // a seal waits a minute for a silent node
 	n.client().Seal(t, old.Add(day), nil)
 	write(t, n, "later", s.clock.Now(), fourJobs...)
 	backUp(t, n, "later")
