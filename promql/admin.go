@@ -85,6 +85,12 @@ func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
 // checkBodyIsForm rejects a body whose parameters were not read, because they may narrow a deletion.
 // It accepts the empty JSON that some clients send with every POST.
 func checkBodyIsForm(r *http.Request) error {
+	notAForm := quorate.Errorf(quorate.Invalid, "the body is not a form: send parameters in the URL, or as application/x-www-form-urlencoded")
+	for name := range r.PostForm {
+		if strings.Contains(name, `"`) { // curl sends JSON with the type of a form
+			return notAForm
+		}
+	}
 	if r.Body == nil || len(r.PostForm) > 0 {
 		return nil
 	}
@@ -93,7 +99,7 @@ func checkBodyIsForm(r *http.Request) error {
 	if text := strings.TrimSpace(string(body)); err == nil && len(body) < enough && (text == "" || text == "{}" || text == "null") {
 		return nil
 	}
-	return quorate.Errorf(quorate.Invalid, "the body is not a form: send parameters in the URL, or as application/x-www-form-urlencoded")
+	return notAForm
 }
 
 // serveCleanTombstones responds after the space is free.

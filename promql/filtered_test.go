@@ -73,6 +73,7 @@ func TestADeletionRejectsABodyThatItWouldIgnore(t *testing.T) {
 	for contentType, body := range map[string]string{"": "extra_label=a=b", "text/plain": "end=1", "application/json": `{"extra_label": "a=b"}`} {
 		s.do(t, http.MethodPost, path, body, "Content-Type", contentType).refuses(t, http.StatusBadRequest, "bad_data", "not a form")
 	}
+	s.do(t, http.MethodPost, path, `{"end": 1}`, "Content-Type", "application/x-www-form-urlencoded").refuses(t, http.StatusBadRequest, "bad_data", "not a form")
 	s.do(t, http.MethodPost, path, "{}\n", "Content-Type", "application/json")
 	a.expects(t, `delete of tenant 1 from ever to ever: [__name__="up"]`)
 }
@@ -83,4 +84,8 @@ func TestAMalformedContentTypeHidesNoMalformedFilter(t *testing.T) {
 		s.do(t, http.MethodPost, "/api/v1/query?"+inURL, body, "Content-Type", "application/x-www-form-urlencoded; charset").
 			refuses(t, http.StatusBadRequest, "bad_data", "escape")
 	}
+}
+
+func TestTheCountsOfSeriesRejectAnotherTime(t *testing.T) {
+	serve(t).do(t, http.MethodGet, "/api/v1/status/tsdb?date=2026-01-01", "").refuses(t, http.StatusBadRequest, "bad_data", "current series")
 }

@@ -63,6 +63,10 @@ func (a *API) serveTSDBStatus(w http.ResponseWriter, r *http.Request) {
 		a.refuse(w, quorate.Errorf(quorate.Invalid, "limit %q must be a number from 1 to %d", r.FormValue("limit"), maxStatsLimit))
 		return
 	}
+	if r.FormValue("date")+r.FormValue("start")+r.FormValue("end") != "" { // VictoriaMetrics counts another day then
+		a.refuse(w, quorate.Errorf(quorate.Invalid, "date, start and end cannot be obeyed: this endpoint counts the current series"))
+		return
+	}
 	if r.Form.Has("match[]") || r.Form.Has("by") || len(filterOf(r.Context())) > 0 {
 		a.serveSeriesCount(w, r, limit)
 		return
