@@ -20,7 +20,7 @@ func TestEveryQueryParsesAndKeepsToTheChosenNodes(t *testing.T) {
 	if len(queries) < 50 {
 		t.Fatalf("%d queries found, want those of every panel", len(queries))
 	}
-	ofLeader := regexp.MustCompile(`quorate_meta_|quorate_archive_(complete|point|waiting|cold|missing|collection)_`)
+	ofLeader := regexp.MustCompile(`quorate_meta_|quorate_archive_(complete|point|waiting|cold|missing|collection|forks)`)
 	for _, q := range queries {
 		if _, err := q.Parse(); err != nil {
 			t.Error(err)

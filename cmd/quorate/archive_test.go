@@ -133,3 +133,16 @@ func TestAnArchiveIsListedAndVerifiedWithoutAServer(t *testing.T) {
 	require.Equal(t, exitUsage, code, output)
 	require.Contains(t, output, "does not exist")
 }
+
+func TestACheckFailsUntilTheLossOfABackupIsAccepted(t *testing.T) {
+	t.Parallel()
+	s, m, _ := archivedServer(t)
+	pieces, err := filepath.Glob(strings.TrimPrefix(s.Archive.URL, "file://") + "/*/sets/*/*.qlog")
+	require.NoError(t, err)
+	for _, path := range pieces {
+		require.NoError(t, os.Remove(path))
+	}
+	m.answers(t, "archive check", 1, "--accept-loss")
+	m.answers(t, "archive check --accept-loss", 0, "the backups good")
+	m.answers(t, "archive check", 0, "The newest point is complete until")
+}

@@ -94,7 +94,7 @@ func TestWrongArgumentsOfAToolHaveACodeOfTheirOwn(t *testing.T) {
 		"a metric's name for all series":  {[]string{"import", "--add-label=__name__=up", "x"}, "want NAME=VALUE", exitUsage},
 		"a label with two values":         {[]string{"import", "--add-label=a=1", "--add-label=a=2", "x"}, "the label a is given twice", exitUsage},
 		"a replacement without an admin":  {[]string{"import", "--replace", "x"}, "--admin-url", exitUsage},
-		"a bad time":                      {[]string{"import", "--from=2026-11-20", "x"}, `"2026-11-20" is not a time such as 2026-11-20T00:00:00Z`, exitUsage},
+		"a bad time":                      {[]string{"import", "--from=20.11.2026", "x"}, `"20.11.2026" is`, exitUsage},
 		"a path that is not there":        {[]string{"import", "--state=", t.TempDir() + "/x"}, "no such file", exitFailed},
 		"an export without an output":     {[]string{"export", "--from=1", "--to=2"}, "--output", exitUsage},
 		"a span of days":                  {[]string{"export", "--from=2", "--to=1", "--output=x", "--block-span=1d"}, "is empty", exitUsage},
@@ -195,7 +195,7 @@ func TestEveryFlagOverridesItsSetting(t *testing.T) {
 		DataDir: value("d"), HTTPListen: value("127.0.0.1:1"), Admin: value("127.0.0.1:2"),
 		NodeName: value("n"), PeerListen: value("127.0.0.1:3"), Join: value("127.0.0.1:4"), Expect: value("1"),
 		Zone: value("z"), Replicas: value("3"), LogLevel: value("warn"), LogFormat: value("json"),
-		ArchiveURL: value("s3://a"), ArchiveOptions: value("o"), RestoreFrom: value("s3://r"), RestoreBefore: value("9"), RestoreBackup: value(""), RestoreTenant: value("t"),
+		ArchiveURL: value("s3://a"), ArchiveOptions: value("o"), RestoreFrom: value("s3://r"), RestoreBefore: value("9"), RestoreBackup: value(""), RestorePoint: value(""), RestoreTenant: value("t"),
 	}
 	got, err := config.Load("", line.overrides()...)
 	if err != nil {
