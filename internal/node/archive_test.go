@@ -353,7 +353,7 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testin
 	n.client().Seal(t, s.clock.Now().Add(-3*day), nil)
 	awaitSealedFiles(t, 0, n)
 	require.NoError(t, n.Close())
-	object := s.objects(n, "sets/*/*.qblock")[0]
+	object := s.objects(withoutTrash(t, n), "sets/*/*.qblock")[0]
 	whole, err := os.ReadFile(object)
 	require.NoError(t, err)
 	flipByte(t, object)

@@ -49,6 +49,23 @@ func (s *site) withColdDay() *Node {
 	return n
 }
 
+// withoutTrash empties the trash of a stopped node, which has the files of its cold days.
+func withoutTrash(t *testing.T, n *Node) *Node {
+	t.Helper()
+	removeFile(t, filepath.Join(n.settings.DataDir, "trash"))
+	return n
+}
+
+func TestProtocol44ALostColdFileIsUploadedFromTheTrash(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	n := s.withColdDay()
+	removeFile(t, s.objects(n, "sets/*/*.qblock")[0])
+	n = s.start(n.settings)[0]
+	awaitAllRight(t, n)
+	require.Len(t, exported(t, n, "acme"), 8)
+}
+
 func TestProtocol44WhatTheArchiveLosesIsUploadedAgainBeforeAnythingIsClaimed(t *testing.T) {
 	t.Parallel()
 	shorten := func(t *testing.T, path string) { t.Helper(); require.NoError(t, os.Truncate(path, 3)) }
@@ -94,7 +111,7 @@ func TestProtocol44WhatTheArchiveLosesIsUploadedAgainBeforeAnythingIsClaimed(t *
 func TestProtocol44ALostMarkerIsNoLockOutAndAnEmptiedArchiveHasAWayOut(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
-	n := s.withColdDay()
+	n := withoutTrash(t, s.withColdDay())
 	removeFile(t, s.objects(n, "marker-*")[0])
 	n = s.start(n.settings)[0]
 	require.Len(t, exported(t, n, "acme"), 8)
@@ -105,7 +122,7 @@ func TestProtocol44ALostMarkerIsNoLockOutAndAnEmptiedArchiveHasAWayOut(t *testin
 	n = s.start(n.settings)[0]
 	require.Equal(t, "quorate ctl archive check", awaitProblem(t, n, "archive/away", true).Command)
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/check", nil)
-	require.Contains(t, text, "so are 1 cold sets", status)
+	require.Contains(t, text, "1 cold sets", status)
 	require.Contains(t, checkArchive(t, n, "accept_loss=true").Incomplete, "neither the archive nor a node")
 	recoverAsTold(t, n, awaitProblem(t, n, "archive/lost", true))
 	awaitAllRight(t, n)
@@ -115,7 +132,7 @@ func TestProtocol44ALostMarkerIsNoLockOutAndAnEmptiedArchiveHasAWayOut(t *testin
 func TestProtocol44AFailedReadOfAColdFileIsReportedUntilItIsBack(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
-	n := s.start(s.withColdDay().settings)[0]
+	n := s.start(withoutTrash(t, s.withColdDay()).settings)[0]
 	awaitAllRight(t, n)
 	object := s.objects(n, "sets/*/*.qblock")[0]
 	require.NoError(t, os.Rename(object, object+".aside"))

@@ -68,7 +68,7 @@ func (s *Service) adopt(ctx context.Context, acceptLoss bool) error {
 		return err
 	case !acceptLoss:
 		return quorate.Errorf(quorate.Unavailable, "%w. If it was emptied for good, add --accept-loss: the nodes upload what they have. "+
-			"The earlier points and backups are lost then, and so are %d cold sets", err, archive.Count(m).Cold.Sets)
+			"All earlier points and backups are lost then. So are the %d cold sets (quorate ctl buckets list), unless a node's trash still has them", err, archive.Count(m).Cold.Sets)
 	}
 	s.cfg.Logger.Warn("a folder without the marker is adopted as the archive", "url", folder.String())
 	return folder.PutMarker(ctx, m.Cluster.Archive.Marker)

@@ -385,11 +385,18 @@ func (m *Manager) Log(set quorate.ReplicaSetID) (_ *raftset.Group, ok bool) {
 	return h.group, ok && h.group != nil && !hasFailed(h.group) && !h.outvoted
 }
 
-// OpenBlock opens a block of a replica on this node's disk. The error wraps fs.ErrNotExist if it is not there.
+// OpenBlock opens a block of a replica on this node's disk, or in its trash: the archive may lose a
+// file just after its set has cooled. The error wraps fs.ErrNotExist if it is not there.
 func (m *Manager) OpenBlock(set quorate.ReplicaSetID, name string) (*os.File, error) {
 	var own metasvc.Member // by the map, since the replica may not be open yet
 	if record := m.cfg.Client.Map().Set(set); record != nil {
 		own, _ = record.MemberOn(m.cfg.Node)
 	}
-	return os.Open(filepath.Join(setDir(m.cfg.DataDir, set, own.Replica), name))
+	f, err := os.Open(filepath.Join(setDir(m.cfg.DataDir, set, own.Replica), name))
+	if errors.Is(err, fs.ErrNotExist) {
+		if trashed, found := m.trash.open(own.Replica, name); found {
+			return trashed, nil
+		}
+	}
+	return f, err
 }

@@ -80,6 +80,20 @@ func (t *trash) newEntry(set setID, replica quorate.ReplicaID) (string, error) {
 	}
 }
 
+// open opens a block that a replica has given up, if the trash still has it.
+func (t *trash) open(replica quorate.ReplicaID, name string) (_ *os.File, found bool) {
+	entries, _ := os.ReadDir(t.dir) // without them, nothing is found
+	for _, e := range slices.Backward(entries) {
+		if entry, ok := parseTrashName(e.Name()); !ok || entry.replica != replica {
+			continue
+		}
+		if f, err := os.Open(filepath.Join(t.dir, e.Name(), trashedSets, name)); err == nil {
+			return f, true
+		}
+	}
+	return nil, false
+}
+
 // markReplaced allows trim to delete an entry. It leaves those alone that are kept for salvage.
 func (t *trash) markReplaced(entry string) error {
 	if filepath.Dir(entry) != t.dir {
