@@ -58,6 +58,8 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	write(t, n, "other", s.clock.Now().Add(-5*day), "b")
 	checkArchive(t, n, "")
 	require.Equal(t, "quorate ctl archive take-back", awaitProblem(t, n, "archive/fork", true).Command)
+	_, answer := n.client().Request(t, http.MethodGet, "/api/v1/query?query=m", nil, "X-Scope-OrgID", "acme")
+	require.Contains(t, answer, "samples_in_archive")
 	require.NoError(t, n.Close())
 
 	n = s.start(olderAgain)[0]

@@ -120,3 +120,8 @@ func (f Fork) precedes(other Fork) bool {
 func (h *History) Keeps(f Fork) bool {
 	return slices.ContainsFunc(h.Forks, func(known Fork) bool { return f.Is(known) || f.precedes(known) })
 }
+
+// MayLackWrites reports whether a fork may have writes that this cluster has acknowledged.
+func (h *History) MayLackWrites() bool {
+	return slices.ContainsFunc(h.Forks, func(f Fork) bool { return f.Cause != ForkRival || f.State != ForkKept })
+}

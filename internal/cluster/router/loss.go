@@ -1,6 +1,7 @@
 package router
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate"
@@ -24,5 +25,13 @@ func (p *pinning) warnOfLoss(mint int64) {
 	}
 	if sets > 0 {
 		p.result.warnings.Add(fmt.Errorf("samples_lost: %d of the %d sets that were read have lost samples of %v, and went on without them", sets, len(p.wants), lost))
+	}
+}
+
+// warnOfForks adds a warning while the archive has writes of the cluster's own past that it may lack
+// (PROTOCOL 43). Their times are not known.
+func (p *pinning) warnOfForks() {
+	if c := p.m.Cluster; c != nil && c.History.MayLackWrites() {
+		p.result.warnings.Add(errors.New("samples_in_archive: the answer may lack samples that are not taken back from the archive yet"))
 	}
 }

@@ -79,6 +79,7 @@ func (p *pinning) pin(ctx context.Context, mint, maxt int64) error {
 	}
 	p.warn(found)
 	p.warnOfLoss(mint)
+	p.warnOfForks()
 	if p.partial {
 		return errors.Join(errs...) // retriable as long as another attempt may mend one
 	}
