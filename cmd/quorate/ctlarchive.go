@@ -69,7 +69,7 @@ func describeArchive(s admin.ArchiveStatus) string {
 		f.add("cold sets", "%s", amount(s.Files.Cold))
 	}
 	if s.Forks > 0 {
-		f.add("forks", "%d, with writes that the cluster may lack; see quorate ctl archive take-back", s.Forks)
+		f.add("forks", "%d, with writes that the cluster and its newest point may lack; see quorate ctl archive take-back", s.Forks)
 	}
 	if s.Fetching > 0 {
 		f.add("being fetched", "%d sets, which need the archive until then", s.Fetching)
@@ -99,6 +99,9 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 	}
 	if !r.Checked.IsZero() {
 		f.add("checked", "%s", ago(r.Checked))
+	}
+	if len(r.Lost) > 0 {
+		f.add("lost", "the files of %d sealed sets, which count as waiting; see quorate ctl status", len(r.Lost))
 	}
 	if r.Losses.Objects > 0 {
 		f.add("lost", "%v", r.Losses)

@@ -68,7 +68,7 @@ func (*ctlArchiveTakeBack) Help() string {
 }
 
 func (c *ctlArchiveTakeBack) run(ctx context.Context, p process) error {
-	const plan = "Nothing was changed. Add --yes to write these samples to the cluster. Those that were deleted in only one history stay or come back.\n" +
+	const plan = "Nothing was changed. Add --yes to write these samples to the cluster. Then repeat the deletions that were made since the fork.\n" +
 		"If they are not wanted, run \"quorate ctl archive give-up\".\n"
 	return c.settle(ctx, p, "archive/take-back", c.accepted(url.Values{}), plan, func(f admin.Forks) string { return describeTaking(f, c.AcceptLoss) })
 }
@@ -103,7 +103,7 @@ func describeTaking(f admin.Forks, lossAccepted bool) string {
 	case f.Failure != "":
 		return ""
 	case lossAccepted:
-		return "The samples are taken back, as far as they could be read and stored.\n"
+		return "Whatever could not be read or stored is given up; the log of the metadata leader names it. The rest, if any, is taken back.\n"
 	}
 	return "The samples are taken back.\n"
 }

@@ -163,5 +163,6 @@ func (c *ctlMetaRestore) run(ctx context.Context, p process) error {
 	if err != nil {
 		return err
 	}
-	return c.printOne(p, done)
+	_, err = fmt.Fprintln(p.stderr, `The metadata are restored. Start the node, and then run "quorate ctl status".`)
+	return errors.Join(err, c.printOne(p, done))
 }

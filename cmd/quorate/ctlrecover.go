@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -105,8 +106,8 @@ func describeRecovery(plan admin.Recovery, lossAccepted bool) string {
 	if len(plan.Lost) > 0 {
 		fmt.Fprintf(&text, "Nodes that are removed for ever: %s.\n", strings.Join(plan.Lost, ", "))
 	}
-	if forks := plan.TakenBack.Forks; len(forks) > 0 {
-		text.WriteString("\nSamples of these points of the archive are taken back:\n" + describeForks(forks) + "\n")
+	if forks := slices.DeleteFunc(slices.Clone(plan.TakenBack.Forks), func(f admin.Fork) bool { return f.Sets == 0 && f.Loss == "" }); len(forks) > 0 {
+		text.WriteString("\nWhat can be read of these points of the archive is taken back. Days that need new sets wait for enough nodes:\n" + describeForks(forks) + "\n")
 		if plan.Executed {
 			text.WriteString(describeTaking(plan.TakenBack, lossAccepted))
 		}

@@ -124,13 +124,13 @@ func (t *tenure) await(ctx context.Context, next *time.Timer) (caller chan outco
 		case <-look.C:
 		}
 	}
-	t.chain.basis, t.chain.checked = nil, time.Time{}
+	t.chain.basis, t.chain.checked, t.chain.uploads.catchesUp = nil, time.Time{}, false
 	t.doubt(0)
 	return nil
 }
 
-// isOutdated reports whether a read has found a file to be lost since the last point, or a fork has
-// begun or ended.
+// isOutdated reports whether a read has found a file to be lost since the last point, a set was
+// recovered, or a fork has begun or ended.
 func (t *tenure) isOutdated() bool {
 	m := t.cfg.Client.Map()
 	if t.chain == nil || t.chain.basis == nil {
@@ -138,7 +138,11 @@ func (t *tenure) isOutdated() bool {
 	}
 	before := t.chain.basis
 	return len(before.Cluster.History.Forks) != len(m.Cluster.History.Forks) || slices.ContainsFunc(m.Sets(), func(set *metasvc.ReplicaSet) bool {
-		return set.ModIndex > before.Index && !set.Archived && before.Sets[set.ID] != nil && before.Sets[set.ID].Archived
+		if set.ModIndex <= before.Index {
+			return false
+		}
+		was := before.Sets[set.ID]
+		return was != nil && (was.Archived && !set.Archived || was.Founder != set.Founder)
 	})
 }
 

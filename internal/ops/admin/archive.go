@@ -189,18 +189,22 @@ func (a *API) resetArchive(r *http.Request) (any, error) {
 
 func (a *API) checkArchive(r *http.Request) (any, error) {
 	report, err := a.backups.Check(r.Context(), archive.CheckOptions{All: r.FormValue("all") == "true", AcceptLoss: acceptsLoss(r)})
-	return a.besideForks(r.Context(), report), err
+	return a.qualified(r.Context(), report), err
 }
 
-// besideForks warns that a claim about the newest point is only about the cluster's own history.
-func (a *API) besideForks(ctx context.Context, claim any) any {
+// qualified warns that a claim about the newest point is only about what the cluster has.
+func (a *API) qualified(ctx context.Context, claim any) any {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	_ = a.client.ConfirmMap(ctx) // without a leader, there is no claim either
-	if c := a.client.Map().Cluster; c == nil || len(c.History.Forks) == 0 {
-		return claim
+	m, answer := a.client.Map(), warned{data: claim}
+	if m.Cluster != nil && len(m.Cluster.History.Forks) > 0 {
+		answer.warnings = []string{"this is only about the writes that the cluster has now. The archive has others, which it may lack; see quorate ctl status"}
 	}
-	return warned{claim, []string{"this is only about the writes that the cluster has now. The archive has others, which it may lack; see quorate ctl status"}}
+	if slices.ContainsFunc(m.Sets(), func(set *metasvc.ReplicaSet) bool { return set.LostUntil != 0 }) {
+		answer.warnings = append(answer.warnings, "this does not include the samples that a recovery has given up")
+	}
+	return answer
 }
 
 func (a *API) finishRestore(r *http.Request) (any, error) {
@@ -244,7 +248,7 @@ func (a *API) createBackup(r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	ref, err := a.backups.Create(ctx, r.FormValue("name"), keep)
-	return a.besideForks(ctx, PointOf(ref)), err
+	return a.qualified(ctx, PointOf(ref)), err
 }
 
 func (a *API) removeBackup(r *http.Request) (any, error) {

@@ -193,7 +193,7 @@ func (a *API) planRecovery(ctx context.Context, w *wreck, lost []quorate.NodeID,
 			return nil, quorate.Errorf(quorate.Invalid, "set %d has a leader, or gets one when its nodes run. Name nodes that are gone for ever in --lost; "+
 				"quorate ctl sets repair replaces a single replica", set.ID)
 		case named[set.ID] && p.Action == ActionCopy:
-			return nil, quorate.Errorf(quorate.Invalid, "set %d is sealed, and %s has its file, in which no damage is known. If a file was put back into the archive, run quorate ctl archive check", set.ID, p.Source)
+			return nil, quorate.Errorf(quorate.Invalid, "set %d is sealed, and its file is at the source %s, without known damage. If a file was put back into the archive, run quorate ctl archive check", set.ID, p.Source)
 		case p != nil:
 			plan.Sets = append(plan.Sets, *p)
 		}

@@ -278,6 +278,9 @@ func (w *wreck) goOn(p *RecoveredSet, set *metasvc.ReplicaSet, sources []metasvc
 	case p.Action == ActionEmpty && p.MayLoseWrites && w.hasShard(set):
 		p.Why = "no replica is left, and the archive lacks its last file"
 	}
+	if p.Action == ActionEmpty && set.Sealed != nil {
+		p.Why = fmt.Sprintf("it starts without its %d samples, since %s", set.Sealed.File.Samples, p.Why)
+	}
 	w.takeBack(p, set)
 	return nil
 }
@@ -289,7 +292,7 @@ func (w *wreck) avoidableLoss(plan *Recovery) string {
 		case p.MayLoseWrites && w.unread != nil:
 			return fmt.Sprintf("the archive may have writes that this plan loses, and cannot be read: %v", w.unread)
 		case p.unusable != nil:
-			return fmt.Sprintf("the best copy of set %d cannot be read whole: %v", p.ID, p.unusable)
+			return fmt.Sprintf("the best copy of a set cannot be read whole, such as that of set %d: %v", p.ID, p.unusable)
 		}
 	}
 	return ""

@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,13 +44,16 @@ func (f *finder) archive() {
 	leader := f.Reports[f.Leader].Archive
 	away := f.ownAway()
 	rounds := cmp.Or(leader.Rounds, &archive.Progress{Since: f.Now}) // they begin in a moment
-	if len(rounds.Lost) > 0 {
+	recovered := func(id quorate.ReplicaSetID) bool {
+		return f.Map.Set(id) == nil || f.Map.Set(id).State != metasvc.ReplicaSetSealed
+	}
+	if lost := slices.DeleteFunc(slices.Clone(rounds.Lost), recovered); len(lost) > 0 {
 		f.add(Problem{
-			ID: "archive/lost", Level: Broken, What: have(rounds.Lost) + " no whole file, neither in the archive nor on a node", Sets: rounds.Lost,
+			ID: "archive/lost", Level: Broken, What: have(lost) + " no whole file, neither in the archive nor on a node", Sets: lost,
 			Effect: "Queries that need the lost samples fail. New points have all other samples, but no named backup can be made.",
 			Todo: "If the store keeps versions, put the files back below sets/, and run " + archiveCheck + ". " +
 				"Otherwise, the command prints a plan that keeps what can be read.",
-			Command: recoverCommand(nil, rounds.Lost),
+			Command: recoverCommand(nil, lost),
 		})
 		return // it is the cause of all that follows
 	}
@@ -91,6 +95,7 @@ func (f *finder) ownAway() bool {
 		p.Level, p.Effect = Broken, coldQueriesFail+" New samples are not backed up."
 	}
 	if f.Reports[f.Leader].Archive.NoMarker {
+		p.What = "The store answers, but the archive is not there"
 		p.Todo, p.Command = p.Todo+" If the archive was emptied for good, the command says what is lost, and fills it again with --accept-loss.", archiveCheck
 	}
 	f.add(p)
@@ -136,7 +141,7 @@ func (f *finder) lateBackup(r *archive.Progress) {
 	p := Problem{
 		ID: "archive/late", Level: Mending, What: "The archive has no complete point yet", Effect: "A restore may lack samples.",
 		Self: fmt.Sprintf("Uploads go on: %d of %d sealed sets are there.", files.Archived.Sets, files.Archived.Sets+files.Waiting.Sets),
-		Todo: "Nothing, as long as the number rises.", Command: archiveStatus,
+		Todo: "Wait, as long as that number rises.", Command: archiveStatus,
 	}
 	overdue := f.Now.Sub(cmp.Or(r.Through, r.Doubted, r.Since)) >= max(lateAfter, lateRounds*r.Every)
 	due := r.Since
@@ -149,7 +154,7 @@ func (f *finder) lateBackup(r *archive.Progress) {
 		p.What, p.Effect, p.Since = "The archive is behind", "A restore would lack writes from "+r.Through.UTC().Format(time.RFC3339)+" on.", r.Through
 	case r.Through.IsZero() && (overdue || refused || r.Behind > 0):
 	case r.Through.IsZero() || r.Surveying && r.Unsurveyed == "" || r.Forks != len(f.Map.Cluster.History.Forks):
-		p = Problem{ID: "archive/checking", Level: Mending, What: "The archive is being checked", Effect: "It is not known yet what a restore would have.", Todo: "Nothing."}
+		p = Problem{ID: "archive/checking", Level: Mending, What: "The archive is being checked", Effect: "It is not known yet what a restore would have.", Todo: "Ask again in a few seconds."}
 	default:
 		return
 	}

@@ -29,6 +29,9 @@ func (f *finder) forks() {
 		p.What = "A second cluster has written to the archive"
 		p.Todo = "One of the two runs on copies of the other's disks. First stop the copy, or remove its archive.url. " + p.Todo
 	}
+	if last.Cause == clusterstate.ForkRestoredMeta && len(f.silent) > 0 {
+		p.Todo = "If nodes are lost, quorate ctl recover --lost takes the samples back by itself. " + p.Todo
+	}
 	if at := slices.IndexFunc(kept, func(fork clusterstate.Fork) bool { return fork.Failure != "" }); at >= 0 {
 		p.Self += " The last attempt says: " + kept[at].Failure
 		p.Todo += " With --accept-loss, it leaves out what cannot be read or stored."
@@ -39,12 +42,12 @@ func (f *finder) forks() {
 func (f *finder) taking(fork clusterstate.Fork) {
 	state := f.Reports[f.Leader].Archive.Taking
 	p := Problem{
-		ID: "archive/taking", Level: Mending, What: "Samples are being taken back from the archive", Effect: "Queries lack them until then.",
-		Self: fmt.Sprintf("%d of %d sets are done.", state.Done, state.Sets), Todo: "Nothing.",
+		ID: "archive/taking", Level: Mending, What: "Samples are being taken back from the archive", Effect: "Queries lack them until that is done, and carry a warning.",
+		Self: fmt.Sprintf("%d of %d sets are done.", state.Done, state.Sets), Todo: "Wait.",
 	}
 	if state.IsStuck(f.Now) {
 		p.Level, p.Self = Attention, p.Self+" It keeps trying. The reason is: "+state.Waits
-		p.Todo = "Remove the cause; a policy needs as many nodes as it has replicas. If the samples are not wanted, run quorate ctl archive give-up " + fork.Point.String() + "."
+		p.Todo = "If nodes are lost, start new ones: a policy needs as many as it has replicas. Otherwise, remove the cause. If the samples are not wanted, run quorate ctl archive give-up " + fork.Point.String() + "."
 	}
 	f.add(p)
 }

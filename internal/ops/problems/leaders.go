@@ -59,7 +59,7 @@ func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 	if len(p.Nodes) > 0 {
 		p.Todo, p.Command = "Start "+and(p.Nodes)+"."+ifLost, recoverCommand(p.Nodes, sets)
 		if f.Beats == nil {
-			p.Todo += " It works only once the metadata have a leader, so repair that first."
+			p.Todo, p.Command = "Start "+and(p.Nodes)+". If their disks are lost for ever, begin with the problem of the metadata.", ""
 		}
 	} else {
 		p.Todo += " If too many are broken or lost, the command prints a plan (docs/recovery.md)."

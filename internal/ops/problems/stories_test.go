@@ -216,7 +216,7 @@ func TestTwoNodesGoAndOneComesBack(t *testing.T) {
 	if !strings.Contains(found[1].Command, "ctl meta restore") || !strings.Contains(found[1].Todo, "--lost=n2,n3 ") || !strings.Contains(found[2].Effect, "may be lost") {
 		t.Errorf("without a majority: %+v", found[1:3])
 	}
-	if !strings.HasPrefix(found[0].Todo, "Start n2 and n3.") || found[0].Command != "quorate ctl recover --lost=n2,n3" {
+	if !strings.HasPrefix(found[0].Todo, "Start n2 and n3.") || found[0].Command != "" {
 		t.Errorf("with one node: %+v", found[0])
 	}
 
