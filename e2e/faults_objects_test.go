@@ -42,11 +42,19 @@ func objectFaults() (faults []fault) {
 		}...)
 	}
 	for _, how := range []decay{vanish, rot, shrink} {
-		faults = append(faults, fault{"sealed files lost", "they " + string(how), func(r *trial) { r.spoilFile(how, r.warmDay()) }})
+		faults = append(faults, fault{"sealed files lost", "they " + string(how), func(r *trial) {
+			_, paths := r.archivedFile(r.warmDay())
+			r.spoil(how, paths)
+			r.perhapsRestart()
+		}})
 	}
 	for _, how := range []decay{vanish, rot, shrink} {
 		faults = append(faults, fault{"cold files lost", "they " + string(how), func(r *trial) {
-			r.harm.ruined = []listedSet{r.spoilFile(how, r.coldDay())}
+			set, paths := r.archivedFile(r.coldDay())
+			r.harm.ruined = []listedSet{set}
+			r.expireTrash()
+			r.spoil(how, paths)
+			r.perhapsRestart()
 		}})
 	}
 	return append(faults,
@@ -124,8 +132,17 @@ func (r *trial) perhapsRestart() {
 	}
 }
 
-// spoilFile seals a day, spoils the file of one shard, and returns its set.
-func (r *trial) spoilFile(how decay, d pastDay) listedSet {
+// expireTrash deletes the sealed files in the nodes' trash, from which a cold file would be uploaded again.
+func (r *trial) expireTrash() {
+	for _, s := range r.nodes {
+		for _, path := range r.glob(r.dataDir(s), "trash/*/sets/*.qblock") {
+			r.must(os.RemoveAll(path))
+		}
+	}
+}
+
+// archivedFile seals a day, and returns one of its sets with the paths of its sealed objects.
+func (r *trial) archivedFile(d pastDay) (listedSet, []string) {
 	a, _, _ := r.pick()
 	r.writeAndSeal(a, d)
 	set := r.setsOf(a, d)[r.random.IntN(faultShards)]
@@ -137,9 +154,7 @@ func (r *trial) spoilFile(how decay, d pastDay) listedSet {
 		return nil
 	})
 	r.awaitArchived(a)
-	r.spoil(how, paths)
-	r.perhapsRestart()
-	return set
+	return set, paths
 }
 
 // emptyArchive deletes the cluster's folder. The days that are old enough to be cold may be lost.
