@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
-	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/testing/faultstore"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -42,10 +41,10 @@ func TestProtocol39NothingWaitsForAnArchiveThatHangs(t *testing.T) {
 	n.flushAll(t)
 	want := exported(t, n, "acme")
 	require.Len(t, want, 16)
-	require.Contains(t, awaitProblem(t, n, "archive/late", true).Effect, "A restore would lack writes from")
+	awaitProblemWith(t, n, "archive/late", "A restore would lack writes from")
 
 	s.store.Set(faultstore.Faults{Fail: 1})
-	require.Contains(t, awaitProblem(t, n, "archive/away", true).Self, faultstore.ErrInjected.Error())
+	awaitProblemWith(t, n, "archive/away", faultstore.ErrInjected.Error())
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=never", nil)
 	require.Equal(t, http.StatusServiceUnavailable, status, text)
 
@@ -68,7 +67,7 @@ func TestAnArchiveThatIsNotThereIsNamed(t *testing.T) {
 	for url, want := range map[string]string{"": "lacks the setting archive.url", "file://" + empty: "lacks the marker", "file://" + empty + "/x": "does not exist"} {
 		settings.Archive.URL = url
 		n = s.start(settings)[0]
-		require.Contains(t, awaitProblem(t, n, "archive/away", true).Self, want)
+		awaitProblemWith(t, n, "archive/away", want)
 		_, metrics := n.client().Request(t, http.MethodGet, "/metrics", nil)
 		require.Contains(t, metrics, "quorate_archive_unreachable 1")
 		require.NoError(t, n.Close())
@@ -104,7 +103,7 @@ func TestProtocol41ColdDaysAreReadChangedAndWarmed(t *testing.T) {
 	require.Len(t, want, 15)
 
 	s.store.Set(faultstore.Faults{Fail: 1})
-	require.Equal(t, problems.Broken, awaitProblem(t, n, "archive/away", true).Level)
+	awaitProblemWith(t, n, "archive/away", "Level:broken")
 	testwait.For(t, "all nodes to notice", func() bool {
 		return !slices.ContainsFunc(nodes, func(n *Node) bool { away, _ := n.mount.Away(); return away == nil })
 	})
@@ -308,7 +307,7 @@ func TestARestoreTakesATimeOrOneTenant(t *testing.T) {
 
 	single := s.restoring(1, config.Restore{})[0]
 	single.MultiTenancy.Enabled = false
-	require.Contains(t, awaitProblem(t, s.start(single)[0], "restore/hold", true).Effect, "multi_tenancy.enabled is off")
+	awaitProblemWith(t, s.start(single)[0], "restore/hold", "multi_tenancy.enabled is off")
 
 	for text, r := range map[string]config.Restore{
 		`there is no backup "x"`: {Backup: "x"}, `has no tenant "x"`: {Tenant: "x"}, "there is no point before": {Before: "1000"},

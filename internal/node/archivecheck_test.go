@@ -96,7 +96,7 @@ func TestProtocol44WhatTheArchiveLosesIsUploadedAgainBeforeAnythingIsClaimed(t *
 				c.lose(t, path)
 			}
 			n = c.notice(s, n)
-			require.Contains(t, awaitProblem(t, n, "archive/missing", true).Effect, "the backups whole")
+			awaitProblemWith(t, n, "archive/missing", "the backups whole")
 			require.Equal(t, exported(t, n, "acme"), exported(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
 
 			require.True(t, checkArchive(t, n, "accept_loss=true").Accepted)
@@ -120,7 +120,7 @@ func TestProtocol44ALostMarkerIsNoLockOutAndAnEmptiedArchiveHasAWayOut(t *testin
 	require.NoError(t, n.Close())
 	removeFile(t, filepath.Join(s.dir, n.cluster().String()))
 	n = s.start(n.settings)[0]
-	require.Equal(t, "quorate ctl archive check", awaitProblem(t, n, "archive/away", true).Command)
+	awaitProblemWith(t, n, "archive/away", "Command:quorate ctl archive check ")
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/check", nil)
 	require.Contains(t, text, "1 cold sets", status)
 	require.Contains(t, checkArchive(t, n, "accept_loss=true").Incomplete, "neither the archive nor a node")
@@ -138,7 +138,7 @@ func TestProtocol44AFailedReadOfAColdFileIsReportedUntilItIsBack(t *testing.T) {
 	require.NoError(t, os.Rename(object, object+".aside"))
 	status, text := n.client().Request(t, http.MethodGet, "/api/v1/query?query=count_over_time(m[9d])", nil, "X-Scope-OrgID", "acme")
 	require.NotEqual(t, http.StatusOK, status, text)
-	require.Equal(t, problems.Broken, awaitProblem(t, n, "archive/lost", true).Level)
+	awaitProblemWith(t, n, "archive/lost", "Level:broken")
 	status, text = n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=never", nil)
 	require.Contains(t, text, "no backup was made", status)
 
@@ -156,7 +156,7 @@ func TestALateSampleHidesNoOutageOfTheArchive(t *testing.T) {
 	n := s.start(settings)[0]
 	write(t, n, "acme", s.clock.Now().Add(-2*day), "late")
 	awaitArchive(t, n, "the day to wait for its file", func(s admin.ArchiveStatus) bool { return s.Files.Cold.Sets == 0 && s.Fetching == 1 })
-	require.Equal(t, problems.Broken, awaitProblem(t, n, "archive/away", true).Level)
+	awaitProblemWith(t, n, "archive/away", "Level:broken")
 }
 
 func TestProtocol44ADamagedPieceLosesOnlyItself(t *testing.T) {
@@ -200,14 +200,14 @@ func TestARestoredClusterFollowsItsFolderAndSaysWhatStaysThere(t *testing.T) {
 	require.NoError(t, s.start(settings)[0].Close())
 	require.NoError(t, os.Rename(filepath.Join(s.dir, folder), filepath.Join(moved, folder)))
 	n := s.start(settings)[0]
-	require.Contains(t, awaitProblem(t, n, "archive/origin", true).Todo, "restore.from")
+	awaitProblemWith(t, n, "archive/origin", "restore.from")
 	require.NoError(t, n.Close())
 
 	settings.Restore.From = "file://" + moved + "/" + folder
 	n = s.start(settings)[0]
 	require.Len(t, exported(t, n, "acme"), 8)
 	n.client().Operate(t, http.MethodPost, "restore/finish", nil)
-	require.Contains(t, awaitProblem(t, n, "restore/copying", true).Todo, "Set archive.url")
+	awaitProblemWith(t, n, "restore/copying", "Set archive.url")
 	require.NoError(t, n.Close())
 	settings.Archive.URL = s.url
 	n = s.start(settings)[0]

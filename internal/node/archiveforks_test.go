@@ -57,7 +57,7 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	n = s.start(older)[0]
 	write(t, n, "other", s.clock.Now().Add(-5*day), "b")
 	checkArchive(t, n, "")
-	require.Equal(t, "quorate ctl archive take-back", awaitProblem(t, n, "archive/fork", true).Command)
+	awaitProblemWith(t, n, "archive/fork", "Command:quorate ctl archive take-back ")
 	_, answer := n.client().Request(t, http.MethodGet, "/api/v1/query?query=m", nil, "X-Scope-OrgID", "acme")
 	require.Contains(t, answer, "samples_in_archive")
 	require.NoError(t, n.Close())
@@ -95,11 +95,11 @@ func TestProtocol43TwoWritersNoticeEachOtherAndARestoreDoesNotChoose(t *testing.
 	n = s.start(settings)[0]
 	write(t, n, "acme", s.clock.Now(), "production")
 	write(t, clone, "acme", s.clock.Now(), "test")
-	for i, n := range []*Node{clone, n, clone} {
+	for i, n := range []*Node{clone, n, clone, n} { // a point from before a leader's first round looks like a rollback
 		backUp(t, n, string(rune('a'+i)))
 	}
 	for _, n := range []*Node{n, clone} {
-		require.Contains(t, awaitProblem(t, n, "archive/fork", true).What, "A second cluster")
+		awaitProblemWith(t, n, "archive/fork", "A second cluster")
 	}
 	require.NoError(t, clone.Close())
 	checkArchive(t, n, "")
@@ -136,7 +136,7 @@ func TestProtocol43AnOnlyReplicaThatWentBackIsAForkAndALossMustBeAccepted(t *tes
 	}
 	require.Contains(t, takeBack(t, n, ""), "cannot be read")
 	require.Equal(t, want, exported(t, n, "acme"), "the pieces after a damaged one are read")
-	require.Contains(t, awaitProblem(t, n, "archive/fork", true).Todo, "--accept-loss")
+	awaitProblemWith(t, n, "archive/fork", "--accept-loss")
 	require.Empty(t, takeBack(t, n, "accept_loss=true"))
 	awaitProblem(t, n, "archive/fork", false)
 }
@@ -199,7 +199,7 @@ func TestProtocol43ATenantThatIsRejectedHoldsUpNoOther(t *testing.T) {
 	n = s.start(older)[0]
 	backUp(t, n, "beside")
 	drill := s.start(s.restoring(1, config.Restore{Backup: "beside"})...)[0]
-	require.Contains(t, awaitProblem(t, drill, "restore/hold", true).Effect, "quorate import --point=")
+	awaitProblemWith(t, drill, "restore/hold", "quorate import --point=")
 	require.Contains(t, takeBack(t, n, ""), "were rejected")
 	require.Equal(t, []string{"a", "b"}, jobsOf(t, n, "acme"))
 	n.client().Operate(t, http.MethodPost, "tenants/create?tenant=later", nil)

@@ -217,6 +217,18 @@ func awaitProblem(t *testing.T, n *Node, id string, exists bool) (found problems
 	return found
 }
 
+// awaitProblemWith waits until a problem has a text, as %+v prints it. A problem rests on the map,
+// heartbeats and reports, which arrive one after the other.
+func awaitProblemWith(t *testing.T, n *Node, id, text string) {
+	t.Helper()
+	testwait.Until(t, fmt.Sprintf("problem %s to say %q", id, text), func() error {
+		if p := fmt.Sprintf("%+v", awaitProblem(t, n, id, true)); !strings.Contains(p, text) {
+			return fmt.Errorf("it is %s", p)
+		}
+		return nil
+	})
+}
+
 // awaitAllRight waits until the cluster has no problem.
 func awaitAllRight(t *testing.T, n *Node) {
 	t.Helper()

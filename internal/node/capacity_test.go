@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -46,7 +45,7 @@ func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 			for set := range n.capacityReport().Sets {
 				id = fmt.Sprintf("capacity/%d", set)
 			}
-			require.Equal(t, problems.Broken, awaitProblem(t, n, id, true).Level)
+			awaitProblemWith(t, n, id, "Level:broken")
 			n.client().Operate(t, http.MethodPost, fmt.Sprintf("seal?start=%d", at.Unix()), new(any))
 			awaitProblem(t, n, id, false)
 			status, text = n.importText(t, urls(10, at))
@@ -65,7 +64,7 @@ func TestTheWayOutOfAFullSetAltersNoPolicyOfASingleNode(t *testing.T) {
 	full := n.capacityReport().Sets
 	require.NotEmpty(t, full)
 	for set := range full {
-		require.Equal(t, "quorate ctl buckets cut --policy=default", awaitProblem(t, n, fmt.Sprintf("capacity/%d", set), true).Command)
+		awaitProblemWith(t, n, fmt.Sprintf("capacity/%d", set), "Command:quorate ctl buckets cut --policy=default ")
 	}
 }
 
@@ -94,7 +93,7 @@ func TestASetThatIsFullOfSamplesRejectsKnownSeries(t *testing.T) {
 			for set := range n.capacityReport().Sets {
 				id = fmt.Sprintf("capacity/%d", set)
 			}
-			require.Contains(t, awaitProblem(t, n, id, true).Effect, "All writes")
+			awaitProblemWith(t, n, id, "All writes")
 			n.client().Operate(t, http.MethodPost, fmt.Sprintf("seal?start=%d", at.Unix()), new(any))
 			awaitProblem(t, n, id, false)
 			rejects() // the overlay counts its base
