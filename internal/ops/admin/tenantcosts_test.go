@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 func TestOperatorsSeeWhatEachTenantCosts(t *testing.T) {
@@ -21,28 +22,34 @@ func TestOperatorsSeeWhatEachTenantCosts(t *testing.T) {
 		settings[i].MultiTenancy.Enabled = true
 	}
 	nodes := startNodes(t, clock.Now, settings...)
-	now := clock.Now().UnixMilli()
-	for i := range 30 { // the small tenant has a third of the large one's series
-		for _, tenant := range []string{"large", "small"}[:1+(i%3)/2] {
-			labels := map[string]string{"__name__": "m", "i": fmt.Sprint(i)}
-			if status, text := nodes[i%3].Write(t, tenant, labels, prompb.Sample{Timestamp: now, Value: 1}); status != http.StatusNoContent {
-				t.Fatalf("write: %d %s", status, text)
+	var top []admin.TenantCost
+	// The clock also runs by itself, so a period of the rates may end amid the load.
+	testwait.Until(t, "rates of the whole load", func() error {
+		now := clock.Now().UnixMilli()
+		for i := range 30 { // the small tenant has a third of the large one's series
+			for _, tenant := range []string{"large", "small"}[:1+(i%3)/2] {
+				labels := map[string]string{"__name__": "m", "i": fmt.Sprint(i)}
+				if status, text := nodes[i%3].Write(t, tenant, labels, prompb.Sample{Timestamp: now, Value: 1}); status != http.StatusNoContent {
+					t.Fatalf("write: %d %s", status, text)
+				}
 			}
 		}
-	}
-	for range 10 {
-		nodes[0].Query(t, "small", "count(m)", now)
-	}
-	clock.Move(11 * time.Second)
-	top := get[[]admin.TenantCost](t, nodes[1], "tenants/top")
-	if len(top) != 2 || top[0].Tenant != "large" || top[0].ActiveSeries != 30 || top[1].ActiveSeries != 10 {
+		for range 10 {
+			nodes[0].Query(t, "small", "count(m)", now)
+		}
+		clock.Move(11 * time.Second)
+		top = get[[]admin.TenantCost](t, nodes[1], "tenants/top")
+		by := get[[]admin.TenantCost](t, nodes[2], "tenants/top?by=queries")
+		if top[0].Tenant != "large" || top[0].SamplesPerSecond == 0 || by[0].Tenant != "small" || by[0].QueriesPerSecond == 0 {
+			return fmt.Errorf("the costs are %+v, and by queries %+v", top, by)
+		}
+		return nil
+	})
+	if len(top) != 2 || top[0].ActiveSeries != 30 || top[1].ActiveSeries != 10 {
 		t.Fatalf("the costs are %+v", top)
 	}
 	if share := float64(top[1].MemoryBytes) / float64(top[0].MemoryBytes+top[1].MemoryBytes); share < .2 || share > .3 {
 		t.Errorf("the small tenant has %.2f of the memory, want a quarter", share)
-	}
-	if by := get[[]admin.TenantCost](t, nodes[2], "tenants/top?by=queries"); by[0].Tenant != "small" || by[0].QueriesPerSecond == 0 {
-		t.Errorf("by queries, the costs are %+v", by)
 	}
 	if status, text := nodes[0].RequestAdmin(t, http.MethodGet, "/api/v1/admin/tenants/top?by=colour", nil); status != http.StatusBadRequest {
 		t.Errorf("an unknown order: %d %s", status, text)
