@@ -121,23 +121,12 @@ func (q *filteredQuerier) List(ctx context.Context, hints *storage.SelectHints, 
 }
 
 // Evaluate implements evaluator. A plan has one selector, so alternatives are left to the engine.
-func (q *filteredQuerier) Evaluate(ctx context.Context, plans []*kernel.Plan, room kernel.Room) []*kernel.Answer {
+func (q *filteredQuerier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
 	e, ok := q.inner.(evaluator)
 	if !ok || len(q.filter) > 1 {
-		return nil
+		return nil, kernel.ErrNotTaken
 	}
-	narrowed := make([]*kernel.Plan, len(plans))
-	for i, p := range plans {
-		narrowed[i] = narrowPlan(*p, q.filter[0])
-	}
-	return e.Evaluate(ctx, narrowed, room)
-}
-
-func narrowPlan(p kernel.Plan, by []*labels.Matcher) *kernel.Plan {
-	p.Matchers = slices.Concat(p.Matchers, by)
-	if p.Match != nil {
-		p.Match = new(*p.Match)
-		p.Match.Right = narrowPlan(*p.Match.Right, by)
-	}
-	return &p
+	narrowed := *plan
+	narrowed.Matchers = slices.Concat(plan.Matchers, q.filter[0])
+	return e.Evaluate(ctx, &narrowed, room)
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
-	"github.com/prometheus/prometheus/schema"
 
 	"github.com/quorate/quorate/internal/query/kernel"
 )
@@ -18,9 +17,7 @@ type expressionPlan struct {
 	position posrange.PositionRange
 	// notCounter is the warning if there are samples; nil for none.
 	notCounter error
-	// right is the plan of the right side of a Match, or nil.
-	right  *expressionPlan
-	weight int64 // see steps
+	weight     int64 // see steps
 }
 
 // planOf returns the plan of an expression that kernels can evaluate. An expression
@@ -37,9 +34,6 @@ func planOf(e parser.Expr, s steps) (*expressionPlan, bool) {
 		}
 		p.Grouping, p.Without = a.Grouping, a.Without
 		e = withoutBrackets(a.Expr)
-		if b, ok := e.(*parser.BinaryExpr); ok && b.VectorMatching != nil {
-			return p.matchOf(b, s)
-		}
 	}
 	if e = p.addOperations(e); e == nil {
 		return nil, false
@@ -63,32 +57,6 @@ func planOf(e parser.Expr, s steps) (*expressionPlan, bool) {
 	return p, true
 }
 
-// matchOf returns the plan of an arithmetic operation with on() and group_left, under the
-// aggregation of p.
-func (p *expressionPlan) matchOf(b *parser.BinaryExpr, s steps) (*expressionPlan, bool) {
-	m := b.VectorMatching
-	operator, known := operatorOf(b.Op)
-	if !known || b.Op.IsComparisonOperator() || m.Card != parser.CardManyToOne || !m.On || m.FillValues.LHS != nil || m.FillValues.RHS != nil ||
-		slices.ContainsFunc(slices.Concat(m.MatchingLabels, m.Include), schema.IsMetadataLabel) {
-		return nil, false
-	}
-	left, ok := planOf(b.LHS, s)
-	right, too := planOf(b.RHS, s)
-	if !ok || !too || left.Aggregation != kernel.None || left.Match != nil || right.Match != nil {
-		return nil, false
-	}
-	if !left.DropsName() { // as the operator does
-		left.Operations = append(left.Operations, kernel.Operation{Operator: kernel.Multiply, Constant: 1})
-	}
-	left.position, left.right = p.position, right
-	left.Match = &kernel.Match{
-		Right: &right.Plan, Operator: operator, On: m.MatchingLabels, Include: m.Include,
-		Aggregation: p.Aggregation, Grouping: p.Grouping, Without: p.Without,
-	}
-	_, named := metricOf(left.Matchers)
-	return left, named
-}
-
 // maxTop is the maximum number of series per step that kernels select for topk and
 // bottomk. They process a few hundred series at a time.
 const maxTop = 100
@@ -96,7 +64,7 @@ const maxTop = 100
 // limitTo makes a plan leave out series that topk or bottomk does not select.
 func (p *expressionPlan) limitTo(a *parser.AggregateExpr) {
 	n, ok := a.Param.(*parser.NumberLiteral)
-	if !ok || p.Aggregation != kernel.None || p.Match != nil || len(a.Grouping) > 0 || a.Without {
+	if !ok || p.Aggregation != kernel.None || len(a.Grouping) > 0 || a.Without {
 		return
 	}
 	chooses := a.Op == parser.TOPK || a.Op == parser.BOTTOMK

@@ -21,10 +21,9 @@ import (
 // it looks for selectors in the statement. At that moment, each supported part is
 // evaluated and replaced by a selector of its result.
 
-// evaluator is a querier that evaluates plans where the samples are stored. A nil
-// answer leaves the plan to Prometheus' engine.
+// evaluator is a querier that evaluates plans where the samples are stored.
 type evaluator interface {
-	Evaluate(ctx context.Context, plans []*kernel.Plan, room kernel.Room) []*kernel.Answer
+	Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error)
 }
 
 // kernelQuery is a query of Prometheus' engine with parts that kernels evaluate.
@@ -224,21 +223,14 @@ func needsSelector(function string, argument parser.Expr) bool {
 
 // replace replaces the evaluated parts by selectors of their results.
 func (p *kernelParts) replace(by evaluator, parts []kernelPart) {
-	if len(parts) == 0 {
-		return
-	}
-	plans := make([]*kernel.Plan, len(parts))
 	for i := range parts {
-		plans[i] = &parts[i].plan.Plan
-	}
-	var operands []kernelPart // of the matches that are left to the engine
-	for i, answer := range by.Evaluate(p.ctx, plans, p.share.room(p.maxValues)) {
 		part := &parts[i]
-		if answer == nil {
-			if part.plan.Match != nil {
-				operands = p.findWithin(part.place, part.at, operands)
-			}
+		answer, err := by.Evaluate(p.ctx, &part.plan.Plan, p.share.room(p.maxValues))
+		if err != nil { // the engine meets it again
 			continue
+		}
+		for i := range answer.Series {
+			answer.Series[i] = withAllSteps(answer.Series[i], part.plan.Steps())
 		}
 		if part.call != nil {
 			if quantiles, ok := part.plan.quantiles(part.quantile, answer); ok {
@@ -247,7 +239,6 @@ func (p *kernelParts) replace(by evaluator, parts []kernelPart) {
 		}
 		*part.place = p.selectorOf(answer, part)
 	}
-	p.replace(by, operands)
 }
 
 // selectorOf returns a selector of a part's result.
@@ -257,11 +248,7 @@ func (p *kernelParts) selectorOf(answer *kernel.Answer, part *kernelPart) parser
 	if answer.Samples.Windows > 0 && plan.notCounter != nil {
 		answer.Warnings.Add(plan.notCounter)
 	}
-	if answer.Right.Windows > 0 && plan.right.notCounter != nil {
-		answer.Warnings.Add(plan.right.notCounter)
-	}
 	samples, start := answer.Samples, p.statement.Start.UnixMilli()
-	samples.Add(answer.Right)
 	results := set.values() // the engine counts them when it reads them
 	p.samples.IncrementSamplesAtTimestamp(start, plan.weight*max(samples.Counted-results, 0))
 	p.samples.IncrementSamplesReadAtTimestamp(start, max(samples.Read-results, 0))

@@ -240,9 +240,14 @@ func (s *share) turn() fairqueue.Tenant {
 
 // take reserves memory for a number of series, or returns errCrowded.
 func (s *share) take(series, steps int) error {
+	return s.takeBytes(series * (seriesBytes + steps*stepBytes))
+}
+
+// takeBytes reserves memory, or returns errCrowded.
+func (s *share) takeBytes(bytes int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.taken += int64(series) * (seriesBytes + int64(steps)*stepBytes)
+	s.taken += int64(bytes)
 	if most := s.limits.MaxQueryMemory; most > 0 && s.taken > int64(most) {
 		s.refused = overLimit(s.tenant, "max_estimated_memory_consumption_per_query", most, fmt.Sprintf("at least %d", s.taken))
 		return s.refused
@@ -373,7 +378,7 @@ func (s *share) repeat(ctx context.Context, attempt func(context.Context) error)
 
 // room returns the limits for kernels.
 func (s *share) room(maxValues int) kernel.Room {
-	return kernel.Room{MaxValues: maxValues, Take: s.take}
+	return kernel.Room{MaxValues: maxValues, Take: s.takeBytes}
 }
 
 // countedSet reserves memory for the series that the engine reads.

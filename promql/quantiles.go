@@ -50,7 +50,7 @@ func (p *expressionPlan) quantiles(q float64, answer *kernel.Answer) (*kernel.An
 	slices.SortFunc(all, func(a, b bucketSeries) int {
 		return cmp.Or(cmp.Compare(a.histogram, b.histogram), cmp.Compare(a.bound, b.bound))
 	})
-	found := &kernel.Answer{Samples: answer.Samples, Right: answer.Right, Warnings: answer.Warnings}
+	found := &kernel.Answer{Samples: answer.Samples, Warnings: answer.Warnings}
 	for len(all) > 0 {
 		end := slices.IndexFunc(all, func(b bucketSeries) bool { return b.histogram != all[0].histogram })
 		if end < 0 {

@@ -159,16 +159,16 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 	return set
 }
 
-// Evaluate evaluates plans if the inner querier supports that.
-func (q *querier) Evaluate(ctx context.Context, plans []*kernel.Plan, room kernel.Room) []*kernel.Answer {
+// Evaluate evaluates a plan if the inner querier supports that.
+func (q *querier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
 	inner, err := q.get(ctx)
 	if err != nil {
-		return nil // the engine will get the same error
+		return nil, err
 	}
 	if e, ok := inner.(evaluator); ok {
-		return e.Evaluate(ctx, plans, room)
+		return e.Evaluate(ctx, plan, room)
 	}
-	return nil
+	return nil, kernel.ErrNotTaken
 }
 
 // lister is a querier that can list series itself.

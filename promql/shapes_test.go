@@ -77,12 +77,8 @@ func (takingStore) Querier(context.Context, quorate.TenantID, int64, int64) (sto
 
 type takingQuerier struct{ storage.Querier }
 
-func (takingQuerier) Evaluate(_ context.Context, plans []*kernel.Plan, _ kernel.Room) []*kernel.Answer {
-	answers := make([]*kernel.Answer, len(plans))
-	for i := range answers {
-		answers[i] = new(kernel.Answer)
-	}
-	return answers
+func (takingQuerier) Evaluate(context.Context, *kernel.Plan, kernel.Room) (*kernel.Answer, error) {
+	return new(kernel.Answer), nil
 }
 
 func TestKernelsTakeWhatDashboardsAsk(t *testing.T) {

@@ -1,6 +1,8 @@
 package promql
 
 import (
+	"slices"
+
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
@@ -122,4 +124,18 @@ func (it *stepIterator) AtFloatHistogram(to *histogram.FloatHistogram) (int64, *
 	}
 	h.CopyTo(to)
 	return it.AtT(), to
+}
+
+// withAllSteps returns a series from the first step to the last.
+func withAllSteps(s kernel.Series, steps int) kernel.Series {
+	if len(s.Values) == steps {
+		return s
+	}
+	whole := kernel.Series{Labels: s.Labels, Values: slices.Repeat([]float64{kernel.Missing()}, steps)}
+	copy(whole.Values[s.First:], s.Values)
+	if s.Histograms != nil {
+		whole.Histograms = make([]*histogram.FloatHistogram, steps)
+		copy(whole.Histograms[s.First:], s.Histograms)
+	}
+	return whole
 }

@@ -7,7 +7,6 @@ import (
 	"sort"
 
 	"github.com/prometheus/prometheus/storage"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -60,37 +59,21 @@ type evaluationTask struct {
 	there *remoteLayer // unless this node evaluates it
 }
 
-const (
-	// plansAtOnce is how many plans of a query are evaluated at the same time.
-	plansAtOnce = 16
-	// manySegments is the number of segments from which a query is long.
-	manySegments = 5
-)
+// manySegments is the number of segments from which a query is long.
+const manySegments = 5
 
-// Evaluate evaluates plans over the views that the query has pinned. It returns no
-// answer for a plan that it leaves to Prometheus' engine. Plans that fail are left to
-// the engine too: the engine meets the same error and reports it in the form that
-// clients know.
-func (q *querier) Evaluate(ctx context.Context, plans []*kernel.Plan, room kernel.Room) []*kernel.Answer {
+// Evaluate evaluates a plan over the views that the query has pinned. It is safe for concurrent use.
+func (q *querier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
 	e := &evaluation{querier: q, room: room, segments: q.pinned.segments()}
-	answers := make([]*kernel.Answer, len(plans))
-	// The room has the memory of the answers. What else was received is dropped, so the engine may
+	// The room has the memory of the answer. What else was received is dropped, so the query may
 	// receive as much again.
 	defer q.pinned.remoteBytes.Store(q.pinned.remoteBytes.Load())
-	var all errgroup.Group
-	all.SetLimit(plansAtOnce)
-	for i, plan := range plans {
-		all.Go(func() error {
-			answer, err := e.answer(ctx, plan)
-			if q.router.logPanic(err); err == nil {
-				answer.Warnings.Merge(q.pinned.warnings)
-				answers[i] = answer
-			}
-			return nil
-		})
+	answer, err := e.answer(ctx, plan)
+	if q.router.logPanic(err); err != nil {
+		return nil, err
 	}
-	_ = all.Wait() // there is no error
-	return answers
+	answer.Warnings.Merge(q.pinned.warnings)
+	return answer, nil
 }
 
 // logPanic logs a panic that ended the evaluation of a query.
@@ -103,11 +86,6 @@ func (r *Router) logPanic(err error) {
 // answer evaluates a plan in all places and joins the results.
 func (e *evaluation) answer(ctx context.Context, plan *kernel.Plan) (_ *kernel.Answer, err error) {
 	defer workers.Recover(&err)
-	var right *workers.Ahead[*kernel.Answer]
-	if plan.Match != nil {
-		right = workers.NewAhead(ctx, 1, 1, func(ctx context.Context, _ int) (*kernel.Answer, error) { return e.answer(ctx, plan.Match.Right) })
-		defer right.Stop()
-	}
 	places, err := e.results(ctx, plan)
 	if err == nil && kernel.MayCollide(places) {
 		err = e.checkCollisions(ctx, plan)
@@ -115,14 +93,7 @@ func (e *evaluation) answer(ctx context.Context, plan *kernel.Plan) (_ *kernel.A
 	if err != nil {
 		return nil, err
 	}
-	if plan.Match == nil {
-		return plan.Join(places, e.room)
-	}
-	other, err := right.Next()
-	if err != nil {
-		return nil, err
-	}
-	return plan.Match.Join(plan, places, other, e.room)
+	return plan.Join(places, e.room)
 }
 
 // results returns the results of a plan's steps.

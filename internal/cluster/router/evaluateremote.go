@@ -97,23 +97,19 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 	return nil
 }
 
-// The memory of a result that is computed for another node: for each row its labels and its
-// place among the groups, and for each step a value.
-const servedRowBytes, servedStepBytes = 512, 8
-
 // servedRoom returns the room of one result for another node. All of these together have what one
 // query accepts.
 // Beyond that, the asking node reads the samples, within its own memory for queries.
 func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 	var mu sync.Mutex
 	taken, released := int64(0), false
-	take := func(rows, steps int) error {
+	take := func(more int) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if released { // an evaluation that has run ahead
 			return context.Canceled
 		}
-		bytes := int64(rows) * (servedRowBytes + int64(steps)*servedStepBytes)
+		bytes := int64(more)
 		if most := r.remoteBytes.Load(); r.servedBytes.Add(bytes) > most {
 			r.servedBytes.Add(-bytes)
 			return fmt.Errorf("results of more than %d bytes: %w", most, kernel.ErrNotTaken)
@@ -128,7 +124,7 @@ func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 		}
 		more := bytes - states
 		states = bytes
-		return take(1, more/servedStepBytes)
+		return take(more)
 	}
 	return kernel.Room{MaxValues: maxValues, Take: take, TakeStates: takeStates}, func() {
 		mu.Lock()

@@ -12,7 +12,7 @@
 // A window may span many storages, one for each day. Each then returns States of its
 // series for some Slices of time. A Merger puts them on the Timeline of their series, and
 // slides the windows over it. For functions without states, Joined presents the storages
-// as one. A Match combines two plans under an aggregation.
+// as one.
 //
 // Every value equals that of Prometheus' engine to the bit, because each formula has
 // the same operations in the same order. Only a sum may differ in its last bits: in

@@ -75,8 +75,8 @@ func TestAMergerKeepsOnlyTheSeriesThatAWindowNeeds(t *testing.T) {
 	const day, days, each = 1000, 5 * 365, 50
 	plan := &Plan{Function: Increase, Aggregation: Sum, Start: day, End: days * day, Step: day, Window: 2 * day}
 	reserved := 0
-	m := plan.Merger(t.Context(), everyStep(plan), Room{MaxValues: math.MaxInt, Take: func(rows, steps int) error {
-		reserved += rows * steps
+	m := plan.Merger(t.Context(), everyStep(plan), Room{MaxValues: math.MaxInt, Take: func(bytes int) error {
+		reserved += bytes / stepBytes
 		return nil
 	}})
 	for d := range int64(days) {
@@ -92,7 +92,7 @@ func TestAMergerKeepsOnlyTheSeriesThatAWindowNeeds(t *testing.T) {
 
 func TestTooManyStatesAreRejectedBeforeTheyAreAllocatedOrReserved(t *testing.T) {
 	plan := &Plan{Function: Rate, Start: 5000, End: 10_000, Step: 1, Window: 5000}
-	m := plan.Merger(t.Context(), everyStep(plan), Room{Take: func(int, int) error {
+	m := plan.Merger(t.Context(), everyStep(plan), Room{Take: func(int) error {
 		t.Error("memory is reserved")
 		return nil
 	}})

@@ -40,8 +40,6 @@ type Plan struct {
 	// smallest ones with Bottom. Results may leave out series that have none of them.
 	Top    int
 	Bottom bool
-	// Match, unless nil, combines the results with those of another plan. Storages ignore it.
-	Match *Match
 
 	// Slices ascend and do not overlap. A storage returns the states of its series in them. A plan
 	// with slices may have no steps: End is then one Step before Start.
@@ -98,11 +96,14 @@ const (
 	Max
 )
 
-// Series is one series of a result. A step without a value has Missing.
+// Series is one series of an answer. Its values are shared, for example with the result cache, and
+// never change.
 type Series struct {
 	Labels labels.Labels
+	// Values begin at step First, and may end before the last step. A step without a value has Missing.
+	First  int
 	Values []float64
-	// Histograms is nil, or has native histograms at steps without a value.
+	// Histograms is nil, or as long as Values, with native histograms at steps without a value.
 	Histograms []*histogram.FloatHistogram
 }
 

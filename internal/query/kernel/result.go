@@ -77,7 +77,7 @@ func (p *Plan) Join(places []*Result, room Room) (*Answer, error) {
 			return nil, err
 		}
 		if values != nil {
-			answer.Series = append(answer.Series, Series{rows[i].Labels, values, histograms})
+			answer.Series = append(answer.Series, Series{rows[i].Labels, 0, values, histograms})
 		}
 	}
 	slices.SortFunc(answer.Series, func(a, b Series) int { return labels.Compare(a.Labels, b.Labels) })
@@ -92,9 +92,7 @@ func (r *Result) covers(steps int) bool {
 
 // Answer is the final result of a plan.
 type Answer struct {
-	Series  []Series
-	Samples Samples
-	// Right are the samples of the right side of a Match.
-	Right    Samples
+	Series   []Series
+	Samples  Samples
 	Warnings annotations.Annotations
 }

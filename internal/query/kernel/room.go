@@ -10,9 +10,9 @@ import (
 type Room struct {
 	// MaxValues is the maximum number of values in the result.
 	MaxValues int
-	// Take reserves memory before rows with a number of steps are allocated. Its error
+	// Take reserves memory before it is allocated. Its error
 	// ends the evaluation. Nil means no limit.
-	Take func(rows, steps int) error
+	Take func(bytes int) error
 	// TakeStates is told how many bytes the states of one result will have, as far as that is
 	// known. They are not kept, so they do not add up as rows do. Nil means no limit.
 	TakeStates func(bytes int) error
@@ -26,12 +26,15 @@ func (r Room) ReserveStates(bytes int) error {
 	return r.TakeStates(bytes)
 }
 
+// The memory of a row without its steps, and of each step.
+const rowBytes, stepBytes = 2048, 48
+
 // Reserve reserves memory for rows before they are allocated.
 func (r Room) Reserve(rows, steps int) error {
 	if r.Take == nil {
 		return nil
 	}
-	return r.Take(rows, steps)
+	return r.Take(rows * (rowBytes + steps*stepBytes))
 }
 
 // Check returns an error that wraps ErrNotTaken if the rows have too many values.
