@@ -127,14 +127,14 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uin
 			default:
 				found = newGroups(e.Plan, steps)
 			}
-			found.samples, err = r.read(blocks[n], func(series uint32, row []float64) (err error) {
+			found.samples, err = r.read(blocks[n], func(series uint32, first int, row []float64) (err error) {
 				if key, err = r.AppendKey(key[:0], series); err != nil {
 					return err
 				}
 				if group := found.of(key, series); r.histograms != nil {
-					group.addHistograms(r.histograms)
+					group.addHistograms(first, r.histograms)
 				} else {
-					group.add(e.Plan.Aggregation, row)
+					group.add(e.Plan.Aggregation, first, row)
 				}
 				return nil
 			})
@@ -185,20 +185,14 @@ func (e *Evaluation) rows(ctx context.Context, w *workers.Pool, blocks [][]uint3
 func (r *reader) rows(plan *Plan, series []uint32, keeps func([]*histogram.FloatHistogram) error) (found *Result, err error) {
 	found = new(Result)
 	r.named = r.named[:0]
-	found.Samples, err = r.read(series, func(series uint32, row []float64) error {
-		partial := Partial{Values: row}
+	found.Samples, err = r.read(series, func(series uint32, first int, row []float64) error {
+		partial := None.partial(plan.Steps())
+		partial.add(None, first, row)
 		if r.histograms != nil {
 			if err := keeps(r.histograms); err != nil {
 				return err
 			}
-			partial = None.partial(len(row))
-			partial.addHistograms(r.histograms)
-		}
-		if partial.empty() {
-			return nil
-		}
-		if r.histograms == nil {
-			partial.Values = slices.Clone(row)
+			partial.addHistograms(first, r.histograms)
 		}
 		found.Rows, r.named = append(found.Rows, Row{Partial: partial}), append(r.named, series)
 		return nil

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"context"
 	"math"
 	"slices"
 	"sort"
@@ -62,17 +63,19 @@ type Evaluator struct {
 
 	histograms *histograms // nil until there are some
 	selector   selector
-	// cancelled, unless nil, returns an error when nobody needs the rows any more.
+	row        []float64
+	// cancelled returns an error when nobody needs the rows any more.
 	cancelled func() error
 }
 
-// NewEvaluator returns an evaluator of a plan.
-func NewEvaluator(plan *Plan) *Evaluator {
-	return &Evaluator{plan: plan, run: -1, filled: make([]bool, plan.Steps())}
+// NewEvaluator returns an evaluator of a plan. Its rows are undefined once the context has ended.
+func NewEvaluator(ctx context.Context, plan *Plan) *Evaluator {
+	return &Evaluator{plan: plan, run: -1, filled: make([]bool, plan.Steps()), cancelled: ctx.Err}
 }
 
-// Row writes the value at each step to row and returns the number of samples read.
-func (e *Evaluator) Row(c *Columns, row []float64) Samples {
+// Row returns the values of a series from the first step that has one to the last, and the
+// number of samples read. The row is valid until the next call.
+func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) {
 	times, values, windows := c.Times, c.Values, &e.windows
 	switch {
 	case e.plan.Function != Newest && e.look(values, c.Unmarked):
@@ -83,7 +86,8 @@ func (e *Evaluator) Row(c *Columns, row []float64) Samples {
 		e.run = c.Run
 		e.set(windows, c.Times)
 	}
-	samples := windows.samples
+	e.row = resized(e.row, len(windows.steps))
+	row, samples = e.row, windows.samples
 	switch e.plan.Function {
 	case Newest:
 		samples = newest(row, values, windows.steps)
@@ -92,20 +96,26 @@ func (e *Evaluator) Row(c *Columns, row []float64) Samples {
 	case InstantRate, InstantDelta:
 		e.plan.Function.instant(row, values, windows.steps)
 	default:
-		e.overTime(row, times, values, windows.steps)
+		e.overTime(windows.first, row, times, values, windows.steps)
 	}
-	e.operate(row)
-	return samples
+	first, row = e.finish(windows.first, row)
+	return first, row, samples
 }
 
 // rowOf is Row for the states of a series. ends are those of the plan's windows.
-func (e *Evaluator) rowOf(t *Timeline, ends []int64, row []float64) (samples Samples) {
-	for i := range row {
-		row[i] = Missing()
-	}
-	t.slide(e.plan, ends, math.MaxInt64, &samples, func(step int, v float64) { row[step], e.filled[step] = v, true })
-	e.operate(row)
-	return samples
+func (e *Evaluator) rowOf(t *Timeline, ends []int64) (first int, row []float64, samples Samples) {
+	e.row = e.row[:0]
+	t.slide(e.plan, ends, math.MaxInt64, &samples, func(step int, v float64) {
+		if len(e.row) == 0 {
+			first = step
+		}
+		for first+len(e.row) < step {
+			e.row = append(e.row, Missing())
+		}
+		e.row, e.filled[step] = append(e.row, v), true
+	})
+	first, row = e.finish(first, e.row)
+	return first, row, samples
 }
 
 // set sets windows over the times of floats.
@@ -113,24 +123,31 @@ func (e *Evaluator) set(ws *windows, times []int64) {
 	ws.set(e.plan, times)
 	for i := range ws.steps {
 		if ws.steps[i].last >= 0 {
-			e.filled[i] = true
+			e.filled[ws.first+i] = true
 		}
 	}
 }
 
-// value is Row for a plan with one step if row already has the newest sample.
-func (e *Evaluator) value(row []float64) (samples Samples) {
-	if !IsMissing(row[0]) {
-		samples = Samples{1, 1, 1}
-	}
-	e.operate(row)
-	return samples
+// single returns the row of a plan with one step, at which the function has a value.
+func (e *Evaluator) single(v float64) []float64 {
+	e.row = append(e.row[:0], v)
+	_, row := e.finish(0, e.row)
+	return row
 }
 
-func (e *Evaluator) operate(row []float64) {
+// finish applies the operations to a row, and cuts off the steps without a value at its ends.
+func (e *Evaluator) finish(first int, row []float64) (int, []float64) {
 	for _, o := range e.plan.Operations {
 		o.apply(row)
 	}
+	from, to := 0, len(row)
+	for from < to && IsMissing(row[from]) {
+		from++
+	}
+	for from < to && IsMissing(row[to-1]) {
+		to--
+	}
+	return first + from, row[from:to]
 }
 
 // look records the counter resets and reports whether there are stale markers.

@@ -43,15 +43,14 @@ func newHistograms(p *Plan) *histograms {
 	return &histograms{
 		function: upstream.FunctionCalls[name],
 		args:     parser.Expressions{&parser.MatrixSelector{Range: ms(p.Window), VectorSelector: &parser.VectorSelector{Offset: ms(p.Offset)}}},
-		row:      make([]*histogram.FloatHistogram, p.Steps()),
 	}
 }
 
-// HistogramRow returns the histogram at each step, or nil if there is none. The slice
+// HistogramRow is Row for native histograms. A step without one has nil. The slice
 // is valid until the next call, the histograms stay valid.
-func (e *Evaluator) HistogramRow(c *Columns) ([]*histogram.FloatHistogram, Samples, error) {
+func (e *Evaluator) HistogramRow(c *Columns) (first int, row []*histogram.FloatHistogram, samples Samples, err error) {
 	if !e.plan.TakesHistograms() {
-		return nil, Samples{}, errHistograms
+		return 0, nil, samples, errHistograms
 	}
 	if e.histograms == nil {
 		e.histograms = newHistograms(e.plan)
@@ -64,11 +63,10 @@ func (e *Evaluator) HistogramRow(c *Columns) ([]*histogram.FloatHistogram, Sampl
 		}
 	}
 	h.windows.set(e.plan, h.times)
-	var samples Samples
+	h.row = h.row[:0]
 	read := int32(0)
 	for i := range h.windows.steps {
 		w := &h.windows.steps[i]
-		h.row[i] = nil
 		points := h.points[w.first : w.first+w.count]
 		for at, p := range points {
 			size := int64(p.H.Size()+8) / 16 // as Prometheus counts it
@@ -81,29 +79,36 @@ func (e *Evaluator) HistogramRow(c *Columns) ([]*histogram.FloatHistogram, Sampl
 		if w.count == 0 {
 			continue
 		}
-		if e.cancelled != nil && e.cancelled() != nil {
-			return nil, samples, e.cancelled()
+		if e.cancelled() != nil {
+			return 0, nil, samples, e.cancelled()
 		}
-		h.helper.Ts, h.helper.Out = e.plan.Start+int64(i)*e.plan.Step, h.helper.Out[:0]
+		h.helper.Ts, h.helper.Out = e.plan.Start+int64(h.windows.first+i)*e.plan.Step, h.helper.Out[:0]
 		result, said := h.function(nil, upstream.Matrix{{Histograms: points}}, h.args, &h.helper)
 		if len(said) > 0 {
-			return nil, samples, errHistograms
+			return 0, nil, samples, errHistograms
 		}
-		if len(result) > 0 {
-			h.row[i] = result[0].H
+		if len(result) == 0 {
+			continue
 		}
+		if len(h.row) == 0 {
+			first = h.windows.first + i
+		}
+		for first+len(h.row) < h.windows.first+i {
+			h.row = append(h.row, nil)
+		}
+		h.row = append(h.row, result[0].H)
 	}
-	return h.row, samples, nil
+	return first, h.row, samples, nil
 }
 
-// addHistograms adds the row of a series. The partial then owns the row's histograms.
-func (p *Partial) addHistograms(row []*histogram.FloatHistogram) {
+// addHistograms is add for native histograms. The partial then owns the row's histograms.
+func (p *Partial) addHistograms(first int, row []*histogram.FloatHistogram) {
 	if p.Histograms == nil {
-		p.Histograms = make([]HistogramSum, len(row))
+		p.Histograms = make([]HistogramSum, p.steps())
 	}
 	for i, h := range row {
 		if h != nil {
-			p.Histograms[i].add(HistogramSum{Sum: h})
+			p.Histograms[first+i].add(HistogramSum{Sum: h})
 		}
 	}
 }

@@ -111,7 +111,7 @@ func TestRates(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			row := make([]float64, tc.plan.Steps())
-			NewEvaluator(&tc.plan).Row(c, row)
+			wholeRow(t, &tc.plan, c, row)
 			for i, want := range tc.want {
 				require.True(t, IsMissing(want) && IsMissing(row[i]) || math.Abs(row[i]-want) < 1e-9, "step %d is %v, want %v", i, row[i], want)
 			}
@@ -123,7 +123,7 @@ func TestSamplesBeforeTheOldestAreHidden(t *testing.T) {
 	c := &Columns{Times: []int64{0, 15_000, 30_000}, Values: []float64{1, 2, 3}}
 	plan := Plan{Function: SumOverTime, Start: 15_000, End: 30_000, Step: 15_000, Window: 60_000, Oldest: 15_000}
 	row := make([]float64, 2)
-	require.Equal(t, Samples{Counted: 3, Read: 2, Windows: 2}, NewEvaluator(&plan).Row(c, row))
+	require.Equal(t, Samples{Counted: 3, Read: 2, Windows: 2}, wholeRow(t, &plan, c, row))
 	require.Equal(t, []float64{2, 5}, row)
 }
 
@@ -174,19 +174,6 @@ func TestSeriesOfStoragesAreEvaluatedAlike(t *testing.T) {
 	got, err := plan.Join([]*Result{result}, Room{})
 	require.NoError(t, err)
 	require.Equal(t, want, got.Series)
-}
-
-func BenchmarkRate(b *testing.B) {
-	plan := &Plan{Start: 0, End: 99 * 15_000, Step: 15_000, Window: 300_000, Function: Rate}
-	c := &Columns{}
-	for i := range 120 {
-		c.Times, c.Values = append(c.Times, int64(i-20)*15_000), append(c.Values, float64(i*i))
-	}
-	e, row := NewEvaluator(plan), make([]float64, plan.Steps())
-	for b.Loop() {
-		e.Row(c, row)
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(row)), "ns/value")
 }
 
 // point is a sample of a list series.

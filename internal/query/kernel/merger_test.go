@@ -47,7 +47,7 @@ func TestMergedStatesGiveTheBitsOfAllSamples(t *testing.T) {
 			c.Times, c.Values = append(c.Times, at), append(c.Values, v)
 		}
 		want := make([]float64, plan.Steps())
-		wantSamples := NewEvaluator(plan).Row(c, want)
+		wantSamples := wholeRow(t, plan, c, want)
 
 		m := plan.Merger(t.Context(), everyStep(plan), Room{MaxValues: math.MaxInt})
 		for day := (Slice{-1, -1}); day.UpTo < 1500; {
@@ -124,10 +124,10 @@ func TestSumsThatMayOverflowHaveNoStates(t *testing.T) {
 func TestTheWindowsOfOneSeriesEndWithTheirQuery(t *testing.T) {
 	c := &Columns{Times: make([]int64, 100_000), Values: make([]float64, 100_000)}
 	plan := &Plan{Function: VarianceOverTime, End: 999, Step: 1, Window: 2000}
-	e, row := NewEvaluator(plan), slices.Repeat([]float64{7}, 1000)
-	e.cancelled = func() error { return context.Canceled }
-	e.Row(c, row)
-	require.Equal(t, 10, slices.Index(row, 7))
+	e := NewEvaluator(t.Context(), plan)
+	e.row, e.cancelled = slices.Repeat([]float64{7}, 1000), func() error { return context.Canceled }
+	e.Row(c)
+	require.Equal(t, 10, slices.Index(e.row, 7))
 
 	// The row is not complete, so the evaluation fails even if no block follows.
 	ctx, cancel := context.WithCancel(t.Context())

@@ -5,7 +5,7 @@ import "math"
 // overTime writes a function of the values in each window. It does not update sums from
 // one window to the next, because they would not be equal to the bit. It gives up if the
 // evaluation is cancelled: the long windows of one series may take many seconds.
-func (e *Evaluator) overTime(row []float64, times []int64, values []float64, windows []window) {
+func (e *Evaluator) overTime(first int, row []float64, times []int64, values []float64, windows []window) {
 	const checkEvery = 1 << 20 // samples
 	f, unchecked := e.plan.Function, 0
 	for i := range windows {
@@ -14,7 +14,7 @@ func (e *Evaluator) overTime(row []float64, times []int64, values []float64, win
 			row[i] = Missing()
 			continue
 		}
-		if unchecked += int(w.count); unchecked > checkEvery && e.cancelled != nil {
+		if unchecked += int(w.count); unchecked > checkEvery {
 			if unchecked = 0; e.cancelled() != nil {
 				return
 			}
@@ -48,7 +48,7 @@ func (e *Evaluator) overTime(row []float64, times []int64, values []float64, win
 		case Derivative:
 			row[i], _ = regression(times[w.first:], in, times[w.first])
 		case PredictLinear:
-			slope, intercept := regression(times[w.first:], in, e.plan.Start+int64(i)*e.plan.Step)
+			slope, intercept := regression(times[w.first:], in, e.plan.Start+int64(first+i)*e.plan.Step)
 			row[i] = slope*e.plan.Parameter + intercept
 		default: // LastOverTime
 			row[i] = in[len(in)-1]

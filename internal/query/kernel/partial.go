@@ -51,36 +51,6 @@ func (a Aggregation) partial(steps int) Partial {
 	return p
 }
 
-// add adds the row of a series.
-func (p *Partial) add(a Aggregation, row []float64) {
-	if a == None {
-		copy(p.Values, row)
-		return
-	}
-	counts := p.Counts[:len(row)]
-	if a.counts() {
-		for i, v := range row {
-			if !IsMissing(v) {
-				counts[i]++
-			}
-		}
-		return
-	}
-	values := p.Values[:len(row)]
-	if a.sums() {
-		addRow(values, p.Carries[:len(row)], counts, row)
-		return
-	}
-	for i, v := range row {
-		if IsMissing(v) {
-			continue
-		}
-		if counts[i]++; counts[i] == 1 || a.replaces(values[i], v) {
-			values[i] = v
-		}
-	}
-}
-
 // addValue adds the value of a series at one step, which must not be Missing.
 func (p *Partial) addValue(a Aggregation, step int, v float64) {
 	switch p.Counts[step]++; {
@@ -96,32 +66,6 @@ func (p *Partial) addValue(a Aggregation, step int, v float64) {
 
 // steps returns the number of steps.
 func (p *Partial) steps() int { return max(len(p.Values), len(p.Counts)) }
-
-// addRow adds a row to sums.
-func addRow(sums, carries []float64, counts []uint32, row []float64) {
-	sums, carries, counts = sums[:len(row)], carries[:len(row)], counts[:len(row)]
-	for i, v := range row {
-		switch total, lost := twoSum(sums[i], v); {
-		case lost == lost && counts[i] > 0:
-			sums[i], carries[i] = total, carries[i]+lost
-		case IsMissing(v):
-			continue
-		case counts[i] == 0:
-			sums[i] = v
-		default:
-			sums[i], carries[i] = addTo(sums[i], carries[i], v)
-		}
-		counts[i]++
-	}
-}
-
-// twoSum returns a sum and its exact rounding error. Unlike addTo it has no branch. The error
-// is NaN if a number is not finite, or too close to that.
-func twoSum(a, b float64) (sum, lost float64) {
-	sum = a + b
-	ofB := sum - a
-	return sum, (a - (sum - ofB)) + (b - ofB)
-}
 
 // replaces reports whether a value replaces another in Min or Max. Any number replaces
 // NaN.

@@ -3,6 +3,7 @@ package kernel
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 
@@ -13,7 +14,7 @@ import (
 type reader struct {
 	Scanner
 	evaluator *Evaluator
-	row       []float64
+	steps     int
 	newest    newestScanner  // nil unless the plan needs only newest samples
 	quantiles *joinedScanner // nil unless the plan is one quantile over several storages
 	variants  variants       // without a Namer if the plan keeps the name
@@ -27,7 +28,10 @@ type reader struct {
 	left     int      // how many series may still add theirs
 	labels   []byte   // scratch space
 
-	// histograms are those of the current series, in place of its row.
+	// The row of the current series begins at step first. If the series has histograms, they are
+	// as many as the row's values, which are all Missing.
+	first      int
+	row        []float64
 	histograms []*histogram.FloatHistogram
 	named      []uint32 // the series of rows
 }
@@ -38,8 +42,7 @@ func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
 		return nil, err
 	}
 	p := e.Plan
-	r := &reader{Scanner: s, evaluator: NewEvaluator(p), row: make([]float64, steps), timeline: Timeline{function: p.Function}}
-	r.evaluator.cancelled = ctx.Err
+	r := &reader{Scanner: s, evaluator: NewEvaluator(ctx, p), steps: steps, timeline: Timeline{function: p.Function}}
 	if p.Function == Newest && steps == 1 && len(p.Slices) == 0 {
 		r.newest, _ = s.(newestScanner)
 	}
@@ -68,16 +71,17 @@ func (p *Plan) seeks() bool {
 	return f.HasStates() && f != InstantRate && f != InstantDelta && (!f.sums() || p.Steps() == 0)
 }
 
-// read calls visit with the row of each series, which is valid only during the call. It
-// returns the number of samples that were read. It stops at an error of visit.
-func (r *reader) read(series []uint32, visit func(series uint32, row []float64) error) (all Samples, err error) {
+// read calls visit with the row of each series that has a value. The row begins at step first, has
+// a value at both ends, and is valid only during the call.
+// read returns the number of samples that were read. It stops at an error of visit.
+func (r *reader) read(series []uint32, visit func(series uint32, first int, row []float64) error) (all Samples, err error) {
 	r.failed, r.left = nil, len(series)
 	note := func(series uint32) {
 		if r.failed == nil && r.variants.Namer != nil {
 			r.failed = r.variants.add(series)
 		}
 		if r.failed == nil && len(r.row) > 0 {
-			r.failed = visit(series, r.row)
+			r.failed = visit(series, r.first, r.row)
 		}
 	}
 	evaluate := func(series uint32, c *Columns) {
@@ -93,14 +97,14 @@ func (r *reader) read(series []uint32, visit func(series uint32, row []float64) 
 	switch {
 	case r.newest != nil:
 		err = r.newest.ScanNewest(series, func(series uint32, value float64) {
-			r.row[0] = value
-			all.Add(r.evaluator.value(r.row))
+			if r.row = r.evaluator.single(value); !IsMissing(value) {
+				all.Add(Samples{1, 1, 1})
+			}
 			note(series)
 		})
 	case r.quantiles != nil:
 		err = r.quantiles.scanQuantile(r.evaluator.plan, series, func(series uint32, value float64, samples int) {
-			r.row[0], r.evaluator.filled[0] = value, true
-			r.evaluator.operate(r.row)
+			r.row, r.evaluator.filled[0] = r.evaluator.single(value), true
 			all.Add(Samples{int64(samples), int64(samples), 1})
 			note(series)
 		})
@@ -120,7 +124,8 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 		if len(wanted) > 0 {
 			return samples, errHistograms
 		}
-		r.histograms, samples, err = r.evaluator.HistogramRow(c)
+		r.first, r.histograms, samples, err = r.evaluator.HistogramRow(c)
+		r.row = slices.Repeat([]float64{Missing()}, len(r.histograms))
 		return samples, err
 	}
 	if len(wanted) > 0 {
@@ -130,11 +135,11 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 		err = r.keepStates(series, wanted)
 	}
 	switch {
-	case len(r.row) == 0:
+	case r.steps == 0:
 	case c == nil:
-		samples = r.evaluator.rowOf(&r.timeline, r.ends, r.row)
+		r.first, r.row, samples = r.evaluator.rowOf(&r.timeline, r.ends)
 	default:
-		samples = r.evaluator.Row(c, r.row)
+		r.first, r.row, samples = r.evaluator.Row(c)
 	}
 	return samples, err
 }

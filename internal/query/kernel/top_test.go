@@ -95,7 +95,7 @@ func TestOfEqualValuesTheFirstAreLeft(t *testing.T) {
 
 func TestNativeHistogramsAreLeftForTheEngineToJudge(t *testing.T) {
 	rows := []Row{{Partial: Partial{Values: []float64{2}}}, {Partial: Partial{Values: []float64{3}}}, {Partial: None.partial(1)}}
-	rows[2].addHistograms([]*histogram.FloatHistogram{{Count: 1}})
+	rows[2].addHistograms(0, []*histogram.FloatHistogram{{Count: 1}})
 	chosen := (&Plan{Top: 1}).chooses(rows)
 	require.Equal(t, []bool{false, true, true}, []bool{chosen(0), chosen(1), chosen(2)})
 }

@@ -15,15 +15,20 @@ type window struct {
 	factor float64
 }
 
-// windows are the windows of all steps over the times of a series.
+// windows are the windows over the times of a series, at the steps of its life.
 type windows struct {
+	first   int // the position of the first step
 	steps   []window
 	samples Samples
 }
 
 func (ws *windows) set(p *Plan, times []int64) {
-	ws.steps = slices.Grow(ws.steps[:0], p.Steps())[:p.Steps()]
-	p.place(ws.steps, times)
+	n := 0
+	if ws.first = 0; len(times) > 0 {
+		ws.first, n = p.life(times[0], times[len(times)-1])
+	}
+	ws.steps = resized(ws.steps, n)
+	p.place(ws.steps, ws.first, times)
 	var samples Samples
 	read := int32(0) // number of samples already counted
 	for i := range ws.steps {
@@ -40,17 +45,35 @@ func (ws *windows) set(p *Plan, times []int64) {
 	ws.samples = samples
 }
 
+// life returns the n steps whose windows overlap a closed range of time.
+func (p *Plan) life(mint, maxt int64) (first, n int) {
+	firstEnd, lastEnd := p.Start-p.Offset, p.End-p.Offset
+	if mint > lastEnd || maxt <= firstEnd-p.Window {
+		return 0, 0
+	}
+	if mint > firstEnd {
+		first = int((mint-firstEnd-1)/p.Step) + 1
+	}
+	if maxt <= lastEnd-p.Window {
+		lastEnd = maxt + p.Window - 1
+	}
+	return first, int((lastEnd-firstEnd)/p.Step) + 1 - first
+}
+
+// resized returns scratch space of a length.
+func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
+
 // farSamples is the distance from which the end of a window is found by a binary search.
 const farSamples = 128
 
 // place sets the window of each step. Its left end is exclusive.
-func (p *Plan) place(windows []window, times []int64) {
+func (p *Plan) place(windows []window, firstStep int, times []int64) {
 	hidden, _ := slices.BinarySearch(times, p.Oldest)
 	first, next := hidden, hidden // next is the first sample after the window
 	least := int32(p.Function.leastSamples())
 	extrapolates := p.Function == Rate || p.Function == Increase || p.Function == Delta
 	for i := range windows {
-		end := p.Start + int64(i)*p.Step - p.Offset
+		end := p.Start + int64(firstStep+i)*p.Step - p.Offset
 		start := end - p.Window
 		if far := next + farSamples; far < len(times) && times[far] <= end {
 			next = far + upTo(times[far:], end)
