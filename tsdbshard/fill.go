@@ -10,8 +10,8 @@ type Fill struct {
 	NameBytes int64
 	// Entries are the series and distinct labels, which a canonical block numbers.
 	Entries int64
-	// Samples stand for the chunks, whose timestamps a canonical block numbers. Deleted and
-	// repeated samples count until a flush merges them away.
+	// Samples bound the chunks, which a seal cuts anew. Deleted and repeated samples count until
+	// a flush merges them away.
 	Samples int64
 	// DataBytes are the files and memcaches. A flush may merge them into one block, whose
 	// directory is one page.

@@ -51,7 +51,9 @@ type blobRow struct {
 
 func (p *blobPage) size() int { return len(p.body) + 12*len(p.rows) }
 
-func (p *blobPage) span() (first, rows uint32) { return p.rows[0].number, uint32(len(p.rows)) }
+func (p *blobPage) span() (first uint64, rows uint32) {
+	return uint64(p.rows[0].number), uint32(len(p.rows))
+}
 
 func (p *blobPage) row(i int) []byte {
 	r := p.rows[i]
@@ -108,7 +110,7 @@ func (b *blobFinder) row(number uint32) (_ []byte, err error) {
 		if b.p = nil; b.f.count(b.kind) == 0 {
 			return nil, nil
 		}
-		if b.page, err = b.f.find(b.kind, number); err != nil {
+		if b.page, err = b.f.find(b.kind, uint64(number)); err != nil {
 			return nil, err
 		}
 		if b.p, err = b.f.blobPage(b.cache, b.kind, b.page); err != nil {
@@ -136,7 +138,7 @@ func (f *file) blob(c *Cache, kind pageKind, number uint32) (row []byte, page in
 // eachBlob calls visit with the rows whose numbers are between first and last,
 // inclusive.
 func (f *file) eachBlob(c *Cache, kind pageKind, first, last uint32, visit func(page int, number uint32, row []byte) error) error {
-	i, err := f.find(kind, first)
+	i, err := f.find(kind, uint64(first))
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ type cacheable interface {
 type parsedPage interface {
 	cacheable
 	// span returns the number of its first row, and how many rows it has.
-	span() (first, rows uint32)
+	span() (first uint64, rows uint32)
 }
 
 // cacheEntryBytes is the approximate overhead of the cache per page.

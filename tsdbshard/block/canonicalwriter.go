@@ -21,7 +21,8 @@ const namesTarget = 16 << 10
 // maxShapeMemory bounds the memory of the shapes that a writer remembers.
 const maxShapeMemory = 64 << 20
 
-// Readers before longSeriesFormat take a series of more than shortSeriesChunks for damage.
+// Readers before longSeriesFormat take a series of more than shortSeriesChunks for damage, and so
+// the number of a shape beyond 32 bits.
 const (
 	longSeriesFormat  quorate.Format = 8
 	shortSeriesChunks                = 1 << 20
@@ -50,7 +51,7 @@ type CanonicalWriter struct {
 	tenants   []tenantEntry
 	// described are the tenants with metadata.
 	described []quorate.TenantID
-	numbers   []uint32 // scratch
+	numbers   []uint64 // scratch
 	row       []byte   // scratch
 	finished  bool
 }
@@ -136,11 +137,11 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	if err := checkChunks(chunks); err != nil {
 		return err
 	}
-	if len(chunks) > shortSeriesChunks && w.format < longSeriesFormat {
-		return fmt.Errorf("%d chunks need format %d, and the cluster uses format %d", len(chunks), longSeriesFormat, w.format)
-	}
-	if uint64(w.shapes.table.n)+uint64(len(chunks)) > math.MaxUint32 {
-		return errTooManyShapes
+	switch n, before := uint64(len(chunks)), w.shapes.table.n; {
+	case n > math.MaxUint32: // see chunkRef
+		return fmt.Errorf("a series cannot have %d chunks", n)
+	case w.format < longSeriesFormat && (n > shortSeriesChunks || before+n > math.MaxUint32):
+		return fmt.Errorf("%d chunks after %d shapes need format %d, and the cluster uses format %d", n, before, longSeriesFormat, w.format)
 	}
 	if n, r := len(chunks), w.header.canonical.Range; n > 0 && (!r.Contains(chunks[0].MinTime) || !r.Contains(chunks[n-1].MaxTime)) {
 		return fmt.Errorf("samples from %d to %d are outside %v", chunks[0].MinTime, chunks[n-1].MaxTime, r)
@@ -248,7 +249,7 @@ func newIndexWriter(f *fileWriter) indexWriter {
 }
 
 // add adds a series of the current tenant.
-func (w *indexWriter) add(canonical []byte, values []string, shapes []uint32) {
+func (w *indexWriter) add(canonical []byte, values []string, shapes []uint64) {
 	w.numbers = w.table.appendLabelNumbers(w.numbers[:0], canonical, values)
 	w.rows = binary.AppendUvarint(w.rows, uint64(len(w.numbers)))
 	for _, n := range w.numbers {

@@ -84,7 +84,7 @@ func (r *chunkReader) ChunkOrIterable(meta chunks.Meta) (chunkenc.Chunk, chunken
 func (r *chunkReader) Close() error { return nil }
 
 // shapesOf appends the shapes of a series' chunks.
-func (t *CanonicalTenant) shapesOf(dst []uint32, number uint32) ([]uint32, error) {
+func (t *CanonicalTenant) shapesOf(dst []uint64, number uint32) ([]uint64, error) {
 	row, page, err := t.f.seriesRow(t.cache, number)
 	if err != nil {
 		return dst, err
@@ -102,7 +102,7 @@ func (t *CanonicalTenant) shapesOf(dst []uint32, number uint32) ([]uint32, error
 type chunkWalk struct {
 	f      *file
 	number uint32
-	runs   []uint32 // the shapes
+	runs   []uint64 // the shapes
 	// samples and shared are the caches of samples pages and of shapes pages.
 	samples, shared *Cache
 	current         *currentPage // may be nil
@@ -115,7 +115,7 @@ type chunkWalk struct {
 	shapes *shapesPage
 }
 
-func newChunkWalk(f *file, samples, shared *Cache, number uint32, runs []uint32) chunkWalk {
+func newChunkWalk(f *file, samples, shared *Cache, number uint32, runs []uint64) chunkWalk {
 	return chunkWalk{f: f, samples: samples, shared: shared, number: number, runs: runs, page: -1}
 }
 
@@ -142,7 +142,7 @@ func (w *chunkWalk) read(c *chunk.Chunk) (ok bool, err error) {
 		return false, w.f.at(pageSamples, w.page-1, fmt.Errorf("%w: more than the %d chunks of series %d", ErrDamaged, len(w.runs), w.number))
 	}
 	n := w.runs[w.next]
-	if p := w.shapes; p == nil || n < p.first || n-p.first >= uint32(len(p.shapes)) {
+	if p := w.shapes; p == nil || n < p.first || n-p.first >= uint64(len(p.shapes)) {
 		if w.shapes, err = w.f.shapesPageOf(w.shared, n); err != nil {
 			return false, err
 		}
@@ -164,7 +164,7 @@ func (w *chunkWalk) nextPage() (more bool, err error) {
 		w.p, w.page = w.current.p, w.current.number+1
 		return true, nil
 	case w.page < 0:
-		if w.page, err = w.f.find(pageSamples, w.number); err != nil {
+		if w.page, err = w.f.find(pageSamples, uint64(w.number)); err != nil {
 			return false, err
 		}
 	case w.p != nil && w.p.rows[len(w.p.rows)-1].number > w.number:

@@ -103,7 +103,7 @@ func (d *Delta) AppendChunks(dst []chunk.Chunk, ref uint32, mint, maxt int64) ([
 // whole pages in memory, and equal columns share memory.
 func (d *Delta) AppendShared(dst []chunk.Chunk, ref uint32, mint, maxt int64) ([]chunk.Chunk, error) {
 	pages := d.dir.sections[pageSamples].pages
-	for i := firstWith(pages, ref); i < len(pages) && pages[i].first <= ref; i++ {
+	for i := firstWith(pages, uint64(ref)); i < len(pages) && pages[i].first <= uint64(ref); i++ {
 		if pages[i].mint > maxt || pages[i].maxt < mint {
 			continue
 		}

@@ -16,7 +16,7 @@ type pageEntry struct {
 	key      string
 	length   uint32 // of the whole page
 	checksum uint32
-	first    uint32 // number of its first row
+	first    uint64 // number of its first row; only that of a shape may need more than 32 bits
 	rows     uint32
 	kind     pageKind
 	// continued reports that the page's first row began in the previous page.
@@ -54,7 +54,7 @@ type entryCodec struct {
 	version uint8
 	end     int64 // of the last page
 	mint    int64
-	first   [pageKinds]uint32
+	first   [pageKinds]uint64
 }
 
 func (d *entryCodec) append(dst []byte, e *pageEntry) []byte {
@@ -71,7 +71,7 @@ func (d *entryCodec) append(dst []byte, e *pageEntry) []byte {
 	}
 	dst = binary.AppendUvarint(dst, uint64(e.length))
 	dst = binary.LittleEndian.AppendUint32(dst, e.checksum)
-	dst = binary.AppendUvarint(dst, uint64(e.first-d.first[e.kind]))
+	dst = binary.AppendUvarint(dst, e.first-d.first[e.kind])
 	dst = binary.AppendUvarint(dst, uint64(e.rows))
 	if e.hasTimes() {
 		dst = binary.AppendVarint(dst, e.mint-d.mint)
@@ -99,7 +99,10 @@ func (d *entryCodec) read(c *cursor.Cursor, limit int64) (e pageEntry) {
 	}
 	length := c.Uvarint()
 	e.checksum = c.U32()
-	first := uint64(d.first[e.kind]) + uint64(readNumber(c))
+	e.first = d.first[e.kind] + c.Uvarint()
+	if e.first < d.first[e.kind] || e.first > math.MaxUint32 && e.kind != pageShapes {
+		c.Fail()
+	}
 	e.rows = readNumber(c)
 	if e.hasTimes() {
 		e.mint = d.mint + c.Varint()
@@ -110,11 +113,11 @@ func (d *entryCodec) read(c *cursor.Cursor, limit int64) (e pageEntry) {
 		e.key = c.String()
 	}
 	left := uint64(max(limit-d.end, 0))
-	if c.Bad || gap > left || length < pageFrameBytes || length > min(left-gap, math.MaxUint32) || first > math.MaxUint32 || e.maxt < e.mint {
+	if c.Bad || gap > left || length < pageFrameBytes || length > min(left-gap, math.MaxUint32) || e.maxt < e.mint {
 		c.Fail()
 		return pageEntry{}
 	}
-	e.offset, e.length, e.first = d.end+int64(gap), uint32(length), uint32(first)
+	e.offset, e.length = d.end+int64(gap), uint32(length)
 	d.first[e.kind], d.end = e.first, e.offset+int64(length)
 	return e
 }

@@ -13,6 +13,4 @@ var (
 	// errOrder is wrapped when a writer is called out of order. The file is then
 	// useless.
 	errOrder = errors.New("written out of order")
-	// errTooManyShapes is wrapped when the numbers of shapes run out.
-	errTooManyShapes = errors.New("a block cannot have 2^32 chunks with different timestamps")
 )

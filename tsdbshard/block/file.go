@@ -185,7 +185,7 @@ func parsePage[P parsedPage](f *file, e *pageEntry, i int, page []byte, parse fu
 }
 
 // check compares an entry with the rows that its page has.
-func (e *pageEntry) check(first, rows uint32) error {
+func (e *pageEntry) check(first uint64, rows uint32) error {
 	if first != e.first || rows != e.rows {
 		return fmt.Errorf("%w: page has %d rows from %d on, directory has %d from %d on", ErrDamaged, rows, first, e.rows, e.first)
 	}

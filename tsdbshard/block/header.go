@@ -86,7 +86,7 @@ func readHeader(c *cursor.Cursor) header {
 	return h
 }
 
-// readNumber reads the number of a series, pair, shape or row.
+// readNumber reads the number of a series, pair or row.
 func readNumber(c *cursor.Cursor) uint32 {
 	u := c.Uvarint()
 	if u > math.MaxUint32 {

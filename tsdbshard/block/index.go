@@ -35,7 +35,7 @@ type indexReader struct {
 	series blobFinder
 	shapes *shapesPage
 	pairs  []uint32 // scratch
-	runs   []uint32 // scratch
+	runs   []uint64 // scratch
 }
 
 var _ tsdb.IndexReader = (*indexReader)(nil)
@@ -350,8 +350,8 @@ func (r *indexReader) Series(ref storage.SeriesRef, builder *labels.ScratchBuild
 	return nil
 }
 
-func (r *indexReader) shapeLocked(n uint32) (*shape, error) {
-	if p := r.shapes; p == nil || n < p.first || n-p.first >= uint32(len(p.shapes)) {
+func (r *indexReader) shapeLocked(n uint64) (*shape, error) {
+	if p := r.shapes; p == nil || n < p.first || n-p.first >= uint64(len(p.shapes)) {
 		p, err := r.t.f.shapesPageOf(r.t.cache, n)
 		if err != nil {
 			return nil, err

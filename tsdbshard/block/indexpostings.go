@@ -69,7 +69,7 @@ func (t *CanonicalTenant) allPostings() index.Postings {
 
 // postings returns the series of a pair, given by its number in the block.
 func (t *CanonicalTenant) postings(number uint32) *postings {
-	page, err := t.f.find(pagePostings, number)
+	page, err := t.f.find(pagePostings, uint64(number))
 	return &postings{t: t, number: number, page: page, err: err}
 }
 

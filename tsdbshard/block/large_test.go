@@ -50,9 +50,22 @@ func TestASeriesMayHaveMoreThanAMillionChunks(t *testing.T) {
 	require.EqualValues(t, 1<<20+1, found.Samples)
 }
 
-func TestTheNumbersOfShapesDoNotWrapAround(t *testing.T) {
-	long, _ := longRow(t)
-	w := newTestWriter(new(bytes.Buffer))
-	w.shapes.table.n = 1<<32 - 2
-	require.ErrorIs(t, w.Series(1, wire.AppendLabel(nil, "a", "b"), long, nil), errTooManyShapes)
+func TestTheNumbersOfShapesMayExceed32Bits(t *testing.T) {
+	m := newModel(t, 3, modelConfig{tenants: 3, series: 100, samples: 600, start: testStart})
+	for _, first := range []uint64{1<<32 - 2, 1 << 38} {
+		write := func(w *CanonicalWriter) error {
+			w.shapes.first, w.shapes.table.n = first, first
+			_, err := m.writeCanonical(w)
+			return err
+		}
+		require.ErrorContains(t, write(NewCanonicalWriterOf(7, new(bytes.Buffer), testCanonical)), "need format 8")
+		var b bytes.Buffer
+		require.NoError(t, write(newTestWriter(&b)))
+		c, err := OpenCanonical(fileOf(b.Bytes()), testCanonical)
+		require.NoError(t, err)
+		m.checkCanonical(t, c)
+		require.NoError(t, c.Release())
+		_, err = digestCanonical(t.Context(), b.Bytes()) // reads as a query does
+		require.NoError(t, err)
+	}
 }

@@ -31,8 +31,8 @@ func (r leafRule) eachOf(pages []pageEntry) int {
 // leafPage is a parsed leaf.
 type leafPage struct{ pages []pageEntry }
 
-func (p *leafPage) size() int                  { return sizeOf(p.pages) }
-func (p *leafPage) span() (first, rows uint32) { return p.pages[0].first, uint32(len(p.pages)) }
+func (p *leafPage) size() int                         { return sizeOf(p.pages) }
+func (p *leafPage) span() (first uint64, rows uint32) { return p.pages[0].first, uint32(len(p.pages)) }
 
 // readLeaf decodes the body of the leaf that an entry describes.
 func readLeaf(body []byte, of *pageEntry) (*leafPage, error) {
@@ -85,7 +85,7 @@ func (f *file) entry(kind pageKind, i int) (*pageEntry, error) {
 }
 
 // find returns the first page of a kind that may contain the row of a number, or else a later row.
-func (f *file) find(kind pageKind, number uint32) (int, error) {
+func (f *file) find(kind pageKind, number uint64) (int, error) {
 	s := &f.dir.sections[kind]
 	if s.leaves == nil {
 		return firstWith(s.pages, number), nil
@@ -95,7 +95,7 @@ func (f *file) find(kind pageKind, number uint32) (int, error) {
 	return n*int(s.leaves[0].rows) + firstWith(pages, number), err
 }
 
-func firstWith(pages []pageEntry, number uint32) int {
+func firstWith(pages []pageEntry, number uint64) int {
 	i := sort.Search(len(pages), func(i int) bool { return pages[i].first > number }) - 1
 	for i > 0 && pages[i].first == number && pages[i].continued {
 		i--
@@ -109,5 +109,5 @@ func (f *file) reaches(kind pageKind, i int, number uint32) (bool, error) {
 		return false, nil
 	}
 	e, err := f.entry(kind, i)
-	return err == nil && e.first <= number, err
+	return err == nil && e.first <= uint64(number), err
 }

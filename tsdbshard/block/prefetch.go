@@ -13,7 +13,7 @@ type Reads struct {
 	series *SeriesReader
 	ranges []durable.Range
 	// last has, for each kind, rows that are in the page that was added last, end exclusive.
-	last [pageKinds]struct{ from, to uint32 }
+	last [pageKinds]struct{ from, to uint64 }
 }
 
 // Reads returns an empty collection.
@@ -29,7 +29,9 @@ func (r *Reads) Take() []durable.Range {
 	return ranges
 }
 
-func (r *Reads) number(ref uint32) uint32 { return r.series.index.t.entry.firstSeries + ref - 1 }
+func (r *Reads) number(ref uint32) uint64 {
+	return uint64(r.series.index.t.entry.firstSeries + ref - 1)
+}
 
 func (r *Reads) add(e *pageEntry) {
 	if page := (durable.Range{Offset: e.offset, Length: int64(e.length)}); len(r.ranges) == 0 || r.ranges[len(r.ranges)-1] != page {
@@ -49,7 +51,7 @@ func (r *Reads) AddLeaves(refs []uint32) {
 }
 
 // addRow adds the pages of a kind that have the row of a number.
-func (r *Reads) addRow(kind pageKind, number uint32) error {
+func (r *Reads) addRow(kind pageKind, number uint64) error {
 	f, last := r.series.index.t.f, &r.last[kind]
 	if last.from <= number && number < last.to || f.count(kind) == 0 {
 		return nil
@@ -66,7 +68,7 @@ func (r *Reads) addRow(kind pageKind, number uint32) error {
 		}
 		r.add(e)
 	}
-	last.from, last.to = number, 1<<32-1
+	last.from, last.to = number, 1<<64-1
 	return err
 }
 
@@ -89,18 +91,19 @@ func (r *Reads) AddIndex(refs []uint32, summaries bool) error {
 // AddSeries adds the labels of some series. For those of them in sampled, it also adds their
 // samples, and perhaps the summaries of their chunks.
 func (r *Reads) AddSeries(refs, sampled []uint32, summaries bool) (err error) {
-	var rows [pageKinds][]uint32
+	var rows [pageKinds][]uint64
+	var pairs []uint32
 	t := r.series.index.t
 	for _, ref := range refs {
 		if t.f.count(pageValues) == 1 { // the search for the series has read it
 			break
 		}
-		if rows[pageValues], err = r.series.AppendPairs(rows[pageValues], ref); err != nil {
+		if pairs, err = r.series.AppendPairs(pairs, ref); err != nil {
 			return err
 		}
 	}
-	for i := range rows[pageValues] {
-		rows[pageValues][i] += t.entry.firstPair
+	for _, pair := range pairs {
+		rows[pageValues] = append(rows[pageValues], uint64(t.entry.firstPair+pair))
 	}
 	for _, ref := range sampled {
 		if err := r.series.read(ref); err != nil {

@@ -12,7 +12,7 @@ import (
 // pages that cannot be read.
 func (d *Delta) ReadableDefinitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error) error {
 	for i, page := range d.dir.sections[pageDefinitions].pages {
-		ref := page.first
+		ref := uint32(page.first)
 		err := d.rowsOf(pageDefinitions, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
 			tenant, canonical := quorate.TenantID(c.Uvarint()), c.Bytes()
 			if c.Bad {

@@ -115,11 +115,11 @@ func (n *newestPages) next() (err error) {
 			return err
 		}
 		n.c, n.left, first = cursor.Cursor{B: body}, pages[n.page].rows, true
-		if n.c.Uvarint() != uint64(pages[n.page].first) {
+		if n.c.Uvarint() != pages[n.page].first {
 			n.c.Fail()
 		}
 	}
-	n.ref, n.newest, err = n.rows.row(&n.c, first, pages[n.page].first)
+	n.ref, n.newest, err = n.rows.row(&n.c, first, uint32(pages[n.page].first))
 	if err == nil {
 		err = n.d.checkRef(n.ref, last)
 	}

@@ -25,7 +25,7 @@ func (w *rowsWriter) begin(number uint32) (first bool) {
 	}
 	first = w.entry.rows == 0
 	if first {
-		w.entry.first = number
+		w.entry.first = uint64(number)
 		w.body = binary.AppendUvarint(w.body, uint64(number))
 	}
 	w.entry.rows++
@@ -61,12 +61,12 @@ func (f *file) rowsOf(kind pageKind, i int, row func(c *cursor.Cursor, first boo
 	}
 	e := &f.dir.sections[kind].pages[i]
 	c := cursor.Cursor{B: body}
-	if c.Uvarint() != uint64(e.first) {
+	if c.Uvarint() != e.first {
 		c.Fail()
 	}
 	n := uint32(0)
 	for ; len(c.B) > 0 && n < e.rows; n++ {
-		if err := row(&c, n == 0, e.first); err != nil {
+		if err := row(&c, n == 0, uint32(e.first)); err != nil {
 			return f.at(kind, i, err)
 		}
 	}

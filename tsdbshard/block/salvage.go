@@ -34,7 +34,7 @@ func Identify(f io.ReaderAt, size int64) (Identity, error) {
 // read or visit returns an error, it tells lost and goes on with the next page.
 func (d *Delta) SalvageDefinitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error, lost func(error)) {
 	for i, page := range d.dir.sections[pageDefinitions].pages {
-		ref := page.first
+		ref := uint32(page.first)
 		err := d.rowsOf(pageDefinitions, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
 			tenant, canonical := quorate.TenantID(c.Uvarint()), c.Bytes()
 			if c.Bad {

@@ -63,7 +63,7 @@ func (w *samplesWriter) size() int { return len(w.shapes.encoded) + len(w.heads)
 
 func (w *samplesWriter) addRow(number uint32, chunks []chunk.Chunk, continued bool) {
 	if w.entry.rows == 0 {
-		w.entry = pageEntry{kind: pageSamples, first: number, continued: continued, mint: math.MaxInt64, maxt: math.MinInt64}
+		w.entry = pageEntry{kind: pageSamples, first: uint64(number), continued: continued, mint: math.MaxInt64, maxt: math.MinInt64}
 		w.last = number
 	}
 	w.heads = binary.AppendUvarint(w.heads, uint64(number-w.last))
@@ -71,8 +71,7 @@ func (w *samplesWriter) addRow(number uint32, chunks []chunk.Chunk, continued bo
 	for i := range chunks {
 		c := &chunks[i]
 		if w.own {
-			n := w.shapes.number(c)
-			w.heads = binary.AppendUvarint(w.heads, uint64(n))
+			w.heads = binary.AppendUvarint(w.heads, w.shapes.number(c))
 		}
 		values := uint64(len(c.Values)) << 1
 		if len(c.Starts) > 0 {
@@ -93,9 +92,9 @@ func (w *samplesWriter) flush() {
 	if w.entry.rows == 0 {
 		return
 	}
-	b := binary.AppendUvarint(w.body[:0], uint64(w.entry.first))
+	b := binary.AppendUvarint(w.body[:0], w.entry.first)
 	b = binary.AppendUvarint(b, uint64(w.entry.rows))
-	b = binary.AppendUvarint(b, uint64(w.shapes.n))
+	b = binary.AppendUvarint(b, w.shapes.n)
 	b = binary.AppendUvarint(b, uint64(len(w.shapes.encoded)))
 	b = binary.AppendUvarint(b, uint64(len(w.heads)))
 	b = append(append(append(b, w.shapes.encoded...), w.heads...), w.data...)
@@ -234,7 +233,7 @@ func (p *samplesPage) size() int {
 	return len(p.table) + len(p.heads) + len(p.data) + shapeBytes*len(p.shapes) + 12*len(p.rows)
 }
 
-func (p *samplesParts) span() (first, rows uint32) { return p.first, p.rows }
+func (p *samplesParts) span() (first uint64, rows uint32) { return uint64(p.first), p.rows }
 
 func readSamplesPage(body []byte) (*samplesPage, error) {
 	parts, err := readSamplesParts(body)

@@ -32,20 +32,20 @@ func appendPairs(dst []byte, pairs []uint32) []byte {
 }
 
 // appendShapeRuns appends the shapes of a series' chunks.
-func appendShapeRuns(dst []byte, shapes []uint32) []byte {
-	next := uint32(0)
+func appendShapeRuns(dst []byte, shapes []uint64) []byte {
+	next := uint64(0)
 	for i := 0; i < len(shapes); {
 		run := 1
-		for i+run < len(shapes) && shapes[i+run] == shapes[i]+uint32(run) {
+		for i+run < len(shapes) && shapes[i+run] == shapes[i]+uint64(run) {
 			run++
 		}
 		if i == 0 {
-			dst = binary.AppendUvarint(dst, uint64(shapes[i]))
+			dst = binary.AppendUvarint(dst, shapes[i])
 		} else {
 			dst = binary.AppendVarint(dst, int64(shapes[i])-int64(next))
 		}
 		dst = binary.AppendUvarint(dst, uint64(run-1))
-		next = shapes[i] + uint32(run)
+		next = shapes[i] + uint64(run)
 		i += run
 	}
 	return dst
@@ -80,7 +80,7 @@ func (f *file) mostChunks() uint64 {
 
 // readShapeRuns appends the shapes of a series' chunks, up to a limit. A run of shapes takes a
 // few bytes whatever its length, so readers must not trust any length.
-func readShapeRuns(c *cursor.Cursor, dst []uint32, limit uint64) []uint32 {
+func readShapeRuns(c *cursor.Cursor, dst []uint64, limit uint64) []uint64 {
 	next := uint64(0)
 	for first := true; len(c.B) > 0; first = false {
 		if first {
@@ -89,12 +89,12 @@ func readShapeRuns(c *cursor.Cursor, dst []uint32, limit uint64) []uint32 {
 			next += uint64(c.Varint())
 		}
 		run := c.Uvarint()
-		if next > math.MaxUint32 || run >= limit || next+run > math.MaxUint32 || uint64(len(dst))+run >= limit {
+		if next > math.MaxInt64 || run >= limit || uint64(len(dst))+run >= limit {
 			c.Fail()
 			break
 		}
 		for range run + 1 {
-			dst = append(dst, uint32(next))
+			dst = append(dst, next)
 			next++
 		}
 	}

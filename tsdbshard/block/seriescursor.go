@@ -26,7 +26,7 @@ type SeriesCursor struct {
 	labels    []byte
 	chunks    []chunk.Chunk
 	exemplars []Exemplar
-	runs      []uint32
+	runs      []uint64
 }
 
 const (

@@ -23,7 +23,7 @@ type SeriesReader struct {
 	ref     uint32
 	pairs   []uint32
 	runs    []byte        // the encoded shapes
-	shapes  []uint32      // scratch
+	shapes  []uint64      // scratch
 	skipped int           // see Position
 	name    int           // of the last Pair
 	last    writtenLabels // of AppendLabels
@@ -54,9 +54,10 @@ func (t *CanonicalTenant) SeriesReader(names []string, except bool) (*SeriesRead
 	s := &SeriesReader{index: newIndexReader(t, all), names: names, except: except}
 	// A long query has a reader for each of a thousand files, so its slices begin in one allocation.
 	room := new(struct {
-		pairs, shapes [24]uint32
-		written       [16]writtenPair
-		bytes         [256]byte
+		pairs   [24]uint32
+		shapes  [24]uint64
+		written [16]writtenPair
+		bytes   [256]byte
 	})
 	s.pairs, s.shapes, s.last = room.pairs[:0], room.shapes[:0], writtenLabels{room.bytes[:0], room.written[:0]}
 	for _, name := range names {
@@ -186,7 +187,7 @@ func (s *SeriesReader) HasChunks(ref uint32) (bool, error) {
 }
 
 // readShapes returns the shapes of the series that was read last.
-func (s *SeriesReader) readShapes() ([]uint32, error) {
+func (s *SeriesReader) readShapes() ([]uint64, error) {
 	c := cursor.Cursor{B: s.runs}
 	if s.shapes = readShapeRuns(&c, s.shapes[:0], s.index.t.f.mostChunks()); c.Bad {
 		return nil, s.index.damaged(s.index.t.entry.firstSeries+s.ref-1, "shapes")

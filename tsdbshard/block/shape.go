@@ -64,18 +64,18 @@ type shapeTable struct {
 	limit   int
 	encoded []byte // of those not yet written
 	mint    int64  // of the last encoded
-	n       uint32
+	n       uint64
 
-	at     map[string]uint32
+	at     map[string]uint64
 	memory int
 	last   shape  // of the last lookup
-	lastAt uint32 // its number
+	lastAt uint64 // its number
 	times  []byte // of last
 	key    []byte // scratch
 }
 
 // number returns the number of a chunk's shape.
-func (t *shapeTable) number(c *chunk.Chunk) uint32 {
+func (t *shapeTable) number(c *chunk.Chunk) uint64 {
 	s := shapeOf(c)
 	if t.n > 0 && s.equal(&t.last) {
 		return t.lastAt
@@ -97,13 +97,13 @@ func (t *shapeTable) number(c *chunk.Chunk) uint32 {
 }
 
 // remember adds the shape that was just encoded as key.
-func (t *shapeTable) remember(n uint32) {
+func (t *shapeTable) remember(n uint64) {
 	const entry = 64 // approximate size of a map entry
 	if t.limit > 0 && t.memory+entry+len(t.key) > t.limit {
 		return
 	}
 	if t.at == nil {
-		t.at = make(map[string]uint32)
+		t.at = make(map[string]uint64)
 	}
 	t.at[string(t.key)] = n
 	t.memory += entry + len(t.key)
@@ -138,12 +138,12 @@ const shapesTarget = 32 << 10
 type shapesWriter struct {
 	f     *fileWriter
 	table shapeTable
-	first uint32 // not yet written
+	first uint64 // not yet written
 	body  []byte // scratch
 }
 
 // number returns the number of a chunk's shape in the block.
-func (w *shapesWriter) number(c *chunk.Chunk) uint32 {
+func (w *shapesWriter) number(c *chunk.Chunk) uint64 {
 	n := w.table.number(c)
 	if len(w.table.encoded) >= shapesTarget {
 		w.flush()
@@ -156,39 +156,39 @@ func (w *shapesWriter) flush() {
 	if rows == 0 {
 		return
 	}
-	w.body = binary.AppendUvarint(w.body[:0], uint64(w.first))
-	w.body = binary.AppendUvarint(w.body, uint64(rows))
+	w.body = binary.AppendUvarint(w.body[:0], w.first)
+	w.body = binary.AppendUvarint(w.body, rows)
 	w.body = append(w.body, w.table.encoded...)
-	w.f.writePage(pageEntry{kind: pageShapes, first: w.first, rows: rows}, w.body, true)
+	w.f.writePage(pageEntry{kind: pageShapes, first: w.first, rows: uint32(rows)}, w.body, true)
 	w.first, w.table.encoded, w.table.mint = w.table.n, w.table.encoded[:0], 0
 }
 
 // shapesPage is a parsed page of shapes.
 type shapesPage struct {
 	bytes  int
-	first  uint32
+	first  uint64
 	shapes []shape
 }
 
 func (p *shapesPage) size() int { return p.bytes + shapeBytes*len(p.shapes) }
 
-func (p *shapesPage) span() (first, rows uint32) { return p.first, uint32(len(p.shapes)) }
+func (p *shapesPage) span() (first uint64, rows uint32) { return p.first, uint32(len(p.shapes)) }
 
 func readShapesPage(body []byte) (*shapesPage, error) {
 	c := cursor.Cursor{B: body}
-	p := &shapesPage{bytes: len(body), first: readNumber(&c)}
+	p := &shapesPage{bytes: len(body), first: c.Uvarint()}
 	p.shapes = readShapes(&c, c.Count(leastShapeBytes))
 	return p, c.Finish(ErrDamaged, "page")
 }
 
 // shapesPageOf returns the page that contains a shape.
-func (f *file) shapesPageOf(c *Cache, number uint32) (*shapesPage, error) {
+func (f *file) shapesPageOf(c *Cache, number uint64) (*shapesPage, error) {
 	i, err := f.find(pageShapes, number)
 	if err != nil {
 		return nil, err
 	}
 	p, err := load(f, c, pageShapes, i, readShapesPage)
-	if err == nil && number-p.first >= uint32(len(p.shapes)) {
+	if err == nil && number-p.first >= uint64(len(p.shapes)) {
 		err = f.at(pageShapes, i, fmt.Errorf("%w: page has %d shapes from %d on, but not shape %d", ErrDamaged, len(p.shapes), p.first, number))
 	}
 	return p, err

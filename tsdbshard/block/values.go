@@ -40,7 +40,7 @@ func (w *valuesWriter) add(value string, series uint32, firstOfName bool) {
 		w.last = ""
 	}
 	if w.entry.rows == 0 {
-		w.entry.first = w.next
+		w.entry.first = uint64(w.next)
 		// The key of a page that starts inside a name is the shortest prefix that
 		// separates its first value from the previous one.
 		if w.last != "" {
@@ -67,7 +67,7 @@ func (w *valuesWriter) flush() {
 	if w.entry.rows == 0 {
 		return
 	}
-	b := binary.AppendUvarint(w.body[:0], uint64(w.entry.first))
+	b := binary.AppendUvarint(w.body[:0], w.entry.first)
 	b = binary.AppendUvarint(b, uint64(w.entry.rows))
 	b = append(append(append(b, w.series...), w.sizes...), w.values...)
 	w.body = b
@@ -87,7 +87,7 @@ type valuesPage struct {
 
 func (p *valuesPage) size() int { return len(p.text) + 8*len(p.ends) }
 
-func (p *valuesPage) span() (first, rows uint32) { return p.first, uint32(len(p.ends)) }
+func (p *valuesPage) span() (first uint64, rows uint32) { return uint64(p.first), uint32(len(p.ends)) }
 
 func (p *valuesPage) value(i int) string {
 	from := uint32(0)
@@ -132,7 +132,7 @@ func (f *file) valuesPage(c *Cache, i int) (*valuesPage, error) {
 // valuesPageOf returns the values page that contains a pair, given by its number in the
 // block.
 func (f *file) valuesPageOf(c *Cache, number uint32) (*valuesPage, error) {
-	i, err := f.find(pageValues, number)
+	i, err := f.find(pageValues, uint64(number))
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (f *file) valuesPageOf(c *Cache, number uint32) (*valuesPage, error) {
 // findValue returns the number, within the block, of the pair with a value. It searches
 // the n pairs of a name, which start at first.
 func (f *file) findValue(c *Cache, first, n uint32, value string) (number uint32, ok bool, err error) {
-	from, err := f.find(pageValues, first)
+	from, err := f.find(pageValues, uint64(first))
 	if err != nil {
 		return 0, false, err
 	}
@@ -154,7 +154,7 @@ func (f *file) findValue(c *Cache, first, n uint32, value string) (number uint32
 	more := sort.Search(f.count(pageValues)-from-1, func(i int) bool {
 		e, failed := f.entry(pageValues, from+1+i)
 		err = cmp.Or(err, failed)
-		return failed != nil || e.first >= first+n || e.key > value
+		return failed != nil || e.first >= uint64(first+n) || e.key > value
 	})
 	if err != nil {
 		return 0, false, err

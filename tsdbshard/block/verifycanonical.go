@@ -121,7 +121,7 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 			}
 		}
 		for _, n := range t.cursor.runs {
-			t.shapes = max(t.shapes, uint64(n)+1)
+			t.shapes = max(t.shapes, n+1)
 		}
 		own.addChunks(chunks)
 		t.v.found.Series++
