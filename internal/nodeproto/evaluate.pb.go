@@ -49,6 +49,8 @@ const (
 	Function_QUANTILE_OVER_TIME Function = 18
 	Function_DERIVATIVE         Function = 19
 	Function_PREDICT_LINEAR     Function = 20
+	// The time of the newest sample, in seconds. Its states are those of NEWEST.
+	Function_TIMESTAMP Function = 21
 )
 
 // Enum value maps for Function.
@@ -75,6 +77,7 @@ var (
 		18: "QUANTILE_OVER_TIME",
 		19: "DERIVATIVE",
 		20: "PREDICT_LINEAR",
+		21: "TIMESTAMP",
 	}
 	Function_value = map[string]int32{
 		"NEWEST":              0,
@@ -98,6 +101,7 @@ var (
 		"QUANTILE_OVER_TIME":  18,
 		"DERIVATIVE":          19,
 		"PREDICT_LINEAR":      20,
+		"TIMESTAMP":           21,
 	}
 )
 
@@ -1295,7 +1299,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\fR\x04text\x12\x12\n" +
 	"\x04ends\x18\x02 \x03(\rR\x04ends\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\bR\x03end\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x04R\x05count*\x89\x03\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count*\x98\x03\n" +
 	"\bFunction\x12\n" +
 	"\n" +
 	"\x06NEWEST\x10\x00\x12\b\n" +
@@ -1321,7 +1325,8 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x12QUANTILE_OVER_TIME\x10\x12\x12\x0e\n" +
 	"\n" +
 	"DERIVATIVE\x10\x13\x12\x12\n" +
-	"\x0ePREDICT_LINEAR\x10\x14*U\n" +
+	"\x0ePREDICT_LINEAR\x10\x14\x12\r\n" +
+	"\tTIMESTAMP\x10\x15*U\n" +
 	"\vAggregation\x12\b\n" +
 	"\x04NONE\x10\x00\x12\a\n" +
 	"\x03SUM\x10\x01\x12\v\n" +

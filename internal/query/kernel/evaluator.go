@@ -78,7 +78,7 @@ func NewEvaluator(ctx context.Context, plan *Plan) *Evaluator {
 func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) {
 	times, values, windows := c.Times, c.Values, &e.windows
 	switch {
-	case e.plan.Function != Newest && e.look(values, c.Unmarked):
+	case !e.plan.Function.selects() && e.look(values, c.Unmarked):
 		values = e.withoutMarkers(c)
 		times, windows = e.times, &e.ownWindows
 		e.set(windows, e.times)
@@ -91,6 +91,13 @@ func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) 
 	switch e.plan.Function {
 	case Newest:
 		samples = newest(row, values, windows.steps)
+	case Timestamp:
+		samples = newest(row, values, windows.steps)
+		for i, v := range row {
+			if !IsMissing(v) {
+				row[i] = float64(times[windows.steps[i].last]) / 1000
+			}
+		}
 	case Rate, Increase, Delta:
 		e.rates(row, values, windows.steps)
 	case InstantRate, InstantDelta:

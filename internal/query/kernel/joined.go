@@ -80,7 +80,7 @@ func (j *Joined) Evaluation(plan *Plan, room Room) *Evaluation {
 		e.Series[i] = uint32(i)
 	}
 	e.Scanner = func() (Scanner, error) {
-		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, keepsMarkers: plan.Function == Newest || plan.TakesHistograms()}, nil
+		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, keepsMarkers: plan.Function.selects() || plan.TakesHistograms()}, nil
 	}
 	e.Variants = func() (Namer, error) { return &joinedNamer{j, newGrouper(VariantLabels(), false)}, nil }
 	return e

@@ -106,6 +106,7 @@ func TestRates(t *testing.T) {
 		"increase over a reset": {Plan{Function: Increase, Start: 60_000, End: 60_000, Step: 1, Window: 60_000}, []float64{35. / 45 * 60}},
 		"delta of the same":     {Plan{Function: Delta, Start: 60_000, End: 60_000, Step: 1, Window: 60_000}, []float64{-95. / 45 * 60}},
 		"one sample is no rate": {Plan{Function: Rate, Start: 0, End: 15_000, Step: 15_000, Window: 15_000}, []float64{Missing(), Missing()}},
+		"the time of a sample":  {Plan{Function: Timestamp, Start: 59_000, End: 60_000, Step: 1000, Window: 15_000}, []float64{45, 60}},
 		"an older one is newest": {Plan{Start: 74_000, End: 76_000, Step: 1000, Window: 15_000},
 			[]float64{20, Missing(), Missing()}},
 	} {

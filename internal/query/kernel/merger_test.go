@@ -37,7 +37,7 @@ func statesOf(f Function, c *Columns, in []Slice, ls labels.Labels) []States {
 func TestMergedStatesGiveTheBitsOfAllSamples(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for round := range 6000 {
-		plan := &Plan{Function: Function(round) % QuantileOverTime, Start: rng.Int64N(500), Step: 1 + rng.Int64N(150), Window: 1 + rng.Int64N(600), Oldest: math.MinInt64}
+		plan := &Plan{Function: Function(round) % (Timestamp + 1), Start: rng.Int64N(500), Step: 1 + rng.Int64N(150), Window: 1 + rng.Int64N(600), Oldest: math.MinInt64}
 		if plan.End = plan.Start + plan.Step*rng.Int64N(40); !plan.Function.HasStates() {
 			continue
 		}

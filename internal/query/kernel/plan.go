@@ -74,7 +74,11 @@ const (
 	QuantileOverTime
 	Derivative
 	PredictLinear
+	Timestamp // the time of the newest sample, in seconds
 )
+
+// selects reports whether the function takes the newest sample, even if that is a stale marker.
+func (f Function) selects() bool { return f == Newest || f == Timestamp }
 
 // leastSamples returns the number of samples that a window needs for a value.
 func (f Function) leastSamples() uint32 {

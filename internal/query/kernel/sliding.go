@@ -54,9 +54,12 @@ func (t *Timeline) moveTo(w Slice) {
 // valueOf returns the function's value in the current window, and counts its samples.
 func (t *Timeline) valueOf(p *Plan, w Slice, samples *Samples) (v float64, enough bool) {
 	oldest, newest := &t.states[t.head], &t.states[t.end-1]
-	if t.function == Newest {
-		if !IsMissing(newest.b) {
-			samples.Add(Samples{1, 1, 1})
+	if t.function.selects() {
+		if IsMissing(newest.b) {
+			return newest.b, true
+		}
+		if samples.Add(Samples{1, 1, 1}); t.function == Timestamp {
+			return float64(newest.last) / 1000, true
 		}
 		return newest.b, true
 	}

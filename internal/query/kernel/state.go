@@ -27,7 +27,7 @@ type state struct {
 // HasStates reports whether the function can be evaluated from states. The others need all
 // samples of a window at once.
 func (f Function) HasStates() bool {
-	return f != DeviationOverTime && f != VarianceOverTime && f < QuantileOverTime
+	return f != DeviationOverTime && f != VarianceOverTime && (f < QuantileOverTime || f == Timestamp)
 }
 
 // listsResets reports whether states have the value before each reset. A sum of these values

@@ -63,7 +63,7 @@ func (t *Timeline) AddDay(d *summary.Day) bool {
 	f, events := t.function, uint32(0)
 	resets, listed := d.Resets()
 	switch {
-	case f == Newest && d.Markers, f.listsResets() && !listed:
+	case f.selects() && d.Markers, f.listsResets() && !listed:
 		return false
 	case f.combines():
 		t.AddSummary(d.First, d.Last, int(d.Samples), &d.Values)
@@ -155,7 +155,7 @@ func (t *Timeline) AddValues(first, last int64, values []float64) {
 func (t *Timeline) AddSamples(times []int64, values []float64) {
 	for len(values) > 0 {
 		n := slices.IndexFunc(values, IsMissing)
-		if n < 0 || t.function == Newest { // for which a marker is a value
+		if n < 0 || t.function.selects() { // for which a marker is a value
 			n = len(values)
 		}
 		switch instant := t.function == InstantRate || t.function == InstantDelta; {

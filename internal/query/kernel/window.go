@@ -83,7 +83,7 @@ func (p *Plan) place(windows []window, firstStep int, times []int64) {
 		}
 		w := &windows[i]
 		*w = window{last: -1}
-		if p.Function == Newest {
+		if p.Function.selects() {
 			if next > hidden && times[next-1] > start {
 				w.first, w.last = int32(next-1), int32(next-1)
 			}
