@@ -135,7 +135,8 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	var built *wire.SealedFile
 	if build {
 		cfg := m.shardConfig(r)
-		cfg.Format, built = set.FileFormat, new(wire.SealedFile)
+		cfg.Format = func() quorate.Format { return fileFormat(set, m.cfg.Client.Map().Format()) }
+		built = new(wire.SealedFile)
 		*built, checksum, err = tsdbshard.Seal(ctx, src, cfg, info.Index)
 	} else {
 		checksum, err = tsdbshard.Checksum(ctx, src)
@@ -184,4 +185,13 @@ func (m *Manager) pinBase(set setID) (sealed *tsdbshard.Sealed, unpin func()) {
 		defer m.mu.Unlock()
 		base.users--
 	}
+}
+
+// fileFormat returns the format in which a set's file is built. The active one counts if it gives the
+// same bytes, because it may lift a limit at which the seal has failed.
+func fileFormat(set *metasvc.ReplicaSet, active quorate.Format) quorate.Format {
+	if begun := set.FileFormat(); begun.Versions().Block != active.Versions().Block {
+		return begun
+	}
+	return active
 }

@@ -314,3 +314,11 @@ func TestQueriesBetweenTheVerdictAndTheSwapSeeBaseAndOverlay(t *testing.T) {
 	r.awaitSettled(t, overlay.ID)
 	r.wantSealed(t, overlay, wroteAll)
 }
+
+func TestASealFollowsAnUpgradeThatKeepsItsBytes(t *testing.T) {
+	for begun, want := range map[quorate.Format]quorate.Format{0: 1, 6: 8, 7: 8} {
+		if got := fileFormat(&metasvc.ReplicaSet{SealFormat: begun}, 8); got != want {
+			t.Errorf("a seal that began in format %d writes format %d, want %d", begun, got, want)
+		}
+	}
+}
