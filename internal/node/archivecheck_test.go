@@ -1,17 +1,21 @@
 package node
 
 import (
+	"context"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/problems"
@@ -56,12 +60,36 @@ func withoutTrash(t *testing.T, n *Node) *Node {
 	return n
 }
 
+// foldersVanish fails the uploads of sealed files, as a directory does while it is being emptied.
+type foldersVanish struct {
+	store.Store
+	failed atomic.Int64
+	over   atomic.Bool
+}
+
+func (s *foldersVanish) Put(ctx context.Context, name string, size int64, content io.Reader) error {
+	if !s.over.Load() && strings.HasSuffix(name, ".qblock") {
+		s.failed.Add(1)
+		return os.ErrNotExist
+	}
+	return s.Store.Put(ctx, name, size, content)
+}
+
 func TestProtocol44ALostColdFileIsUploadedFromTheTrash(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	n := s.withColdDay()
 	removeFile(t, s.objects(n, "sets/*/*.qblock")[0])
+	uploads := &foldersVanish{Store: s.sound}
+	s.store = faultstore.New(uploads, s.clock.Now, 1)
 	n = s.start(n.settings)[0]
+	testwait.For(t, "a round to end without the file", func() bool { return uploads.failed.Load() > 1 })
+	testwait.For(t, "the status to name the file, and no recovery", func() bool {
+		_, text := n.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/problems", nil)
+		require.NotContains(t, text, "ctl recover")
+		return strings.Contains(text, "archive/seeking")
+	})
+	uploads.over.Store(true)
 	awaitAllRight(t, n)
 	require.Len(t, exported(t, n, "acme"), 8)
 }

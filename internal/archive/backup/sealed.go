@@ -2,7 +2,9 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/tsdbshard"
@@ -76,7 +78,9 @@ func (q *sealedQueue) upload(ctx context.Context, id setID) error {
 	defer content.Close()
 	object := archive.SealedFile(set)
 	ctx = q.u.cfg.Yielding(ctx)
-	if err := q.folder.Put(ctx, object, content); err != nil {
+	if err := q.folder.Put(ctx, object, content); errors.Is(err, fs.ErrNotExist) {
+		return errors.New(err.Error()) // not wrapped, since the store has lost a folder, and this node has its file
+	} else if err != nil {
 		return err
 	}
 	if err := q.folder.Check(ctx, object); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // Archive is what a node says about its cluster's archives.
@@ -81,6 +82,34 @@ func (f *finder) archive() {
 			Todo: "Remove the cause.", Command: archiveStatus,
 		})
 	}
+}
+
+// leaveToArchive takes sets without a whole replica, and returns those that the archive's rounds do not
+// judge. A node's trash may have the file of the others, so only the rounds can say that it is lost.
+func (f *finder) leaveToArchive(sets []quorate.ReplicaSetID) (rest []quorate.ReplicaSetID) {
+	if len(sets) == 0 || f.Map.Cluster.Archive.Marker == (clusterstate.ArchiveMarker{}) || f.Map.Cluster.OnHold() {
+		return sets
+	}
+	rounds := cmp.Or(f.Reports[f.Leader].Archive.Rounds, new(archive.Progress))
+	remote := f.onlyInArchive(func(set *metasvc.ReplicaSet) bool { return set.Archived })
+	var sought []quorate.ReplicaSetID
+	for _, id := range sets {
+		switch set := f.Map.Set(id); {
+		case slices.Contains(rounds.Lost, id): // archive/lost names it
+		case set.State == metasvc.ReplicaSetSealed && archive.IsKept(f.Map, set) && (!set.Archived || slices.Contains(remote, id)):
+			sought = append(sought, id)
+		default:
+			rest = append(rest, id)
+		}
+	}
+	if len(sought) > 0 {
+		f.add(Problem{
+			ID: "archive/seeking", Level: Broken, What: have(sought) + " no readable file, but a node may still have one", Sets: sought,
+			Effect: "Queries that need the missing samples fail.", Self: "The nodes look for the file, also in their trash, and upload it.",
+			Todo: "Keep all files. The command waits for the result.", Command: archiveCheck,
+		})
+	}
+	return rest
 }
 
 // ownAway adds a problem if nodes cannot reach the cluster's own archive, and reports whether it has.

@@ -142,11 +142,8 @@ func (f *finder) damage(d damage) {
 			Todo:   "Keep all files. Remove the cause that the node names, and restart it. If that fails, the command prints a plan (docs/recovery.md).",
 		})
 	}
-	if rounds := f.Reports[f.Leader].Archive.Rounds; rounds != nil { // the archive's problem names those
-		d.lost = slices.DeleteFunc(d.lost, func(set quorate.ReplicaSetID) bool { return slices.Contains(rounds.Lost, set) })
-	}
-	if len(d.lost) > 0 {
-		f.beyondRepair(d.lost, Problem{
+	if lost := f.leaveToArchive(d.lost); len(lost) > 0 {
+		f.beyondRepair(lost, Problem{
 			ID: "damage/lost", Level: Broken, What: have(d.lost) + " no whole copy",
 			Effect: "Queries that read the damaged samples fail.",
 			Todo: "Keep all files, and remove the cause that the node names. The file of a sealed set never changes: stop the node, " +
