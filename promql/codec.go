@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/util/stats"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 
-	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/query/plan"
 )
 
 // codec is Prometheus' JSON codec with two differences. It knows the approximate length
@@ -137,17 +137,18 @@ func renderStats(ctx context.Context, s *stats.Statistics, param string) stats.Q
 	rendered := apiv1.DefaultStatsRenderer(ctx, s, param)
 	if r, ok := requestOf(ctx); ok {
 		if param == "all" {
-			rendered = withSets(rendered, &r.read)
+			rendered = allStatsOf(r, rendered)
 		}
 		return requestStats{rendered, r}
 	}
 	return rendered
 }
 
-// statsWithSets are Prometheus' statistics, and how many sets were read.
-type statsWithSets struct {
+// allStats are Prometheus' statistics, how many sets were read, and the plan.
+type allStats struct {
 	stats.BuiltinStats
-	Sets setsRead `json:"sets"`
+	Sets *setsRead  `json:"sets,omitempty"`
+	Plan *plan.Part `json:"plan,omitempty"`
 }
 
 // setsRead is the number of sets that were read, and of the nodes on which they were.
@@ -156,13 +157,12 @@ type setsRead struct {
 	Nodes int `json:"nodes"`
 }
 
-// withSets adds the sets to the statistics of a query that has read some.
-func withSets(to stats.QueryStats, read *queryctx.Reading) stats.QueryStats {
-	sets, nodes := read.Sets()
-	if sets == 0 {
-		return to
+func allStatsOf(r *request, builtin stats.QueryStats) *allStats {
+	all := &allStats{BuiltinStats: builtin.Builtin(), Plan: r.plan}
+	if sets, nodes := r.read.Sets(); sets > 0 {
+		all.Sets = &setsRead{sets, nodes}
 	}
-	return &statsWithSets{to.Builtin(), setsRead{sets, nodes}}
+	return all
 }
 
 // withoutRequest returns the data for the client, and the request if it is known.

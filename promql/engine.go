@@ -11,8 +11,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// boundedEngine is Prometheus' engine with limits, and with kernels for the expressions
-// that they support.
+// boundedEngine is Prometheus' engine with limits, and with a plan that evaluates most queries in its place.
 type boundedEngine struct {
 	*engines
 	experiments experiments
@@ -48,22 +47,22 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 }
 
 // prepare prepares a query of Prometheus' engine. parse creates it for a data source.
-func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expression string, parse func(context.Context, *upstream.Engine, storage.Queryable) (upstream.Query, error)) (upstream.Query, error) {
+func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expression string, parse parseFunc) (upstream.Query, error) {
 	if err := e.experiments.check(ctx, expression); err != nil {
 		return nil, err
 	}
 	tenant, own := limitsOf(ctx)
 	samples := lower(e.config.MaxSamples, own.MaxQuerySamples)
-	q := &kernelQuery{share: &share{of: e.memory, tenant: tenant, limits: own}, timeout: lower(e.config.Timeout, time.Duration(own.MaxQueryTime))}
-	q.begin = func(ctx context.Context) (upstream.Query, *kernelParts, error) {
-		parts := &kernelParts{Queryable: from, share: q.share, maxValues: samples, metrics: e.metrics, off: e.config.WithoutKernels, subqueryStep: e.config.SubqueryStep}
-		query, err := parse(context.WithValue(ctx, withoutTurn{}, true), e.forSamples(samples), parts)
+	q := &repeatedQuery{share: &share{of: e.memory, tenant: tenant, limits: own}, timeout: lower(e.config.Timeout, time.Duration(own.MaxQueryTime))}
+	q.begin = func(ctx context.Context) (upstream.Query, *planning, error) {
+		source := &planning{from: from, engine: e, parse: parse, share: q.share, maxValues: samples}
+		query, err := parse(context.WithValue(ctx, withoutTurn{}, true), e.forSamples(samples), source)
 		if err != nil {
 			return nil, nil, err
 		}
-		parts.samples = query.Stats().Samples
-		parts.statement, _ = query.Statement().(*parser.EvalStmt)
-		return query, parts, nil
+		source.samples = query.Stats().Samples
+		source.statement, _ = query.Statement().(*parser.EvalStmt)
+		return query, source, nil
 	}
 	if err := q.next(ctx); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
@@ -120,13 +121,18 @@ func (q *filteredQuerier) List(ctx context.Context, hints *storage.SelectHints, 
 	return listerOf(q.inner).List(ctx, hints, q.filter.Narrow(selectors...), send)
 }
 
-// Evaluate implements evaluator. A plan has one selector, so alternatives are left to the engine.
-func (q *filteredQuerier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
-	e, ok := q.inner.(evaluator)
-	if !ok || len(q.filter) > 1 {
-		return nil, kernel.ErrNotTaken
+// filteredSource evaluates kernels over the series that pass a filter.
+type filteredSource struct {
+	plan.Source
+	filter seriesfilter.Filter
+}
+
+// Evaluate narrows a kernel. That has one selector, so alternatives are left to the engine.
+func (s filteredSource) Evaluate(ctx context.Context, whole *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
+	if len(s.filter) > 1 {
+		return nil, plan.ErrSeveralFilters
 	}
-	narrowed := *plan
-	narrowed.Matchers = slices.Concat(plan.Matchers, q.filter[0])
-	return e.Evaluate(ctx, &narrowed, room)
+	narrowed := *whole
+	narrowed.Matchers = slices.Concat(whole.Matchers, s.filter[0])
+	return s.Source.Evaluate(ctx, &narrowed, room)
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -243,11 +242,13 @@ func (s *share) take(series, steps int) error {
 	return s.takeBytes(series * (seriesBytes + steps*stepBytes))
 }
 
-// takeBytes reserves memory, or returns errCrowded.
+// takeBytes reserves memory, or returns errCrowded. Negative bytes are free for the attempt again.
 func (s *share) takeBytes(bytes int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.taken += int64(bytes)
+	if bytes > 0 || !s.crowded { // the next attempt waits for all that this one needed
+		s.taken += int64(bytes)
+	}
 	if most := s.limits.MaxQueryMemory; most > 0 && s.taken > int64(most) {
 		s.refused = overLimit(s.tenant, "max_estimated_memory_consumption_per_query", most, fmt.Sprintf("at least %d", s.taken))
 		return s.refused
@@ -281,6 +282,14 @@ func (s *share) read(series int) error {
 		s.refused = overLimit(s.tenant, "max_fetched_series_per_query", most, fmt.Sprintf("at least %d", s.series))
 	}
 	return s.refused
+}
+
+// returns counts the series of a plan's result against the limit, apart from those of its fallbacks.
+func (s *share) returns(series int) error {
+	s.mu.Lock()
+	s.series = 0
+	s.mu.Unlock()
+	return s.read(series)
 }
 
 // overLimit returns an error if the query exceeds a limit of its tenant.
@@ -374,11 +383,6 @@ func (s *share) repeat(ctx context.Context, attempt func(context.Context) error)
 			}
 		}
 	}
-}
-
-// room returns the limits for kernels.
-func (s *share) room(maxValues int) kernel.Room {
-	return kernel.Room{MaxValues: maxValues, Take: s.takeBytes}
 }
 
 // countedSet reserves memory for the series that the engine reads.

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/query/plan"
 )
 
 // metrics are this package's own metrics. Those of Prometheus' engine and remote-read
@@ -18,6 +19,7 @@ type metrics struct {
 	waiting  prometheus.Gauge
 	// evaluations are labelled by evaluator.
 	evaluations *prometheus.CounterVec
+	fallbacks   *prometheus.CounterVec
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
@@ -41,14 +43,33 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		}),
 		evaluations: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_query_evaluations_total",
-			Help: "PromQL queries by the reader of their samples: kernels (Prometheus' engine reads at most plain selectors) or engine.",
+			Help: "PromQL queries by the reader of their samples: kernels, or engine if Prometheus' engine has evaluated any part.",
 		}, []string{"by"}),
+		fallbacks: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "quorate_query_fallbacks_total",
+			Help: "Parts of PromQL queries that were left to Prometheus' engine, by reason.",
+		}, []string{"reason"}),
 	}
 	for _, by := range []string{"kernels", "engine"} {
 		m.evaluations.WithLabelValues(by) // created now, so that the first query shows as an increase
 	}
-	if err := instruments.Register(reg, m.requests, m.duration, m.inFlight, m.waiting, m.evaluations); err != nil {
+	for _, reason := range plan.Reasons() {
+		m.fallbacks.WithLabelValues(reason)
+	}
+	if err := instruments.Register(reg, m.requests, m.duration, m.inFlight, m.waiting, m.evaluations, m.fallbacks); err != nil {
 		return nil, fmt.Errorf("register metrics of the query API: %w", err)
 	}
 	return m, nil
+}
+
+// evaluated counts an attempt at a query, and the reasons of its fallbacks.
+func (m *metrics) evaluated(byKernels bool, fallbacks []string) {
+	by := "engine"
+	if byKernels {
+		by = "kernels"
+	}
+	m.evaluations.WithLabelValues(by).Inc()
+	for _, reason := range fallbacks {
+		m.fallbacks.WithLabelValues(reason).Inc()
+	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
@@ -157,18 +156,6 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 		return endableSet{set, ctx}
 	}
 	return set
-}
-
-// Evaluate evaluates a plan if the inner querier supports that.
-func (q *querier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
-	inner, err := q.get(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if e, ok := inner.(evaluator); ok {
-		return e.Evaluate(ctx, plan, room)
-	}
-	return nil, kernel.ErrNotTaken
 }
 
 // lister is a querier that can list series itself.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -53,6 +54,8 @@ type request struct {
 	// unanswered reports that the response was not encoded because the request had
 	// ended. Only the request's handler uses it.
 	unanswered bool
+	// plan is that of its query, for stats=all. Only the handler uses it.
+	plan *plan.Part
 
 	waited atomic.Int64 // ns that queries waited for others
 	read   queryctx.Reading

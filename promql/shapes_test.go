@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/dashboards"
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -81,6 +82,8 @@ func (takingQuerier) Evaluate(context.Context, *kernel.Plan, kernel.Room) (*kern
 	return new(kernel.Answer), nil
 }
 
+func (takingQuerier) Workers() *workers.Pool { return workers.New(1) }
+
 func TestKernelsTakeWhatDashboardsAsk(t *testing.T) {
 	own, err := dashboards.Queries()
 	if err != nil {
@@ -97,7 +100,7 @@ func TestKernelsTakeWhatDashboardsAsk(t *testing.T) {
 	for name, texts := range sources {
 		s := serve(t, func(c *promql.Config) { c.Queryable = takingStore{c.Queryable} })
 		taken := 0.0
-		const left = `absent_over_time(a_total[5m])`
+		const left = `quantile_over_time(scalar(a), a_total[5m])`
 		for _, text := range append(texts, left) {
 			q, err := s.api.Engine().NewRangeQuery(t.Context(), promql.ForTenant(takingStore{}, anonymous), nil, text, time.Unix(now-3600, 0), time.Unix(now, 0), time.Minute)
 			if err != nil {
@@ -116,8 +119,8 @@ func TestKernelsTakeWhatDashboardsAsk(t *testing.T) {
 			}
 		}
 		t.Logf("%s: kernels take %.0f of %d", name, taken, len(texts))
-		if taken < 0.9*float64(len(texts)) {
-			t.Errorf("%s: kernels take %.0f of %d, want nine of ten", name, taken, len(texts))
+		if taken < float64(len(texts)) {
+			t.Errorf("%s: kernels take %.0f of %d", name, taken, len(texts))
 		}
 	}
 }

@@ -20,6 +20,8 @@ func queries() board {
 		{"Evaluation", []panel{
 			graph("Evaluated by", "reqps", "Queries that are evaluated where their samples are (kernels), and those for which Prometheus' engine reads the samples. Normal is mostly kernels.",
 				query{"{{by}}", `sum by (by) (rate(quorate_query_evaluations_total{$nodes}[$__rate_interval]))`}).stack(),
+			graph("Fallbacks", "ops", "Parts of queries that Prometheus' slower engine evaluates, by reason. Normal is few. stats=all shows them in a query's plan.",
+				query{"{{reason}}", `sum by (reason) (rate(quorate_query_fallbacks_total{$nodes}[$__rate_interval]))`}).stack(),
 			graph("Steps from the result cache", "percentunit", "Part of the steps of range queries that were known from an earlier query. Dashboards that refresh reach over 90 %.",
 				query{"cached", `sum(rate(quorate_query_steps_total{$nodes, from="cache"}[$__rate_interval])) / sum(rate(quorate_query_steps_total{$nodes}[$__rate_interval]))`}),
 			graph("Memory of the result cache", "bytes", "Memory of cached results. It grows to query.result_cache_bytes.",

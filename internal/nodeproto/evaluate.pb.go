@@ -51,6 +51,8 @@ const (
 	Function_PREDICT_LINEAR     Function = 20
 	// The time of the newest sample, in seconds. Its states are those of NEWEST.
 	Function_TIMESTAMP Function = 21
+	// 1 for each series that the index has, whatever its samples are.
+	Function_LISTED Function = 22
 )
 
 // Enum value maps for Function.
@@ -78,6 +80,7 @@ var (
 		19: "DERIVATIVE",
 		20: "PREDICT_LINEAR",
 		21: "TIMESTAMP",
+		22: "LISTED",
 	}
 	Function_value = map[string]int32{
 		"NEWEST":              0,
@@ -102,6 +105,7 @@ var (
 		"DERIVATIVE":          19,
 		"PREDICT_LINEAR":      20,
 		"TIMESTAMP":           21,
+		"LISTED":              22,
 	}
 )
 
@@ -1299,7 +1303,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\fR\x04text\x12\x12\n" +
 	"\x04ends\x18\x02 \x03(\rR\x04ends\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\bR\x03end\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x04R\x05count*\x98\x03\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count*\xa4\x03\n" +
 	"\bFunction\x12\n" +
 	"\n" +
 	"\x06NEWEST\x10\x00\x12\b\n" +
@@ -1326,7 +1330,9 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"DERIVATIVE\x10\x13\x12\x12\n" +
 	"\x0ePREDICT_LINEAR\x10\x14\x12\r\n" +
-	"\tTIMESTAMP\x10\x15*U\n" +
+	"\tTIMESTAMP\x10\x15\x12\n" +
+	"\n" +
+	"\x06LISTED\x10\x16*U\n" +
 	"\vAggregation\x12\b\n" +
 	"\x04NONE\x10\x00\x12\a\n" +
 	"\x03SUM\x10\x01\x12\v\n" +

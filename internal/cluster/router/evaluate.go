@@ -76,6 +76,9 @@ func (q *querier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.R
 	return answer, nil
 }
 
+// Workers returns the cores of queries.
+func (q *querier) Workers() *workers.Pool { return q.router.workers }
+
 // logPanic logs a panic that ended the evaluation of a query.
 func (r *Router) logPanic(err error) {
 	if p := (*workers.PanicError)(nil); errors.As(err, &p) {
@@ -222,6 +225,9 @@ func (e *evaluation) evaluateHere(ctx context.Context, t *evaluationTask) (*kern
 // checkCollisions returns kernel.ErrNotTaken if series of a plan differ only in their type or
 // unit. It reads their labels, but no samples.
 func (e *evaluation) checkCollisions(ctx context.Context, plan *kernel.Plan) (err error) {
+	if plan.Function == kernel.Listed {
+		return kernel.ErrNotTaken
+	}
 	mint, maxt := plan.Range()
 	q, err := e.pinned.querier(e.tenant, mint, maxt)
 	if err != nil {

@@ -156,8 +156,9 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	}
 	// Kernels read samples twice that windows on both sides of a border share, and none
 	// for what the result cache knows. For some functions Prometheus' engine reads
-	// histograms without their buckets.
-	if !a.uncounted && !strings.Contains(q.text, "histogram_count") && (got.samples != want.samples || got.read < want.read) {
+	// histograms without their buckets. One side of a join may narrow the other.
+	narrowed := got.samples <= want.samples && hasJoin.MatchString(q.text)
+	if !a.uncounted && !narrowed && !strings.Contains(q.text, "histogram_count") && (got.samples != want.samples || got.read < want.read) {
 		t.Errorf("%s: took %d samples and read %d, want %d and %d", where, got.samples, got.read, want.samples, want.read)
 	}
 	all := valuesOf(t, got.Result)
@@ -187,6 +188,8 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 		t.Fatalf("%s: %v for %s, want nothing", where, g, key)
 	}
 }
+
+var hasJoin = regexp.MustCompile(` on \(|\) (/|>|and) \(`)
 
 // hasSum matches expressions whose last bits depend on the order of additions.
 var hasSum = regexp.MustCompile(`\b(sum|avg|stddev)( |\(|_over_time)`)

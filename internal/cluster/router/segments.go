@@ -63,6 +63,14 @@ type stepRun struct{ first, end int }
 // windows span several segments. The remaining steps have no samples.
 func divideSteps(plan *kernel.Plan, segments []segment) (own []stepRun, spanning []int) {
 	own = make([]stepRun, len(segments))
+	if plan.Function == kernel.Listed { // each segment lists its own series
+		for i, w := 0, plan.WindowOf(0); i < len(segments); i++ {
+			if segments[i].After < w.UpTo && segments[i].UpTo > w.After {
+				own[i].end = 1
+			}
+		}
+		return own, nil
+	}
 	at := 0 // the first segment that the window has not passed
 	for step := range plan.Steps() {
 		w := plan.WindowOf(step)

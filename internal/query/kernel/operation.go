@@ -1,6 +1,9 @@
 package kernel
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Operation is an operation of a value and a constant.
 type Operation struct {
@@ -31,56 +34,112 @@ const (
 	LessOrEqual
 )
 
-func (o Operation) dropsName() bool { return o.Operator < Equal || o.Bool }
+// Filters reports whether the operation keeps values and names, and only drops some steps.
+func (o Operation) Filters() bool { return o.Operator >= Equal && !o.Bool }
+
+func (o Operation) dropsName() bool { return !o.Filters() }
 
 // apply applies the operation to a row.
 func (o Operation) apply(row []float64) {
-	for i, v := range row {
-		if !IsMissing(v) {
-			row[i] = o.of(v)
+	var constants [64]float64
+	for i := range min(len(row), len(constants)) {
+		constants[i] = o.Constant
+	}
+	for part := range slices.Chunk(row, len(constants)) {
+		o.Combine(part, part, constants[:len(part)])
+	}
+}
+
+// Combine applies the operation to a row, with the values of another row in the place of the constant.
+// dst may be the row itself.
+func (o Operation) Combine(dst, row, others []float64) {
+	left, right := row, others
+	if o.ConstantFirst {
+		left, right = right, left
+	}
+	left, right = left[:len(dst)], right[:len(dst)]
+	switch o.Operator {
+	case Add:
+		for i := range dst {
+			dst[i] = unlessMissing(left[i]+right[i], left[i], right[i])
+		}
+	case Subtract:
+		for i := range dst {
+			dst[i] = unlessMissing(left[i]-right[i], left[i], right[i])
+		}
+	case Multiply:
+		for i := range dst {
+			dst[i] = unlessMissing(left[i]*right[i], left[i], right[i])
+		}
+	case Divide:
+		for i := range dst {
+			dst[i] = unlessMissing(left[i]/right[i], left[i], right[i])
+		}
+	case Power:
+		CombineBy(math.Pow, dst, left, right)
+	case Modulo:
+		CombineBy(math.Mod, dst, left, right)
+	default:
+		o.compare(dst, row[:len(dst)], left, right)
+	}
+}
+
+// unlessMissing returns the result of arithmetic on two values. That makes a plain NaN of Missing.
+func unlessMissing(result, a, b float64) float64 {
+	if result != result && (IsMissing(a) || IsMissing(b)) {
+		return Missing()
+	}
+	return result
+}
+
+// CombineBy writes a function of two rows, at the steps at which both have a value.
+func CombineBy(f func(a, b float64) float64, dst, left, right []float64) {
+	for i, a := range left {
+		if b := right[i]; IsMissing(a) || IsMissing(b) {
+			dst[i] = Missing()
+		} else {
+			dst[i] = f(a, b)
 		}
 	}
 }
 
+// compare is Combine for a comparison. A filter keeps the values of kept.
+func (o Operation) compare(dst, kept, left, right []float64) {
+	ifNaN := o.Operator == NotEqual
+	ifLess := ifNaN || o.Operator == Less || o.Operator == LessOrEqual
+	ifGreater := ifNaN || o.Operator == Greater || o.Operator == GreaterOrEqual
+	ifEqual := o.Operator == Equal || o.Operator == LessOrEqual || o.Operator == GreaterOrEqual
+	otherwise := Missing()
+	if o.Bool {
+		otherwise = 0
+	}
+	for i, a := range left {
+		holds := ifNaN
+		switch b := right[i]; {
+		case a < b:
+			holds = ifLess
+		case a > b:
+			holds = ifGreater
+		case a == b:
+			holds = ifEqual
+		case IsMissing(a) || IsMissing(b):
+			dst[i] = Missing()
+			continue
+		}
+		switch {
+		case !holds:
+			dst[i] = otherwise
+		case o.Bool:
+			dst[i] = 1
+		default:
+			dst[i] = kept[i]
+		}
+	}
+}
+
+// of applies the operation to one value.
 func (o Operation) of(v float64) float64 {
-	left, right := v, o.Constant
-	if o.ConstantFirst {
-		left, right = right, left
-	}
-	var holds bool
-	switch o.Operator {
-	case Add:
-		return left + right
-	case Subtract:
-		return left - right
-	case Multiply:
-		return left * right
-	case Divide:
-		return left / right
-	case Power:
-		return math.Pow(left, right)
-	case Modulo:
-		return math.Mod(left, right)
-	case Equal:
-		holds = left == right
-	case NotEqual:
-		holds = left != right
-	case Greater:
-		holds = left > right
-	case Less:
-		holds = left < right
-	case GreaterOrEqual:
-		holds = left >= right
-	case LessOrEqual:
-		holds = left <= right
-	}
-	switch {
-	case o.Bool && holds:
-		return 1
-	case o.Bool:
-		return 0
-	case holds:
-		return v
-	}
-	return Missing()
+	row := []float64{v}
+	o.Combine(row, row, []float64{o.Constant})
+	return row[0]
 }

@@ -75,6 +75,9 @@ const (
 	Derivative
 	PredictLinear
 	Timestamp // the time of the newest sample, in seconds
+	// Listed is 1 for each series that the index of a storage has, and reads no sample. The plan has one
+	// step and an aggregation. A series counts once for each storage in the window.
+	Listed
 )
 
 // selects reports whether the function takes the newest sample, even if that is a stale marker.

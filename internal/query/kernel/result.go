@@ -81,7 +81,6 @@ func (p *Plan) Join(places []*Result, room Room) (*Answer, error) {
 		}
 	}
 	slices.SortFunc(answer.Series, func(a, b Series) int { return labels.Compare(a.Labels, b.Labels) })
-	answer.Series = p.leaveTop(answer.Series)
 	return answer, nil
 }
 

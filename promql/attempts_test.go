@@ -55,14 +55,14 @@ func TestAttemptsAreClosedOnceAndTheirMemoryIsGivenBack(t *testing.T) {
 				t.Fatal(err)
 			}
 			var attempts []*attempt
-			q := &kernelQuery{share: &share{of: m, limits: unlimited}, timeout: time.Minute}
-			q.begin = func(context.Context) (upstream.Query, *kernelParts, error) {
+			q := &repeatedQuery{share: &share{of: m, limits: unlimited}, timeout: time.Minute}
+			q.begin = func(context.Context) (upstream.Query, *planning, error) {
 				if len(attempts) > 0 && c.beginErr != nil {
 					return nil, nil, c.beginErr
 				}
 				a := &attempt{share: q.share, series: most / seriesBytes / 2, fails: c.fails}
 				attempts = append(attempts, a)
-				return a, new(kernelParts), nil
+				return a, new(planning), nil
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()

@@ -1,0 +1,65 @@
+package kernel
+
+import (
+	"math"
+
+	"github.com/prometheus/prometheus/model/histogram"
+)
+
+// Aggregator aggregates rows above the leaves, with the leaves' own loops. It keeps its scratch space
+// from one group to the next.
+type Aggregator struct {
+	kind    Aggregation
+	partial Partial
+}
+
+// Begin begins a group, whose result will be in out.
+func (a *Aggregator) Begin(kind Aggregation, out []float64) {
+	p := &a.partial
+	a.kind, p.Values, p.Carries, p.Counts = kind, out, resized(p.Carries, len(out)), resized(p.Counts, len(out))
+	clear(p.Values)
+	clear(p.Carries)
+	clear(p.Counts)
+}
+
+// Add adds values from a position of the result on.
+func (a *Aggregator) Add(first int, values []float64) { a.partial.add(a.kind, first, values) }
+
+// End writes the result. If the sum of an average is not finite, it asks for the step's values again.
+func (a *Aggregator) End(valuesAt func(step int) []float64) {
+	p := &a.partial
+	for i, n := range p.Counts {
+		switch v := &p.Values[i]; {
+		case n == 0:
+			*v = Missing()
+		case a.kind == Sum:
+			*v += p.Carries[i]
+		case a.kind == Average && !(math.Abs(*v) <= math.MaxFloat64):
+			*v = average(valuesAt(i))
+		case a.kind == Average:
+			*v = *v/float64(n) + p.Carries[i]/float64(n)
+		case a.kind == Count:
+			*v = float64(n)
+		case a.kind == Group:
+			*v = 1
+		}
+	}
+}
+
+// SumOf returns the sum of some native histograms, or nil if Prometheus may annotate it.
+func SumOf(all []*histogram.FloatHistogram) *histogram.FloatHistogram {
+	p := Partial{Histograms: make([]HistogramSum, 1)}
+	for _, h := range all {
+		p.Histograms[0].add(HistogramSum{Sum: h.Copy(), Odd: h.CounterResetHint == histogram.CounterReset})
+	}
+	if sums, err := p.finishHistograms(Sum); err == nil {
+		return sums[0]
+	}
+	return nil
+}
+
+// Quantiles finds the quantiles of many lists. It keeps its scratch space.
+type Quantiles struct{ selector selector }
+
+// Of returns a quantile from 0 to 1 of at least one value.
+func (s *Quantiles) Of(q float64, values []float64) float64 { return s.selector.quantile(q, values) }

@@ -1,0 +1,180 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+)
+
+// kernelAggregations are those whose partial results can be merged.
+var kernelAggregations = map[parser.ItemType]kernel.Aggregation{
+	parser.SUM: kernel.Sum, parser.AVG: kernel.Average, parser.COUNT: kernel.Count,
+	parser.GROUP: kernel.Group, parser.MIN: kernel.Min, parser.MAX: kernel.Max,
+}
+
+// aggregation is one of kernelAggregations above the leaves. It adds row after row.
+type aggregation struct {
+	kind kernel.Aggregation
+	by   grouping
+}
+
+func (a aggregation) evaluate(ctx context.Context, t *task, in [][]row) (out []row, err error) {
+	rows := in[0]
+	switch {
+	case !hasHistograms(rows) || a.kind == kernel.Sum:
+	case a.kind != kernel.Count && a.kind != kernel.Group:
+		return nil, errHistograms
+	default:
+		if rows, err = stepTimes(ctx, t, rows); err != nil { // any floats will do
+			return nil, err
+		}
+	}
+	groups, err := a.by.divide(ctx, t, rows)
+	if err != nil {
+		return nil, err
+	}
+	out, err = reduce(ctx, t, groups.members, a.by, func(s *kernel.Aggregator, at tile, alive []int, out []float64) error {
+		rows := groups.members[at.group]
+		s.Begin(a.kind, out)
+		for _, i := range alive {
+			life := lifeOf(&rows[i]).both(at.span)
+			s.Add(life.first-at.first, valuesIn(&rows[i], life))
+		}
+		s.End(func(step int) []float64 { return column(nil, rows, alive, at.first+step) })
+		return nil
+	})
+	if err != nil || !hasHistograms(rows) {
+		return out, err
+	}
+	if err := t.reserve(bytesOf(rows)); err != nil {
+		return nil, err
+	}
+	return out, each(ctx, t, len(out), bytesOf(rows), func(_ *noScratch, g int) error {
+		return sumHistograms(ctx, &out[g], groups.members[g])
+	})
+}
+
+// sumHistograms adds the native histograms of a group to the sum of its floats.
+func sumHistograms(ctx context.Context, sum *row, rows []row) error {
+	var all []*histogram.FloatHistogram
+	for s := lifeOf(sum); s.first < s.end && ctx.Err() == nil; s.first++ {
+		all = all[:0]
+		for i := range rows {
+			if h := histogramAt(&rows[i], s.first); h != nil {
+				all = append(all, h)
+			}
+		}
+		if len(all) == 0 {
+			continue
+		}
+		h := kernel.SumOf(all)
+		if h == nil || has(sum, s.first) {
+			return errHistograms
+		}
+		put(sum, s.first, 0, h)
+	}
+	return ctx.Err()
+}
+
+// column appends the values that some rows have at a step.
+func column(dst []float64, rows []row, alive []int, step int) []float64 {
+	for _, i := range alive {
+		if v := valueAt(&rows[i], step); !kernel.IsMissing(v) {
+			dst = append(dst, v)
+		}
+	}
+	return dst
+}
+
+// spread is stddev, stdvar or quantile. It takes all values of a step at once.
+type spread struct {
+	op parser.ItemType
+	by grouping
+}
+
+func (a spread) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	rows := in[len(in)-1]
+	if hasHistograms(rows) {
+		return nil, errHistograms
+	}
+	if a.op == parser.QUANTILE && slices.ContainsFunc(in[0][0].Values, isNoQuantile) {
+		return nil, errParameter
+	}
+	groups, err := a.by.divide(ctx, t, rows)
+	if err != nil {
+		return nil, err
+	}
+	type scratch struct {
+		values    []float64
+		quantiles kernel.Quantiles
+	}
+	return reduce(ctx, t, groups.members, a.by, func(s *scratch, at tile, alive []int, out []float64) error {
+		for i := range out {
+			switch s.values = column(s.values[:0], groups.members[at.group], alive, at.first+i); {
+			case len(s.values) == 0:
+			case a.op == parser.QUANTILE:
+				out[i] = s.quantiles.Of(in[0][0].Values[at.first+i], s.values)
+			case a.op == parser.STDDEV:
+				out[i] = math.Sqrt(variance(s.values))
+			default:
+				out[i] = variance(s.values)
+			}
+		}
+		return nil
+	})
+}
+
+// isNoQuantile reports whether Prometheus warns of a quantile.
+func isNoQuantile(q float64) bool { return !(q >= 0 && q <= 1) }
+
+// variance uses Welford's algorithm. Across series, Prometheus does not track its rounding errors.
+func variance(values []float64) float64 {
+	mean, squares := values[0], 0*math.Abs(values[0]) // NaN unless it is finite
+	for i, v := range values[1:] {
+		off := v - mean
+		mean += off / float64(i+2)
+		squares += off * (v - mean)
+	}
+	return squares / float64(len(values))
+}
+
+// valueCount is count_values.
+type valueCount struct {
+	label string
+	by    grouping // with the label, unless without names it
+}
+
+// evaluate cuts each row into runs of one value, labels them with it, and counts them.
+func (c valueCount) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	if hasHistograms(in[0]) {
+		return nil, errHistograms
+	}
+	var runs []row
+	var scratch labels.ScratchBuilder
+	for _, r := range in[0] {
+		b := labels.NewBuilder(c.by.labelsOf(&scratch, r.Labels))
+		for first, end := 0, 0; first < len(r.Values); first = end {
+			v := r.Values[first]
+			for end < len(r.Values) && math.Float64bits(r.Values[end]) == math.Float64bits(v) {
+				end++
+			}
+			if kernel.IsMissing(v) {
+				continue
+			}
+			ls := b.Set(c.label, strconv.FormatFloat(v, 'f', -1, 64)).Labels()
+			if err := cmp.Or(ctx.Err(), t.reserve(rowBytes+int(ls.ByteSize()))); err != nil {
+				return nil, err
+			}
+			runs = append(runs, row{Labels: ls, First: r.First + first, Values: r.Values[first:end]})
+		}
+	}
+	return aggregation{kernel.Count, c.by}.evaluate(ctx, t, [][]row{runs})
+}

@@ -1,0 +1,130 @@
+package plan
+
+import (
+	"context"
+	"math"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+)
+
+// arithmetic is an arithmetic or comparing operator between the values of two rows.
+type arithmetic struct {
+	op         parser.ItemType
+	returnBool bool
+}
+
+// kernelOperators are all that the plan evaluates, except atan2.
+var kernelOperators = map[parser.ItemType]kernel.Operator{
+	parser.ADD: kernel.Add, parser.SUB: kernel.Subtract, parser.MUL: kernel.Multiply, parser.DIV: kernel.Divide,
+	parser.POW: kernel.Power, parser.MOD: kernel.Modulo, parser.EQLC: kernel.Equal, parser.NEQ: kernel.NotEqual,
+	parser.GTR: kernel.Greater, parser.LSS: kernel.Less, parser.GTE: kernel.GreaterOrEqual, parser.LTE: kernel.LessOrEqual,
+}
+
+// filters reports whether the operator keeps values and names, and only drops some steps.
+func (a arithmetic) filters() bool { return a.op.IsComparisonOperator() && !a.returnBool }
+
+// floats combines values. If swapped, second is the left operand. A filter keeps the values of first.
+func (a arithmetic) floats(first, second []float64, swapped bool) []float64 {
+	out := make([]float64, len(first))
+	if a.op != parser.ATAN2 {
+		kernel.Operation{Operator: kernelOperators[a.op], Bool: a.returnBool, ConstantFirst: swapped}.Combine(out, first, second)
+		return out
+	}
+	if swapped {
+		first, second = second, first
+	}
+	kernel.CombineBy(math.Atan2, out, first, second)
+	return out
+}
+
+// rows is floats for the steps that two rows share, which must be some. The result has no labels.
+func (a arithmetic) rows(t *task, first, second *row, swapped bool) (row, error) {
+	s := lifeOf(first).both(lifeOf(second))
+	out := row{First: s.first, Values: a.floats(valuesIn(first, s), valuesIn(second, s), swapped)}
+	if first.Histograms == nil && second.Histograms == nil {
+		return out, nil
+	}
+	if swapped {
+		first, second = second, first
+	}
+	for step := s.first; step < s.end; step++ {
+		left, right := histogramAt(first, step), histogramAt(second, step)
+		if left == nil && right == nil || !has(first, step) || !has(second, step) {
+			continue
+		}
+		h := a.histograms(left, right, valueAt(first, step), valueAt(second, step))
+		if h == nil {
+			return row{}, errHistograms
+		}
+		if err := t.reserve(h.Size()); err != nil {
+			return row{}, err
+		}
+		put(&out, step, 0, h.Compact(0))
+	}
+	return out, nil
+}
+
+// histograms combines two operands of which at least one is a native histogram. It returns nil for
+// comparisons, and for all that Prometheus annotates.
+func (a arithmetic) histograms(left, right *histogram.FloatHistogram, leftValue, rightValue float64) *histogram.FloatHistogram {
+	switch {
+	case a.op == parser.MUL && left == nil:
+		return right.Copy().Mul(leftValue)
+	case a.op == parser.MUL && right == nil:
+		return left.Copy().Mul(rightValue)
+	case a.op == parser.DIV && right == nil:
+		return left.Copy().Div(rightValue)
+	case left == nil || right == nil || a.op != parser.ADD && a.op != parser.SUB:
+		return nil
+	}
+	combine := (*histogram.FloatHistogram).Add
+	if a.op == parser.SUB {
+		combine = (*histogram.FloatHistogram).Sub
+	}
+	h, hintsCollide, boundsDiffer, err := combine(left.Copy(), right)
+	if err != nil || hintsCollide || boundsDiffer {
+		return nil
+	}
+	if a.op == parser.SUB {
+		h.CounterResetHint = histogram.GaugeType
+	}
+	return h
+}
+
+// withScalar is an operator between a scalar and a vector, or another scalar.
+type withScalar struct {
+	arithmetic
+	scalarFirst bool
+}
+
+func (o withScalar) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	rows, scalar := in[0], in[1]
+	if o.scalarFirst {
+		rows, scalar = scalar, rows
+	}
+	out, err := mapRows(ctx, t, rows, func(_ *noScratch, i int) (row, error) {
+		r, err := o.rows(t, &rows[i], &scalar[0], o.scalarFirst)
+		r.Labels = rows[i].Labels
+		return r, err
+	})
+	if err != nil || o.filters() {
+		return out, err
+	}
+	return dropNames(ctx, t, out)
+}
+
+// dropNames changes a list of rows to have no names of metrics.
+func dropNames(ctx context.Context, t *task, rows []row) ([]row, error) {
+	dropped := false
+	for i := range rows {
+		rest := withoutName(rows[i].Labels)
+		dropped, rows[i].Labels = dropped || rest.ByteSize() != rows[i].Labels.ByteSize(), rest
+	}
+	if !dropped {
+		return rows, nil
+	}
+	return distinct(ctx, t, rows, never)
+}

@@ -1,0 +1,139 @@
+package plan
+
+import (
+	"math"
+	"slices"
+
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+)
+
+// rangeFunctions are those that kernels evaluate.
+var rangeFunctions = map[string]kernel.Function{
+	"rate": kernel.Rate, "increase": kernel.Increase, "delta": kernel.Delta, "irate": kernel.InstantRate, "idelta": kernel.InstantDelta,
+	"changes": kernel.Changes, "resets": kernel.Resets, "deriv": kernel.Derivative, "predict_linear": kernel.PredictLinear,
+	"sum_over_time": kernel.SumOverTime, "avg_over_time": kernel.AverageOverTime, "count_over_time": kernel.CountOverTime,
+	"min_over_time": kernel.MinOverTime, "max_over_time": kernel.MaxOverTime, "quantile_over_time": kernel.QuantileOverTime,
+	"first_over_time": kernel.FirstOverTime, "last_over_time": kernel.LastOverTime, "present_over_time": kernel.PresentOverTime,
+	"stddev_over_time": kernel.DeviationOverTime, "stdvar_over_time": kernel.VarianceOverTime,
+}
+
+func (b builder) call(c *parser.Call, at steps) *node {
+	name, anyValue := c.Func.Name, aggregation{kind: kernel.Group}
+	if f, ok := rangeFunctions[name]; ok {
+		return b.rangeFunction(c, f, at)
+	}
+	if name == "absent_over_time" {
+		return newNode(absenceOf(c), at, b.aggregate(anyValue, b.rangeFunction(c, kernel.LastOverTime, at), at))
+	}
+	if name == "info" || name == "start_timestamp" || slices.Contains(c.Func.ArgTypes, parser.ValueTypeMatrix) {
+		return leftToEngine(reasonFunction, at)
+	}
+	var in []*node
+	for _, arg := range c.Args {
+		if arg.Type() != parser.ValueTypeString {
+			in = append(in, b.build(arg, at))
+		}
+	}
+	switch name {
+	case "absent":
+		return newNode(absenceOf(c), at, b.aggregate(anyValue, in[0], at))
+	case "pi":
+		return newNode(constant(math.Pi), at)
+	case "time":
+		return newNode(clock{}, at)
+	case "vector":
+		return newNode(unchanged{}, at, in...)
+	case "scalar":
+		return newNode(onlyValue{}, at, in...)
+	case "timestamp":
+		return b.timestamp(c.Args[0], in[0], at)
+	case "histogram_quantile":
+		return newNode(histogramQuantile{stepwise{c}}, at, in...)
+	case "label_replace", "label_join":
+		if o, ok := relabelingOf(c); ok {
+			return newNode(o, at, in...)
+		}
+		return leftToEngine(reasonParameter, at)
+	}
+	switch {
+	case upstream.FunctionCalls[name] == nil:
+		return leftToEngine(reasonFunction, at)
+	case valueFunctions[name] == nil && parameterFunctions[name] == nil:
+		return newNode(stepwise{c}, at, in...)
+	case len(in) == 0:
+		in = append(in, newNode(clock{whole: true}, at))
+	case len(in) == 1 && name == "round":
+		in = append(in, newNode(constant(1), at))
+	}
+	return newNode(function(name), at, in...)
+}
+
+func (b builder) timestamp(arg parser.Expr, in *node, at steps) *node {
+	switch s, ok := arg.(*parser.VectorSelector); {
+	case !ok:
+		return newNode(stepTime{}, at, in)
+	case s.Timestamp != nil && s.OriginalOffset != 0: // Prometheus selects with the offset, and reads without
+		return leftToEngine(reasonModifier, at)
+	default:
+		return b.selector(s, kernel.Plan{Function: kernel.Timestamp, Window: b.lookback}, at)
+	}
+}
+
+func (b builder) rangeFunction(c *parser.Call, f kernel.Function, at steps) *node {
+	p := kernel.Plan{Function: f, Start: at.start, End: at.end, Step: at.step, Oldest: math.MinInt64}
+	window, parameter := c.Args[0], c.Args[len(c.Args)-1]
+	if f == kernel.QuantileOverTime {
+		window, parameter = parameter, window
+	}
+	if len(c.Args) > 1 {
+		v, ok := b.build(parameter, at).operator.(constant)
+		if p.Parameter = float64(v); !ok || f == kernel.QuantileOverTime && isNoQuantile(p.Parameter) {
+			return leftToEngine(reasonParameter, at)
+		}
+	}
+	switch w := window.(type) {
+	case *parser.MatrixSelector:
+		p.Window = w.Range.Milliseconds()
+		return b.selector(w.VectorSelector.(*parser.VectorSelector), p, at)
+	case *parser.SubqueryExpr:
+		if inner, offset, ok := b.subquery(w, at); ok {
+			p.Window, p.Offset = w.Range.Milliseconds(), offset
+			return newNode(overSubquery{p, inner.steps, !p.DropsName() && restoresNames(inner)}, at, inner)
+		}
+	}
+	return leftToEngine(reasonModifier, at)
+}
+
+// subquery returns the node of a subquery's expression, and its offset. ok is false if an @ makes
+// its times uncertain.
+func (b builder) subquery(q *parser.SubqueryExpr, at steps) (inner *node, offset int64, ok bool) {
+	step := b.subqueryStep
+	if q.Step != 0 {
+		step = q.Step.Milliseconds()
+	}
+	if offset, ok = at.offsetOf(q.OriginalOffset, q.Timestamp); !ok || step <= 0 {
+		return nil, 0, false
+	}
+	switch in := at.inside(q.Range.Milliseconds(), offset, step); {
+	case in.end < in.start:
+		return newNode(unchanged{}, in), offset, true
+	case in.start == at.start && offset != 0 && slices.ContainsFunc(partsOf(q.Expr), isPinned):
+		return nil, 0, false // Prometheus then moves an inner @ by the offset
+	default:
+		return b.build(q.Expr, in), offset, true
+	}
+}
+
+// isPinned reports whether an expression has an @ of its own.
+func isPinned(e parser.Expr) bool {
+	switch e := e.(type) {
+	case *parser.VectorSelector:
+		return e.Timestamp != nil
+	case *parser.SubqueryExpr:
+		return e.Timestamp != nil
+	}
+	return false
+}

@@ -1,0 +1,13 @@
+// Package plan evaluates a PromQL expression as a tree of operators over rows.
+//
+// A row is the labels of a series and its values over the steps of its life. The leaves are
+// kernels, which run where the samples are. An operator first pairs or groups its rows by their
+// labels, once. Then it runs tight loops over the values, on all cores. Values never change, so
+// rows share them wherever they can.
+//
+// Every result keeps three rules. Each row has a value. No two rows have equal labels. With one
+// step, the rows are in the order that Prometheus gives them.
+//
+// Values, errors and annotations are those of Prometheus. For anything rare, an operator only has
+// to notice it: it returns a fallback, and Prometheus' engine evaluates that part of the expression.
+package plan

@@ -1,0 +1,90 @@
+package plan
+
+import (
+	"context"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// grouping selects the labels that make a group of an aggregation, or a match.
+type grouping struct {
+	names []string // sorted
+	// without selects all other labels, except the name of the metric.
+	without bool
+}
+
+func newGrouping(names []string, without bool) grouping {
+	return grouping{slices.Compact(slices.Sorted(slices.Values(names))), without}
+}
+
+func (g grouping) keeps(name string) bool {
+	return slices.Contains(g.names, name) != g.without && (!g.without || name != labels.MetricName)
+}
+
+func (g grouping) keepsNothing() bool { return len(g.names) == 0 && !g.without }
+
+// within reports whether another grouping keeps all labels that this one does.
+func (g grouping) within(other grouping) bool {
+	return !g.without && !slices.ContainsFunc(g.names, func(name string) bool { return !other.keeps(name) })
+}
+
+func (g grouping) labelsOf(b *labels.ScratchBuilder, ls labels.Labels) labels.Labels {
+	b.Reset()
+	ls.Range(func(l labels.Label) {
+		if g.keeps(l.Name) {
+			b.Add(l.Name, l.Value)
+		}
+	})
+	return b.Labels()
+}
+
+// keysOf returns the hash of each row's group. As in Prometheus, equal hashes mean equal labels.
+func (g grouping) keysOf(ctx context.Context, t *task, rows []row) ([]uint64, error) {
+	keys := make([]uint64, len(rows))
+	if g.keepsNothing() {
+		return keys, nil
+	}
+	return keys, each(ctx, t, len(rows), labelWork*len(rows), func(buffer *[]byte, i int) error {
+		if g.without {
+			keys[i], *buffer = rows[i].Labels.HashWithoutLabels(*buffer, g.names...)
+		} else {
+			keys[i], *buffer = rows[i].Labels.HashForLabels(*buffer, g.names...)
+		}
+		return nil
+	})
+}
+
+// divide returns the groups of rows.
+func (g grouping) divide(ctx context.Context, t *task, rows []row) (groups[row], error) {
+	keys, err := g.keysOf(ctx, t, rows)
+	return groupsOf(rows, keys), err
+}
+
+// groups are things with equal keys. Groups and their members are in the order of their appearance.
+type groups[T any] struct {
+	members [][]T
+	numbers map[uint64]int // by key
+}
+
+func groupsOf[T any](all []T, keys []uint64) groups[T] {
+	g := groups[T]{numbers: make(map[uint64]int, len(all)/2)}
+	numbers, sizes := make([]int, len(all)), make([]int, len(all))
+	for i, key := range keys {
+		n, known := g.numbers[key]
+		if !known {
+			n = len(g.numbers)
+			g.numbers[key] = n
+		}
+		numbers[i] = n
+		sizes[n]++
+	}
+	g.members = make([][]T, len(g.numbers))
+	for n, room := 0, make([]T, len(all)); n < len(g.members); n++ {
+		g.members[n], room = room[:0:sizes[n]], room[sizes[n]:]
+	}
+	for i, n := range numbers {
+		g.members[n] = append(g.members[n], all[i])
+	}
+	return g
+}

@@ -1,0 +1,131 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser/posrange"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+)
+
+// leaf is the part of an expression that a kernel evaluates where the samples are.
+type leaf struct {
+	kernel.Plan
+	// bucketless means that Prometheus reads only counts and sums of native histograms here.
+	bucketless bool
+	// position is that of the function's argument.
+	position posrange.PositionRange
+	// narrowing are more matchers, from the other side of a join.
+	narrowing []*labels.Matcher
+}
+
+// String identifies the operator.
+func (l *leaf) String() string { return fmt.Sprintf("%v %q %t", l.Plan, l.Grouping, l.bucketless) }
+
+// metric returns the name that the selector requires. It is empty for series without one.
+func (l *leaf) metric() (name string, required bool) {
+	for _, m := range l.Matchers {
+		if m.Name == labels.MetricName && m.Type == labels.MatchEqual {
+			return m.Value, true
+		}
+	}
+	return "", false
+}
+
+// mixesMetrics reports whether the leaf drops names that may be all that tells two series apart.
+func (l *leaf) mixesMetrics() bool {
+	_, one := l.metric()
+	return !one && l.DropsName()
+}
+
+func (l *leaf) evaluate(ctx context.Context, t *task, _ [][]row) ([]row, error) {
+	if l.mixesMetrics() {
+		return l.metricByMetric(ctx, t)
+	}
+	plan := l.Plan
+	plan.Matchers = slices.Concat(l.Matchers, l.narrowing)
+	answer, err := t.read(ctx, &plan)
+	if err != nil {
+		return nil, err
+	}
+	t.countSamples(answer.Samples)
+	t.outcome.annotations.Merge(answer.Warnings)
+	if name, _ := l.metric(); answer.Samples.Windows > 0 && isNoCounter(l.Function, name) {
+		t.annotate(annotations.NewPossibleNonCounterInfo(name, l.position))
+	}
+	if t.count() == 1 {
+		slices.SortFunc(answer.Series, byLabels)
+	}
+	if l.bucketless {
+		dropBuckets(answer.Series)
+	}
+	return answer.Series, nil
+}
+
+// read evaluates a kernel.
+func (t *task) read(ctx context.Context, plan *kernel.Plan) (*kernel.Answer, error) {
+	t.plan.leaves <- struct{}{}
+	defer func() { <-t.plan.leaves }()
+	answer, err := t.plan.query.Source.Evaluate(ctx, plan, kernel.Room{MaxValues: t.plan.query.MaxValues, Take: t.reserve})
+	switch {
+	case err == nil || errors.As(err, new(refusal)) || errors.Is(err, ErrSeveralFilters):
+		return answer, err
+	case errors.Is(err, kernel.ErrNotTaken):
+		return nil, &fallback{reason: kernel.ReasonOf(err)}
+	}
+	// The engine's reads retry on other nodes, leave out what partial=allow allows, and name the shard.
+	return nil, &fallback{reason: reasonReadFailed}
+}
+
+// mostMetrics is how many metrics of one selector get a kernel each.
+const mostMetrics = 64
+
+// metricByMetric evaluates a leaf that mixes metrics, so that duplicates show.
+func (l *leaf) metricByMetric(ctx context.Context, t *task) (all []row, err error) {
+	names, _, err := t.plan.query.Source.LabelValues(ctx, labels.MetricName, &storage.LabelHints{Limit: mostMetrics + 1}, slices.Clone(l.Matchers)...)
+	switch {
+	case err != nil:
+		return nil, &fallback{reason: reasonReadFailed}
+	case len(names) > mostMetrics:
+		return nil, &fallback{reason: reasonManyMetrics}
+	}
+	for _, name := range append([]string{""}, names...) {
+		one := *l
+		one.Matchers = append(slices.Clip(l.Matchers), &labels.Matcher{Type: labels.MatchEqual, Name: labels.MetricName, Value: name})
+		rows, err := one.evaluate(ctx, t, nil)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, rows...)
+	}
+	if sameLabels(all) != nil {
+		return nil, &fallback{reason: reasonDuplicates}
+	}
+	return all, nil
+}
+
+// isNoCounter reports whether Prometheus notes that a function's metric is not named like a counter.
+func isNoCounter(f kernel.Function, metric string) bool {
+	return (f == kernel.Rate || f == kernel.Increase) && metric != "" &&
+		!slices.ContainsFunc([]string{"_total", "_sum", "_count", "_bucket"}, func(suffix string) bool { return strings.HasSuffix(metric, suffix) })
+}
+
+// dropBuckets makes native histograms fit those that a fallback beside them has read.
+func dropBuckets(rows []row) {
+	for i := range rows {
+		rows[i].Histograms = slices.Clone(rows[i].Histograms)
+		for j, h := range rows[i].Histograms {
+			if h != nil {
+				rows[i].Histograms[j] = &histogram.FloatHistogram{CounterResetHint: h.CounterResetHint, Schema: h.Schema, Count: h.Count, Sum: h.Sum}
+			}
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"math/bits"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// match is an arithmetic or comparing operator between two vectors. Each series of the "many" side has
+// at most one partner on the "one" side at each step. Without group_right, that is the right side.
+type match struct {
+	arithmetic
+	on          grouping
+	cardinality parser.VectorMatchCardinality
+	include     []string // the labels that come from the one side
+}
+
+// pair is two rows with the same key whose lives overlap.
+type pair struct {
+	many, one *row
+	key       uint64
+}
+
+func (p pair) life() span { return lifeOf(p.many).both(lifeOf(p.one)) }
+
+// oneSide returns the position of the one side among the inputs.
+func (m match) oneSide() int {
+	if m.cardinality == parser.CardOneToMany {
+		return 0
+	}
+	return 1
+}
+
+func (m match) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	many, one := in[1-m.oneSide()], in[m.oneSide()]
+	partners, err := m.on.divide(ctx, t, one)
+	if err != nil {
+		return nil, err
+	}
+	if len(partners.members) < len(one) {
+		// Prometheus reports these also without a partner, unless the other side is empty at that step.
+		present, err := presenceOf(t, many)
+		if err != nil {
+			return nil, err
+		}
+		if first, err := firstOverlap(ctx, t, partners.members, &present); err != nil || first != never {
+			return nil, cmp.Or(err, m.failBefore(ctx, t, in, first))
+		}
+	}
+	pairs, work, err := m.pair(ctx, t, many, partners)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]row, len(pairs))
+	err = each(ctx, t, len(pairs), work, func(b *labels.Builder, i int) (err error) {
+		out[i], err = m.combine(t, pairs[i])
+		out[i].Labels = m.labelsOf(b, pairs[i])
+		return err
+	})
+	ambiguous := never
+	if err == nil && m.filters() {
+		ambiguous, err = m.firstAmbiguity(ctx, t, pairs, out)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return distinct(ctx, t, withoutEmpty(out), ambiguous)
+}
+
+// failBefore returns the error of a match that has duplicates at a step, unless an earlier step fails.
+func (m match) failBefore(ctx context.Context, t *task, in [][]row, step int) error {
+	before := make([][]row, len(in))
+	for side, rows := range in {
+		for i := range rows {
+			if s := lifeOf(&rows[i]).both(span{0, step}); s.count() > 0 {
+				before[side] = append(before[side], partOf(&rows[i], s))
+			}
+		}
+	}
+	_, err := m.evaluate(ctx, t, before)
+	return cmp.Or(err, duplicatesAt(step))
+}
+
+// pair returns the pairs in the order of the many side, and reserves the memory of their results.
+func (m match) pair(ctx context.Context, t *task, many []row, partners groups[row]) (pairs []pair, work int, err error) {
+	keys, err := m.on.keysOf(ctx, t, many)
+	pairs = make([]pair, 0, len(many))
+	for i := 0; i < len(many) && err == nil; i++ {
+		g, found := partners.numbers[keys[i]]
+		if !found {
+			continue
+		}
+		bytes := 0
+		for j := range partners.members[g] {
+			if p := (pair{&many[i], &partners.members[g][j], keys[i]}); p.life().count() > 0 {
+				pairs, work = append(pairs, p), work+labelWork+p.life().count()
+				bytes += rowBytes + int(p.many.Labels.ByteSize()) + valueBytes*p.life().count()
+			}
+		}
+		err = cmp.Or(ctx.Err(), t.reserve(bytes))
+	}
+	return pairs, work, err
+}
+
+func (m match) combine(t *task, p pair) (row, error) {
+	// Most joins only fetch labels from a series that is always 1.
+	if m.op == parser.MUL && p.many.Histograms == nil && allOnes(valuesIn(p.one, p.life())) {
+		return trimmed(partOf(p.many, p.life())), nil
+	}
+	left, right := p.many, p.one
+	if m.oneSide() == 0 {
+		left, right = right, left
+	}
+	r, err := m.rows(t, left, right, false)
+	return trimmed(r), err
+}
+
+func allOnes(values []float64) bool {
+	var others uint64
+	for _, v := range values {
+		others |= math.Float64bits(v) ^ math.Float64bits(1)
+	}
+	return others == 0
+}
+
+// labelsOf returns the labels of a pair's result.
+func (m match) labelsOf(b *labels.Builder, p pair) labels.Labels {
+	ls, oneToOne := p.many.Labels, m.cardinality == parser.CardOneToOne
+	if !m.filters() {
+		ls = withoutName(ls)
+	}
+	if len(m.include) == 0 && (!oneToOne || m.on.without && len(m.on.names) == 0) {
+		return ls
+	}
+	b.Reset(ls)
+	switch {
+	case oneToOne && m.on.without:
+		b.Del(m.on.names...)
+	case oneToOne:
+		b.Keep(m.on.names...)
+	}
+	for _, name := range m.include {
+		b.Set(name, p.one.Labels.Get(name))
+	}
+	return b.Labels()
+}
+
+// firstAmbiguity returns the first step at which two pairs of a filter are one match, or never. The
+// results do not show that: the filter may drop one of them, and it keeps their names.
+func (m match) firstAmbiguity(ctx context.Context, t *task, pairs []pair, results []row) (int, error) {
+	keys := make([]uint64, len(pairs))
+	for i, p := range pairs {
+		if keys[i] = p.key; m.cardinality != parser.CardOneToOne {
+			keys[i] ^= bits.RotateLeft64(results[i].Labels.Hash(), 1)
+		}
+	}
+	var unfiltered [][]row
+	for _, same := range groupsOf(pairs, keys).members {
+		if len(same) == 1 {
+			continue
+		}
+		rows := make([]row, len(same))
+		for i, p := range same {
+			s := p.life()
+			if err := cmp.Or(ctx.Err(), t.reserve(valueBytes*s.count())); err != nil {
+				return 0, err
+			}
+			rows[i] = row{First: s.first, Values: arithmetic{op: parser.ADD}.floats(valuesIn(p.many, s), valuesIn(p.one, s), false)}
+		}
+		unfiltered = append(unfiltered, rows)
+	}
+	return firstOverlap(ctx, t, unfiltered, nil)
+}

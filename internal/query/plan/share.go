@@ -1,0 +1,44 @@
+package plan
+
+import "fmt"
+
+// share makes equal parts of a tree one node, which is evaluated once. It returns the root.
+func share(root *node) *node {
+	known := make(map[string]*node)
+	var visit func(n *node)
+	visit = func(n *node) {
+		for i, in := range n.inputs {
+			visit(in)
+			if key := in.key(); known[key] != nil {
+				for _, below := range in.inputs {
+					below.uses.Add(-1)
+				}
+				// Of equal annotations, Prometheus keeps the position of the last.
+				n.inputs[i], known[key].operator, known[key].expr = known[key], in.operator, in.expr
+			} else {
+				known[key] = in
+			}
+			n.inputs[i].uses.Add(1)
+		}
+	}
+	visit(root)
+	root.walk(func(n *node) { n.shared = n.uses.Load() > 1 })
+	return root
+}
+
+// key is equal for nodes with the same results. Their equal inputs must be shared already.
+func (n *node) key() string {
+	key := fmt.Appendf(nil, "%v %t %T ", n.steps, n.expr == nil, n.operator)
+	switch o := n.operator.(type) {
+	case *fallback, stepwise, histogramQuantile: // the expression itself defines them
+		key = fmt.Appendf(key, "%p", n)
+	case fmt.Stringer:
+		key = append(key, o.String()...)
+	default:
+		key = fmt.Appendf(key, "%#v", o)
+	}
+	for _, in := range n.inputs {
+		key = fmt.Appendf(key, " %p", in)
+	}
+	return string(key)
+}

@@ -1,0 +1,69 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/util/annotations"
+)
+
+// stepwise calls one of Prometheus' own instant functions with the vectors of each step. It serves
+// those that usually get few rows: the functions of native histograms, and sorts. Its inputs are the
+// arguments that are no strings.
+type stepwise struct{ call *parser.Call }
+
+func (o stepwise) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	name := o.call.Func.Name
+	if strings.HasPrefix(name, "sort") && t.start != t.end {
+		t.annotate(annotations.NewSortInRangeQueryWarning(o.call.PositionRange()))
+		if !hasHistograms(in[0]) { // which some sorts leave out
+			return in[0], nil
+		}
+	}
+	var helper upstream.EvalNodeHelper
+	vectors, out := make([]upstream.Vector, len(o.call.Args)), collector{numbers: make(map[uint64]int)}
+	for step := range t.count() {
+		next := in
+		for i, arg := range o.call.Args {
+			if arg.Type() != parser.ValueTypeString {
+				vectors[i], next = appendVector(vectors[i][:0], next[0], step, t.timeOf(step)), next[1:]
+			}
+		}
+		helper.Ts = t.timeOf(step)
+		result, said := upstream.FunctionCalls[name](vectors, nil, o.call.Args, &helper)
+		helper.Out = result[:0]
+		t.outcome.annotations.Merge(said)
+		if err := cmp.Or(ctx.Err(), out.add(t, step, result)); err != nil {
+			return nil, err
+		}
+	}
+	return out.rows, nil
+}
+
+// collector makes rows of the vectors of ascending steps.
+type collector struct {
+	rows    []row
+	numbers map[uint64]int // by the hash of their labels
+}
+
+func (c *collector) add(t *task, step int, vector upstream.Vector) error {
+	bytes := 0
+	for _, s := range vector {
+		hash := s.Metric.Hash()
+		n, known := c.numbers[hash]
+		if !known {
+			n, bytes = len(c.rows), bytes+rowBytes
+			c.rows, c.numbers[hash] = append(c.rows, row{Labels: s.Metric}), n
+		}
+		added := extend(&c.rows[n], step)
+		if added == 0 {
+			return duplicatesAt(step)
+		}
+		bytes += 2 * valueBytes * added // as the values grow
+		put(&c.rows[n], step, s.F, s.H)
+	}
+	return t.reserve(bytes)
+}

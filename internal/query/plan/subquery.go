@@ -1,0 +1,111 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser/posrange"
+	"github.com/prometheus/prometheus/schema"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+)
+
+// overSubquery is a range function over a subquery. Its kernel takes the values of each row as samples.
+type overSubquery struct {
+	plan  kernel.Plan
+	inner steps
+	// restoresNames means that the subquery may have names that an operator in it has dropped before.
+	// Prometheus drops those again, although the function keeps others.
+	restoresNames bool
+}
+
+// subqueryStepBytes is the scratch space of a kernel for each step of a row, and of its result.
+const subqueryStepBytes = 80
+
+// subqueryScratch is that of one core.
+type subqueryScratch struct {
+	evaluator *kernel.Evaluator
+	columns   kernel.Columns
+	// whole is the life of the last row if it had no gap. The next one may share its windows.
+	whole   span
+	longest int // for which memory is reserved
+}
+
+func (o overSubquery) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	rows := in[0]
+	switch {
+	case hasHistograms(rows):
+		return nil, errHistograms
+	case o.restoresNames && slices.ContainsFunc(rows, func(r row) bool { return withoutName(r.Labels).Len() < r.Labels.Len() }):
+		return nil, &fallback{reason: reasonFunction}
+	}
+	out, windows := make([]row, len(rows)), int(min(o.plan.Window/t.step+1, int64(t.count())))
+	err := each(ctx, t, len(rows), stepsIn(rows)*windows+len(rows)*t.count(), func(s *subqueryScratch, i int) (err error) {
+		out[i], err = o.rowOf(ctx, t, s, &rows[i])
+		return err
+	})
+	if out = withoutEmpty(out); err != nil || !o.plan.DropsName() {
+		return out, err
+	}
+	for i := range out {
+		if name := out[i].Labels.Get(labels.MetricName); isNoCounter(o.plan.Function, name) {
+			t.annotate(annotations.NewPossibleNonCounterInfo(name, posrange.PositionRange{})) // Prometheus has none for a subquery
+		}
+		out[i].Labels = withoutName(out[i].Labels)
+	}
+	if sameLabels(out) != nil { // after a range function, that is an error even if their lives do not overlap
+		return nil, &fallback{reason: reasonDuplicates}
+	}
+	return out, nil
+}
+
+func (o overSubquery) rowOf(ctx context.Context, t *task, s *subqueryScratch, r *row) (row, error) {
+	if n := max(len(r.Values)/4, t.count()); n > s.longest {
+		if err := t.reserve(subqueryStepBytes * (n - s.longest)); err != nil {
+			return row{}, err
+		}
+		s.longest = n
+	}
+	if s.evaluator == nil {
+		s.evaluator = kernel.NewEvaluator(ctx, new(o.plan))
+	}
+	c := &s.columns
+	c.Times, c.Values, c.Unmarked = slices.Grow(c.Times[:0], len(r.Values)), slices.Grow(c.Values[:0], len(r.Values)), true
+	for i, v := range r.Values {
+		if !kernel.IsMissing(v) {
+			c.Times, c.Values = append(c.Times, o.inner.timeOf(r.First+i)), append(c.Values, v)
+		}
+	}
+	if len(c.Values) < len(r.Values) {
+		c.Run, s.whole = c.Run+1, span{}
+	} else if s.whole != lifeOf(r) {
+		c.Run, s.whole = c.Run+1, lifeOf(r)
+	}
+	first, values, samples := s.evaluator.Row(c)
+	t.countSamples(kernel.Samples{Counted: samples.Counted})
+	if err := cmp.Or(ctx.Err(), t.reserve(valueBytes*len(values))); err != nil {
+		return row{}, err
+	}
+	return row{Labels: r.Labels, First: first, Values: slices.Clone(values)}, nil
+}
+
+// restoresNames reports whether a tree may give a name, type or unit to a series that has lost them.
+func restoresNames(root *node) (may bool) {
+	root.walk(func(n *node) {
+		switch o := n.operator.(type) {
+		case relabeling:
+			may = may || schema.IsMetadataLabel(o.target) && o.target != labels.MetricName // a new name counts as never lost
+		case match:
+			may = may || slices.ContainsFunc(o.include, schema.IsMetadataLabel)
+		case stepwise:
+			may = may || strings.HasPrefix(o.call.Func.Name, "histogram_")
+		case *fallback:
+			may = true
+		}
+	})
+	return may
+}

@@ -1,0 +1,150 @@
+package plan
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
+)
+
+// task is the evaluation of one node. It lends memory and cores to the operator.
+type task struct {
+	plan *Plan
+	steps
+	outcome *outcome
+	taken   atomic.Int64 // bytes
+
+	mu sync.Mutex // guards the annotations and samples of the outcome
+}
+
+// refusal is the error of a query that gets no more memory.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
+// reserve reserves memory until the node is evaluated. Operators call it before they allocate.
+func (t *task) reserve(bytes int) error {
+	t.taken.Add(int64(bytes))
+	if err := t.plan.query.Take(bytes); err != nil {
+		return refusal{err}
+	}
+	return nil
+}
+
+func (t *task) annotate(annotation error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.outcome.annotations.Add(annotation)
+}
+
+func (t *task) countSamples(s kernel.Samples) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.outcome.samples.Add(s)
+}
+
+// Work is measured in values.
+const (
+	// blockWork is done between two looks at the context, and before another query gets the core.
+	blockWork = 64 << 10
+	// labelWork is that of reading or building the labels of a row.
+	labelWork = 128
+)
+
+// each does n pieces of about equal work on all cores. Each core has its own scratch space.
+func each[Scratch any](ctx context.Context, t *task, n, work int, do func(s *Scratch, i int) error) error {
+	blocks := min(n, work/blockWork+1)
+	begin := func() (func(int) (struct{}, error), error) {
+		scratch := new(Scratch)
+		return func(block int) (_ struct{}, err error) {
+			for i := block * n / blocks; i < (block+1)*n/blocks && err == nil; i++ {
+				err = do(scratch, i)
+			}
+			return struct{}{}, err
+		}, nil
+	}
+	return workers.InBlocks(ctx, t.plan.query.Source.Workers(), blocks, begin, func(struct{}) error { return nil })
+}
+
+// noScratch is for work that needs none.
+type noScratch struct{}
+
+// mapRows returns a row for each of some others, which is no larger. It leaves out the empty ones.
+func mapRows[Scratch any](ctx context.Context, t *task, in []row, do func(s *Scratch, i int) (row, error)) ([]row, error) {
+	if err := t.reserve(bytesOf(in)); err != nil {
+		return nil, err
+	}
+	out := make([]row, len(in))
+	err := each(ctx, t, len(in), stepsIn(in)+labelWork*len(in), func(s *Scratch, i int) error {
+		r, err := do(s, i)
+		out[i] = trimmed(r)
+		return err
+	})
+	return withoutEmpty(out), err
+}
+
+// tile is some steps of a group. Tiles let all cores work on one large group, without a merge.
+type tile struct {
+	group int
+	span
+}
+
+// widestTile bounds the scratch space of a core, in steps.
+const widestTile = 1024
+
+// eachTile calls do for the tiles of groups on all cores. It passes the positions of the group's
+// rows that live in the tile. Tiles without any are left out.
+func eachTile[Scratch any](ctx context.Context, t *task, groups [][]row, do func(s *Scratch, at tile, alive []int) error) error {
+	const narrowest = 32 // four cache lines of each row
+	tiles, work := make([]tile, 0, len(groups)), 0
+	for g, rows := range groups {
+		life, values := livesOf(rows), stepsIn(rows)
+		width := min(max(life.count()/(values/blockWork+1)+1, narrowest), widestTile)
+		for first := life.first; first < life.end; first += width {
+			tiles, work = append(tiles, tile{g, span{first, min(first+width, life.end)}}), work+len(rows)
+		}
+		work += values
+	}
+	type scratch struct {
+		own   Scratch
+		alive []int
+	}
+	return each(ctx, t, len(tiles), work, func(s *scratch, i int) error {
+		s.alive = s.alive[:0]
+		for j, rows := 0, groups[tiles[i].group]; j < len(rows); j++ {
+			if lifeOf(&rows[j]).both(tiles[i].span).count() > 0 {
+				s.alive = append(s.alive, j)
+			}
+		}
+		if err := ctx.Err(); err != nil || len(s.alive) == 0 {
+			return err
+		}
+		return do(&s.own, tiles[i], s.alive)
+	})
+}
+
+// reduce returns a row for each group. fill writes its values in a tile, which are all missing before.
+func reduce[Scratch any](ctx context.Context, t *task, groups [][]row, by grouping, fill func(s *Scratch, at tile, alive []int, out []float64) error) ([]row, error) {
+	bytes := 0
+	for _, rows := range groups {
+		bytes += rowBytes + valueBytes*livesOf(rows).count()
+	}
+	if err := t.reserve(bytes); err != nil {
+		return nil, err
+	}
+	out := make([]row, len(groups))
+	err := each(ctx, t, len(out), bytes/valueBytes+labelWork*len(out), func(b *labels.ScratchBuilder, g int) error {
+		out[g] = newRow(by.labelsOf(b, groups[g][0].Labels), livesOf(groups[g]))
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, eachTile(ctx, t, groups, func(s *Scratch, at tile, alive []int) error {
+		return fill(s, at, alive, valuesIn(&out[at.group], at.span))
+	})
+}

@@ -1,0 +1,175 @@
+package plan
+
+import (
+	"cmp"
+	"container/heap"
+	"context"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// selection is topk, bottomk or limitk.
+type selection struct {
+	op parser.ItemType
+	by grouping
+	// pruned means that the leaf below leaves out series that cannot be selected. Which of equal values
+	// Prometheus keeps depends on those, so the first ones are kept instead.
+	pruned bool
+}
+
+func (o selection) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	ks, rows := in[0][0].Values, in[1]
+	switch {
+	case slices.ContainsFunc(ks, func(k float64) bool { return !(math.Abs(k) < 1<<62) }):
+		return nil, errParameter
+	case o.op != parser.LIMITK && hasHistograms(rows):
+		return nil, errHistograms
+	}
+	groups, err := o.by.divide(ctx, t, rows)
+	if err != nil {
+		return nil, err
+	}
+	if t.count() == 1 {
+		return o.ranked(groups.members, int(ks[0])), nil
+	}
+	var out []row
+	var contested [][]row
+	for least := int(slices.Min(ks)); len(groups.members) > 0; groups.members = groups.members[1:] {
+		if rows := groups.members[0]; len(rows) <= least {
+			out = append(out, rows...)
+		} else {
+			slices.SortFunc(rows, byLabels) // for ties
+			contested = append(contested, rows)
+		}
+	}
+	winners, err := o.winners(ctx, t, contested, ks)
+	return append(out, winners...), err
+}
+
+// ranked returns the selected rows of one step, group by group, the best first.
+func (o selection) ranked(groups [][]row, k int) (out []row) {
+	r := ranking{selection: o}
+	for _, rows := range groups {
+		r.best = r.best[:0]
+		for i := range rows {
+			r.offer(k, candidate{rows[i].Values[0], i})
+		}
+		if o.op != parser.LIMITK {
+			sort.Sort(sort.Reverse(&r))
+		}
+		for _, c := range r.best {
+			out = append(out, rows[c.row])
+		}
+	}
+	return out
+}
+
+// winners returns the rows of groups at the steps at which they are selected.
+func (o selection) winners(ctx context.Context, t *task, groups [][]row, ks []float64) ([]row, error) {
+	all := slices.Concat(groups...)
+	if err := t.reserve(stepsIn(all)); err != nil {
+		return nil, err
+	}
+	chosen, marks := make([]presence, len(all)), make([]bool, stepsIn(all))
+	for i := range all {
+		n := len(all[i].Values)
+		chosen[i], marks = presence{lifeOf(&all[i]), marks[:n]}, marks[n:]
+	}
+	firsts := make([]int, len(groups)) // of each group's rows in all
+	for g := 1; g < len(groups); g++ {
+		firsts[g] = firsts[g-1] + len(groups[g-1])
+	}
+	err := eachTile(ctx, t, groups, func(rankings *[]ranking, at tile, alive []int) error {
+		for len(*rankings) < at.count() {
+			*rankings = append(*rankings, ranking{selection: o})
+		}
+		for _, i := range alive {
+			i += firsts[at.group]
+			life := lifeOf(&all[i]).both(at.span)
+			offerRow((*rankings)[life.first-at.first:], ks[life.first:], partOf(&all[i], life), i)
+		}
+		for step := at.first; step < at.end; step++ {
+			r := &(*rankings)[step-at.first]
+			for _, c := range r.best {
+				chosen[c.row].marks[step-chosen[c.row].first] = true
+			}
+			r.best, r.full = r.best[:0], false
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return mapRows(ctx, t, all, func(_ *noScratch, i int) (row, error) {
+		if !slices.Contains(chosen[i].marks, true) {
+			return row{}, nil
+		}
+		return chosen[i].filter(&all[i], true), nil
+	})
+}
+
+// offerRow offers each value of a row to the ranking of its step.
+func offerRow(rankings []ranking, ks []float64, r row, number int) {
+	sign := rankings[0].sign()
+	for i, v := range r.Values {
+		if to := &rankings[i]; (!to.full || !(sign*v <= to.best[0].value)) && has(&r, r.First+i) {
+			to.offer(int(ks[i]), candidate{v, number})
+		}
+	}
+}
+
+// sign turns values so that larger ones are better.
+func (o selection) sign() float64 {
+	if o.op == parser.BOTTOMK {
+		return -1
+	}
+	return 1
+}
+
+type candidate struct {
+	value float64
+	row   int
+}
+
+// ranking has the best values of a step in a heap with the worst at its root. Prometheus uses such a
+// heap too, which decides between equal values.
+type ranking struct {
+	selection
+	best []candidate
+	full bool
+}
+
+func (r *ranking) offer(k int, c candidate) {
+	c.value *= r.sign()
+	switch {
+	case len(r.best) < k:
+		r.best = append(r.best, c)
+		if r.full = len(r.best) == k; r.op != parser.LIMITK {
+			heap.Push(r, nil)
+		}
+	case k < 1 || r.op == parser.LIMITK:
+	case cmp.Less(r.best[0].value, c.value):
+		r.best[0] = c
+		heap.Fix(r, 0)
+	}
+}
+
+func (r *ranking) Len() int      { return len(r.best) }
+func (r *ranking) Swap(i, j int) { r.best[i], r.best[j] = r.best[j], r.best[i] }
+
+// Push does nothing: offer appends the candidate itself, which saves an allocation.
+func (*ranking) Push(any) {}
+
+// Pop is never called.
+func (*ranking) Pop() any { return nil }
+
+func (r *ranking) Less(i, j int) bool {
+	a, b := r.best[i], r.best[j]
+	if r.pruned && cmp.Compare(a.value, b.value) == 0 {
+		return a.row > b.row
+	}
+	return math.IsNaN(a.value) || a.value < b.value
+}

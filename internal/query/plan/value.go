@@ -1,0 +1,106 @@
+package plan
+
+import (
+	"slices"
+
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+)
+
+// The memory of a series and of a value in Prometheus' form of a result, and in the response.
+const resultSeriesBytes, resultValueBytes = 1024, 48
+
+// valueOf returns the rows of the root as Prometheus' engine does.
+func (p *Plan) valueOf(rows []row) (parser.Value, error) {
+	if err := p.query.Take(resultSeriesBytes*len(rows) + (resultValueBytes-valueBytes)*countValues(rows)); err != nil {
+		return nil, err
+	}
+	at, s := p.root.steps, p.query.Statement
+	switch instant := s.Start.Equal(s.End) && s.Interval == 0; {
+	case instant && s.Expr.Type() == parser.ValueTypeScalar:
+		return upstream.Scalar{T: at.start, V: rows[0].Values[0]}, nil
+	case instant && s.Expr.Type() == parser.ValueTypeVector:
+		return appendVector(make(upstream.Vector, 0, len(rows)), rows, 0, at.start), nil
+	}
+	slices.SortFunc(rows, byLabels)
+	matrix := make(upstream.Matrix, len(rows))
+	for i := range rows {
+		matrix[i] = seriesOf(&rows[i], at)
+	}
+	return matrix, nil
+}
+
+// appendVector appends the samples that rows have at a step.
+func appendVector(dst upstream.Vector, rows []row, step int, time int64) upstream.Vector {
+	for i := range rows {
+		if v := valueAt(&rows[i], step); !kernel.IsMissing(v) {
+			dst = append(dst, upstream.Sample{Metric: rows[i].Labels, T: time, F: v})
+		} else if h := histogramAt(&rows[i], step); h != nil {
+			dst = append(dst, upstream.Sample{Metric: rows[i].Labels, T: time, H: h.Copy()}) // callers may change it
+		}
+	}
+	return dst
+}
+
+func seriesOf(r *row, at steps) upstream.Series {
+	s := upstream.Series{Metric: r.Labels}
+	s.Floats = slices.Grow(s.Floats, countValues([]row{{Values: r.Values}}))
+	for i, v := range r.Values {
+		if !kernel.IsMissing(v) {
+			s.Floats = append(s.Floats, upstream.FPoint{T: at.timeOf(r.First + i), F: v})
+		}
+	}
+	for i, h := range r.Histograms {
+		if h != nil {
+			s.Histograms = append(s.Histograms, upstream.HPoint{T: at.timeOf(r.First + i), H: h.Copy()})
+		}
+	}
+	return s
+}
+
+// rowsOfValue copies a result of Prometheus' engine, which uses its memory again.
+func rowsOfValue(t *task, value parser.Value) (rows []row, err error) {
+	switch v := value.(type) {
+	case upstream.Scalar:
+		return []row{{Values: []float64{v.V}}}, nil
+	case upstream.Vector:
+		for _, s := range v {
+			r := newRow(s.Metric, t.all())
+			put(&r, 0, s.F, s.H)
+			rows = append(rows, r)
+		}
+	case upstream.Matrix:
+		rows = make([]row, len(v))
+		for i := 0; i < len(v) && err == nil; i++ {
+			rows[i], err = rowOfSeries(t, &v[i])
+		}
+	}
+	return withoutEmpty(rows), err
+}
+
+func rowOfSeries(t *task, s *upstream.Series) (row, error) {
+	stepOf := func(time int64) int { return int((time - t.start) / t.step) }
+	life := span{t.count(), 0}
+	if n := len(s.Floats); n > 0 {
+		life = span{stepOf(s.Floats[0].T), stepOf(s.Floats[n-1].T) + 1}
+	}
+	if n := len(s.Histograms); n > 0 {
+		life = span{min(life.first, stepOf(s.Histograms[0].T)), max(life.end, stepOf(s.Histograms[n-1].T)+1)}
+	}
+	if err := t.reserve(valueBytes * life.count()); err != nil {
+		return row{}, err
+	}
+	r := newRow(s.Metric, life)
+	for _, p := range s.Floats {
+		put(&r, stepOf(p.T), p.F, nil)
+	}
+	for _, p := range s.Histograms {
+		if has(&r, stepOf(p.T)) { // Prometheus lets a float and a histogram get the same labels
+			return row{}, ErrLeftToEngine
+		}
+		put(&r, stepOf(p.T), 0, p.H)
+	}
+	return r, nil
+}

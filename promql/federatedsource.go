@@ -1,0 +1,70 @@
+package promql
+
+import (
+	"context"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/plan"
+	"github.com/quorate/quorate/internal/query/workers"
+)
+
+// federatedSource evaluates kernels for several tenants. Their aggregations must keep TenantLabel.
+type federatedSource struct {
+	storage.LabelQuerier
+	tenants []namedTenant
+	sources []plan.Source // one for each tenant
+}
+
+// federatedSourceOf returns nil if the storage evaluates no kernels.
+func federatedSourceOf(q *federatedQuerier[storage.Series, storage.SeriesSet]) plan.Source {
+	s := &federatedSource{LabelQuerier: q, tenants: q.tenants}
+	for _, own := range q.queriers {
+		if source, ok := own.(plan.Source); ok {
+			s.sources = append(s.sources, source)
+		}
+	}
+	if len(s.sources) == 0 || len(s.sources) < len(s.tenants) {
+		return nil
+	}
+	return s
+}
+
+// Workers returns the cores that all tenants share.
+func (s *federatedSource) Workers() *workers.Pool { return s.sources[0].Workers() }
+
+// Evaluate returns the series of one tenant after the other.
+func (s *federatedSource) Evaluate(ctx context.Context, shown *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
+	var grouping []string
+	for _, name := range shown.Grouping {
+		if name != TenantLabel {
+			grouping = append(grouping, storedName(name))
+		}
+	}
+	const tenantsAtOnce = 4
+	answers := workers.NewAhead(ctx, len(s.tenants), tenantsAtOnce, func(ctx context.Context, i int) (*kernel.Answer, error) {
+		matchers, ok := storedSelector(shown.Matchers, s.tenants[i].name)
+		if !ok {
+			return new(kernel.Answer), nil
+		}
+		stored := *shown
+		stored.Matchers, stored.Grouping = matchers, grouping
+		return s.sources[i].Evaluate(ctx, &stored, room)
+	})
+	defer answers.Stop()
+	all := new(kernel.Answer)
+	for _, t := range s.tenants {
+		answer, err := answers.Next()
+		if err != nil {
+			return nil, err
+		}
+		for _, series := range answer.Series {
+			series.Labels = shownLabels(series.Labels, t.name)
+			all.Series = append(all.Series, series)
+		}
+		all.Samples.Add(answer.Samples)
+		all.Warnings.Merge(answer.Warnings)
+	}
+	return all, nil
+}

@@ -1,0 +1,127 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/prometheus/prometheus/model/labels"
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/stats"
+
+	"github.com/quorate/quorate/internal/query/plan"
+	"github.com/quorate/quorate/internal/query/workers"
+)
+
+// Prometheus' engine parses each query, gives it its turn and counts it. Then it opens its querier, and at
+// that moment the plan evaluates the query. The engine goes on only if the plan leaves the query to it.
+
+// errAnswered ends the engine's work on a query that the plan has answered.
+var errAnswered = errors.New("the plan has answered the query")
+
+// parseFunc prepares a query of an engine over a data source.
+type parseFunc func(context.Context, *upstream.Engine, storage.Queryable) (upstream.Query, error)
+
+// planning is the data source of one attempt at a query.
+type planning struct {
+	from      storage.Queryable
+	engine    boundedEngine
+	parse     parseFunc
+	share     *share
+	maxValues int
+
+	statement *parser.EvalStmt
+	samples   *stats.QuerySamples
+	ctx       context.Context //nolint:containedctx // of Exec, because upstream opens its querier without a context
+	answer    *plan.Result
+}
+
+// Querier runs the plan. It returns a querier if the engine must evaluate the query.
+func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
+	q, err := p.from.Querier(mint, maxt)
+	if err != nil {
+		return nil, err
+	}
+	steps := int(p.statement.End.Sub(p.statement.Start)/max(p.statement.Interval, 1)) + 1
+	counted := countedQuerier{q, p.share, steps}
+	if err = p.run(p.ctx, counted); errors.Is(err, plan.ErrLeftToEngine) {
+		p.share.again()
+		return counted, nil
+	}
+	_ = q.Close() // as the engine does
+	if err != nil && p.ctx.Err() != nil {
+		err = endedIn(p.ctx, "expression evaluation")
+	}
+	return nil, cmp.Or(err, errAnswered)
+}
+
+func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
+	if len(parser.ExtractSelectors(p.statement.Expr)) == 0 { // a health check must not need the storage
+		p.engine.metrics.evaluated(true, nil)
+		return plan.ErrLeftToEngine
+	}
+	source, partition := sourceOf(ctx, q.Querier)
+	if source == nil || p.engine.config.WithoutKernels {
+		p.engine.metrics.evaluated(false, nil)
+		return plan.ErrLeftToEngine
+	}
+	tree := plan.New(plan.Query{
+		Statement: p.statement, SubqueryStep: p.engine.config.SubqueryStep, Source: source, Partition: partition,
+		Take: p.share.takeBytes, MaxValues: p.maxValues,
+		Reparse: func(ctx context.Context) (upstream.Query, error) {
+			return p.parse(ctx, p.engine.forParts(p.maxValues), storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return lentQuerier{q}, nil }))
+		},
+	})
+	p.answer, err = tree.Run(ctx)
+	p.engine.metrics.evaluated(len(tree.Fallbacks()) == 0, tree.Fallbacks())
+	if r, ok := requestOf(ctx); ok && r.parameters.Get("stats") == "all" {
+		r.plan = tree.Explain()
+	}
+	if panicked, ok := errors.AsType[*workers.PanicError](err); ok {
+		p.engine.logger.Error("the evaluation of a query has ended with a panic", "err", err, "stack", string(panicked.Stack))
+	}
+	if err != nil {
+		return err
+	}
+	p.samples.TotalSamples, p.samples.SamplesRead, p.samples.PeakSamples = p.answer.Samples.Counted, p.answer.Samples.Read, p.answer.Peak
+	return p.share.returns(p.answer.Series)
+}
+
+// sourceOf returns a querier as the source of a plan, or nil if its storage evaluates no kernels.
+func sourceOf(ctx context.Context, q storage.Querier) (_ plan.Source, partition string) {
+	switch q := q.(type) {
+	case plan.Source:
+		return q, ""
+	case *querier:
+		if inner, err := q.get(ctx); err == nil { // the engine will get the same error
+			return sourceOf(ctx, inner)
+		}
+	case *filteredQuerier:
+		if inner, partition := sourceOf(ctx, q.inner); inner != nil {
+			return filteredSource{inner, q.filter}, partition
+		}
+	case *federatedQuerier[storage.Series, storage.SeriesSet]:
+		return federatedSourceOf(q), TenantLabel
+	}
+	return nil, ""
+}
+
+// countedQuerier reserves memory for the series that the engine reads.
+type countedQuerier struct {
+	storage.Querier
+	share *share
+	steps int
+}
+
+// Select returns series.
+func (q countedQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	return &countedSet{SeriesSet: q.Querier.Select(ctx, sorted, hints, matchers...), share: q.share, steps: q.steps}
+}
+
+// lentQuerier is the querier of a query, for one of its fallbacks.
+type lentQuerier struct{ storage.Querier }
+
+// Close does nothing: the query goes on.
+func (lentQuerier) Close() error { return nil }
