@@ -65,6 +65,13 @@ func unpack(dst []int64, src []byte, width int) {
 		}
 		return
 	}
+	if !vectorDecode(dst, src, width, &progression{factor: 1}, 0) {
+		unpackWords(dst, src, width)
+	}
+}
+
+// unpackWords is unpack for a width from 1 to maxWidth, without vector instructions.
+func unpackWords(dst []int64, src []byte, width int) {
 	i, at := 0, uint(0)
 	switch {
 	case width <= 7:

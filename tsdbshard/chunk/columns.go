@@ -29,12 +29,12 @@ func (d *ColumnDecoder) HadRare() bool { return d.values.rare.values > 0 }
 // AppendTimes appends the timestamps of a Floats chunk. The error wraps ErrDamaged.
 func (c *Chunk) AppendTimes(dst []int64) ([]int64, error) {
 	from := len(dst)
-	if step, regular := c.regularStep(); regular {
-		dst = slices.Grow(dst, c.Rows)[:from+c.Rows]
-		for i, t := from, c.MinTime; i < len(dst); i, t = i+1, t+step {
-			dst[i] = t
+	var p plainColumn
+	if p.read(c.Times, c.Rows) && p.scale == 0 && p.ascends() && p.first == c.MinTime && p.first <= c.MaxTime {
+		all := slices.Grow(dst, c.Rows)[:from+c.Rows]
+		if p.times(all[from:]); all[len(all)-1] == c.MaxTime {
+			return all, nil
 		}
-		return dst, nil
 	}
 	dst, err := readTimes(dst, c.Times, c.Rows, "column of timestamps")
 	if err != nil {

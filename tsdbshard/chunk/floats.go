@@ -116,6 +116,26 @@ type valueDecoder struct {
 
 // append appends the n values of a column.
 func (d *valueDecoder) append(dst []float64, column []byte, n int) ([]float64, error) {
+	var p plainColumn
+	if !p.read(column, n) {
+		return d.appendAny(dst, column, n)
+	}
+	d.rare.values = 0
+	dst = slices.Grow(dst, n)[:len(dst)+n]
+	values, power := dst[len(dst)-n:], powersOfTen[p.scale]
+	switch values[0] = float64(p.first) / power; {
+	case p.shape == constant:
+		fill(values, values[0])
+	case !vectorDecode(values[1:], p.packed, p.width, &p.progression, power):
+		d.numbers = slices.Grow(d.numbers[:0], n)[:n]
+		unpack(d.numbers[1:], p.packed, p.width)
+		p.floats(values, d.numbers, power)
+	}
+	return dst, nil
+}
+
+// appendAny is append for a column of any kind.
+func (d *valueDecoder) appendAny(dst []float64, column []byte, n int) ([]float64, error) {
 	c := cursor.Cursor{B: column}
 	head := c.U8()
 	d.rare.reset()

@@ -48,7 +48,9 @@ func readProgression(c *cursor.Cursor, head byte, first int64, r []int64) progre
 // ints replaces the residuals by the numbers.
 func (p *progression) ints(r []int64) {
 	x, factor, base := p.first, p.factor, p.base
-	r[0] = x
+	if r[0] = x; vectorProgress(r[1:], r[1:], p, 0) {
+		return
+	}
 	switch p.shape {
 	case constant:
 		for i := range r {
@@ -83,10 +85,8 @@ func (p *progression) floats(out []float64, r []int64, power float64) {
 	out[0] = float64(x) / power
 	switch {
 	case p.shape == constant:
-		v := out[0]
-		for i := range out {
-			out[i] = v
-		}
+		fill(out, out[0])
+	case vectorProgress(out[1:], r[1:], p, power):
 	case p.shape == offsets && power == 1:
 		for i := 1; i < len(r); i++ {
 			out[i] = float64(x + factor*(r[i]+base))

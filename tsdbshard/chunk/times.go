@@ -30,19 +30,6 @@ func readTimes(dst []int64, column []byte, n int, what string) ([]int64, error) 
 	return dst, nil
 }
 
-// regularStep returns the distance of a chunk's timestamps, if its column has only one and is valid.
-func (c *Chunk) regularStep() (step int64, regular bool) {
-	r := cursor.Cursor{B: c.Times}
-	head, first, layout, factor := r.U8(), r.Varint(), r.U8(), uint64(1)
-	if head&headFactor != 0 {
-		factor = r.Uvarint()
-	}
-	const long = 1 << 50 // MaxRows steps do not overflow
-	step = int64(factor) * r.Varint()
-	return step, !r.Bad && len(r.B) == 0 && head&^headFactor == byte(deltas) && layout == 0 && step > 0 && step < long &&
-		first == c.MinTime && first <= c.MaxTime && c.MaxTime-first == step*int64(c.Rows-1)
-}
-
 // checkAscending checks that timestamps ascend from mint to maxt.
 func checkAscending(times []int64, mint, maxt int64) error {
 	before := mint

@@ -1,0 +1,86 @@
+package chunk
+
+// plainColumn is a column of the usual kind: decimals or timestamps without rare values, whose
+// residuals have one width and no patches. A memcache has a column for each 16 samples, so reading
+// its head must take no longer than these.
+type plainColumn struct {
+	progression
+	scale  byte
+	width  int
+	packed []byte
+}
+
+// read reads a column of n numbers. It returns false for any other kind, and for damaged bytes.
+func (p *plainColumn) read(b []byte, n int) bool {
+	if len(b) == 0 || b[0]&headRare != 0 || b[0]>>headShift > maxScale || n < 1 {
+		return false
+	}
+	head := b[0]
+	u, at := shortUvarint(b, 1)
+	p.shape, p.scale, p.first, p.factor = shape(head&shapeMask), head>>headShift, unzigzag(u), 1
+	if p.shape == constant {
+		return at == len(b)
+	}
+	if p.shape == deltas2 || at >= len(b) || b[at] > maxWidth {
+		return false
+	}
+	if p.width, at = int(b[at]), at+1; head&headFactor != 0 {
+		u, at = shortUvarint(b, at)
+		p.factor = int64(u)
+	}
+	if u, at = shortUvarint(b, at); len(b)-at != packedBytes(n-1, p.width) {
+		return false
+	}
+	p.base, p.packed = unzigzag(u), b[at:]
+	return true
+}
+
+// shortUvarint reads a number below 2^63. If there is none, next is beyond the end of b.
+func shortUvarint(b []byte, at int) (u uint64, next int) {
+	for shift := 0; uint(at) < uint(len(b)) && shift < 63; shift += 7 {
+		c := b[at]
+		u |= uint64(c&0x7f) << shift
+		if at++; c < 0x80 {
+			return u, at
+		}
+	}
+	return 0, len(b) + 1
+}
+
+// ascends reports whether each step is positive, and MaxRows of them do not overflow.
+func (p *plainColumn) ascends() bool {
+	return p.shape == deltas && p.width <= 32 && p.base > 0 && p.base < 1<<32 && p.factor > 0 && p.factor < 1<<16
+}
+
+// times writes the numbers of a column of deltas.
+func (p *plainColumn) times(out []int64) {
+	switch out[0] = p.first; {
+	case p.width == 0:
+		ramp(out, p.first, p.factor*p.base)
+	case !vectorDecode(out[1:], p.packed, p.width, &p.progression, 0):
+		unpack(out[1:], p.packed, p.width)
+		p.ints(out)
+	}
+}
+
+// ramp writes evenly spaced numbers.
+func ramp(out []int64, x, step int64) {
+	i := 0
+	for ; i < len(out)-3; i, x = i+4, x+4*step {
+		four := (*[4]int64)(out[i : i+4])
+		four[0], four[1], four[2], four[3] = x, x+step, x+2*step, x+3*step
+	}
+	for ; i < len(out); i, x = i+1, x+step {
+		out[i] = x
+	}
+}
+
+// fill sets all values to one.
+func fill(out []float64, v float64) {
+	for ; len(out) >= 8; out = out[8:] {
+		out[0], out[1], out[2], out[3], out[4], out[5], out[6], out[7] = v, v, v, v, v, v, v, v
+	}
+	for i := range out {
+		out[i] = v
+	}
+}
