@@ -6,6 +6,27 @@ func (p *Partial) add(a Aggregation, first int, row []float64) {
 		copy(p.Values[first:], row)
 		return
 	}
+	for hasVectors() && len(row) >= lanes {
+		var n int
+		switch counts := p.Counts[first:][:len(row)]; {
+		case a.counts():
+			n = vectorCounts(row, counts)
+		case a.sums():
+			n = vectorSums(row, counts, p.Values[first:][:len(row)], p.Carries[first:][:len(row)])
+		default:
+			n = vectorExtremes(row, counts, p.Values[first:][:len(row)], a == Min)
+		}
+		end := min(n+4*lanes, len(row)) // values that are not finite seldom come alone
+		p.addEach(a, first+n, row[n:end])
+		first, row = first+end, row[end:]
+	}
+	if len(row) > 0 {
+		p.addEach(a, first, row)
+	}
+}
+
+// addEach is add for an aggregation, without vector instructions.
+func (p *Partial) addEach(a Aggregation, first int, row []float64) {
 	counts := p.Counts[first:][:len(row)]
 	if a.counts() {
 		for i, v := range row {

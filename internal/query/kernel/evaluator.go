@@ -30,6 +30,19 @@ func upTo(times []int64, t int64) int {
 	return sort.Search(len(times), func(i int) bool { return times[i] > t })
 }
 
+// appendUnmarked appends floats, except for stale markers.
+func (c *Columns) appendUnmarked(times []int64, values []float64) {
+	for len(values) > 0 {
+		n := slices.IndexFunc(values, IsMissing)
+		if n < 0 {
+			n = len(values)
+		}
+		c.Times, c.Values = append(c.Times, times[:n]...), append(c.Values, values[:n]...)
+		n = min(n+1, len(values))
+		times, values = times[n:], values[n:]
+	}
+}
+
 // Samples is the number of samples that an evaluation read, as Prometheus counts them.
 type Samples struct {
 	// Counted counts a sample once for each window that contains it, Read only once.
@@ -49,70 +62,109 @@ func (s *Samples) Add(other Samples) {
 type Evaluator struct {
 	plan *Plan
 
-	run     int // of windows
+	vectors bool // see hasVectors
+	watch   watch
+
 	windows windows
+	// The windows are those of the first rows of the columns of a run. rows is -1 if they are not.
+	run, rows int
 
-	// The samples of a series without its stale markers, which functions ignore.
-	times      []int64
-	values     []float64
-	ownWindows windows
-
-	resets []int32 // positions of samples that are smaller than the previous one
+	unmarked Columns // the samples of a series without its stale markers, which functions ignore
+	resets   []int32 // positions of samples that are smaller than the previous one
+	passed   int     // the number of resets before the current window
 
 	filled []bool // see Result.Filled
 
 	histograms *histograms // nil until there are some
 	selector   selector
 	row        []float64
-	// cancelled returns an error when nobody needs the rows any more.
-	cancelled func() error
 }
 
 // NewEvaluator returns an evaluator of a plan. Its rows are undefined once the context has ended.
 func NewEvaluator(ctx context.Context, plan *Plan) *Evaluator {
-	return &Evaluator{plan: plan, run: -1, filled: make([]bool, plan.Steps()), cancelled: ctx.Err}
+	return &Evaluator{plan: plan, vectors: hasVectors(), rows: -1, filled: make([]bool, plan.Steps()), watch: watch{cause: ctx.Err}}
 }
 
 // Row returns the values of a series from the first step that has one to the last, and the
 // number of samples read. The row is valid until the next call.
 func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) {
-	times, values, windows := c.Times, c.Values, &e.windows
-	switch {
-	case !e.plan.Function.selects() && e.look(values, c.Unmarked):
-		values = e.withoutMarkers(c)
-		times, windows = e.times, &e.ownWindows
-		e.set(windows, e.times)
-	case e.run != c.Run:
-		e.run = c.Run
-		e.set(windows, c.Times)
+	f, ws := e.plan.Function, &e.windows
+	times, values := e.prepare(c)
+	if len(ws.stretches) == 0 {
+		return 0, nil, ws.samples
 	}
-	e.row = resized(e.row, len(windows.steps))
-	row, samples = e.row, windows.samples
-	switch e.plan.Function {
-	case Newest:
-		samples = newest(row, values, windows.steps)
-	case Timestamp:
-		samples = newest(row, values, windows.steps)
-		for i, v := range row {
-			if !IsMissing(v) {
-				row[i] = float64(times[windows.steps[i].last]) / 1000
-			}
+	e.row, samples = resized(e.row, len(ws.to)), ws.samples
+	begin := ws.stretches[0].from
+	end := begin
+	for _, s := range ws.stretches {
+		for ; end < s.from; end++ {
+			e.row[end] = Missing()
 		}
-	case Rate, Increase, Delta:
-		e.rates(row, values, windows.steps)
-	case InstantRate, InstantDelta:
-		e.plan.Function.instant(row, values, windows.steps)
-	default:
-		e.overTime(windows.first, row, times, values, windows.steps)
+		row, end = e.row[s.from:s.to], s.to
+		switch f {
+		case Newest, Timestamp:
+			markers := newest(row, ws.to[s.from:], values)
+			if samples.Add(Samples{-markers, -markers, -markers}); f == Timestamp {
+				timestamps(row, ws.to[s.from:], times)
+			}
+		case Rate, Increase, Delta:
+			e.setFactors(times)
+			e.rates(s, times, values)
+		case InstantRate, InstantDelta:
+			e.setFactors(times)
+			f.instant(row, ws.to[s.from:], values, ws.factors[s.from:])
+		default:
+			e.overTime(s, times, values)
+		}
 	}
-	first, row = e.finish(windows.first, row)
+	first, row = e.finish(ws.first+int(begin), e.row[begin:end])
 	return first, row, samples
+}
+
+// prepare returns the samples that the function sees, and sets their windows and resets.
+func (e *Evaluator) prepare(c *Columns) (times []int64, values []float64) {
+	times, values = c.Times, c.Values
+	if len(times) > 0 && times[0] < e.plan.Oldest {
+		hidden := upTo(times, e.plan.Oldest-1)
+		times, values = times[hidden:], values[hidden:]
+	}
+	rows := len(times)
+	if !e.plan.Function.selects() {
+		if rows > 0 && IsMissing(values[rows-1]) { // the usual place of a marker needs no copy
+			rows--
+			times, values = times[:rows], values[:rows]
+		}
+		if e.look(values, c.Unmarked) {
+			u := &e.unmarked
+			u.Times, u.Values = u.Times[:0], u.Values[:0]
+			u.appendUnmarked(times, values)
+			times, values, rows = u.Times, u.Values, -1
+			e.look(values, true)
+		}
+	}
+	if ws := &e.windows; rows < 0 || rows != e.rows || c.Run != e.run {
+		e.run, e.rows = c.Run, rows
+		ws.set(e.plan, times)
+		for _, s := range ws.stretches {
+			e.markFilled(ws.first+int(s.from), ws.first+int(s.to))
+		}
+	}
+	return times, values
+}
+
+// markFilled marks some steps, end exclusive.
+func (e *Evaluator) markFilled(from, to int) {
+	steps := e.filled[from:to]
+	steps[0] = true
+	for n := 1; n < len(steps); n *= 2 {
+		copy(steps[n:], steps[:n])
+	}
 }
 
 // rowOf is Row for the states of a series. ends are those of the plan's windows.
 func (e *Evaluator) rowOf(t *Timeline, ends []int64) (first int, row []float64, samples Samples) {
 	e.row = e.row[:0]
-	t.slide(e.plan, ends, math.MaxInt64, &samples, func(step int, v float64) {
+	t.slide(e.plan, ends, math.MaxInt64, &e.watch, &samples, func(step int, v float64) {
 		if len(e.row) == 0 {
 			first = step
 		}
@@ -123,16 +175,6 @@ func (e *Evaluator) rowOf(t *Timeline, ends []int64) (first int, row []float64, 
 	})
 	first, row = e.finish(first, e.row)
 	return first, row, samples
-}
-
-// set sets windows over the times of floats.
-func (e *Evaluator) set(ws *windows, times []int64) {
-	ws.set(e.plan, times)
-	for i := range ws.steps {
-		if ws.steps[i].last >= 0 {
-			e.filled[ws.first+i] = true
-		}
-	}
 }
 
 // single returns the row of a plan with one step, at which the function has a value.
@@ -157,58 +199,47 @@ func (e *Evaluator) finish(first int, row []float64) (int, []float64) {
 	return first + from, row[from:to]
 }
 
-// look records the counter resets and reports whether there are stale markers.
+// look reports whether there are stale markers. If not, it has recorded the counter resets.
 func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
-	e.resets = e.resets[:0]
-	if e.plan.Function.listsResets() {
-		if rises(values) {
-			return false
+	e.resets, e.passed = e.resets[:0], 0
+	if !e.plan.Function.listsResets() || len(values) < 2 {
+		return !unmarked && slices.ContainsFunc(values, IsMissing)
+	}
+	for i := 1; i < len(values); i++ {
+		if e.vectors {
+			i += vectorRising(values[i-1:])
 		}
-		for i := 1; i < len(values); i++ {
-			if values[i] < values[i-1] {
-				e.resets = append(e.resets, int32(i))
-			}
+		for i < len(values) && values[i] >= values[i-1] {
+			i++
+		}
+		switch {
+		case i == len(values):
+		case values[i] < values[i-1]:
+			e.resets = append(e.resets, int32(i))
+		case IsMissing(values[i]) || IsMissing(values[i-1]):
+			return true
 		}
 	}
-	return !unmarked && slices.ContainsFunc(values, IsMissing)
+	return false
 }
 
-// rises reports whether no value is NaN or below the one before.
-func rises(values []float64) bool {
-	before := math.Inf(-1)
-	for _, v := range values {
-		if !(v >= before) {
-			return false
+// newest writes the newest value of each window, and returns how many are stale markers. These
+// are missing values.
+func newest(row []float64, to []int32, values []float64) (markers int64) {
+	for i, n := range to[:len(row)] {
+		v := values[n-1]
+		if row[i] = v; v != v && IsMissing(v) {
+			markers++
 		}
-		before = v
 	}
-	return true
+	return markers
 }
 
-func (e *Evaluator) withoutMarkers(c *Columns) []float64 {
-	e.times, e.values = e.times[:0], e.values[:0]
-	for i, v := range c.Values {
+// timestamps replaces the newest values by their times.
+func timestamps(row []float64, to []int32, times []int64) {
+	for i, v := range row {
 		if !IsMissing(v) {
-			e.times, e.values = append(e.times, c.Times[i]), append(e.values, v)
+			row[i] = float64(times[to[i]-1]) / 1000
 		}
 	}
-	e.look(e.values, true)
-	return e.values
-}
-
-// newest writes the newest value of each window. A stale marker is a missing value.
-func newest(row, values []float64, windows []window) (samples Samples) {
-	missing := 0
-	for i := range windows {
-		v := Missing()
-		if last := windows[i].last; last >= 0 {
-			v = values[last]
-		}
-		if IsMissing(v) {
-			missing++
-		}
-		row[i] = v
-	}
-	n := int64(len(windows) - missing)
-	return Samples{n, n, n}
 }

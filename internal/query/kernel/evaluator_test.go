@@ -1,9 +1,20 @@
 package kernel
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
+	"time"
 
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // wholeRow writes the value of a series at each step.
@@ -23,4 +34,175 @@ func TestARowHasOnlyTheStepsOfALife(t *testing.T) {
 	require.Equal(t, 101, first)
 	require.Equal(t, []float64{1, 2, 2}, row)
 	require.Less(t, cap(e.row), 100)
+}
+
+func oddValue(rng *rand.Rand) float64 {
+	odd := []float64{Missing(), Missing(), math.NaN(), math.Inf(1), math.Inf(-1), 0, math.Copysign(0, -1), -3, 5e-324, 1.7e308}
+	return odd[rng.IntN(len(odd))]
+}
+
+// bitsOf makes values comparable. The payload of a NaN depends on the order of operands.
+func bitsOf(values []float64) []uint64 {
+	bits := make([]uint64, len(values))
+	for i, v := range values {
+		if v != v && !IsMissing(v) {
+			v = math.NaN()
+		}
+		bits[i] = math.Float64bits(v)
+	}
+	return bits
+}
+
+// upstreamRow calls a function of Prometheus for each window.
+func upstreamRow(name string, p *Plan, c *Columns) []float64 {
+	args := parser.Expressions{&parser.MatrixSelector{Range: time.Duration(p.Window) * time.Millisecond, VectorSelector: &parser.VectorSelector{}}}
+	row := slices.Repeat([]float64{Missing()}, p.Steps())
+	for step := range row {
+		var points []upstream.FPoint
+		end := p.windowEnd(step)
+		for i := c.UpTo(end - p.Window); i < len(c.Times) && c.Times[i] <= end; i++ {
+			if !IsMissing(c.Values[i]) {
+				points = append(points, upstream.FPoint{T: c.Times[i], F: c.Values[i]})
+			}
+		}
+		if len(points) == 0 {
+			continue
+		}
+		if got, _ := upstream.FunctionCalls[name](nil, upstream.Matrix{{Floats: points}}, args, &upstream.EvalNodeHelper{Ts: end}); len(got) > 0 {
+			row[step] = got[0].F
+		}
+	}
+	return row
+}
+
+// setCounter gives the times other values, of which a few are resets or odd.
+func setCounter(rng *rand.Rand, c *Columns) {
+	v, rare, rise := float64(rng.IntN(2)*1000), 4<<rng.IntN(10), float64(rng.IntN(3))
+	c.Values = c.Values[:0]
+	for i := range c.Times {
+		v += rise * rng.Float64()
+		switch c.Values = append(c.Values, v); rng.IntN(rare) {
+		case 0:
+			v = 0
+		case 1:
+			c.Values[i] = oddValue(rng)
+		}
+	}
+	if rng.IntN(3) == 0 {
+		c.Values[len(c.Values)-1] = Missing()
+	}
+}
+
+func TestRowsHavePrometheusBitsWithAndWithoutVectors(t *testing.T) {
+	for name, f := range map[string]Function{"rate": Rate, "increase": Increase, "delta": Delta, "irate": InstantRate, "min_over_time": MinOverTime, "max_over_time": MaxOverTime} {
+		rng := rand.New(rand.NewPCG(uint64(f), 1))
+		for round := range 200 {
+			p := &Plan{Function: f, Start: rng.Int64N(30_000), Step: 250 * (1 + rng.Int64N(8)), Window: 500 * (1 + rng.Int64N(20))}
+			p.End = p.Start + p.Step*rng.Int64N(120)
+			c, jitter, at := new(Columns), int64(1)<<(3*rng.IntN(4)), 250*rng.Int64N(100)
+			for range 1 + rng.IntN(150) {
+				at += 1000 + 9000*(rng.Int64N(50)/49)
+				c.Times = append(c.Times, at+rng.Int64N(jitter))
+			}
+			fast, portable := NewEvaluator(t.Context(), p), NewEvaluator(t.Context(), p)
+			portable.vectors = false
+			for range 3 { // series that share their windows
+				setCounter(rng, c)
+				want := bitsOf(upstreamRow(name, p, c))
+				for _, e := range []*Evaluator{fast, portable} {
+					got := slices.Repeat([]float64{Missing()}, p.Steps())
+					first, row, _ := e.Row(c)
+					copy(got[first:], row)
+					require.Equal(t, want, bitsOf(got), "%s, round %d, vectors: %t", name, round, e.vectors)
+				}
+			}
+		}
+	}
+}
+
+func TestVectorsChangeNoBitOfAnAggregation(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	for round := range 1200 {
+		a, rare := Sum+Aggregation(round%int(Max)), 1<<rng.IntN(7)
+		got, want := a.partial(60), a.partial(60)
+		for range 5 {
+			first, row := rng.IntN(10), make([]float64, rng.IntN(51))
+			for i := range row {
+				if row[i] = rng.NormFloat64(); rng.IntN(rare) == 0 {
+					row[i] = oddValue(rng)
+				}
+			}
+			got.add(a, first, row)
+			want.addEach(a, first, row)
+		}
+		require.Equal(t, want.Counts, got.Counts, "round %d", round)
+		require.Equal(t, bitsOf(want.Values), bitsOf(got.Values), "round %d", round)
+		require.Equal(t, bitsOf(want.Carries), bitsOf(got.Carries), "round %d", round)
+	}
+}
+
+func TestRatesOverManyResetsEndWithTheirQuery(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	c, p := new(Columns), &Plan{Function: Rate, Start: 100_000, End: 100_999, Step: 1, Window: 200_000}
+	for i := range int64(100_000) {
+		c.Times, c.Values = append(c.Times, i), append(c.Values, float64(i%2))
+	}
+	e := NewEvaluator(ctx, p)
+	e.Row(c)
+	require.Positive(t, e.row[0])
+	require.Zero(t, e.row[50])
+
+	in, ends := p.everySlice()
+	states := Timeline{function: Rate}
+	states.addColumns(c, in)
+	_, row, _ := NewEvaluator(ctx, p).rowOf(&states, ends)
+	require.InDelta(t, 25, len(row), 24)
+}
+
+func TestScratchSpaceIsReservedForLongLivesOnly(t *testing.T) {
+	full := errors.New("full")
+	for last, want := range map[int64]error{10: nil, 90_000: full} {
+		s := shelf{times: []int64{0, last}, values: [][]float64{{1, 1}}}
+		e := Evaluation{
+			Plan:   &Plan{End: 99_999, Step: 1, Window: 1, Aggregation: Sum, Operations: []Operation{{Operator: Less}}},
+			Series: []uint32{0}, Scanner: func() (Scanner, error) { return s, nil },
+			Room: Room{MaxValues: math.MaxInt, Take: func(bytes int) error {
+				if bytes > 1<<20 {
+					return full
+				}
+				return nil
+			}},
+		}
+		_, err := e.Run(t.Context(), workers.New(1))
+		require.ErrorIs(t, err, want)
+	}
+}
+
+// BenchmarkRow sums 12 hours of a counter that ends with a stale marker. Its times are those of the
+// series before, regular ones of its own, or those of cAdvisor, which may lie on both sides of a step.
+func BenchmarkRow(b *testing.B) {
+	for name, f := range map[string]Function{"newest": Newest, "rate": Rate, "irate": InstantRate, "max": MaxOverTime} {
+		for times, jitter := range map[string]int64{"shared": 1, "regular": 1, "jittered": 15_000, "straddling": 50_000} {
+			b.Run(fmt.Sprintf("%s/%s", name, times), func(b *testing.B) {
+				p := &Plan{Function: f, End: 719 * 60_000, Step: 60_000, Window: 240_000}
+				rng, all := rand.New(rand.NewPCG(1, 1)), make([]Columns, 64)
+				for n := range all {
+					c := &all[n]
+					for i := range int64(720) {
+						c.Times, c.Values = append(c.Times, i*60_000+35_000+rng.Int64N(jitter)), append(c.Values, float64(i)+rng.Float64())
+					}
+					if c.Values[719] = Missing(); times != "shared" {
+						c.Run = n
+					}
+				}
+				e, sum := NewEvaluator(b.Context(), p), Sum.partial(p.Steps())
+				for n := 0; b.Loop(); n++ {
+					first, row, _ := e.Row(&all[n%len(all)])
+					sum.add(Sum, first, row)
+				}
+				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*p.Steps()), "ns/step")
+			})
+		}
+	}
 }

@@ -58,29 +58,29 @@ func (e *Evaluator) HistogramRow(c *Columns) (first int, row []*histogram.FloatH
 	h := e.histograms
 	h.points, h.times = h.points[:0], h.times[:0]
 	for i, sample := range c.Histograms {
-		if !value.IsStaleNaN(sample.Sum) {
+		if !value.IsStaleNaN(sample.Sum) && c.Times[i] >= e.plan.Oldest {
 			h.points, h.times = append(h.points, upstream.HPoint{T: c.Times[i], H: sample}), append(h.times, c.Times[i])
 		}
 	}
 	h.windows.set(e.plan, h.times)
 	h.row = h.row[:0]
 	read := int32(0)
-	for i := range h.windows.steps {
-		w := &h.windows.steps[i]
-		points := h.points[w.first : w.first+w.count]
+	for i, to := range h.windows.to {
+		from := h.windows.from[i]
+		points := h.points[from:to]
 		for at, p := range points {
 			size := int64(p.H.Size()+8) / 16 // as Prometheus counts it
 			samples.Counted += size
-			if w.first+int32(at) >= read {
+			if from+int32(at) >= read {
 				samples.Read += size
 			}
 		}
-		read = max(read, w.first+w.count)
-		if w.count == 0 {
+		read = max(read, to)
+		if from == to {
 			continue
 		}
-		if e.cancelled() != nil {
-			return 0, nil, samples, e.cancelled()
+		if e.watch.check(); e.watch.err != nil {
+			return 0, nil, samples, e.watch.err
 		}
 		h.helper.Ts, h.helper.Out = e.plan.Start+int64(h.windows.first+i)*e.plan.Step, h.helper.Out[:0]
 		result, said := h.function(nil, upstream.Matrix{{Histograms: points}}, h.args, &h.helper)

@@ -80,7 +80,7 @@ func (j *Joined) Evaluation(plan *Plan, room Room) *Evaluation {
 		e.Series[i] = uint32(i)
 	}
 	e.Scanner = func() (Scanner, error) {
-		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, keepsMarkers: plan.Function.selects() || plan.TakesHistograms()}, nil
+		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, keepsMarkers: plan.Function.selects()}, nil
 	}
 	e.Variants = func() (Namer, error) { return &joinedNamer{j, newGrouper(VariantLabels(), false)}, nil }
 	return e
@@ -181,11 +181,12 @@ func (s *joinedScanner) append(part joinedPart) error {
 	}
 	return scanner.Scan([]uint32{part.series}, func(_ uint32, more *Columns) {
 		from, to := more.UpTo(source.time.After), more.UpTo(source.time.UpTo)
-		c.Times = append(grown(c.Times, to-from), more.Times[from:to]...)
+		c.Times = grown(c.Times, to-from)
 		if more.Histograms == nil {
-			c.Values = append(grown(c.Values, to-from), more.Values[from:to]...)
-			if c.Unmarked && !more.Unmarked {
-				c.dropMarkers(len(c.Values) - (to - from))
+			if c.Values = grown(c.Values, to-from); c.Unmarked && !more.Unmarked {
+				c.appendUnmarked(more.Times[from:to], more.Values[from:to])
+			} else {
+				c.Times, c.Values = append(c.Times, more.Times[from:to]...), append(c.Values, more.Values[from:to]...)
 			}
 			s.values += to - from
 			return
@@ -194,23 +195,11 @@ func (s *joinedScanner) append(part joinedPart) error {
 		if from < to && c.Histograms != nil && more.Histograms[from].CounterResetHint != histogram.GaugeType {
 			more.Histograms[from].CounterResetHint = histogram.UnknownCounterReset
 		}
-		c.Histograms = append(c.Histograms, more.Histograms[from:to]...)
+		c.Times, c.Histograms = append(c.Times, more.Times[from:to]...), append(c.Histograms, more.Histograms[from:to]...)
 		for _, h := range more.Histograms[from:to] {
 			s.values += h.Size() / histogramUnit
 		}
 	})
-}
-
-// dropMarkers removes the stale markers from a position on.
-func (c *Columns) dropMarkers(from int) {
-	kept := from
-	for i := from; i < len(c.Values); i++ {
-		if v := c.Values[i]; !IsMissing(v) {
-			c.Times[kept], c.Values[kept] = c.Times[i], v
-			kept++
-		}
-	}
-	c.Times, c.Values = c.Times[:kept], c.Values[:kept]
 }
 
 // grown doubles a column that is too short. append would add only a quarter to a long one.

@@ -253,7 +253,7 @@ func labelsOf(b *labels.ScratchBuilder, identity string) labels.Labels {
 // slide evaluates a series' windows that end before a time.
 func (m *Merger) slide(s *merged, before int64) {
 	row, aggregation := &m.result.Rows[s.row], m.plan.Aggregation
-	s.slide(m.plan, m.ends, before, &m.result.Samples, func(window int, v float64) {
+	s.slide(m.plan, m.ends, before, &watch{cause: m.cancelled}, &m.result.Samples, func(window int, v float64) {
 		for i := 0; i < len(m.plan.Operations) && !IsMissing(v); i++ {
 			v = m.plan.Operations[i].of(v)
 		}

@@ -125,7 +125,7 @@ func TestTheWindowsOfOneSeriesEndWithTheirQuery(t *testing.T) {
 	c := &Columns{Times: make([]int64, 100_000), Values: make([]float64, 100_000)}
 	plan := &Plan{Function: VarianceOverTime, End: 999, Step: 1, Window: 2000}
 	e := NewEvaluator(t.Context(), plan)
-	e.row, e.cancelled = slices.Repeat([]float64{7}, 1000), func() error { return context.Canceled }
+	e.row, e.watch.cause = slices.Repeat([]float64{7}, 1000), func() error { return context.Canceled }
 	e.Row(c)
 	require.Equal(t, 10, slices.Index(e.row, 7))
 

@@ -3,23 +3,15 @@ package kernel
 import "math"
 
 // overTime writes a function of the values in each window. It does not update sums from
-// one window to the next, because they would not be equal to the bit. It gives up if the
-// evaluation is cancelled: the long windows of one series may take many seconds.
-func (e *Evaluator) overTime(first int, row []float64, times []int64, values []float64, windows []window) {
-	const checkEvery = 1 << 20 // samples
-	f, unchecked := e.plan.Function, 0
-	for i := range windows {
-		w := &windows[i]
-		if w.last < 0 {
-			row[i] = Missing()
-			continue
+// one window to the next, because they would not be equal to the bit.
+func (e *Evaluator) overTime(s stretch, times []int64, values []float64) {
+	f, ws, row := e.plan.Function, &e.windows, e.row
+	for i := int(s.from); i < int(s.to); i++ {
+		from := ws.from[i]
+		in := values[from:ws.to[i]]
+		if e.watch.ended(len(in)) {
+			return
 		}
-		if unchecked += int(w.count); unchecked > checkEvery {
-			if unchecked = 0; e.cancelled() != nil {
-				return
-			}
-		}
-		in := values[w.first : w.last+1]
 		switch f {
 		case SumOverTime:
 			row[i] = sum(in)
@@ -46,9 +38,9 @@ func (e *Evaluator) overTime(first int, row []float64, times []int64, values []f
 		case QuantileOverTime:
 			row[i] = e.selector.quantile(e.plan.Parameter, in)
 		case Derivative:
-			row[i], _ = regression(times[w.first:], in, times[w.first])
+			row[i], _ = regression(times[from:], in, times[from])
 		case PredictLinear:
-			slope, intercept := regression(times[w.first:], in, e.plan.Start+int64(first+i)*e.plan.Step)
+			slope, intercept := regression(times[from:], in, e.plan.Start+int64(ws.first+i)*e.plan.Step)
 			row[i] = slope*e.plan.Parameter + intercept
 		default: // LastOverTime
 			row[i] = in[len(in)-1]

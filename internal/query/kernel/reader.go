@@ -19,6 +19,8 @@ type reader struct {
 	quantiles *joinedScanner // nil unless the plan is one quantile over several storages
 	variants  variants       // without a Namer if the plan keeps the name
 	failed    error
+	room      Room
+	reserved  int // the number of steps for which the evaluator may have scratch space
 
 	seeker   Seeker  // nil unless the plan and the storage allow seeking
 	slices   []Slice // for the seeker
@@ -41,8 +43,13 @@ func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
+	if steps > fewSteps && e.Room.Take != nil {
+		if err := e.Room.Take(steps); err != nil { // Evaluator.filled
+			return nil, err
+		}
+	}
 	p := e.Plan
-	r := &reader{Scanner: s, evaluator: NewEvaluator(ctx, p), steps: steps, timeline: Timeline{function: p.Function}}
+	r := &reader{Scanner: s, evaluator: NewEvaluator(ctx, p), steps: steps, room: e.Room, reserved: fewSteps, timeline: Timeline{function: p.Function}}
 	if p.Function == Newest && steps == 1 && len(p.Slices) == 0 {
 		r.newest, _ = s.(newestScanner)
 	}
@@ -64,11 +71,32 @@ func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
 	return r, nil
 }
 
+const (
+	// fewSteps is the number of steps whose scratch space a worker may have without reserving it.
+	fewSteps = 4096
+	// scratchBytes is the memory of an Evaluator for each step of a life, with room to grow.
+	scratchBytes = 40
+)
+
+// reserve reserves scratch space for the life of a series.
+func (r *reader) reserve(c *Columns) error {
+	if r.steps <= r.reserved || r.room.Take == nil || len(c.Times) == 0 {
+		return nil
+	}
+	_, steps := r.evaluator.plan.life(c.Times[0], c.Times[len(c.Times)-1])
+	more := steps - r.reserved
+	if more <= 0 {
+		return nil
+	}
+	r.reserved = steps
+	return r.room.Take(more * scratchBytes)
+}
+
 // seeks reports whether a Seeker may evaluate the plan. Sums of a storage's own steps are not
 // made from states, so that they are equal to Prometheus' to the bit.
 func (p *Plan) seeks() bool {
 	f := p.Function
-	return f.HasStates() && f != InstantRate && f != InstantDelta && (!f.sums() || p.Steps() == 0)
+	return p.Steps() <= fewSteps && f.HasStates() && f != InstantRate && f != InstantDelta && (!f.sums() || p.Steps() == 0)
 }
 
 // read calls visit with the row of each series that has a value. The row begins at step first, has
@@ -124,6 +152,11 @@ func (r *reader) read(series []uint32, visit func(series uint32, first int, row 
 // evaluate sets the row of a series, or its histograms, and keeps its states. Without columns,
 // the timeline has its samples.
 func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error) {
+	if c != nil {
+		if err := r.reserve(c); err != nil {
+			return samples, err
+		}
+	}
 	wanted := r.evaluator.plan.Slices
 	if c != nil && c.Histograms != nil {
 		if len(wanted) > 0 {
@@ -146,7 +179,7 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 	default:
 		r.first, r.row, samples = r.evaluator.Row(c)
 	}
-	return samples, err
+	return samples, cmp.Or(err, r.evaluator.watch.err)
 }
 
 // manyStates is the size in bytes at which States are closed, so that they fit a message.

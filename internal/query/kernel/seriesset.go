@@ -70,8 +70,10 @@ func (l *heldSeries) read(series storage.Series, c *Columns) error {
 	l.it = series.Iterator(l.it)
 	for vt := l.it.Next(); vt != chunkenc.ValNone; vt = l.it.Next() {
 		if vt == chunkenc.ValFloat {
-			t, v := l.it.At()
-			c.Times, c.Values = append(c.Times, t), append(c.Values, v)
+			// A float marker also ends a series of histograms. Their functions ignore markers.
+			if t, v := l.it.At(); !l.histograms || !IsMissing(v) {
+				c.Times, c.Values = append(c.Times, t), append(c.Values, v)
+			}
 			continue
 		}
 		if !l.histograms {

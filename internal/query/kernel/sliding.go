@@ -16,13 +16,16 @@ type sliding struct {
 
 // slide evaluates the windows that end before a time, unless it has done so before. ends are the
 // ascending ends of all windows. It calls emit for those with enough samples. It changes the
-// states that it passes.
-func (t *Timeline) slide(p *Plan, ends []int64, before int64, samples *Samples, emit func(window int, value float64)) {
+// states that it passes. It gives up when the query ends.
+func (t *Timeline) slide(p *Plan, ends []int64, before int64, watch *watch, samples *Samples, emit func(window int, value float64)) {
 	for t.window < len(ends) && ends[t.window] < before {
 		w := Slice{ends[t.window] - p.Window, ends[t.window]}
 		t.moveTo(w)
 		switch {
 		case t.head < t.end:
+			if watch.ended(1 + len(t.resets)) {
+				return
+			}
 			if v, enough := t.valueOf(p, w, samples); enough {
 				emit(t.window, v)
 			}
@@ -72,13 +75,12 @@ func (t *Timeline) valueOf(p *Plan, w Slice, samples *Samples) (v float64, enoug
 	samples.Windows++
 	switch t.function {
 	case Rate, Increase, Delta:
-		bounds := window{last: int32(n - 1)}
-		bounds.extrapolate(p, w.After, w.UpTo, oldest.first, newest.last)
 		difference := newest.b - oldest.a
 		for _, before := range t.resetsOf(oldest.firstEvent, newest.endEvent) {
 			difference += before
 		}
-		return p.rate(&bounds, oldest.a, difference), true
+		x := extent{oldest.first - w.After, newest.last - oldest.first, int32(n - 1)}
+		return difference * p.factor(x, oldest.a, difference), true
 	case InstantRate, InstantDelta:
 		two := t.states[max(t.head, t.end-2)]
 		if t.end-t.head > 1 {

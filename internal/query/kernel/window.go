@@ -2,48 +2,22 @@ package kernel
 
 import "slices"
 
-// window is the data of a step's window that depends only on the times of its samples.
-type window struct {
-	first, last int32 // positions of samples; last is -1 if there are too few
-	count       int32 // of samples
-
-	// In seconds, for functions that extrapolate: interval is from the first to the
-	// last sample, toStart and toEnd are the extrapolated distances to the window's
-	// ends. For instant functions, interval is between the last two samples.
-	interval, toStart, toEnd float64
-	// factor is multiplied with a difference.
-	factor float64
-}
-
-// windows are the windows over the times of a series, at the steps of its life.
+// windows are the windows of a plan over the times of a series, at the steps of its life. They do
+// not depend on values, so series with equal times share them.
 type windows struct {
-	first   int // the position of the first step
-	steps   []window
+	first int // the position of the first step
+	// Window i has the samples from[i] to to[i], end exclusive. A function that selects has no from.
+	from, to []int32
+	// stretches are the steps whose windows have enough samples.
+	stretches []stretch
+	// factors convert the difference over a window into the function's value; see setFactors.
+	factors []float64
 	samples Samples
+	bounds  []int32 // the memory of from and to
 }
 
-func (ws *windows) set(p *Plan, times []int64) {
-	n := 0
-	if ws.first = 0; len(times) > 0 {
-		ws.first, n = p.life(times[0], times[len(times)-1])
-	}
-	ws.steps = resized(ws.steps, n)
-	p.place(ws.steps, ws.first, times)
-	var samples Samples
-	read := int32(0) // number of samples already counted
-	for i := range ws.steps {
-		w := &ws.steps[i]
-		if w.last >= 0 {
-			samples.Windows++
-		}
-		if end := w.first + w.count; w.count > 0 {
-			samples.Counted += int64(w.count)
-			samples.Read += int64(end - max(w.first, read))
-			read = end
-		}
-	}
-	ws.samples = samples
-}
+// stretch is some consecutive steps of windows, end exclusive.
+type stretch struct{ from, to int32 }
 
 // life returns the n steps whose windows overlap a closed range of time.
 func (p *Plan) life(mint, maxt int64) (first, n int) {
@@ -63,71 +37,116 @@ func (p *Plan) life(mint, maxt int64) (first, n int) {
 // resized returns scratch space of a length.
 func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 
+// windowEnd returns the time at which the window of a step ends.
+func (p *Plan) windowEnd(step int) int64 { return p.Start + int64(step)*p.Step - p.Offset }
+
+// set places the windows. Their left ends are exclusive.
+func (ws *windows) set(p *Plan, times []int64) {
+	ws.to, ws.stretches, ws.factors, ws.samples = nil, ws.stretches[:0], ws.factors[:0], Samples{}
+	n := 0
+	if len(times) > 0 {
+		ws.first, n = p.life(times[0], times[len(times)-1])
+	}
+	if n == 0 {
+		return
+	}
+	ws.bounds = resized(ws.bounds, 2*n)
+	ws.from, ws.to = ws.bounds[:n], ws.bounds[n:]
+	end := p.windowEnd(ws.first)
+	switch steps := p.Window / p.Step; {
+	case p.Function.selects():
+		countUpTo(ws.to, times, end, p.Step)
+		ws.findRecent(times, end-p.Window, p.Step)
+		return
+	case steps*p.Step == p.Window && steps < int64(n): // a window begins where an earlier one ends
+		ws.to = ws.bounds[steps:][:n]
+		countUpTo(ws.bounds[:int(steps)+n], times, end-p.Window, p.Step)
+	default:
+		countUpTo(ws.from, times, end-p.Window, p.Step)
+		countUpTo(ws.to, times, end, p.Step)
+	}
+	ws.findEnough(int32(p.Function.leastSamples()))
+	if ws.samples.Read = ws.samples.Counted; p.Window > p.Step {
+		ws.samples.Read = int64(ws.to[n-1] - ws.from[0])
+	}
+}
+
 // farSamples is the distance from which the end of a window is found by a binary search.
-const farSamples = 128
+const farSamples = 32
 
-// place sets the window of each step. Its left end is exclusive.
-func (p *Plan) place(windows []window, firstStep int, times []int64) {
-	hidden, _ := slices.BinarySearch(times, p.Oldest)
-	first, next := hidden, hidden // next is the first sample after the window
-	least := int32(p.Function.leastSamples())
-	extrapolates := p.Function == Rate || p.Function == Increase || p.Function == Delta
-	for i := range windows {
-		end := p.Start + int64(firstStep+i)*p.Step - p.Offset
-		start := end - p.Window
-		if far := next + farSamples; far < len(times) && times[far] <= end {
-			next = far + upTo(times[far:], end)
+// countUpTo writes the number of times up to t, t+step and so on.
+func countUpTo(counts []int32, times []int64, t, step int64) {
+	n, stride := 0, 0
+	for i := 0; i < len(counts); {
+		before := n
+		if n += max(stride-2, 0); n > len(times) || n > 0 && times[n-1] > t {
+			n = before
 		}
-		for next < len(times) && times[next] <= end {
-			next++
+		if far := n + farSamples; far < len(times) && times[far] <= t {
+			n = far + upTo(times[far:], t)
 		}
-		w := &windows[i]
-		*w = window{last: -1}
-		if p.Function.selects() {
-			if next > hidden && times[next-1] > start {
-				w.first, w.last = int32(next-1), int32(next-1)
+		for n < len(times) && times[n] <= t {
+			n++
+		}
+		counts[i] = int32(n)
+		if i, t = i+1, t+step; n-before == stride {
+			even := countEvenly(counts[i:], times, n, stride, t, step)
+			i, n, t = i+even, n+even*stride, t+int64(even)*step
+		} else {
+			stride = n - before
+		}
+	}
+}
+
+// countEvenly continues countUpTo after a count of n, as long as each step adds stride. It returns
+// the number of these steps.
+//
+//go:noinline
+func countEvenly(counts []int32, times []int64, n, stride int, t, step int64) int {
+	for i := range counts {
+		if n += stride; n <= 0 || n >= len(times) || times[n] <= t || times[n-1] > t {
+			return i
+		}
+		counts[i] = int32(n)
+		t += step
+	}
+	return len(counts)
+}
+
+// findEnough finds the stretches whose windows have at least some samples, and counts all samples.
+func (ws *windows) findEnough(least int32) {
+	to := ws.to
+	from, counted := ws.from[:len(to)], int64(0)
+	for i := 0; i < len(to); i++ {
+		begin := i
+		for ; uint(i) < uint(len(to)); i++ {
+			n := to[i] - from[i]
+			if counted += int64(n); n < least {
+				break
 			}
-			continue
 		}
-		for first < next && times[first] <= start {
-			first++
-		}
-		w.first, w.count = int32(first), int32(next-first)
-		if w.count < least {
-			continue
-		}
-		if w.last = int32(next - 1); extrapolates {
-			w.extrapolate(p, start, end, times[first], times[next-1])
-		} else if least > 1 {
-			w.interval = float64(times[next-1]-times[next-2]) / 1000
-		}
+		ws.addStretch(begin, i)
 	}
+	ws.samples.Counted = counted
 }
 
-// extrapolate computes how far the first and the last sample are extrapolated: up to
-// the window's end if that is not much farther away than samples are from each other,
-// otherwise by half of the average distance between samples. The source is Prometheus'
-// extrapolatedRate.
-func (w *window) extrapolate(p *Plan, start, end, first, last int64) {
-	w.toStart = float64(first-start) / 1000
-	w.toEnd = float64(end-last) / 1000
-	w.interval = float64(last-first) / 1000
-	average := w.interval / float64(w.last-w.first)
-	threshold := average * 1.1
-	if w.toStart >= threshold {
-		w.toStart = average / 2
+// findRecent finds the stretches whose newest samples lie in their windows. The first window
+// begins after start.
+func (ws *windows) findRecent(times []int64, start, step int64) {
+	to := ws.to // not 0 within a life
+	for i := 0; i < len(to); i, start = i+1, start+step {
+		begin := i
+		for uint(i) < uint(len(to)) && times[to[i]-1] > start {
+			i, start = i+1, start+step
+		}
+		ws.addStretch(begin, i)
 	}
-	if w.toEnd >= threshold {
-		w.toEnd = average / 2
-	}
-	w.factor = p.factor(w, w.toStart)
+	ws.samples.Counted, ws.samples.Read = ws.samples.Windows, ws.samples.Windows
 }
 
-// factor returns the factor for a difference over a window.
-func (p *Plan) factor(w *window, toStart float64) float64 {
-	factor := (w.interval + toStart + w.toEnd) / w.interval
-	if p.Function == Rate {
-		factor /= float64(p.Window) / 1000
+func (ws *windows) addStretch(from, to int) {
+	if from < to {
+		ws.stretches = append(ws.stretches, stretch{int32(from), int32(to)})
+		ws.samples.Windows += int64(to - from)
 	}
-	return factor
 }

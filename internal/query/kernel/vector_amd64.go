@@ -1,0 +1,44 @@
+package kernel
+
+import "golang.org/x/sys/cpu"
+
+// The functions of this file do the beginning of a loop with AVX2, and return how many elements they
+// have done. The loop in Go does the rest, and gives the same bits. They check no bounds: slices
+// with an element for each step must be at least as long as the first.
+
+// lanes is the number of values in a vector.
+const lanes = 4
+
+// hasVectors reports whether the processor can run them. GODEBUG=cpu.avx2=off turns them off.
+func hasVectors() bool { return cpu.X86.HasAVX2 }
+
+// vectorFactors is the loop of setFactors. The first window begins after start, and window is
+// below 2^52.
+//
+//go:noescape
+func vectorFactors(factors []float64, from, to []int32, times []int64, start, step, window int64, perSeconds float64) int
+
+// vectorRates is plainRates.
+//
+//go:noescape
+func vectorRates(row []float64, from, to []int32, values, factors []float64) int
+
+// vectorRising counts the values after the first that are at least the one before.
+//
+//go:noescape
+func vectorRising(values []float64) int
+
+// vectorSums is addRow. It stops before a sum that is not finite.
+//
+//go:noescape
+func vectorSums(row []float64, counts []uint32, sums, carries []float64) int
+
+// vectorCounts is Partial.addEach for Count and Group.
+//
+//go:noescape
+func vectorCounts(row []float64, counts []uint32) int
+
+// vectorExtremes is Partial.addEach for Min and Max.
+//
+//go:noescape
+func vectorExtremes(row []float64, counts []uint32, extremes []float64, least bool) int

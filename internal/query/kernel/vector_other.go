@@ -1,0 +1,21 @@
+//go:build !amd64
+
+package kernel
+
+// Other processors leave all elements to the loops in Go; see vector_amd64.go.
+
+const lanes = 1
+
+func hasVectors() bool { return false }
+
+func vectorFactors(_ []float64, _, _ []int32, _ []int64, _, _, _ int64, _ float64) int { return 0 }
+
+func vectorRates(_ []float64, _, _ []int32, _, _ []float64) int { return 0 }
+
+func vectorRising(_ []float64) int { return 0 }
+
+func vectorSums(_ []float64, _ []uint32, _, _ []float64) int { return 0 }
+
+func vectorCounts(_ []float64, _ []uint32) int { return 0 }
+
+func vectorExtremes(_ []float64, _ []uint32, _ []float64, _ bool) int { return 0 }
