@@ -1,11 +1,13 @@
 package tsdbshard
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
-	"unsafe"
 
+	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -13,8 +15,8 @@ import (
 )
 
 // columnReader reads the samples of series as columns, one series after the other. The
-// series of one scrape share their times: these are decoded once and recognized by the
-// position of their bytes.
+// series of one scrape share their times: these are decoded once and recognized by their
+// bytes.
 type columnReader struct {
 	gatherer // of the wanted time range
 	// histograms reports that series of native histograms are wanted, too.
@@ -25,79 +27,123 @@ type columnReader struct {
 	sources []timeSource // of the columns' times
 	other   []int64      // scratch space
 	merged  []sample
+	added   int  // the number of chunks of this series so far
+	changed bool // its times differ from those of the series before
 }
 
-// timeSource is the origin of times[at:at+rows] of the columns.
+// timeSource is the column that was decoded to times[at:at+rows].
 type timeSource struct {
-	at, rows    int
-	times       *byte // of a chunk
-	first, step int64 // of a tail
+	at, rows int
+	times    []byte
+}
+
+var errHistograms = fmt.Errorf("native histograms: %w", kernel.ErrNotTaken)
+
+func hasHistograms(parts []part) bool {
+	for i := range parts {
+		if parts[i].tail.rows == 0 && parts[i].Kind != chunk.Floats {
+			return true
+		}
+	}
+	return false
 }
 
 // read returns the columns of a series from its parts, which are in log order. The
-// columns are valid until the next read.
-func (r *columnReader) read(parts []part) (*kernel.Columns, error) {
-	ofHistograms := 0
-	for i := range parts {
-		if parts[i].tail.rows == 0 && parts[i].Kind != chunk.Floats {
-			ofHistograms++
-		}
+// columns are valid until the next read. They are nil if there are no samples.
+func (r *columnReader) read(parts []part) (_ *kernel.Columns, err error) {
+	switch r.begin(); {
+	case hasHistograms(parts):
+		err = r.readHistograms(parts)
+	case overlapping(parts):
+		err = r.merge(parts)
+	default:
+		err = r.addParts(parts)
 	}
-	c := &r.columns
-	c.Values, c.Histograms, c.Unmarked = c.Values[:0], nil, false
-	if ofHistograms > 0 {
-		if !r.histograms || ofHistograms < len(parts) {
-			return nil, fmt.Errorf("native histograms: %w", kernel.ErrNotTaken)
-		}
-		return c, r.readHistograms(parts)
+	if err != nil {
+		return nil, err
 	}
-	if overlapping(parts) {
-		return c, r.merge(parts)
-	}
-	changed, unmarked := false, true
-	var err error
-	for i := range parts {
-		p := &parts[i]
-		from := len(c.Values)
-		if p.tail.rows > 0 {
-			c.Values = p.tail.appendValues(c.Values)
-		} else if c.Values, err = r.decoder.AppendValues(c.Values, &p.Chunk); err != nil {
-			return nil, err
-		}
-		unmarked = unmarked && p.tail.rows == 0 && !r.decoder.HadRare()
-		source := sourceOf(p, from)
-		if i < len(r.sources) && source.known() && r.sources[i] == source && len(c.Times) >= from+p.Rows {
-			continue
-		}
-		r.sources = append(r.sources[:i], source)
-		if r.other, err = p.appendTimes(r.other[:0]); err != nil {
-			return nil, err
-		}
-		changed = r.put(from, r.other) || changed
-	}
-	r.sources, c.Unmarked = r.sources[:len(parts)], unmarked
-	r.end(len(c.Values), changed)
-	return c, nil
+	return r.end(), nil
 }
 
-// put writes times into the columns from an index on. It returns false if the columns
-// already had the same times there.
-func (r *columnReader) put(from int, times []int64) (changed bool) {
+// begin begins another series. The times of the one before stay until they differ.
+func (r *columnReader) begin() {
 	c := &r.columns
-	if to := from + len(times); to <= len(c.Times) && slices.Equal(c.Times[from:to], times) {
-		return false
-	}
-	c.Times = append(c.Times[:from], times...)
-	return true
+	c.Values, c.Histograms, c.Unmarked, r.added = c.Values[:0], nil, true, 0
 }
 
-// end cuts off the times that a previous series left behind.
-func (r *columnReader) end(rows int, changed bool) {
+// addParts adds floats that ascend.
+func (r *columnReader) addParts(parts []part) error {
+	for i := range parts {
+		if p := &parts[i]; p.tail.rows > 0 {
+			r.addTail(p.tail)
+		} else if err := r.addChunk(&p.Chunk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addChunk adds a chunk of floats, whose times must never change.
+func (r *columnReader) addChunk(more *chunk.Chunk) (err error) {
 	c := &r.columns
-	if changed || rows != len(c.Times) {
-		c.Times = c.Times[:rows]
+	from := len(c.Values)
+	if c.Values, err = r.decoder.AppendColumn(c.Values, more.Values, more.Rows); err != nil {
+		return err
+	}
+	c.Unmarked = c.Unmarked && !r.decoder.HadRare()
+	if r.added < len(r.sources) {
+		if s := &r.sources[r.added]; s.at == from && s.rows == more.Rows && bytes.Equal(s.times, more.Times) {
+			r.added++
+			return nil
+		}
+	}
+	r.changed = true
+	if c.Times, err = more.AppendTimes(c.Times[:from]); err != nil {
+		r.sources = nil
+		return err
+	}
+	r.sources = append(r.sources[:r.added], timeSource{})
+	s := &r.sources[r.added]
+	s.at, s.rows, s.times = from, more.Rows, more.Times
+	r.added++
+	return nil
+}
+
+// addTail adds uncompressed floats, unless none is wanted.
+func (r *columnReader) addTail(t tail) {
+	var all [tailRows]int64
+	c := &r.columns
+	from, times := len(c.Values), all[:t.rows]
+	if first := t.first(); t.odd == 0 && !r.wants(first, first+int64(t.step)*int64(t.rows-1)) {
+		return
+	}
+	values := slices.Grow(c.Values, tailRows)[:from+len(times)]
+	if markers := t.decode(times, values[from:]); r.wants(times[0], times[len(times)-1]) {
+		c.Values, c.Unmarked = values, c.Unmarked && !markers
+		r.put(from, times)
+	}
+}
+
+// put writes times into the columns from an index on, unless they are there.
+func (r *columnReader) put(from int, times []int64) {
+	c := &r.columns
+	if to := from + len(times); to > len(c.Times) || !slices.Equal(c.Times[from:to], times) {
+		c.Times, r.sources, r.changed = append(c.Times[:from], times...), r.sources[:r.added], true
+	}
+}
+
+// end cuts off the times that a previous series left behind. It returns nil if there are no samples.
+func (r *columnReader) end() *kernel.Columns {
+	c := &r.columns
+	rows := len(c.Values) + len(c.Histograms)
+	if rows == 0 {
+		return nil
+	}
+	if r.changed || rows != len(c.Times) {
+		c.Times, r.sources, r.changed = c.Times[:rows], r.sources[:r.added], false
 		c.Run++
 	}
+	return c
 }
 
 // merge reads parts that overlap.
@@ -105,23 +151,32 @@ func (r *columnReader) merge(parts []part) (err error) {
 	if r.merged, err = r.gatherer.merge(r.merged, parts); err != nil {
 		return err
 	}
-	r.other = r.other[:0]
+	r.other, r.columns.Unmarked = r.other[:0], false
 	for i := range r.merged {
 		r.other = append(r.other, r.merged[i].T)
 		r.columns.Values = append(r.columns.Values, r.merged[i].V)
 	}
-	r.sources = r.sources[:0]
-	r.end(len(r.other), r.put(0, r.other))
+	r.put(0, r.other)
 	return nil
 }
 
-// readHistograms reads parts that have only native histograms. It reads them as
+// readHistograms reads parts that have native histograms. It reads them as
 // queriers do, because the counter reset hints depend on that.
 func (r *columnReader) readHistograms(parts []part) error {
+	if !r.histograms {
+		return errHistograms
+	}
 	r.other = r.other[:0]
 	for _, group := range groupParts(parts) {
 		it := (&span{parts: group}).Iterator(nil)
-		for it.Next() != chunkenc.ValNone {
+		for vt := it.Next(); vt != chunkenc.ValNone; vt = it.Next() {
+			if vt == chunkenc.ValFloat {
+				// Prometheus ends a series with a float marker. Functions of histograms ignore it.
+				if _, v := it.At(); kernel.IsMissing(v) {
+					continue
+				}
+				return errHistograms
+			}
 			t, h := it.AtFloatHistogram(nil)
 			r.other = append(r.other, t)
 			r.columns.Histograms = append(r.columns.Histograms, h)
@@ -130,50 +185,30 @@ func (r *columnReader) readHistograms(parts []part) error {
 			return err
 		}
 	}
-	r.sources = r.sources[:0]
-	r.end(len(r.other), r.put(0, r.other))
+	r.put(0, r.other)
 	return nil
 }
 
-func sourceOf(p *part, at int) timeSource {
-	s := timeSource{at: at, rows: p.Rows}
-	switch {
-	case p.tail.rows == 0:
-		s.times = unsafe.SliceData(p.Times)
-	case p.tail.odd == 0:
-		s.first, s.step = p.MinTime, int64(p.tail.step)
-	}
-	return s
-}
-
-// known reports whether equal sources have equal times.
-func (s *timeSource) known() bool { return s.times != nil || s.first != 0 }
-
-func (p *part) appendTimes(dst []int64) ([]int64, error) {
-	if p.tail.rows == 0 {
-		return p.AppendTimes(dst)
-	}
-	for r := p.tail.read(); r.next(); {
-		dst = append(dst, r.time)
-	}
-	return dst, nil
-}
-
-// appendValues appends the tail's values.
-func (t tail) appendValues(dst []float64) []float64 {
-	if t.odd != 0 {
-		for r := t.read(); r.next(); {
-			dst = append(dst, math.Float64frombits(r.bits))
+// decode writes all samples of a tail, and reports whether one is a stale marker.
+func (t *tail) decode(times []int64, values []float64) (markers bool) {
+	data, at, kinds, odd := t.data, tailTimeBytes, uint(t.kinds), t.odd
+	time, bits := firstTime(data), uint64(0)
+	values = values[:len(times)]
+	for i := range times {
+		if n := valueBytes[kinds&3]; n > 0 { // the first time comes before, so 8 bytes end here
+			at += int(n)
+			bits = binary.LittleEndian.Uint64(data[at-8:at]) & (math.MaxUint64 << ((64 - 8*n) & 63))
+			markers = markers || bits == value.StaleNaN
 		}
-		return dst
+		if odd&1 != 0 {
+			var u uint64
+			u, at = ownUvarint(data, at)
+			if time += int64(u>>1) ^ -int64(u&1); t.started {
+				_, at = ownUvarint(data, at)
+			}
+		}
+		times[i], values[i] = time, math.Float64frombits(bits)
+		time, kinds, odd = time+int64(t.step), kinds>>2, odd>>1
 	}
-	bits, at, kinds := uint64(0), uint(tailTimeBytes), uint(t.kinds)
-	for range t.rows {
-		var n uint
-		bits, n = getValue(t.data[at:], kinds, bits)
-		at += n
-		kinds >>= 2
-		dst = append(dst, math.Float64frombits(bits))
-	}
-	return dst
+	return markers
 }

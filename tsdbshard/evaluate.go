@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // Evaluate evaluates a plan over the series of a tenant; see kernel.Evaluation.
@@ -38,9 +39,6 @@ func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *ke
 		s.columns.mint, s.columns.maxt = plan.Range()
 		s.columns.brief = true
 		s.columns.histograms = plan.TakesHistograms()
-		if len(v.files)+len(v.frozen) == 0 {
-			s.live = &liveColumns{columnReader: &s.columns, blocks: v.liveChunks}
-		}
 		return s, nil
 	}}
 	e.Variants = func() (kernel.Namer, error) {
@@ -77,28 +75,31 @@ type scanner struct {
 	grouping
 	view    *View
 	columns columnReader
-	live    *liveColumns // nil if the view has data outside the live memcache
+	chains  chains
 	images  []image
 	parts   []part
-}
-
-// records returns about how many records of the live memcache the last series needed.
-func (s *scanner) records() int {
-	if s.live != nil {
-		return len(s.live.records)
-	}
-	return len(s.parts)
 }
 
 // Scan calls visit with the samples of series.
 func (s *scanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
 	s.images = s.view.liveImages(s.images[:0], refs)
+	return s.scan(refs, s.images, visit)
+}
+
+// scan is Scan with the series' rows in the live memcache.
+func (s *scanner) scan(refs []uint32, live []image, visit func(ref uint32, c *kernel.Columns)) error {
 	for i, ref := range refs {
-		if i%loadedSeries == 1 { // the first shows how many records a series needs
-			loadChains(s.view.liveChunks, s.images[i:], s.records())
+		chain := i % chainsAtOnce
+		if end := min(i+chainsAtOnce, len(refs)); chain == 0 {
+			s.load(refs[i:end])
+			s.chains.find(s.view.liveChunks, live[i:end], s.columns.mint, s.columns.maxt)
 		}
-		if err := s.read(ref, &s.images[i], visit); err != nil {
+		c, err := s.read(ref, &live[i], chain)
+		if err != nil {
 			return err
+		}
+		if c != nil {
+			visit(ref, c)
 		}
 	}
 	return nil
@@ -109,27 +110,48 @@ func (s *scanner) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
 	return s.catalog.appendCanonical(dst, ref), nil
 }
 
-// read calls visit with the samples of a series, unless it has none in the wanted
-// range.
-func (s *scanner) read(ref uint32, live *image, visit func(ref uint32, c *kernel.Columns)) (err error) {
-	if s.live != nil {
-		if c, ok, err := s.live.read(live); ok || err != nil {
-			if err == nil && len(c.Times) > 0 {
-				visit(ref, c)
-			}
-			return err
+// read returns the samples of a series, or nil if it has none in the wanted range. Floats in order
+// come directly from the records of the live memcache: building parts would take a quarter of a query.
+func (s *scanner) read(ref uint32, live *image, chain int) (_ *kernel.Columns, err error) {
+	v, r, records := s.view, &s.columns, s.chains.records[chain]
+	if len(v.files)+len(v.frozen) == 0 {
+		s.parts = s.parts[:0]
+	} else if s.parts, err = v.appendOlderParts(&r.gatherer, s.parts[:0], ref); err != nil {
+		return nil, err
+	}
+	if !live.floatsInOrder() || s.chains.histograms[chain] || len(s.parts) > 0 && !s.partsPrecede(live, records) {
+		if s.parts, err = live.appendParts(&r.gatherer, s.parts, v.liveChunks); err != nil {
+			return nil, err
 		}
-		s.live.known = false // the columns are overwritten
+		return r.read(s.parts)
 	}
-	if s.parts, err = s.view.appendParts(&s.columns.gatherer, s.parts[:0], ref, live); err != nil || len(s.parts) == 0 {
-		return err
+	r.begin()
+	err = r.addParts(s.parts)
+	var c chunk.Chunk
+	for i := len(records) - 1; i >= 0 && err == nil; i-- {
+		if readRecord(v.liveChunks, records[i], &c); c.MaxTime >= r.mint {
+			err = r.addChunk(&c)
+		}
 	}
-	c, err := s.columns.read(s.parts)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	visit(ref, c)
-	return nil
+	if live.row.rows > 0 {
+		r.addTail(live.row.tailIn(v.liveChunks))
+	}
+	return r.end(), nil
+}
+
+// partsPrecede reports whether the parts are floats that ascend, and end before a series' records
+// and tail begin.
+func (s *scanner) partsPrecede(live *image, records []slabPos) bool {
+	next := chunk.Chunk{MinTime: math.MaxInt64}
+	if len(records) > 0 {
+		readRecord(s.view.liveChunks, records[len(records)-1], &next)
+	} else if live.row.rows > 0 {
+		next.MinTime = live.row.tailIn(s.view.liveChunks).first()
+	}
+	return s.parts[len(s.parts)-1].MaxTime < next.MinTime && !hasHistograms(s.parts) && !overlapping(s.parts)
 }
 
 // ScanNewest calls visit with the newest sample of each series. It is usually in the
@@ -141,14 +163,21 @@ func (s *scanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64
 			visit(ref, c.Values[at-1])
 		}
 	}
+	done := 0
 	for i, ref := range refs {
-		if value, known := s.newestOf(&s.images[i]); known {
-			visit(ref, value)
-		} else if err := s.read(ref, &s.images[i], last); err != nil {
-			return err
+		value, known := s.newestOf(&s.images[i])
+		if !known {
+			continue
 		}
+		if done < i {
+			if err := s.scan(refs[done:i], s.images[done:], last); err != nil {
+				return err
+			}
+		}
+		visit(ref, value)
+		done = i + 1
 	}
-	return nil
+	return s.scan(refs[done:], s.images[done:], last)
 }
 
 // newestOf returns the newest wanted sample of a series if it is uncompressed in the
@@ -173,6 +202,7 @@ type grouping struct {
 	names   []uint32 // the numbers of their names
 	except  bool     // all labels but these identify the group
 	builder labels.ScratchBuilder
+	loaded  byte // see chains
 }
 
 func (r *indexReader) grouping(names []string, except bool) grouping {
@@ -185,6 +215,20 @@ func (r *indexReader) grouping(names []string, except bool) grouping {
 		}
 	})
 	return g
+}
+
+// load brings the labels of at most chainsAtOnce series into the processor's cache, side by side.
+func (g *grouping) load(refs []uint32) {
+	if len(g.names) == 0 && !g.except {
+		return
+	}
+	var all [chainsAtOnce]slabPos
+	for i, ref := range refs {
+		all[i] = g.catalog.rows[ref>>pageBits][ref&pageMask].labels
+	}
+	for _, at := range all[:len(refs)] {
+		g.loaded += at.from(g.catalog.slab)[0]
+	}
 }
 
 func (g *grouping) has(label uint32) bool {

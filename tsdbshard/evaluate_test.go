@@ -2,13 +2,16 @@ package tsdbshard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 	"github.com/stretchr/testify/require"
 
@@ -65,6 +68,74 @@ func TestFloatsAreNotTakenForTheHistogramsOfTheSeriesBefore(t *testing.T) {
 	require.Len(t, got, 2)
 	require.Nil(t, got[1].Histograms)
 	require.Equal(t, []float64{10}, got[1].Values)
+}
+
+func TestAFloatMarkerMayEndASeriesOfHistograms(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 100_000))
+	series, b := canonical("__name__", "a"), batchOf(1, 1)
+	for i := range int64(3) {
+		b.histogram(series, 1000*i, 0, tsdbutil.GenerateTestHistogram(i), nil)
+	}
+	r.write(&b.Batch)
+	plan := kernel.Plan{Matchers: []*labels.Matcher{named("a")}, Start: 3000, End: 3000, Step: 1, Window: 4000, Function: kernel.Increase}
+	before := r.view()
+	defer before.Close()
+	want := evaluate(t.Context(), t, before, plan)
+	require.NotNil(t, want[0].Histograms[0])
+
+	r.write(oneFloat(3000, kernel.Missing()))
+	v := r.view()
+	defer v.Close()
+	require.Equal(t, want[0].Histograms, evaluate(t.Context(), t, v, plan)[0].Histograms)
+
+	// One storage is read by iterators, and the next has nothing but a marker.
+	q, err := tsdb.NewBlockQuerier(v.Tenant(1), 0, 3000)
+	require.NoError(t, err)
+	defer q.Close()
+	first, err := kernel.SourceOf(q.Select(t.Context(), false, nil, named("a")), kernel.Slice{After: -1, UpTo: 2500}, &plan)
+	require.NoError(t, err)
+	late := plan
+	late.Oldest = 2501
+	e, err := v.Evaluation(t.Context(), 1, &late)
+	require.NoError(t, err)
+	second, err := e.Source(kernel.Slice{After: 2500, UpTo: 3000})
+	require.NoError(t, err)
+	var all kernel.Joined
+	require.NoError(t, errors.Join(all.Add(first, kernel.Room{}), all.Add(second, kernel.Room{})))
+	result, err := all.Evaluation(&plan, kernel.Room{MaxValues: math.MaxInt}).Run(t.Context(), workers.New(1))
+	require.NoError(t, err)
+	require.Equal(t, want[0].Histograms[0], result.Rows[0].Histograms[0].Sum)
+}
+
+// BenchmarkEvaluateContainers sums the rates of 2,000 counters with timestamps of their own. Each
+// lives for six of twelve hours, and ends with a stale marker.
+func BenchmarkEvaluateContainers(b *testing.B) {
+	r, rng := newRig(b, b.TempDir(), openRange(0, 86_400_000)), rand.New(rand.NewPCG(1, 1))
+	for minute := range 720 {
+		batch := batchOf(1, 1)
+		for i := range 2000 {
+			age := minute - i%360
+			v := float64(age*1000+rng.IntN(1000)) / 100
+			if age == 360 {
+				v = kernel.Missing()
+			}
+			if age >= 0 && age <= 360 {
+				batch.float(canonical("__name__", "a", "id", strconv.Itoa(i), "namespace", strconv.Itoa(i%20)), int64(minute*60_000+rng.IntN(15_000)), v)
+			}
+		}
+		r.write(&batch.Batch)
+	}
+	plan := kernel.Plan{End: 720 * 60_000, Step: 60_000, Window: 240_000, Function: kernel.Rate, Aggregation: kernel.Sum, Grouping: []string{"namespace"}}
+	for _, place := range []string{"memcache", "delta"} {
+		b.Run(place, func(b *testing.B) {
+			v := r.view()
+			defer v.Close()
+			for b.Loop() {
+				evaluate(b.Context(), b, v, plan)
+			}
+		})
+		r.flush()
+	}
 }
 
 // BenchmarkEvaluate sums 10,000 series in memory.

@@ -142,7 +142,6 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 			}
 		}
 		if err != nil {
-			columns.sources = nil // they may not be those of the times
 			return err
 		}
 		visit(ref, c)

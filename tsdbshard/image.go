@@ -19,6 +19,12 @@ type extraImage struct {
 	exemplars  []exemplarRow
 }
 
+// floatsInOrder reports whether the row has no open histograms and no out-of-order samples.
+func (img *image) floatsInOrder() bool {
+	x := img.extra
+	return x == nil || x.open.Rows == 0 && x.run == 0 && len(x.outOfOrder) == 0
+}
+
 // tailIn returns the row's uncompressed floats; blocks are those of its memcache.
 func (r *memRow) tailIn(blocks [][]byte) tail {
 	if r.rows == 0 {

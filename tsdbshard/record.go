@@ -17,7 +17,7 @@ import (
 //	         collector has nothing to scan
 //	times    for floats: 4 bytes, the position of their times
 //	starts   for floats, if started: uvarint length, bytes
-//	span     for histograms: uvarint rows, varint first time, uvarint last minus
+//	span     for histograms: 8 bytes first time, uvarint rows, uvarint last minus
 //	         first time
 //	values   uvarint length, bytes
 //
@@ -73,8 +73,8 @@ func appendLink(dst []byte, kind chunk.Kind, before slabPos) []byte {
 }
 
 func appendSpan(dst []byte, c *chunk.Chunk) []byte {
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(c.MinTime))
 	dst = binary.AppendUvarint(dst, uint64(c.Rows))
-	dst = binary.AppendVarint(dst, c.MinTime)
 	return binary.AppendUvarint(dst, uint64(c.MaxTime-c.MinTime))
 }
 
@@ -112,7 +112,7 @@ func appendChain(g *gatherer, dst []part, blocks [][]byte, last slabPos, ordered
 	from := len(dst)
 	for last != 0 {
 		var p part
-		p.Chunk, last = readRecord(blocks, last)
+		last = readRecord(blocks, last, &p.Chunk)
 		if g.wants(p.MinTime, p.MaxTime) {
 			dst = append(dst, p)
 		} else if ordered && p.MaxTime < g.mint {
@@ -123,35 +123,9 @@ func appendChain(g *gatherer, dst []part, blocks [][]byte, last slabPos, ordered
 	return dst
 }
 
-// loadedSeries is how many chains loadChains follows side by side.
-const loadedSeries = 32
-
-// loadChains brings the newest records of the first series into the processor's cache. A
-// record names the one before, so a single chain waits for memory at each record, and
-// many chains wait together.
-func loadChains(blocks [][]byte, series []image, records int) {
-	var all [loadedSeries]slabPos
-	chains := all[:min(len(series), loadedSeries)]
-	for i := range chains {
-		chains[i] = series[i].row.last
-	}
-	for more := true; more && records >= 0; records-- {
-		more = false
-		for i, at := range chains {
-			if at == 0 {
-				continue
-			}
-			b := at.from(blocks)
-			if chains[i] = 0; b[0]&recordLinked != 0 {
-				chains[i], more = slabPos(binary.LittleEndian.Uint32(b[1:])), true
-			}
-		}
-	}
-}
-
-// readRecord returns the chunk at a position, and the position of the previous one in
+// readRecord reads the chunk at a position, and returns the position of the previous one in
 // the chain.
-func readRecord(blocks [][]byte, at slabPos) (c chunk.Chunk, before slabPos) {
+func readRecord(blocks [][]byte, at slabPos, c *chunk.Chunk) (before slabPos) {
 	b := at.from(blocks)
 	head := b[0]
 	b = b[1:]
@@ -159,13 +133,13 @@ func readRecord(blocks [][]byte, at slabPos) (c chunk.Chunk, before slabPos) {
 		before = slabPos(binary.LittleEndian.Uint32(b))
 		b = b[linkBytes:]
 	}
-	c.Kind = chunk.Kind(head & recordKindMask)
+	c.Kind, c.Times, c.Starts = chunk.Kind(head&recordKindMask), nil, nil
 	if c.Kind != chunk.Floats {
-		b = readSpan(b, &c)
+		b = readSpan(b, c)
 		c.Values, _ = cutBytes(b)
-		return c, before
+		return before
 	}
-	times := readSpan(slabPos(binary.LittleEndian.Uint32(b)).from(blocks), &c)
+	times := readSpan(slabPos(binary.LittleEndian.Uint32(b)).from(blocks), c)
 	c.Times, _ = cutBytes(times)
 	b = b[linkBytes:]
 	if head&recordStarted != 0 {
@@ -174,14 +148,24 @@ func readRecord(blocks [][]byte, at slabPos) (c chunk.Chunk, before slabPos) {
 		c.Starts, b = b[k:end:end], b[end:]
 	}
 	c.Values, _ = cutBytes(b)
-	return c, before
+	return before
 }
 
 func readSpan(b []byte, c *chunk.Chunk) []byte {
-	rows, n := binary.Uvarint(b)
-	mint, k := binary.Varint(b[n:])
-	n += k
-	span, k := binary.Uvarint(b[n:])
+	mint := int64(binary.LittleEndian.Uint64(b))
+	rows, at := ownUvarint(b, 8)
+	span, at := ownUvarint(b, at)
 	c.Rows, c.MinTime, c.MaxTime = int(rows), mint, mint+int64(span)
-	return b[n+k:]
+	return b[at:]
+}
+
+// ownUvarint reads a number that this process has written, and that therefore needs no checks.
+func ownUvarint(b []byte, at int) (u uint64, next int) {
+	for shift := 0; ; shift += 7 {
+		c := b[at]
+		u |= uint64(c&0x7f) << (shift & 63)
+		if at++; c < 0x80 {
+			return u, at
+		}
+	}
 }

@@ -1,0 +1,96 @@
+package tsdbshard
+
+import (
+	"encoding/binary"
+
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// chainsAtOnce is how many series a scanner finds together.
+const chainsAtOnce = 32
+
+// chains finds the in-order records of several series in a memcache. A record names the one before,
+// so a single chain waits for memory at each record, and many chains wait together. For that, each
+// loop over the series is short, and no load in it depends on another series.
+type chains struct {
+	// records are the wanted ones of each series, newest first. The oldest may end too early.
+	records [chainsAtOnce][]slabPos
+	// histograms reports that a chain has some. Its records are then incomplete.
+	histograms [chainsAtOnce]bool
+	// loaded keeps the compiler from dropping loads that only fill the processor's cache.
+	loaded byte
+}
+
+// chainLink is the position of a walk along the chain of a series.
+type chainLink struct {
+	series            uint32
+	at, before, times slabPos
+	mint              int64
+}
+
+// find finds the records of at most chainsAtOnce series in a closed range of time.
+func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
+	var all [chainsAtOnce]chainLink
+	for i := range series {
+		if row := &series[i].row; row.rows > 0 {
+			b := row.tail.from(blocks)
+			c.loaded += b[0] + b[row.used-1]
+		}
+	}
+	links := all[:0]
+	for i := range series {
+		c.records[i], c.histograms[i] = c.records[i][:0], false
+		if row := &series[i].row; row.last != 0 && (row.rows == 0 || firstTime(row.tail.from(blocks)) > mint) {
+			links = append(links, chainLink{series: uint32(i), at: row.last})
+		}
+	}
+	for len(links) > 0 {
+		c.load(blocks, links)
+		n := 0
+		for i := range links {
+			l := &links[i]
+			if l.times == 0 {
+				c.histograms[l.series] = true
+				continue
+			}
+			if l.mint <= maxt {
+				c.records[l.series] = append(c.records[l.series], l.at)
+			}
+			if l.mint > mint && l.before != 0 {
+				links[n].series, links[n].at = l.series, l.before
+				n++
+			}
+		}
+		links = links[:n]
+	}
+}
+
+// load completes links from their records. Histograms have no times.
+func (c *chains) load(blocks [][]byte, links []chainLink) {
+	var loaded byte
+	for i := range links {
+		block, at := blocks[links[i].at>>slabBlockBits], int(links[i].at&(slabMaxBlock-1))
+		loaded += block[at]
+	}
+	for i := range links {
+		l := &links[i]
+		b, at := l.at.from(blocks), 1
+		if l.before, l.times = 0, 0; b[0]&recordLinked != 0 {
+			l.before, at = slabPos(binary.LittleEndian.Uint32(b[1:])), 1+linkBytes
+		}
+		if chunk.Kind(b[0]&recordKindMask) == chunk.Floats {
+			l.times = slabPos(binary.LittleEndian.Uint32(b[at:]))
+			at += linkBytes
+			loaded += b[at+int(b[at]&0x7f)] // the end of a short column
+		}
+	}
+	for i := range links {
+		if l := &links[i]; l.times != 0 {
+			l.mint = firstTime(l.times.from(blocks))
+		}
+	}
+	c.loaded += loaded
+}
+
+// firstTime returns the time at which a span or a tail begins.
+func firstTime(b []byte) int64 { return int64(binary.LittleEndian.Uint64(b)) }
