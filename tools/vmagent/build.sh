@@ -5,7 +5,7 @@
 #
 #   tools/vmagent/build.sh DIR [PROGRAM]
 #
-# Without cgo they need no C compiler, and do the same.
+# victoria-metrics needs a C compiler: its releases use cgo for a faster zstd, and a comparison must too.
 set -euo pipefail
 
 if [ $# -lt 1 ] || [ $# -gt 2 ]; then
@@ -16,4 +16,6 @@ program=${2:-vmagent}
 mkdir -p "$1"
 dir=$(cd "$1" && pwd)
 cd "$(dirname "${BASH_SOURCE[0]}")"
-CGO_ENABLED=0 go build -o "$dir/" "github.com/VictoriaMetrics/VictoriaMetrics/app/$program"
+cgo=0
+[ "$program" != victoria-metrics ] || cgo=1
+CGO_ENABLED=$cgo go build -o "$dir/" "github.com/VictoriaMetrics/VictoriaMetrics/app/$program"
