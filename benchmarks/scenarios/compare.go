@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/benchmarks"
@@ -15,8 +13,7 @@ import (
 // comparison gives Quorate and its peers the same bytes, one after the other, and prints one table.
 type comparison struct {
 	Systems []string `placeholder:"NAME" help:"Some of quorate, prometheus, victoriametrics, quorate-3, victoriametrics-3, thanos-3 and cortex-3 (all)."`
-	Peers   string   `default:"bin/peers" placeholder:"DIR" help:"Where built peers are kept. Missing ones are built."`
-	Tools   string   `default:"tools" placeholder:"DIR" help:"The repository's scripts that build peers."`
+	Builds  builds   `embed:""`
 	Picture string   `placeholder:"FILE" help:"Draw the table into this file, as SVG or PNG."`
 	Queries bool     `help:"Ask all dashboard queries, and print a second table with them."`
 
@@ -26,12 +23,17 @@ type comparison struct {
 	DayRounds int  `default:"5760" help:"Samples per series, spread over the day."`
 	LastDay   bool `help:"The day is the last 24 hours, not yesterday."`
 	Times     int  `default:"21" help:"How often a query is asked, at most."`
+
+	FleetPods  int  `default:"1000" help:"Pods of the Kubernetes fleet."`
+	FleetHours int  `default:"12" help:"Hours that the fleet has, and its panels show."`
+	OnlyFleet  bool `help:"Measure only the row of the Kubernetes panels."`
 }
 
 // comparedLoads are what each system is sent. The first three follow each other, with the same series.
 type comparedLoads struct {
 	first, steady, beforeKill benchmarks.WorkloadConfig
 	day                       benchmarks.WorkloadConfig
+	fleetEnd                  time.Time
 }
 
 // loads returns the same loads for all systems.
@@ -49,7 +51,7 @@ func (c *comparison) loads(now time.Time) comparedLoads {
 		end = now.Add(-time.Minute).Truncate(time.Second)
 	}
 	return comparedLoads{
-		first: following(1), steady: following(c.Rounds), beforeKill: following(roundsBeforeKill),
+		first: following(1), steady: following(c.Rounds), beforeKill: following(roundsBeforeKill), fleetEnd: fleetEnd(now),
 		day: benchmarks.WorkloadConfig{Series: c.DaySeries, Rounds: c.DayRounds, Interval: day / time.Duration(c.DayRounds), Start: end.Add(-day), Seed: 1},
 	}
 }
@@ -59,17 +61,13 @@ func (c *comparison) selected() ([]system, error) {
 	if min(c.Series, c.DaySeries, c.Times) < 1 || min(c.Rounds, c.DayRounds) < 2 {
 		return nil, errors.New("want --series, --day-series and --times of at least 1, and --rounds and --day-rounds of at least 2")
 	}
-	all := systems()
-	var names []string
-	for _, s := range all {
-		names = append(names, s.name)
+	if c.OnlyFleet && c.Queries {
+		return nil, errors.New("want either --only-fleet or --queries")
 	}
-	for _, name := range c.Systems {
-		if !slices.Contains(names, name) {
-			return nil, fmt.Errorf("--systems names %q: want some of %s", name, strings.Join(names, ", "))
-		}
+	if err := checkFleet(c.FleetPods, c.FleetHours); err != nil || len(c.Systems) == 0 {
+		return systems(), err
 	}
-	return slices.DeleteFunc(all, func(s system) bool { return len(c.Systems) > 0 && !slices.Contains(c.Systems, s.name) }), nil
+	return systemsNamed(c.Systems)
 }
 
 func (c *comparison) run(ctx context.Context, l *lab) error {
@@ -81,7 +79,7 @@ func (c *comparison) run(ctx context.Context, l *lab) error {
 	var trials []*trial
 	var absent []string
 	for _, s := range selected {
-		binary, err := c.binary(ctx, l, s)
+		binary, err := c.Builds.binary(ctx, l, s)
 		if err != nil {
 			absent = append(absent, fmt.Sprintf("%s is not built: %v.", s.title, err))
 			continue
@@ -104,18 +102,7 @@ func (c *comparison) run(ctx context.Context, l *lab) error {
 	}
 	c.print(l, loads, outcomes, absent)
 	if c.Picture != "" && len(outcomes) > 0 {
-		failures = errors.Join(failures, drawComparison(c.Picture, outcomes))
+		failures = errors.Join(failures, drawComparison(c.Picture, c.rows(), outcomes))
 	}
 	return failures
-}
-
-// binary returns the program of a system.
-func (c *comparison) binary(ctx context.Context, l *lab, s system) (string, error) {
-	switch {
-	case s.unbuildable != "":
-		return "", errors.New(s.unbuildable)
-	case s.program == "":
-		return l.quorate, nil
-	}
-	return s.provide(ctx, c.Tools, c.Peers)
 }

@@ -16,8 +16,8 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 	var out strings.Builder
 	l := newServerLab(t, &out)
 	c := comparison{
-		Systems: []string{"quorate", "prometheus", "victoriametrics-3"}, Peers: dir, Tools: dir, Picture: filepath.Join(dir, "compare.svg"),
-		Queries: true, Series: 1000, Rounds: 4, DaySeries: 500, DayRounds: 720, Times: 1,
+		Systems: []string{"quorate", "prometheus", "victoriametrics-3"}, Builds: builds{Peers: dir, Tools: dir}, Picture: filepath.Join(dir, "compare.svg"),
+		Queries: true, Series: 1000, Rounds: 4, DaySeries: 500, DayRounds: 720, Times: 1, FleetPods: 160, FleetHours: 1,
 	}
 	require.NoError(t, c.run(t.Context(), l))
 
@@ -30,7 +30,7 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 	}
 	require.Equal(t, "Quorate", cells[""])
 	require.Equal(t, "yes", cells["fsync before the answer"])
-	for _, r := range comparedRows() {
+	for _, r := range c.rows() {
 		value, err := strconv.ParseFloat(strings.ReplaceAll(cells[r.name], ",", ""), 64)
 		require.NoError(t, err, r.name)
 		require.Equal(t, r.name != "acknowledged samples missing after it", value > 0, "%s is %v", r.name, value)
@@ -45,7 +45,7 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 	require.Contains(t, string(picture), ">"+cells["samples per CPU-second"]+"</text>")
 
 	// A load that was never sent is missing.
-	d, err := deployQuorate(t.Context(), l, "")
+	d, err := deployQuorate(t.Context(), l, l.quorate)
 	require.NoError(t, err)
 	loads := c.loads(time.Now())
 	_, err = d.send(t.Context(), loads.steady, 1)
@@ -56,7 +56,7 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 }
 
 func TestComparisonRejectsUnknownSystems(t *testing.T) {
-	c := comparison{Systems: []string{"influx"}, Series: 1, Rounds: 2, DaySeries: 1, DayRounds: 2, Times: 1}
+	c := comparison{Systems: []string{"influx"}, Series: 1, Rounds: 2, DaySeries: 1, DayRounds: 2, Times: 1, FleetPods: 160, FleetHours: 1}
 	require.ErrorContains(t, c.run(t.Context(), &lab{}), `--systems names "influx"`)
 }
 

@@ -17,10 +17,9 @@ import (
 )
 
 // drawComparison draws a panel of bars for some rows of the table. The file's name gives the format.
-func drawComparison(file string, outcomes []outcome) error {
-	const columns = 2
+func drawComparison(file string, table []comparedRow, outcomes []outcome) error {
 	var panels []*plot.Plot
-	for _, r := range comparedRows() {
+	for _, r := range table {
 		if r.panel == "" {
 			continue
 		}
@@ -30,6 +29,7 @@ func drawComparison(file string, outcomes []outcome) error {
 		}
 		panels = append(panels, p)
 	}
+	columns := min(2, len(panels))
 	rows := (len(panels) + columns - 1) / columns
 	canvas, err := draw.NewFormattedCanvas(660, vg.Length(rows*(44+15*len(outcomes))), strings.TrimPrefix(filepath.Ext(file), "."))
 	if err != nil {

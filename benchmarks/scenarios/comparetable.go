@@ -23,7 +23,12 @@ type comparedRow struct {
 	panel string
 }
 
-func comparedRows() []comparedRow {
+// rows returns the rows that are measured.
+func (c *comparison) rows() []comparedRow {
+	panels := comparedRow{name: "Kubernetes panels, geometric mean: ms", panel: "Kubernetes panels, geometric mean, ms (less is better)", value: func(o outcome) float64 { return o.panels }}
+	if c.OnlyFleet {
+		return []comparedRow{panels}
+	}
 	timed := func(name, query, panel string) comparedRow {
 		return comparedRow{name: name, query: query, panel: panel, value: func(o outcome) float64 {
 			return inMillis(o.queries[slices.IndexFunc(o.queries, func(t benchmarks.QueryTimes) bool { return t.Query.Name == query })].Median)
@@ -44,6 +49,7 @@ func comparedRows() []comparedRow {
 		timed("`"+top+"`: ms", top, ""),
 		timed("`"+count+"`: ms", count, ""),
 		timed("`"+wholeDayQuery().Parameters.Get("query")+"` over the day: ms", wholeDayQuery().Name, "Long query: a job over a day, ms (less is better)"),
+		panels,
 	}
 }
 
@@ -78,14 +84,17 @@ func (c *comparison) print(l *lab, loads comparedLoads, outcomes []outcome, abse
 		row(name, func(o outcome) string { return o.title })
 		l.printf("|---|%s\n", strings.Repeat("---|", len(outcomes)))
 	}
-	l.printf("%s series × %d rounds over %d connections; %s samples just before the kill; a day of %s series every %v.\nThe machine: %s.\n\n",
-		withCommas(c.Series), c.Rounds, comparedConnections, withCommas(c.Series*loads.beforeKill.Rounds), withCommas(c.DaySeries), loads.day.Interval, describeMachine())
+	if !c.OnlyFleet {
+		l.printf("%s series × %d rounds over %d connections; %s samples just before the kill; a day of %s series every %v.\n",
+			withCommas(c.Series), c.Rounds, comparedConnections, withCommas(c.Series*loads.beforeKill.Rounds), withCommas(c.DaySeries), loads.day.Interval)
+	}
+	l.printf("The panels show %s pods over %d hours. The machine: %s.\n\n", withCommas(c.FleetPods), c.FleetHours, describeMachine())
 	if len(outcomes) > 0 {
 		head("")
 		row("version", func(o outcome) string { return o.version })
 		row("replicas", func(o outcome) string { return strconv.Itoa(o.replicas) })
 		row("fsync before the answer", func(o outcome) string { return map[bool]string{true: "yes", false: "no"}[o.fsyncs] })
-		for _, r := range comparedRows() {
+		for _, r := range c.rows() {
 			row(r.name, func(o outcome) string { return figure(r.value(o)) })
 		}
 		l.printf("\n")

@@ -28,6 +28,7 @@ type outcome struct {
 	ready          time.Duration // after kill -9
 	missing        int           // acknowledged samples, after kill -9
 	queries        []benchmarks.QueryTimes
+	panels         float64 // the geometric mean of the fleet's, in ms
 }
 
 // writeCost is what a load cost a system.
@@ -43,12 +44,16 @@ type trial struct {
 	binary  string
 }
 
-// run measures recent samples, and then a day. Each has a new directory.
+// run measures recent samples, a day, and the fleet. Each has a new directory.
 func (t *trial) run(ctx context.Context, l *lab, loads comparedLoads) (err error) {
 	if t.version, err = versionOf(t.binary); err != nil {
 		return err
 	}
-	for _, measure := range []func(context.Context, *deployment, comparedLoads) error{t.measureRecent, t.measureDay} {
+	var measures []func(context.Context, *deployment, comparedLoads) error
+	if !t.options.OnlyFleet {
+		measures = append(measures, t.measureRecent, t.measureDay)
+	}
+	for _, measure := range append(measures, t.measureFleet) {
 		own := l.part("", "trial")
 		if err := os.MkdirAll(own.dir, 0o700); err != nil {
 			return err
@@ -155,6 +160,31 @@ func (t *trial) measureDay(ctx context.Context, d *deployment, loads comparedLoa
 	return t.measureQueries(ctx, d, append(benchmarks.DayQueries(), wholeDayQuery()), loads.day)
 }
 
+// measureFleet measures the panels of the fleet, while samples are written.
+func (t *trial) measureFleet(ctx context.Context, d *deployment, loads comparedLoads) error {
+	panels, _, err := parsePanels(fleetPanels)
+	if err != nil {
+		return err
+	}
+	alone, asking := lineup{{t.system, d}}, turns{most: t.options.Times, patience: panelPatience, plain: true}
+	if err := loadFleet(ctx, alone, t.options.FleetPods, t.options.FleetHours, loads.fleetEnd); err != nil {
+		return err
+	}
+	_, err = whileWriting(ctx, alone, func(ctx context.Context) error {
+		var medians []float64
+		for _, q := range panels {
+			took, err := asking.medians(ctx, alone.readers(), q.path(t.options.FleetHours, loads.fleetEnd))
+			if err != nil {
+				return fmt.Errorf("panel %q: %w", q.name, err)
+			}
+			medians = append(medians, took...)
+		}
+		t.panels = geometricMean(medians)
+		return nil
+	})
+	return err
+}
+
 // wholeDayQuery reads all series of a job. The first 500 series of a workload have this job.
 func wholeDayQuery() benchmarks.Query {
 	const text = `sum by(__name__)({job="checkout"})`
@@ -167,7 +197,7 @@ func (t *trial) measureQueries(ctx context.Context, d *deployment, queries []ben
 		return err
 	}
 	for _, q := range queries {
-		if !t.options.Queries && !slices.ContainsFunc(comparedRows(), func(r comparedRow) bool { return r.query == q.Name }) {
+		if !t.options.Queries && !slices.ContainsFunc(t.options.rows(), func(r comparedRow) bool { return r.query == q.Name }) {
 			continue
 		}
 		took, err := benchmarks.MeasureQuery(ctx, d.reads.http, q, load, 1, d.processes())

@@ -22,10 +22,12 @@ import (
 
 // lab is where a scenario runs: a directory and the servers started in it.
 type lab struct {
-	quorate string
-	dir     string
-	port    int
-	running []*server
+	quorate  string
+	baseline string   // another build of it, or empty
+	settings []string // lines of YAML for each deployment of Quorate
+	dir      string
+	port     int
+	running  []*server
 	// within returns the command line that runs that of a node. Nil runs it as it is.
 	within func(node int, line ...string) []string
 
@@ -59,7 +61,7 @@ func (l *lab) part(keep, name string) *lab {
 	if keep == "" {
 		keep = l.dir
 	}
-	return &lab{quorate: l.quorate, dir: filepath.Join(keep, name), port: l.port, out: l.out}
+	return &lab{quorate: l.quorate, baseline: l.baseline, settings: l.settings, dir: filepath.Join(keep, name), port: l.port, out: l.out}
 }
 
 // loadOnce empties the lab's folder and calls load with the present time, unless that has succeeded

@@ -19,9 +19,10 @@ import (
 
 // commandLine is what scenarios is told.
 type commandLine struct {
-	Quorate string `required:"" placeholder:"FILE" help:"The built server."`
-	Dir     string `placeholder:"DIR" help:"Where data directories are made (the system's temporary directory)."`
-	Port    int    `default:"19300" help:"HTTP port; the next few are used too."`
+	Quorate  string `required:"" placeholder:"FILE" help:"The built server."`
+	Baseline string `placeholder:"FILE" help:"Another build of the server, to compare with."`
+	Dir      string `placeholder:"DIR" help:"Where data directories are made (the system's temporary directory)."`
+	Port     int    `default:"19300" help:"HTTP port; the next few are used too."`
 
 	Restart  restart  `cmd:"" help:"Kill a server with a million series and start it again."`
 	Rollover rollover `cmd:"" help:"Latencies about the border of two buckets under load."`
@@ -33,6 +34,9 @@ type commandLine struct {
 
 	Day     dayInTheLife `cmd:"" help:"A day of a million series: churn, dashboards, rules, midnight, the seal and an archive."`
 	Compare comparison   `cmd:"" help:"Quorate and its peers under the same load, in one table."`
+
+	Fleet        fleet        `cmd:"" help:"The panels and variables of Kubernetes dashboards, beside VictoriaMetrics."`
+	ShortQueries shortQueries `cmd:"" help:"The queries of compare, in turns with a baseline."`
 
 	Cold         coldDays     `cmd:"" help:"Restore a year from a bucket, and query it in place."`
 	ArchiveWrite archiveWrite `cmd:"" help:"What an archive costs writes."`
@@ -69,13 +73,13 @@ type scenario interface {
 
 func (cl *commandLine) run(ctx context.Context, parsed *kong.Context, out io.Writer) error {
 	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History, "months": &cl.Months, "wide": &cl.Wide, "backfill": &cl.Backfill,
-		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits, "day": &cl.Day, "compare": &cl.Compare,
+		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits, "day": &cl.Day, "compare": &cl.Compare, "fleet": &cl.Fleet, "short-queries": &cl.ShortQueries,
 		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion, "cold": &cl.Cold, "archive-write": &cl.ArchiveWrite}
 	dir, err := os.MkdirTemp(cl.Dir, "quorate-scenario.")
 	if err != nil {
 		return err
 	}
-	l := &lab{quorate: cl.Quorate, dir: dir, port: cl.Port, out: out}
+	l := &lab{quorate: cl.Quorate, baseline: cl.Baseline, dir: dir, port: cl.Port, out: out}
 	defer l.close()
 	return errors.Join(all[parsed.Command()].run(ctx, l), l.printing)
 }

@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,12 +15,13 @@ import (
 
 // months asks Quorate and VictoriaMetrics the same queries over a month and a year.
 type months struct {
-	VictoriaMetrics string   `required:"" name:"victoriametrics" placeholder:"FILE" help:"A built VictoriaMetrics."`
-	Data            []string `default:"month,year,realistic" enum:"month,year,realistic" help:"The datasets."`
-	Runs            int      `default:"5" help:"How often each query is asked."`
-	Only            string   `help:"Ask only the queries that contain this."`
-	Cluster         bool     `default:"true" negatable:"" help:"Also load and ask three nodes."`
-	Keep            string   `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
+	VictoriaMetrics string        `name:"victoriametrics" placeholder:"FILE" help:"A built VictoriaMetrics. --baseline may take its place."`
+	Data            []string      `default:"month,year,realistic" enum:"month,year,realistic" help:"The datasets."`
+	Interval        time.Duration `help:"Another time between two samples, for a cheaper load."`
+	Runs            int           `default:"5" help:"How often each query is asked."`
+	Only            string        `help:"Ask only the queries that contain this."`
+	Cluster         bool          `default:"true" negatable:"" help:"Also load and ask three nodes."`
+	Keep            string        `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
 }
 
 // longQuery is a row of the table. In its text, $range is the whole time, and $window a step and a minute.
@@ -46,6 +47,7 @@ var longQueries = []longQuery{
 	{`max_over_time(sum by(job)(rate(requests_total[5m]))[$range:1h])`, 1, 5, 5, 3},
 	{`/series?match[]=up`, 1, 1, 1, 1},
 	{`/label/pod/values?`, 1, 1, 1, 1},
+	{`/label/job/values?match[]=up`, 1, 1, 1, 1},
 }
 
 // path returns the request of a query over some days before a time.
@@ -69,19 +71,29 @@ func (q longQuery) path(days int, end time.Time) string {
 }
 
 func (m *months) run(ctx context.Context, l *lab) error {
+	if (m.VictoriaMetrics == "") == (l.baseline == "") {
+		return errors.New("want either --victoriametrics or --baseline")
+	}
+	if m.Interval != 0 && (m.Interval < time.Second || m.Interval > day) {
+		return fmt.Errorf("--interval is %v: want a second to a day", m.Interval)
+	}
 	all := map[string]dataset{
 		"month": {pods: 100, days: 30, interval: 30 * time.Second}, "year": {pods: 20, days: 365, interval: time.Minute},
 		"realistic": {pods: 100, days: 30, interval: 30 * time.Second, realistic: true},
 	}
 	for _, name := range m.Data {
-		own := l.part(m.Keep, name)
+		own, d := l.part(m.Keep, name), all[name]
+		d.interval = cmp.Or(m.Interval, d.interval)
 		var servers []*server
 		end, err := own.loadOnce(func(end time.Time) (err error) {
 			if servers, err = m.start(ctx, own); err != nil {
 				return err
 			}
-			if err := all[name].load(ctx, end, servers, servers[1:]...); err != nil {
+			if err := d.load(ctx, end, servers, sealers(servers)...); err != nil {
 				return errors.Join(err, servers[1].explain())
+			}
+			if l.baseline != "" {
+				return nil
 			}
 			return settleVictoriaMetrics(ctx, servers[0])
 		})
@@ -89,7 +101,7 @@ func (m *months) run(ctx context.Context, l *lab) error {
 			servers, err = m.start(ctx, own)
 		}
 		if err == nil {
-			err = m.compare(ctx, l, name, all[name], servers, end)
+			err = m.compare(ctx, l, name, d, servers, end)
 		}
 		if own.killAll(); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -98,13 +110,13 @@ func (m *months) run(ctx context.Context, l *lab) error {
 	return nil
 }
 
-// start starts VictoriaMetrics, Quorate and perhaps a cluster, and returns a server of each.
+// start starts the peer, Quorate and perhaps a cluster, and returns a server of each.
 func (m *months) start(ctx context.Context, l *lab) ([]*server, error) {
-	peer, err := startLongVictoriaMetrics(ctx, l, m.VictoriaMetrics)
+	peer, err := m.startPeer(ctx, l)
 	if err != nil {
 		return nil, err
 	}
-	one, _, err := l.startQuorate(ctx, longRetention)
+	one, _, err := l.startQuorate(ctx, longRetention, anyPeerPort)
 	if err != nil || !m.Cluster {
 		return []*server{peer, one}, err
 	}
@@ -114,6 +126,21 @@ func (m *months) start(ctx context.Context, l *lab) ([]*server, error) {
 		return nil, err
 	}
 	return []*server{peer, one, three.nodes[0]}, nil
+}
+
+// startPeer starts VictoriaMetrics or the baseline.
+func (m *months) startPeer(ctx context.Context, l *lab) (*server, error) {
+	if l.baseline == "" {
+		return startLongVictoriaMetrics(ctx, l, m.VictoriaMetrics)
+	}
+	own := l.part("", baselineName)
+	own.quorate, own.port = l.baseline, l.port+2
+	if err := os.MkdirAll(own.dir, 0o700); err != nil {
+		return nil, err
+	}
+	s, _, err := own.startQuorate(ctx, longRetention, anyPeerPort)
+	l.running = append(l.running, own.running...)
+	return s, err
 }
 
 // startLongVictoriaMetrics starts one that keeps two years, and caches no results.
@@ -126,17 +153,21 @@ func startLongVictoriaMetrics(ctx context.Context, l *lab, binary string) (*serv
 
 // compare prints the table of a dataset.
 func (m *months) compare(ctx context.Context, l *lab, name string, d dataset, servers []*server, end time.Time) error {
-	l.printf("\n| %s: %d days, %d series at %v | ms: Quorate / VictoriaMetrics | times as fast | goal | ending now: ms | times as fast | three nodes: ms |\n|---|---|---|---|---|---|---|\n",
-		name, d.days, d.pods*podSeries, d.interval)
+	peer, asking := "VictoriaMetrics", turns{most: m.Runs}
+	if l.baseline != "" {
+		peer = baselineName
+	}
+	l.printf("\n| %s: %d days, %d series at %v | ms: Quorate / %s | times as fast | goal | ending now: ms | times as fast | three nodes: ms |\n|---|---|---|---|---|---|---|\n",
+		name, d.days, d.pods*podSeries, d.interval, peer)
 	for _, q := range longQueries {
 		if !strings.Contains(q.text, m.Only) {
 			continue
 		}
-		whole, err := medians(ctx, servers, q.path(d.days, end.Truncate(day)), m.Runs)
+		whole, err := asking.medians(ctx, servers, q.path(d.days, end.Truncate(day)))
 		if err != nil {
 			return err
 		}
-		now, err := medians(ctx, servers[:2], q.path(d.days, end), m.Runs)
+		now, err := asking.medians(ctx, servers[:2], q.path(d.days, end))
 		if err != nil {
 			return err
 		}
@@ -144,31 +175,7 @@ func (m *months) compare(ctx context.Context, l *lab, name string, d dataset, se
 		if len(whole) > 2 {
 			three = fmt.Sprintf("%.1f", whole[2])
 		}
-		l.printf("| `%s` | %.1f / %.1f | %.1f | %v | %.1f / %.1f | %.1f | %s |\n", q.text, whole[1], whole[0], whole[0]/whole[1], goal, now[1], now[0], now[0]/now[1], three)
+		l.printf("| `%s` | %.1f / %.1f | %.2f | %v | %.1f / %.1f | %.2f | %s |\n", q.text, whole[1], whole[0], whole[0]/whole[1], goal, now[1], now[0], now[0]/now[1], three)
 	}
 	return nil
-}
-
-// medians asks servers in turns, and returns the median time of each in ms.
-func medians(ctx context.Context, servers []*server, path string, runs int) ([]float64, error) {
-	took := make([][]float64, len(servers))
-	for range max(runs, 1) {
-		for i, s := range servers {
-			began := time.Now()
-			body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1"+path, nil)
-			took[i] = append(took[i], float64(time.Since(began).Microseconds())/1e3)
-			if err != nil {
-				return nil, err
-			}
-			if text := string(body); !strings.Contains(text, "job-") && !strings.Contains(text, "pod-") && !strings.Contains(text, `"values"`) {
-				return nil, fmt.Errorf("%s has no series for %s: %.200s", s.name, path, body)
-			}
-		}
-	}
-	medians := make([]float64, len(servers))
-	for i := range took {
-		slices.Sort(took[i])
-		medians[i] = took[i][len(took[i])/2]
-	}
-	return medians, nil
 }

@@ -40,7 +40,7 @@ func newRecorder(t *testing.T) (*recorder, *server) {
 		default:
 			r.queries = append(r.queries, req.URL.Query())
 		}
-		_, _ = io.WriteString(w, `{"job":"job-1"}`)
+		_, _ = io.WriteString(w, `{"data":{"result":[{}]}}`)
 	}))
 	t.Cleanup(s.Close)
 	return r, &server{http: s.URL, admin: s.URL}

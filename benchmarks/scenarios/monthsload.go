@@ -60,21 +60,21 @@ func writeToAll(ctx context.Context, series []prompb.TimeSeries, servers []*serv
 	message, err := (&prompb.WriteRequest{Timeseries: series}).Marshal()
 	body := s2.EncodeSnappy(nil, message)
 	for i := 0; i < len(servers) && err == nil; i++ {
-		err = servers[i].write(ctx, body)
+		err = remoteWrite(ctx, servers[i].http+"/api/v1/write", body)
 	}
 	return err
 }
 
-// write sends a request of remote write, again while the server asks for that.
-func (s *server) write(ctx context.Context, body []byte) error {
+// remoteWrite sends a request of remote write, again while the server asks for that.
+func remoteWrite(ctx context.Context, target string, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.http+"/api/v1/write", bytes.NewReader(body))
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, target, bytes.NewReader(body))
 		if err != nil {
 			return err
 		}
-		req.Header = http.Header{"Content-Type": {"application/x-protobuf"}, "Content-Encoding": {"snappy"}}
+		req.Header = http.Header{"Content-Type": {"application/x-protobuf"}, "Content-Encoding": {"snappy"}, "X-Prometheus-Remote-Write-Version": {"0.1.0"}}
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			return err
@@ -84,7 +84,7 @@ func (s *server) write(ctx context.Context, body []byte) error {
 			return err
 		}
 		if resp.StatusCode != http.StatusServiceUnavailable || waiting.For(ctx, 100*time.Millisecond) != nil {
-			return fmt.Errorf("%s answers a write with %s: %.512s", s.name, resp.Status, text)
+			return fmt.Errorf("%s answers a write with %s: %.512s", target, resp.Status, text)
 		}
 	}
 }

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"debug/buildinfo"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -33,6 +35,8 @@ type system struct {
 	// compact brings a day of samples into the files that keep them for long. It returns the bytes
 	// that one replica of a sample takes in them.
 	compact func(ctx context.Context, d *deployment, start time.Time, samples int) (float64, error)
+	// merge has it merge its files after a fast load, as it would have done in real time. It may be nil.
+	merge func(context.Context, *server) error
 }
 
 // systems are all that can be compared, in the order of the table.
@@ -47,6 +51,7 @@ func systems() []system {
 			// It keeps rows in a buffer for 2 s, and parts in memory for 5 s (-inmemoryDataFlushInterval).
 			name: "victoriametrics", title: "VictoriaMetrics", replicas: 1, lag: 8 * time.Second,
 			program: "victoria-metrics", build: []string{"vmagent/build.sh", "victoria-metrics"}, start: deployVictoriaMetrics, compact: compactVictoriaMetrics,
+			merge: settleVictoriaMetrics,
 		},
 		{name: "quorate-3", title: "Quorate ×3", replicas: 3, fsyncs: true, start: deployQuorateCluster, compact: compactQuorate},
 		{
@@ -62,6 +67,47 @@ func systems() []system {
 			program: "cortex", build: []string{"cortex/build.sh"}, start: deployCortex, compact: compactCortex,
 		},
 	}
+}
+
+// baselineName names another build of Quorate as a system.
+const baselineName = "baseline"
+
+// systemsNamed returns some systems, in the order of their names.
+func systemsNamed(names []string) (chosen []system, err error) {
+	all := append(systems(), system{name: baselineName, title: "Baseline", replicas: 1, fsyncs: true, start: deployQuorate, compact: compactQuorate})
+	var known []string
+	for _, s := range all {
+		known = append(known, s.name)
+	}
+	for _, name := range names {
+		i := slices.Index(known, name)
+		if i < 0 {
+			return nil, fmt.Errorf("--systems names %q: want some of %s", name, strings.Join(known, ", "))
+		}
+		chosen = append(chosen, all[i])
+	}
+	return chosen, nil
+}
+
+// builds are the options that say where the programs of peers come from.
+type builds struct {
+	Peers string `default:"bin/peers" placeholder:"DIR" help:"Where built peers are kept. Missing ones are built."`
+	Tools string `default:"tools" placeholder:"DIR" help:"The repository's scripts that build peers."`
+}
+
+// binary returns the program of a system.
+func (b builds) binary(ctx context.Context, l *lab, s system) (string, error) {
+	switch {
+	case s.unbuildable != "":
+		return "", errors.New(s.unbuildable)
+	case s.name == baselineName && l.baseline == "":
+		return "", errors.New("want --baseline, with another build of the server")
+	case s.name == baselineName:
+		return l.baseline, nil
+	case s.program == "":
+		return l.quorate, nil
+	}
+	return s.provide(ctx, b.Tools, b.Peers)
 }
 
 // provide returns a peer's binary in a directory. It builds the binary unless it is there.

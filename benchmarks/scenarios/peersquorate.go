@@ -6,8 +6,12 @@ import (
 	"time"
 )
 
-func deployQuorate(ctx context.Context, l *lab, _ string) (*deployment, error) {
-	s, _, err := l.startQuorate(ctx, "log: {level: warn}", "peer: {listen: '127.0.0.1:0'}")
+// anyPeerPort lets several single nodes run side by side.
+const anyPeerPort = "peer: {listen: '127.0.0.1:0'}"
+
+func deployQuorate(ctx context.Context, l *lab, binary string) (*deployment, error) {
+	l.quorate = binary
+	s, _, err := l.startQuorate(ctx, append([]string{"log: {level: warn}", anyPeerPort}, l.settings...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -15,7 +19,7 @@ func deployQuorate(ctx context.Context, l *lab, _ string) (*deployment, error) {
 }
 
 func deployQuorateCluster(ctx context.Context, l *lab, _ string) (*deployment, error) {
-	c, err := l.startCluster(ctx, 3)
+	c, err := l.startCluster(ctx, 3, l.settings...)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// turns asks servers one after the other, again and again. A machine whose speed changes then
+// affects all alike.
+type turns struct {
+	most int
+	// patience is the time after which three turns are enough. Zero means never.
+	patience time.Duration
+	// plain asks for answers without compression.
+	plain bool
+}
+
+// someResult matches an answer that is not empty.
+var someResult = regexp.MustCompile(`"(result|data)":\[\s*[^\]\s]`)
+
+// medians returns each server's median time for a path of Prometheus' API, in ms. An empty answer is an error.
+func (t turns) medians(ctx context.Context, servers []*server, path string) ([]float64, error) {
+	header := http.Header{}
+	if t.plain {
+		header.Set("Accept-Encoding", "identity")
+	}
+	return t.measure(len(servers), func(i int) (time.Duration, error) {
+		s, began := servers[i], time.Now()
+		body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1"+path, header)
+		took := time.Since(began)
+		if err == nil && !someResult.Match(body) {
+			err = fmt.Errorf("%s has no series for %s: %.200s", s.name, path, body)
+		}
+		return took, err
+	})
+}
+
+// measure returns the median of what ask returns for each server, in ms.
+func (t turns) measure(servers int, ask func(server int) (time.Duration, error)) ([]float64, error) {
+	took, began := make([][]time.Duration, servers), time.Now()
+	for turn := 0; turn < max(t.most, 1) && (turn < 3 || t.patience == 0 || time.Since(began) < t.patience); turn++ {
+		for i := range took {
+			d, err := ask(i)
+			if err != nil {
+				return nil, err
+			}
+			took[i] = append(took[i], d)
+		}
+	}
+	medians := make([]float64, servers)
+	for i := range took {
+		slices.Sort(took[i])
+		medians[i] = inMillis(took[i][len(took[i])/2])
+	}
+	return medians, nil
+}
