@@ -48,6 +48,8 @@ var longQueries = []longQuery{
 	{`/series?match[]=up`, 1, 1, 1, 1},
 	{`/label/pod/values?`, 1, 1, 1, 1},
 	{`/label/job/values?match[]=up`, 1, 1, 1, 1},
+	{`/series?match[]=up&nocache=1`, 1, 1, 1, 1},
+	{`/label/pod/values?nocache=1`, 1, 1, 1, 1},
 }
 
 // path returns the request of a query over some days before a time.
