@@ -2,7 +2,6 @@ package block
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -34,6 +33,7 @@ type indexReader struct {
 	values []*valuesPage // by name
 	series blobFinder
 	shapes *shapesPage
+	named  []int    // the positions of its names, which the next series mostly has too
 	pairs  []uint32 // scratch
 	runs   []uint64 // scratch
 }
@@ -118,88 +118,6 @@ func (r *indexReader) LabelValues(ctx context.Context, name string, hints *stora
 	return values, nil
 }
 
-func (r *indexReader) labelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers []*labels.Matcher) ([]string, error) {
-	n := r.name(name)
-	if n == nil {
-		return nil, nil
-	}
-	limit := int(n.values)
-	if hints != nil && hints.Limit > 0 {
-		limit = min(limit, hints.Limit)
-	}
-	others := slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name != name })
-	matching := matchingValues{r: r, matchers: matchers}
-	var values []string
-	var failed error
-	err := r.eachValue(ctx, n, func(value string, number, _ uint32) bool {
-		switch {
-		case slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == name && !m.Matches(value) }):
-		case !others:
-			values = append(values, value)
-		case matching.add(value, number):
-			values, failed = matching.appendTo(ctx, values)
-		}
-		return failed == nil && len(values) < limit
-	})
-	if err == nil && failed == nil {
-		values, failed = matching.appendTo(ctx, values)
-	}
-	return values[:min(limit, len(values))], errors.Join(err, failed)
-}
-
-// valuesAtOnce is the number of label values whose lists of series are open at a time.
-const valuesAtOnce = 4096
-
-// matchingValues finds the values that matching series have, a batch at a time.
-type matchingValues struct {
-	r        *indexReader
-	matchers []*labels.Matcher
-	// selected are the matching series, once a full batch has needed them.
-	selected []storage.SeriesRef
-	expanded bool
-
-	values     []string
-	candidates []index.Postings
-}
-
-// add adds a value to the batch, and reports whether that is full.
-func (m *matchingValues) add(value string, number uint32) bool {
-	m.values, m.candidates = append(m.values, value), append(m.candidates, m.r.t.postings(number))
-	return len(m.values) == valuesAtOnce
-}
-
-// appendTo appends the values of the batch that matching series have, and empties the batch.
-func (m *matchingValues) appendTo(ctx context.Context, dst []string) ([]string, error) {
-	if len(m.values) == 0 {
-		return dst, nil
-	}
-	selected, err := m.selection(ctx)
-	if err != nil {
-		return nil, err
-	}
-	found, err := index.FindIntersectingPostings(selected, m.candidates)
-	slices.Sort(found)
-	for _, at := range found {
-		dst = append(dst, strings.Clone(m.values[at])) // or a few values would keep all pages
-	}
-	m.values, m.candidates = m.values[:0], m.candidates[:0]
-	return dst, err
-}
-
-func (m *matchingValues) selection(ctx context.Context) (index.Postings, error) {
-	if !m.expanded {
-		selected, err := tsdb.PostingsForMatchers(ctx, m.r, slices.Clone(m.matchers)...)
-		if err != nil || len(m.values) < valuesAtOnce { // the only batch
-			return selected, err
-		}
-		if m.selected, err = index.ExpandPostings(selected); err != nil {
-			return nil, err
-		}
-		m.expanded = true
-	}
-	return index.NewListPostings(m.selected), nil
-}
-
 // LabelNames returns the label names of the series that match, in order.
 func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matcher) ([]string, error) {
 	if len(matchers) > 0 {
@@ -278,10 +196,14 @@ func (r *indexReader) visitLocked(number uint32, visit func(name int, number uin
 		return nil, r.damaged(number, "labels")
 	}
 	name := 0
-	for _, p := range r.pairs {
+	for i, p := range r.pairs {
 		// Pairs are in ascending order, and so are names.
-		left := r.names[name:]
-		name += sort.Search(len(left), func(i int) bool { return left[i].first+left[i].values > p })
+		if left := r.names[name:]; i < len(r.named) && p-r.names[r.named[i]].first < r.names[r.named[i]].values {
+			name = r.named[i]
+		} else {
+			name += sort.Search(len(left), func(i int) bool { return left[i].first+left[i].values > p })
+			r.named = append(r.named[:i], name)
+		}
 		if err := visit(name, r.t.entry.firstPair+p); err != nil {
 			return nil, err
 		}

@@ -23,11 +23,14 @@ func (r *indexReader) Postings(ctx context.Context, name string, values ...strin
 	}
 	var numbers []uint32
 	for _, value := range values {
-		number, ok, err := r.t.f.findValue(r.t.cache, r.t.entry.firstPair+n.first, n.values, value)
+		number, series, err := r.t.f.findValue(r.t.cache, r.t.entry.firstPair+n.first, n.values, value)
 		if err != nil {
 			return nil, fmt.Errorf("postings of %s=%q: %w", name, value, err)
 		}
-		if ok {
+		if series == r.t.entry.series { // as for the name of a cluster
+			return r.t.allPostings(), nil
+		}
+		if series > 0 {
 			numbers = append(numbers, number)
 		}
 	}
@@ -69,8 +72,9 @@ func (t *CanonicalTenant) allPostings() index.Postings {
 
 // postings returns the series of a pair, given by its number in the block.
 func (t *CanonicalTenant) postings(number uint32) *postings {
-	page, err := t.f.find(pagePostings, uint64(number))
-	return &postings{t: t, number: number, page: page, err: err}
+	l := &postings{t: t}
+	l.turnTo(number)
+	return l
 }
 
 // union returns the series that have one of the pairs. Several lists are merged into a
@@ -84,20 +88,21 @@ func (t *CanonicalTenant) union(ctx context.Context, numbers []uint32) index.Pos
 	case 1:
 		return t.postings(numbers[0])
 	}
-	set := &bitPostings{words: make([]uint64, (t.entry.series+63)/64)}
+	set, l := newBitmap(t.entry.series), postings{t: t}
 	for i, number := range numbers {
 		if i%checkContextEvery == 0 && ctx.Err() != nil {
 			return index.ErrPostings(ctx.Err())
 		}
-		if err := t.postings(number).each(func(list []uint32) {
+		l.turnTo(number)
+		if err := l.each(func(list []uint32) {
 			for _, n := range list {
-				set.words[n/64] |= 1 << (n % 64)
+				set.add(n)
 			}
 		}); err != nil {
 			return index.ErrPostings(err)
 		}
 	}
-	return set
+	return &bitPostings{words: set}
 }
 
 // refOf returns the ref of a series at a position among the tenant's series. It is one
@@ -116,6 +121,17 @@ type postings struct {
 	buffer []uint32
 	cur    storage.SeriesRef
 	err    error
+}
+
+// turnTo begins the list of a pair. It keeps the buffer, and the page if the list begins there.
+func (l *postings) turnTo(number uint32) {
+	l.number, l.list, l.cur = number, nil, 0
+	if p := l.p; p != nil && p.rows[0].number < number && number <= p.rows[len(p.rows)-1].number {
+		l.row = p.find(number)
+		return
+	}
+	l.p = nil
+	l.page, l.err = l.t.f.find(pagePostings, uint64(number))
 }
 
 // nextPiece decodes the next piece that contains a number at or after least.

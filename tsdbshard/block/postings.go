@@ -3,6 +3,7 @@ package block
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 
 	"github.com/quorate/quorate/internal/base/cursor"
 )
@@ -104,7 +105,7 @@ func appendPieceNumbers(dst []uint32, piece []byte) ([]uint32, error) {
 	h := readPieceHead(&c)
 	from := len(dst)
 	if !c.Bad {
-		dst = append(dst, h.first)
+		dst = append(slices.Grow(dst, h.count), h.first)
 		switch h.encoding {
 		case postingsDeltas:
 			dst = readDeltas(&c, dst, h)

@@ -133,9 +133,9 @@ func pairNumbers(t *testing.T, r *indexReader, name string, values ...string) (n
 	t.Helper()
 	n := r.name(name)
 	for _, v := range values {
-		number, ok, err := r.t.f.findValue(r.t.cache, r.t.entry.firstPair+n.first, n.values, v)
+		number, series, err := r.t.f.findValue(r.t.cache, r.t.entry.firstPair+n.first, n.values, v)
 		require.NoError(t, err)
-		require.True(t, ok)
+		require.Positive(t, series)
 		numbers = append(numbers, number)
 	}
 	return numbers

@@ -144,11 +144,11 @@ func (f *file) valuesPageOf(c *Cache, number uint32) (*valuesPage, error) {
 }
 
 // findValue returns the number, within the block, of the pair with a value. It searches
-// the n pairs of a name, which start at first.
-func (f *file) findValue(c *Cache, first, n uint32, value string) (number uint32, ok bool, err error) {
+// the n pairs of a name, which start at first. series is how many have the pair, and 0 if there is none.
+func (f *file) findValue(c *Cache, first, n uint32, value string) (number, series uint32, err error) {
 	from, err := f.find(pageValues, uint64(first))
 	if err != nil {
-		return 0, false, err
+		return 0, 0, err
 	}
 	// Later pages start inside the name, so their keys belong to it.
 	more := sort.Search(f.count(pageValues)-from-1, func(i int) bool {
@@ -157,18 +157,18 @@ func (f *file) findValue(c *Cache, first, n uint32, value string) (number uint32
 		return failed != nil || e.first >= uint64(first+n) || e.key > value
 	})
 	if err != nil {
-		return 0, false, err
+		return 0, 0, err
 	}
 	p, err := f.valuesPage(c, from+more)
 	if err != nil {
-		return 0, false, err
+		return 0, 0, err
 	}
 	lo, hi := max(p.first, first), min(uint64(p.first)+uint64(len(p.ends)), uint64(first)+uint64(n))
 	at := lo + uint32(sort.Search(int(hi)-int(lo), func(i int) bool { return p.value(int(lo-p.first)+i) >= value }))
 	if uint64(at) >= hi || p.value(int(at-p.first)) != value {
-		return 0, false, nil
+		return 0, 0, nil
 	}
-	return at, true, nil
+	return at, p.series[at-p.first], nil
 }
 
 // eachValue calls visit with the values of the n pairs from first on, until visit

@@ -150,13 +150,13 @@ func (t *tenantVerifier) values(e tenantEntry) error {
 		last, some := "", false
 		var failed error
 		err := f.eachValue(t.cursor.cache, e.firstPair+n.first, n.values, func(number uint32, value string, series uint32) bool {
-			found, ok, err := f.findValue(t.cursor.cache, e.firstPair+n.first, n.values, value)
+			found, having, err := f.findValue(t.cursor.cache, e.firstPair+n.first, n.values, value)
 			switch {
 			case err != nil:
 				failed = err
 			case value == "" || some && value <= last || series != t.counts[number-e.firstPair] || series == 0:
 				failed = fmt.Errorf("%w: value %q of %q after %q has %d series, found %d", ErrDamaged, value, n.name, last, series, t.counts[number-e.firstPair])
-			case !ok || found != number:
+			case having == 0 || found != number:
 				failed = fmt.Errorf("%w: value %q of %q is pair %d, but is found as %d", ErrDamaged, value, n.name, number, found)
 			default:
 				failed = t.v.stop()
