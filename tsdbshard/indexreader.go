@@ -132,6 +132,7 @@ func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints 
 	if err != nil {
 		return nil, err
 	}
+	first.values = slices.Grow(first.values, min(len(ids), first.limit))
 	for _, id := range ids {
 		first.add(r.tv.view.value(id))
 	}
@@ -141,13 +142,13 @@ func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints 
 // matchingValues returns the labels of a name that the matching series have.
 func (r *indexReader) matchingValues(ctx context.Context, name string, matchers []*labels.Matcher) ([]uint32, error) {
 	list := r.values(name)
-	ids := list.appendAll(make([]uint32, 0, list.count()))
 	if len(matchers) == 0 {
-		return ids, nil
+		return list.appendAll(make([]uint32, 0, list.count())), nil
 	}
 	selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
+	var ids []uint32
 	if err == nil {
-		ids, err = r.valuesOf(ctx, selected, ids, name)
+		ids, err = r.valuesOf(ctx, selected, &list, name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("values of label %q: %w", name, err)
@@ -171,21 +172,22 @@ func (r *indexReader) LabelValues(ctx context.Context, name string, hints *stora
 	return values, nil
 }
 
-// valuesOf returns the labels among all, which belong to one name, that the selected
+// valuesOf returns the labels of a list, which belong to one name, that the selected
 // series have. The lists of a few labels are intersected with the selection, which
 // stops at the first common series. For many labels, either the labels of each series
 // are read or, if there are more series than labels, the lists are searched.
-func (r *indexReader) valuesOf(ctx context.Context, selected index.Postings, all []uint32, name string) ([]uint32, error) {
-	if len(all) <= listsAtOnce {
-		return r.intersecting(selected, all)
+func (r *indexReader) valuesOf(ctx context.Context, selected index.Postings, list *idList, name string) ([]uint32, error) {
+	count := list.count()
+	if count <= listsAtOnce {
+		return r.intersecting(selected, list.appendAll(make([]uint32, 0, count)))
 	}
 	refs, err := r.expand(selected, nil)
 	if err != nil {
 		return nil, err
 	}
 	v := r.tv.view
-	found := make([]uint32, 0, min(len(refs), len(all)))
-	if len(refs) < len(all) {
+	found := make([]uint32, 0, min(len(refs), count))
+	if len(refs) < count {
 		for i, ref := range refs {
 			if i%checkContextEvery == 0 && ctx.Err() != nil {
 				return nil, ctx.Err()
@@ -201,17 +203,16 @@ func (r *indexReader) valuesOf(ctx context.Context, selected index.Postings, all
 		slices.Sort(found)
 		return slices.Compact(found), nil
 	}
+	all := list.appendAll(make([]uint32, 0, count))
 	set := union{words: make([]uint64, v.next/64+1)}
 	for _, ref := range refs {
-		set.addRun(ref, ref+1)
+		set.words[ref>>6] |= 1 << (ref & 63)
 	}
 	err = r.lists(all, func(i int, l *idList) error {
 		for c := l.runs(); c.next(); {
-			for ref := c.start; ref < c.end; ref++ {
-				if set.words[ref>>6]&(1<<(ref&63)) != 0 {
-					found = append(found, all[i])
-					return ctx.Err()
-				}
+			if set.meetsRun(c.start, c.end) {
+				found = append(found, all[i])
+				break
 			}
 		}
 		return ctx.Err()

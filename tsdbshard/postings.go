@@ -186,6 +186,16 @@ func (u *union) addRun(start, end uint32) {
 	}
 }
 
+// meetsRun reports whether a union of bits has a ref from start on and before end.
+func (u *union) meetsRun(start, end uint32) bool {
+	for ref := start; ref < end; ref += min(64-ref&63, end-ref) {
+		if later := u.words[ref>>6] >> (ref & 63); later != 0 {
+			return uint32(bits.TrailingZeros64(later)) < end-ref
+		}
+	}
+	return false
+}
+
 func (u *union) postings() index.Postings {
 	if u.words != nil {
 		return &bitList{words: u.words}
