@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 const (
@@ -39,7 +40,7 @@ func (a *API) withLabelLists(next http.HandlerFunc) http.HandlerFunc {
 		tenant, own := limitsOf(r.Context())
 		lists := &labelLists{room: &share{of: a.memory, tenant: tenant, limits: own}}
 		defer lists.room.release()
-		next(w, r.WithContext(context.WithValue(r.Context(), labelListsKey{}, lists)))
+		next(w, r.WithContext(context.WithValue(queryctx.ForLists(r.Context()), labelListsKey{}, lists)))
 	}
 }
 

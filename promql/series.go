@@ -33,7 +33,7 @@ func (a *API) serveSeries(w http.ResponseWriter, r *http.Request) {
 		hints.Limit = limit + 1 // one more, to detect that there are more
 	}
 	l := list{w: w, limit: limit}
-	warnings, err := q.List(queryctx.Streamed(r.Context()), hints, request.selectors, l.send)
+	warnings, err := q.List(queryctx.Streamed(queryctx.ForLists(r.Context())), hints, request.selectors, l.send)
 	switch {
 	case errors.Is(err, errEnough):
 		warnings = annotations.New().Merge(warnings)

@@ -60,7 +60,9 @@ type Reads struct {
 // Reads returns the reads at one consistency.
 func (r *Router) Reads(c quorate.Consistency) Reads { return Reads{router: r, consistency: c} }
 
-func (r Reads) by(tenant quorate.TenantID) reading { return reading{tenant, r.consistency} }
+func (r Reads) by(tenant quorate.TenantID) reading {
+	return reading{tenant: tenant, consistency: r.consistency}
+}
 
 // Querier returns a querier over a tenant's samples in the closed range [mint, maxt]
 // (ms). It pins one view of each ReplicaSet that the range needs. Unless the read is

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -47,6 +48,8 @@ type pinned struct {
 	warnings annotations.Annotations
 	// partial reports that shards are left out.
 	partial bool
+	// files promises that all sealed sets are read from their files.
+	files bool
 	// remoteBytes is how many bytes the query may still receive from other nodes.
 	remoteBytes atomic.Int64
 
@@ -89,6 +92,15 @@ func (p *pinned) release() {
 type reading struct {
 	tenant      quorate.TenantID
 	consistency quorate.Consistency
+
+	// The rest is for a query that pins its shards in several parts.
+
+	// narrow returns the shards to pin. Each attempt calls it. Nil pins all.
+	narrow func(*metasvc.Map, []shardPlan) []shardPlan
+	// files makes the first attempt insist on the files of sealed sets.
+	files bool
+	// remoteBytes is that of the first part, or nil.
+	remoteBytes *atomic.Int64
 }
 
 // pin takes a view of every set that may have the tenant's samples in the range, all
@@ -104,7 +116,7 @@ func (r *Router) pin(ctx context.Context, of reading, mint, maxt int64) (*pinned
 	err := retry(opening, func(opening context.Context) error {
 		attempt := &pinning{router: r, life: ctx, of: of, partial: best.partial}
 		err := attempt.pin(opening, mint, maxt)
-		best = best.or(attempt)
+		best, of.files = best.or(attempt), false
 		return err
 	})
 	if err == nil || best.partial && ctx.Err() == nil && best.leaveOut() {
@@ -149,7 +161,11 @@ func (r *Router) shardsFor(record *metasvc.Tenant, m *metasvc.Map, mint, maxt in
 			to = min(to, history[i+1].From-1)
 		}
 		oldest := r.oldest(record, m.Policy(h.Policy))
-		for _, b := range m.BucketsToRead(h.Policy, from, to) {
+		buckets := m.BucketsToRead(h.Policy, from, to)
+		if len(buckets) > 0 {
+			shards = slices.Grow(shards, len(buckets)*len(buckets[0].Sets))
+		}
+		for _, b := range buckets {
 			if b.State != metasvc.BucketOpen && (r.peers == nil || b.State != metasvc.BucketPlanned) {
 				continue
 			}

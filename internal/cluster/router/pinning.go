@@ -57,7 +57,10 @@ func (p *pinning) pin(ctx context.Context, mint, maxt int64) error {
 	plan := slices.DeleteFunc(found.shards, func(s shardPlan) bool {
 		return max(mint, s.oldest) >= s.base.ReadRange().End
 	})
-	p.m, p.result = found.m, &pinned{shards: make([]pinnedShard, len(plan))}
+	if p.of.narrow != nil {
+		plan = p.of.narrow(found.m, plan)
+	}
+	p.m, p.result = found.m, &pinned{shards: make([]pinnedShard, len(plan)), files: p.of.files}
 	p.result.remoteBytes.Store(r.remoteBytes.Load())
 	if queryctx.IsStreamed(ctx) {
 		p.result.remoteBytes.Store(math.MaxInt64)
@@ -94,7 +97,7 @@ func (p *pinning) want(set *metasvc.ReplicaSet, into *layer, late bool) {
 	case set.State == metasvc.ReplicaSetSealed:
 		w.deletions = p.m.DeletionsOf(set.ID)
 		w.mode = pinSealed
-		if set.Base != 0 || len(w.deletions) > 0 {
+		if set.Base != 0 || len(w.deletions) > 0 || p.of.files {
 			// A replica that is still open shows neither the samples of the base under
 			// an overlay, which the file has too, nor later deletions.
 			w.mode = pinFile

@@ -3,11 +3,9 @@ package router
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/util/annotations"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
@@ -123,49 +121,4 @@ func (e *evaluation) prefetchTasks(ctx context.Context, tasks []*evaluationTask)
 // isCold reports whether a shard may be read from an archive, here or on another node.
 func (p *pinned) isCold() bool {
 	return slices.ContainsFunc(p.shards, func(s pinnedShard) bool { return s.cold })
-}
-
-// coldLabels returns the sorted union of a list from each shard. Prometheus' merge would ask one
-// shard after the other.
-func (q *querier) coldLabels(hints *storage.LabelHints, list labelLister) ([]string, annotations.Annotations, error) {
-	var mu sync.Mutex
-	var union []string
-	var warnings annotations.Annotations
-	var all errgroup.Group
-	all.SetLimit(coldAtOnce)
-	for i := range q.pinned.shards {
-		all.Go(func() (err error) {
-			defer workers.Recover(&err)
-			shard, err := q.pinned.shards[i].querier(q.tenant, q.mint, q.maxt)
-			if err != nil {
-				return err
-			}
-			defer shard.Close() //nolint:errcheck // nothing is left to be read
-			some, more, err := list(shard)
-			mu.Lock()
-			defer mu.Unlock()
-			warnings.Merge(more)
-			if union = mergeSorted(union, some); hints != nil && hints.Limit > 0 {
-				union = union[:min(len(union), hints.Limit)]
-			}
-			return err
-		})
-	}
-	err := all.Wait()
-	return union, warnings.Merge(q.pinned.warnings), err
-}
-
-// mergeSorted returns the union of two sorted lists.
-func mergeSorted(a, b []string) []string {
-	union := make([]string, 0, max(len(a), len(b)))
-	for len(a) > 0 && len(b) > 0 {
-		least := min(a[0], b[0])
-		if union = append(union, least); a[0] == least {
-			a = a[1:]
-		}
-		if b[0] == least {
-			b = b[1:]
-		}
-	}
-	return append(append(union, a...), b...)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -12,9 +11,22 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 func (r *Router) querier(ctx context.Context, of reading, mint, maxt int64) (storage.Querier, error) {
+	// A partial answer must know at once what it leaves out.
+	if queryctx.IsForLists(ctx) && r.results.IsUsed(ctx) && !queryctx.MayBePartial(ctx) {
+		return r.listQuerier(ctx, of, mint, maxt)
+	}
+	q, err := r.pinnedQuerier(ctx, of, mint, maxt)
+	if err != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+func (r *Router) pinnedQuerier(ctx context.Context, of reading, mint, maxt int64) (*querier, error) {
 	pinned, err := r.pin(ctx, of, mint, maxt)
 	if err != nil {
 		return nil, err
@@ -139,35 +151,6 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 		return set
 	}
 	return warned{set, q.pinned.warnings}
-}
-
-// LabelValues returns the values of a label over the series that match.
-func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	return q.labels(hints, func(from storage.Querier) ([]string, annotations.Annotations, error) {
-		return from.LabelValues(ctx, name, hints, slices.Clone(matchers)...)
-	})
-}
-
-// LabelNames returns the label names of the series that match.
-func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	return q.labels(hints, func(from storage.Querier) ([]string, annotations.Annotations, error) {
-		return from.LabelNames(ctx, hints, slices.Clone(matchers)...)
-	})
-}
-
-// labelLister lists the names or the values of labels in a querier.
-type labelLister func(storage.Querier) ([]string, annotations.Annotations, error)
-
-func (q *querier) labels(hints *storage.LabelHints, list labelLister) ([]string, annotations.Annotations, error) {
-	if q.pinned.isCold() {
-		return q.coldLabels(hints, list)
-	}
-	shards, err := q.shards()
-	if err != nil {
-		return nil, nil, err
-	}
-	found, warnings, err := list(shards)
-	return found, warnings.Merge(q.pinned.warnings), err
 }
 
 // Close closes the queriers, then releases the views.

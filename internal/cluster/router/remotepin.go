@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,7 +84,7 @@ func (p *pinning) askForViews(ctx, life context.Context, cancel context.CancelCa
 			continue
 		}
 		views++
-		w.take(&remoteLayer{router: p.router, node: node, set: w.set, view: a.View, left: &p.result.remoteBytes}, node, a.Lag)
+		w.take(&remoteLayer{router: p.router, node: node, set: w.set, view: a.View, left: cmp.Or(p.of.remoteBytes, &p.result.remoteBytes)}, node, a.Lag)
 	}
 	p.router.peerNotes.answered(node, true)
 	if !timer.Stop() || !opening() {

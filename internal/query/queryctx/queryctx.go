@@ -12,6 +12,7 @@ const (
 	withoutCache key = iota
 	partially
 	streamed
+	forLists
 )
 
 func with(ctx context.Context, k key) context.Context { return context.WithValue(ctx, k, true) }
@@ -31,6 +32,12 @@ func Partially(ctx context.Context) context.Context { return with(ctx, partially
 
 // MayBePartial reports whether a context comes from Partially.
 func MayBePartial(ctx context.Context) bool { return has(ctx, partially) }
+
+// ForLists returns a context whose queriers mainly list labels or series.
+func ForLists(ctx context.Context) context.Context { return with(ctx, forLists) }
+
+// IsForLists reports whether a context comes from ForLists.
+func IsForLists(ctx context.Context) bool { return has(ctx, forLists) }
 
 // Streamed returns a context whose reader holds one series at a time. So there is no limit on
 // what it receives from other nodes.

@@ -119,6 +119,9 @@ func (c *Cache) makeRoom() {
 func (x *extent) size(key string) int64 {
 	const each = 128 // per row, without labels and values
 	bytes := int64(2*len(key)+len(x.result.Filled)) + each
+	for _, text := range x.list {
+		bytes += ListedBytes(text)
+	}
 	for _, states := range x.result.States {
 		bytes += each + int64(cap(states))
 	}

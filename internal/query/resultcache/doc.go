@@ -6,4 +6,6 @@
 // cached step is used only while no sample of its window has changed (PROTOCOL 26). The
 // pinned view of the set reports that from records that Apply keeps, so it does not
 // depend on clocks or other nodes.
+//
+// It also keeps the lists of labels and series that the router has read from sealed sets.
 package resultcache

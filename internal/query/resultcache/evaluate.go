@@ -74,7 +74,8 @@ type extent struct {
 	// widest is the maximum number of steps that a query has asked for.
 	widest int64
 	result *kernel.Result
-	bytes  int64 // of memory, set by Cache.put
+	list   []string // in place of a result: see KeepList
+	bytes  int64    // of memory, set by Cache.put
 }
 
 // hidden returns the time range of a plan that retention hides.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
-	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 // mostSlices is the number of slices up to which states are cached.
@@ -19,7 +18,7 @@ const mostSlices = 64
 // that has moved needs only its first and its last day.
 func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, error) {
 	whole, run := e.Plan, e.Run
-	if c.isOff() || queryctx.IsWithoutCache(ctx) {
+	if !c.IsUsed(ctx) {
 		return run(whole)
 	}
 	key, states := c.statesOf(&e)
