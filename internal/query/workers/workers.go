@@ -11,12 +11,12 @@ import (
 
 // Pool has the processors that the queries of a process may use. Each is lent for a
 // short piece of work, in the order of the requests, so that a short query does not
-// wait for the end of a long one. A goroutine that holds a worker must not wait for
-// anything else.
+// wait for the end of a long one. A loan ends by itself, so a goroutine that waits for a disk
+// or an archive keeps no other from the processor.
 type Pool struct {
 	always chan struct{} // holds those that are lent
-	// spare is the last worker. It is not lent while samples are written, because a
-	// write passes from thread to thread, and would wait for a core each time.
+	// spare is the last worker. Background work does not get it while samples are written,
+	// because a write passes from thread to thread, and would wait for a core each time.
 	spare     chan struct{}
 	lastWrite atomic.Int64 // ns since the pool was made
 	made      time.Time
@@ -24,8 +24,14 @@ type Pool struct {
 	evaluating atomic.Int64
 }
 
-// busyFor is how long after a write the spare worker stays free.
-const busyFor = time.Second
+const (
+	// busyFor is how long after a write background work leaves the spare worker alone.
+	busyFor = time.Second
+	// loan is for how long a block keeps its worker. Few blocks compute for so long. The others
+	// wait for a read, their own or another query's, and then finish without a worker. To give the
+	// worker back before each read would cost more than a read from the page cache.
+	loan = 5 * time.Millisecond
+)
 
 // New returns a pool of n workers, one for each core that queries may use.
 func New(n int) *Pool {
@@ -44,12 +50,12 @@ func (p *Pool) NoteWrite() { p.lastWrite.Store(int64(time.Since(p.made))) }
 func (p *Pool) size() int { return cap(p.always) + cap(p.spare) }
 
 // take takes a worker. It must be returned to the channel that it came from.
-func (p *Pool) take(ctx context.Context) (from chan struct{}, err error) {
+func (p *Pool) take(ctx context.Context, background bool) (from chan struct{}, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	spare := p.spare
-	if int64(time.Since(p.made))-p.lastWrite.Load() < int64(busyFor) {
+	if background && int64(time.Since(p.made))-p.lastWrite.Load() < int64(busyFor) {
 		spare = nil
 	}
 	select {
@@ -94,11 +100,16 @@ func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(blo
 
 // oneBlock makes a worker evaluate the next block.
 func oneBlock[R any](ctx context.Context, p *Pool, take func() (int, bool), evaluate func(int) (R, error), q *inOrder[R]) error {
-	from, err := p.take(ctx)
+	from, err := p.take(ctx, false)
 	if err != nil {
 		return err
 	}
-	defer func() { <-from }()
+	overdue := time.AfterFunc(loan, func() { <-from })
+	defer func() {
+		if overdue.Stop() {
+			<-from
+		}
+	}()
 	block, ok := take()
 	if !ok {
 		return nil

@@ -42,68 +42,75 @@ func TestResultsComeInTheOrderOfTheirBlocks(t *testing.T) {
 }
 
 func TestCanceledEvaluationsKeepNoWorker(t *testing.T) {
-	w := New(2)
-	for n := range 200 {
-		ctx, cancel := context.WithCancel(t.Context())
-		err := InBlocks(ctx, w, 20, func() (func(int) (int, error), error) {
-			return func(block int) (int, error) {
-				if block == n%20 {
-					cancel()
-				}
-				return block, nil
-			}, nil
-		}, func(int) error { return nil })
-		cancel()
-		if err != nil {
-			require.ErrorIs(t, err, context.Canceled)
+	synctest.Test(t, func(t *testing.T) {
+		w := New(2)
+		for n := range 200 {
+			ctx, cancel := context.WithCancel(t.Context())
+			err := InBlocks(ctx, w, 20, func() (func(int) (int, error), error) {
+				return func(block int) (int, error) {
+					if block == n%20 {
+						cancel()
+					}
+					return block, nil
+				}, nil
+			}, func(int) error { return nil })
+			cancel()
+			if err != nil {
+				require.ErrorIs(t, err, context.Canceled)
+			}
+			require.Zero(t, len(w.always)+len(w.spare), "workers that nobody has given back")
 		}
-		require.Zero(t, len(w.always)+len(w.spare), "workers that nobody has given back")
-	}
+	})
 }
 
 func TestACanceledEvaluationEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	w := New(1)
-	_, err := w.take(ctx) // and never given back
+	_, err := w.take(ctx, false) // and never given back
 	require.NoError(t, err)
 	cancel()
 	err = InBlocks(ctx, w, 1, func() (func(int) (int, error), error) { return nil, nil }, func(int) error { return nil })
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-func TestTheLastWorkerStaysFreeWhileSamplesAreWritten(t *testing.T) {
+func TestQueriesGetAllWorkersWhileSamplesAreWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(3)
-		most := func() int {
-			var now, most atomic.Int64
-			err := InBlocks(t.Context(), p, 30, func() (func(int) (int, error), error) {
-				return func(int) (int, error) {
-					if n := now.Add(1); n > most.Load() {
-						most.Store(n)
-					}
-					<-time.NewTimer(time.Millisecond).C
-					now.Add(-1)
-					return 0, nil
-				}, nil
-			}, func(int) error { return nil })
-			require.NoError(t, err)
-			return int(most.Load())
-		}
-		require.Equal(t, 3, most())
 		p.NoteWrite()
-		require.Equal(t, 2, most())
-		<-time.NewTimer(busyFor).C
-		require.Equal(t, 3, most())
+		began := time.Now()
+		require.NoError(t, blocksOf(t, p, 30, time.Millisecond))
+		require.Equal(t, 10*time.Millisecond, time.Since(began))
 	})
 }
 
 func TestAPanicEndsTheEvaluationAlone(t *testing.T) {
-	p := New(2)
-	err := InBlocks(t.Context(), p, 9, func() (func(int) (int, error), error) {
-		return func(n int) (int, error) { return []int{1, 2, 3}[n], nil }, nil
-	}, func(int) error { return nil })
-	var panicked *PanicError
-	require.ErrorAs(t, err, &panicked)
-	require.Contains(t, string(panicked.Stack), "workers_test.go")
-	require.Zero(t, len(p.always)+len(p.spare), "workers that nobody has given back")
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2)
+		err := InBlocks(t.Context(), p, 9, func() (func(int) (int, error), error) {
+			return func(n int) (int, error) { return []int{1, 2, 3}[n], nil }, nil
+		}, func(int) error { return nil })
+		var panicked *PanicError
+		require.ErrorAs(t, err, &panicked)
+		require.Contains(t, string(panicked.Stack), "workers_test.go")
+		require.Zero(t, len(p.always)+len(p.spare), "workers that nobody has given back")
+	})
+}
+
+// blocksOf evaluates blocks that take some time by the clock of a bubble.
+func blocksOf(t *testing.T, p *Pool, n int, each time.Duration) error {
+	t.Helper()
+	evaluate := func(int) (time.Time, error) { return <-time.NewTimer(each).C, nil }
+	return InBlocks(t.Context(), p, n, func() (func(int) (time.Time, error), error) { return evaluate, nil }, func(time.Time) error { return nil })
+}
+
+func TestBlocksThatWaitForAReadKeepNoWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, began, cold := New(2), time.Now(), make(chan error)
+		go func() { cold <- blocksOf(t, p, 4, time.Minute) }()
+		synctest.Wait()
+		require.NoError(t, blocksOf(t, p, 2, time.Millisecond))
+		require.Equal(t, loan+time.Millisecond, time.Since(began))
+		require.NoError(t, <-cold)
+		require.Zero(t, len(p.always)+len(p.spare))
+	})
 }

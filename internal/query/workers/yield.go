@@ -50,7 +50,7 @@ func (y *yielding) awaitTurn() {
 	if p := y.pool; p.evaluating.Load() > 0 && len(p.always) == cap(p.always) {
 		_ = waiting.For(ctx, patience-turn) // take returns its error
 	}
-	from, err := y.pool.take(ctx)
+	from, err := y.pool.take(ctx, true)
 	y.hasTurn.Store(true)
 	time.AfterFunc(turn, func() {
 		y.hasTurn.Store(false)

@@ -44,7 +44,7 @@ func TestBackgroundWorkLeavesACoreToWrites(t *testing.T) {
 func TestQueriesDoNotStarveBackgroundWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(1)
-		_, err := p.take(t.Context())
+		_, err := p.take(t.Context(), false)
 		require.NoError(t, err)
 		require.InDelta(t, 4, inBackground(t, p, 1, func() {}).Seconds(), 0.4)
 	})
@@ -53,7 +53,7 @@ func TestQueriesDoNotStarveBackgroundWork(t *testing.T) {
 func TestAQueryKeepsMostOfAWorkerBesideBackgroundWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const block = turn / 10
-		p, began := New(2), time.Now()
+		p, began := New(1), time.Now()
 		var background sync.WaitGroup
 		defer background.Wait()
 		background.Go(func() { inBackground(t, p, 1, p.NoteWrite) })
@@ -71,7 +71,7 @@ func TestBackgroundWorkThatWaitsForADiskKeepsNoWorker(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		yielding := p.Yielding(ctx)
 		require.NoError(t, yielding.Err())
-		_, err := p.take(t.Context())
+		_, err := p.take(t.Context(), false)
 		require.NoError(t, err)
 		require.Equal(t, turn, time.Since(began))
 		cancel()
