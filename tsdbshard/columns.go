@@ -37,7 +37,7 @@ type timeSource struct {
 	times    []byte
 }
 
-var errHistograms = fmt.Errorf("native histograms: %w", kernel.ErrNotTaken)
+var errHistograms = fmt.Errorf("native histograms: %w", kernel.NativeHistograms)
 
 func hasHistograms(parts []part) bool {
 	for i := range parts {

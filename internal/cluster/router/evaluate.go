@@ -226,7 +226,7 @@ func (e *evaluation) evaluateHere(ctx context.Context, t *evaluationTask) (*kern
 // unit. It reads their labels, but no samples.
 func (e *evaluation) checkCollisions(ctx context.Context, plan *kernel.Plan) (err error) {
 	if plan.Function == kernel.Listed {
-		return kernel.ErrNotTaken
+		return kernel.TypeAndUnit
 	}
 	mint, maxt := plan.Range()
 	q, err := e.pinned.querier(e.tenant, mint, maxt)
@@ -236,7 +236,7 @@ func (e *evaluation) checkCollisions(ctx context.Context, plan *kernel.Plan) (er
 	defer func() { err = errors.Join(err, q.Close()) }()
 	collide, err := kernel.Collide(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, slices.Clone(plan.Matchers)...))
 	if collide {
-		return kernel.ErrNotTaken
+		return kernel.TypeAndUnit
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
 		})
 	}
 	if !known {
-		return nil, fmt.Errorf("a plan of a newer version: %w", kernel.ErrNotTaken)
+		return nil, fmt.Errorf("a plan of a newer version: %w", kernel.OtherNode)
 	}
 	if p.Step <= 0 || p.End < p.Start && p.End != p.Start-p.Step || p.Steps() < 0 || p.Steps() > maxPlanSteps {
 		return nil, fmt.Errorf("%w: a plan from %d to %d by %d", errMessage, p.Start, p.End, p.Step)

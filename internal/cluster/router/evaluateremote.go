@@ -40,7 +40,7 @@ func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask)
 			return b, err
 		})
 		if result == nil {
-			return nil, cmp.Or(err, kernel.ErrNotTaken)
+			return nil, cmp.Or[error](err, kernel.OtherNode)
 		}
 		return result, nil
 	})
@@ -112,7 +112,7 @@ func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 		bytes := int64(more)
 		if most := r.remoteBytes.Load(); r.servedBytes.Add(bytes) > most {
 			r.servedBytes.Add(-bytes)
-			return fmt.Errorf("results of more than %d bytes: %w", most, kernel.ErrNotTaken)
+			return fmt.Errorf("results of more than %d bytes: %w", most, kernel.OtherNode)
 		}
 		taken += bytes
 		return nil
@@ -166,7 +166,7 @@ func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, tenant
 	defer done()
 	e, ok := layer.view.(evaluator)
 	if !ok {
-		return nil, kernel.ErrNotTaken
+		return nil, kernel.OtherNode
 	}
 	return r.evaluate(ctx, e, tenant, plan, room)
 }

@@ -71,7 +71,7 @@ func (b *boundedQuantile) of(q float64) (v float64, n int, err error) {
 		}
 	}
 	if err != nil || lower < below || upper-below >= len(b.values) { // only if a minimum is above its maximum
-		return 0, 0, cmp.Or(err, ErrNotTaken)
+		return 0, 0, cmp.Or[error](err, WrongSummary)
 	}
 	return b.between(b.values, lower-below, upper-below, weight), n, nil
 }

@@ -21,7 +21,7 @@ func (p *Plan) TakesHistograms() bool {
 	return (p.Function == Rate || p.Function == Increase) && (p.Aggregation == Sum || p.Aggregation == None) && len(p.Operations) == 0
 }
 
-var errHistograms = fmt.Errorf("native histograms: %w", ErrNotTaken)
+var errHistograms = fmt.Errorf("native histograms: %w", NativeHistograms)
 
 // histograms evaluates series of native histograms.
 type histograms struct {

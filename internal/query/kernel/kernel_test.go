@@ -92,6 +92,7 @@ func TestAResultOfTooManyValuesIsLeftToTheEngine(t *testing.T) {
 		plan := &Plan{Start: 0, End: 60_000, Step: 1000, Window: 60_000, Aggregation: a, Function: CountOverTime}
 		_, err := s.evaluate(t, plan, 2, 100)
 		require.ErrorIs(t, err, ErrNotTaken)
+		require.Equal(t, "too_many_values", ReasonOf(err))
 	}
 }
 

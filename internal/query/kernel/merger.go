@@ -66,7 +66,7 @@ const (
 	mostStates, fewStates = 3 << 20, 8
 )
 
-var errManyStates = fmt.Errorf("too many states: %w", ErrNotTaken)
+var errManyStates = fmt.Errorf("too many states: %w", TooManyValues)
 
 // Merger returns a merger for at least one step. The steps must ascend, and the plan's function
 // must have states.

@@ -182,7 +182,7 @@ func (p *Partial) finish(a Aggregation) ([]float64, error) {
 		case a == Sum:
 			values[i] += p.Carries[i]
 		case a == Average && math.IsInf(values[i], 0):
-			return nil, ErrNotTaken // Prometheus computes this differently
+			return nil, Overflow // Prometheus computes this differently
 		case a == Average:
 			values[i] = values[i]/float64(n) + p.Carries[i]/float64(n)
 		case a == Count:

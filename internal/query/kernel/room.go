@@ -40,7 +40,7 @@ func (r Room) Reserve(rows, steps int) error {
 // Check returns an error that wraps ErrNotTaken if the rows have too many values.
 func (r Room) Check(rows, steps int) error {
 	if rows*steps > r.MaxValues {
-		return fmt.Errorf("more than %d values: %w", r.MaxValues, ErrNotTaken)
+		return fmt.Errorf("more than %d values: %w", r.MaxValues, TooManyValues)
 	}
 	return nil
 }

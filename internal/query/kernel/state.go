@@ -65,7 +65,7 @@ func (s *state) join(f Function, later *state) {
 	s.last, s.to, s.endEvent = later.last, later.to, later.endEvent
 }
 
-var errHuge = fmt.Errorf("a sum of huge values: %w", ErrNotTaken)
+var errHuge = fmt.Errorf("a sum of huge values: %w", Overflow)
 
 // States are the states of some series, in the same bytes in memory, in the result cache and
 // between nodes. evaluate.proto specifies them.
