@@ -17,7 +17,7 @@ import (
 )
 
 // codec is Prometheus' JSON codec with two differences. It knows the approximate length
-// of a response in advance. And it encodes a large result in pieces and stops between
+// of a response in advance. And it encodes a large result in pieces, on several cores, and stops between
 // them if the request was cancelled.
 type codec struct{ apiv1.JSONCodec }
 
@@ -59,9 +59,9 @@ func sizeOf(data any) int {
 	return size
 }
 
-// pieceSamples is the number of samples that are encoded between two checks of the
-// request: a few milliseconds of work.
-const pieceSamples = 50_000
+// pieceSamples is the number of samples that a core encodes between two checks of the request:
+// about a millisecond of work.
+const pieceSamples = 8_000
 
 // Encode encodes a response. It returns nothing if the request was cancelled.
 func (codec) Encode(response *apiv1.Response) ([]byte, error) {
@@ -73,7 +73,7 @@ func (codec) Encode(response *apiv1.Response) ([]byte, error) {
 	whole := *response
 	whole.Data = plain
 	pieces := piecesOf(plain.Result)
-	if asked == nil || len(pieces) < 2 {
+	if asked == nil || len(pieces) == 0 {
 		return encode(&whole)
 	}
 	plain.Result = upstream.Matrix{}
@@ -87,21 +87,16 @@ func (codec) Encode(response *apiv1.Response) ([]byte, error) {
 	}
 	answer := append(make([]byte, 0, sizeOf(data)), before...)
 	answer = append(answer, `"result":[`...)
-	for i, piece := range pieces {
+	for some := range slices.Chunk(pieces, piecesAtOnce) {
 		if asked.ended() != nil {
 			asked.unanswered = true
 			return nil, nil //nolint:nilerr // upstream would log an error as an internal error
 		}
-		if i > 0 {
-			answer = append(answer, ',')
-		}
-		encoded, err := encode(&apiv1.Response{Data: piece})
-		if err != nil {
+		if answer, err = appendPieces(answer, some); err != nil {
 			return nil, err
 		}
-		answer = append(answer, encoded[bytes.IndexByte(encoded, '[')+1:bytes.LastIndexByte(encoded, ']')]...)
 	}
-	return append(append(answer, ']'), after...), nil
+	return append(append(answer[:len(answer)-1], ']'), after...), nil
 }
 
 // piecesOf splits a list of series into lists of about pieceSamples samples each. It

@@ -3,10 +3,12 @@ package promql
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -47,8 +49,14 @@ func answerOf(value parser.Value, r *request, param string) *apiv1.Response {
 
 func TestAnAnswerInPiecesIsUpstreams(t *testing.T) {
 	waiting := &request{ended: func() error { return nil }}
+	odd := upstream.Series{Metric: labels.FromStrings("text", "<\"\n\u2028é")}
+	for i, v := range []float64{0, 0, math.Copysign(0, -1), -3, 1<<53 - 1, 1 << 62, 1e21, 1e-7, 1e-7, math.NaN(), math.Inf(1), math.Inf(-1)} {
+		odd.Floats = append(odd.Floats, upstream.FPoint{T: []int64{0, -1500, 7, -math.MaxInt64}[i%4], F: v})
+	}
+	mixed := upstream.Series{Floats: odd.Floats, Histograms: []upstream.HPoint{{T: 1, H: &histogram.FloatHistogram{Count: 1}}}}
 	for name, value := range map[string]parser.Value{
-		"nothing": upstream.Matrix{}, "one piece": matrixOf(1), "pieces": matrixOf(8), "a vector": vectorOf(1), "a vector in pieces": vectorOf(120_000), "a scalar": upstream.Scalar{V: 2},
+		"odd numbers": upstream.Matrix{odd, mixed, odd},
+		"nothing":     upstream.Matrix{}, "one piece": matrixOf(1), "pieces": matrixOf(8), "a vector": vectorOf(1), "a vector in pieces": vectorOf(120_000), "a scalar": upstream.Scalar{V: 2},
 	} {
 		for _, param := range []string{"", "all"} {
 			t.Run(name+" "+param, func(t *testing.T) {
