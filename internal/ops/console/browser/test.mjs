@@ -106,6 +106,13 @@ test('a query is typed and run, and Back returns', () => visit(full.base + 'ui/q
   await page.getByText('Ask for a metric').waitFor();
 }));
 
+test('an answer shows its plan, with text as text', () => visit(full.base + 'ui/query?g0.tab=1&g0.expr=' + encodeURIComponent('sum(http_requests_total{status!="<b>"}) / quantile(2, http_requests_total)'), async page => {
+  await page.getByText('Plan', { exact: true }).click();
+  await page.getByRole('cell', { name: 'sum(http_requests_total{status!="<b>"})' }).waitFor();
+  await page.getByRole('cell', { name: /^quantile.*slower engine: parameter/ }).waitFor();
+  assert.deepEqual(await violations(page), []);
+}));
+
 test('what was typed stays when the editor comes that knows PromQL', () => visit(full.base, async page => {
   let send;
   await page.route('**/codemirror-*.js', route => new Promise(done => { send = () => done(route.continue()); }));

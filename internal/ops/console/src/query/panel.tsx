@@ -117,6 +117,7 @@ function Answer({ panel, state: { asked, error, since }, change, choose, zoom }:
       ))}
       {asked.infos.map(text => <Notice key={text}><span class="words">{text}</span></Notice>)}
       {asked.table ? <Rows asked={asked} /> : <Graph asked={asked} zoom={zoom} choice={panel.choice ?? everything} choose={choose} />}
+      <div ref={to => void import('./plan').then(plan => plan.show(to, asked.data), () => {})} />
     </div>
   );
 }
@@ -124,7 +125,7 @@ function Answer({ panel, state: { asked, error, since }, change, choose, zoom }:
 function Nothing() {
   const unknown = tenants.value.length > 0 && tenant.value.split('|').find(name => !tenants.value.includes(name));
   if (unknown) return <Blank title="No series">The tenant <b class="words">{unknown}</b> is not in the list of tenants. Is its name right?</Blank>;
-  return <Blank title="No series">Nothing matches at this time. Is the name right, and were there samples?</Blank>;
+  return <Blank title="No series">Nothing matches at this time. Is the name right?</Blank>;
 }
 
 function Rows({ asked }: { asked: Asked }) {
@@ -155,7 +156,7 @@ function Graph({ asked, zoom, choice, choose }: { asked: Asked; zoom: Props['zoo
   if (!series.length) return <Nothing />;
   return (
     <>
-      {histograms > 0 && <Notice>{many(histograms, 'series is a native histogram', 'series are native histograms')}. <code>histogram_quantile(0.99, …)</code> makes a line of one, and the table shows them.</Notice>}
+      {histograms > 0 && <Notice>{many(histograms, 'series is a native histogram', 'series are native histograms')}. <code>histogram_quantile(0.99, …)</code> makes a line of one.</Notice>}
       {lines.length > 0 && (
         <>
           <Chart lines={lines} times={asked.times} shown={shown} hot={hot} but={but} order={order} zoom={zoom} />

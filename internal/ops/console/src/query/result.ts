@@ -1,5 +1,7 @@
 // The results of PromQL, made ready to be drawn.
 
+import type { Part } from './plan';
+
 export type Metric = Record<string, string>;
 type Point = [number, string];
 export interface Histogram { count: string; sum: string }
@@ -17,7 +19,7 @@ export interface Series {
 export interface Result {
   resultType: 'matrix' | 'vector' | 'scalar' | 'string';
   result: Series[] | Point;
-  stats?: { timings: { execTotalTime: number }; samples: { totalQueryableSamples: number }; sets?: { read: number; nodes: number } };
+  stats?: { timings: { execTotalTime: number }; samples: { totalQueryableSamples: number }; sets?: { read: number; nodes: number }; plan?: Part };
 }
 
 /** Line is a series of a graph, with what its legend says. */
