@@ -202,7 +202,7 @@ func querySettings(q *Query) []setting {
 			durationValue{&q.Timeout, time.Second, hour}},
 		{"query.max_samples", "The maximum number of samples that one query may hold in memory at once (422 above).",
 			countValue{&q.MaxSamples, 1000, 10_000_000_000}},
-		{"query.max_memory_bytes", "The maximum memory of all queries together. It is estimated: 2 KiB for each series that a query reads or returns, and 48 bytes for each step of a series. A query that does not fit waits without holding memory. A query over 8 MiB also waits while every processor evaluates another. A query larger than this setting runs alone, or is rejected (422) if `memory_bytes` has no room for it.",
+		{"query.max_memory_bytes", "The maximum memory of all queries together. It is estimated: a series takes its labels and 8 bytes for each step of its life, or 48 in the answer and in Prometheus' engine. A query that does not fit waits without holding memory. A query over 8 MiB also waits while every processor evaluates another. A query larger than this setting runs alone, or is rejected (422) if `memory_bytes` has no room for it.",
 			bytesValue{&q.MaxMemoryBytes, 16 * MiB, 1024 * GiB}},
 		{"query.lookback", "How far an instant selector looks back for a series' newest sample.",
 			durationValue{&q.Lookback, time.Second, day}},

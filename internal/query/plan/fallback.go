@@ -19,7 +19,7 @@ const (
 	reasonDuplicates  = "duplicates"
 	reasonFilters     = "several_filters"
 	reasonFunction    = "function"
-	reasonHistograms  = "native_histograms"
+	reasonHistograms  = string(kernel.NativeHistograms)
 	reasonManyMetrics = "many_metrics"
 	reasonModifier    = "modifier"
 	reasonParameter   = "parameter"
@@ -27,9 +27,13 @@ const (
 	reasonReadFailed  = "read_failed"
 )
 
-// Reasons returns the reasons for which the plan itself falls back.
+// Reasons returns all reasons of fallbacks.
 func Reasons() []string {
-	return []string{reasonDuplicates, reasonFilters, reasonFunction, reasonHistograms, reasonManyMetrics, reasonModifier, reasonParameter, reasonRawSamples, reasonReadFailed}
+	all := []string{reasonDuplicates, reasonFilters, reasonFunction, reasonManyMetrics, reasonModifier, reasonParameter, reasonRawSamples, reasonReadFailed}
+	for _, r := range kernel.Reasons() {
+		all = append(all, string(r))
+	}
+	return all
 }
 
 // fallback is the error of an operator that leaves its part of the expression to Prometheus' engine.
