@@ -148,11 +148,18 @@ func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
 	}
 	exactly := func(text string) string { return text }
 	compare("/api/v1/metadata", nil, unordered)
+	_, explained := f.client().Request(t, http.MethodGet, "/api/v1/query?query=sum(m)&stats=all", nil, "X-Scope-OrgID", "east|north")
+	if !strings.Contains(explained, `"plan":{"name":"sum"`) || strings.Contains(explained, "fallback") {
+		t.Errorf("the plan has not evaluated %s", explained)
+	}
 	for round := range 40 {
 		matchers, selector := f.selector()
 		_, second := f.selector()
 		match := [][]string{{selector}, {selector, second}}[round%2]
-		for _, query := range []string{selector, fmt.Sprintf("sum by (%s) (last_over_time(%s[1m]))", f.name(), selector)} {
+		aggregation := fmt.Sprintf("%s %s (%s)", []string{"sum", "count", "avg", "max", "group"}[round%5], []string{"by", "without"}[round%2], f.name())
+		for _, query := range []string{
+			selector, fmt.Sprintf("%s (last_over_time(%s[1m]))", aggregation, selector), fmt.Sprintf("%s and on (%s) m", selector, f.name()),
+		} {
 			compare("/api/v1/query", url.Values{"query": {query}}, unordered)
 			compare("/api/v1/query_range", url.Values{"query": {query}}, exactly)
 		}
