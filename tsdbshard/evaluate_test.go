@@ -25,7 +25,7 @@ func evaluate(ctx context.Context, t failer, v *View, plan kernel.Plan) []kernel
 	plan.Matchers, plan.Oldest = []*labels.Matcher{named("a")}, math.MinInt64
 	result, err := v.Evaluate(ctx, 1, &plan, workers.New(1), kernel.Room{MaxValues: math.MaxInt})
 	require.NoError(t, err)
-	answer, err := plan.Join([]*kernel.Result{result}, kernel.Room{})
+	answer, err := plan.Join(ctx, workers.New(2), []*kernel.Result{result}, kernel.Room{})
 	require.NoError(t, err)
 	return answer.Series
 }

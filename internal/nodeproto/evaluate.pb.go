@@ -337,7 +337,10 @@ type EvaluateRequest struct {
 	NoCache bool `protobuf:"varint,4,opt,name=no_cache,json=noCache,proto3" json:"no_cache,omitempty"`
 	// The sender reads native histograms in results. To one that does not, a plan with
 	// some is left.
-	Histograms    bool `protobuf:"varint,5,opt,name=histograms,proto3" json:"histograms,omitempty"`
+	Histograms bool `protobuf:"varint,5,opt,name=histograms,proto3" json:"histograms,omitempty"`
+	// The sender reads packed_rows, and rows that lack some steps. Nodes of earlier versions
+	// send and get a Row with all steps.
+	Packed        bool `protobuf:"varint,6,opt,name=packed,proto3" json:"packed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -403,6 +406,13 @@ func (x *EvaluateRequest) GetNoCache() bool {
 func (x *EvaluateRequest) GetHistograms() bool {
 	if x != nil {
 		return x.Histograms
+	}
+	return false
+}
+
+func (x *EvaluateRequest) GetPacked() bool {
+	if x != nil {
+		return x.Packed
 	}
 	return false
 }
@@ -798,7 +808,19 @@ type EvaluateResponse struct {
 	// what the two values are.
 	States [][]byte `protobuf:"bytes,8,rep,name=states,proto3" json:"states,omitempty"`
 	// With end: the node knows slices. Those of earlier versions ignore them.
-	WithStates    bool `protobuf:"varint,9,opt,name=with_states,json=withStates,proto3" json:"with_states,omitempty"`
+	WithStates bool `protobuf:"varint,9,opt,name=with_states,json=withStates,proto3" json:"with_states,omitempty"`
+	// Rows without native histograms, for the steps of their lives. Integers are uvarints, and
+	// floats have 8 bytes, little-endian. A row has:
+	//   - the number of its labels, and the name and the value of each. Such a text is its length
+	//     plus 1 and its bytes, or 0 for the last text at that position in the result.
+	//   - its first step, and twice the number of its steps, plus 1 if it has counts. A row without
+	//     counts has only values, of at most one series at each step; see kernel.Partial.
+	//   - its values and its carries, as far as the aggregation has them, in runs. A run is twice
+	//     its length and its floats, or twice its length plus 1 and the float that it repeats.
+	//   - its counts in runs: a length, and the count that it repeats.
+	PackedRows []byte `protobuf:"bytes,10,opt,name=packed_rows,json=packedRows,proto3" json:"packed_rows,omitempty"`
+	// With not_taken: a kernel.Reason.
+	Reason        string `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -896,6 +918,20 @@ func (x *EvaluateResponse) GetWithStates() bool {
 	return false
 }
 
+func (x *EvaluateResponse) GetPackedRows() []byte {
+	if x != nil {
+		return x.PackedRows
+	}
+	return nil
+}
+
+func (x *EvaluateResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // Row is what is known of one group, or of one series where nothing is aggregated,
 // at each step. A step without a value has Prometheus' stale marker, or a count of 0.
 type Row struct {
@@ -904,9 +940,11 @@ type Row struct {
 	Labels []string  `protobuf:"bytes,1,rep,name=labels,proto3" json:"labels,omitempty"`
 	Values []float64 `protobuf:"fixed64,2,rep,packed,name=values,proto3" json:"values,omitempty"`
 	// What sums have lost by rounding.
-	Carries       []float64       `protobuf:"fixed64,3,rep,packed,name=carries,proto3" json:"carries,omitempty"`
-	Counts        []uint32        `protobuf:"varint,4,rep,packed,name=counts,proto3" json:"counts,omitempty"`
-	Histograms    []*HistogramSum `protobuf:"bytes,5,rep,name=histograms,proto3" json:"histograms,omitempty"`
+	Carries    []float64       `protobuf:"fixed64,3,rep,packed,name=carries,proto3" json:"carries,omitempty"`
+	Counts     []uint32        `protobuf:"varint,4,rep,packed,name=counts,proto3" json:"counts,omitempty"`
+	Histograms []*HistogramSum `protobuf:"bytes,5,rep,name=histograms,proto3" json:"histograms,omitempty"`
+	// The position of the row's first step in the plan.
+	First         uint32 `protobuf:"varint,6,opt,name=first,proto3" json:"first,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -974,6 +1012,13 @@ func (x *Row) GetHistograms() []*HistogramSum {
 		return x.Histograms
 	}
 	return nil
+}
+
+func (x *Row) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
 }
 
 // HistogramSum is the sum of the native histograms of a group at one step. Histograms
@@ -1202,7 +1247,7 @@ var File_internal_nodeproto_evaluate_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
-	"!internal/nodeproto/evaluate.proto\x12\x0fquorate.node.v1\"\xc2\x01\n" +
+	"!internal/nodeproto/evaluate.proto\x12\x0fquorate.node.v1\"\xda\x01\n" +
 	"\x0fEvaluateRequest\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12=\n" +
 	"\vevaluations\x18\x02 \x03(\v2\x1b.quorate.node.v1.EvaluationR\vevaluations\x12\x1d\n" +
@@ -1211,7 +1256,8 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\bno_cache\x18\x04 \x01(\bR\anoCache\x12\x1e\n" +
 	"\n" +
 	"histograms\x18\x05 \x01(\bR\n" +
-	"histograms\"K\n" +
+	"histograms\x12\x16\n" +
+	"\x06packed\x18\x06 \x01(\bR\x06packed\"K\n" +
 	"\n" +
 	"Evaluation\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\x04R\x04view\x12)\n" +
@@ -1268,7 +1314,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04LESS\x10\t\x12\x14\n" +
 	"\x10GREATER_OR_EQUAL\x10\n" +
 	"\x12\x11\n" +
-	"\rLESS_OR_EQUAL\x10\v\"\xa4\x02\n" +
+	"\rLESS_OR_EQUAL\x10\v\"\xdd\x02\n" +
 	"\x10EvaluateResponse\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.quorate.node.v1.RowR\x04rows\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x1b\n" +
@@ -1279,7 +1325,11 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\avariant\x18\a \x01(\x06R\avariant\x12\x16\n" +
 	"\x06states\x18\b \x03(\fR\x06states\x12\x1f\n" +
 	"\vwith_states\x18\t \x01(\bR\n" +
-	"withStates\"\xa6\x01\n" +
+	"withStates\x12\x1f\n" +
+	"\vpacked_rows\x18\n" +
+	" \x01(\fR\n" +
+	"packedRows\x12\x16\n" +
+	"\x06reason\x18\v \x01(\tR\x06reason\"\xbc\x01\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06labels\x18\x01 \x03(\tR\x06labels\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\x01R\x06values\x12\x18\n" +
@@ -1287,7 +1337,8 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x06counts\x18\x04 \x03(\rR\x06counts\x12=\n" +
 	"\n" +
 	"histograms\x18\x05 \x03(\v2\x1d.quorate.node.v1.HistogramSumR\n" +
-	"histograms\"\\\n" +
+	"histograms\x12\x14\n" +
+	"\x05first\x18\x06 \x01(\rR\x05first\"\\\n" +
 	"\fHistogramSum\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\rR\x04step\x12\x10\n" +
 	"\x03sum\x18\x02 \x01(\fR\x03sum\x12\x14\n" +

@@ -96,7 +96,7 @@ func (e *evaluation) answer(ctx context.Context, plan *kernel.Plan) (_ *kernel.A
 	if err != nil {
 		return nil, err
 	}
-	return plan.Join(places, e.room)
+	return plan.Join(ctx, e.router.workers, places, e.room)
 }
 
 // results returns the results of a plan's steps.

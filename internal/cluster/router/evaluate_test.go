@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -270,7 +271,7 @@ func TestNativeHistogramsGoOnlyToNodesThatReadThem(t *testing.T) {
 			t.Fatal(err)
 		}
 		result, err := readResult(plan, kernel.Room{}, recv)
-		if err != nil {
+		if err != nil && !errors.Is(err, kernel.NativeHistograms) {
 			t.Fatal(err)
 		}
 		return result

@@ -5,13 +5,16 @@ import (
 	"io"
 	"math"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 func samplePlan() *kernel.Plan {
@@ -59,57 +62,58 @@ func TestPlansThatMakeNoSenseAreRefused(t *testing.T) {
 	}
 }
 
-// A large result takes several messages.
+// messageQueue is both ends of a stream.
+type messageQueue [][]byte
+
+func (q *messageQueue) send(b []byte) error {
+	*q = append(*q, slices.Clone(b))
+	return nil
+}
+
+func (q *messageQueue) recv() (b []byte, err error) {
+	if len(*q) == 0 {
+		return nil, io.EOF
+	}
+	b, *q = (*q)[0], (*q)[1:]
+	return b, nil
+}
+
+// A large result takes several messages. Nodes of earlier versions send and get rows with all steps.
 func TestResultsGoThroughMessages(t *testing.T) {
 	plan := &kernel.Plan{End: 999, Step: 1, Aggregation: kernel.Sum}
 	want := &kernel.Result{Samples: kernel.Samples{Counted: 7, Read: 6, Windows: 5}, Variant: 4}
 	for i := range 200 {
-		row := kernel.Row{Labels: labels.FromStrings("i", string(rune('a'+i)))}
-		row.Partial = kernel.Partial{Values: make([]float64, 1000), Carries: make([]float64, 1000), Counts: make([]uint32, 1000)}
-		row.Values[i], row.Counts[i] = kernel.Missing(), uint32(i)
+		row := kernel.Row{Labels: labels.FromStrings("i", string(rune('a'+i))), First: i}
+		for step := range 500 {
+			if row.Values = append(row.Values, float64(i*step)); i%2 == 0 {
+				row.Carries, row.Counts = append(row.Carries, 0.5), append(row.Counts, uint32(1+step/100))
+			}
+		}
 		want.Rows = append(want.Rows, row)
 	}
-	var messages [][]byte
-	s := resultSender{send: func(b []byte) error {
-		messages = append(messages, append([]byte(nil), b...))
-		return nil
-	}}
-	for _, r := range []*kernel.Result{want, nil, {}} {
-		if err := s.result(r); err != nil {
-			t.Fatal(err)
+	for _, packed := range []bool{false, true} {
+		var messages messageQueue
+		s := resultSender{send: messages.send, packed: packed}
+		require.NoError(t, errors.Join(s.result(plan, want), s.notTaken(kernel.Overflow), s.notTaken(kernel.Reason("of a later version"))))
+		require.Greater(t, len(messages), 4)
+		var m nodeproto.EvaluateResponse
+		require.NoError(t, proto.Unmarshal(messages[0], &m))
+		require.Equal(t, packed, len(m.GetPackedRows()) > 0)
+		for _, row := range m.GetRows() {
+			require.Len(t, row.GetCounts(), plan.Steps())
 		}
-	}
-	if len(messages) < 4 {
-		t.Errorf("%d messages", len(messages))
-	}
-	recv := func() ([]byte, error) {
-		if len(messages) == 0 {
-			return nil, io.EOF
+
+		got, err := readResult(plan, kernel.Room{}, messages.recv)
+		require.NoError(t, err)
+		require.Equal(t, []any{want.Samples, want.Variant, len(want.Rows)}, []any{got.Samples, got.Variant, len(got.Rows)})
+		for i, row := range want.Rows {
+			require.Equal(t, row.Labels, got.Rows[i].Labels)
+			require.Equal(t, row.Whole(plan), got.Rows[i].Whole(plan))
 		}
-		b := messages[0]
-		messages = messages[1:]
-		return b, nil
-	}
-	got, err := readResult(plan, kernel.Room{}, recv)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !kernel.IsMissing(got.Rows[3].Values[3]) {
-		t.Error("a missing value came as another")
-	}
-	for i := range got.Rows { // NaN is equal to nothing
-		got.Rows[i].Values[i], want.Rows[i].Values[i] = 0, 0
-	}
-	if !reflect.DeepEqual(got.Rows, want.Rows) || got.Samples != want.Samples || got.Variant != want.Variant {
-		t.Error("the result is another")
-	}
-	for _, want := range []bool{false, true} { // none, then one without rows
-		if got, err = readResult(plan, kernel.Room{}, recv); err != nil || (got != nil) != want {
-			t.Errorf("got %v, %v", got, err)
+		for _, want := range []error{kernel.Overflow, kernel.OtherNode, io.EOF} {
+			_, err = readResult(plan, kernel.Room{}, messages.recv)
+			require.ErrorIs(t, err, want)
 		}
-	}
-	if _, err := readResult(plan, kernel.Room{}, recv); !errors.Is(err, io.EOF) {
-		t.Errorf("a stream that was cut off: %v", err)
 	}
 }
 
@@ -120,17 +124,10 @@ func FuzzReadResult(f *testing.F) {
 	}
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		once := func() ([]byte, error) {
-			defer func() { b = nil }()
-			if b == nil {
-				return nil, io.EOF
-			}
-			return b, nil
-		}
 		plan := &kernel.Plan{End: 1, Step: 1, Aggregation: kernel.Count}
-		result, err := readResult(plan, kernel.Room{}, once)
-		if err == nil && result != nil {
-			if _, err := plan.Join([]*kernel.Result{result}, kernel.Room{}); err != nil {
+		result, err := readResult(plan, kernel.Room{}, (&messageQueue{b}).recv)
+		if err == nil {
+			if _, err := plan.Join(t.Context(), workers.New(2), []*kernel.Result{result}, kernel.Room{}); err != nil && !errors.Is(err, kernel.ErrNotTaken) {
 				t.Fatal(err)
 			}
 		}

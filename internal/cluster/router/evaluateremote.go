@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +19,7 @@ import (
 func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask) *workers.Ahead[*kernel.Result] {
 	var recv func() ([]byte, error)
 	at := tasks[0].there
-	return workers.NewAhead(ctx, len(tasks), 1, func(ctx context.Context, i int) (result *kernel.Result, err error) {
+	return workers.NewAhead(ctx, len(tasks), 1, func(ctx context.Context, i int) (_ *kernel.Result, err error) {
 		if i == 0 {
 			if recv, err = e.request(ctx, at.node, tasks); err != nil {
 				return nil, err
@@ -32,22 +31,18 @@ func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask)
 			states = bytes
 			return e.room.ReserveStates(bytes)
 		}
-		result, err = readResult(tasks[i].plan, room, func() ([]byte, error) {
+		return readResult(tasks[i].plan, room, func() ([]byte, error) {
 			b, err := recv()
 			if err == nil {
 				err = at.take(len(b))
 			}
 			return b, err
 		})
-		if result == nil {
-			return nil, cmp.Or[error](err, kernel.OtherNode)
-		}
-		return result, nil
 	})
 }
 
 func (e *evaluation) request(ctx context.Context, node quorate.NodeID, tasks []*evaluationTask) (recv func() ([]byte, error), err error) {
-	m := &nodeproto.EvaluateRequest{Tenant: uint64(e.tenant), MaxValues: uint64(e.room.MaxValues), NoCache: queryctx.IsWithoutCache(ctx), Histograms: true}
+	m := &nodeproto.EvaluateRequest{Tenant: uint64(e.tenant), MaxValues: uint64(e.room.MaxValues), NoCache: queryctx.IsWithoutCache(ctx), Histograms: true, Packed: true}
 	for _, t := range tasks {
 		m.Evaluations = append(m.Evaluations, &nodeproto.Evaluation{View: t.there.view, Plan: planMessage(t.plan)})
 	}
@@ -75,19 +70,23 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 		defer releases[i]()
 	}
 	r.prefetchServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations)
-	results := workers.NewAhead(ctx, len(evaluations), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Result, error) {
-		result, err := r.evaluateServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations[i], rooms[i])
-		if errors.Is(err, kernel.ErrNotTaken) || err == nil && !m.GetHistograms() && result.HasHistograms() {
-			return nil, nil
+	results := workers.NewAhead(ctx, len(evaluations), kernel.Ahead, func(ctx context.Context, i int) (s servedResult, err error) {
+		if s.plan, err = readPlan(evaluations[i].GetPlan()); err == nil {
+			s.result, err = r.evaluateServed(ctx, from, &m, evaluations[i].GetView(), s.plan, rooms[i])
 		}
-		return result, err
+		if errors.Is(err, kernel.ErrNotTaken) {
+			return servedResult{notTaken: err}, nil
+		}
+		return s, err
 	})
 	defer results.Stop()
-	s := resultSender{send: send}
+	sender := resultSender{send: send, packed: m.GetPacked()}
 	for _, release := range releases {
-		result, err := results.Next()
-		if r.logPanic(err); err == nil {
-			err = s.result(result)
+		s, err := results.Next()
+		if r.logPanic(err); s.notTaken != nil {
+			err = sender.notTaken(s.notTaken)
+		} else if err == nil {
+			err = sender.result(s.plan, s.result)
 		}
 		if err != nil {
 			return err
@@ -95,6 +94,13 @@ func (r *Router) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 		release()
 	}
 	return nil
+}
+
+// servedResult is the result of another node's plan, or the reason why it has none.
+type servedResult struct {
+	plan     *kernel.Plan
+	result   *kernel.Result
+	notTaken error
 }
 
 // servedRoom returns the room of one result for another node. All of these together have what one
@@ -110,7 +116,7 @@ func (r *Router) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 			return context.Canceled
 		}
 		bytes := int64(more)
-		if most := r.remoteBytes.Load(); r.servedBytes.Add(bytes) > most {
+		if most := r.remoteBytes.Load(); r.servedBytes.Add(bytes) > most && bytes > 0 {
 			r.servedBytes.Add(-bytes)
 			return fmt.Errorf("results of more than %d bytes: %w", most, kernel.OtherNode)
 		}
@@ -154,12 +160,8 @@ func (r *Router) prefetchServed(ctx context.Context, from quorate.NodeID, tenant
 }
 
 // evaluateServed evaluates a plan over one view.
-func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, tenant quorate.TenantID, m *nodeproto.Evaluation, room kernel.Room) (*kernel.Result, error) {
-	plan, err := readPlan(m.GetPlan())
-	if err != nil {
-		return nil, err
-	}
-	layer, done, err := r.served.use(m.GetView(), from)
+func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, m *nodeproto.EvaluateRequest, view uint64, plan *kernel.Plan, room kernel.Room) (*kernel.Result, error) {
+	layer, done, err := r.served.use(view, from)
 	if err != nil {
 		return nil, err
 	}
@@ -168,5 +170,14 @@ func (r *Router) evaluateServed(ctx context.Context, from quorate.NodeID, tenant
 	if !ok {
 		return nil, kernel.OtherNode
 	}
-	return r.evaluate(ctx, e, tenant, plan, room)
+	result, err := r.evaluate(ctx, e, quorate.TenantID(m.GetTenant()), plan, room)
+	switch {
+	case err != nil:
+		return nil, err
+	case !m.GetHistograms() && result.HasHistograms():
+		return nil, kernel.NativeHistograms
+	case !m.GetPacked() && len(result.Rows)*plan.Steps() > room.MaxValues: // it gets all steps of each row
+		return nil, kernel.TooManyValues
+	}
+	return result, nil
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
-// histogramMessages returns the native histograms of a row, and their size.
-func histogramMessages(all []kernel.HistogramSum) (messages []*nodeproto.HistogramSum, bytes int) {
+// histogramMessages returns the native histograms of a row.
+func histogramMessages(all []kernel.HistogramSum) (messages []*nodeproto.HistogramSum) {
 	encode := func(h *histogram.FloatHistogram) []byte {
 		if h == nil {
 			return nil
@@ -24,9 +24,8 @@ func histogramMessages(all []kernel.HistogramSum) (messages []*nodeproto.Histogr
 		}
 		m := &nodeproto.HistogramSum{Step: uint32(step), Sum: encode(h.Sum), Carry: encode(h.Carry), Odd: h.Odd}
 		messages = append(messages, m)
-		bytes += len(m.Sum) + len(m.Carry)
 	}
-	return messages, bytes
+	return messages
 }
 
 // readHistograms reads the histograms of a row of so many steps.

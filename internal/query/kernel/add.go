@@ -1,11 +1,7 @@
 package kernel
 
-// add adds the row of a series. first is the position in p of its first value.
+// add adds the row of a series to an aggregation. first is the position in p of its first value.
 func (p *Partial) add(a Aggregation, first int, row []float64) {
-	if a == None {
-		copy(p.Values[first:], row)
-		return
-	}
 	for hasVectors() && len(row) >= lanes {
 		var n int
 		switch counts := p.Counts[first:][:len(row)]; {
@@ -25,7 +21,7 @@ func (p *Partial) add(a Aggregation, first int, row []float64) {
 	}
 }
 
-// addEach is add for an aggregation, without vector instructions.
+// addEach is add without vector instructions.
 func (p *Partial) addEach(a Aggregation, first int, row []float64) {
 	counts := p.Counts[first:][:len(row)]
 	if a.counts() {

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/query/workers"
@@ -72,30 +71,29 @@ type Evaluation struct {
 // each other, and small enough that another query soon gets its turn.
 const (
 	blockSeries = 256
-	blockValues = 64 << 10
+	blockValues = 256 << 10
 )
-
-// spareGroups is how many merged results of blocks wait for a worker to use their memory again.
-const spareGroups = 4
 
 // Run evaluates the plan. Its error wraps ErrNotTaken if kernels do not support the
 // plan or the result would have too many values.
 func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) {
-	steps := e.Plan.Steps()
-	size := max(min(blockSeries/max(e.days, 1), blockValues/max(steps+len(e.Plan.Slices), 1)), 1)
 	if err := e.Room.ReserveStates(len(e.Series) * len(e.Plan.Slices) * stateBytes); err != nil {
 		return nil, err
 	}
-	blocks := slices.Collect(slices.Chunk(e.Series, size))
-	run := e.groups
-	if e.Plan.Aggregation == None && steps > 0 {
-		run = e.rows
-	}
-	result, err := run(ctx, w, blocks, steps)
+	var settle func(kept int) error
+	e.Room, settle = e.Room.Lend()
+	all, err := e.groups(ctx, w)
 	if err = cmp.Or(err, ctx.Err()); err != nil { // an Evaluator may have given up
 		return nil, err
 	}
-	result.Filled = make([]bool, steps)
+	if err := e.finish(ctx, w, all); err != nil {
+		return nil, err
+	}
+	result := &Result{Rows: all.rows, Samples: all.samples, States: all.states}
+	if err := settle(result.Bytes() + e.Plan.Steps()); err != nil {
+		return nil, err
+	}
+	result.Filled = make([]bool, e.Plan.Steps())
 	for _, r := range e.readers {
 		result.Variant.add(r.variants.found)
 		for i, filled := range r.evaluator.filled {
@@ -114,105 +112,54 @@ func (e *Evaluation) addStates(more []States) error {
 	return e.Room.ReserveStates(e.stateBytes)
 }
 
-func (e *Evaluation) groups(ctx context.Context, w *workers.Pool, blocks [][]uint32, steps int) (*Result, error) {
-	all, room := newGroups(e.Plan, steps), growing{Room: e.Room, steps: steps}
-	merged := make(chan *groups, spareGroups)
+// groups returns the groups of all series, without their labels.
+func (e *Evaluation) groups(ctx context.Context, w *workers.Pool) (*groups, error) {
+	steps := e.Plan.Steps()
+	size := max(min(blockSeries/max(e.days, 1), blockValues/max(steps+len(e.Plan.Slices), 1)), 1)
+	blocks := slices.Collect(slices.Chunk(e.Series, size))
+	all, limit := newGroups(e.Plan, e.Room), new(valueLimit)
+	merged := make(chan *groups, len(blocks)) // workers use their memory again
 	err := workers.InBlocks(ctx, w, len(blocks), func() (func(int) (*groups, error), error) {
-		r, err := e.reader(ctx, steps)
-		var key []byte
-		return func(n int) (found *groups, err error) {
-			select {
-			case found = <-merged:
-				found.reset()
-			default:
-				found = newGroups(e.Plan, steps)
-			}
-			found.samples, err = r.read(blocks[n], func(series uint32, first int, row []float64) (err error) {
-				if key, err = r.AppendKey(key[:0], series); err != nil {
-					return err
-				}
-				if group := found.of(key, series); r.histograms != nil {
-					group.addHistograms(first, r.histograms)
-				} else {
-					group.add(e.Plan.Aggregation, first, row)
-				}
-				return nil
-			})
-			found.states = r.takeStates()
-			return found, err
-		}, err
-	}, func(found *groups) error {
-		all.merge(found)
-		err := cmp.Or(e.addStates(found.states), room.to(len(all.rows)))
-		select {
-		case merged <- found:
-		default:
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return all.result(func(series uint32) (labels.Labels, error) { return e.readers[0].Labels(series) })
-}
-
-func (e *Evaluation) rows(ctx context.Context, w *workers.Pool, blocks [][]uint32, steps int) (*Result, error) {
-	if err := e.Room.Reserve(len(e.Series), steps); err != nil {
-		return nil, err
-	}
-	all := new(Result)
-	var histograms atomic.Int64 // the number of values as which they count
-	err := workers.InBlocks(ctx, w, len(blocks), func() (func(int) (*Result, error), error) {
-		r, err := e.reader(ctx, steps)
-		note := func(row []*histogram.FloatHistogram) error {
-			values, err := e.Room.reserveHistograms(row)
-			return cmp.Or(err, e.Room.Check(1, int(histograms.Add(int64(values)))))
-		}
-		return func(n int) (*Result, error) { return r.rows(e.Plan, blocks[n], note) }, err
-	}, func(found *Result) error {
-		all.Rows, all.States = append(all.Rows, found.Rows...), append(all.States, found.States...)
-		all.Samples.Add(found.Samples)
-		return cmp.Or(e.addStates(found.States), e.Room.Check(len(all.Rows), steps))
-	})
-	if err != nil {
-		return nil, err
-	}
-	return all, nil
-}
-
-// rows returns the rows of the series that have any value and are selected by topk or
-// bottomk. It calls keeps before it keeps native histograms.
-func (r *reader) rows(plan *Plan, series []uint32, keeps func([]*histogram.FloatHistogram) error) (found *Result, err error) {
-	found = new(Result)
-	r.named = r.named[:0]
-	found.Samples, err = r.read(series, func(series uint32, first int, row []float64) error {
-		partial := None.partial(plan.Steps())
-		partial.add(None, first, row)
-		if r.histograms != nil {
-			if err := keeps(r.histograms); err != nil {
-				return err
-			}
-			partial.addHistograms(first, r.histograms)
-		}
-		found.Rows, r.named = append(found.Rows, Row{Partial: partial}), append(r.named, series)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	kept, chosen := found.Rows[:0], plan.chooses(found.Rows) // before adding labels, which takes longer
-	for i, series := range r.named {
-		if !chosen(i) {
-			continue
-		}
-		row := found.Rows[i]
-		if row.Labels, err = r.Labels(series); err != nil {
+		if err := e.Room.Reserve(len(e.Plan.Slices) * sliceBytes); err != nil {
 			return nil, err
 		}
-		kept = append(kept, row)
-	}
-	found.Rows, found.States = kept, r.takeStates()
-	return found, nil
+		r, err := e.reader(ctx, steps)
+		return func(n int) (found *groups, _ error) {
+			select {
+			case found = <-merged:
+			default:
+				found = newGroups(e.Plan, e.Room)
+				found.memory.recycles = true
+			}
+			return found, found.read(r, e.Plan, blocks[n])
+		}, err
+	}, func(found *groups) error {
+		if err := e.addStates(found.states); err != nil {
+			return err
+		}
+		if len(blocks) == 1 {
+			all = found
+			return e.Room.Check(all.rows)
+		}
+		if err := all.merge(found); err != nil {
+			return err
+		}
+		merged <- found
+		return limit.check(e.Room, all.rows, all.values)
+	})
+	return all, err
 }
 
-func isThere(v float64) bool { return !IsMissing(v) }
+// finish finishes the rows of groups on all cores.
+func (e *Evaluation) finish(ctx context.Context, w *workers.Pool, all *groups) error {
+	var begun atomic.Int64
+	return workers.Each(ctx, w, (len(all.rows)+blockSeries-1)/blockSeries, func() (_ func(int) error, err error) {
+		var namer Namer
+		if n := int(begun.Add(1)) - 1; n < len(e.readers) {
+			namer = e.readers[n]
+		} else {
+			namer, err = e.Scanner()
+		}
+		return func(n int) error { return all.finish(namer, n*blockSeries, min((n+1)*blockSeries, len(all.rows))) }, err
+	})
+}

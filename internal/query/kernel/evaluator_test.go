@@ -124,7 +124,7 @@ func TestVectorsChangeNoBitOfAnAggregation(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for round := range 1200 {
 		a, rare := Sum+Aggregation(round%int(Max)), 1<<rng.IntN(7)
-		got, want := a.partial(60), a.partial(60)
+		got, want := partialOf(a, 60), partialOf(a, 60)
 		for range 5 {
 			first, row := rng.IntN(10), make([]float64, rng.IntN(51))
 			for i := range row {
@@ -196,7 +196,7 @@ func BenchmarkRow(b *testing.B) {
 						c.Run = n
 					}
 				}
-				e, sum := NewEvaluator(b.Context(), p), Sum.partial(p.Steps())
+				e, sum := NewEvaluator(b.Context(), p), partialOf(Sum, p.Steps())
 				for n := 0; b.Loop(); n++ {
 					first, row, _ := e.Row(&all[n%len(all)])
 					sum.add(Sum, first, row)

@@ -3,81 +3,166 @@ package kernel
 import (
 	"slices"
 
-	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/histogram"
 )
 
-// groups collects the rows of series by group. The labels of each group are built once,
-// at the end.
+// groups collects the rows of series by group. Without an aggregation, each series is one. The
+// rows get their labels once, at the end.
 type groups struct {
-	plan    *Plan
-	steps   int
-	rows    []keyedRow
-	byKey   map[string]int
-	last    int // the row of the previous series
+	memory rowMemory
+	steps  Span // of the plan
+
+	rows   []Row
+	series []uint32 // one of each row
+	keys   []string // of each row of an aggregation; see Scanner.AppendKey
+	byKey  map[string]int
+	last   int // the row of the previous series
+	// values is at least what the rows count against Room.MaxValues.
+	values int
+
 	samples Samples
 	states  []States
 }
 
-type keyedRow struct {
-	Partial
-	key    []byte // see Scanner.AppendKey
-	series uint32 // a series of the group
+func newGroups(plan *Plan, room Room) *groups {
+	return &groups{memory: rowMemory{aggregation: plan.Aggregation, room: room}, steps: Span{0, plan.Steps()}}
 }
 
-func newGroups(plan *Plan, steps int) *groups {
-	return &groups{plan: plan, steps: steps, byKey: make(map[string]int)}
+// read adds a block of series.
+func (g *groups) read(r *reader, plan *Plan, block []uint32) (err error) {
+	var key []byte
+	g.samples, err = r.read(block, func(series uint32, first int, values []float64) (err error) {
+		if plan.Aggregation != None {
+			if key, err = r.AppendKey(key[:0], series); err != nil {
+				return err
+			}
+		}
+		if r.histograms != nil {
+			return g.addHistograms(g.of(key, series), first, r.histograms)
+		}
+		return g.add(g.of(key, series), first, values)
+	})
+	if g.states = r.takeStates(); err == nil {
+		g.prune(plan)
+	}
+	return err
 }
 
 // of returns the group with a key; series is a member of it.
-func (g *groups) of(key []byte, series uint32) *Partial {
-	if len(g.rows) > 0 && string(key) == string(g.rows[g.last].key) {
-		return &g.rows[g.last].Partial
+func (g *groups) of(key []byte, series uint32) *Row {
+	if len(g.keys) > 0 && string(key) == g.keys[g.last] {
+		return &g.rows[g.last]
 	}
-	at, ok := g.byKey[string(key)]
-	if !ok {
-		at = len(g.rows)
-		g.rows = slices.Grow(g.rows, 1)[:at+1]
-		row := &g.rows[at]
-		if row.Counts == nil {
-			row.Partial = g.plan.Aggregation.partial(g.steps)
-		} else {
-			row.reset()
+	if at, ok := g.byKey[string(key)]; ok {
+		g.last = at
+		return &g.rows[at]
+	}
+	return g.append(string(key), series)
+}
+
+// append adds a group without steps.
+func (g *groups) append(key string, series uint32) *Row {
+	g.last = len(g.rows)
+	g.rows, g.series = append(grown(g.rows, 1), Row{}), append(g.series, series)
+	if g.memory.aggregation != None {
+		if g.byKey == nil {
+			g.byKey = make(map[string]int)
 		}
-		row.key, row.series = append(row.key[:0], key...), series
-		g.byKey[string(key)] = at
+		g.keys, g.byKey[key] = append(g.keys, key), g.last
 	}
-	g.last = at
-	return &g.rows[at].Partial
+	return &g.rows[g.last]
 }
 
-// reset forgets all groups, and keeps their memory for others.
-func (g *groups) reset() {
-	g.rows, g.states = g.rows[:0], nil
-	clear(g.byKey)
+// add adds the values of a series to its group, and may change them.
+func (g *groups) add(to *Row, first int, values []float64) error {
+	a := g.memory.aggregation
+	if to.Steps() == 0 {
+		a.alone(values)
+		return g.memory.keep(to, first, values)
+	}
+	err := g.memory.cover(to, Span{first, first + len(values)}, g.steps)
+	if err == nil {
+		to.add(a, first-to.First, values)
+	}
+	return err
 }
 
-// merge adds other groups. These must be reset before their next use.
-func (g *groups) merge(other *groups) {
-	g.samples.Add(other.samples)
-	g.states = append(g.states, other.states...)
-	if len(g.rows) == 0 {
-		g.rows, other.rows, g.byKey, other.byKey, g.last = other.rows, g.rows, other.byKey, g.byKey, other.last
+// addHistograms is add for native histograms.
+func (g *groups) addHistograms(to *Row, first int, row []*histogram.FloatHistogram) error {
+	if g.memory.aggregation == None {
+		to.First, to.Values = first, padded(nil, len(row))
+	} else if err := g.memory.cover(to, Span{first, first + len(row)}, g.steps); err != nil {
+		return err
+	}
+	before := to.histogramBytes()
+	to.addHistograms(first-to.First, row)
+	return g.memory.reserve(to.histogramBytes() - before)
+}
+
+// prune drops the rows that topk or bottomk cannot select.
+func (g *groups) prune(plan *Plan) {
+	if plan.Top == 0 || plan.Aggregation != None {
 		return
 	}
-	for i := range other.rows {
-		r := &other.rows[i]
-		g.of(r.key, r.series).merge(g.plan.Aggregation, &r.Partial, 0)
+	kept := 0
+	for i, chosen := range plan.top(g.rows) {
+		if chosen {
+			g.rows[kept], g.series[kept] = g.rows[i], g.series[i]
+			kept++
+		} else {
+			g.memory.release(&g.rows[i])
+		}
 	}
+	g.rows, g.series = g.rows[:kept], g.series[:kept]
 }
 
-func (g *groups) result(labelsOf func(series uint32) (labels.Labels, error)) (*Result, error) {
-	r := &Result{Rows: make([]Row, len(g.rows)), Samples: g.samples, States: g.states}
-	for i := range g.rows {
-		ls, err := labelsOf(g.rows[i].series)
-		if err != nil {
-			return nil, err
+// merge moves the groups of a block here. A new group is not copied. The block keeps the memory of
+// the others for its next series.
+func (g *groups) merge(block *groups) (err error) {
+	g.samples.Add(block.samples)
+	g.states, g.rows = append(g.states, block.states...), slices.Grow(g.rows, max(len(block.rows)-len(g.rows), 0))
+	for i := 0; i < len(block.rows) && err == nil; i++ {
+		from, key := &block.rows[i], ""
+		if len(block.keys) > 0 {
+			key = block.keys[i]
 		}
-		r.Rows[i] = Row{Labels: ls, Partial: g.rows[i].Partial}
+		if at, known := g.byKey[key]; known {
+			err = g.mergeRow(&g.rows[at], from)
+			block.memory.release(from)
+		} else {
+			*g.append(key, block.series[i]) = *from
+			g.values += from.mostValues()
+			err = g.memory.reserve(2*rowBytes + len(key))
+		}
 	}
-	return r, nil
+	block.rows, block.series, block.keys = block.rows[:0], block.series[:0], block.keys[:0]
+	clear(block.byKey)
+	return err
+}
+
+func (g *groups) mergeRow(to, from *Row) error {
+	values, bytes := to.mostValues(), to.histogramBytes()+from.histogramBytes()
+	if err := g.memory.cover(to, from.span(), g.steps); err != nil {
+		return err
+	}
+	to.merge(g.memory.aggregation, &from.Partial, from.First-to.First)
+	g.values += to.mostValues() - values
+	return g.memory.reserve(to.histogramBytes() - bytes)
+}
+
+// finish gives some rows their labels, and frees what they hold beyond their lives.
+func (g *groups) finish(namer Namer, from, to int) (err error) {
+	bytes := 0
+	for i := from; i < to; i++ {
+		r := &g.rows[i]
+		held := r.capacity()
+		if r.cut(g.steps); !r.shared && held > r.Steps()+r.Steps()/2+sharedSteps {
+			r.Partial = r.clone()
+		}
+		if r.Labels, err = namer.Labels(g.series[i]); err != nil {
+			return err
+		}
+		bytes += int(r.Labels.ByteSize())
+	}
+	return g.memory.room.Reserve(bytes)
 }

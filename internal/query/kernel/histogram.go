@@ -2,7 +2,6 @@ package kernel
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -104,7 +103,7 @@ func (e *Evaluator) HistogramRow(c *Columns) (first int, row []*histogram.FloatH
 // addHistograms is add for native histograms. The partial then owns the row's histograms.
 func (p *Partial) addHistograms(first int, row []*histogram.FloatHistogram) {
 	if p.Histograms == nil {
-		p.Histograms = make([]HistogramSum, p.steps())
+		p.Histograms = make([]HistogramSum, p.Steps())
 	}
 	for i, h := range row {
 		if h != nil {
@@ -190,19 +189,11 @@ func (p *Partial) mergeHistograms(other *Partial, first int) {
 		return
 	}
 	if p.Histograms == nil {
-		p.Histograms = make([]HistogramSum, p.steps())
+		p.Histograms = make([]HistogramSum, p.Steps())
 	}
 	for i := range other.Histograms {
 		if s := &other.Histograms[i]; s.isThere() {
 			p.Histograms[first+i].add(s.clone())
 		}
 	}
-}
-
-func cloneSums(all []HistogramSum) []HistogramSum {
-	all = slices.Clone(all)
-	for i := range all {
-		all[i] = all[i].clone()
-	}
-	return all
 }

@@ -47,8 +47,8 @@ func (e *Evaluation) Source(time Slice) (*Source, error) {
 	return s, err
 }
 
-// partsPerState is how many parts take the memory of one state.
-const partsPerState = 4
+// The memory of a joined series without its labels, and of a part, with room to grow.
+const joinedBytes, partBytes = 128, 12
 
 // Add adds a source. Sources must come in order of time. Those of the same time must have
 // different series.
@@ -56,13 +56,13 @@ func (j *Joined) Add(s *Source, room Room) error {
 	if j.byLabels == nil {
 		j.byLabels = make(map[string]int)
 	}
-	known, from := len(j.series), 0
+	bytes, from := len(s.series)*partBytes, 0
 	for i, to := range s.ends {
 		at, ok := j.byLabels[string(s.labels[from:to])]
 		if !ok {
 			identity := string(s.labels[from:to])
 			ls := labelsOf(&j.builder, identity)
-			at = len(j.series)
+			at, bytes = len(j.series), bytes+joinedBytes+2*len(identity)
 			j.series, j.byLabels[identity] = append(j.series, joinedSeries{labels: ls}), at
 		}
 		j.series[at].parts = append(j.series[at].parts, joinedPart{uint32(len(j.sources)), s.series[i]})
@@ -70,7 +70,7 @@ func (j *Joined) Add(s *Source, room Room) error {
 	}
 	j.parts += len(s.series)
 	j.sources = append(j.sources, &Source{time: s.time, scanner: s.scanner})
-	return room.Reserve(1, (len(j.series)-known)*2*seriesStates+len(s.series)/partsPerState)
+	return room.Reserve(bytes)
 }
 
 // Evaluation returns the evaluation of a plan over all series.
@@ -150,26 +150,22 @@ func (s *joinedScanner) scannerOf(part joinedPart) (_ Scanner, err error) {
 	}
 	if s.scanners[part.source] == nil {
 		s.scanners[part.source], err = s.sources[part.source].scanner()
-		err = cmp.Or(err, s.room.Reserve(1, scannerSteps))
+		err = cmp.Or(err, s.room.Reserve(scannerBytes))
 	}
 	return s.scanners[part.source], err
 }
 
-const (
-	// samplesPerStep is how many samples of columns take the memory that a Room reserves for a step.
-	samplesPerStep = 3
-	// scannerSteps is the memory of the page that a scanner holds.
-	scannerSteps = 700
-)
+// The memory of a sample in columns, and of the page that a scanner holds.
+const sampleBytes, scannerBytes = 16, 32 << 10
 
 // reserve reserves memory for the longest series so far.
 func (s *joinedScanner) reserve() error {
-	if err := s.room.Check(1, s.values); err != nil || s.values <= s.held {
+	if err := s.room.checkCount(s.values); err != nil || s.values <= s.held {
 		return err
 	}
 	more := 2*s.values - s.held // as the columns grow
 	s.held += more
-	return s.room.Reserve(1, more/samplesPerStep)
+	return s.room.Reserve(more * sampleBytes)
 }
 
 // append appends the samples of a part to the columns.

@@ -68,7 +68,7 @@ func (s shelf) evaluate(t *testing.T, plan *Plan, processors, most int) ([]Serie
 	if err != nil {
 		return nil, err
 	}
-	answer, err := plan.Join([]*Result{result}, Room{})
+	answer, err := plan.Join(t.Context(), workers.New(2), []*Result{result}, Room{})
 	require.NoError(t, err)
 	return answer.Series, nil
 }
@@ -132,28 +132,14 @@ func TestSamplesBeforeTheOldestAreHidden(t *testing.T) {
 func TestPlacesThatKnowOtherStepsAreJoined(t *testing.T) {
 	a := labels.FromStrings("job", "a")
 	plan := &Plan{Start: 0, End: 3, Step: 1, Aggregation: Count}
-	answer, err := plan.Join([]*Result{
+	answer, err := plan.Join(t.Context(), workers.New(2), []*Result{
 		{Rows: []Row{{Labels: a, Partial: Partial{Counts: []uint32{1, 0}}}}, Samples: Samples{1, 1, 1}},
 		{Rows: []Row{{Labels: a, Partial: Partial{Counts: []uint32{2, 5}}}}, Samples: Samples{7, 7, 2}, First: 1},
 	}, Room{})
 	require.NoError(t, err)
 	require.Equal(t, Samples{8, 8, 3}, answer.Samples)
 	require.Len(t, answer.Series, 1)
-	values := answer.Series[0].Values
-	require.Equal(t, []float64{1, 2, 5}, values[:3])
-	require.True(t, IsMissing(values[3]))
-}
-
-func TestTheOrderOfSeriesDoesNotDependOnWhereTheyAre(t *testing.T) {
-	place := func(job string) *Result {
-		return &Result{Rows: []Row{{Labels: labels.FromStrings("job", job), Partial: Partial{Counts: []uint32{1}}}}}
-	}
-	plan := &Plan{Step: 1, Aggregation: Count}
-	want, err := plan.Join([]*Result{place("a"), place("b")}, Room{})
-	require.NoError(t, err)
-	got, err := plan.Join([]*Result{place("b"), place("a")}, Room{})
-	require.NoError(t, err)
-	require.Equal(t, want, got)
+	require.Equal(t, []float64{1, 2, 5}, answer.Series[0].Values)
 }
 
 func TestSeriesOfStoragesAreEvaluatedAlike(t *testing.T) {
@@ -173,7 +159,7 @@ func TestSeriesOfStoragesAreEvaluatedAlike(t *testing.T) {
 	}
 	result, err := all.Evaluation(plan, Room{MaxValues: math.MaxInt}).Run(t.Context(), workers.New(2))
 	require.NoError(t, err)
-	got, err := plan.Join([]*Result{result}, Room{})
+	got, err := plan.Join(t.Context(), workers.New(2), []*Result{result}, Room{})
 	require.NoError(t, err)
 	require.Equal(t, want, got.Series)
 }

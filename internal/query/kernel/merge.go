@@ -1,135 +1,236 @@
 package kernel
 
 import (
+	"cmp"
+	"context"
+	"math/bits"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
-// merge merges the rows of several places. The result may share memory with the input,
-// which does not change.
-func (p *Plan) merge(places []*Result, room Room) ([]Row, error) {
-	steps := p.Steps()
-	if len(places) == 1 && places[0].covers(steps) {
-		return places[0].Rows, nil
-	}
-	m := merging{aggregation: p.Aggregation, steps: steps, room: room}
+// Results are merged in two passes. The first looks only at labels, and finds the pieces of each
+// group. The second merges one group after the other in scratch space, on all cores. It does not
+// copy a group of one plain piece.
+
+// piece is a row of one place.
+type piece struct {
+	row   *Row
+	first int // its first step in the whole plan
+	next  int // the position of the group's next piece, or 0
+}
+
+// gathered has the rows of several places by their labels.
+type gathered struct {
+	pieces []piece
+	groups []gatheredGroup // in order of appearance
+}
+
+type gatheredGroup struct {
+	hash        uint64
+	first, last int // positions of pieces
+	steps       int // of all pieces
+}
+
+// pieceBytes is the memory of a piece that is a group of its own, with its place in the outcome.
+const pieceBytes = 96 + rowBytes
+
+// gather groups rows in a hash table with linear probing. A map would need copies of their labels.
+func gather(ctx context.Context, places []*Result, room Room) (*gathered, error) {
+	n, most := 0, 0
 	for _, r := range places {
-		if err := m.add(r); err != nil {
+		n, most = n+len(r.Rows), max(most, len(r.Rows))
+	}
+	if err := room.Reserve(n * pieceBytes); err != nil {
+		return nil, err
+	}
+	g := &gathered{pieces: make([]piece, 0, n), groups: make([]gatheredGroup, 0, min(n, 2*most))}
+	table := make([]uint32, 2<<bits.Len(uint(n))) // positions of groups, from 1
+	for _, r := range places {
+		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-	}
-	return m.rows, nil
-}
-
-// merging merges rows with equal labels.
-type merging struct {
-	aggregation Aggregation
-	steps       int
-	room        Room
-	rows        []Row
-	given       []bool // for each row, whether it is an unchanged input row
-
-	byLabels map[string]int // positions of the first rows
-	key      []byte
-}
-
-// add adds the result of a place. Each of its rows belongs to another group.
-func (m *merging) add(r *Result) error {
-	known, next := len(m.rows), 0 // the groups of all places usually have the same order
-	for i := range r.Rows {
-		row := &r.Rows[i]
-		if next >= known || !labels.Equal(m.rows[next].Labels, row.Labels) {
-			next = m.find(row.Labels, known)
-		}
-		if next == known {
-			if err := m.append(row, r); err != nil {
-				return err
+		for i := range r.Rows {
+			if row := &r.Rows[i]; row.Steps() > 0 {
+				g.add(table, piece{row: row, first: r.First + row.First})
 			}
-			continue
 		}
-		if m.given[next] {
-			m.rows[next].Partial, m.given[next] = m.rows[next].clone(), false
-		}
-		m.rows[next].merge(m.aggregation, &row.Partial, r.First+row.First)
-		next++
 	}
-	return nil
+	return g, nil
 }
 
-// find returns which of the first rows has the given labels, or the number of those
-// rows.
-func (m *merging) find(ls labels.Labels, known int) int {
-	if known == 0 {
-		return 0
+func (g *gathered) add(table []uint32, p piece) {
+	at, hash := len(g.pieces), p.row.Labels.Hash()
+	g.pieces = append(g.pieces, p)
+	for probe := hash; ; probe++ {
+		slot := &table[probe&uint64(len(table)-1)]
+		if *slot == 0 {
+			g.groups = append(g.groups, gatheredGroup{hash, at, at, p.row.Steps()})
+			*slot = uint32(len(g.groups))
+			return
+		}
+		if group := &g.groups[*slot-1]; group.hash == hash && labels.Equal(g.pieces[group.first].row.Labels, p.row.Labels) {
+			g.pieces[group.last].next, group.last, group.steps = at, at, group.steps+p.row.Steps()
+			return
+		}
 	}
-	if m.byLabels == nil {
-		m.byLabels = make(map[string]int, known)
-	}
-	for i := len(m.byLabels); i < known; i++ {
-		m.key = m.rows[i].Labels.Bytes(m.key)
-		m.byLabels[string(m.key)] = i
-	}
-	m.key = ls.Bytes(m.key)
-	if at, ok := m.byLabels[string(m.key)]; ok {
-		return at
-	}
-	return known
 }
 
-// valuesPerStep is how many values take the memory that a Room reserves for a step of an answer.
-const valuesPerStep = 6
+// blocks divides the groups into blocks of about equal work, and returns their bounds.
+func (g *gathered) blocks() []int {
+	const groupWork = 32 // in values
+	bounds, work := []int{0}, 0
+	for i, group := range g.groups {
+		if work >= blockValues/4 {
+			bounds, work = append(bounds, i), 0
+		}
+		if work += groupWork; group.first != group.last || !g.pieces[group.first].row.isPlain() {
+			work += group.steps
+		}
+	}
+	return append(bounds, len(g.groups))
+}
 
-func (m *merging) append(row *Row, of *Result) error {
-	whole := row.steps() == m.steps
-	if whole {
-		m.rows = append(m.rows, *row)
-	} else {
-		if err := m.room.Reserve(1, m.steps/valuesPerStep); err != nil {
+// merging merges the pieces of groups for one worker. It does not change them.
+type merging struct {
+	*gathered
+	memory rowMemory
+
+	// Scratch space, and the number of steps for which it is reserved.
+	own      []piece
+	values   []float64
+	partial  Partial
+	reserved int
+}
+
+// row returns the row of a group. If that is in scratch space, it is valid until the next call.
+func (m *merging) row(group int) (r Row, scratch bool, err error) {
+	p, a := m.pieces[m.groups[group].first], m.memory.aggregation
+	r, m.own = Row{Labels: p.row.Labels, Partial: p.row.Partial, First: p.first}, append(m.own[:0], p)
+	life, plain := r.span(), r.isPlain() && r.Histograms == nil
+	if p.next == 0 && plain {
+		return r, false, nil
+	}
+	for p.next != 0 {
+		p = m.pieces[p.next]
+		m.own, life = append(m.own, p), life.around(Span{p.first, p.first + p.row.Steps()})
+		plain = plain && p.row.isPlain() && p.row.Histograms == nil
+	}
+	if more := life.Count() - m.reserved; more > 0 {
+		m.reserved += more
+		err = m.memory.reserve(more * (a.stepBytes() + valueBytes))
+	}
+	if err != nil || len(m.own) == 1 {
+		return r, false, err
+	}
+	if r.First = life.First; plain && m.concatenate(life.First) {
+		r.Values = m.values
+		return r, true, nil
+	}
+	m.partial.reset(a, life.Count())
+	for _, p := range m.own {
+		m.partial.merge(a, &p.row.Partial, p.first-life.First)
+	}
+	r.Partial = m.partial
+	return r, true, m.memory.reserve(r.histogramBytes())
+}
+
+// concatenate joins the values of plain pieces. It fails if two have a value at one step.
+func (m *merging) concatenate(first int) bool {
+	slices.SortStableFunc(m.own, func(a, b piece) int { return cmp.Compare(a.first, b.first) })
+	m.values = m.values[:0]
+	for _, p := range m.own {
+		m.values = padded(m.values, p.first-first)
+		known := m.values[p.first-first:]
+		both := min(len(known), len(p.row.Values))
+		for i, v := range p.row.Values[:both] {
+			if IsMissing(known[i]) {
+				known[i] = v
+			} else if !IsMissing(v) {
+				return false
+			}
+		}
+		m.values = append(m.values, p.row.Values[both:]...)
+	}
+	return true
+}
+
+// series returns the final values of a group, which may be none.
+func (m *merging) series(group int) (Series, error) {
+	r, scratch, err := m.row(group)
+	if r.cut(r.span()); err != nil || r.Steps() == 0 {
+		return Series{}, err
+	}
+	histograms, err := r.finishHistograms(m.memory.aggregation)
+	if err == nil && !r.isPlain() {
+		m.values = resized(m.values, r.Steps())
+		err = r.finish(m.memory.aggregation, m.values)
+		r.Values, scratch = m.values, true
+	}
+	if err == nil && scratch {
+		err = m.memory.keep(&r, r.First, r.Values)
+	}
+	return Series{Labels: r.Labels, First: r.First, Values: r.Values, Histograms: histograms}, err
+}
+
+// Join returns the answer from the results of several places, and may share their memory. No two of
+// them may have the same series at the same step, and no series may Collide.
+func (p *Plan) Join(ctx context.Context, w *workers.Pool, places []*Result, room Room) (*Answer, error) {
+	all, err := gather(ctx, places, room)
+	if err != nil {
+		return nil, err
+	}
+	answer, bounds := &Answer{Series: make([]Series, len(all.groups))}, all.blocks()
+	for _, r := range places {
+		answer.Samples.Add(r.Samples)
+		answer.Warnings.Merge(r.Warnings)
+	}
+	err = workers.Each(ctx, w, len(bounds)-1, func() (func(int) error, error) {
+		m := merging{gathered: all, memory: rowMemory{aggregation: p.Aggregation, room: room}}
+		return func(block int) (err error) {
+			for i := bounds[block]; i < bounds[block+1] && err == nil; i++ {
+				answer.Series[i], err = m.series(i)
+				err = cmp.Or(err, ctx.Err())
+			}
 			return err
-		}
-		m.rows = append(m.rows, Row{Labels: row.Labels, Partial: m.aggregation.partial(m.steps)})
-		m.rows[len(m.rows)-1].merge(m.aggregation, &row.Partial, of.First+row.First)
+		}, nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	m.given = append(m.given, whole)
-	return nil
+	answer.Series = slices.DeleteFunc(answer.Series, func(s Series) bool { return len(s.Values) == 0 })
+	return answer, nil
 }
 
-// Splice joins results for separate steps of a plan.
-func (p *Plan) Splice(parts []*Result) *Result {
-	rows, _ := p.merge(parts, Room{}) // which has no limit
-	r := &Result{Rows: rows, Filled: make([]bool, p.Steps())}
+// Splice joins results for separate steps of a plan, and may share their memory. Together they have all steps.
+func (p *Plan) Splice(ctx context.Context, parts []*Result, room Room) (*Result, error) {
+	if len(parts) == 1 {
+		return parts[0], nil
+	}
+	all, err := gather(ctx, parts, room)
+	if err = cmp.Or(err, room.Reserve(p.Steps())); err != nil {
+		return nil, err
+	}
+	whole := &Result{Rows: make([]Row, len(all.groups)), Filled: make([]bool, p.Steps())}
 	for _, part := range parts {
-		r.Samples.Add(part.Samples)
-		r.Variant.add(part.Variant)
-		copy(r.Filled[part.First:], part.Filled)
+		whole.Samples.Add(part.Samples)
+		whole.Variant.add(part.Variant)
+		copy(whole.Filled[part.First:], part.Filled)
 	}
-	return r
-}
-
-// Part returns the plan for the steps from one to another, end exclusive. They may be none.
-func (p *Plan) Part(from, to int) *Plan {
-	part := *p
-	part.Start, part.End = p.Start+int64(from)*p.Step, p.Start+int64(to-1)*p.Step
-	return &part
-}
-
-// Part returns the result for the steps from one to another, end exclusive. It shares
-// memory with r. It counts no samples, and one window if any of its steps is filled: an
-// annotation depends on that.
-func (r *Result) Part(from, to int) *Result {
-	part := &Result{Rows: r.Rows, Filled: r.Filled[from:to]}
-	if slices.Contains(part.Filled, true) {
-		part.Samples.Windows, part.Variant = 1, r.Variant
-	}
-	if to-from == len(r.Filled) {
-		return part
-	}
-	part.Rows = make([]Row, 0, len(r.Rows))
-	for i := range r.Rows {
-		if p := r.Rows[i].part(from, to); !p.empty() {
-			part.Rows = append(part.Rows, Row{Labels: r.Rows[i].Labels, Partial: p})
+	m := merging{gathered: all, memory: rowMemory{aggregation: p.Aggregation, room: room}}
+	for i := range whole.Rows {
+		r, _, err := m.row(i) // one piece is copied too, or it would hold the steps that were cut off
+		if err == nil && r.isPlain() {
+			err = m.memory.keep(&r, r.First, r.Values)
+		} else if err == nil {
+			err, r.Partial = m.memory.reserve(r.floatBytes()), r.clone()
 		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		whole.Rows[i] = r
 	}
-	return part
+	return whole, nil
 }

@@ -30,16 +30,15 @@ type Merger struct {
 	spare    []*merged // have ended; new series take their memory
 	sweepAt  int       // the number of series at which those that have ended are dropped
 	groups   labelGroups
+	rows     mergedRows
 	result   Result
 
 	room      Room
 	cancelled func() error
-	rows      growing
 	resets    []float64 // scratch space
 	builder   labels.ScratchBuilder
-	// The memory of the series' labels and of their states, in states, and the values of rows without
-	// an aggregation.
-	labels, states, values int
+	// The memory of the series' labels and of their states, in states.
+	labels, states int
 
 	mu sync.Mutex // guards the memory below, in states
 	// used is that of the merger, waiting that of the results which may wait for it.
@@ -50,14 +49,18 @@ type Merger struct {
 type merged struct {
 	Timeline
 	labels string
-	slice  int     // of the last state
-	row    int     // of the result
+	slice  int // of the last state
+	place  rowPlace
 	next   *merged // that followed it last time
 }
 
 const (
 	// Ahead is how many results may wait for a Merger.
 	Ahead = 4
+	// MergedStepBytes is the memory of a Merger for each of its steps. Its caller reserves that.
+	MergedStepBytes = 2 * sliceBytes
+	// heldStateBytes is the memory of a state in a Timeline.
+	heldStateBytes = 48
 	// seriesStates is the memory of a merged series without its labels, in states.
 	seriesStates = 8
 	// mostStates is how many states a merger keeps, or one result has. Many series at many steps
@@ -78,12 +81,7 @@ func (p *Plan) Merger(ctx context.Context, steps []int, room Room) *Merger {
 		m.ends[i] = windows[i].UpTo
 	}
 	m.slices, m.groups.grouper = divide(windows), newGrouper(p.Labels())
-	m.rows = growing{Room: room, steps: steps[len(steps)-1] - steps[0] + 1}
-	if p.Aggregation == None {
-		m.rows.steps = 0 // each row grows by itself
-	} else {
-		m.result.First = steps[0]
-	}
+	m.rows = newMergedRows(p, steps, room)
 	return m
 }
 
@@ -104,7 +102,7 @@ func (m *Merger) TakeStates(bytes int) error {
 func (m *Merger) reserveLocked() error {
 	if need := m.used + m.waiting; need > m.held {
 		more := need - m.held + need/8
-		if err := m.room.Reserve(1, more); err != nil {
+		if err := m.room.Reserve(more * heldStateBytes); err != nil {
 			return err
 		}
 		m.held += more
@@ -119,8 +117,8 @@ func (m *Merger) reserve() error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.used = m.labels + m.states + m.values
-	return cmp.Or(m.room.Check(1, m.values), m.reserveLocked(), m.rows.to(len(m.result.Rows)))
+	m.used = m.labels + m.states
+	return cmp.Or(m.rows.check(), m.reserveLocked())
 }
 
 // Dense reports whether there are so many slices that a few days of samples are no larger than
@@ -227,9 +225,9 @@ func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 		s = &merged{Timeline: Timeline{function: m.plan.Function}}
 		m.labels += seriesStates
 	}
-	if s.labels, s.row = string(identity), m.groups.number(key); s.row == len(m.result.Rows) {
-		ls := labelsOf(&m.builder, string(key))
-		m.result.Rows = append(m.result.Rows, Row{Labels: ls, Partial: m.plan.Aggregation.partial(m.rows.steps)})
+	if s.labels, s.place = string(identity), (rowPlace{group: m.groups.number(key)}); s.place.group == len(m.rows.labels) {
+		m.rows.labels = append(m.rows.labels, labelsOf(&m.builder, string(key)))
+		m.labels += 2 + 2*len(key)/stateBytes
 	}
 	m.series, m.byLabels[s.labels] = append(m.series, s), s
 	m.labels += len(identity) / stateBytes
@@ -252,17 +250,12 @@ func labelsOf(b *labels.ScratchBuilder, identity string) labels.Labels {
 
 // slide evaluates a series' windows that end before a time.
 func (m *Merger) slide(s *merged, before int64) {
-	row, aggregation := &m.result.Rows[s.row], m.plan.Aggregation
 	s.slide(m.plan, m.ends, before, &watch{cause: m.cancelled}, &m.result.Samples, func(window int, v float64) {
 		for i := 0; i < len(m.plan.Operations) && !IsMissing(v); i++ {
 			v = m.plan.Operations[i].of(v)
 		}
-		switch step := m.steps[window]; {
-		case IsMissing(v):
-		case aggregation == None:
-			m.values += row.put(step, v)
-		default:
-			row.addValue(aggregation, step-m.result.First, v)
+		if !IsMissing(v) {
+			m.rows.add(&s.place, m.steps[window], v)
 		}
 	})
 	s.forget()
@@ -293,6 +286,7 @@ func (m *Merger) Result() (*Result, error) {
 	if err := cmp.Or(m.sweep(math.MaxInt64), m.reserve()); err != nil {
 		return nil, err
 	}
-	m.result.Rows = slices.DeleteFunc(m.result.Rows, func(r Row) bool { return r.empty() })
-	return &m.result, nil
+	m.result.Rows = m.rows.rows
+	result := m.result // which does not hold the series
+	return &result, nil
 }

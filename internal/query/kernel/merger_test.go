@@ -57,12 +57,12 @@ func TestMergedStatesGiveTheBitsOfAllSamples(t *testing.T) {
 		}
 		result, err := m.Result()
 		require.NoError(t, err)
-		answer, err := plan.Join([]*Result{result}, Room{})
+		answer, err := plan.Join(t.Context(), workers.New(2), []*Result{result}, Room{})
 		require.NoError(t, err)
 		require.Equal(t, wantSamples, answer.Samples, "%+v", plan)
 		got := slices.Repeat([]float64{Missing()}, len(want))
 		if len(answer.Series) > 0 {
-			got = answer.Series[0].Values
+			copy(got[answer.Series[0].First:], answer.Series[0].Values)
 		}
 		for i, w := range want {
 			require.True(t, got[i] == w || got[i] != got[i] && w != w && IsMissing(w) == IsMissing(got[i]), "%+v: step %d is %v, want %v", plan, i, got[i], w)
@@ -76,7 +76,7 @@ func TestAMergerKeepsOnlyTheSeriesThatAWindowNeeds(t *testing.T) {
 	plan := &Plan{Function: Increase, Aggregation: Sum, Start: day, End: days * day, Step: day, Window: 2 * day}
 	reserved := 0
 	m := plan.Merger(t.Context(), everyStep(plan), Room{MaxValues: math.MaxInt, Take: func(bytes int) error {
-		reserved += bytes / stepBytes
+		reserved += bytes / heldStateBytes
 		return nil
 	}})
 	for d := range int64(days) {
@@ -177,7 +177,7 @@ func BenchmarkMerger(b *testing.B) {
 	}
 	var states [days][]States
 	for d := range int64(days) {
-		states[d] = statesOf(Increase, c, plan.Merger(b.Context(), everyStep(plan), Room{}).Slices(Slice{d * day, (d + 1) * day}), labels.EmptyLabels())
+		states[d] = statesOf(Increase, c, plan.Merger(b.Context(), everyStep(plan), Room{}).Slices(Slice{d * day, (d + 1) * day}), labels.FromStrings("a", "b"))
 	}
 	for b.Loop() {
 		m := plan.Merger(b.Context(), everyStep(plan), Room{MaxValues: math.MaxInt})

@@ -8,9 +8,11 @@ import (
 // Partial is the intermediate result of one group, step by step, after some of its
 // series. The aggregation determines which fields are set. Partials of one group from
 // several places are merged.
+//
+// A partial without Counts is plain: no step has more than one series, and Values are the final
+// values, or Missing. So a group of one series costs no more than the series.
 type Partial struct {
-	// Values are the sum, minimum or maximum or, without an aggregation, the values of
-	// the only series.
+	// Values are the sum, minimum or maximum.
 	Values []float64
 	// Carries are the rounding errors of sums.
 	Carries []float64
@@ -20,12 +22,11 @@ type Partial struct {
 	Histograms []HistogramSum
 }
 
-// Fits reports whether a partial has the right fields and lengths for an aggregation
-// and a number of steps.
-func (p *Partial) Fits(a Aggregation, steps int) bool {
+// Fits reports whether a partial has all fields of an aggregation, with equal lengths.
+func (p *Partial) Fits(a Aggregation) bool {
 	length := func(there bool) int {
 		if there {
-			return steps
+			return p.Steps()
 		}
 		return 0
 	}
@@ -36,19 +37,79 @@ func (a Aggregation) sums() bool { return a == Sum || a == Average }
 
 func (a Aggregation) counts() bool { return a == Count || a == Group }
 
-// partial returns an empty partial.
-func (a Aggregation) partial(steps int) Partial {
-	if a == None {
-		return Partial{Values: slices.Repeat([]float64{Missing()}, steps)}
+// stepBytes returns the memory of a step after Partial.reset.
+func (a Aggregation) stepBytes() int {
+	const countBytes = 4
+	switch {
+	case a == None:
+		return valueBytes
+	case a.counts():
+		return countBytes
+	case a.sums():
+		return 2*valueBytes + countBytes
 	}
-	p := Partial{Counts: make([]uint32, steps)}
-	if !a.counts() {
-		p.Values = make([]float64, steps)
+	return valueBytes + countBytes
+}
+
+// alone replaces the values of a series by those of a group that has no other.
+func (a Aggregation) alone(values []float64) {
+	const negativeZero = 1 << 63
+	switch {
+	case a.counts():
+		for i, v := range values {
+			if !IsMissing(v) {
+				values[i] = 1
+			}
+		}
+	case a.sums(): // Prometheus adds a rounding error of 0
+		for i, v := range values {
+			if math.Float64bits(v) == negativeZero {
+				values[i] = 0
+			}
+		}
 	}
-	if a.sums() {
-		p.Carries = make([]float64, steps)
+}
+
+func (p *Partial) isPlain() bool { return len(p.Counts) == 0 }
+
+// capacity returns the number of steps that fit the partial's memory.
+func (p *Partial) capacity() int {
+	if p.Values == nil {
+		return cap(p.Counts)
 	}
-	return p
+	return cap(p.Values)
+}
+
+func (p *Partial) floatBytes() int {
+	return valueBytes*(len(p.Values)+len(p.Carries)) + 4*len(p.Counts)
+}
+
+func (p *Partial) histogramBytes() int {
+	bytes := histogramSumBytes * len(p.Histograms)
+	for _, h := range p.Histograms {
+		if h.Sum != nil {
+			bytes += h.Sum.Size()
+		}
+		if h.Carry != nil {
+			bytes += h.Carry.Size()
+		}
+	}
+	return bytes
+}
+
+// mostValues is a quick upper bound of countValues.
+func (p *Partial) mostValues() int { return p.Steps() + p.histogramBytes()/histogramUnit }
+
+// countValues returns the number of values, as Prometheus counts them.
+func (p *Partial) countValues() (n int) {
+	for i := range p.Steps() {
+		if p.Histograms != nil && p.Histograms[i].Sum != nil {
+			n += p.Histograms[i].Sum.Size() / histogramUnit
+		} else if p.has(i) {
+			n++
+		}
+	}
+	return n
 }
 
 // addValue adds the value of a series at one step, which must not be Missing.
@@ -64,8 +125,8 @@ func (p *Partial) addValue(a Aggregation, step int, v float64) {
 	}
 }
 
-// steps returns the number of steps.
-func (p *Partial) steps() int { return max(len(p.Values), len(p.Counts)) }
+// Steps returns the number of steps.
+func (p *Partial) Steps() int { return max(len(p.Values), len(p.Counts)) }
 
 // replaces reports whether a value replaces another in Min or Max. Any number replaces
 // NaN.
@@ -95,39 +156,52 @@ func (p *Partial) part(from, to int) Partial {
 	return part
 }
 
-// reset empties the partial of an aggregation.
-func (p *Partial) reset() {
-	clear(p.Values)
-	clear(p.Carries)
-	clear(p.Counts)
-	p.Histograms = nil
+// reset empties the partial and gives it some steps. That of an aggregation is then not plain.
+func (p *Partial) reset(a Aggregation, steps int) {
+	if p.Histograms = nil; a == None {
+		p.Values = padded(p.Values[:0], steps)
+		return
+	}
+	if p.Counts = zeros(p.Counts, steps); !a.counts() {
+		p.Values = zeros(p.Values, steps)
+	}
+	if a.sums() {
+		p.Carries = zeros(p.Carries, steps)
+	}
 }
 
+func zeros[T any](s []T, n int) []T { return append(s[:0], make([]T, n)...) }
+
+// clone copies all but the native histograms.
 func (p *Partial) clone() Partial {
-	return Partial{slices.Clone(p.Values), slices.Clone(p.Carries), slices.Clone(p.Counts), cloneSums(p.Histograms)}
+	return Partial{slices.Clone(p.Values), slices.Clone(p.Carries), slices.Clone(p.Counts), p.Histograms}
 }
 
-// empty reports whether no step has a value.
-func (p *Partial) empty() bool {
-	if slices.ContainsFunc(p.Histograms, func(s HistogramSum) bool { return s.isThere() }) {
-		return false
+// has reports whether a step has a value.
+func (p *Partial) has(step int) bool {
+	switch {
+	case p.Histograms != nil && p.Histograms[step].isThere():
+		return true
+	case p.isPlain():
+		return !IsMissing(p.Values[step])
 	}
-	if p.Counts == nil {
-		return !slices.ContainsFunc(p.Values, isThere)
-	}
-	return !slices.ContainsFunc(p.Counts, func(n uint32) bool { return n > 0 })
+	return p.Counts[step] > 0
 }
 
 // merge adds the results of other series, or of the same series at other steps. first
-// is the position of other's first step.
+// is the position of other's first step. With an aggregation, p must not be plain.
 func (p *Partial) merge(a Aggregation, other *Partial, first int) {
 	p.mergeHistograms(other, first)
 	if a == None {
 		for i, v := range other.Values {
-			if isThere(v) { // else another place may have the step
+			if !IsMissing(v) { // else another place may have the step
 				p.Values[first+i] = v
 			}
 		}
+		return
+	}
+	if other.isPlain() {
+		p.add(a, first, other.Values)
 		return
 	}
 	if a.sums() {
@@ -165,24 +239,17 @@ func (p *Partial) mergeSums(other *Partial) {
 	}
 }
 
-// finish returns the group's values, or none if no step has one.
-func (p *Partial) finish(a Aggregation) ([]float64, error) {
-	if a == None {
-		return p.Values, nil
-	}
-	values, some := make([]float64, len(p.Counts)), p.Histograms != nil
+// finish writes the final values of a partial that is not plain.
+func (p *Partial) finish(a Aggregation, values []float64) error {
 	copy(values, p.Values)
 	for i, n := range p.Counts {
-		if n == 0 {
-			values[i] = Missing()
-			continue
-		}
-		some = true
 		switch {
+		case n == 0:
+			values[i] = Missing()
 		case a == Sum:
 			values[i] += p.Carries[i]
 		case a == Average && math.IsInf(values[i], 0):
-			return nil, Overflow // Prometheus computes this differently
+			return Overflow // Prometheus computes this differently
 		case a == Average:
 			values[i] = values[i]/float64(n) + p.Carries[i]/float64(n)
 		case a == Count:
@@ -191,8 +258,5 @@ func (p *Partial) finish(a Aggregation) ([]float64, error) {
 			values[i] = 1
 		}
 	}
-	if !some {
-		return nil, nil
-	}
-	return values, nil
+	return nil
 }

@@ -157,3 +157,10 @@ func (p *Plan) Labels() (names []string, except bool) {
 	}
 	return slices.DeleteFunc(slices.Clone(p.Grouping), func(name string) bool { return slices.Contains(dropped, name) }), false
 }
+
+// Part returns the plan for the steps from one to another, end exclusive. They may be none.
+func (p *Plan) Part(from, to int) *Plan {
+	part := *p
+	part.Start, part.End = p.Start+int64(from)*p.Step, p.Start+int64(to-1)*p.Step
+	return &part
+}

@@ -35,7 +35,6 @@ type reader struct {
 	first      int
 	row        []float64
 	histograms []*histogram.FloatHistogram
-	named      []uint32 // the series of rows
 }
 
 func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {

@@ -2,15 +2,14 @@ package kernel
 
 import (
 	"fmt"
-
-	"github.com/prometheus/prometheus/model/histogram"
+	"sync/atomic"
 )
 
 // Room limits the memory of a result.
 type Room struct {
 	// MaxValues is the maximum number of values in the result.
 	MaxValues int
-	// Take reserves memory before it is allocated. Its error
+	// Take reserves memory before it is allocated. Negative bytes give it back. Its error
 	// ends the evaluation. Nil means no limit.
 	Take func(bytes int) error
 	// TakeStates is told how many bytes the states of one result will have, as far as that is
@@ -26,20 +25,37 @@ func (r Room) ReserveStates(bytes int) error {
 	return r.TakeStates(bytes)
 }
 
-// The memory of a row without its steps, and of each step.
-const rowBytes, stepBytes = 2048, 48
-
-// Reserve reserves memory for rows before they are allocated.
-func (r Room) Reserve(rows, steps int) error {
-	if r.Take == nil {
+// Reserve reserves memory before it is allocated.
+func (r Room) Reserve(bytes int) error {
+	if r.Take == nil || bytes == 0 {
 		return nil
 	}
-	return r.Take(rows * (rowBytes + steps*stepBytes))
+	return r.Take(bytes)
 }
 
-// Check returns an error that wraps ErrNotTaken if the rows have too many values.
-func (r Room) Check(rows, steps int) error {
-	if rows*steps > r.MaxValues {
+// Lend returns a room for some work. When that is over, settle leaves only the bytes reserved
+// that outlast it.
+func (r Room) Lend() (lent Room, settle func(kept int) error) {
+	var taken atomic.Int64
+	lent = r
+	lent.Take = func(bytes int) error {
+		taken.Add(int64(bytes))
+		return r.Reserve(bytes)
+	}
+	return lent, func(kept int) error { return r.Reserve(kept - int(taken.Load())) }
+}
+
+// Check returns an error that wraps ErrNotTaken if rows have too many values.
+func (r Room) Check(rows []Row) error {
+	most := 0
+	for i := range rows {
+		most += rows[i].mostValues()
+	}
+	return new(valueLimit).check(r, rows, most)
+}
+
+func (r Room) checkCount(values int) error {
+	if values > r.MaxValues {
 		return fmt.Errorf("more than %d values: %w", r.MaxValues, TooManyValues)
 	}
 	return nil
@@ -49,34 +65,18 @@ func (r Room) Check(rows, steps int) error {
 // as in Prometheus.
 const histogramUnit = 16
 
-// reserveHistograms reserves memory for the native histograms of a row and returns the
-// number of values as which they count.
-func (r Room) reserveHistograms(row []*histogram.FloatHistogram) (values int, err error) {
-	for _, h := range row {
-		if h != nil {
-			values += h.Size() / histogramUnit
-		}
+// valueLimit is Room.Check for rows that grow. It counts their values only if they may have too
+// many, and again when they have grown by an eighth.
+type valueLimit struct{ next int }
+
+func (l *valueLimit) check(room Room, rows []Row, most int) error {
+	if most <= max(room.MaxValues, l.next) {
+		return nil
 	}
-	return values, r.Reserve(1, values)
-}
-
-// growing reserves memory for a result whose number of rows is not known in advance.
-type growing struct {
-	Room
-	steps, reserved int
-}
-
-// reservedRows is the most rows that are reserved in advance.
-const reservedRows = 256
-
-// to is called with the current number of rows.
-func (g *growing) to(rows int) error {
-	if rows > g.reserved {
-		more := max(rows-g.reserved, min(g.reserved, reservedRows))
-		if err := g.Reserve(more, g.steps); err != nil {
-			return err
-		}
-		g.reserved += more
+	values := 0
+	for i := range rows {
+		values += rows[i].countValues()
 	}
-	return g.Check(rows, g.steps)
+	l.next = most + most/8
+	return room.checkCount(values)
 }

@@ -8,6 +8,9 @@ import (
 // Slice is the time after After, up to and including UpTo, in ms. Windows have that form too.
 type Slice struct{ After, UpTo int64 }
 
+// sliceBytes is the memory that it takes to divide one more window.
+const sliceBytes = 64
+
 // Covers reports whether one of ascending slices has all the time from first to last.
 func Covers(all []Slice, first, last int64) bool {
 	i := sort.Search(len(all), func(i int) bool { return all[i].UpTo >= last })

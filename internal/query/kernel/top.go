@@ -3,37 +3,32 @@ package kernel
 import "slices"
 
 // top reports which rows have one of the Plan.Top values of a step, including ties.
-// Numbers take precedence over NaN.
-func (p *Plan) top(rows [][]float64) []bool {
-	chosen := make([]bool, len(rows))
-	if len(rows) == 0 {
+// Numbers take precedence over NaN. Rows with native histograms stay, because they cause an annotation.
+func (p *Plan) top(rows []Row) []bool {
+	chosen, life := make([]bool, len(rows)), Span{}
+	for i := range rows {
+		chosen[i], life = len(rows) <= p.Top || rows[i].Histograms != nil, life.around(rows[i].span())
+	}
+	if len(rows) <= p.Top {
 		return chosen
 	}
-	best := make([]float64, 0, p.Top)
-	for step := range rows[0] {
-		best = p.best(best, rows, step)
-		for i, row := range rows {
-			switch v := row[step]; {
-			case IsMissing(v):
-			case len(best) < p.Top:
-				chosen[i] = true
-			case v == best[0] || p.precedes(v, best[0]):
-				chosen[i] = true
+	best, values := make([]float64, 0, p.Top), make([]float64, len(rows))
+	for step := life.First; step < life.End; step++ {
+		best = best[:0]
+		for i := range rows {
+			v := Missing()
+			if r := &rows[i]; uint(step-r.First) < uint(len(r.Values)) {
+				v = r.Values[step-r.First]
 			}
+			if values[i] = v; v == v {
+				best = p.keepBest(best, v)
+			}
+		}
+		for i, v := range values {
+			chosen[i] = chosen[i] || !IsMissing(v) && (len(best) < p.Top || v == best[0] || p.precedes(v, best[0]))
 		}
 	}
 	return chosen
-}
-
-// best returns the Plan.Top numbers of a step, worst first. It overwrites to.
-func (p *Plan) best(to []float64, rows [][]float64, step int) []float64 {
-	to = to[:0]
-	for _, row := range rows {
-		if v := row[step]; v == v {
-			to = p.keepBest(to, v)
-		}
-	}
-	return to
 }
 
 // keepBest adds a value to the best ones, whose first element is the worst.
@@ -58,19 +53,4 @@ func (p *Plan) precedes(a, b float64) bool {
 		return a < b
 	}
 	return a > b
-}
-
-// chooses returns which rows to keep: those with one of the Plan.Top values of a step,
-// or all if Top is 0. Rows with native histograms stay, because Prometheus' engine must
-// select among them.
-func (p *Plan) chooses(rows []Row) func(row int) bool {
-	if p.Top == 0 || len(rows) <= p.Top {
-		return func(int) bool { return true }
-	}
-	values := make([][]float64, len(rows))
-	for i := range rows {
-		values[i] = rows[i].Values
-	}
-	chosen := p.top(values)
-	return func(row int) bool { return chosen[row] || rows[row].Histograms != nil }
 }

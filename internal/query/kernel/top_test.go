@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -19,7 +20,11 @@ func TestRowsAreChosenByTheirBestStep(t *testing.T) {
 		for range rapid.IntRange(0, 12).Draw(t, "rows") {
 			rows = append(rows, Row{Partial: Partial{Values: rapid.SliceOfN(value, steps, steps).Draw(t, "row")}})
 		}
-		chosen := p.chooses(rows)
+		lives := slices.Clone(rows)
+		for i := range lives {
+			lives[i].cut(Span{0, steps})
+		}
+		chosen := p.top(lives)
 		for i := range rows {
 			want := len(rows) <= p.Top
 			for step := range steps {
@@ -32,14 +37,14 @@ func TestRowsAreChosenByTheirBestStep(t *testing.T) {
 				}
 				want = want || !IsMissing(v) && better < p.Top
 			}
-			require.Equal(t, want, chosen(i), "row %d of %v, top %d, bottom %t", i, rows, p.Top, p.Bottom)
+			require.Equal(t, want, chosen[i], "row %d of %v, top %d, bottom %t", i, rows, p.Top, p.Bottom)
 		}
 	})
 }
 
 func TestNativeHistogramsAreLeftForTheEngineToJudge(t *testing.T) {
-	rows := []Row{{Partial: Partial{Values: []float64{2}}}, {Partial: Partial{Values: []float64{3}}}, {Partial: None.partial(1)}}
+	rows := []Row{{Partial: Partial{Values: []float64{2}}}, {Partial: Partial{Values: []float64{3}}}, {Partial: Partial{Values: padded(nil, 1)}}}
 	rows[2].addHistograms(0, []*histogram.FloatHistogram{{Count: 1}})
-	chosen := (&Plan{Top: 1}).chooses(rows)
-	require.Equal(t, []bool{false, true, true}, []bool{chosen(0), chosen(1), chosen(2)})
+	chosen := (&Plan{Top: 1}).top(rows)
+	require.Equal(t, []bool{false, true, true}, chosen)
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/prometheus/model/histogram"
 
 	"github.com/quorate/quorate"
 )
@@ -117,24 +116,13 @@ func (c *Cache) makeRoom() {
 
 // size returns the approximate memory of an extent.
 func (x *extent) size(key string) int64 {
-	const each = 128 // per row, without labels and values
-	bytes := int64(2*len(key)+len(x.result.Filled)) + each
+	const each = 128
+	bytes := int64(2*len(key)+x.result.Bytes()) + each
 	for _, text := range x.list {
 		bytes += ListedBytes(text)
 	}
 	for _, states := range x.result.States {
 		bytes += each + int64(cap(states))
-	}
-	for i := range x.result.Rows {
-		r := &x.result.Rows[i]
-		bytes += each + int64(r.Labels.ByteSize()) + int64(8*(len(r.Values)+len(r.Carries))+4*len(r.Counts))
-		for _, h := range r.Histograms {
-			for _, half := range []*histogram.FloatHistogram{h.Sum, h.Carry} {
-				if half != nil {
-					bytes += int64(half.Size())
-				}
-			}
-		}
 	}
 	return bytes
 }

@@ -1,6 +1,7 @@
 package resultcache
 
 import (
+	"context"
 	"fmt"
 	"math"
 
@@ -40,7 +41,7 @@ type Evaluation struct {
 const leastKept = 0.25
 
 // evaluateSteps is Evaluate for a plan with steps and without slices.
-func (c *Cache) evaluateSteps(e Evaluation) (*kernel.Result, error) {
+func (c *Cache) evaluateSteps(ctx context.Context, e Evaluation) (*kernel.Result, error) {
 	asked := stepsOf(e.Plan)
 	if asked.count() < 2 {
 		return e.Run(e.Plan)
@@ -51,8 +52,11 @@ func (c *Cache) evaluateSteps(e Evaluation) (*kernel.Result, error) {
 	var result *kernel.Result
 	if known.both(asked) == asked {
 		result = known.part(asked)
+		if err := e.Room.Reserve(result.Bytes()); err != nil { // the cache may drop them meanwhile
+			return nil, err
+		}
 	} else {
-		more, err := known.extended(&e, asked)
+		more, err := known.extended(ctx, &e, asked)
 		if err != nil {
 			return nil, err
 		}
@@ -60,10 +64,7 @@ func (c *Cache) evaluateSteps(e Evaluation) (*kernel.Result, error) {
 		result = more.part(asked)
 		result.Samples.Counted, result.Samples.Read = more.result.Samples.Counted, more.result.Samples.Read
 	}
-	if err := e.Room.Reserve(len(result.Rows), known.both(asked).count()); err != nil { // Run has reserved memory for the others
-		return nil, err
-	}
-	return result, e.Room.Check(len(result.Rows), asked.count())
+	return result, e.Room.Check(result.Rows)
 }
 
 // extent has the results of some steps of a plan, all for one state of the samples. It
@@ -104,7 +105,7 @@ func (x *extent) in(e *Evaluation, asked steps) *extent {
 
 // extended returns the extent with the requested steps added. It leaves out earlier
 // steps if there would be more than any query has asked for.
-func (x *extent) extended(e *Evaluation, asked steps) (*extent, error) {
+func (x *extent) extended(ctx context.Context, e *Evaluation, asked steps) (*extent, error) {
 	more := &extent{steps: asked, state: x.state, widest: x.widest}
 	missing := []steps{asked}
 	var parts []*kernel.Result
@@ -128,8 +129,9 @@ func (x *extent) extended(e *Evaluation, asked steps) (*extent, error) {
 		at.First = int(m.first - more.first)
 		parts = append(parts, &at)
 	}
-	more.result = e.Plan.Part(int(more.first-asked.first), int(more.end-asked.first)).Splice(parts)
-	return more, nil
+	var err error
+	more.result, err = e.Plan.Part(int(more.first-asked.first), int(more.end-asked.first)).Splice(ctx, parts, e.Room)
+	return more, err
 }
 
 // shown returns the extent without the steps whose window overlaps a hidden time range,

@@ -39,7 +39,7 @@ func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, err
 	}
 	result, err := new(kernel.Result), error(nil)
 	if steps.Steps() > 0 {
-		result, err = c.evaluateSteps(e)
+		result, err = c.evaluateSteps(ctx, e)
 	}
 	if err == nil && len(missing) > 0 {
 		_, err = e.Run(steps.Part(0, 0))

@@ -98,6 +98,21 @@ func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(blo
 	return group.Wait()
 }
 
+// Each is InBlocks for short blocks without results. A single one does not wait for a worker.
+func Each(ctx context.Context, p *Pool, n int, begin func() (func(block int) error, error)) error {
+	if n == 1 {
+		do, err := begin()
+		if err != nil {
+			return err
+		}
+		return do(0)
+	}
+	return InBlocks(ctx, p, n, func() (func(int) (struct{}, error), error) {
+		do, err := begin()
+		return func(block int) (struct{}, error) { return struct{}{}, do(block) }, err
+	}, func(struct{}) error { return nil })
+}
+
 // oneBlock makes a worker evaluate the next block.
 func oneBlock[R any](ctx context.Context, p *Pool, take func() (int, bool), evaluate func(int) (R, error), q *inOrder[R]) error {
 	from, err := p.take(ctx, false)

@@ -1,0 +1,79 @@
+package kernel
+
+import (
+	"cmp"
+	"sort"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// mergedRows are the rows of a Merger. Short windows span storages only at a few steps around
+// each midnight. So a group has one row for each run of steps, and nothing between them.
+type mergedRows struct {
+	runs   []Span
+	labels []labels.Labels // of the groups
+	rows   []Row
+	byRun  map[[2]int32]int // positions of rows, by group and run
+
+	memory rowMemory
+	steps  int // of all rows
+	limit  valueLimit
+	failed error
+}
+
+// rowPlace says where the last value of a series went.
+type rowPlace struct {
+	group, row int
+	run        Span
+}
+
+// widestGap is the number of steps that cost about as much as another row.
+const widestGap = 32
+
+func newMergedRows(p *Plan, steps []int, room Room) mergedRows {
+	m := mergedRows{byRun: make(map[[2]int32]int), memory: rowMemory{aggregation: p.Aggregation, room: room}}
+	for _, step := range steps {
+		if n := len(m.runs) - 1; n >= 0 && step <= m.runs[n].End+widestGap {
+			m.runs[n].End = step + 1
+		} else {
+			m.runs = append(m.runs, Span{step, step + 1})
+		}
+	}
+	return m
+}
+
+// add adds a value of a series. Its steps must ascend. check returns any error.
+func (m *mergedRows) add(at *rowPlace, step int, v float64) {
+	if m.failed != nil {
+		return
+	}
+	if step >= at.run.End {
+		m.move(at, step)
+	}
+	r := &m.rows[at.row]
+	if i := step - r.First; uint(i) < uint(len(r.Counts)) {
+		r.addValue(m.memory.aggregation, i, v)
+		return
+	}
+	m.steps -= r.Steps()
+	if err := m.memory.addValue(r, step, v, at.run); err != nil {
+		m.failed = err
+	}
+	m.steps += r.Steps()
+}
+
+// move finds or adds the row of a step.
+func (m *mergedRows) move(at *rowPlace, step int) {
+	run := sort.Search(len(m.runs), func(i int) bool { return m.runs[i].End > step })
+	key := [2]int32{int32(at.group), int32(run)}
+	row, known := m.byRun[key]
+	if !known {
+		row, m.failed = len(m.rows), m.memory.reserve(2*rowBytes)
+		m.rows, m.byRun[key] = append(grown(m.rows, 1), Row{Labels: m.labels[at.group]}), row
+	}
+	at.row, at.run = row, m.runs[run]
+}
+
+func (m *mergedRows) check() error {
+	return cmp.Or(m.failed, m.limit.check(m.memory.room, m.rows, m.steps))
+}
