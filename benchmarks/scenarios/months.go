@@ -17,7 +17,8 @@ import (
 type months struct {
 	VictoriaMetrics string        `name:"victoriametrics" placeholder:"FILE" help:"A built VictoriaMetrics. --baseline may take its place."`
 	Data            []string      `default:"month,year,realistic" enum:"month,year,realistic" help:"The datasets."`
-	Interval        time.Duration `help:"Another time between two samples, for a cheaper load."`
+	Interval        time.Duration `help:"Another time between two samples, for a cheaper load. Rates over 5m need 2m or less."`
+	Pods            uint16        `help:"Another number of pods, likewise."`
 	Runs            int           `default:"5" help:"How often each query is asked."`
 	Only            string        `help:"Ask only the queries that contain this."`
 	Cluster         bool          `default:"true" negatable:"" help:"Also load and ask three nodes."`
@@ -85,7 +86,7 @@ func (m *months) run(ctx context.Context, l *lab) error {
 	}
 	for _, name := range m.Data {
 		own, d := l.part(m.Keep, name), all[name]
-		d.interval = cmp.Or(m.Interval, d.interval)
+		d.interval, d.pods = cmp.Or(m.Interval, d.interval), cmp.Or(int(m.Pods), d.pods)
 		var servers []*server
 		end, err := own.loadOnce(func(end time.Time) (err error) {
 			if servers, err = m.start(ctx, own); err != nil {
