@@ -10,28 +10,29 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/fanout"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/workers"
 )
 
-// evaluateThere makes another node run tasks over the views that the query has there, by one request.
-func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask) *workers.Ahead[*kernel.Result] {
+// EvaluateThere makes another node evaluate reads of the views that the query has there, by one request.
+func (e *evaluation) EvaluateThere(ctx context.Context, reads []fanout.Read, room kernel.Room) *workers.Ahead[*kernel.Result] {
 	var recv func() ([]byte, error)
-	at := tasks[0].there
-	return workers.NewAhead(ctx, len(tasks), 1, func(ctx context.Context, i int) (_ *kernel.Result, err error) {
+	at := e.counted(reads[0].Shard).base.(*remoteLayer)
+	return workers.NewAhead(ctx, len(reads), 1, func(ctx context.Context, i int) (_ *kernel.Result, err error) {
 		if i == 0 {
-			if recv, err = e.request(ctx, at.node, tasks); err != nil {
+			if recv, err = e.request(ctx, at.node, reads, room); err != nil {
 				return nil, err
 			}
 		}
-		room, states := e.room, 0
-		room.TakeStates = func(bytes int) error { // they are not kept, so the query may receive more
-			at.left.Add(int64(bytes - states))
+		own, states := room, 0
+		own.TakeStates = func(bytes int) error { // they are not kept, so the query may receive more
+			_ = at.take(states - bytes) // whoever has exceeded the limit has got the error
 			states = bytes
-			return e.room.ReserveStates(bytes)
+			return room.ReserveStates(bytes)
 		}
-		return readResult(tasks[i].plan, room, func() ([]byte, error) {
+		return readResult(reads[i].Plan, own, func() ([]byte, error) {
 			b, err := recv()
 			if err == nil {
 				err = at.take(len(b))
@@ -41,10 +42,11 @@ func (e *evaluation) evaluateThere(ctx context.Context, tasks []*evaluationTask)
 	})
 }
 
-func (e *evaluation) request(ctx context.Context, node quorate.NodeID, tasks []*evaluationTask) (recv func() ([]byte, error), err error) {
-	m := &nodeproto.EvaluateRequest{Tenant: uint64(e.tenant), MaxValues: uint64(e.room.MaxValues), NoCache: queryctx.IsWithoutCache(ctx), Histograms: true, Packed: true}
-	for _, t := range tasks {
-		m.Evaluations = append(m.Evaluations, &nodeproto.Evaluation{View: t.there.view, Plan: planMessage(t.plan)})
+func (e *evaluation) request(ctx context.Context, node quorate.NodeID, reads []fanout.Read, room kernel.Room) (recv func() ([]byte, error), err error) {
+	m := &nodeproto.EvaluateRequest{Tenant: uint64(e.tenant), MaxValues: uint64(room.MaxValues), NoCache: queryctx.IsWithoutCache(ctx), Histograms: true, Packed: true}
+	for _, read := range reads {
+		there := e.pinned.shards[read.Shard].base.(*remoteLayer)
+		m.Evaluations = append(m.Evaluations, &nodeproto.Evaluation{View: there.view, Plan: planMessage(read.Plan)})
 	}
 	request, err := proto.Marshal(m)
 	if err != nil {

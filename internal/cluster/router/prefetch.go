@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/fanout"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/metasvc"
@@ -103,16 +104,12 @@ func (r *Router) prefetchFor(ctx context.Context, from quorate.NodeID, view uint
 	}
 }
 
-// prefetchTasks fetches what this node evaluates of some tasks.
-func (e *evaluation) prefetchTasks(ctx context.Context, tasks []*evaluationTask) {
+// Prefetch fetches what this node reads of cold shards.
+func (e *evaluation) Prefetch(ctx context.Context, reads []fanout.Read) {
 	var all prefetches
-	for _, t := range tasks {
-		for i := range t.parts {
-			for _, shard := range t.parts[i].shards {
-				if shard.cold {
-					all.add(shard.base, readOfPlan(e.tenant, t.plan, len(t.parts) == 1 && t.parts[0].base() != nil))
-				}
-			}
+	for _, read := range reads {
+		if shard := &e.pinned.shards[read.Shard]; shard.cold {
+			all.add(shard.base, readOfPlan(e.tenant, read.Plan, !read.Joined))
 		}
 	}
 	all.run(ctx)

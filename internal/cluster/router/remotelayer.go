@@ -30,6 +30,8 @@ type remoteLayer struct {
 	view   uint64
 	// left is how many bytes the query may still receive.
 	left *atomic.Int64
+	// taken, unless it is nil, counts what this reader has taken of left.
+	taken *atomic.Int64
 }
 
 var _ layer = (*remoteLayer)(nil)
@@ -124,6 +126,9 @@ func (l *remoteLayer) stream(ctx context.Context, method string, req proto.Messa
 
 // take subtracts received bytes from what the query may still receive.
 func (l *remoteLayer) take(bytes int) error {
+	if l.taken != nil {
+		l.taken.Add(int64(bytes))
+	}
 	if l.left.Add(-int64(bytes)) >= 0 {
 		return nil
 	}

@@ -57,6 +57,8 @@ type merged struct {
 const (
 	// Ahead is how many results may wait for a Merger.
 	Ahead = 4
+	// DenseSlices is the number of slices above which a Merger is Dense. Each step adds one at least.
+	DenseSlices = 64
 	// MergedStepBytes is the memory of a Merger for each of its steps. Its caller reserves that.
 	MergedStepBytes = 2 * sliceBytes
 	// heldStateBytes is the memory of a state in a Timeline.
@@ -123,7 +125,7 @@ func (m *Merger) reserve() error {
 
 // Dense reports whether there are so many slices that a few days of samples are no larger than
 // their states.
-func (m *Merger) Dense() bool { return len(m.slices) > 64 }
+func (m *Merger) Dense() bool { return len(m.slices) > DenseSlices }
 
 // Add adds the states of a storage for Slices(of). Storages must come in order of time. Those
 // of the same time must have different series.
