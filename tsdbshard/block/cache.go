@@ -11,27 +11,30 @@ import (
 type Cache struct {
 	max int64
 
-	mu     sync.Mutex
-	lastID uint64
-	bytes  int64
-	order  *list.List // of *cached, most recently used first
-	pages  map[pageKey]*list.Element
-	blocks map[uint64]map[pageKey]struct{} // the cached pages of each block, for drop
+	mu      sync.Mutex
+	lastID  uint64
+	bytes   int64
+	puts    int        // so far
+	crowded int        // the number of calls of admits without room
+	order   *list.List // of pageKey, most recently used first
+	pages   map[pageKey]cached
+	blocks  map[uint64]map[pageKey]struct{} // the cached pages of each block, for drop
 }
 
 // pageKey identifies a page among all blocks of a cache.
 type pageKey struct {
 	block uint64
-	kind  pageKind
 	page  uint32
+	kind  pageKind // last, so that no padding splits the hash
 }
 
 // parsedRow marks the key of a row instead of a page. The key has the row's number.
 const parsedRow = 0x20
 
 type cached struct {
-	key  pageKey
-	page cacheable
+	page  cacheable
+	place *list.Element
+	moved int // Cache.puts when it went to the front
 }
 
 // cacheable is immutable.
@@ -54,7 +57,7 @@ const cacheEntryBytes = 256
 func NewCache(maxBytes int64) *Cache {
 	return &Cache{
 		max: maxBytes, order: list.New(),
-		pages: make(map[pageKey]*list.Element), blocks: make(map[uint64]map[pageKey]struct{}),
+		pages: make(map[pageKey]cached), blocks: make(map[uint64]map[pageKey]struct{}),
 	}
 }
 
@@ -102,8 +105,32 @@ func (c *Cache) get(key pageKey) cacheable {
 	if !ok {
 		return nil
 	}
-	c.order.MoveToFront(e)
-	return e.Value.(*cached).page
+	// A move waits for the memory of three elements, and the order matters only when pages are added.
+	if c.puts-e.moved >= len(c.pages)/16 {
+		c.order.MoveToFront(e.place)
+		e.moved = c.puts
+		c.pages[key] = e
+	}
+	return e.page
+}
+
+// admitEvery is the share of a scan's pages that a full cache takes.
+const admitEvery = 8
+
+// admits reports whether a scan should cache the samples page that it reads next. If it cached all,
+// a scan that does not fit would evict each page before its next use, and the indexes too. Pages that
+// are read again and again still get in.
+func (c *Cache) admits() bool {
+	if c == nil {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.bytes+4*samplesTarget <= c.max {
+		return true
+	}
+	c.crowded++
+	return c.crowded%admitEvery == 0
 }
 
 func (c *Cache) put(key pageKey, p cacheable) {
@@ -115,7 +142,8 @@ func (c *Cache) put(key pageKey, p cacheable) {
 	if _, ok := c.pages[key]; ok {
 		return // two readers loaded the page at the same time
 	}
-	c.pages[key] = c.order.PushFront(&cached{key: key, page: p})
+	c.puts++
+	c.pages[key] = cached{page: p, place: c.order.PushFront(key), moved: c.puts}
 	of := c.blocks[key.block]
 	if of == nil {
 		of = make(map[pageKey]struct{})
@@ -124,7 +152,7 @@ func (c *Cache) put(key pageKey, p cacheable) {
 	of[key] = struct{}{}
 	c.bytes += int64(p.size() + cacheEntryBytes)
 	for c.bytes > c.max {
-		c.removeLocked(c.order.Back())
+		c.removeLocked(c.order.Back().Value.(pageKey))
 	}
 }
 
@@ -136,17 +164,18 @@ func (c *Cache) drop(block uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for key := range c.blocks[block] {
-		c.removeLocked(c.pages[key])
+		c.removeLocked(key)
 	}
 }
 
-func (c *Cache) removeLocked(e *list.Element) {
-	gone := c.order.Remove(e).(*cached)
-	delete(c.pages, gone.key)
-	of := c.blocks[gone.key.block]
-	delete(of, gone.key)
+func (c *Cache) removeLocked(key pageKey) {
+	gone := c.pages[key]
+	c.order.Remove(gone.place)
+	delete(c.pages, key)
+	of := c.blocks[key.block]
+	delete(of, key)
 	if len(of) == 0 {
-		delete(c.blocks, gone.key.block)
+		delete(c.blocks, key.block)
 	}
 	c.bytes -= int64(gone.page.size() + cacheEntryBytes)
 }

@@ -150,8 +150,7 @@ func (w *chunkWalk) read(c *chunk.Chunk) (ok bool, err error) {
 	_, from, middle, to := w.heads.chunk()
 	w.left--
 	w.next++
-	s := &w.shapes.shapes[n-w.shapes.first]
-	c.Kind, c.Rows, c.MinTime, c.MaxTime, c.Times = s.kind, s.rows, s.mint, s.maxt, s.times
+	w.shapes.shapes[n-w.shapes.first].describe(c)
 	c.Starts, c.Values = w.p.columns(from, middle, to)
 	return true, nil
 }

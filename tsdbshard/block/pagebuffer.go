@@ -5,14 +5,19 @@ import "slices"
 // PageBuffer is memory into which a SeriesReader reads samples pages past the cache. A query over
 // many days reads each of them once, so in the cache they would only displace the indexes. The
 // zero value is ready to use.
-type PageBuffer struct{ raw []byte }
+type PageBuffer struct {
+	// Overflow limits the buffer to the pages for which the cache has no room.
+	Overflow bool
+	raw      []byte
+}
 
-// currentPage is the samples page from which a SeriesReader has read last. The next series is
+// currentPage is the samples page from which a reader has read last. The next series is
 // usually in it, too.
 type currentPage struct {
-	p      *samplesPage
-	number int
-	buffer *PageBuffer // nil if pages go to the cache
+	p        *samplesPage
+	number   int
+	buffer   *PageBuffer // nil if pages go to the cache
+	buffered bool        // p aliases the buffer
 }
 
 // samplesPage returns the i-th samples page.
@@ -27,17 +32,21 @@ func (c *currentPage) samplesPage(f *file, cache *Cache, i int) (_ *samplesPage,
 }
 
 func (c *currentPage) read(f *file, cache *Cache, i int) (*samplesPage, error) {
+	c.buffered = false
+	if p, ok := cache.get(pageKey{block: f.id, kind: pageSamples, page: uint32(i)}).(*samplesPage); ok {
+		return p, nil
+	}
 	e, err := f.entry(pageSamples, i)
 	switch {
 	case err != nil:
 		return nil, err
-	case c.buffer == nil || cache.get(pageKey{block: f.id, kind: pageSamples, page: uint32(i)}) != nil:
+	case c.buffer == nil || c.buffer.Overflow && cache.admits():
 		return f.samplesPage(cache, i)
 	case e.continued: // the buffer may have the first chunks of the series
 		return f.samplesPage(nil, i)
 	}
-	c.buffer.raw = slices.Grow(c.buffer.raw[:0], int(e.length))[:e.length]
-	return parsePage(f, e, i, c.buffer.raw, kindCanonical.readSamplesPage)
+	c.buffered, c.buffer.raw = true, slices.Grow(c.buffer.raw[:0], int(e.length))[:e.length]
+	return parsePage(f, e, i, c.buffer.raw, f.dir.header.kind.readSamplesPage)
 }
 
 // surrounds reports whether the page has rows before and after a number, and so all of its chunks.

@@ -272,6 +272,9 @@ func (p *samplesParts) readShapes() ([]shape, error) {
 
 // find returns the position of a row in the page.
 func (p *samplesPage) find(number uint32) (int, bool) {
+	if i := int(number - p.first); uint(i) < uint(len(p.rows)) && p.rows[i].number == number { // most pages have no gaps
+		return i, true
+	}
 	return slices.BinarySearchFunc(p.rows, number, func(r samplesRow, n uint32) int { return cmp.Compare(r.number, n) })
 }
 
@@ -299,7 +302,10 @@ func (p *samplesParts) appendWalked(dst []chunk.Chunk, w *headWalk, n int, shape
 			break
 		}
 		if s := &shapes[number]; s.mint <= maxt && s.maxt >= mint {
-			dst = append(dst, s.chunk(p.columns(from, middle, to)))
+			dst = append(dst, chunk.Chunk{})
+			c := &dst[len(dst)-1]
+			s.describe(c)
+			c.Starts, c.Values = p.columns(from, middle, to)
 		}
 	}
 	return dst

@@ -15,8 +15,7 @@ import (
 // is for one goroutine. The block must be retained.
 type SeriesReader struct {
 	index *indexReader
-	names []string // the selected label names
-	// except selects all labels but those in names.
+	// except selects all labels but the wanted ones.
 	except bool
 	wanted []pairRange
 
@@ -28,6 +27,7 @@ type SeriesReader struct {
 	name    int           // of the last Pair
 	last    writtenLabels // of AppendLabels
 	page    currentPage
+	builder labels.ScratchBuilder
 }
 
 // writtenLabels are the canonical labels of a series.
@@ -51,7 +51,7 @@ func (t *CanonicalTenant) SeriesReader(names []string, except bool) (*SeriesRead
 	if err != nil {
 		return nil, err
 	}
-	s := &SeriesReader{index: newIndexReader(t, all), names: names, except: except}
+	s := &SeriesReader{index: newIndexReader(t, all), except: except}
 	// A long query has a reader for each of a thousand files, so its slices begin in one allocation.
 	room := new(struct {
 		pairs   [24]uint32
@@ -121,17 +121,21 @@ func (s *SeriesReader) counts(pair uint32) bool {
 
 // Labels returns a series' selected labels.
 func (s *SeriesReader) Labels(ref uint32) (labels.Labels, error) {
-	var b labels.ScratchBuilder
-	err := s.index.labelsOf(uint64(ref), func(name int, pair uint32) error {
-		text := s.index.names[name].name
-		if slices.Contains(s.names, text) == s.except {
-			return nil
+	if err := s.read(ref); err != nil {
+		return labels.EmptyLabels(), err
+	}
+	s.builder.Reset()
+	for _, p := range s.pairs {
+		if !s.counts(p) {
+			continue
 		}
-		value, err := s.index.valueLocked(name, pair)
-		b.Add(text, value)
-		return err
-	})
-	return b.Labels(), err
+		name, value, err := s.Pair(p)
+		if err != nil {
+			return labels.EmptyLabels(), err
+		}
+		s.builder.Add(name, value)
+	}
+	return s.builder.Labels(), nil
 }
 
 // AppendLabels appends all labels of a series as canonical bytes.

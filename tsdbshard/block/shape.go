@@ -30,9 +30,9 @@ func (s *shape) equal(o *shape) bool {
 	return s.mint == o.mint && s.maxt == o.maxt && s.rows == o.rows && s.kind == o.kind && string(s.times) == string(o.times)
 }
 
-// chunk returns a chunk with the shape and its own columns, which may alias pages.
-func (s *shape) chunk(starts, values []byte) chunk.Chunk {
-	return chunk.Chunk{Kind: s.kind, Rows: s.rows, MinTime: s.mint, MaxTime: s.maxt, Times: s.times, Starts: starts, Values: values}
+// describe gives a chunk the shape. Its times alias a page.
+func (s *shape) describe(c *chunk.Chunk) {
+	c.Kind, c.Rows, c.MinTime, c.MaxTime, c.Times = s.kind, s.rows, s.mint, s.maxt, s.times
 }
 
 // append appends the shape. previous is the start time of the preceding shape.
