@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // blockFile is an open delta block with a reference count. The state, views, and a
@@ -156,9 +157,14 @@ func (b *blockFile) appendParts(g *gatherer, dst []part, ref uint32, gone tombst
 	if g.chunks, err = chunks(g.chunks[:0], ref, g.mint, g.maxt); err != nil {
 		return nil, b.read(err)
 	}
+	return b.appendUndeleted(g, dst, g.chunks, gone)
+}
+
+// appendUndeleted is appendParts for chunks that are read.
+func (b *blockFile) appendUndeleted(g *gatherer, dst []part, chunks []chunk.Chunk, gone tombstoneList) ([]part, error) {
 	from := len(dst)
-	for _, c := range g.chunks {
-		dst = append(dst, part{Chunk: c})
+	if dst = appendAsParts(dst, chunks); len(gone) == 0 {
+		return dst, nil
 	}
 	return g.mask(dst, from, gone.after(b.entry.hi).intervals())
 }

@@ -14,23 +14,33 @@ const chainsAtOnce = 32
 // loop over the series is short, and no load in it depends on another series.
 type chains struct {
 	// records are the wanted ones of each series, newest first. The oldest may end too early.
-	records [chainsAtOnce][]slabPos
+	records [chainsAtOnce][]floatRecord
 	// histograms reports that a chain has some. Its records are then incomplete.
 	histograms [chainsAtOnce]bool
 	// loaded keeps the compiler from dropping loads that only fill the processor's cache.
 	loaded byte
 }
 
+// floatRecord has the positions of a record's times, and of its values with their length.
+type floatRecord struct{ times, values slabPos }
+
 // chainLink is the position of a walk along the chain of a series.
 type chainLink struct {
-	series            uint32
-	at, before, times slabPos
-	mint              int64
+	series     uint32
+	at, before slabPos
+	floatRecord
+	mint int64
 }
 
 // find finds the records of at most chainsAtOnce series in a closed range of time.
 func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
 	var all [chainsAtOnce]chainLink
+	if c.records[0] == nil { // one allocation serves a short query
+		room := new([chainsAtOnce][8]floatRecord)
+		for i := range room {
+			c.records[i] = room[i][:0]
+		}
+	}
 	for i := range series {
 		if row := &series[i].row; row.rows > 0 {
 			b := row.tail.from(blocks)
@@ -54,7 +64,7 @@ func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
 				continue
 			}
 			if l.mint <= maxt {
-				c.records[l.series] = append(c.records[l.series], l.at)
+				c.records[l.series] = append(c.records[l.series], l.floatRecord)
 			}
 			if l.mint > mint && l.before != 0 {
 				links[n].series, links[n].at = l.series, l.before
@@ -80,7 +90,11 @@ func (c *chains) load(blocks [][]byte, links []chainLink) {
 		}
 		if chunk.Kind(b[0]&recordKindMask) == chunk.Floats {
 			l.times = slabPos(binary.LittleEndian.Uint32(b[at:]))
-			at += linkBytes
+			if at += linkBytes; b[0]&recordStarted != 0 {
+				_, starts := bytesSpan(b[at:])
+				at += starts
+			}
+			l.values = l.at + slabPos(at)
 			loaded += b[at+int(b[at]&0x7f)] // the end of a short column
 		}
 	}

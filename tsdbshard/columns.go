@@ -35,6 +35,7 @@ type columnReader struct {
 type timeSource struct {
 	at, rows int
 	times    []byte
+	record   slabPos // of the same times in the live memcache, or 0
 }
 
 var errHistograms = fmt.Errorf("native histograms: %w", kernel.NativeHistograms)
@@ -87,10 +88,9 @@ func (r *columnReader) addParts(parts []part) error {
 func (r *columnReader) addChunk(more *chunk.Chunk) (err error) {
 	c := &r.columns
 	from := len(c.Values)
-	if c.Values, err = r.decoder.AppendColumn(c.Values, more.Values, more.Rows); err != nil {
+	if err := r.addValues(more.Values, more.Rows); err != nil {
 		return err
 	}
-	c.Unmarked = c.Unmarked && !r.decoder.HadRare()
 	if r.added < len(r.sources) {
 		if s := &r.sources[r.added]; s.at == from && s.rows == more.Rows && bytes.Equal(s.times, more.Times) {
 			r.added++
@@ -107,6 +107,33 @@ func (r *columnReader) addChunk(more *chunk.Chunk) (err error) {
 	s.at, s.rows, s.times = from, more.Rows, more.Times
 	r.added++
 	return nil
+}
+
+// addRecord adds a record of the live memcache, unless it ends too early.
+func (r *columnReader) addRecord(blocks [][]byte, record floatRecord) error {
+	values := record.values.bytes(blocks)
+	if r.added < len(r.sources) {
+		if s := &r.sources[r.added]; s.record == record.times && s.at == len(r.columns.Values) {
+			r.added++
+			return r.addValues(values, s.rows)
+		}
+	}
+	c := chunk.Chunk{Values: values}
+	if c.Times, _ = cutBytes(readSpan(record.times.from(blocks), &c)); c.MaxTime < r.mint {
+		return nil
+	}
+	if err := r.addChunk(&c); err != nil {
+		return err
+	}
+	r.sources[r.added-1].record = record.times
+	return nil
+}
+
+func (r *columnReader) addValues(column []byte, rows int) (err error) {
+	c := &r.columns
+	c.Values, err = r.decoder.AppendColumn(c.Values, column, rows)
+	c.Unmarked = c.Unmarked && !r.decoder.HadRare()
+	return err
 }
 
 // addTail adds uncompressed floats, unless none is wanted.

@@ -2,7 +2,6 @@ package tsdbshard
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
@@ -13,7 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/workers"
-	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // Evaluate evaluates a plan over the series of a tenant; see kernel.Evaluation.
@@ -37,7 +36,9 @@ func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *ke
 	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
 		s := &scanner{grouping: grouping, view: v}
 		s.columns.mint, s.columns.maxt = plan.Range()
-		s.columns.brief = true
+		for _, f := range v.files {
+			s.files = append(s.files, f.delta.Scanner(plan.Range()))
+		}
 		s.columns.histograms = plan.TakesHistograms()
 		return s, nil
 	}}
@@ -76,13 +77,14 @@ type scanner struct {
 	view    *View
 	columns columnReader
 	chains  chains
+	files   []*block.DeltaScanner
 	images  []image
 	parts   []part
 }
 
 // Scan calls visit with the samples of series.
 func (s *scanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
-	s.images = s.view.liveImages(s.images[:0], refs)
+	s.images = s.view.liveImages(slices.Grow(s.images[:0], len(refs)), refs)
 	return s.scan(refs, s.images, visit)
 }
 
@@ -91,6 +93,11 @@ func (s *scanner) scan(refs []uint32, live []image, visit func(ref uint32, c *ke
 	for i, ref := range refs {
 		chain := i % chainsAtOnce
 		if end := min(i+chainsAtOnce, len(refs)); chain == 0 {
+			for n, f := range s.files {
+				if err := f.Find(refs[i:end]); err != nil {
+					return s.view.files[n].read(err)
+				}
+			}
 			s.load(refs[i:end])
 			s.chains.find(s.view.liveChunks, live[i:end], s.columns.mint, s.columns.maxt)
 		}
@@ -114,9 +121,7 @@ func (s *scanner) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
 // come directly from the records of the live memcache: building parts would take a quarter of a query.
 func (s *scanner) read(ref uint32, live *image, chain int) (_ *kernel.Columns, err error) {
 	v, r, records := s.view, &s.columns, s.chains.records[chain]
-	if len(v.files)+len(v.frozen) == 0 {
-		s.parts = s.parts[:0]
-	} else if s.parts, err = v.appendOlderParts(&r.gatherer, s.parts[:0], ref); err != nil {
+	if err := s.findOlderParts(ref, chain); err != nil {
 		return nil, err
 	}
 	if !live.floatsInOrder() || s.chains.histograms[chain] || len(s.parts) > 0 && !s.partsPrecede(live, records) {
@@ -127,11 +132,8 @@ func (s *scanner) read(ref uint32, live *image, chain int) (_ *kernel.Columns, e
 	}
 	r.begin()
 	err = r.addParts(s.parts)
-	var c chunk.Chunk
 	for i := len(records) - 1; i >= 0 && err == nil; i-- {
-		if readRecord(v.liveChunks, records[i], &c); c.MaxTime >= r.mint {
-			err = r.addChunk(&c)
-		}
+		err = r.addRecord(v.liveChunks, records[i])
 	}
 	if err != nil {
 		return nil, err
@@ -142,22 +144,38 @@ func (s *scanner) read(ref uint32, live *image, chain int) (_ *kernel.Columns, e
 	return r.end(), nil
 }
 
+// findOlderParts sets the parts of a series in files and frozen memcaches, as View.appendParts does.
+func (s *scanner) findOlderParts(ref uint32, chain int) (err error) {
+	v, g := s.view, &s.columns.gatherer
+	if s.parts = s.parts[:0]; len(v.files)+len(v.frozen) == 0 {
+		return nil
+	}
+	gone := v.tombstones.of(ref)
+	for i := 0; i < len(v.files) && err == nil; i++ {
+		s.parts, err = v.files[i].appendUndeleted(g, s.parts, s.files[i].Chunks(chain), gone)
+	}
+	for i := 0; i < len(v.frozen) && err == nil; i++ {
+		s.parts, err = v.frozen[i].appendParts(g, s.parts, ref, gone)
+	}
+	return err
+}
+
 // partsPrecede reports whether the parts are floats that ascend, and end before a series' records
 // and tail begin.
-func (s *scanner) partsPrecede(live *image, records []slabPos) bool {
-	next := chunk.Chunk{MinTime: math.MaxInt64}
+func (s *scanner) partsPrecede(live *image, records []floatRecord) bool {
+	next := int64(math.MaxInt64)
 	if len(records) > 0 {
-		readRecord(s.view.liveChunks, records[len(records)-1], &next)
+		next = firstTime(records[len(records)-1].times.from(s.view.liveChunks))
 	} else if live.row.rows > 0 {
-		next.MinTime = live.row.tailIn(s.view.liveChunks).first()
+		next = live.row.tailIn(s.view.liveChunks).first()
 	}
-	return s.parts[len(s.parts)-1].MaxTime < next.MinTime && !hasHistograms(s.parts) && !overlapping(s.parts)
+	return s.parts[len(s.parts)-1].MaxTime < next && !hasHistograms(s.parts) && !overlapping(s.parts)
 }
 
 // ScanNewest calls visit with the newest sample of each series. It is usually in the
 // live memcache, uncompressed, so nothing has to be decoded.
 func (s *scanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64)) error {
-	s.images = s.view.liveImages(s.images[:0], refs)
+	s.images = s.view.liveImages(slices.Grow(s.images[:0], len(refs)), refs)
 	last := func(ref uint32, c *kernel.Columns) {
 		if at := c.UpTo(s.columns.maxt); at > 0 && c.Times[at-1] >= s.columns.mint {
 			visit(ref, c.Values[at-1])
@@ -194,75 +212,4 @@ func (s *scanner) newestOf(img *image) (value float64, known bool) {
 		}
 	}
 	return value, known
-}
-
-// grouping selects the labels that identify a series' group, by the labels' numbers.
-type grouping struct {
-	catalog *catalog
-	names   []uint32 // the numbers of their names
-	except  bool     // all labels but these identify the group
-	builder labels.ScratchBuilder
-	loaded  byte // see chains
-}
-
-func (r *indexReader) grouping(names []string, except bool) grouping {
-	g := grouping{catalog: &r.tv.view.catalog, except: except}
-	r.locked(func(_ *table, tn *tenant) {
-		for _, name := range names {
-			if n, ok := tn.names[name]; ok && int(n) < len(g.catalog.names) && !slices.Contains(g.names, n) {
-				g.names = append(g.names, n)
-			}
-		}
-	})
-	return g
-}
-
-// load brings the labels of at most chainsAtOnce series into the processor's cache, side by side.
-func (g *grouping) load(refs []uint32) {
-	if len(g.names) == 0 && !g.except {
-		return
-	}
-	var all [chainsAtOnce]slabPos
-	for i, ref := range refs {
-		all[i] = g.catalog.rows[ref>>pageBits][ref&pageMask].labels
-	}
-	for _, at := range all[:len(refs)] {
-		g.loaded += at.from(g.catalog.slab)[0]
-	}
-}
-
-func (g *grouping) has(label uint32) bool {
-	return slices.Contains(g.names, g.catalog.label(label).name) != g.except
-}
-
-// AppendKey appends the numbers of the labels that identify a series' group.
-func (g *grouping) AppendKey(key []byte, ref uint32) ([]byte, error) {
-	left := len(g.names)
-	if left == 0 && !g.except {
-		return key, nil
-	}
-	it, _ := g.catalog.ids(ref)
-	for id, ok := it.next(); ok; id, ok = it.next() {
-		if !g.has(id) {
-			continue
-		}
-		key = binary.LittleEndian.AppendUint32(key, id)
-		if left--; left == 0 && !g.except {
-			break
-		}
-	}
-	return key, nil
-}
-
-// Labels returns the labels that identify a series' group.
-func (g *grouping) Labels(ref uint32) (labels.Labels, error) {
-	b := &g.builder
-	b.Reset()
-	it, _ := g.catalog.ids(ref)
-	for id, ok := it.next(); ok; id, ok = it.next() {
-		if g.has(id) {
-			b.Add(g.catalog.name(id), g.catalog.value(id))
-		}
-	}
-	return b.Labels(), nil
 }

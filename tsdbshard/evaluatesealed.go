@@ -93,6 +93,14 @@ type scanSpace struct {
 	parts     []part
 }
 
+const (
+	// manySeries is the length from which a scan does not push its pages into a full cache.
+	manySeries = 32
+	// manySlices is the number of slices from which a summary is read only if it helps to seek. One
+	// of so many slices seldom covers a series.
+	manySlices = 128
+)
+
 var spareScanSpace = sync.Pool{New: func() any { return new(scanSpace) }}
 
 // Scan calls visit with the samples of series.
@@ -109,7 +117,8 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 	columns.mint, columns.maxt = s.plan.Range()
 	columns.histograms, columns.columns.Run = s.plan.TakesHistograms(), s.run+1
 	defer func() { s.run = columns.columns.Run }()
-	if s.plan.Long {
+	if s.plan.Long || len(refs) >= manySeries {
+		space.page.Overflow = !s.plan.Long
 		s.UseBuffer(&space.page)
 		defer s.UseBuffer(nil)
 	}
@@ -118,7 +127,7 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 	for _, ref := range refs {
 		gone := s.gone.of(ref).intervals()
 		var day *summary.Day
-		if summarized && len(gone) == 0 {
+		if summarized && len(gone) == 0 && len(in) < manySlices {
 			if day, err = space.summaries.Day(ref); err != nil {
 				return err
 			}
@@ -135,6 +144,11 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 		case len(space.chunks) == 0:
 			continue
 		case to != nil && len(gone) == 0 && seeks(space.chunks, in):
+			if summarized && len(in) >= manySlices {
+				if day, err = space.summaries.Day(ref); err != nil {
+					return err
+				}
+			}
 			err = s.seek(space, ref, day, in, to)
 		default:
 			if c, err = space.decode(gone); err == nil && c == nil {
@@ -196,10 +210,7 @@ func (s *sealedScanner) AppendBounded(dst []kernel.BoundedChunk, ref uint32, in 
 
 // decode returns the samples of the chunks that are not deleted, or nil if there are none.
 func (s *scanSpace) decode(gone tombstones.Intervals) (_ *kernel.Columns, err error) {
-	s.parts = s.parts[:0]
-	for i := range s.chunks {
-		s.parts = append(s.parts, part{Chunk: s.chunks[i]})
-	}
+	s.parts = appendAsParts(s.parts[:0], s.chunks)
 	if s.parts, err = s.columns.mask(s.parts, 0, gone); err != nil || len(s.parts) == 0 {
 		return nil, err
 	}

@@ -20,6 +20,15 @@ type part struct {
 	tail tail
 }
 
+func appendAsParts(dst []part, chunks []chunk.Chunk) []part {
+	from := len(dst)
+	dst = slices.Grow(dst, len(chunks))[:from+len(chunks)]
+	for i := range chunks {
+		dst[from+i].Chunk, dst[from+i].tail = chunks[i], tail{}
+	}
+	return dst
+}
+
 func (p *part) iterator(it chunkenc.Iterator) chunkenc.Iterator {
 	if p.tail.rows == 0 {
 		return p.Iterator(it)

@@ -143,15 +143,6 @@ func (v *View) liveImages(dst []image, refs []uint32) []image {
 // appendParts appends the parts of a series that a gatherer wants, in log order: files,
 // frozen memcaches, and the live memcache's image.
 func (v *View) appendParts(g *gatherer, dst []part, ref uint32, live *image) ([]part, error) {
-	dst, err := v.appendOlderParts(g, dst, ref)
-	if err != nil {
-		return nil, err
-	}
-	return live.appendParts(g, dst, v.liveChunks)
-}
-
-// appendOlderParts is appendParts without the live memcache.
-func (v *View) appendOlderParts(g *gatherer, dst []part, ref uint32) ([]part, error) {
 	gone := v.tombstones.of(ref)
 	var err error
 	for _, f := range v.files {
@@ -164,7 +155,7 @@ func (v *View) appendOlderParts(g *gatherer, dst []part, ref uint32) ([]part, er
 			return nil, err
 		}
 	}
-	return dst, nil
+	return live.appendParts(g, dst, v.liveChunks)
 }
 
 // exemplars returns the exemplars of a series in ascending order.

@@ -1,0 +1,107 @@
+package tsdbshard
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// grouping selects the labels that identify a series' group, by the labels' numbers.
+type grouping struct {
+	catalog *catalog
+	names   []uint32 // the numbers of their names
+	except  bool     // all labels but these identify the group
+	builder labels.ScratchBuilder
+	loaded  byte     // see chains
+	ids     []uint32 // scratch space
+	places  []int    // of the names among the labels of the last series
+}
+
+func (r *indexReader) grouping(names []string, except bool) grouping {
+	g := grouping{catalog: &r.tv.view.catalog, except: except}
+	r.locked(func(_ *table, tn *tenant) {
+		for _, name := range names {
+			if n, ok := tn.names[name]; ok && int(n) < len(g.catalog.names) && !slices.Contains(g.names, n) {
+				g.names = append(g.names, n)
+			}
+		}
+	})
+	return g
+}
+
+// load brings the labels of at most chainsAtOnce series into the processor's cache, side by side.
+func (g *grouping) load(refs []uint32) {
+	if len(g.names) == 0 && !g.except {
+		return
+	}
+	var all [chainsAtOnce]slabPos
+	for i, ref := range refs {
+		all[i] = g.catalog.rows[ref>>pageBits][ref&pageMask].labels
+	}
+	for _, at := range all[:len(refs)] {
+		g.loaded += at.from(g.catalog.slab)[0]
+	}
+}
+
+// of returns the numbers of the labels that identify a series' group. They are valid until the next call.
+func (g *grouping) of(ref uint32) []uint32 {
+	if len(g.names) == 0 && !g.except {
+		return nil
+	}
+	it, _ := g.catalog.ids(ref)
+	g.ids = slices.Grow(g.ids[:0], int(it.left))
+	ids, at := g.ids[:it.left], 0
+	for i := range ids {
+		var id uint64
+		id, at = ownUvarint(it.rest, at)
+		ids[i] = uint32(id)
+	}
+	g.place(ids)
+	if !g.except {
+		for i, place := range g.places {
+			ids[i] = ids[place]
+		}
+		return ids[:len(g.places)]
+	}
+	for deleted, place := range g.places {
+		ids = slices.Delete(ids, place-deleted, place-deleted+1)
+	}
+	return ids
+}
+
+// place finds the names among the labels of a series. They are usually where the series before had
+// them. The other labels are then not looked up, which would wait for memory.
+func (g *grouping) place(ids []uint32) {
+	named := func(i int) bool { return i < len(ids) && slices.Contains(g.names, g.catalog.label(ids[i]).name) }
+	same := len(g.places) == len(g.names)
+	for _, i := range g.places {
+		same = same && named(i)
+	}
+	if same {
+		return
+	}
+	g.places = g.places[:0]
+	for i := range ids {
+		if named(i) {
+			g.places = append(g.places, i)
+		}
+	}
+}
+
+// AppendKey appends the numbers of the labels that identify a series' group.
+func (g *grouping) AppendKey(key []byte, ref uint32) ([]byte, error) {
+	for _, id := range g.of(ref) {
+		key = binary.LittleEndian.AppendUint32(key, id)
+	}
+	return key, nil
+}
+
+// Labels returns the labels that identify a series' group.
+func (g *grouping) Labels(ref uint32) (labels.Labels, error) {
+	g.builder.Reset()
+	for _, id := range g.of(ref) {
+		g.builder.Add(g.catalog.name(id), g.catalog.value(id))
+	}
+	return g.builder.Labels(), nil
+}
