@@ -3,6 +3,7 @@ package kernel
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -29,6 +30,7 @@ type reader struct {
 	states   []States // of the series since takeStates
 	left     int      // how many series may still add theirs
 	labels   []byte   // scratch space
+	own      States   // scratch space
 
 	// The row of the current series begins at step first. If the series has histograms, they are
 	// as many as the row's values, which are all Missing.
@@ -184,22 +186,20 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 // manyStates is the size in bytes at which States are closed, so that they fit a message.
 const manyStates = 256 << 10
 
-// usualLabelBytes is a guess of the labels of a series.
-const usualLabelBytes = 96
-
 func (r *reader) keepStates(series uint32, in []Slice) (err error) {
 	if r.timeline.huge {
 		return errHuge
 	}
-	if n := len(r.states); n == 0 || len(r.states[n-1]) >= manyStates {
-		r.states = append(r.states, make(States, 0, min(r.left*(len(in)*stateBytes+usualLabelBytes), manyStates+4<<10)))
+	if r.own = r.timeline.appendStates(r.own[:0], in); len(r.own) == 0 {
+		return nil
+	}
+	r.labels, err = r.AppendLabels(r.labels[:0], series)
+	size := len(r.own) + binary.MaxVarintLen32 + len(r.labels)
+	if n := len(r.states); n == 0 || cap(r.states[n-1])-len(r.states[n-1]) < size {
+		r.states = append(r.states, make(States, 0, max(min(r.left*size, manyStates), size)))
 	}
 	last := &r.states[len(r.states)-1]
-	more := r.timeline.appendStates(*last, in)
-	if len(more) > len(*last) {
-		r.labels, err = r.AppendLabels(r.labels[:0], series)
-		*last = cursor.AppendBytes(more, r.labels)
-	}
+	*last = cursor.AppendBytes(append(*last, r.own...), r.labels)
 	return err
 }
 
