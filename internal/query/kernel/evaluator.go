@@ -93,17 +93,18 @@ func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) 
 	if len(ws.stretches) == 0 {
 		return 0, nil, ws.samples
 	}
+	if v, ok := f.constantOf(values); ok {
+		return e.constantRow(v, values)
+	}
 	e.row, samples = resized(e.row, len(ws.to)), ws.samples
 	begin := ws.stretches[0].from
 	end := begin
 	for _, s := range ws.stretches {
-		for ; end < s.from; end++ {
-			e.row[end] = Missing()
-		}
+		setAll(e.row[end:s.from], Missing())
 		row, end = e.row[s.from:s.to], s.to
 		switch f {
 		case Newest, Timestamp:
-			markers := newest(row, ws.to[s.from:], values)
+			markers := e.newest(row, ws.to[s.from:], values)
 			if samples.Add(Samples{-markers, -markers, -markers}); f == Timestamp {
 				timestamps(row, ws.to[s.from:], times)
 			}
@@ -112,7 +113,7 @@ func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) 
 			e.rates(s, times, values)
 		case InstantRate, InstantDelta:
 			e.setFactors(times)
-			f.instant(row, ws.to[s.from:], values, ws.factors[s.from:])
+			e.instant(row, ws.to[s.from:], values, ws.factors[s.from:])
 		default:
 			e.overTime(s, times, values)
 		}
@@ -144,21 +145,12 @@ func (e *Evaluator) prepare(c *Columns) (times []int64, values []float64) {
 	}
 	if ws := &e.windows; rows < 0 || rows != e.rows || c.Run != e.run {
 		e.run, e.rows = c.Run, rows
-		ws.set(e.plan, times)
+		ws.set(e.plan, times, e.vectors)
 		for _, s := range ws.stretches {
-			e.markFilled(ws.first+int(s.from), ws.first+int(s.to))
+			setAll(e.filled[ws.first:][s.from:s.to], true)
 		}
 	}
 	return times, values
-}
-
-// markFilled marks some steps, end exclusive.
-func (e *Evaluator) markFilled(from, to int) {
-	steps := e.filled[from:to]
-	steps[0] = true
-	for n := 1; n < len(steps); n *= 2 {
-		copy(steps[n:], steps[:n])
-	}
 }
 
 // rowOf is Row for the states of a series. ends are those of the plan's windows.
@@ -225,7 +217,11 @@ func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
 
 // newest writes the newest value of each window, and returns how many are stale markers. These
 // are missing values.
-func newest(row []float64, to []int32, values []float64) (markers int64) {
+func (e *Evaluator) newest(row []float64, to []int32, values []float64) (markers int64) {
+	if e.vectors && len(row) >= lanes {
+		n := vectorNewest(row, to, values)
+		row, to = row[n:], to[n:]
+	}
 	for i, n := range to[:len(row)] {
 		v := values[n-1]
 		if row[i] = v; v != v && IsMissing(v) {

@@ -53,26 +53,29 @@ func bitsOf(values []float64) []uint64 {
 	return bits
 }
 
-// upstreamRow calls a function of Prometheus for each window.
-func upstreamRow(name string, p *Plan, c *Columns) []float64 {
+// upstreamRow calls a function of Prometheus for each window, and counts samples as its engine does.
+func upstreamRow(name string, p *Plan, c *Columns) (row []float64, counted int64) {
 	args := parser.Expressions{&parser.MatrixSelector{Range: time.Duration(p.Window) * time.Millisecond, VectorSelector: &parser.VectorSelector{}}}
-	row := slices.Repeat([]float64{Missing()}, p.Steps())
+	row = slices.Repeat([]float64{Missing()}, p.Steps())
 	for step := range row {
 		var points []upstream.FPoint
 		end := p.windowEnd(step)
 		for i := c.UpTo(end - p.Window); i < len(c.Times) && c.Times[i] <= end; i++ {
+			if p.Function == Newest {
+				points = nil
+			}
 			if !IsMissing(c.Values[i]) {
 				points = append(points, upstream.FPoint{T: c.Times[i], F: c.Values[i]})
 			}
 		}
-		if len(points) == 0 {
+		if counted += int64(len(points)); len(points) == 0 {
 			continue
 		}
 		if got, _ := upstream.FunctionCalls[name](nil, upstream.Matrix{{Floats: points}}, args, &upstream.EvalNodeHelper{Ts: end}); len(got) > 0 {
 			row[step] = got[0].F
 		}
 	}
-	return row
+	return row, counted
 }
 
 // setCounter gives the times other values, of which a few are resets or odd.
@@ -94,7 +97,7 @@ func setCounter(rng *rand.Rand, c *Columns) {
 }
 
 func TestRowsHavePrometheusBitsWithAndWithoutVectors(t *testing.T) {
-	for name, f := range map[string]Function{"rate": Rate, "increase": Increase, "delta": Delta, "irate": InstantRate, "min_over_time": MinOverTime, "max_over_time": MaxOverTime} {
+	for name, f := range map[string]Function{"rate": Rate, "increase": Increase, "delta": Delta, "irate": InstantRate, "last_over_time": Newest, "max_over_time": MaxOverTime} {
 		rng := rand.New(rand.NewPCG(uint64(f), 1))
 		for round := range 200 {
 			p := &Plan{Function: f, Start: rng.Int64N(30_000), Step: 250 * (1 + rng.Int64N(8)), Window: 500 * (1 + rng.Int64N(20))}
@@ -108,12 +111,13 @@ func TestRowsHavePrometheusBitsWithAndWithoutVectors(t *testing.T) {
 			portable.vectors = false
 			for range 3 { // series that share their windows
 				setCounter(rng, c)
-				want := bitsOf(upstreamRow(name, p, c))
+				want, counted := upstreamRow(name, p, c)
 				for _, e := range []*Evaluator{fast, portable} {
 					got := slices.Repeat([]float64{Missing()}, p.Steps())
-					first, row, _ := e.Row(c)
+					first, row, samples := e.Row(c)
+					require.Equal(t, counted, samples.Counted)
 					copy(got[first:], row)
-					require.Equal(t, want, bitsOf(got), "%s, round %d, vectors: %t", name, round, e.vectors)
+					require.Equal(t, bitsOf(want), bitsOf(got), "%s, round %d, vectors: %t", name, round, e.vectors)
 				}
 			}
 		}

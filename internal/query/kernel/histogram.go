@@ -61,7 +61,7 @@ func (e *Evaluator) HistogramRow(c *Columns) (first int, row []*histogram.FloatH
 			h.points, h.times = append(h.points, upstream.HPoint{T: c.Times[i], H: sample}), append(h.times, c.Times[i])
 		}
 	}
-	h.windows.set(e.plan, h.times)
+	h.windows.set(e.plan, h.times, e.vectors)
 	h.row = h.row[:0]
 	read := int32(0)
 	for i, to := range h.windows.to {

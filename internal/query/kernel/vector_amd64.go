@@ -42,3 +42,23 @@ func vectorCounts(row []float64, counts []uint32) int
 //
 //go:noescape
 func vectorExtremes(row []float64, counts []uint32, extremes []float64, least bool) int
+
+// vectorNewest is Evaluator.newest. It stops before a NaN.
+//
+//go:noescape
+func vectorNewest(row []float64, to []int32, values []float64) int
+
+// vectorInstantRates is Evaluator.instant for irate.
+//
+//go:noescape
+func vectorInstantRates(row []float64, to []int32, values, seconds []float64) int
+
+// vectorCountEvenly is countEvenly for a positive n.
+//
+//go:noescape
+func vectorCountEvenly(counts []int32, times []int64, n, stride int, t, step int64) int
+
+// vectorEnough passes windows with at least some samples, and adds these to counted.
+//
+//go:noescape
+func vectorEnough(from, to []int32, least int32, counted *int64) int

@@ -303,3 +303,151 @@ done:
 	VZEROUPPER
 	MOVQ AX, ret+80(FP)
 	RET
+
+TEXT ·vectorNewest(SB), NOSPLIT, $0-80
+	MOVQ row_base+0(FP), DI
+	MOVQ row_len+8(FP), CX
+	MOVQ to_base+24(FP), R9
+	MOVQ values_base+48(FP), SI
+	XORL AX, AX
+	ANDQ $-4, CX
+	JZ   done
+
+loop:
+	GATHER(R9, SI, -8, X0, Y0)
+	VCMPPD  UNORDERED, Y0, Y0, Y1
+	VTESTPD Y1, Y1
+	JNZ     done
+	VMOVUPD Y0, (DI)(AX*8)
+	ADDQ    $4, AX
+	CMPQ    AX, CX
+	JB      loop
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+72(FP)
+	RET
+
+TEXT ·vectorInstantRates(SB), NOSPLIT, $0-104
+	MOVQ row_base+0(FP), DI
+	MOVQ row_len+8(FP), CX
+	MOVQ to_base+24(FP), R9
+	MOVQ values_base+48(FP), SI
+	MOVQ seconds_base+72(FP), DX
+	XORL AX, AX
+	ANDQ $-4, CX
+	JZ   done
+
+loop:
+	GATHER(R9, SI, -16, X0, Y0)
+	GATHER(R9, SI, -8, X1, Y1)
+	VCMPPD  GREATER, Y1, Y0, Y2 // a reset
+	VANDNPD Y0, Y2, Y0
+	VSUBPD  Y0, Y1, Y1
+	VDIVPD  (DX)(AX*8), Y1, Y1
+	VMOVUPD Y1, (DI)(AX*8)
+	ADDQ    $4, AX
+	CMPQ    AX, CX
+	JB      loop
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+96(FP)
+	RET
+
+TEXT ·vectorCountEvenly(SB), NOSPLIT, $0-88
+	MOVQ counts_base+0(FP), DI
+	MOVQ counts_len+8(FP), CX
+	MOVQ times_base+24(FP), SI
+	MOVQ times_len+32(FP), R8
+	MOVQ n+48(FP), BX
+	MOVQ stride+56(FP), DX
+	LEAQ (DX)(DX*1), R11
+	LEAQ (DX)(DX*2), R12
+
+	// X4 has the next four counts, and X5 four strides.
+	VMOVD        DX, X5
+	VPBROADCASTD X5, X5
+	MOVL         $0x04030201, R10
+	VMOVD        R10, X4
+	VPMOVZXBD    X4, X4
+	VPMULLD      X5, X4, X4
+	VMOVD        BX, X0
+	VPBROADCASTD X0, X0
+	VPADDD       X0, X4, X4
+	VPSLLD       $2, X5, X5
+
+	// Y6 has the next two times, each twice, and Y7 two steps.
+	SPLAT(t+64(FP), X6, Y6)
+	SPLAT(step+72(FP), X7, Y7)
+	VPADDQ      X7, X6, X0
+	VINSERTI128 $1, X0, Y6, Y6
+	VPADDQ      Y7, Y7, Y7
+	XORL        AX, AX
+	ANDQ        $-4, CX
+	JZ          done
+
+loop:
+	LEAQ -8(SI)(BX*8), R9
+	LEAQ (BX)(DX*4), BX
+	CMPQ BX, R8
+	JAE  done
+
+	// Of the two samples around each count, only the second must be later.
+	VMOVDQU     (R9)(DX*8), X0
+	VINSERTI128 $1, (R9)(R11*8), Y0, Y0
+	VMOVDQU     (R9)(R12*8), X1
+	VINSERTI128 $1, -8(SI)(BX*8), Y1, Y1
+	VPCMPGTQ    Y6, Y0, Y0
+	VPADDQ      Y7, Y6, Y6
+	VPCMPGTQ    Y6, Y1, Y1
+	VPADDQ      Y7, Y6, Y6
+	VPBLENDD    $0x55, Y1, Y0, Y0
+	VMOVMSKPS   Y0, R10
+	CMPL        R10, $0xcc
+	JNE         done
+
+	VMOVDQU X4, (DI)(AX*4)
+	VPADDD  X5, X4, X4
+	ADDQ    $4, AX
+	CMPQ    AX, CX
+	JB      loop
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+80(FP)
+	RET
+
+TEXT ·vectorEnough(SB), NOSPLIT, $0-72
+	MOVQ         from_base+0(FP), R8
+	MOVQ         from_len+8(FP), CX
+	MOVQ         to_base+24(FP), R9
+	VBROADCASTSS least+48(FP), X4
+	VPXOR        Y5, Y5, Y5
+	XORL         AX, AX
+	ANDQ         $-4, CX
+	JZ           done
+
+loop:
+	VMOVDQU   (R9)(AX*4), X0
+	VPSUBD    (R8)(AX*4), X0, X0
+	VPCMPGTD  X0, X4, X1
+	VPTEST    X1, X1
+	JNZ       done
+	VPMOVZXDQ X0, Y0
+	VPADDQ    Y0, Y5, Y5
+	ADDQ      $4, AX
+	CMPQ      AX, CX
+	JB        loop
+
+done:
+	VEXTRACTI128 $1, Y5, X0
+	VPADDQ       X0, X5, X5
+	VPSRLDQ      $8, X5, X0
+	VPADDQ       X0, X5, X5
+	VMOVQ        X5, BX
+	MOVQ         counted+56(FP), DI
+	ADDQ         BX, (DI)
+	VZEROUPPER
+	MOVQ         AX, ret+64(FP)
+	RET

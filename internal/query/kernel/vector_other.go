@@ -19,3 +19,11 @@ func vectorSums(_ []float64, _ []uint32, _, _ []float64) int { return 0 }
 func vectorCounts(_ []float64, _ []uint32) int { return 0 }
 
 func vectorExtremes(_ []float64, _ []uint32, _ []float64, _ bool) int { return 0 }
+
+func vectorNewest(_ []float64, _ []int32, _ []float64) int { return 0 }
+
+func vectorInstantRates(_ []float64, _ []int32, _, _ []float64) int { return 0 }
+
+func vectorCountEvenly(_ []int32, _ []int64, _, _ int, _, _ int64) int { return 0 }
+
+func vectorEnough(_, _ []int32, _ int32, _ *int64) int { return 0 }

@@ -41,7 +41,7 @@ func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 func (p *Plan) windowEnd(step int) int64 { return p.Start + int64(step)*p.Step - p.Offset }
 
 // set places the windows. Their left ends are exclusive.
-func (ws *windows) set(p *Plan, times []int64) {
+func (ws *windows) set(p *Plan, times []int64, vectors bool) {
 	ws.to, ws.stretches, ws.factors, ws.samples = nil, ws.stretches[:0], ws.factors[:0], Samples{}
 	n := 0
 	if len(times) > 0 {
@@ -55,17 +55,17 @@ func (ws *windows) set(p *Plan, times []int64) {
 	end := p.windowEnd(ws.first)
 	switch steps := p.Window / p.Step; {
 	case p.Function.selects():
-		countUpTo(ws.to, times, end, p.Step)
-		ws.findRecent(times, end-p.Window, p.Step)
+		countUpTo(ws.to, times, end, p.Step, vectors)
+		ws.findRecent(times, end-p.Window, p.Step, int(min(max(steps, 1), int64(n))))
 		return
 	case steps*p.Step == p.Window && steps < int64(n): // a window begins where an earlier one ends
 		ws.to = ws.bounds[steps:][:n]
-		countUpTo(ws.bounds[:int(steps)+n], times, end-p.Window, p.Step)
+		countUpTo(ws.bounds[:int(steps)+n], times, end-p.Window, p.Step, vectors)
 	default:
-		countUpTo(ws.from, times, end-p.Window, p.Step)
-		countUpTo(ws.to, times, end, p.Step)
+		countUpTo(ws.from, times, end-p.Window, p.Step, vectors)
+		countUpTo(ws.to, times, end, p.Step, vectors)
 	}
-	ws.findEnough(int32(p.Function.leastSamples()))
+	ws.findEnough(int32(p.Function.leastSamples()), vectors)
 	if ws.samples.Read = ws.samples.Counted; p.Window > p.Step {
 		ws.samples.Read = int64(ws.to[n-1] - ws.from[0])
 	}
@@ -74,34 +74,58 @@ func (ws *windows) set(p *Plan, times []int64) {
 // farSamples is the distance from which the end of a window is found by a binary search.
 const farSamples = 32
 
+// unevenSteps is for how many steps samples are expected to stay uneven.
+const unevenSteps = 32
+
 // countUpTo writes the number of times up to t, t+step and so on.
-func countUpTo(counts []int32, times []int64, t, step int64) {
-	n, stride := 0, 0
-	for i := 0; i < len(counts); {
+func countUpTo(counts []int32, times []int64, t, step int64, vectors bool) {
+	n, misses := 0, 0
+	for len(counts) > 0 {
 		before := n
-		if n += max(stride-2, 0); n > len(times) || n > 0 && times[n-1] > t {
-			n = before
-		}
 		if far := n + farSamples; far < len(times) && times[far] <= t {
 			n = far + upTo(times[far:], t)
 		}
 		for n < len(times) && times[n] <= t {
 			n++
 		}
-		counts[i] = int32(n)
-		if i, t = i+1, t+step; n-before == stride {
-			even := countEvenly(counts[i:], times, n, stride, t, step)
-			i, n, t = i+even, n+even*stride, t+int64(even)*step
-		} else {
-			stride = n - before
+		counts[0] = int32(n)
+		done, stride := 1, n-before
+		if vectors && n > 0 && len(counts) > lanes {
+			done += vectorCountEvenly(counts[1:], times, n, stride, t+step, step)
 		}
+		done += countEvenly(counts[done:], times, int(counts[done-1]), stride, t+int64(done)*step, step)
+		if misses++; done > unevenSteps/2 {
+			misses = 0
+		} else if misses > 4 {
+			done += countUnevenly(counts[done:min(done+unevenSteps, len(counts))], times, int(counts[done-1]), stride, t+int64(done)*step, step)
+		}
+		counts, n, t = counts[done:], int(counts[done-1]), t+int64(done)*step
 	}
+}
+
+// countUnevenly is countEvenly for steps that add up to two samples more or fewer. It has no branch on
+// how many they are: the processor cannot predict that.
+func countUnevenly(counts []int32, times []int64, n, stride int, t, step int64) int {
+	reached := func(at int64) (one int) {
+		if at <= t {
+			one = 1
+		}
+		return one
+	}
+	least := max(stride-2, 0)
+	for i := range counts {
+		if n += least; n <= 0 || n+4 >= len(times) || times[n-1] > t || times[n+4] <= t {
+			return i
+		}
+		n += (reached(times[n]) + reached(times[n+1])) + (reached(times[n+2]) + reached(times[n+3]))
+		counts[i] = int32(n)
+		t += step
+	}
+	return len(counts)
 }
 
 // countEvenly continues countUpTo after a count of n, as long as each step adds stride. It returns
 // the number of these steps.
-//
-//go:noinline
 func countEvenly(counts []int32, times []int64, n, stride int, t, step int64) int {
 	for i := range counts {
 		if n += stride; n <= 0 || n >= len(times) || times[n] <= t || times[n-1] > t {
@@ -114,11 +138,14 @@ func countEvenly(counts []int32, times []int64, n, stride int, t, step int64) in
 }
 
 // findEnough finds the stretches whose windows have at least some samples, and counts all samples.
-func (ws *windows) findEnough(least int32) {
+func (ws *windows) findEnough(least int32, vectors bool) {
 	to := ws.to
 	from, counted := ws.from[:len(to)], int64(0)
 	for i := 0; i < len(to); i++ {
 		begin := i
+		if vectors && len(to)-i >= lanes && to[i]-from[i] >= least {
+			i += vectorEnough(from[i:], to[i:], least, &ws.samples.Counted)
+		}
 		for ; uint(i) < uint(len(to)); i++ {
 			n := to[i] - from[i]
 			if counted += int64(n); n < least {
@@ -127,17 +154,21 @@ func (ws *windows) findEnough(least int32) {
 		}
 		ws.addStretch(begin, i)
 	}
-	ws.samples.Counted = counted
+	ws.samples.Counted += counted
 }
 
 // findRecent finds the stretches whose newest samples lie in their windows. The first window
-// begins after start.
-func (ws *windows) findRecent(times []int64, start, step int64) {
+// begins after start. One sample often serves for leap windows.
+func (ws *windows) findRecent(times []int64, start, step int64, leap int) {
 	to := ws.to // not 0 within a life
 	for i := 0; i < len(to); i, start = i+1, start+step {
 		begin := i
 		for uint(i) < uint(len(to)) && times[to[i]-1] > start {
-			i, start = i+1, start+step
+			n := 1
+			if times[to[i]-1] > start+int64(leap-1)*step {
+				n = min(leap, len(to)-i)
+			}
+			i, start = i+n, start+int64(n)*step
 		}
 		ws.addStretch(begin, i)
 	}

@@ -1,0 +1,64 @@
+package kernel
+
+import (
+	"bytes"
+	"unsafe"
+)
+
+// Many series never change: most of kube-state-metrics, and counters of errors. Their function and
+// operations are computed once.
+
+// constantOf returns the value of the function in all windows, if all values are one finite number.
+// The last may be a stale marker instead.
+func (f Function) constantOf(values []float64) (v float64, ok bool) {
+	n, v := len(values), values[0]
+	if IsMissing(values[n-1]) {
+		n--
+	}
+	if v-v != 0 || values[n-1] != v { // v-v is NaN for NaN and infinities
+		return 0, false
+	}
+	switch f {
+	case Newest, MinOverTime, MaxOverTime, FirstOverTime, LastOverTime:
+	case Rate, Increase, Delta, InstantRate, InstantDelta, Changes, Resets:
+		v = 0
+	default:
+		return 0, false
+	}
+	bits := unsafe.Slice((*byte)(unsafe.Pointer(&values[0])), 8*n)
+	return v, bytes.Equal(bits[8:], bits[:len(bits)-8])
+}
+
+// constantRow is Row for a function that has one value in all windows.
+func (e *Evaluator) constantRow(v float64, values []float64) (first int, row []float64, samples Samples) {
+	ws := &e.windows
+	value := e.single(v)
+	if len(value) > 0 {
+		v = value[0]
+	}
+	e.row, samples = resized(e.row, len(ws.to)), ws.samples
+	begin, marked := ws.stretches[0].from, IsMissing(values[len(values)-1])
+	end := begin
+	for _, s := range ws.stretches {
+		for ; marked && s.from < s.to && int(ws.to[s.to-1]) == len(values); s.to-- {
+			samples.Add(Samples{-1, -1, -1})
+		}
+		if len(value) > 0 && s.from < s.to {
+			setAll(e.row[end:s.from], Missing())
+			setAll(e.row[s.from:s.to], v)
+			end = s.to
+		}
+	}
+	return ws.first + int(begin), e.row[begin:end], samples
+}
+
+// setAll sets all elements to one value.
+func setAll[T any](s []T, v T) {
+	n := min(len(s), 8)
+	for i := range s[:n] {
+		s[i] = v
+	}
+	for ; n < len(s); n *= 2 {
+		copy(s[n:], s[:n])
+	}
+}
