@@ -66,7 +66,7 @@ func (s *DeltaScanner) Find(refs []uint32) error {
 	s.endBefore(len(refs))
 	for i := range s.chunks {
 		if c := &s.chunks[i]; len(c.Values) > 0 && len(c.Times) > 0 {
-			s.loaded += c.Values[0] + c.Times[0]
+			s.loaded += c.Values[0] + c.Values[len(c.Values)/2] + c.Values[len(c.Values)-1] + c.Times[0] + c.Times[len(c.Times)-1]
 		}
 	}
 	return nil
