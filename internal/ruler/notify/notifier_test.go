@@ -184,8 +184,8 @@ func TestAlertingIsDownWhenTheLastAlertmanagerIs(t *testing.T) {
 	a.await(t, `{alertname="A"}`)
 	awaitUndelivered(t, n, Undelivered{Alerts: 1, Why: "502"})
 	a.answer(http.StatusBadGateway)
-	n.Send(1, "bakery", firing("A"))
-	awaitUndelivered(t, n, Undelivered{Alerts: 2, Down: true})
+	n.Send(1, "bakery", append(firing("A"), firing("B")...)) // B shows that both requests have ended
+	awaitUndelivered(t, n, Undelivered{Alerts: 4, Down: true})
 	n.Keep(nil)
 	awaitUndelivered(t, n, Undelivered{})
 }
