@@ -29,10 +29,10 @@ func removeFile(t *testing.T, path string) {
 }
 
 // recoverAsTold runs the recovery that a problem prints. That must first ask to accept a loss.
-func recoverAsTold(t *testing.T, n *Node, p problems.Problem) {
+func recoverAsTold(t *testing.T, n *Node, id string) {
 	t.Helper()
-	sets, found := strings.CutPrefix(p.Command, "quorate ctl recover --set=")
-	require.True(t, found, "%+v", p)
+	const command = "quorate ctl recover --set="
+	sets := strings.TrimPrefix(awaitProblemWith(t, n, id, "Command:"+command).Command, command)
 	testwait.For(t, "the recovery to name its loss", func() bool {
 		status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/recover?set="+sets, nil)
 		require.NotEqual(t, http.StatusOK, status, text)
@@ -152,7 +152,7 @@ func TestProtocol44ALostMarkerIsNoLockOutAndAnEmptiedArchiveHasAWayOut(t *testin
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/check", nil)
 	require.Contains(t, text, "1 cold sets", status)
 	require.Contains(t, checkArchive(t, n, "accept_loss=true").Incomplete, "neither the archive nor a node")
-	recoverAsTold(t, n, awaitProblem(t, n, "archive/lost", true))
+	recoverAsTold(t, n, "archive/lost")
 	awaitAllRight(t, n)
 	require.Len(t, exported(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"), 4)
 }
@@ -213,7 +213,7 @@ func TestProtocol44ADamagedPieceLosesOnlyItself(t *testing.T) {
 			}
 			n, err = s.launch(t.Context(), settings)
 			require.NoError(t, err)
-			recoverAsTold(t, n, awaitProblem(t, n, problems.WithoutLeader, true))
+			recoverAsTold(t, n, problems.WithoutLeader)
 			awaitProblem(t, n, "archive/taking", false)
 			require.Equal(t, []string{"a", "c"}, jobsOf(t, n, "acme"))
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/testing/faultstore"
+	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -58,7 +59,9 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	write(t, n, "other", s.clock.Now().Add(-5*day), "b")
 	checkArchive(t, n, "")
 	awaitProblemWith(t, n, "archive/fork", "Command:quorate ctl archive take-back ")
-	_, answer := n.client().Request(t, http.MethodGet, "/api/v1/query?query=m", nil, "X-Scope-OrgID", "acme")
+	_, answer := testserver.Retry(t, "a query", func() (int, string) {
+		return n.client().Request(t, http.MethodGet, "/api/v1/query?query=m", nil, "X-Scope-OrgID", "acme")
+	})
 	require.Contains(t, answer, "samples_in_archive")
 	require.NoError(t, n.Close())
 
@@ -68,7 +71,9 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	checkArchive(t, n, "")
 	require.Zero(t, n.backups.Status().Collected)
 	require.Empty(t, n.backups.Status().Uncollected, "no collection was even tried")
-	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=beside", nil)
+	status, text := testserver.Retry(t, "a backup", func() (int, string) {
+		return n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=beside", nil)
+	})
 	require.Contains(t, text, "The archive has others", status)
 
 	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qblock"})
@@ -147,7 +152,7 @@ func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	s.clock.Move(time.Since(s.clock.Now())) // the metadata group grows only by the real clock
 	settings := s.settings(3)
 	nodes := s.start(settings...)
-	n, old := nodes[0], s.clock.Now().Add(-4*day)
+	n, old := nodes[0], s.clock.Now().Truncate(day).Add(-4*day)
 	n.awaitMetaVoters(t, 3)
 	write(t, n, "acme", old, fourJobs...)
 	n.client().Seal(t, old, nil)

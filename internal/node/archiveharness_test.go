@@ -219,14 +219,15 @@ func awaitProblem(t *testing.T, n *Node, id string, exists bool) (found problems
 
 // awaitProblemWith waits until a problem has a text, as %+v prints it. A problem rests on the map,
 // heartbeats and reports, which arrive one after the other.
-func awaitProblemWith(t *testing.T, n *Node, id, text string) {
+func awaitProblemWith(t *testing.T, n *Node, id, text string) (found problems.Problem) {
 	t.Helper()
 	testwait.Until(t, fmt.Sprintf("problem %s to say %q", id, text), func() error {
-		if p := fmt.Sprintf("%+v", awaitProblem(t, n, id, true)); !strings.Contains(p, text) {
-			return fmt.Errorf("it is %s", p)
+		if found = awaitProblem(t, n, id, true); !strings.Contains(fmt.Sprintf("%+v", found), text) {
+			return fmt.Errorf("it is %+v", found)
 		}
 		return nil
 	})
+	return found
 }
 
 // awaitAllRight waits until the cluster has no problem.

@@ -17,15 +17,20 @@ import (
 // This covers what the tests of package promql lack: kernels, cached results and the node's own routes.
 func TestAFilterConfinesReadsAndDeletions(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.HourlySettings(t.TempDir()))
-	c, old := n.client(), time.Now().Add(-3*time.Hour).Truncate(time.Hour).Add(10*time.Minute)
+	var clock testserver.Clock
+	clock.MoveToNoon()
+	clock.Move(20 * time.Minute) // status/tsdb describes the current bucket, so that must not end
+	n := startNodeAt(t, testserver.HourlySettings(t.TempDir()), clock.Now)
+	c, old := n.client(), clock.Now().Add(-3*time.Hour).Truncate(time.Hour).Add(10*time.Minute)
 	write := func(job string, value float64, at time.Time) string {
-		status, text := c.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
+		status, text := testserver.Retry(t, "a write", func() (int, string) {
+			return c.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
+		})
 		require.Equal(t, http.StatusNoContent, status, text)
 		return fmt.Sprintf("m %v@%d", value, at.UnixMilli())
 	}
 	get := func(path string) string {
-		_, text := c.Request(t, http.MethodGet, "/api/v1/"+path, nil)
+		_, text := testserver.Retry(t, path, func() (int, string) { return c.Request(t, http.MethodGet, "/api/v1/"+path, nil) })
 		return text
 	}
 	query := func(expression, filter string) string {
@@ -43,7 +48,7 @@ func TestAFilterConfinesReadsAndDeletions(t *testing.T) {
 	}
 	require.Equal(t, 2, strings.Count(get(`series?match[]=m&extra_filters[]={job="a"}&extra_filters[]={job=~"a|b"}`), "job"))
 
-	stream, now := n.follow(t, `start&match[]={job!="a"}&extra_filters[]={job!="c"}`), time.Now()
+	stream, now := n.follow(t, `start&match[]={job!="a"}&extra_filters[]={job!="c"}`), clock.Now()
 	write("a", 2, now)
 	stream.await(t, "the samples of b", []string{first, write("b", 3, now)})
 	stream.close()
