@@ -60,7 +60,7 @@ func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expr
 		if err != nil {
 			return nil, nil, err
 		}
-		source.samples = query.Stats().Samples
+		source.stats = query.Stats()
 		source.statement, _ = query.Statement().(*parser.EvalStmt)
 		return query, source, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // A request's filter becomes part of each selector before the storage sees it. So other nodes and
@@ -123,9 +124,12 @@ func (q *filteredQuerier) List(ctx context.Context, hints *storage.SelectHints, 
 
 // filteredSource evaluates kernels over the series that pass a filter.
 type filteredSource struct {
-	plan.Source
-	filter seriesfilter.Filter
+	*filteredQuerier
+	whole plan.Source
 }
+
+// Workers returns the cores of queries.
+func (s filteredSource) Workers() *workers.Pool { return s.whole.Workers() }
 
 // Evaluate narrows a kernel. That has one selector, so alternatives are left to the engine.
 func (s filteredSource) Evaluate(ctx context.Context, whole *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
@@ -134,5 +138,5 @@ func (s filteredSource) Evaluate(ctx context.Context, whole *kernel.Plan, room k
 	}
 	narrowed := *whole
 	narrowed.Matchers = slices.Concat(whole.Matchers, s.filter[0])
-	return s.Source.Evaluate(ctx, &narrowed, room)
+	return s.whole.Evaluate(ctx, &narrowed, room)
 }

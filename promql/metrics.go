@@ -43,7 +43,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		}),
 		evaluations: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_query_evaluations_total",
-			Help: "PromQL queries by the reader of their samples: kernels, or engine if Prometheus' engine has evaluated any part.",
+			Help: "PromQL queries by the reader of their samples: kernels, or engine if Prometheus' engine has read any.",
 		}, []string{"by"}),
 		fallbacks: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_query_fallbacks_total",

@@ -33,7 +33,7 @@ type planning struct {
 	maxValues int
 
 	statement *parser.EvalStmt
-	samples   *stats.QuerySamples
+	stats     *stats.Statistics
 	ctx       context.Context //nolint:containedctx // of Exec, because upstream opens its querier without a context
 	answer    *plan.Result
 }
@@ -51,6 +51,9 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 		return counted, nil
 	}
 	_ = q.Close() // as the engine does
+	if panicked, ok := errors.AsType[*workers.PanicError](err); ok {
+		p.engine.logger.Error("the evaluation of a query has ended with a panic", "err", err, "stack", string(panicked.Stack))
+	}
 	if err != nil && p.ctx.Err() != nil {
 		err = endedIn(p.ctx, "expression evaluation")
 	}
@@ -58,6 +61,7 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 }
 
 func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
+	defer workers.Recover(&err)
 	if len(parser.ExtractSelectors(p.statement.Expr)) == 0 { // a health check must not need the storage
 		p.engine.metrics.evaluated(true, nil)
 		return plan.ErrLeftToEngine
@@ -74,18 +78,19 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 			return p.parse(ctx, p.engine.forParts(p.maxValues), storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return lentQuerier{q}, nil }))
 		},
 	})
+	timer := p.stats.Timers.GetTimer(stats.InnerEvalTime).Start()
 	p.answer, err = tree.Run(ctx)
+	timer.Stop()
+	if s := p.stats.Samples; !errors.Is(err, plan.ErrLeftToEngine) {
+		s.TotalSamples, s.SamplesRead, s.PeakSamples = p.answer.Samples.Counted, p.answer.Samples.Read, p.answer.Peak
+	}
 	p.engine.metrics.evaluated(len(tree.Fallbacks()) == 0, tree.Fallbacks())
 	if r, ok := requestOf(ctx); ok && r.parameters.Get("stats") == "all" {
 		r.plan = tree.Explain()
 	}
-	if panicked, ok := errors.AsType[*workers.PanicError](err); ok {
-		p.engine.logger.Error("the evaluation of a query has ended with a panic", "err", err, "stack", string(panicked.Stack))
-	}
 	if err != nil {
 		return err
 	}
-	p.samples.TotalSamples, p.samples.SamplesRead, p.samples.PeakSamples = p.answer.Samples.Counted, p.answer.Samples.Read, p.answer.Peak
 	return p.share.returns(p.answer.Series)
 }
 
@@ -100,7 +105,7 @@ func sourceOf(ctx context.Context, q storage.Querier) (_ plan.Source, partition 
 		}
 	case *filteredQuerier:
 		if inner, partition := sourceOf(ctx, q.inner); inner != nil {
-			return filteredSource{inner, q.filter}, partition
+			return filteredSource{q, inner}, partition
 		}
 	case *federatedQuerier[storage.Series, storage.SeriesSet]:
 		return federatedSourceOf(q), TenantLabel
@@ -117,7 +122,11 @@ type countedQuerier struct {
 
 // Select returns series.
 func (q countedQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	return &countedSet{SeriesSet: q.Querier.Select(ctx, sorted, hints, matchers...), share: q.share, steps: q.steps}
+	steps := 1 // a fallback may have fewer than its query
+	if hints != nil && hints.Step > 0 {
+		steps = q.steps
+	}
+	return &countedSet{SeriesSet: q.Querier.Select(ctx, sorted, hints, matchers...), share: q.share, steps: steps}
 }
 
 // lentQuerier is the querier of a query, for one of its fallbacks.

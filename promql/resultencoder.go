@@ -9,6 +9,8 @@ import (
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/jsonutil"
+
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // resultEncoder writes the series of a result with the bytes of Prometheus' codec. It formats the time
@@ -34,6 +36,7 @@ var spareEncoders = sync.Pool{New: func() any {
 // encode replaces the stream's buffer by the elements of a vector or a matrix, each followed by a comma.
 func (e *resultEncoder) encode(piece parser.Value) {
 	s := e.stream
+	defer workers.Recover(&s.Error)
 	s.Reset(nil)
 	switch list := piece.(type) {
 	case upstream.Vector:

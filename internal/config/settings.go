@@ -200,7 +200,7 @@ func querySettings(q *Query) []setting {
 	return []setting{
 		{"query.timeout", "The maximum time of a query. After it, the query is cancelled (503).",
 			durationValue{&q.Timeout, time.Second, hour}},
-		{"query.max_samples", "The maximum number of samples that one query may hold in memory at once (422 above).",
+		{"query.max_samples", "The maximum number of samples that one part of a query may return, or its fallback hold in memory (422 above).",
 			countValue{&q.MaxSamples, 1000, 10_000_000_000}},
 		{"query.max_memory_bytes", "The maximum memory of all queries together. It is estimated: a series takes its labels and 8 bytes for each step of its life, or 48 in the answer and in Prometheus' engine. A query that does not fit waits without holding memory. A query over 8 MiB also waits while every processor evaluates another. A query larger than this setting runs alone, or is rejected (422) if `memory_bytes` has no room for it.",
 			bytesValue{&q.MaxMemoryBytes, 16 * MiB, 1024 * GiB}},

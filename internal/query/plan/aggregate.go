@@ -1,14 +1,11 @@
 package plan
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/prometheus/prometheus/model/histogram"
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -144,37 +141,4 @@ func variance(values []float64) float64 {
 		squares += off * (v - mean)
 	}
 	return squares / float64(len(values))
-}
-
-// valueCount is count_values.
-type valueCount struct {
-	label string
-	by    grouping // with the label, unless without names it
-}
-
-// evaluate cuts each row into runs of one value, labels them with it, and counts them.
-func (c valueCount) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
-	if hasHistograms(in[0]) {
-		return nil, errHistograms
-	}
-	var runs []row
-	var scratch labels.ScratchBuilder
-	for _, r := range in[0] {
-		b := labels.NewBuilder(c.by.labelsOf(&scratch, r.Labels))
-		for first, end := 0, 0; first < len(r.Values); first = end {
-			v := r.Values[first]
-			for end < len(r.Values) && math.Float64bits(r.Values[end]) == math.Float64bits(v) {
-				end++
-			}
-			if kernel.IsMissing(v) {
-				continue
-			}
-			ls := b.Set(c.label, strconv.FormatFloat(v, 'f', -1, 64)).Labels()
-			if err := cmp.Or(ctx.Err(), t.reserve(rowBytes+int(ls.ByteSize()))); err != nil {
-				return nil, err
-			}
-			runs = append(runs, row{Labels: ls, First: r.First + first, Values: r.Values[first:end]})
-		}
-	}
-	return aggregation{kernel.Count, c.by}.evaluate(ctx, t, [][]row{runs})
 }

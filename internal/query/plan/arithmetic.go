@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -27,25 +28,27 @@ var kernelOperators = map[parser.ItemType]kernel.Operator{
 func (a arithmetic) filters() bool { return a.op.IsComparisonOperator() && !a.returnBool }
 
 // floats combines values. If swapped, second is the left operand. A filter keeps the values of first.
-func (a arithmetic) floats(first, second []float64, swapped bool) []float64 {
-	out := make([]float64, len(first))
+func (a arithmetic) floats(out, first, second []float64, swapped bool) {
 	if a.op != parser.ATAN2 {
 		kernel.Operation{Operator: kernelOperators[a.op], Bool: a.returnBool, ConstantFirst: swapped}.Combine(out, first, second)
-		return out
+		return
 	}
 	if swapped {
 		first, second = second, first
 	}
 	kernel.CombineBy(math.Atan2, out, first, second)
-	return out
 }
 
 // rows is floats for the steps that two rows share, which must be some. The result has no labels.
-func (a arithmetic) rows(t *task, first, second *row, swapped bool) (row, error) {
+func (a arithmetic) rows(ctx context.Context, t *task, first, second *row, swapped bool) (row, error) {
 	s := lifeOf(first).both(lifeOf(second))
-	out := row{First: s.first, Values: a.floats(valuesIn(first, s), valuesIn(second, s), swapped)}
+	out := row{First: s.first, Values: make([]float64, s.count())}
+	for from := s.first; from < s.end && ctx.Err() == nil; from += widestTile { // one remainder may take 10 µs
+		part := s.both(span{from, from + widestTile})
+		a.floats(valuesIn(&out, part), valuesIn(first, part), valuesIn(second, part), swapped)
+	}
 	if first.Histograms == nil && second.Histograms == nil {
-		return out, nil
+		return out, ctx.Err()
 	}
 	if swapped {
 		first, second = second, first
@@ -59,7 +62,7 @@ func (a arithmetic) rows(t *task, first, second *row, swapped bool) (row, error)
 		if h == nil {
 			return row{}, errHistograms
 		}
-		if err := t.reserve(h.Size()); err != nil {
+		if err := cmp.Or(ctx.Err(), t.reserve(h.Size())); err != nil {
 			return row{}, err
 		}
 		put(&out, step, 0, h.Compact(0))
@@ -106,7 +109,7 @@ func (o withScalar) evaluate(ctx context.Context, t *task, in [][]row) ([]row, e
 		rows, scalar = scalar, rows
 	}
 	out, err := mapRows(ctx, t, rows, func(_ *noScratch, i int) (row, error) {
-		r, err := o.rows(t, &rows[i], &scalar[0], o.scalarFirst)
+		r, err := o.rows(ctx, t, &rows[i], &scalar[0], o.scalarFirst)
 		r.Labels = rows[i].Labels
 		return r, err
 	})

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"math"
-	"slices"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
@@ -17,7 +16,11 @@ type builder struct {
 }
 
 func newNode(o operator, at steps, inputs ...*node) *node {
-	return &node{operator: o, steps: at, inputs: inputs}
+	n := &node{operator: o, steps: at, inputs: inputs, restoresNames: restoresNames(o)}
+	for _, in := range inputs {
+		n.height, n.restoresNames = max(n.height, in.height+1), n.restoresNames || in.restoresNames
+	}
+	return n
 }
 
 func leftToEngine(reason string, at steps) *node { return newNode(&fallback{reason: reason}, at) }
@@ -104,7 +107,9 @@ func (b builder) binary(e *parser.BinaryExpr, at steps) *node {
 func applyScalar(o withScalar, operand, scalar *node, at steps) *node {
 	if c, ok := scalar.operator.(constant); ok {
 		if v, ok := operand.operator.(constant); ok {
-			return newNode(constant(o.floats([]float64{float64(v)}, []float64{float64(c)}, o.scalarFirst)[0]), at)
+			folded := []float64{float64(v)}
+			o.floats(folded, folded, []float64{float64(c)}, o.scalarFirst)
+			return newNode(constant(folded[0]), at)
 		}
 		if l := openLeaf(operand); l != nil && o.op != parser.ATAN2 {
 			if _, one := l.metric(); one || o.filters() {
@@ -142,10 +147,10 @@ func (b builder) aggregation(e *parser.AggregateExpr, at steps) *node {
 		if !ok || isBadName(label.Val) {
 			return leftToEngine(reasonParameter, at)
 		}
-		if !by.without {
-			by = newGrouping(append(by.names, label.Val), false)
+		if by.without && !by.keeps(label.Val) {
+			return b.aggregate(aggregation{kernel.Count, by}, in, at)
 		}
-		return newNode(valueCount{label.Val, by}, at, in)
+		return newNode(valueCount{label.Val, by.keeping(label.Val, false)}, at, in)
 	}
 	if kind, ok := kernelAggregations[e.Op]; ok {
 		return b.aggregate(aggregation{kind, by}, in, at)
@@ -158,16 +163,12 @@ func (b builder) aggregate(a aggregation, in *node, at steps) *node {
 	if l == nil || divided && a.kind == kernel.Average {
 		return newNode(a, at, in)
 	}
-	l.Aggregation, l.Grouping, l.Without, in.expr = a.kind, slices.Clone(a.by.names), a.by.without, nil
+	l.Aggregation, l.Grouping, l.Without, in.expr = a.kind, a.by.names, a.by.without, nil
 	if !divided {
 		return in
 	}
 	// The leaf aggregates each partition, and the node above it their results.
-	if l.Without {
-		l.Grouping = slices.DeleteFunc(l.Grouping, func(name string) bool { return name == b.partition })
-	} else {
-		l.Grouping = append(l.Grouping, b.partition)
-	}
+	l.Grouping = a.by.keeping(b.partition, true).names
 	if a.kind == kernel.Count {
 		a.kind = kernel.Sum
 	}

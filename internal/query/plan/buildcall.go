@@ -101,7 +101,7 @@ func (b builder) rangeFunction(c *parser.Call, f kernel.Function, at steps) *nod
 	case *parser.SubqueryExpr:
 		if inner, offset, ok := b.subquery(w, at); ok {
 			p.Window, p.Offset = w.Range.Milliseconds(), offset
-			return newNode(overSubquery{p, inner.steps, !p.DropsName() && restoresNames(inner)}, at, inner)
+			return newNode(overSubquery{p, inner.steps, !p.DropsName() && inner.restoresNames}, at, inner)
 		}
 	}
 	return leftToEngine(reasonModifier, at)

@@ -6,7 +6,7 @@
 // rows share them wherever they can.
 //
 // Every result keeps three rules. Each row has a value. No two rows have equal labels. With one
-// step, the rows are in the order that Prometheus gives them.
+// step, leaves are sorted by their labels, and operators order their rows as Prometheus does.
 //
 // Values, errors and annotations are those of Prometheus. For anything rare, an operator only has
 // to notice it: it returns a fallback, and Prometheus' engine evaluates that part of the expression.

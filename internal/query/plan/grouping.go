@@ -22,6 +22,15 @@ func (g grouping) keeps(name string) bool {
 	return slices.Contains(g.names, name) != g.without && (!g.without || name != labels.MetricName)
 }
 
+// keeping returns the grouping with one more label, or one less.
+func (g grouping) keeping(name string, keeps bool) grouping {
+	names := slices.DeleteFunc(slices.Clone(g.names), func(n string) bool { return n == name })
+	if keeps != g.without {
+		names = append(names, name)
+	}
+	return newGrouping(names, g.without)
+}
+
 func (g grouping) keepsNothing() bool { return len(g.names) == 0 && !g.without }
 
 // within reports whether another grouping keeps all labels that this one does.

@@ -50,6 +50,9 @@ func (m match) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error)
 		if first, err := firstOverlap(ctx, t, partners.members, &present); err != nil || first != never {
 			return nil, cmp.Or(err, m.failBefore(ctx, t, in, first))
 		}
+		if err := m.mergePartners(ctx, t, partners.members); err != nil {
+			return nil, err
+		}
 	}
 	pairs, work, err := m.pair(ctx, t, many, partners)
 	if err != nil {
@@ -57,7 +60,7 @@ func (m match) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error)
 	}
 	out := make([]row, len(pairs))
 	err = each(ctx, t, len(pairs), work, func(b *labels.Builder, i int) (err error) {
-		out[i], err = m.combine(t, pairs[i])
+		out[i], err = m.combine(ctx, t, pairs[i])
 		out[i].Labels = m.labelsOf(b, pairs[i])
 		return err
 	})
@@ -69,6 +72,25 @@ func (m match) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error)
 		return nil, err
 	}
 	return distinct(ctx, t, withoutEmpty(out), ambiguous)
+}
+
+// mergePartners makes one row of those in a group that give their partners the same labels. After a
+// topk, there may be hundreds that take turns.
+func (m match) mergePartners(ctx context.Context, t *task, partners [][]row) error {
+	for g, rows := range partners {
+		if len(rows) == 1 {
+			continue
+		}
+		alike, err := newGrouping(m.include, false).divide(ctx, t, rows)
+		partners[g] = rows[:len(alike.members)]
+		for i := 0; i < len(alike.members) && err == nil; i++ {
+			rows[i], err = merged(t, alike.members[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // failBefore returns the error of a match that has duplicates at a step, unless an earlier step fails.
@@ -106,16 +128,16 @@ func (m match) pair(ctx context.Context, t *task, many []row, partners groups[ro
 	return pairs, work, err
 }
 
-func (m match) combine(t *task, p pair) (row, error) {
+func (m match) combine(ctx context.Context, t *task, p pair) (row, error) {
 	// Most joins only fetch labels from a series that is always 1.
 	if m.op == parser.MUL && p.many.Histograms == nil && allOnes(valuesIn(p.one, p.life())) {
-		return trimmed(partOf(p.many, p.life())), nil
+		return trimmed(cut(p.many, p.life())), nil
 	}
 	left, right := p.many, p.one
 	if m.oneSide() == 0 {
 		left, right = right, left
 	}
-	r, err := m.rows(t, left, right, false)
+	r, err := m.rows(ctx, t, left, right, false)
 	return trimmed(r), err
 }
 
@@ -169,7 +191,8 @@ func (m match) firstAmbiguity(ctx context.Context, t *task, pairs []pair, result
 			if err := cmp.Or(ctx.Err(), t.reserve(valueBytes*s.count())); err != nil {
 				return 0, err
 			}
-			rows[i] = row{First: s.first, Values: arithmetic{op: parser.ADD}.floats(valuesIn(p.many, s), valuesIn(p.one, s), false)}
+			rows[i] = row{First: s.first, Values: make([]float64, s.count())}
+			arithmetic{op: parser.ADD}.floats(rows[i].Values, valuesIn(p.many, s), valuesIn(p.one, s), false)
 		}
 		unfiltered = append(unfiltered, rows)
 	}

@@ -28,6 +28,10 @@ type node struct {
 	steps  steps
 	// expr is what the node stands for. A node that only helps its parent has none, and cannot fall back.
 	expr parser.Expr
+	// height is the number of nodes on the longest way down.
+	height int
+	// restoresNames means that the tree may give a name, type or unit to a series that has lost them.
+	restoresNames bool
 	// uses is how many nodes have yet to read its rows. shared means that there were several.
 	uses   atomic.Int32
 	shared bool
@@ -56,6 +60,14 @@ func (n *node) walk(visit func(*node)) {
 		in.walk(visit)
 	}
 	visit(n)
+}
+
+// addAnnotations adds those of a tree. A fallback has found those of its inputs again.
+func (n *node) addAnnotations(to *annotations.Annotations) {
+	for i := 0; i < len(n.inputs) && n.fallback == ""; i++ {
+		n.inputs[i].addAnnotations(to)
+	}
+	to.Merge(n.annotations)
 }
 
 // allSamples returns the samples of a tree, as Prometheus counts them.
@@ -106,8 +118,14 @@ func (p *Plan) evaluate(ctx context.Context, n *node) (err error) {
 		}
 	}
 	n.bytes, n.series, n.values = bytesOf(n.rows), len(n.rows), stepsIn(n.rows)
-	return cmp.Or(ctx.Err(), p.checkValues(n.rows), p.query.Take(n.bytes-int(t.taken.Load())))
+	if most := p.query.MaxValues; n.bytes/valueBytes > most && countValues(n.rows) > most {
+		return errTooManyValues
+	}
+	return cmp.Or(ctx.Err(), p.query.Take(n.bytes-int(t.taken.Load())))
 }
+
+// mostWaiting is how many operands of a chain such as a + b + c are evaluated before they are needed.
+const mostWaiting = 6
 
 // inputsOf evaluates the inputs of a node side by side. Of several errors it returns the first, as
 // Prometheus does.
@@ -115,7 +133,7 @@ func (p *Plan) inputsOf(ctx context.Context, t *task, n *node) (in [][]row, err 
 	if j := joinOf(n); j != nil {
 		j.narrow(ctx, t)
 	}
-	for i := 1; i < len(n.inputs); i++ {
+	for i := 1; i < len(n.inputs) && n.inputs[0].height <= mostWaiting; i++ {
 		p.running.Go(func() { p.await(ctx, n.inputs[i]) })
 	}
 	in = make([][]row, len(n.inputs))
@@ -124,7 +142,7 @@ func (p *Plan) inputsOf(ctx context.Context, t *task, n *node) (in [][]row, err 
 			return nil, err
 		}
 	}
-	return in, p.checkValues(in...)
+	return in, nil
 }
 
 // release gives back the scratch space of a node, and the inputs that no other node needs.
@@ -136,21 +154,6 @@ func (p *Plan) release(t *task, n *node) error {
 		}
 	}
 	return p.query.Take(-bytes)
-}
-
-// checkValues returns Prometheus' error if some rows have too many values. It counts them only if
-// they may have.
-func (p *Plan) checkValues(lists ...[]row) error {
-	for _, count := range []func([]row) int{func(rows []row) int { return bytesOf(rows) / valueBytes }, countValues} {
-		n := 0
-		for _, rows := range lists {
-			n += count(rows)
-		}
-		if n <= p.query.MaxValues {
-			return nil
-		}
-	}
-	return errTooManyValues
 }
 
 const errTooManyValues = upstream.ErrTooManySamples("query execution")

@@ -40,7 +40,7 @@ type Query struct {
 	Reparse func(context.Context) (upstream.Query, error)
 	// Take reserves memory, or gives it back if bytes is negative. Its error ends the query.
 	Take func(bytes int) error
-	// MaxValues limits the operands of each operator, and its result.
+	// MaxValues limits the result of each part.
 	MaxValues int
 }
 
@@ -77,22 +77,21 @@ type Result struct {
 }
 
 // Run evaluates the plan. The memory of the result and of its encoding stays reserved. After
-// ErrLeftToEngine, the plan holds no memory, but the caller must give back what it has taken.
+// ErrLeftToEngine, the plan holds no memory, but the caller must give back what it has taken. With an
+// error, the result has no value.
 func (p *Plan) Run(ctx context.Context) (*Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	rows, err := p.rowsOf(ctx, p.root)
 	cancel()
 	p.running.Wait()
 	r := &Result{Series: len(rows), Samples: p.root.allSamples()}
-	p.root.walk(func(n *node) {
-		r.Annotations.Merge(n.annotations)
-		r.Peak, n.rows = max(r.Peak, n.values), nil
-	})
+	p.root.walk(func(n *node) { r.Peak, n.rows = max(r.Peak, n.values), nil })
+	p.root.addAnnotations(&r.Annotations)
 	if errors.Is(err, ErrLeftToEngine) {
 		p.root.fallback = p.fallbacks[len(p.fallbacks)-1]
 	}
 	if err != nil {
-		return nil, err
+		return r, err
 	}
 	r.Value, err = p.valueOf(rows)
 	return r, err

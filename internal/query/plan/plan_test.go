@@ -107,6 +107,18 @@ func TestRowsTakeMemoryOnlyForTheirLives(t *testing.T) {
 	}
 }
 
+func TestMemoryDoesNotGrowWithPartnersChangesOrTerms(t *testing.T) {
+	const pods, steps = 50, 720
+	f, chain := podsFixture(t, pods, steps, steps), "a"
+	for i := range 50 {
+		chain += fmt.Sprintf(" + clamp_max(a, %d)", i)
+	}
+	for _, text := range []string{`a / on () group_left topk(1, abs(a) % 1)`, `count_values("v", round(abs(a) % 1))`, chain} {
+		f.run(t, "sum("+text+")")
+		require.Less(t, f.peak, 15*pods*steps*valueBytes, text)
+	}
+}
+
 func TestAQueryEndsWhereverItIsRefusedMemoryOrCancelled(t *testing.T) {
 	f, errFull := podsFixture(t, 3, 5, 4), errors.New("full")
 	for name, text := range operators {
@@ -133,9 +145,9 @@ func TestAQueryEndsWhereverItIsRefusedMemoryOrCancelled(t *testing.T) {
 	}
 }
 
-func TestOperandsWithTooManyValuesFailAsInPrometheus(t *testing.T) {
+func TestAPartWithTooManyValuesFails(t *testing.T) {
 	f := podsFixture(t, 10, 100, 10)
-	for most, want := range map[int]error{200: nil, 199: errTooManyValues} {
+	for most, want := range map[int]error{100: nil, 99: errTooManyValues} {
 		p := f.plan(t, `sum(a + b)`)
 		p.query.MaxValues = most
 		_, err := p.Run(t.Context())

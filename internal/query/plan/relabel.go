@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -67,7 +66,7 @@ func (o relabeling) evaluate(ctx context.Context, t *task, in [][]row) ([]row, e
 			v := ls.Get(name)
 			s.values, bytes = append(s.values, v), bytes+len(o.text)+copies*len(v)
 		}
-		if err := cmp.Or(ctx.Err(), t.reserve(bytes)); err != nil {
+		if err := t.reserve(bytes); err != nil {
 			return err
 		}
 		if value := o.valueOf(s); value != nil {

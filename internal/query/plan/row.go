@@ -20,8 +20,7 @@ func lifeOf(r *row) span { return span{r.First, r.First + len(r.Values)} }
 func livesOf(rows []row) span {
 	all := lifeOf(&rows[0])
 	for i := range rows {
-		life := lifeOf(&rows[i])
-		all = span{min(all.first, life.first), max(all.end, life.end)}
+		all = all.around(lifeOf(&rows[i]))
 	}
 	return all
 }
@@ -94,8 +93,7 @@ func partOf(r *row, s span) row {
 	return part
 }
 
-// trimmed returns a row from its first value to its last. A short rest does not keep the memory of
-// the whole.
+// trimmed returns a row from its first value to its last.
 func trimmed(r row) row {
 	s := lifeOf(&r)
 	for s.first < s.end && !has(&r, s.first) {
@@ -104,7 +102,12 @@ func trimmed(r row) row {
 	for s.first < s.end && !has(&r, s.end-1) {
 		s.end--
 	}
-	rest := partOf(&r, s)
+	return cut(&r, s)
+}
+
+// cut is partOf for a result. A short part does not keep the memory of the whole.
+func cut(r *row, s span) row {
+	rest := partOf(r, s)
 	if 2*len(rest.Values) < len(r.Values) {
 		rest.Values, rest.Histograms = slices.Clone(rest.Values), slices.Clone(rest.Histograms)
 	}
@@ -120,6 +123,8 @@ func byLabels(a, b row) int { return labels.Compare(a.Labels, b.Labels) }
 
 // withoutName drops the name of the metric, with its type and unit.
 func withoutName(ls labels.Labels) labels.Labels { return ls.DropReserved(schema.IsMetadataLabel) }
+
+func hasName(ls labels.Labels) bool { return withoutName(ls).ByteSize() < ls.ByteSize() }
 
 const (
 	// rowBytes is the memory of a row without its labels and values, with its place among groups.

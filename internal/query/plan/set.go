@@ -57,7 +57,7 @@ func (p *presence) filter(r *row, marked bool) row {
 		s.end--
 	}
 	if known := s.both(p.span); known.count() == 0 || !slices.Contains(p.marks[known.first-p.first:known.end-p.first], !marked) {
-		return partOf(r, s)
+		return cut(r, s)
 	}
 	out := newRow(r.Labels, s)
 	for step := s.first; step < s.end; step++ {

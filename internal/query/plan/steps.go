@@ -49,3 +49,6 @@ func (s span) count() int { return max(s.end-s.first, 0) }
 
 // both returns the steps that two spans share.
 func (s span) both(o span) span { return span{max(s.first, o.first), min(s.end, o.end)} }
+
+// around returns the span from the first step of two spans to the last.
+func (s span) around(o span) span { return span{min(s.first, o.first), max(s.end, o.end)} }

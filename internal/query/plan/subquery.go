@@ -40,7 +40,7 @@ func (o overSubquery) evaluate(ctx context.Context, t *task, in [][]row) ([]row,
 	switch {
 	case hasHistograms(rows):
 		return nil, errHistograms
-	case o.restoresNames && slices.ContainsFunc(rows, func(r row) bool { return withoutName(r.Labels).Len() < r.Labels.Len() }):
+	case o.restoresNames && slices.ContainsFunc(rows, func(r row) bool { return hasName(r.Labels) }):
 		return nil, &fallback{reason: reasonFunction}
 	}
 	out, windows := make([]row, len(rows)), int(min(o.plan.Window/t.step+1, int64(t.count())))
@@ -93,19 +93,15 @@ func (o overSubquery) rowOf(ctx context.Context, t *task, s *subqueryScratch, r 
 	return row{Labels: r.Labels, First: first, Values: slices.Clone(values)}, nil
 }
 
-// restoresNames reports whether a tree may give a name, type or unit to a series that has lost them.
-func restoresNames(root *node) (may bool) {
-	root.walk(func(n *node) {
-		switch o := n.operator.(type) {
-		case relabeling:
-			may = may || schema.IsMetadataLabel(o.target) && o.target != labels.MetricName // a new name counts as never lost
-		case match:
-			may = may || slices.ContainsFunc(o.include, schema.IsMetadataLabel)
-		case stepwise:
-			may = may || strings.HasPrefix(o.call.Func.Name, "histogram_")
-		case *fallback:
-			may = true
-		}
-	})
-	return may
+// restoresNames reports whether an operator may give a name, type or unit to a series that has lost them.
+func restoresNames(o operator) bool {
+	switch o := o.(type) {
+	case relabeling:
+		return schema.IsMetadataLabel(o.target) && o.target != labels.MetricName // a new name counts as never lost
+	case match:
+		return slices.ContainsFunc(o.include, schema.IsMetadataLabel)
+	case stepwise:
+		return strings.HasPrefix(o.call.Func.Name, "histogram_")
+	}
+	return false
 }

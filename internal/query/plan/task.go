@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -49,7 +50,7 @@ func (t *task) countSamples(s kernel.Samples) {
 
 // Work is measured in values.
 const (
-	// blockWork is done between two looks at the context, and before another query gets the core.
+	// blockWork is done before another query gets the core.
 	blockWork = 64 << 10
 	// labelWork is that of reading or building the labels of a row.
 	labelWork = 128
@@ -62,7 +63,7 @@ func each[Scratch any](ctx context.Context, t *task, n, work int, do func(s *Scr
 		scratch := new(Scratch)
 		return func(block int) (_ struct{}, err error) {
 			for i := block * n / blocks; i < (block+1)*n/blocks && err == nil; i++ {
-				err = do(scratch, i)
+				err = cmp.Or(do(scratch, i), ctx.Err())
 			}
 			return struct{}{}, err
 		}, nil
@@ -120,8 +121,8 @@ func eachTile[Scratch any](ctx context.Context, t *task, groups [][]row, do func
 				s.alive = append(s.alive, j)
 			}
 		}
-		if err := ctx.Err(); err != nil || len(s.alive) == 0 {
-			return err
+		if len(s.alive) == 0 {
+			return nil
 		}
 		return do(&s.own, tiles[i], s.alive)
 	})

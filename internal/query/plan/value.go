@@ -67,6 +67,9 @@ func rowsOfValue(t *task, value parser.Value) (rows []row, err error) {
 		return []row{{Values: []float64{v.V}}}, nil
 	case upstream.Vector:
 		for _, s := range v {
+			if s.DropName && hasName(s.Metric) { // see overSubquery.restoresNames
+				return nil, ErrLeftToEngine
+			}
 			r := newRow(s.Metric, t.all())
 			put(&r, 0, s.F, s.H)
 			rows = append(rows, r)
@@ -81,13 +84,16 @@ func rowsOfValue(t *task, value parser.Value) (rows []row, err error) {
 }
 
 func rowOfSeries(t *task, s *upstream.Series) (row, error) {
+	if s.DropName && hasName(s.Metric) {
+		return row{}, ErrLeftToEngine
+	}
 	stepOf := func(time int64) int { return int((time - t.start) / t.step) }
 	life := span{t.count(), 0}
 	if n := len(s.Floats); n > 0 {
 		life = span{stepOf(s.Floats[0].T), stepOf(s.Floats[n-1].T) + 1}
 	}
 	if n := len(s.Histograms); n > 0 {
-		life = span{min(life.first, stepOf(s.Histograms[0].T)), max(life.end, stepOf(s.Histograms[n-1].T)+1)}
+		life = life.around(span{stepOf(s.Histograms[0].T), stepOf(s.Histograms[n-1].T) + 1})
 	}
 	if err := t.reserve(valueBytes * life.count()); err != nil {
 		return row{}, err

@@ -124,7 +124,7 @@ var all = []limit{
 	{"metric_relabel_configs", "Prometheus relabelling of every series. Rules can read the tenant's name in `__meta_tenant_id`. Dropped series are no error.", func(l *Limits) any { return &l.Relabel }, true, 0},
 	{"max_fetched_series_per_query", "Series that a query returns, or that Prometheus' engine reads for its [fallbacks](queries.md#why-a-query-is-slow) (422 above). Other series that it aggregates or joins do not count. `/series`, label APIs, remote read and exports are exempt.", func(l *Limits) any { return &l.MaxQuerySeries }, false, 0},
 	{"max_estimated_memory_consumption_per_query", "Bytes of memory for a query, estimated as for `query.max_memory_bytes` (422 above).", func(l *Limits) any { return &l.MaxQueryMemory }, false, 0},
-	{"max_samples_per_query", "Samples that a query holds in memory at once (422 above). At most `query.max_samples`.", func(l *Limits) any { return &l.MaxQuerySamples }, false, 0},
+	{"max_samples_per_query", "Samples that one part of a query returns, or its fallback holds in memory (422 above). At most `query.max_samples`.", func(l *Limits) any { return &l.MaxQuerySamples }, false, 0},
 	{"max_total_query_length", "Time range of a query, from its first step to its last, or of an export (422 above).", func(l *Limits) any { return &l.MaxQueryRange }, false, 0},
 	{"max_query_duration", "How long a query may run. At most `query.timeout`.", func(l *Limits) any { return &l.MaxQueryTime }, false, 0},
 	{"max_query_expression_size_bytes", "Bytes of a query's text (422 above).", func(l *Limits) any { return &l.MaxQueryText }, false, 0},
