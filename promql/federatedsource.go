@@ -36,11 +36,9 @@ func (s *federatedSource) Workers() *workers.Pool { return s.sources[0].Workers(
 
 // Evaluate returns the series of one tenant after the other.
 func (s *federatedSource) Evaluate(ctx context.Context, shown *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
-	var grouping []string
-	for _, name := range shown.Grouping {
-		if name != TenantLabel {
-			grouping = append(grouping, storedName(name))
-		}
+	keys := storedNames(shown.Keys)
+	if len(shown.Keys) > 0 && (len(keys) == 0 || len(keys) == len(shown.Keys)) { // series would have to be compared across tenants
+		return &kernel.Answer{Census: kernel.Census{Ambiguous: true}}, nil
 	}
 	const tenantsAtOnce = 4
 	answers := workers.NewAhead(ctx, len(s.tenants), tenantsAtOnce, func(ctx context.Context, i int) (*kernel.Answer, error) {
@@ -49,7 +47,7 @@ func (s *federatedSource) Evaluate(ctx context.Context, shown *kernel.Plan, room
 			return new(kernel.Answer), nil
 		}
 		stored := *shown
-		stored.Matchers, stored.Grouping = matchers, grouping
+		stored.Matchers, stored.Grouping, stored.Keys = matchers, storedNames(shown.Grouping), keys
 		return s.sources[i].Evaluate(ctx, &stored, room)
 	})
 	defer answers.Stop()
@@ -63,8 +61,19 @@ func (s *federatedSource) Evaluate(ctx context.Context, shown *kernel.Plan, room
 			series.Labels = shownLabels(series.Labels, t.name)
 			all.Series = append(all.Series, series)
 		}
+		all.Census = kernel.Census{Series: all.Census.Series + answer.Census.Series, Ambiguous: all.Census.Ambiguous || answer.Census.Ambiguous}
 		all.Samples.Add(answer.Samples)
 		all.Warnings.Merge(answer.Warnings)
 	}
 	return all, nil
+}
+
+// storedNames returns the names of labels as a tenant stores them.
+func storedNames(shown []string) (stored []string) {
+	for _, name := range shown {
+		if name != TenantLabel {
+			stored = append(stored, storedName(name))
+		}
+	}
+	return stored
 }

@@ -105,3 +105,8 @@ func (g *grouping) Labels(ref uint32) (labels.Labels, error) {
 	}
 	return g.builder.Labels(), nil
 }
+
+// Pair returns the label of a number from AppendKey.
+func (g *grouping) Pair(id uint32) (name, value string, _ error) {
+	return g.catalog.name(id), g.catalog.value(id), nil
+}

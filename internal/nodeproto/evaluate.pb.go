@@ -51,7 +51,8 @@ const (
 	Function_PREDICT_LINEAR     Function = 20
 	// The time of the newest sample, in seconds. Its states are those of NEWEST.
 	Function_TIMESTAMP Function = 21
-	// 1 for each series that the index has, whatever its samples are.
+	// No rows: windows is the number of series in the index. With keys, states have 16 bytes for each,
+	// which kernel/listed.go specifies.
 	Function_LISTED Function = 22
 )
 
@@ -498,7 +499,9 @@ type Plan struct {
 	// begins, and the last time in it. With slices, end may be one step before start.
 	Slices []int64 `protobuf:"zigzag64,16,rep,packed,name=slices,proto3" json:"slices,omitempty"`
 	// The query reads many days.
-	Long          bool `protobuf:"varint,17,opt,name=long,proto3" json:"long,omitempty"`
+	Long bool `protobuf:"varint,17,opt,name=long,proto3" json:"long,omitempty"`
+	// The labels by which LISTED compares the groups.
+	Keys          []string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -650,6 +653,13 @@ func (x *Plan) GetLong() bool {
 		return x.Long
 	}
 	return false
+}
+
+func (x *Plan) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // Matcher selects series by a label, as in PromQL.
@@ -1261,7 +1271,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"Evaluation\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\x04R\x04view\x12)\n" +
-	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\x9d\x04\n" +
+	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\xb1\x04\n" +
 	"\x04Plan\x124\n" +
 	"\bmatchers\x18\x01 \x03(\v2\x18.quorate.node.v1.MatcherR\bmatchers\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x12R\x05start\x12\x10\n" +
@@ -1282,7 +1292,8 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x06bottom\x18\x0e \x01(\bR\x06bottom\x12\x1c\n" +
 	"\tparameter\x18\x0f \x01(\x01R\tparameter\x12\x16\n" +
 	"\x06slices\x18\x10 \x03(\x12R\x06slices\x12\x12\n" +
-	"\x04long\x18\x11 \x01(\bR\x04long\"\xa4\x01\n" +
+	"\x04long\x18\x11 \x01(\bR\x04long\x12\x12\n" +
+	"\x04keys\x18\x12 \x03(\tR\x04keys\"\xa4\x01\n" +
 	"\aMatcher\x121\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x1d.quorate.node.v1.Matcher.TypeR\x04type\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x14\n" +

@@ -17,7 +17,7 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 		Start: p.Start, End: p.End, Step: p.Step, Window: p.Window, Offset: p.Offset, Oldest: p.Oldest,
 		Function: nodeproto.Function(p.Function), Aggregation: nodeproto.Aggregation(p.Aggregation),
 		Grouping: p.Grouping, Without: p.Without, Matchers: matcherMessages(p.Matchers),
-		Top: uint32(p.Top), Bottom: p.Bottom, Parameter: p.Parameter, Long: p.Long,
+		Top: uint32(p.Top), Bottom: p.Bottom, Parameter: p.Parameter, Long: p.Long, Keys: p.Keys,
 	}
 	for _, s := range p.Slices {
 		m.Slices = append(m.Slices, s.After, s.UpTo)
@@ -37,7 +37,7 @@ func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
 		Start: m.GetStart(), End: m.GetEnd(), Step: m.GetStep(), Window: m.GetWindow(), Offset: m.GetOffset(), Oldest: m.GetOldest(),
 		Function: kernel.Function(m.GetFunction()), Aggregation: kernel.Aggregation(m.GetAggregation()),
 		Grouping: m.GetGrouping(), Without: m.GetWithout(), Top: int(m.GetTop()), Bottom: m.GetBottom(),
-		Parameter: m.GetParameter(), Long: m.GetLong(),
+		Parameter: m.GetParameter(), Long: m.GetLong(), Keys: m.GetKeys(),
 	}
 	known := nodeproto.Function_name[int32(m.GetFunction())] != "" && nodeproto.Aggregation_name[int32(m.GetAggregation())] != ""
 	for _, o := range m.GetOperations() {

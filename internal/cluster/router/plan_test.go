@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
@@ -88,4 +89,29 @@ func fallbacksOf(t *testing.T, registry *prometheus.Registry) map[string]int {
 		}
 	}
 	return all
+}
+
+// A narrowed join reads few samples, and still fails for duplicates without a partner, wherever they are.
+func TestANarrowedJoinFindsDuplicatesInTheIndex(t *testing.T) {
+	t.Parallel()
+	h := newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), now.Truncate(time.Hour).UnixMilli())
+	border, engine := h.start+hour, engineOf(t, prometheus.NewRegistry(), false)
+	write := func(name string, pod int, node string, at int64) {
+		h.mustWrite(t, metric{labels.FromStrings("__name__", name, "pod", fmt.Sprint(pod), "node", node), []float{{at, 1}}})
+	}
+	for pod := range 8 {
+		write("info", pod, "a", border-1000)
+		write("info", pod/2, "a", border+int64(pod))
+	}
+	write("used", 1, "a", border)
+	h.touched.t = h.start
+	h.sealBucket(t)
+	write("info", 2, "a", border-500) // into an overlay
+	q := query{text: `used{pod="1"} * on (pod) group_left info`, start: border + 1000, end: border + 1000}
+	got := q.run(t.Context(), t, h.rig, engine)
+	require.NoError(t, got.Err)
+	require.EqualValues(t, 2, got.samples)
+
+	write("info", 7, "b", border)
+	require.ErrorContains(t, q.run(t.Context(), t, h.rig, engine).Err, `found duplicate series for the match group {pod="7"}`)
 }

@@ -65,7 +65,7 @@ func (p prefetches) run(ctx context.Context) {
 
 // readOfPlan returns what the evaluation of a plan reads. alone means that no other layer is joined.
 func readOfPlan(tenant quorate.TenantID, plan *kernel.Plan, alone bool) tsdbshard.Prefetch {
-	read := tsdbshard.Prefetch{Tenant: tenant, Matchers: plan.Matchers, Samples: true}
+	read := tsdbshard.Prefetch{Tenant: tenant, Matchers: plan.Matchers, Samples: plan.Function != kernel.Listed || !alone}
 	if read.Mint, read.Maxt = plan.Range(); alone {
 		read.Plan = plan
 	}

@@ -39,6 +39,10 @@ func Evaluate(ctx context.Context, from Storage, pool *workers.Pool, plan *kerne
 		return nil, err
 	}
 	places, err := e.results(ctx, room)
+	if err == nil && plan.Function == kernel.Listed {
+		census, err := kernel.CensusOf(places, room)
+		return &kernel.Answer{Census: census}, err
+	}
 	if err == nil && kernel.MayCollide(places) {
 		err = e.checkCollisions(ctx)
 	}
@@ -109,9 +113,6 @@ func (e *evaluation) byStates(ctx context.Context, own, spanning []kernel.Span, 
 // checkCollisions returns kernel.TypeAndUnit if series of the plan differ only in these. It reads
 // their labels, but no samples.
 func (e *evaluation) checkCollisions(ctx context.Context) (err error) {
-	if e.plan.Function == kernel.Listed {
-		return kernel.TypeAndUnit
-	}
 	all := make([]int, len(e.shards))
 	for i := range all {
 		all[i] = i

@@ -149,11 +149,12 @@ func (e *evaluation) run(ctx context.Context, tasks []task, merger *kernel.Merge
 		result, err := results[t.node].Next()
 		if err == nil && merger != nil {
 			err = merger.Add(t.parts[0].Slice, result.States)
+			result.States = nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		result.First, result.States = t.first, nil
+		result.First = t.first
 		keep(result)
 	}
 	if merger == nil {

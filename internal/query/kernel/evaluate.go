@@ -77,6 +77,9 @@ const (
 // Run evaluates the plan. Its error wraps ErrNotTaken if kernels do not support the
 // plan or the result would have too many values.
 func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) {
+	if e.Plan.Function == Listed {
+		return e.list(ctx)
+	}
 	if err := e.Room.ReserveStates(len(e.Series) * len(e.Plan.Slices) * stateBytes); err != nil {
 		return nil, err
 	}

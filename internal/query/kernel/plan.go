@@ -40,6 +40,8 @@ type Plan struct {
 	// smallest ones with Bottom. Results may leave out series that have none of them.
 	Top    int
 	Bottom bool
+	// Keys are the labels by which Listed compares the groups, or none to only count series.
+	Keys []string
 
 	// Slices ascend and do not overlap. A storage returns the states of its series in them. A plan
 	// with slices may have no steps: End is then one Step before Start.
@@ -75,9 +77,7 @@ const (
 	Derivative
 	PredictLinear
 	Timestamp // the time of the newest sample, in seconds
-	// Listed is 1 for each series that the index of a storage has, and reads no sample. The plan has one
-	// step and an aggregation. A series counts once for each storage in the window.
-	Listed
+	Listed    // a Census of the storages in the window of one step; it reads no sample
 )
 
 // selects reports whether the function takes the newest sample, even if that is a stale marker.

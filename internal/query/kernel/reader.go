@@ -124,11 +124,6 @@ func (r *reader) read(series []uint32, visit func(series uint32, first int, row 
 		r.timeline.reset()
 	}
 	switch {
-	case r.evaluator.plan.Function == Listed:
-		r.row = r.evaluator.single(1)
-		for _, n := range series {
-			note(n)
-		}
 	case r.newest != nil:
 		err = r.newest.ScanNewest(series, func(series uint32, value float64) {
 			if r.row = r.evaluator.single(value); !IsMissing(value) {

@@ -68,4 +68,5 @@ type Answer struct {
 	Series   []Series
 	Samples  Samples
 	Warnings annotations.Annotations
+	Census   Census // of Listed
 }

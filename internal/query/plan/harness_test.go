@@ -65,15 +65,11 @@ func (f *fixture) Evaluate(_ context.Context, p *kernel.Plan, _ kernel.Room) (*k
 }
 
 func listed(p *kernel.Plan, rows []row) *kernel.Answer {
-	answer, keys := new(kernel.Answer), make([]uint64, len(rows))
+	keys := make([]uint64, len(rows))
 	for i := range rows {
-		rows[i].Labels = newGrouping(p.Grouping, p.Without).labelsOf(new(labels.ScratchBuilder), rows[i].Labels)
-		keys[i] = rows[i].Labels.Hash()
+		keys[i], _ = rows[i].Labels.HashForLabels(nil, p.Keys...)
 	}
-	for _, g := range groupsOf(rows, keys).members {
-		answer.Series = append(answer.Series, row{Labels: g[0].Labels, Values: []float64{float64(len(g))}})
-	}
-	return answer
+	return &kernel.Answer{Census: kernel.Census{Series: len(rows), Ambiguous: len(p.Keys) > 0 && !allDiffer(keys)}}
 }
 
 func (f *fixture) take(bytes int) error {

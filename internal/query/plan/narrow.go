@@ -162,18 +162,12 @@ func (j *join) narrow(ctx context.Context, t *task) {
 	if len(matchers) == 0 || j.guideIsOne && !j.isUnambiguous(ctx, t, guides) {
 		return
 	}
-	kept, ok := j.other.count(ctx, t, matchers)
-	if !ok {
-		return
-	}
-	if all, ok := j.other.count(ctx, t, nil); !ok || all < leastGain*kept {
-		return
-	}
 	// Without a guide, Prometheus does not look for duplicates.
-	if j.otherIsOne && len(guides) > 0 && !j.other.identity.within(j.on) && !j.other.isUnique(ctx, t, by) {
-		return
+	mayFail := j.otherIsOne && len(guides) > 0 && !j.other.identity.within(j.on)
+	kept, all := j.other.census(ctx, t, matchers, nil), j.other.census(ctx, t, nil, nil)
+	if !all.Ambiguous && all.Series >= leastGain*kept.Series && (!mayFail || !j.other.census(ctx, t, nil, by.names).Ambiguous) {
+		j.other.leaf.narrowing = matchers
 	}
-	j.other.leaf.narrowing = matchers
 }
 
 // passing returns the matching labels that pass the chain.
@@ -227,33 +221,17 @@ func (j *join) isUnambiguous(ctx context.Context, t *task, guides []row) bool {
 	return err == nil && first == never
 }
 
-// list counts the leaf's series by groups, from the index alone. It fails if they have several types or
-// units, since operators that drop those may make two series equal.
-func (c *chain) list(ctx context.Context, t *task, by grouping, more []*labels.Matcher) (_ []row, ok bool) {
+// census asks the index about those of the leaf's series that also match others. If that fails, they
+// count as ambiguous.
+func (c *chain) census(ctx context.Context, t *task, more []*labels.Matcher, keys []string) kernel.Census {
 	mint, maxt := c.leaf.Range()
 	answer, err := t.read(ctx, &kernel.Plan{
-		Matchers: slices.Concat(c.leaf.Matchers, more), Function: kernel.Listed,
+		Matchers: slices.Concat(c.leaf.Matchers, more), Function: kernel.Listed, Keys: keys,
 		Start: maxt, End: maxt, Step: 1, Window: maxt - mint + 1, Oldest: math.MinInt64,
-		Aggregation: kernel.Count, Grouping: by.names, Without: by.without,
+		Aggregation: kernel.Group, Grouping: c.identity.names, Without: c.identity.without,
 	})
 	if err != nil {
-		return nil, false
+		return kernel.Census{Ambiguous: true}
 	}
-	return answer.Series, true
-}
-
-// count returns the number of the leaf's series that also match others, summed over its days.
-func (c *chain) count(ctx context.Context, t *task, more []*labels.Matcher) (n int, ok bool) {
-	rows, ok := c.list(ctx, t, grouping{}, more)
-	for _, r := range rows {
-		n += int(r.Values[0])
-	}
-	return n, ok
-}
-
-// isUnique reports whether no two series of the chain's result can be in one group.
-func (c *chain) isUnique(ctx context.Context, t *task, by grouping) bool {
-	rows, ok := c.list(ctx, t, c.identity, nil)
-	keys, err := by.keysOf(ctx, t, rows)
-	return ok && err == nil && allDiffer(keys)
+	return answer.Census
 }

@@ -18,7 +18,7 @@ const mostSlices = 64
 // that has moved needs only its first and its last day.
 func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, error) {
 	whole, run := e.Plan, e.Run
-	if !c.IsUsed(ctx) {
+	if !c.IsUsed(ctx) || whole.Function == kernel.Listed {
 		return run(whole)
 	}
 	key, states := c.statesOf(&e)
