@@ -6,7 +6,7 @@
 // samples. All parts of that form except the selector are optional. A Plan describes
 // the expression. An Evaluation runs it over the series of one storage, which reads
 // them with a Scanner. An Evaluator converts the samples of a series into a row of
-// values, one per step, and a Partial sums the rows of a group. Plan.Join merges the
+// values, one per step of its life, and a Partial sums the rows of a group. Plan.Join merges the
 // results of several storages.
 //
 // A window may span many storages, one for each day. Each then returns States of its

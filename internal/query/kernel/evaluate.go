@@ -74,6 +74,9 @@ const (
 	blockValues = 256 << 10
 )
 
+// mostExpected bounds the memory that a wrong guess of the number of groups wastes.
+const mostExpected = 2048
+
 // Run evaluates the plan. Its error wraps ErrNotTaken if kernels do not support the
 // plan or the result would have too many values.
 func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) {
@@ -91,6 +94,9 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	}
 	if err := e.finish(ctx, w, all); err != nil {
 		return nil, err
+	}
+	if cap(all.rows) > 2*len(all.rows) {
+		all.rows = slices.Clone(all.rows)
 	}
 	result := &Result{Rows: all.rows, Samples: all.samples, States: all.states}
 	if err := settle(result.Bytes() + e.Plan.Steps()); err != nil {
@@ -115,7 +121,7 @@ func (e *Evaluation) addStates(more []States) error {
 	return e.Room.ReserveStates(e.stateBytes)
 }
 
-// groups returns the groups of all series, without their labels.
+// groups returns the groups of all series.
 func (e *Evaluation) groups(ctx context.Context, w *workers.Pool) (*groups, error) {
 	steps := e.Plan.Steps()
 	size := max(min(blockSeries/max(e.days, 1), blockValues/max(steps+len(e.Plan.Slices), 1)), 1)
@@ -131,8 +137,7 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool) (*groups, erro
 			select {
 			case found = <-merged:
 			default:
-				found = newGroups(e.Plan, e.Room)
-				found.memory.recycles = true
+				found = newBlock(e.Plan, e.Room)
 			}
 			return found, found.read(r, e.Plan, blocks[n])
 		}, err
@@ -140,9 +145,11 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool) (*groups, erro
 		if err := e.addStates(found.states); err != nil {
 			return err
 		}
-		if len(blocks) == 1 {
-			all = found
-			return e.Room.Check(all.rows)
+		if n := len(found.rows); len(all.rows) == 0 && n > 0 {
+			if e.Plan.Aggregation == None || 2*n > size { // later blocks have other groups
+				n = min(n*len(blocks), len(e.Series), mostExpected)
+			}
+			all.expect(n)
 		}
 		if err := all.merge(found); err != nil {
 			return err
@@ -150,11 +157,17 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool) (*groups, erro
 		merged <- found
 		return limit.check(e.Room, all.rows, all.values)
 	})
+	for len(merged) > 0 {
+		(<-merged).free()
+	}
 	return all, err
 }
 
 // finish finishes the rows of groups on all cores.
 func (e *Evaluation) finish(ctx context.Context, w *workers.Pool, all *groups) error {
+	if e.Plan.Aggregation == None { // each block has finished its own
+		return nil
+	}
 	var begun atomic.Int64
 	return workers.Each(ctx, w, (len(all.rows)+blockSeries-1)/blockSeries, func() (_ func(int) error, err error) {
 		var namer Namer

@@ -1,13 +1,13 @@
 package kernel
 
 import (
-	"slices"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/histogram"
 )
 
-// groups collects the rows of series by group. Without an aggregation, each series is one. The
-// rows get their labels once, at the end.
+// groups collects the rows of series by group. Without an aggregation, each series is one. With
+// one, the rows get their labels once, at the end.
 type groups struct {
 	memory rowMemory
 	steps  Span // of the plan
@@ -28,6 +28,30 @@ func newGroups(plan *Plan, room Room) *groups {
 	return &groups{memory: rowMemory{aggregation: plan.Aggregation, room: room}, steps: Span{0, plan.Steps()}}
 }
 
+// expect makes room for a number of groups, before the first one.
+func (g *groups) expect(n int) {
+	if g.rows, g.series = make([]Row, 0, n), make([]uint32, 0, n); g.memory.aggregation != None {
+		g.keys, g.byKey = make([]string, 0, n), make(map[string]int, n)
+	}
+}
+
+// spareBlocks have the lists of merged blocks, without any values.
+var spareBlocks = sync.Pool{New: func() any { return new(groups) }}
+
+// newBlock is newGroups for groups that will be merged.
+func newBlock(plan *Plan, room Room) *groups {
+	g := spareBlocks.Get().(*groups)
+	g.memory, g.steps = rowMemory{aggregation: plan.Aggregation, room: room, recycles: true}, Span{0, plan.Steps()}
+	return g
+}
+
+// free ends the use of a block that was merged.
+func (g *groups) free() {
+	clear(g.rows[:cap(g.rows)])
+	g.memory, g.states = rowMemory{}, nil
+	spareBlocks.Put(g)
+}
+
 // read adds a block of series.
 func (g *groups) read(r *reader, plan *Plan, block []uint32) (err error) {
 	var key []byte
@@ -42,10 +66,11 @@ func (g *groups) read(r *reader, plan *Plan, block []uint32) (err error) {
 		}
 		return g.add(g.of(key, series), first, values)
 	})
-	if g.states = r.takeStates(); err == nil {
-		g.prune(plan)
+	if g.states = r.takeStates(); err != nil || plan.Aggregation != None {
+		return err
 	}
-	return err
+	g.prune(plan)
+	return g.finish(r, 0, len(g.rows)) // while their labels are in the processor's cache
 }
 
 // of returns the group with a key; series is a member of it.
@@ -101,7 +126,7 @@ func (g *groups) addHistograms(to *Row, first int, row []*histogram.FloatHistogr
 
 // prune drops the rows that topk or bottomk cannot select.
 func (g *groups) prune(plan *Plan) {
-	if plan.Top == 0 || plan.Aggregation != None {
+	if plan.Top == 0 {
 		return
 	}
 	kept := 0
@@ -120,7 +145,7 @@ func (g *groups) prune(plan *Plan) {
 // the others for its next series.
 func (g *groups) merge(block *groups) (err error) {
 	g.samples.Add(block.samples)
-	g.states, g.rows = append(g.states, block.states...), slices.Grow(g.rows, max(len(block.rows)-len(g.rows), 0))
+	g.states = append(g.states, block.states...)
 	for i := 0; i < len(block.rows) && err == nil; i++ {
 		from, key := &block.rows[i], ""
 		if len(block.keys) > 0 {
@@ -156,7 +181,10 @@ func (g *groups) finish(namer Namer, from, to int) (err error) {
 	for i := from; i < to; i++ {
 		r := &g.rows[i]
 		held := r.capacity()
-		if r.cut(g.steps); !r.shared && held > r.Steps()+r.Steps()/2+sharedSteps {
+		if !r.isPlain() {
+			r.cut(g.steps)
+		}
+		if !r.shared && held > r.Steps()+r.Steps()/2+sharedSteps {
 			r.Partial = r.clone()
 		}
 		if r.Labels, err = namer.Labels(g.series[i]); err != nil {

@@ -61,7 +61,7 @@ func (j *Joined) Add(s *Source, room Room) error {
 		at, ok := j.byLabels[string(s.labels[from:to])]
 		if !ok {
 			identity := string(s.labels[from:to])
-			ls := labelsOf(&j.builder, identity)
+			ls := labelsOf(&j.builder, s.labels[from:to])
 			at, bytes = len(j.series), bytes+joinedBytes+2*len(identity)
 			j.series, j.byLabels[identity] = append(j.series, joinedSeries{labels: ls}), at
 		}

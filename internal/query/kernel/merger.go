@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"unsafe"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -76,7 +77,7 @@ var errManyStates = fmt.Errorf("too many states: %w", TooManyValues)
 // Merger returns a merger for at least one step. The steps must ascend, and the plan's function
 // must have states.
 func (p *Plan) Merger(ctx context.Context, steps []int, room Room) *Merger {
-	m := &Merger{plan: p, steps: steps, ends: make([]int64, len(steps)), byLabels: make(map[string]*merged), last: new(merged), room: room, cancelled: ctx.Err}
+	m := &Merger{plan: p, steps: steps, ends: make([]int64, len(steps)), last: new(merged), room: room, cancelled: ctx.Err}
 	windows := make([]Slice, len(steps))
 	for i, step := range steps {
 		windows[i] = p.WindowOf(step)
@@ -130,6 +131,9 @@ func (m *Merger) Dense() bool { return len(m.slices) > DenseSlices }
 // Add adds the states of a storage for Slices(of). Storages must come in order of time. Those
 // of the same time must have different series.
 func (m *Merger) Add(of Slice, all []States) error {
+	if len(m.byLabels) == 0 { // a map that grows hashes all labels again
+		m.byLabels = make(map[string]*merged, 2*countSeries(all))
+	}
 	if len(m.series) >= m.sweepAt {
 		if err := m.sweep(of.After + 1); err != nil {
 			return err
@@ -150,6 +154,15 @@ func (m *Merger) Add(of Slice, all []States) error {
 		}
 	}
 	return nil
+}
+
+func countSeries(all []States) (n int) {
+	for _, states := range all {
+		for c := (cursor.Cursor{B: states}); len(c.Take(uint64(c.U32()))) >= stateBytes; n++ {
+			c.Bytes()
+		}
+	}
+	return n
 }
 
 // seriesOf finds or adds a series. Day after day, most come in the same order.
@@ -224,11 +237,14 @@ func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 	if n := len(m.spare) - 1; n >= 0 {
 		s, m.spare = m.spare[n], m.spare[:n]
 	} else {
-		s = &merged{Timeline: Timeline{function: m.plan.Function}}
-		m.labels += seriesStates
+		s = &merged{Timeline: Timeline{function: m.plan.Function, states: make([]state, 0, min(len(m.slices), 4))}}
+		m.labels, m.states = m.labels+seriesStates, m.states+s.size()
 	}
-	if s.labels, s.place = string(identity), (rowPlace{group: m.groups.number(key)}); s.place.group == len(m.rows.labels) {
-		m.rows.labels = append(m.rows.labels, labelsOf(&m.builder, string(key)))
+	if s.labels, s.place = string(identity), (rowPlace{group: len(m.rows.labels)}); m.plan.Aggregation != None {
+		s.place.group = m.groups.number(key)
+	}
+	if s.place.group == len(m.rows.labels) {
+		m.rows.labels = append(m.rows.labels, labelsOf(&m.builder, key))
 		m.labels += 2 + 2*len(key)/stateBytes
 	}
 	m.series, m.byLabels[s.labels] = append(m.series, s), s
@@ -237,12 +253,13 @@ func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 }
 
 // labelsOf reads labels that a Scanner has appended.
-func labelsOf(b *labels.ScratchBuilder, identity string) labels.Labels {
+func labelsOf(b *labels.ScratchBuilder, identity []byte) labels.Labels {
+	b.SetUnsafeAdd(true)
 	b.Reset()
-	c := cursor.Cursor{B: []byte(identity)}
+	c := cursor.Cursor{B: identity}
 	text := func() string {
-		n := len(c.Bytes())
-		return identity[len(identity)-len(c.B)-n:][:n]
+		own := c.Bytes()
+		return unsafe.String(unsafe.SliceData(own), len(own)) // the builder copies it
 	}
 	for len(c.B) > 0 && !c.Bad {
 		b.Add(text(), text())
@@ -285,6 +302,7 @@ func (m *Merger) sweep(before int64) error {
 
 // Result returns the result of the steps, after all states were added.
 func (m *Merger) Result() (*Result, error) {
+	m.byLabels = nil // which saves the sweep a hash of each series
 	if err := cmp.Or(m.sweep(math.MaxInt64), m.reserve()); err != nil {
 		return nil, err
 	}

@@ -124,7 +124,7 @@ func (m *rowMemory) cover(r *Row, steps, limit Span) error {
 }
 
 // addValue adds the value of a series at one step to a row that shares nothing. Without an
-// aggregation, a step before the last one is ignored: such series Collide.
+// aggregation, the steps must ascend.
 func (m *rowMemory) addValue(r *Row, step int, v float64, limit Span) error {
 	if r.Steps() == 0 {
 		r.First = step
@@ -135,7 +135,7 @@ func (m *rowMemory) addValue(r *Row, step int, v float64, limit Span) error {
 		}
 		r.Values = append(padded(r.Values, at), v)
 		m.aggregation.alone(r.Values[at:])
-	} else if m.aggregation != None {
+	} else {
 		if err := m.cover(r, Span{step, step + 1}, limit); err != nil {
 			return err
 		}
