@@ -2,12 +2,8 @@ package tsdbshard
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
-
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -47,28 +43,6 @@ func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *ke
 		return &g, nil
 	}
 	return e, nil
-}
-
-// refsOf returns the series that match.
-func (r *indexReader) refsOf(ctx context.Context, matchers []*labels.Matcher) ([]uint32, error) {
-	refs, err := refsOf(ctx, r, matchers)
-	for i := range refs {
-		refs[i]-- // see refList
-	}
-	return refs, err
-}
-
-// refsOf returns the matching series by their refs in the index.
-func refsOf(ctx context.Context, index tsdb.IndexReader, matchers []*labels.Matcher) ([]uint32, error) {
-	selected, err := tsdb.PostingsForMatchers(ctx, index, slices.Clone(matchers)...)
-	if err != nil {
-		return nil, fmt.Errorf("select series: %w", err)
-	}
-	refs := make([]uint32, 0, 128)
-	for selected.Next() {
-		refs = append(refs, uint32(selected.At()))
-	}
-	return refs, selected.Err()
 }
 
 // scanner satisfies kernel.Scanner for the series of a view.

@@ -39,7 +39,11 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	}
 	refs := v.prefetched.Swap(nil).of(tenant, plan)
 	if refs == nil {
-		if refs, err = refsOf(ctx, index, plan.Matchers); err != nil {
+		refs, err = selectRefs(ctx, index, t.NumSeries(), plan.Matchers, func(names []string) (labelReader, error) {
+			series, err := t.SeriesReader(names, false)
+			return series.Labels, err
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
