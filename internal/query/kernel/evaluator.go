@@ -114,6 +114,8 @@ func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) 
 		case InstantRate, InstantDelta:
 			e.setFactors(times)
 			e.instant(row, ws.to[s.from:], values, ws.factors[s.from:])
+		case MinOverTime, MaxOverTime:
+			e.extremes(s, values)
 		default:
 			e.overTime(s, times, values)
 		}

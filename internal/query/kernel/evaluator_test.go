@@ -97,7 +97,7 @@ func setCounter(rng *rand.Rand, c *Columns) {
 }
 
 func TestRowsHavePrometheusBitsWithAndWithoutVectors(t *testing.T) {
-	for name, f := range map[string]Function{"rate": Rate, "increase": Increase, "delta": Delta, "irate": InstantRate, "last_over_time": Newest, "max_over_time": MaxOverTime} {
+	for name, f := range map[string]Function{"rate": Rate, "increase": Increase, "delta": Delta, "irate": InstantRate, "last_over_time": Newest, "min_over_time": MinOverTime, "max_over_time": MaxOverTime} {
 		rng := rand.New(rand.NewPCG(uint64(f), 1))
 		for round := range 200 {
 			p := &Plan{Function: f, Start: rng.Int64N(30_000), Step: 250 * (1 + rng.Int64N(8)), Window: 500 * (1 + rng.Int64N(20))}

@@ -17,10 +17,6 @@ func (e *Evaluator) overTime(s stretch, times []int64, values []float64) {
 			row[i] = sum(in)
 		case CountOverTime:
 			row[i] = float64(len(in))
-		case MinOverTime:
-			row[i] = least(in)
-		case MaxOverTime:
-			row[i] = greatest(in)
 		case FirstOverTime:
 			row[i] = in[0]
 		case PresentOverTime:
@@ -45,6 +41,31 @@ func (e *Evaluator) overTime(s stretch, times []int64, values []float64) {
 		default: // LastOverTime
 			row[i] = in[len(in)-1]
 		}
+	}
+}
+
+// extremes writes the minimum or maximum of each window, as least and greatest do. While the extreme of
+// the window before is still there, it looks only at new samples.
+func (e *Evaluator) extremes(s stretch, values []float64) {
+	ws, sign := &e.windows, 1.
+	if e.plan.Function == MinOverTime {
+		sign = -1
+	}
+	at, next := int32(-1), int32(0)
+	for i := s.from; i < s.to; i++ {
+		from, to := ws.from[i], ws.to[i]
+		if at < from {
+			at, next = from, from+1
+		}
+		if e.watch.ended(int(to - next)) {
+			return
+		}
+		for most := sign * values[at]; next < to; next++ {
+			if v := sign * values[next]; v > most || most != most {
+				at, most = next, v
+			}
+		}
+		e.row[i] = values[at]
 	}
 }
 
