@@ -42,24 +42,19 @@ func newMergedRows(p *Plan, steps []int, room Room) mergedRows {
 	return m
 }
 
-// add adds a value of a series. Its steps must ascend. check returns any error.
-func (m *mergedRows) add(at *rowPlace, step int, v float64) {
-	if m.failed != nil {
-		return
-	}
+// add adds a value of a series. Its steps must ascend. It returns the row, which is valid until the
+// next call. check returns any error.
+func (m *mergedRows) add(at *rowPlace, step int, v float64) *Row {
 	if step >= at.run.End {
 		m.move(at, step)
 	}
 	r := &m.rows[at.row]
-	if i := step - r.First; uint(i) < uint(len(r.Counts)) {
-		r.addValue(m.memory.aggregation, i, v)
-		return
-	}
 	m.steps -= r.Steps()
 	if err := m.memory.addValue(r, step, v, at.run); err != nil {
 		m.failed = err
 	}
 	m.steps += r.Steps()
+	return r
 }
 
 // move finds or adds the row of a step.

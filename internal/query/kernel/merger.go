@@ -269,12 +269,18 @@ func labelsOf(b *labels.ScratchBuilder, identity []byte) labels.Labels {
 
 // slide evaluates a series' windows that end before a time.
 func (m *Merger) slide(s *merged, before int64) {
+	var none Row
+	row, aggregation := &none, m.plan.Aggregation // the row of the value before
 	s.slide(m.plan, m.ends, before, &watch{cause: m.cancelled}, &m.result.Samples, func(window int, v float64) {
 		for i := 0; i < len(m.plan.Operations) && !IsMissing(v); i++ {
 			v = m.plan.Operations[i].of(v)
 		}
-		if !IsMissing(v) {
-			m.rows.add(&s.place, m.steps[window], v)
+		switch step := m.steps[window]; {
+		case IsMissing(v):
+		case uint(step-row.First) < uint(len(row.Counts)):
+			row.addValue(aggregation, step-row.First, v)
+		case m.rows.failed == nil:
+			row = m.rows.add(&s.place, step, v)
 		}
 	})
 	s.forget()

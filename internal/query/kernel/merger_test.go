@@ -70,6 +70,22 @@ func TestMergedStatesGiveTheBitsOfAllSamples(t *testing.T) {
 	}
 }
 
+func TestAMergerHasNoStepsBetweenItsRuns(t *testing.T) {
+	plan := &Plan{Function: CountOverTime, Aggregation: Sum, End: 9999, Step: 1, Window: 3}
+	m, all := plan.Merger(t.Context(), []int{10, 11, 12, 9000, 9001}, Room{MaxValues: 5}), Slice{0, 9999}
+	for pod, times := range [][]int64{{12, 9001}, {10, 9000}, {9, 8998}} {
+		c := &Columns{Times: times, Values: []float64{1, 1}}
+		require.NoError(t, m.Add(all, statesOf(CountOverTime, c, m.Slices(all), labels.FromStrings("pod", string(rune('a'+pod))))))
+	}
+	result, err := m.Result()
+	require.NoError(t, err)
+	got := map[int][]float64{}
+	for _, r := range result.Rows {
+		got[r.First] = r.Values
+	}
+	require.Equal(t, map[int][]float64{10: {2, 2, 2}, 9000: {2, 2}}, got)
+}
+
 // Five years of series that live for a day each.
 func TestAMergerKeepsOnlyTheSeriesThatAWindowNeeds(t *testing.T) {
 	const day, days, each = 1000, 5 * 365, 50
