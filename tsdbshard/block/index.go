@@ -138,19 +138,29 @@ func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matche
 func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]string, error) {
 	seen := make([]bool, len(r.names))
 	left := len(seen)
+	s := SeriesReader{index: newIndexReader(r.t, r.names)}
+	var before []pairRange // the names of the previous series, which the next mostly has too
 	for i := 0; left > 0 && p.Next(); i++ {
 		if i%checkContextEvery == 0 && ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		err := r.labelsOf(uint64(p.At()), func(name int, _ uint32) error {
+		ref := p.At()
+		if _, err := r.t.number(uint64(ref)); err != nil {
+			return nil, err
+		}
+		if err := s.read(uint32(ref)); err != nil {
+			return nil, err
+		}
+		for k, pair := range s.pairs {
+			if k < len(before) && before[k].first <= pair && pair < before[k].end {
+				continue
+			}
+			name := sort.Search(len(r.names), func(n int) bool { return r.names[n].first+r.names[n].values > pair })
+			before = append(before[:k], pairRange{r.names[name].first, r.names[name].first + r.names[name].values})
 			if !seen[name] {
 				seen[name] = true
 				left--
 			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
 		}
 	}
 	var names []string
@@ -170,21 +180,8 @@ func (t *CanonicalTenant) number(ref uint64) (uint32, error) {
 	return t.entry.firstSeries + uint32(ref-1), nil
 }
 
-// labelsOf calls visit with the position of each label's name and the number of its
-// pair in the block.
-func (r *indexReader) labelsOf(ref uint64, visit func(name int, number uint32) error) error {
-	number, err := r.t.number(ref)
-	if err != nil {
-		return err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	_, err = r.visitLocked(number, visit)
-	return err
-}
-
-// visitLocked is labelsOf for a series' number in the block. It returns the rest of the
-// series' row after the labels.
+// visitLocked calls visit with the position of each label's name and the number of its
+// pair in the block. It returns the rest of the series' row after the labels.
 func (r *indexReader) visitLocked(number uint32, visit func(name int, number uint32) error) (rest []byte, err error) {
 	row, err := r.rowLocked(number)
 	if err != nil {

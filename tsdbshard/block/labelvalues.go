@@ -1,6 +1,7 @@
 package block
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"math/bits"
@@ -81,6 +82,7 @@ func (r *indexReader) findInRows(ctx context.Context, n *nameEntry, selected ind
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	left, jumps := n.values, 0
+	var known []byte
 	for rows := 0; rows < leastRowsRead+rowsReadPerValue*int(n.values) && jumps <= mostRowJumps; rows++ {
 		if rows%checkContextEvery == 0 && ctx.Err() != nil {
 			return false, ctx.Err()
@@ -89,7 +91,7 @@ func (r *indexReader) findInRows(ctx context.Context, n *nameEntry, selected ind
 			return true, nil
 		}
 		page := r.series.page
-		at, has, err := r.valueOfLocked(selected.At(), n)
+		at, has, err := r.newValueLocked(selected.At(), n, &known)
 		if err != nil {
 			return false, err
 		}
@@ -104,14 +106,15 @@ func (r *indexReader) findInRows(ctx context.Context, n *nameEntry, selected ind
 	return false, nil
 }
 
-// valueOfLocked returns the position of a series' value among those of a name, if it has one.
-func (r *indexReader) valueOfLocked(ref storage.SeriesRef, n *nameEntry) (at uint32, has bool, _ error) {
+// newValueLocked returns the position of a series' value among those of a name, if it has one. known is
+// the last decoded row up to that value. A row that begins alike, as neighbours do, has no new value.
+func (r *indexReader) newValueLocked(ref storage.SeriesRef, n *nameEntry, known *[]byte) (at uint32, has bool, _ error) {
 	number, err := r.t.number(uint64(ref))
 	if err != nil {
 		return 0, false, err
 	}
 	row, err := r.rowLocked(number)
-	if err != nil {
+	if err != nil || *known != nil && bytes.HasPrefix(row, *known) {
 		return 0, false, err
 	}
 	c, pair := cursor.Cursor{B: row}, uint64(0)
@@ -121,6 +124,7 @@ func (r *indexReader) valueOfLocked(ref storage.SeriesRef, n *nameEntry) (at uin
 			break
 		}
 		if at := uint32(pair) - n.first; uint32(pair) >= n.first {
+			*known = row[:len(row)-len(c.B)]
 			return at, at < n.values, nil
 		}
 		pair++

@@ -53,16 +53,27 @@ func appendShapeRuns(dst []byte, shapes []uint64) []byte {
 
 // readPairs appends the pair numbers of a series of a tenant with n pairs.
 func readPairs(c *cursor.Cursor, dst []uint32, n uint32) []uint32 {
-	next := uint64(0)
-	for range c.Count(1) {
-		next += c.Uvarint()
+	count := c.Count(1)
+	b, at, next := c.B, 0, uint64(0)
+	for range count {
+		switch { // short numbers need no call
+		case at < len(b) && b[at] < 0x80:
+			next, at = next+uint64(b[at]), at+1
+		case at+1 < len(b) && b[at+1]-1 < 0x7f:
+			next, at = next+uint64(b[at]&0x7f)+uint64(b[at+1])<<7, at+2
+		default:
+			c.B = b[at:]
+			next += c.Uvarint()
+			b, at = c.B, 0
+		}
 		if next >= uint64(n) {
 			c.Fail()
-			break
+			return dst
 		}
 		dst = append(dst, uint32(next))
 		next++
 	}
+	c.B = b[at:]
 	return dst
 }
 
