@@ -2,6 +2,8 @@ package tsdbshard
 
 import (
 	"encoding/binary"
+	"iter"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -33,6 +35,55 @@ func (c *catalog) ids(ref uint32) (it labelIDs, tenant uint32) {
 	tenant = it.uvarint()
 	it.left = it.uvarint()
 	return it, tenant
+}
+
+// idsAtOnce is the number of series whose labels are loaded side by side.
+const idsAtOnce = 32
+
+// eachIDs yields the index of each ref and the numbers of its labels, which are valid until the next.
+// The series of a metric lie far apart. Short loops let the processor wait for many of them at once.
+func (c *catalog) eachIDs(refs []uint32) iter.Seq2[int, []uint32] {
+	return func(yield func(int, []uint32) bool) {
+		var (
+			places [idsAtOnce]slabPos
+			firsts [idsAtOnce]byte
+			ids    []uint32
+		)
+		for from := 0; from < len(refs); from += idsAtOnce {
+			some := refs[from:min(from+idsAtOnce, len(refs))]
+			for i, ref := range some {
+				places[i] = c.rows[ref>>pageBits][ref&pageMask].labels
+			}
+			for i := range some {
+				firsts[i] = places[i].from(c.slab)[0]
+			}
+			for i := range some {
+				record, at := places[i].from(c.slab), 1
+				if firsts[i] >= 0x80 { // the tenant's index is longer
+					_, at = ownUvarint(record, 0)
+				}
+				n, at := ownUvarint(record, at)
+				ids = slices.Grow(ids[:0], int(n))[:n]
+				for k := range ids {
+					n, at = ownUvarint(record, at)
+					ids[k] = uint32(n)
+				}
+				if !yield(from+i, ids) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// named returns the label with a name among those of a series.
+func (c *catalog) named(ids []uint32, name string) (id uint32, has bool) {
+	for _, id := range ids {
+		if c.name(id) == name {
+			return id, true
+		}
+	}
+	return 0, false
 }
 
 // tenantOf returns the index of a series' tenant.

@@ -39,11 +39,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	}
 	refs := v.prefetched.Swap(nil).of(tenant, plan)
 	if refs == nil {
-		refs, err = selectRefs(ctx, index, t.NumSeries(), plan.Matchers, func(names []string) (labelReader, error) {
-			series, err := t.SeriesReader(names, false)
-			return series.Labels, err
-		})
-		if err != nil {
+		if refs, err = allRefs(selectSealed(ctx, t, index, plan.Matchers)); err != nil {
 			return nil, err
 		}
 	}

@@ -72,7 +72,7 @@ const listsAtOnce = 256
 // that Apply does not wait for a million of them and the memory is bounded.
 func (r *indexReader) lists(ids []uint32, f func(i int, l *idList) error) error {
 	v := r.tv.view
-	var batch [listsAtOnce]idList
+	batch := make([]idList, min(len(ids), listsAtOnce))
 	for from := 0; from < len(ids); from += listsAtOnce {
 		part := ids[from:min(from+listsAtOnce, len(ids))]
 		r.locked(func(t *table, _ *tenant) {
@@ -145,7 +145,7 @@ func (r *indexReader) matchingValues(ctx context.Context, name string, matchers 
 	if len(matchers) == 0 {
 		return list.appendAll(make([]uint32, 0, list.count())), nil
 	}
-	selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
+	selected, err := r.matching(ctx, matchers)
 	var ids []uint32
 	if err == nil {
 		ids, err = r.valuesOf(ctx, selected, &list, name)
@@ -186,18 +186,15 @@ func (r *indexReader) valuesOf(ctx context.Context, selected index.Postings, lis
 		return nil, err
 	}
 	v := r.tv.view
-	found := make([]uint32, 0, min(len(refs), count))
+	found, refs := r.valuesOfRuns(refs, name, count)
+	found = slices.Grow(found, min(len(refs), count))
 	if len(refs) < count {
-		for i, ref := range refs {
+		for i, ids := range v.eachIDs(refs) {
 			if i%checkContextEvery == 0 && ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			it, _ := v.ids(ref)
-			for id, ok := it.next(); ok; id, ok = it.next() {
-				if v.name(id) == name {
-					found = append(found, id)
-					break
-				}
+			if id, has := v.named(ids, name); has {
+				found = append(found, id)
 			}
 		}
 		slices.Sort(found)
@@ -217,7 +214,8 @@ func (r *indexReader) valuesOf(ctx context.Context, selected index.Postings, lis
 		}
 		return ctx.Err()
 	})
-	return found, err
+	slices.Sort(found)
+	return slices.Compact(found), err
 }
 
 // intersecting returns the labels, out of a few, that the selected series have.
@@ -242,7 +240,7 @@ func (r *indexReader) intersecting(selected index.Postings, all []uint32) ([]uin
 // LabelNames returns the label names of the series that match, in order.
 func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matcher) ([]string, error) {
 	if len(matchers) > 0 {
-		selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
+		selected, err := r.matching(ctx, matchers)
 		if err != nil {
 			return nil, fmt.Errorf("label names: %w", err)
 		}
@@ -262,16 +260,22 @@ func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]st
 	v := r.tv.view
 	seen := make([]bool, len(v.names))
 	names := []string{}
-	for i := 0; p.Next(); i++ {
-		if i%checkContextEvery == 0 && ctx.Err() != nil {
+	refs, all := make([]uint32, 0, 2*idsAtOnce), make([]uint32, 0, 32*idsAtOnce)
+	for more := p.Next(); more; refs, all = refs[:0], all[:0] {
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		ref, err := r.ref(p.At())
-		if err != nil {
-			return nil, err
+		for ; more && len(refs) < cap(refs); more = p.Next() {
+			ref, err := r.ref(p.At())
+			if err != nil {
+				return nil, err
+			}
+			refs = append(refs, ref)
 		}
-		it, _ := v.ids(ref)
-		for id, ok := it.next(); ok; id, ok = it.next() {
+		for _, ids := range v.eachIDs(refs) {
+			all = append(all, ids...)
+		}
+		for _, id := range all { // a short loop, as in eachIDs
 			if n := v.label(id).name; !seen[n] {
 				seen[n] = true
 				names = append(names, v.names[n].text)
@@ -361,6 +365,9 @@ func (r *indexReader) ref(position storage.SeriesRef) (uint32, error) {
 
 // expand reads a postings list to its end.
 func (r *indexReader) expand(p index.Postings, keep func(ref uint32) bool) ([]uint32, error) {
+	if l, ok := p.(*listPostings); ok && keep == nil && l.runs.stage <= 0 { // one whole list, such as a metric's
+		return l.runs.list.appendAll(nil), nil
+	}
 	refs := make([]uint32, 0, 128)
 	for p.Next() {
 		ref, err := r.ref(p.At())

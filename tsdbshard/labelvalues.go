@@ -42,3 +42,28 @@ func (r *indexReader) firstValues(ctx context.Context, name string, limit int) (
 	}
 	return first.sorted(), nil
 }
+
+// valuesOfRuns returns the labels of a name for the first series, with repeats, and the remaining
+// series. The series of a target are mostly a run in the list of its instance, so one stands for all.
+// It stops if the runs are short, or after most of them.
+func (r *indexReader) valuesOfRuns(refs []uint32, name string, most int) (found, rest []uint32) {
+	const tries, shortRun = 4, 8
+	v, done := r.tv.view, 0
+	for done < len(refs) && len(found) < min(tries+done/shortRun, most) {
+		it, _ := v.ids(refs[done])
+		id, has := it.next()
+		for has && v.name(id) != name {
+			id, has = it.next()
+		}
+		if !has {
+			break
+		}
+		var list idList
+		r.locked(func(t *table, _ *tenant) { list = t.labels.snapshot(&t.labels.row(id).series, v.next) })
+		run := list.runs()
+		run.seek(refs[done])
+		n, _ := slices.BinarySearch(refs[done:], run.end)
+		found, done = append(found, id), done+n
+	}
+	return found, refs[done:]
+}

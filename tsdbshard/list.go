@@ -3,11 +3,9 @@ package tsdbshard
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/listing"
@@ -33,7 +31,7 @@ var spareBlocks = sync.Pool{New: func() any { return new([listedPages]listedBloc
 // List sends the series of a tenant that match and have samples in [mint, maxt], ms.
 // Each page is valid until send returns.
 func (v *View) List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, pool *workers.Pool, send func(*listing.Page) error) error {
-	selected, err := tsdb.PostingsForMatchers(ctx, &indexReader{tv: v.tenant(tenant)}, slices.Clone(matchers)...)
+	selected, err := (&indexReader{tv: v.tenant(tenant)}).matching(ctx, matchers)
 	if err != nil {
 		return fmt.Errorf("select series: %w", err)
 	}
@@ -113,13 +111,13 @@ type listedLabel struct {
 func (l *lister) list(b *listedBlock) error {
 	b.page.Reset()
 	l.images, l.labels = l.view.liveImages(l.images[:0], b.series), l.labels[:0]
-	for i, ref := range b.series {
-		some, err := l.hasSamples(ref, &l.images[i])
+	for i, ids := range l.view.eachIDs(b.series) {
+		some, err := l.hasSamples(b.series[i], &l.images[i])
 		if err != nil {
 			return err
 		}
 		if some {
-			l.write(ref, &b.page)
+			l.write(ids, &b.page)
 		}
 		if b.page.IsFull() {
 			b.series = b.series[i+1:]
@@ -130,14 +128,9 @@ func (l *lister) list(b *listedBlock) error {
 	return nil
 }
 
-func (l *lister) write(ref uint32, page *listing.Page) {
-	it, _ := l.view.ids(ref)
-	for i := 0; ; i++ {
-		id, ok := it.next()
+func (l *lister) write(ids []uint32, page *listing.Page) {
+	for i, id := range ids {
 		switch {
-		case !ok:
-			page.End()
-			return
 		case i == len(l.labels):
 			l.labels = append(l.labels, listedLabel{})
 		case l.labels[i].id == id:
@@ -146,6 +139,7 @@ func (l *lister) write(ref uint32, page *listing.Page) {
 		}
 		l.labels[i] = listedLabel{id, page.Label(l.view.name(id), l.view.value(id))}
 	}
+	page.End()
 }
 
 // hasSamples reports whether a series has samples in the wanted range. The newest

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
+	"github.com/prometheus/prometheus/tsdb/index"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/listing"
@@ -31,11 +32,17 @@ func (v *SealedView) List(ctx context.Context, tenant quorate.TenantID, mint, ma
 	if v.masks.of(tenant) != nil {
 		return v.listMasked(ctx, tenant, mint, maxt, matchers, send)
 	}
-	series, err := v.block.TenantIn(tenant, mint, maxt).SeriesReader(nil, true)
+	t := v.block.TenantIn(tenant, mint, maxt)
+	series, err := t.SeriesReader(nil, true)
 	if err != nil {
 		return err
 	}
-	selected, err := tsdb.PostingsForMatchers(ctx, series.Index(), slices.Clone(matchers)...)
+	var selected index.Postings
+	if !v.NeedsPrefetch() {
+		selected, err = selectSealed(ctx, t, series.Index(), matchers)
+	} else { // the rows of other candidates are still in the archive
+		selected, err = tsdb.PostingsForMatchers(ctx, series.Index(), slices.Clone(matchers)...)
+	}
 	if err != nil {
 		return fmt.Errorf("select series: %w", err)
 	}

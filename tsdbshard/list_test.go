@@ -1,0 +1,135 @@
+package tsdbshard
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// targetsTenant comes after so many others that its index takes two bytes.
+const targetsTenant quorate.TenantID = 140
+
+// listingView is an open or a sealed view.
+type listingView interface {
+	Tenant(id quorate.TenantID) TenantReader
+	List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, pool *workers.Pool, send func(*listing.Page) error) error
+}
+
+// viewsOfTargets returns runs of 50 series of a target, and then many targets with one.
+func viewsOfTargets(tb testing.TB) (views map[string]listingView, all []labels.Labels) {
+	tb.Helper()
+	r := newRig(tb, tb.TempDir(), openRange(0, 100))
+	for other := range targetsTenant - 1 {
+		r.write(&batchOf(other+1, 1).float(canonical("__name__", "m0"), 1, 1).Batch)
+	}
+	b := batchOf(targetsTenant, 1)
+	for i := range smallIndex {
+		pairs := []string{"__name__", fmt.Sprint("m", i%2), "group", fmt.Sprint(i / 35), "i", fmt.Sprint(i)}
+		if i%3 == 0 {
+			pairs = append(pairs, "image", fmt.Sprint(i%7))
+		}
+		switch {
+		case i == 701:
+			pairs = append(pairs, "rare", "yes")
+		case i < 7000:
+			pairs = append(pairs, "instance", fmt.Sprint(i/50%17))
+		default:
+			pairs = append(pairs, "instance", fmt.Sprint(i))
+		}
+		all = append(all, labels.FromStrings(pairs...))
+		b.float(canonical(pairs...), 1, 1)
+	}
+	r.write(&b.Batch)
+	open := r.view()
+	tb.Cleanup(open.Close)
+	r.seal(wire.Seal{Intent: 1})
+	sealed, err := r.canonical(nil).View(nil)
+	require.NoError(tb, err)
+	tb.Cleanup(sealed.Close)
+	return map[string]listingView{"open": open, "sealed": sealed}, all
+}
+
+// targetSelectors leave few and many candidates for their broad matchers.
+func targetSelectors() (all [][]*labels.Matcher) {
+	m := labels.MustNewMatcher
+	even, odd, group := m(labels.MatchEqual, "__name__", "m0"), m(labels.MatchEqual, "__name__", "m1"), m(labels.MatchEqual, "group", "20")
+	for _, direct := range [][]*labels.Matcher{{even}, {odd}, {group}, {odd, group}, {m(labels.MatchNotEqual, "group", "20")}} {
+		for _, broad := range [][]*labels.Matcher{
+			nil,
+			{m(labels.MatchNotEqual, "image", "")},
+			{m(labels.MatchEqual, "image", ""), m(labels.MatchRegexp, "i", "7.+")},
+			{m(labels.MatchNotRegexp, "image", "3.*"), m(labels.MatchEqual, "none", "")},
+		} {
+			all = append(all, slices.Concat(broad, direct))
+		}
+	}
+	return all
+}
+
+func TestListsAreThoseOfTheMatchingSeries(t *testing.T) {
+	views, all := viewsOfTargets(t)
+	for _, matchers := range targetSelectors() {
+		series, names, instances := map[string]bool{}, map[string]bool{}, map[string]bool{}
+		for _, ls := range all {
+			if labels.Selector(matchers).Matches(ls) {
+				series[ls.String()], instances[ls.Get("instance")] = true, true
+				ls.Range(func(l labels.Label) { names[l.Name] = true })
+			}
+		}
+		delete(instances, "")
+		for kind, v := range views {
+			check := func(want map[string]bool, got []string, err error) {
+				require.NoError(t, err)
+				require.Equal(t, fmt.Sprint(slices.Sorted(maps.Keys(want))), fmt.Sprint(got), "%s %v", kind, matchers)
+			}
+			index, err := v.Tenant(targetsTenant).Index()
+			require.NoError(t, err)
+			got, err := index.LabelNames(t.Context(), matchers...)
+			check(names, got, err)
+			got, err = index.SortedLabelValues(t.Context(), "instance", nil, matchers...)
+			check(instances, got, err)
+			got = nil
+			err = v.List(t.Context(), targetsTenant, 0, 100, matchers, workers.New(2), func(page *listing.Page) error {
+				var listed []labels.Labels
+				err := json.Unmarshal([]byte("["+string(page.Text)+"]"), &listed)
+				for _, ls := range listed {
+					got = append(got, ls.String())
+				}
+				return err
+			})
+			slices.Sort(got)
+			check(series, got, err)
+		}
+	}
+}
+
+func BenchmarkListsOfTargets(b *testing.B) {
+	views, _ := viewsOfTargets(b)
+	selectors, pool := targetSelectors(), workers.New(2)
+	for kind, v := range views {
+		b.Run(kind, func(b *testing.B) {
+			index, err := v.Tenant(targetsTenant).Index()
+			require.NoError(b, err)
+			for b.Loop() {
+				for _, matchers := range selectors {
+					_, err = index.LabelNames(b.Context(), matchers...)
+					require.NoError(b, err)
+					_, err = index.LabelValues(b.Context(), "instance", nil, matchers...)
+					require.NoError(b, err)
+					require.NoError(b, v.List(b.Context(), targetsTenant, 0, 100, matchers, pool, func(*listing.Page) error { return nil }))
+				}
+			}
+		})
+	}
+}
