@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"encoding/binary"
 	"hash/maphash"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -83,11 +84,27 @@ func (p *Page) end(n int) int {
 	return p.Ends[n-1]
 }
 
+// plainBytes returns the length of a prefix that needs no escapes. It tests eight bytes at a time.
+func plainBytes(b []byte) (n int) {
+	const each uint64 = 0x0101010101010101
+	for ; n+8 <= len(b); n += 8 {
+		w := binary.LittleEndian.Uint64(b[n:])
+		// A subtraction sets the top bit of an ASCII byte that is too small.
+		control, quote, backslash := w-each*' ', (w^each*'"')-each, (w^each*'\\')-each
+		if (control|quote|backslash)&^w&(each*0x80) != 0 {
+			break
+		}
+	}
+	return n
+}
+
 // appendString appends a string in the form of Prometheus' JSON encoder.
 func appendString(to []byte, s string) []byte {
-	to = append(to, '"')
-	plain := 0
-	for i := range len(s) {
+	start := len(to) + 1
+	to = append(append(to, '"'), s...)
+	plain := plainBytes(to[start:])
+	to = to[:start+plain]
+	for i := plain; i < len(s); i++ {
 		c := s[i]
 		if c >= ' ' && c != '"' && c != '\\' {
 			continue

@@ -30,6 +30,18 @@ func TestSeriesAreWrittenAsPrometheusDoes(t *testing.T) {
 	})
 }
 
+func TestEachByteIsEscapedInEachPosition(t *testing.T) {
+	for c := range 256 {
+		for at := range 17 {
+			text := []byte("seventeen letters")
+			text[at] = byte(c)
+			want := jsoniter.NewStream(jsoniter.ConfigDefault, nil, 0)
+			want.WriteString(string(text))
+			require.Equal(t, want.Buffer(), appendString(nil, string(text)))
+		}
+	}
+}
+
 func pageOf(values ...string) *Page {
 	p := new(Page)
 	var first Place
