@@ -174,14 +174,23 @@ func (p *pinning) takeAll(ctx context.Context) {
 	}
 }
 
-// sealedPins is how many sealed sets one goroutine pins. They wait for no other node.
-const sealedPins = 32
+// quickPins is how many sets one goroutine pins if they wait for no other node.
+const quickPins = 32
+
+// isQuick reports whether this node pins a set without another node or an archive. An open set may
+// wait for its disk, which must not cost a partial answer the other sets.
+func (p *pinning) isQuick(set *metasvc.ReplicaSet) bool {
+	if set.State == metasvc.ReplicaSetSealed {
+		return !isCold(set)
+	}
+	return len(set.Members) == 1 && !p.partial
+}
 
 // round asks one more node for each missing view. It reports whether there was a node
 // to ask.
 func (p *pinning) round(ctx context.Context) (asked bool) {
 	elsewhere := make(map[quorate.NodeID][]*want)
-	var sealed []*want
+	var quick []*want
 	var all sync.WaitGroup
 	for _, w := range p.wants {
 		if w.layer != nil {
@@ -191,8 +200,8 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 		switch {
 		case !ok, p.router.peers == nil && node != p.router.self:
 			continue // a leader elsewhere may be named all the same
-		case node == p.router.self && w.set.State == metasvc.ReplicaSetSealed && !isCold(w.set):
-			sealed = append(sealed, w)
+		case node == p.router.self && p.isQuick(w.set):
+			quick = append(quick, w)
 		case node == p.router.self:
 			all.Go(func() { p.pinHere(ctx, w) })
 		default:
@@ -201,7 +210,8 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 		}
 		asked = true
 	}
-	for wants := range slices.Chunk(sealed, sealedPins) {
+	own := min(len(quick), quickPins) // a goroutine would take longer to start
+	for wants := range slices.Chunk(quick[own:], quickPins) {
 		all.Go(func() {
 			for _, w := range wants {
 				p.pinHere(ctx, w)
@@ -210,6 +220,9 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 	}
 	for node, wants := range elsewhere {
 		all.Go(func() { p.pinAt(ctx, node, wants) })
+	}
+	for _, w := range quick[:own] {
+		p.pinHere(ctx, w)
 	}
 	all.Wait()
 	return asked
