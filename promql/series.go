@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"sync"
 
 	jsoniter "github.com/json-iterator/go"
 	"github.com/prometheus/prometheus/model/labels"
@@ -32,7 +33,9 @@ func (a *API) serveSeries(w http.ResponseWriter, r *http.Request) {
 	if limit > 0 && limit < math.MaxInt {
 		hints.Limit = limit + 1 // one more, to detect that there are more
 	}
-	l := list{w: w, limit: limit}
+	room := spareHeldBack.Get().(*[heldBack]byte)
+	defer spareHeldBack.Put(room)
+	l := list{w: w, limit: limit, text: room[:0]}
 	warnings, err := q.List(queryctx.Streamed(queryctx.ForLists(r.Context())), hints, request.selectors, l.send)
 	switch {
 	case errors.Is(err, errEnough):
@@ -90,6 +93,8 @@ var (
 // that occurs until then gets a regular error response.
 const heldBack = 64 << 10
 
+var spareHeldBack = sync.Pool{New: func() any { return new([heldBack]byte) }}
+
 // list is a response with a list of series.
 type list struct {
 	w     http.ResponseWriter
@@ -106,14 +111,18 @@ func (l *list) send(page *listing.Page) error {
 		page.Cut(l.limit - l.count)
 		enough = errEnough
 	}
-	if len(page.Ends) > 0 {
-		if l.count > 0 {
-			l.text = append(l.text, ',')
-		}
-		l.text = append(l.text, page.Text...)
-		l.count += len(page.Ends)
+	if len(page.Ends) > 0 && l.count > 0 {
+		l.text = append(l.text, ',')
 	}
-	if len(l.text) >= heldBack && !l.flush() {
+	l.count += len(page.Ends)
+	if len(l.text)+len(page.Text) < heldBack {
+		l.text = append(l.text, page.Text...)
+		return enough
+	}
+	if !l.flush() {
+		return errClientGone
+	}
+	if _, err := l.w.Write(page.Text); err != nil {
 		return errClientGone
 	}
 	return enough
