@@ -181,7 +181,7 @@ func (e *Evaluator) single(v float64) []float64 {
 // finish applies the operations to a row, and cuts off the steps without a value at its ends.
 func (e *Evaluator) finish(first int, row []float64) (int, []float64) {
 	for _, o := range e.plan.Operations {
-		o.apply(row)
+		o.apply(row, &e.watch)
 	}
 	from, to := 0, len(row)
 	for from < to && IsMissing(row[from]) {

@@ -271,8 +271,9 @@ func labelsOf(b *labels.ScratchBuilder, identity []byte) labels.Labels {
 func (m *Merger) slide(s *merged, before int64) {
 	var none Row
 	row, aggregation := &none, m.plan.Aggregation // the row of the value before
-	s.slide(m.plan, m.ends, before, &watch{cause: m.cancelled}, &m.result.Samples, func(window int, v float64) {
-		for i := 0; i < len(m.plan.Operations) && !IsMissing(v); i++ {
+	w := watch{cause: m.cancelled}
+	s.slide(m.plan, m.ends, before, &w, &m.result.Samples, func(window int, v float64) {
+		for i := 0; i < len(m.plan.Operations) && !IsMissing(v) && !w.ended(operationWork); i++ {
 			v = m.plan.Operations[i].of(v)
 		}
 		switch step := m.steps[window]; {

@@ -70,6 +70,24 @@ func TestMergedStatesGiveTheBitsOfAllSamples(t *testing.T) {
 	}
 }
 
+func TestSlowOperationsEndWithTheirQuery(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	const steps = 20_000
+	plan := &Plan{Function: SumOverTime, Start: 1, End: steps, Step: 1, Window: steps, Operations: []Operation{{Operator: Modulo, Constant: 2}}}
+	c, all := &Columns{Times: []int64{1, steps}, Values: []float64{5, 2}}, Slice{0, steps}
+	t.Run("row", func(t *testing.T) {
+		_, row, _ := NewEvaluator(ctx, plan).Row(c)
+		require.Equal(t, []float64{1, 5}, []float64{row[0], row[steps/2]})
+	})
+	t.Run("merger", func(t *testing.T) {
+		m := plan.Merger(ctx, everyStep(plan), Room{MaxValues: math.MaxInt})
+		m.sweepAt = 1 // a sweep would notice the end first
+		require.ErrorIs(t, m.Add(all, statesOf(plan.Function, c, m.Slices(all), labels.FromStrings("a", "b"))), context.Canceled)
+		require.InDelta(t, steps/4, m.result.Samples.Windows, steps/4-1)
+	})
+}
+
 func TestAMergerHasNoStepsBetweenItsRuns(t *testing.T) {
 	plan := &Plan{Function: CountOverTime, Aggregation: Sum, End: 9999, Step: 1, Window: 3}
 	m, all := plan.Merger(t.Context(), []int{10, 11, 12, 9000, 9001}, Room{MaxValues: 5}), Slice{0, 9999}

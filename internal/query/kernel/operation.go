@@ -39,13 +39,20 @@ func (o Operation) Filters() bool { return o.Operator >= Equal && !o.Bool }
 
 func (o Operation) dropsName() bool { return !o.Filters() }
 
-// apply applies the operation to a row.
-func (o Operation) apply(row []float64) {
+// operationWork is what a watch counts for an operation on one value. A remainder takes microseconds
+// if its operands differ much in size.
+const operationWork = 256
+
+// apply applies the operation to a row. It gives up when the query ends.
+func (o Operation) apply(row []float64, w *watch) {
 	var constants [64]float64
 	for i := range min(len(row), len(constants)) {
 		constants[i] = o.Constant
 	}
 	for part := range slices.Chunk(row, len(constants)) {
+		if w.ended(len(part) * operationWork) {
+			return
+		}
 		o.Combine(part, part, constants[:len(part)])
 	}
 }
