@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/stretchr/testify/require"
@@ -181,6 +182,30 @@ func TestScratchSpaceIsReservedForLongLivesOnly(t *testing.T) {
 		_, err := e.Run(t.Context(), workers.New(1))
 		require.ErrorIs(t, err, want)
 	}
+}
+
+func TestARowOfHistogramsIsReservedWhileItGrows(t *testing.T) {
+	const steps, buckets, limit = 4000, 500, 2 << 20
+	c := Columns{Times: []int64{0, 1}}
+	for _, n := range []float64{1, 2} {
+		c.Histograms = append(c.Histograms, &histogram.FloatHistogram{
+			Count: n * buckets, PositiveSpans: []histogram.Span{{Length: buckets}}, PositiveBuckets: slices.Repeat([]float64{n}, buckets),
+		})
+	}
+	s, taken, full := pods{{Columns: c}}, 0, errors.New("full")
+	e := Evaluation{
+		Plan:   &Plan{Function: Rate, End: steps - 1, Step: 1, Window: steps},
+		Series: []uint32{0}, Scanner: func() (Scanner, error) { return s, nil }, Variants: func() (Namer, error) { return s, nil },
+		Room: Room{MaxValues: math.MaxInt, Take: func(bytes int) error {
+			if taken += bytes; taken > limit {
+				return full
+			}
+			return nil
+		}},
+	}
+	_, err := e.Run(t.Context(), workers.New(1))
+	require.ErrorIs(t, err, full)
+	require.Less(t, len(e.readers[0].evaluator.histograms.row)*buckets*valueBytes, 2*limit)
 }
 
 // BenchmarkRow sums 12 hours of a counter that ends with a stale marker. Its times are those of the

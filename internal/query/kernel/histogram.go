@@ -31,7 +31,11 @@ type histograms struct {
 	times    []int64
 	windows  windows
 	row      []*histogram.FloatHistogram
+	reserved int // bytes of a row
 }
+
+// histogramRowBytes is the memory that a row may have beyond what is reserved.
+const histogramRowBytes = 1 << 20
 
 func newHistograms(p *Plan) *histograms {
 	name := "rate"
@@ -46,8 +50,8 @@ func newHistograms(p *Plan) *histograms {
 }
 
 // HistogramRow is Row for native histograms. A step without one has nil. The slice
-// is valid until the next call, the histograms stay valid.
-func (e *Evaluator) HistogramRow(c *Columns) (first int, row []*histogram.FloatHistogram, samples Samples, err error) {
+// is valid until the next call, the histograms stay valid. It reserves the memory of its largest row.
+func (e *Evaluator) HistogramRow(c *Columns, room Room) (first int, row []*histogram.FloatHistogram, samples Samples, err error) {
 	if !e.plan.TakesHistograms() {
 		return 0, nil, samples, errHistograms
 	}
@@ -63,7 +67,7 @@ func (e *Evaluator) HistogramRow(c *Columns) (first int, row []*histogram.FloatH
 	}
 	h.windows.set(e.plan, h.times, e.vectors)
 	h.row = h.row[:0]
-	read := int32(0)
+	read, bytes := int32(0), 0
 	for i, to := range h.windows.to {
 		from := h.windows.from[i]
 		points := h.points[from:to]
@@ -96,8 +100,22 @@ func (e *Evaluator) HistogramRow(c *Columns) (first int, row []*histogram.FloatH
 			h.row = append(h.row, nil)
 		}
 		h.row = append(h.row, result[0].H)
+		bytes += result[0].H.Size()
+		if err := h.reserve(room, bytes); err != nil {
+			return 0, nil, samples, err
+		}
 	}
 	return first, h.row, samples, nil
+}
+
+// reserve reserves memory for a row that has grown to some bytes.
+func (h *histograms) reserve(room Room, bytes int) error {
+	more := bytes - h.reserved
+	if more < histogramRowBytes {
+		return nil
+	}
+	h.reserved = bytes
+	return room.Reserve(more)
 }
 
 // addHistograms is add for native histograms. The partial then owns the row's histograms.

@@ -158,7 +158,7 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 		if len(wanted) > 0 {
 			return samples, errHistograms
 		}
-		r.first, r.histograms, samples, err = r.evaluator.HistogramRow(c)
+		r.first, r.histograms, samples, err = r.evaluator.HistogramRow(c, r.room)
 		r.row = slices.Repeat([]float64{Missing()}, len(r.histograms))
 		return samples, err
 	}
