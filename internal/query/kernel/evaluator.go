@@ -77,6 +77,7 @@ type Evaluator struct {
 
 	histograms *histograms // nil until there are some
 	selector   selector
+	regression regression
 	row        []float64
 }
 

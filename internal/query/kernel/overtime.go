@@ -2,9 +2,11 @@ package kernel
 
 import "math"
 
-// overTime writes a function of the values in each window. It does not update sums from
-// one window to the next, because they would not be equal to the bit.
+// overTime writes a function of the values in each window.
 func (e *Evaluator) overTime(s stretch, times []int64, values []float64) {
+	if e.running(s, values) {
+		return
+	}
 	f, ws, row := e.plan.Function, &e.windows, e.row
 	for i := int(s.from); i < int(s.to); i++ {
 		from := ws.from[i]
@@ -34,9 +36,9 @@ func (e *Evaluator) overTime(s stretch, times []int64, values []float64) {
 		case QuantileOverTime:
 			row[i] = e.selector.quantile(e.plan.Parameter, in)
 		case Derivative:
-			row[i], _ = regression(times[from:], in, times[from])
+			row[i], _ = e.regression.fit(times[from:], in, times[from])
 		case PredictLinear:
-			slope, intercept := regression(times[from:], in, e.plan.Start+int64(ws.first+i)*e.plan.Step)
+			slope, intercept := e.regression.fit(times[from:], in, e.plan.Start+int64(ws.first+i)*e.plan.Step)
 			row[i] = slope*e.plan.Parameter + intercept
 		default: // LastOverTime
 			row[i] = in[len(in)-1]
@@ -69,7 +71,19 @@ func (e *Evaluator) extremes(s stretch, values []float64) {
 	}
 }
 
+// finiteSum is a sum with addTo, without its branches. ok is false if a number is not finite.
+func finiteSum(values []float64) (sum, carry float64, ok bool) {
+	for _, v := range values {
+		total, lost := twoSum(sum, v)
+		sum, carry = total, carry+lost
+	}
+	return sum, carry, carry == carry
+}
+
 func sum(values []float64) float64 {
+	if sum, carry, ok := finiteSum(values); ok {
+		return sum + carry
+	}
 	var sum, carry float64
 	for _, v := range values {
 		sum, carry = addTo(sum, carry, v)
@@ -122,6 +136,10 @@ func least(values []float64) float64 {
 // average divides the sum once. If the sum overflows, it continues with a running
 // average.
 func average(values []float64) float64 {
+	n := float64(len(values))
+	if sum, carry, ok := finiteSum(values); ok {
+		return sum/n + carry/n
+	}
 	total, carry := values[0], 0.
 	for i, v := range values[1:] {
 		sum, lost := addTo(total, carry, v)
@@ -130,7 +148,6 @@ func average(values []float64) float64 {
 		}
 		total, carry = sum, lost
 	}
-	n := float64(len(values))
 	return total/n + carry/n
 }
 

@@ -1,28 +1,61 @@
 package kernel
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
-// regression returns the slope of the least-squares line through samples, per second, and its
-// value at a time. It has the operations of Prometheus' linearRegression in their order.
-func regression(times []int64, values []float64, at int64) (slope, intercept float64) {
-	var x, y, xy, xx, xCarry, yCarry, xyCarry, xxCarry float64
-	constant := true
-	for i, v := range values {
-		constant = constant && (i == 0 || v == values[0])
-		seconds := float64(times[i]-at) / 1e3
-		x, xCarry = addTo(x, xCarry, seconds)
-		y, yCarry = addTo(y, yCarry, v)
-		xy, xyCarry = addTo(xy, xyCarry, seconds*v)
-		xx, xxCarry = addTo(xx, xxCarry, seconds*seconds)
-	}
-	switch {
-	case constant && math.IsInf(values[0], 0):
-		return math.NaN(), math.NaN()
-	case constant:
+// regression fits lines through the samples of one window after the other. It has the operations of
+// Prometheus' linearRegression in their order. With regular scrapes, all windows have their samples at
+// the same offsets, so it keeps what follows from these.
+type regression struct {
+	offsets []int64
+	seconds []float64
+	x, xx   float64 // the sums of the seconds, and of their squares
+}
+
+// fit returns the slope of the least-squares line, per second, and its value at a time.
+func (r *regression) fit(times []int64, values []float64, at int64) (slope, intercept float64) {
+	if !slices.ContainsFunc(values[1:], func(v float64) bool { return v != values[0] }) {
+		if math.IsInf(values[0], 0) {
+			return math.NaN(), math.NaN()
+		}
 		return 0, values[0]
 	}
-	x, y, xy, xx = x+xCarry, y+yCarry, xy+xyCarry, xx+xxCarry
+	r.setTimes(times[:len(values)], at)
+	y, xy := sumsOf(values, r.seconds)
 	n := float64(len(values))
-	slope = (xy - x*y/n) / (xx - x*x/n)
-	return slope, y/n - slope*x/n
+	slope = (xy - r.x*y/n) / (r.xx - r.x*r.x/n)
+	return slope, y/n - slope*r.x/n
+}
+
+func (r *regression) setTimes(times []int64, at int64) {
+	if slices.EqualFunc(times, r.offsets, func(t, offset int64) bool { return t-at == offset }) {
+		return
+	}
+	r.offsets, r.seconds = resized(r.offsets, len(times)), resized(r.seconds, len(times))
+	for i, t := range times {
+		r.offsets[i], r.seconds[i] = t-at, float64(t-at)/1e3
+	}
+	r.x, r.xx = sumsOf(r.seconds, r.seconds)
+}
+
+// sumsOf returns the compensated sums of values, and of their products with factors.
+func sumsOf(values, factors []float64) (plain, products float64) {
+	var plainCarry, productsCarry, lost float64
+	factors = factors[:len(values)]
+	for i, v := range values {
+		plain, lost = twoSum(plain, v)
+		plainCarry += lost
+		products, lost = twoSum(products, float64(factors[i]*v))
+		productsCarry += lost
+	}
+	if math.IsNaN(plainCarry + productsCarry) {
+		plain, products, plainCarry, productsCarry = 0, 0, 0, 0
+		for i, v := range values {
+			plain, plainCarry = addTo(plain, plainCarry, v)
+			products, productsCarry = addTo(products, productsCarry, factors[i]*v)
+		}
+	}
+	return plain + plainCarry, products + productsCarry
 }
