@@ -3,11 +3,12 @@ package tsdbshard
 import (
 	"encoding/binary"
 
+	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // chainsAtOnce is how many series a scanner finds together.
-const chainsAtOnce = 32
+const chainsAtOnce = kernel.LoadedSeries
 
 // chains finds the in-order records of several series in a memcache. A record names the one before,
 // so a single chain waits for memory at each record, and many chains wait together. For that, each

@@ -72,7 +72,7 @@ func (s *scanner) scan(refs []uint32, live []image, visit func(ref uint32, c *ke
 					return s.view.files[n].read(err)
 				}
 			}
-			s.load(refs[i:end])
+			s.Load(refs[i:end])
 			s.chains.find(s.view.liveChunks, live[i:end], s.columns.mint, s.columns.maxt)
 		}
 		c, err := s.read(ref, &live[i], chain)

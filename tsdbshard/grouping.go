@@ -30,8 +30,8 @@ func (r *indexReader) grouping(names []string, except bool) grouping {
 	return g
 }
 
-// load brings the labels of at most chainsAtOnce series into the processor's cache, side by side.
-func (g *grouping) load(refs []uint32) {
+// Load brings the labels of at most chainsAtOnce series into the processor's cache, side by side.
+func (g *grouping) Load(refs []uint32) {
 	if len(g.names) == 0 && !g.except {
 		return
 	}

@@ -103,7 +103,7 @@ var grammar = map[string][]string{
 	"MATCHING":   {"", "", "on (LABELS)", "on (ns, pod)", "ignoring (container, node)", "ignoring (__type__, node)"},
 	"PARTNER": {
 		"info{MATCHER}", "ready{MATCHER}", "(ready == 1)", "max by (ns, pod, node) (info{MATCHER})", "sum by (ns, pod) (VECTOR)",
-		"topk by (ns, pod) (1, info)", "count without (container, node) (VECTOR)", "VECTOR",
+		"topk by (ns, pod) (1, info)", `label_replace(METRIC, "container", "$1", "ns", "(n2)")`, "count without (container, node) (VECTOR)", "VECTOR",
 	},
 	"INCLUDE": {"", "", "node", "node", "container", "node, __name__"},
 	"RANGE": {

@@ -23,6 +23,12 @@ type numberedNamer interface {
 	Pair(number uint32) (name, value string, err error)
 }
 
+// LoadedSeries is how many series a labelLoader gets at once.
+const LoadedSeries = 32
+
+// labelLoader is a Namer that can bring the labels of some series into the processor's cache, side by side.
+type labelLoader interface{ Load(series []uint32) }
+
 // list is Run for Listed. It is too short to take workers.
 func (e *Evaluation) list(ctx context.Context) (*Result, error) {
 	namer, err := e.Variants()
@@ -37,12 +43,16 @@ func (e *Evaluation) list(ctx context.Context) (*Result, error) {
 	scanner, err := e.Scanner()
 	h := &labelHasher{Namer: scanner, keys: e.Plan.Keys}
 	h.numbered, _ = scanner.(numberedNamer)
+	loader, _ := scanner.(labelLoader)
 	for block := range slices.Chunk(e.Series, manyStates/listedBytes) {
 		if err = cmp.Or(err, ctx.Err(), e.Room.Reserve(listedBytes*len(block))); err != nil {
 			break
 		}
 		hashes := make(States, 0, listedBytes*len(block))
 		for i := 0; i < len(block) && err == nil; i++ {
+			if loader != nil && i%LoadedSeries == 0 {
+				loader.Load(block[i:min(i+LoadedSeries, len(block))])
+			}
 			var sum labelHash
 			sum, err = h.of(block[i])
 			hashes = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(hashes, sum.key), sum.group)

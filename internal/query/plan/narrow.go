@@ -36,6 +36,8 @@ type chain struct {
 	groupings []grouping
 	// identity is a grouping with at most one series of the result in each group at a step.
 	identity grouping
+	// relabels means that an operator may make duplicates. The identity is then that of its input.
+	relabels bool
 }
 
 const (
@@ -125,6 +127,8 @@ func (c *chain) follow(n *node) bool {
 	}
 	switch o := n.operator.(type) {
 	case withScalar, function:
+	case relabeling:
+		c.groupings, c.relabels = append(c.groupings, grouping{[]string{o.target}, true}), true
 	case aggregation:
 		c.group(o.by)
 	case spread:
@@ -142,7 +146,9 @@ func (c *chain) follow(n *node) bool {
 }
 
 func (c *chain) group(by grouping) {
-	c.groupings, c.identity = append(c.groupings, by), by
+	if c.groupings = append(c.groupings, by); !c.relabels {
+		c.identity = by
+	}
 }
 
 func (c *chain) passes(name string) bool {
@@ -163,11 +169,14 @@ func (j *join) narrow(ctx context.Context, t *task) {
 		return
 	}
 	// Without a guide, Prometheus does not look for duplicates.
-	mayFail := j.otherIsOne && len(guides) > 0 && !j.other.identity.within(j.on)
-	kept, all := j.other.census(ctx, t, matchers, nil), j.other.census(ctx, t, nil, nil)
-	if !all.Ambiguous && all.Series >= leastGain*kept.Series && (!mayFail || !j.other.census(ctx, t, nil, by.names).Ambiguous) {
-		j.other.leaf.narrowing = matchers
+	if j.other.relabels || j.otherIsOne && len(guides) > 0 && !j.other.identity.within(j.on) {
+		if all := j.other.census(ctx, t, nil, by.names); all.Ambiguous || all.Series < leastGain*len(guides) {
+			return
+		}
+	} else if all := j.other.census(ctx, t, nil, nil); all.Ambiguous || all.Series < leastGain*j.other.census(ctx, t, matchers, nil).Series {
+		return
 	}
+	j.other.leaf.narrowing = matchers
 }
 
 // passing returns the matching labels that pass the chain.

@@ -55,6 +55,7 @@ func TestTheSmallSideOfAJoinNarrowsTheOtherUnlessThatHidesAnError(t *testing.T) 
 	for text, narrows := range map[string]bool{
 		`a{ns="n1"} * on (pod) group_left (node) info`:                     true,
 		`a{ns="n1"} unless on (pod) abs(info)`:                             true,
+		`a{ns="n1"} and on (pod) label_join(info, "x", "", "pod", "ns")`:   true,
 		`info and on (pod) a{ns="n1"}`:                                     true,
 		`a{ns="n1"} * on (pod) group_left topk by (pod) (1, info)`:         true,
 		`a{ns="n1"} * on (pod) group_left topk by (node) (1, info)`:        false,

@@ -59,16 +59,18 @@ const (
 // each does n pieces of about equal work on all cores. Each core has its own scratch space.
 func each[Scratch any](ctx context.Context, t *task, n, work int, do func(s *Scratch, i int) error) error {
 	blocks := min(n, work/blockWork+1)
-	begin := func() (func(int) (struct{}, error), error) {
+	if blocks == 0 {
+		return nil
+	}
+	return workers.Each(ctx, t.plan.query.Source.Workers(), blocks, func() (func(int) error, error) {
 		scratch := new(Scratch)
-		return func(block int) (_ struct{}, err error) {
+		return func(block int) (err error) {
 			for i := block * n / blocks; i < (block+1)*n/blocks && err == nil; i++ {
 				err = cmp.Or(do(scratch, i), ctx.Err())
 			}
-			return struct{}{}, err
+			return err
 		}, nil
-	}
-	return workers.InBlocks(ctx, t.plan.query.Source.Workers(), blocks, begin, func(struct{}) error { return nil })
+	})
 }
 
 // noScratch is for work that needs none.
