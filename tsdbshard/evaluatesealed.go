@@ -38,10 +38,15 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 		summaries = t
 	}
 	refs := v.prefetched.Swap(nil).of(tenant, plan)
-	if refs == nil {
-		if refs, err = allRefs(selectSealed(ctx, t, index, plan.Matchers)); err != nil {
-			return nil, err
-		}
+	switch {
+	case refs != nil:
+	case v.NeedsPrefetch(): // the rows of other candidates are still in the archive
+		refs, err = refsOf(ctx, index, plan.Matchers)
+	default:
+		refs, err = allRefs(selectSealed(ctx, t, index, plan.Matchers))
+	}
+	if err != nil {
+		return nil, err
 	}
 	var gone tombstoneList
 	if mask := v.masks.of(tenant); mask != nil {
@@ -128,9 +133,10 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 		gone := s.gone.of(ref).intervals()
 		var day *summary.Day
 		if summarized && len(gone) == 0 && len(in) < manySlices {
-			if day, err = space.summaries.Day(ref); err != nil {
-				return err
-			}
+			day, err = space.summaries.Day(ref)
+		}
+		if err != nil {
+			return err
 		}
 		if day != nil && kernel.Covers(in, day.First, day.Last) && to.AddDay(day) {
 			visit(ref, nil)
@@ -145,11 +151,11 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 			continue
 		case to != nil && len(gone) == 0 && seeks(space.chunks, in):
 			if summarized && len(in) >= manySlices {
-				if day, err = space.summaries.Day(ref); err != nil {
-					return err
-				}
+				day, err = space.summaries.Day(ref)
 			}
-			err = s.seek(space, ref, day, in, to)
+			if err == nil {
+				err = s.seek(space, ref, day, in, to)
+			}
 		default:
 			if c, err = space.decode(gone); err == nil && c == nil {
 				continue
