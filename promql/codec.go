@@ -90,7 +90,7 @@ func (codec) Encode(response *apiv1.Response) ([]byte, error) {
 	for some := range slices.Chunk(pieces, piecesAtOnce) {
 		if asked.ended() != nil {
 			asked.unanswered = true
-			return nil, nil //nolint:nilerr // upstream would log an error as an internal error
+			return nil, nil // upstream would log an error as an internal error
 		}
 		if answer, err = appendPieces(answer, some); err != nil {
 			return nil, err
