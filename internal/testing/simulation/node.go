@@ -16,11 +16,7 @@ const (
 	// segmentBytes is the minimum that raftset accepts, so that logs often start a new
 	// segment.
 	segmentBytes = 64 << 10
-	// curedByReopening is the text of the failures that raftset causes on purpose. By
-	// reopening, a replica gets rid of state that the library cannot forget. Any other
-	// failure is an error of the run, because nothing here damages files.
-	curedByReopening = "has to be opened again"
-	restartAfter     = 300 * time.Millisecond
+	restartAfter = 300 * time.Millisecond
 )
 
 // node is a machine. It has a replica of every set, a disk, and at most one process.

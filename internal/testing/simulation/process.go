@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -203,7 +202,9 @@ func (r *replica) watch(ctx context.Context) {
 	if r.dead() {
 		return
 	}
-	if !strings.Contains(fmt.Sprint(reason), curedByReopening) {
+	// raftset causes ErrReopen on purpose, to get rid of state that the library cannot forget. Any
+	// other failure is an error of the run, because nothing here damages files.
+	if !errors.Is(reason, raftset.ErrReopen) {
 		n.sim.fail(fmt.Errorf("a replica of set %d failed on %s without reason: %w", r.set.id, n, reason))
 	}
 	n.sim.count("replica failures", 1)
