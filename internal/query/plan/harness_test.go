@@ -30,9 +30,10 @@ type fixture struct {
 	// onTake is called before memory is reserved.
 	onTake func(bytes int) error
 
-	mu         sync.Mutex
-	asked      []string // the selectors whose samples were read
-	held, peak int
+	mu            sync.Mutex
+	asked         []string // the selectors whose samples were read
+	held, peak    int
+	longestCensus time.Duration
 }
 
 func newFixture(steps int) *fixture {
@@ -52,11 +53,12 @@ func (f *fixture) Evaluate(_ context.Context, p *kernel.Plan, _ kernel.Room) (*k
 	rows := slices.DeleteFunc(slices.Clone(f.rows), func(r row) bool {
 		return slices.ContainsFunc(p.Matchers, func(m *labels.Matcher) bool { return !m.Matches(r.Labels.Get(m.Name)) })
 	})
-	if p.Function == kernel.Listed {
-		return listed(p, rows), nil
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if p.Function == kernel.Listed {
+		f.longestCensus = max(f.longestCensus, time.Duration(p.Window)*time.Millisecond)
+		return listed(p, rows), nil
+	}
 	f.asked = append(f.asked, fmt.Sprint(p.Matchers))
 	if p.DropsName() || p.Aggregation != kernel.None {
 		return nil, kernel.ErrNotTaken

@@ -45,6 +45,8 @@ const (
 	mostGuides = 1000
 	// leastGain is by which factor the series must shrink.
 	leastGain = 2
+	// The times that a census covers, in ms.
+	lastDays, allTime = 4 * 24 * 60 * 60 * 1000, math.MaxInt64
 )
 
 // joinOf returns how a node can narrow an operand, or nil.
@@ -158,25 +160,47 @@ func (c *chain) passes(name string) bool {
 // narrow evaluates the guide, and narrows the other side if that is safe and worth it. It leaves
 // errors to the evaluation of the two sides.
 func (j *join) narrow(ctx context.Context, t *task) {
+	// Without a guide, Prometheus does not look for duplicates.
+	needsKeys := func(guides int) bool {
+		return j.other.relabels || j.otherIsOne && guides > 0 && !j.other.identity.within(j.on)
+	}
+	var all *kernel.Census
+	if keys := j.passing(nil).names; len(keys) > 0 && needsKeys(1) { // a small guide leaves the cores idle
+		t.plan.running.Go(func() { t.plan.await(ctx, j.guide) })
+		all = j.other.census(ctx, t, allTime, nil, keys)
+	}
 	guides, err := t.plan.rowsOf(ctx, j.guide)
 	if err != nil || len(guides) > mostGuides {
 		return
 	}
-	defer func(begun time.Time) { t.outcome.took += time.Since(begun) }(time.Now())
-	by := j.passing(guides)
-	matchers := matchersOf(guides, by.names)
+	keys := j.passing(guides).names
+	matchers := matchersOf(guides, keys)
 	if len(matchers) == 0 || j.guideIsOne && !j.isUnambiguous(ctx, t, guides) {
 		return
 	}
-	// Without a guide, Prometheus does not look for duplicates.
-	if j.other.relabels || j.otherIsOne && len(guides) > 0 && !j.other.identity.within(j.on) {
-		if all := j.other.census(ctx, t, nil, by.names); all.Ambiguous || all.Series < leastGain*len(guides) {
-			return
+	if !needsKeys(len(guides)) {
+		if j.other.shrinksSafely(ctx, t, matchers) {
+			j.other.leaf.narrowing = matchers
 		}
-	} else if all := j.other.census(ctx, t, nil, nil); all.Ambiguous || all.Series < leastGain*j.other.census(ctx, t, matchers, nil).Series {
 		return
 	}
-	j.other.leaf.narrowing = matchers
+	if all == nil {
+		all = j.other.census(ctx, t, allTime, nil, keys)
+	}
+	if !all.Ambiguous && all.Series >= leastGain*len(guides) {
+		j.other.leaf.narrowing = matchers
+	}
+}
+
+// shrinksSafely reports whether matchers leave out many series, of one type and unit. A census opens
+// the file of each day, so that of the last days decides whether the others are worth it.
+func (c *chain) shrinksSafely(ctx context.Context, t *task, matchers []*labels.Matcher) bool {
+	recent := c.census(ctx, t, lastDays, nil, nil)
+	if recent.Ambiguous || recent.Series < leastGain*c.census(ctx, t, lastDays, matchers, nil).Series {
+		return false
+	}
+	mint, maxt := c.leaf.Range()
+	return maxt-mint < lastDays || !c.census(ctx, t, allTime, nil, nil).Ambiguous
 }
 
 // passing returns the matching labels that pass the chain.
@@ -230,17 +254,18 @@ func (j *join) isUnambiguous(ctx context.Context, t *task, guides []row) bool {
 	return err == nil && first == never
 }
 
-// census asks the index about those of the leaf's series that also match others. If that fails, they
-// count as ambiguous.
-func (c *chain) census(ctx context.Context, t *task, more []*labels.Matcher, keys []string) kernel.Census {
+// census asks the index about those of the leaf's series that also match others, in the last part of its
+// time. If that fails, they count as ambiguous.
+func (c *chain) census(ctx context.Context, t *task, last int64, more []*labels.Matcher, keys []string) *kernel.Census {
+	defer func(begun time.Time) { t.outcome.took += time.Since(begun) }(time.Now())
 	mint, maxt := c.leaf.Range()
 	answer, err := t.read(ctx, &kernel.Plan{
 		Matchers: slices.Concat(c.leaf.Matchers, more), Function: kernel.Listed, Keys: keys,
-		Start: maxt, End: maxt, Step: 1, Window: maxt - mint + 1, Oldest: math.MinInt64,
+		Start: maxt, End: maxt, Step: 1, Window: min(maxt-mint+1, last), Oldest: math.MinInt64,
 		Aggregation: kernel.Group, Grouping: c.identity.names, Without: c.identity.without,
 	})
 	if err != nil {
-		return kernel.Census{Ambiguous: true}
+		return &kernel.Census{Ambiguous: true}
 	}
-	return answer.Census
+	return &answer.Census
 }

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"time"
 
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/stretchr/testify/require"
@@ -72,6 +73,17 @@ func TestTheSmallSideOfAJoinNarrowsTheOtherUnlessThatHidesAnError(t *testing.T) 
 	_, err := p.Run(t.Context())
 	require.ErrorIs(t, err, ErrLeftToEngine)
 	require.Equal(t, []string{reasonDuplicates}, p.Fallbacks())
+}
+
+func TestALongJoinCountsAllDaysOnlyIfItNarrows(t *testing.T) {
+	const day, steps = 24 * time.Hour, 10 * 24 * 60
+	f := podsFixture(t, 40, steps, 5)
+	f.run(t, `a{ns=~"n.*"} and on (pod) info`)
+	require.Contains(t, f.asked, `[__name__="info"]`)
+	require.Equal(t, 4*day, f.longestCensus)
+	f.run(t, `a{ns="n1"} and on (pod) info`)
+	require.NotContains(t, f.asked, `[__name__="info"]`)
+	require.Greater(t, f.longestCensus, 10*day)
 }
 
 func TestAFallbackLeavesTheRestToThePlan(t *testing.T) {
