@@ -1,0 +1,27 @@
+package durable
+
+import (
+	"errors"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// holderOf asks for a write lease, which Linux grants only if nobody else has the file open or mapped.
+func holderOf(f *os.File) holder {
+	var stat unix.Stat_t
+	if unix.Fstat(int(f.Fd()), &stat) != nil || stat.Nlink > 0 {
+		return heldOtherwise
+	}
+	_, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
+	if errors.Is(err, unix.EAGAIN) {
+		return heldByReader
+	}
+	if err == nil {
+		_, err = unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_UNLCK)
+	}
+	if err != nil {
+		return heldOtherwise
+	}
+	return heldByNobody
+}
