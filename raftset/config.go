@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
 )
 
 const (
@@ -37,6 +38,8 @@ const (
 type HostConfig struct {
 	// Dir holds one directory for each replica.
 	Dir string
+	// Disk creates and removes the segments of logs. Default: the operating system's.
+	Disk durable.Disk
 	// Logger takes log messages. Default: none.
 	Logger *slog.Logger
 	// Registerer takes the metrics. Default: none are registered.

@@ -94,7 +94,7 @@ func (h *Host) openFiles(dir string, set quorate.ReplicaSetID, replica quorate.R
 		return nil, err
 	}
 	o.log, err = h.stable(dir, set, replica).OpenLog(logstore.Config{
-		Open: h.cfg.LogStore, SegmentBytes: h.cfg.SegmentBytes, Logger: h.cfg.Logger, TrailingBytes: h.cfg.TrailingBytes,
+		Open: h.cfg.LogStore, Disk: h.cfg.Disk, SegmentBytes: h.cfg.SegmentBytes, Logger: h.cfg.Logger, TrailingBytes: h.cfg.TrailingBytes,
 		Snapshot: func() uint64 { return o.manifests.current().index }, Fail: o.guard.fail,
 	})
 	if err != nil {

@@ -283,7 +283,7 @@ func storageSettings(c *Config) []setting {
 			durationValue{&c.Storage.CompareEvery, time.Second, time.Hour}},
 		{"storage.max_old_sets", "The maximum number of open sets for old samples: shards of past days that had no samples before, and overlays over sealed sets. Above it, the quietest are sealed early. 0 allows one for each MiB of `flush.max_total_memcache_bytes`, up to 1024. The limit is lower if a node has less than 32 MiB of free disk for each. In a cluster, the setting of the metadata leader counts.",
 			countValue{&c.Storage.MaxOldSets, 0, 100_000}},
-		{"raft.segment_bytes", "The size of one segment file of a set's log. The first one starts with 256 KiB and doubles as it fills; later ones are allocated whole.",
+		{"raft.segment_bytes", "The size of one segment file of a set's log. A small log grows in steps of 256 KiB. A busy one keeps a whole spare segment.",
 			bytesValue{&c.Raft.SegmentBytes, 64 * KiB, 256 * MiB}},
 	}
 }

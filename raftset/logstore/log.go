@@ -7,14 +7,16 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/raftset/record"
 )
 
-// Config says how a replica's log is opened. All fields are required.
+// Config says how a replica's log is opened. All fields but Disk are required.
 type Config struct {
 	// Open opens the store.
 	Open Opener
-	// SegmentBytes and Logger are for the store.
+	// Disk, SegmentBytes and Logger are for the store.
+	Disk         durable.Disk
 	SegmentBytes int
 	Logger       *slog.Logger
 	// TrailingBytes is the size of the log's end that Trailing speaks of.
@@ -51,7 +53,7 @@ func (f *Files) OpenLog(c Config) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := Options{Dir: filepath.Join(f.Dir, LogDir), SegmentBytes: c.SegmentBytes, Clean: mark.Clean, Logger: c.Logger}
+	options := Options{Dir: filepath.Join(f.Dir, LogDir), Disk: c.Disk, SegmentBytes: c.SegmentBytes, Clean: mark.Clean, Logger: c.Logger}
 	if mark.Index > c.Snapshot() {
 		options.Reached = mark.Index
 	}

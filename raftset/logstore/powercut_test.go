@@ -71,11 +71,6 @@ func (c *cachedFS) nextSync(f fate) {
 	c.next = f
 }
 
-func (c *cachedFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	f, err := c.VFS.Create(dir, name, size)
-	return c.cached(dir, name, f, err)
-}
-
 func (c *cachedFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := c.VFS.OpenWriter(dir, name)
 	return c.cached(dir, name, f, err)

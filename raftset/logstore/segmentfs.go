@@ -14,9 +14,8 @@ import (
 const (
 	// zeroBlock is the size of one write of zeros.
 	zeroBlock = 256 << 10
-	// firstZeros is the first size of a log's only segment. Sets of old buckets
-	// mostly get a few samples and are sealed again.
-	firstZeros = 256 << 10
+	// growBytes is the step in which a segment grows that was not a spare.
+	growBytes = 256 << 10
 )
 
 // zeroedFS is raft-wal's file system, except that it fills a segment with zeros
@@ -25,37 +24,35 @@ const (
 // journal. On ext4, an append of 8 KiB takes 185 µs and 110 µs of CPU into
 // zeros, and 280 µs and 155 µs of CPU into allocated space.
 //
-// The only segment of a log begins with firstZeros and doubles as it fills. So
-// a small log takes little disk and opens fast. Later segments are zeroed as a
-// whole. raft-wal makes them in the background, so an append waits for that
-// only if the segment before fills up meanwhile.
+// raft-wal creates and deletes segments under its write lock, so appends wait for
+// both. A new segment is therefore the spare, if one is ready. Otherwise it begins
+// small and grows in steps. So a small log also takes little disk and opens fast.
 type zeroedFS struct {
 	types.VFS
-	// size is that of a whole segment.
-	size int64
-	// list knows how many segments there are.
-	list *segmentList
+	disk  durable.Disk
+	spare *spareSegment
 }
 
 // Create makes a file of zeros. The file and its name are durable.
-func (z zeroedFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	zeros := int64(size)
-	if z.list.single {
-		zeros = min(zeros, firstZeros)
+func (z zeroedFS) Create(dir, name string, _ uint64) (types.WritableFile, error) {
+	err := z.spare.moveTo(filepath.Join(dir, name))
+	if errors.Is(err, errNoSpare) {
+		err = z.createSmall(dir, name)
 	}
-	f, err := z.VFS.Create(dir, name, uint64(zeros))
 	if err != nil {
+		_ = z.Delete(dir, name) // if it exists, its name may not be durable
 		return nil, err
 	}
-	err = zero(io.NewOffsetWriter(f, 0), zeros)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close(), z.VFS.Delete(dir, name))
-	}
-	return &growingFile{WritableFile: f, zeroed: zeros, size: int64(size)}, nil
+	return z.OpenWriter(dir, name)
 }
+
+func (z zeroedFS) createSmall(dir, name string) error {
+	return z.disk.Write(filepath.Join(dir, name), func(w io.Writer) error { return zero(w, grownSize(0, z.spare.size)) })
+}
+
+// Delete removes a segment that the list no longer has. It needs no fsync: if a crash
+// brings the file back, raft-wal deletes it again.
+func (z zeroedFS) Delete(dir, name string) error { return z.disk.Remove(filepath.Join(dir, name)) }
 
 // OpenWriter opens a segment that can still grow.
 func (z zeroedFS) OpenWriter(dir, name string) (types.WritableFile, error) {
@@ -67,7 +64,7 @@ func (z zeroedFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &growingFile{WritableFile: f, zeroed: info.Size(), size: z.size}, nil
+	return &growingFile{WritableFile: f, zeroed: info.Size(), size: z.spare.size, spare: z.spare}, nil
 }
 
 // growingFile is a segment that may not be zeroed to its end yet. It has one
@@ -76,23 +73,22 @@ type growingFile struct {
 	types.WritableFile
 	zeroed int64 // from there on nothing is written
 	size   int64
-	named  bool // its directory was fsynced
+	spare  *spareSegment
 }
 
-// Sync makes what was written durable. raft-wal's own also fsyncs the directory, once. After
-// that, the file's time of modification is not worth a second write to the disk.
+// Sync makes what was written durable. The file's time of modification is not worth a second
+// write to the disk.
 func (f *growingFile) Sync() error {
-	if file, ok := f.WritableFile.(durable.OSFile); ok && f.named {
+	if file, ok := f.WritableFile.(durable.OSFile); ok {
 		return durable.SyncData(file)
 	}
-	err := f.WritableFile.Sync()
-	f.named = err == nil
-	return err
+	return f.WritableFile.Sync()
 }
 
 // WriteAt first zeroes more of the segment if p reaches beyond the zeros. The
 // fsync that makes p durable does the same for the zeros.
 func (f *growingFile) WriteAt(p []byte, at int64) (int, error) {
+	f.spare.note(len(p))
 	if end := at + int64(len(p)); end > f.zeroed && f.zeroed < f.size {
 		grown := grownSize(end, f.size)
 		if err := zero(io.NewOffsetWriter(f.WritableFile, f.zeroed), grown-f.zeroed); err != nil {
@@ -105,11 +101,7 @@ func (f *growingFile) WriteAt(p []byte, at int64) (int, error) {
 
 // grownSize returns how much of a segment is zeroed when its log ends at end.
 func grownSize(end, size int64) int64 {
-	grown := int64(firstZeros)
-	for grown < end {
-		grown *= 2
-	}
-	return min(grown, size)
+	return min(max(1, (end+growBytes-1)/growBytes)*growBytes, size)
 }
 
 // publishSegment durably replaces a segment by a new file with the bytes kept,

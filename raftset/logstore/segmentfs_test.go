@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/stretchr/testify/require"
 )
 
@@ -42,19 +41,19 @@ func TestALogsFirstSegmentGrowsWithIt(t *testing.T) {
 		}
 	}
 	fill(1)
-	require.Equal(t, []int64{firstZeros}, segments())
+	require.Equal(t, []int64{growBytes}, segments())
 	fill(4)
-	require.Equal(t, []int64{2 * firstZeros}, segments())
+	require.Equal(t, []int64{2 * growBytes}, segments())
 
 	// Opened again after a kill, it goes on from where it was.
 	require.NoError(t, log.Close())
 	log, err = openWAL(options)
 	require.NoError(t, err)
-	require.Equal(t, []int64{2 * firstZeros}, segments())
+	require.Equal(t, []int64{2 * growBytes}, segments())
 	fill(5)
-	require.Equal(t, []int64{size}, segments())
-	fill(10) // and the next segment is there as a whole
-	require.Equal(t, int64(size), segments()[1])
+	require.Equal(t, []int64{3 * growBytes}, segments())
+	fill(10)
+	require.Len(t, segments(), 2)
 
 	for index := uint64(2); index < next; index++ {
 		var got raft.Log
@@ -65,26 +64,8 @@ func TestALogsFirstSegmentGrowsWithIt(t *testing.T) {
 }
 
 func TestAGrownSegmentHoldsWhatIsWrittenToIt(t *testing.T) {
-	for end, want := range map[int64]int64{0: firstZeros, firstZeros: firstZeros, firstZeros + 1: 2 * firstZeros, 5 << 20: 8 << 20, 9 << 20: 8 << 20} {
+	for end, want := range map[int64]int64{0: growBytes, growBytes: growBytes, growBytes + 1: 2 * growBytes, 5 << 20: 5 << 20, 9 << 20: 8 << 20} {
 		require.Equal(t, want, grownSize(end, 8<<20), "a log that ends at %d", end)
-	}
-}
-
-// BenchmarkNewSegment shows what a log costs that holds next to nothing.
-func BenchmarkNewSegment(b *testing.B) {
-	for name, single := range map[string]bool{"only": true, "later": false} {
-		b.Run(name, func(b *testing.B) {
-			dir := b.TempDir()
-			disk := zeroedFS{VFS: walfs.New(), size: 8 << 20, list: &segmentList{single: single}}
-			for b.Loop() {
-				f, err := disk.Create(dir, "segment", 8<<20)
-				require.NoError(b, err)
-				_, err = io.NewOffsetWriter(f, 0).Write([]byte("x"))
-				require.NoError(b, err)
-				require.NoError(b, f.Close())
-				require.NoError(b, disk.Delete(dir, "segment"))
-			}
-		})
 	}
 }
 

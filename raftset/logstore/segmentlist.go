@@ -39,7 +39,8 @@ var errNoStable = errors.New("the segment list keeps no stable values")
 // unclean stop, Load also makes the last segment durable before anything of it
 // is replayed.
 type segmentList struct {
-	dir string
+	dir  string
+	disk durable.Disk
 	// unclean means that the log was not closed in order. Then the last segment
 	// is searched after its end for entries that were durable, and is written
 	// anew, since what is read may not be on the disk.
@@ -49,9 +50,6 @@ type segmentList struct {
 	// repair is off for VerifyLog, which changes nothing, and in the test that
 	// shows why it is needed.
 	repair bool
-	// single means that the list has one segment. raft-wal commits the list
-	// before it makes a new segment's file.
-	single bool
 }
 
 // Load implements types.MetaStore.
@@ -179,8 +177,7 @@ func (s *segmentList) checkReached(path string, tail *types.SegmentInfo, scan se
 
 // CommitState implements types.MetaStore.
 func (s *segmentList) CommitState(state types.PersistentState) error {
-	s.single = len(state.Segments) == 1
-	return durable.WriteFile(filepath.Join(s.dir, segmentsFile), encodeSegments(state))
+	return s.disk.WriteFile(filepath.Join(s.dir, segmentsFile), encodeSegments(state))
 }
 
 // GetStable implements types.MetaStore; it is not used.

@@ -5,6 +5,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
+
+	"github.com/quorate/quorate/internal/base/durable"
 )
 
 // Store keeps the Raft log of one replica: entries of consecutive indexes, from
@@ -66,6 +68,8 @@ type Opener func(Options) (Store, error)
 type Options struct {
 	// Dir holds the store's files. It exists.
 	Dir string
+	// Disk creates and removes them. The zero Disk is the operating system's.
+	Disk durable.Disk
 	// SegmentBytes is the size at which the next segment begins.
 	SegmentBytes int
 	// Clean means that the store was closed, after appends that all succeeded.

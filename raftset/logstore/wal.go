@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"syscall"
 
 	"github.com/hashicorp/raft"
@@ -29,10 +30,11 @@ func openWALOn(disk types.VFS, o Options) (Store, error) {
 	if err := durable.RemoveTemporary(o.Dir); err != nil {
 		return nil, walError(o.Dir, err)
 	}
-	list := &segmentList{repair: true, unclean: !o.Clean, reached: o.Reached}
+	list := &segmentList{disk: o.Disk, repair: true, unclean: !o.Clean, reached: o.Reached}
+	spare := &spareSegment{disk: o.Disk, path: filepath.Join(o.Dir, spareFile), size: int64(o.SegmentBytes), logger: o.Logger}
 	w, err := wal.Open(o.Dir,
 		wal.WithMetaStore(list),
-		wal.WithSegmentFiler(segment.NewFiler(o.Dir, zeroedFS{VFS: disk, size: int64(o.SegmentBytes), list: list})),
+		wal.WithSegmentFiler(segment.NewFiler(o.Dir, zeroedFS{VFS: disk, disk: o.Disk, spare: spare})),
 		wal.WithSegmentSize(o.SegmentBytes),
 		wal.WithLogger(liblog.New(o.Logger, slog.LevelWarn)))
 	if err != nil {
@@ -42,7 +44,7 @@ func openWALOn(disk types.VFS, o Options) (Store, error) {
 	if err != nil {
 		return nil, errors.Join(walError(o.Dir, err), w.Close())
 	}
-	return &placedLog{WAL: w, dir: o.Dir, place: place}, nil
+	return &placedLog{WAL: w, dir: o.Dir, place: place, spare: spare}, nil
 }
 
 // placedLog refuses appends once its directory is gone. The segments stay open,
@@ -52,6 +54,13 @@ type placedLog struct {
 	*wal.WAL
 	dir   string
 	place fs.FileInfo
+	spare *spareSegment
+}
+
+// Close implements Store.
+func (l *placedLog) Close() error {
+	defer l.spare.close()
+	return l.WAL.Close()
 }
 
 // StoreLog implements Store.
