@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/archive/mount"
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/archive/takeback"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -96,6 +97,7 @@ type Node struct {
 	starting  atomic.Pointer[string] // what the start is at; nil when it is over
 
 	lock       *dirLock
+	reclaimer  *durable.Reclaimer
 	peers      net.Listener // of port
 	port       *peer.Port
 	lineage    *lineage.Keeper
@@ -169,6 +171,10 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	}
 	n.noteReload() // the settings have just been read
 	n.servesTLS = config.WebConfigHasTLS(settings.HTTP.WebConfigFile)
+	n.reclaimer = durable.NewReclaimer(ctx, func() bool {
+		manager := n.managed.Load()
+		return manager == nil || manager.ShortOfSpace()
+	})
 	// A failure, such as the news that this is a copy, ends whatever the start waits for.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -288,6 +294,7 @@ func (n *Node) startingWith(step string) { n.starting.Store(&step) }
 func (n *Node) openHost() (err error) {
 	n.host, err = raftset.NewHost(raftset.HostConfig{
 		Dir:          filepath.Join(n.settings.DataDir, raftDirName),
+		Disk:         durable.Disk{FS: n.reclaimer},
 		Node:         n.identity.Node,
 		Messenger:    n.port,
 		Fetch:        n.fetchManifest,
@@ -323,6 +330,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 	s := n.settings
 	return lifecycle.New(lifecycle.Config{
 		DataDir:  s.DataDir,
+		Disk:     durable.Disk{FS: n.reclaimer},
 		Node:     n.identity.Node,
 		Host:     n.host,
 		Client:   n.meta.client,

@@ -144,6 +144,7 @@ func (n *Node) close() error {
 	case n.peers != nil:
 		errs = append(errs, n.peers.Close())
 	}
+	n.reclaimer.Close()
 	if n.lock != nil {
 		errs = append(errs, n.lock.Close())
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
@@ -28,6 +29,8 @@ const (
 type Config struct {
 	// DataDir is the node's data directory. The package comment lists the files in it.
 	DataDir string
+	// Disk writes and removes blocks, and empties the trash. Default: the operating system's.
+	Disk durable.Disk
 	// Node is this node.
 	Node quorate.NodeID
 	// Host runs the replicas' Raft groups.

@@ -128,3 +128,9 @@ func (m *Manager) Space() (free int64, level metasvc.Space) {
 // Exhausted reports whether this node may store nothing more. It is used as
 // raftset.HostConfig.Exhausted.
 func (m *Manager) Exhausted() bool { return m.space.exhausted() }
+
+// ShortOfSpace reports whether the free space is below any limit, so that none may be held back.
+func (m *Manager) ShortOfSpace() bool {
+	free, level := m.Space()
+	return level >= metasvc.SpaceLow || free < m.cfg.Trash.MinFreeBytes
+}

@@ -43,6 +43,7 @@ func (l TrashLimits) withDefaults() TrashLimits {
 // trash is the only place where files of samples are deleted.
 type trash struct {
 	dir     string
+	disk    durable.Disk
 	limits  TrashLimits
 	now     func() time.Time
 	free    func(dir string) (int64, error)
@@ -55,7 +56,7 @@ type trash struct {
 
 func openTrash(cfg Config, m *metrics, sealed func() (map[quorate.ReplicaID]bool, int64)) (*trash, error) {
 	t := &trash{
-		dir: filepath.Join(cfg.DataDir, TrashDir), limits: cfg.Trash,
+		dir: filepath.Join(cfg.DataDir, TrashDir), disk: cfg.Disk, limits: cfg.Trash,
 		now: cfg.Now, free: cfg.Free, logger: cfg.Logger, metrics: m, sealed: sealed,
 	}
 	for _, dir := range []string{t.dir, filepath.Join(cfg.DataDir, SetsDir)} {
@@ -107,7 +108,7 @@ func (t *trash) run(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
 	for {
-		if err := t.sweep(ctx); err != nil {
+		if err := t.sweep(ctx); err != nil && ctx.Err() == nil {
 			t.logger.Error("trash cannot be emptied", "dir", t.dir, "err", err)
 		}
 		select {
@@ -145,7 +146,7 @@ func (t *trash) sweep(ctx context.Context) error {
 			}
 			reason = "space"
 		}
-		if err := t.remove(entries[0], reason); err != nil {
+		if err := t.remove(ctx, entries[0], reason); err != nil {
 			return err
 		}
 		entries = entries[1:]
@@ -178,7 +179,7 @@ func (t *trash) trim(ctx context.Context, entries []trashEntry) (removed int, er
 				continue
 			}
 		}
-		if err := t.remove(e, "sealed"); err != nil {
+		if err := t.remove(ctx, e, "sealed"); err != nil {
 			return removed, err
 		}
 		removed++
@@ -232,9 +233,13 @@ func (t *trash) list() (entries []trashEntry, err error) {
 	return entries, nil
 }
 
-func (t *trash) remove(e trashEntry, reason string) error {
+func (t *trash) remove(ctx context.Context, e trashEntry, reason string) error {
+	disk := t.disk
+	if reason == "space" {
+		disk = durable.Disk{} // which has freed the space before sweep measures it again
+	}
 	// After a crash, the rest of the entry keeps its name and is deleted next time.
-	if err := os.RemoveAll(filepath.Join(t.dir, e.name)); err != nil {
+	if err := disk.RemoveAll(ctx, filepath.Join(t.dir, e.name)); err != nil {
 		return err
 	}
 	t.metrics.removed.WithLabelValues(reason).Inc()
