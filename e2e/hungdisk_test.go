@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -116,6 +117,43 @@ func TestAHungDiskEndsItsNodeAndNothingElse(t *testing.T) {
 		gaps = append(gaps, c.hangDisk(t, i, volumes[i], l)...)
 	}
 	report(t, c, l, gaps)
+}
+
+// The only node stays while its disk hangs. It rejects writes, answers queries, and says why.
+func TestTheOnlyNodeOutlivesAHungDisk(t *testing.T) {
+	v := newVolume(t)
+	s := startServer(t, "raft: {stall_timeout: 1s}\nbuckets: {shards: 1}\nmulti_tenancy: {enabled: true}\n")
+	s.terminate(t)
+	s.moveTo(t, v)
+	s.start(t)
+	s.waitReady(t, s.url("/-/ready"))
+	now := time.Now()
+	write := func(name string) (int, string) {
+		return request{body: write1(t, sample1(now, "__name__", name))}.post(t, s)
+	}
+	taken := func(name string) {
+		testwait.For(t, "the write of "+name, func() bool { status, _ := write(name); return status == http.StatusNoContent })
+	}
+	taken("before")
+	thaw := v.freeze(t)
+	var stuck sync.WaitGroup
+	stuck.Go(func() { write("stuck") })
+	testwait.For(t, "the status to name the disk", func() bool {
+		_, body := get(t, s.adminURL("problems"), "", nil)
+		return bytes.Contains(body, []byte(" hangs"))
+	})
+	if status, text := write("rejected"); status != http.StatusServiceUnavailable || !strings.Contains(text, "the disk hangs") {
+		t.Errorf("a write gets %d %s", status, text)
+	}
+	if !s.has(t, "before", now) {
+		t.Error("a query does not find the earlier sample")
+	}
+	thaw()
+	stuck.Wait()
+	taken("after")
+	if !s.has(t, "after", now) || s.has(t, "rejected", now) {
+		t.Error("the samples are not those that were acknowledged")
+	}
 }
 
 // name is that of a cluster's node.

@@ -46,10 +46,9 @@ type HostConfig struct {
 	Registerer prometheus.Registerer
 	// LogStore opens the logs of the replicas. Default: WAL().
 	LogStore LogStoreFactory
-	// Fatal is called when a write to a replica's files has been stuck for
-	// StallAfter. The process should then end: the write may still succeed, so
-	// it cannot be reported as failed, and the group has a leader that cannot
-	// lead. Default: the reason is logged.
+	// Fatal is called once, when a write to a replica's files has been stuck for
+	// StallAfter and a quorum of its set runs on other nodes. The process should
+	// then end, so that they can lead. Default: the reason is logged.
 	Fatal func(reason error)
 	// Exhausted reports that the disk has no space for entries. Then proposals
 	// fail with ErrNoSpace, and entries from leaders on other nodes are

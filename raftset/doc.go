@@ -26,8 +26,9 @@
 //     acknowledged on that file. What a failed or interrupted write left in the
 //     page cache is written to a new file and fsynced before the next start
 //     replays it.
-//  7. A disk that hangs cannot be reported as an error. HostConfig.Fatal is
-//     called, and the process should end so that others can lead.
+//  7. A write that hangs cannot be reported as failed. Later proposals are
+//     rejected. If others can lead, HostConfig.Fatal is called, and the process
+//     should end.
 //  8. A read confirmed by ConfirmRead sees every write acknowledged before it:
 //     after the call began, a majority of the voters has confirmed the leader's
 //     term. No clock takes part, unless HostConfig.ReadLease is set. Then it is

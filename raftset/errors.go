@@ -19,6 +19,9 @@ var (
 	// ErrNoSpace is wrapped when HostConfig.Exhausted reports a full disk.
 	// Nothing was proposed. Kind Unavailable.
 	ErrNoSpace = quorate.Errorf(quorate.Unavailable, "the disk is full")
+	// ErrStalled is wrapped while a write to the replica's files is stuck. Nothing
+	// was proposed. Kind Unavailable.
+	ErrStalled = quorate.Errorf(quorate.Unavailable, "the disk hangs")
 	// ErrStopped is wrapped by calls on a closed group. Kind Unavailable.
 	ErrStopped = quorate.Errorf(quorate.Unavailable, "the replica is stopped")
 	// ErrBroken is wrapped by calls on a group that has failed. The text has

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate"
 )
@@ -26,6 +27,8 @@ type guard struct {
 	// running is set once Raft's own goroutines run. Before, they cannot be
 	// parked, and an error returned ends the start.
 	running atomic.Bool
+	// stalls counts the writes that are stuck.
+	stalls atomic.Int32
 }
 
 func newGuard() *guard {
@@ -41,6 +44,8 @@ func (g *guard) err() error {
 	}
 	return nil
 }
+
+func (g *guard) isStalled() bool { return g.stalls.Load() > 0 }
 
 // over tells whether the replica failed, or Raft has been told to shut down.
 func (g *guard) over() bool {
@@ -81,14 +86,16 @@ func (g *guard) park(err error) error {
 type writer func(write func() error) error
 
 func (h *Host) writer(g *guard, set quorate.ReplicaSetID, replica quorate.ReplicaID, what string) writer {
-	dog := newWatchdog(fmt.Sprintf("set %d, replica %d: %s", set, replica, what), h.cfg.StallAfter, h.cfg.Fatal)
+	dog := newWatchdog(h.cfg.StallAfter, &g.stalls, func(stuck time.Duration) {
+		h.stalled(set, fmt.Errorf("set %d, replica %d: %s: a write has been stuck for %v", set, replica, what, stuck))
+	})
 	return func(write func() error) error {
 		if err := g.err(); err != nil {
 			return err
 		}
-		stop := dog.watch()
+		dog.start()
 		err := write()
-		stop()
+		dog.stop()
 		if err != nil {
 			err = fmt.Errorf("%s: %w", what, err)
 			g.fail(err)

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/quorate/quorate"
 )
@@ -188,36 +186,4 @@ func TestAnUnreadableCommittedEntryStopsItsReplicaAlone(t *testing.T) {
 	f.with(func(f *faults) { f.getErr = nil })
 	_, l = openLeader(t, h, testSet)
 	wantLines(t, l, "x-0", "x-1", "x-2", "x-3", "x-4")
-}
-
-func TestAHungDiskIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		stuck := make(chan error, 10)
-		f := newFaults(MemoryLogs())
-		_, g, _ := start(t, HostConfig{Dir: t.TempDir(), LogStore: f.open, Fatal: func(err error) { stuck <- err }})
-		propose(t, g, "x")
-		release := make(chan struct{})
-		f.with(func(f *faults) { f.stall = release })
-		answer := make(chan error, 1)
-		begin := time.Now()
-		go func() {
-			_, err := g.Propose(t.Context(), testKind, []byte("y"))
-			answer <- err
-		}()
-		err := <-stuck
-		if took := time.Since(begin); took != defaultStallAfter {
-			t.Errorf("the stall was reported after %v, want %v", took, defaultStallAfter)
-		}
-		if !strings.Contains(err.Error(), "set 7, replica 3") {
-			t.Errorf("the reason %q does not name the replica", err)
-		}
-		f.with(func(f *faults) { f.stall = nil })
-		close(release)
-		if err := <-answer; err != nil {
-			t.Errorf("the write landed after all, but its caller got %v", err)
-		}
-		if len(stuck) != 0 {
-			t.Errorf("it was reported again: %v", <-stuck)
-		}
-	})
 }

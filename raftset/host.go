@@ -27,6 +27,7 @@ type Host struct {
 	appends  atomic.Uint64 // see Appends
 	// holding orders Hold and Doubt with the start of each replica's gate.
 	holding sync.Mutex
+	fatal   sync.Once // of HostConfig.Fatal
 
 	mu     sync.Mutex
 	closed bool

@@ -20,7 +20,7 @@ const (
 	// longer.
 	maxMessageBytes = 8 << 20
 	// dataTimeout is for messages that wait for a disk: longer than a write may
-	// be stuck before its process ends.
+	// be stuck by default.
 	dataTimeout = 10 * time.Second
 	// fetchTimeout is how long a follower may take for a manifest's files, and to
 	// open them.

@@ -65,7 +65,7 @@ func newProposer(g *Group) *proposer {
 // its own result. The caller may reuse the command when Propose returns.
 //
 // Errors are of kind Unavailable and wrap a NotLeaderError, ErrOverloaded,
-// ErrNoSpace, ErrStopped, ErrBroken or ErrOutcomeUnknown. Only with
+// ErrNoSpace, ErrStalled, ErrStopped, ErrBroken or ErrOutcomeUnknown. Only with
 // ErrOutcomeUnknown may the command take effect. A command over 16 MiB is an
 // error of kind TooLarge.
 func (g *Group) Propose(ctx context.Context, kind wire.Kind, command []byte) (any, error) {
@@ -97,6 +97,10 @@ func (p *proposer) propose(ctx context.Context, kind wire.Kind, command []byte) 
 	if err := g.gate.mayLead(); err != nil {
 		m.rejected.Inc()
 		return nil, err
+	}
+	if g.guard.isStalled() {
+		m.rejected.Inc()
+		return nil, fmt.Errorf("set %d: %w: a write has been stuck for over %v", g.set, ErrStalled, g.host.cfg.StallAfter)
 	}
 	// A fence is what confirms reads, which go on.
 	if kind != kindFence && g.host.cfg.Exhausted() {

@@ -1,7 +1,7 @@
 package raftset
 
 import (
-	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -9,10 +9,7 @@ import (
 // watchdogBeats is into how many parts a watchdog divides its time.
 const watchdogBeats = 10
 
-// watchdog reports a write that neither succeeds nor fails. A hung disk does
-// not move leadership by itself, since heartbeats need none
-// (hashicorp/raft#503), and the stuck write may land after all, so it must not
-// be turned into an error: the process has to end.
+// watchdog reports a write that neither succeeds nor fails.
 //
 // Time is counted in beats, each set off by the one before, so that a process
 // that was paused (SIGSTOP, a suspended machine) is charged one beat for it and
@@ -21,34 +18,57 @@ const watchdogBeats = 10
 // One watchdog serves one goroutine at a time.
 type watchdog struct {
 	every time.Duration
-	// left is how many beats the write has left; below 1 while nothing is
-	// watched.
-	left  atomic.Int32
-	timer *time.Timer
+	// stalls counts the writes that are over their time, of this and other watchdogs.
+	stalls *atomic.Int32
+	// report is called each time that the limit has passed again.
+	report func(stuck time.Duration)
+
+	mu       sync.Mutex
+	timer    *time.Timer
+	watching bool
+	beats    int
 }
 
-// newWatchdog makes a watchdog that calls fatal when a watched write takes
-// longer than after.
-func newWatchdog(what string, after time.Duration, fatal func(error)) *watchdog {
-	w := &watchdog{every: max(after/watchdogBeats, 1)}
-	w.timer = time.AfterFunc(after, func() {
-		switch left := w.left.Add(-1); {
-		case left > 0:
-			w.timer.Reset(w.every)
-		case left == 0:
-			fatal(fmt.Errorf("%s: a write has been stuck for %v", what, after))
+func newWatchdog(limit time.Duration, stalls *atomic.Int32, report func(stuck time.Duration)) *watchdog {
+	w := &watchdog{every: max(limit/watchdogBeats, 1), stalls: stalls, report: report}
+	w.timer = time.AfterFunc(never, func() {
+		if beats := w.beat(); beats > 0 && beats%watchdogBeats == 0 {
+			w.report(time.Duration(beats) * w.every)
 		}
 	})
 	w.timer.Stop()
 	return w
 }
 
-// watch starts the clock; the returned function stops it.
-func (w *watchdog) watch() func() {
-	w.left.Store(watchdogBeats)
+// beat returns how many beats the write has taken, or 0 if it has ended.
+func (w *watchdog) beat() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.watching {
+		return 0
+	}
+	if w.beats++; w.beats == watchdogBeats {
+		w.stalls.Add(1)
+	}
 	w.timer.Reset(w.every)
-	return func() {
-		w.left.Store(0)
-		w.timer.Stop()
+	return w.beats
+}
+
+// start comes before a write.
+func (w *watchdog) start() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.watching, w.beats = true, 0
+	w.timer.Reset(w.every)
+}
+
+// stop comes after the write.
+func (w *watchdog) stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.watching = false
+	w.timer.Stop()
+	if w.beats >= watchdogBeats {
+		w.stalls.Add(-1)
 	}
 }

@@ -206,6 +206,7 @@ type Storage struct {
 // Raft configures the log of a ReplicaSet.
 type Raft struct {
 	SegmentBytes Bytes
+	StallTimeout time.Duration
 }
 
 // Log configures the server's logs.
@@ -268,7 +269,7 @@ func Default() Config {
 		},
 		Storage: Storage{PageCacheBytes: 64 * MiB, TrashKeep: day, MinFreeBytes: 2 * GiB, LowSpaceBytes: GiB, FullSpaceBytes: 512 * MiB, ReserveSpaceBytes: 128 * MiB, ScrubBytesPerSecond: 4 * MiB, ScrubEvery: 7 * day, CompareEvery: 3 * time.Minute},
 		Archive: Archive{CacheBytes: 10 * GiB, Every: time.Minute, Keep: 7 * day},
-		Raft:    Raft{SegmentBytes: 8 * MiB},
+		Raft:    Raft{SegmentBytes: 8 * MiB, StallTimeout: 5 * time.Second},
 		Log:     Log{Level: "info", Format: "text"},
 	}
 }

@@ -285,6 +285,8 @@ func storageSettings(c *Config) []setting {
 			countValue{&c.Storage.MaxOldSets, 0, 100_000}},
 		{"raft.segment_bytes", "The size of one segment file of a set's log. A small log grows in steps of 256 KiB. A busy one keeps a whole spare segment.",
 			bytesValue{&c.Raft.SegmentBytes, 64 * KiB, 256 * MiB}},
+		{"raft.stall_timeout", "How long a write to a set's log may hang. After that, the process ends if other nodes can lead the set. Otherwise writes get a 503 until the disk answers.",
+			durationValue{&c.Raft.StallTimeout, time.Second, time.Hour}},
 	}
 }
 

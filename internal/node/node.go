@@ -64,7 +64,7 @@ type Options struct {
 	Registry *prometheus.Registry
 	// Processors bounds how many processors queries and background work use; zero means GOMAXPROCS.
 	Processors int
-	// Fatal ends the process at once. It is called when a disk hangs. Nil panics.
+	// Fatal ends the process at once. It is called when a disk hangs and other nodes can lead. Nil panics.
 	Fatal func(reason error)
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
@@ -302,6 +302,7 @@ func (n *Node) openHost() (err error) {
 		Registerer:   n.options.Registry,
 		SegmentBytes: int(n.settings.Raft.SegmentBytes),
 		ReadLease:    n.settings.Cluster.ReadLease,
+		StallAfter:   n.settings.Raft.StallTimeout,
 		Fatal:        n.options.Fatal,
 		Format:       n.format,
 		Exhausted: func() bool {

@@ -41,6 +41,8 @@ type Report struct {
 	Certificates map[string]time.Time `json:"certificates,omitempty"`
 	// Refused are files of settings that are not in effect.
 	Refused []RefusedFile `json:"refused,omitempty"`
+	// DiskHangs means that a write to a log is stuck.
+	DiskHangs bool `json:"disk_hangs,omitempty"`
 	// DiskFull is when the disk will be full if it fills as in the last day. It is the zero time if
 	// it does not fill.
 	DiskFull time.Time `json:"disk_full,omitzero"`
@@ -105,6 +107,14 @@ func (f *finder) reports() {
 				Effect: "Nobody notices it yet. What was valid before still applies, but a restart may fail.",
 				Self:   "The reason is: " + file.Why,
 				Todo:   "Correct the file as the reason says. The command finds errors that need no cluster to be seen.", Command: "quorate config check FILE",
+			})
+		}
+		if r.DiskHangs {
+			f.add(Problem{
+				ID: "stalled/" + n.ID.String(), Level: Broken, Nodes: []string{n.ID.Name}, What: "The disk of " + n.ID.Name + " hangs",
+				Effect: "Writes that need this node get a 503. Prometheus sends them again.",
+				Self:   "Writes go on as soon as the disk answers.",
+				Todo:   "Check the disk. If it is only slow, raise raft.stall_timeout.", Command: f.describeNode(n),
 			})
 		}
 		f.held(n, r)

@@ -1,0 +1,60 @@
+package raftset
+
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/quorate/quorate"
+)
+
+// stalled handles a write of a set's replica that is over its time. A hung disk does not move
+// leadership, since heartbeats need none (hashicorp/raft#503). The write may still succeed, so it
+// cannot fail either. So the process ends, if that lets the set go on. Otherwise the replica
+// serves reads, and rejects proposals until the write returns.
+func (h *Host) stalled(set quorate.ReplicaSetID, reason error) {
+	g, open := h.Group(set)
+	switch {
+	case !open || !g.othersCanLead():
+		h.cfg.Logger.Error("disk hangs and no other node can lead, rejecting writes", "err", reason)
+	case g.guard.isStalled():
+		h.fatal.Do(func() { h.cfg.Fatal(reason) })
+	}
+}
+
+// othersCanLead asks the other voters, and reports whether a quorum runs without this replica.
+func (g *Group) othersCanLead() bool {
+	servers, cfg := g.roster.latest().servers, &g.host.cfg
+	runs, asked := make(chan bool, len(servers)), 0
+	for _, s := range servers {
+		if s.suffrage != raft.Voter || s.Replica == g.local.Replica {
+			continue
+		}
+		asked++
+		cfg.Messenger.Send(s.Node, LaneControl, termsRequest([]seat{{set: g.set, replica: s.Replica}}), cfg.HeartbeatTimeout, func(answer []byte, err error) {
+			terms := readRound(answer, err, 1)
+			runs <- terms != nil && terms[0] > 0
+		})
+	}
+	needed := voters(servers)/2 + 1
+	for ; needed > 0 && asked >= needed; asked-- {
+		if <-runs {
+			needed--
+		}
+	}
+	return needed == 0
+}
+
+// Stalled returns the sets whose replicas have a write that is stuck for HostConfig.StallAfter
+// or longer, in order.
+func (h *Host) Stalled() (sets []quorate.ReplicaSetID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for set, g := range h.groups {
+		if g != nil && g.guard.isStalled() {
+			sets = append(sets, set)
+		}
+	}
+	slices.Sort(sets)
+	return sets
+}

@@ -1,0 +1,67 @@
+package raftset
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+)
+
+func proposeAside(t *testing.T, g *Group, command string) <-chan error {
+	t.Helper()
+	answer := make(chan error, 1)
+	go func() {
+		_, err := g.Propose(t.Context(), testKind, []byte(command))
+		answer <- err
+	}()
+	return answer
+}
+
+func TestTheOnlyVoterOutlivesAHungDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newHungDisk(false)
+		h, g, l := start(t, HostConfig{Dir: t.TempDir(), LogStore: disk.open, StallAfter: time.Minute, Fatal: func(err error) { t.Error(err) }})
+		propose(t, g, "before")
+		release := disk.hang(t)
+		answer := proposeAside(t, g, "stuck")
+		pauseFor(59 * time.Second)
+		require.Empty(t, h.Stalled())
+		for _, pause := range []time.Duration{2 * time.Second, 5 * time.Minute} {
+			pauseFor(pause)
+			require.Equal(t, []quorate.ReplicaSetID{testSet}, h.Stalled())
+			err := <-proposeAside(t, g, "rejected")
+			require.ErrorIs(t, err, ErrStalled)
+			require.Equal(t, quorate.Unavailable, quorate.KindOf(err))
+			_, err = g.ConfirmRead(t.Context())
+			require.NoError(t, err)
+		}
+		release()
+		require.NoError(t, <-answer)
+		require.Empty(t, h.Stalled())
+		propose(t, g, "after")
+		wantLines(t, l, "before", "stuck", "after")
+	})
+}
+
+func TestAHungDiskEndsItsProcessOnlyWhenTheOthersAreAQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newHungDisk(false)
+		c := newCluster(t, disk.under(t))
+		hung, away := c.nodes[2], c.nodes[0].member.Node
+		c.lead(t, hung)
+		propose(t, hung.group, "before")
+		c.network.isolate(away)
+		release := disk.hang(t)
+		answer := proposeAside(t, hung.group, "stuck")
+		pauseFor(5 * defaultStallAfter)
+		require.Empty(t, disk.told)
+		c.network.heal(away)
+		pauseFor(3 * defaultStallAfter)
+		require.Len(t, disk.told, 1)
+		release()
+		<-answer
+	})
+}
