@@ -14,22 +14,29 @@ func (g *Group) announce(entry *raft.Log) {
 	if g.set != quorate.MetaReplicaSet {
 		return
 	}
-	if term, leads := g.leadership(); leads && term == entry.Term && g.gate.isOpen() {
+	if term, leads := g.leadership(); leads && term == entry.Term {
 		g.transport.sendCommit(position{term: term, index: entry.Index})
 	}
 }
 
-// sendCommit implements transport. It sends what the library's empty append would be. A
-// member that lags rejects it. The answers do not matter: the library repeats it.
+// sendCommit implements transport.
 func (t *peerTransport) sendCommit(entry position) {
-	g := t.group
+	t.announced.Store(&entry)
+	for _, s := range t.group.roster.latest().servers {
+		t.tellCommit(s.Member)
+	}
+}
+
+// tellCommit sends the last announcement to a member, once, as the library's empty append. A
+// member would reject one that overtakes its entry. So a slower member is told when it has
+// acknowledged the entry. The answer does not matter: the library repeats the message.
+func (t *peerTransport) tellCommit(to Member) {
+	entry := t.announced.Load()
+	if entry == nil || t.over() != nil || !t.group.gate.isOpen() || !t.group.progress.tell(to.Replica, *entry) {
+		return
+	}
 	args := raft.AppendEntriesRequest{Term: entry.term, PrevLogEntry: entry.index, PrevLogTerm: entry.term, LeaderCommitIndex: entry.index}
-	for _, s := range g.roster.latest().servers {
-		if s.Replica == g.local.Replica || t.over() != nil {
-			continue
-		}
-		if l, err := t.appendLetter(s.serverID(), &args); err == nil {
-			t.messenger.Send(s.Node, l.lane, l.message, l.timeout, func([]byte, error) {})
-		}
+	if l, err := t.appendLetter(to.serverID(), &args); err == nil {
+		t.messenger.Send(to.Node, l.lane, l.message, l.timeout, func([]byte, error) {})
 	}
 }

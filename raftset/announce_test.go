@@ -8,22 +8,23 @@ import (
 	"github.com/quorate/quorate"
 )
 
-// The announcement may overtake the entry on its way to a slower follower. That one waits for the timer.
-func TestAMajorityOfTheMetadataAppliesAnEntryWithoutWaitingForATimer(t *testing.T) {
+// The slow follower's pipeline is full, so the last entry is committed before it leaves for it.
+func TestAllReplicasOfTheMetadataApplyAnEntryWithoutWaitingForATimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		meta := newCluster(t).beside(t, quorate.MetaReplicaSet)
-		leader := meta.leader(t)
+		slow := newHungDisk(false)
+		meta := newCluster(t, slow.under(t)).beside(t, quorate.MetaReplicaSet)
+		leader := meta.nodes[0]
+		meta.lead(t, leader)
 		pauseFor(5 * defaultHeartbeatTimeout)
-		propose(t, leader.group, "a")
-		synctest.Wait()
-		applied := 0
-		for _, n := range meta.nodes {
-			if slices.Contains(n.ledger.all(), "a") {
-				applied++
-			}
+		release := slow.hang(t)
+		for range pipelineDepth + 1 {
+			propose(t, leader.group, "a")
+			synctest.Wait()
 		}
-		if applied <= len(meta.nodes)/2 {
-			t.Errorf("%d of %d replicas have applied the entry, want a majority", applied, len(meta.nodes))
+		release()
+		synctest.Wait()
+		for _, n := range meta.nodes {
+			wantLines(t, n.ledger, slices.Repeat([]string{"a"}, pipelineDepth+1)...)
 		}
 	})
 }

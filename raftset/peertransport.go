@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,6 +42,7 @@ type peerTransport struct {
 	promise   promise
 	lease     lease
 	consumer  chan raft.RPC
+	announced atomic.Pointer[position] // see sendCommit
 
 	closed    chan struct{}
 	closeOnce sync.Once
@@ -188,6 +190,7 @@ func (t *peerTransport) noteAppend(id raft.ServerID, args *raft.AppendEntriesReq
 	t.group.progress.heard(args.Term, m.Replica, match)
 	if match > 0 {
 		t.group.seen.note(m.Replica, position{term: args.Term, index: match})
+		t.tellCommit(m)
 	}
 }
 

@@ -23,7 +23,9 @@ type standing struct {
 	match uint64
 	// committed is the commit index in its last answer to a heartbeat.
 	committed uint64
-	contact   time.Time
+	// told is the last commit that was announced to it.
+	told    uint64
+	contact time.Time
 }
 
 // heard notes an answer to something that was sent in term; match is up to where
@@ -54,6 +56,19 @@ func (p *progress) knows(term uint64, replica quorate.ReplicaID, committed uint6
 		s.committed = committed
 		p.peers[replica] = s
 	}
+}
+
+// tell reports whether a member has a committed entry and was not told so yet. It then counts as told.
+func (p *progress) tell(replica quorate.ReplicaID, committed position) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.peers[replica]
+	if committed.term != p.term || s.match < committed.index || s.told >= committed.index {
+		return false
+	}
+	s.told = committed.index
+	p.peers[replica] = s
+	return true
 }
 
 // of returns a member's standing in term.
