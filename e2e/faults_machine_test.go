@@ -35,6 +35,8 @@ func allFaults() []fault {
 		{"power loss", "one node", func(r *trial) { r.outage(1, r.cutPower) }},
 		{"power loss", "two nodes", func(r *trial) { r.outage(2, r.cutPower) }},
 		{"power loss", "all nodes", func(r *trial) { r.outage(3, r.cutPower) }},
+		{inSegments, "one node", func(r *trial) { r.cutPowerInSegments(1) }},
+		{inSegments, "all nodes", func(r *trial) { r.cutPowerInSegments(3) }},
 		{"EIO", "one node", (*trial).failDisk},
 		{"full disk", "64 MiB are left", func(r *trial) { r.fillDisk(64 << 20) }},
 		{"full disk", "nothing is left", func(r *trial) { r.fillDisk(0) }},

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// faultSettings flush and cut the log all the time, and let a node whose clock is an hour
+	// faultSettings flush all the time, and let a node whose clock is an hour
 	// behind take fresh samples.
 	faultSettings = `
 multi_tenancy: {enabled: true}
@@ -80,10 +80,10 @@ func TestFaults(t *testing.T) {
 	faults := slices.DeleteFunc(allFaults(), func(f fault) bool { return !only.MatchString(f.String()) })
 	binary := os.Getenv("QUORATE_BINARY")
 	if binary == "" {
-		binary = buildEdited(t, clockEdits())
+		binary = buildEdited(t, append(clockEdits(), shortLogEdits()...))
 	} else {
-		t.Log("the clock of QUORATE_BINARY cannot be set: that fault is left out")
-		faults = slices.DeleteFunc(faults, func(f fault) bool { return f.kind == wrongClock })
+		t.Log("the clock of QUORATE_BINARY cannot be set, nor its log shortened: those faults are left out")
+		faults = slices.DeleteFunc(faults, func(f fault) bool { return f.kind == wrongClock || f.kind == inSegments })
 	}
 	if len(faults) == 0 {
 		t.Fatalf("no fault matches %q", only)

@@ -86,8 +86,21 @@ func writeOverlay(t *testing.T, edits []edit) string {
 // `make faults` and `make mutants` run seldom. This test tells at once when a change of the
 // code has outdated one of their edits.
 func TestTheEditsOfTestBuildsApply(t *testing.T) {
-	writeOverlay(t, clockEdits())
+	writeOverlay(t, append(clockEdits(), shortLogEdits()...))
 	for _, g := range guards() {
 		t.Run(g.name, func(t *testing.T) { writeOverlay(t, g.off) })
+	}
+}
+
+// shortLogFile, in the working directory of a server with shortLogEdits, makes each flush cut its log.
+const shortLogFile = "short-log"
+
+// shortLogEdits let a small load reach the deletion of segments, which otherwise needs 64 MiB of
+// log, and have small files freed in steps too.
+func shortLogEdits() []edit {
+	const defaults = "c.QueueBytes = cmp.Or("
+	return []edit{
+		{"raftset/config.go", defaults, `if _, err := c.Disk.Stat("` + shortLogFile + `"); err == nil { c.TrailingBytes, c.SegmentBytes = 16 << 10, minSegmentBytes }; ` + defaults},
+		{"internal/base/durable/reclaimer.go", "reclaimBytes = 2 << 20", "reclaimBytes = 16 << 10"},
 	}
 }
