@@ -153,7 +153,7 @@ func (r *dayRun) start(ctx context.Context, l *lab) (err error) {
 
 // live sends all samples, while everything else goes on beside them.
 func (r *dayRun) live(ctx context.Context) error {
-	beside := []func(context.Context) error{r.writeTimeline, r.showDashboards, r.moveRules}
+	beside := []func(context.Context) error{r.writeTimeline, r.showDashboards, r.moveRules, r.probeDevice}
 	if r.Profiles {
 		beside = append(beside, r.profile)
 	}

@@ -57,6 +57,7 @@ func TestAShortDayIsSealedArchivedAndCounted(t *testing.T) {
 	require.NoError(t, err)
 	require.Subset(t, rows.phases, []dayPhase{phaseMidnight, phaseRest})
 	require.Positive(t, slices.Min(rows.columns["rss_bytes"]))
+	require.True(t, slices.ContainsFunc(rows.columns["fsync_max_ms"], func(ms float64) bool { return ms >= 0 }), "no row has an fsync")
 
 	d.Redraw = true
 	require.NoError(t, d.run(t.Context(), l))

@@ -16,6 +16,8 @@ type dayRecord struct {
 	phases []*phaseRecord
 	// holds has the writes of each stretch at the real rate.
 	holds [][]pacedWrite
+	// probes has the fsyncs of the device in the same stretches.
+	probes [][]pacedWrite
 	// recent is what has happened since the last row of the timeline.
 	recent       requests
 	acknowledged benchmarks.Counts
@@ -34,6 +36,7 @@ type dayState struct {
 type requests struct {
 	samples         int64
 	writes, queries []time.Duration
+	fsyncs          []time.Duration // of the device
 	failures        int
 }
 
@@ -77,7 +80,7 @@ func (r *dayRecord) enter(phase dayPhase) {
 		r.phases[len(r.phases)-1].ended = now
 	}
 	if phase.paced() && !r.phase.paced() {
-		r.holds = append(r.holds, nil)
+		r.holds, r.probes = append(r.holds, nil), append(r.probes, nil)
 	}
 	r.phase, r.phases = phase, append(r.phases, &phaseRecord{phase: phase, began: now, ended: now})
 }
@@ -106,6 +109,22 @@ func (r *dayRecord) wrote(w benchmarks.Request) {
 	if r.phase.paced() {
 		hold := &r.holds[len(r.holds)-1]
 		*hold = append(*hold, pacedWrite{end: w.End, latency: latency, delay: w.End.Sub(w.Due)})
+	}
+}
+
+// synced notes an fsync of the device.
+func (r *dayRecord) synced(latency time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.phases) == 0 {
+		return
+	}
+	for _, in := range r.currentLocked() {
+		in.fsyncs = append(in.fsyncs, latency)
+	}
+	if r.phase.paced() {
+		hold := &r.probes[len(r.probes)-1]
+		*hold = append(*hold, pacedWrite{end: time.Now(), latency: latency})
 	}
 }
 

@@ -103,6 +103,8 @@ func (r *dayRun) summary() string {
 		result.ruleEvaluations, result.ruleFailures, result.ruleMisses, result.ruleResults)
 	row("peak memory of a node", "%d MiB; %d MiB with the count", result.loaded.peakRSS/mib, result.counted.peakRSS/mib)
 	row(fmt.Sprintf("p99 of writes in the worst minute at %.0f samples/s", float64(r.Series)/r.Interval.Seconds()), "%.1f ms; %.1f ms since they were due", ms(latency), ms(delay))
+	device, _ := worstMinute(r.record.probes)
+	row("p99 of the device's own fsync in its worst minute", "%.1f ms", ms(device))
 	ratio := "no write ended during the seal"
 	if sealing, rest := benchmarks.LatencyOf(phases[phaseSeal].writes).P99, benchmarks.LatencyOf(phases[phaseRest].writes).P99; sealing > 0 {
 		ratio = fmt.Sprintf("%.1f / %.1f ms = %.2f", ms(sealing), ms(rest), ms(sealing)/ms(rest))
@@ -116,11 +118,12 @@ func (r *dayRun) summary() string {
 		float64(result.archivedBytes)/sealed, float64(result.loaded.archiveBytes)/samples, float64(result.loaded.archiveBytes)/gb)
 	row("CPU per sample", "%.2f µs in all servers; %.2f µs in the generator", result.loaded.server.Seconds()*1e6/samples, result.loaded.generator.Seconds()*1e6/samples)
 
-	b.WriteString("\n| phase | s | samples/s | writes | p50/p99/max ms | queries | p50/p99/max ms |\n|---|---|---|---|---|---|---|\n")
+	b.WriteString("\n| phase | s | samples/s | writes | p50/p99/max ms | queries | p50/p99/max ms | device's fsync p50/p99/max ms |\n|---|---|---|---|---|---|---|---|\n")
 	for _, p := range r.record.phases {
-		w, q := benchmarks.LatencyOf(p.writes), benchmarks.LatencyOf(p.queries)
-		row(string(p.phase), "%.0f | %.0f | %d | %.1f/%.1f/%.1f | %d | %.0f/%.0f/%.0f",
-			p.seconds(), float64(p.samples)/max(p.seconds(), 1e-9), len(p.writes), ms(w.P50), ms(w.P99), ms(w.Max), len(p.queries), ms(q.P50), ms(q.P99), ms(q.Max))
+		w, q, f := benchmarks.LatencyOf(p.writes), benchmarks.LatencyOf(p.queries), benchmarks.LatencyOf(p.fsyncs)
+		row(string(p.phase), "%.0f | %.0f | %d | %.1f/%.1f/%.1f | %d | %.0f/%.0f/%.0f | %.1f/%.1f/%.1f",
+			p.seconds(), float64(p.samples)/max(p.seconds(), 1e-9), len(p.writes), ms(w.P50), ms(w.P99), ms(w.Max), len(p.queries), ms(q.P50), ms(q.P99), ms(q.Max),
+			ms(f.P50), ms(f.P99), ms(f.Max))
 	}
 	return b.String()
 }

@@ -19,7 +19,7 @@ import (
 // timelineHeader names the columns of the timeline. Cores and disk are those of all nodes, and memory
 // is that of the largest. A latency is empty if no request ended in its row.
 const timelineHeader = "phase,seconds,sample_hours,samples_per_second,server_cores,generator_cores,rss_bytes,disk_bytes,archive_bytes," +
-	"write_p50_ms,write_p99_ms,write_max_ms,query_max_ms,failed_requests"
+	"write_p50_ms,write_p99_ms,write_max_ms,query_max_ms,failed_requests,fsync_p50_ms,fsync_max_ms"
 
 // dayUsage is what the processes use at one time.
 type dayUsage struct {
@@ -68,11 +68,12 @@ func (r *dayRun) writeTimeline(ctx context.Context) (err error) {
 		}
 		r.result.peakDisk = max(r.result.peakDisk, u.disk)
 		took := u.at.Sub(before.at).Seconds()
-		writes, queries := benchmarks.LatencyOf(recent.writes), benchmarks.LatencyOf(recent.queries)
-		if _, err := fmt.Fprintf(file, "%s,%.2f,%.4f,%.0f,%.3f,%.3f,%d,%d,%d,%s,%s,%s,%s,%d\n",
+		writes, queries, fsyncs := benchmarks.LatencyOf(recent.writes), benchmarks.LatencyOf(recent.queries), benchmarks.LatencyOf(recent.fsyncs)
+		if _, err := fmt.Fprintf(file, "%s,%.2f,%.4f,%.0f,%.3f,%.3f,%d,%d,%d,%s,%s,%s,%s,%d,%s,%s\n",
 			state.phase, u.at.Sub(first.at).Seconds(), state.newest.Sub(r.plan.start).Hours(), float64(recent.samples)/took,
 			(u.server-before.server).Seconds()/took, (u.generator-before.generator).Seconds()/took, u.rss, u.disk, u.archiveBytes,
-			millisOrEmpty(writes.P50), millisOrEmpty(writes.P99), millisOrEmpty(writes.Max), millisOrEmpty(queries.Max), recent.failures); err != nil {
+			millisOrEmpty(writes.P50), millisOrEmpty(writes.P99), millisOrEmpty(writes.Max), millisOrEmpty(queries.Max), recent.failures,
+			millisOrEmpty(fsyncs.P50), millisOrEmpty(fsyncs.Max)); err != nil {
 			return err
 		}
 		before = u
