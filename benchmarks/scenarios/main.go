@@ -47,6 +47,7 @@ type commandLine struct {
 
 	Limits limitCosts `cmd:"" help:"What a tenant's limits cost a write."`
 
+	RealPace     realPace     `cmd:"" help:"What the writes of a real Prometheus cost, beside VictoriaMetrics."`
 	ClusterWrite clusterWrite `cmd:"" help:"W1 on a cluster of three nodes."`
 	ClusterIdle  clusterIdle  `cmd:"" help:"What Raft groups cost a cluster of three nodes that does nothing."`
 
@@ -74,7 +75,7 @@ type scenario interface {
 func (cl *commandLine) run(ctx context.Context, parsed *kong.Context, out io.Writer) error {
 	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History, "months": &cl.Months, "wide": &cl.Wide, "backfill": &cl.Backfill,
 		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits, "day": &cl.Day, "compare": &cl.Compare, "fleet": &cl.Fleet, "short-queries": &cl.ShortQueries,
-		"cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion, "cold": &cl.Cold, "archive-write": &cl.ArchiveWrite}
+		"real-pace": &cl.RealPace, "cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion, "cold": &cl.Cold, "archive-write": &cl.ArchiveWrite}
 	dir, err := os.MkdirTemp(cl.Dir, "quorate-scenario.")
 	if err != nil {
 		return err

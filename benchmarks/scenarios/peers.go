@@ -74,7 +74,8 @@ const baselineName = "baseline"
 
 // systemsNamed returns some systems, in the order of their names.
 func systemsNamed(names []string) (chosen []system, err error) {
-	all := append(systems(), system{name: baselineName, title: "Baseline", replicas: 1, fsyncs: true, start: deployQuorate, compact: compactQuorate})
+	all := append(systems(), system{name: baselineName, title: "Baseline", replicas: 1, fsyncs: true, start: deployQuorate, compact: compactQuorate},
+		system{name: baselineName + "-3", title: "Baseline ×3", replicas: 3, fsyncs: true, start: deployQuorateCluster, compact: compactQuorate})
 	var known []string
 	for _, s := range all {
 		known = append(known, s.name)
@@ -100,9 +101,9 @@ func (b builds) binary(ctx context.Context, l *lab, s system) (string, error) {
 	switch {
 	case s.unbuildable != "":
 		return "", errors.New(s.unbuildable)
-	case s.name == baselineName && l.baseline == "":
+	case strings.HasPrefix(s.name, baselineName) && l.baseline == "":
 		return "", errors.New("want --baseline, with another build of the server")
-	case s.name == baselineName:
+	case strings.HasPrefix(s.name, baselineName):
 		return l.baseline, nil
 	case s.program == "":
 		return l.quorate, nil

@@ -18,7 +18,8 @@ func deployQuorate(ctx context.Context, l *lab, binary string) (*deployment, err
 	return &deployment{lab: l, servers: []*server{s}, writes: []string{s.http + "/api/v1/write"}, reads: s}, nil
 }
 
-func deployQuorateCluster(ctx context.Context, l *lab, _ string) (*deployment, error) {
+func deployQuorateCluster(ctx context.Context, l *lab, binary string) (*deployment, error) {
+	l.quorate = binary
 	c, err := l.startCluster(ctx, 3, l.settings...)
 	if err != nil {
 		return nil, err
