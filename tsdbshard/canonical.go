@@ -12,11 +12,12 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -42,9 +43,28 @@ type logicalSeries struct {
 	tenant quorate.TenantID
 	labels []byte // canonical
 	// values are those of labels, in the memory of the view. They are empty for a series of the base.
-	values    []string
-	samples   []sample
+	values []string
+	// The series is in floats if its parts are ascending floats, and in samples otherwise.
+	floats  *chunk.FloatColumns
+	samples []sample
+	// final are the first parts, which the canonical block takes as they are.
+	final     []part
 	exemplars []block.Exemplar
+}
+
+// decode sets the samples from parts, which are in log order.
+func (s *logicalSeries) decode(g *gatherer, parts []part) (err error) {
+	s.floats.Reset()
+	s.samples, s.final = s.samples[:0], nil
+	if hasHistograms(parts) || overlapping(parts) {
+		s.samples, err = g.merge(s.samples, parts)
+		return err
+	}
+	s.final = parts[:finalChunks(parts)]
+	for i := 0; i < len(parts) && err == nil; i++ {
+		err = parts[i].addTo(s.floats)
+	}
+	return err
 }
 
 // logicalSink receives the content of a sealed set in canonical order: the series by
@@ -56,16 +76,17 @@ type logicalSink interface {
 }
 
 // walk sends the content of the sources to a sink, one series at a time.
-func (src *Sources) walk(ctx context.Context, sink logicalSink) error {
+func (src *Sources) walk(ctx context.Context, job *workers.Job, sink logicalSink) error {
 	if src.View.bounds.State != quorate.SetSealed {
 		return fmt.Errorf("walk set %v: %w", src.View.shard.cfg.Set, errNotSealed)
 	}
-	return src.walkAsItIs(ctx, sink)
+	return src.walkAsItIs(ctx, job, sink)
 }
 
 // walkAsItIs is walk for a view of a set that may still be open.
-func (src *Sources) walkAsItIs(ctx context.Context, sink logicalSink) error {
-	m := &logicalMerger{ctx: ctx, src: src, sink: sink, g: gatherAll()}
+func (src *Sources) walkAsItIs(ctx context.Context, job *workers.Job, sink logicalSink) error {
+	m := &logicalMerger{yield: func() error { return job.Yield(ctx) }, src: src, sink: sink, g: gatherAll()}
+	m.g.brief, m.out.floats = true, new(chunk.FloatColumns)
 	if src.Base != nil {
 		base, err := src.Base.hold()
 		if err != nil {
@@ -102,16 +123,18 @@ func (b *baseCursor) compare(tenant quorate.TenantID, labels []byte) int {
 
 // logicalMerger merges the series of a view and of its base.
 type logicalMerger struct {
-	ctx       context.Context //nolint:containedctx // it lives for one walk
+	yield     func() error
 	src       *Sources
 	sink      logicalSink
 	base      *baseCursor // nil without a base
 	baseBlock *block.Canonical
+	flushed   *reorderedRows
 	g         *gatherer
 	// Scratch space.
-	parts []part
-	rows  []exemplarRow
-	out   logicalSeries
+	parts     []part
+	rows      []exemplarRow
+	canonical []byte
+	out       logicalSeries
 }
 
 func (m *logicalMerger) run() error {
@@ -120,18 +143,15 @@ func (m *logicalMerger) run() error {
 			return err
 		}
 	}
-	tenants := m.src.View.tenantIDs()
-	for _, id := range tenants {
-		if err := m.tenant(id); err != nil {
-			return err
-		}
+	if err := m.ownSeries(); err != nil {
+		return err
 	}
 	for m.base != nil && m.base.more {
 		if err := m.baseSeries(); err != nil {
 			return err
 		}
 	}
-	return m.metadata(tenants)
+	return m.metadata(m.src.View.tenantIDs())
 }
 
 // tenantIDs returns the tenants that the view knows, in order.
@@ -146,51 +166,68 @@ func (v *View) tenantIDs() []quorate.TenantID {
 	return ids
 }
 
-// tenant walks the view's series of a tenant, and the base's series between them.
-func (m *logicalMerger) tenant(id quorate.TenantID) error {
+// canonicalOrder returns all refs by tenant and labels, and the tenants by their indexes.
+func (v *View) canonicalOrder() (refs []uint32, tenants []*tenant) {
+	refs = make([]uint32, 0, v.next)
+	for _, id := range v.tenantIDs() {
+		v.shard.mu.RLock()
+		t := v.st.table
+		own, from := t.byID[id].series.snapshot(&t.slab, v.next), len(refs)
+		tenants = t.tenants // append-only
+		v.shard.mu.RUnlock()
+		refs = own.appendAll(refs)
+		v.sort(refs[from:]) // a seal frees memory and has its own, so it does not wait for Config.LargeSorts
+	}
+	return refs, tenants
+}
+
+// ownSeries walks the series of the view, and the base's series between them.
+func (m *logicalMerger) ownSeries() (err error) {
+	const imagesAtOnce = 256 // each lock may wait for an entry
 	v := m.src.View
-	r := &indexReader{tv: v.tenant(id)}
-	name, value := index.AllPostingsKey()
-	all, err := r.Postings(m.ctx, name, value)
-	if err != nil {
+	order, tenants := v.canonicalOrder()
+	m.flushed = &reorderedRows{view: v, g: m.g}
+	defer func() { err = errors.Join(err, m.flushed.close()) }()
+	if err := m.flushed.sort(order, m.yield); err != nil {
 		return err
 	}
-	var canonical []byte
-	// A seal frees memory and has its own, so it does not wait behind the sorts of queries.
-	for p := r.sorted(all, nil); ; {
-		if !p.Next() {
-			return p.Err()
-		}
-		ref, err := r.ref(p.At())
-		if err != nil {
-			return err
-		}
-		canonical = v.appendCanonical(canonical[:0], ref)
-		for m.base != nil && m.base.more && m.base.compare(id, canonical) < 0 {
-			if err := m.baseSeries(); err != nil {
+	var live []image
+	for refs := range slices.Chunk(order, imagesAtOnce) {
+		live = v.liveImages(live[:0], refs)
+		for i, ref := range refs {
+			if err := m.series(tenants[v.tenantOf(ref)].id, ref, &live[i]); err != nil {
 				return err
 			}
 		}
-		m.begin(id, canonical)
-		m.out.values = v.appendValues(m.out.values, ref)
-		if m.base != nil && m.base.more && m.base.compare(id, canonical) == 0 {
-			if err := m.addBase(); err != nil {
-				return err
-			}
-		}
-		live := r.image(ref)
-		if m.parts, err = v.appendParts(m.g, m.parts, ref, &live); err != nil {
-			return err
-		}
-		own, err := v.exemplars(ref)
-		if err != nil {
-			return err
-		}
-		m.rows = append(m.rows, own...)
-		if err := m.finish(); err != nil {
+	}
+	return nil
+}
+
+// series sends the sink a series of the view, after those of the base that come before it.
+func (m *logicalMerger) series(id quorate.TenantID, ref uint32, live *image) (err error) {
+	v := m.src.View
+	m.canonical = v.appendCanonical(m.canonical[:0], ref)
+	for m.base != nil && m.base.more && m.base.compare(id, m.canonical) < 0 {
+		if err := m.baseSeries(); err != nil {
 			return err
 		}
 	}
+	m.begin(id, m.canonical)
+	m.out.values = v.appendValues(m.out.values, ref)
+	if m.base != nil && m.base.more && m.base.compare(id, m.canonical) == 0 {
+		if err := m.addBase(); err != nil {
+			return err
+		}
+	}
+	gone := v.tombstones.of(ref)
+	if m.parts, m.rows, err = m.flushed.appendNext(m.parts, m.rows, ref, gone); err != nil {
+		return err
+	}
+	if m.parts, err = v.appendUnflushed(m.g, m.parts, ref, gone, live); err != nil {
+		return err
+	}
+	m.rows = v.appendUnflushedExemplars(m.rows, ref, gone, live)
+	return m.finish()
 }
 
 // baseSeries sends the sink a series that only the base has.
@@ -247,7 +284,7 @@ func deletedFrom(deletions []wire.NumberedDeletion, tenant quorate.TenantID, can
 // finish merges the parts of the current series and sends it to the sink, unless
 // nothing is left of it.
 func (m *logicalMerger) finish() error {
-	if err := m.ctx.Err(); err != nil {
+	if err := m.yield(); err != nil {
 		return err
 	}
 	oldest := m.oldest(m.out.tenant)
@@ -258,7 +295,7 @@ func (m *logicalMerger) finish() error {
 			return err
 		}
 	}
-	if m.out.samples, err = m.g.merge(m.out.samples, m.parts); err != nil {
+	if err := m.out.decode(m.g, m.parts); err != nil {
 		return err
 	}
 	m.out.exemplars = m.out.exemplars[:0]
@@ -267,7 +304,7 @@ func (m *logicalMerger) finish() error {
 			m.out.exemplars = append(m.out.exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
 		}
 	}
-	if len(m.out.samples) == 0 && len(m.out.exemplars) == 0 {
+	if len(m.parts) == 0 && len(m.out.exemplars) == 0 {
 		return nil
 	}
 	return m.sink.series(&m.out)
@@ -322,7 +359,7 @@ func (m *logicalMerger) metadata(tenants []quorate.TenantID) error {
 // canonicalSink writes a canonical block and hashes the content it writes.
 type canonicalSink struct {
 	w    *block.CanonicalWriter
-	hash *logicalHash
+	hash *logicalStream
 	enc  chunk.Encoder
 	// chunks is scratch space.
 	chunks []chunk.Chunk
@@ -332,11 +369,16 @@ func (c *canonicalSink) series(s *logicalSeries) error {
 	if err := c.hash.series(s); err != nil {
 		return err
 	}
+	c.chunks = c.chunks[:0]
+	for i := range s.final {
+		c.chunks = append(c.chunks, s.final[i].Chunk)
+	}
+	c.chunks = s.floats.Encode(c.chunks, len(s.final)*chunk.MaxFloatRows)
 	var err error
-	if c.chunks, err = c.enc.AppendChunks(c.chunks[:0], s.samples); err != nil {
+	if c.chunks, err = c.enc.AppendChunks(c.chunks, s.samples); err != nil {
 		return fmt.Errorf("series %v: %w", labelsOf(s.labels), err)
 	}
-	return c.w.SeriesWithValues(s.tenant, s.labels, s.values, c.chunks, s.exemplars)
+	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.floats.Values, s.exemplars)
 }
 
 func (c *canonicalSink) metadata(tenant quorate.TenantID, m wire.Metadata) error {
@@ -358,7 +400,7 @@ func WriteCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 // Seal does the work of WriteCanonical and Checksum in one walk over the sources. The
 // returned checksum is that of the written content and of the content read back.
 func Seal(ctx context.Context, src Sources, cfg Config, sealIndex uint64) (wire.SealedFile, [sha256.Size]byte, error) {
-	file, sum, err := writeCanonical(cfg.Workers.Yielding(ctx), src, cfg, sealIndex)
+	file, sum, err := writeCanonical(ctx, src, cfg, sealIndex)
 	if err != nil {
 		return wire.SealedFile{}, [sha256.Size]byte{}, fmt.Errorf("write canonical block of set %v: %w", cfg.Set, err)
 	}
@@ -368,12 +410,13 @@ func Seal(ctx context.Context, src Sources, cfg Config, sealIndex uint64) (wire.
 func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint64) (file wire.SealedFile, sum [sha256.Size]byte, err error) {
 	header := block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: src.View.Bounds().Range}
 	path := filepath.Join(cfg.Dir, unsealedFileName)
-	sink := &canonicalSink{hash: newLogicalHash()}
+	sha, quick := sha256.New(), xxhash.New()
+	sink := &canonicalSink{hash: newLogicalStream(io.MultiWriter(sha, quick))}
 	var summary block.Summary
 	err = cfg.Disk.Write(path, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
 		sink.w = block.NewCanonicalWriterOf(cfg.format(), buffered, header)
-		if err := src.walk(ctx, sink); err != nil {
+		if err := src.walk(ctx, cfg.Workers.Job(), sink); err != nil {
 			return err
 		}
 		if summary, err = sink.w.Finish(); err != nil {
@@ -384,8 +427,9 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 	if err != nil {
 		return file, sum, err
 	}
-	file, sum = sealedFileOf(summary), sink.hash.sum()
-	if err := readBack(ctx, cfg, path, header, &file, sum); err != nil {
+	sink.hash.end()
+	file, sum = sealedFileOf(summary), [sha256.Size]byte(sha.Sum(nil))
+	if err := readBack(ctx, cfg, path, header, &file, quick.Sum64()); err != nil {
 		return file, sum, errors.Join(err, cfg.Disk.Remove(path))
 	}
 	return file, sum, cfg.Disk.Rename(path, filepath.Join(cfg.Dir, SealedFileName(file)))
@@ -396,8 +440,9 @@ func sealedFileOf(s block.Summary) wire.SealedFile {
 }
 
 // readBack reads a written canonical block and compares its bytes with their hash and
-// its content with the logical checksum.
-func readBack(ctx context.Context, cfg Config, path string, header block.CanonicalHeader, file *wire.SealedFile, want [32]byte) error {
+// its decoded content with the stream that the logical checksum has hashed. want is the XXH64 of that
+// stream: it never leaves this process, and a second SHA-256 would take a sixth of the seal.
+func readBack(ctx context.Context, cfg Config, path string, header block.CanonicalHeader, file *wire.SealedFile, want uint64) error {
 	f, err := cfg.Disk.Open(path)
 	if err != nil {
 		return err
@@ -407,9 +452,10 @@ func readBack(ctx context.Context, cfg Config, path string, header block.Canonic
 		return errors.Join(blockError(err), f.Close())
 	}
 	defer c.Release() //nolint:errcheck // only read from
-	h := newLogicalHash()
-	summary, err := block.VerifyEach(ctx, f, int64(file.Bytes), func(s *block.SeriesCursor, samples []sample) error {
-		return h.series(&logicalSeries{tenant: s.Tenant(), labels: s.Labels(), samples: samples, exemplars: s.Exemplars()})
+	quick, job := xxhash.New(), cfg.Workers.Job()
+	h, yield := newLogicalStream(quick), func() error { return job.Yield(ctx) }
+	summary, err := block.VerifyDecoded(f, int64(file.Bytes), yield, func(s *block.SeriesCursor, floats *chunk.FloatColumns, samples []sample) error {
+		return h.series(&logicalSeries{tenant: s.Tenant(), labels: s.Labels(), floats: floats, samples: samples, exemplars: s.Exemplars()})
 	})
 	if err == nil {
 		err = c.MetadataAll(h.metadata)
@@ -417,7 +463,8 @@ func readBack(ctx context.Context, cfg Config, path string, header block.Canonic
 	if err != nil {
 		return blockError(err)
 	}
-	if got := h.sum(); got != want || sealedFileOf(summary) != *file {
+	h.end()
+	if got := quick.Sum64(); got != want || sealedFileOf(summary) != *file {
 		return fmt.Errorf("%w: checksum %x of %+v, want %x of %+v", errReadBack, got, sealedFileOf(summary), want, *file)
 	}
 	return nil

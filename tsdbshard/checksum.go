@@ -5,8 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"hash"
+	"io"
 	"math"
-	"math/bits"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // The stream that a logical checksum hashes; docs/format/checksum.md specifies it.
@@ -32,10 +33,10 @@ const (
 	sampleStaleHistogram      = 4
 	sampleStaleFloatHistogram = 5
 
-	// checksumBufferBytes is how much of the stream is hashed at once.
-	checksumBufferBytes = 64 << 10
+	// checksumBufferBytes is how much of the stream is hashed at once. It stays in the processor's first cache.
+	checksumBufferBytes = 8 << 10
 	// floatsAtOnce is how many floats are added to it between two looks at its size.
-	floatsAtOnce = 1024
+	floatsAtOnce = 256
 )
 
 // Checksum returns the logical checksum of PROTOCOL 14: the SHA-256 of the decoded
@@ -44,7 +45,7 @@ const (
 // of them writes.
 func Checksum(ctx context.Context, src Sources) ([sha256.Size]byte, error) {
 	h := newLogicalHash()
-	if err := src.walk(src.View.shard.cfg.Workers.Yielding(ctx), h); err != nil {
+	if err := src.walk(ctx, src.View.shard.cfg.Workers.Job(), h); err != nil {
 		return [sha256.Size]byte{}, err
 	}
 	return h.sum(), nil
@@ -56,46 +57,64 @@ func Checksum(ctx context.Context, src Sources) ([sha256.Size]byte, error) {
 func ChecksumView(ctx context.Context, v *View) (sum [sha256.Size]byte, samples uint64, err error) {
 	h := newLogicalHash()
 	src := Sources{View: v}
-	if err := src.walkAsItIs(ctx, h); err != nil {
+	if err := src.walkAsItIs(ctx, v.shard.cfg.Workers.Job(), h); err != nil {
 		return sum, 0, err
 	}
 	return h.sum(), h.samples, nil
 }
 
-// logicalHash hashes series and metadata in canonical order.
+// logicalHash is the SHA-256 of a logicalStream.
 type logicalHash struct {
+	*logicalStream
+
 	sha hash.Hash
+}
+
+func newLogicalHash() *logicalHash {
+	sha := sha256.New()
+	return &logicalHash{newLogicalStream(sha), sha}
+}
+
+func (h *logicalHash) sum() [sha256.Size]byte {
+	h.end()
+	return [sha256.Size]byte(h.sha.Sum(nil))
+}
+
+// logicalStream writes series and metadata in canonical order to hashes.
+type logicalStream struct {
+	to  io.Writer
 	buf []byte
 	// Counts of what was hashed so far.
 	records, samples uint64
 }
 
-var _ logicalSink = (*logicalHash)(nil)
+var _ logicalSink = (*logicalStream)(nil)
 
-func newLogicalHash() *logicalHash {
-	return &logicalHash{sha: sha256.New(), buf: append(make([]byte, 0, 2*checksumBufferBytes), checksumMagic...)}
+func newLogicalStream(to io.Writer) *logicalStream {
+	return &logicalStream{to: to, buf: append(make([]byte, 0, 2*checksumBufferBytes), checksumMagic...)}
 }
 
 // flush hashes the buffer if it is full.
-func (h *logicalHash) flush() {
+func (h *logicalStream) flush() {
 	if len(h.buf) >= checksumBufferBytes {
-		h.sha.Write(h.buf)
+		_, _ = h.to.Write(h.buf) // a hash never fails
 		h.buf = h.buf[:0]
 	}
 }
 
 // series adds a series that has samples or exemplars.
-func (h *logicalHash) series(s *logicalSeries) error {
+func (h *logicalStream) series(s *logicalSeries) error {
 	h.records++
-	h.samples += uint64(len(s.samples))
+	h.samples += uint64(len(s.floats.Times) + len(s.samples))
 	h.buf = binary.AppendUvarint(append(h.buf, recordSeries), uint64(s.tenant))
 	h.buf = cursor.AppendBytes(h.buf, s.labels)
-	for rest := s.samples; len(rest) > 0; h.flush() {
-		var n int
-		if h.buf, n = appendPlainFloats(h.buf, rest[:min(len(rest), floatsAtOnce)]); n == 0 {
-			h.buf, n = appendLogicalSample(h.buf, &rest[0]), 1
-		}
-		rest = rest[n:]
+	for from, n := 0, len(s.floats.Times); from < n; from += floatsAtOnce {
+		h.buf = appendLogicalFloats(h.buf, s.floats, from, min(from+floatsAtOnce, n))
+		h.flush()
+	}
+	for i := range s.samples {
+		h.buf = appendLogicalSample(h.buf, &s.samples[i])
+		h.flush()
 	}
 	h.buf = binary.AppendUvarint(append(h.buf, sampleEnd), uint64(len(s.exemplars)))
 	for i := range s.exemplars {
@@ -109,7 +128,7 @@ func (h *logicalHash) series(s *logicalSeries) error {
 }
 
 // metadata adds the metadata of a metric family.
-func (h *logicalHash) metadata(tenant quorate.TenantID, m wire.Metadata) error {
+func (h *logicalStream) metadata(tenant quorate.TenantID, m wire.Metadata) error {
 	h.records++
 	h.buf = binary.AppendUvarint(append(h.buf, recordMetadata), uint64(tenant))
 	for _, s := range [...]string{m.Family, m.Type, m.Unit, m.Help} {
@@ -119,40 +138,38 @@ func (h *logicalHash) metadata(tenant quorate.TenantID, m wire.Metadata) error {
 	return nil
 }
 
-func (h *logicalHash) sum() (sum [sha256.Size]byte) {
+// end adds the last record.
+func (h *logicalStream) end() {
 	h.buf = binary.AppendUvarint(append(h.buf, recordEnd), h.records)
 	h.buf = binary.AppendUvarint(h.buf, h.samples)
-	h.sha.Write(h.buf)
+	_, _ = h.to.Write(h.buf) // a hash never fails
 	h.buf = h.buf[:0]
-	h.sha.Sum(sum[:0])
-	return sum
 }
 
-// appendPlainFloats is appendLogicalSample for the first samples, as long as they are floats
-// without a start timestamp, and their time takes at most 8 bytes. It returns their number.
-func appendPlainFloats(dst []byte, samples []sample) (_ []byte, n int) {
-	const most = 1 + 8 + 1 + 8 // bytes of kind, time, start and value
-	at := len(dst)
-	dst = slices.Grow(dst, most*len(samples))[:at+most*len(samples)]
-	for ; n < len(samples); n++ {
-		s := &samples[n]
-		t := uint64(s.T) << 1 // zigzag, if it is not negative
-		if s.H != nil || s.FH != nil || s.ST != 0 || uint64(s.T) >= 1<<55 {
-			break
+// appendLogicalFloats is appendLogicalSample for the ascending rows [from, to). From 1970-07-18 to
+// 2039-09-07, a time takes 6 bytes, so that a float without a start timestamp is two words.
+func appendLogicalFloats(dst []byte, floats *chunk.FloatColumns, from, to int) []byte {
+	times, values := floats.Times[from:to], floats.Values[from:to]
+	if from < len(floats.Starts) || times[0] < 1<<34 || times[len(times)-1] >= 1<<41 {
+		for i := from; i < to; i++ {
+			s := floats.Sample(i)
+			dst = appendLogicalSample(dst, &s)
 		}
-		// The groups of 7 bits move apart, and all but the last get the bit that says so.
-		size := (bits.Len64(t|1) + 6) / 7
-		t = t&0x000000000fffffff | t&0x00fffffff0000000<<4
-		t = t&0x00003fff00003fff | t&0x0fffc0000fffc000<<2
-		t = t&0x007f007f007f007f | t&0x3f803f803f803f80<<1
-		out := dst[at : at+most]
-		out[0] = sampleFloat
-		binary.LittleEndian.PutUint64(out[1:], t|0x0080808080808080>>(64-8*size))
-		out[1+size] = 0
-		binary.LittleEndian.PutUint64(out[2+size:], math.Float64bits(s.V))
-		at += 10 + size
+		return dst
 	}
-	return dst[:at], n
+	at := len(dst)
+	dst = slices.Grow(dst, 16*len(times))[:at+16*len(times)]
+	for i, time := range times {
+		// The groups of 7 bits move apart, and all but the last get the bit that says so.
+		t := uint64(time) << 1 // zigzag
+		t += (t & 0x000003fff0000000) * 15
+		t += (t & 0x000000000fffc000) * 3
+		t += t & 0x00003f803f803f80
+		out := (*[16]byte)(dst[at+16*i : at+16*i+16])
+		binary.LittleEndian.PutUint64(out[:], t<<8|0x8080808080<<8|sampleFloat)
+		binary.LittleEndian.PutUint64(out[8:], math.Float64bits(values[i]))
+	}
+	return dst
 }
 
 func appendLogicalSample(dst []byte, s *sample) []byte {

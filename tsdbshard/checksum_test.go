@@ -45,7 +45,7 @@ func TestChecksumGolden(t *testing.T) {
 		r.seal(wire.Seal{})
 		src := r.sources(nil)
 		h := newLogicalHash()
-		require.NoError(t, src.walk(t.Context(), h))
+		require.NoError(t, src.walk(t.Context(), r.shard.cfg.Workers.Job(), h))
 		src.View.Close()
 		stream := hex.EncodeToString(h.buf) // all but its last record
 		got := fmt.Sprintf("%s\n%s\n", stream, r.checksum(nil))
@@ -61,21 +61,22 @@ func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
 		times = append(times, 1<<shift-1, 1<<shift, 0x5a5a5a5a5a5a5a5a>>shift)
 	}
 	for _, at := range times {
-		s := sample{T: at, V: 0.1}
-		got, n := appendPlainFloats([]byte("before"), []sample{s, s, {T: 1, ST: 1}, s})
-		if at < 0 || at >= 1<<55 {
-			require.Zero(t, n, "time %d", at)
-			continue
+		for _, start := range []int64{0, 7} {
+			var floats chunk.FloatColumns
+			want := []byte("before")
+			for _, s := range []sample{{T: min(at, dayStart), ST: start, V: 0.1}, {T: max(at, dayStart), V: 2}} {
+				floats.Add(s.T, s.ST, s.V)
+				want = appendLogicalSample(want, &s)
+			}
+			require.Equal(t, want, appendLogicalFloats([]byte("before"), &floats, 0, 2), "time %d", at)
 		}
-		require.Equal(t, 2, n, "time %d", at)
-		require.Equal(t, appendLogicalSample(appendLogicalSample([]byte("before"), &s), &s), got, "time %d", at)
 	}
 }
 
 // checksumOf returns the logical checksum of a canonical block.
 func checksumOf(ctx context.Context, c *block.Canonical) (sum [sha256.Size]byte, err error) {
 	h := newLogicalHash()
-	s := logicalSeries{}
+	s := logicalSeries{floats: new(chunk.FloatColumns)}
 	var dec chunk.Decoder
 	cursor := c.Series()
 	for cursor.Next() {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // sliceRun is how many consecutive refs belong to the same slice. Neighbours share pages
@@ -116,8 +117,8 @@ type Digest struct {
 // docs/format/checksum.md specifies what it hashes.
 func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	d := digester{view: v, hash: newLogicalHash(), g: gatherAll()}
-	d.g.brief = true
-	ctx = v.shard.cfg.Workers.Yielding(ctx)
+	d.g.brief, d.out.floats = true, new(chunk.FloatColumns)
+	job := v.shard.cfg.Workers.Job()
 	v.shard.mu.RLock()
 	d.tenants = v.st.table.tenants // append-only
 	v.shard.mu.RUnlock()
@@ -126,7 +127,7 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.next))
 	d.hash.buf = AppendBoundsCommand(d.hash.buf, v.bounds)
 	for first := uint64(slice.Number) * sliceRun; first < uint64(v.next); first += uint64(slice.Of) * sliceRun {
-		if err := ctx.Err(); err != nil {
+		if err := job.Yield(ctx); err != nil {
 			return Digest{}, err
 		}
 		if err := d.run(uint32(first), min(uint32(first)+sliceRun, v.next)); err != nil {
@@ -179,7 +180,7 @@ func (d *digester) series(ref uint32, live *image) (err error) {
 	if d.parts, err = v.appendParts(d.g, d.parts[:0], ref, live); err != nil {
 		return err
 	}
-	if out.samples, err = d.g.merge(out.samples, d.parts); err != nil {
+	if err := out.decode(d.g, d.parts); err != nil {
 		return err
 	}
 	exemplars, err := v.exemplars(ref)

@@ -32,6 +32,9 @@ type Config struct {
 	// Workers are the processors that flushes, seals and comparisons share with queries. Nil
 	// means that they yield to nobody.
 	Workers *workers.Pool
+	// HasRoom reports whether the disk can spare so many bytes. Without room, a seal or a checksum
+	// writes no temporary files, and reads pages many times instead. Nil means that it always has.
+	HasRoom func(bytes int64) bool
 	// Set is the ReplicaSet. Files of other sets are refused.
 	Set quorate.ReplicaSetID
 	// Format returns the format in which manifests and the canonical block are written. Nil means the oldest.
@@ -43,6 +46,9 @@ type Config struct {
 	Damaged func(error)
 	// Metrics are shared by the shards of a process. They may be nil.
 	Metrics *Metrics
+
+	// runBytes, unless 0, is the size of the runs of reorderedRows. Tests set it.
+	runBytes int
 }
 
 // Validate returns an error if a required field is missing.

@@ -1,6 +1,7 @@
 package tsdbshard
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -50,6 +51,9 @@ const unsealedFileName = "unsealed.qblock"
 
 // unnamedFileName is the name of a delta block until its hash is known.
 const unnamedFileName = "unnamed.qblock"
+
+// reorderedPrefix begins the name of a temporary file of reorderedRows. Several walks may run at once.
+func reorderedPrefix() string { return "reordered-" + rand.Text() }
 
 // isPassingFileName reports whether a name is temporary: no record ever refers to it.
 func isPassingFileName(name string) bool { return name == unsealedFileName || name == unnamedFileName }

@@ -186,7 +186,7 @@ func (f *frozenState) write(ctx context.Context) error {
 	err := s.cfg.Disk.Write(unnamed, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
 		var err error
-		if summary, err = writeDelta(s.cfg.Workers.Yielding(ctx), &f.src, buffered); err != nil {
+		if summary, err = writeDelta(ctx, s.cfg.Workers.Job(), &f.src, buffered); err != nil {
 			return err
 		}
 		if err := buffered.Flush(); err != nil {

@@ -384,16 +384,11 @@ func (r *indexReader) expand(p index.Postings, keep func(ref uint32) bool) ([]ui
 // SortedPostings sorts series by their labels. Walking the returned list copies the
 // series' rows in batches.
 func (r *indexReader) SortedPostings(p index.Postings) index.Postings {
-	return r.sorted(p, r.tv.view.shard.cfg.LargeSorts)
-}
-
-// sorted is SortedPostings. A large sort waits for one of the turns, unless they are nil.
-func (r *indexReader) sorted(p index.Postings, turns chan struct{}) index.Postings {
 	refs, err := r.expand(p, nil)
 	if err != nil {
 		return index.ErrPostings(fmt.Errorf("expand postings: %w", err))
 	}
-	if turns != nil && len(refs) > largeSort {
+	if turns := r.tv.view.shard.cfg.LargeSorts; turns != nil && len(refs) > largeSort {
 		turns <- struct{}{} // a sort waits for nothing, so its turn ends soon
 		defer func() { <-turns }()
 	}

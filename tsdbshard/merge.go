@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -86,11 +87,13 @@ func (src *deltaSource) empty() bool {
 // deltaMerger writes one delta block.
 type deltaMerger struct {
 	src  *deltaSource
+	job  *workers.Job
 	w    *block.DeltaWriter
 	rows []*fileRows // one for each of src.files
 	g    *gatherer
 	// Scratch space.
 	parts   []part
+	floats  chunk.FloatColumns
 	samples []sample
 	chunks  []chunk.Chunk
 }
@@ -103,20 +106,38 @@ type fileRows struct {
 	more bool
 }
 
+// rowsOf returns cursors at the first rows of files.
+func rowsOf(files []*blockFile) ([]*fileRows, error) {
+	rows := make([]*fileRows, len(files))
+	for i, f := range files {
+		rows[i] = &fileRows{RowCursor: f.delta.Rows(), file: f}
+		if err := rows[i].advance(); err != nil {
+			return nil, err
+		}
+	}
+	return rows, nil
+}
+
+// take appends the samples of the current row that no tombstone deletes, and advances.
+func (r *fileRows) take(g *gatherer, dst []part, gone tombstoneList) ([]part, error) {
+	dst, err := r.file.appendUndeleted(g, dst, r.Chunks(), gone)
+	if err != nil {
+		return nil, err
+	}
+	return dst, r.advance()
+}
+
 func (r *fileRows) advance() error {
 	r.more = r.Next()
 	return r.file.read(r.Err())
 }
 
 // writeDelta writes a block. The caller makes it durable.
-func writeDelta(ctx context.Context, src *deltaSource, w io.Writer) (block.Summary, error) {
-	m := &deltaMerger{src: src, g: gatherAll(), w: block.NewDeltaWriter(w, block.DeltaHeader{Set: src.set, Lo: src.lo, Hi: src.hi, FirstRef: src.firstRef})}
-	for _, f := range src.files {
-		r := &fileRows{RowCursor: f.delta.Rows(), file: f}
-		if err := r.advance(); err != nil {
-			return block.Summary{}, err
-		}
-		m.rows = append(m.rows, r)
+func writeDelta(ctx context.Context, job *workers.Job, src *deltaSource, w io.Writer) (block.Summary, error) {
+	m := &deltaMerger{src: src, job: job, g: gatherAll(), w: block.NewDeltaWriter(w, block.DeltaHeader{Set: src.set, Lo: src.lo, Hi: src.hi, FirstRef: src.firstRef})}
+	var err error
+	if m.rows, err = rowsOf(src.files); err != nil {
+		return block.Summary{}, err
 	}
 	for _, step := range []func(context.Context) error{m.definitions, m.series, m.exemplars, m.metadata} {
 		if err := step(ctx); err != nil {
@@ -126,13 +147,9 @@ func writeDelta(ctx context.Context, src *deltaSource, w io.Writer) (block.Summa
 	return m.w.Finish()
 }
 
-// rowsPerCheck is how many series are merged between two checks of the context, which is
-// where a flush yields.
-const rowsPerCheck = 16
-
 // goOn returns an error to stop. It waits while an entry is applied, so it is called seldom.
 func (m *deltaMerger) goOn(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
+	if err := m.job.Yield(ctx); err != nil {
 		return err
 	}
 	return m.src.check()
@@ -159,11 +176,10 @@ func (m *deltaMerger) definitions(ctx context.Context) error {
 func (m *deltaMerger) series(ctx context.Context) error {
 	for ref := uint32(0); ref < m.src.next; ref++ {
 		var err error
-		switch {
-		case ref&pageMask == 0:
+		if ref&pageMask == 0 {
 			err = m.goOn(ctx)
-		case ref%rowsPerCheck == 0:
-			err = ctx.Err()
+		} else {
+			err = m.job.Yield(ctx)
 		}
 		if err == nil {
 			err = m.row(ref)
@@ -184,18 +200,10 @@ func (m *deltaMerger) row(ref uint32) error {
 		if !r.more || r.Ref() != ref {
 			continue
 		}
-		masks := gone.after(r.file.entry.hi)
-		if n := r.Newest(); n.Kind != 0 && len(masks) == 0 {
+		if n := r.Newest(); n.Kind != 0 && len(gone.after(r.file.entry.hi)) == 0 {
 			newest = newestSample{time: n.Time, bits: n.Bits, start: n.Start, kind: valueKind(n.Kind)}
 		}
-		from := len(m.parts)
-		for _, c := range r.Chunks() {
-			m.parts = append(m.parts, part{Chunk: c})
-		}
-		if m.parts, err = m.g.mask(m.parts, from, masks.intervals()); err != nil {
-			return err
-		}
-		if err := r.advance(); err != nil {
+		if m.parts, err = r.take(m.g, m.parts, gone); err != nil {
 			return err
 		}
 	}
@@ -211,7 +219,12 @@ func (m *deltaMerger) row(ref uint32) error {
 	if len(m.parts) == 0 && newest.kind == kindNone {
 		return nil
 	}
-	if err := m.encode(len(gone) > 0); err != nil {
+	if hasHistograms(m.parts) || overlapping(m.parts) {
+		err = m.encode(len(gone) > 0)
+	} else {
+		err = m.encodeFloats(ref >= m.src.firstRef)
+	}
+	if err != nil {
 		return err
 	}
 	return m.w.Row(ref, block.Newest{Kind: uint8(newest.kind), Time: newest.time, Bits: newest.bits, Start: newest.start}, m.chunks)
@@ -224,7 +237,25 @@ func isHalfFull(c *chunk.Chunk) bool {
 	return c.Rows >= chunk.MaxFloatRows/2 || isHistograms && len(c.Values) >= chunkenc.TargetBytesPerHistogramChunk/2
 }
 
-// encode builds m.chunks from m.parts. If samples were deleted or parts overlap, it
+// encodeFloats builds m.chunks from m.parts, which are ascending floats. If the block has the
+// beginning of the series, they are cut as in the canonical block, so that the seal can copy them.
+func (m *deltaMerger) encodeFloats(begins bool) error {
+	m.chunks = m.chunks[:0]
+	m.floats.Reset()
+	final := finalChunks(m.parts)
+	for i := range m.parts {
+		if p := &m.parts[i]; i < final || !begins && isHalfFull(&p.Chunk) {
+			m.chunks = append(m.floats.Encode(m.chunks, 0), p.Chunk)
+			m.floats.Truncate()
+		} else if err := p.addTo(&m.floats); err != nil {
+			return err
+		}
+	}
+	m.chunks = m.floats.Encode(m.chunks, 0)
+	return nil
+}
+
+// encode builds m.chunks from any m.parts. If samples were deleted or parts overlap, it
 // encodes all of them again: a histogram chunk records whether its first sample is a
 // counter reset, which depends on the previous sample.
 func (m *deltaMerger) encode(masked bool) error {

@@ -1,11 +1,17 @@
 package tsdbshard
 
 import (
+	"fmt"
+	"math"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/testing/faultfs"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -33,4 +39,43 @@ func TestAMergeCopiesFullChunksOfHistograms(t *testing.T) {
 	for i, c := range chunks[:len(chunks)-1] {
 		require.Same(t, &c.Values[0], &m.chunks[i].Values[0])
 	}
+}
+
+// A replica may have to build the same file again, whenever it has flushed.
+func TestCopiedChunksAreThoseThatEncodingGives(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r := newRigOn(t, durable.Disk{FS: faultfs.New()}, crashDir, openRange(0, math.MaxInt64))
+		var all []sample
+		for _, n := range rapid.SliceOfN(rapid.SampledFrom([]int{1, 17, 120, 239, 240, 241, 700}), 1, 6).Draw(t, "writes") {
+			b, start := batchOf(1, 1), rapid.SampledFrom([]int64{0, 0, 5}).Draw(t, "start")
+			for range n {
+				i := int64(len(all))
+				all = append(all, sample{T: dayStart + 1000*i + i*i%7, ST: start, V: float64(i*i%1000) / 100})
+				b.floatWithStart(metricA(), all[i].T, start, all[i].V)
+			}
+			if start == 0 {
+				b.StartTimestamps = nil
+			}
+			if r.write(&b.Batch); rapid.Bool().Draw(t, "flush") {
+				r.flush()
+			}
+		}
+		want, err := chunk.AppendChunks(nil, all)
+		require.NoError(t, err)
+		r.seal(wire.Seal{})
+		sealed := r.canonical(nil)
+		defer sealed.Close()
+		c, err := sealed.hold()
+		require.NoError(t, err)
+		defer sealed.release()
+		series := c.Series()
+		require.True(t, series.Next())
+		require.Equal(t, fmt.Sprint(want), fmt.Sprint(series.Chunks()))
+
+		r.shard.RequestCompaction()
+		r.flush()
+		merged, err := r.shard.st.files[0].appendParts(gatherAll(), nil, 0, nil)
+		require.NoError(t, err)
+		require.Len(t, want, finalChunks(merged), "a seal copies all of a merged block")
+	})
 }

@@ -41,6 +41,30 @@ func (p *part) iterator(it chunkenc.Iterator) chunkenc.Iterator {
 	return waiting
 }
 
+// addTo adds the floats of a part to columns.
+func (p *part) addTo(floats *chunk.FloatColumns) error {
+	if p.tail.rows == 0 {
+		return floats.Decode(&p.Chunk)
+	}
+	for r := p.tail.read(); r.next(); {
+		floats.Add(r.time, r.start, math.Float64frombits(r.bits))
+	}
+	return nil
+}
+
+// finalChunks returns how many of a series' first parts, which are ascending floats, are chunks of
+// its canonical block. That block is cut after every MaxFloatRows floats, because its bytes must not
+// depend on flushes (PROTOCOL 14).
+func finalChunks(parts []part) (n int) {
+	for n < len(parts) && parts[n].Rows == chunk.MaxFloatRows {
+		n++
+	}
+	if n == len(parts)-1 && parts[n].tail.rows == 0 && parts[n].Rows < chunk.MaxFloatRows {
+		n++
+	}
+	return n
+}
+
 // overlapping reports whether parts, which are in log order, are out of order in time
 // or overlap.
 func overlapping(parts []part) bool {

@@ -60,7 +60,7 @@ func newRigOn(t failer, disk durable.Disk, dir string, b quorate.Bounds) *rig {
 
 func (r *rig) open() {
 	r.t.Helper()
-	s, err := New(Config{Dir: r.dir, Disk: r.disk, Set: testSet})
+	s, err := New(Config{Dir: r.dir, Disk: r.disk, Set: testSet, runBytes: 256})
 	require.NoError(r.t, err)
 	require.NoError(r.t, s.Open(context.Background(), r.payload, r.manifest))
 	r.shard = s

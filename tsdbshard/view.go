@@ -150,6 +150,11 @@ func (v *View) appendParts(g *gatherer, dst []part, ref uint32, live *image) ([]
 			return nil, err
 		}
 	}
+	return v.appendUnflushed(g, dst, ref, gone, live)
+}
+
+// appendUnflushed is the part of appendParts that reads the memcaches.
+func (v *View) appendUnflushed(g *gatherer, dst []part, ref uint32, gone tombstoneList, live *image) (_ []part, err error) {
 	for i := range v.frozen {
 		if dst, err = v.frozen[i].appendParts(g, dst, ref, gone); err != nil {
 			return nil, err
@@ -161,18 +166,28 @@ func (v *View) appendParts(g *gatherer, dst []part, ref uint32, live *image) ([]
 // exemplars returns the exemplars of a series in ascending order.
 func (v *View) exemplars(ref uint32) ([]exemplarRow, error) {
 	gone := v.tombstones.of(ref)
-	var list []exemplarRow
-	var err error
+	list, err := v.appendFlushedExemplars(nil, ref, gone)
+	if err != nil {
+		return nil, err
+	}
+	return mergeExemplars(v.appendUnflushedExemplars(list, ref, gone, &v.liveImages(nil, []uint32{ref})[0])), nil
+}
+
+func (v *View) appendFlushedExemplars(dst []exemplarRow, ref uint32, gone tombstoneList) (_ []exemplarRow, err error) {
 	for _, f := range v.files {
-		if list, err = f.appendExemplars(list, ref, gone); err != nil {
+		if dst, err = f.appendExemplars(dst, ref, gone); err != nil {
 			return nil, err
 		}
 	}
+	return dst, nil
+}
+
+func (v *View) appendUnflushedExemplars(dst []exemplarRow, ref uint32, gone tombstoneList, live *image) []exemplarRow {
 	for i := range v.frozen {
-		list = v.frozen[i].appendExemplars(list, ref, gone)
+		dst = v.frozen[i].appendExemplars(dst, ref, gone)
 	}
-	if x := v.liveImages(nil, []uint32{ref})[0].extra; x != nil {
-		list = append(list, x.exemplars...)
+	if live.extra != nil {
+		dst = append(dst, live.extra.exemplars...)
 	}
-	return mergeExemplars(list), nil
+	return dst
 }

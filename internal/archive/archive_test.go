@@ -45,17 +45,6 @@ func TestAnUploadFromADamagedSourceStoresNothing(t *testing.T) {
 	require.NoError(t, f.Check(t.Context(), file))
 }
 
-// askedContext counts the calls of Err.
-type askedContext struct {
-	context.Context //nolint:containedctx // it is one
-	asked           atomic.Int64
-}
-
-func (c *askedContext) Err() error {
-	c.asked.Add(1)
-	return nil
-}
-
 // readingWhole is a store that reads an object in one piece, as S3's client reads a part.
 type readingWhole struct{ store.Store }
 
@@ -68,9 +57,10 @@ func TestAnUploadYieldsOftenWhateverItsStoreReads(t *testing.T) {
 	t.Parallel()
 	const reads = 16
 	f, content := &Folder{Store: readingWhole{}}, make([]byte, reads*readBytes)
-	ctx := &askedContext{Context: t.Context()}
-	require.NoError(t, f.Put(ctx, File{Name: "sets/1/x", Bytes: reads * readBytes, SHA256: sha256.Sum256(content)}, bytes.NewReader(content)))
-	require.GreaterOrEqual(t, ctx.asked.Load(), int64(reads))
+	var asked atomic.Int64
+	f = f.Yielding(func(context.Context) error { asked.Add(1); return nil })
+	require.NoError(t, f.Put(t.Context(), File{Name: "sets/1/x", Bytes: reads * readBytes, SHA256: sha256.Sum256(content)}, bytes.NewReader(content)))
+	require.GreaterOrEqual(t, asked.Load(), int64(reads))
 }
 
 func TestATailReplaysTheCommandsAfterItsManifest(t *testing.T) {

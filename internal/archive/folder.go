@@ -42,6 +42,16 @@ type Folder struct {
 	// URL is that of the store, for messages.
 	URL     string
 	Cluster quorate.ClusterID
+
+	yield func(context.Context) error // may be nil
+}
+
+// Yielding returns the folder for work in the background. It calls yield before each piece of an
+// object that it uploads or checks, and stops at its error.
+func (f *Folder) Yielding(yield func(context.Context) error) *Folder {
+	yielding := *f
+	yielding.yield = yield
+	return &yielding
 }
 
 // String returns the folder's URL.
@@ -75,10 +85,14 @@ func (f readFunc) Read(b []byte) (int, error) { return f(b) }
 // readBytes is the most that is read and hashed at a time. A store may ask for 16 MiB.
 const readBytes = 256 << 10
 
-// asking calls the context's Err before each read. That is where work in the background yields.
-func asking(ctx context.Context, r io.Reader) io.Reader {
+// inPieces returns a reader that yields before each piece, and ends with the context.
+func (f *Folder) inPieces(ctx context.Context, r io.Reader) io.Reader {
+	yield := f.yield
+	if yield == nil {
+		yield = context.Context.Err
+	}
 	return readFunc(func(b []byte) (int, error) {
-		if err := ctx.Err(); err != nil {
+		if err := yield(ctx); err != nil {
 			return 0, err
 		}
 		return r.Read(b[:min(len(b), readBytes)])
@@ -88,7 +102,7 @@ func asking(ctx context.Context, r io.Reader) io.Reader {
 // Put uploads an object. If the content does not have the file's hash, nothing is stored, and the
 // error wraps ErrDamaged.
 func (f *Folder) Put(ctx context.Context, file File, content io.Reader) error {
-	checked := &checkedReader{from: asking(ctx, content), want: file, hash: sha256.New()}
+	checked := &checkedReader{from: f.inPieces(ctx, content), want: file, hash: sha256.New()}
 	err := f.put(ctx, file.Name, int64(file.Bytes), checked) //nolint:gosec // a file's size
 	if err != nil && ctx.Err() == nil && errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("upload %s: its source is a %w", file.Name, ErrDamaged)
@@ -185,7 +199,7 @@ func (r *objectReader) Close() error {
 func (f *Folder) copyTo(ctx context.Context, w io.Writer, file File) error {
 	r := f.readResuming(ctx, file)
 	defer r.Close()
-	_, err := io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: asking(ctx, r), want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, readBytes)))
+	_, err := io.CopyBuffer(struct{ io.Writer }{w}, &checkedReader{from: f.inPieces(ctx, r), want: file, hash: sha256.New()}, make([]byte, min(file.Bytes+1, readBytes)))
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%v/%s: %w", f, file.Name, err)
 	}

@@ -66,7 +66,7 @@ func (n *Node) openBackups(ctx context.Context) (err error) {
 	})
 	n.backups, err = backup.New(ctx, backup.Config{
 		Self: n.identity.Node, Mount: n.mount, Client: n.meta.client, Replicas: n.replicas, Peers: n.port, Leader: n.meta.Leader,
-		Yielding:   n.workers.Yielding,
+		Workers:    n.workers,
 		Leadership: leadership,
 		Every:      n.settings.Archive.Every, Keep: n.settings.Archive.Keep, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})

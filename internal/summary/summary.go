@@ -78,17 +78,24 @@ type Maker struct {
 // NaN, -0, or a value so large that the order of additions decides whether a sum overflows. Its
 // chunks have no summaries either then.
 func (m *Maker) Of(chunks []chunk.Chunk) (day *Day, each []Chunk, err error) {
+	return m.OfDecoded(chunks, nil)
+}
+
+// OfDecoded is Of for a caller that has decoded the values of all chunks. Without values, it is Of.
+func (m *Maker) OfDecoded(chunks []chunk.Chunk, decoded []float64) (day *Day, each []Chunk, err error) {
 	m.day, m.chunks = Day{}, m.chunks[:0]
 	for i := range chunks {
 		c := &chunks[i]
 		if c.Kind != chunk.Floats || uint64(m.day.Samples)+uint64(c.Rows) > math.MaxUint32 {
 			return nil, nil, nil
 		}
-		if m.values, err = m.decoder.AppendValues(m.values[:0], c); err != nil {
+		if len(decoded) > 0 {
+			m.values, decoded = append(m.values[:0], decoded[:c.Rows]...), decoded[c.Rows:]
+		} else if m.values, err = m.decoder.AppendValues(m.values[:0], c); err != nil {
 			return nil, nil, err
 		}
 		first, last := c.MinTime, c.MaxTime
-		markers := m.decoder.HadRare() && slices.ContainsFunc(m.values, value.IsStaleNaN)
+		markers := c.HasRare() && slices.ContainsFunc(m.values, value.IsStaleNaN)
 		if markers {
 			if first, last, err = m.dropMarkers(c); err != nil {
 				return nil, nil, err

@@ -86,12 +86,18 @@ func (w *CanonicalWriter) Series(tenant quorate.TenantID, canonical []byte, chun
 // SeriesWithValues is Series for a caller that has the values of the labels as strings, in their
 // order. The writer keeps these strings instead of copies.
 func (w *CanonicalWriter) SeriesWithValues(tenant quorate.TenantID, canonical []byte, values []string, chunks []chunk.Chunk, exemplars []Exemplar) error {
+	return w.DecodedSeries(tenant, canonical, values, chunks, nil, exemplars)
+}
+
+// DecodedSeries is SeriesWithValues for a caller that has decoded a series of floats. floats are the
+// values of all chunks, or empty.
+func (w *CanonicalWriter) DecodedSeries(tenant quorate.TenantID, canonical []byte, values []string, chunks []chunk.Chunk, floats []float64, exemplars []Exemplar) error {
 	if w.f.err != nil {
 		return w.f.err
 	}
 	err := w.check(tenant, canonical, chunks, exemplars)
 	if err == nil && w.summaries != nil {
-		err = w.summaries.add(w.summary.Series, chunks)
+		err = w.summaries.add(w.summary.Series, chunks, floats)
 	}
 	if err != nil {
 		return w.f.fail(fmt.Errorf("tenant %v, series %d: %w", tenant, w.summary.Series, err))

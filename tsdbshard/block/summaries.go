@@ -28,8 +28,8 @@ func newSummariesWriter(f *fileWriter, start int64) *summariesWriter {
 	return &summariesWriter{days: newBlobWriter(f, pageDaySummaries, summariesTarget), chunks: newBlobWriter(f, pageChunkSummaries, summariesTarget), start: start}
 }
 
-func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk) error {
-	day, each, err := w.maker.Of(chunks)
+func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded []float64) error {
+	day, each, err := w.maker.OfDecoded(chunks, decoded)
 	if day != nil {
 		w.row = w.encoder.AppendDay(w.row[:0], day, w.start)
 		w.days.add(number, w.row)
@@ -103,11 +103,11 @@ type summariesVerifier struct {
 	days, chunks uint64 // the rows that were found
 }
 
-func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk) error {
+func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded []float64) error {
 	if v.stored.f.dir.version < version2 {
 		return nil
 	}
-	day, each, err := v.maker.Of(chunks)
+	day, each, err := v.maker.OfDecoded(chunks, decoded)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -145,7 +145,7 @@ func (c *Canonical) VerifySummaries(ctx context.Context) error {
 	all := c.Series()
 	v.stored.open(c.file, all.samples)
 	for all.Next() {
-		if err := v.series(all.number-1, all.Chunks()); err != nil {
+		if err := v.series(all.number-1, all.Chunks(), nil); err != nil {
 			return err
 		}
 		if err := ctx.Err(); err != nil {

@@ -28,11 +28,27 @@ func Verify(ctx context.Context, f durable.File, size int64) (Summary, error) {
 // VerifyEach is Verify, and shows each series of a canonical block to a function, with the
 // samples that it has decoded. They are valid during the call.
 func VerifyEach(ctx context.Context, f durable.File, size int64, each func(*SeriesCursor, []chunk.Sample) error) (Summary, error) {
+	if each == nil {
+		return VerifyDecoded(f, size, ctx.Err, nil)
+	}
+	var all []chunk.Sample
+	return VerifyDecoded(f, size, ctx.Err, func(s *SeriesCursor, floats *chunk.FloatColumns, samples []chunk.Sample) error {
+		all = append(all[:0], samples...)
+		for i := range floats.Times {
+			all = append(all, floats.Sample(i))
+		}
+		return each(s, all)
+	})
+}
+
+// VerifyDecoded is VerifyEach for long work. It calls yield often, and stops at its error. A series
+// of floats is shown as columns, and any other as samples.
+func VerifyDecoded(f durable.File, size int64, yield func() error, each func(*SeriesCursor, *chunk.FloatColumns, []chunk.Sample) error) (Summary, error) {
 	dir, err := openDirectory(f, size)
 	if err != nil {
 		return Summary{}, fmt.Errorf("verify block: %w", err)
 	}
-	v := &verifier{stop: ctx.Err, each: each, f: newFile(f, dir, nil), found: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
+	v := &verifier{stop: yield, each: each, f: newFile(f, dir, nil), found: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
 	if v.found.Hash, err = v.bytes(size); err != nil {
 		return Summary{}, fmt.Errorf("verify block: %w", err)
 	}
@@ -55,15 +71,17 @@ func VerifyEach(ctx context.Context, f durable.File, size int64, each func(*Seri
 
 // verifier reads a block and counts its content.
 type verifier struct {
-	stop    func() error                              // returns an error to stop reading
-	each    func(*SeriesCursor, []chunk.Sample) error // may be nil
+	stop    func() error                                                   // returns an error to stop reading
+	each    func(*SeriesCursor, *chunk.FloatColumns, []chunk.Sample) error // may be nil
 	f       *file
 	entries [pageKinds][]pageEntry // of all pages, from the directory or its leaves
 	found   Summary
 	tenants map[quorate.TenantID]struct{}
 	times   []quorate.TimeRange // time range of the chunks in each samples page, end inclusive
 	decoder chunk.Decoder
-	samples []chunk.Sample // of the last chunk, or of the last row for each
+	// One of these has the last row, if there is each.
+	floats  chunk.FloatColumns
+	samples []chunk.Sample
 }
 
 // meet is called with each chunk and its samples page.
@@ -138,31 +156,37 @@ func (v *verifier) bytes(size int64) (hash [32]byte, err error) {
 	return hash, nil
 }
 
-// chunks checks the chunks of one row and counts them.
+// chunks checks the chunks of one row and counts them. The decoders check the timestamps of each.
 func (v *verifier) chunks(chunks []chunk.Chunk, within quorate.TimeRange) (err error) {
 	if err := checkChunks(chunks); err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	v.samples = v.samples[:0]
+	v.forgetSamples()
+	onlyFloats := !slices.ContainsFunc(chunks, func(c chunk.Chunk) bool { return c.Kind != chunk.Floats })
 	for i := range chunks {
-		c, from := &chunks[i], 0
-		if v.each != nil {
-			from = len(v.samples)
+		c := &chunks[i]
+		if onlyFloats {
+			err = v.floats.Decode(c)
+		} else {
+			v.samples, err = v.decoder.AppendTo(v.samples, c)
 		}
-		if v.samples, err = v.decoder.AppendTo(v.samples[:from], c); err != nil {
+		if err != nil {
 			return fmt.Errorf("%w: chunk %d: %w", ErrDamaged, i, err)
 		}
-		s := v.samples[from:]
-		ascending := len(s) == c.Rows && s[0].T == c.MinTime && s[len(s)-1].T == c.MaxTime
-		for k := 1; ascending && k < len(s); k++ {
-			ascending = s[k-1].T < s[k].T
+		if within != quorate.Forever && (!within.Contains(c.MinTime) || !within.Contains(c.MaxTime)) {
+			return fmt.Errorf("%w: chunk %d: timestamps from %d to %d are outside %v", ErrDamaged, i, c.MinTime, c.MaxTime, within)
 		}
-		if !ascending || within != quorate.Forever && (!within.Contains(c.MinTime) || !within.Contains(c.MaxTime)) {
-			return fmt.Errorf("%w: chunk %d: want %d ascending timestamps from %d to %d, within %v", ErrDamaged, i, c.Rows, c.MinTime, c.MaxTime, within)
+		if v.each == nil {
+			v.forgetSamples()
 		}
 	}
 	v.found.addChunks(chunks)
 	return nil
+}
+
+func (v *verifier) forgetSamples() {
+	v.floats.Reset()
+	v.samples = v.samples[:0]
 }
 
 // exemplars checks all exemplars. Their series must be below end.

@@ -77,13 +77,13 @@ func (q *sealedQueue) upload(ctx context.Context, id setID) error {
 	}
 	defer content.Close()
 	object := archive.SealedFile(set)
-	ctx = q.u.cfg.Yielding(ctx)
-	if err := q.folder.Put(ctx, object, content); errors.Is(err, fs.ErrNotExist) {
+	folder := q.folder.Yielding(q.u.cfg.Workers.Job().Yield)
+	if err := folder.Put(ctx, object, content); errors.Is(err, fs.ErrNotExist) {
 		return errors.New(err.Error()) // not wrapped, since the store has lost a folder, and this node has its file
 	} else if err != nil {
 		return err
 	}
-	if err := q.folder.Check(ctx, object); err != nil {
+	if err := folder.Check(ctx, object); err != nil {
 		return fmt.Errorf("read it back: %s", err.Error()) // not wrapped, since this node's file is not the one that is lost
 	}
 	return nil

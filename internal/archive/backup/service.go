@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -52,8 +53,8 @@ type Config struct {
 	Client   *metasvc.Client
 	Replicas Replicas
 	Peers    Peers
-	// Yielding returns the context of one upload of blocks, which yields to requests.
-	Yielding func(context.Context) context.Context
+	// Workers are the processors that uploads of blocks share with queries.
+	Workers *workers.Pool
 	// Leader returns the node that leads the metadata, or zero if none is known.
 	Leader func() quorate.NodeID
 	// Leadership returns the term of the metadata group, if this node leads it.

@@ -237,7 +237,7 @@ func (o *openSet) uploadBlocks(ctx context.Context) error {
 		}
 		for i, f := range files {
 			f.Name = archive.SetObject(o.id, f.Name)
-			if err := o.folder.Put(o.u.cfg.Yielding(ctx), f, contents[i]); err != nil {
+			if err := o.folder.Yielding(o.u.cfg.Workers.Job().Yield).Put(ctx, f, contents[i]); err != nil {
 				return err
 			}
 			o.u.mu.Lock()

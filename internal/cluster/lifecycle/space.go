@@ -110,6 +110,11 @@ func (s *space) admits(bytes int64) error {
 		bytes, s.dir, free, s.limits.Reserve)
 }
 
+// spares reports whether the space would still be ample with so many bytes less.
+func (s *space) spares(bytes int64) bool {
+	return s.limits.level(s.free.Load()-bytes, metasvc.SpaceAmple) == metasvc.SpaceAmple
+}
+
 // refusal returns why this node takes no writes.
 func (s *space) refusal() error {
 	return &quorate.Error{

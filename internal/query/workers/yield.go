@@ -16,44 +16,36 @@ const (
 	patience = 3 * turn
 )
 
-// Yielding returns a context for one goroutine's long work in the background, such as a
-// flush or a seal. Its Err waits for a worker whenever the last turn is over. So the work
-// leaves most of a busy worker to queries, and the spare one to writes. It must call Err
-// often, and without a lock. It may wait for a disk: a turn ends by itself.
-//
-// A nil pool returns ctx.
-func (p *Pool) Yielding(ctx context.Context) context.Context {
-	if p == nil {
-		return ctx
+// Job is one goroutine's long work in the background, such as a flush or a seal.
+type Job struct {
+	pool    *Pool
+	hasTurn atomic.Bool
+}
+
+// Job begins a job, which needs no end. The job of a nil pool never waits.
+func (p *Pool) Job() *Job { return &Job{pool: p} }
+
+// Yield waits for a worker if the job's last turn is over, and returns the error of the context.
+// So the job leaves most of a busy worker to queries, and the spare one to writes. It must call
+// Yield often, and without a lock. It may wait for a disk: a turn ends by itself.
+func (j *Job) Yield(ctx context.Context) error {
+	if j.pool != nil && !j.hasTurn.Load() {
+		j.awaitTurn(ctx)
 	}
-	return &yielding{Context: ctx, pool: p}
+	return ctx.Err()
 }
 
-type yielding struct {
-	context.Context //nolint:containedctx // it is one
-	pool            *Pool
-	hasTurn         atomic.Bool
-}
-
-// Err returns the error of the context, when it is the caller's turn.
-func (y *yielding) Err() error {
-	if !y.hasTurn.Load() {
-		y.awaitTurn()
-	}
-	return y.Context.Err()
-}
-
-func (y *yielding) awaitTurn() {
-	ctx, cancel := context.WithTimeout(y.Context, patience)
+func (j *Job) awaitTurn(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	// A block of a query is far shorter than a turn. Taken in turns, the query would hardly advance.
-	if p := y.pool; p.evaluating.Load() > 0 && len(p.always) == cap(p.always) {
+	if p := j.pool; p.evaluating.Load() > 0 && len(p.always) == cap(p.always) {
 		_ = waiting.For(ctx, patience-turn) // take returns its error
 	}
-	from, err := y.pool.take(ctx, true)
-	y.hasTurn.Store(true)
+	from, err := j.pool.take(ctx, true)
+	j.hasTurn.Store(true)
 	time.AfterFunc(turn, func() {
-		y.hasTurn.Store(false)
+		j.hasTurn.Store(false)
 		if err == nil {
 			<-from
 		}

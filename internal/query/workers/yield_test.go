@@ -19,10 +19,10 @@ func inBackground(t *testing.T, p *Pool, jobs int, beforeEachStep func()) time.D
 	var all sync.WaitGroup
 	for range jobs {
 		all.Go(func() {
-			ctx := p.Yielding(t.Context())
+			job := p.Job()
 			for range time.Second / step {
 				beforeEachStep()
-				if err := ctx.Err(); err != nil {
+				if err := job.Yield(t.Context()); err != nil {
 					t.Error(err)
 				}
 				<-time.NewTimer(step).C
@@ -69,12 +69,12 @@ func TestBackgroundWorkThatWaitsForADiskKeepsNoWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, began := New(1), time.Now()
 		ctx, cancel := context.WithCancel(t.Context())
-		yielding := p.Yielding(ctx)
-		require.NoError(t, yielding.Err())
+		job := p.Job()
+		require.NoError(t, job.Yield(ctx))
 		_, err := p.take(t.Context(), false)
 		require.NoError(t, err)
 		require.Equal(t, turn, time.Since(began))
 		cancel()
-		require.ErrorIs(t, yielding.Err(), context.Canceled)
+		require.ErrorIs(t, job.Yield(ctx), context.Canceled)
 	})
 }
