@@ -32,8 +32,12 @@ type Config struct {
 	// Workers are the processors that flushes, seals and comparisons share with queries. Nil
 	// means that they yield to nobody.
 	Workers *workers.Pool
+	// FlushMerges, unless 0, keeps flushes short: each writes at most four times its own samples, and
+	// so many more. The shard's owner must then call Shard.Merge now and then.
+	FlushMerges uint64
 	// HasRoom reports whether the disk can spare so many bytes. Without room, a seal or a checksum
-	// writes no temporary files, and reads pages many times instead. Nil means that it always has.
+	// writes no temporary files, and reads pages many times instead. Shard.Merge does nothing.
+	// Nil means that it always has.
 	HasRoom func(bytes int64) bool
 	// Set is the ReplicaSet. Files of other sets are refused.
 	Set quorate.ReplicaSetID
@@ -72,3 +76,5 @@ func (c *Config) remote(f FileInfo) durable.RemoteFile {
 	}
 	return c.Remote(f)
 }
+
+func (c *Config) hasRoom(bytes int64) bool { return c.HasRoom == nil || c.HasRoom(bytes) }

@@ -349,7 +349,7 @@ func TestFilesStayFew(t *testing.T) {
 			given, written, most := uint64(0), uint64(0), 0
 			for i := range flushes {
 				src := &deltaSource{frozen: []frozenCache{{samples: size(i)}}}
-				taken := filesToMerge(files, src)
+				taken := filesToMerge(files, src, 0)
 				sum := size(i)
 				for _, f := range taken {
 					sum += f.entry.samples

@@ -52,6 +52,9 @@ const unsealedFileName = "unsealed.qblock"
 // unnamedFileName is the name of a delta block until its hash is known.
 const unnamedFileName = "unnamed.qblock"
 
+// mergingFileName is the same for the block of a long merge. Open removes it by its suffix.
+const mergingFileName = "merging.tmp"
+
 // reorderedPrefix begins the name of a temporary file of reorderedRows. Several walks may run at once.
 func reorderedPrefix() string { return "reordered-" + rand.Text() }
 

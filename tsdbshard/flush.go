@@ -34,9 +34,9 @@ type frozenState struct {
 	request uint64
 
 	// The results of Persist.
-	index  uint64
-	merged int        // number of files at the end of the list that the new one replaces
-	file   *blockFile // nil if there was nothing to write
+	index uint64
+	files []*blockFile // those of the manifest
+	file  *blockFile   // nil if there was nothing to write
 }
 
 var _ quorate.Frozen = (*frozenState)(nil)
@@ -112,15 +112,19 @@ func (f *frozenState) begin(index uint64) error {
 	if fresh && index <= f.src.lo {
 		return fmt.Errorf("%w: the last manifest has index %d", errWrongIndex, f.src.lo)
 	}
-	local := afterRemote(files)
-	if f.compact = f.compact && len(local) == len(files); f.compact {
+	if m := f.shard.merge; m != nil && files[m.to-1].entry.hi == index {
+		f.compact = false // both blocks could get the same name; the request stands
+	}
+	if f.compact = f.compact && len(afterRemote(files)) == len(files); f.compact {
 		f.src.files = filesToCompact(files, &f.src)
 	} else {
-		f.src.files = filesToMerge(local, &f.src)
+		var later []*blockFile
+		files, later = f.shard.merge.applyTo(files)
+		f.src.files = filesToMerge(afterRemote(later), &f.src, f.shard.cfg.FlushMerges)
 	}
-	f.merged = len(f.src.files)
-	if f.merged > 0 {
-		f.src.lo, f.src.firstRef = f.src.files[0].entry.lo, definedBefore(files[:len(files)-f.merged])
+	f.files = slices.Clip(files[:len(files)-len(f.src.files)])
+	if len(f.src.files) > 0 {
+		f.src.lo, f.src.firstRef = f.src.files[0].entry.lo, definedBefore(f.files)
 		retainAll(f.src.files)
 	}
 	return nil
@@ -160,57 +164,60 @@ func (f *frozenState) persist(ctx context.Context, index uint64) ([]byte, error)
 	}()
 	f.drop() // the file of an earlier Persist
 	f.index = index
-	files := f.st.files
 	if !f.src.empty() {
 		f.src.hi = index
-		if err := f.write(ctx); err != nil {
+		var err error
+		if f.file, err = f.shard.writeBlock(ctx, &f.src, unnamedFileName, f.compact); err != nil {
 			return nil, err
 		}
-		files = append(slices.Clip(files[:len(files)-f.merged]), f.file)
+		f.files = append(f.files, f.file)
 	}
 	m := f.base
 	slices.SortFunc(m.tenants, func(a, b tenantRange) int { return cmp.Compare(a.tenant, b.tenant) })
-	m.tombstones = f.src.tombstones.needed(files, nil)
-	for _, b := range files {
+	m.tombstones = f.src.tombstones.needed(f.files, nil)
+	for _, b := range f.files {
 		m.files = append(m.files, b.entry)
 	}
 	return m.encode(f.shard.cfg.format()), nil
 }
 
-// write writes the block and opens it.
-func (f *frozenState) write(ctx context.Context) error {
-	s := f.shard
+// writeBlock writes a block under a passing name, names it and opens it.
+func (s *Shard) writeBlock(ctx context.Context, src *deltaSource, passing string, compact bool) (*blockFile, error) {
 	started := time.Now()
-	unnamed := filepath.Join(s.cfg.Dir, unnamedFileName) // the final name contains the hash
+	unnamed := filepath.Join(s.cfg.Dir, passing) // the final name contains the hash
 	var summary block.Summary
 	err := s.cfg.Disk.Write(unnamed, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
 		var err error
-		if summary, err = writeDelta(ctx, s.cfg.Workers.Job(), &f.src, buffered); err != nil {
+		if summary, err = writeDelta(ctx, s.cfg.Workers.Job(), src, buffered); err != nil {
 			return err
 		}
 		if err := buffered.Flush(); err != nil {
 			return err
 		}
-		return f.checkVoid()
+		return src.check()
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	entry := entryOf(f.src.lo, f.src.hi, summary, summary.Hash)
+	entry := entryOf(src.lo, src.hi, summary, summary.Hash)
+	s.names.Lock()
+	s.keepNames(map[string]bool{entry.name(): true}) // a Restore may have retired an earlier merge of the same blocks
+	s.names.Unlock()
 	if err := s.cfg.Disk.Rename(unnamed, filepath.Join(s.cfg.Dir, entry.name())); err != nil {
-		return err
+		return nil, err
 	}
-	if f.file, err = s.openBlockFile(&entry, f.src.firstRef); err != nil {
-		return err
+	file, err := s.openBlockFile(&entry, src.firstRef)
+	if err != nil {
+		return nil, err
 	}
 	took := time.Since(started)
 	s.metrics.flushSeconds.Observe(took.Seconds())
 	s.metrics.flushBytes.Add(float64(entry.bytes))
-	s.metrics.mergedFiles.Add(float64(f.merged))
+	s.metrics.mergedFiles.Add(float64(len(src.files)))
 	s.log.Info("block written", "set", s.cfg.Set, "file", entry.name(), "bytes", entry.bytes, "samples", entry.samples,
-		"series", entry.rows, "merged_files", f.merged, "compacted", f.compact, "took", took)
-	return nil
+		"series", entry.rows, "merged_files", len(src.files), "compacted", compact, "took", took)
+	return file, nil
 }
 
 // Published switches readers to the new file. Later views read it instead of the frozen
@@ -227,19 +234,12 @@ func (f *frozenState) Published() {
 	}
 	st := f.st
 	st.manifestIndex = f.index
-	var old []*blockFile
+	old := s.replaceFilesLocked(f.files, f.compact)
 	if f.file != nil {
-		kept := len(st.files) - f.merged
-		old = st.files[kept:]
-		before := st.fileBytes()
-		st.files = append(slices.Clip(st.files[:kept]), f.file)
 		// Only deletes have appended to it: a Freeze would have made f void. A part of the same
 		// array, even an empty one, would keep the flushed memcaches in memory.
 		st.frozen = append([]frozenCache(nil), st.frozen[len(f.src.frozen):]...)
 		st.filesNext = f.src.next
-		s.metrics.files.Add(float64(1 - f.merged))
-		s.retired = append(slices.DeleteFunc(s.retired, (*blockFile).gone), old...)
-		s.metrics.fileBytes.Add(float64(st.fileBytes() - before))
 		f.file = nil // now owned by the state
 	}
 	st.tombstones = st.tombstones.needed(st.files, st.frozen)
@@ -254,6 +254,26 @@ func (f *frozenState) Published() {
 		b.retire()
 		b.release()
 	}
+}
+
+// replaceFilesLocked gives the state the files of a published manifest, and plans the next long merge.
+// It returns the files that no manifest needs any more.
+func (s *Shard) replaceFilesLocked(files []*blockFile, compacted bool) (old []*blockFile) {
+	st := s.st
+	old = slices.Clone(st.files)
+	if m := s.merge; m != nil && (compacted || slices.Contains(files, m.result)) {
+		if s.merge = nil; m.result != nil {
+			old = append(old, m.result)
+		}
+	}
+	old = slices.DeleteFunc(old, func(b *blockFile) bool { return slices.Contains(files, b) })
+	s.metrics.files.Add(float64(len(files) - len(st.files)))
+	s.metrics.fileBytes.Add(float64(bytesOf(files) - st.fileBytes()))
+	st.files, s.retired = files, append(slices.DeleteFunc(s.retired, (*blockFile).gone), old...)
+	if s.merge == nil && s.cfg.FlushMerges > 0 {
+		s.merge = planMerge(files)
+	}
+	return old
 }
 
 // Discard changes nothing: the next Persist writes the frozen samples. A file that this

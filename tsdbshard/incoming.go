@@ -250,13 +250,7 @@ func (s *Shard) adopt(m *manifest, sweep bool) error {
 	for i := range m.files {
 		named[m.files[i].name()] = true
 	}
-	s.mu.Lock()
-	for _, f := range s.retired {
-		if named[f.entry.name()] {
-			f.unretire()
-		}
-	}
-	s.mu.Unlock()
+	s.keepNames(named)
 	disk := s.cfg.Disk
 	if _, err := disk.Stat(s.cfg.incoming("")); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
@@ -285,6 +279,17 @@ func (s *Shard) adopt(m *manifest, sweep bool) error {
 		}
 	}
 	return nil
+}
+
+// keepNames keeps the last views of retired files from removing these names. The caller holds s.names.
+func (s *Shard) keepNames(named map[string]bool) {
+	s.mu.Lock()
+	for _, f := range s.retired {
+		if named[f.entry.name()] {
+			f.unretire()
+		}
+	}
+	s.mu.Unlock()
 }
 
 // adoptOne moves a received file into place, unless a file with that name, and

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
@@ -23,6 +24,9 @@ const (
 	// that contains a sample grows by at least half with each rewrite, so a sample is
 	// rewritten O(log n) times.
 	mergeFactor = 2
+	// flushFactor is how many times its own weight a flush may write before Config.FlushMerges counts.
+	flushFactor = 4
+	anyWeight   = math.MaxUint64
 	// definitionWeight is the weight of a series' definition in a file, in samples.
 	definitionWeight = 32
 	// maxTombstones and maxTombstoneBytes limit the tombstones. Beyond them, the next
@@ -37,8 +41,9 @@ func (l tombstoneList) tooMany() bool { return len(l) > maxTombstones || l.bytes
 // memory has another size than in a file.
 func (e *fileEntry) weight() uint64 { return e.samples + definitionWeight*uint64(e.series) }
 
-// filesToMerge returns the files at the end of the list that the next block replaces.
-func filesToMerge(files []*blockFile, src *deltaSource) []*blockFile {
+// filesToMerge returns the files at the end of the list that the next block replaces. extra is
+// Config.FlushMerges.
+func filesToMerge(files []*blockFile, src *deltaSource, extra uint64) []*blockFile {
 	if src.empty() {
 		return nil
 	}
@@ -46,12 +51,23 @@ func filesToMerge(files []*blockFile, src *deltaSource) []*blockFile {
 	for _, m := range src.frozen {
 		weight += m.samples
 	}
-	from := len(files)
-	for from > 0 && files[from-1].entry.weight() <= mergeFactor*weight {
-		from--
-		weight += files[from].entry.weight()
+	if extra == 0 {
+		return smallerFiles(files, weight, anyWeight)
 	}
-	return files[from:]
+	return smallerFiles(files, weight, flushFactor*weight+extra)
+}
+
+// smallerFiles returns the files at the end of the list that are merged with data of a weight, as
+// long as the result weighs no more than most.
+func smallerFiles(files []*blockFile, weight, most uint64) []*blockFile {
+	for i, f := range slices.Backward(files) {
+		w := f.entry.weight()
+		if w > mergeFactor*weight || weight+w > most {
+			return files[i+1:]
+		}
+		weight += w
+	}
+	return files
 }
 
 // filesToCompact returns all files if a rewrite leaves fewer of them or removes deleted

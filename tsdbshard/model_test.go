@@ -196,6 +196,24 @@ func (m *machine) Seal(t *rapid.T) {
 
 func (m *machine) Compact(*rapid.T) { m.rig.shard.RequestCompaction() }
 
+// PlanMerge plans a long merge of any neighbours. Flushes would need longer histories for that.
+func (m *machine) PlanMerge(t *rapid.T) {
+	s := m.rig.shard
+	for range 2 {
+		m.Write(t)
+		m.rig.flushAlone()
+	}
+	if m.frozen, m.payload = nil, nil; s.merge == nil && len(s.st.files) > 1 {
+		to := rapid.IntRange(2, len(s.st.files)).Draw(t, "to")
+		s.merge = &longMerge{from: rapid.IntRange(0, to-2).Draw(t, "from"), to: to}
+	}
+}
+
+func (m *machine) Merge(t *rapid.T) {
+	_, err := m.rig.shard.Merge(t.Context())
+	require.NoError(t, err)
+}
+
 func (m *machine) Freeze(*rapid.T) { m.frozen, m.payload, m.at = m.rig.freeze(), nil, m.rig.index }
 
 func (m *machine) Persist(t *rapid.T) {

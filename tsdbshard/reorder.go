@@ -63,10 +63,7 @@ type runRecord struct{ place, from, to int }
 
 // sort prepares the reading of all refs in an order. close must follow, also after an error.
 func (r *reorderedRows) sort(order []uint32, yield func() error) error {
-	v, cfg, total := r.view, &r.view.shard.cfg, int64(0)
-	for _, f := range v.files {
-		total += int64(f.entry.bytes)
-	}
+	v, cfg, total := r.view, &r.view.shard.cfg, bytesOf(r.view.files)
 	runBytes := cmp.Or(cfg.runBytes, max(leastRunBytes, int(math.Sqrt(float64(total)*runBufferBytes))))
 	if total <= int64(runBytes) {
 		return nil
@@ -82,7 +79,7 @@ func (r *reorderedRows) sort(order []uint32, yield func() error) error {
 	r.files, r.perFile = make([]spillFile, spillFiles), len(order)/spillFiles+1
 	w := runWriter{rows: rows, run: make([]byte, 0, runBytes+runBytes/8), out: bufio.NewWriterSize(nil, writeBufferBytes), yield: yield}
 	// The canonical block must still fit, and is about as large as the blocks.
-	for ref := uint32(0); ref < v.next && (cfg.HasRoom == nil || cfg.HasRoom(total+int64(runBytes))); {
+	for ref := uint32(0); ref < v.next && cfg.hasRoom(total+int64(runBytes)); {
 		for w.run, w.records = w.run[:0], w.records[:0]; ref < v.next && len(w.run) < runBytes; ref++ {
 			if err := w.add(v, r.g, ref, int(places[ref])); err != nil {
 				return err

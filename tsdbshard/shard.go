@@ -41,6 +41,8 @@ type Shard struct {
 	// persisting is held while a Persist runs. Restore and Close wait on it for a
 	// Persist that they made void.
 	persisting sync.Mutex
+	// merging is the same for Merge.
+	merging sync.Mutex
 
 	// names is held while an incoming file is moved into place or a file is removed.
 	// Lock it before mu.
@@ -60,6 +62,8 @@ type Shard struct {
 	// compactRequested counts the compaction requests; compacted is the last completed
 	// one.
 	compactRequested, compacted uint64
+	// merge is the long merge of st that is planned or written; nil if there is none.
+	merge *longMerge
 	// retired are files that no manifest lists any more but that views may still read.
 	retired []*blockFile
 	// marks wait for compare entries.
@@ -120,6 +124,7 @@ func (s *Shard) load(ctx context.Context, payload []byte, index uint64, first bo
 	// are removed only here.
 	s.persisting.Lock()
 	defer s.persisting.Unlock()
+	s.stopMerge()
 	if m, err := decodeManifest(payload); err == nil { // loadState reports the error otherwise
 		if err := s.adopt(m, first); err != nil {
 			return fmt.Errorf("load shard of set %v: %w", s.cfg.Set, err)
@@ -314,5 +319,6 @@ func (s *Shard) Close() error {
 	releaseAll(files)
 	s.persisting.Lock()
 	defer s.persisting.Unlock()
+	s.stopMerge()
 	return nil
 }

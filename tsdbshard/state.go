@@ -174,8 +174,10 @@ func (st *state) memcacheBytes() int64 {
 	return n
 }
 
-func (st *state) fileBytes() (n int64) {
-	for _, f := range st.files {
+func (st *state) fileBytes() int64 { return bytesOf(st.files) }
+
+func bytesOf(files []*blockFile) (n int64) {
+	for _, f := range files {
 		n += int64(f.entry.bytes)
 	}
 	return n

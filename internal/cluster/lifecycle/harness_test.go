@@ -68,6 +68,7 @@ func (l *directLeader) ConfirmRead(context.Context) error { return nil }
 // rig is a node's replicas over the real rooms, and metadata that survive its
 // restarts and do only what a test has them do.
 type rig struct {
+	flush  FlushLimits
 	dir    string
 	node   quorate.NodeID
 	leader *directLeader
@@ -193,7 +194,7 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 		peers = r.port
 	}
 	r.manager, err = New(Config{
-		Peers: peers, DataDir: r.dir, Node: r.node, Host: r.host, Client: r.client, Replicas: r.open,
+		Peers: peers, DataDir: r.dir, Node: r.node, Host: r.host, Client: r.client, Replicas: r.open, Flush: r.flush,
 		Trash: TrashLimits{Keep: time.Hour}, Space: r.limits, Free: r.free, Scrub: r.scrub, CompareEvery: r.compareEvery, Now: r.now.now, Logger: logger, Registerer: r.metrics, moment: at,
 	})
 	if err != nil {

@@ -127,6 +127,7 @@ func (m *Manager) Run(ctx context.Context) {
 	var parts sync.WaitGroup
 	parts.Go(func() { m.followMap(ctx) })
 	parts.Go(func() { m.flusher.run(ctx) })
+	parts.Go(func() { m.mergeNowAndThen(ctx) })
 	parts.Go(func() { m.trash.run(ctx) })
 	parts.Go(func() { m.restNowAndThen(ctx) })
 	parts.Go(func() { m.watchSpace(ctx) })

@@ -86,7 +86,7 @@ func isPermanent(err error) bool {
 func (m *Manager) shardConfig(r *replica) tsdbshard.Config {
 	return tsdbshard.Config{
 		Dir: setDir(m.cfg.DataDir, r.set, r.id), Disk: m.cfg.Disk, Set: r.set, Logger: m.logger, Metrics: m.shards, Cache: m.pages, Files: m.files, LargeSorts: m.largeSorts,
-		Workers: m.cfg.Processors, HasRoom: m.space.spares,
+		Workers: m.cfg.Processors, HasRoom: m.space.spares, FlushMerges: m.cfg.Flush.flushMerges(),
 		Format:  func() quorate.Format { return m.cfg.Client.Map().Format() },
 		Remote:  func(f tsdbshard.FileInfo) durable.RemoteFile { return m.remoteFile(r.set, f) },
 		Damaged: func(err error) { m.noteDamage(r, err) },
