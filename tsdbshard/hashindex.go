@@ -19,6 +19,8 @@ type hashIndex struct {
 	directory []*hashSegment // by the upper depth bits of the hash
 	depth     uint
 	slots     int // of all segments
+	// loaded keeps the compiler from dropping the loads of prefetch.
+	loaded uint64
 }
 
 // hashSegment holds the hashes that share its upper depth bits. They are in ascending
@@ -75,6 +77,32 @@ func (p *hashProbe) next() (uint32, bool) {
 		}
 	}
 	return 0, false
+}
+
+// reserve gives an empty index the segments that n numbers need.
+func (h *hashIndex) reserve(n uint32) {
+	if len(h.directory) > 0 || n < maxSegment {
+		return
+	}
+	for n>>h.depth > maxSegment && h.depth < maxDepth {
+		h.depth++
+	}
+	each := int(n>>h.depth) * 3 / 2
+	h.directory, h.slots = make([]*hashSegment, 1<<h.depth), each<<h.depth
+	for i := range h.directory {
+		h.directory[i] = &hashSegment{slots: make([]uint64, each), depth: h.depth}
+	}
+}
+
+// prefetch loads the first slots of hashes, so that the processor waits for all of them at once.
+func (h *hashIndex) prefetch(hashes []uint32) {
+	if len(h.directory) == 0 {
+		return
+	}
+	for _, hash := range hashes {
+		s := h.directory[hash>>(32-h.depth)]
+		h.loaded += s.slots[s.home(hash)]
+	}
 }
 
 // insert adds a number, below 1<<32 - 1, under a hash.

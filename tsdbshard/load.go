@@ -2,6 +2,7 @@ package tsdbshard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -42,6 +43,7 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 			return nil, err
 		}
 		st.files = append(st.files, f)
+		st.table.index.reserve(min(m.next, 4*e.series)) // only the file's own number is confirmed yet
 		// A delete before the end of this file clears the newest samples that older
 		// files recorded. Those in this file were written after the delete was applied.
 		for _, t := range m.tombstones.after(before).until(e.hi) {
@@ -73,25 +75,10 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 // loadFile adds the definitions, newest samples and metadata of a file to the state.
 func (st *state) loadFile(f *blockFile) error {
 	t := st.table
-	err := f.delta.Definitions(func(ref uint32, id quorate.TenantID, canonical []byte) error {
-		if err := wire.CheckLabels(canonical); err != nil {
-			return fmt.Errorf("%w: series %d: %w", ErrDamaged, ref, err)
-		}
-		tn := t.tenant(id)
-		got, isNew, err := t.define(tn, canonical)
-		if err != nil {
-			return err
-		}
-		if !isNew || got != ref {
-			return fmt.Errorf("%w: series %d of tenant %v is defined as %d", ErrDamaged, got, id, ref)
-		}
-		tn.info.series++
-		return nil
-	})
-	if err != nil {
+	if err := t.load(f.delta); err != nil {
 		return err
 	}
-	err = f.delta.Newest(func(ref uint32, n block.Newest) error {
+	err := f.delta.Newest(func(ref uint32, n block.Newest) error {
 		if ref >= t.next {
 			return fmt.Errorf("%w: series %d is not defined", ErrDamaged, ref)
 		}
@@ -105,6 +92,50 @@ func (st *state) loadFile(f *blockFile) error {
 		st.setMetadata(t.tenant(id), m)
 		return nil
 	})
+}
+
+// load adds the series that a block defines. It looks for duplicates in batches: one at a time, the
+// wait for the index's memory took a sixth of a start.
+func (t *table) load(d *block.Delta) error {
+	var tn *tenant
+	hashes := make([]uint32, 0, 64)
+	err := d.ScanDefinitions(func(ref uint32, id quorate.TenantID, canonical []byte) error {
+		if err := wire.CheckLabels(canonical); err != nil {
+			return fmt.Errorf("%w: series %d: %w", ErrDamaged, ref, err)
+		}
+		if ref != t.next {
+			return fmt.Errorf("%w: series %d of tenant %v is defined as %d", ErrDamaged, t.next, id, ref)
+		}
+		if tn == nil || tn.id != id {
+			tn = t.tenant(id)
+		}
+		_, err := t.add(tn, canonical)
+		if err != nil {
+			return err
+		}
+		tn.info.series++
+		if hashes = append(hashes, t.hash(tn.index, canonical)); len(hashes) == cap(hashes) {
+			hashes, err = hashes[:0], t.indexLast(hashes)
+		}
+		return err
+	})
+	return errors.Join(err, t.indexLast(hashes))
+}
+
+// indexLast adds the hashes of the last series to the index, and checks that these are new.
+func (t *table) indexLast(hashes []uint32) error {
+	t.index.prefetch(hashes)
+	for i, hash := range hashes {
+		ref, probe := t.next-uint32(len(hashes)-i), t.index.probe(hash)
+		if _, taken := probe.next(); taken {
+			c := t.catalog()
+			if first, found := t.find(hash, t.tenantOf(ref), c.appendCanonical(nil, ref)); found {
+				return fmt.Errorf("%w: series %d is defined again as %d", ErrDamaged, first, ref)
+			}
+		}
+		t.index.insert(hash, ref)
+	}
+	return nil
 }
 
 // below returns the refs of the set that are below next.

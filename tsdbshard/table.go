@@ -221,26 +221,35 @@ func (t *table) define(tn *tenant, canonical []byte) (ref uint32, isNew bool, er
 	if ref, ok := t.find(hash, tn.index, canonical); ok {
 		return ref, false, nil
 	}
+	if ref, err = t.add(tn, canonical); err != nil {
+		return 0, false, err
+	}
+	t.index.insert(hash, ref)
+	return ref, true, nil
+}
+
+// add adds a new series to all but the index of hashes.
+func (t *table) add(tn *tenant, canonical []byte) (ref uint32, err error) {
 	ref = t.next
 	// Leaders reject new series long before this; see Capacity.
 	if ref > uint32(wire.MaxSeriesRef) || t.slab.full() || len(t.tenants) > maxTenants {
-		return 0, false, fmt.Errorf("define series %d: %w", ref, errTableFull)
+		return 0, fmt.Errorf("define series %d: %w", ref, errTableFull)
 	}
 	t.ids = t.labels.intern(t.ids[:0], t.seed, tn, canonical, ref)
-	t.record = binary.AppendUvarint(t.record[:0], uint64(tn.index))
-	t.record = binary.AppendUvarint(t.record, uint64(len(t.ids)))
+	record := binary.AppendUvarint(t.record[:0], uint64(tn.index))
+	record = binary.AppendUvarint(record, uint64(len(t.ids)))
 	for _, id := range t.ids {
-		t.record = binary.AppendUvarint(t.record, uint64(id))
+		record = binary.AppendUvarint(record, uint64(id))
 	}
+	t.record = record
 	at, _ := t.slab.add(t.record)
 	if int(ref>>pageBits) == len(t.rows) {
 		t.rows = append(t.rows, new([pageRows]tableRow))
 	}
 	check := wire.RefCheckOf(wire.SeriesRef(ref), wire.ShardHash(tn.id, canonical))
 	*t.row(ref) = tableRow{check: check, labels: at, flags: tn.index << rowTenantShift}
-	t.index.insert(hash, ref)
 	tn.series.append(&t.slab, ref)
 	t.postings += int64(len(t.ids))
 	t.next++
-	return ref, true, nil
+	return ref, nil
 }

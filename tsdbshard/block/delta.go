@@ -37,8 +37,21 @@ func OpenDelta(f durable.File, want DeltaHeader, options ...Option) (*Delta, err
 // Definitions calls visit with the series that the block defines, in order of ref. The
 // labels alias a page. It stops at an error of visit and returns it.
 func (d *Delta) Definitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error) error {
+	return d.definitions(nil, visit)
+}
+
+// ScanDefinitions is Definitions for labels that are needed only during the call. It leaves no garbage,
+// which would be twice the size of the series' index.
+func (d *Delta) ScanDefinitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error) error {
+	if d.count(pageDefinitions) <= 1 {
+		return d.Definitions(visit)
+	}
+	return d.definitions(make([]byte, 2*definitionsTarget), visit)
+}
+
+func (d *Delta) definitions(room []byte, visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error) error {
 	ref := uint64(d.dir.header.delta.FirstRef)
-	err := d.eachRow(pageDefinitions, func(c *cursor.Cursor, first bool, number uint32) error {
+	err := d.eachRowIn(room, pageDefinitions, func(c *cursor.Cursor, first bool, number uint32) error {
 		if first && uint64(number) != ref {
 			return fmt.Errorf("%w: first ref %d, want %d", ErrDamaged, number, ref)
 		}

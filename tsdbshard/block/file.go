@@ -93,7 +93,7 @@ func openDirectory(f io.ReaderAt, size int64) (*directory, error) {
 			return nil, fmt.Errorf("directory at offset %d: %w", foot.directoryOffset, err)
 		}
 	}
-	body, err := pageBody(page, pageDirectory)
+	body, err := pageBody(nil, page, pageDirectory)
 	if err != nil {
 		return nil, fmt.Errorf("directory at offset %d: %w", foot.directoryOffset, err)
 	}
@@ -129,14 +129,14 @@ func (f *file) read(kind pageKind, i int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.readInto(make([]byte, e.length), e, i)
+	return f.readInto(nil, make([]byte, e.length), e, i)
 }
 
-// readInto is read into a slice that has the page's length.
-func (f *file) readInto(page []byte, e *pageEntry, i int) ([]byte, error) {
-	body, err := f.readOnce(page, e)
+// readInto is read into a slice that has the page's length. room is that of pageBody.
+func (f *file) readInto(room, page []byte, e *pageEntry, i int) ([]byte, error) {
+	body, err := f.readOnce(room, page, e)
 	if forgot(f.f, err) {
-		body, err = f.readOnce(page, e)
+		body, err = f.readOnce(room, page, e)
 	}
 	if err != nil {
 		return nil, f.atEntry(e, i, err)
@@ -144,11 +144,11 @@ func (f *file) readInto(page []byte, e *pageEntry, i int) ([]byte, error) {
 	return body, nil
 }
 
-func (f *file) readOnce(page []byte, e *pageEntry) ([]byte, error) {
+func (f *file) readOnce(room, page []byte, e *pageEntry) ([]byte, error) {
 	if err := readAt(f.f, page, e.offset); err != nil {
 		return nil, err
 	}
-	body, err := pageBody(page, e.stored())
+	body, err := pageBody(room, page, e.stored())
 	if err == nil && checksumOf(page) != e.checksum {
 		err = fmt.Errorf("%w: valid page, but not the one listed in the directory", ErrDamaged)
 	}
@@ -170,7 +170,7 @@ func forgot(f durable.File, err error) bool {
 
 // parsePage is readInto for a page that is parsed. It checks the page against its entry.
 func parsePage[P parsedPage](f *file, e *pageEntry, i int, page []byte, parse func(body []byte) (P, error)) (none P, err error) {
-	body, err := f.readInto(page, e, i)
+	body, err := f.readInto(nil, page, e, i)
 	if err != nil {
 		return none, err
 	}

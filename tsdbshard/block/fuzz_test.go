@@ -39,7 +39,7 @@ func FuzzPage(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, framed []byte) {
 		// Add a valid checksum, so that the fuzzer gets past it.
-		body, err := pageBody(binary.LittleEndian.AppendUint32(slices.Clone(framed), checksum(framed)), pageSeries)
+		body, err := pageBody(nil, binary.LittleEndian.AppendUint32(slices.Clone(framed), checksum(framed)), pageSeries)
 		refuses(t, err)
 		if err == nil && len(body) > max(len(framed), mostCompressed) {
 			t.Fatalf("a body of %d bytes", len(body))
@@ -54,7 +54,7 @@ func FuzzDirectory(f *testing.F) {
 	for _, data := range [][]byte{delta, canonical} {
 		foot, err := readFooter(data[len(data)-footerBytes:], int64(len(data)))
 		require.NoError(f, err)
-		body, err := pageBody(data[foot.directoryOffset:len(data)-footerBytes], pageDirectory)
+		body, err := pageBody(nil, data[foot.directoryOffset:len(data)-footerBytes], pageDirectory)
 		require.NoError(f, err)
 		f.Add(body, foot.version, foot.directoryOffset)
 	}
@@ -84,7 +84,7 @@ func FuzzPageBodies(f *testing.F) {
 		o := newFile(fileOf(data), dir, nil)
 		for kind := range dir.sections {
 			if leaves := dir.sections[kind].leaves; leaves != nil {
-				body, err := o.readInto(make([]byte, leaves[0].length), &leaves[0], 0)
+				body, err := o.readInto(nil, make([]byte, leaves[0].length), &leaves[0], 0)
 				require.NoError(f, err)
 				f.Add(body)
 			}

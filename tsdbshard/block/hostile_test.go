@@ -107,7 +107,7 @@ func compressedPage(n int, frames ...[]byte) []byte {
 func TestACompressedPageIsOneFrameAndTakesNoMoreThanItClaims(t *testing.T) {
 	small, big := bytes.Repeat([]byte("ab"), 400), make([]byte, 16<<20)
 	frame, bomb := zstd.EncodeTo(nil, small), zstd.EncodeTo(nil, big)
-	body, err := pageBody(compressedPage(len(small), frame), pageSeries)
+	body, err := pageBody(nil, compressedPage(len(small), frame), pageSeries)
 	require.NoError(t, err)
 	require.Equal(t, small, body)
 	// The header of a frame that states 200 MiB, followed by the blocks of a small one.
@@ -122,7 +122,7 @@ func TestACompressedPageIsOneFrameAndTakesNoMoreThanItClaims(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, err := pageBody(page, pageSeries)
+		_, err := pageBody(nil, page, pageSeries)
 		runtime.ReadMemStats(&after)
 		require.ErrorIs(t, err, ErrDamaged, name)
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8<<20), name)

@@ -15,7 +15,7 @@ func TestAPageThatIsTooLargeToDecompressIsStoredAsItIs(t *testing.T) {
 	const size = mostCompressed + 1
 	page, err := appendPage(make([]byte, 0, size+pageFrameBytes), pageNames, make([]byte, size), true)
 	require.NoError(t, err)
-	body, err := pageBody(page, pageNames)
+	body, err := pageBody(nil, page, pageNames)
 	require.NoError(t, err)
 	if len(body) != size {
 		t.Errorf("read %d bytes, want %d", len(body), size)

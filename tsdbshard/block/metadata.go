@@ -75,7 +75,7 @@ func (f *file) metadataOf(tenant quorate.TenantID, family string, visit func(wir
 	}
 	first := sort.Search(len(s.pages), func(i int) bool { return s.pages[i].key > from }) - 1
 	for i := max(0, first); i < len(s.pages) && (s.pages[i].key < to || tenant == math.MaxUint64); i++ {
-		err := f.rowsOf(pageMetadata, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
+		err := f.rowsOf(nil, pageMetadata, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
 			t, m, err := readMetadata(c)
 			if err == nil && t == tenant && (family == "" || wire.MayDescribe(m.Family, family)) {
 				visit(m)

@@ -106,8 +106,9 @@ func appendPage(dst []byte, kind pageKind, body []byte, compress bool) ([]byte, 
 	return binary.LittleEndian.AppendUint32(dst, checksum(dst[from:])), nil
 }
 
-// pageBody verifies a page in its file format and returns its body, which may alias it.
-func pageBody(page []byte, want pageKind) ([]byte, error) {
+// pageBody verifies a page in its file format and returns its body, which may alias it. A compressed
+// body is written into room if it fits.
+func pageBody(room, page []byte, want pageKind) ([]byte, error) {
 	if len(page) < pageFrameBytes {
 		return nil, fmt.Errorf("%w: page of %d bytes", ErrDamaged, len(page))
 	}
@@ -123,12 +124,12 @@ func pageBody(page []byte, want pageKind) ([]byte, error) {
 	if flags&flagZstd == 0 {
 		return body, nil
 	}
-	return decompress(body)
+	return decompress(room, body)
 }
 
 // decompress reverses the compression of appendPage. It trusts the stated length only
 // if the compressed frame states the same.
-func decompress(body []byte) ([]byte, error) {
+func decompress(room, body []byte) ([]byte, error) {
 	c := cursor.Cursor{B: body}
 	n := c.Uvarint()
 	var h zstd.Header
@@ -138,7 +139,10 @@ func decompress(body []byte) ([]byte, error) {
 	if most, one := frameBound(c.B, &h); !one || n > most {
 		return nil, fmt.Errorf("%w: not one frame of %d bytes", ErrDamaged, n)
 	}
-	raw, err := zstd.DecodeTo(make([]byte, 0, n), c.B)
+	if uint64(cap(room)) < n {
+		room = make([]byte, 0, n)
+	}
+	raw, err := zstd.DecodeTo(room[:0], c.B)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}

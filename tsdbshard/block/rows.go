@@ -45,8 +45,13 @@ func (w *rowsWriter) flush() {
 // eachRow reads the pages of a kind without leaves in order and calls row for each of their rows.
 // first is true for the first row of a page, and number is that row's number.
 func (f *file) eachRow(kind pageKind, row func(c *cursor.Cursor, first bool, number uint32) error) error {
+	return f.eachRowIn(nil, kind, row)
+}
+
+// eachRowIn is eachRow, and may overwrite room with each page.
+func (f *file) eachRowIn(room []byte, kind pageKind, row func(c *cursor.Cursor, first bool, number uint32) error) error {
 	for i := range f.dir.sections[kind].pages {
-		if err := f.rowsOf(kind, i, row); err != nil {
+		if err := f.rowsOf(room, kind, i, row); err != nil {
 			return err
 		}
 	}
@@ -54,12 +59,12 @@ func (f *file) eachRow(kind pageKind, row func(c *cursor.Cursor, first bool, num
 }
 
 // rowsOf is eachRow for one page.
-func (f *file) rowsOf(kind pageKind, i int, row func(c *cursor.Cursor, first bool, number uint32) error) error {
-	body, err := f.read(kind, i)
+func (f *file) rowsOf(room []byte, kind pageKind, i int, row func(c *cursor.Cursor, first bool, number uint32) error) error {
+	e := &f.dir.sections[kind].pages[i]
+	body, err := f.readInto(room, make([]byte, e.length), e, i)
 	if err != nil {
 		return err
 	}
-	e := &f.dir.sections[kind].pages[i]
 	c := cursor.Cursor{B: body}
 	if c.Uvarint() != e.first {
 		c.Fail()

@@ -35,7 +35,7 @@ func Identify(f io.ReaderAt, size int64) (Identity, error) {
 func (d *Delta) SalvageDefinitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error, lost func(error)) {
 	for i, page := range d.dir.sections[pageDefinitions].pages {
 		ref := uint32(page.first)
-		err := d.rowsOf(pageDefinitions, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
+		err := d.rowsOf(nil, pageDefinitions, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
 			tenant, canonical := quorate.TenantID(c.Uvarint()), c.Bytes()
 			if c.Bad {
 				return fmt.Errorf("%w: definition of series %d", ErrDamaged, ref)

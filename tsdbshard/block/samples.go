@@ -363,7 +363,7 @@ func (f *file) appendRow(dst []chunk.Chunk, c *Cache, i int, number uint32, mint
 	defer f.buffers.Put(buffer)
 	e := &f.dir.sections[pageSamples].pages[i]
 	*buffer = slices.Grow((*buffer)[:0], int(e.length))[:e.length]
-	body, err := f.readInto(*buffer, e, i)
+	body, err := f.readInto(nil, *buffer, e, i)
 	if err != nil {
 		return dst, err
 	}

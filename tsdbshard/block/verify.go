@@ -137,7 +137,7 @@ func (v *verifier) bytes(size int64) (hash [32]byte, err error) {
 			return hash, err
 		}
 		page = slices.Grow(page[:0], int(p.length))[:p.length]
-		body, err := v.f.readInto(page, p.pageEntry, p.i)
+		body, err := v.f.readInto(nil, page, p.pageEntry, p.i)
 		switch {
 		case err != nil:
 			return hash, err
@@ -240,7 +240,7 @@ func (v *verifier) rows(kind pageKind, want uint64) error {
 func (v *verifier) metadata() error {
 	last, some := "", false
 	for i, e := range v.entries[pageMetadata] {
-		err := v.f.rowsOf(pageMetadata, i, func(c *cursor.Cursor, first bool, _ uint32) error {
+		err := v.f.rowsOf(nil, pageMetadata, i, func(c *cursor.Cursor, first bool, _ uint32) error {
 			if err := v.stop(); err != nil {
 				return err
 			}
