@@ -294,8 +294,8 @@ func (w *batchWriter) floats() error {
 	b, table, live := w.batch, w.st.table, w.st.live
 	newest, s := newestSample{kind: kindFloat}, newestSample{kind: kindFloat}
 	stored := false // whether a sample with the time of s was stored
-	for i, row := range b.Series {
-		ref, t := w.ref(row), b.Timestamps[i]
+	for i := 0; i < len(b.Series); i++ {
+		ref, t := w.ref(b.Series[i]), b.Timestamps[i]
 		known := table.row(ref)
 		isNewTime := !stored || t != s.time
 		if t <= known.time || !known.hasPlainFloat() || len(b.StartTimestamps) > 0 || isNewTime && !w.st.bounds.Range.Contains(t) {
@@ -313,8 +313,35 @@ func (w *batchWriter) floats() error {
 		known.time, known.bits = t, s.bits
 		live.appendFloat(ref, &newest, &s)
 		w.result.Floats++
+		if i+leastRun < len(b.Series) && b.Series[i+leastRun] == b.Series[i] {
+			i += w.run(i, ref)
+		}
 	}
 	return nil
+}
+
+// leastRun is the number of a series' consecutive floats from which they bypass its tail.
+const leastRun = 2 * tailRows
+
+// run applies the rows after a float that was just appended, if many of them continue its series in
+// order, as in a backfill. It returns their number.
+func (w *batchWriter) run(after int, ref uint32) int {
+	b, end := w.batch, after+1
+	for end < len(b.Series) && b.Series[end] == b.Series[after] && b.Timestamps[end] > b.Timestamps[end-1] && w.st.bounds.Range.Contains(b.Timestamps[end]) {
+		end++
+	}
+	times, values := b.Timestamps[after+1:end], b.Values[after+1:end]
+	if len(times) < leastRun {
+		return 0
+	}
+	last := len(times) - 1
+	newest := newestSample{time: times[last], bits: math.Float64bits(values[last]), kind: kindFloat}
+	w.st.changes.noteRange(w.index, times[0], newest.time)
+	w.stored(newest.time)
+	w.st.table.setNewest(ref, &newest)
+	w.st.live.appendRun(ref, times[:last], values[:last], &newest)
+	w.result.Floats += len(times)
+	return len(times)
 }
 
 // float judges and applies any row of floats.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"sync"
 	"unsafe"
 
 	"github.com/quorate/quorate"
@@ -302,6 +303,31 @@ func (m *memcache) growTail(row *memRow, n uint) bool {
 func (m *memcache) sealTail(row *memRow) {
 	c := m.enc.encode(row, row.tail.from(m.room.blocks))
 	row.last = m.putFloats(row.last, &c)
+	m.emptyTail(row)
+}
+
+// runColumns are shared by all memcaches, since a backfill has hundreds of them.
+var runColumns = sync.Pool{New: func() any { return new(chunk.FloatColumns) }}
+
+// appendRun compresses a series' tail, which is not empty, and the in-order floats that follow it into
+// full chunks. Flushes and the seal can copy these. The newest float begins the next tail.
+func (m *memcache) appendRun(ref uint32, times []int64, values []float64, newest *newestSample) {
+	row, floats := m.row(ref), runColumns.Get().(*chunk.FloatColumns)
+	defer runColumns.Put(floats)
+	floats.Reset()
+	row.tailIn(m.room.blocks).addTo(floats)
+	floats.Times, floats.Values = append(floats.Times, times...), append(floats.Values, values...)
+	var room [8]chunk.Chunk
+	chunks := floats.Encode(room[:0], 0)
+	for i := range chunks {
+		row.last = m.putFloats(row.last, &chunks[i])
+	}
+	m.emptyTail(row)
+	m.beginTail(row, newest)
+}
+
+// emptyTail ends a tail whose floats are compressed.
+func (m *memcache) emptyTail(row *memRow) {
 	// Keep the room if it has about the size that the next tail will need.
 	if need := unitsOf(int(row.used)) * roomUnit; m.pinned() || need <= int(row.size)/2 {
 		m.give(row.tail, int(row.size))

@@ -154,6 +154,19 @@ func (m *machine) Write(*rapid.T) {
 	}
 }
 
+// Backfill writes a run of one series, in which one row may be out of order.
+func (m *machine) Backfill(t *rapid.T) {
+	b, lset := batchOf(1, m.model.bounds.Version), m.labels()
+	from, odd := m.clock+rapid.Int64Range(-3, 3).Draw(t, "from"), rapid.Int64Range(0, 3*leastRun).Draw(t, "odd row")
+	for i := range rapid.Int64Range(leastRun, 2*leastRun).Draw(t, "rows") {
+		if m.clock = from + i; i == odd {
+			m.clock -= 1 + odd%2
+		}
+		b.float(lset, m.clock, m.values[int(i)%len(m.values)])
+	}
+	require.Equal(t, m.model.apply(t, &b.Batch), m.rig.write(&b.Batch)[0])
+}
+
 func (m *machine) Bounds(t *rapid.T) {
 	b := m.model.bounds
 	b.Version += quorate.BoundsVersion(rapid.IntRange(0, 1).Draw(t, "version step"))

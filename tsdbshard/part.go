@@ -46,10 +46,14 @@ func (p *part) addTo(floats *chunk.FloatColumns) error {
 	if p.tail.rows == 0 {
 		return floats.Decode(&p.Chunk)
 	}
-	for r := p.tail.read(); r.next(); {
+	p.tail.addTo(floats)
+	return nil
+}
+
+func (t tail) addTo(floats *chunk.FloatColumns) {
+	for r := t.read(); r.next(); {
 		floats.Add(r.time, r.start, math.Float64frombits(r.bits))
 	}
-	return nil
 }
 
 // finalChunks returns how many of a series' first parts, which are ascending floats, are chunks of
