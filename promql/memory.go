@@ -318,7 +318,7 @@ func (s *share) wait(ctx context.Context) error {
 	need := s.need
 	s.mu.Unlock()
 	if needed > most {
-		return quorate.Errorf(quorate.TooLarge, "the query needs at least %d MiB of memory, but the server may use only %d MiB: select fewer series or a longer step",
+		return quorate.Errorf(quorate.TooLarge, "the query needs at least %d MiB of memory, but the server may use only %d MiB for it, beside its series and caches: select fewer series or a longer step, or raise memory_bytes",
 			needed>>20, most>>20)
 	}
 	if err := s.of.take(ctx, s.turn(), need); err != nil {
