@@ -178,3 +178,15 @@ func TestSlowQueriesAreLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLogOfASlowQueryNamesItsFallbacks(t *testing.T) {
+	var log strings.Builder
+	_, h := newServer(t, func(c *promql.Config) {
+		c.Queryable, c.Engine.LogSlowerThan = takingStore{}, time.Nanosecond
+		c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	})
+	send(t, h, http.MethodGet, "/api/v1/query?query=up[5m]", "")
+	if !strings.Contains(log.String(), "slowest_part=up[5m] fallbacks=raw_samples") {
+		t.Errorf("the log is %s", log.String())
+	}
+}

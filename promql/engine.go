@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"time"
 
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate/internal/query/querylog"
 )
 
 // boundedEngine is Prometheus' engine with limits, and with a plan that evaluates most queries in its place.
@@ -76,7 +79,7 @@ func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expr
 
 // listedQuery is a query that operators can see while it runs.
 type listedQuery struct {
-	upstream.Query
+	*repeatedQuery
 	engine boundedEngine
 }
 
@@ -88,7 +91,7 @@ func (q listedQuery) Exec(ctx context.Context) *upstream.Result {
 	}
 	var result *upstream.Result
 	err := q.engine.active.list(ctx, listed, q.engine.queried, func(ctx context.Context) (int64, error) {
-		result = q.Query.Exec(ctx)
+		result = q.repeatedQuery.Exec(ctx)
 		return q.Stats().Samples.TotalSamples, result.Err
 	})
 	q.logSlow(listed, err)
@@ -105,6 +108,9 @@ func (q listedQuery) logSlow(of *activeQuery, err error) {
 	about := []any{"seconds", took.Seconds(), "tenant", of.tenant, "query", of.text, "start", of.start, "end", of.end, "step", of.step, "samples", q.Stats().Samples.TotalSamples}
 	if err != nil {
 		about = append(about, "err", err)
+	}
+	if tree := q.source.tree; tree != nil {
+		about = append(about, "slowest_part", querylog.Cut(tree.Slowest()), "fallbacks", strings.Join(tree.Fallbacks(), ","))
 	}
 	q.engine.logger.Warn("slow query", about...)
 }

@@ -35,6 +35,7 @@ type planning struct {
 	statement *parser.EvalStmt
 	stats     *stats.Statistics
 	ctx       context.Context //nolint:containedctx // of Exec, because upstream opens its querier without a context
+	tree      *plan.Plan      // nil unless it has run
 	answer    *plan.Result
 }
 
@@ -81,6 +82,7 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 	timer := p.stats.Timers.GetTimer(stats.InnerEvalTime).Start()
 	p.answer, err = tree.Run(ctx)
 	timer.Stop()
+	p.tree = tree
 	if s := p.stats.Samples; !errors.Is(err, plan.ErrLeftToEngine) {
 		s.TotalSamples, s.SamplesRead, s.PeakSamples = p.answer.Samples.Counted, p.answer.Samples.Read, p.answer.Peak
 	}

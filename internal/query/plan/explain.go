@@ -30,6 +30,17 @@ type Part struct {
 // Explain returns the tree of the plan, after Run.
 func (p *Plan) Explain() *Part { return p.root.explain(make(map[*node]bool)) }
 
+// Slowest returns the name of the part that has taken the most time, after Run.
+func (p *Plan) Slowest() string {
+	slowest := p.root
+	p.root.walk(func(n *node) {
+		if n.took > slowest.took {
+			slowest = n
+		}
+	})
+	return slowest.name()
+}
+
 func (n *node) explain(seen map[*node]bool) *Part {
 	part := &Part{Name: n.name(), Series: n.series, Values: n.values, Reused: seen[n]}
 	if _, isNumber := n.operator.(constant); part.Reused || isNumber {
@@ -64,6 +75,11 @@ func (n *node) name() string {
 	}
 	switch e := n.expr.(type) {
 	case *parser.Call:
+		for _, argument := range e.Args {
+			if over, ok := argument.(*parser.SubqueryExpr); ok {
+				return e.Func.Name + " " + over.ShortString()
+			}
+		}
 		return e.Func.Name
 	case interface{ ShortString() string }:
 		return strings.TrimSpace(e.ShortString())

@@ -86,6 +86,11 @@ func TestALongJoinCountsAllDaysOnlyIfItNarrows(t *testing.T) {
 	require.Greater(t, f.longestCensus, 10*day)
 }
 
+func TestTheNameOfAFunctionHasItsSubquery(t *testing.T) {
+	_, p := podsFixture(t, 4, 5, 5).run(t, `max_over_time(vector(time())[1h:5m])`)
+	require.Equal(t, "max_over_time [1h:5m]", p.Explain().Name)
+}
+
 func TestAFallbackLeavesTheRestToThePlan(t *testing.T) {
 	const text = `a or quantile(2, vector(time()))`
 	r, p := podsFixture(t, 4, 5, 5).run(t, text)
