@@ -99,6 +99,9 @@ func (q *request) addSeriesV1(m span) error {
 			labels.add(q, message, start, i)
 		case v1SeriesSamples:
 			err = q.addSample(f.bytes)
+			for ; err == nil && isShortSample(message[i:]); i += 2 + int(message[i+1]) {
+				err = q.addSample(message[i+2:][:message[i+1]])
+			}
 		case v1SeriesExemplars:
 			err = q.addExemplarV1(m, f.bytes, &refusedRows)
 		case v1SeriesHistograms:
@@ -118,6 +121,12 @@ func (q *request) addSeriesV1(m span) error {
 	}
 	q.endSeries(q.hasher.labelBytes(labels.bytes), m)
 	return nil
+}
+
+// isShortSample reports whether the next field of a TimeSeries is a whole sample whose length takes one
+// byte. A backfill has thousands of them in a row, and nextField would take as long as parsing them.
+func isShortSample(b []byte) bool {
+	return len(b) > 1 && b[0] == v1SeriesSamples<<3|wireBytes && b[1] < 0x80 && 2+int(b[1]) <= len(b)
 }
 
 // labelRun has the bytes of a series' labels. It is a part of the message if they are
@@ -151,6 +160,10 @@ func (r *labelRun) add(q *request, message []byte, start, end int) {
 // field has number 1 in both.
 func pairsV1(pairs []labelPair, message []byte) ([]labelPair, bool) {
 	for len(message) > 0 {
+		if isShortSample(message) {
+			message = message[2+int(message[1]):]
+			continue
+		}
 		f, _, n := nextField(message)
 		if n == 0 {
 			return pairs, false
