@@ -17,8 +17,17 @@ func (q *request) placePending() {
 	rows := q.pending.take()
 	q.recycle()
 	q.uncovered = q.uncovered[:0]
-	for _, r := range rows {
-		q.placeRow(r)
+	for len(rows) > 0 {
+		r, n := rows[0], uint32(1)
+		for r.section == wire.SectionFloats && int(n) < len(rows) && rows[n] == (row{r.section, r.series, r.at + n}) {
+			n++
+		}
+		for end := r.at + n; r.at < end; r.at++ {
+			if p := q.placeRow(r); p != nil && r.at+1 < end {
+				r.at += q.placeRun(p, r.series, r.at+1, end)
+			}
+		}
+		rows = rows[n:]
 	}
 }
 
@@ -86,10 +95,10 @@ func (q *request) placeRow(r row) *part {
 }
 
 // placeRun adds the floats from..end of a series to the part that has just taken the one before,
-// while they are of its bucket, and fit into part and turn. It returns how many it has added.
+// while they are of its bucket, and fit into the part. It returns how many it has added.
 // A backfill has thousands of them.
 func (q *request) placeRun(p *part, series int32, from, end uint32) uint32 {
-	room := min(maxPartRows-p.batch.Rows(), (turnBytes-q.turn.bytes)/turnRowBytes)
+	room := maxPartRows - p.batch.Rows()
 	to, rows := from, &p.rows[0]
 	for ; to < end && int(to-from) < room && q.current.valid.Contains(q.in.Timestamps[to]); to++ {
 		*rows = append(*rows, row{wire.SectionFloats, series, to})
@@ -101,7 +110,6 @@ func (q *request) placeRun(p *part, series int32, from, end uint32) uint32 {
 	if len(q.in.StartTimestamps) > 0 {
 		p.batch.StartTimestamps = append(p.batch.StartTimestamps, q.in.StartTimestamps[from:to]...)
 	}
-	q.turn.bytes += int(to-from) * turnRowBytes
 	return to - from
 }
 

@@ -101,7 +101,9 @@ func (q *request) placeUntil(s wire.Section, series int32, next *uint32, end uin
 		}
 		q.turn.bytes += turnRowBytes
 		if p := q.placeRow(row{s, series, at}); at+1 < end && p != nil && s == wire.SectionFloats {
-			at += q.placeRun(p, series, at+1, end)
+			room := uint32(max(turnBytes-q.turn.bytes, 0) / turnRowBytes)
+			n := q.placeRun(p, series, at+1, min(end, at+1+room))
+			at, q.turn.bytes = at+n, q.turn.bytes+int(n)*turnRowBytes
 		}
 	}
 	*next = end
