@@ -3,12 +3,10 @@ package tsdbshard
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/value"
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -21,6 +19,7 @@ type columnReader struct {
 	gatherer // of the wanted time range
 	// histograms reports that series of native histograms are wanted, too.
 	histograms bool
+	native     *histogramSpace // nil until there are some
 
 	columns kernel.Columns
 	decoder chunk.ColumnDecoder
@@ -37,8 +36,6 @@ type timeSource struct {
 	times    []byte
 	record   slabPos // of the same times in the live memcache, or 0
 }
-
-var errHistograms = fmt.Errorf("native histograms: %w", kernel.NativeHistograms)
 
 func hasHistograms(parts []part) bool {
 	for i := range parts {
@@ -162,7 +159,10 @@ func (r *columnReader) put(from int, times []int64) {
 // end cuts off the times that a previous series left behind. It returns nil if there are no samples.
 func (r *columnReader) end() *kernel.Columns {
 	c := &r.columns
-	rows := len(c.Values) + len(c.Histograms)
+	rows := len(c.Values)
+	if c.Histograms != nil {
+		rows = len(c.Histograms.Rows)
+	}
 	if rows == 0 {
 		return nil
 	}
@@ -182,35 +182,6 @@ func (r *columnReader) merge(parts []part) (err error) {
 	for i := range r.merged {
 		r.other = append(r.other, r.merged[i].T)
 		r.columns.Values = append(r.columns.Values, r.merged[i].V)
-	}
-	r.put(0, r.other)
-	return nil
-}
-
-// readHistograms reads parts that have native histograms. It reads them as
-// queriers do, because the counter reset hints depend on that.
-func (r *columnReader) readHistograms(parts []part) error {
-	if !r.histograms {
-		return errHistograms
-	}
-	r.other = r.other[:0]
-	for _, group := range groupParts(parts) {
-		it := (&span{parts: group}).Iterator(nil)
-		for vt := it.Next(); vt != chunkenc.ValNone; vt = it.Next() {
-			if vt == chunkenc.ValFloat {
-				// Prometheus ends a series with a float marker. Functions of histograms ignore it.
-				if _, v := it.At(); kernel.IsMissing(v) {
-					continue
-				}
-				return errHistograms
-			}
-			t, h := it.AtFloatHistogram(nil)
-			r.other = append(r.other, t)
-			r.columns.Histograms = append(r.columns.Histograms, h)
-		}
-		if err := it.Err(); err != nil {
-			return err
-		}
 	}
 	r.put(0, r.other)
 	return nil

@@ -59,6 +59,7 @@ type scanner struct {
 // Scan calls visit with the samples of series.
 func (s *scanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
 	s.images = s.view.liveImages(slices.Grow(s.images[:0], len(refs)), refs)
+	defer s.columns.releaseTable()
 	return s.scan(refs, s.images, visit)
 }
 

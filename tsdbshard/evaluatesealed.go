@@ -33,9 +33,12 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	if err != nil {
 		return nil, err
 	}
-	var summaries *block.CanonicalTenant
+	var summaries, stretches *block.CanonicalTenant
 	if v.readsSummaries(t, mint, maxt) {
 		summaries = t
+	}
+	if v.readsStretches(t, plan) {
+		stretches = t
 	}
 	refs := v.prefetched.Swap(nil).of(tenant, plan)
 	switch {
@@ -57,7 +60,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	names, except := plan.Labels()
 	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
 		series, err := t.SeriesReader(names, except)
-		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, gone: gone, summaries: summaries}, err
+		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, gone: gone, summaries: summaries, stretches: stretches, summaryFirst: v.sealed.IsRemote()}, err
 	}}
 	e.Variants = func() (kernel.Namer, error) {
 		series, err := t.SeriesReader(kernel.VariantLabels(), false)
@@ -80,11 +83,18 @@ type sealedScanner struct {
 	gone      tombstoneList
 	summaries *block.CanonicalTenant // nil if they are not read
 	run       int                    // of the last columns
+
+	stretches *block.CanonicalTenant // nil if the summaries of histograms are not read
+	confined  *kernel.Slice
+	// summaryFirst says that such a summary is sought before the chunks: in an archive, and after
+	// other histograms. So local floats pay nothing.
+	summaryFirst bool
 }
 
 var (
-	_ kernel.Seeker  = (*sealedScanner)(nil)
-	_ kernel.Bounder = (*sealedScanner)(nil)
+	_ kernel.Seeker   = (*sealedScanner)(nil)
+	_ kernel.Confiner = (*sealedScanner)(nil)
+	_ kernel.Bounder  = (*sealedScanner)(nil)
 )
 
 // scanSpace is the memory of one scan. A query over years has a scanner for each of many files,
@@ -142,7 +152,7 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 			visit(ref, nil)
 			continue
 		}
-		if space.chunks, err = s.AppendChunks(space.chunks[:0], ref); err != nil {
+		if err = s.readChunks(space, ref, visit); err != nil {
 			return err
 		}
 		var c *kernel.Columns

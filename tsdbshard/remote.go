@@ -1,6 +1,7 @@
 package tsdbshard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -41,6 +42,8 @@ type Prefetch struct {
 	// Samples is false if only labels are read. Plan is nil unless it is evaluated over this view alone.
 	Samples bool
 	Plan    *kernel.Plan
+	// Joined is the plan if it is evaluated over several views.
+	Joined *kernel.Plan
 	// Files is how many files the query reads from an archive.
 	Files int
 }
@@ -109,24 +112,29 @@ func (v *SealedView) Prefetch(ctx context.Context, p Prefetch) error {
 	if p.Plan != nil && v.readsSummaries(t, p.Mint, p.Maxt) {
 		seeking = p.Plan.Seeking()
 	}
-	if err := fetch(reads.AddIndex(refs, seeking != nil)); err != nil {
+	rates := cmp.Or(p.Plan, p.Joined)
+	if rates != nil && !v.readsStretches(t, rates) {
+		rates = nil
+	}
+	if err := fetch(reads.AddIndex(refs, seeking != nil || rates != nil)); err != nil {
 		return err
 	}
 	var sampled []uint32
 	if p.Samples {
-		if sampled, err = v.sampled(t, p.Tenant, refs, seeking); err != nil { //nolint:contextcheck // other queries wait for the tombstones, too
+		if sampled, err = v.sampled(t, p.Tenant, refs, seeking, rates); err != nil { //nolint:contextcheck // other queries wait for the tombstones, too
 			return err
 		}
 	}
 	return fetch(reads.AddSeries(refs, sampled, seeking != nil && seeking.TakesSummaries()))
 }
 
-// sampled returns the series for which an evaluation needs more than their summaries.
-func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, refs []uint32, seeking *kernel.Seeking) (_ []uint32, err error) {
+// sampled returns the series for which an evaluation needs more than their summaries. Those of
+// floats are read if it is seeking, and those of histograms if it has a plan of rates.
+func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, refs []uint32, seeking *kernel.Seeking, rates *kernel.Plan) (_ []uint32, err error) {
 	space := spareScanSpace.Get().(*scanSpace)
 	defer spareScanSpace.Put(space)
 	defer space.summaries.Close()
-	if seeking == nil || !space.summaries.Open(t) {
+	if seeking == nil && rates == nil || !space.summaries.Open(t) {
 		return refs, nil
 	}
 	var gone tombstoneList
@@ -137,7 +145,14 @@ func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, 
 	}
 	return slices.DeleteFunc(slices.Clone(refs), func(ref uint32) bool {
 		day, _ := space.summaries.Day(ref) // the evaluation meets the error again
-		return day != nil && len(gone.of(ref)) == 0 && seeking.Suffices(day)
+		switch {
+		case len(gone.of(ref)) > 0:
+			return false
+		case day != nil:
+			return seeking != nil && seeking.Suffices(day)
+		}
+		ends, _ := space.summaries.Histograms(ref)
+		return ends != nil && rates != nil && !needsSamples(rates, ends)
 	}), nil
 }
 

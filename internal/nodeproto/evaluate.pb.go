@@ -265,6 +265,11 @@ const (
 	Operation_LESS             Operation_Operator = 9
 	Operation_GREATER_OR_EQUAL Operation_Operator = 10
 	Operation_LESS_OR_EQUAL    Operation_Operator = 11
+	// These take native histograms and no constant, and may only come first; see kernel.Operator.
+	Operation_DROP_BUCKETS         Operation_Operator = 12
+	Operation_COUNT_OF_HISTOGRAM   Operation_Operator = 13
+	Operation_SUM_OF_HISTOGRAM     Operation_Operator = 14
+	Operation_AVERAGE_OF_HISTOGRAM Operation_Operator = 15
 )
 
 // Enum value maps for Operation_Operator.
@@ -282,20 +287,28 @@ var (
 		9:  "LESS",
 		10: "GREATER_OR_EQUAL",
 		11: "LESS_OR_EQUAL",
+		12: "DROP_BUCKETS",
+		13: "COUNT_OF_HISTOGRAM",
+		14: "SUM_OF_HISTOGRAM",
+		15: "AVERAGE_OF_HISTOGRAM",
 	}
 	Operation_Operator_value = map[string]int32{
-		"ADD":              0,
-		"SUBTRACT":         1,
-		"MULTIPLY":         2,
-		"DIVIDE":           3,
-		"POWER":            4,
-		"MODULO":           5,
-		"EQUAL":            6,
-		"NOT_EQUAL":        7,
-		"GREATER":          8,
-		"LESS":             9,
-		"GREATER_OR_EQUAL": 10,
-		"LESS_OR_EQUAL":    11,
+		"ADD":                  0,
+		"SUBTRACT":             1,
+		"MULTIPLY":             2,
+		"DIVIDE":               3,
+		"POWER":                4,
+		"MODULO":               5,
+		"EQUAL":                6,
+		"NOT_EQUAL":            7,
+		"GREATER":              8,
+		"LESS":                 9,
+		"GREATER_OR_EQUAL":     10,
+		"LESS_OR_EQUAL":        11,
+		"DROP_BUCKETS":         12,
+		"COUNT_OF_HISTOGRAM":   13,
+		"SUM_OF_HISTOGRAM":     14,
+		"AVERAGE_OF_HISTOGRAM": 15,
 	}
 )
 
@@ -1304,12 +1317,12 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"\x06REGEXP\x10\x02\x12\x0e\n" +
 	"\n" +
-	"NOT_REGEXP\x10\x03\"\xd2\x02\n" +
+	"NOT_REGEXP\x10\x03\"\xac\x03\n" +
 	"\tOperation\x12?\n" +
 	"\boperator\x18\x01 \x01(\x0e2#.quorate.node.v1.Operation.OperatorR\boperator\x12\x1a\n" +
 	"\bconstant\x18\x02 \x01(\x01R\bconstant\x12%\n" +
 	"\x0econstant_first\x18\x03 \x01(\bR\rconstantFirst\x12\x12\n" +
-	"\x04bool\x18\x04 \x01(\bR\x04bool\"\xac\x01\n" +
+	"\x04bool\x18\x04 \x01(\bR\x04bool\"\x86\x02\n" +
 	"\bOperator\x12\a\n" +
 	"\x03ADD\x10\x00\x12\f\n" +
 	"\bSUBTRACT\x10\x01\x12\f\n" +
@@ -1325,7 +1338,11 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04LESS\x10\t\x12\x14\n" +
 	"\x10GREATER_OR_EQUAL\x10\n" +
 	"\x12\x11\n" +
-	"\rLESS_OR_EQUAL\x10\v\"\xdd\x02\n" +
+	"\rLESS_OR_EQUAL\x10\v\x12\x10\n" +
+	"\fDROP_BUCKETS\x10\f\x12\x16\n" +
+	"\x12COUNT_OF_HISTOGRAM\x10\r\x12\x14\n" +
+	"\x10SUM_OF_HISTOGRAM\x10\x0e\x12\x18\n" +
+	"\x14AVERAGE_OF_HISTOGRAM\x10\x0f\"\xdd\x02\n" +
 	"\x10EvaluateResponse\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.quorate.node.v1.RowR\x04rows\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x1b\n" +

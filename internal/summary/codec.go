@@ -7,6 +7,7 @@ import (
 	"math/bits"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/histograms"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -91,6 +92,7 @@ type Decoder struct {
 	values  []float64
 	day     Day
 	chunks  []Chunk
+	ends    histograms.Table
 }
 
 // Day decodes a day of a block that begins at a time.

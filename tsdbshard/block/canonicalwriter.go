@@ -28,6 +28,9 @@ const (
 	shortSeriesChunks                = 1 << 20
 )
 
+// PackedHistogramsFormat is the first format with packed chunks of histograms, and their summaries.
+const PackedHistogramsFormat quorate.Format = 9
+
 // CanonicalWriter writes a canonical block in one pass over its series. It keeps
 // no bytes that are passed to it. Samples are written immediately. In memory it holds the
 // index of one tenant at a time (DESIGN.md has bytes per series), up to 64 MiB of
@@ -75,6 +78,9 @@ func NewCanonicalWriterOf(format quorate.Format, w io.Writer, h CanonicalHeader)
 	c.index = newIndexWriter(c.f)
 	return c
 }
+
+// TakesPackedHistograms reports whether the block's format allows the chunks of a chunk.Packer.
+func (w *CanonicalWriter) TakesPackedHistograms() bool { return w.format >= PackedHistogramsFormat }
 
 // Series adds a series. Series must come in ascending order of tenant and, within a
 // tenant, of labels.Compare. The chunks must be in order of time, must not overlap and
@@ -146,6 +152,8 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	switch n, before := uint64(len(chunks)), w.shapes.table.n; {
 	case n > math.MaxUint32: // see chunkRef
 		return fmt.Errorf("a series cannot have %d chunks", n)
+	case !w.TakesPackedHistograms() && chunk.AnyPacked(chunks):
+		return fmt.Errorf("packed histograms need format %d, and the cluster uses format %d", PackedHistogramsFormat, w.format)
 	case w.format < longSeriesFormat && (n > shortSeriesChunks || before+n > math.MaxUint32):
 		return fmt.Errorf("%d chunks after %d shapes need format %d, and the cluster uses format %d", n, before, longSeriesFormat, w.format)
 	}

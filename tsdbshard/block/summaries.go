@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/internal/histograms"
 	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -20,6 +21,7 @@ type summariesWriter struct {
 	days, chunks blobWriter
 	start        int64 // of the block
 	maker        summary.Maker
+	histograms   summary.HistogramMaker
 	encoder      summary.Encoder
 	row          []byte // scratch
 }
@@ -29,6 +31,14 @@ func newSummariesWriter(f *fileWriter, start int64) *summariesWriter {
 }
 
 func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded []float64) error {
+	if chunk.AnyPacked(chunks) {
+		ends, err := w.histograms.Of(chunks)
+		if ends != nil && summary.IsWorthStoring(ends) {
+			w.row = w.encoder.AppendHistograms(w.row[:0], ends, w.start)
+			w.days.add(number, w.row)
+		}
+		return err
+	}
 	day, each, err := w.maker.OfDecoded(chunks, decoded)
 	if day != nil {
 		w.row = w.encoder.AppendDay(w.row[:0], day, w.start)
@@ -69,10 +79,10 @@ func (r *SummaryReader) open(f *file, c *Cache) {
 // Close lets go of the block. The reader keeps its scratch space for the next.
 func (r *SummaryReader) Close() { r.open(nil, nil) }
 
-// Day returns the summary of all samples of a series, or nil if it has none.
+// Day returns the summary of a series of floats, or nil if it has none.
 func (r *SummaryReader) Day(ref uint32) (*summary.Day, error) {
 	row, err := r.days.row(r.before + ref)
-	if row == nil {
+	if row == nil || summary.IsOfHistograms(row) {
 		return nil, err
 	}
 	day, err := r.decoder.Day(row, r.f.dir.header.canonical.Range.Start)
@@ -80,6 +90,19 @@ func (r *SummaryReader) Day(ref uint32) (*summary.Day, error) {
 		return nil, r.days.damaged(r.before+ref, err)
 	}
 	return day, nil
+}
+
+// Histograms returns the summary of a series of native histograms, or nil if it has none.
+func (r *SummaryReader) Histograms(ref uint32) (*histograms.Table, error) {
+	row, err := r.days.row(r.before + ref)
+	if !summary.IsOfHistograms(row) {
+		return nil, err
+	}
+	ends, err := r.decoder.Histograms(row, r.f.dir.header.canonical.Range.Start)
+	if err != nil {
+		return nil, r.days.damaged(r.before+ref, err)
+	}
+	return ends, nil
 }
 
 // Chunks returns the summaries of all n chunks of a series, or nil if it has none.
@@ -100,6 +123,7 @@ func (r *SummaryReader) Chunks(ref uint32, n int) ([]summary.Chunk, error) {
 type summariesVerifier struct {
 	stored       SummaryReader
 	maker        summary.Maker
+	histograms   summary.HistogramMaker
 	days, chunks uint64 // the rows that were found
 }
 
@@ -131,6 +155,22 @@ func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded 
 	if storedEach != nil {
 		v.chunks++
 	}
+	return v.seriesOfHistograms(number, chunks)
+}
+
+func (v *summariesVerifier) seriesOfHistograms(number uint32, chunks []chunk.Chunk) error {
+	stored, err := v.stored.Histograms(number)
+	if stored == nil {
+		return err
+	}
+	ends, err := v.histograms.Of(chunks)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	if ends == nil || !ends.Equal(stored) {
+		return v.stored.days.damaged(number, fmt.Errorf("the summary with histograms at %v is not that of the samples", stored.Times))
+	}
+	v.days++
 	return nil
 }
 

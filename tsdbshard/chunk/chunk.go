@@ -19,7 +19,24 @@ const (
 	Floats          Kind = 1
 	Histograms      Kind = 2 // native histograms with integer counts
 	FloatHistograms Kind = 3 // native histograms with float counts
+
+	// The packed kinds have the same samples as columns. Only a Packer makes them.
+	PackedHistograms      Kind = 4
+	PackedFloatHistograms Kind = 5
 )
+
+// IsPacked reports whether the kind is one of packed histograms.
+func (k Kind) IsPacked() bool { return k == PackedHistograms || k == PackedFloatHistograms }
+
+// AnyPacked reports whether one of the chunks has packed histograms.
+func AnyPacked(chunks []Chunk) bool {
+	for i := range chunks {
+		if chunks[i].Kind.IsPacked() {
+			return true
+		}
+	}
+	return false
+}
 
 const (
 	// MaxRows is the maximum number of samples in a chunk.
@@ -44,12 +61,12 @@ type Chunk struct {
 	Rows int
 	// MinTime and MaxTime are the first and the last timestamp.
 	MinTime, MaxTime int64
-	// Times is the column of a Floats chunk's timestamps. Chunks with equal timestamps
+	// Times is the column of timestamps; chunkenc's chunks have none. Chunks with equal timestamps
 	// have equal bytes here, which storage may share.
 	Times []byte
-	// Starts is the column of a Floats chunk's start timestamps; nil if all are 0.
+	// Starts is the column of start timestamps beside Times; nil if all are 0.
 	Starts []byte
-	// Values is the column of a Floats chunk's values, or the bytes of a
+	// Values is the column of a Floats chunk's values, packed histograms, or the bytes of a
 	// chunkenc chunk.
 	Values []byte
 }
@@ -60,7 +77,7 @@ func (c *Chunk) Check() error {
 		return fmt.Errorf("%w: %d rows from %d to %d", ErrDamaged, c.Rows, c.MinTime, c.MaxTime)
 	}
 	switch c.Kind {
-	case Floats:
+	case Floats, PackedHistograms, PackedFloatHistograms:
 		return nil
 	case Histograms, FloatHistograms:
 		if len(c.Values) < histogramHeaderBytes || histogramRows(c.Values) != c.Rows || len(c.Times)+len(c.Starts) > 0 {
@@ -88,6 +105,9 @@ func (c *Chunk) AppendTo(dst []Sample) ([]Sample, error) {
 func (c *Chunk) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
 	if c.Kind == Floats {
 		return c.floatIterator(it)
+	}
+	if c.Kind.IsPacked() {
+		return c.packedIterator(it)
 	}
 	return c.histogramIterator(it)
 }

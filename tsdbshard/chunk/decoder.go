@@ -12,6 +12,13 @@ import (
 type Decoder struct {
 	floats     decoded
 	histograms histogramIterator
+	packed     *packedIterator // nil until it is needed
+}
+
+// markedIterator also knows the resets that a sender has announced.
+type markedIterator interface {
+	chunkenc.Iterator
+	isMarked() bool
 }
 
 // AppendTo appends the samples of a chunk to dst. Their histograms do not share memory
@@ -36,8 +43,13 @@ func (d *Decoder) AppendTo(dst []Sample, c *Chunk) ([]Sample, error) {
 }
 
 func (d *Decoder) appendHistograms(dst []Sample, c *Chunk) ([]Sample, error) {
-	it := &d.histograms
-	it.reset(c)
+	var it markedIterator = &d.histograms
+	if c.Kind.IsPacked() {
+		d.packed = c.packedIterator(d.packed)
+		it = d.packed
+	} else {
+		d.histograms.reset(c)
+	}
 	for vt := it.Next(); vt != chunkenc.ValNone; vt = it.Next() {
 		s := Sample{ST: it.AtST()}
 		var hint *histogram.CounterResetHint
@@ -48,13 +60,13 @@ func (d *Decoder) appendHistograms(dst []Sample, c *Chunk) ([]Sample, error) {
 			s.T, s.FH = it.AtFloatHistogram(nil)
 			hint = &s.FH.CounterResetHint
 		}
-		if it.read == 1 && c.opensWithReset() {
+		if it.isMarked() {
 			*hint = histogram.CounterReset
 		}
 		dst = append(dst, s)
 	}
-	if it.err != nil {
-		return nil, it.err
+	if err := it.Err(); err != nil {
+		return nil, err
 	}
 	return dst, nil
 }

@@ -2,8 +2,9 @@
 //
 // Floats are stored as separate columns of timestamps, start timestamps and values, so
 // that the series of one scrape can share the bytes of their timestamps. Native
-// histograms are stored as chunkenc's chunks, in the variants with start timestamps. No
-// other package knows how samples are encoded. docs/format/chunk.md specifies the
+// histograms are stored as chunkenc's chunks, in the variants with start timestamps, until
+// a Packer turns them into columns too. No other
+// package knows how samples are encoded. docs/format/chunk.md specifies the
 // bytes; DESIGN.md explains the choices.
 //
 // Invariants:

@@ -11,7 +11,7 @@ func (c *Chunk) open() (chunkenc.Chunk, error) {
 	if err := c.Check(); err != nil {
 		return nil, err
 	}
-	if err := c.checkLayout(); err != nil {
+	if _, err := c.readLayout(new(msbReader)); err != nil {
 		return nil, err
 	}
 	return chunkenc.FromData(c.Kind.encoding(), c.Values)
@@ -102,6 +102,10 @@ func (it *histogramIterator) Err() error { return it.err }
 // Iterators report it as "unknown", because the samples before it may be gone. But when
 // samples are encoded again, such a sample must start a chunk again. Otherwise, a reset
 // that only the sender knew about would be read as "no reset".
-func (c *Chunk) opensWithReset() bool {
-	return chunkenc.CounterResetHeader(c.Values[0]&chunkenc.CounterResetHeaderMask) == chunkenc.CounterReset
+func (c *Chunk) opensWithReset() bool { return c.resetHeader() == chunkenc.CounterReset }
+
+func (c *Chunk) resetHeader() chunkenc.CounterResetHeader {
+	return chunkenc.CounterResetHeader(c.Values[0] & chunkenc.CounterResetHeaderMask)
 }
+
+func (it *histogramIterator) isMarked() bool { return it.read == 1 && it.chunk.opensWithReset() }

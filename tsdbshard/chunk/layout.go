@@ -1,11 +1,14 @@
 package chunk
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 	"math/bits"
 
 	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/quorate/quorate/internal/histograms"
 )
 
 // chunkenc trusts the header of a histogram chunk. It allocates as many buckets as the
@@ -13,36 +16,30 @@ import (
 // writes it lowers the resolution or panics. So this file reads and checks the part of
 // a chunk that describes the shape of its histograms first.
 
-// layout is that part of a chunk and the start of its first sample.
-type layout struct {
-	schema             int32
-	positive, negative []histogram.Span
-	bounds             int
-	first              int64 // timestamp
-}
-
-// checkLayout checks the layout of a chunk after its header was checked.
-func (c *Chunk) checkLayout() error {
-	r := msbReader{src: c.Values[histogramHeaderBytes:]}
-	var l layout
-	if !l.read(&r) {
-		return fmt.Errorf("%w: invalid layout of a histogram chunk of %d bytes", ErrDamaged, len(c.Values))
+// readLayout reads and checks the layout of a chunk whose header was checked. It leaves r after the
+// first timestamp.
+func (c *Chunk) readLayout(r *msbReader) (histograms.Layout, error) {
+	*r = msbReader{src: c.Values[histogramHeaderBytes:]}
+	l, first := r.layout(), r.varbit()
+	if r.bad {
+		return l, fmt.Errorf("%w: invalid layout of a histogram chunk of %d bytes", ErrDamaged, len(c.Values))
 	}
 	perBucket := uint64(1) // bits per bucket of a first sample
 	if c.Kind == FloatHistograms {
 		perBucket = 64
 	}
-	positive, negative := buckets(l.positive), buckets(l.negative)
+	positive, negative := buckets(l.Spans[0]), buckets(l.Spans[1])
 	if (positive+negative)*perBucket > r.left() {
-		return fmt.Errorf("%w: %d buckets in a histogram chunk of %d bytes", ErrDamaged, positive+negative, len(c.Values))
+		return l, fmt.Errorf("%w: %d buckets in a histogram chunk of %d bytes", ErrDamaged, positive+negative, len(c.Values))
 	}
-	if err := checkShape(l.schema, l.bounds, l.positive, l.negative, int(positive), int(negative)); err != nil {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	l.Buckets = [2]int{int(positive), int(negative)}
+	if err := checkShape(l.Schema, len(l.Bounds), l.Spans[0], l.Spans[1], l.Buckets[0], l.Buckets[1]); err != nil {
+		return l, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	if l.first != c.MinTime {
-		return fmt.Errorf("%w: first histogram at %d in a chunk that starts at %d", ErrDamaged, l.first, c.MinTime)
+	if first != c.MinTime {
+		return l, fmt.Errorf("%w: first histogram at %d in a chunk that starts at %d", ErrDamaged, first, c.MinTime)
 	}
-	return nil
+	return l, nil
 }
 
 func buckets(spans []histogram.Span) (n uint64) {
@@ -52,29 +49,27 @@ func buckets(spans []histogram.Span) (n uint64) {
 	return n
 }
 
-// read reads a layout as chunkenc writes it: the zero threshold, the schema,
+// layout reads a layout as chunkenc writes it: the zero threshold, the schema,
 // the spans of both signs, the bounds of custom buckets.
-func (l *layout) read(r *msbReader) bool {
-	if r.take(8) == math.MaxUint8 {
-		r.take(64)
+func (r *msbReader) layout() (l histograms.Layout) {
+	if code := r.take(8); code == math.MaxUint8 {
+		l.ZeroThreshold = math.Float64frombits(r.take(64))
+	} else if code > 0 {
+		l.ZeroThreshold = math.Ldexp(1, int(code)-244)
 	}
 	schema := r.varbit()
-	l.schema = int32(schema)
-	l.positive, l.negative = r.spans(), r.spans()
-	if histogram.IsCustomBucketsSchema(l.schema) {
-		n := r.varbitUint()
-		if n > r.left() {
-			return false
-		}
-		for range n {
-			if r.varbitUint() == 0 {
-				r.take(64)
-			}
-		}
-		l.bounds = int(n)
+	l.Schema, l.Spans[0], l.Spans[1] = int32(schema), r.spans(), r.spans()
+	if r.bad = r.bad || int64(l.Schema) != schema; !histogram.IsCustomBucketsSchema(l.Schema) {
+		return l
 	}
-	l.first = r.varbit()
-	return !r.bad && int64(l.schema) == schema
+	for n := r.varbitUint(); n > 0 && !r.bad; n-- {
+		if code := r.varbitUint(); code > 0 {
+			l.Bounds = append(l.Bounds, float64(code-1)/1000)
+		} else {
+			l.Bounds = append(l.Bounds, math.Float64frombits(r.take(64)))
+		}
+	}
+	return l
 }
 
 // msbReader reads bits in chunkenc's order, the highest bit of a byte first. A read
@@ -87,18 +82,32 @@ type msbReader struct {
 
 func (r *msbReader) left() uint64 { return uint64(len(r.src))*8 - r.at }
 
-func (r *msbReader) take(n uint) (v uint64) {
-	if uint64(n) > r.left() {
+// peekedBits is how many of the upper bits of peek are valid.
+const peekedBits = 57
+
+// peek returns the next bits, with zeros beyond the end.
+func (r *msbReader) peek() uint64 {
+	rest := r.src[r.at>>3:]
+	if len(rest) < 8 {
+		var last [8]byte
+		copy(last[:], rest)
+		rest = last[:]
+	}
+	return binary.BigEndian.Uint64(rest) << (r.at & 7)
+}
+
+func (r *msbReader) skip(n uint) {
+	if r.at += uint64(n); r.at > uint64(len(r.src))*8 {
 		r.bad, r.at = true, uint64(len(r.src))*8
-		return 0
 	}
-	for n > 0 {
-		in := min(n, 8-uint(r.at&7)) // bits of this byte
-		b := uint64(r.src[r.at>>3]) << (r.at & 7) & 0xff >> (8 - in)
-		v = v<<in | b
-		r.at += uint64(in)
-		n -= in
+}
+
+func (r *msbReader) take(n uint) uint64 {
+	if n > peekedBits {
+		return r.take(n-32)<<32 | r.take(32)
 	}
+	v := r.peek() >> (64 - n)
+	r.skip(n)
 	return v
 }
 
@@ -106,10 +115,9 @@ func (r *msbReader) take(n uint) (v uint64) {
 var varbitWidths = [...]uint{0, 3, 6, 9, 12, 18, 25, 56, 64}
 
 func (r *msbReader) varbitWidth() uint {
-	ones := 0
-	for ones < len(varbitWidths)-1 && r.take(1) == 1 {
-		ones++
-	}
+	const most = len(varbitWidths) - 1
+	ones := min(bits.LeadingZeros64(^r.peek()), most)
+	r.skip(uint(min(ones+1, most)))
 	return varbitWidths[ones]
 }
 

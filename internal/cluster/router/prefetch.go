@@ -68,6 +68,8 @@ func readOfPlan(tenant quorate.TenantID, plan *kernel.Plan, alone bool) tsdbshar
 	read := tsdbshard.Prefetch{Tenant: tenant, Matchers: plan.Matchers, Samples: plan.Function != kernel.Listed || !alone}
 	if read.Mint, read.Maxt = plan.Range(); alone {
 		read.Plan = plan
+	} else {
+		read.Joined = plan
 	}
 	return read
 }

@@ -50,7 +50,7 @@ func (a *Aggregator) End(valuesAt func(step int) []float64) {
 func SumOf(all []*histogram.FloatHistogram) *histogram.FloatHistogram {
 	p := Partial{Histograms: make([]HistogramSum, 1)}
 	for _, h := range all {
-		p.Histograms[0].add(HistogramSum{Sum: h.Copy(), Odd: h.CounterResetHint == histogram.CounterReset})
+		p.Histograms[0].add(HistogramSum{Sum: h, Odd: h.CounterResetHint == histogram.CounterReset})
 	}
 	if sums, err := p.finishHistograms(Sum); err == nil {
 		return sums[0]

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/quorate/quorate/internal/histograms"
 )
 
 // Columns are the samples of one series in ascending order of time.
@@ -14,8 +14,8 @@ type Columns struct {
 	Times  []int64
 	Values []float64
 	// Histograms replaces Values if the samples are native histograms; otherwise it is
-	// nil. The histograms stay valid when the columns change.
-	Histograms []*histogram.FloatHistogram
+	// nil. It has the same times.
+	Histograms *histograms.Table
 	// Unmarked reports that Values are known to have no stale marker.
 	Unmarked bool
 	// Run changes whenever Times change. The series of one scrape usually share their
@@ -75,7 +75,7 @@ type Evaluator struct {
 
 	filled []bool // see Result.Filled
 
-	histograms *histograms // nil until there are some
+	histograms *histogramRates // nil until there are some
 	selector   selector
 	regression regression
 	row        []float64
@@ -181,7 +181,11 @@ func (e *Evaluator) single(v float64) []float64 {
 
 // finish applies the operations to a row, and cuts off the steps without a value at its ends.
 func (e *Evaluator) finish(first int, row []float64) (int, []float64) {
-	for _, o := range e.plan.Operations {
+	return e.finishWith(e.plan.Operations, first, row)
+}
+
+func (e *Evaluator) finishWith(operations []Operation, first int, row []float64) (int, []float64) {
+	for _, o := range operations {
 		o.apply(row, &e.watch)
 	}
 	from, to := 0, len(row)

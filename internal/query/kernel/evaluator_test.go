@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/histograms"
 	"github.com/quorate/quorate/internal/query/workers"
 )
 
@@ -186,9 +187,9 @@ func TestScratchSpaceIsReservedForLongLivesOnly(t *testing.T) {
 
 func TestARowOfHistogramsIsReservedWhileItGrows(t *testing.T) {
 	const steps, buckets, limit = 4000, 500, 2 << 20
-	c := Columns{Times: []int64{0, 1}}
-	for _, n := range []float64{1, 2} {
-		c.Histograms = append(c.Histograms, &histogram.FloatHistogram{
+	c := Columns{Times: []int64{0, 1}, Histograms: new(histograms.Table)}
+	for i, n := range []float64{1, 2} {
+		c.Histograms.Append(c.Times[i], &histogram.FloatHistogram{
 			Count: n * buckets, PositiveSpans: []histogram.Span{{Length: buckets}}, PositiveBuckets: slices.Repeat([]float64{n}, buckets),
 		})
 	}
@@ -205,7 +206,7 @@ func TestARowOfHistogramsIsReservedWhileItGrows(t *testing.T) {
 	}
 	_, err := e.Run(t.Context(), workers.New(1))
 	require.ErrorIs(t, err, full)
-	require.Less(t, len(e.readers[0].evaluator.histograms.row)*buckets*valueBytes, 2*limit)
+	require.Less(t, taken, 2*limit)
 }
 
 // BenchmarkRow sums 12 hours of a counter that ends with a stale marker. Its times are those of the

@@ -1,10 +1,6 @@
 package kernel
 
-import (
-	"sync"
-
-	"github.com/prometheus/prometheus/model/histogram"
-)
+import "sync"
 
 // groups collects the rows of series by group. Without an aggregation, each series is one. With
 // one, the rows get their labels once, at the end.
@@ -62,7 +58,7 @@ func (g *groups) read(r *reader, plan *Plan, block []uint32) (err error) {
 			}
 		}
 		if r.histograms != nil {
-			return g.addHistograms(g.of(key, series), first, r.histograms)
+			return g.addHistograms(g.of(key, series), Span{first, first + len(values)}, r.histograms)
 		}
 		return g.add(g.of(key, series), first, values)
 	})
@@ -110,18 +106,6 @@ func (g *groups) add(to *Row, first int, values []float64) error {
 		to.add(a, first-to.First, values)
 	}
 	return err
-}
-
-// addHistograms is add for native histograms.
-func (g *groups) addHistograms(to *Row, first int, row []*histogram.FloatHistogram) error {
-	if g.memory.aggregation == None {
-		to.First, to.Values = first, padded(nil, len(row))
-	} else if err := g.memory.cover(to, Span{first, first + len(row)}, g.steps); err != nil {
-		return err
-	}
-	before := to.histogramBytes()
-	to.addHistograms(first-to.First, row)
-	return g.memory.reserve(to.histogramBytes() - before)
 }
 
 // prune drops the rows that topk or bottomk cannot select.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/histograms"
 )
 
 // Joined presents several storages as one, in which a series has its samples from all of them.
@@ -106,6 +108,7 @@ type joinedScanner struct {
 	joinedNamer
 	scanners     []Scanner // by source; nil until it is needed
 	columns      Columns
+	table        histograms.Table // of the columns
 	keepsMarkers bool
 	quantile     boundedQuantile
 	room         Room
@@ -141,6 +144,7 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 func (s *joinedScanner) begin() {
 	c := &s.columns
 	c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
+	s.table.Reset()
 	c.Run, c.Unmarked, s.values = c.Run+1, !s.keepsMarkers, 0
 }
 
@@ -151,6 +155,9 @@ func (s *joinedScanner) scannerOf(part joinedPart) (_ Scanner, err error) {
 	if s.scanners[part.source] == nil {
 		s.scanners[part.source], err = s.sources[part.source].scanner()
 		err = cmp.Or(err, s.room.Reserve(scannerBytes))
+		if c, ok := s.scanners[part.source].(Confiner); ok {
+			c.Confine(s.sources[part.source].time)
+		}
 	}
 	return s.scanners[part.source], err
 }
@@ -187,14 +194,16 @@ func (s *joinedScanner) append(part joinedPart) error {
 			s.values += to - from
 			return
 		}
+		if from == to {
+			return
+		}
 		// The hint of a storage's first histogram knows nothing of the storage before.
-		if from < to && c.Histograms != nil && more.Histograms[from].CounterResetHint != histogram.GaugeType {
-			more.Histograms[from].CounterResetHint = histogram.UnknownCounterReset
+		if first := &more.Histograms.Rows[from]; first.Hint != histogram.GaugeType {
+			first.Hint = histogram.UnknownCounterReset
 		}
-		c.Times, c.Histograms = append(c.Times, more.Times[from:to]...), append(c.Histograms, more.Histograms[from:to]...)
-		for _, h := range more.Histograms[from:to] {
-			s.values += h.Size() / histogramUnit
-		}
+		s.table.AppendRows(more.Histograms, from, to)
+		c.Times, c.Histograms = append(c.Times, more.Times[from:to]...), &s.table
+		s.values = len(c.Values) + s.table.Bytes()/histogramUnit
 	})
 }
 

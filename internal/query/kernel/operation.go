@@ -15,10 +15,10 @@ type Operation struct {
 	Bool bool
 }
 
-// Operator is a binary operator for numbers.
+// Operator is a binary operator for numbers, or a function of native histograms.
 type Operator uint8
 
-// The operators, with comparisons last. Messages between nodes contain these numbers.
+// The operators. Messages between nodes contain these numbers.
 const (
 	Add Operator = iota
 	Subtract
@@ -32,10 +32,17 @@ const (
 	Less
 	GreaterOrEqual
 	LessOrEqual
+
+	// The operators of native histograms may only be the first of a plan. DropBuckets keeps count and
+	// sum, and all floats. The others make a float of a histogram, and drop all floats.
+	DropBuckets
+	CountOfHistogram
+	SumOfHistogram
+	AverageOfHistogram
 )
 
 // Filters reports whether the operation keeps values and names, and only drops some steps.
-func (o Operation) Filters() bool { return o.Operator >= Equal && !o.Bool }
+func (o Operation) Filters() bool { return o.Operator >= Equal && o.Operator <= LessOrEqual && !o.Bool }
 
 func (o Operation) dropsName() bool { return !o.Filters() }
 
@@ -86,6 +93,10 @@ func (o Operation) Combine(dst, row, others []float64) {
 		CombineBy(math.Pow, dst, left, right)
 	case Modulo:
 		CombineBy(math.Mod, dst, left, right)
+	case DropBuckets:
+		copy(dst, row)
+	case CountOfHistogram, SumOfHistogram, AverageOfHistogram:
+		setAll(dst, Missing())
 	default:
 		o.compare(dst, row[:len(dst)], left, right)
 	}

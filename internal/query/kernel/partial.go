@@ -87,12 +87,7 @@ func (p *Partial) floatBytes() int {
 func (p *Partial) histogramBytes() int {
 	bytes := histogramSumBytes * len(p.Histograms)
 	for _, h := range p.Histograms {
-		if h.Sum != nil {
-			bytes += h.Sum.Size()
-		}
-		if h.Carry != nil {
-			bytes += h.Carry.Size()
-		}
+		bytes += h.bytes()
 	}
 	return bytes
 }

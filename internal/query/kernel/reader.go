@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"slices"
-
-	"github.com/prometheus/prometheus/model/histogram"
 
 	"github.com/quorate/quorate/internal/base/cursor"
 )
@@ -32,11 +29,11 @@ type reader struct {
 	labels   []byte   // scratch space
 	own      States   // scratch space
 
-	// The row of the current series begins at step first. If the series has histograms, they are
-	// as many as the row's values, which are all Missing.
+	// The row of the current series begins at step first. If the series has histograms, the
+	// row's values are all Missing.
 	first      int
 	row        []float64
-	histograms []*histogram.FloatHistogram
+	histograms *histogramRates
 }
 
 func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
@@ -155,12 +152,7 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 	}
 	wanted := r.evaluator.plan.Slices
 	if c != nil && c.Histograms != nil {
-		if len(wanted) > 0 {
-			return samples, errHistograms
-		}
-		r.first, r.histograms, samples, err = r.evaluator.HistogramRow(c, r.room)
-		r.row = slices.Repeat([]float64{Missing()}, len(r.histograms))
-		return samples, err
+		return r.evaluateHistograms(c)
 	}
 	if len(wanted) > 0 {
 		if c != nil {

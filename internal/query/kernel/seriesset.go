@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/histograms"
 )
 
 // SourceOf returns the series of Prometheus' storage interface as a source. Their iterators are
@@ -48,25 +49,32 @@ type listScanner struct {
 	*heldSeries
 }
 
-var spareColumns = sync.Pool{New: func() any { return new(Columns) }}
+// listedColumns are columns with memory for histograms.
+type listedColumns struct {
+	Columns
+	table histograms.Table
+}
+
+var spareColumns = sync.Pool{New: func() any { return new(listedColumns) }}
 
 // Scan calls visit with the samples of series.
 func (s *listScanner) Scan(series []uint32, visit func(uint32, *Columns)) error {
-	c := spareColumns.Get().(*Columns)
+	c := spareColumns.Get().(*listedColumns)
 	defer spareColumns.Put(c)
 	for _, n := range series {
 		if err := s.read(s.series[n], c); err != nil {
 			return err
 		}
-		visit(n, c)
+		visit(n, &c.Columns)
 	}
 	return nil
 }
 
-func (l *heldSeries) read(series storage.Series, c *Columns) error {
+func (l *heldSeries) read(series storage.Series, c *listedColumns) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
+	c.table.Reset()
 	l.it = series.Iterator(l.it)
 	for vt := l.it.Next(); vt != chunkenc.ValNone; vt = l.it.Next() {
 		if vt == chunkenc.ValFloat {
@@ -79,8 +87,8 @@ func (l *heldSeries) read(series storage.Series, c *Columns) error {
 		if !l.histograms {
 			return errHistograms
 		}
-		t, h := l.it.AtFloatHistogram(nil)
-		c.Times, c.Histograms = append(c.Times, t), append(c.Histograms, h)
+		c.table.AppendCurrent(l.it)
+		c.Times, c.Histograms = append(c.Times, l.it.AtT()), &c.table
 	}
 	if len(c.Values) > 0 && c.Histograms != nil {
 		return fmt.Errorf("floats and %w", errHistograms)

@@ -20,6 +20,11 @@ var rangeFunctions = map[string]kernel.Function{
 	"stddev_over_time": kernel.DeviationOverTime, "stdvar_over_time": kernel.VarianceOverTime,
 }
 
+// histogramTotals are the functions that kernels apply to the rates of native histograms.
+var histogramTotals = map[string]kernel.Operator{
+	"histogram_count": kernel.CountOfHistogram, "histogram_sum": kernel.SumOfHistogram, "histogram_avg": kernel.AverageOfHistogram,
+}
+
 func (b builder) call(c *parser.Call, at steps) *node {
 	name, anyValue := c.Func.Name, aggregation{kind: kernel.Group}
 	if f, ok := rangeFunctions[name]; ok {
@@ -35,6 +40,12 @@ func (b builder) call(c *parser.Call, at steps) *node {
 	for _, arg := range c.Args {
 		if arg.Type() != parser.ValueTypeString {
 			in = append(in, b.build(arg, at))
+		}
+	}
+	if total, ok := histogramTotals[name]; ok {
+		if l := openLeaf(in[0]); l != nil && l.mayDropBuckets() {
+			l.Operations = []kernel.Operation{{Operator: total}}
+			return in[0]
 		}
 	}
 	switch name {

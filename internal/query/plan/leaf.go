@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 	"github.com/prometheus/prometheus/storage"
@@ -52,6 +51,9 @@ func (l *leaf) evaluate(ctx context.Context, t *task, _ [][]row) ([]row, error) 
 	}
 	plan := l.Plan
 	plan.Matchers = slices.Concat(l.Matchers, l.narrowing)
+	if l.mayDropBuckets() {
+		plan.Operations = []kernel.Operation{{Operator: kernel.DropBuckets}}
+	}
 	answer, err := t.read(ctx, &plan)
 	if err != nil {
 		return nil, err
@@ -63,9 +65,6 @@ func (l *leaf) evaluate(ctx context.Context, t *task, _ [][]row) ([]row, error) 
 	}
 	if t.count() == 1 {
 		slices.SortFunc(answer.Series, byLabels)
-	}
-	if l.bucketless {
-		dropBuckets(answer.Series)
 	}
 	return answer.Series, nil
 }
@@ -118,14 +117,7 @@ func isNoCounter(f kernel.Function, metric string) bool {
 		!slices.ContainsFunc([]string{"_total", "_sum", "_count", "_bucket"}, func(suffix string) bool { return strings.HasSuffix(metric, suffix) })
 }
 
-// dropBuckets makes native histograms fit those that a fallback beside them has read.
-func dropBuckets(rows []row) {
-	for i := range rows {
-		rows[i].Histograms = slices.Clone(rows[i].Histograms)
-		for j, h := range rows[i].Histograms {
-			if h != nil {
-				rows[i].Histograms[j] = &histogram.FloatHistogram{CounterResetHint: h.CounterResetHint, Schema: h.Schema, Count: h.Count, Sum: h.Sum}
-			}
-		}
-	}
+// mayDropBuckets reports whether the leaf may return native histograms of which only counts and sums matter.
+func (l *leaf) mayDropBuckets() bool {
+	return l.bucketless && len(l.Operations) == 0 && l.TakesHistograms()
 }

@@ -1,0 +1,150 @@
+package summary
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/histograms"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// The summary of native histograms is a table with the first and the last sample of each stretch:
+// a time in which the scale stays and no count falls. The first has an unknown hint. The last, if it
+// is another sample, has "no reset", and counts those between them as skipped.
+
+const (
+	// histogramsHead is the first byte of such a summary. No Day has these flags.
+	histogramsHead = flagsEnd
+	// maxEnds is the most rows of a summary.
+	maxEnds = 32
+	// samplesPerEnd keeps a summary below about a tenth of its samples' size.
+	samplesPerEnd = 32
+)
+
+// IsOfHistograms reports whether an encoded summary is one of native histograms.
+func IsOfHistograms(row []byte) bool { return len(row) > 0 && row[0] == histogramsHead }
+
+// IsWorthStoring reports whether a summary of histograms stands for enough samples.
+func IsWorthStoring(ends *histograms.Table) bool {
+	samples := uint64(0)
+	for _, row := range ends.Rows {
+		samples += 1 + uint64(row.Skipped)
+	}
+	return samples >= samplesPerEnd*uint64(len(ends.Rows))
+}
+
+// HistogramMaker computes summaries of histograms. It keeps its scratch space. The zero value is ready to use.
+type HistogramMaker struct {
+	decoder          chunk.TableDecoder
+	floats           chunk.ColumnDecoder
+	values           []float64
+	ends, rows, last histograms.Table
+	later            uint32 // samples of the current stretch after its first
+}
+
+// Of summarizes the chunks of a series. The result is valid until the next call. It is nil if the series
+// has no packed chunk, too many stretches, a gauge, or a float that is no stale marker.
+func (m *HistogramMaker) Of(chunks []chunk.Chunk) (_ *histograms.Table, err error) {
+	if !chunk.AnyPacked(chunks) || len(chunks) > math.MaxUint32/chunk.MaxRows {
+		return nil, nil
+	}
+	m.ends.Reset()
+	m.rows.Reset()
+	m.later = 0
+	for i := range chunks {
+		if plain, err := m.add(&chunks[i]); err != nil || !plain {
+			return nil, err
+		}
+	}
+	if m.endStretch(len(m.rows.Rows) - 1); len(m.ends.Rows) == 0 || len(m.ends.Rows) > maxEnds {
+		return nil, nil
+	}
+	return &m.ends, nil
+}
+
+// add adds a chunk, and reports whether the series may still have a summary.
+func (m *HistogramMaker) add(c *chunk.Chunk) (plain bool, err error) {
+	if c.Kind == chunk.Floats {
+		m.values, err = m.floats.AppendValues(m.values[:0], c)
+		return !slices.ContainsFunc(m.values, func(v float64) bool { return !value.IsStaleNaN(v) }), err
+	}
+	m.last.Reset()
+	m.last.AppendRows(&m.rows, max(len(m.rows.Rows)-1, 0), len(m.rows.Rows))
+	m.rows, m.last = m.last, m.rows
+	t, from := &m.rows, len(m.rows.Rows)
+	if err := m.decoder.Append(t, c); err != nil {
+		return false, err
+	}
+	t.KeepFrom(math.MinInt64)
+	for i := from; i < len(t.Rows); i++ {
+		switch hint := t.Rows[i].Hint; {
+		case hint == histogram.GaugeType || len(m.ends.Rows) > maxEnds || !c.Kind.IsPacked() && !t.LayoutOf(i).IsValid():
+			return false, nil
+		case i > 0 && (hint == histogram.NotCounterReset || t.Continues(i)):
+			m.later++
+		default:
+			m.endStretch(i - 1)
+			m.keep(i, histograms.Row{})
+		}
+	}
+	return true, nil
+}
+
+func (m *HistogramMaker) endStretch(row int) {
+	if m.later > 0 {
+		m.keep(row, histograms.Row{Hint: histogram.NotCounterReset, Skipped: m.later - 1})
+	}
+	m.later = 0
+}
+
+func (m *HistogramMaker) keep(row int, as histograms.Row) {
+	copy(m.ends.Grow(m.rows.Times[row:row+1], m.rows.LayoutOf(row), as), m.rows.Numbers(row))
+}
+
+// AppendHistograms appends a summary of histograms for a block that begins at a time.
+func (e *Encoder) AppendHistograms(dst []byte, ends *histograms.Table, start int64) []byte {
+	dst = append(dst, histogramsHead)
+	before := new(histograms.Layout)
+	for i, row := range ends.Rows {
+		later := uint64(row.Skipped) + uint64(one(row.Hint == histogram.NotCounterReset))
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(ends.Times[i]-start)), later)
+		dst = ends.LayoutOf(i).Append(dst, before)
+		for some := range slices.Chunk(ends.Numbers(i), chunk.MaxRows) {
+			e.column = e.columns.AppendColumn(e.column[:0], some)
+			dst = cursor.AppendBytes(dst, e.column)
+		}
+		start, before = ends.Times[i], ends.LayoutOf(i)
+	}
+	return dst
+}
+
+// Histograms decodes a summary of histograms of a block that begins at a time.
+func (r *Decoder) Histograms(row []byte, start int64) (*histograms.Table, error) {
+	var layout histograms.Layout
+	c, t := cursor.Cursor{B: row}, &r.ends
+	t.Reset()
+	for head := c.U8(); len(c.B) > 0 || len(t.Rows) == 0; {
+		time, later, n := start+int64(c.Uvarint()), c.Uvarint(), len(t.Rows)
+		layout.Read(&c)
+		if c.Bad || head != histogramsHead || n == maxEnds || later > math.MaxUint32 || n == 0 && later > 0 ||
+			n > 0 && (time <= start || later > uint64(time-start)) {
+			return nil, fmt.Errorf("%w: summary of histograms", chunk.ErrDamaged)
+		}
+		var end histograms.Row
+		if start = time; later > 0 {
+			end.Hint, end.Skipped = histogram.NotCounterReset, uint32(later-1)
+		}
+		for some := range slices.Chunk(t.Grow([]int64{time}, &layout, end), chunk.MaxRows) {
+			if _, err := r.columns.AppendColumn(some[:0], c.Bytes(), len(some)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return t, nil
+}

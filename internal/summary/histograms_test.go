@@ -1,0 +1,66 @@
+package summary_test
+
+import (
+	"encoding/hex"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/histograms"
+	"github.com/quorate/quorate/internal/summary"
+	"github.com/quorate/quorate/internal/testing/testhistograms"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+func endsOf(t testing.TB, samples []chunk.Sample) *histograms.Table {
+	t.Helper()
+	chunks, err := chunk.AppendChunks(nil, samples)
+	require.NoError(t, err)
+	chunks, err = new(chunk.Packer).Append(nil, chunks)
+	require.NoError(t, err)
+	ends, err := new(summary.HistogramMaker).Of(chunks)
+	require.NoError(t, err)
+	return ends
+}
+
+func TestASummaryOfHistogramsHasTheEndsOfStretches(t *testing.T) {
+	samples := make([]chunk.Sample, 601)
+	for i := range samples {
+		// The bucket moves, so only the buckets show the resets.
+		spans := []histogram.Span{{Offset: int32(i / 300), Length: 1}}
+		samples[i] = chunk.Sample{T: int64(10 + i), H: &histogram.Histogram{Count: 1, Sum: 1, PositiveSpans: spans, PositiveBuckets: []int64{1}}}
+	}
+	ends := endsOf(t, samples)
+	require.Equal(t, []int64{10, 309, 310, 609, 610}, ends.Times)
+	const numbers = "050002010105" // 1, 1, 0, 1
+	stored, err := hex.DecodeString("08" + "0a0001010001" + numbers + "ab02ab0200" + numbers + "010001010201" + numbers + "ab02ab0200" + numbers + "010001010401" + numbers)
+	require.NoError(t, err)
+	want, err := new(summary.Decoder).Histograms(stored, 0)
+	require.NoError(t, err)
+	require.True(t, ends.Equal(want))
+
+	require.Nil(t, endsOf(t, append(samples, chunk.Sample{T: 700, V: 1})))
+	require.Nil(t, endsOf(t, append(samples, chunk.Sample{T: 700, H: &histogram.Histogram{CounterResetHint: histogram.GaugeType}})))
+}
+
+// FuzzHistograms decodes arbitrary summaries of histograms.
+func FuzzHistograms(f *testing.F) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 20 {
+		if ends := endsOf(f, testhistograms.Any(rng).Series(rng, 0, 1000, 300)); ends != nil {
+			f.Add(new(summary.Encoder).AppendHistograms(nil, ends, -5))
+		}
+	}
+	f.Fuzz(func(t *testing.T, row []byte) {
+		ends, err := new(summary.Decoder).Histograms(row, -5)
+		if err != nil {
+			require.ErrorIs(t, err, chunk.ErrDamaged)
+			return
+		}
+		again, err := new(summary.Decoder).Histograms(new(summary.Encoder).AppendHistograms(nil, ends, -5), -5)
+		require.NoError(t, err)
+		require.True(t, again.Equal(ends))
+	})
+}

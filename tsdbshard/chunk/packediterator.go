@@ -1,0 +1,106 @@
+package chunk
+
+import (
+	"slices"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/histograms"
+)
+
+// packedIterator walks the histograms of a packed chunk.
+type packedIterator struct {
+	decoder TableDecoder
+	table   histograms.Table // empty after an error
+	kind    chunkenc.ValueType
+	at      int
+	err     error
+}
+
+func (c *Chunk) packedIterator(it chunkenc.Iterator) *packedIterator {
+	p, _ := it.(*packedIterator)
+	if p == nil {
+		p = new(packedIterator)
+	}
+	if p.kind = chunkenc.ValHistogram; c.Kind == PackedFloatHistograms {
+		p.kind = chunkenc.ValFloatHistogram
+	}
+	p.table.Reset()
+	p.at, p.err = -1, p.decoder.Append(&p.table, c)
+	return p
+}
+
+// Next moves to the next sample.
+func (it *packedIterator) Next() chunkenc.ValueType { return it.moveTo(it.at + 1) }
+
+// Seek moves to the first sample at or after t. It never moves back.
+func (it *packedIterator) Seek(t int64) chunkenc.ValueType { //nolint:govet // chunkenc.Iterator, not io.Seeker
+	row, _ := slices.BinarySearch(it.table.Times, t)
+	return it.moveTo(max(row, it.at))
+}
+
+func (it *packedIterator) moveTo(row int) chunkenc.ValueType {
+	if it.at = row; row >= len(it.table.Rows) {
+		return chunkenc.ValNone
+	}
+	return it.kind
+}
+
+// At is never called: Next returns histograms only.
+func (*packedIterator) At() (int64, float64) { return 0, 0 }
+
+// AtT returns the current timestamp. Prometheus' HistogramStatsIterator also calls it without a
+// current sample, as chunkenc allows.
+func (it *packedIterator) AtT() int64 {
+	if row := min(it.at, len(it.table.Times)-1); row >= 0 {
+		return it.table.Times[row]
+	}
+	return 0
+}
+
+// AtST returns the current start timestamp.
+func (it *packedIterator) AtST() int64 { return it.decoder.starts[it.at] }
+
+// Err returns the error that ended the iteration.
+func (it *packedIterator) Err() error { return it.err }
+
+// AtFloatHistogram returns the current sample. It reuses h unless that is nil.
+func (it *packedIterator) AtFloatHistogram(h *histogram.FloatHistogram) (int64, *histogram.FloatHistogram) {
+	if h == nil {
+		h = new(histogram.FloatHistogram)
+	}
+	v := it.table.View(it.at)
+	v.PositiveSpans, v.PositiveBuckets = append(h.PositiveSpans[:0], v.PositiveSpans...), append(h.PositiveBuckets[:0], v.PositiveBuckets...)
+	v.NegativeSpans, v.NegativeBuckets = append(h.NegativeSpans[:0], v.NegativeSpans...), append(h.NegativeBuckets[:0], v.NegativeBuckets...)
+	*h = v
+	return it.AtT(), h
+}
+
+// AtHistogram returns the current sample. It reuses h unless that is nil.
+func (it *packedIterator) AtHistogram(h *histogram.Histogram) (int64, *histogram.Histogram) {
+	if h == nil {
+		h = new(histogram.Histogram)
+	}
+	v := it.table.View(it.at)
+	*h = histogram.Histogram{
+		CounterResetHint: v.CounterResetHint, Schema: v.Schema, ZeroThreshold: v.ZeroThreshold, CustomValues: v.CustomValues,
+		Count: uint64(v.Count), Sum: v.Sum, ZeroCount: uint64(v.ZeroCount),
+		PositiveSpans: append(h.PositiveSpans[:0], v.PositiveSpans...), PositiveBuckets: differences(h.PositiveBuckets, v.PositiveBuckets),
+		NegativeSpans: append(h.NegativeSpans[:0], v.NegativeSpans...), NegativeBuckets: differences(h.NegativeBuckets, v.NegativeBuckets),
+	}
+	return it.AtT(), h
+}
+
+// differences overwrites dst with the difference of each count from the one before.
+func differences(dst []int64, counts []float64) []int64 {
+	dst = resized(dst, len(counts))
+	before := int64(0)
+	for i, count := range counts {
+		dst[i], before = int64(count)-before, int64(count)
+	}
+	return dst
+}
+
+// isMarked reports whether the current sample is a known counter reset.
+func (it *packedIterator) isMarked() bool { return it.table.Rows[it.at].Marked }

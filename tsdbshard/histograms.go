@@ -1,0 +1,179 @@
+package tsdbshard
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/histograms"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+var errHistograms = fmt.Errorf("native histograms: %w", kernel.NativeHistograms)
+
+// histogramSpace is the memory in which a columnReader reads native histograms.
+type histogramSpace struct {
+	table   histograms.Table
+	decoder chunk.TableDecoder
+}
+
+var spareHistogramSpace = sync.Pool{New: func() any { return new(histogramSpace) }}
+
+// emptyTable returns the table for another series.
+func (r *columnReader) emptyTable() *histograms.Table {
+	if r.native == nil {
+		r.native = spareHistogramSpace.Get().(*histogramSpace)
+	}
+	r.native.table.Reset()
+	return &r.native.table
+}
+
+// releaseTable ends the use of the last series' histograms.
+func (r *columnReader) releaseTable() {
+	if r.native != nil {
+		spareHistogramSpace.Put(r.native)
+		r.native = nil
+	}
+}
+
+// putTable makes the table the samples of the series.
+func (r *columnReader) putTable() {
+	r.columns.Histograms = &r.native.table
+	r.put(0, r.native.table.Times)
+}
+
+// readHistograms reads parts that have native histograms. It groups them as queriers do, because
+// the counter reset hints depend on that.
+func (r *columnReader) readHistograms(parts []part) (err error) {
+	if !r.histograms {
+		return errHistograms
+	}
+	t := r.emptyTable()
+	for _, group := range groupParts(parts) {
+		if len(group) == 1 && hasHistograms(group) {
+			err = r.native.decoder.AppendRange(t, &group[0].Chunk, r.mint, r.maxt, true)
+		} else {
+			err = appendIterated(t, (&span{parts: group}).Iterator(nil))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	r.putTable()
+	return nil
+}
+
+func appendIterated(to *histograms.Table, it chunkenc.Iterator) error {
+	for vt := it.Next(); vt != chunkenc.ValNone; vt = it.Next() {
+		if vt != chunkenc.ValFloat {
+			to.AppendCurrent(it)
+		} else if _, v := it.At(); !kernel.IsMissing(v) { // Prometheus ends a series with a float marker
+			return errHistograms
+		}
+	}
+	return it.Err()
+}
+
+// Confine implements kernel.Confiner.
+func (s *sealedScanner) Confine(to kernel.Slice) { s.confined = &to }
+
+// visitSummarized visits a series of histograms with the help of its summary, and reports whether
+// it could. Of a stretch that no window cuts, it reads only the ends. The summary also says where
+// the resets are, so counts and sums need no buckets.
+func (s *sealedScanner) visitSummarized(space *scanSpace, ref uint32, visit func(uint32, *kernel.Columns)) (done bool, err error) {
+	r := &space.columns
+	if s.stretches == nil || len(s.gone.of(ref)) > 0 || !space.summaries.Open(s.stretches) {
+		return false, nil
+	}
+	ends, err := space.summaries.Histograms(ref)
+	if ends == nil || s.confined != nil && (ends.Times[0] <= s.confined.After || ends.Times[len(ends.Times)-1] > s.confined.UpTo) {
+		return false, err
+	}
+	if !r.histograms && r.wants(ends.Times[0], ends.Times[len(ends.Times)-1]) {
+		return false, errHistograms
+	}
+	r.begin()
+	t := r.emptyTable()
+	for i, last := range ends.Times {
+		if needsStretch(s.plan, ends, i) {
+			if ends.Rows[i].Skipped = 0; len(space.chunks) == 0 {
+				space.chunks, err = s.AppendChunks(space.chunks, ref)
+			}
+			if err = cmp.Or(err, r.addStretch(space.chunks, ends.Times[i-1]+1, last-1, s.plan.NeedsBuckets())); err != nil {
+				return false, err
+			}
+		}
+		if r.wants(last, last) {
+			t.AppendRows(ends, i, i+1)
+		}
+	}
+	r.putTable()
+	if c := r.end(); c != nil {
+		visit(ref, c)
+	}
+	return true, nil
+}
+
+// needsStretch reports whether a plan needs the samples that a summary has skipped before a row.
+func needsStretch(plan *kernel.Plan, ends *histograms.Table, row int) bool {
+	mint, maxt := plan.Range()
+	return ends.Rows[row].Skipped > 0 && ends.Times[row-1] <= maxt && ends.Times[row] >= mint && plan.Cuts(ends.Times[row-1], ends.Times[row])
+}
+
+// needsSamples reports whether a plan reads more of a series of histograms than its summary.
+func needsSamples(plan *kernel.Plan, ends *histograms.Table) bool {
+	for row := range ends.Rows {
+		if plan.TakesHistograms() && needsStretch(plan, ends, row) {
+			return true
+		}
+	}
+	return false
+}
+
+// readsStretches reports whether a plan uses a tenant's summaries of histograms.
+func (v *SealedView) readsStretches(t *block.CanonicalTenant, plan *kernel.Plan) bool {
+	mint, maxt := plan.Range()
+	return plan.IsRate() && (v.readsSummaries(t, mint, maxt) || !plan.NeedsBuckets() && !v.sealed.summariesWrong.Load())
+}
+
+// addStretch adds the histograms of a closed range of time, in which they have no reset.
+func (r *columnReader) addStretch(chunks []chunk.Chunk, mint, maxt int64, buckets bool) error {
+	t := &r.native.table
+	from, mint, maxt := len(t.Rows), max(mint, r.mint), min(maxt, r.maxt)
+	for i := range chunks {
+		if c := &chunks[i]; c.Kind != chunk.Floats && c.MinTime <= maxt && c.MaxTime >= mint {
+			if err := r.native.decoder.AppendRange(t, c, mint, maxt, buckets); err != nil {
+				return err
+			}
+		}
+	}
+	for i := from; i < len(t.Rows); i++ {
+		t.Rows[i].Hint = histogram.NotCounterReset
+	}
+	return nil
+}
+
+// readChunks sets the chunks of a series. It leaves none if it has visited the series by a summary of
+// histograms.
+func (s *sealedScanner) readChunks(space *scanSpace, ref uint32, visit func(uint32, *kernel.Columns)) (err error) {
+	done := false
+	if space.chunks = space.chunks[:0]; s.summaryFirst {
+		done, err = s.visitSummarized(space, ref, visit)
+	}
+	if !done && err == nil {
+		space.chunks, err = s.AppendChunks(space.chunks, ref)
+	}
+	if err == nil && !s.summaryFirst && chunk.AnyPacked(space.chunks) {
+		s.summaryFirst = true
+		done, err = s.visitSummarized(space, ref, visit)
+	}
+	if done {
+		space.chunks = space.chunks[:0]
+	}
+	return err
+}
