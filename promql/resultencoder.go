@@ -17,7 +17,8 @@ import (
 // of a step once for all series, and a value once for as long as it repeats.
 type resultEncoder struct {
 	stream *jsoniter.Stream
-	times  [1 << timeBits]encodedTime // by a hash of the time
+	times  [1 << timeBits]encodedTime   // by a hash of the time
+	bounds [1 << boundBits]encodedBound // by a hash of the bound
 }
 
 const timeBits = 12
@@ -52,6 +53,10 @@ func (e *resultEncoder) encode(piece parser.Value) {
 
 func (e *resultEncoder) series(of *upstream.Series) {
 	s := e.stream
+	if len(of.Floats) == 0 && len(of.Histograms) > 0 {
+		e.histograms(of)
+		return
+	}
 	if len(of.Floats) == 0 || len(of.Histograms) > 0 {
 		s.WriteVal(of)
 		return
