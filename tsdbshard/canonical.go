@@ -358,11 +358,12 @@ func (m *logicalMerger) metadata(tenants []quorate.TenantID) error {
 
 // canonicalSink writes a canonical block and hashes the content it writes.
 type canonicalSink struct {
-	w    *block.CanonicalWriter
-	hash *logicalStream
-	enc  chunk.Encoder
-	// chunks is scratch space.
-	chunks []chunk.Chunk
+	w      *block.CanonicalWriter
+	hash   *logicalStream
+	enc    chunk.Encoder
+	packer *chunk.Packer // nil before block.PackedHistogramsFormat
+	// Scratch space.
+	chunks, packed []chunk.Chunk
 }
 
 func (c *canonicalSink) series(s *logicalSeries) error {
@@ -375,7 +376,11 @@ func (c *canonicalSink) series(s *logicalSeries) error {
 	}
 	c.chunks = s.floats.Encode(c.chunks, len(s.final)*chunk.MaxFloatRows)
 	var err error
-	if c.chunks, err = c.enc.AppendChunks(c.chunks, s.samples); err != nil {
+	if c.chunks, err = c.enc.AppendChunks(c.chunks, s.samples); err == nil && c.packer != nil {
+		c.packed, err = c.packer.Append(c.packed[:0], c.chunks)
+		c.chunks, c.packed = c.packed, c.chunks
+	}
+	if err != nil {
 		return fmt.Errorf("series %v: %w", labelsOf(s.labels), err)
 	}
 	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.floats.Values, s.exemplars)
@@ -416,6 +421,9 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 	err = cfg.Disk.Write(path, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
 		sink.w = block.NewCanonicalWriterOf(cfg.format(), buffered, header)
+		if sink.w.TakesPackedHistograms() {
+			sink.packer = new(chunk.Packer)
+		}
 		if err := src.walk(ctx, cfg.Workers.Job(), sink); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
+	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // The points between the steps of a seal.
@@ -190,8 +191,11 @@ func (m *Manager) pinBase(set setID) (sealed *tsdbshard.Sealed, unpin func()) {
 // fileFormat returns the format in which a set's file is built. The active one counts if it gives the
 // same bytes, because it may lift a limit at which the seal has failed.
 func fileFormat(set *metasvc.ReplicaSet, active quorate.Format) quorate.Format {
-	if begun := set.FileFormat(); begun.Versions().Block != active.Versions().Block {
+	switch begun := set.FileFormat(); {
+	case begun.Versions().Block != active.Versions().Block:
 		return begun
+	case begun < block.PackedHistogramsFormat:
+		return min(active, block.PackedHistogramsFormat-1)
 	}
 	return active
 }

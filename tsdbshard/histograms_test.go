@@ -1,0 +1,119 @@
+package tsdbshard
+
+import (
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/testing/testhistograms"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+const latencyMinutes = 720
+
+// sealedLatencies returns a sealed set with some series of histograms in memory.
+func sealedLatencies(t testing.TB, series int) *View {
+	r, rng := newRig(t, t.TempDir(), openRange(0, 86_400_000)), rand.New(rand.NewPCG(1, 1))
+	for i := range series {
+		b := batchOf(1, 1)
+		for _, s := range (testhistograms.Kind{Observations: 60}).Series(rng, int64(1+i), 60_000, latencyMinutes) {
+			b.histogram(canonical("__name__", "a", "id", strconv.Itoa(i)), s.T, 0, s.H, nil)
+		}
+		r.write(&b.Batch)
+	}
+	r.seal(wire.Seal{Intent: 1})
+	v := r.view()
+	t.Cleanup(func() { v.Close() })
+	return v
+}
+
+func fileInFormat(t testing.TB, v *View, format quorate.Format) (*SealedView, [32]byte) {
+	cfg := Config{Dir: t.TempDir(), Set: testSet, Format: func() quorate.Format { return format }}
+	file, sum, err := Seal(t.Context(), Sources{View: v}, cfg, 7)
+	require.NoError(t, err)
+	sealed, err := OpenSealed(cfg, 7, v.Bounds().Range, file)
+	require.NoError(t, err)
+	view, err := sealed.View(nil)
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		view.Close()
+		sealed.Close()
+	})
+	return view, sum
+}
+
+func TestProtocol22HistogramsArePackedFromFormat9(t *testing.T) {
+	v := sealedLatencies(t, 1)
+	want, err := Checksum(t.Context(), Sources{View: v})
+	require.NoError(t, err)
+	for format, packs := range map[quorate.Format]bool{8: false, 9: true} {
+		file, sum := fileInFormat(t, v, format)
+		require.Equal(t, want, sum)
+		series := file.block.Series()
+		require.True(t, series.Next())
+		require.Equal(t, packs, chunk.AnyPacked(series.Chunks()))
+	}
+}
+
+func latencyPlan(operators ...kernel.Operator) *kernel.Plan {
+	p := &kernel.Plan{Matchers: []*labels.Matcher{named("a")}, End: latencyMinutes * 60_000, Step: 60_000, Window: 240_000, Function: kernel.Rate, Aggregation: kernel.Sum}
+	for _, o := range operators {
+		p.Operations = append(p.Operations, kernel.Operation{Operator: o})
+	}
+	return p
+}
+
+func TestSummariesSpareHistogramsAndBuckets(t *testing.T) {
+	file, _ := fileInFormat(t, sealedLatencies(t, 1), quorate.NewestFormat)
+	read := func(p *kernel.Plan) (rowsAndWithBuckets [2]int) {
+		e, err := file.Evaluation(t.Context(), 1, p)
+		require.NoError(t, err)
+		s, err := e.Scanner()
+		require.NoError(t, err)
+		require.NoError(t, s.Scan(e.Series, func(_ uint32, c *kernel.Columns) {
+			for i := range c.Times {
+				rowsAndWithBuckets[0]++
+				rowsAndWithBuckets[1] += min(c.Histograms.LayoutOf(i).Buckets[0], 1)
+			}
+		}))
+		return rowsAndWithBuckets
+	}
+	whole := latencyPlan()
+	whole.Start, whole.Window = whole.End, whole.End
+	require.Equal(t, [2]int{latencyMinutes, latencyMinutes}, read(latencyPlan()))
+	require.Equal(t, [2]int{latencyMinutes, 2}, read(latencyPlan(kernel.CountOfHistogram)))
+	require.Equal(t, [2]int{2, 2}, read(whole))
+
+	for plan, fetched := range map[*kernel.Plan]int{whole: 0, latencyPlan(): 1} {
+		refs, err := file.sampled(file.block.Tenant(1), 1, []uint32{1}, nil, plan)
+		require.NoError(t, err)
+		require.Len(t, refs, fetched)
+	}
+}
+
+// BenchmarkEvaluateHistograms sums the rates of 50 series over twelve hours.
+func BenchmarkEvaluateHistograms(b *testing.B) {
+	v := sealedLatencies(b, 50)
+	file, _ := fileInFormat(b, v, quorate.NewestFormat)
+	for name, plan := range map[string]*kernel.Plan{"buckets": latencyPlan(), "count": latencyPlan(kernel.CountOfHistogram)} {
+		evaluate := v.Evaluate
+		for _, place := range []string{"memcache", "sealed"} {
+			b.Run(name+"/"+place, func(b *testing.B) {
+				for b.Loop() {
+					_, err := evaluate(b.Context(), 1, plan, workers.New(1), kernel.Room{MaxValues: math.MaxInt})
+					require.NoError(b, err)
+				}
+				b.ReportMetric(float64(b.Elapsed())/float64(b.N)/(50*latencyMinutes), "ns/sample")
+			})
+			evaluate = file.Evaluate
+		}
+	}
+}
