@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// beatsPerTimeout is how many beats a heartbeat timeout has. An active leader's pause
-// between two heartbeats, which the library makes a tenth to a fifth of the
-// timeout, stays under a quarter of it (see vigilTurn).
+// beatsPerTimeout is how many beats a heartbeat timeout has. A beat is short beside the
+// pause between two heartbeats, which is up to a quarter of the timeout.
 const beatsPerTimeout = 40
 
 // beat is the rhythm in which a host sends heartbeats. The library has a timer

@@ -1,13 +1,14 @@
 package raftset
 
 import (
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// pulsesPerTimeout is how many heartbeats a quiet leader sends in a heartbeat timeout.
+// pulsesPerTimeout is how many heartbeats a leader sends in a heartbeat timeout.
 // A group falls quiet after as many pulses without work.
 const pulsesPerTimeout = 4
 
@@ -50,20 +51,39 @@ type pace struct {
 func (p *pace) pulse(now time.Time) (quiet bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.isCalmLocked(now) {
+	if p.calm++; !p.isCalmLocked(now) {
 		p.wakeLocked()
-		return false
 	}
-	switch p.calm++; {
+	switch {
 	case p.calm <= pulsesPerTimeout:
+		p.driveLocked(now)
 		return false
 	case p.woken == nil:
 		p.woken = make(chan struct{})
 		p.setLocked(never)
-	case p.group.raft.State() == raft.Leader && len(p.group.roster.latest().servers) > 1:
+	}
+	if p.group.raft.State() == raft.Leader && len(p.group.roster.latest().servers) > 1 {
 		p.hurryLocked(never)
 	}
 	return true
+}
+
+// driveLocked has a busy leader send its heartbeats at the pulse too, while all members
+// answer. The library's own timer, a tenth to a fifth of the timeout that it is given, is set
+// just beyond the next pulse. So it ends only if the main loop waits for the disk.
+func (p *pace) driveLocked(now time.Time) {
+	g, timeout := p.group, p.group.host.cfg.HeartbeatTimeout
+	term, leads := g.Leadership()
+	servers := g.roster.latest().servers
+	isSilent := func(s server) bool {
+		other, _ := g.progress.of(term, s.Replica)
+		return s.Replica != g.local.Replica && now.Sub(other.contact) > timeout/2
+	}
+	if leads && len(servers) > 1 && !slices.ContainsFunc(servers, isSilent) {
+		p.hurryLocked(10 * timeout / pulsesPerTimeout)
+	} else {
+		p.setLocked(timeout)
+	}
 }
 
 // isCalmLocked reports whether the library has nothing to do but heartbeats. A quiet

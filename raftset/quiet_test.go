@@ -46,6 +46,20 @@ func TestProtocol27AQuietGroupSendsOnlyTheHeartbeatsOfThePulse(t *testing.T) {
 	})
 }
 
+func TestABusyGroupSendsItsHeartbeatsAtThePulse(t *testing.T) {
+	whenQuiet(t, func(t *testing.T, c *cluster, leader *node) {
+		const timeouts, writes = 20, 3
+		term, before := leader.group.Status().Term, c.network.count(askPromise)
+		for range timeouts * writes {
+			propose(t, leader.group, "b")
+			pauseFor(defaultHeartbeatTimeout / writes)
+			require.False(t, leader.isQuiet())
+		}
+		require.InDelta(t, 2*pulsesPerTimeout*timeouts, c.network.count(askPromise)-before, 8)
+		c.wantLeader(t, leader, term)
+	}, leased(1, 2, 3))
+}
+
 func TestAWriteWakesAQuietGroupWithoutWaitingForATimer(t *testing.T) {
 	whenQuiet(t, func(t *testing.T, c *cluster, leader *node) {
 		pauseFor(3 * defaultHeartbeatTimeout) // the library's empty messages are held back by now
