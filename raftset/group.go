@@ -118,6 +118,10 @@ func (g *Group) leadership() (term uint64, leader bool) {
 	return g.Leadership()
 }
 
+// Changed returns a channel that is closed at the next change of leadership, or earlier. Read
+// Leadership after this call.
+func (g *Group) Changed() <-chan struct{} { return g.news.wait() }
+
 // Failed returns a channel that is closed when a failure has stopped the
 // replica. Status().Broken then has the reason. The caller must close the
 // group, and decides whether to open the replica again.

@@ -23,6 +23,9 @@ type Config struct {
 	// Leadership returns the metadata group's term, and whether this node leads in
 	// it. It is called often and must be cheap.
 	Leadership func() (term uint64, leader bool)
+	// LeadershipChanged returns a channel that is closed at the next change of Leadership,
+	// or earlier. If it is nil, a node that does not lead polls.
+	LeadershipChanged func() <-chan struct{}
 	// Cluster is the cluster that this node belongs to. The first node created its
 	// ID at its first start.
 	Cluster quorate.ClusterID

@@ -141,7 +141,7 @@ func NewController(cfg Config) (*Controller, error) {
 func (c *Controller) Run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var changed <-chan struct{}
+	var changed, elected <-chan struct{}
 	backoff := waiting.Backoff{First: retryFirst, Most: retryMost}
 	for {
 		select {
@@ -149,13 +149,15 @@ func (c *Controller) Run(ctx context.Context) error {
 			return nil
 		case <-timer.C:
 		case <-changed:
+		case <-elected:
 		case <-c.admissions.wanted:
 		}
 		seen := c.cfg.StateMachine.LastChange()
 		wait := passEvery
+		elected = nil
 		switch err := c.pass(ctx); {
 		case errors.Is(err, errNotLeading):
-			wait = leadershipPoll
+			elected, wait = c.election()
 			backoff.Reset()
 		case err != nil:
 			wait = backoff.Next()
@@ -175,6 +177,18 @@ func (c *Controller) Run(ctx context.Context) error {
 		timer.Reset(wait)
 		changed = c.cfg.StateMachine.ChangedSince(seen)
 	}
+}
+
+// election returns what a node that does not lead waits for, and how long at most.
+func (c *Controller) election() (<-chan struct{}, time.Duration) {
+	if c.cfg.LeadershipChanged == nil {
+		return nil, leadershipPoll
+	}
+	changed := c.cfg.LeadershipChanged()
+	if _, leads := c.cfg.Leadership(); leads {
+		return changed, leadershipPoll
+	}
+	return changed, passEvery
 }
 
 // pass runs all loops once if this node leads. First the group confirms the state
