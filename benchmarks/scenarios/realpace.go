@@ -102,7 +102,7 @@ func (p *realPace) startSender(ctx context.Context, l *lab, config string) (*ser
 
 // warmUp returns the first readings in which each system was sent all series twice.
 func (p *realPace) warmUp(ctx context.Context, all lineup, sender *server) (readings []paceReading, err error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute+4*p.Interval)
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+4*p.Interval)
 	defer cancel()
 	if late := waiting.Until(ctx, time.Second, func() bool {
 		readings, err = readPace(ctx, all, sender)
