@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -64,6 +65,9 @@ func (p *realPace) run(ctx context.Context, l *lab) error {
 		seconds, cpu := a.at.Sub(b.at).Seconds(), (a.cpu - b.cpu).Seconds()
 		l.printf("| %s | %.0f | %.1f | %.2f | %.2f |\n", e.title, (a.samples-b.samples)/seconds, (a.requests-b.requests)/seconds,
 			100*cpu/seconds, cpu/(after[last].cpu-before[last].cpu).Seconds())
+		if due := float64(p.Series) * seconds / p.Interval.Seconds(); math.Abs((a.samples-b.samples)/due-1) > 0.1 {
+			err = errors.Join(err, fmt.Errorf("%s was sent %.0f samples instead of %.0f; want a quiet machine, or more --rounds", e.title, a.samples-b.samples, due))
+		}
 		if a.failed > b.failed {
 			err = errors.Join(err, fmt.Errorf("%s: %.0f samples failed or were sent again", e.title, a.failed-b.failed))
 		}
