@@ -14,7 +14,7 @@ import (
 
 // flushAlone flushes as if all files were being merged, unless some are.
 func (r *rig) flushAlone() {
-	if s := r.shard; s.merge == nil {
+	if s := r.shard; s.merge == nil && len(s.st.files) > 0 {
 		s.merge = &longMerge{to: len(s.st.files)}
 		defer func() { s.merge = nil }()
 	}
