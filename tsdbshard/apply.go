@@ -210,8 +210,17 @@ func (w *batchWriter) define() error {
 		return nil
 	}
 	w.result.Defined = make([]wire.SeriesRef, len(w.batch.Definitions))
-	for i, canonical := range w.batch.Definitions {
-		ref, isNew, err := w.st.table.define(w.tenant, canonical)
+	var hashes [hashesAtOnce]uint32
+	t, all := w.st.table, w.batch.Definitions
+	for i, canonical := range all {
+		if i%hashesAtOnce == 0 {
+			next := hashes[:min(len(all)-i, hashesAtOnce)]
+			for k := range next {
+				next[k] = t.hash(w.tenant.index, all[i+k])
+			}
+			t.index.prefetch(next)
+		}
+		ref, isNew, err := t.defineHashed(w.tenant, canonical, hashes[i%hashesAtOnce])
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,8 @@ const (
 	maxDepth = 18
 	// minSlots is the size of the first segment.
 	minSlots = 16
+	// hashesAtOnce is how many hashes are prefetched together.
+	hashesAtOnce = 64
 )
 
 // hashIndex finds numbers by the hash of their keys. It uses extendible hashing over

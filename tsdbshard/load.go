@@ -98,7 +98,7 @@ func (st *state) loadFile(f *blockFile) error {
 // wait for the index's memory took a sixth of a start.
 func (t *table) load(d *block.Delta) error {
 	var tn *tenant
-	hashes := make([]uint32, 0, 64)
+	hashes := make([]uint32, 0, hashesAtOnce)
 	err := d.ScanDefinitions(func(ref uint32, id quorate.TenantID, canonical []byte) error {
 		if err := wire.CheckLabels(canonical); err != nil {
 			return fmt.Errorf("%w: series %d: %w", ErrDamaged, ref, err)

@@ -217,7 +217,11 @@ func (t *table) is(ref, tenantIndex uint32, canonical []byte) bool {
 // define returns the ref of a series. A new series gets the next ref. The caller has
 // checked that the labels are canonical, and holds the shard's lock.
 func (t *table) define(tn *tenant, canonical []byte) (ref uint32, isNew bool, err error) {
-	hash := t.hash(tn.index, canonical)
+	return t.defineHashed(tn, canonical, t.hash(tn.index, canonical))
+}
+
+// defineHashed is define for a caller that has the series' hash.
+func (t *table) defineHashed(tn *tenant, canonical []byte, hash uint32) (ref uint32, isNew bool, err error) {
 	if ref, ok := t.find(hash, tn.index, canonical); ok {
 		return ref, false, nil
 	}
