@@ -49,6 +49,7 @@ var errAway = errors.New("the archive is away")
 // are safe for concurrent use.
 type Manager struct {
 	cfg      Config
+	started  time.Time
 	logger   *slog.Logger
 	metrics  *metrics
 	shards   *tsdbshard.Metrics
@@ -90,7 +91,7 @@ func New(cfg Config) (*Manager, error) {
 		return nil, err
 	}
 	m := &Manager{
-		cfg: cfg, logger: cfg.Logger, metrics: newMetrics(),
+		cfg: cfg, started: time.Now(), logger: cfg.Logger, metrics: newMetrics(),
 		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers),
 		fetchers:   newLane(cfg.Fetchers),
 		fetchSlots: make(chan struct{}, cfg.Fetchers),

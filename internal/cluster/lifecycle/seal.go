@@ -57,6 +57,9 @@ func (m *Manager) sealDueLocked(set *metasvc.ReplicaSet, r *replica) bool {
 // builds the canonical file. Then the replica reports to the map. Raft continues to
 // run.
 func (m *Manager) seal(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if m.isStarting() {
+		return errNotYet
+	}
 	intent := set.Sealing()
 	m.mu.Lock()
 	if r.seal.intent != intent.ID {
@@ -84,6 +87,19 @@ func (m *Manager) seal(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	m.logger.Info("seal reported", "set", r.set, "replica", r.id, "index", info.Index,
 		"checksum", fmt.Sprintf("%x", r.seal.checksum[:8]), "built", r.seal.built != nil, "took", took)
 	return m.cfg.moment(momentReported)
+}
+
+// longestStart is for how long after a start seals may wait for the current bucket.
+const longestStart = 30 * time.Second
+
+// isStarting reports whether the current bucket is still being loaded after a start. A seal would take
+// half of the cores from that, because no writes arrive yet that it could yield to.
+func (m *Manager) isStarting() bool {
+	if time.Since(m.started) > longestStart {
+		return false
+	}
+	err := m.Ready(m.cfg.Now().UnixMilli())
+	return errors.Is(err, errNotOpen) || errors.Is(err, errReplaying)
 }
 
 // sealLog returns the position of the seal in the set's log. If the log has none yet,
