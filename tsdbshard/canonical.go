@@ -375,8 +375,12 @@ func (c *canonicalSink) series(s *logicalSeries) error {
 		c.chunks = append(c.chunks, s.final[i].Chunk)
 	}
 	c.chunks = s.floats.Encode(c.chunks, len(s.final)*chunk.MaxFloatRows)
+	rest := s.samples
+	if c.packer != nil {
+		c.chunks, rest = c.packer.AppendRising(c.chunks, rest)
+	}
 	var err error
-	if c.chunks, err = c.enc.AppendChunks(c.chunks, s.samples); err == nil && c.packer != nil {
+	if c.chunks, err = c.enc.AppendChunks(c.chunks, rest); err == nil && c.packer != nil {
 		c.packed, err = c.packer.Append(c.packed[:0], c.chunks)
 		c.chunks, c.packed = c.packed, c.chunks
 	}
