@@ -133,15 +133,19 @@ type modelQuerier struct {
 	mint, maxt int64
 }
 
-func (q *modelQuerier) Select(_ context.Context, _ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+func (q *modelQuerier) Select(_ context.Context, _ bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	mint, maxt := q.mint, q.maxt
+	if hints != nil { // as in Prometheus' storage; timestamp(x @ t offset d) depends on it
+		mint, maxt = max(mint, hints.Start), min(maxt, hints.End)
+	}
 	var found []storage.Series
 	for _, s := range matching(q.view, matchers) {
 		samples, err := withResetHints(s)
 		if err != nil {
 			return storage.ErrSeriesSet(err)
 		}
-		lo, _ := slices.BinarySearchFunc(samples, q.mint, sampleAt)
-		hi, last := slices.BinarySearchFunc(samples, q.maxt, sampleAt)
+		lo, _ := slices.BinarySearchFunc(samples, mint, sampleAt)
+		hi, last := slices.BinarySearchFunc(samples, maxt, sampleAt)
 		if last {
 			hi++
 		}
