@@ -112,7 +112,8 @@ func (b builder) rangeFunction(c *parser.Call, f kernel.Function, at steps) *nod
 	case *parser.SubqueryExpr:
 		if inner, offset, ok := b.subquery(w, at); ok {
 			p.Window, p.Offset = w.Range.Milliseconds(), offset
-			return newNode(overSubquery{p, inner.steps, !p.DropsName() && inner.restoresNames}, at, inner)
+			keepsNames := !p.DropsName() && c.Func.Name != "absent_over_time"
+			return newNode(overSubquery{p, inner.steps, keepsNames && inner.restoresNames}, at, inner)
 		}
 	}
 	return leftToEngine(reasonModifier, at)

@@ -91,6 +91,11 @@ func TestTheNameOfAFunctionHasItsSubquery(t *testing.T) {
 	require.Equal(t, "max_over_time [1h:5m]", p.Explain().Name)
 }
 
+func TestAbsenceDoesNotFallBackForANameThatItDrops(t *testing.T) {
+	_, p := podsFixture(t, 4, 5, 5).run(t, `absent_over_time(label_replace(vector(time()), "__name__", "a", "", "")[5m:1m])`)
+	require.Empty(t, p.Fallbacks())
+}
+
 func TestAFallbackLeavesTheRestToThePlan(t *testing.T) {
 	const text = `a or quantile(2, vector(time()))`
 	r, p := podsFixture(t, 4, 5, 5).run(t, text)
