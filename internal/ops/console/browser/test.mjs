@@ -275,7 +275,7 @@ test('Tab passes the legend at once, and arrows walk over it', () => visit(full.
   await page.keyboard.press('Home');
   assert.equal(await focused(), first);
   await page.keyboard.press('Tab');
-  assert.equal(await focused(), 'Add a query');
+  assert.equal(await focused(), 'Plan');
 }));
 
 test('the focus stays on the query whose metric was chosen', () => visit(full.base + 'ui/query', async page => {
