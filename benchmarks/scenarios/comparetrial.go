@@ -170,6 +170,12 @@ func (t *trial) measureFleet(ctx context.Context, d *deployment, loads comparedL
 	if err := loadFleet(ctx, alone, t.options.FleetPods, t.options.FleetHours, loads.fleetEnd); err != nil {
 		return err
 	}
+	if err := retryQuery(ctx, func(ctx context.Context) error { // Thanos' querier learns of new series after seconds
+		_, err := turns{}.medians(ctx, alone.readers(), panels[0].path(1, loads.fleetEnd))
+		return err
+	}); err != nil {
+		return err
+	}
 	_, err = whileWriting(ctx, alone, func(ctx context.Context) error {
 		var medians []float64
 		for _, q := range panels {
