@@ -96,6 +96,12 @@ func TestAbsenceDoesNotFallBackForANameThatItDrops(t *testing.T) {
 	require.Empty(t, p.Fallbacks())
 }
 
+func TestAnyParameterBelowOneSelectsNothing(t *testing.T) {
+	r, p := podsFixture(t, 4, 5, 5).run(t, `topk(-Inf, a)`)
+	require.Zero(t, r.Series)
+	require.Empty(t, p.Fallbacks())
+}
+
 func TestAFallbackLeavesTheRestToThePlan(t *testing.T) {
 	const text = `a or quantile(2, vector(time()))`
 	r, p := podsFixture(t, 4, 5, 5).run(t, text)

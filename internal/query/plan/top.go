@@ -23,6 +23,8 @@ type selection struct {
 func (o selection) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
 	ks, rows := in[0][0].Values, in[1]
 	switch {
+	case slices.Max(ks) < 1: // not with a NaN
+		return nil, nil
 	case slices.ContainsFunc(ks, func(k float64) bool { return !(math.Abs(k) < 1<<62) }):
 		return nil, errParameter
 	case o.op != parser.LIMITK && hasHistograms(rows):
