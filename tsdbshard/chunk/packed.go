@@ -84,14 +84,19 @@ func (d *TableDecoder) appendPacked(to *histograms.Table, c *Chunk, mint, maxt i
 		return err
 	}
 	from, end := d.rowsIn(mint, maxt)
+	d.appendRows(to, from, end)
+	return nil
+}
+
+// appendRows adds some rows of the last packed chunk to a table, end exclusive.
+func (d *TableDecoder) appendRows(to *histograms.Table, from, end int) {
 	for i := range d.runs {
 		r := &d.runs[i]
 		if first, last := max(r.first, from), min(r.end, end); first < last {
 			rows := to.Grow(d.times[first:last], &r.Layout, firstRow(r.hint, first > r.first))
-			gather(rows, d.numbers[first:], d.columns.placesOf(&r.Layout), c.Rows)
+			gather(rows, d.numbers[first:], d.columns.placesOf(&r.Layout), len(d.times))
 		}
 	}
-	return nil
 }
 
 // gather fills rows from some of the columns, which have a length.

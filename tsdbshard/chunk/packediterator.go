@@ -1,7 +1,9 @@
 package chunk
 
 import (
+	"math"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
@@ -9,14 +11,30 @@ import (
 	"github.com/quorate/quorate/internal/histograms"
 )
 
+// heldRows is how many rows a packedIterator holds. A whole chunk takes hundreds of KiB, and Prometheus'
+// engine may have an iterator for each series or day.
+const heldRows = 16
+
 // packedIterator walks the histograms of a packed chunk.
 type packedIterator struct {
-	decoder TableDecoder
-	table   histograms.Table // empty after an error
-	kind    chunkenc.ValueType
-	at      int
-	err     error
+	chunk  Chunk
+	opened uint64           // counts its chunks
+	table  histograms.Table // the held rows
+	starts [heldRows]int64
+	at     int // in the table
+	next   int // the row of the chunk after the table
+	kind   chunkenc.ValueType
+	err    error
 }
+
+// lentDecoder has the columns of an iterator's chunk. That iterator usually gets it again.
+type lentDecoder struct {
+	TableDecoder
+	to     *packedIterator
+	opened uint64
+}
+
+var spareDecoders = sync.Pool{New: func() any { return new(lentDecoder) }}
 
 func (c *Chunk) packedIterator(it chunkenc.Iterator) *packedIterator {
 	p, _ := it.(*packedIterator)
@@ -27,24 +45,46 @@ func (c *Chunk) packedIterator(it chunkenc.Iterator) *packedIterator {
 		p.kind = chunkenc.ValFloatHistogram
 	}
 	p.table.Reset()
-	p.at, p.err = -1, p.decoder.Append(&p.table, c)
+	p.chunk, p.opened, p.at, p.next, p.err = *c, p.opened+1, -1, 0, c.Check()
 	return p
 }
 
 // Next moves to the next sample.
-func (it *packedIterator) Next() chunkenc.ValueType { return it.moveTo(it.at + 1) }
+func (it *packedIterator) Next() chunkenc.ValueType { return it.moveTo(it.at+1, math.MinInt64) }
 
 // Seek moves to the first sample at or after t. It never moves back.
 func (it *packedIterator) Seek(t int64) chunkenc.ValueType { //nolint:govet // chunkenc.Iterator, not io.Seeker
 	row, _ := slices.BinarySearch(it.table.Times, t)
-	return it.moveTo(max(row, it.at))
+	return it.moveTo(max(row, it.at), t)
 }
 
-func (it *packedIterator) moveTo(row int) chunkenc.ValueType {
-	if it.at = row; row >= len(it.table.Rows) {
+// moveTo moves to a row of the table or, beyond it, to the next sample at or after t.
+func (it *packedIterator) moveTo(row int, t int64) chunkenc.ValueType {
+	if it.at = row; row >= len(it.table.Rows) && (it.err != nil || it.next == it.chunk.Rows || !it.load(t)) {
 		return chunkenc.ValNone
 	}
 	return it.kind
+}
+
+// load replaces the held rows by the next ones at or after t, and reports whether there are any.
+func (it *packedIterator) load(t int64) bool {
+	d := spareDecoders.Get().(*lentDecoder)
+	defer spareDecoders.Put(d)
+	if d.to != it || d.opened != it.opened {
+		if d.to, d.opened, it.err = it, it.opened, d.readPacked(&it.chunk, true); it.err != nil {
+			return false
+		}
+	}
+	from, _ := slices.BinarySearch(d.times, t)
+	from = max(from, it.next)
+	if it.next = min(from+heldRows, it.chunk.Rows); from == it.next {
+		return false
+	}
+	it.table.Reset()
+	d.appendRows(&it.table, from, it.next)
+	copy(it.starts[:], d.starts[from:])
+	it.at = 0
+	return true
 }
 
 // At is never called: Next returns histograms only.
@@ -60,7 +100,7 @@ func (it *packedIterator) AtT() int64 {
 }
 
 // AtST returns the current start timestamp.
-func (it *packedIterator) AtST() int64 { return it.decoder.starts[it.at] }
+func (it *packedIterator) AtST() int64 { return it.starts[it.at] }
 
 // Err returns the error that ended the iteration.
 func (it *packedIterator) Err() error { return it.err }
