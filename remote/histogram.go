@@ -1,7 +1,9 @@
 package remote
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -42,8 +44,14 @@ func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
 	return nil
 }
 
+// errZeroThreshold is for a histogram that Prometheus finds valid, but would add to another for ever.
+var errZeroThreshold = errors.New("the zero threshold must not be NaN")
+
 // appendHistogram validates a histogram and appends its encoding.
 func appendHistogram(dst []byte, p *writev2.Histogram) ([]byte, error) {
+	if math.IsNaN(p.ZeroThreshold) {
+		return dst, errZeroThreshold
+	}
 	if p.IsFloatHistogram() {
 		h := p.ToFloatHistogram()
 		if err := validate(h, &h.Schema); err != nil {

@@ -93,7 +93,7 @@ func refHistogram(h *histogram.Histogram, fh *histogram.FloatHistogram) (encoded
 		if h.CounterResetHint > 3 {
 			h.CounterResetHint = 0
 		}
-		if h.Schema > 8 && h.Schema <= 52 && h.ReduceResolution(8) != nil || h.Validate() != nil {
+		if h.Schema > 8 && h.Schema <= 52 && h.ReduceResolution(8) != nil || h.Validate() != nil || math.IsNaN(h.ZeroThreshold) {
 			return "", false
 		}
 		return string(wire.AppendHistogram(nil, h)), true
@@ -101,7 +101,7 @@ func refHistogram(h *histogram.Histogram, fh *histogram.FloatHistogram) (encoded
 	if fh.CounterResetHint > 3 {
 		fh.CounterResetHint = 0
 	}
-	if fh.Schema > 8 && fh.Schema <= 52 && fh.ReduceResolution(8) != nil || fh.Validate() != nil {
+	if fh.Schema > 8 && fh.Schema <= 52 && fh.ReduceResolution(8) != nil || fh.Validate() != nil || math.IsNaN(fh.ZeroThreshold) {
 		return "", false
 	}
 	return string(wire.AppendFloatHistogram(nil, fh)), true
