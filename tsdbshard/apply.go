@@ -297,19 +297,35 @@ func (w *batchWriter) stored(t int64) {
 	w.mint, w.maxt = min(w.mint, t), max(w.maxt, t)
 }
 
-// floats applies the floats. Nearly all follow a float of their series, and need only a look at
-// their time. In a scrape, it is that of the row before, and they need none.
+// floats applies the floats. It looks for runs outside the loop over the rows, which that would slow down.
 func (w *batchWriter) floats() error {
+	b, from := w.batch, 0
+	for i := 0; i+leastRun < len(b.Series) && len(b.StartTimestamps) == 0; i += tailRows {
+		for i+leastRun < len(b.Series) && b.Series[i] == b.Series[i+leastRun] {
+			if err := w.floatRows(from, i+1); err != nil {
+				return err
+			}
+			from = i + 1 + w.run(i, w.ref(b.Series[i]))
+			i = from
+		}
+	}
+	return w.floatRows(from, len(b.Series))
+}
+
+// floatRows applies some floats. Nearly all follow a float of their series, and need only a look at
+// their time. In a scrape, it is that of the row before, and they need none.
+func (w *batchWriter) floatRows(from, to int) error {
 	b, table, live := w.batch, w.st.table, w.st.live
 	newest, s := newestSample{kind: kindFloat}, newestSample{kind: kindFloat}
 	stored := false // whether a sample with the time of s was stored
-	for i := 0; i < len(b.Series); i++ {
-		ref, t := w.ref(b.Series[i]), b.Timestamps[i]
+	times, values := b.Timestamps[from:to], b.Values[from:to]
+	for i, row := range b.Series[from:to] {
+		ref, t := w.ref(row), times[i]
 		known := table.row(ref)
 		isNewTime := !stored || t != s.time
 		if t <= known.time || !known.hasPlainFloat() || len(b.StartTimestamps) > 0 || isNewTime && !w.st.bounds.Range.Contains(t) {
-			if err := w.float(i, ref); err != nil {
-				return fmt.Errorf("float row %d: %w", i, err)
+			if err := w.float(from+i, ref); err != nil {
+				return fmt.Errorf("float row %d: %w", from+i, err)
 			}
 			live = w.st.live
 			continue
@@ -318,13 +334,10 @@ func (w *batchWriter) floats() error {
 			w.stored(t)
 			s.time, stored = t, true
 		}
-		newest.time, newest.bits, s.bits = known.time, known.bits, math.Float64bits(b.Values[i])
+		newest.time, newest.bits, s.bits = known.time, known.bits, math.Float64bits(values[i])
 		known.time, known.bits = t, s.bits
 		live.appendFloat(ref, &newest, &s)
 		w.result.Floats++
-		if i+leastRun < len(b.Series) && b.Series[i+leastRun] == b.Series[i] {
-			i += w.run(i, ref)
-		}
 	}
 	return nil
 }
@@ -332,10 +345,14 @@ func (w *batchWriter) floats() error {
 // leastRun is the number of a series' consecutive floats from which they bypass its tail.
 const leastRun = 2 * tailRows
 
-// run applies the rows after a float that was just appended, if many of them continue its series in
+// run applies the rows after a float that was just applied, if many of them continue its series in
 // order, as in a backfill. It returns their number.
 func (w *batchWriter) run(after int, ref uint32) int {
 	b, end := w.batch, after+1
+	// A tail that is not empty ends with the newest sample.
+	if row := w.st.live.rowIfAny(ref); row == nil || row.rows == 0 || w.st.table.row(ref).time != b.Timestamps[after] {
+		return 0
+	}
 	for end < len(b.Series) && b.Series[end] == b.Series[after] && b.Timestamps[end] > b.Timestamps[end-1] && w.st.bounds.Range.Contains(b.Timestamps[end]) {
 		end++
 	}
@@ -346,6 +363,7 @@ func (w *batchWriter) run(after int, ref uint32) int {
 	last := len(times) - 1
 	newest := newestSample{time: times[last], bits: math.Float64bits(values[last]), kind: kindFloat}
 	w.st.changes.noteRange(w.index, times[0], newest.time)
+	w.stored(times[0])
 	w.stored(newest.time)
 	w.st.table.setNewest(ref, &newest)
 	w.st.live.appendRun(ref, times[:last], values[:last], &newest)

@@ -79,3 +79,20 @@ func TestCopiedChunksAreThoseThatEncodingGives(t *testing.T) {
 		require.Len(t, want, finalChunks(merged), "a seal copies all of a merged block")
 	})
 }
+
+func TestABackfillGetsItsFinalChunksInTheMemcache(t *testing.T) {
+	r, b := newRig(t, t.TempDir(), openRange(0, 1000)), batchOf(1, 1)
+	for _, lset := range [][]byte{metricA(), metricB()} {
+		for at := range int64(500) {
+			b.float(lset, at, 1)
+		}
+	}
+	r.write(&b.Batch)
+	v := r.view()
+	defer v.Close()
+	for ref, live := range v.liveImages(nil, []uint32{0, 1}) {
+		parts, err := v.appendParts(gatherAll(), nil, uint32(ref), &live)
+		require.NoError(t, err)
+		require.Equal(t, 2, finalChunks(parts))
+	}
+}
