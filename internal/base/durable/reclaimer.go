@@ -66,7 +66,8 @@ func (r *Reclaimer) Remove(path string) error {
 	if err != nil {
 		return os.Remove(path)
 	}
-	if err = os.Remove(path); err != nil || !r.enqueue(f) {
+	// Only the last name counts: two descriptors in the queue would take each other for readers.
+	if err = os.Remove(path); err != nil || hasName(f) || !r.enqueue(f) {
 		_ = f.Close() // nothing was written to it
 	}
 	return err
@@ -127,7 +128,7 @@ type holder int
 const (
 	heldByNobody holder = iota
 	heldByReader
-	heldOtherwise // by another name, or the system cannot tell
+	heldOtherwise // the system cannot tell
 )
 
 // pause waits, and reports whether there is time for another step.

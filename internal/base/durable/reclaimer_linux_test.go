@@ -103,6 +103,16 @@ func TestARemovedFileStaysWholeUnderAnotherName(t *testing.T) {
 	})
 }
 
+func TestAFileThatLosesBothItsNamesIsFreed(t *testing.T) {
+	withReclaimer(t, func(t *testing.T, r *reclaiming) {
+		path := r.large("a")
+		require.NoError(t, os.Link(path, path+"2"))
+		require.NoError(t, r.Remove(path))
+		require.NoError(t, r.Remove(path+"2"))
+		require.Zero(t, r.heldAfter(time.Minute))
+	})
+}
+
 func TestAFullDiskAndCloseFreeEverythingAtOnce(t *testing.T) {
 	for _, hurry := range []func(*reclaiming){func(r *reclaiming) { r.full.Store(true) }, (*reclaiming).Close} {
 		withReclaimer(t, func(t *testing.T, r *reclaiming) {
