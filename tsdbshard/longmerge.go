@@ -77,6 +77,9 @@ func (s *Shard) beginMerge() (*longMerge, *deltaSource) {
 		src.tenants = append(src.tenants, tn.id)
 	}
 	src.check = func() error {
+		if !s.cfg.hasRoom(0) { // flushes and seals may have taken it since the start
+			return ErrVoid
+		}
 		s.mu.RLock()
 		defer s.mu.RUnlock()
 		if s.merge != m || st.seal != nil {

@@ -61,6 +61,7 @@ func TestFlushesGoOnWhileALongMergeRuns(t *testing.T) {
 		"a delete":     {func(r *rig) { r.apply(wire.KindDelete, d.Append(nil)) }, true},
 		"a compaction": {func(r *rig) { r.shard.RequestCompaction() }, false},
 		"the seal":     {func(r *rig) { r.seal(wire.Seal{}) }, false},
+		"a full disk":  {func(r *rig) { r.shard.cfg.HasRoom = func(int64) bool { return false } }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, disk := mergingRig(t)
