@@ -89,7 +89,6 @@ func (s *guardedLog) StoreLogs(logs []*raft.Log) error {
 	if len(logs) > 0 {
 		s.pace.store(logs[len(logs)-1].Index)
 	}
-	s.SetReplicated(voters(s.roster.latest().servers) > 1)
 	start := time.Now()
 	if err := s.append(func() error { return s.Log.StoreLogs(logs) }); err != nil {
 		return err

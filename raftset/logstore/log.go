@@ -119,9 +119,6 @@ func (l *Log) Start() error {
 	return l.mark.save(Mark{Index: end})
 }
 
-// SetReplicated says whether other voters have the next entries too. The mark is then written less often.
-func (l *Log) SetReplicated(replicated bool) { l.mark.replicated.Store(replicated) }
-
 // Bounds returns the indexes of the first and the last entry, or 0 and 0.
 func (l *Log) Bounds() (first, last uint64, err error) {
 	if first, err = l.FirstIndex(); err != nil {

@@ -20,9 +20,6 @@ const (
 	// for a torn write that was never acknowledged.
 	markEvery = time.Second
 	markBytes = 1 << 20
-	// replicatedMarkEvery is the time for a log that other voters have too. They notice a
-	// lost end (PROTOCOL 33), and a mark costs as much as several appends.
-	replicatedMarkEvery = 10 * time.Second
 )
 
 // Mark is a low-water mark: log and snapshot together reach Index, durably.
@@ -75,10 +72,9 @@ type risingMark struct {
 	// off is set for logs in memory, which promise nothing after the process.
 	off bool
 
-	replicated atomic.Bool
-	stored     atomic.Uint64
-	unsaved    atomic.Int64
-	queued     atomic.Bool
+	stored  atomic.Uint64
+	unsaved atomic.Int64
+	queued  atomic.Bool
 
 	mu      sync.Mutex // held during a write of the file, to order the writes
 	retired bool       // the log closes, or a write failed: the timer writes no more
@@ -100,11 +96,7 @@ func (m *risingMark) rise(index uint64, bytes int64) {
 	m.stored.Store(index)
 	urgent := m.unsaved.Add(bytes) >= markBytes
 	if !m.queued.Swap(true) {
-		every := markEvery
-		if m.replicated.Load() {
-			every = replicatedMarkEvery
-		}
-		m.timer.Reset(every)
+		m.timer.Reset(markEvery)
 	}
 	if urgent {
 		m.timer.Reset(0)

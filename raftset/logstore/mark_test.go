@@ -3,10 +3,6 @@ package logstore
 import (
 	"path/filepath"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // staleEnd is a store that still says where its log ended before the last append.
@@ -40,23 +36,4 @@ func TestADeletionBehindTheSnapshotDoesNotLowerTheMark(t *testing.T) {
 		t.Errorf("the mark in %s is %+v, %v; want 6", filepath.Join(f.Dir, MarkFile), mark, err)
 	}
 	must(t, l.Close(true))
-}
-
-func TestTheMarkOfAReplicatedLogIsWrittenLessOften(t *testing.T) {
-	for replicated, every := range map[bool]time.Duration{false: markEvery, true: replicatedMarkEvery} {
-		synctest.Test(t, func(t *testing.T) {
-			f := newFiles(t)
-			l, err := f.openLog(t, WAL(), 0)
-			must(t, err)
-			l.SetReplicated(replicated)
-			must(t, l.StoreLogs(entries(1, 1, 1)))
-			for want := range uint64(2) {
-				must(t, waiting.For(t.Context(), every*2/3))
-				if mark, err := f.ReadMark(); err != nil || mark.Index != want {
-					t.Errorf("replicated %t: the mark is %+v, %v; want %d", replicated, mark, err, want)
-				}
-			}
-			must(t, l.Close(true))
-		})
-	}
 }
