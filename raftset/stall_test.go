@@ -62,6 +62,6 @@ func TestAHungDiskEndsItsProcessOnlyWhenTheOthersAreAQuorum(t *testing.T) {
 		pauseFor(3 * defaultStallAfter)
 		require.Len(t, disk.told, 1)
 		release()
-		<-answer
+		<-answer //nolint:errcheck // another node may lead by now, so both outcomes are right
 	})
 }
