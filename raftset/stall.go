@@ -14,11 +14,12 @@ import (
 // serves reads, and rejects proposals until the write returns.
 func (h *Host) stalled(set quorate.ReplicaSetID, reason error) {
 	g, open := h.Group(set)
-	switch {
-	case !open || !g.othersCanLead():
-		h.cfg.Logger.Error("disk hangs and no other node can lead, rejecting writes", "err", reason)
-	case g.guard.isStalled():
+	switch replaceable := open && g.othersCanLead(); {
+	case open && !g.guard.isStalled(): // the write has returned meanwhile
+	case replaceable:
 		h.fatal.Do(func() { h.cfg.Fatal(reason) })
+	default:
+		h.cfg.Logger.Error("disk hangs and no other node can lead, rejecting writes", "err", reason)
 	}
 }
 
@@ -38,8 +39,13 @@ func (g *Group) othersCanLead() bool {
 	}
 	needed := voters(servers)/2 + 1
 	for ; needed > 0 && asked >= needed; asked-- {
-		if <-runs {
-			needed--
+		select {
+		case <-g.stopped:
+			return false
+		case yes := <-runs:
+			if yes {
+				needed--
+			}
 		}
 	}
 	return needed == 0
