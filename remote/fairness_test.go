@@ -99,6 +99,15 @@ func TestRequestsAreParsedInTurn(t *testing.T) {
 			taken[i], free = h.parsing.Try(fairqueue.Tenant{Name: "storm"})
 			require.True(t, free)
 		}
+		// A turn ends before its answer, so the first of the storm keeps its turn. No other can overtake then.
+		kept := make(chan fairqueue.Turn, 1)
+		go func() {
+			turn, err := h.parsing.Take(t.Context(), fairqueue.Tenant{Name: "storm"})
+			if kept <- turn; err != nil {
+				t.Error(err)
+			}
+		}()
+		synctest.Wait()
 		packed := snappy.Encode(nil, exampleBodyV1(1))
 		answered := make(chan string, 3)
 		for _, tenant := range []string{"storm", "storm", "calm"} {
@@ -110,8 +119,10 @@ func TestRequestsAreParsedInTurn(t *testing.T) {
 		}
 		require.Empty(t, answered)
 		taken[0].End()
+		synctest.Wait()
+		require.Len(t, answered, 1)
 		require.Equal(t, "calm", <-answered)
-		for _, turn := range taken[1:] {
+		for _, turn := range append(taken[1:], <-kept) {
 			turn.End()
 		}
 		synctest.Wait()
