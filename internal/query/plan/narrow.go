@@ -78,7 +78,22 @@ func joinOf(n *node) *join {
 		return nil
 	}
 	j.guide, j.guideIsOne, j.otherIsOne = n.inputs[guide], oneSide == guide, oneSide == 1-guide
+	if j.isShare() {
+		return nil
+	}
 	return j
+}
+
+// isShare reports whether the guide selects a part of each group of the other side, such as its errors.
+// Both then have about the same groups, and are faster side by side.
+func (j *join) isShare() bool {
+	part, ok := j.guide.operator.(*leaf)
+	if !ok || slices.ContainsFunc(part.Operations, kernel.Operation.Filters) {
+		return false
+	}
+	whole, _ := j.other.leaf.metric()
+	name, _ := part.metric()
+	return name == whole && !slices.ContainsFunc(part.Matchers, func(m *labels.Matcher) bool { return j.on.keeps(m.Name) && j.other.passes(m.Name) })
 }
 
 // filtersOf lists what may leave few series of a node. It looks at the nearest nodes only.

@@ -102,6 +102,17 @@ func TestAnyParameterBelowOneSelectsNothing(t *testing.T) {
 	require.Empty(t, p.Fallbacks())
 }
 
+func TestAShareOfEachGroupDoesNotNarrowTheWhole(t *testing.T) {
+	for text, share := range map[string]bool{
+		`sum by (job) (a{code="500"}) / sum by (job) (a)`:     true,
+		`sum by (job) (a{job="shop"}) / sum by (job) (a)`:     false,
+		`sum by (job) (a{code="500"} > 1) / sum by (job) (a)`: false,
+		`sum by (job) (b{code="500"}) / sum by (job) (a)`:     false,
+	} {
+		require.Equal(t, share, joinOf(newFixture(5).plan(t, text).root) == nil, text)
+	}
+}
+
 func TestAFallbackLeavesTheRestToThePlan(t *testing.T) {
 	const text = `a or quantile(2, vector(time()))`
 	r, p := podsFixture(t, 4, 5, 5).run(t, text)
