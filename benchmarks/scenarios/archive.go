@@ -78,7 +78,7 @@ func (c *coldDays) compare(ctx context.Context, l *lab, b *bucket, local *server
 	if err := os.MkdirAll(spare.dir, 0o700); err != nil {
 		return err
 	}
-	settings := []string{longRetention, "peer: {listen: '127.0.0.1:0'}", "restore: " + b.settings("from")}
+	settings := []string{longRetention, "restore: " + b.settings("from")}
 	began := time.Now()
 	s, _, err := spare.startQuorate(ctx, settings...)
 	if err != nil {

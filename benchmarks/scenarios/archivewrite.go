@@ -40,7 +40,7 @@ func (a *archiveWrite) run(ctx context.Context, l *lab) error {
 		if err := os.MkdirAll(own.dir, 0o700); err != nil {
 			return err
 		}
-		settings := []string{"peer: {listen: '127.0.0.1:0'}"}
+		var settings []string
 		if of != nil {
 			settings = append(settings, "archive: "+of.settings(fmt.Sprintf("every: %v, url", a.Every)))
 		}

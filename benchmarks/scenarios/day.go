@@ -146,7 +146,7 @@ func (r *dayRun) start(ctx context.Context, l *lab) (err error) {
 		r.cluster, err = l.startCluster(ctx, 3, settings...)
 		return err
 	}
-	s, _, err := l.startQuorate(ctx, append(settings, "peer: {listen: '127.0.0.1:0'}")...)
+	s, _, err := l.startQuorate(ctx, settings...)
 	r.cluster = &cluster{nodes: []*server{s}, dir: filepath.Join(l.dir, "data")}
 	return err
 }

@@ -99,7 +99,10 @@ func (l *lab) startQuorate(ctx context.Context, settings ...string) (*server, ti
 		return nil, 0, err
 	}
 	listen, admin := "127.0.0.1:"+strconv.Itoa(l.port), "127.0.0.1:"+strconv.Itoa(l.port+1)
-	line := []string{l.quorate, "--config.file", config, "--data.dir", filepath.Join(l.dir, "data"), "--http.listen", listen, "--admin.listen", admin}
+	line := []string{
+		l.quorate, "--config.file", config, "--data.dir", filepath.Join(l.dir, "data"),
+		"--http.listen", listen, "--admin.listen", admin, "--peer.listen", "127.0.0.1:0",
+	}
 	if l.within != nil {
 		line = l.within(0, line...)
 	}

@@ -119,7 +119,7 @@ func (m *months) start(ctx context.Context, l *lab) ([]*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	one, _, err := l.startQuorate(ctx, longRetention, anyPeerPort)
+	one, _, err := l.startQuorate(ctx, longRetention)
 	if err != nil || !m.Cluster {
 		return []*server{peer, one}, err
 	}
@@ -141,7 +141,7 @@ func (m *months) startPeer(ctx context.Context, l *lab) (*server, error) {
 	if err := os.MkdirAll(own.dir, 0o700); err != nil {
 		return nil, err
 	}
-	s, _, err := own.startQuorate(ctx, longRetention, anyPeerPort)
+	s, _, err := own.startQuorate(ctx, longRetention)
 	l.running = append(l.running, own.running...)
 	return s, err
 }

@@ -6,12 +6,9 @@ import (
 	"time"
 )
 
-// anyPeerPort lets several single nodes run side by side.
-const anyPeerPort = "peer: {listen: '127.0.0.1:0'}"
-
 func deployQuorate(ctx context.Context, l *lab, binary string) (*deployment, error) {
 	l.quorate = binary
-	s, _, err := l.startQuorate(ctx, append([]string{"log: {level: warn}", anyPeerPort}, l.settings...)...)
+	s, _, err := l.startQuorate(ctx, append([]string{"log: {level: warn}"}, l.settings...)...)
 	if err != nil {
 		return nil, err
 	}
