@@ -29,6 +29,7 @@ type dayInTheLife struct {
 	Speed      float64       `placeholder:"SAMPLES/S" help:"What the machine is expected to take, which sets the time of midnight (800,000; 350,000 on three nodes)."`
 
 	LateArchive bool     `help:"Keep the archive away until the day is sealed. That saves most of its disk."`
+	Restore     bool     `help:"At the end, kill the nodes, delete their files, restore the archive's newest point, and count again."`
 	Setting     []string `sep:"none" placeholder:"YAML" help:"One more line of the server's settings, such as 'memory_bytes: 4GiB'."`
 
 	Out      string `default:"day" placeholder:"DIR" help:"A new directory for the summary, the timeline, the picture and the servers' logs."`
@@ -83,7 +84,11 @@ func (d *dayInTheLife) measure(ctx context.Context, l *lab) (_ *dayResult, err e
 	if err := os.Mkdir(d.Out, 0o755); err != nil { // an earlier run has taken hours, and stays
 		return nil, fmt.Errorf("--out must be a new directory: %w", err)
 	}
-	r := &dayRun{dayInTheLife: d, plan: plan, archive: filepath.Join(l.dir, "archive"), record: newDayRecord(plan.start)}
+	archive, err := filepath.Abs(filepath.Join(l.dir, "archive"))
+	if err != nil {
+		return nil, err
+	}
+	r := &dayRun{dayInTheLife: d, plan: plan, archive: archive, record: newDayRecord(plan.start)}
 	defer func() { err = errors.Join(err, keepLogs(l, d.Out)) }()
 	if err := r.start(ctx, l); err != nil {
 		return nil, err
@@ -105,6 +110,9 @@ func (d *dayInTheLife) measure(ctx context.Context, l *lab) (_ *dayResult, err e
 	}
 	// A day that cannot be counted still has figures worth hours.
 	counting := r.count(ctx)
+	if counting == nil && d.Restore {
+		counting = r.restore(ctx, l)
+	}
 	summary := r.summary()
 	l.printf("%s", summary)
 	return &r.result, errors.Join(counting, r.result.check(), os.WriteFile(filepath.Join(d.Out, daySummaryFile), []byte(summary), 0o644), r.cluster.stop())
@@ -128,26 +136,49 @@ func (d *dayInTheLife) checkDisk(dir string, samples int) error {
 }
 
 // start starts the servers.
-func (r *dayRun) start(ctx context.Context, l *lab) (err error) {
+func (r *dayRun) start(ctx context.Context, l *lab) error {
 	if !r.LateArchive {
 		if err := os.Mkdir(r.archive, 0o700); err != nil {
 			return err
 		}
 	}
-	archive, err := filepath.Abs(r.archive)
-	if err != nil {
-		return err
-	}
-	settings := append([]string{
-		fmt.Sprintf("buckets: {span: %dms, late_window: %v, future_bound: %[2]v}", r.plan.span.Milliseconds(), r.plan.leeway),
-		fmt.Sprintf("archive: {url: 'file://%s', every: %v}", archive, 4*r.Interval),
-	}, r.Setting...)
+	return r.startNodes(ctx, l, fmt.Sprintf("archive: {url: 'file://%s', every: %v}", r.archive, 4*r.Interval))
+}
+
+// startNodes starts the servers on empty directories, with one more line of settings.
+func (r *dayRun) startNodes(ctx context.Context, l *lab, setting string) error {
+	buckets := fmt.Sprintf("buckets: {span: %dms, late_window: %v, future_bound: %[2]v}", r.plan.span.Milliseconds(), r.plan.leeway)
+	settings := append([]string{buckets, setting}, r.Setting...)
 	if r.Nodes == 3 {
-		r.cluster, err = l.startCluster(ctx, 3, settings...)
+		c, err := l.startCluster(ctx, 3, settings...)
+		if err == nil {
+			r.cluster = c
+		}
 		return err
 	}
 	s, _, err := l.startQuorate(ctx, settings...)
-	r.cluster = &cluster{nodes: []*server{s}, dir: filepath.Join(l.dir, "data")}
+	if err == nil {
+		r.cluster = &cluster{nodes: []*server{s}, dir: filepath.Join(l.dir, "data")}
+	}
+	return err
+}
+
+// restore replaces the servers by new ones that have only the archive, and counts their samples.
+func (r *dayRun) restore(ctx context.Context, l *lab) (err error) {
+	if err := r.cluster.nodes[0].backUp(ctx); err != nil { // a point with the last write
+		return err
+	}
+	l.killAll()
+	r.cluster.nodes = nil
+	if err := os.RemoveAll(r.cluster.dir); err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := r.startNodes(ctx, l, fmt.Sprintf("restore: {from: 'file://%s'}", r.archive)); err != nil {
+		return err
+	}
+	r.result.restored = &dayRestore{ready: time.Since(began)}
+	r.result.restored.found, err = r.feed.Count(ctx)
 	return err
 }
 
@@ -182,7 +213,7 @@ func keepLogs(l *lab, dir string) error {
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, s.name+".log"), text, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, filepath.Base(s.log)), text, 0o644); err != nil {
 			return err
 		}
 	}

@@ -33,12 +33,12 @@ func newServerLab(t *testing.T, out *strings.Builder) *lab {
 	return l
 }
 
-func TestAShortDayIsSealedArchivedAndCounted(t *testing.T) {
+func TestAShortDayIsSealedArchivedAndRestored(t *testing.T) {
 	var out strings.Builder
 	l := newServerLab(t, &out)
 	d := &dayInTheLife{
 		Series: 1000, Hours: 0.025, Night: 30 * time.Second, Nodes: 1, Protocol: "2.0", Interval: 250 * time.Millisecond,
-		Churn: 60, Histograms: 1, Hold: 2 * time.Second, Speed: 200_000, Out: filepath.Join(t.TempDir(), "day"),
+		Churn: 60, Histograms: 1, Hold: 2 * time.Second, Speed: 200_000, Restore: true, Out: filepath.Join(t.TempDir(), "day"),
 	}
 	result, err := d.measure(t.Context(), l)
 	require.NoError(t, err, out.String())
@@ -51,6 +51,7 @@ func TestAShortDayIsSealedArchivedAndCounted(t *testing.T) {
 	require.Positive(t, result.sealed.Bytes)
 	require.GreaterOrEqual(t, result.archivedBytes, result.sealed.Bytes)
 	require.Positive(t, result.ruleResults)
+	require.Equal(t, result.found, result.restored.found)
 	require.Contains(t, out.String(), "| missing | 0 floats, 0 histograms")
 
 	rows, err := readTimeline(filepath.Join(d.Out, dayTimelineFile))
@@ -71,6 +72,7 @@ func TestADayFailsUnlessAllIsWell(t *testing.T) {
 	require.NoError(t, (&dayResult{acknowledged: all, found: all, ruleResults: 1}).check())
 	require.ErrorContains(t, (&dayResult{acknowledged: all, found: all}).check(), "no result")
 	require.ErrorIs(t, (&dayResult{acknowledged: all, found: benchmarks.Counts{Floats: 99, Histograms: 1}}).check(), benchmarks.ErrReadBack)
+	require.ErrorIs(t, (&dayResult{acknowledged: all, found: all, restored: &dayRestore{}}).check(), benchmarks.ErrReadBack)
 	require.ErrorIs(t, (&dayResult{failures: 1, firstFailure: os.ErrClosed}).check(), os.ErrClosed)
 	require.Error(t, (&dayResult{ruleFailures: 1, ruleResults: 1}).check())
 }

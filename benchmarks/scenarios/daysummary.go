@@ -27,6 +27,13 @@ type dayResult struct {
 	ruleEvaluations, ruleFailures, ruleMisses, ruleResults float64
 	// registered counts how often a series was registered in the next bucket before that began.
 	registered float64
+	restored   *dayRestore // nil without a restore
+}
+
+// dayRestore is what new servers have made of the archive.
+type dayRestore struct {
+	ready time.Duration
+	found benchmarks.Counts
 }
 
 // count asks the servers what they have.
@@ -65,6 +72,9 @@ func (r *dayResult) check() error {
 	if r.found != r.acknowledged {
 		errs = append(errs, fmt.Errorf("%w: %+v of %+v", benchmarks.ErrReadBack, r.found, r.acknowledged))
 	}
+	if r.restored != nil && r.restored.found != r.acknowledged {
+		errs = append(errs, fmt.Errorf("after the restore: %w: %+v of %+v", benchmarks.ErrReadBack, r.restored.found, r.acknowledged))
+	}
 	if r.failures > 0 {
 		errs = append(errs, fmt.Errorf("%d requests failed, the first: %w", r.failures, r.firstFailure))
 	}
@@ -98,6 +108,10 @@ func (r *dayRun) summary() string {
 	row("samples", "%d floats, %d histograms", result.acknowledged.Floats, result.acknowledged.Histograms)
 	row("missing", "%d floats, %d histograms; counted in %.0f s", result.acknowledged.Floats-result.found.Floats,
 		result.acknowledged.Histograms-result.found.Histograms, result.counted.at.Sub(result.loaded.at).Seconds())
+	if restored := result.restored; restored != nil {
+		row("missing after a restore", "%d floats, %d histograms; ready in %.1f s", result.acknowledged.Floats-restored.found.Floats,
+			result.acknowledged.Histograms-restored.found.Histograms, restored.ready.Seconds())
+	}
 	row("failed requests", "%d", result.failures)
 	row("rules", "%.0f evaluations, %.0f failed, %.0f turns of a group missed; the first rule stored results %.0f times",
 		result.ruleEvaluations, result.ruleFailures, result.ruleMisses, result.ruleResults)
