@@ -47,6 +47,8 @@ const (
 	// leastRoomPart is the part of a node's share that a seal must leave free, if an import is to
 	// wait for it. With less, it would write its day again for every few requests.
 	leastRoomPart = 8
+	// creditLasts is how long a credit may be used.
+	creditLasts = 100 * time.Millisecond
 )
 
 // Memory admits new series to the sets that this node leads, as long as the nodes of all their
@@ -62,7 +64,15 @@ type Memory struct {
 	others map[quorate.NodeID]*other
 	// writing is the estimated memory of series that are admitted and not applied yet.
 	writing map[quorate.ReplicaSetID]int64
+	credits map[quorate.NodeID]credit
 	closed  bool
+}
+
+// credit is memory that old sets may take on a node without a new plan. A plan looks at every open
+// set, and a backfill has hundreds. Only a node that uses less than half of its share gets one.
+type credit struct {
+	bytes int64
+	until time.Time
 }
 
 // other is what this node knows about another.
@@ -80,7 +90,7 @@ type other struct {
 // NewMemory returns the Memory of a node. The caller calls Run.
 func NewMemory(self quorate.NodeID, cluster Cluster) *Memory {
 	return &Memory{
-		self: self, cluster: cluster, others: make(map[quorate.NodeID]*other),
+		self: self, cluster: cluster, others: make(map[quorate.NodeID]*other), credits: make(map[quorate.NodeID]credit),
 		writing: make(map[quorate.ReplicaSetID]int64), crowded: make(chan []quorate.ReplicaSetID, 1),
 	}
 }
@@ -167,8 +177,14 @@ func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.Node
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	local := m.cluster.Usage() // under mu, so that a batch is in the index or in writing
+	localUsage := sync.OnceValue(m.cluster.Usage) // under mu, so that a batch is in the index or in writing
 	for _, node := range nodes {
+		if c := m.credits[node]; age == Old && bytes <= c.bytes && time.Now().Before(c.until) {
+			m.credits[node] = credit{c.bytes - bytes, c.until}
+			continue
+		}
+		delete(m.credits, node)
+		local := localUsage()
 		usage := local
 		if node != m.self {
 			usage = m.otherLocked(node).usage
@@ -178,6 +194,9 @@ func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.Node
 		}
 		p := m.planLocked(node, usage, local, m.writing)
 		need, share := p.needFor(age), SeriesShare(usage.Limit)
+		if age == Old && need+2*bytes < share/2 {
+			m.credits[node] = credit{share / askAfterPart, time.Now().Add(creditLasts)}
+		}
 		if carried {
 			need, share = p.held(), ceiling(usage.Limit)
 		}
@@ -187,7 +206,7 @@ func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.Node
 	}
 	for _, node := range nodes {
 		if node != m.self {
-			m.others[node].admitted += bytes
+			m.otherLocked(node).admitted += bytes
 		}
 	}
 	m.writing[set] += bytes
@@ -325,6 +344,7 @@ func (m *Memory) forget() {
 	for node, o := range m.others {
 		if o.answered == nil && time.Since(o.asked) > 2*askIdleEvery {
 			delete(m.others, node)
+			delete(m.credits, node)
 		}
 	}
 }

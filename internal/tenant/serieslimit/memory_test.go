@@ -157,3 +157,50 @@ func TestProtocol38OldSetsLeaveRoomForThePresentAndAreSealedToMakeRoom(t *testin
 		})
 	}
 }
+
+func TestACreditEndsWithItsBytesOrItsTime(t *testing.T) {
+	share := SeriesShare(1 << 30)
+	for name, c := range map[string]struct {
+		index, bytes int64 // the node's series at the last plan; the batch after the node has filled up
+		later        time.Duration
+		set          quorate.ReplicaSetID
+		fits         bool
+	}{
+		"a small batch at once": {set: 2, fits: true},
+		"a large batch":         {set: 2, bytes: share / askAfterPart},
+		"a later batch":         {set: 2, later: creditLasts},
+		"a current set":         {set: 1},
+		"a half-full node":      {set: 2, index: share / 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &importing{sets: map[quorate.ReplicaSetID]Footprint{1: {IndexBytes: c.index}}}
+			m := NewMemory(quorate.NodeID{Name: "leader"}, n)
+			fits := func(set quorate.ReplicaSetID, bytes int64) bool {
+				a, err := m.admit(t.Context(), set, emptyShard{}, 1, [][]byte{make([]byte, bytes)})
+				return err == nil && a.Excess == nil
+			}
+			first := fits(2, 0)
+			n.sets[1] = Footprint{IndexBytes: share}
+			_ = waiting.For(t.Context(), c.later)
+			if second := fits(c.set, c.bytes); !first || second != c.fits {
+				t.Errorf("%s: the batches fit: %v, %v", name, first, second)
+			}
+		})
+	}
+}
+
+func BenchmarkAdmitBesideManyOldSets(b *testing.B) {
+	n := &importing{sets: make(map[quorate.ReplicaSetID]Footprint)}
+	for id := range quorate.ReplicaSetID(256) {
+		n.sets[id+1] = Footprint{Series: 200, IndexBytes: 100 << 10}
+	}
+	m := NewMemory(quorate.NodeID{Name: "leader"}, n)
+	series := slices.Repeat([][]byte{make([]byte, 100)}, 10)
+	for b.Loop() {
+		a, err := m.admit(b.Context(), 2, emptyShard{}, 1, series)
+		if err != nil || a.Excess != nil {
+			b.Fatal(a, err)
+		}
+		a.Done(true)
+	}
+}
