@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate"
@@ -49,14 +50,21 @@ type parkedRows struct {
 	err     error // why there is nothing that takes them; errMoreToOpen where others come first
 }
 
+// add adds a row. A backfill parks whole requests, so the list doubles: append would copy each row five times.
+func (p *parkedRows) add(r row, opens bool) {
+	if len(p.rows) == cap(p.rows) {
+		p.rows = slices.Grow(p.rows, len(p.rows)+1)
+	}
+	p.rows, p.opens = append(p.rows, r), p.opens || opens
+}
+
 // parkTime parks a row until its time has an open bucket. The bucket does not exist, or
 // is not open yet.
 func (q *request) parkTime(policy *metasvc.Policy, there *metasvc.Bucket, t int64, r row) {
 	opens := r.section != wire.SectionExemplars
 	for i := len(q.parked) - 1; i >= 0; i-- {
 		if p := q.parked[i]; p.set == nil && p.policy == policy.ID && p.missing.Contains(t) {
-			p.rows = append(p.rows, r)
-			p.opens = p.opens || opens
+			p.add(r, opens)
 			return
 		}
 	}
@@ -78,8 +86,7 @@ func (q *request) parkShard(bucket *metasvc.Bucket, shard int, r row) {
 	// Rows come series by series, and most late ones are in few shards.
 	for i := len(q.parked) - 1; i >= 0; i-- {
 		if p := q.parked[i]; p.set != nil && p.set.ID == sealed.ID {
-			p.rows = append(p.rows, r)
-			p.opens = p.opens || opens
+			p.add(r, opens)
 			return
 		}
 	}
