@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/benchmarks"
@@ -12,17 +14,59 @@ import (
 // restart kills a server in mid-life and times how long the next takes to be
 // ready, with the samples partly in files and partly in the log.
 type restart struct {
-	Series int `default:"1000000" help:"Series."`
-	Rounds int `default:"10" help:"Samples per series."`
+	Series     int `default:"1000000" help:"Series."`
+	Rounds     int `default:"10" help:"Samples per series."`
+	Gone       int `help:"Series that have ended before, and are in files. A day with churn has 2,400,000."`
+	Histograms int `help:"Metrics with native histograms, 0 to 8. Each is 2 % of the series."`
 }
 
 func (r *restart) run(ctx context.Context, l *lab) error {
+	if err := r.measure(ctx, l); err != nil || l.baseline == "" {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(l.dir, "data")); err != nil {
+		return err
+	}
+	l.printf("\nThe baseline: ")
+	l.quorate = l.baseline
+	return r.measure(ctx, l)
+}
+
+// writePast flushes one earlier sample of the series that are gone, and then of the current ones.
+func (r *restart) writePast(ctx context.Context, s *server, current benchmarks.WorkloadConfig) error {
+	if r.Gone == 0 {
+		return nil
+	}
+	current.Rounds, current.Start = 1, current.Start.Add(-2*current.Interval)
+	gone := current
+	gone.Series, gone.Seed = r.Gone, current.Seed+1
+	for _, cfg := range []benchmarks.WorkloadConfig{gone, current} {
+		w, err := benchmarks.NewWorkload(cfg)
+		if err != nil {
+			return err
+		}
+		if _, err := benchmarks.Run(ctx, benchmarks.Config{URLs: []string{s.http + "/api/v1/write"}, Live: true, MaxErrors: 1, Server: s.processes()}, w); err != nil {
+			return errors.Join(err, s.explain())
+		}
+		if _, err := s.call(ctx, "POST", s.admin+"/api/v1/admin/flush", nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *restart) measure(ctx context.Context, l *lab) error {
+	const interval = 15 * time.Second
 	s, _, err := l.startQuorate(ctx)
 	if err != nil {
 		return err
 	}
-	start := benchmarks.RecentStart(time.Now(), r.Rounds, 15*time.Second)
-	w, err := benchmarks.NewWorkload(benchmarks.WorkloadConfig{Series: r.Series, Rounds: r.Rounds, Start: start, Seed: 1})
+	start := benchmarks.RecentStart(time.Now(), r.Rounds+2, interval).Add(2 * interval)
+	cfg := benchmarks.WorkloadConfig{Series: r.Series, Rounds: r.Rounds, Interval: interval, Start: start, Seed: 1, NativeHistograms: r.Histograms}
+	w, err := benchmarks.NewWorkload(cfg)
+	if err == nil {
+		err = r.writePast(ctx, s, cfg)
+	}
 	if err != nil {
 		return err
 	}
