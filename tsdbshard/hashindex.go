@@ -81,19 +81,41 @@ func (p *hashProbe) next() (uint32, bool) {
 	return 0, false
 }
 
-// reserve gives an empty index the segments that n numbers need.
-func (h *hashIndex) reserve(n uint32) {
-	if len(h.directory) > 0 || n < maxSegment {
-		return
-	}
-	for n>>h.depth > maxSegment && h.depth < maxDepth {
+// fill adds to an empty index each position of hashes under its hash. It deals them out to the segments
+// first, so that each is built in the processor's cache. It stops at an error of alike, which gets
+// the numbers that have one hash.
+func (h *hashIndex) fill(hashes []uint32, alike func(first, second uint32) error) error {
+	for len(hashes)>>h.depth > maxSegment && h.depth < maxDepth {
 		h.depth++
 	}
-	each := int(n>>h.depth) * 3 / 2
-	h.directory, h.slots = make([]*hashSegment, 1<<h.depth), each<<h.depth
-	for i := range h.directory {
-		h.directory[i] = &hashSegment{slots: make([]uint64, each), depth: h.depth}
+	counts, shift := make([]int, 1<<h.depth), 32-h.depth
+	for _, hash := range hashes {
+		counts[hash>>shift]++
 	}
+	for _, n := range counts {
+		s := &hashSegment{slots: make([]uint64, max(n+n/2, minSlots)), depth: h.depth}
+		h.directory, h.slots = append(h.directory, s), h.slots+len(s.slots)
+	}
+	for number, hash := range hashes {
+		s := h.directory[hash>>shift]
+		s.slots[s.used] = uint64(hash)<<32 | uint64(number+1)
+		s.used++
+	}
+	var dealt []uint64
+	for _, s := range h.directory {
+		dealt = append(dealt[:0], s.slots[:s.used]...)
+		clear(s.slots)
+		for _, slot := range dealt {
+			p := hashProbe{slots: s.slots, at: s.home(uint32(slot >> 32)), hash: uint32(slot >> 32)}
+			for first, ok := p.next(); ok; first, ok = p.next() {
+				if err := alike(first, uint32(slot)-1); err != nil {
+					return err
+				}
+			}
+			s.slots[p.at] = slot
+		}
+	}
+	return nil
 }
 
 // prefetch loads the first slots of hashes, so that the processor waits for all of them at once.

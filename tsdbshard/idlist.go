@@ -55,20 +55,21 @@ type idLists struct {
 	long []*longList
 }
 
-// append appends a number that is greater than all in the list.
-func (s *idLists) append(h *listHead, id uint32) {
+// append appends a number that is greater than all in the list. Until the next call, an increment of
+// runEnd appends the next number, unless it is nil.
+func (s *idLists) append(h *listHead, id uint32) (runEnd *uint32) {
 	switch h.more {
 	case headEmpty:
 		*h = listHead{first: id, last: id, more: headRun}
-		return
+		return &h.last
 	case headRun:
 		if id == h.last+1 {
 			h.last = id
-			return
+			return &h.last
 		}
 		if h.first == h.last {
 			h.last, h.more = id, headPair
-			return
+			return nil
 		}
 		s.goOn(h, &longList{start: h.first, end: h.last + 1})
 	case headPair:
@@ -76,7 +77,9 @@ func (s *idLists) append(h *listHead, id uint32) {
 		l.append(s.slab, h.last)
 		s.goOn(h, l)
 	}
-	s.long[h.more-headLong].append(s.slab, id)
+	l := s.long[h.more-headLong]
+	l.append(s.slab, id)
+	return &l.end
 }
 
 func (s *idLists) goOn(h *listHead, l *longList) {
@@ -115,17 +118,21 @@ func (l *longList) bytes() int64 { return int64(cap(l.open)) + int64(cap(l.block
 // closeRun moves the last run to the open block.
 func (l *longList) closeRun(slab *slab) {
 	n := l.end - l.start
-	before, open := l.bytes(), len(l.open)
-	defer func() {
-		slab.beside += l.bytes() - before
-		slab.due += int64(len(l.open) - open)
-	}()
+	room, open := cap(l.open), len(l.open)
 	l.open = appendRun(l.open, l.openEnd, l.start, n)
 	l.openEnd = l.end
 	l.total += n
-	if len(l.open) < listBlockBytes {
-		return
+	slab.beside += int64(cap(l.open) - room)
+	slab.due += int64(len(l.open) - open)
+	if len(l.open) >= listBlockBytes {
+		l.closeBlock(slab)
 	}
+}
+
+// closeBlock moves the open block to the slab.
+func (l *longList) closeBlock(slab *slab) {
+	slab.beside -= l.bytes()
+	slab.due -= int64(len(l.open))
 	first, _, _, _ := cutRun(l.open, 0)
 	var size [binary.MaxVarintLen64]byte
 	k := binary.PutUvarint(size[:], uint64(len(l.open)))
@@ -133,6 +140,7 @@ func (l *longList) closeRun(slab *slab) {
 	copy(block[copy(block, size[:k]):], l.open)
 	l.blocks = append(l.blocks, listBlock{first: first, upTo: l.total, at: at})
 	l.open, l.openEnd = nil, 0 // a snapshot may refer to the bytes
+	slab.beside += l.bytes()
 }
 
 // appendRun appends a run of n numbers from start on. It writes uvarint (start minus

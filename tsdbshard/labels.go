@@ -29,21 +29,8 @@ type labelTable struct {
 	names []*labelName
 	// nameBytes is the length of all names.
 	nameBytes int64
-	// previous are the labels of the series defined last. The next series usually
-	// shares all but one or two of them.
-	previous       []encodedLabel
-	previousTenant uint32
+	last      lastSeries
 }
-
-// encodedLabel is a label's number and its canonical encoding.
-type encodedLabel struct {
-	id      uint32
-	series  *listHead
-	encoded []byte
-}
-
-// maxRememberedLabel is the length of the longest label that is remembered for the next series.
-const maxRememberedLabel = 256
 
 // labelRow is one label.
 type labelRow struct {
@@ -84,46 +71,6 @@ func (t *labelTable) find(hash, tenant uint32, name, value []byte) (uint32, bool
 			return id, ok
 		}
 	}
-}
-
-// intern appends the numbers of a new series' labels to dst. It numbers new labels and
-// adds the series to the lists of all of them.
-func (t *labelTable) intern(dst []uint32, seed maphash.Seed, tn *tenant, canonical []byte, ref uint32) []uint32 {
-	if t.previousTenant != tn.index {
-		t.previousTenant = tn.index
-		for i := range t.previous {
-			t.previous[i].encoded = t.previous[i].encoded[:0]
-		}
-	}
-	for i, rest := 0, canonical; len(rest) > 0; i++ {
-		if i == len(t.previous) {
-			t.previous = append(t.previous, encodedLabel{})
-		}
-		l := &t.previous[i]
-		n := len(l.encoded)
-		if n == 0 || !bytes.HasPrefix(rest, l.encoded) {
-			n = t.resolve(l, seed, tn, rest)
-		}
-		t.idLists.append(l.series, ref)
-		dst, rest = append(dst, l.id), rest[n:]
-	}
-	return dst
-}
-
-// resolve sets l to the first of some canonical labels, and returns its length.
-func (t *labelTable) resolve(l *encodedLabel, seed maphash.Seed, tn *tenant, canonical []byte) int {
-	name, rest := cutBytes(canonical)
-	value, rest := cutBytes(rest)
-	encoded := canonical[:len(canonical)-len(rest)]
-	hash := labelHash(seed, tn.index, encoded)
-	id, known := t.find(hash, tn.index, name, value)
-	if !known {
-		id = t.add(hash, tn, name, value)
-	}
-	if l.id, l.series, l.encoded = id, &t.row(id).series, l.encoded[:0]; len(encoded) <= maxRememberedLabel {
-		l.encoded = append(l.encoded, encoded...)
-	}
-	return len(encoded)
 }
 
 // add adds a new label and returns its number.

@@ -1,8 +1,8 @@
 package tsdbshard
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -33,6 +33,7 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 		}
 	}()
 	before := uint64(0)
+	var hashes []uint32 // by ref
 	for i := range m.files {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -43,16 +44,21 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 			return nil, err
 		}
 		st.files = append(st.files, f)
-		st.table.index.reserve(min(m.next, 4*e.series)) // only the file's own number is confirmed yet
 		// A delete before the end of this file clears the newest samples that older
 		// files recorded. Those in this file were written after the delete was applied.
 		for _, t := range m.tombstones.after(before).until(e.hi) {
 			st.table.forget(t.series.below(st.table.next))
 		}
 		before = e.hi
-		if err := st.loadFile(f); err != nil {
+		if hashes, err = st.table.load(hashes, f.delta); err == nil {
+			err = st.loadFile(f)
+		}
+		if err != nil {
 			return nil, f.read(err)
 		}
+	}
+	if err := st.table.indexLoaded(hashes); err != nil {
+		return nil, fmt.Errorf("blocks in %s: %w", s.cfg.Dir, err)
 	}
 	for _, t := range m.tombstones.after(before) {
 		st.table.forget(t.series.below(st.table.next))
@@ -72,12 +78,9 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 	return st, nil
 }
 
-// loadFile adds the definitions, newest samples and metadata of a file to the state.
+// loadFile adds the newest samples and metadata of a file to the state.
 func (st *state) loadFile(f *blockFile) error {
 	t := st.table
-	if err := t.load(f.delta); err != nil {
-		return err
-	}
 	err := f.delta.Newest(func(ref uint32, n block.Newest) error {
 		if ref >= t.next {
 			return fmt.Errorf("%w: series %d is not defined", ErrDamaged, ref)
@@ -94,48 +97,38 @@ func (st *state) loadFile(f *blockFile) error {
 	})
 }
 
-// load adds the series that a block defines. It looks for duplicates in batches: one at a time, the
-// wait for the index's memory took a sixth of a start.
-func (t *table) load(d *block.Delta) error {
+// load adds the series that a block defines, and appends their hashes for indexLoaded.
+func (t *table) load(hashes []uint32, d *block.Delta) ([]uint32, error) {
 	var tn *tenant
-	hashes := make([]uint32, 0, hashesAtOnce)
+	says := d.Summary()
+	hashes = slices.Grow(hashes, int(min(uint64(says.Series), says.Bytes)))
 	err := d.ScanDefinitions(func(ref uint32, id quorate.TenantID, canonical []byte) error {
-		if err := wire.CheckLabels(canonical); err != nil {
-			return fmt.Errorf("%w: series %d: %w", ErrDamaged, ref, err)
-		}
 		if ref != t.next {
 			return fmt.Errorf("%w: series %d of tenant %v is defined as %d", ErrDamaged, t.next, id, ref)
 		}
 		if tn == nil || tn.id != id {
 			tn = t.tenant(id)
 		}
-		_, err := t.add(tn, canonical)
-		if err != nil {
-			return err
-		}
 		tn.info.series++
-		if hashes = append(hashes, t.hash(tn.index, canonical)); len(hashes) == cap(hashes) {
-			hashes, err = hashes[:0], t.indexLast(hashes)
-		}
+		hashes = append(hashes, t.hash(tn.index, canonical))
+		_, err := t.add(tn, canonical)
 		return err
 	})
-	return errors.Join(err, t.indexLast(hashes))
+	return hashes, err
 }
 
-// indexLast adds the hashes of the last series to the index, and checks that these are new.
-func (t *table) indexLast(hashes []uint32) error {
-	t.index.prefetch(hashes)
-	for i, hash := range hashes {
-		ref, probe := t.next-uint32(len(hashes)-i), t.index.probe(hash)
-		if _, taken := probe.next(); taken {
-			c := t.catalog()
-			if first, found := t.find(hash, t.tenantOf(ref), c.appendCanonical(nil, ref)); found {
-				return fmt.Errorf("%w: series %d is defined again as %d", ErrDamaged, first, ref)
-			}
-		}
-		t.index.insert(hash, ref)
+// indexLoaded builds the index from the hashes of all series, and checks that none is defined twice.
+func (t *table) indexLoaded(hashes []uint32) error {
+	if len(hashes) == 0 {
+		return nil
 	}
-	return nil
+	c := t.catalog()
+	return t.index.fill(hashes, func(first, second uint32) error {
+		if t.tenantOf(first) == t.tenantOf(second) && bytes.Equal(c.appendCanonical(nil, first), c.appendCanonical(nil, second)) {
+			return fmt.Errorf("%w: series %d is defined again as %d", ErrDamaged, first, second)
+		}
+		return nil
+	})
 }
 
 // below returns the refs of the set that are below next.

@@ -29,13 +29,14 @@ func TestALoadedTableFindsItsSeriesAndRejectsDuplicates(t *testing.T) {
 		require.NoError(t, err)
 
 		loaded := newTable()
-		loaded.index.reserve(series)
-		if err = loaded.load(delta); last < series {
+		hashes, err := loaded.load(nil, delta)
+		require.NoError(t, err)
+		if err = loaded.indexLoaded(hashes); last < series {
 			require.ErrorIs(t, err, ErrDamaged)
 			continue
 		}
 		require.NoError(t, err)
-		for i := range 3 * series { // the reserved segments grow and split
+		for i := range 3 * series { // the segments grow and split
 			id, lset := nth(i)
 			ref, isNew, err := loaded.define(loaded.tenant(id), lset)
 			require.NoError(t, err)

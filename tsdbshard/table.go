@@ -80,9 +80,7 @@ type table struct {
 	postings int64
 	// familyBytes is the length of the names of all metric families with metadata.
 	familyBytes int64
-	// Scratch space.
-	ids    []uint32
-	record []byte
+	record      []byte // scratch space
 }
 
 // tenant is the shard's data about one tenant.
@@ -239,11 +237,14 @@ func (t *table) add(tn *tenant, canonical []byte) (ref uint32, err error) {
 	if ref > uint32(wire.MaxSeriesRef) || t.slab.full() || len(t.tenants) > maxTenants {
 		return 0, fmt.Errorf("define series %d: %w", ref, errTableFull)
 	}
-	t.ids = t.labels.intern(t.ids[:0], t.seed, tn, canonical, ref)
+	if !t.labels.intern(t.seed, tn, canonical, ref) {
+		return 0, fmt.Errorf("%w: series %d: %w", ErrDamaged, ref, wire.CheckLabels(canonical))
+	}
+	labels := t.labels.last.labels
 	record := binary.AppendUvarint(t.record[:0], uint64(tn.index))
-	record = binary.AppendUvarint(record, uint64(len(t.ids)))
-	for _, id := range t.ids {
-		record = binary.AppendUvarint(record, uint64(id))
+	record = binary.AppendUvarint(record, uint64(len(labels)))
+	for i := range labels {
+		record = binary.AppendUvarint(record, uint64(labels[i].id))
 	}
 	t.record = record
 	at, _ := t.slab.add(t.record)
@@ -253,7 +254,7 @@ func (t *table) add(tn *tenant, canonical []byte) (ref uint32, err error) {
 	check := wire.RefCheckOf(wire.SeriesRef(ref), wire.ShardHash(tn.id, canonical))
 	*t.row(ref) = tableRow{check: check, labels: at, flags: tn.index << rowTenantShift}
 	tn.series.append(&t.slab, ref)
-	t.postings += int64(len(t.ids))
+	t.postings += int64(len(labels))
 	t.next++
 	return ref, nil
 }
