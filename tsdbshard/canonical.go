@@ -44,26 +44,36 @@ type logicalSeries struct {
 	labels []byte // canonical
 	// values are those of labels, in the memory of the view. They are empty for a series of the base.
 	values []string
-	// The series is in floats if its parts are ascending floats, and in samples otherwise.
-	floats  *chunk.FloatColumns
+	// The series is in columns if these can hold it, and in samples otherwise.
+	columns *chunk.Columns
 	samples []sample
-	// final are the first parts, which the canonical block takes as they are.
-	final     []part
+	// parts are what was decoded, in log order.
+	parts     []part
 	exemplars []block.Exemplar
 }
 
 // decode sets the samples from parts, which are in log order.
 func (s *logicalSeries) decode(g *gatherer, parts []part) (err error) {
-	s.floats.Reset()
-	s.samples, s.final = s.samples[:0], nil
-	if hasHistograms(parts) || overlapping(parts) {
-		s.samples, err = g.merge(s.samples, parts)
-		return err
+	s.columns.Reset()
+	s.samples, s.parts = s.samples[:0], parts
+	held := !overlapping(parts)
+	for i := 0; i < len(parts) && held; i++ {
+		if p := &parts[i]; p.tail.rows > 0 {
+			p.tail.addTo(s.columns)
+		} else if held, err = s.columns.DecodeAny(&p.Chunk); err != nil {
+			return err
+		}
 	}
-	s.final = parts[:finalChunks(parts)]
-	for i := 0; i < len(parts) && err == nil; i++ {
-		err = parts[i].addTo(s.floats)
+	if !held {
+		return s.decodeSamples(g)
 	}
+	return nil
+}
+
+// decodeSamples moves the series from columns to samples.
+func (s *logicalSeries) decodeSamples(g *gatherer) (err error) {
+	s.columns.Reset()
+	s.samples, err = g.merge(s.samples, s.parts)
 	return err
 }
 
@@ -86,7 +96,7 @@ func (src *Sources) walk(ctx context.Context, job *workers.Job, sink logicalSink
 // walkAsItIs is walk for a view of a set that may still be open.
 func (src *Sources) walkAsItIs(ctx context.Context, job *workers.Job, sink logicalSink) error {
 	m := &logicalMerger{yield: func() error { return job.Yield(ctx) }, src: src, sink: sink, g: gatherAll()}
-	m.g.brief, m.out.floats = true, new(chunk.FloatColumns)
+	m.g.brief, m.out.columns = true, new(chunk.Columns)
 	if src.Base != nil {
 		base, err := src.Base.hold()
 		if err != nil {
@@ -360,34 +370,44 @@ func (m *logicalMerger) metadata(tenants []quorate.TenantID) error {
 type canonicalSink struct {
 	w      *block.CanonicalWriter
 	hash   *logicalStream
-	enc    chunk.Encoder
+	g      *gatherer
 	packer *chunk.Packer // nil before block.PackedHistogramsFormat
-	// Scratch space.
-	chunks, packed []chunk.Chunk
+	chunks []chunk.Chunk // scratch space
 }
 
-func (c *canonicalSink) series(s *logicalSeries) error {
+func (c *canonicalSink) series(s *logicalSeries) (err error) {
 	if err := c.hash.series(s); err != nil {
 		return err
 	}
-	c.chunks = c.chunks[:0]
-	for i := range s.final {
-		c.chunks = append(c.chunks, s.final[i].Chunk)
-	}
-	c.chunks = s.floats.Encode(c.chunks, len(s.final)*chunk.MaxFloatRows)
-	rest := s.samples
-	if c.packer != nil {
-		c.chunks, rest = c.packer.AppendRising(c.chunks, rest)
-	}
-	var err error
-	if c.chunks, err = c.enc.AppendChunks(c.chunks, rest); err == nil && c.packer != nil {
-		c.packed, err = c.packer.Append(c.packed[:0], c.chunks)
-		c.chunks, c.packed = c.packed, c.chunks
-	}
-	if err != nil {
+	if c.chunks, err = c.encode(c.chunks[:0], s); err != nil {
 		return fmt.Errorf("series %v: %w", labelsOf(s.labels), err)
 	}
-	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.floats.Values, s.exemplars)
+	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.columns.Values, s.exemplars)
+}
+
+// encode appends the chunks of a series.
+func (c *canonicalSink) encode(dst []chunk.Chunk, s *logicalSeries) ([]chunk.Chunk, error) {
+	if len(s.columns.Histograms.Rows) > 0 {
+		if c.packer != nil {
+			if packed, ok := c.packer.AppendRising(dst, s.columns); ok {
+				return packed, nil
+			}
+		}
+		if err := s.decodeSamples(c.g); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case len(s.samples) == 0:
+		final := finalChunks(s.parts)
+		for i := range final {
+			dst = append(dst, s.parts[i].Chunk)
+		}
+		return s.columns.Encode(dst, final*chunk.MaxFloatRows), nil
+	case c.packer != nil && hasHistograms(s.parts):
+		return c.packer.AppendSeries(dst, s.samples)
+	}
+	return c.g.encoder().AppendChunks(dst, s.samples)
 }
 
 func (c *canonicalSink) metadata(tenant quorate.TenantID, m wire.Metadata) error {
@@ -420,12 +440,12 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 	header := block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: src.View.Bounds().Range}
 	path := filepath.Join(cfg.Dir, unsealedFileName)
 	sha, quick := sha256.New(), xxhash.New()
-	sink := &canonicalSink{hash: newLogicalStream(io.MultiWriter(sha, quick))}
+	sink := &canonicalSink{hash: newLogicalStream(io.MultiWriter(sha, quick)), g: gatherAll()}
 	var summary block.Summary
 	err = cfg.Disk.Write(path, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
-		sink.w = block.NewCanonicalWriterOf(cfg.format(), buffered, header)
-		if sink.w.TakesPackedHistograms() {
+		format := cfg.format()
+		if sink.w = block.NewCanonicalWriterOf(format, buffered, header); format >= block.PackedHistogramsFormat {
 			sink.packer = new(chunk.Packer)
 		}
 		if err := src.walk(ctx, cfg.Workers.Job(), sink); err != nil {
@@ -466,8 +486,8 @@ func readBack(ctx context.Context, cfg Config, path string, header block.Canonic
 	defer c.Release() //nolint:errcheck // only read from
 	quick, job := xxhash.New(), cfg.Workers.Job()
 	h, yield := newLogicalStream(quick), func() error { return job.Yield(ctx) }
-	summary, err := block.VerifyDecoded(f, int64(file.Bytes), yield, func(s *block.SeriesCursor, floats *chunk.FloatColumns, samples []sample) error {
-		return h.series(&logicalSeries{tenant: s.Tenant(), labels: s.Labels(), floats: floats, samples: samples, exemplars: s.Exemplars()})
+	summary, err := block.VerifyDecoded(f, int64(file.Bytes), yield, func(s *block.SeriesCursor, columns *chunk.Columns, samples []sample) error {
+		return h.series(&logicalSeries{tenant: s.Tenant(), labels: s.Labels(), columns: columns, samples: samples, exemplars: s.Exemplars()})
 	})
 	if err == nil {
 		err = c.MetadataAll(h.metadata)

@@ -82,8 +82,9 @@ func (h *logicalHash) sum() [sha256.Size]byte {
 
 // logicalStream writes series and metadata in canonical order to hashes.
 type logicalStream struct {
-	to  io.Writer
-	buf []byte
+	to     io.Writer
+	buf    []byte
+	layout logicalLayout
 	// Counts of what was hashed so far.
 	records, samples uint64
 }
@@ -105,11 +106,18 @@ func (h *logicalStream) flush() {
 // series adds a series that has samples or exemplars.
 func (h *logicalStream) series(s *logicalSeries) error {
 	h.records++
-	h.samples += uint64(len(s.floats.Times) + len(s.samples))
+	h.samples += uint64(len(s.columns.Histograms.Rows) + len(s.columns.Times) + len(s.samples))
 	h.buf = binary.AppendUvarint(append(h.buf, recordSeries), uint64(s.tenant))
 	h.buf = cursor.AppendBytes(h.buf, s.labels)
-	for from, n := 0, len(s.floats.Times); from < n; from += floatsAtOnce {
-		h.buf = appendLogicalFloats(h.buf, s.floats, from, min(from+floatsAtOnce, n))
+	for row, t := 0, &s.columns.Histograms; row < len(t.Rows); row++ {
+		if row == 0 || t.Rows[row].Layout != t.Rows[row-1].Layout {
+			h.layout.set(t.LayoutOf(row))
+		}
+		h.buf = h.layout.appendRow(h.buf, t, row, s.columns.HistogramStarts[row])
+		h.flush()
+	}
+	for from, n := 0, len(s.columns.Times); from < n; from += floatsAtOnce {
+		h.buf = appendLogicalFloats(h.buf, s.columns, from, min(from+floatsAtOnce, n))
 		h.flush()
 	}
 	for i := range s.samples {
@@ -148,7 +156,7 @@ func (h *logicalStream) end() {
 
 // appendLogicalFloats is appendLogicalSample for the ascending rows [from, to). From 1970-07-18 to
 // 2039-09-07, a time takes 6 bytes, so that a float without a start timestamp is two words.
-func appendLogicalFloats(dst []byte, floats *chunk.FloatColumns, from, to int) []byte {
+func appendLogicalFloats(dst []byte, floats *chunk.Columns, from, to int) []byte {
 	times, values := floats.Times[from:to], floats.Values[from:to]
 	if from < len(floats.Starts) || times[0] < 1<<34 || times[len(times)-1] >= 1<<41 {
 		for i := from; i < to; i++ {

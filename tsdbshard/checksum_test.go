@@ -6,12 +6,14 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/testing/testhistograms"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -62,7 +64,7 @@ func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
 	}
 	for _, at := range times {
 		for _, start := range []int64{0, 7} {
-			var floats chunk.FloatColumns
+			var floats chunk.Columns
 			want := []byte("before")
 			for _, s := range []sample{{T: min(at, dayStart), ST: start, V: 0.1}, {T: max(at, dayStart), V: 2}} {
 				floats.Add(s.T, s.ST, s.V)
@@ -73,10 +75,28 @@ func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
 	}
 }
 
+func TestTablesOfHistogramsAreHashedAsTheSentSamples(t *testing.T) {
+	rng, r, want := rand.New(rand.NewPCG(1, 2)), newRig(t, t.TempDir(), openRange(0, 1e9)), newLogicalHash()
+	for i := range 100 {
+		s := logicalSeries{tenant: 1, labels: canonical("n", fmt.Sprint(100+i)), columns: new(chunk.Columns), samples: testhistograms.Any(rng).Series(rng, 0, 1000, 300)}
+		require.NoError(t, want.series(&s))
+		for _, sent := range s.samples {
+			if b := batchOf(1, 1); sent.H == nil && sent.FH == nil {
+				r.write(&b.float(s.labels, sent.T, sent.V).Batch)
+			} else {
+				r.write(&b.histogram(s.labels, sent.T, sent.ST, sent.H, sent.FH).Batch)
+			}
+		}
+	}
+	r.seal(wire.Seal{})
+	require.Equal(t, fmt.Sprintf("%x", want.sum()), r.checksum(nil))
+	require.NoError(t, r.canonical(nil).Close())
+}
+
 // checksumOf returns the logical checksum of a canonical block.
 func checksumOf(ctx context.Context, c *block.Canonical) (sum [sha256.Size]byte, err error) {
 	h := newLogicalHash()
-	s := logicalSeries{floats: new(chunk.FloatColumns)}
+	s := logicalSeries{columns: new(chunk.Columns)}
 	var dec chunk.Decoder
 	cursor := c.Series()
 	for cursor.Next() {

@@ -117,7 +117,7 @@ type Digest struct {
 // docs/format/checksum.md specifies what it hashes.
 func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	d := digester{view: v, hash: newLogicalHash(), g: gatherAll()}
-	d.g.brief, d.out.floats = true, new(chunk.FloatColumns)
+	d.g.brief, d.out.columns = true, new(chunk.Columns)
 	job := v.shard.cfg.Workers.Job()
 	v.shard.mu.RLock()
 	d.tenants = v.st.table.tenants // append-only

@@ -307,12 +307,12 @@ func (m *memcache) sealTail(row *memRow) {
 }
 
 // runColumns are shared by all memcaches, since a backfill has hundreds of them.
-var runColumns = sync.Pool{New: func() any { return new(chunk.FloatColumns) }}
+var runColumns = sync.Pool{New: func() any { return new(chunk.Columns) }}
 
 // appendRun compresses a series' tail, which is not empty, and the in-order floats that follow it into
 // full chunks. Flushes and the seal can copy these. The newest float begins the next tail.
 func (m *memcache) appendRun(ref uint32, times []int64, values []float64, newest *newestSample) {
-	row, floats := m.row(ref), runColumns.Get().(*chunk.FloatColumns)
+	row, floats := m.row(ref), runColumns.Get().(*chunk.Columns)
 	defer runColumns.Put(floats)
 	floats.Reset()
 	row.tailIn(m.room.blocks).addTo(floats)

@@ -109,7 +109,7 @@ type deltaMerger struct {
 	g    *gatherer
 	// Scratch space.
 	parts   []part
-	floats  chunk.FloatColumns
+	floats  chunk.Columns
 	samples []sample
 	chunks  []chunk.Chunk
 }

@@ -42,7 +42,7 @@ func (p *part) iterator(it chunkenc.Iterator) chunkenc.Iterator {
 }
 
 // addTo adds the floats of a part to columns.
-func (p *part) addTo(floats *chunk.FloatColumns) error {
+func (p *part) addTo(floats *chunk.Columns) error {
 	if p.tail.rows == 0 {
 		return floats.Decode(&p.Chunk)
 	}
@@ -50,7 +50,7 @@ func (p *part) addTo(floats *chunk.FloatColumns) error {
 	return nil
 }
 
-func (t tail) addTo(floats *chunk.FloatColumns) {
+func (t tail) addTo(floats *chunk.Columns) {
 	for r := t.read(); r.next(); {
 		floats.Add(r.time, r.start, math.Float64frombits(r.bits))
 	}

@@ -79,9 +79,6 @@ func NewCanonicalWriterOf(format quorate.Format, w io.Writer, h CanonicalHeader)
 	return c
 }
 
-// TakesPackedHistograms reports whether the block's format allows the chunks of a chunk.Packer.
-func (w *CanonicalWriter) TakesPackedHistograms() bool { return w.format >= PackedHistogramsFormat }
-
 // Series adds a series. Series must come in ascending order of tenant and, within a
 // tenant, of labels.Compare. The chunks must be in order of time, must not overlap and
 // must be in the header's range. The exemplars must be sorted. Both may be empty.
@@ -96,7 +93,7 @@ func (w *CanonicalWriter) SeriesWithValues(tenant quorate.TenantID, canonical []
 }
 
 // DecodedSeries is SeriesWithValues for a caller that has decoded a series of floats. floats are the
-// values of all chunks, or empty.
+// values of all chunks, or empty. They are ignored if the first chunk has histograms.
 func (w *CanonicalWriter) DecodedSeries(tenant quorate.TenantID, canonical []byte, values []string, chunks []chunk.Chunk, floats []float64, exemplars []Exemplar) error {
 	if w.f.err != nil {
 		return w.f.err
@@ -152,7 +149,7 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	switch n, before := uint64(len(chunks)), w.shapes.table.n; {
 	case n > math.MaxUint32: // see chunkRef
 		return fmt.Errorf("a series cannot have %d chunks", n)
-	case !w.TakesPackedHistograms() && chunk.AnyPacked(chunks):
+	case w.format < PackedHistogramsFormat && chunk.AnyPacked(chunks):
 		return fmt.Errorf("packed histograms need format %d, and the cluster uses format %d", PackedHistogramsFormat, w.format)
 	case w.format < longSeriesFormat && (n > shortSeriesChunks || before+n > math.MaxUint32):
 		return fmt.Errorf("%d chunks after %d shapes need format %d, and the cluster uses format %d", n, before, longSeriesFormat, w.format)

@@ -32,18 +32,25 @@ func VerifyEach(ctx context.Context, f durable.File, size int64, each func(*Seri
 		return VerifyDecoded(f, size, ctx.Err, nil)
 	}
 	var all []chunk.Sample
-	return VerifyDecoded(f, size, ctx.Err, func(s *SeriesCursor, floats *chunk.FloatColumns, samples []chunk.Sample) error {
-		all = append(all[:0], samples...)
-		for i := range floats.Times {
-			all = append(all, floats.Sample(i))
+	var decoder chunk.Decoder
+	return VerifyDecoded(f, size, ctx.Err, func(s *SeriesCursor, _ *chunk.Columns, _ []chunk.Sample) (err error) {
+		if all, err = decodeAll(all[:0], &decoder, s.Chunks()); err != nil {
+			return err
 		}
 		return each(s, all)
 	})
 }
 
+func decodeAll(dst []chunk.Sample, d *chunk.Decoder, chunks []chunk.Chunk) (_ []chunk.Sample, err error) {
+	for i := 0; i < len(chunks) && err == nil; i++ {
+		dst, err = d.AppendTo(dst, &chunks[i])
+	}
+	return dst, err
+}
+
 // VerifyDecoded is VerifyEach for long work. It calls yield often, and stops at its error. A series
-// of floats is shown as columns, and any other as samples.
-func VerifyDecoded(f durable.File, size int64, yield func() error, each func(*SeriesCursor, *chunk.FloatColumns, []chunk.Sample) error) (Summary, error) {
+// is shown as columns if these can hold it, and as samples otherwise.
+func VerifyDecoded(f durable.File, size int64, yield func() error, each func(*SeriesCursor, *chunk.Columns, []chunk.Sample) error) (Summary, error) {
 	dir, err := openDirectory(f, size)
 	if err != nil {
 		return Summary{}, fmt.Errorf("verify block: %w", err)
@@ -71,8 +78,8 @@ func VerifyDecoded(f durable.File, size int64, yield func() error, each func(*Se
 
 // verifier reads a block and counts its content.
 type verifier struct {
-	stop    func() error                                                   // returns an error to stop reading
-	each    func(*SeriesCursor, *chunk.FloatColumns, []chunk.Sample) error // may be nil
+	stop    func() error                                              // returns an error to stop reading
+	each    func(*SeriesCursor, *chunk.Columns, []chunk.Sample) error // may be nil
 	f       *file
 	entries [pageKinds][]pageEntry // of all pages, from the directory or its leaves
 	found   Summary
@@ -80,7 +87,7 @@ type verifier struct {
 	times   []quorate.TimeRange // time range of the chunks in each samples page, end inclusive
 	decoder chunk.Decoder
 	// One of these has the last row, if there is each.
-	floats  chunk.FloatColumns
+	columns chunk.Columns
 	samples []chunk.Sample
 }
 
@@ -162,13 +169,15 @@ func (v *verifier) chunks(chunks []chunk.Chunk, within quorate.TimeRange) (err e
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	v.forgetSamples()
-	onlyFloats := !slices.ContainsFunc(chunks, func(c chunk.Chunk) bool { return c.Kind != chunk.Floats })
-	for i := range chunks {
-		c := &chunks[i]
-		if onlyFloats {
-			err = v.floats.Decode(c)
-		} else {
-			v.samples, err = v.decoder.AppendTo(v.samples, c)
+	for i, first := 0, 0; i < len(chunks); i++ { // v.columns has chunks[first:i]
+		c, held := &chunks[i], false
+		if len(v.samples) == 0 {
+			held, err = v.columns.DecodeAny(c)
+		}
+		if err == nil && !held {
+			v.columns.Reset()
+			v.samples, err = decodeAll(v.samples, &v.decoder, chunks[first:i+1])
+			first = i + 1
 		}
 		if err != nil {
 			return fmt.Errorf("%w: chunk %d: %w", ErrDamaged, i, err)
@@ -178,6 +187,7 @@ func (v *verifier) chunks(chunks []chunk.Chunk, within quorate.TimeRange) (err e
 		}
 		if v.each == nil {
 			v.forgetSamples()
+			first = i + 1
 		}
 	}
 	v.found.addChunks(chunks)
@@ -185,7 +195,7 @@ func (v *verifier) chunks(chunks []chunk.Chunk, within quorate.TimeRange) (err e
 }
 
 func (v *verifier) forgetSamples() {
-	v.floats.Reset()
+	v.columns.Reset()
 	v.samples = v.samples[:0]
 }
 

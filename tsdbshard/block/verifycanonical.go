@@ -112,11 +112,11 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 		if err := t.v.chunks(chunks, t.v.f.dir.header.canonical.Range); err != nil {
 			return fmt.Errorf("series %d: %w", i, err)
 		}
-		if err := t.summaries.series(e.firstSeries+i, chunks, t.v.floats.Values); err != nil {
+		if err := t.summaries.series(e.firstSeries+i, chunks, t.v.columns.Values); err != nil {
 			return err
 		}
 		if t.v.each != nil {
-			if err := t.v.each(t.cursor, &t.v.floats, t.v.samples); err != nil {
+			if err := t.v.each(t.cursor, &t.v.columns, t.v.samples); err != nil {
 				return err
 			}
 		}

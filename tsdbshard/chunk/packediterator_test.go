@@ -17,7 +17,7 @@ func TestManyPackedIteratorsAreSmallAndIndependent(t *testing.T) {
 		sent[i].ST = int64(i)
 	}
 	streams, packed := packedOf(t, new(chunk.Packer), sent)
-	want, _ := decodedOf(t, streams)
+	want := decodedOf(t, streams)
 	heap := func() int {
 		var m runtime.MemStats
 		runtime.GC()

@@ -18,6 +18,9 @@ type Packer struct {
 	decoder       TableDecoder
 	waiting, rest histograms.Table
 	starts        []int64 // of the waiting rows
+	restStarts    []int64
+	streams       Encoder
+	union         layoutUnion
 
 	encoder    valueEncoder
 	rice       riceEncoder

@@ -11,64 +11,96 @@ import (
 // leastRising is the number of histograms from which packed ones are smaller without a trial.
 const leastRising = MaxFloatRows / 2
 
-// AppendRising packs the usual series of histograms directly: many integer counters of one scale without
-// a reset, and after them only floats, such as a stale marker. Encoding them with chunkenc first would
-// take longer than all else of their seal. It returns the samples that it has not packed, which are
-// all for any other series. New bytes are valid forever.
-func (p *Packer) AppendRising(dst []Chunk, samples []Sample) (_ []Chunk, rest []Sample) {
-	n := 0
-	for n < len(samples) && samples[n].H != nil {
-		n++
+// AppendSeries appends the chunks of all samples of a series, and packs its histograms. It may replace
+// these in samples; see widen. New bytes are valid forever.
+func (p *Packer) AppendSeries(dst []Chunk, samples []Sample) ([]Chunk, error) {
+	if n := p.takeIntegers(samples); n > 0 {
+		if packed, ok := p.appendRising(dst, &p.rest, p.restStarts); ok {
+			return p.streams.AppendChunks(packed, samples[n:])
+		}
 	}
-	if n < leastRising || slices.ContainsFunc(samples[n:], func(s Sample) bool { return s.H != nil || s.FH != nil }) || !p.takeRising(samples[:n]) {
-		return dst, samples
+	p.widen(samples)
+	chunks, err := p.streams.AppendChunks(nil, samples)
+	if err != nil {
+		return nil, err
 	}
-	p.waiting, p.rest = p.rest, p.waiting
-	for from, rows := 0, 0; from < n; from += rows {
-		rows = min(n-from, MaxFloatRows)
+	return p.Append(dst, chunks)
+}
+
+// AppendRising is AppendSeries for the usual series of histograms: many integer counters of one scale
+// without a reset, and after them only floats, such as a stale marker. Encoding them with chunkenc first
+// would take longer than all else of their seal. It appends nothing for any other series, and reports
+// false. New bytes are valid until the Reset of the columns.
+func (p *Packer) AppendRising(dst []Chunk, series *Columns) (_ []Chunk, ok bool) {
+	if dst, ok = p.appendRising(dst, &series.Histograms, series.HistogramStarts); ok {
+		dst = series.Encode(dst, 0)
+	}
+	return dst, ok
+}
+
+// appendRising packs a table of exact integers, if they rise.
+func (p *Packer) appendRising(dst []Chunk, t *histograms.Table, starts []int64) (_ []Chunk, ok bool) {
+	if len(t.Rows) < leastRising || !rises(t) {
+		return dst, false
+	}
+	p.union.reset()
+	for row := 0; len(t.Layouts) > 1 && row < len(t.Rows); row++ {
+		p.union.add(t.LayoutOf(row), t.Total(row, histograms.ZeroCount) != 0, filled(t.Numbers(row)[histograms.Totals:]))
+	}
+	wide := p.union.layout()
+	for from, rows := 0, 0; from < len(t.Rows); from += rows {
+		rows = min(len(t.Rows)-from, MaxFloatRows)
 		p.waiting.Reset()
-		p.waiting.AppendRows(&p.rest, from, from+rows)
+		p.union.appendRows(&p.waiting, wide, t, from, from+rows)
+		for i := range p.waiting.Rows {
+			p.waiting.Rows[i].Hint = histogram.NotCounterReset
+		}
+		p.waiting.Rows[0].Marked = t.Rows[from].Marked
 		for !p.plan(rows) {
 			rows /= 2 // one valid row always fits
 		}
-		p.starts = p.starts[:0]
-		for i := range rows {
-			p.starts = append(p.starts, samples[from+i].ST)
-		}
+		p.starts = append(p.starts[:0], starts[from:from+rows]...)
 		dst = append(dst, p.encode(PackedHistograms, rows))
 	}
-	return dst, samples[n:]
+	return dst, true
 }
 
-// takeRising makes integer histograms the waiting rows, and reports whether they rise and can be packed.
-func (p *Packer) takeRising(samples []Sample) bool {
-	t := &p.waiting
-	t.Reset()
-	for i, s := range samples {
-		h := s.H
-		l := histograms.Layout{
-			Scale:   histograms.Scale{Schema: h.Schema, ZeroThreshold: h.ZeroThreshold, Bounds: h.CustomValues},
-			Spans:   [2][]histogram.Span{h.PositiveSpans, h.NegativeSpans},
-			Buckets: [2]int{len(h.PositiveBuckets), len(h.NegativeBuckets)},
-		}
-		marked := h.CounterResetHint == histogram.CounterReset
-		numbers := t.Grow([]int64{s.T}, &l, histograms.Row{Hint: histogram.NotCounterReset, Marked: marked})
-		if h.CounterResetHint == histogram.GaugeType || marked && i > 0 {
+// rises reports whether a table has counters without a reset, which can be packed.
+func rises(t *histograms.Table) bool {
+	for i, row := range t.Rows {
+		if row.Hint == histogram.GaugeType || t.IsStale(i) || i > 0 && (row.Marked || row.Hint != histogram.NotCounterReset && !t.Continues(i)) {
 			return false
 		}
+	}
+	return !slices.ContainsFunc(t.Layouts, func(l histograms.Layout) bool { return !l.IsValid() })
+}
+
+// takeIntegers sets p.rest to the histograms of a series if Columns could hold it, and returns their number.
+func (p *Packer) takeIntegers(samples []Sample) (n int) {
+	for n < len(samples) && samples[n].H != nil {
+		n++
+	}
+	if slices.ContainsFunc(samples[n:], func(s Sample) bool { return s.H != nil || s.FH != nil }) {
+		return 0
+	}
+	p.rest.Reset()
+	p.restStarts = p.restStarts[:0]
+	for _, s := range samples[:n] {
+		h, l := s.H, headOf(&s).Layout
+		row := firstRow(h.CounterResetHint, false)
+		if row.Hint == histogram.NotCounterReset { // a late sample may have come between
+			row.Hint = histogram.UnknownCounterReset
+		}
+		numbers := p.rest.Grow([]int64{s.T}, &l, row)
 		numbers[histograms.Count], numbers[histograms.Sum], numbers[histograms.ZeroCount] = float64(h.Count), h.Sum, float64(h.ZeroCount)
 		addUp(numbers[histograms.Totals:], h.PositiveBuckets)
 		addUp(numbers[histograms.Totals+len(h.PositiveBuckets):], h.NegativeBuckets)
+		p.restStarts = append(p.restStarts, s.ST)
 	}
-	if !p.fits(0, PackedHistograms) {
-		return false
+	if !hasExactCounts(&p.rest, 0) {
+		return 0
 	}
-	for row := range t.Rows {
-		if t.IsStale(row) || row > 0 && !t.Continues(row) {
-			return false
-		}
-	}
-	return true
+	return n
 }
 
 // addUp is the inverse of differences.

@@ -2,49 +2,91 @@ package chunk_test
 
 import (
 	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/testing/testhistograms"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
-func decodedOf(t *testing.T, chunks []chunk.Chunk) (samples []chunk.Sample, bytes int) {
+func decodedOf(t *testing.T, chunks []chunk.Chunk) (samples []chunk.Sample) {
 	t.Helper()
 	for _, c := range chunks {
 		var err error
 		samples, err = c.AppendTo(samples)
 		require.NoError(t, err)
-		bytes += len(c.Values)
 	}
-	return samples, bytes
+	return samples
 }
 
-func TestRisingHistogramsArePackedDirectly(t *testing.T) {
-	var p chunk.Packer
-	for seed := range uint64(4) {
-		sent := latencies(seed)
-		for i := range sent {
-			h := sent[i].H
-			sent[i].ST, h.NegativeSpans, h.NegativeBuckets = int64(i/300), []histogram.Span{{Length: 2}}, []int64{int64(i), 1}
-		}
-		streams, usual := packedOf(t, &p, sent)
-		want, _ := decodedOf(t, streams)
-		want[0].H.CounterResetHint = histogram.CounterResetHint(seed % 2)
-		marker := chunk.Sample{T: math.MaxInt64}
-		packed, rest := p.AppendRising(nil, append(want, marker))
-		require.Equal(t, []chunk.Sample{marker}, rest)
-
-		got, bytes := decodedOf(t, packed)
-		_, usualBytes := decodedOf(t, usual)
-		require.LessOrEqual(t, bytes, usualBytes)
-		require.Len(t, got, len(want))
-		for i := range got {
-			require.Equal(t, bitsOf(want[i], true), bitsOf(got[i], i%chunk.MaxFloatRows > 0), "row %d", i)
+// sealedAfter packs a series that was flushed after every n samples, from its columns too if it rises.
+func sealedAfter(t *testing.T, p *chunk.Packer, sent []chunk.Sample, n int) (sealed []chunk.Chunk, rises bool) {
+	t.Helper()
+	var flushed []chunk.Chunk
+	var err error
+	for some := range slices.Chunk(sent, n) {
+		flushed, err = chunk.AppendChunks(flushed, some)
+		require.NoError(t, err)
+	}
+	sealed, err = p.AppendSeries(nil, decodedOf(t, flushed))
+	require.NoError(t, err)
+	var columns chunk.Columns
+	for _, c := range flushed {
+		held, err := columns.DecodeAny(&c)
+		if require.NoError(t, err); !held {
+			return sealed, false
 		}
 	}
+	direct, rises := p.AppendRising(nil, &columns)
+	if rises {
+		require.Equal(t, sealed, direct)
+	}
+	return sealed, rises
+}
+
+func TestSealedHistogramsDoNotDependOnFlushes(t *testing.T) {
+	var p chunk.Packer
+	rising := 0
+	for seed := range uint64(100) {
+		sent := func() []chunk.Sample { // chunkenc changes them
+			rng := rand.New(rand.NewPCG(seed, 1))
+			kind := testhistograms.Any(rng)
+			all := append(kind.Series(rng, 0, 1000, 20+rng.IntN(500)), chunk.Sample{T: 1e9})
+			for _, s := range all { // see the next test
+				if s.H != nil {
+					s.H.ZeroCount = 0
+				} else if s.FH != nil {
+					s.FH.ZeroCount = 0
+				}
+			}
+			return all
+		}
+		want, rises := sealedAfter(t, &p, sent(), 1000)
+		for _, n := range []int{1, 37} {
+			got, _ := sealedAfter(t, &p, sent(), n)
+			require.Equal(t, want, got, "seed %d, flushed after %d", seed, n)
+		}
+		if rises {
+			rising++
+		}
+	}
+	require.Greater(t, rising, 10)
+}
+
+func TestAHistogramWithZerosGainsNoSide(t *testing.T) {
+	sent := latencies(1)
+	for _, s := range sent {
+		s.H.ZeroCount = 1
+	}
+	last := sent[len(sent)-1].H
+	last.NegativeSpans, last.NegativeBuckets = []histogram.Span{{Length: 1}}, []int64{1}
+	sealed, _ := sealedAfter(t, new(chunk.Packer), sent, 100)
+	require.Empty(t, decodedOf(t, sealed)[0].H.NegativeBuckets)
 }
 
 func TestOtherHistogramsAreLeftToChunkenc(t *testing.T) {
@@ -60,8 +102,7 @@ func TestOtherHistogramsAreLeftToChunkenc(t *testing.T) {
 	} {
 		samples := latencies(1)
 		change(&samples[len(samples)-1])
-		packed, rest := new(chunk.Packer).AppendRising(nil, samples)
-		require.Empty(t, packed, name)
-		require.Len(t, rest, len(samples), name)
+		_, rises := sealedAfter(t, new(chunk.Packer), samples, len(samples)-1)
+		require.False(t, rises, name)
 	}
 }

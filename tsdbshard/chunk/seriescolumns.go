@@ -2,18 +2,27 @@ package chunk
 
 import (
 	"bytes"
+	"math"
 	"slices"
+
+	"github.com/quorate/quorate/internal/histograms"
 )
 
-// FloatColumns are the decoded floats of one series after the other. They take less than half the
+// Columns are the decoded samples of one series after the other. They take less than half the
 // memory and time of Samples. The zero value is ready to use. It is not safe for concurrent use.
-type FloatColumns struct {
+type Columns struct {
+	// Histograms are the integer histograms before the first float. Each has a start timestamp.
+	Histograms      histograms.Table
+	HistogramStarts []int64
+
+	// Times are those of the floats.
 	Times []int64
 	// Starts has the start timestamps of the first rows. Those of the others are 0.
 	Starts []int64
 	Values []float64
 
 	decoder ColumnDecoder
+	tables  TableDecoder
 	encoder valueEncoder
 	encoded []byte // the columns of the chunks since the last Reset
 	// read and written remember recent timestamps, which the series of one scrape share.
@@ -35,18 +44,19 @@ func (m *timesMemo) slot(first int64) *knownTimes {
 }
 
 // Reset begins another series. It ends the life of the chunks that Encode has returned.
-func (f *FloatColumns) Reset() {
+func (f *Columns) Reset() {
 	f.Truncate()
-	f.encoded = f.encoded[:0]
+	f.Histograms.Reset()
+	f.HistogramStarts, f.encoded = f.HistogramStarts[:0], f.encoded[:0]
 }
 
-// Truncate removes all rows.
-func (f *FloatColumns) Truncate() {
+// Truncate removes all floats.
+func (f *Columns) Truncate() {
 	f.Times, f.Starts, f.Values = f.Times[:0], f.Starts[:0], f.Values[:0]
 }
 
 // Add adds one float.
-func (f *FloatColumns) Add(t, start int64, v float64) {
+func (f *Columns) Add(t, start int64, v float64) {
 	if start != 0 {
 		f.padStarts()
 		f.Starts = append(f.Starts, start)
@@ -54,8 +64,8 @@ func (f *FloatColumns) Add(t, start int64, v float64) {
 	f.Times, f.Values = append(f.Times, t), append(f.Values, v)
 }
 
-// Sample returns a row.
-func (f *FloatColumns) Sample(i int) Sample {
+// Sample returns a float.
+func (f *Columns) Sample(i int) Sample {
 	s := Sample{T: f.Times[i], V: f.Values[i]}
 	if i < len(f.Starts) {
 		s.ST = f.Starts[i]
@@ -63,13 +73,13 @@ func (f *FloatColumns) Sample(i int) Sample {
 	return s
 }
 
-func (f *FloatColumns) padStarts() {
+func (f *Columns) padStarts() {
 	f.Starts = append(f.Starts, make([]int64, len(f.Times)-len(f.Starts))...)
 }
 
 // Decode adds the floats of a chunk, and checks that they ascend from its first to its last time.
 // The error wraps ErrDamaged. Only Reset may follow it.
-func (f *FloatColumns) Decode(c *Chunk) (err error) {
+func (f *Columns) Decode(c *Chunk) (err error) {
 	if err := c.Check(); err != nil {
 		return err
 	}
@@ -94,9 +104,38 @@ func (f *FloatColumns) Decode(c *Chunk) (err error) {
 	return nil
 }
 
-// Encode appends the chunks that AppendChunks makes of the rows from an index on. Their bytes are
+// DecodeAny is Decode for a chunk of any kind. It reports whether the columns can hold the chunk
+// exactly. If not, only Reset may follow.
+func (f *Columns) DecodeAny(c *Chunk) (held bool, err error) {
+	if c.Kind == Floats {
+		return true, f.Decode(c)
+	}
+	if c.Kind != Histograms && c.Kind != PackedHistograms || len(f.Times) > 0 {
+		return false, nil
+	}
+	t, from := &f.Histograms, len(f.Histograms.Rows)
+	if err := f.tables.Append(t, c); err != nil {
+		return false, err
+	}
+	f.HistogramStarts = append(f.HistogramStarts, f.tables.starts...)
+	return hasExactCounts(t, from), nil
+}
+
+// hasExactCounts reports whether the rows from one on, which were integers, have not been rounded.
+func hasExactCounts(t *histograms.Table, from int) bool {
+	for row := from; row < len(t.Rows); row++ {
+		for i, v := range t.Numbers(row) {
+			if math.Float64bits(v) >= math.Float64bits(histograms.ExactCounts) && i != histograms.Sum {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// Encode appends the chunks that AppendChunks makes of the floats from an index on. Their bytes are
 // valid until Reset.
-func (f *FloatColumns) Encode(dst []Chunk, from int) []Chunk {
+func (f *Columns) Encode(dst []Chunk, from int) []Chunk {
 	if len(f.Starts) > 0 {
 		f.padStarts()
 	}
@@ -119,7 +158,7 @@ func (f *FloatColumns) Encode(dst []Chunk, from int) []Chunk {
 }
 
 // keep takes f.encoded with one more column, and returns that column.
-func (f *FloatColumns) keep(encoded []byte) (column []byte) {
+func (f *Columns) keep(encoded []byte) (column []byte) {
 	column, f.encoded = slices.Clip(encoded[len(f.encoded):]), encoded
 	return column
 }

@@ -1,0 +1,59 @@
+package tsdbshard
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/quorate/quorate/internal/histograms"
+)
+
+// logicalLayout has the bytes before the count of each bucket in the logical stream, by side.
+type logicalLayout [2][]bucketHead
+
+type bucketHead struct {
+	bytes  [16]byte
+	length int
+}
+
+func (l *logicalLayout) set(layout *histograms.Layout) {
+	for side, spans := range layout.Spans {
+		heads, index := l[side][:0], int64(0)
+		for _, span := range spans {
+			index += int64(span.Offset)
+			for range span.Length {
+				h := bucketHead{bytes: [16]byte{1}}
+				h.length = 1 + binary.PutVarint(h.bytes[1:], index)
+				heads, index = append(heads, h), index+1
+			}
+		}
+		l[side] = heads
+	}
+}
+
+// appendRow is appendLogicalSample for an integer histogram of this layout in a table.
+func (l *logicalLayout) appendRow(dst []byte, t *histograms.Table, row int, start int64) []byte {
+	if t.IsStale(row) {
+		return binary.AppendVarint(binary.AppendVarint(append(dst, sampleStaleHistogram), t.Times[row]), start)
+	}
+	scale, numbers := &t.LayoutOf(row).Scale, t.Numbers(row)
+	dst = binary.AppendVarint(binary.AppendVarint(append(dst, sampleHistogram), t.Times[row]), start)
+	dst = appendLogicalHead(dst, t.Rows[row].Hint, scale.Schema, scale.ZeroThreshold, numbers[histograms.Sum], scale.Bounds)
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(numbers[histograms.ZeroCount])), uint64(numbers[histograms.Count]))
+	dst = appendLogicalCounts(dst, l[0], numbers[histograms.Totals:])
+	return appendLogicalCounts(dst, l[1], numbers[histograms.Totals+len(l[0]):])
+}
+
+// appendLogicalCounts appends one side.
+func appendLogicalCounts(dst []byte, heads []bucketHead, counts []float64) []byte {
+	at := len(dst)
+	dst = slices.Grow(dst, len(heads)*(1+2*binary.MaxVarintLen64))
+	dst = dst[:cap(dst)]
+	for i, v := range counts[:len(heads)] {
+		if count := uint64(int64(v)); count != 0 {
+			*(*[16]byte)(dst[at : at+16]) = heads[i].bytes
+			at += heads[i].length
+			at += binary.PutUvarint(dst[at:], count<<1) // zigzag
+		}
+	}
+	return append(dst[:at], 0)
+}

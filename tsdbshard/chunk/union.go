@@ -1,0 +1,193 @@
+package chunk
+
+import (
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/quorate/quorate/internal/histograms"
+)
+
+// chunkenc gives a histogram empty buckets for those of all others in its chunk, and flushes decide
+// where chunks end. But no chunk reaches beyond a stretch: histograms of one kind and scale, in which
+// a counter's count does not fall. So all replicas find the same buckets in a stretch. If each of its
+// histograms gets all of them, they seal the same bytes.
+
+// A union may have unionFactor times the buckets that are filled on average, and unionSlack more.
+const unionFactor, unionSlack = 4, 128
+
+// layoutUnion collects the buckets of a stretch.
+type layoutUnion struct {
+	runs         []run // only their layouts
+	columns      columnSet
+	rows, filled int
+	// lacks is set for a side that a histogram with a filled zero bucket does not have. That moves the
+	// bound of this bucket in quantiles, so it must not get the side.
+	lacks [2]bool
+}
+
+func (u *layoutUnion) reset() { *u = layoutUnion{runs: u.runs[:0], columns: u.columns} }
+
+// add adds a histogram.
+func (u *layoutUnion) add(l *histograms.Layout, hasZeros bool, filled int) {
+	if n := len(u.runs); n == 0 || !u.runs[n-1].Equal(l) {
+		u.runs = append(u.runs, run{Layout: *l})
+	}
+	for side, n := range l.Buckets {
+		u.lacks[side] = u.lacks[side] || hasZeros && n == 0
+	}
+	u.rows, u.filled = u.rows+1, u.filled+filled
+}
+
+// layout returns the layout of the union, or nil if the histograms keep theirs.
+func (u *layoutUnion) layout() *histograms.Layout {
+	for i := range u.runs {
+		if !u.runs[i].IsValid() {
+			return nil
+		}
+	}
+	if len(u.runs) < 2 || !u.columns.set(u.runs, min(unionFactor*u.filled/u.rows+unionSlack, histograms.MaxWidth)) {
+		return nil
+	}
+	l, ends := histograms.Layout{Scale: u.runs[0].Scale}, [2]int32{}
+	for _, key := range u.columns.keys {
+		side, index := (key+1<<31)>>32, int32(key)
+		if u.lacks[side] {
+			return nil
+		}
+		if l.Buckets[side] == 0 || index > ends[side] {
+			l.Spans[side] = append(l.Spans[side], histogram.Span{Offset: index - ends[side]})
+		}
+		l.Spans[side][len(l.Spans[side])-1].Length++
+		l.Buckets[side], ends[side] = l.Buckets[side]+1, index+1
+	}
+	return &l
+}
+
+// appendRows adds the numbers of some rows of a table to another, end exclusive. wide is the result of layout.
+func (u *layoutUnion) appendRows(to *histograms.Table, wide *histograms.Layout, t *histograms.Table, from, end int) {
+	if wide == nil {
+		to.AppendRows(t, from, end)
+		return
+	}
+	numbers := to.Grow(t.Times[from:end], wide, histograms.Row{})
+	clear(numbers)
+	var places []int
+	for row := from; row < end; row, numbers = row+1, numbers[wide.Width():] {
+		if row == from || t.Rows[row].Layout != t.Rows[row-1].Layout {
+			places = u.columns.placesOf(t.LayoutOf(row))
+		}
+		for i, v := range t.Numbers(row) {
+			numbers[places[i]] = v
+		}
+	}
+}
+
+// histogramHead is what a stretch needs to know of a sample. Its kind is 0 for a float or a stale marker.
+type histogramHead struct {
+	histograms.Layout
+	kind            Kind
+	gauge, hasZeros bool
+	count           float64
+}
+
+func headOf(s *Sample) (head histogramHead) {
+	var sum float64
+	if h := s.H; h != nil {
+		head, sum = histogramHead{kind: Histograms, gauge: h.CounterResetHint == histogram.GaugeType, hasZeros: h.ZeroCount != 0, count: float64(h.Count)}, h.Sum
+		head.Scale = histograms.Scale{Schema: h.Schema, ZeroThreshold: h.ZeroThreshold, Bounds: h.CustomValues}
+		head.Spans, head.Buckets = [2][]histogram.Span{h.PositiveSpans, h.NegativeSpans}, [2]int{len(h.PositiveBuckets), len(h.NegativeBuckets)}
+	} else if h := s.FH; h != nil {
+		head, sum = histogramHead{kind: FloatHistograms, gauge: h.CounterResetHint == histogram.GaugeType, hasZeros: h.ZeroCount != 0, count: h.Count}, h.Sum
+		head.Scale = histograms.ScaleOf(h)
+		head.Spans, head.Buckets = [2][]histogram.Span{h.PositiveSpans, h.NegativeSpans}, [2]int{len(h.PositiveBuckets), len(h.NegativeBuckets)}
+	}
+	if value.IsStaleNaN(sum) {
+		head.kind = 0
+	}
+	return head
+}
+
+func (h *histogramHead) continues(before *histogramHead) bool {
+	return h.kind == before.kind && h.gauge == before.gauge && h.Scale.Equal(before.Scale) && (h.gauge || h.count >= before.count)
+}
+
+// widen replaces the histograms of each stretch by copies with the buckets of all.
+func (p *Packer) widen(samples []Sample) {
+	u, first, before := &p.union, 0, histogramHead{}
+	u.reset()
+	for i := range samples {
+		s := &samples[i]
+		head := headOf(s)
+		if !head.continues(&before) {
+			u.widen(samples[first:i])
+			u.reset()
+			first = i
+		}
+		if before = head; head.kind == Histograms {
+			u.add(&head.Layout, head.hasZeros, filledByDifferences(s.H.PositiveBuckets)+filledByDifferences(s.H.NegativeBuckets))
+		} else if head.kind == FloatHistograms {
+			u.add(&head.Layout, head.hasZeros, filled(s.FH.PositiveBuckets)+filled(s.FH.NegativeBuckets))
+		}
+	}
+	u.widen(samples[first:])
+}
+
+// widen gives the histograms that were added the layout of the union.
+func (u *layoutUnion) widen(stretch []Sample) {
+	wide := u.layout()
+	for i := 0; wide != nil && i < len(stretch); i++ {
+		s := &stretch[i]
+		l := headOf(s).Layout
+		if l.Equal(wide) {
+			continue
+		}
+		if places := u.columns.placesOf(&l); s.H != nil {
+			h := *s.H
+			h.PositiveBuckets, h.NegativeBuckets = scatter(wide, places, h.PositiveBuckets, h.NegativeBuckets, true)
+			h.PositiveSpans, h.NegativeSpans, s.H = wide.Spans[0], wide.Spans[1], &h
+		} else {
+			h := *s.FH
+			h.PositiveBuckets, h.NegativeBuckets = scatter(wide, places, h.PositiveBuckets, h.NegativeBuckets, false)
+			h.PositiveSpans, h.NegativeSpans, s.FH = wide.Spans[0], wide.Spans[1], &h
+		}
+	}
+}
+
+// scatter returns the buckets of both sides in a wider layout.
+func scatter[N int64 | float64](wide *histograms.Layout, places []int, positive, negative []N, areDifferences bool) (_, _ []N) {
+	row, middle := make([]N, wide.Width()), histograms.Totals+wide.Buckets[0]
+	sides, places := [2][]N{row[histograms.Totals:middle:middle], row[middle:]}, places[histograms.Totals:]
+	for side, buckets := range [2][]N{positive, negative} {
+		for i, v := range buckets {
+			if areDifferences && i > 0 {
+				v += row[places[i-1]]
+			}
+			row[places[i]] = v
+		}
+		for out, i := sides[side], len(sides[side])-1; areDifferences && i > 0; i-- {
+			out[i] -= out[i-1]
+		}
+		places = places[len(buckets):]
+	}
+	return sides[0], sides[1]
+}
+
+// filled counts the buckets that are not empty.
+func filled(counts []float64) (n int) {
+	for _, count := range counts {
+		if count != 0 {
+			n++
+		}
+	}
+	return n
+}
+
+func filledByDifferences(differences []int64) (n int) {
+	count := int64(0)
+	for _, d := range differences {
+		if count += d; count != 0 {
+			n++
+		}
+	}
+	return n
+}
