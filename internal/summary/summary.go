@@ -89,19 +89,23 @@ func (m *Maker) OfDecoded(chunks []chunk.Chunk, decoded []float64) (day *Day, ea
 		if c.Kind != chunk.Floats || uint64(m.day.Samples)+uint64(c.Rows) > math.MaxUint32 {
 			return nil, nil, nil
 		}
+		var values []float64
 		if len(decoded) > 0 {
-			m.values, decoded = append(m.values[:0], decoded[:c.Rows]...), decoded[c.Rows:]
-		} else if m.values, err = m.decoder.AppendValues(m.values[:0], c); err != nil {
+			values, decoded = decoded[:c.Rows], decoded[c.Rows:]
+		} else if m.values, err = m.decoder.AppendValues(m.values[:0], c); err == nil {
+			values = m.values
+		} else {
 			return nil, nil, err
 		}
-		first, last := c.MinTime, c.MaxTime
-		markers := c.HasRare() && slices.ContainsFunc(m.values, value.IsStaleNaN)
+		own, plain := m.day.add(c.MinTime, c.MaxTime, values)
+		markers := !plain && slices.ContainsFunc(values, value.IsStaleNaN)
 		if markers {
-			if first, last, err = m.dropMarkers(c); err != nil {
+			first, last, err := m.dropMarkers(c, values)
+			if err != nil {
 				return nil, nil, err
 			}
+			own, plain = m.day.add(first, last, m.values)
 		}
-		own, plain := m.day.add(first, last, m.values)
 		if !plain {
 			return nil, nil, nil
 		}
@@ -118,14 +122,14 @@ func (m *Maker) OfDecoded(chunks []chunk.Chunk, decoded []float64) (day *Day, ea
 	return &m.day, m.chunks, nil
 }
 
-// dropMarkers removes the stale markers from the values of a chunk, and returns the first and the
-// last time of the others.
-func (m *Maker) dropMarkers(c *chunk.Chunk) (first, last int64, err error) {
+// dropMarkers sets m.values to those of a chunk that are no stale markers, and returns their first
+// and last time.
+func (m *Maker) dropMarkers(c *chunk.Chunk, values []float64) (first, last int64, err error) {
 	if m.times, err = c.AppendTimes(m.times[:0]); err != nil {
 		return 0, 0, err
 	}
 	kept := m.values[:0]
-	for i, v := range m.values {
+	for i, v := range values {
 		if value.IsStaleNaN(v) {
 			continue
 		}
@@ -142,35 +146,51 @@ func (m *Maker) dropMarkers(c *chunk.Chunk) (first, last int64, err error) {
 // additions, so such values are never summed in parts.
 const Huge = 1e290
 
-// add adds the next values, and returns their own summary. plain is false if one of them is odd.
+// add adds the next values, and returns their own summary. If one of them is odd, plain is false and
+// none is added.
 func (d *Day) add(first, last int64, values []float64) (own Values, plain bool) {
 	if len(values) == 0 {
 		return own, true
 	}
-	own.Min, own.Max = values[0], values[0]
 	if d.Samples == 0 {
-		d.Values, d.First, d.FirstValue, d.LastValue = own, first, values[0], values[0]
+		d.Min, d.Max, d.First, d.FirstValue, d.LastValue = values[0], values[0], first, values[0], values[0]
 	}
-	before, falls, changes := d.LastValue, uint32(0), uint32(0)
-	for _, v := range values {
-		if !(math.Abs(v) < Huge) || math.Float64bits(v) == 1<<63 {
-			return own, false
-		}
-		falls, changes, before = falls+one(v < before), changes+one(v != before), v
-		if v < own.Min {
-			own.Min = v
-		}
-		if v > own.Max {
-			own.Max = v
-		}
-		own.Sum, own.Carry = addTo(own.Sum, own.Carry, v)
+	s, plain := vectorSurvey(values, d.LastValue)
+	if !plain {
+		return own, false
 	}
-	d.noteFalls(values, falls)
+	own = s.Values
+	d.noteFalls(values, s.falls)
 	d.Min, d.Max = min(d.Min, own.Min), max(d.Max, own.Max)
 	d.Sum, d.Carry = addTo(d.Sum, d.Carry+own.Carry, own.Sum)
-	d.Last, d.LastValue = last, before
-	d.Samples, d.Changes = d.Samples+uint32(len(values)), d.Changes+changes
+	d.Last, d.LastValue = last, values[len(values)-1]
+	d.Samples, d.Changes = d.Samples+uint32(len(values)), d.Changes+s.changes
 	return own, true
+}
+
+// survey describes the values of a chunk.
+type survey struct {
+	Values
+	falls, changes uint32
+}
+
+// surveyOf surveys values that follow another. plain is false if one of them is odd.
+func surveyOf(values []float64, before float64) (s survey, plain bool) {
+	s.Min, s.Max = values[0], values[0]
+	for _, v := range values {
+		if !(math.Abs(v) < Huge) || math.Float64bits(v) == 1<<63 {
+			return survey{}, false
+		}
+		s.falls, s.changes, before = s.falls+one(v < before), s.changes+one(v != before), v
+		if v < s.Min {
+			s.Min = v
+		}
+		if v > s.Max {
+			s.Max = v
+		}
+		s.Sum, s.Carry = addTo(s.Sum, s.Carry, v)
+	}
+	return s, true
 }
 
 // noteFalls notes the falls of the next values.

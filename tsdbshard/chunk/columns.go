@@ -26,9 +26,6 @@ func (d *ColumnDecoder) AppendColumn(dst []float64, values []byte, n int) ([]flo
 // HadRare reports whether the last column had rare values. Only these can be NaN.
 func (d *ColumnDecoder) HadRare() bool { return d.values.rare.values > 0 }
 
-// HasRare is HadRare for a Floats chunk, which need not be decoded.
-func (c *Chunk) HasRare() bool { return len(c.Values) > 0 && c.Values[0]&headRare != 0 }
-
 // AppendTimes appends the timestamps of a Floats chunk. The error wraps ErrDamaged.
 func (c *Chunk) AppendTimes(dst []int64) ([]int64, error) {
 	from := len(dst)
