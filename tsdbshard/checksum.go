@@ -167,9 +167,9 @@ func appendLogicalFloats(dst []byte, floats *chunk.Columns, from, to int) []byte
 	}
 	at := len(dst)
 	dst = slices.Grow(dst, 16*len(times))[:at+16*len(times)]
-	for i, time := range times {
+	for i := vectorLogicalFloats(dst[at:], times, values); i < len(times); i++ {
 		// The groups of 7 bits move apart, and all but the last get the bit that says so.
-		t := uint64(time) << 1 // zigzag
+		t := uint64(times[i]) << 1 // zigzag
 		t += (t & 0x000003fff0000000) * 15
 		t += (t & 0x000000000fffc000) * 3
 		t += t & 0x00003f803f803f80

@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -66,11 +67,14 @@ func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
 		for _, start := range []int64{0, 7} {
 			var floats chunk.Columns
 			want := []byte("before")
-			for _, s := range []sample{{T: min(at, dayStart), ST: start, V: 0.1}, {T: max(at, dayStart), V: 2}} {
+			ascending := []int64{at, at, at, dayStart, dayStart + 1, dayStart + 200, dayStart + 30_000, dayStart + 4e6, dayStart + 5e9}
+			slices.Sort(ascending)
+			for i, time := range ascending {
+				s := sample{T: time, ST: start * int64(i%2), V: 0.1 * float64(i)}
 				floats.Add(s.T, s.ST, s.V)
 				want = appendLogicalSample(want, &s)
 			}
-			require.Equal(t, want, appendLogicalFloats([]byte("before"), &floats, 0, 2), "time %d", at)
+			require.Equal(t, want, appendLogicalFloats([]byte("before"), &floats, 0, len(ascending)), "time %d", at)
 		}
 	}
 }

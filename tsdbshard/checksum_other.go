@@ -1,0 +1,5 @@
+//go:build !amd64
+
+package tsdbshard
+
+func vectorLogicalFloats([]byte, []int64, []float64) int { return 0 }
