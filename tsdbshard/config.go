@@ -35,9 +35,9 @@ type Config struct {
 	// FlushMerges, unless 0, keeps flushes short: each writes at most four times its own samples, and
 	// so many more. The shard's owner must then call Shard.Merge now and then.
 	FlushMerges uint64
-	// HasRoom reports whether the disk can spare so many bytes. Without room, a seal or a checksum
-	// writes no temporary files, and reads pages many times instead. Shard.Merge gives up.
-	// Nil means that it always has.
+	// HasRoom reports whether the disk can spare so many bytes beside the canonical blocks of all running
+	// seals. Without room, a seal or a checksum writes no temporary files, and reads pages many times
+	// instead. Shard.Merge gives up. Nil means that it always has.
 	HasRoom func(bytes int64) bool
 	// Set is the ReplicaSet. Files of other sets are refused.
 	Set quorate.ReplicaSetID

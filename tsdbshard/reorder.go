@@ -78,8 +78,7 @@ func (r *reorderedRows) sort(order []uint32, yield func() error) error {
 	}
 	r.files, r.perFile = make([]spillFile, spillFiles), len(order)/spillFiles+1
 	w := runWriter{rows: rows, run: make([]byte, 0, runBytes+runBytes/8), out: bufio.NewWriterSize(nil, writeBufferBytes), yield: yield}
-	// The canonical block must still fit, and is about as large as the blocks.
-	for ref := uint32(0); ref < v.next && cfg.hasRoom(total+int64(runBytes)); {
+	for ref := uint32(0); ref < v.next && cfg.hasRoom(int64(runBytes)); {
 		for w.run, w.records = w.run[:0], w.records[:0]; ref < v.next && len(w.run) < runBytes; ref++ {
 			if err := w.add(v, r.g, ref, int(places[ref])); err != nil {
 				return err

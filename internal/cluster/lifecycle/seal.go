@@ -138,6 +138,11 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if r.seal.known && (r.seal.built != nil || !build) {
 		return nil
 	}
+	_, bytes := shard.FileSize() // the canonical file is about as large, whoever builds it
+	if base := m.cfg.Client.Map().Set(set.Base); base != nil && base.Sealed != nil {
+		bytes += int64(base.Sealed.File.Bytes)
+	}
+	defer m.space.claim(bytes)()
 	free, err := m.reserveSeal(ctx, set, shard)
 	if err != nil {
 		return err

@@ -65,6 +65,8 @@ type space struct {
 
 	level atomic.Uint32 // metasvc.Space
 	free  atomic.Int64
+	// claimed is what the files of running seals will take.
+	claimed atomic.Int64
 	// failed means that the last measurement failed. Only look uses it.
 	failed bool
 }
@@ -112,7 +114,13 @@ func (s *space) admits(bytes int64) error {
 
 // spares reports whether the space would still be ample with so many bytes less.
 func (s *space) spares(bytes int64) bool {
-	return s.limits.level(s.free.Load()-bytes, metasvc.SpaceAmple) == metasvc.SpaceAmple
+	return s.limits.level(s.free.Load()-s.claimed.Load()-bytes, metasvc.SpaceAmple) == metasvc.SpaceAmple
+}
+
+// claim keeps temporary files and merges from taking so many bytes.
+func (s *space) claim(bytes int64) (release func()) {
+	s.claimed.Add(bytes)
+	return func() { s.claimed.Add(-bytes) }
 }
 
 // refusal returns why this node takes no writes.
