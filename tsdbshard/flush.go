@@ -32,6 +32,8 @@ type frozenState struct {
 	// number asked.
 	compact bool
 	request uint64
+	// compactLater leaves that to a long merge.
+	compactLater bool
 
 	// The results of Persist.
 	index uint64
@@ -76,11 +78,19 @@ func (s *Shard) Freeze() (quorate.Frozen, error) {
 
 // RequestCompaction makes the Persist of the next Freeze rewrite all samples into one
 // block, without the deleted ones. The request stands until such a Persist is
-// published.
+// published. If that Persist has new data and would exceed Config.FlushMerges, it leaves the work to
+// Shard.Merge.
 func (s *Shard) RequestCompaction() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.compactRequested++
+}
+
+// CompactionDue reports whether a requested compaction waits for Merge or for a flush.
+func (s *Shard) CompactionDue() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.compactRequested != s.compacted && len(afterRemote(s.filesLocked())) == len(s.filesLocked())
 }
 
 // checkVoid returns ErrVoid if the frozen state must not be persisted any more.
@@ -112,10 +122,15 @@ func (f *frozenState) begin(index uint64) error {
 	if fresh && index <= f.src.lo {
 		return fmt.Errorf("%w: the last manifest has index %d", errWrongIndex, f.src.lo)
 	}
-	if m := f.shard.merge; m != nil && files[m.to-1].entry.hi == index {
-		f.compact = false // both blocks could get the same name; the request stands
+	if m := f.shard.merge; m != nil && (m.compacts || files[m.to-1].entry.hi == index) {
+		f.compact = false // one is under way, or both blocks could get the same name; the request stands
 	}
-	if f.compact = f.compact && len(afterRemote(files)) == len(files); f.compact {
+	f.compact = f.compact && len(afterRemote(files)) == len(files)
+	// The new block ends after all deletes, so a merge up to it removes them. An idle set gets no block.
+	if own, most := f.src.weights(f.shard.cfg.FlushMerges); f.compact && fresh && own+weightOf(files) > most {
+		f.compact, f.compactLater = false, true
+	}
+	if f.compact {
 		f.src.files = filesToCompact(files, &f.src)
 	} else {
 		var later []*blockFile
@@ -234,7 +249,10 @@ func (f *frozenState) Published() {
 	}
 	st := f.st
 	st.manifestIndex = f.index
-	old := s.replaceFilesLocked(f.files, f.compact)
+	old := s.replaceFilesLocked(f.files, f.compact || f.compactLater)
+	if f.compactLater {
+		s.merge = &longMerge{to: len(f.files), compacts: true, request: f.request}
+	}
 	if f.file != nil {
 		// Only deletes have appended to it: a Freeze would have made f void. A part of the same
 		// array, even an empty one, would keep the flushed memcaches in memory.
@@ -258,10 +276,13 @@ func (f *frozenState) Published() {
 
 // replaceFilesLocked gives the state the files of a published manifest, and plans the next long merge.
 // It returns the files that no manifest needs any more.
-func (s *Shard) replaceFilesLocked(files []*blockFile, compacted bool) (old []*blockFile) {
+func (s *Shard) replaceFilesLocked(files []*blockFile, endMerge bool) (old []*blockFile) {
 	st := s.st
 	old = slices.Clone(st.files)
-	if m := s.merge; m != nil && (compacted || slices.Contains(files, m.result)) {
+	if m := s.merge; m != nil && (endMerge || slices.Contains(files, m.result)) {
+		if m.compacts && slices.Contains(files, m.result) {
+			s.compacted = m.request
+		}
 		if s.merge = nil; m.result != nil {
 			old = append(old, m.result)
 		}

@@ -13,6 +13,9 @@ import (
 type longMerge struct {
 	from, to int        // in the state's files
 	result   *blockFile // nil until it is written
+	// compacts is set if it is the compaction of a request. That frees space, so it needs no spare room.
+	compacts bool
+	request  uint64
 }
 
 // planMerge returns the merge that flushes have left undone, or nil.
@@ -38,8 +41,8 @@ func (s *Shard) Merge(ctx context.Context) (written bool, err error) {
 	}
 	defer releaseAll(src.files)
 	var file *blockFile
-	if s.cfg.hasRoom(bytesOf(src.files)) {
-		file, err = s.writeBlock(ctx, src, mergingFileName, false)
+	if m.compacts || s.cfg.hasRoom(bytesOf(src.files)) {
+		file, err = s.writeBlock(ctx, src, mergingFileName, m.compacts)
 	}
 	s.mu.Lock()
 	if s.merge == m {
@@ -77,7 +80,7 @@ func (s *Shard) beginMerge() (*longMerge, *deltaSource) {
 		src.tenants = append(src.tenants, tn.id)
 	}
 	src.check = func() error {
-		if !s.cfg.hasRoom(0) { // flushes and seals may have taken it since the start
+		if !m.compacts && !s.cfg.hasRoom(0) { // flushes and seals may have taken it since the start
 			return ErrVoid
 		}
 		s.mu.RLock()

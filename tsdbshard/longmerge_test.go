@@ -95,6 +95,33 @@ func TestALongMergeThatIsOvertakenLeavesNothing(t *testing.T) {
 	}
 }
 
+func TestFlushesGoOnWhileALargeSetIsCompacted(t *testing.T) {
+	for _, deletes := range []int64{1, maxTombstones + 1} {
+		r, _ := mergingRig(t)
+		r.shard.cfg.HasRoom = func(int64) bool { return false }
+		for i := range deletes {
+			d := wire.Deletion{Tenant: 1, MinTime: -i, MaxTime: 2, Matchers: []*labels.Matcher{matchAll()}}
+			r.apply(wire.KindDelete, d.Append(nil))
+		}
+		if deletes == 1 {
+			r.shard.RequestCompaction()
+		}
+		for at := range int64(2) {
+			r.write(aFew(100 + at))
+			r.flush()
+			require.Zero(t, r.shard.MemcacheBytes())
+			require.Len(t, r.shard.st.tombstones, int(deletes))
+		}
+		want := r.dumpNow(1)
+		require.True(t, r.merge(t))
+		require.Equal(t, deletes == 1, r.shard.CompactionDue())
+		r.flush()
+		require.False(t, r.shard.CompactionDue())
+		require.Empty(t, r.shard.st.tombstones)
+		r.requireWhole(want)
+	}
+}
+
 func TestAnOldViewDoesNotRemoveABlockThatWasMergedAgain(t *testing.T) {
 	r, _ := mergingRig(t)
 	want, unmerged, first := r.dumpNow(1), r.payload, r.view()

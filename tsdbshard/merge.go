@@ -30,7 +30,7 @@ const (
 	// definitionWeight is the weight of a series' definition in a file, in samples.
 	definitionWeight = 32
 	// maxTombstones and maxTombstoneBytes limit the tombstones. Beyond them, the next
-	// flush rewrites everything. No delete is refused because of them.
+	// flush begins a compaction. No delete is refused because of them.
 	maxTombstones     = 128
 	maxTombstoneBytes = 4 << 20
 )
@@ -47,14 +47,27 @@ func filesToMerge(files []*blockFile, src *deltaSource, extra uint64) []*blockFi
 	if src.empty() {
 		return nil
 	}
-	weight := definitionWeight * uint64(src.next-src.firstRef)
+	own, most := src.weights(extra)
+	return smallerFiles(files, own, most)
+}
+
+// weights returns the weight of a flush's new data, and the most that it may write.
+func (src *deltaSource) weights(extra uint64) (own, most uint64) {
+	own = definitionWeight * uint64(src.next-src.firstRef)
 	for _, m := range src.frozen {
-		weight += m.samples
+		own += m.samples
 	}
 	if extra == 0 {
-		return smallerFiles(files, weight, anyWeight)
+		return own, anyWeight
 	}
-	return smallerFiles(files, weight, flushFactor*weight+extra)
+	return own, flushFactor*own + extra
+}
+
+func weightOf(files []*blockFile) (weight uint64) {
+	for _, f := range files {
+		weight += f.entry.weight()
+	}
+	return weight
 }
 
 // smallerFiles returns the files at the end of the list that are merged with data of a weight, as

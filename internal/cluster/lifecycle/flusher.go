@@ -336,22 +336,26 @@ func (m *Manager) Compact(ctx context.Context, set quorate.ReplicaSetID) error {
 // compactable is the part of a tsdbshard.Shard that Compact needs. rewriter is the part
 // of a raftset.Group that it needs.
 type (
-	compactable interface{ RequestCompaction() }
-	rewriter    interface {
+	compactable interface {
+		RequestCompaction()
+		CompactionDue() bool
+		Merge(ctx context.Context) (bool, error)
+	}
+	rewriter interface {
 		Flush(ctx context.Context) error
 		Rewrite(ctx context.Context) error
 	}
 )
 
-// compact requests a compaction and returns when it is published. If a flush froze the
-// shard before the request, that flush does not include the compaction. A Rewrite that
-// only waited for that flush would have nothing new to publish. Only one flush runs at
-// a time. So once another flush has finished, every later one froze the shard after the
-// request, whoever started it.
+// compact requests a compaction and returns when it is published. The next flush that freezes the
+// shard does it, or plans a merge that a later one publishes.
 func compact(ctx context.Context, shard compactable, group rewriter) error {
 	shard.RequestCompaction()
-	if err := group.Flush(ctx); err != nil {
-		return err
+	err := group.Flush(ctx)
+	for err == nil && shard.CompactionDue() {
+		if _, err = shard.Merge(ctx); err == nil {
+			err = group.Rewrite(ctx)
+		}
 	}
-	return group.Rewrite(ctx)
+	return err
 }

@@ -131,6 +131,10 @@ func (s *shardModel) Flush(context.Context) error {
 	return s.err
 }
 
+func (s *shardModel) CompactionDue() bool { return s.compacted != s.requested }
+
+func (*shardModel) Merge(context.Context) (bool, error) { return false, nil }
+
 // Rewrite looks before it waits, as the group does.
 func (s *shardModel) Rewrite(ctx context.Context) error {
 	s.fresh = true // what was there, or an entry that it commits

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset"
@@ -16,6 +17,7 @@ func (l FlushLimits) flushMerges() uint64 { return uint64(l.MemcacheBytes/4 + 1)
 
 // mergeNowAndThen runs the merges that would hold up the flusher, one at a time.
 func (m *Manager) mergeNowAndThen(ctx context.Context) {
+	var unpublished map[*raftset.Group]bool
 	for waiting.For(ctx, mergeEvery) == nil {
 		open := make(map[*tsdbshard.Shard]*raftset.Group)
 		m.mu.Lock()
@@ -25,23 +27,26 @@ func (m *Manager) mergeNowAndThen(ctx context.Context) {
 			}
 		}
 		m.mu.Unlock()
+		before := unpublished
+		unpublished = make(map[*raftset.Group]bool)
 		for shard, group := range open {
-			m.merge(ctx, shard, group)
+			written, err := shard.Merge(ctx)
+			if err == nil && (written || before[group]) {
+				unpublished[group], err = publishMerge(ctx, group, group.Status(), written)
+			}
+			if err != nil && ctx.Err() == nil && !errors.Is(err, raftset.ErrStopped) {
+				m.metrics.failures.Inc()
+				m.logger.Error("merge failed", "set", group.Status().Set, "err", err)
+			}
 		}
 	}
 }
 
-func (m *Manager) merge(ctx context.Context, shard *tsdbshard.Shard, group *raftset.Group) {
-	written, err := shard.Merge(ctx)
-	if err != nil && ctx.Err() == nil {
-		m.metrics.failures.Inc()
-		m.logger.Error("merge failed", "set", group.Status().Set, "err", err)
+// publishMerge flushes a replica, because its samples are on the disk twice until then. A manifest
+// needs a new entry. Only a leader can add one, so an idle follower waits: at most for the seal.
+func publishMerge(ctx context.Context, group rewriter, status raftset.Status, first bool) (waits bool, err error) {
+	if hasUnflushed(status) {
+		return false, group.Flush(ctx)
 	}
-	if !written {
-		return
-	}
-	// The samples are on the disk twice until a flush publishes the block.
-	if err := group.Rewrite(ctx); err != nil {
-		m.logger.Debug("merged block waits for the next flush", "set", group.Status().Set, "err", err)
-	}
+	return !first || group.Rewrite(ctx) != nil, nil
 }

@@ -4,7 +4,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/raftset"
 )
+
+func TestAnIdleFollowerPublishesItsMergeAtTheNextEntry(t *testing.T) {
+	group := &shardModel{err: new(raftset.NotLeaderError)}
+	for round, entries := range []uint64{0, 0, 1} {
+		waits, err := publishMerge(t.Context(), group, raftset.Status{AppliedIndex: entries, LogBytes: 1}, round == 0)
+		require.NoError(t, err)
+		require.Equal(t, entries == 0, waits)
+		require.Equal(t, waits, group.fresh)
+		group.err = nil
+	}
+}
 
 func TestALongMergeIsPublishedWithoutAnotherWrite(t *testing.T) {
 	t.Parallel()
@@ -28,6 +41,14 @@ func TestALongMergeIsPublishedWithoutAnotherWrite(t *testing.T) {
 	replica, err := r.open.Get(r.set().ID)
 	require.NoError(t, err)
 	r.await(t, "one block", func() bool { n, _ := replica.Shard().FileSize(); return n == 1 })
+	require.Equal(t, want, r.read(t))
+
+	// So is a compaction that is too large for its flush.
+	r.write(t, floats{name: early.name, values: map[int64]float64{second: 1}})
+	want = r.read(t)
+	require.NoError(t, r.manager.Compact(t.Context(), r.set().ID))
+	blocks, _ := replica.Shard().FileSize()
+	require.Equal(t, 1, blocks)
 	r.close(t)
 	r.start(t, nil)
 	r.awaitOpen(t)
