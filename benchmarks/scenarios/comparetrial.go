@@ -167,7 +167,7 @@ func (t *trial) measureFleet(ctx context.Context, d *deployment, loads comparedL
 		return err
 	}
 	alone, asking := lineup{{t.system, d}}, turns{most: t.options.Times, patience: panelPatience, plain: true}
-	if err := loadFleet(ctx, alone, t.options.FleetPods, t.options.FleetHours, loads.fleetEnd); err != nil {
+	if err := loadFleet(ctx, alone, newFleet(t.options.FleetPods, false), t.options.FleetHours, loads.fleetEnd); err != nil {
 		return err
 	}
 	if err := retryQuery(ctx, func(ctx context.Context) error { // Thanos' querier learns of new series after seconds

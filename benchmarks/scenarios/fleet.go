@@ -20,6 +20,7 @@ type fleet struct {
 	MemoryBytes string `placeholder:"SIZE" help:"The setting memory_bytes of each node of Quorate."`
 	Panels      string `placeholder:"FILE" help:"Other panels and variables, in the format of fleetpanels.txt."`
 	Times       int    `default:"21" help:"How often a query is asked, at most."`
+	Native      bool   `help:"Give each pod a native histogram instead of its floats. Use it with --systems=quorate,prometheus."`
 	Gzip        bool   `help:"Ask for compressed answers."`
 	Keep        string `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
 }
@@ -34,6 +35,9 @@ func (f *fleet) queries() (panels, variables []fleetQuery, err error) {
 	}
 	if len(f.Ranges) == 0 || slices.Min(f.Ranges) < 1 || slices.Max(f.Ranges) > f.Hours {
 		return nil, nil, fmt.Errorf("--ranges is %v: want hours from 1 to --hours, which is %d", f.Ranges, f.Hours)
+	}
+	if f.Panels == "" && f.Native {
+		return parsePanels(nativePanels)
 	}
 	if f.Panels == "" {
 		return parsePanels(fleetPanels)
@@ -50,7 +54,11 @@ func (f *fleet) run(ctx context.Context, l *lab) error {
 	if err != nil {
 		return err
 	}
-	own := l.part(f.Keep, fmt.Sprintf("fleet-%d-%d-%s", f.Pods, f.Hours, strings.Join(f.Systems, "+")))
+	kind := "fleet"
+	if f.Native {
+		kind = "native"
+	}
+	own := l.part(f.Keep, fmt.Sprintf("%s-%d-%d-%s", kind, f.Pods, f.Hours, strings.Join(f.Systems, "+")))
 	if f.MemoryBytes != "" {
 		own.settings = []string{"memory_bytes: " + f.MemoryBytes}
 	}
@@ -60,7 +68,7 @@ func (f *fleet) run(ctx context.Context, l *lab) error {
 		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err != nil {
 			return err
 		}
-		return loadFleet(ctx, all, f.Pods, f.Hours, fleetEnd(now))
+		return loadFleet(ctx, all, newFleet(f.Pods, f.Native), f.Hours, fleetEnd(now))
 	})
 	if err == nil && all == nil {
 		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err == nil {

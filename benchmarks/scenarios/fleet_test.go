@@ -28,6 +28,13 @@ func TestTheFleetAnswersAllPanelsAndAnEmptyOneIsAnError(t *testing.T) {
 	require.ErrorContains(t, f.run(t.Context(), l), `panel "nothing": Quorate has no series`)
 }
 
+func TestTheFleetAnswersThePanelsOfNativeHistograms(t *testing.T) {
+	var out strings.Builder
+	f := fleet{Systems: []string{"quorate"}, Native: true, Pods: 160, Hours: 1, Ranges: []int{1}, Times: 1}
+	require.NoError(t, f.run(t.Context(), newServerLab(t, &out)))
+	require.Contains(t, out.String(), "| heatmap of one namespace |")
+}
+
 func TestRatiosAreThoseToTheLastSystem(t *testing.T) {
 	var out strings.Builder
 	table := newRatioTable(&lab{out: &out}, "panel", lineup{{system: system{title: "A"}}, {system: system{title: "B"}}})

@@ -46,21 +46,23 @@ type fleetTarget struct {
 
 type fleetPod struct {
 	targets []*fleetTarget
-	slices  int // that it has left
+	native  *fleetHistogram // in place of the targets
+	slices  int             // that it has left
 }
 
 // fleetPart generates one node and twenty pods. Its number determines its samples.
 type fleetPart struct {
 	number, nodes int
+	native        bool // each pod has only a native histogram
 	rng           *rand.Rand
 	node          *fleetTarget
 	pods          [podsOfNode]fleetPod
 }
 
-func newFleet(pods int) []*fleetPart {
+func newFleet(pods int, native bool) []*fleetPart {
 	parts := make([]*fleetPart, pods/podsOfNode)
 	for i := range parts {
-		parts[i] = &fleetPart{number: i, nodes: len(parts), rng: rand.New(rand.NewPCG(1, uint64(i)))}
+		parts[i] = &fleetPart{number: i, nodes: len(parts), native: native, rng: rand.New(rand.NewPCG(1, uint64(i)))}
 		parts[i].node = parts[i].newNode()
 	}
 	return parts
@@ -69,8 +71,12 @@ func newFleet(pods int) []*fleetPart {
 // The tags of the fields of remote write 1.0.
 const firstField, secondField, sampleValue, sampleTime = 1<<3 | 2, 2<<3 | 2, 1<<3 | 1, 2 << 3
 
-// add adds a series. Its labels are written as "a=1 b=2".
 func (t *fleetTarget) add(metric, pairs string, next func(*sliceValues)) {
+	t.series = append(t.series, fleetSeries{fleetLabels(metric, pairs), next})
+}
+
+// fleetLabels encodes labels that are written as "a=1 b=2".
+func fleetLabels(metric, pairs string) []byte {
 	all := map[string]string{"__name__": metric, "cluster": "prod-1", "prometheus": "monitoring/k8s"}
 	for pair := range strings.FieldsSeq(pairs) {
 		name, text, _ := strings.Cut(pair, "=")
@@ -82,7 +88,7 @@ func (t *fleetTarget) add(metric, pairs string, next func(*sliceValues)) {
 		label = protowire.AppendString(append(label, secondField), all[name])
 		labels = protowire.AppendBytes(append(labels, firstField), label)
 	}
-	t.series = append(t.series, fleetSeries{labels, next})
+	return labels
 }
 
 func constant(v float64) func(*sliceValues) {
@@ -145,9 +151,13 @@ func (p *fleetPart) newNode() *fleetTarget {
 func (p *fleetPart) newPod(number int) fleetPod {
 	app, node, uid := fmt.Sprint("app-", number/podsOfWorkload), fmt.Sprint("node-", number%p.nodes), p.newID()
 	who := fmt.Sprintf("namespace=team-%d pod=%s-7d9f8b6c5-%s", number/podsOfNamespace, app, uid[:8])
-	load := math.Exp(p.rng.NormFloat64())
+	load, own := math.Exp(p.rng.NormFloat64()), who+" job="+app+" instance="+uid[:8]+":8080"
+	if p.native {
+		h := &fleetHistogram{labels: fleetLabels("rpc_duration_seconds", own), offset: p.rng.Int64N(fleetInterval.Milliseconds()), perSecond: load}
+		return fleetPod{native: h, slices: 1 + p.rng.IntN(mostPodSlices)}
+	}
 	state, l := &fleetTarget{offset: 1234}, who+" job=kube-state-metrics instance=ksm:8080 uid="+uid
-	targets := []*fleetTarget{state, p.newApplication(who+" job="+app+" instance="+uid[:8]+":8080", load)}
+	targets := []*fleetTarget{state, p.newApplication(own, load)}
 	state.add("kube_pod_info", l+" host_network=false created_by_kind=ReplicaSet node="+node, constant(1))
 	state.add("kube_pod_owner", l+" owner_kind=ReplicaSet owner_name="+app+"-7d9f8b6c5", constant(1))
 	state.add("namespace_workload_pod:kube_pod_owner:relabel", who+" workload_type=deployment workload="+app, constant(1))
@@ -205,7 +215,9 @@ func (p *fleetPart) appendSlice(b []byte, from time.Time) []byte {
 		if pod.slices == 0 {
 			*pod = p.newPod(p.number*podsOfNode + i)
 		}
-		pod.slices--
+		if pod.slices--; p.native {
+			b = pod.native.appendSlice(b, p.rng, from)
+		}
 		for _, t := range pod.targets {
 			b = p.appendTarget(b, t, from, pod.slices == 0)
 		}

@@ -25,8 +25,8 @@ func checkFleet(pods, hours int) error {
 func fleetEnd(now time.Time) time.Time { return now.Add(-time.Minute).Truncate(fleetSlice) }
 
 // loadFleet sends all systems the same bytes, seals the past days, and waits until the systems rest.
-func loadFleet(ctx context.Context, all lineup, pods, hours int, end time.Time) error {
-	parts, next := newFleet(pods), end.Add(-time.Duration(hours)*time.Hour)
+func loadFleet(ctx context.Context, all lineup, parts []*fleetPart, hours int, end time.Time) error {
+	next := end.Add(-time.Duration(hours) * time.Hour)
 	var senders [4]fleetSender
 	days := int(end.Truncate(day).Sub(next.Truncate(day)) / day)
 	err := eachDay(ctx, end, days, sealers(all.readers()), func(ctx context.Context, writes *errgroup.Group, _, to time.Time) {
