@@ -89,9 +89,11 @@ const peekedBits = 57
 func (r *msbReader) peek() uint64 {
 	rest := r.src[r.at>>3:]
 	if len(rest) < 8 {
-		var last [8]byte
-		copy(last[:], rest)
-		rest = last[:]
+		var word uint64
+		for i, b := range rest {
+			word |= uint64(b) << (56 - 8*uint(i))
+		}
+		return word << (r.at & 7)
 	}
 	return binary.BigEndian.Uint64(rest) << (r.at & 7)
 }

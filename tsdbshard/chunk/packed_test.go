@@ -238,3 +238,31 @@ func BenchmarkPackedHistograms(b *testing.B) {
 	run("packed/table", &packed, decode(true))
 	run("packed/totals", &packed, decode(false))
 }
+
+// FuzzReadStream compares tables with chunkenc's iterator, for numbers at the ends of every length of code.
+func FuzzReadStream(f *testing.F) {
+	for seed := range uint8(48) {
+		f.Add(uint64(seed), seed, 3*seed)
+	}
+	var d chunk.TableDecoder
+	f.Fuzz(func(t *testing.T, seed uint64, size, buckets uint8) {
+		rng := rand.New(rand.NewPCG(seed, 6))
+		samples, deltas, steps := make([]chunk.Sample, 1+rng.IntN(12)), make([]int64, 1+int(buckets)), make([]int64, 1+int(buckets))
+		deltas[0] = 1 << 50 // so that no count is negative
+		for i := range samples {
+			for b := range deltas {
+				steps[b] += (rng.Int64N(3)-1)<<rng.IntN(1+int(size%36)) + rng.Int64N(3) - 1
+				deltas[b] += steps[b]
+			}
+			spans := []histogram.Span{{Length: uint32(len(deltas))}}
+			samples[i] = chunk.Sample{T: int64(i), H: &histogram.Histogram{
+				CounterResetHint: histogram.GaugeType, PositiveSpans: spans, PositiveBuckets: slices.Clone(deltas), NegativeSpans: spans, NegativeBuckets: slices.Clone(deltas),
+			}}
+		}
+		streams, err := chunk.AppendChunks(nil, samples)
+		require.NoError(t, err)
+		for i := range streams {
+			requireTableOfIterator(t, &d, &streams[i], math.MinInt64, math.MaxInt64)
+		}
+	})
+}

@@ -137,9 +137,15 @@ func (r *streamReader) readStart(header byte, row int, before int64) {
 
 // readBuckets reads the buckets of one side. The stream has each as its difference from the one before.
 func (r *streamReader) readBuckets(out []float64, buckets []trend) {
-	changes := r.readNumbers(len(buckets))[:len(buckets)]
-	var change, seen int64
-	out = out[:len(buckets)]
+	if len(buckets) == 0 {
+		return
+	}
+	n, change := r.readFirstBuckets(out, buckets)
+	if buckets = buckets[n:]; len(buckets) == 0 {
+		return
+	}
+	changes, seen := r.readNumbers(len(buckets))[:len(buckets)], int64(0)
+	out = out[n:][:len(buckets)]
 	for i := range buckets {
 		change += changes[i]
 		buckets[i].advance(change)

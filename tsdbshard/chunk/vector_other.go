@@ -7,3 +7,5 @@ package chunk
 func vectorDecode[T int64 | float64]([]T, []byte, int, *progression, float64) bool { return false }
 
 func vectorProgress[T int64 | float64]([]T, []int64, *progression, float64) bool { return false }
+
+func (*streamReader) readFirstBuckets([]float64, []trend) (n int, change int64) { return 0, 0 }
