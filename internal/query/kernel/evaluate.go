@@ -160,6 +160,9 @@ func (e *Evaluation) groups(ctx context.Context, w *workers.Pool) (*groups, erro
 	for len(merged) > 0 {
 		(<-merged).free()
 	}
+	if err == nil && all.grids.byRow != nil {
+		err = cmp.Or(all.endGrids(), e.Room.Check(all.rows))
+	}
 	return all, err
 }
 

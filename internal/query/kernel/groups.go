@@ -15,6 +15,7 @@ type groups struct {
 	last   int // the row of the previous series
 	// values is at least what the rows count against Room.MaxValues.
 	values int
+	grids  grids
 
 	samples Samples
 	states  []States
@@ -58,7 +59,8 @@ func (g *groups) read(r *reader, plan *Plan, block []uint32) (err error) {
 			}
 		}
 		if r.histograms != nil {
-			return g.addHistograms(g.of(key, series), Span{first, first + len(values)}, r.histograms)
+			g.of(key, series)
+			return g.addHistograms(g.last, Span{first, first + len(values)}, r.histograms)
 		}
 		return g.add(g.of(key, series), first, values)
 	})
@@ -135,15 +137,20 @@ func (g *groups) merge(block *groups) (err error) {
 		if len(block.keys) > 0 {
 			key = block.keys[i]
 		}
-		if at, known := g.byKey[key]; known {
+		at, known := g.byKey[key]
+		if known {
 			err = g.mergeRow(&g.rows[at], from)
 			block.memory.release(from)
 		} else {
 			*g.append(key, block.series[i]) = *from
 			g.values += from.mostValues()
-			err = g.memory.reserve(2*rowBytes + len(key))
+			at, err = g.last, g.memory.reserve(2*rowBytes+len(key))
+		}
+		if err == nil && block.grids.byRow != nil {
+			err = g.mergeGrid(at, block, i)
 		}
 	}
+	block.grids = grids{}
 	block.rows, block.series, block.keys = block.rows[:0], block.series[:0], block.keys[:0]
 	clear(block.byKey)
 	return err

@@ -52,7 +52,7 @@ func (r *reader) evaluateHistograms(c *Columns) (samples Samples, err error) {
 		return samples, errHistograms
 	}
 	if e.histograms == nil {
-		e.histograms = &histogramRates{plan: e.plan, watch: &e.watch, buckets: e.plan.NeedsBuckets()}
+		e.histograms = &histogramRates{plan: e.plan, watch: &e.watch, room: r.room, buckets: e.plan.NeedsBuckets()}
 	}
 	h := e.histograms
 	steps, samples := h.begin(c.Histograms, e.vectors)
@@ -62,16 +62,16 @@ func (r *reader) evaluateHistograms(c *Columns) (samples Samples, err error) {
 		return samples, nil
 	}
 	for i := range e.row {
-		switch rate, err := h.at(steps.First + i); {
+		switch count, sum, ok, err := h.totalsAt(steps.First + i); {
 		case err != nil:
 			return samples, err
-		case rate == nil:
+		case !ok:
 		case e.plan.Operations[0].Operator == CountOfHistogram:
-			e.row[i] = rate.Count
+			e.row[i] = count
 		case e.plan.Operations[0].Operator == SumOfHistogram:
-			e.row[i] = rate.Sum
+			e.row[i] = sum
 		default:
-			e.row[i] = rate.Sum / rate.Count
+			e.row[i] = sum / count
 		}
 	}
 	r.first, r.row = e.finishWith(e.plan.Operations[1:], steps.First, e.row)
@@ -79,12 +79,20 @@ func (r *reader) evaluateHistograms(c *Columns) (samples Samples, err error) {
 }
 
 // addHistograms is add for the rates of native histograms at some steps.
-func (g *groups) addHistograms(to *Row, steps Span, rates *histogramRates) error {
-	alone := g.memory.aggregation == None
+func (g *groups) addHistograms(row int, steps Span, rates *histogramRates) error {
+	to, alone := &g.rows[row], g.memory.aggregation == None
 	if alone {
 		to.First, to.Values = steps.First, slices.Repeat([]float64{Missing()}, steps.Count())
 	} else if err := g.memory.cover(to, steps, g.steps); err != nil {
 		return err
+	}
+	if f, ok := rates.frame(); ok && !alone {
+		switch sums, err := g.gridOf(row, &f); {
+		case err != nil:
+			return err
+		case sums != nil:
+			return rates.addTo(sums, steps)
+		}
 	}
 	if to.Histograms == nil {
 		if err := g.memory.reserve(to.Steps() * histogramSumBytes); err != nil {

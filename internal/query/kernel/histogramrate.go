@@ -1,7 +1,10 @@
 package kernel
 
 import (
+	"cmp"
+	"math"
 	"time"
+	"unsafe"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	upstream "github.com/prometheus/prometheus/promql"
@@ -16,6 +19,7 @@ import (
 type histogramRates struct {
 	plan    *Plan
 	watch   *watch
+	room    Room
 	buckets bool // are needed
 
 	table   *histograms.Table
@@ -24,7 +28,8 @@ type histogramRates struct {
 	before  []tally // of the rows before each, and of all
 	resets  []int32 // rows
 
-	rate   histogram.FloatHistogram
+	line   []float64                  // the current rate, as in a grid
+	rate   framedHistogram            // of the line
 	views  []histogram.FloatHistogram // of all rows, from the first rare window on
 	points []upstream.HPoint
 }
@@ -71,6 +76,9 @@ func (h *histogramRates) begin(t *histograms.Table, vectors bool) (steps Span, s
 	t.KeepFrom(h.plan.Oldest)
 	h.table, h.reaches, h.views = t, h.reaches[:0], h.views[:0]
 	for i := range t.Layouts {
+		if l := &t.Layouts[i]; math.IsNaN(l.ZeroThreshold) { // Prometheus would add such histograms for ever
+			l.ZeroThreshold = 0
+		}
 		h.reaches = append(h.reaches, h.reachOf(&t.Layouts[i]))
 	}
 	h.count()
@@ -118,76 +126,134 @@ func (h *histogramRates) isReset(row int) bool {
 	return now.DetectReset(&before)
 }
 
+// rowsOf returns the first and the last row in the window of a step.
+func (h *histogramRates) rowsOf(step int) (first, last int) {
+	return int(h.windows.from[step-h.windows.first]), int(h.windows.to[step-h.windows.first]) - 1
+}
+
+// isUsual reports whether some rows have one scale, and nothing rare.
+func (h *histogramRates) isUsual(first, last int) bool {
+	ended := &h.before[last+1]
+	return ended.rare == h.before[first].rare && ended.rescaled == h.before[first+1].rescaled
+}
+
+// resetsIn returns the resets after one row, up to another.
+func (h *histogramRates) resetsIn(first, last int) []int32 {
+	return h.resets[h.before[first+1].resets:h.before[last+1].resets]
+}
+
+// frameOf returns the buckets of a row.
+func (h *histogramRates) frameOf(row int) frame {
+	l := h.table.LayoutOf(row)
+	if !h.buckets {
+		return frame{Scale: histograms.Scale{Schema: l.Schema}}
+	}
+	return frame{l.Scale, h.reaches[h.table.Rows[row].Layout].indexes}
+}
+
+// frame returns the buckets of the whole series, and whether a grid can take all its rates.
+func (h *histogramRates) frame() (f frame, ok bool) {
+	rows := h.table.Rows
+	if !h.isUsual(0, len(rows)-1) {
+		return f, false
+	}
+	f, most := h.frameOf(0), 0
+	for i := range rows {
+		if i == 0 || rows[i].Layout != rows[i-1].Layout {
+			f.include(&h.reaches[rows[i].Layout].indexes)
+			most = max(most, h.table.LayoutOf(i).Width())
+		}
+	}
+	return f, f.width() <= 2*most+denseGap
+}
+
+// addTo adds the rates at some steps to a grid that has the series' frame.
+func (h *histogramRates) addTo(g *grid, steps Span) error {
+	for step := steps.First; step < steps.End && h.watch.err == nil; step++ {
+		if first, last := h.rowsOf(step); first < last {
+			h.setLine(&g.frame, step, first, last)
+			sums, carries := g.at(step)
+			addBuckets(sums, carries, h.line)
+		}
+	}
+	return h.watch.err
+}
+
 // at returns the rate at a step, or nil if there is none. It may have empty buckets, and is valid
 // until the next call.
 func (h *histogramRates) at(step int) (*histogram.FloatHistogram, error) {
-	t, r := h.table, &h.rate
-	first, last := int(h.windows.from[step-h.windows.first]), int(h.windows.to[step-h.windows.first])-1
+	first, last := h.rowsOf(step)
 	if last <= first {
 		return nil, nil
 	}
-	begun, ended := &h.before[first+1], &h.before[last+1]
-	resets, base := h.resets[begun.resets:ended.resets], first
+	t, f := h.table, h.frameOf(last)
+	f.include(&h.reaches[t.Rows[first].Layout].indexes)
+	for _, row := range h.resetsIn(first, last) {
+		f.include(&h.reaches[t.Rows[row-1].Layout].indexes)
+	}
+	if !h.isUsual(first, last) || f.width() > 2*t.LayoutOf(last).Width()+denseGap {
+		return h.byPrometheus(step, first, last)
+	}
+	h.setLine(&f, step, first, last)
+	return h.rate.set(&f, h.line), h.watch.err
+}
+
+// totalsAt is at for a plan that needs no buckets. ok is false if there is no rate.
+func (h *histogramRates) totalsAt(step int) (count, sum float64, ok bool, err error) {
+	first, last := h.rowsOf(step)
+	if last <= first {
+		return 0, 0, false, nil
+	}
+	if h.isUsual(first, last) {
+		h.setLine(new(frame), step, first, last)
+		return h.line[histograms.Count], h.line[histograms.Sum], true, h.watch.err
+	}
+	rate, err := h.byPrometheus(step, first, last)
+	if err != nil {
+		return 0, 0, false, err
+	}
+	return rate.Count, rate.Sum, true, nil
+}
+
+// setLine computes the rate of a usual window.
+func (h *histogramRates) setLine(f *frame, step, first, last int) {
+	t, resets, base := h.table, h.resetsIn(first, last), first
 	if len(resets) > 0 && int(resets[0]) == first+1 { // the first sample then counts as empty
 		resets, base = resets[1:], -1
 	}
-	if ended.rare > h.before[first].rare || ended.rescaled > begun.rescaled || h.buckets && !h.shape(first, last, resets) {
-		return h.byPrometheus(step, first, last)
-	}
-	var totals [histograms.Totals]float64
-	for i := range totals {
-		if totals[i] = t.Total(last, i); base >= 0 {
-			totals[i] -= t.Total(base, i)
+	increase := func(which int) float64 {
+		v := t.Total(last, which)
+		if base >= 0 {
+			v -= t.Total(base, which)
 		}
 		for _, row := range resets {
-			totals[i] += t.Total(int(row)-1, i)
+			v += t.Total(int(row)-1, which)
 		}
+		return v
 	}
-	x := extent{t.Times[first] - h.plan.WindowOf(step).After, t.Times[last] - t.Times[first], int32(ended.samples - begun.samples)}
-	factor, l := h.plan.factor(x, t.Total(first, histograms.Count), totals[histograms.Count]), t.LayoutOf(last)
-	r.CounterResetHint, r.Schema, r.Count, r.Sum = histogram.GaugeType, l.Schema, totals[histograms.Count]*factor, totals[histograms.Sum]*factor
-	if h.buckets {
-		r.ZeroThreshold, r.CustomValues, r.ZeroCount = l.ZeroThreshold, l.Bounds, totals[histograms.ZeroCount]*factor
-		h.setBuckets(base, last, resets, factor)
+	x := extent{t.Times[first] - h.plan.WindowOf(step).After, t.Times[last] - t.Times[first], int32(h.before[last+1].samples - h.before[first+1].samples)}
+	count := increase(histograms.Count)
+	factor, line := h.plan.factor(x, t.Total(first, histograms.Count), count), resized(h.line, f.width())
+	line[histograms.Count], line[histograms.Sum], line[histograms.ZeroCount], line[gridSeries] = count*factor, increase(histograms.Sum)*factor, 0, 1
+	if h.line = line; h.buckets {
+		line[histograms.ZeroCount] = increase(histograms.ZeroCount) * factor
+		h.setBuckets(f, base, last, resets, factor)
 	}
-	h.watch.ended((1 + len(resets)) * l.Width())
-	return r, h.watch.err
+	h.watch.ended((1 + len(resets)) * len(line))
 }
 
-// shape gives the rate the empty buckets that a window needs. It returns false if these lie too far apart.
-func (h *histogramRates) shape(first, last int, resets []int32) bool {
-	for which := range 2 {
-		var all Span
-		include := func(row int) {
-			if own := h.reaches[h.table.Rows[row].Layout].indexes[which]; own.Count() > 0 {
-				all = all.around(own)
-			}
-		}
-		include(first)
-		include(last)
-		for _, row := range resets {
-			include(int(row) - 1)
-		}
-		if all.Count() > 2*h.table.LayoutOf(last).Buckets[which]+denseGap {
-			return false
-		}
-		s := sideOf(&h.rate, which)
-		if *s.spans, *s.buckets = (*s.spans)[:0], (*s.buckets)[:0]; all.Count() > 0 {
-			*s.spans = append(*s.spans, histogram.Span{Offset: int32(all.First), Length: uint32(all.Count())})
-			*s.buckets = zeros(*s.buckets, all.Count())
-		}
-	}
-	return true
-}
-
-// setBuckets sets the buckets of the rate. base is the row to subtract, or -1.
-func (h *histogramRates) setBuckets(base, last int, resets []int32, factor float64) {
-	t := h.table
+// setBuckets sets the buckets of the line. base is the row to subtract, or -1.
+func (h *histogramRates) setBuckets(f *frame, base, last int, resets []int32, factor float64) {
+	t, buckets := h.table, h.line[gridBuckets:]
+	clear(buckets)
 	if len(resets) == 0 && base >= 0 && t.Rows[base].Layout == t.Rows[last].Layout {
 		now, before := t.Numbers(last), t.Numbers(base)
-		h.eachSpan(last, func(out []float64, at int) {
-			now, before := now[at:][:len(out)], before[at:][:len(out)]
-			for i := range out {
+		h.eachSpan(f, last, func(out []float64, at int) {
+			now, before, i := now[at:][:len(out)], before[at:][:len(out)], 0
+			if len(out) >= 2*lanes && hasVectors() {
+				i = vectorIncreases(out, now, before, factor)
+			}
+			for ; i < len(out); i++ {
 				out[i] = (now[i] - before[i]) * factor
 			}
 		})
@@ -195,7 +261,7 @@ func (h *histogramRates) setBuckets(base, last int, resets []int32, factor float
 	}
 	add := func(row int, sign float64) {
 		numbers := t.Numbers(row)
-		h.eachSpan(row, func(out []float64, at int) {
+		h.eachSpan(f, row, func(out []float64, at int) {
 			for i, v := range numbers[at:][:len(out)] {
 				out[i] += sign * v
 			}
@@ -207,26 +273,24 @@ func (h *histogramRates) setBuckets(base, last int, resets []int32, factor float
 	for _, row := range resets {
 		add(int(row)-1, 1)
 	}
-	for _, buckets := range [...][]float64{h.rate.PositiveBuckets, h.rate.NegativeBuckets} {
-		for i := range buckets {
-			buckets[i] *= factor
-		}
+	for i := range buckets {
+		buckets[i] *= factor
 	}
 }
 
-// eachSpan calls visit for each span of a row, with its buckets in the rate and its position in the row.
-func (h *histogramRates) eachSpan(row int, visit func(out []float64, at int)) {
-	at, l := histograms.Totals, h.table.LayoutOf(row)
+// eachSpan calls visit for each span of a row, with its buckets in the line and its position in the row.
+func (h *histogramRates) eachSpan(f *frame, row int, visit func(out []float64, at int)) {
+	at, side, l := histograms.Totals, gridBuckets, h.table.LayoutOf(row)
 	for which := range l.Spans {
-		s := sideOf(&h.rate, which)
-		index := -s.indexes().First
+		index := side - f.indexes[which].First
 		for _, span := range l.Spans[which] {
 			n := int(span.Length)
 			if index += int(span.Offset); n > 0 {
-				visit((*s.buckets)[index:index+n], at)
+				visit(h.line[index:index+n], at)
 			}
 			index, at = index+n, at+n
 		}
+		side += f.indexes[which].Count()
 	}
 }
 
@@ -236,6 +300,9 @@ func (h *histogramRates) byPrometheus(step, first, last int) (*histogram.FloatHi
 		return nil, h.watch.err
 	}
 	t, p := h.table, h.plan
+	if err := cmp.Or(reserveFor(&h.views, len(t.Rows), h.room), reserveFor(&h.points, int(h.before[last+1].samples-h.before[first].samples), h.room)); err != nil {
+		return nil, err
+	}
 	for row := len(h.views); row < len(t.Rows); row++ {
 		h.views = append(h.views, h.view(row))
 	}
@@ -255,6 +322,19 @@ func (h *histogramRates) byPrometheus(step, first, last int) (*histogram.FloatHi
 		return nil, errHistograms
 	}
 	return result[0].H, nil
+}
+
+// reserveFor gives a list the capacity for n elements, after it has reserved their memory.
+func reserveFor[T any](list *[]T, n int, room Room) error {
+	if n <= cap(*list) {
+		return nil
+	}
+	n += n / 4
+	if err := room.Reserve((n - cap(*list)) * int(unsafe.Sizeof((*list)[0]))); err != nil {
+		return err
+	}
+	*list = append(make([]T, 0, n), *list...)
+	return nil
 }
 
 // view returns a row as Prometheus' engine would read it.

@@ -43,10 +43,12 @@ func (s *HistogramSum) add(other HistogramSum) {
 	}
 }
 
-// isOdd is Odd, or a carry with other buckets than the sum. Only another node can send that.
+// isOdd is Odd, a zero threshold of NaN, or a carry with other buckets than the sum. Only another node
+// can send these.
 func (s *HistogramSum) isOdd() bool {
 	h, c := s.Sum, s.Carry
-	return s.Odd || h != nil && c != nil && (len(c.PositiveBuckets) != len(h.PositiveBuckets) || len(c.NegativeBuckets) != len(h.NegativeBuckets))
+	return s.Odd || h != nil && math.IsNaN(h.ZeroThreshold) ||
+		h != nil && c != nil && (len(c.PositiveBuckets) != len(h.PositiveBuckets) || len(c.NegativeBuckets) != len(h.NegativeBuckets))
 }
 
 // side is the positive or the negative buckets of a histogram.
@@ -146,20 +148,13 @@ func (s *HistogramSum) addDense(h *histogram.FloatHistogram) bool {
 
 func addBuckets(sums, carries, more []float64) {
 	done := 0
-	for hasVectors() && len(more)-done >= lanes {
-		begun := allBegun
-		end := min(done+len(begun), len(more))
-		if done += vectorSums(more[done:end], begun[:end-done], sums[done:end], carries[done:end]); done < end {
-			break
-		}
+	if hasVectors() {
+		done = vectorBuckets(more, sums[:len(more)], carries[:len(more)])
 	}
 	for i := done; i < len(more); i++ {
 		sums[i], carries[i] = addTo(sums[i], carries[i], more[i])
 	}
 }
-
-// allBegun are the counts of sums that have a value.
-var allBegun = [64]uint32(slices.Repeat([]uint32{1}, 64))
 
 func (s *HistogramSum) bytes() (n int) {
 	if s.Sum != nil {

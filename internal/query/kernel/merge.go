@@ -80,7 +80,7 @@ func (g *gathered) add(table []uint32, p piece) {
 
 // blocks divides the groups into blocks of about equal work, and returns their bounds.
 func (g *gathered) blocks() []int {
-	const groupWork = 32 // in values
+	const groupWork, histogramWork = 32, 128 // in values
 	bounds, work := []int{0}, 0
 	for i, group := range g.groups {
 		if work >= blockValues/4 {
@@ -88,6 +88,9 @@ func (g *gathered) blocks() []int {
 		}
 		if work += groupWork; group.first != group.last || !g.pieces[group.first].row.isPlain() {
 			work += group.steps
+		}
+		if g.pieces[group.first].row.Histograms != nil {
+			work += histogramWork * group.steps
 		}
 	}
 	return append(bounds, len(g.groups))

@@ -62,3 +62,13 @@ func vectorCountEvenly(counts []int32, times []int64, n, stride int, t, step int
 //
 //go:noescape
 func vectorEnough(from, to []int32, least int32, counted *int64) int
+
+// vectorIncreases is the loop of histogramRates.setBuckets for one layout. out has at least a vector.
+//
+//go:noescape
+func vectorIncreases(out, now, before []float64, factor float64) int
+
+// vectorBuckets is addBuckets. It stops before a sum that is not finite.
+//
+//go:noescape
+func vectorBuckets(more, sums, carries []float64) int

@@ -451,3 +451,69 @@ done:
 	VZEROUPPER
 	MOVQ         AX, ret+64(FP)
 	RET
+
+#define INCREASE(at) \
+	VMOVUPD (SI)(at*8), Y0;     \
+	VSUBPD  (DX)(at*8), Y0, Y0; \
+	VMULPD  Y1, Y0, Y0;         \
+	VMOVUPD Y0, (DI)(at*8)
+
+TEXT ·vectorIncreases(SB), NOSPLIT, $0-88
+	MOVQ         out_base+0(FP), DI
+	MOVQ         out_len+8(FP), CX
+	MOVQ         now_base+24(FP), SI
+	MOVQ         before_base+48(FP), DX
+	VBROADCASTSD factor+72(FP), Y1
+	MOVQ         CX, ret+80(FP)
+	SUBQ         $4, CX
+	XORL         AX, AX
+
+loop:
+	INCREASE(AX)
+	ADDQ $4, AX
+	CMPQ AX, CX
+	JB   loop
+
+	// The last vector may overlap the one before.
+	INCREASE(CX)
+	VZEROUPPER
+	RET
+
+TEXT ·vectorBuckets(SB), NOSPLIT, $0-80
+	MOVQ more_base+0(FP), SI
+	MOVQ more_len+8(FP), CX
+	MOVQ sums_base+24(FP), DI
+	MOVQ carries_base+48(FP), DX
+	XORL AX, AX
+	ANDQ $-4, CX
+	JZ   done
+
+loop:
+	// A grid's next steps follow, and are seldom in the cache.
+	PREFETCHT0 2048(DI)(AX*8)
+	PREFETCHT0 2048(DX)(AX*8)
+	VMOVUPD    (SI)(AX*8), Y0
+	VMOVUPD    (DI)(AX*8), Y2
+
+	// twoSum
+	VADDPD  Y0, Y2, Y4            // sum
+	VSUBPD  Y2, Y4, Y5            // ofB
+	VSUBPD  Y5, Y4, Y6
+	VSUBPD  Y6, Y2, Y6
+	VSUBPD  Y5, Y0, Y5
+	VADDPD  Y5, Y6, Y5            // lost
+	VCMPPD  UNORDERED, Y5, Y5, Y6
+	VTESTPD Y6, Y6
+	JNZ     done
+
+	VMOVUPD Y4, (DI)(AX*8)
+	VADDPD  (DX)(AX*8), Y5, Y5
+	VMOVUPD Y5, (DX)(AX*8)
+	ADDQ    $4, AX
+	CMPQ    AX, CX
+	JB      loop
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+72(FP)
+	RET
