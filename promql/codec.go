@@ -51,12 +51,21 @@ func sizeOf(data any) int {
 		}
 	case upstream.Matrix:
 		for i := range list {
-			add(list[i].Metric, len(list[i].Floats))
+			add(list[i].Metric, samplesOf(&list[i]))
 		}
 	case *apiv1.QueryData:
 		return sizeOf(list.Result)
 	}
 	return size
+}
+
+// samplesOf returns the number of floats that a series is worth.
+func samplesOf(s *upstream.Series) int {
+	n := len(s.Floats)
+	for _, p := range s.Histograms {
+		n += numbersOf(p.H)
+	}
+	return n
 }
 
 // pieceSamples is the number of samples that a core encodes between two checks of the request:
@@ -110,8 +119,13 @@ func piecesOf(result parser.Value) (pieces []parser.Value) {
 	case upstream.Matrix:
 		first, samples := 0, 0
 		for i := range list {
-			samples += len(list[i].Floats) + len(list[i].Histograms) + 1
-			if samples >= pieceSamples || i == len(list)-1 {
+			own := samplesOf(&list[i])
+			if own > pieceSamples && len(list[i].Floats) == 0 {
+				if first < i {
+					pieces = append(pieces, list[first:i])
+				}
+				pieces, first, samples = appendHistogramPieces(pieces, list[i:i+1]), i+1, 0
+			} else if samples += own + 1; samples >= pieceSamples || i == len(list)-1 {
 				pieces = append(pieces, list[first:i+1])
 				first, samples = i+1, 0
 			}

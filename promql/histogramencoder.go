@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/jsonutil"
 )
 
@@ -17,16 +18,53 @@ type encodedBound struct {
 	text   [31]byte
 }
 
-// histograms writes a series that has only native histograms.
-func (e *resultEncoder) histograms(of *upstream.Series) {
+// histogramPiece is some points of one series that has only native histograms, end exclusive. A heatmap
+// is one such series of megabytes.
+type histogramPiece struct {
+	upstream.Matrix
+	from, to int
+}
+
+// numbersOf returns about how many floats take the time and the bytes of a histogram.
+func numbersOf(h *histogram.FloatHistogram) int {
+	n := 1
+	for _, buckets := range [...][]float64{h.PositiveBuckets, h.NegativeBuckets} {
+		for _, count := range buckets {
+			if count != 0 {
+				n++
+			}
+		}
+	}
+	return 2 * n
+}
+
+// appendHistogramPieces splits a matrix of one series that has only native histograms.
+func appendHistogramPieces(pieces []parser.Value, one upstream.Matrix) []parser.Value {
+	from, samples := 0, 0
+	for i, p := range one[0].Histograms {
+		if samples += numbersOf(p.H); samples >= pieceSamples || i == len(one[0].Histograms)-1 {
+			pieces, from, samples = append(pieces, histogramPiece{one, from, i + 1}), i+1, 0
+		}
+	}
+	return pieces
+}
+
+// histograms writes some points of a series that has only native histograms. The first point opens
+// the series, and the last closes it.
+func (e *resultEncoder) histograms(of *upstream.Series, from, to int) {
 	s := e.stream
-	s.WriteRaw(`{"metric":`)
-	s.WriteVal(&of.Metric)
-	b := append(s.Buffer(), `,"histograms":[`...)
-	for _, p := range of.Histograms {
+	if from == 0 {
+		s.WriteRaw(`{"metric":`)
+		s.WriteVal(&of.Metric)
+		s.WriteRaw(`,"histograms":[`)
+	}
+	b := s.Buffer()
+	for _, p := range of.Histograms[from:to] {
 		b = append(e.appendHistogram(e.appendTime(b, p.T), p.H), `],`...)
 	}
-	s.SetBuffer(append(b[:len(b)-1], `]}`...))
+	if s.SetBuffer(b[:len(b)-1]); to == len(of.Histograms) {
+		s.WriteRaw(`]}`)
+	}
 }
 
 func (e *resultEncoder) appendHistogram(b []byte, h *histogram.FloatHistogram) []byte {

@@ -2,9 +2,11 @@ package promql
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	jsoniter "github.com/json-iterator/go"
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -31,4 +33,25 @@ func TestHistogramsAreEncodedAsByPrometheus(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, string(want)+",", string(got))
 	}
+}
+
+func TestALongSeriesOfHistogramsIsEncodedInPieces(t *testing.T) {
+	h := &histogram.FloatHistogram{PositiveSpans: []histogram.Span{{Length: 99}}, PositiveBuckets: slices.Repeat([]float64{0.5}, 99)}
+	var all upstream.Matrix
+	for _, n := range []int64{100, 1, 2, 80, 41, 3} {
+		var s upstream.Series
+		for at := range n {
+			s.Histograms = append(s.Histograms, upstream.HPoint{T: at, H: h})
+		}
+		all = append(all, s)
+	}
+	want, err := jsoniter.ConfigCompatibleWithStandardLibrary.Marshal(all)
+	require.NoError(t, err)
+	got, pieces := []byte("["), piecesOf(all)
+	require.Greater(t, len(pieces), len(all))
+	for some := range slices.Chunk(pieces, piecesAtOnce) {
+		got, err = appendPieces(got, some)
+		require.NoError(t, err)
+	}
+	require.Equal(t, string(want), string(got[:len(got)-1])+"]")
 }

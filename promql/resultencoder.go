@@ -43,6 +43,9 @@ func (e *resultEncoder) encode(piece parser.Value) {
 	case upstream.Vector:
 		s.WriteVal(list)
 		s.SetBuffer(append(append(s.Buffer()[:0], s.Buffer()[1:s.Buffered()-1]...), ','))
+	case histogramPiece:
+		e.histograms(&list.Matrix[0], list.from, list.to)
+		s.WriteMore()
 	case upstream.Matrix:
 		for i := range list {
 			e.series(&list[i])
@@ -54,7 +57,7 @@ func (e *resultEncoder) encode(piece parser.Value) {
 func (e *resultEncoder) series(of *upstream.Series) {
 	s := e.stream
 	if len(of.Floats) == 0 && len(of.Histograms) > 0 {
-		e.histograms(of)
+		e.histograms(of, 0, len(of.Histograms))
 		return
 	}
 	if len(of.Floats) == 0 || len(of.Histograms) > 0 {
