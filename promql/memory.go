@@ -422,6 +422,9 @@ func (s *countedSet) Next() bool {
 	return false
 }
 
+// At returns the current series.
+func (s *countedSet) At() storage.Series { return thresholdSeries{s.SeriesSet.At()} }
+
 // Err returns the error that ended the series early.
 func (s *countedSet) Err() error {
 	if s.err != nil {

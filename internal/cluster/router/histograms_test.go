@@ -3,6 +3,7 @@ package router
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -54,6 +55,40 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	}
 }
 
+// Earlier releases have stored such histograms. Prometheus would add them for ever.
+func TestAStoredZeroThresholdOfNaNCountsAsZero(t *testing.T) {
+	t.Parallel()
+	h := &histogramHistory{history: newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), now.Truncate(time.Hour).UnixMilli())}
+	h.start -= hour
+	h.planShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + hour}, wire.ShardHashVersion, 2)
+	for s := range 4 {
+		ls, samples := labels.FromStrings("__name__", "m", "inst", fmt.Sprint(s)), testhistograms.Kind{Floats: s == 0, Observations: 3}.Series(h.rng, h.start, 20_000, 540)
+		_, err := h.model.Append(t.Context(), h.tenant, requestOfSamples(ls, samples))
+		require.NoError(t, err)
+		for _, sample := range samples[100*s:] {
+			if s == 0 {
+				sample.FH.ZeroThreshold = math.NaN()
+			} else {
+				sample.H.ZeroThreshold = math.NaN()
+			}
+		}
+		_, err = h.Append(t.Context(), h.tenant, requestOfSamples(ls, samples))
+		require.NoError(t, err)
+	}
+	seen, with, without := agreement{uncounted: true}, engineOf(t, prometheus.NewRegistry(), false), engineOf(t, prometheus.NewRegistry(), true)
+	for _, event := range []func(*testing.T){func(*testing.T) {}, h.flushAll, h.sealAll} {
+		event(t)
+		for _, text := range []string{"rate(m[5m])", "sum(increase(m[2h]))", "histogram_count(rate(m[2h]))", "sum(m)", "irate(m[5m])", "sum_over_time(m[1m])", "rate(m[5m]) + rate(m[9m])"} {
+			q := query{text: text, start: h.start, end: h.start + 3*hour, step: hour / 3}
+			want := compacted(q.over(t.Context(), t, promql.ForTenant(h.model, h.tenant), without))
+			require.NoError(t, want.Err)
+			seen.compare(t, q, compacted(q.run(t.Context(), t, h.rig, with)), want)
+			seen.compare(t, q, compacted(q.run(t.Context(), t, h.rig, without)), want)
+		}
+	}
+	require.Positive(t, seen.values)
+}
+
 // compacted removes empty buckets, which depend on chunks and which no client sees.
 func compacted(e evaluated) evaluated {
 	switch v := e.Value.(type) {
@@ -89,6 +124,9 @@ func (h *histogramHistory) writeAll(t *testing.T) {
 		kind.Huge = false // Prometheus then rounds, and finds false resets where its chunks begin
 		if name != "any" {
 			kind.Gauge, kind.Odd, kind.Custom, kind.Rescales = false, false, name == "custom", name == "rescaled"
+		}
+		if !kind.Odd && s%4 == 3 { // from 128 observations on, a bucket is above 2^53 and still exact
+			kind.Shift, kind.Observations = 46, 60
 		}
 		ls := labels.FromStrings("__name__", name, "inst", fmt.Sprint(s%4), "job", fmt.Sprint(s%2))
 		skipped, interval := pick(h.rng, 0, h.rng.Int64N(hour)), pick[int64](h.rng, 12_000, 30_000)

@@ -23,6 +23,8 @@ type Kind struct {
 	Odd bool
 	// Huge lets the counts of an odd series exceed 2^53.
 	Huge bool
+	// Shift multiplies all counts by 2^Shift. They stay exact as floats, however large they are.
+	Shift int
 	// Observations is their mean number in a sample.
 	Observations float64
 	// Calm is the mean number of samples between two events, such as a reset. With 0, there are none.
@@ -154,9 +156,10 @@ func (s *source) turnOdd() {
 }
 
 func (s *source) sample(t int64, hint histogram.CounterResetHint) chunk.Sample {
-	h := &histogram.Histogram{CounterResetHint: hint, Schema: s.schema, ZeroThreshold: s.threshold, Sum: s.sum, ZeroCount: uint64(s.zero), Count: uint64(s.zero)}
-	h.PositiveSpans, h.PositiveBuckets = encodeSide(s.buckets[0], &h.Count)
-	h.NegativeSpans, h.NegativeBuckets = encodeSide(s.buckets[1], &h.Count)
+	h := &histogram.Histogram{CounterResetHint: hint, Schema: s.schema, ZeroThreshold: s.threshold, Sum: s.sum, ZeroCount: uint64(s.zero) << s.Shift}
+	h.Count = h.ZeroCount
+	h.PositiveSpans, h.PositiveBuckets = s.encodeSide(s.buckets[0], &h.Count)
+	h.NegativeSpans, h.NegativeBuckets = s.encodeSide(s.buckets[1], &h.Count)
 	if s.Custom {
 		h.Schema, h.ZeroThreshold, h.CustomValues = histogram.CustomBucketsSchema, 0, []float64{0.02, 0.04, 0.06, 0.08, 0.1 + s.threshold}
 	}
@@ -169,14 +172,15 @@ func (s *source) sample(t int64, hint histogram.CounterResetHint) chunk.Sample {
 	return chunk.Sample{T: t, ST: s.start, H: h}
 }
 
-func encodeSide(buckets map[int32]int64, count *uint64) (spans []histogram.Span, deltas []int64) {
+func (s *source) encodeSide(buckets map[int32]int64, count *uint64) (spans []histogram.Span, deltas []int64) {
 	next, before := int32(0), int64(0)
 	for _, index := range slices.Sorted(maps.Keys(buckets)) {
 		if spans == nil || index > next {
 			spans = append(spans, histogram.Span{Offset: index - next})
 		}
 		spans[len(spans)-1].Length++
-		deltas, next, before = append(deltas, buckets[index]-before), index+1, buckets[index]
+		n := buckets[index] << s.Shift
+		deltas, next, before = append(deltas, n-before), index+1, n
 		*count += uint64(before)
 	}
 	return spans, deltas
