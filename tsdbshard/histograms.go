@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/histograms"
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -168,7 +169,7 @@ func (s *sealedScanner) readChunks(space *scanSpace, ref uint32, visit func(uint
 	if !done && err == nil {
 		space.chunks, err = s.AppendChunks(space.chunks, ref)
 	}
-	if err == nil && !s.summaryFirst && chunk.AnyPacked(space.chunks) {
+	if err == nil && !s.summaryFirst && summary.AnyPacked(space.chunks) {
 		s.summaryFirst = true
 		done, err = s.visitSummarized(space, ref, visit)
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/internal/testing/testhistograms"
 	"github.com/quorate/quorate/internal/wire"
-	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 const latencyMinutes = 720
@@ -59,7 +59,7 @@ func TestProtocol22HistogramsArePackedFromFormat9(t *testing.T) {
 		require.Equal(t, want, sum)
 		series := file.block.Series()
 		require.True(t, series.Next())
-		require.Equal(t, packs, chunk.AnyPacked(series.Chunks()))
+		require.Equal(t, packs, summary.AnyPacked(series.Chunks()))
 	}
 }
 

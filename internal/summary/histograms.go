@@ -30,6 +30,20 @@ const (
 // IsOfHistograms reports whether an encoded summary is one of native histograms.
 func IsOfHistograms(row []byte) bool { return len(row) > 0 && row[0] == histogramsHead }
 
+// AnyPacked reports whether one of the chunks has packed histograms. Only such a series can have their summary.
+func AnyPacked(chunks []chunk.Chunk) bool {
+	for i := range chunks {
+		if isPacked(&chunks[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+func isPacked(c *chunk.Chunk) bool {
+	return c.Kind == chunk.PackedHistograms || c.Kind == chunk.PackedFloatHistograms
+}
+
 // IsWorthStoring reports whether a summary of histograms stands for enough samples.
 func IsWorthStoring(ends *histograms.Table) bool {
 	samples := uint64(0)
@@ -51,7 +65,7 @@ type HistogramMaker struct {
 // Of summarizes the chunks of a series. The result is valid until the next call. It is nil if the series
 // has no packed chunk, too many stretches, a gauge, or a float that is no stale marker.
 func (m *HistogramMaker) Of(chunks []chunk.Chunk) (_ *histograms.Table, err error) {
-	if !chunk.AnyPacked(chunks) || len(chunks) > math.MaxUint32/chunk.MaxRows {
+	if !AnyPacked(chunks) || len(chunks) > math.MaxUint32/chunk.MaxRows {
 		return nil, nil
 	}
 	m.ends.Reset()
@@ -84,7 +98,7 @@ func (m *HistogramMaker) add(c *chunk.Chunk) (plain bool, err error) {
 	t.KeepFrom(math.MinInt64)
 	for i := from; i < len(t.Rows); i++ {
 		switch hint := t.Rows[i].Hint; {
-		case hint == histogram.GaugeType || len(m.ends.Rows) > maxEnds || !c.Kind.IsPacked() && !t.LayoutOf(i).IsValid():
+		case hint == histogram.GaugeType || len(m.ends.Rows) > maxEnds || !isPacked(c) && !t.LayoutOf(i).IsValid():
 			return false, nil
 		case i > 0 && (hint == histogram.NotCounterReset || t.Continues(i)):
 			m.later++

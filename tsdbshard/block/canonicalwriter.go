@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -149,7 +150,7 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	switch n, before := uint64(len(chunks)), w.shapes.table.n; {
 	case n > math.MaxUint32: // see chunkRef
 		return fmt.Errorf("a series cannot have %d chunks", n)
-	case w.format < PackedHistogramsFormat && chunk.AnyPacked(chunks):
+	case w.format < PackedHistogramsFormat && summary.AnyPacked(chunks):
 		return fmt.Errorf("packed histograms need format %d, and the cluster uses format %d", PackedHistogramsFormat, w.format)
 	case w.format < longSeriesFormat && (n > shortSeriesChunks || before+n > math.MaxUint32):
 		return fmt.Errorf("%d chunks after %d shapes need format %d, and the cluster uses format %d", n, before, longSeriesFormat, w.format)

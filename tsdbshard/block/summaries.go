@@ -31,7 +31,7 @@ func newSummariesWriter(f *fileWriter, start int64) *summariesWriter {
 }
 
 func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded []float64) error {
-	if chunk.AnyPacked(chunks) {
+	if summary.AnyPacked(chunks) {
 		ends, err := w.histograms.Of(chunks)
 		if ends != nil && summary.IsWorthStoring(ends) {
 			w.row = w.encoder.AppendHistograms(w.row[:0], ends, w.start)

@@ -25,18 +25,8 @@ const (
 	PackedFloatHistograms Kind = 5
 )
 
-// IsPacked reports whether the kind is one of packed histograms.
-func (k Kind) IsPacked() bool { return k == PackedHistograms || k == PackedFloatHistograms }
-
-// AnyPacked reports whether one of the chunks has packed histograms.
-func AnyPacked(chunks []Chunk) bool {
-	for i := range chunks {
-		if chunks[i].Kind.IsPacked() {
-			return true
-		}
-	}
-	return false
-}
+// isPacked reports whether the kind is one of packed histograms.
+func (k Kind) isPacked() bool { return k == PackedHistograms || k == PackedFloatHistograms }
 
 const (
 	// MaxRows is the maximum number of samples in a chunk.
@@ -106,7 +96,7 @@ func (c *Chunk) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
 	if c.Kind == Floats {
 		return c.floatIterator(it)
 	}
-	if c.Kind.IsPacked() {
+	if c.Kind.isPacked() {
 		return c.packedIterator(it)
 	}
 	return c.histogramIterator(it)

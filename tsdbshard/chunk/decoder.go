@@ -44,7 +44,7 @@ func (d *Decoder) AppendTo(dst []Sample, c *Chunk) ([]Sample, error) {
 
 func (d *Decoder) appendHistograms(dst []Sample, c *Chunk) ([]Sample, error) {
 	var it markedIterator = &d.histograms
-	if c.Kind.IsPacked() {
+	if c.Kind.isPacked() {
 		d.packed = c.packedIterator(d.packed)
 		it = d.packed
 	} else {

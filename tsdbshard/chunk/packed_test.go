@@ -164,7 +164,7 @@ func TestStepsOfEverySizeArePacked(t *testing.T) {
 			samples[i] = chunk.Sample{T: int64(i) << size, ST: rng.Int64() >> size, H: h}
 		}
 		streams, packed := packedOf(t, new(chunk.Packer), samples)
-		require.True(t, chunk.AnyPacked(packed))
+		require.Equal(t, chunk.PackedHistograms, packed[0].Kind)
 		requireSameSamples(t, streams, packed)
 	}
 }
@@ -177,7 +177,7 @@ func TestWideHistogramsGetShorterChunksOrStayUnpacked(t *testing.T) {
 			h.PositiveBuckets[0], samples[i] = int64(i), chunk.Sample{T: int64(i), H: h}
 		}
 		streams, packed := packedOf(t, new(chunk.Packer), samples)
-		require.Equal(t, packs, chunk.AnyPacked(packed))
+		require.Equal(t, packs, packed[0].Kind == chunk.PackedHistograms)
 		require.Greater(t, len(packed), 1)
 		requireSameSamples(t, streams, packed)
 	}

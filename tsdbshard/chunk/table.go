@@ -37,7 +37,7 @@ func (d *TableDecoder) AppendRange(to *histograms.Table, c *Chunk, mint, maxt in
 		return err
 	case c.Kind == Floats:
 		return fmt.Errorf("%w: histograms of a chunk of floats", ErrDamaged)
-	case c.Kind.IsPacked():
+	case c.Kind.isPacked():
 		return d.appendPacked(to, c, mint, maxt, buckets)
 	case c.Kind == Histograms && d.appendStream(to, c, mint, maxt):
 		return nil
