@@ -284,7 +284,7 @@ func (c *Client) renew(ctx context.Context) error {
 		err := c.ConfirmMap(attempt)
 		cancel()
 		if err == nil {
-			timer.Reset(renewEvery)
+			timer.Reset(waiting.ToTick(renewEvery))
 		} else {
 			timer.Reset(renewAgain)
 		}

@@ -14,33 +14,66 @@ const beatsPerTimeout = 40
 // would be a frame, two system calls and half a dozen wake-ups of its own, and
 // its answer as well. At the beat all that are due leave together. It delays a
 // heartbeat by a fortieth of the timeout at most, and does not beat while none is
-// due.
+// due. The heartbeats of a pulse leave as soon as they are all there.
 type beat struct {
 	every time.Duration
 	begun time.Time
 
-	mu  sync.Mutex
-	due []func()
+	mu    sync.Mutex
+	due   []func()
+	timer *time.Timer
+	// awaited is how many heartbeats of the last pulse have not joined, and one more while
+	// that pulse runs.
+	awaited int
 }
 
 func newBeat(timeout time.Duration) *beat {
-	return &beat{every: timeout / beatsPerTimeout, begun: time.Now()}
+	b := &beat{every: timeout / beatsPerTimeout, begun: time.Now()}
+	b.timer = time.AfterFunc(never, b.strike)
+	b.timer.Stop()
+	return b
 }
 
-// join has send called at the next beat. It must not block: it holds up others.
-func (b *beat) join(send func()) {
+// gather begins a pulse, which calls expect for its heartbeats, and then done.
+func (b *beat) gather() (done func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.awaited = 1
+	return b.arrive
+}
+
+func (b *beat) expect(heartbeats int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.awaited += heartbeats
+}
+
+// join has send called at the next beat, or earlier. It must not block: it holds up others.
+func (b *beat) join(send func()) {
+	b.mu.Lock()
 	if len(b.due) == 0 {
-		time.AfterFunc(b.every-time.Since(b.begun)%b.every, b.strike)
+		b.timer.Reset(b.every - time.Since(b.begun)%b.every)
 	}
 	b.due = append(b.due, send)
+	b.mu.Unlock()
+	b.arrive()
+}
+
+func (b *beat) arrive() {
+	b.mu.Lock()
+	b.awaited--
+	last := b.awaited == 0
+	b.mu.Unlock()
+	if last {
+		b.strike()
+	}
 }
 
 func (b *beat) strike() {
 	b.mu.Lock()
 	due := b.due
 	b.due = nil
+	b.timer.Stop()
 	b.mu.Unlock()
 	for _, send := range due {
 		send()

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestWhatIsDueLeavesAtTheNextBeat(t *testing.T) {
@@ -26,5 +28,27 @@ func TestWhatIsDueLeavesAtTheNextBeat(t *testing.T) {
 		if len(b.due) != 0 {
 			t.Errorf("%d heartbeats are still due", len(b.due))
 		}
+	})
+}
+
+func TestTheHeartbeatsOfAPulseLeaveWhenAllAreThere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, left := newBeat(time.Second), make(chan bool, 4)
+		send := func() { left <- true }
+		done := b.gather()
+		b.expect(1)
+		b.join(send)
+		b.expect(1)
+		done()
+		require.Empty(t, left)
+		b.join(send)
+		require.Len(t, left, 2)
+
+		done = b.gather()
+		b.expect(2)
+		done()
+		b.join(send)
+		pauseFor(b.every + 1)
+		require.Len(t, left, 3, "one that never comes holds up the others for a beat")
 	})
 }

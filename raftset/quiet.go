@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // pulsesPerTimeout is how many heartbeats a leader sends in a heartbeat timeout.
@@ -15,6 +17,8 @@ const pulsesPerTimeout = 4
 // pulse is the one timer of a host's quiet groups. A wake-up costs many times what a
 // heartbeat does, so they all do their work in the same one.
 func (h *Host) pulse() {
+	gathered := h.beat.gather()
+	defer gathered()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
@@ -27,7 +31,7 @@ func (h *Host) pulse() {
 		}
 	}
 	h.metrics.quiet.Set(float64(quiet))
-	time.AfterFunc(h.cfg.HeartbeatTimeout/pulsesPerTimeout, h.pulse)
+	time.AfterFunc(waiting.ToTick(h.cfg.HeartbeatTimeout/pulsesPerTimeout), h.pulse)
 }
 
 // pace sets the library's timeouts, and lets a group without writes fall quiet. A
@@ -62,7 +66,8 @@ func (p *pace) pulse(now time.Time) (quiet bool) {
 		p.woken = make(chan struct{})
 		p.setLocked(never)
 	}
-	if p.group.raft.State() == raft.Leader && len(p.group.roster.latest().servers) > 1 {
+	if others := len(p.group.roster.latest().servers) - 1; others > 0 && p.group.raft.State() == raft.Leader {
+		p.group.host.beat.expect(others)
 		p.hurryLocked(never)
 	}
 	return true
@@ -80,6 +85,7 @@ func (p *pace) driveLocked(now time.Time) {
 		return s.Replica != g.local.Replica && now.Sub(other.contact) > timeout/2
 	}
 	if leads && len(servers) > 1 && !slices.ContainsFunc(servers, isSilent) {
+		g.host.beat.expect(len(servers) - 1)
 		p.hurryLocked(10 * timeout / pulsesPerTimeout)
 	} else {
 		p.setLocked(timeout)

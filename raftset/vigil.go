@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 const (
@@ -40,6 +42,11 @@ func (h *Host) missLeaders() {
 		if g != nil {
 			again = min(again, g.missLeader(now))
 		}
+	}
+	// An earlier check does no harm, and needs no wake-up of its own at a pulse.
+	every := h.cfg.HeartbeatTimeout / pulsesPerTimeout
+	if next := waiting.ToTick(every); next < again {
+		again = next + (again - next).Truncate(every)
 	}
 	time.AfterFunc(max(again, time.Millisecond), h.missLeaders)
 }

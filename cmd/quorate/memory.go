@@ -9,6 +9,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/config"
 )
 
@@ -42,7 +43,7 @@ func paceCollector(ctx context.Context) (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		tick := time.NewTicker(2 * time.Second)
+		tick := waiting.NewTicker(2 * time.Second)
 		defer tick.Stop()
 		for current := 0; ; {
 			metrics.Read(live)

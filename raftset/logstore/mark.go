@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset/record"
 )
 
@@ -15,7 +16,7 @@ const (
 	markMagic   = "QRLW"
 	markVersion = 1
 
-	// The mark of a busy log is written after this time or this many bytes of
+	// The mark of a busy log is written within this time or this many bytes of
 	// log, whichever comes first. Damage to what was appended since can pass
 	// for a torn write that was never acknowledged.
 	markEvery = time.Second
@@ -96,7 +97,7 @@ func (m *risingMark) rise(index uint64, bytes int64) {
 	m.stored.Store(index)
 	urgent := m.unsaved.Add(bytes) >= markBytes
 	if !m.queued.Swap(true) {
-		m.timer.Reset(markEvery)
+		m.timer.Reset(waiting.ToTick(markEvery))
 	}
 	if urgent {
 		m.timer.Reset(0)

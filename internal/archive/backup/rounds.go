@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/archive/mount"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -111,7 +112,7 @@ func (t *tenure) run(ctx context.Context) {
 
 // await waits until a round is due or the context ends. It returns the caller that wants the round, if any.
 func (t *tenure) await(ctx context.Context, next *time.Timer) (caller chan outcome) {
-	look := time.NewTicker(time.Second)
+	look := waiting.NewTicker(time.Second)
 	defer look.Stop()
 	for !t.isOutdated() {
 		select {

@@ -28,7 +28,7 @@ const (
 )
 
 // leadPoll is how often a node looks whether it leads the metadata.
-const leadPoll = 200 * time.Millisecond
+const leadPoll = 250 * time.Millisecond
 
 // Replicas are this node's replicas. *lifecycle.Manager satisfies it.
 type Replicas interface {

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -105,7 +106,7 @@ func (m *Mount) openPlace(url string, open archive.Opener, cluster quorate.Clust
 
 // fitCache adapts the cache to the free space, until Close.
 func (m *Mount) fitCache() {
-	tick := time.NewTicker(time.Second)
+	tick := waiting.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		select {

@@ -24,9 +24,10 @@ func On[T any](ctx context.Context, c <-chan T) error {
 	}
 }
 
-// Until polls a condition until it holds. The first poll is immediate.
+// Until polls a condition until it holds. The first poll is immediate, and the others are at
+// the ticks of ToTick.
 func Until(ctx context.Context, every time.Duration, holds func() bool) error {
-	tick := time.NewTicker(every)
+	tick := NewTicker(every)
 	defer tick.Stop()
 	for !holds() {
 		if err := On(ctx, tick.C); err != nil {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset"
 )
 
@@ -146,7 +147,7 @@ func (m *Manager) flushTargets() []flushTarget {
 
 // run flushes replicas until the context ends.
 func (f *flusher) run(ctx context.Context) {
-	tick := time.NewTicker(flushEvery)
+	tick := waiting.NewTicker(flushEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -134,7 +135,7 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.watchSpace(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
 	parts.Go(func() { m.compareNowAndThen(ctx) })
-	tick := time.NewTicker(reconcileEvery)
+	tick := waiting.NewTicker(reconcileEvery)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		m.reconcile(ctx, m.cfg.Client.Map())

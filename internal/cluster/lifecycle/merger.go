@@ -18,7 +18,7 @@ func (l FlushLimits) flushMerges() uint64 { return uint64(l.MemcacheBytes/4 + 1)
 // mergeNowAndThen runs the merges that would hold up the flusher, one at a time.
 func (m *Manager) mergeNowAndThen(ctx context.Context) {
 	var unpublished map[*raftset.Group]bool
-	for waiting.For(ctx, mergeEvery) == nil {
+	for waiting.For(ctx, waiting.ToTick(mergeEvery)) == nil {
 		open := make(map[*tsdbshard.Shard]*raftset.Group)
 		m.mu.Lock()
 		for _, r := range m.replicas {

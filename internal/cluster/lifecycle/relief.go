@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
@@ -80,7 +81,7 @@ func (m *Manager) watchSpace(ctx context.Context) {
 				every = measureShortEvery
 				leads.handOn(ctx, m, groups, now)
 			}
-			timer.Reset(every)
+			timer.Reset(waiting.ToTick(every))
 		}
 	}
 }

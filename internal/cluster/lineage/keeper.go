@@ -163,7 +163,7 @@ func (k *Keeper) copyError(why string) error {
 
 // run ticks and greets until Close. failure is the error of the last tick.
 func (k *Keeper) run(failure error) {
-	ticker := time.NewTicker(tickEvery)
+	ticker := waiting.NewTicker(tickEvery)
 	defer ticker.Stop()
 	var searching sync.Mutex
 	for n := 1; ; n++ {

@@ -225,7 +225,7 @@ func (l *Link) join(ctx context.Context, request *nodeproto.JoinRequest) (none m
 // returns ctx's error. The first heartbeat is sent at once. The leader may be this
 // node. learn gets its answers, and an empty one if there is none.
 func (l *Link) Beat(ctx context.Context, every time.Duration, beat func() metasvc.Heartbeat, learn func(metasvc.HeartbeatAnswer)) error {
-	tick := time.NewTicker(every)
+	tick := waiting.NewTicker(every)
 	defer tick.Stop()
 	reached := false // at a start there may be no leader yet, which needs no warning
 	for {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -17,7 +18,7 @@ import (
 
 // watchTick limits how long a watcher does not learn of log entries that change no
 // metadata. The watcher waits for such entries only once per term.
-const watchTick = 200 * time.Millisecond
+const watchTick = 250 * time.Millisecond
 
 // errNoReplica is the answer of a node without a replica.
 var errNoReplica = quorate.Errorf(quorate.Unavailable, "this node has no replica of the metadata group")
@@ -198,7 +199,7 @@ func (l *Link) serveWatch(ctx context.Context, _ quorate.NodeID, request []byte,
 // the index that the replica had applied before the call. The batch reaches at
 // least that index. It may be empty if nothing else changed for a while.
 func nextTo(ctx context.Context, watch *metasvc.Watch, at, applied uint64) (metasvc.Batch, error) {
-	patience := watchTick
+	patience := waiting.ToTick(watchTick)
 	if applied > at {
 		patience = 0 // send at once what is there
 	}

@@ -79,7 +79,7 @@ func (a *API) WatchProblems(ctx context.Context) {
 }
 
 func (w *watcher) run(ctx context.Context) {
-	second := time.NewTicker(time.Second)
+	second := waiting.NewTicker(time.Second)
 	defer second.Stop()
 	wasBlind := false
 	w.looked = time.Now() // the first seconds of a node say little
@@ -126,7 +126,7 @@ func (w *watcher) lookPause() time.Duration {
 // otherwise wait for each node that hangs.
 func (w *watcher) followCosts(ctx context.Context) {
 	asked, least := time.Now(), time.Duration(0)
-	for waiting.For(ctx, time.Second) == nil {
+	for waiting.For(ctx, waiting.ToTick(time.Second)) == nil {
 		pause := costsEvery
 		if w.wasAskedLately() {
 			pause = costsWhileAsked
