@@ -9,3 +9,5 @@ func writeBack(*os.File, int64) error { return nil }
 
 // SyncData is f.Sync on this platform.
 func SyncData(f OSFile) error { return f.Sync() }
+
+func syncAll(f OSFile) error { return f.Sync() }
