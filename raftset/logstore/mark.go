@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset/record"
 )
@@ -54,7 +55,15 @@ func (f *Files) decodeMark(data []byte) (Mark, error) {
 
 // SaveMark replaces the mark of a replica that does not run.
 func (f *Files) SaveMark(m Mark) error {
-	if err := f.Publish(filepath.Join(f.Dir, MarkFile), f.encodeMark(m)); err != nil {
+	return f.saveMark(f.markFile(), m)
+}
+
+func (f *Files) markFile() *durable.Twin {
+	return durable.NewTwin(filepath.Join(f.Dir, MarkFile), f.Publish)
+}
+
+func (f *Files) saveMark(file *durable.Twin, m Mark) error {
+	if err := file.Write(f.encodeMark(m)); err != nil {
 		return fmt.Errorf("save the low-water mark: %w", err)
 	}
 	return nil
@@ -78,11 +87,12 @@ type risingMark struct {
 	queued  atomic.Bool
 
 	mu      sync.Mutex // held during a write of the file, to order the writes
-	retired bool       // the log closes, or a write failed: the timer writes no more
+	file    *durable.Twin
+	retired bool // the log closes, or a write failed: the timer writes no more
 }
 
 func newRisingMark(f *Files, index uint64, off bool, fail func(error)) *risingMark {
-	m := &risingMark{files: *f, fail: fail, off: off}
+	m := &risingMark{files: *f, file: f.markFile(), fail: fail, off: off}
 	m.stored.Store(index)
 	m.timer = time.AfterFunc(markEvery, m.flush)
 	m.timer.Stop()
@@ -112,6 +122,7 @@ func (m *risingMark) save(mark Mark) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.stored.Store(mark.Index)
+	m.file = m.files.markFile() // it must know of every write since its first
 	return m.files.SaveMark(mark)
 }
 
@@ -128,7 +139,7 @@ func (m *risingMark) flush() {
 	if m.retired {
 		return
 	}
-	if err := m.files.SaveMark(Mark{Index: m.stored.Load()}); err != nil {
+	if err := m.files.saveMark(m.file, Mark{Index: m.stored.Load()}); err != nil {
 		m.retired = true
 		m.fail(err)
 	}
@@ -140,4 +151,5 @@ func (m *risingMark) retire() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.retired = true
+	m.file.Release()
 }

@@ -33,16 +33,16 @@ const (
 type Keeper struct {
 	cfg     Config
 	process uint64
-	// spare and port are set by Start, before started.
-	spare *durable.Spare
-	port  Port
+	// file and port are set by Start, before started.
+	file *durable.Twin
+	port Port
 
 	// running ends with Close. Greetings are shared, so none has its caller's context.
 	running    context.Context
 	stop       context.CancelFunc
 	background sync.WaitGroup
 
-	// saving is held while the file changes. It guards appends.
+	// saving is held while the file changes. It guards appends, and the writes of file.
 	saving  sync.Mutex
 	appends uint64 // as of the last tick
 
@@ -110,7 +110,7 @@ func (k *Keeper) Start(ctx context.Context, port Port) error {
 	if err := k.awaitVacancy(ctx); err != nil {
 		return err
 	}
-	k.spare = durable.NewSpare(filepath.Join(k.cfg.Dir, SpareName))
+	k.file = durable.NewTwin(filepath.Join(k.cfg.Dir, FileName), durable.NewSpare(filepath.Join(k.cfg.Dir, SpareName)).WriteFile)
 	failure := k.tick()
 	k.mu.Lock()
 	k.started = true
@@ -165,6 +165,7 @@ func (k *Keeper) copyError(why string) error {
 func (k *Keeper) run(failure error) {
 	ticker := waiting.NewTicker(tickEvery)
 	defer ticker.Stop()
+	defer k.file.Release()
 	var searching sync.Mutex
 	for n := 1; ; n++ {
 		select {
@@ -252,7 +253,7 @@ func (k *Keeper) saveLocked(own *nodeproto.Lineage, abandon uint64) error {
 	}
 	data, err := encodeFile(f)
 	if err == nil {
-		err = k.spare.WriteFile(filepath.Join(k.cfg.Dir, FileName), data)
+		err = k.file.Write(data)
 	}
 	if err != nil {
 		return err

@@ -1,0 +1,82 @@
+package durable
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// Twin publishes one small file again and again, with the promises of WriteFile. It overwrites and
+// fsyncs a second file, and exchanges the two names. So the file system allocates and frees
+// nothing. The second file is a temporary one to RemoveTemporary.
+//
+// Nobody else may write the file meanwhile. A Twin is not safe for concurrent use.
+type Twin struct {
+	path, twin string
+	publish    func(path string, data []byte) error
+	// exchange is that of this package; tests replace it. It is nil if the file system has none.
+	exchange func(a, b string) error
+	// settled means that the names are durable. Otherwise, a crash could undo the last exchange,
+	// so the second file must not change.
+	settled bool
+}
+
+// NewTwin returns a Twin for a path. publish is like WriteFile. It does the first write, and
+// each one for which the second file cannot be used.
+func NewTwin(path string, publish func(path string, data []byte) error) *Twin {
+	return &Twin{path: path, twin: path + ".twin" + tempSuffix, publish: publish, exchange: exchange}
+}
+
+// Write publishes data as the file.
+func (t *Twin) Write(data []byte) (err error) {
+	if t.settled && t.swap(data) {
+		err = SyncDir(filepath.Dir(t.path))
+	} else {
+		t.Release()
+		err = t.publish(t.path, data)
+	}
+	t.settled = err == nil
+	return err
+}
+
+// swap reports whether it has given the file's name to a durable file with the data.
+func (t *Twin) swap(data []byte) bool {
+	if t.exchange == nil || t.fill(data) != nil {
+		return false
+	}
+	err := t.exchange(t.twin, t.path)
+	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) {
+		t.exchange = nil
+	}
+	return err == nil
+}
+
+var errLinked = errors.New("the file has another name, such as in a backup")
+
+func (t *Twin) fill(data []byte) (err error) {
+	f, err := os.OpenFile(t.twin, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if stat, ok := info.Sys().(*syscall.Stat_t); !ok || stat.Nlink != 1 {
+		return errLinked
+	}
+	if _, err := f.Write(data); err != nil {
+		return err
+	}
+	if size := int64(len(data)); size != info.Size() {
+		return errors.Join(f.Truncate(size), syncAll(f))
+	}
+	return SyncData(f)
+}
+
+// Release removes the second file. A later Write creates it again.
+func (t *Twin) Release() {
+	_ = os.Remove(t.twin) // if it stays, it does no harm
+}
