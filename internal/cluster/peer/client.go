@@ -75,45 +75,56 @@ func callError(node, method string, err error) error {
 	return fmt.Errorf("call %s of node %s: %w", method, node, err)
 }
 
-// exchange makes one unary call. It does not use ClientConn.Invoke, because that
-// does not tell whether the request was sent at all.
+// exchange makes one unary call.
 func (p *Port) exchange(ctx context.Context, client *grpc.ClientConn, name string, to quorate.NodeID, method string, request []byte) ([]byte, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := p.begin(ctx, client, to, &grpc.StreamDesc{StreamName: methodCall}, method, request)
+	ctx, out, err := p.prepare(ctx, to, method, request)
 	if err != nil {
 		return nil, err
 	}
 	var in incoming
-	if err := stream.RecvMsg(&in); err != nil {
+	size := out.parts.Len()
+	err = client.Invoke(ctx, "/"+serviceName+"/"+methodCall, out, &in)
+	if err != nil && !out.taken {
+		return nil, notDone{transportError(ctx, err)}
+	}
+	p.metrics.callBytes.WithLabelValues("out").Add(float64(size))
+	if err != nil {
 		return nil, transportError(ctx, err)
 	}
 	p.metrics.callBytes.WithLabelValues("in").Add(float64(len(in.b)))
 	return decodeResponse(in.b, name)
 }
 
-// begin opens a stream for one of the two methods, and sends the request.
-func (p *Port) begin(ctx context.Context, client *grpc.ClientConn, to quorate.NodeID, desc *grpc.StreamDesc, method string, request []byte) (grpc.ClientStream, error) {
+// prepare returns a context with the handshake, and the encoded request.
+func (p *Port) prepare(ctx context.Context, to quorate.NodeID, method string, request []byte) (context.Context, *outgoing, error) {
 	if len(request) > p.cfg.MaxMessageBytes {
-		return nil, notDone{quorate.Errorf(quorate.TooLarge, "request of %d bytes is over the limit of %d", len(request), p.cfg.MaxMessageBytes)}
+		return nil, nil, notDone{quorate.Errorf(quorate.TooLarge, "request of %d bytes is over the limit of %d", len(request), p.cfg.MaxMessageBytes)}
 	}
 	h, err := p.hello(ctx, to, method)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	header, err := h.header()
 	if err != nil {
-		return nil, notDone{err}
+		return nil, nil, notDone{err}
 	}
-	stream, err := client.NewStream(metadata.NewOutgoingContext(ctx, header), desc, "/"+serviceName+"/"+desc.StreamName)
+	head := mem.SliceBuffer(requestHead(method, len(request)))
+	return metadata.NewOutgoingContext(ctx, header), &outgoing{parts: mem.BufferSlice{head, copied(request)}}, nil
+}
+
+// begin opens a stream, and sends the request.
+func (p *Port) begin(ctx context.Context, client *grpc.ClientConn, to quorate.NodeID, method string, request []byte) (grpc.ClientStream, error) {
+	ctx, out, err := p.prepare(ctx, to, method, request)
+	if err != nil {
+		return nil, err
+	}
+	stream, err := client.NewStream(ctx, &grpc.StreamDesc{StreamName: methodStream, ServerStreams: true}, "/"+serviceName+"/"+methodStream)
 	if err != nil {
 		return nil, notDone{transportError(ctx, err)}
 	}
-	head := mem.SliceBuffer(requestHead(method, len(request)))
-	p.metrics.callBytes.WithLabelValues("out").Add(float64(len(head) + len(request)))
+	p.metrics.callBytes.WithLabelValues("out").Add(float64(out.parts.Len()))
 	// If SendMsg fails with io.EOF, RecvMsg returns the actual error.
-	err = stream.SendMsg(&outgoing{mem.BufferSlice{head, copied(request)}})
-	if err == nil && desc.ServerStreams {
+	if err = stream.SendMsg(out); err == nil {
 		err = stream.CloseSend()
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -142,7 +153,7 @@ func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, req
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	stream, err := p.begin(ctx, client, to, &grpc.StreamDesc{StreamName: methodStream, ServerStreams: true}, method, request)
+	stream, err := p.begin(ctx, client, to, method, request)
 	if err != nil {
 		cancel()
 		return nil, err

@@ -15,7 +15,11 @@ func newCodec() codec { return codec{encoding.GetCodecV2(proto.Name)} }
 
 // outgoing is an encoded message to send. gRPC may still read it after the call
 // that sends it has returned.
-type outgoing struct{ parts mem.BufferSlice }
+type outgoing struct {
+	parts mem.BufferSlice
+	// taken is set when gRPC gets the bytes, within that call. Until then, none can have left.
+	taken bool
+}
 
 // incoming is a received encoded message. Nobody else uses its bytes.
 type incoming struct{ b []byte }
@@ -23,6 +27,7 @@ type incoming struct{ b []byte }
 // Marshal implements encoding.CodecV2.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	if out, ok := v.(*outgoing); ok {
+		out.taken = true
 		return out.parts, nil
 	}
 	return c.CodecV2.Marshal(v)

@@ -77,5 +77,5 @@ func (f *framer) frame(m *laneMetrics) *outgoing {
 	if large != nil {
 		parts = append(parts, mem.SliceBuffer(large))
 	}
-	return &outgoing{parts}
+	return &outgoing{parts: parts}
 }

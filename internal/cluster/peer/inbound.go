@@ -32,7 +32,7 @@ func (p *Port) serveMessages(_ any, stream grpc.ServerStream) error {
 		return status.Error(codes.Aborted, "nothing handles messages")
 	}
 	m := &p.metrics.lanes[h.lane]
-	a := newAnswers(stream, m, p.cfg.MaxQueueBytes)
+	a := newAnswers(stream, m, p.cfg.MaxQueueBytes, h.lane == laneControl)
 	defer func() {
 		// If the other side takes no answers, the writer is blocked. Then it ends
 		// only with the stream, that is, when this function returns. So do not wait
@@ -78,7 +78,8 @@ func (p *Port) deliver(handle MessageHandler, from quorate.NodeID, m numbered, a
 type answers struct {
 	stream  grpc.ServerStream
 	metrics *laneMetrics
-	limit   int // in bytes
+	limit   int  // in bytes
+	gathers bool // many answers come at about the same time, as those to heartbeats do
 	wake    chan struct{}
 	ending  chan struct{}
 	ended   chan struct{}
@@ -89,9 +90,9 @@ type answers struct {
 	bytes   int
 }
 
-func newAnswers(stream grpc.ServerStream, m *laneMetrics, limit int) *answers {
+func newAnswers(stream grpc.ServerStream, m *laneMetrics, limit int, gathers bool) *answers {
 	a := &answers{
-		stream: stream, metrics: m, limit: limit,
+		stream: stream, metrics: m, limit: limit, gathers: gathers,
 		wake: make(chan struct{}, 1), ending: make(chan struct{}), ended: make(chan struct{}),
 	}
 	go a.run() // until close, which waits for it
@@ -154,7 +155,9 @@ func (a *answers) run() {
 			case <-a.ending:
 				return
 			case <-a.wake:
-				gather()
+				if a.gathers {
+					gather()
+				}
 			}
 			continue
 		}

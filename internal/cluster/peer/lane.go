@@ -339,7 +339,6 @@ func (l *lane) write(stream grpc.ClientStream, ended <-chan struct{}) {
 			case <-ended:
 				return
 			case <-l.wake:
-				gather()
 			}
 			continue
 		}

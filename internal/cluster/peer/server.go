@@ -41,6 +41,9 @@ const (
 	connectionWindow = 16 << 20
 	// maxStreams limits the concurrent calls on one connection. Further calls wait.
 	maxStreams = 4096
+	// streamWorkers is how many goroutines are kept for handlers, so that a call need not grow a
+	// new stack. Each open lane occupies one. If all are busy, gRPC starts another goroutine.
+	streamWorkers = 12
 
 	// These settings let TCP detect a dead machine. TCP probes a connection that
 	// has been idle for tcpIdle, and then again every tcpProbe. It gives up after
@@ -72,6 +75,7 @@ func (p *Port) newServer() *grpc.Server {
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingEvery, Timeout: deadAfter}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingEvery / 2, PermitWithoutStream: true}),
 		grpc.WaitForHandlers(true),
+		grpc.NumStreamWorkers(streamWorkers),
 	)
 	s.RegisterService(&grpc.ServiceDesc{
 		ServiceName: serviceName,
@@ -222,7 +226,7 @@ func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ g
 	if err != nil {
 		return errorResponse(err, false), nil
 	}
-	return &outgoing{mem.BufferSlice{mem.SliceBuffer(responseHead(len(body))), mem.SliceBuffer(body)}}, nil
+	return &outgoing{parts: mem.BufferSlice{mem.SliceBuffer(responseHead(len(body))), mem.SliceBuffer(body)}}, nil
 }
 
 // call runs a handler. If the handler panics, only this call fails.
@@ -282,7 +286,7 @@ func (p *Port) stream(stream grpc.ServerStream, method string, h StreamHandler, 
 			return quorate.Errorf(quorate.Internal, "an element of %q has %d bytes, over the limit of %d", method, len(element), p.cfg.MaxMessageBytes)
 		}
 		// gRPC may still read the bytes after SendMsg has returned.
-		err := stream.SendMsg(&outgoing{mem.BufferSlice{mem.SliceBuffer(responseHead(len(element))), copied(element)}})
+		err := stream.SendMsg(&outgoing{parts: mem.BufferSlice{mem.SliceBuffer(responseHead(len(element))), copied(element)}})
 		if err != nil {
 			return transportError(stream.Context(), err)
 		}
