@@ -86,7 +86,7 @@ func (g *guard) park(err error) error {
 type writer func(write func() error) error
 
 func (h *Host) writer(g *guard, set quorate.ReplicaSetID, replica quorate.ReplicaID, what string) writer {
-	dog := newWatchdog(h.cfg.StallAfter, &g.stalls, func(stuck time.Duration) {
+	dog := newWatchdog(h.cfg.StallAfter, &h.slowWrites, &g.stalls, func(stuck time.Duration) {
 		h.stalled(set, fmt.Errorf("set %d, replica %d: %s: a write has been stuck for %v", set, replica, what, stuck))
 	})
 	return func(write func() error) error {

@@ -27,7 +27,9 @@ type Host struct {
 	appends  atomic.Uint64 // see Appends
 	// holding orders Hold and Doubt with the start of each replica's gate.
 	holding sync.Mutex
-	fatal   sync.Once // of HostConfig.Fatal
+	// slowWrites counts the writes under way that have taken a watchdog's beat.
+	slowWrites atomic.Int32
+	fatal      sync.Once // of HostConfig.Fatal
 
 	mu     sync.Mutex
 	closed bool

@@ -35,7 +35,7 @@ func (h *Host) deliver(from quorate.NodeID, message []byte, answer func([]byte))
 		return err
 	}
 	if r.kind == askTerms {
-		terms := response{terms: h.terms(r.seats)}
+		terms := response{terms: h.terms(r.seats), slowDisk: h.slowWrites.Load() > 0}
 		answer(terms.encode())
 		return nil
 	}

@@ -24,6 +24,7 @@ const (
 	responseTerms     = 9
 	responseRollCall  = 10
 	responseCommitted = 11
+	responseSlowDisk  = 12
 )
 
 // verdict says how a message was met. The numbers are those of
@@ -87,6 +88,7 @@ type response struct {
 	promise   uint64 // in milliseconds
 	committed uint64
 	terms     []uint64
+	slowDisk  bool
 	rollCall  []byte // an encoded nodeproto.RollCall
 }
 
@@ -111,7 +113,8 @@ func (r *response) encode() []byte {
 		}
 	}
 	b = nodeproto.AppendBytes(b, responseRollCall, r.rollCall)
-	return sealMessage(nodeproto.AppendUint(b, responseCommitted, r.committed))
+	b = nodeproto.AppendUint(b, responseCommitted, r.committed)
+	return sealMessage(nodeproto.AppendBool(b, responseSlowDisk, r.slowDisk))
 }
 
 // heartbeatAnswer is the library's answer to a heartbeat, and what raftset adds to it.
@@ -180,6 +183,8 @@ func openReply(message []byte) (*response, error) {
 			m.promise = r.Uint()
 		case responseCommitted:
 			m.committed = r.Uint()
+		case responseSlowDisk:
+			m.slowDisk = r.Bool()
 		case responseTerms:
 			m.terms = r.AppendUints(m.terms)
 		case responseRollCall:

@@ -24,6 +24,7 @@ func (h *Host) stalled(set quorate.ReplicaSetID, reason error) {
 }
 
 // othersCanLead asks the other voters, and reports whether a quorum runs without this replica.
+// Nodes with a slow disk do not count. Otherwise, a stall of shared storage would end them all.
 func (g *Group) othersCanLead() bool {
 	servers, cfg := g.roster.latest().servers, &g.host.cfg
 	runs, asked := make(chan bool, len(servers)), 0
@@ -33,8 +34,8 @@ func (g *Group) othersCanLead() bool {
 		}
 		asked++
 		cfg.Messenger.Send(s.Node, LaneControl, termsRequest([]seat{{set: g.set, replica: s.Replica}}), cfg.HeartbeatTimeout, func(answer []byte, err error) {
-			terms := readRound(answer, err, 1)
-			runs <- terms != nil && terms[0] > 0
+			m, refused := openReply(answer)
+			runs <- err == nil && refused == nil && len(m.terms) == 1 && m.terms[0] > 0 && !m.slowDisk
 		})
 	}
 	needed := voters(servers)/2 + 1

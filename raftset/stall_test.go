@@ -1,6 +1,7 @@
 package raftset
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,5 +64,31 @@ func TestAHungDiskEndsItsProcessOnlyWhenTheOthersAreAQuorum(t *testing.T) {
 		require.Len(t, disk.told, 1)
 		release()
 		<-answer //nolint:errcheck // another node may lead by now, so both outcomes are right
+	})
+}
+
+func TestAStallOfSharedStorageEndsNoProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		own, others := newHungDisk(false), newHungDisk(false)
+		c := newCluster(t, func(n *node, cfg *HostConfig) {
+			cfg.LogStore = others.open
+			own.under(t)(n, cfg)
+		})
+		leader := c.nodes[2]
+		c.lead(t, leader)
+		propose(t, leader.group, "before")
+		synctest.Wait()
+		releaseOthers := others.hang(t)
+		first := proposeAside(t, leader.group, "stuck at the followers")
+		synctest.Wait()
+		release := own.hang(t)
+		second := proposeAside(t, leader.group, strings.Repeat("x", worthwhileBytes))
+		pauseFor(3*defaultStallAfter + time.Second)
+		require.Empty(t, own.told)
+		releaseOthers()
+		pauseFor(2 * defaultStallAfter)
+		require.Len(t, own.told, 1, "once only its own disk hangs")
+		release()
+		_, _ = <-first, <-second // another node may lead by now, so any outcome is right
 	})
 }

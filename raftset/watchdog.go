@@ -18,8 +18,9 @@ const watchdogBeats = 10
 // One watchdog serves one goroutine at a time.
 type watchdog struct {
 	every time.Duration
-	// stalls counts the writes that are over their time, of this and other watchdogs.
-	stalls *atomic.Int32
+	// slow counts the writes that have taken a beat, and stalls those that are over their
+	// time, of this and other watchdogs.
+	slow, stalls *atomic.Int32
 	// report is called each time that the limit has passed again.
 	report func(stuck time.Duration)
 
@@ -29,8 +30,8 @@ type watchdog struct {
 	beats    int
 }
 
-func newWatchdog(limit time.Duration, stalls *atomic.Int32, report func(stuck time.Duration)) *watchdog {
-	w := &watchdog{every: max(limit/watchdogBeats, 1), stalls: stalls, report: report}
+func newWatchdog(limit time.Duration, slow, stalls *atomic.Int32, report func(stuck time.Duration)) *watchdog {
+	w := &watchdog{every: max(limit/watchdogBeats, 1), slow: slow, stalls: stalls, report: report}
 	w.timer = time.AfterFunc(never, func() {
 		if beats := w.beat(); beats > 0 && beats%watchdogBeats == 0 {
 			w.report(time.Duration(beats) * w.every)
@@ -47,7 +48,10 @@ func (w *watchdog) beat() int {
 	if !w.watching {
 		return 0
 	}
-	if w.beats++; w.beats == watchdogBeats {
+	switch w.beats++; w.beats {
+	case 1:
+		w.slow.Add(1)
+	case watchdogBeats:
 		w.stalls.Add(1)
 	}
 	w.timer.Reset(w.every)
@@ -68,6 +72,9 @@ func (w *watchdog) stop() {
 	defer w.mu.Unlock()
 	w.watching = false
 	w.timer.Stop()
+	if w.beats > 0 {
+		w.slow.Add(-1)
+	}
 	if w.beats >= watchdogBeats {
 		w.stalls.Add(-1)
 	}

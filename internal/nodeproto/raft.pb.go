@@ -562,7 +562,10 @@ type RaftResponse struct {
 	RollCall *RollCall `protobuf:"bytes,10,opt,name=roll_call,json=rollCall,proto3" json:"roll_call,omitempty"`
 	// To a heartbeat: the replica's commit index. A leader stops repeating its own to members
 	// that have it.
-	CommitIndex   uint64 `protobuf:"varint,11,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
+	CommitIndex uint64 `protobuf:"varint,11,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
+	// To TERMS: a write of some replica there has taken a tenth of the stall timeout so far.
+	// A node whose own disk hangs does not count on that node to take over.
+	SlowDisk      bool `protobuf:"varint,12,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -672,6 +675,13 @@ func (x *RaftResponse) GetCommitIndex() uint64 {
 		return x.CommitIndex
 	}
 	return 0
+}
+
+func (x *RaftResponse) GetSlowDisk() bool {
+	if x != nil {
+		return x.SlowDisk
+	}
+	return false
 }
 
 // RollCall is a replica's answer to ROLL_CALL.
@@ -849,7 +859,7 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\rCONFIGURATION\x10\x05\"2\n" +
 	"\x04Seat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
-	"\areplica\x18\x02 \x01(\x04R\areplica\"\xc8\x04\n" +
+	"\areplica\x18\x02 \x01(\x04R\areplica\"\xe5\x04\n" +
 	"\fRaftResponse\x12\x1f\n" +
 	"\bchecksum\x18\x01 \x01(\aH\x00R\bchecksum\x88\x01\x01\x12?\n" +
 	"\averdict\x18\x02 \x01(\x0e2%.quorate.node.v1.RaftResponse.VerdictR\averdict\x12\x16\n" +
@@ -865,7 +875,8 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\x05terms\x18\t \x03(\x04R\x05terms\x126\n" +
 	"\troll_call\x18\n" +
 	" \x01(\v2\x19.quorate.node.v1.RollCallR\brollCall\x12!\n" +
-	"\fcommit_index\x18\v \x01(\x04R\vcommitIndex\"\xb4\x01\n" +
+	"\fcommit_index\x18\v \x01(\x04R\vcommitIndex\x12\x1b\n" +
+	"\tslow_disk\x18\f \x01(\bR\bslowDisk\"\xb4\x01\n" +
 	"\aVerdict\x12\f\n" +
 	"\bANSWERED\x10\x00\x12\r\n" +
 	"\tMALFORMED\x10\x01\x12\f\n" +
