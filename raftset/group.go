@@ -118,8 +118,8 @@ func (g *Group) leadership() (term uint64, leader bool) {
 	return g.Leadership()
 }
 
-// Changed returns a channel that is closed at the next change of leadership, or earlier. Read
-// Leadership after this call.
+// Changed returns a channel that is closed when the replica gains or loses leadership, or has
+// applied entries. It may be closed earlier. Read Leadership or Status after this call.
 func (g *Group) Changed() <-chan struct{} { return g.news.wait() }
 
 // Failed returns a channel that is closed when a failure has stopped the

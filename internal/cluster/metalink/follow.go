@@ -78,8 +78,7 @@ func (l *Link) followLocal(ctx context.Context, r *replica) error {
 	defer onClose(r.gone, func() { cancel(errSource) })()
 	watch := r.machine.Watch(l.cfg.Machine.AppliedIndex())
 	for {
-		applied := r.group.Status().AppliedIndex
-		batch, err := nextTo(ctx, watch, l.cfg.Machine.AppliedIndex(), applied)
+		batch, err := nextTo(ctx, r.group, watch, l.cfg.Machine.AppliedIndex())
 		if err != nil {
 			return err
 		}

@@ -209,6 +209,7 @@ type ensemble struct {
 	index   uint64
 	leader  quorate.NodeID
 	members []*fakeGroup
+	elected chan struct{} // closed by the next election
 	// failure is what a proposal is answered with after it was applied.
 	failure error
 }
@@ -225,7 +226,7 @@ type fakeGroup struct {
 	known *quorate.NodeID
 }
 
-func newEnsemble() *ensemble { return &ensemble{index: 1} }
+func newEnsemble() *ensemble { return &ensemble{index: 1, elected: make(chan struct{})} }
 
 func (e *ensemble) set(change func(*ensemble)) {
 	e.mu.Lock()
@@ -260,7 +261,8 @@ func newMachine(t testing.TB) *metasvc.StateMachine {
 // state machine sees.
 func (e *ensemble) elect(id quorate.NodeID) {
 	e.set(func(e *ensemble) {
-		e.leader = id
+		close(e.elected)
+		e.leader, e.elected = id, make(chan struct{})
 		e.index++
 		for _, g := range e.members {
 			if !g.lags {
@@ -274,6 +276,12 @@ func (g *fakeGroup) Leadership() (uint64, bool) {
 	g.group.mu.Lock()
 	defer g.group.mu.Unlock()
 	return 1, g.group.leader == g.self
+}
+
+func (g *fakeGroup) Changed() <-chan struct{} {
+	g.group.mu.Lock()
+	defer g.group.mu.Unlock()
+	return g.group.elected
 }
 
 func (g *fakeGroup) Status() raftset.Status {

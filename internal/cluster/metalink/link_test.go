@@ -224,7 +224,7 @@ func TestEntriesWithoutMetadataAreNoLag(t *testing.T) {
 				}
 			}
 			began := time.Now()
-			if err := n4.ConfirmRead(t.Context()); err != nil || time.Since(began) > watchTick+awaitPause {
+			if err := n4.ConfirmRead(t.Context()); err != nil || time.Since(began) > awaitPause {
 				t.Errorf("n4 under %s: %v after %v", leader, err, time.Since(began))
 			}
 		}

@@ -43,6 +43,7 @@ const (
 type Group interface {
 	Leadership() (term uint64, leader bool)
 	Status() raftset.Status
+	Changed() <-chan struct{}
 	Propose(ctx context.Context, kind wire.Kind, command []byte) (any, error)
 	ConfirmRead(ctx context.Context) (term uint64, err error)
 	Seed() []byte

@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/raftset"
 )
 
-// watchTick limits how long a watcher does not learn of log entries that change no
-// metadata. The watcher waits for such entries only once per term.
-const watchTick = 250 * time.Millisecond
+// watchTick limits how long a watcher does not learn of an index that the replica
+// has reached without applying entries, as by a snapshot.
+const watchTick = time.Second
 
 // errNoReplica is the answer of a node without a replica.
 var errNoReplica = quorate.Errorf(quorate.Unavailable, "this node has no replica of the metadata group")
@@ -174,9 +174,7 @@ func (l *Link) serveWatch(ctx context.Context, _ quorate.NodeID, request []byte,
 	watch := r.machine.Watch(at)
 	var encoded []byte
 	for {
-		// The next batch contains all changes up to this index.
-		applied := r.group.Status().AppliedIndex
-		batch, err := nextTo(ctx, watch, at, applied)
+		batch, err := nextTo(ctx, r.group, watch, at)
 		if err != nil {
 			return err
 		}
@@ -195,21 +193,22 @@ func (l *Link) serveWatch(ctx context.Context, _ quorate.NodeID, request []byte,
 	}
 }
 
-// nextTo returns the next batch of a watch for a watcher at index at. applied is
-// the index that the replica had applied before the call. The batch reaches at
-// least that index. It may be empty if nothing else changed for a while.
-func nextTo(ctx context.Context, watch *metasvc.Watch, at, applied uint64) (metasvc.Batch, error) {
-	patience := waiting.ToTick(watchTick)
-	if applied > at {
-		patience = 0 // send at once what is there
-	}
-	tick, cancel := context.WithTimeout(ctx, patience)
+// nextTo returns the next batch of a watch for a watcher at index at. The batch reaches
+// at least the index that the replica had applied before the call. It may be empty.
+func nextTo(ctx context.Context, group Group, watch *metasvc.Watch, at uint64) (metasvc.Batch, error) {
+	changed := group.Changed()
+	applied := group.Status().AppliedIndex
+	tick, cancel := context.WithTimeout(ctx, waiting.ToTick(watchTick))
 	defer cancel()
+	defer onClose(changed, cancel)()
+	if applied > at {
+		cancel() // send at once what is there
+	}
 	batch, err := watch.Next(tick)
 	switch {
 	case ctx.Err() != nil:
 		return metasvc.Batch{}, quorate.Errorf(quorate.Unavailable, "%w", context.Cause(ctx))
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, tick.Err()):
 		err = nil
 	case err != nil:
 		return metasvc.Batch{}, quorate.Errorf(quorate.Unavailable, "%w", err)
