@@ -115,8 +115,8 @@ func (t *peerTransport) start(run func()) bool {
 
 // inbox hands a group's messages to the library one after the other: the next
 // when the last is answered, so that what is checked of the replica's term
-// before still holds when the library sees the message. Its goroutine lives only
-// while there is something to hand over; idle groups have none.
+// before still holds when the library sees the message. Its goroutine starts with
+// the first message and stays: a new one for each heartbeat would grow its stack again.
 type inbox struct {
 	transport *peerTransport
 	// The goroutine alone uses the next three. header is that of the last sender.
@@ -127,7 +127,7 @@ type inbox struct {
 	mu      sync.Mutex
 	waiting []inbound
 	bytes   int
-	busy    bool
+	arrived chan struct{} // wakes the goroutine; nil until it runs
 	closed  bool
 }
 
@@ -142,20 +142,19 @@ func (b *inbox) take(in inbound) error {
 	}
 	b.bytes += in.bytes
 	b.waiting = append(b.waiting, in)
-	if !b.busy {
-		b.busy = true
+	if b.arrived == nil {
+		b.arrived = make(chan struct{}, 1)
 		b.transport.running.Go(b.run)
 	}
+	notify(b.arrived)
 	return nil
 }
 
-// next takes out what waits longest. When nothing does, or the transport is
-// closed, the goroutine is over.
+// next takes out what waits longest.
 func (b *inbox) next() (inbound, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed || len(b.waiting) == 0 {
-		b.busy = false
 		return inbound{}, false
 	}
 	in := b.waiting[0]
@@ -167,6 +166,9 @@ func (b *inbox) next() (inbound, bool) {
 // close refuses what waits and what comes.
 func (b *inbox) close() {
 	b.mu.Lock()
+	if b.arrived != nil && !b.closed {
+		close(b.arrived)
+	}
 	waiting := b.waiting
 	b.waiting, b.bytes, b.closed = nil, 0, true
 	b.mu.Unlock()
@@ -176,6 +178,12 @@ func (b *inbox) close() {
 }
 
 func (b *inbox) run() {
+	for range b.arrived {
+		b.drain()
+	}
+}
+
+func (b *inbox) drain() {
 	for {
 		in, ok := b.next()
 		if !ok {
