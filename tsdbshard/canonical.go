@@ -382,7 +382,7 @@ func (c *canonicalSink) series(s *logicalSeries) (err error) {
 	if c.chunks, err = c.encode(c.chunks[:0], s); err != nil {
 		return fmt.Errorf("series %v: %w", labelsOf(s.labels), err)
 	}
-	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.columns.Values, s.exemplars)
+	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.columns, s.exemplars)
 }
 
 // encode appends the chunks of a series.

@@ -64,29 +64,57 @@ type HistogramMaker struct {
 
 // Of summarizes the chunks of a series. The result is valid until the next call. It is nil if the series
 // has no packed chunk, too many stretches, a gauge, or a float that is no stale marker.
-func (m *HistogramMaker) Of(chunks []chunk.Chunk) (_ *histograms.Table, err error) {
+func (m *HistogramMaker) Of(chunks []chunk.Chunk) (*histograms.Table, error) {
+	return m.OfDecoded(chunks, nil)
+}
+
+// OfDecoded is Of for a caller that may have decoded the series.
+func (m *HistogramMaker) OfDecoded(chunks []chunk.Chunk, decoded *chunk.Columns) (_ *histograms.Table, err error) {
 	if !AnyPacked(chunks) || len(chunks) > math.MaxUint32/chunk.MaxRows {
 		return nil, nil
 	}
 	m.ends.Reset()
 	m.rows.Reset()
 	m.later = 0
+	rows := &m.rows
+	if isWholeIn(chunks, decoded) {
+		if rows, chunks = &decoded.Histograms, nil; !areMarkers(decoded.Values) || !m.addRows(rows, 0, false) {
+			return nil, nil
+		}
+	}
 	for i := range chunks {
 		if plain, err := m.add(&chunks[i]); err != nil || !plain {
 			return nil, err
 		}
 	}
-	if m.endStretch(len(m.rows.Rows) - 1); len(m.ends.Rows) == 0 || len(m.ends.Rows) > maxEnds {
+	if m.endStretch(rows, len(rows.Rows)-1); len(m.ends.Rows) == 0 || len(m.ends.Rows) > maxEnds {
 		return nil, nil
 	}
 	return &m.ends, nil
+}
+
+// isWholeIn reports whether columns have the histograms of a series, which are all packed and not stale.
+func isWholeIn(chunks []chunk.Chunk, decoded *chunk.Columns) bool {
+	if decoded == nil || slices.ContainsFunc(chunks, func(c chunk.Chunk) bool { return c.Kind == chunk.Histograms }) {
+		return false
+	}
+	for row := range decoded.Histograms.Rows {
+		if decoded.Histograms.IsStale(row) {
+			return false
+		}
+	}
+	return len(decoded.Histograms.Rows) > 0
+}
+
+func areMarkers(values []float64) bool {
+	return !slices.ContainsFunc(values, func(v float64) bool { return !value.IsStaleNaN(v) })
 }
 
 // add adds a chunk, and reports whether the series may still have a summary.
 func (m *HistogramMaker) add(c *chunk.Chunk) (plain bool, err error) {
 	if c.Kind == chunk.Floats {
 		m.values, err = m.floats.AppendValues(m.values[:0], c)
-		return !slices.ContainsFunc(m.values, func(v float64) bool { return !value.IsStaleNaN(v) }), err
+		return areMarkers(m.values), err
 	}
 	m.last.Reset()
 	m.last.AppendRows(&m.rows, max(len(m.rows.Rows)-1, 0), len(m.rows.Rows))
@@ -96,29 +124,34 @@ func (m *HistogramMaker) add(c *chunk.Chunk) (plain bool, err error) {
 		return false, err
 	}
 	t.KeepFrom(math.MinInt64)
+	return m.addRows(t, from, !isPacked(c)), nil
+}
+
+// addRows is add for the rows from one on.
+func (m *HistogramMaker) addRows(t *histograms.Table, from int, unpacked bool) (plain bool) {
 	for i := from; i < len(t.Rows); i++ {
 		switch hint := t.Rows[i].Hint; {
-		case hint == histogram.GaugeType || len(m.ends.Rows) > maxEnds || !isPacked(c) && !t.LayoutOf(i).IsValid():
-			return false, nil
+		case hint == histogram.GaugeType || len(m.ends.Rows) > maxEnds || unpacked && !t.LayoutOf(i).IsValid():
+			return false
 		case i > 0 && (hint == histogram.NotCounterReset || t.Continues(i)):
 			m.later++
 		default:
-			m.endStretch(i - 1)
-			m.keep(i, histograms.Row{})
+			m.endStretch(t, i-1)
+			m.keep(t, i, histograms.Row{})
 		}
 	}
-	return true, nil
+	return true
 }
 
-func (m *HistogramMaker) endStretch(row int) {
+func (m *HistogramMaker) endStretch(t *histograms.Table, row int) {
 	if m.later > 0 {
-		m.keep(row, histograms.Row{Hint: histogram.NotCounterReset, Skipped: m.later - 1})
+		m.keep(t, row, histograms.Row{Hint: histogram.NotCounterReset, Skipped: m.later - 1})
 	}
 	m.later = 0
 }
 
-func (m *HistogramMaker) keep(row int, as histograms.Row) {
-	copy(m.ends.Grow(m.rows.Times[row:row+1], m.rows.LayoutOf(row), as), m.rows.Numbers(row))
+func (m *HistogramMaker) keep(t *histograms.Table, row int, as histograms.Row) {
+	copy(m.ends.Grow(t.Times[row:row+1], t.LayoutOf(row), as), t.Numbers(row))
 }
 
 // AppendHistograms appends a summary of histograms for a block that begins at a time.

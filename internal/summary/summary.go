@@ -81,8 +81,12 @@ func (m *Maker) Of(chunks []chunk.Chunk) (day *Day, each []Chunk, err error) {
 	return m.OfDecoded(chunks, nil)
 }
 
-// OfDecoded is Of for a caller that has decoded the values of all chunks. Without values, it is Of.
-func (m *Maker) OfDecoded(chunks []chunk.Chunk, decoded []float64) (day *Day, each []Chunk, err error) {
+// OfDecoded is Of for a caller that may have decoded the series.
+func (m *Maker) OfDecoded(chunks []chunk.Chunk, columns *chunk.Columns) (day *Day, each []Chunk, err error) {
+	var decoded []float64
+	if columns != nil {
+		decoded = columns.Values
+	}
 	m.day, m.chunks = Day{}, m.chunks[:0]
 	for i := range chunks {
 		c := &chunks[i]

@@ -93,15 +93,15 @@ func (w *CanonicalWriter) SeriesWithValues(tenant quorate.TenantID, canonical []
 	return w.DecodedSeries(tenant, canonical, values, chunks, nil, exemplars)
 }
 
-// DecodedSeries is SeriesWithValues for a caller that has decoded a series of floats. floats are the
-// values of all chunks, or empty. They are ignored if the first chunk has histograms.
-func (w *CanonicalWriter) DecodedSeries(tenant quorate.TenantID, canonical []byte, values []string, chunks []chunk.Chunk, floats []float64, exemplars []Exemplar) error {
+// DecodedSeries is SeriesWithValues for a caller that has decoded the chunks. decoded has all of
+// them, or is empty or nil.
+func (w *CanonicalWriter) DecodedSeries(tenant quorate.TenantID, canonical []byte, values []string, chunks []chunk.Chunk, decoded *chunk.Columns, exemplars []Exemplar) error {
 	if w.f.err != nil {
 		return w.f.err
 	}
 	err := w.check(tenant, canonical, chunks, exemplars)
 	if err == nil && w.summaries != nil {
-		err = w.summaries.add(w.summary.Series, chunks, floats)
+		err = w.summaries.add(w.summary.Series, chunks, decoded)
 	}
 	if err != nil {
 		return w.f.fail(fmt.Errorf("tenant %v, series %d: %w", tenant, w.summary.Series, err))

@@ -30,9 +30,9 @@ func newSummariesWriter(f *fileWriter, start int64) *summariesWriter {
 	return &summariesWriter{days: newBlobWriter(f, pageDaySummaries, summariesTarget), chunks: newBlobWriter(f, pageChunkSummaries, summariesTarget), start: start}
 }
 
-func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded []float64) error {
+func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {
 	if summary.AnyPacked(chunks) {
-		ends, err := w.histograms.Of(chunks)
+		ends, err := w.histograms.OfDecoded(chunks, decoded)
 		if ends != nil && summary.IsWorthStoring(ends) {
 			w.row = w.encoder.AppendHistograms(w.row[:0], ends, w.start)
 			w.days.add(number, w.row)
@@ -127,7 +127,7 @@ type summariesVerifier struct {
 	days, chunks uint64 // the rows that were found
 }
 
-func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded []float64) error {
+func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {
 	if v.stored.f.dir.version < version2 {
 		return nil
 	}
@@ -155,15 +155,15 @@ func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded 
 	if storedEach != nil {
 		v.chunks++
 	}
-	return v.seriesOfHistograms(number, chunks)
+	return v.seriesOfHistograms(number, chunks, decoded)
 }
 
-func (v *summariesVerifier) seriesOfHistograms(number uint32, chunks []chunk.Chunk) error {
+func (v *summariesVerifier) seriesOfHistograms(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {
 	stored, err := v.stored.Histograms(number)
 	if stored == nil {
 		return err
 	}
-	ends, err := v.histograms.Of(chunks)
+	ends, err := v.histograms.OfDecoded(chunks, decoded)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}

@@ -112,7 +112,7 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 		if err := t.v.chunks(chunks, t.v.f.dir.header.canonical.Range); err != nil {
 			return fmt.Errorf("series %d: %w", i, err)
 		}
-		if err := t.summaries.series(e.firstSeries+i, chunks, t.v.columns.Values); err != nil {
+		if err := t.summaries.series(e.firstSeries+i, chunks, &t.v.columns); err != nil {
 			return err
 		}
 		if t.v.each != nil {

@@ -30,7 +30,7 @@ func (p *Packer) AppendSeries(dst []Chunk, samples []Sample) ([]Chunk, error) {
 // AppendRising is AppendSeries for the usual series of histograms: many integer counters of one scale
 // without a reset, and after them only floats, such as a stale marker. Encoding them with chunkenc first
 // would take longer than all else of their seal. It appends nothing for any other series, and reports
-// false. New bytes are valid until the Reset of the columns.
+// false. The columns get the empty buckets that the chunks have. New bytes are valid until their Reset.
 func (p *Packer) AppendRising(dst []Chunk, series *Columns) (_ []Chunk, ok bool) {
 	if dst, ok = p.appendRising(dst, &series.Histograms, series.HistogramStarts); ok {
 		dst = series.Encode(dst, 0)
@@ -47,15 +47,17 @@ func (p *Packer) appendRising(dst []Chunk, t *histograms.Table, starts []int64) 
 	for row := 0; len(t.Layouts) > 1 && row < len(t.Rows); row++ {
 		p.union.add(t.LayoutOf(row), t.Total(row, histograms.ZeroCount) != 0, filled(t.Numbers(row)[histograms.Totals:]))
 	}
-	wide := p.union.layout()
+	if wide := p.union.layout(); wide != nil {
+		p.union.widenTable(&p.waiting, wide, t)
+		*t, p.waiting = p.waiting, *t
+	}
 	for from, rows := 0, 0; from < len(t.Rows); from += rows {
 		rows = min(len(t.Rows)-from, MaxFloatRows)
 		p.waiting.Reset()
-		p.union.appendRows(&p.waiting, wide, t, from, from+rows)
+		p.waiting.AppendRows(t, from, from+rows)
 		for i := range p.waiting.Rows {
 			p.waiting.Rows[i].Hint = histogram.NotCounterReset
 		}
-		p.waiting.Rows[0].Marked = t.Rows[from].Marked
 		for !p.plan(rows) {
 			rows /= 2 // one valid row always fits
 		}
@@ -68,7 +70,7 @@ func (p *Packer) appendRising(dst []Chunk, t *histograms.Table, starts []int64) 
 // rises reports whether a table has counters without a reset, which can be packed.
 func rises(t *histograms.Table) bool {
 	for i, row := range t.Rows {
-		if row.Hint == histogram.GaugeType || t.IsStale(i) || i > 0 && (row.Marked || row.Hint != histogram.NotCounterReset && !t.Continues(i)) {
+		if row.Hint == histogram.GaugeType || t.IsStale(i) || i > 0 && (row.Marked || !t.Continues(i)) {
 			return false
 		}
 	}
@@ -87,11 +89,7 @@ func (p *Packer) takeIntegers(samples []Sample) (n int) {
 	p.restStarts = p.restStarts[:0]
 	for _, s := range samples[:n] {
 		h, l := s.H, headOf(&s).Layout
-		row := firstRow(h.CounterResetHint, false)
-		if row.Hint == histogram.NotCounterReset { // a late sample may have come between
-			row.Hint = histogram.UnknownCounterReset
-		}
-		numbers := p.rest.Grow([]int64{s.T}, &l, row)
+		numbers := p.rest.Grow([]int64{s.T}, &l, firstRow(h.CounterResetHint, false))
 		numbers[histograms.Count], numbers[histograms.Sum], numbers[histograms.ZeroCount] = float64(h.Count), h.Sum, float64(h.ZeroCount)
 		addUp(numbers[histograms.Totals:], h.PositiveBuckets)
 		addUp(numbers[histograms.Totals+len(h.PositiveBuckets):], h.NegativeBuckets)

@@ -63,17 +63,14 @@ func (u *layoutUnion) layout() *histograms.Layout {
 	return &l
 }
 
-// appendRows adds the numbers of some rows of a table to another, end exclusive. wide is the result of layout.
-func (u *layoutUnion) appendRows(to *histograms.Table, wide *histograms.Layout, t *histograms.Table, from, end int) {
-	if wide == nil {
-		to.AppendRows(t, from, end)
-		return
-	}
-	numbers := to.Grow(t.Times[from:end], wide, histograms.Row{})
+// widenTable overwrites a table with the rising rows of another, in the layout of the union.
+func (u *layoutUnion) widenTable(to *histograms.Table, wide *histograms.Layout, t *histograms.Table) {
+	to.Reset()
+	numbers := to.Grow(t.Times, wide, t.Rows[0])
 	clear(numbers)
 	var places []int
-	for row := from; row < end; row, numbers = row+1, numbers[wide.Width():] {
-		if row == from || t.Rows[row].Layout != t.Rows[row-1].Layout {
+	for row := 0; row < len(t.Rows); row, numbers = row+1, numbers[wide.Width():] {
+		if row == 0 || t.Rows[row].Layout != t.Rows[row-1].Layout {
 			places = u.columns.placesOf(t.LayoutOf(row))
 		}
 		for i, v := range t.Numbers(row) {
