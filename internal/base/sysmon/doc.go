@@ -7,5 +7,7 @@
 // The runtime has no setting for this, but the kernel may extend each sleep of a thread by that
 // thread's timer slack. Without privileges, a thread can set only its own slack, and the monitor
 // runs no goroutines. So Relax sets the slack of all threads, and the others take it back in
-// Exempt. Only CPU time and latency depend on this package.
+// Exempt.
+//
+// A relaxed monitor is late to notice a blocked goroutine. So each fsync goes through Blocking.
 package sysmon

@@ -1,6 +1,9 @@
 package sysmon
 
 import (
+	"fmt"
+	"os"
+	"strings"
 	"syscall"
 	"time"
 	_ "unsafe" // for go:linkname
@@ -11,12 +14,27 @@ const (
 	relaxedSlack = 4 * time.Millisecond
 	// usualSlack is the kernel's default.
 	usualSlack = 50 * time.Microsecond
+	// spareSignals is far more than a starting process has threads.
+	spareSignals = 512
 )
 
 // Relax lets all threads oversleep, and those that they create. It stops the world until each
 // thread has taken a signal, so call it before any can hang on a disk. With cgo it does nothing.
 func Relax() {
+	if !canQueueSignals() {
+		return
+	}
 	_, _, _ = syscall.AllThreadsSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, uintptr(relaxedSlack), 0) // a failure only costs CPU time
+}
+
+// canQueueSignals reports whether the user is well below its limit of pending signals (ulimit -i).
+// The kernel rejects signals beyond it, and AllThreadsSyscall would wait for them for ever.
+func canQueueSignals() bool {
+	status, _ := os.ReadFile("/proc/self/status") // without it, the scan fails
+	_, field, _ := strings.Cut(string(status), "\nSigQ:")
+	var pending, limit uint64
+	_, err := fmt.Sscanf(field, "%d/%d", &pending, &limit)
+	return err == nil && pending+spareSignals <= limit
 }
 
 // Exempt undoes Relax for the current thread. The scheduler sleeps briefly when it steals work, so
@@ -29,6 +47,10 @@ func Exempt() {
 // Blocking makes a system call on a descriptor that is known to block, such as fsync. Other
 // goroutines get the caller's processor at once, and not when the monitor notices.
 //
+// The collector scans its frame during the call. So it needs a frame of its own, without
+// pointers, also in a profile-guided build.
+//
+//go:noinline
 //go:nosplit
 //go:norace
 func Blocking(trap, fd uintptr) error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 )
 
 func slack() time.Duration {
@@ -35,6 +36,15 @@ func TestOnlyExemptThreadsSleepPrecisely(t *testing.T) {
 	other <- 0
 	require.Equal(t, want, <-other)
 	require.Equal(t, usualSlack, slack())
+}
+
+func TestRelaxReturnsIfNoSignalCanBeQueued(t *testing.T) {
+	var usual unix.Rlimit
+	require.NoError(t, unix.Getrlimit(unix.RLIMIT_SIGPENDING, &usual))
+	require.NoError(t, unix.Setrlimit(unix.RLIMIT_SIGPENDING, &unix.Rlimit{Max: usual.Max}))
+	defer func() { require.NoError(t, unix.Setrlimit(unix.RLIMIT_SIGPENDING, &usual)) }()
+	require.False(t, canQueueSignals()) // first, because no timeout ends a stopped world
+	Relax()
 }
 
 func TestABlockingCallHoldsUpNoCollectionAndReturnsItsError(t *testing.T) {
