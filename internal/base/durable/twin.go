@@ -11,7 +11,8 @@ import (
 // fsyncs a second file, and exchanges the two names. So the file system allocates and frees
 // nothing. The second file is a temporary one to RemoveTemporary.
 //
-// Nobody else may write the file meanwhile. A Twin is not safe for concurrent use.
+// Nobody else may write the file meanwhile, and a reader that keeps it open sees it change.
+// A Twin is not safe for concurrent use.
 type Twin struct {
 	path, twin string
 	publish    func(path string, data []byte) error
@@ -29,10 +30,11 @@ func NewTwin(path string, publish func(path string, data []byte) error) *Twin {
 }
 
 // Write publishes data as the file.
-func (t *Twin) Write(data []byte) (err error) {
-	if t.settled && t.swap(data) {
+func (t *Twin) Write(data []byte) error {
+	err := t.swap(data)
+	if err == nil {
 		err = SyncDir(filepath.Dir(t.path))
-	} else {
+	} else if !errors.Is(err, syscall.EIO) { // a second try would hide a failing disk
 		t.Release()
 		err = t.publish(t.path, data)
 	}
@@ -40,16 +42,19 @@ func (t *Twin) Write(data []byte) (err error) {
 	return err
 }
 
-// swap reports whether it has given the file's name to a durable file with the data.
-func (t *Twin) swap(data []byte) bool {
-	if t.exchange == nil || t.fill(data) != nil {
-		return false
+// swap gives the file's name to a durable file with the data.
+func (t *Twin) swap(data []byte) error {
+	if !t.settled || t.exchange == nil {
+		return errors.ErrUnsupported
+	}
+	if err := t.fill(data); err != nil {
+		return err
 	}
 	err := t.exchange(t.twin, t.path)
 	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) {
 		t.exchange = nil
 	}
-	return err == nil
+	return err
 }
 
 var errLinked = errors.New("the file has another name, such as in a backup")

@@ -79,6 +79,15 @@ func TestATwinIsNotReusedAfterAFailure(t *testing.T) {
 	require.Equal(t, 1, w.published)
 }
 
+func TestATwinHidesNoErrorOfTheDisk(t *testing.T) {
+	for failure, want := range map[error]error{syscall.EIO: syscall.EIO, syscall.ENOSPC: nil, syscall.EPERM: nil} {
+		w := newTestTwin(t)
+		w.write("a", "b")
+		w.exchange = func(_, _ string) error { return failure }
+		require.ErrorIs(t, w.Write([]byte("c")), want)
+	}
+}
+
 func TestATwinWorksWithoutExchanges(t *testing.T) {
 	w, tries := newTestTwin(t), 0
 	w.exchange = func(_, _ string) error { tries++; return syscall.EINVAL }
