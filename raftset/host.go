@@ -27,7 +27,7 @@ type Host struct {
 	appends  atomic.Uint64 // see Appends
 	// holding orders Hold and Doubt with the start of each replica's gate.
 	holding sync.Mutex
-	// slowWrites counts the writes under way that have taken a watchdog's beat.
+	// slowWrites counts the writes under way that have taken half of HostConfig.StallAfter.
 	slowWrites atomic.Int32
 	fatal      sync.Once // of HostConfig.Fatal
 

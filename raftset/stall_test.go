@@ -67,7 +67,27 @@ func TestAHungDiskEndsItsProcessOnlyWhenTheOthersAreAQuorum(t *testing.T) {
 	})
 }
 
-func TestAStallOfSharedStorageEndsNoProcess(t *testing.T) {
+func TestAHungDiskEndsItsProcessThoughTheOthersAreSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newHungDisk(false)
+		c := newCluster(t, disk.under(t))
+		leader := c.nodes[2]
+		c.lead(t, leader)
+		propose(t, leader.group, "before")
+		synctest.Wait()
+		release := disk.hang(t)
+		answer := proposeAside(t, leader.group, "stuck")
+		pauseFor(defaultStallAfter - time.Second)
+		other := c.nodes[0].group
+		write := other.host.writer(other.guard, other.set, other.local.Replica, "write slowly")
+		require.NoError(t, write(func() error { pauseFor(2 * time.Second); return nil }))
+		require.Len(t, disk.told, 1)
+		release()
+		<-answer //nolint:errcheck // another node may lead by now, so both outcomes are right
+	})
+}
+
+func TestAHungDiskEndsNoProcessWhileTheOthersHangToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		own, others := newHungDisk(false), newHungDisk(false)
 		c := newCluster(t, func(n *node, cfg *HostConfig) {

@@ -9,6 +9,10 @@ import (
 // watchdogBeats is into how many parts a watchdog divides its time.
 const watchdogBeats = 10
 
+// slowBeats is after how many beats a write is slow. A busy disk must stay below that, or it
+// keeps another node from giving up a hung one.
+const slowBeats = watchdogBeats / 2
+
 // watchdog reports a write that neither succeeds nor fails.
 //
 // Time is counted in beats, each set off by the one before, so that a process
@@ -18,7 +22,7 @@ const watchdogBeats = 10
 // One watchdog serves one goroutine at a time.
 type watchdog struct {
 	every time.Duration
-	// slow counts the writes that have taken a beat, and stalls those that are over their
+	// slow counts the writes that have taken slowBeats, and stalls those that are over their
 	// time, of this and other watchdogs.
 	slow, stalls *atomic.Int32
 	// report is called each time that the limit has passed again.
@@ -49,7 +53,7 @@ func (w *watchdog) beat() int {
 		return 0
 	}
 	switch w.beats++; w.beats {
-	case 1:
+	case slowBeats:
 		w.slow.Add(1)
 	case watchdogBeats:
 		w.stalls.Add(1)
@@ -72,7 +76,7 @@ func (w *watchdog) stop() {
 	defer w.mu.Unlock()
 	w.watching = false
 	w.timer.Stop()
-	if w.beats > 0 {
+	if w.beats >= slowBeats {
 		w.slow.Add(-1)
 	}
 	if w.beats >= watchdogBeats {

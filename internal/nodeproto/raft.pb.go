@@ -563,7 +563,7 @@ type RaftResponse struct {
 	// To a heartbeat: the replica's commit index. A leader stops repeating its own to members
 	// that have it.
 	CommitIndex uint64 `protobuf:"varint,11,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
-	// To TERMS: a write of some replica there has taken a tenth of the stall timeout so far.
+	// To TERMS: a write of some replica there has taken half of the stall timeout so far.
 	// A node whose own disk hangs does not count on that node to take over.
 	SlowDisk      bool `protobuf:"varint,12,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
 	unknownFields protoimpl.UnknownFields
