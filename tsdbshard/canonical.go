@@ -446,7 +446,7 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
 		format := cfg.format()
 		if sink.w = block.NewCanonicalWriterOf(format, buffered, header); format >= block.PackedHistogramsFormat {
-			sink.packer = new(chunk.Packer)
+			sink.packer = &chunk.Packer{Narrow: cfg.NarrowHistograms}
 		}
 		if err := src.walk(ctx, cfg.Workers.Job(), sink); err != nil {
 			return err

@@ -43,6 +43,9 @@ type Config struct {
 	Set quorate.ReplicaSetID
 	// Format returns the format in which manifests and the canonical block are written. Nil means the oldest.
 	Format func() quorate.Format
+	// NarrowHistograms makes a seal add no buckets to histograms, like the first writers of format 9.
+	// It is for building one of their files again.
+	NarrowHistograms bool
 	// Logger logs events for operators. Nil discards them.
 	Logger *slog.Logger
 	// Damaged is called each time a reader finds a damaged page of a block, from any

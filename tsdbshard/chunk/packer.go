@@ -15,6 +15,9 @@ const maxCells = 1 << 18
 // Packer turns chunkenc's chunks of histograms into packed ones, and keeps its scratch space. The
 // zero value is ready to use. It is not safe for concurrent use.
 type Packer struct {
+	// Narrow keeps AppendSeries and AppendRising from giving a histogram the buckets of its neighbours.
+	Narrow bool
+
 	decoder       TableDecoder
 	waiting, rest histograms.Table
 	starts        []int64 // of the waiting rows

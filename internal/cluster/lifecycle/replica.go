@@ -98,6 +98,8 @@ type sealing struct {
 	known    bool
 	// built is the canonical file that this process has built, or nil.
 	built *wire.SealedFile
+	// narrow is tsdbshard.Config.NarrowHistograms.
+	narrow bool
 }
 
 func (r *replica) isOpenLocked() bool { return r.group != nil || r.sealed != nil }

@@ -158,6 +158,7 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if build {
 		cfg := m.shardConfig(r)
 		cfg.Format = func() quorate.Format { return fileFormat(set, m.cfg.Client.Map().Format()) }
+		cfg.NarrowHistograms = r.seal.narrow
 		built = new(wire.SealedFile)
 		*built, checksum, err = tsdbshard.Seal(ctx, src, cfg, info.Index)
 	} else {

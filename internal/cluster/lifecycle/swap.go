@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
+	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // The points between the steps of a swap.
@@ -163,17 +164,27 @@ func (m *Manager) canonicalPath(set *metasvc.ReplicaSet, r *replica) string {
 }
 
 // rebuild builds the canonical file from the replica's own samples. The result must be
-// identical to the sealed file. If it is not, although the samples are the same, the
-// replica is still served from its samples.
+// identical to the sealed file. If it is not, although the samples are the same, an
+// open replica is still served from its samples.
 func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *replica, shard *tsdbshard.Shard) error {
 	info, sealed := shard.Sealed()
 	if !sealed || info.Index != set.Sealed.Index {
 		return fmt.Errorf("set %v: %w, and this replica's log does not end with the seal at entry %d", r.set, errNoFile, set.Sealed.Index)
 	}
-	m.mu.Lock()
-	r.seal.built = nil // whatever was built is not here any more
-	m.mu.Unlock()
-	if err := m.examine(ctx, set, r, shard, info, true); err != nil {
+	build := func(narrow bool) error {
+		m.mu.Lock()
+		r.seal.built, r.seal.narrow = nil, narrow // whatever was built is not here any more
+		m.mu.Unlock()
+		return m.examine(ctx, set, r, shard, info, true)
+	}
+	err := build(false)
+	if err == nil && set.FileFormat() == block.PackedHistogramsFormat && r.seal.checksum == set.Sealed.Checksum && r.seal.built.Hash != set.Sealed.File.Hash {
+		// One of the format's first writers may have built it.
+		if err = os.Remove(filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), tsdbshard.SealedFileName(*r.seal.built))); err == nil {
+			err = build(true)
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("build the canonical file of set %v again: %w", r.set, err)
 	}
 	switch {
