@@ -331,7 +331,11 @@ func (m *Manager) Compact(ctx context.Context, set quorate.ReplicaSetID) error {
 	}
 	group, shard := r.group, r.shard
 	m.mu.Unlock()
-	return compact(ctx, shard, group)
+	err := compact(ctx, shard, group)
+	if err != nil { // as on an idle follower, or if the caller has gone
+		r.leftCompaction.Store(true)
+	}
+	return err
 }
 
 // compactable is the part of a tsdbshard.Shard that Compact needs. rewriter is the part

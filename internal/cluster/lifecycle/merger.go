@@ -19,11 +19,11 @@ func (l FlushLimits) flushMerges() uint64 { return uint64(l.MemcacheBytes/4 + 1)
 func (m *Manager) mergeNowAndThen(ctx context.Context) {
 	var unpublished map[*raftset.Group]bool
 	for waiting.For(ctx, waiting.ToTick(mergeEvery)) == nil {
-		open := make(map[*tsdbshard.Shard]*raftset.Group)
+		open, left := make(map[*tsdbshard.Shard]*raftset.Group), make(map[*tsdbshard.Shard]bool)
 		m.mu.Lock()
 		for _, r := range m.replicas {
 			if r.group != nil {
-				open[r.shard] = r.group
+				open[r.shard], left[r.shard] = r.group, r.leftCompaction.Swap(false)
 			}
 		}
 		m.mu.Unlock()
@@ -31,8 +31,9 @@ func (m *Manager) mergeNowAndThen(ctx context.Context) {
 		unpublished = make(map[*raftset.Group]bool)
 		for shard, group := range open {
 			written, err := shard.Merge(ctx)
-			if err == nil && (written || before[group]) {
-				unpublished[group], err = publishMerge(ctx, group, group.Status(), written)
+			first := written || left[shard] && shard.CompactionDue()
+			if err == nil && (first || before[group]) {
+				unpublished[group], err = publishMerge(ctx, group, group.Status(), first)
 			}
 			if err != nil && ctx.Err() == nil && !errors.Is(err, raftset.ErrStopped) {
 				m.metrics.failures.Inc()

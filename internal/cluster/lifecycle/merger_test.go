@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,4 +54,22 @@ func TestALongMergeIsPublishedWithoutAnotherWrite(t *testing.T) {
 	r.start(t, nil)
 	r.awaitOpen(t)
 	require.Equal(t, want, r.read(t))
+}
+
+func TestACompactionEndsWithoutItsCaller(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	for _, f := range []floats{early, {name: early.name, values: map[int64]float64{999: 1}}} {
+		r.write(t, f)
+		_, err := r.manager.FlushAll(t.Context())
+		require.NoError(t, err)
+	}
+	replica, err := r.open.Get(r.set().ID)
+	require.NoError(t, err)
+	blocks := func() int { n, _ := replica.Shard().FileSize(); return n }
+	require.Equal(t, 2, blocks())
+	gone, cancel := context.WithCancel(t.Context())
+	cancel()
+	_ = r.manager.Compact(gone, r.set().ID) // nearly always too late
+	r.await(t, "one block", func() bool { return blocks() == 1 })
 }
