@@ -1,5 +1,4 @@
 // Package base groups small packages that know nothing of samples, tenants or clusters: files
 // (durable), encodings (cursor, structcodec), HTTP (httpserver, httperror), metrics
-// (instruments), time (waiting, leaseclock, timetext), and the runtime (sysmon).
-// They import no other group.
+// (instruments), and time (waiting, leaseclock, timetext). They import no other group.
 package base

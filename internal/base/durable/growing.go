@@ -12,13 +12,8 @@ const pieceBytes = 1 << 20
 // faster than the disk takes them. Otherwise the fsyncs of the logs would wait behind them all.
 // It must be fsynced by the returned file's Sync.
 func Growing(f *os.File) File {
-	return &growingFile{File: osFile{f}, writeBack: func(end int64) error { return writeBack(f, end) }}
+	return &growingFile{File: f, writeBack: func(end int64) error { return writeBack(f, end) }}
 }
-
-type osFile struct{ *os.File }
-
-// Sync implements File.
-func (f osFile) Sync() error { return syncAll(f.File) }
 
 type growingFile struct {
 	File

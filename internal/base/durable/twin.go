@@ -76,7 +76,7 @@ func (t *Twin) fill(data []byte) (err error) {
 		return err
 	}
 	if size := int64(len(data)); size != info.Size() {
-		return errors.Join(f.Truncate(size), syncAll(f))
+		return errors.Join(f.Truncate(size), f.Sync())
 	}
 	return SyncData(f)
 }

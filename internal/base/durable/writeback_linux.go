@@ -6,8 +6,6 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/quorate/quorate/internal/base/sysmon"
 )
 
 // writeBack has the disk begin with the piece of a file that ends at an offset, and waits for the
@@ -26,13 +24,7 @@ func writeBack(f *os.File, end int64) error {
 }
 
 // SyncData is f.Sync, but leaves out what no read needs, such as the time of modification.
-func SyncData(f OSFile) error { return syncBy(unix.SYS_FDATASYNC, f) }
-
-// syncAll is f.Sync, but lets other goroutines run at once.
-func syncAll(f OSFile) error { return syncBy(unix.SYS_FSYNC, f) }
-
-func syncBy(trap uintptr, f OSFile) error {
-	sysmon.Exempt()
+func SyncData(f OSFile) error {
 	raw, err := f.SyscallConn()
 	if err != nil {
 		return err
@@ -40,7 +32,7 @@ func syncBy(trap uintptr, f OSFile) error {
 	var failed error = unix.EINTR
 	err = raw.Control(func(fd uintptr) {
 		for errors.Is(failed, unix.EINTR) {
-			failed = sysmon.Blocking(trap, fd)
+			failed = unix.Fdatasync(int(fd))
 		}
 	})
 	if err = cmp.Or(err, failed); err != nil {

@@ -9,5 +9,3 @@ func writeBack(*os.File, int64) error { return nil }
 
 // SyncData is f.Sync on this platform.
 func SyncData(f OSFile) error { return f.Sync() }
-
-func syncAll(f OSFile) error { return f.Sync() }

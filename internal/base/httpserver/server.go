@@ -17,7 +17,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
-	"github.com/quorate/quorate/internal/base/sysmon"
 )
 
 // Timeouts for clients. Responses have no timeout of their own, because queries have
@@ -178,7 +177,6 @@ func (s *Server) Serve(ctx context.Context) error {
 
 // serveAny handles what does not depend on the sender.
 func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
-	sysmon.Exempt()
 	r = cleaned(r)
 	probe, surplus := isProbe(r), false
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c != nil {

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/internal/base/sysmon"
 )
 
 // Pool has the processors that the queries of a process may use. Each is lent for a
@@ -84,7 +82,6 @@ func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(blo
 	}
 	work := func(ctx context.Context) (err error) {
 		defer Recover(&err)
-		sysmon.Exempt()
 		evaluate, err := begin()
 		for err == nil && taken.Load() < int64(n) {
 			err = oneBlock(ctx, p, take, evaluate, &q)

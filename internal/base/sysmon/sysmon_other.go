@@ -1,9 +1,0 @@
-//go:build !linux
-
-package sysmon
-
-// Relax does nothing on this platform.
-func Relax() {}
-
-// Exempt does nothing on this platform.
-func Exempt() {}
