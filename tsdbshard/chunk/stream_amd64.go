@@ -15,7 +15,7 @@ func (r *streamReader) readFirstBuckets(out []float64, buckets []trend) (n int, 
 //go:noescape
 func readBucketsBMI2(r *msbReader, out []float64, buckets *trend, seen *uint64) (n int, change int64)
 
-const shortCodeBits = 13
+const shortCodeBits = 13 //nolint:unused // the assembly reads it
 
 // shortValues has the number with which some bits begin. Its index is their complement.
 var shortValues = func() (all [1 << shortCodeBits]int16) { //nolint:unused // the assembly reads it
