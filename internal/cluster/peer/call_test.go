@@ -300,6 +300,19 @@ func TestACallEndsWithItsContext(t *testing.T) {
 	<-gone
 }
 
+func TestAHandlersTimeoutIsTheCallersOnlyAfterItsDeadline(t *testing.T) {
+	answer := &quorate.Error{Kind: quorate.Unavailable, Err: &RemoteError{Node: "n2", Text: "context deadline exceeded"}}
+	for _, left := range []time.Duration{0, time.Hour} {
+		ctx, cancel := context.WithTimeout(t.Context(), left)
+		err := withDeadline(ctx, answer)
+		cancel()
+		wantErr(t, err, quorate.Unavailable, answer)
+		if errors.Is(err, context.DeadlineExceeded) != (left == 0) {
+			t.Errorf("with %v left: %#v", left, err)
+		}
+	}
+}
+
 func TestANodeThatCannotBeReached(t *testing.T) {
 	noLeaks(t)
 	a := newAtlas()

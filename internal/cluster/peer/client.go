@@ -61,7 +61,7 @@ func (p *Port) callOn(ctx context.Context, client *grpc.ClientConn, name string,
 	p.metrics.callSeconds.Observe(time.Since(start).Seconds())
 	p.metrics.calls.WithLabelValues(method, outcomeOf(err)).Inc()
 	if err != nil {
-		return nil, callError(name, method, err)
+		return nil, callError(name, method, withDeadline(ctx, err))
 	}
 	return answer, nil
 }

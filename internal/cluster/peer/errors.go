@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -69,6 +70,20 @@ func transportError(ctx context.Context, err error) error {
 		return fmt.Errorf("%w: %s: %s", ErrUnreachable, code, s.Message())
 	}
 }
+
+// withDeadline makes the error of a call that is past its deadline say so. The handler has the same
+// deadline, and its answer may arrive before the caller's timer has fired.
+func withDeadline(ctx context.Context, err error) error {
+	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) && quorate.KindOf(err) == quorate.Unavailable {
+		return timedOut{err}
+	}
+	return err
+}
+
+type timedOut struct{ error }
+
+// Unwrap returns the marked error, and that of a deadline.
+func (e timedOut) Unwrap() []error { return []error{e.error, context.DeadlineExceeded} }
 
 // withKind gives a handler's error a kind. A timeout is a temporary condition, so
 // it becomes Unavailable.
