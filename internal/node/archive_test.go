@@ -371,6 +371,9 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testin
 	}
 	require.NoError(t, os.WriteFile(object, whole, 0o600))
 	s.clock.Move(10 * time.Minute)
-	awaitArchive(t, n, "the day to be cold again", func(s admin.ArchiveStatus) bool { return s.Files.Cold.Sets == 1 })
+	awaitArchive(t, n, "the day to be cold again", func(admin.ArchiveStatus) bool {
+		set := n.meta.client.Map().Bucket(1, s.clock.Now().Add(-3*day).UnixMilli()).Sets[0] // an empty yesterday may be cold too
+		return set.Cold && set.Archived
+	})
 	require.Len(t, exported(t, n, "acme"), 4)
 }
