@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/raftset/logstore"
 )
 
@@ -75,14 +74,7 @@ func TestALogThatEndsBelowItsLowWaterMarkIsQuarantined(t *testing.T) {
 			return dir
 		},
 		"after a crash, once the mark had time to rise": func(t *testing.T, dir string, g *Group) string {
-			last := g.Status().LastIndex
-			testwait.Until(t, "the mark to rise", func() error {
-				mark, err := testFiles(dir).ReadMark()
-				if err == nil && mark.Index < last {
-					err = fmt.Errorf("it is at %d, the log at %d", mark.Index, last)
-				}
-				return err
-			})
+			awaitMark(t, g)
 			return crash(t, dir)
 		},
 	} {

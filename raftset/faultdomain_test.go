@@ -164,7 +164,7 @@ func (s *faultDomains) propose(t *testing.T) {
 func (s *faultDomains) wantBroken(t *testing.T, cause error, text string) {
 	t.Helper()
 	g := s.sick.group
-	<-g.Failed()
+	awaitFailure(t, g)
 	status := g.Status()
 	if err := status.Broken; err == nil || cause != nil && !errors.Is(err, cause) || !strings.Contains(err.Error(), text) {
 		t.Errorf("Broken is %v", err)

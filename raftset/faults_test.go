@@ -1,11 +1,14 @@
 package raftset
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/base/durable"
 )
@@ -38,6 +41,18 @@ func (f *faults) publish(path string, data []byte) error {
 		return err
 	}
 	return durable.WriteFile(path, data)
+}
+
+// failMarks has every later write of the low-water mark fail. All but the first go through the
+// second file of a durable.Twin, and reach publish only if that file cannot be written.
+func (f *faults) failMarks(t *testing.T, h *Host, err error) {
+	t.Helper()
+	h.markTurn.Lock()
+	defer h.markTurn.Unlock()
+	twin := replicaPath(h.cfg.Dir, lowWaterFile+".twin.tmp")
+	require.NoError(t, os.RemoveAll(twin))
+	require.NoError(t, os.Mkdir(twin, 0o700))
+	f.with(func(f *faults) { f.publishErr[lowWaterFile] = err })
 }
 
 func (f *faults) with(change func(*faults)) {

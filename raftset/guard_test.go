@@ -80,7 +80,8 @@ func TestAFailureStopsItsReplicaAlone(t *testing.T) {
 		},
 		"the low-water mark is not saved": {
 			breaks: func(t *testing.T, g *Group, _ *ledger, f *faults) error {
-				f.with(func(f *faults) { f.publishErr[lowWaterFile] = errDisk })
+				awaitMark(t, g)
+				f.failMarks(t, g.host, errDisk)
 				_, err := g.Propose(t.Context(), testKind, []byte("y"))
 				return err
 			},
@@ -102,7 +103,7 @@ func TestAFailureStopsItsReplicaAlone(t *testing.T) {
 			if err != nil && quorate.KindOf(err) != quorate.Unavailable && c.lost {
 				t.Errorf("its kind is %v", quorate.KindOf(err))
 			}
-			<-g.Failed()
+			awaitFailure(t, g)
 			broken := g.Status().Broken
 			if broken == nil || c.cause != nil && !errors.Is(broken, c.cause) || !strings.Contains(broken.Error(), c.text) {
 				t.Errorf("Broken is %v", broken)
@@ -148,7 +149,7 @@ func TestAFailingVoteStopsItsReplicaAlone(t *testing.T) {
 	other, _ := openLeader(t, h, otherSet)
 	f.with(func(f *faults) { f.publishErr[voteFile] = errDisk })
 	g, _ := open(t, h, testSet)
-	<-g.Failed()
+	awaitFailure(t, g)
 	if broken := g.Status().Broken; !errors.Is(broken, errDisk) {
 		t.Errorf("Broken is %v", broken)
 	}
@@ -175,7 +176,7 @@ func TestAnUnreadableCommittedEntryStopsItsReplicaAlone(t *testing.T) {
 	scanned := 1 + inspected // the last entry is read twice
 	f.with(func(f *faults) { f.getErr, f.goodGets = errDisk, inspected+scanned+2 })
 	g, l := open(t, h, testSet)
-	<-g.Failed()
+	awaitFailure(t, g)
 	if broken := g.Status().Broken; !errors.Is(broken, errDisk) {
 		t.Errorf("Broken is %v", broken)
 	}

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // After its first failure nothing reads or writes the log any more: a later
@@ -31,7 +29,7 @@ func TestAFailedReplicaTouchesItsLogNoMore(t *testing.T) {
 	if got, err := g.log.LastIndex(); err != nil || got != last {
 		t.Errorf("the log ends at %d, %v; want %d", got, err, last)
 	}
-	<-g.Failed()
+	awaitFailure(t, g)
 }
 
 // A follower that gives up entries lowers its mark first: a crash in between
@@ -46,10 +44,7 @@ func TestTheMarkFallsBeforeTheLogLosesItsEnd(t *testing.T) {
 			_, g, _ := start(t, HostConfig{Dir: dir})
 			proposeAll(t, g, "x", 4)
 			first, last := g.Status().FirstIndex, g.Status().LastIndex
-			testwait.For(t, "the mark to rise", func() bool {
-				mark, err := testFiles(dir).ReadMark()
-				return err == nil && mark.Index == last
-			})
+			awaitMark(t, g)
 			if err := g.log.DeleteRange(suffix(first, last)); err != nil {
 				t.Fatal(err)
 			}

@@ -225,6 +225,26 @@ func awaitLeader(t testing.TB, g *Group) {
 	})
 }
 
+func awaitFailure(t testing.TB, g *Group) {
+	t.Helper()
+	late := time.NewTimer(testwait.Deadline)
+	defer late.Stop()
+	select {
+	case <-g.Failed():
+	case <-late.C:
+		t.Fatalf("the replica has not failed: %+v", g.Status())
+	}
+}
+
+// awaitMark waits until the low-water mark on the disk is at the end of testReplica's log.
+func awaitMark(t testing.TB, g *Group) {
+	t.Helper()
+	testwait.For(t, "the mark to rise", func() bool {
+		mark, err := testFiles(g.host.cfg.Dir).ReadMark()
+		return err == nil && mark.Index == g.Status().LastIndex
+	})
+}
+
 func start(t testing.TB, cfg HostConfig) (*Host, *Group, *ledger) {
 	t.Helper()
 	h := newHost(t, cfg)

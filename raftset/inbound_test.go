@@ -121,7 +121,7 @@ func TestNothingLeavesAReplicaThatFailed(t *testing.T) {
 		wantVerdict(t, n, candidate.Node, message, refusedStopped)
 		vote := n.from(candidate, askVote).voteRequest(&raft.RequestVoteRequest{Term: 60, LastLogIndex: 100, LastLogTerm: 59})
 		wantVerdict(t, n, candidate.Node, vote, refusedStopped)
-		<-n.group.Failed()
+		awaitFailure(t, n.group)
 		wantVerdict(t, n, candidate.Node, vote, refusedStopped)
 
 		// A vote that cannot be saved is not given either.
@@ -130,7 +130,7 @@ func TestNothingLeavesAReplicaThatFailed(t *testing.T) {
 		f.with(func(f *faults) { f.publishErr[voteFile] = errDisk })
 		pauseFor(promiseSpan(defaultHeartbeatTimeout)) // in which it may vote again
 		wantVerdict(t, n, candidate.Node, vote, refusedStopped)
-		<-n.group.Failed()
+		awaitFailure(t, n.group)
 		f.with(func(f *faults) { clear(f.publishErr) })
 		n.reopen(t)
 		if s := n.group.Status(); s.Term != 50 {

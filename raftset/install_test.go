@@ -248,7 +248,7 @@ func TestAManifestOverALongerLogFailsTheReplicaOnce(t *testing.T) {
 				if _, err := n.install(t, leader, 51, 5); err == nil {
 					t.Log("the installation was acknowledged before the replica failed")
 				}
-				<-n.group.Failed()
+				awaitFailure(t, n.group)
 				if broken := n.group.Status().Broken; !errors.Is(broken, ErrReopen) {
 					t.Errorf("Broken is %v", broken)
 				}
@@ -278,7 +278,7 @@ func TestAManifestThatDoesNotHelpFailsTheReplica(t *testing.T) {
 		if _, err := n.install(t, leader, 50, 5); err == nil {
 			t.Error("it was acknowledged once more")
 		}
-		<-n.group.Failed()
+		awaitFailure(t, n.group)
 		n.reopen(t)
 		if r := n.append(t, leader, 50, 5, 50, 1); !r.Success {
 			t.Errorf("after that, entries got %+v", r)

@@ -232,7 +232,7 @@ func TestAStateMachineThatAnswersWronglyIsStopped(t *testing.T) {
 			if _, err := g.Propose(t.Context(), testKind, []byte("x")); !errors.Is(err, ErrOutcomeUnknown) {
 				t.Errorf("got %v, want ErrOutcomeUnknown", err)
 			}
-			<-g.Failed()
+			awaitFailure(t, g)
 		})
 	}
 }

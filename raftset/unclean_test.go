@@ -47,7 +47,7 @@ func TestTheTailIsRewrittenOnlyAfterAnUncleanStop(t *testing.T) {
 			}
 			if c.fail != nil {
 				g.guard.fail(c.fail)
-				<-g.Failed()
+				awaitFailure(t, g)
 			}
 			closeGroup(t, g)
 			_, l := openLeader(t, h, testSet)
