@@ -30,6 +30,20 @@ type Tenants interface {
 // Permit returns an error if a tenant may not evaluate a valid expression.
 type Permit func(ctx context.Context, tenant, expression string) error
 
+// Group returns the error of a valid group's first rule that a tenant may not evaluate.
+func (p Permit) Group(ctx context.Context, tenant string, g metasvc.RuleText) error {
+	group, err := readStored(g.Text)
+	if err != nil {
+		return err
+	}
+	for i, rule := range group.Rules {
+		if err := p(ctx, tenant, rule.Expr); err != nil {
+			return fmt.Errorf("group %q, rule %d: %w", g.Name, i+1, err)
+		}
+	}
+	return nil
+}
+
 // configAPI serves the rule groups of the request's tenant as YAML.
 type configAPI struct {
 	metadata Metadata
@@ -47,6 +61,7 @@ func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants, 
 		mux.HandleFunc("GET "+path+"/{$}", a.list)
 		mux.HandleFunc("GET "+path+"/{namespace}", a.list)
 		mux.HandleFunc("GET "+path+"/{namespace}/{group}", a.get)
+		mux.HandleFunc("POST "+path, a.set)
 		mux.HandleFunc("POST "+path+"/{namespace}", a.set)
 		mux.HandleFunc("DELETE "+path+"/{namespace}", a.remove)
 		mux.HandleFunc("DELETE "+path+"/{namespace}/{group}", a.remove)
@@ -119,7 +134,7 @@ func errNoGroup(r *http.Request) error {
 }
 
 // set adds a group, or replaces the one with its name. A whole rule file replaces all groups
-// of the namespace.
+// of each namespace that the request names.
 func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 	name, err := a.tenancy.FromRequest(r)
 	if err != nil {
@@ -134,22 +149,10 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	groups, whole, err := parseRules(text)
+	commands, err := parseRequest(r.PathValue("namespace"), text)
 	if err == nil {
-		err = a.permitAll(r.Context(), name, groups)
+		err = a.store(r.Context(), name, commands)
 	}
-	if err != nil {
-		refuse(w, err)
-		return
-	}
-	tenant, err := a.tenants.EnsureTenant(r.Context(), name)
-	if err != nil {
-		refuse(w, err)
-		return
-	}
-	_, err = a.metadata.SetRules(r.Context(), metasvc.SetRules{
-		Tenant: tenant, Namespace: r.PathValue("namespace"), Groups: groups, Whole: whole,
-	})
 	if err != nil {
 		refuse(w, err)
 		return
@@ -157,17 +160,26 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 	accept(w)
 }
 
-// permitAll returns the error of the first rule that a tenant may not evaluate.
-func (a *configAPI) permitAll(ctx context.Context, tenant string, groups []metasvc.RuleText) error {
-	for _, g := range groups {
-		f, err := readStored(g.Text)
-		if err != nil {
-			return err
-		}
-		for i, rule := range f.groups[0].Rules {
-			if err := a.permit(ctx, tenant, rule.Expr); err != nil {
-				return fmt.Errorf("rules: group %q, rule %d: %w", g.Name, i+1, err)
+// store checks all commands of a request, and then proposes them for a tenant.
+func (a *configAPI) store(ctx context.Context, name string, commands []metasvc.SetRules) error {
+	for _, c := range commands {
+		for _, g := range c.Groups {
+			if err := a.permit.Group(ctx, name, g); err != nil {
+				return fmt.Errorf("rules: %w", err)
 			}
+		}
+	}
+	tenant, err := a.tenants.EnsureTenant(ctx, name)
+	if err != nil {
+		return err
+	}
+	for i, c := range commands {
+		c.Tenant = tenant
+		if _, err := a.metadata.SetRules(ctx, c); err != nil {
+			if len(commands) > 1 {
+				err = fmt.Errorf("%d of %d namespaces are stored; namespace %q: %w", i, len(commands), c.Namespace, err)
+			}
+			return err
 		}
 	}
 	return nil

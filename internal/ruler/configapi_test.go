@@ -57,12 +57,12 @@ func (m storedGroups) read(t *testing.T, path string, into any) (text string) {
 
 func TestTheListMeansWhatWasSent(t *testing.T) {
 	for name, text := range acceptedFiles() {
-		texts, _, err := parseRules([]byte(text))
+		commands, err := parseRequest("n", []byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got map[string][]rulefmt.RuleGroup
-		storedGroups{texts: texts}.read(t, "", &got)
+		storedGroups{texts: commands[0].Groups}.read(t, "", &got)
 		if want, _ := asPrometheus(text); !reflect.DeepEqual(got["n"], want) {
 			t.Errorf("%s: got %#v\nwant %#v", name, got, want)
 		}

@@ -2,98 +2,67 @@ package ruler
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/metasvc"
 )
 
-// document is the one YAML document of a text. Its tree has no anchors, aliases or merge keys,
+// document is a YAML document of a text. Its tree has no anchors, aliases or merge keys,
 // so that each part can be written without the others. Parts may share nodes.
 type document struct {
 	text []byte
-	// tree is of kind DocumentNode. It is nil if the text has only comments.
+	// tree is of kind DocumentNode.
 	tree *yaml.Node
-	// skipped is the number of empty documents before this one.
-	skipped int
+	// strict reads this document next. It rejects unknown fields, which Node.Decode would ignore.
+	strict *yaml.Decoder
 }
 
-// readDocument parses a text. Empty documents, as after a last `---`, do not count.
-func readDocument(text []byte) (document, error) {
-	d := document{text: text}
+// eachDocument visits the documents of a text, except empty ones, as after a last `---`. The
+// visitor must decode each once, or fail.
+func eachDocument(text []byte, visit func(document) error) error {
+	stream := sequence()
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		next := new(yaml.Node)
-		switch err := decoder.Decode(next); {
-		case errors.Is(err, io.EOF):
-			if d.tree == nil {
-				return d, nil
-			}
-			_, err := make(expansion).expand(d.tree)
-			return d, err
-		case err != nil:
-			return d, explain(text, err)
-		case isNull(next.Content[0]):
-			if d.tree == nil {
-				d.skipped++
-			}
-		case d.tree != nil:
-			return d, fmt.Errorf("line %d: a second document follows the first; put all groups under one `groups`, or send each document alone", next.Line)
-		default:
-			d.tree = next
+		tree := new(yaml.Node)
+		if err := decoder.Decode(tree); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return explain(text, locateSyntax(text, err))
 		}
+		stream.Content = append(stream.Content, tree)
 	}
-}
-
-// decode decodes the document into a struct, and rejects unknown fields. Node.Decode would
-// ignore them.
-func (d document) decode(into any) error {
-	decoder := yaml.NewDecoder(bytes.NewReader(d.text))
-	decoder.KnownFields(true)
-	for range d.skipped {
-		if err := decoder.Decode(new(yaml.Node)); err != nil {
+	if _, err := make(expansion).expand(stream); err != nil {
+		return err
+	}
+	strict := yaml.NewDecoder(bytes.NewReader(text))
+	strict.KnownFields(true)
+	for _, tree := range stream.Content {
+		var err error
+		if isNull(tree.Content[0]) {
+			err = strict.Decode(new(yaml.Node))
+		} else {
+			err = visit(document{text: text, tree: tree, strict: strict})
+		}
+		if err != nil {
 			return err
 		}
-	}
-	if err := decoder.Decode(into); err != nil {
-		return explain(d.text, err)
 	}
 	return nil
 }
 
-var (
-	goType = regexp.MustCompile(` in type \S+`)
-	// oddSpace matches what looks like spaces, but is none for YAML: in the indentation, or after a key.
-	oddSpace = regexp.MustCompile(`^[ -]*([\t\x{a0}]\s*\S|\w+:\x{a0})`)
-)
-
-// explain returns an error of the YAML library in the user's words. It adds the first line with a
-// fault from saving or pasting, for which the library names no line or no cause.
-func explain(text []byte, err error) error {
-	message := goType.ReplaceAllString(strings.TrimPrefix(err.Error(), "yaml: "), "")
-	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
-		return errors.New(message) // UTF-16, which the library reads
+// decode decodes the document into a struct, and rejects unknown fields.
+func (d document) decode(into any) error {
+	if err := d.strict.Decode(into); err != nil {
+		return cmp.Or(checkDurations(d.tree.Content[0]), explain(d.text, err))
 	}
-	for i, line := range bytes.Split(text, []byte("\n")) {
-		switch {
-		case !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0:
-			return fmt.Errorf("line %d is not UTF-8; save the file as UTF-8", i+1)
-		case bytes.ContainsFunc(line, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }):
-			return fmt.Errorf("line %d has a control character", i+1)
-		case oddSpace.Match(line):
-			return fmt.Errorf("%s (line %d has a tab or a no-break space where YAML needs a space)", message, i+1)
-		case bytes.HasPrefix(line, []byte("```")):
-			return fmt.Errorf("line %d is a code fence of Markdown; remove it", i+1)
-		}
-	}
-	return errors.New(message)
+	return nil
 }
 
 // expansion has the size of each anchored node that is expanded, in bytes.
@@ -170,6 +139,16 @@ func field(n *yaml.Node, name string) *yaml.Node {
 		}
 	}
 	return nil
+}
+
+// elements returns the elements of a mapping's field. Like the decoder, it leaves out those that
+// are null, such as a lone dash.
+func elements(n *yaml.Node, name string) []*yaml.Node {
+	list := field(n, name)
+	if list == nil || list.Kind != yaml.SequenceNode {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(list.Content), isNull)
 }
 
 func isNull(n *yaml.Node) bool { return n == nil || n.ShortTag() == "!!null" }

@@ -13,16 +13,16 @@ import (
 // listed returns a group for the answer to a request, with its comments. A group that cannot
 // be read is listed without rules, so that clients can read the others, and replace this one.
 func listed(r *http.Request, g *metasvc.RuleGroup) *yaml.Node {
-	f, err := readStored(g.Text)
+	stored, err := readStored(g.Text)
 	if err != nil {
 		name := scalar("name")
 		name.HeadComment = commented("This group is not evaluated: " + err.Error() + "\nSend it again. Its stored text is:\n" + g.Text)
 		return mapping(name, scalar(g.Name), scalar("rules"), sequence())
 	}
 	if r.URL.Query().Has("subtype") { // Grafana passes this parameter of its own API on
-		return forGrafana(f.trees[0])
+		return forGrafana(stored.tree)
 	}
-	return f.trees[0]
+	return stored.tree
 }
 
 func commented(text string) string {
@@ -35,9 +35,7 @@ func commented(text string) string {
 // `rules` is a list, since Grafana's pages do not expect null.
 func forGrafana(group *yaml.Node) *yaml.Node {
 	list := sequence()
-	if own := field(group, "rules"); own != nil {
-		list.Content = slices.DeleteFunc(slices.Clone(own.Content), isNull)
-	}
+	list.Content = elements(group, "rules")
 	if shared := field(group, "labels"); !isNull(shared) {
 		for i, rule := range list.Content {
 			all := mapping()

@@ -5,12 +5,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
-	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"github.com/prometheus/prometheus/promql/parser"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -25,99 +24,88 @@ func ruleParser() parser.Parser {
 	return parser.NewParser(options)
 }
 
-// ruleGroup is a group of Prometheus or Mimir.
-type ruleGroup struct {
-	rulefmt.RuleGroup `yaml:",inline"`
-	// EvaluationDelay is Mimir's former name for QueryOffset.
-	EvaluationDelay *model.Duration `yaml:"evaluation_delay"`
+// Group is a valid group of a request or a file.
+type Group struct {
+	Namespace string
+	metasvc.RuleText
+	// Line is where it begins.
+	Line int
 }
 
-// ruleFile is a rule file of Prometheus, or one element of its `groups`.
-type ruleFile struct {
-	// whole is false for one element.
-	whole  bool
-	groups []ruleGroup
-	// trees has the YAML of each group.
-	trees []*yaml.Node
-}
-
-// readRules reads a rule file or a group. It checks the names and types of fields only.
-func readRules(text []byte) (ruleFile, error) {
-	d, err := readDocument(text)
-	if err != nil || d.tree == nil {
-		return ruleFile{whole: true}, err
-	}
-	root := d.tree.Content[0]
-	if root.Kind != yaml.MappingNode {
-		return ruleFile{}, fmt.Errorf("line %d: a rule file begins with `groups:`, and a single group with `name:`", root.Line)
-	}
-	list := field(root, "groups")
-	if list == nil && len(root.Content) > 0 {
-		f := ruleFile{groups: make([]ruleGroup, 1), trees: []*yaml.Node{root}}
-		root.HeadComment, root.FootComment = cmp.Or(root.HeadComment, d.tree.HeadComment), cmp.Or(root.FootComment, d.tree.FootComment)
-		return f, d.decode(&f.groups[0])
-	}
-	var file wholeFile
-	if err := d.decode(&file); err != nil || len(file.Groups) == 0 {
-		return ruleFile{whole: true}, err
-	}
-	// The decoder leaves out the elements that are null, such as a lone dash.
-	return ruleFile{whole: true, groups: file.Groups, trees: slices.DeleteFunc(slices.Clone(list.Content), isNull)}, nil
-}
-
-type wholeFile struct {
-	Groups []ruleGroup `yaml:"groups"`
-}
-
-// check checks the groups as promtool does, and returns them as Prometheus has them.
-func (f ruleFile) check() ([]rulefmt.RuleGroup, error) {
-	var checked rulefmt.RuleGroups
-	var positions struct {
-		Groups []rulefmt.RuleGroupNode `yaml:"groups"`
-	}
-	for i, g := range f.groups {
-		if delay := g.EvaluationDelay; delay != nil {
-			if g.QueryOffset != nil && *g.QueryOffset != *delay {
-				return nil, fmt.Errorf("group %q: evaluation_delay and query_offset differ", g.Name)
+// checkGroups checks the groups of sections, and returns them by namespace and name.
+func checkGroups(sections []section) ([]Group, error) {
+	var groups []Group
+	var errs []error
+	lines := make(map[[2]string]int)
+	for _, s := range sections {
+		for _, g := range s.groups {
+			key := [2]string{s.namespace, g.Name}
+			if first, repeated := lines[key]; repeated {
+				errs = append(errs, fmt.Errorf("line %d:%d: groupname: %q is repeated in namespace %q, after line %d", g.tree.Line, g.tree.Column, g.Name, s.namespace, first))
 			}
-			g.QueryOffset = delay
+			lines[key] = g.tree.Line
+			text, err := g.text()
+			errs = append(errs, err)
+			groups = append(groups, Group{Namespace: s.namespace, RuleText: metasvc.RuleText{Name: g.Name, Text: text}, Line: g.tree.Line})
 		}
-		var position rulefmt.RuleGroupNode
-		if err := f.trees[i].Decode(&position); err != nil {
-			return nil, fmt.Errorf("group %q: %w", g.Name, err)
-		}
-		if len(position.Rules) != len(g.Rules) { // Validate would panic
-			return nil, fmt.Errorf("group %q: it is not clear which of its fields `rules` counts", g.Name)
-		}
-		position.Line, position.Column = f.trees[i].Line, f.trees[i].Column
-		checked.Groups, positions.Groups = append(checked.Groups, g.RuleGroup), append(positions.Groups, position)
 	}
-	return checked.Groups, errors.Join(checked.Validate(positions, model.UTF8Validation, ruleParser())...)
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(groups, func(a, b Group) int { return compareGroups(a.Namespace, a.Name, b.Namespace, b.Name) })
+	return groups, nil
 }
 
-// parseRules parses and checks the body of a request: a whole rule file, or one group. It returns
-// the groups by rising name, each as a text that needs no other. The error is of kind Invalid and
-// names the line.
-func parseRules(text []byte) (groups []metasvc.RuleText, whole bool, err error) {
-	f, err := readRules(text)
-	if err == nil {
-		_, err = f.check()
+// parseRequest parses and checks the body of a request. The namespace is that of its path, or
+// empty. It returns a command for each namespace, without the tenant. The error is of kind Invalid
+// and names the line.
+func parseRequest(namespace string, body []byte) (commands []metasvc.SetRules, err error) {
+	sections, err := requestSections(namespace, body)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "rules: %w", err)
 	}
-	if err == nil && len(f.groups) == 0 {
-		err = checkMeantEmpty(text)
+	groups, err := checkGroups(sections)
+	if err == nil && len(groups) == 0 {
+		err = checkMeantEmpty(body)
 	}
 	if err != nil {
-		return nil, false, quorate.Errorf(quorate.Invalid, "rules: %w", err)
+		return nil, quorate.Errorf(quorate.Invalid, "rules: %w", err)
 	}
-	for i, g := range f.groups {
-		text, err := encode(f.trees[i])
-		if err != nil {
-			return nil, false, quorate.Errorf(quorate.Invalid, "rule group %q: %w", g.Name, err)
+	texts := make(map[string][]metasvc.RuleText)
+	for _, s := range sections {
+		texts[s.namespace] = nil
+	}
+	if len(texts) > metasvc.MaxRuleGroups {
+		return nil, quorate.Errorf(quorate.Invalid, "rules: %d namespaces are over the limit of %d", len(texts), metasvc.MaxRuleGroups)
+	}
+	for _, g := range groups {
+		texts[g.Namespace] = append(texts[g.Namespace], g.RuleText)
+	}
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		commands = append(commands, metasvc.SetRules{Namespace: name, Groups: texts[name], Whole: sections[0].form != groupForm})
+	}
+	return commands, nil
+}
+
+// requestSections returns the sections of a request, each with its namespace. There is at least one.
+func requestSections(namespace string, body []byte) ([]section, error) {
+	sections, err := readSections(body)
+	if err != nil {
+		return nil, err
+	}
+	if len(sections) == 0 {
+		sections = []section{{form: fileForm, line: 1}}
+	}
+	for i, s := range sections {
+		sections[i].namespace = cmp.Or(namespace, s.namespace)
+		switch {
+		case sections[i].namespace == "":
+			return nil, fmt.Errorf("line %d: the document names no namespace; send it to /config/v1/rules/NAMESPACE", s.line)
+		case s.form == fileForm && s.namespace != "" && s.namespace != sections[i].namespace:
+			return nil, fmt.Errorf("line %d: the document names the namespace %q, and the path %q; send it to /config/v1/rules", s.line, s.namespace, namespace)
 		}
-		groups = append(groups, metasvc.RuleText{Name: g.Name, Text: string(text)})
 	}
-	slices.SortFunc(groups, func(a, b metasvc.RuleText) int { return cmp.Compare(a.Name, b.Name) })
-	return groups, f.whole, nil
+	return sections, nil
 }
 
 // checkMeantEmpty rejects the texts without groups that come from mistakes with curl. They would
@@ -134,25 +122,24 @@ func checkMeantEmpty(text []byte) error {
 
 // readStored reads the text of a stored group. Earlier versions have stored some that are no
 // valid YAML, such as groups with an alias of an anchor in another group.
-func readStored(text string) (ruleFile, error) {
-	f, err := readRules([]byte(text))
-	if err == nil && f.whole {
-		err = errors.New("it is no rule group")
+func readStored(text string) (ruleGroup, error) {
+	sections, err := readSections([]byte(text))
+	if err != nil {
+		return ruleGroup{}, err
 	}
-	return f, err
+	if len(sections) == 0 || sections[0].form != groupForm {
+		return ruleGroup{}, errors.New("it is no rule group")
+	}
+	return sections[0].groups[0], nil
 }
 
 // parseGroup parses and checks a stored group.
 func parseGroup(text string) (rulefmt.RuleGroup, error) {
-	f, err := readStored(text)
+	g, err := readStored(text)
 	if err != nil {
 		return rulefmt.RuleGroup{}, err
 	}
-	groups, err := f.check()
-	if err != nil {
-		return rulefmt.RuleGroup{}, err
-	}
-	return groups[0], nil
+	return g.check()
 }
 
 // compareGroups orders groups by namespace and name.

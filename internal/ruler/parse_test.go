@@ -79,15 +79,18 @@ func asPrometheus(text string) ([]rulefmt.RuleGroup, []error) {
 // asStored returns the groups that are evaluated after a file was sent.
 func asStored(t *testing.T, text string) (groups []rulefmt.RuleGroup, err error) {
 	t.Helper()
-	texts, _, err := parseRules([]byte(text))
-	for _, stored := range texts {
+	commands, err := parseRequest("n", []byte(text))
+	if err != nil {
+		return nil, err
+	}
+	for _, stored := range commands[0].Groups {
 		g, err := parseGroup(stored.Text)
 		if err != nil || g.Name != stored.Name {
 			t.Fatalf("group %q is stored as %q: %v", stored.Name, stored.Text, err)
 		}
 		groups = append(groups, g)
 	}
-	return groups, err
+	return groups, nil
 }
 
 func TestFilesMeanWhatTheyMeanToPrometheus(t *testing.T) {
@@ -106,8 +109,12 @@ func FuzzRuleFiles(f *testing.F) {
 	for _, text := range acceptedFiles() {
 		f.Add(text)
 	}
+	f.Add(listOfObjects)
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := asStored(t, text)
+		if sections, _ := readSections([]byte(text)); len(sections) > 1 {
+			return // Prometheus reads only the first document
+		}
 		if want, _ := asPrometheus(text); len(want) > 0 && err == nil && !reflect.DeepEqual(got, want) {
 			t.Errorf("got %#v\nwant %#v", got, want)
 		}
@@ -121,13 +128,13 @@ func TestRejectionsNameTheirCause(t *testing.T) {
 		bomb += fmt.Sprintf("- &a%d [*a%d, *a%[2]d]\n", i+1, i)
 	}
 	for text, want := range map[string]string{
-		file + "---\n" + file:               "line 4: a second document",
+		file + "---\n" + file:               `line 6:3: groupname: "a" is repeated in namespace "n", after line 2`,
 		"name: a\n---\n---\nname: b\n":      "line 3: a second document",
 		file + file:                         `line 4: mapping key "groups" already defined`,
 		"":                                  "no body",
 		"groups:  # of the shop  - name: a": "--data-binary",
 		"- name: a\n":                       "line 1: a rule file begins with `groups:`",
-		"namespace: n\n" + file:             "line 1: field namespace not found",
+		"namespace: m\n" + file:             `names the namespace "m", and the path "n"`,
 		"groups:\n- name: K\xfcche\n":       "line 2 is not UTF-8",
 		inUTF16(file, binary.LittleEndian):  "line 1 is not UTF-8",
 		file + "\x1a":                       "line 4 has a control character",
@@ -142,8 +149,36 @@ func TestRejectionsNameTheirCause(t *testing.T) {
 		"name: a\nevaluation_delay: 90s\nquery_offset: 1m":        "evaluation_delay and query_offset differ",
 		"groups:\n- {name: a, rules: []}\n- {name: a, rules: []}": `3:3: groupname: "a" is repeated`,
 	} {
-		if _, _, err := parseRules([]byte(text)); quorate.KindOf(err) != quorate.Invalid || !strings.Contains(err.Error(), want) {
+		if _, err := parseRequest("n", []byte(text)); quorate.KindOf(err) != quorate.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.80q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestRejectionsNameTheirLine(t *testing.T) {
+	const head = "groups: []\n---\ngroups:\n- name: a\n  rules:\n  - {alert: Good, expr: up}\n"
+	const tail = "\n- name: z\n  rules: []\n"
+	for _, seventh := range []string{
+		"  - {alert: A, expr: up, for: 5min}",
+		"  - {alert: A, expr: up, for: 300}",
+		"  - {alert: A}",
+		"  - {expr: up}",
+		"  - {alert: A, expr: 'up{job=“a”}'}",
+		"  - {alert: A, expr: up, annotations: {a: '{{ $lables.a }}'}}",
+		"  - {alert: A, expr: up, labels: {__name__: a}}",
+		"  - {alert: A, expr: up, lables: {a: b}}",
+		"  - {alert: A, expr: *missing}",
+		"  - alert: {{ .Values.name }}",
+		"  - alert: a: b",
+		"  - alert: 'open",
+		" - {alert: A, expr: up}",
+		"  interval: 1.5m",
+		"- {name: b, labels: {__name__: a}}",
+		"<<<<<<< HEAD",
+		"\ufeffgroups:",
+	} {
+		if _, err := parseRequest("n", []byte(head+seventh+tail)); err == nil || !strings.HasPrefix(err.Error(), "rules: line 7") {
+			t.Errorf("%q: %v", seventh, err)
 		}
 	}
 }

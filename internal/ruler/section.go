@@ -1,0 +1,158 @@
+package ruler
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/rulefmt"
+	"go.yaml.in/yaml/v3"
+)
+
+// form is how a section is written.
+type form int
+
+const (
+	// fileForm is a rule file of Prometheus, to which mimirtool adds `namespace`.
+	fileForm form = iota
+	// groupForm is one element of a file's `groups`.
+	groupForm
+	// objectForm is a PrometheusRule of the Prometheus Operator.
+	objectForm
+)
+
+// section is a list of groups: a YAML document, or one object of a Kubernetes list.
+type section struct {
+	form form
+	line int
+	// namespace is empty if the section names none.
+	namespace string
+	groups    []ruleGroup
+}
+
+// ruleGroup is a group of Prometheus, Mimir or the Prometheus Operator.
+type ruleGroup struct {
+	rulefmt.RuleGroup `yaml:",inline"`
+	// EvaluationDelay is Mimir's former name for QueryOffset.
+	EvaluationDelay *model.Duration `yaml:"evaluation_delay"`
+	// PartialResponseStrategy is for Thanos. It is not stored. The operator drops it for
+	// Prometheus too (sanitizePrometheusRulesSpec).
+	PartialResponseStrategy string `yaml:"partial_response_strategy"`
+
+	tree *yaml.Node
+}
+
+// ruleFile is a document in fileForm.
+type ruleFile struct {
+	Namespace string      `yaml:"namespace"`
+	Groups    []ruleGroup `yaml:"groups"`
+}
+
+// readSections reads all documents of a text. It checks the names and types of fields only.
+func readSections(text []byte) (all []section, err error) {
+	err = eachDocument(text, func(d document) error {
+		sections, err := d.sections()
+		all = append(all, sections...)
+		if err == nil && len(all) > 1 && (all[0].form == groupForm || all[len(all)-1].form == groupForm) {
+			err = fmt.Errorf("line %d: a second document follows the first, so each needs `groups:`", d.tree.Line)
+		}
+		return err
+	})
+	return all, err
+}
+
+// sections finds the form of a document, and reads it.
+func (d document) sections() ([]section, error) {
+	root := d.tree.Content[0]
+	switch {
+	case root.Kind != yaml.MappingNode:
+		return nil, fmt.Errorf("line %d: a rule file begins with `groups:`, and a single group with `name:`", root.Line)
+	case field(root, "kind") != nil:
+		return d.objects()
+	case field(root, "groups") != nil || len(root.Content) == 0:
+		var file ruleFile
+		if err := d.decode(&file); err != nil {
+			return nil, err
+		}
+		return []section{{form: fileForm, line: root.Line, namespace: file.Namespace, groups: file.Groups}}, attachTrees(file.Groups, root)
+	case field(root, "namespace") != nil:
+		return nil, fmt.Errorf("line %d: `namespace:` needs `groups:` beside it", root.Line)
+	}
+	root.HeadComment, root.FootComment = cmp.Or(root.HeadComment, d.tree.HeadComment), cmp.Or(root.FootComment, d.tree.FootComment)
+	group := ruleGroup{tree: root}
+	err := d.decode(&group)
+	return []section{{form: groupForm, line: root.Line, groups: []ruleGroup{group}}}, err
+}
+
+// attachTrees gives decoded groups their YAML, from the mapping with their `groups`.
+func attachTrees(groups []ruleGroup, parent *yaml.Node) error {
+	trees := elements(parent, "groups")
+	if len(trees) != len(groups) {
+		return fmt.Errorf("line %d: it is not clear which field `groups` counts", parent.Line)
+	}
+	for i := range groups {
+		groups[i].tree = trees[i]
+	}
+	return nil
+}
+
+// check checks a group as promtool does, and returns it as Prometheus has it.
+func (g ruleGroup) check() (rulefmt.RuleGroup, error) {
+	if delay := g.EvaluationDelay; delay != nil {
+		if g.QueryOffset != nil && *g.QueryOffset != *delay {
+			return rulefmt.RuleGroup{}, g.locate(errors.New("evaluation_delay and query_offset differ"))
+		}
+		g.QueryOffset = delay
+	}
+	var position rulefmt.RuleGroupNode
+	if err := g.tree.Decode(&position); err != nil {
+		return rulefmt.RuleGroup{}, g.locate(err)
+	}
+	if len(position.Rules) != len(g.Rules) { // Validate would panic
+		return rulefmt.RuleGroup{}, g.locate(errors.New("it is not clear which of its fields `rules` counts"))
+	}
+	position.Line, position.Column = g.tree.Line, g.tree.Column
+	positions := struct {
+		Groups []rulefmt.RuleGroupNode `yaml:"groups"`
+	}{[]rulefmt.RuleGroupNode{position}}
+	file := rulefmt.RuleGroups{Groups: []rulefmt.RuleGroup{g.RuleGroup}}
+	errs := file.Validate(positions, model.UTF8Validation, ruleParser())
+	for i, err := range errs {
+		errs[i] = g.locate(err)
+	}
+	return g.RuleGroup, errors.Join(errs...)
+}
+
+var (
+	hasPosition  = regexp.MustCompile(`^[1-9]\d*:\d+: `)
+	zeroPosition = regexp.MustCompile(`^(0:0: )+`)
+)
+
+// locate begins an error of a group with its line. Prometheus names no position for labels and
+// templates, and 0:0 for missing fields.
+func (g ruleGroup) locate(err error) error {
+	var ofRule *rulefmt.Error
+	switch rules := elements(g.tree, "rules"); {
+	case hasPosition.MatchString(err.Error()):
+		return fmt.Errorf("line %w", err)
+	case errors.As(err, &ofRule) && ofRule.Rule <= len(rules):
+		return fmt.Errorf("line %d: %s", rules[ofRule.Rule-1].Line, zeroPosition.ReplaceAllString(err.Error(), ""))
+	}
+	return fmt.Errorf("line %d: group %q: %w", g.tree.Line, g.Name, err)
+}
+
+// text checks a group, and returns it as YAML that needs no other part of its document.
+func (g ruleGroup) text() (string, error) {
+	if _, err := g.check(); err != nil {
+		return "", err
+	}
+	tree := *g.tree
+	tree.Content = without(g.tree, "partial_response_strategy")
+	text, err := encode(&tree)
+	if err != nil {
+		return "", g.locate(err)
+	}
+	return string(text), nil
+}
