@@ -228,6 +228,15 @@ groups:
       description: "{{ $value }} rule groups fail. Their alerts may not fire, and their series have gaps."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulesfailing
 
+  - alert: QuorateRuleFilesNotApplied
+    expr: quorate_rule_files_applied == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Rule files are not in effect.
+      description: "A rule file of {{ $labels.instance }} is invalid, or differs from the stored rules (value {{ $value }}). The stored rules still apply."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulefilesnotapplied
+
   - alert: QuorateAlertmanagersUnreachable
     expr: sum by (cluster) (quorate_alertmanagers_unreachable) > 0
     for: 5m

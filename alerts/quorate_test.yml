@@ -386,6 +386,21 @@ tests:
         description: "3 rule groups fail. Their alerts may not fire, and their series have gaps."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulesfailing
 
+- name: QuorateRuleFilesNotApplied
+  interval: 1m
+  input_series:
+  - {series: 'quorate_rule_files_applied{instance="a"}', values: '0x20'}
+  - {series: 'quorate_rule_files_applied{instance="b"}', values: '1x17 0x2'} # a change is on its way
+  alert_rule_test:
+  - alertname: QuorateRuleFilesNotApplied
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: Rule files are not in effect.
+        description: "A rule file of a is invalid, or differs from the stored rules (value 0). The stored rules still apply."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoraterulefilesnotapplied
+
 - name: QuorateAlertmanagersUnreachable
   interval: 1m
   input_series:

@@ -119,8 +119,10 @@ type OTLP struct {
 	PromoteScopeMetadata    bool
 }
 
-// Ruler configures what alerting rules tell the world.
+// Ruler configures where rules come from, and what alerting rules tell the world.
 type Ruler struct {
+	// Directory has rule files; empty means that there is none.
+	Directory string
 	// AlertmanagerURL has the URLs of Alertmanagers, separated by commas.
 	AlertmanagerURL string
 	// ExternalLabels are added to notifications. ParseLabels reads them.

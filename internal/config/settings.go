@@ -145,6 +145,8 @@ func checkTranslationStrategy(name string) error {
 
 func rulerSettings(r *Ruler) []setting {
 	return []setting{
+		{"ruler.directory", "A directory of [rule files](rules.md#rules-from-files), which are read again when they change. With multi-tenancy, it has a subdirectory for each tenant. Give all nodes the same files.",
+			textValue{&r.Directory, "path", "a path, or empty", anyText}},
 		{"ruler.alertmanager_url", "The Alertmanagers; each gets all notifications. A URL may have a path, and a user with a password. With multi-tenancy, a header names the tenant. They are added to those of `alerting`.",
 			urlsValue{textValue{&r.AlertmanagerURL, "URLs", "`http://host:port,…`, or empty", checkURLs}}},
 		{"ruler.external_labels", "Labels for `$externalLabels` in templates. They are added to all notifications that lack them, but not to stored results. In a file they may be written as in Prometheus: `{cluster: eu}`. Give all nodes the same ones.",

@@ -37,6 +37,9 @@ func (n *Node) openFollowing() (err error) {
 	if n.rules, err = n.newRuler(); err != nil {
 		return fmt.Errorf("rules: %w", err)
 	}
+	if n.ruleFiles, err = n.newRuleLoader(); err != nil {
+		return fmt.Errorf("rule files: %w", err)
+	}
 	return nil
 }
 

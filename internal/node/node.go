@@ -36,6 +36,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/internal/ruler/ruledir"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -123,6 +124,7 @@ type Node struct {
 	otlp       *intake.OTLP
 	handlers   atomic.Pointer[handlers] // writes and queries, for background work
 	rules      *ruler.Ruler
+	ruleFiles  *ruledir.Loader
 	followers  *follow.Handler
 	forwarders *forward.Forwarders
 	shared     sharedMemory
@@ -254,7 +256,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.Run, n.forwarders.Run, n.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
+	for _, run := range []func(context.Context){n.rules.Run, n.ruleFiles.Run, n.forwarders.Run, n.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil

@@ -29,6 +29,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		Archive: n.archiveReport(), DiskHangs: len(n.host.Stalled()) > 0,
 	}
 	r.Pairs = n.pairWarnings()
+	r.RuleFiles = problems.RuleFiles(n.ruleFiles.Status())
 	r.Notifications = n.notifications()
 	r.DataDir, r.MapVersion = n.absoluteDir(), n.meta.client.Map().Version
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)

@@ -103,7 +103,7 @@ func (n *Node) ruleRoutes() (routes []route) {
 			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: n.signed(lists.Serve(path))})
 		}
 	}
-	changes := httpserver.SameOrigin(ruler.ConfigHandler(n.meta.client, tenancyOf(&n.settings), n.tenantNames(), n.queries.CheckFunctions))
+	changes := httpserver.SameOrigin(ruler.ConfigHandler(n.meta.client, tenancyOf(&n.settings), n.tenantNames(), n.queries.CheckFunctions, n.settings.Ruler.Directory != ""))
 	for _, path := range ruler.ConfigPaths() {
 		for _, below := range []string{"", "/"} {
 			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes},

@@ -50,11 +50,13 @@ type configAPI struct {
 	tenancy  tenancy.Config
 	tenants  Tenants
 	permit   Permit
+	hasFiles bool
 }
 
-// ConfigHandler returns the handler for all ConfigPaths.
-func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants, permit Permit) http.Handler {
-	a := &configAPI{metadata: metadata, tenancy: requests, tenants: tenants, permit: permit}
+// ConfigHandler returns the handler for all ConfigPaths. If the node has a rule directory
+// (hasFiles), requests cannot change the groups from files.
+func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants, permit Permit, hasFiles bool) http.Handler {
+	a := &configAPI{metadata: metadata, tenancy: requests, tenants: tenants, permit: permit, hasFiles: hasFiles}
 	mux := http.NewServeMux()
 	for _, path := range ConfigPaths() {
 		mux.HandleFunc("GET "+path, a.list)
@@ -173,13 +175,35 @@ func (a *configAPI) store(ctx context.Context, name string, commands []metasvc.S
 	if err != nil {
 		return err
 	}
+	for i := range commands {
+		commands[i].Tenant = tenant
+		if err := a.checkNotFromFile(commands[i]); err != nil {
+			return err
+		}
+	}
 	for i, c := range commands {
-		c.Tenant = tenant
 		if _, err := a.metadata.SetRules(ctx, c); err != nil {
 			if len(commands) > 1 {
 				err = fmt.Errorf("%d of %d namespaces are stored; namespace %q: %w", i, len(commands), c.Namespace, err)
 			}
 			return err
+		}
+	}
+	return nil
+}
+
+// checkNotFromFile rejects a command that the rule directory would undo.
+func (a *configAPI) checkNotFromFile(c metasvc.SetRules) error {
+	if !a.hasFiles {
+		return nil
+	}
+	for _, g := range a.metadata.Map().RuleGroups() {
+		if g.Tenant != c.Tenant || g.Namespace != c.Namespace || FileOf(g.RuleText) == "" {
+			continue
+		}
+		replaced := slices.ContainsFunc(c.Groups, func(r metasvc.RuleText) bool { return r.Name == g.Name })
+		if c.Whole || replaced || slices.Contains(c.Removed, g.Name) {
+			return quorate.Errorf(quorate.Invalid, "group %q of namespace %q is from the file %s in ruler.directory; change it there", g.Name, g.Namespace, FileOf(g.RuleText))
 		}
 	}
 	return nil
@@ -199,6 +223,10 @@ func (a *configAPI) remove(w http.ResponseWriter, r *http.Request) {
 	command := metasvc.SetRules{Tenant: groups[0].Tenant, Namespace: r.PathValue("namespace"), Whole: r.PathValue("group") == ""}
 	if !command.Whole {
 		command.Removed = []string{r.PathValue("group")}
+	}
+	if err := a.checkNotFromFile(command); err != nil {
+		refuse(w, err)
+		return
 	}
 	changed, err := a.metadata.SetRules(r.Context(), command)
 	if err == nil && changed == 0 {

@@ -140,6 +140,7 @@ func Find(p Picture) (list []Problem, short int) {
 	if !p.Map.Cluster.OnHold() {
 		f.forwarders()
 		f.rules()
+		f.ruleFiles()
 		f.notifications()
 	}
 	f.tenants()

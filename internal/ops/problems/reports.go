@@ -23,6 +23,8 @@ type Report struct {
 	Dropped map[metasvc.ForwarderID]Drops `json:"dropped,omitempty"`
 	// Rules are the failing rule groups of the node, and those that no node has.
 	Rules map[metasvc.RuleGroupID]FailingRules `json:"rules,omitempty"`
+	// RuleFiles says whether the files of its rule directory are in effect.
+	RuleFiles RuleFiles `json:"rule_files,omitzero"`
 	// Notifications is how the node does with the alerts of its rules.
 	Notifications Notifications `json:"notifications,omitzero"`
 	// Damaged are the sets of which the node has a damaged file, and what is wrong with it.

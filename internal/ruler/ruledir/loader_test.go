@@ -1,0 +1,228 @@
+package ruledir
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+func TestAMountedConfigMapIsFollowed(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.write("..1/a.yml", rules("g=1"))
+		n.write("..1/team/b.yml", rules("g=1", "h=1"))
+		n.link("..data", "..1")
+		n.link("a.yml", "..data/a.yml")
+		n.link("team", "..data/team")
+		n.expect("a.yml:g=1 team/b.yml:g=1 team/b.yml:h=1")
+
+		n.write("..2/c.yml", "kind: PrometheusRule\nmetadata: {name: ovens, namespace: north}\nspec:\n  "+strings.ReplaceAll(rules("g=2"), "\n", "\n  "))
+		n.write("..2/team/b.yml", rules("g=2"))
+		n.link("..data_tmp", "..2")
+		n.rename("..data_tmp", "..data")
+		n.scan(1) // a.yml leads nowhere
+		if s := n.loader.Status(); len(s.Faults) > 0 || !s.Reading {
+			n.t.Errorf("during the update, the status is %+v", s)
+		}
+		n.link("c.yml", "..data/c.yml")
+		n.remove("a.yml")
+		n.remove("..1")
+		n.expect("north/ovens:g=2 team/b.yml:g=2")
+
+		proposed := len(n.log.Commands())
+		n.restart()
+		n.scan(4)
+		if more := n.log.Commands()[proposed:]; len(more) > 0 {
+			n.t.Errorf("unchanged files are proposed again: %v", more)
+		}
+	})
+}
+
+func TestHalfAWriteIsNotStored(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.write("a.yml", rules("g=1", "h=1"))
+		n.expect("a.yml:g=1 a.yml:h=1")
+		n.write("a.yml", rules("g=2"))
+		n.scan(1)
+		if got := n.stored(); got != "a.yml:g=1 a.yml:h=1" {
+			n.t.Errorf("after one scan, stored is %s", got)
+		}
+	})
+}
+
+func TestABadFileKeepsItsLastValidRules(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.write("team/a.yml", "namespace: x\n"+rules("g=1"))
+		n.expect("x:g=1")
+		for i, c := range []struct{ text, want string }{
+			{rules("g=2", "h=1 +"), "line 3:"},
+			{rules("g=2") + "---\ngruops: []\n", "line 4: field gruops"},
+			{"", "empty"},
+			{"\ufeff\r\n", "empty"},
+			{rules("g=" + strings.Repeat("x", metasvc.MaxRuleGroupBytes)), `line 2: group "g" has`},
+			{strings.Repeat("#", metasvc.MaxRuleBytes+1), "over the limit"},
+			{"namespace: x\n" + rules("g=forbidden"), `group "g", rule 1: it is not enabled`},
+		} {
+			n.write("team/a.yml", c.text)
+			n.write("b.yml", rules(fmt.Sprint("g=", i)))
+			n.restart()
+			n.expect(fmt.Sprintf("b.yml:g=%d x:g=1", i), "team/a.yml: "+c.want)
+		}
+		n.write("b.yml", rules())
+		n.remove("team")
+		n.link("team", "unmounted")
+		n.expect("x:g=1", "team: no such file")
+		n.remove(".")
+		n.expect("x:g=1", ".: no such file")
+		n.write("team/a.yml", "# groups:\n")
+		n.expect("")
+	})
+}
+
+func TestARenameWithAMistakeRemovesNothing(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.write("a.yml", rules("g=1"))
+		n.expect("a.yml:g=1")
+		n.rename("a.yml", "b.ylm")
+		n.expect("a.yml:g=1", "a.yml: until b.ylm is valid", "b.ylm: rename it")
+		n.remove("b.ylm")
+		for _, bad := range []string{"g=1 +", "g=forbidden"} {
+			n.write("b.yml", rules(bad))
+			n.expect("a.yml:g=1", "a.yml: not removed", "b.yml: rule 1")
+		}
+		n.write("b.yml", rules("g=2"))
+		n.expect("b.yml:g=2")
+	})
+}
+
+func TestEachNameIsReadSkippedOrReported(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		for _, name := range []string{
+			"A.YAML", "alerts", "b.rules", `Küche "2".yml`, "c.yml.txt",
+			".a.yml.swp", "._a.yml", ".git/config", "a.yml~", "#a.yml#", "a.yml.bak", "a.yml.dpkg-old", "README.md", "lost+found/1", "team.old/a.yml",
+		} {
+			n.write(name, rules("g=1"))
+		}
+		n.link("loop", ".")
+		n.expect(`A.YAML:g=1 Küche "2".yml:g=1 alerts:g=1 b.rules:g=1`, "c.yml.txt: rename it", "loop: contains it")
+		n.remove(`Küche "2".yml`)
+		n.remove("loop")
+		n.rename("c.yml.txt", "c.yml.disabled")
+		n.expect("A.YAML:g=1 alerts:g=1 b.rules:g=1")
+		n.must(n.dir.Check())
+	})
+}
+
+func TestProtocol31OnlyTheFilesOfAMajorityAreStored(t *testing.T) {
+	inCluster(t, 3, func(n1 *node) {
+		c, n2, n3 := n1.cluster, n1.nodes[1], n1.nodes[2]
+		n1.write("a.yml", rules("g=1"))
+		n1.expect("")
+		n2.write("a.yml", rules("g=1"))
+		n1.expect("a.yml:g=1")
+
+		c.leader = n3 // whose directory is empty
+		n3.expect("a.yml:g=1")
+		if behind, current := n3.loader.Status(), n2.loader.Status(); !slices.Equal(behind.Pending, []string{n3.path("a.yml")}) || current.waits() {
+			c.t.Errorf("the node without the file says %+v, and another %+v", behind, current)
+		}
+		n1.answer, n2.answer = nil, nil
+		n3.expect("a.yml:g=1")
+
+		n2.write("a.yml", rules("g=2"))
+		n3.write("a.yml", rules("g=2"))
+		n2.restart()
+		n3.expect("a.yml:g=2")
+		c.leader = n1
+		n1.restart()
+		n1.expect("a.yml:g=2")
+	})
+}
+
+func TestAGroupBelongsToOneFile(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		const shared = "namespace: x\n"
+		n.write("b.yml", shared+rules("g=1"))
+		n.write("c.yml", shared+rules("h=1"))
+		n.expect("x:g=1 x:h=1")
+		id := n.client.Map().RuleGroups()[0].ID
+
+		n.write("a.yml", shared+rules("f=2", "g=2"))
+		n.expect("x:g=1 x:h=1", `a.yml: line 4: group "g" of namespace "x" belongs to the file b.yml`)
+		if err := n.dir.Check(); err == nil || !strings.Contains(err.Error(), "belongs to the file") {
+			n.t.Errorf("the check says %v", err)
+		}
+		n.write("b.yml", shared+rules("h=2")) // which is invalid, and so keeps g
+		n.expect("x:g=1 x:h=1", "a.yml: the file b.yml", "b.yml: the file c.yml")
+		n.remove("c.yml")
+		n.expect("x:f=2 x:g=2 x:h=2")
+		if n.client.Map().RuleGroups()[0].ID != id {
+			n.t.Error("a group that has moved to another file was stored anew")
+		}
+	})
+}
+
+func TestGroupsOfTheAPIAreNeverLost(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		id, err := n.EnsureTenant(n.t.Context(), quorate.AnonymousTenant)
+		n.must(err)
+		n.log.Must(n.t, metasvc.SetRules{Tenant: id, Namespace: "a.yml", Groups: []metasvc.RuleText{
+			{Name: "g", Text: "name: g # by hand\nrules:\n- expr: 1\n  record: r\n"},
+			{Name: "h", Text: "name: h\nrules: [{record: r, expr: 1}]"},
+		}})
+		n.write("a.yml", rules("g=2"))
+		n.expect("a.yml:g=1 a.yml:h=1", "a.yml: stored by the API")
+		n.write("a.yml", rules("g=1"))
+		n.expect("a.yml:g=1 a.yml:h=1")
+		n.remove("a.yml")
+		n.expect("a.yml:h=1")
+	})
+}
+
+func TestDirectoriesNameTenants(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.dir.ByTenant = true
+		n.restart()
+		n.write("acme/a.yml", rules("g=1"))
+		n.expect("acme:a.yml:g=1")
+		n.write("globex/team/a.yml", rules("g=1"))
+		n.write("a.yml", rules("g=1"))
+		n.write("a b/a.yml", rules("g=1"))
+		n.expect("acme:a.yml:g=1 globex:team/a.yml:g=1", "a.yml: multi-tenancy is on", "a b/a.yml: tenant name")
+		n.remove("a.yml")
+		n.remove("a b")
+
+		n.log.Must(n.t, clusterstate.RenameTenant{Tenant: 1, Name: "ajax"}, clusterstate.HideTenant{Tenant: 2, Term: 1, Now: 6})
+		n.write("acme/a.yml", rules("g=2"))
+		n.expect("ajax:a.yml:g=2 globex:team/a.yml:g=1", "globex/team/a.yml: was deleted")
+		n.rename("acme", "ajax")
+		n.remove("globex")
+		n.expect("ajax:a.yml:g=2 globex:team/a.yml:g=1")
+	})
+}
+
+func TestAFileOverALimitIsRetriedRarely(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		var groups []string
+		for i := range metasvc.MaxRuleGroups {
+			groups = append(groups, fmt.Sprintf("g%d=1", i))
+		}
+		n.write("a.yml", rules("g=1"))
+		n.write("full.yml", rules(groups...))
+		n.expect("a.yml:g=1", "full.yml: over the limits")
+		before := len(n.log.Commands())
+		n.scan(60)
+		if attempts := len(n.log.Commands()) - before; attempts == 0 || attempts > 10 {
+			n.t.Errorf("60 scans made %d attempts", attempts)
+		}
+		n.remove("a.yml")
+		n.scan(2)
+		if got := len(n.client.Map().RuleGroups()); got != metasvc.MaxRuleGroups {
+			n.t.Errorf("%d groups are stored: %+v", got, n.loader.Status())
+		}
+	})
+}

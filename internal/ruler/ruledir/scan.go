@@ -1,0 +1,164 @@
+package ruledir
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/metasvc"
+)
+
+var (
+	// ruleName matches the names of rule files. Mimir's and the keys of ConfigMaps may have no extension.
+	ruleName = regexp.MustCompile(`(?i)\.(ya?ml|json|rules?)$|^[^.]+$`)
+	// skippedName matches hidden entries, and the copies that editors, package managers and people
+	// leave. The kubelet keeps the targets of its links in hidden directories, such as ..data.
+	skippedName = regexp.MustCompile(`(?i)^\.|[~#]$|\.(bak|old|orig|tmp|disabled|dpkg-\w+|rpm\w+)$|^lost\+found$`)
+	// docName matches documentation. A directory with such a name may be a tenant's.
+	docName = regexp.MustCompile(`(?i)\.md$|^(README|LICENSE)$`)
+
+	errName = errors.New("its name does not end in .yml, .yaml, .json or .rules; rename it, or add .disabled")
+)
+
+// Directory is a directory of rule files.
+type Directory struct {
+	Path string
+	// ByTenant means that its subdirectories name tenants. Else all files are the anonymous tenant's.
+	ByTenant bool
+}
+
+// file is a rule file, or a directory that cannot be read.
+type file struct {
+	// sum is the hash of the content. It is zero if that was not read.
+	sum    [sha256.Size]byte
+	tenant string
+	groups []ruler.Group
+	err    error
+}
+
+// files are the files of a directory by their relative path. The directory itself is ".".
+type files map[string]file
+
+func (all files) paths() []string { return slices.Sorted(maps.Keys(all)) }
+
+// digest is equal for directories with the same rule files.
+func (all files) digest() string {
+	var list []byte
+	for _, name := range all.paths() {
+		if !errors.Is(all[name].err, errName) {
+			list = fmt.Appendf(list, "%q %x\n", name, all[name].sum)
+		}
+	}
+	sum := sha256.Sum256(list)
+	return hex.EncodeToString(sum[:])
+}
+
+// Check returns the errors of all files that need no cluster to be seen.
+func (d Directory) Check() error {
+	all := d.scan(nil)
+	tenants := make(map[string]tenant)
+	for _, f := range all {
+		tenants[f.tenant] = tenant{name: f.tenant}
+	}
+	faults := newPlan(all, tenants, nil).faults
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(faults)) {
+		errs = append(errs, fmt.Errorf("%s: %w", filepath.Join(d.Path, name), faults[name]))
+	}
+	return errors.Join(errs...)
+}
+
+// scan reads all files. It parses those that differ from the last scan.
+func (d Directory) scan(last files) files {
+	s := scanner{Directory: d, last: last, found: make(files)}
+	s.visit(".", nil)
+	return s.found
+}
+
+type scanner struct {
+	Directory
+	last, found files
+}
+
+// visit reads a file or a directory. Unlike fs.WalkDir it follows symbolic links, of which a
+// mounted ConfigMap consists.
+func (s scanner) visit(name string, parents []fs.FileInfo) {
+	info, err := os.Stat(filepath.Join(s.Path, name))
+	switch {
+	case err != nil:
+	case info.IsDir():
+		err = s.readDir(name, info, parents)
+	case name == ".":
+		err = errors.New("ruler.directory is not a directory")
+	case docName.MatchString(path.Base(name)):
+	case !ruleName.MatchString(path.Base(name)):
+		err = errName
+	case !info.Mode().IsRegular():
+		err = errors.New("it is not a regular file")
+	case info.Size() > metasvc.MaxRuleBytes:
+		err = fmt.Errorf("it has %d bytes, over the limit of %d", info.Size(), metasvc.MaxRuleBytes)
+	default:
+		err = s.readFile(name)
+	}
+	if err != nil {
+		owner, _ := s.split(name)
+		s.found[name] = file{tenant: owner, err: err}
+	}
+}
+
+func (s scanner) readDir(name string, info fs.FileInfo, parents []fs.FileInfo) error {
+	if slices.ContainsFunc(parents, func(parent fs.FileInfo) bool { return os.SameFile(parent, info) }) {
+		return errors.New("it links to a directory that contains it")
+	}
+	entries, err := os.ReadDir(filepath.Join(s.Path, name))
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if !skippedName.MatchString(entry.Name()) {
+			s.visit(path.Join(name, entry.Name()), append(parents, info))
+		}
+	}
+	return nil
+}
+
+// split returns the tenant and the default namespace of a path.
+func (d Directory) split(name string) (owner, namespace string) {
+	if !d.ByTenant {
+		return quorate.AnonymousTenant, name
+	}
+	owner, namespace, _ = strings.Cut(name, "/")
+	return owner, namespace
+}
+
+func (s scanner) readFile(name string) error {
+	owner, namespace := s.split(name)
+	if namespace == "" {
+		return errors.New("multi-tenancy is on; move it to a subdirectory with the name of its tenant")
+	}
+	if err := quorate.ValidateTenantName(owner); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(filepath.Join(s.Path, name))
+	if err != nil {
+		return err
+	}
+	f := s.last[name]
+	if sum := sha256.Sum256(text); sum != f.sum {
+		f = file{sum: sum, tenant: owner}
+		f.groups, f.err = ruler.ParseFile(name, namespace, text)
+	}
+	s.found[name] = f
+	return nil
+}
