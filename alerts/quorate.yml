@@ -211,12 +211,12 @@ groups:
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateopenfilesshort
 
   - alert: QuorateConfigurationInvalid
-    expr: quorate_config_last_reload_successful == 0 or quorate_tenants_file_applied == 0
+    expr: quorate_config_last_reload_successful == 0 or quorate_tenants_file_applied == 0 or quorate_tokens_file_applied == 0
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: A changed configuration is not in effect.
-      description: "The configuration or the tenants file of {{ $labels.instance }} has an error (value {{ $value }}). The last valid one still applies."
+      description: "The configuration, tenants file or tokens file of {{ $labels.instance }} has an error (value {{ $value }}). The last valid one still applies."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateconfigurationinvalid
 
   - alert: QuorateRulesFailing

@@ -360,14 +360,20 @@ tests:
   input_series:
   - {series: 'quorate_config_last_reload_successful{instance="a"}', values: '0x20'}
   - {series: 'quorate_tenants_file_applied{instance="a"}', values: '1x20'}
+  - {series: 'quorate_tokens_file_applied{instance="b"}', values: '0x20'}
   alert_rule_test:
   - alertname: QuorateConfigurationInvalid
     eval_time: 20m
     exp_alerts:
+    - exp_labels: {instance: b, severity: warning}
+      exp_annotations:
+        summary: A changed configuration is not in effect.
+        description: "The configuration, tenants file or tokens file of b has an error (value 0). The last valid one still applies."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateconfigurationinvalid
     - exp_labels: {instance: a, severity: warning}
       exp_annotations:
         summary: A changed configuration is not in effect.
-        description: "The configuration or the tenants file of a has an error (value 0). The last valid one still applies."
+        description: "The configuration, tenants file or tokens file of a has an error (value 0). The last valid one still applies."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateconfigurationinvalid
 - name: QuorateRulesFailing
   interval: 1m

@@ -25,7 +25,7 @@ type configCheck struct {
 
 // Help returns the detailed help.
 func (*configCheck) Help() string {
-	return `Prints all errors of an invalid file, with line, setting and rule. For a valid file, prints the settings that differ from their defaults. Also checks the files that it refers to: certificates, the web configuration, rule files, the tenants file and the options of stores.
+	return `Prints all errors of an invalid file, with line, setting and rule. For a valid file, prints the settings that differ from their defaults. Also checks the files that it refers to: certificates, the web configuration, rule files, the tenants file, the tokens file and the options of stores.
 
 The exit code is 0 if the file is valid, and 1 otherwise.`
 }
@@ -36,6 +36,9 @@ func (c *configCheck) run(_ context.Context, p process) error {
 		return err
 	}
 	if _, err := node.PeerTLS(settings.Peer); err != nil {
+		return err
+	}
+	if _, err := node.ReadTokens(&settings); err != nil {
 		return err
 	}
 	if err := node.CheckStores(&settings); err != nil {

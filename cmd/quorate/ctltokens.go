@@ -10,7 +10,7 @@ import (
 )
 
 type ctlTokens struct {
-	List   ctlTokensList   `cmd:"" help:"List the tokens. Their secrets are not stored."`
+	List   ctlTokensList   `cmd:"" help:"List the stored tokens and those of the node's tokens file, without their secrets."`
 	Create ctlTokensCreate `cmd:"" help:"Create a token and print its secret, which is shown only this once."`
 	Revoke ctlTokensRevoke `cmd:"" help:"Revoke a token. Every node rejects it within seconds."`
 }
@@ -19,7 +19,7 @@ type ctlTokensList struct{ adminFlags }
 
 func (c *ctlTokensList) run(ctx context.Context, p process) error {
 	return c.list(ctx, p, "tokens", nil, column{"token", "name"}, column{"scopes", "scopes"}, column{"all tenants", "all_tenants"},
-		column{"tenants", "tenants"}, column{"certificate", "certificate"}, column{"expires", "expires"}, column{"created", "created"})
+		column{"tenants", "tenants"}, column{"certificate", "certificate"}, column{"expires", "expires"}, column{"created", "created"}, column{"file", "file"})
 }
 
 type ctlTokensCreate struct {

@@ -38,6 +38,7 @@ func Load(path string, overrides ...Override) (Config, error) {
 		l.set(o.Origin, o.Setting, o.Value)
 	}
 	l.noteSpelled()
+	l.defaultAccess()
 	l.checkTogether()
 	if len(l.errs) > 0 {
 		return Config{}, errors.Join(l.errs...)

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/quorate/quorate"
@@ -27,7 +28,8 @@ func (n *Node) followRoutes() (routes []route) {
 // them runs yet.
 func (n *Node) openFollowing() (err error) {
 	metadata := router.ClientMeta{Client: n.meta.client}
-	n.followers = &follow.Handler{Source: n.router, Metadata: metadata, Tenancy: tenancyOf(&n.settings), Tenant: n.tenantNamed, Identify: n.access.Identify, Logger: n.logger}
+	recheck := func(r *http.Request) error { return n.access.Recheck(r, access.Read) }
+	n.followers = &follow.Handler{Source: n.router, Metadata: metadata, Tenancy: tenancyOf(&n.settings), Tenant: n.tenantNamed, Recheck: recheck, Logger: n.logger}
 	n.forwarders, err = forward.New(forward.Config{
 		Metadata: metadata, Source: n.router, Self: n.identity.Node, Logger: n.logger, Registerer: n.options.Registry,
 	})

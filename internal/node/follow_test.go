@@ -178,18 +178,27 @@ func TestProtocol23AFollowerGetsAllWritesPastRestartsFlushesAndSeals(t *testing.
 
 func TestAStreamEndsWithItsToken(t *testing.T) {
 	t.Parallel() // it waits most of the time
-	n := startNode(t, testserver.Settings(t.TempDir()))
+	s, dir := testserver.Settings(t.TempDir()), t.TempDir()
+	declare := func(scope string) string {
+		return mountTokens(t, dir, "tokens: {app: {secret: "+declaredSecret+", all_tenants: true, scopes: "+scope+"}}")
+	}
+	s.Access.TokensFile = declare("read")
+	n := startNode(t, s)
 	if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli()}); status != http.StatusNoContent {
 		t.Fatalf("write: %d %s", status, text)
 	}
-	f := n.follow(t, "now", "Authorization", "Bearer "+n.createToken(t, "reader", "read", "all_tenants=true"))
+	revoked := n.follow(t, "now", "Authorization", "Bearer "+n.createToken(t, "reader", "read", "all_tenants=true"))
+	narrowed := n.follow(t, "now", "Authorization", "Bearer "+declaredSecret)
 	n.client().Operate(t, http.MethodPost, "tokens/revoke?name=reader", nil)
-	testwait.For(t, "the end of the stream", func() bool {
-		select {
-		case <-f.done:
-			return true
-		default:
-			return false
-		}
-	})
+	declare("write")
+	for name, done := range map[string]<-chan struct{}{"revoked": revoked.done, "narrowed": narrowed.done} {
+		testwait.For(t, "the end of the stream of the "+name+" token", func() bool {
+			select {
+			case <-done:
+				return true
+			default:
+				return false
+			}
+		})
+	}
 }

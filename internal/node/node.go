@@ -206,6 +206,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stopBackground = stop
+	n.background.Go(func() { n.access.File().Run(background) })
 	n.startingWith("opening the metadata")
 	if n.meta, err = n.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
@@ -235,7 +236,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.operation = admin.New(admin.Config{
 		Node: n.identity.Node, Client: n.meta.client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, Stopping: n.stop.begun, Backups: n.backups, Archives: n.mount,
+		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.access.File(), Stopping: n.stop.begun, Backups: n.backups, Archives: n.mount,
 	})
 	n.background.Go(func() { n.runMeta(background) })
 	n.startingWith("waiting for the cluster to admit this node")

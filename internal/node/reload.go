@@ -86,7 +86,7 @@ func (n *Node) Reload() (config.Reload, error) {
 	if n.stop.begun() {
 		return config.Reload{}, errStopping
 	}
-	done, err := n.live.Reload(n.applyLimits)
+	done, err := n.live.Reload(n.applySettings)
 	if err != nil {
 		n.reloads.note(configName, err, n.options.Now())
 		n.logger.Error("the configuration was not reloaded, and nothing has changed", "err", err)
@@ -109,6 +109,22 @@ func (n *Node) Reload() (config.Reload, error) {
 func (n *Node) noteReload() {
 	n.reloads.note(configName, nil, n.options.Now())
 	n.reloads.succeeded.Set(float64(n.options.Now().UnixMilli()) / 1000)
+}
+
+// applySettings applies reloaded settings. After an error nothing has changed.
+func (n *Node) applySettings(next *config.Config, changed []config.Change) error {
+	if next.Access.TokensFile == n.live.Current().Access.TokensFile {
+		return n.applyLimits(next, changed)
+	}
+	tokens, err := ReadTokens(next)
+	if err != nil {
+		return err
+	}
+	if err := n.applyLimits(next, changed); err != nil {
+		return err
+	}
+	n.access.File().Use(tokens)
+	return nil
 }
 
 // serveReload answers as Prometheus does: 200, or 500 with the reason. It also reports

@@ -43,6 +43,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		}
 		r.Certificates[listener] = expiry
 	})
+	n.reportTokens(&r)
 	return r
 }
 

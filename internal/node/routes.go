@@ -33,10 +33,15 @@ type route struct {
 }
 
 // newAccess builds the access control of the public listener. The metadata, which have the
-// tokens, are opened later.
+// stored tokens, are opened later.
 func (n *Node) newAccess() (*access.Control, error) {
+	tokens, err := ReadTokens(&n.settings)
+	if err != nil {
+		return nil, err
+	}
 	confirmations := newConfirmations(func(ctx context.Context) error { return n.metaOf.Load().client.ConfirmMap(ctx) })
 	return access.New(access.Config{
+		File:     tokens,
 		Users:    n.public.Users,
 		Required: func() bool { return n.live.Current().Access.Required },
 		Metadata: func() access.Metadata {

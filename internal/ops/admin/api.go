@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
+	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
@@ -77,6 +78,8 @@ type Config struct {
 	Limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
 	// TenantsFile returns the path of the file in whose state the tenants are kept, or "".
 	TenantsFile func() string
+	// TokensFile has the tokens that are not in the metadata.
+	TokensFile *access.LiveFile
 	// ReplaceAfter is how long a node may be silent before its replicas are replaced.
 	ReplaceAfter time.Duration
 	// Position returns the position of a tenant's writes that a text names, for forwarders.
@@ -115,6 +118,7 @@ type API struct {
 	position     func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
 	report       func() problems.Report
 	tenantsFile  func() string
+	tokensFile   *access.LiveFile
 	watcher      *watcher
 	stopping     func() bool
 	reservation  reservation
@@ -129,7 +133,7 @@ func New(c Config) *API {
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: registry.Registry{Client: c.Client}, metadata: c.Metadata, local: c.Replicas, peers: c.Peers,
 		costs: c.Costs, now: c.Now, logger: c.Logger, replaceAfter: c.ReplaceAfter, vital: c.Vitals, position: c.Position, report: c.Report,
-		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, stopping: c.Stopping, backups: c.Backups, archives: c.Archives,
+		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile, stopping: c.Stopping, backups: c.Backups, archives: c.Archives,
 	}
 	a.watcher = newWatcher(a)
 	a.handlePeers()

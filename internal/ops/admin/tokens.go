@@ -28,6 +28,8 @@ type Token struct {
 	Certificate string `json:"certificate,omitempty"`
 	Created     string `json:"created"`
 	Expires     string `json:"expires,omitempty"`
+	// File is the tokens file of this node, if it declares the token. Created is then empty.
+	File string `json:"file,omitempty"`
 }
 
 // CreatedToken is the response to the creation of a token.
@@ -58,6 +60,12 @@ func (a *API) tokens(*http.Request) (any, error) {
 	list := []Token{}
 	for _, t := range a.client.Map().Tokens() {
 		list = append(list, a.listToken(t))
+	}
+	file := a.tokensFile.State()
+	for _, t := range file.Tokens() {
+		l := a.listToken(&t.Token)
+		l.Tenants, l.Created, l.File = append(l.Tenants, t.TenantNames...), "", file.Path
+		list = append(list, l)
 	}
 	return list, nil
 }
@@ -123,8 +131,20 @@ func (a *API) revokeToken(r *http.Request) (any, error) {
 	name := r.FormValue("name")
 	list := a.client.Map().Tokens()
 	at := slices.IndexFunc(list, func(t *metasvc.Token) bool { return t.Name == name })
+	file := a.tokensFile.State()
 	if at < 0 {
+		if slices.ContainsFunc(file.Tokens(), func(t *access.FileToken) bool { return t.Name == name }) {
+			return nil, quorate.Errorf(quorate.Invalid, "token %q is declared in %s; to revoke it, remove it from that file on all nodes", name, file.Path)
+		}
 		return nil, quorate.Errorf(quorate.NotFound, "token %q does not exist", name)
 	}
-	return nil, a.client.RevokeToken(r.Context(), list[at].ID)
+	if err := a.client.RevokeToken(r.Context(), list[at].ID); err != nil {
+		return nil, err
+	}
+	for _, t := range file.Tokens() {
+		if t.Name == name || t.Hash == list[at].Hash {
+			return nil, quorate.Errorf(quorate.Invalid, "the stored token %q is revoked, but token %q of %s has the same name or secret and stays valid", name, t.Name, file.Path)
+		}
+	}
+	return nil, nil
 }

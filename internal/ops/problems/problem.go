@@ -144,6 +144,7 @@ func Find(p Picture) (list []Problem, short int) {
 		f.notifications()
 	}
 	f.tenants()
+	f.tokens()
 	f.pairs()
 	return sorted(f.list), f.short
 }

@@ -34,6 +34,8 @@ type Report struct {
 	Disagreeing []quorate.ReplicaSetID `json:"disagreeing,omitempty"`
 	// Pairs are the recent warnings of HA deduplication.
 	Pairs map[quorate.TenantID]PairWarning `json:"pairs,omitempty"`
+	// Tokens is the tokens file that is in effect.
+	Tokens TokensFile `json:"tokens,omitzero"`
 	// Unserved are samples on the node's disk that no query finds.
 	Unserved *Unserved `json:"unserved,omitempty"`
 	// Held are the sets whose replica on the node neither votes nor counts, and why.
@@ -73,7 +75,7 @@ type Drops struct {
 
 // RefusedFile is a file that a node has read, and does not follow.
 type RefusedFile struct {
-	// Name says which file it is: configuration or tenants file.
+	// Name says which file it is: configuration, tenants file or tokens file.
 	Name  string    `json:"name"`
 	Why   string    `json:"why"`
 	Since time.Time `json:"since"`

@@ -36,6 +36,9 @@ func (m metadata) Map() *metasvc.Map { return m.newest }
 
 func (metadata) Tenant(_ context.Context, name string) (t metasvc.Tenant, found bool, err error) {
 	t.ID, found = map[string]quorate.TenantID{"acme": 1, "ajax": 1, "globex": 2}[name]
+	if t.Name = name; t.ID == 1 {
+		t.Name, t.Aliases = "acme", []string{"ajax"}
+	}
 	return t, found, nil
 }
 

@@ -23,13 +23,15 @@ type Metadata interface {
 	TenantName(id quorate.TenantID) (string, bool)
 }
 
-// Config configures a Control. All fields but Registerer are required.
+// Config configures a Control. All fields but File and Registerer are required.
 type Config struct {
 	// Users returns the users of the web configuration file, with the bcrypt hashes of
 	// their passwords.
 	Users func() map[string]string
 	// Required reports whether senders without credentials are refused.
 	Required func() bool
+	// File is the tokens file at the start.
+	File File
 	// Metadata returns nil until the node has opened its metadata.
 	Metadata func() Metadata
 	// Confirm returns nil when the metadata have everything that was committed before
@@ -47,24 +49,39 @@ type Config struct {
 // Control decides who may do what. It is safe for concurrent use.
 type Control struct {
 	config    Config
+	file      *LiveFile
 	passwords *passwords
 	audit     *audit
 }
 
 // New returns a Control. Its error is that of the Registerer.
 func New(config Config) (*Control, error) {
-	metrics, err := newMetrics(config.Registerer)
+	file := newLiveFile(config)
+	metrics, err := newMetrics(config.Registerer, file)
 	if err != nil {
 		return nil, err
 	}
-	return &Control{config: config, passwords: newPasswords(), audit: newAudit(config.Logger, config.Now, metrics)}, nil
+	return &Control{config: config, file: file, passwords: newPasswords(), audit: newAudit(config.Logger, config.Now, metrics)}, nil
 }
+
+// File returns the tokens file. The caller runs it.
+func (c *Control) File() *LiveFile { return c.file }
 
 // Identify returns nil if the sender of a request is known. Otherwise, the error is of
 // kind Unauthenticated, or Unavailable if the node has no metadata yet.
 func (c *Control) Identify(r *http.Request) error {
 	_, err := c.identify(r)
 	return err
+}
+
+// Recheck returns an error of kind Unauthenticated or Forbidden if the sender of a long request has
+// lost what the request needs. It asks no other node, so it also works in a partition.
+func (c *Control) Recheck(r *http.Request, need Need) error {
+	from, err := c.identify(r)
+	if err != nil || from.token == nil {
+		return err
+	}
+	return c.authorize(r, from, rules[need])
 }
 
 // admit returns the sender of a request if it has what the request needs. If the request
@@ -93,13 +110,13 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	if from.token == nil {
 		return from, nil
 	}
-	err = c.authorize(r, from.token, needed)
+	err = c.authorize(r, from, needed)
 	if refused := (*refusal)(nil); errors.As(err, &refused) && refused.reason == reasonTenant && needed.tenant {
 		// The tenant may just have got its name on another node.
 		if err := c.config.Confirm(r.Context()); err != nil {
 			return from, quorate.Errorf(quorate.Unavailable, "this node cannot ask whether the token is for this tenant: %w", err)
 		}
-		err = c.authorize(r, from.token, needed)
+		err = c.authorize(r, from, needed)
 	}
 	return from, err
 }
@@ -110,11 +127,12 @@ func (c *Control) boundByHeader(from sender) bool {
 	return from.token == nil && c.config.Tenancy.Enabled && !c.config.AdminAPI
 }
 
-// authorize returns an error of kind Forbidden if a token lacks what a request needs.
-func (c *Control) authorize(r *http.Request, token *metasvc.Token, needed rule) error {
+// authorize returns an error of kind Forbidden if a sender's token lacks what a request needs.
+func (c *Control) authorize(r *http.Request, from sender, needed rule) error {
+	token := from.token
 	var tenants string
 	if needed.tenant {
-		tenants = c.tenantsOf(r, token)
+		tenants = c.tenantsOf(r, from)
 	}
 	if token.Scopes&needed.scopes == 0 {
 		if needed.tenant {
@@ -134,11 +152,14 @@ func (c *Control) authorize(r *http.Request, token *metasvc.Token, needed rule) 
 	names := strings.Split(tenants, "|")
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) { // a long header costs one look-up for each tenant
+		if from.names(name) { // its first write may create the tenant
+			continue
+		}
 		tenant, found, err := c.config.Metadata().Tenant(r.Context(), name)
 		if err != nil {
 			return err
 		}
-		if !found || !token.Covers(tenant.ID) {
+		if !found || !from.covers(&tenant) {
 			return refuse(quorate.Forbidden, reasonTenant, "token %q is not for tenant %.200q", token.Name, name)
 		}
 	}
@@ -147,15 +168,19 @@ func (c *Control) authorize(r *http.Request, token *metasvc.Token, needed rule) 
 
 // tenantsOf returns the tenants that a request speaks for, separated by "|". If it names
 // none and the token has only one, that one is added to the request.
-func (c *Control) tenantsOf(r *http.Request, token *metasvc.Token) string {
+func (c *Control) tenantsOf(r *http.Request, from sender) string {
 	if !c.config.Tenancy.Enabled {
 		return quorate.AnonymousTenant
 	}
 	header := c.config.Tenancy.HeaderName()
 	// Endpoints refuse a header that is given twice. Here, both must be allowed.
 	named := strings.Join(r.Header.Values(header), "|")
-	if named == "" && len(token.Tenants) == 1 {
-		if name, found := c.config.Metadata().TenantName(token.Tenants[0]); found {
+	if named == "" && len(from.tenantNames) == 1 {
+		named = from.tenantNames[0]
+		r.Header.Set(header, named)
+	}
+	if named == "" && len(from.token.Tenants) == 1 {
+		if name, found := c.config.Metadata().TenantName(from.token.Tenants[0]); found {
 			r.Header.Set(header, name)
 			return name
 		}

@@ -5,7 +5,7 @@
 // A sender presents one of these, which are tried in this order:
 //
 //   - A token: a secret that begins with SecretPrefix, as bearer token or as password of
-//     any user. The metadata has its hash, scopes and tenants.
+//     any user. The node's tokens file or the metadata has its hash, scopes and tenants.
 //   - A user of the web configuration file with a password.
 //   - A verified client certificate. If a token names it, the token's rights apply.
 //
@@ -16,7 +16,8 @@
 //
 //   - A secret appears in no error, log or metric. So does nothing that a client sent in
 //     place of a user's name, because some clients put the secret there.
+//   - The content of the tokens file never decides whether a credential is required.
 //   - An expired token never gives more rights than it had.
 //   - A token is refused as unknown only if the newest metadata does not have it: senders
-//     drop their samples after a 401.
+//     drop their samples after a 401. The files of other nodes are not consulted.
 package access

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"net/http"
 	"slices"
 
@@ -49,6 +50,9 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 				rights.Tenants = append(rights.Tenants, name)
 			}
 		}
+		if err := c.addTenants(r.Context(), &rights, from.tenantNames); err != nil {
+			return Rights{}, err
+		}
 		slices.Sort(rights.Tenants)
 	}
 	if c.boundByHeader(from) {
@@ -81,9 +85,15 @@ func (c *Control) bindToHeader(r *http.Request, rights *Rights) error {
 	if err != nil {
 		return err
 	}
-	rights.AllTenants, rights.Tenants = false, names
+	rights.AllTenants = false
+	return c.addTenants(r.Context(), rights, names)
+}
+
+// addTenants adds tenants to rights, whether they exist or not.
+func (c *Control) addTenants(ctx context.Context, rights *Rights, names []string) error {
+	rights.Tenants = append(rights.Tenants, names...)
 	for _, name := range names {
-		tenant, found, err := c.config.Metadata().Tenant(r.Context(), name)
+		tenant, found, err := c.config.Metadata().Tenant(ctx, name)
 		if err != nil {
 			return err
 		}

@@ -11,16 +11,25 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// SecretPrefix begins the secret of every token, so that people and scanners of secrets
-// recognise it.
-const SecretPrefix = "qrt_"
-
 // sender is who sent a request. The zero value is a sender without credentials.
 type sender struct {
 	// kind is token, user or certificate.
 	kind, name string
 	// token limits the rights. Without one, the sender may name every tenant.
 	token *metasvc.Token
+	// tenantNames are the tenants of a token from the tokens file.
+	tenantNames []string
+}
+
+// covers reports whether the sender's token is valid for a tenant.
+func (s sender) covers(tenant *metasvc.Tenant) bool {
+	return s.token.Covers(tenant.ID) || s.names(tenant.Name) || slices.ContainsFunc(tenant.Aliases, s.names)
+}
+
+// names reports whether the tokens file lists a tenant's name for the sender.
+func (s sender) names(tenant string) bool {
+	_, found := slices.BinarySearch(s.tenantNames, tenant)
+	return found
 }
 
 // String returns the sender for logs.
@@ -31,7 +40,7 @@ func (s sender) String() string {
 	return s.kind + " " + s.name
 }
 
-func senderOf(t *metasvc.Token) sender { return sender{"token", t.Name, t} }
+func senderOf(t *metasvc.Token) sender { return sender{kind: "token", name: t.Name, token: t} }
 
 // The reasons for refusals, as metrics and logs have them.
 const (
@@ -127,7 +136,13 @@ func (c *Control) ofSecret(secret string) (sender, error) {
 	if metadata == nil {
 		return sender{}, quorate.Errorf(quorate.Unavailable, "the token cannot be checked yet, because the server has no metadata")
 	}
-	token := metadata.Map().Token(metasvc.HashToken(secret))
+	hash := metasvc.HashToken(secret)
+	if declared := c.file.state.Load().tokens[hash]; declared != nil {
+		from := senderOf(&declared.Token)
+		from.tenantNames = declared.TenantNames
+		return from, c.checkExpiry(from.token)
+	}
+	token := metadata.Map().Token(hash)
 	if token == nil {
 		return sender{}, refuse(quorate.Unauthenticated, reasonUnknown, "the token is unknown; it may have been revoked")
 	}

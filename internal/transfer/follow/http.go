@@ -39,9 +39,9 @@ type Handler struct {
 	Tenancy  tenancy.Config
 	// Tenant returns the ID of a tenant, or 0 if there is none with this name.
 	Tenant func(ctx context.Context, name string) (quorate.TenantID, error)
-	// Identify returns an error of kind Unauthenticated if the sender is not known any more. A
-	// stream ends then.
-	Identify func(r *http.Request) error
+	// Recheck returns an error of kind Unauthenticated or Forbidden if the sender may no longer
+	// read. A stream ends then.
+	Recheck func(r *http.Request) error
 	Logger   *slog.Logger
 
 	streams atomic.Int64
@@ -75,7 +75,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	repeated := make(chan struct{})
 	go func() {
 		defer close(repeated)
-		cancel(s.repeat(ctx, func() error { return h.Identify(r) }))
+		cancel(s.repeat(ctx, func() error { return h.Recheck(r) }))
 	}()
 	err = Run(ctx, c, from, s)
 	cancel(nil)
@@ -248,7 +248,7 @@ func (s *stream) writePosition() error {
 }
 
 // repeat repeats the position until the context ends, or the sender's credential does.
-func (s *stream) repeat(ctx context.Context, identify func() error) error {
+func (s *stream) repeat(ctx context.Context, recheck func() error) error {
 	tick := time.NewTicker(repeatEvery)
 	defer tick.Stop()
 	for {
@@ -257,7 +257,7 @@ func (s *stream) repeat(ctx context.Context, identify func() error) error {
 			return nil
 		case <-tick.C:
 		}
-		if err := identify(); quorate.KindOf(err) == quorate.Unauthenticated {
+		if err := recheck(); quorate.KindOf(err) == quorate.Unauthenticated || quorate.KindOf(err) == quorate.Forbidden {
 			return err
 		}
 		s.mu.Lock()

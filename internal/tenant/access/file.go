@@ -1,0 +1,264 @@
+package access
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// File is a valid tokens file. It is immutable. The zero value means that there is none.
+type File struct {
+	Path string
+	// Digest is equal for files with the same tokens, however they are written.
+	Digest string
+
+	tokens map[metasvc.TokenHash]*FileToken
+}
+
+// FileToken is a token that a File declares.
+type FileToken struct {
+	metasvc.Token
+
+	// TenantNames replace Tenants, because the tenants need not exist yet. They are sorted.
+	TenantNames []string
+}
+
+// Tokens returns the tokens, sorted by name.
+func (f File) Tokens() []*FileToken {
+	return slices.SortedFunc(maps.Values(f.tokens), func(a, b *FileToken) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// ReadFile reads a tokens file and the files with its secrets. An empty path gives the zero File.
+// The error names the line and the rule. It quotes nothing from the file, because a typo can turn
+// a secret into any key or value.
+func ReadFile(path string, multiTenancy bool) (File, error) {
+	if path == "" {
+		return File{}, nil
+	}
+	content, err := readFile(path)
+	if err != nil {
+		return File{}, err
+	}
+	return fileParser{path, multiTenancy}.parse(content)
+}
+
+var (
+	// quotedAnchor is the only part of its input that the YAML parser quotes in an error.
+	quotedAnchor = regexp.MustCompile(`anchor '.*'`)
+	tokenName    = regexp.MustCompile(fmt.Sprintf(`^[\w.-]{1,%d}$`, metasvc.MaxNameBytes))
+)
+
+// fileParser parses the tokens file at a path.
+type fileParser struct {
+	path         string
+	multiTenancy bool
+}
+
+func (p fileParser) parse(content []byte) (File, error) {
+	root, err := config.Document(p.path, content)
+	if err != nil {
+		return File{}, errors.New(quotedAnchor.ReplaceAllString(err.Error(), "anchor"))
+	}
+	var sections []entry
+	if root != nil {
+		if sections, err = p.entries(root, "tokens"); err != nil {
+			return File{}, err
+		}
+	}
+	// A failed template or a full disk leaves an empty file. Senders would drop samples after a 401.
+	if len(sections) == 0 || isNull(sections[0].value) {
+		return File{}, fmt.Errorf("%s: the file has no tokens; to revoke them all, write `tokens: {}`", p.path)
+	}
+	entries, err := p.entries(sections[0].value)
+	if err != nil {
+		return File{}, err
+	}
+	file := File{Path: p.path, tokens: make(map[metasvc.TokenHash]*FileToken, len(entries))}
+	for _, e := range entries {
+		token, err := p.token(e)
+		if err != nil {
+			return File{}, err
+		}
+		if file.tokens[token.Hash] != nil {
+			return File{}, p.errorAt(e.key, "an earlier token has the same secret")
+		}
+		file.tokens[token.Hash] = token
+	}
+	file.Digest = digestOf(file.Tokens())
+	return file, nil
+}
+
+func digestOf(tokens []*FileToken) string {
+	var text []byte
+	for _, t := range tokens {
+		text = fmt.Appendf(text, "%s %x %d %q %d\n", t.Name, t.Hash, t.Scopes, t.TenantNames, t.Expires)
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:])
+}
+
+func (p fileParser) token(e entry) (*FileToken, error) {
+	t := new(FileToken)
+	if t.Name = e.key.Value; !tokenName.MatchString(t.Name) || strings.Contains(t.Name, SecretPrefix) {
+		return nil, p.errorAt(e.key, "a token's name must be 1 to %d letters, digits, '_', '-' and '.', without %s", metasvc.MaxNameBytes, SecretPrefix)
+	}
+	fields, err := p.entries(e.value, "secret", "secret_file", "scopes", "tenants", "all_tenants", "expires")
+	if err != nil {
+		return nil, err
+	}
+	for _, field := range fields {
+		if err := p.set(t, field.key.Value, field.value); err != nil {
+			return nil, p.errorAt(field.key, "%s: %w", field.key.Value, err)
+		}
+	}
+	switch {
+	case t.Hash == metasvc.TokenHash{}:
+		return nil, p.errorAt(e.key, "the token needs secret or secret_file")
+	case t.Scopes == 0:
+		return nil, p.errorAt(e.key, "the token needs scopes")
+	case t.AllTenants == (len(t.TenantNames) > 0):
+		return nil, p.errorAt(e.key, "the token needs either tenants or `all_tenants: true`")
+	}
+	return t, nil
+}
+
+// set sets one field of a token.
+func (p fileParser) set(t *FileToken, key string, value *yaml.Node) (err error) {
+	switch {
+	case isNull(value):
+		return errors.New("has no value")
+	case key == "scopes":
+		t.Scopes, err = parseScopes(value)
+	case key == "tenants":
+		t.TenantNames, err = p.tenants(value)
+	case value.Kind != yaml.ScalarNode:
+		return errors.New("must be one value, not a list or a section")
+	case key == "expires":
+		t.Expires, err = parseExpiry(value.Value)
+	case key == "all_tenants":
+		if value.Decode(&t.AllTenants) != nil {
+			return errors.New("must be true or false, without quotes")
+		}
+	case t.Hash != metasvc.TokenHash{}:
+		return errors.New("give either secret or secret_file")
+	default:
+		var secret string
+		secret, err = p.secret(key, value.Value)
+		t.Hash = metasvc.HashToken(secret)
+	}
+	return err
+}
+
+func (p fileParser) secret(key, text string) (string, error) {
+	switch {
+	case key == "secret":
+		return ParseSecret(text)
+	case filepath.IsAbs(text):
+		return ReadSecret(text)
+	}
+	return ReadSecret(filepath.Join(filepath.Dir(p.path), text))
+}
+
+// parseScopes takes a list, or a text such as "read,write".
+func parseScopes(value *yaml.Node) (metasvc.Scopes, error) {
+	text := value.Value
+	if names, ok := scalars(value); ok {
+		text = strings.Join(names, ",")
+	}
+	scopes, err := metasvc.ParseScopes(text)
+	if err != nil {
+		return 0, errors.New("must be a list of read, write and admin, such as [read, write]")
+	}
+	return scopes, nil
+}
+
+func (p fileParser) tenants(value *yaml.Node) ([]string, error) {
+	names, ok := scalars(value)
+	if !ok {
+		return nil, errors.New("must be a list of names, such as [team-a, team-b]")
+	}
+	for i, name := range names {
+		switch {
+		case strings.Contains(name, "*"):
+			return nil, errors.New("patterns with * are not supported; list the names, or write `all_tenants: true`")
+		case quorate.ValidateTenantName(name) != nil:
+			return nil, fmt.Errorf("name %d must be 1 to %d letters, digits and !_.'()-, and must not begin with . or __", i+1, quorate.MaxTenantNameBytes)
+		case !p.multiTenancy && name != quorate.AnonymousTenant:
+			return nil, errors.New("needs multi_tenancy.enabled; without it, write `all_tenants: true`")
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+// parseExpiry rejects numbers, because 90 and 20270630 would be times in 1970.
+func parseExpiry(text string) (int64, error) {
+	_, notNumber := strconv.ParseFloat(text, 64)
+	ms, err := timetext.Parse(text)
+	if notNumber == nil || err != nil || ms <= 0 {
+		return 0, errors.New("must be a date after 1970, such as 2027-06-30 or 2027-06-30T12:00:00Z")
+	}
+	return ms, nil
+}
+
+// entry is a key of a mapping with its value.
+type entry struct{ key, value *yaml.Node }
+
+// entries returns the entries of a mapping. If keys are given, it may have no others.
+func (p fileParser) entries(mapping *yaml.Node, keys ...string) ([]entry, error) {
+	if mapping.Kind != yaml.MappingNode {
+		return nil, p.errorAt(mapping, "expected `key: value` lines, as in `tokens: {NAME: {secret: …, scopes: [read], all_tenants: true}}`")
+	}
+	var entries []entry
+	lines := make(map[string]int)
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		key := resolved(pair[0])
+		if len(keys) > 0 && !slices.Contains(keys, key.Value) {
+			return nil, p.errorAt(key, "unknown key in column %d; known here: %s", key.Column, strings.Join(keys, ", "))
+		}
+		if first, twice := lines[key.Value]; twice {
+			return nil, p.errorAt(key, "the key is set twice, first on line %d", first)
+		}
+		lines[key.Value] = key.Line
+		entries = append(entries, entry{key, resolved(pair[1])})
+	}
+	return entries, nil
+}
+
+// scalars returns the elements of a list as they are written, so that 007 stays 007.
+func scalars(list *yaml.Node) (texts []string, ok bool) {
+	for _, element := range list.Content {
+		if element = resolved(element); element.Kind != yaml.ScalarNode || isNull(element) {
+			return nil, false
+		}
+		texts = append(texts, element.Value)
+	}
+	return texts, list.Kind == yaml.SequenceNode
+}
+
+func resolved(node *yaml.Node) *yaml.Node {
+	if node.Kind == yaml.AliasNode {
+		return node.Alias
+	}
+	return node
+}
+
+func isNull(node *yaml.Node) bool { return node.ShortTag() == "!!null" }
+
+func (p fileParser) errorAt(node *yaml.Node, format string, args ...any) error {
+	return fmt.Errorf("%s:%d: %w", p.path, node.Line, fmt.Errorf(format, args...))
+}
