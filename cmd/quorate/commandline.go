@@ -121,7 +121,7 @@ func parse(line *commandLine, args []string, options ...kong.Option) (*kong.Cont
 	}
 	if c := chosen.Selected(); c != nil {
 		if below, ok := c.Target.Addr().Interface().(inheritor); ok {
-			below.inherit(line.Ctl.ctlFlags)
+			return chosen, below.inherit(line.Ctl.ctlFlags)
 		}
 	}
 	return chosen, nil

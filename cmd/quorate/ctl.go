@@ -45,6 +45,8 @@ type ctlCommand struct {
 
 // ctlFlags select the node to ask and the output format. They may stand before or after the command.
 type ctlFlags struct {
+	tokenFlag
+
 	URL    baseURL `name:"url" default:"http://127.0.0.1:9242" placeholder:"URL" help:"The admin listener of any node (default ${default})."`
 	Output string  `name:"output" short:"o" enum:"table,json" default:"table" placeholder:"FORM" help:"Output format: table or json (default ${default})."`
 }
@@ -53,15 +55,28 @@ type ctlFlags struct {
 type adminFlags struct {
 	ctlFlags `kong:"-"`
 
-	body []byte // of the request, if it has one
+	token string // empty if there is none
+	body  []byte // of the request, if it has one
 	// patient means that the request may take any time.
 	patient bool
 }
 
 // inheritor is a command that needs the flags of ctl.
-type inheritor interface{ inherit(ctlFlags) }
+type inheritor interface{ inherit(ctlFlags) error }
 
-func (f *adminFlags) inherit(from ctlFlags) { f.ctlFlags = from }
+func (f *adminFlags) inherit(from ctlFlags) (err error) {
+	f.ctlFlags = from
+	f.token, err = from.readToken(from.URL)
+	return err
+}
+
+// sendWithToken sends a request, with the token if there is one.
+func (f *adminFlags) sendWithToken(req *http.Request) (*http.Response, error) {
+	if f.token != "" {
+		req.Header.Set("Authorization", "Bearer "+f.token)
+	}
+	return http.DefaultClient.Do(req)
+}
 
 // get requests data.
 func (f *adminFlags) get(ctx context.Context, p process, path string, parameters url.Values) (json.RawMessage, error) {
@@ -105,7 +120,7 @@ func (f *adminFlags) exchange(ctx context.Context, method, path string, paramete
 	if err != nil {
 		return adminAnswer{}, err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := f.sendWithToken(req)
 	switch {
 	case err == nil:
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -135,6 +150,9 @@ func (a adminAnswer) data(p process) (json.RawMessage, error) {
 	}
 	if err := json.Unmarshal(a.body, &answer); err != nil {
 		return nil, fmt.Errorf("%s is not an admin listener, which ctl needs; %s. The response was %s: %.200s", a.target, nameAdminListener, a.status, strings.TrimSpace(string(a.body)))
+	}
+	if a.code == http.StatusUnauthorized {
+		return nil, fmt.Errorf("%s (ctl reads a token from --token-file or %s)", answer.Error, tokenVariable)
 	}
 	if answer.Status != "success" {
 		return nil, errors.New(answer.Error)

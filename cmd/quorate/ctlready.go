@@ -31,7 +31,7 @@ func (c *ctlReady) run(ctx context.Context, p process) error {
 	if err != nil {
 		return err
 	}
-	answer, err := http.DefaultClient.Do(req)
+	answer, err := c.sendWithToken(req)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("not ready: %w: if the node is running, %s", err, nameAdminListener)
 	}

@@ -13,13 +13,16 @@ import (
 
 // endpointFlags select the server that a tool uses.
 type endpointFlags struct {
+	tokenFlag
+
 	URL          baseURL `name:"url" default:"http://127.0.0.1:9240" placeholder:"URL" help:"The server (default ${default}). A user and password in it are sent as basic authentication."`
 	Tenant       string  `name:"tenant" placeholder:"NAME" help:"The tenant. Required with multi-tenancy, otherwise ignored."`
 	TenantHeader string  `name:"tenant-header" default:"X-Scope-OrgID" placeholder:"HEADER" help:"The header for the tenant (default ${default})."`
 }
 
-func (f *endpointFlags) endpoint() interchange.Endpoint {
-	return interchange.Endpoint{URL: f.URL.url(), Tenant: f.Tenant, TenantHeader: f.TenantHeader}
+func (f *endpointFlags) endpoint() (interchange.Endpoint, error) {
+	token, err := f.readToken(f.URL)
+	return interchange.Endpoint{URL: f.URL.url(), Token: token, Tenant: f.Tenant, TenantHeader: f.TenantHeader}, err
 }
 
 // baseURL is the URL of a listener. The default scheme is http.

@@ -33,10 +33,14 @@ Floats, native histograms and staleness markers are exported exactly as they are
 }
 
 func (c *exportCommand) run(ctx context.Context, p process) error {
+	server, err := c.endpoint()
+	if err != nil {
+		return err
+	}
 	screen := newScreen(p.stderr, "blocks")
 	defer screen.close()
 	cfg := interchange.ExportConfig{
-		Endpoint: c.endpoint(), From: timeOf(c.From), To: timeOf(c.To), Match: c.Match, BlockSpan: time.Duration(c.BlockSpan), StartTimestamps: c.Starts, AllowIncomplete: c.Incomplete, Dir: c.Output,
+		Endpoint: server, From: timeOf(c.From), To: timeOf(c.To), Match: c.Match, BlockSpan: time.Duration(c.BlockSpan), StartTimestamps: c.Starts, AllowIncomplete: c.Incomplete, Dir: c.Output,
 		Patience: time.Duration(c.GiveUpAfter), Logger: screen.logger(),
 		Progress: func(done, total int, samples uint64, series int) {
 			screen.show(int64(done), int64(total))

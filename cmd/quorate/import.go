@@ -72,7 +72,11 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	if c.Replace != (c.AdminURL != nil) {
 		return usageError{errors.New("--replace and --admin-url must be given together: only the admin listener can delete samples")}
 	}
-	admin := c.endpoint()
+	server, err := c.endpoint()
+	if err != nil {
+		return err
+	}
+	admin := server
 	if c.AdminURL != nil {
 		admin.URL = c.AdminURL.url()
 	}
@@ -91,7 +95,7 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	}
 	cfg := interchange.ImportConfig{
 		Stored: stored, External: external, Replace: c.Replace, Admin: admin,
-		Endpoint: c.endpoint(), Paths: paths, Servers: servers, Selection: interchange.Selection{From: timeOf(c.From), To: timeOf(c.To), Match: c.Match},
+		Endpoint: server, Paths: paths, Servers: servers, Selection: interchange.Selection{From: timeOf(c.From), To: timeOf(c.To), Match: c.Match},
 		BatchSamples: c.BatchSamples, Concurrency: c.Concurrency, StateFile: c.State, DryRun: c.DryRun,
 		ContinueOnError: c.ContinueOnError, Patience: time.Duration(c.GiveUpAfter), Logger: screen.logger(),
 		Progress: func(done, total uint64) { screen.show(int64(done), int64(total)) },

@@ -31,6 +31,8 @@ type Endpoint struct {
 	// URL is the base URL of the server's API, such as http://127.0.0.1:9240. A user
 	// and password in it are sent as basic authentication.
 	URL *url.URL
+	// Token is sent as a bearer token, unless it is empty or the URL has a user.
+	Token string
 	// Tenant is the name of the tenant. If it is empty, no header is sent, which is
 	// right for a server without multi-tenancy.
 	Tenant string
@@ -97,6 +99,9 @@ func (e *Endpoint) post(ctx context.Context, path string, body io.Reader) (*http
 		return nil, err
 	}
 	req.Header.Set("User-Agent", "quorate")
+	if e.Token != "" && e.URL.User == nil {
+		req.Header.Set("Authorization", "Bearer "+e.Token)
+	}
 	if e.Tenant != "" {
 		req.Header.Set(e.headerName(), e.Tenant)
 	}
@@ -159,7 +164,7 @@ func hint(err error) string {
 	}
 	switch status.Code {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return " (give user and password, or any user and a token, in the URL, http://USER:PASSWORD@HOST:PORT, and the tenant by --tenant=NAME)"
+		return " (give the token for --url by --token-file, other credentials as http://USER:PASSWORD@HOST:PORT, and the tenant by --tenant=NAME)"
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		return " (check that the URL is the server's base URL, without /api/v1/...)"
 	case http.StatusRequestEntityTooLarge:
