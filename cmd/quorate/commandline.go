@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
+	"slices"
 	"syscall"
 
 	"github.com/alecthomas/kong"
@@ -18,7 +19,7 @@ import (
 const about = `A Prometheus-compatible remote-storage server and its tools.
 
 Without a command it runs a server: a single node with all roles, with its data
-in ./data and HTTP on 127.0.0.1:9240. "quorate COMMAND --help" describes a
+in ./data and HTTP on 127.0.0.1:9240. "quorate help COMMAND" describes a
 command, docs/ctl.md and docs/import-export.md the tools, docs/config.md the settings.
 
 Exit codes: 0 for success; 1 if something failed or verify found damage; 2 if
@@ -115,7 +116,7 @@ func parse(line *commandLine, args []string, options ...kong.Option) (*kong.Cont
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := parser.Parse(args)
+	chosen, err := parser.Parse(helpAsFlag(parser.Model.Node, args))
 	if err != nil {
 		return nil, usageError{fmt.Errorf("%w (quorate --help lists commands and flags)", err)}
 	}
@@ -125,6 +126,23 @@ func parse(line *commandLine, args []string, options ...kong.Option) (*kong.Cont
 		}
 	}
 	return chosen, nil
+}
+
+// helpAsFlag replaces the word help by --help where a command is expected. Elsewhere, the word may
+// be the name of a node, a tenant or a file.
+func helpAsFlag(command *kong.Node, args []string) []string {
+	args = slices.Clone(args)
+	for i := 0; i < len(args) && len(command.Children) > 0; i++ {
+		switch flag := flagOf(command, args[i]); {
+		case args[i] == "help":
+			args[i] = "--help"
+		case flag != nil && !flag.IsBool():
+			i++ // its value
+		default:
+			command = commandOf(command, args[i])
+		}
+	}
+	return args
 }
 
 // printHelp prints the help of a command. Without a command, it prints the list of

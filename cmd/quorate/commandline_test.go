@@ -38,6 +38,28 @@ func TestHelpNamesEveryFlagWithItsDefault(t *testing.T) {
 	}
 }
 
+func TestHelpIsACommandAtEveryLevel(t *testing.T) {
+	for line, command := range map[string]string{
+		"help": "", "help import": "import", "help ctl nodes drain": "ctl nodes drain",
+		"ctl help": "ctl", "ctl -o json help nodes": "ctl nodes", "ctl nodes help": "ctl nodes",
+	} {
+		want, _ := tool(t, strings.Fields(command+" --help")...)
+		if got, err := tool(t, strings.Fields(line)...); err != nil || got != want {
+			t.Errorf("%s: %v, printed:\n%s", line, err, got)
+		}
+	}
+	if _, err := tool(t, "help", "nonsense"); exitCode(err) != exitUsage {
+		t.Errorf("the help of an unknown command: %v", err)
+	}
+	var line commandLine
+	if _, err := parse(&line, []string{"--node.name", "help"}); err != nil || *line.Serve.NodeName != "help" {
+		t.Errorf("help as the value of a flag: %v", err)
+	}
+	if asked, _, err := ctl(t, `{"status":"success"}`, "nodes", "drain", "help"); !strings.HasSuffix(asked, "node=help") {
+		t.Errorf("help as an argument: asked %q, %v", asked, err)
+	}
+}
+
 func TestVersionIsPrinted(t *testing.T) {
 	for _, arg := range []string{"--version", "version"} {
 		var stdout, stderr bytes.Buffer
