@@ -149,13 +149,3 @@ func (c *archiveVerify) run(ctx context.Context, p process) error {
 	}
 	return fmt.Errorf("%v: %d problems found", folder, len(v.Problems))
 }
-
-// roundBytes writes a size for people.
-func roundBytes(n uint64) string {
-	for i, unit := range []string{"TiB", "GiB", "MiB", "KiB"} {
-		if value := float64(n) / float64(uint64(1)<<(40-10*i)); value >= 1 {
-			return fmt.Sprintf("%.1f %s", value, unit)
-		}
-	}
-	return fmt.Sprintf("%d B", n)
-}

@@ -125,7 +125,7 @@ func printRows(w io.Writer, rows []record, columns []column) error {
 	for _, row := range rows {
 		cells := make([]string, len(columns))
 		for i, c := range columns {
-			cells[i] = cell(row.values[c.field])
+			cells[i] = row.cell(c.field)
 		}
 		lines.WriteString(strings.Join(cells, "\t") + "\n")
 	}
@@ -140,7 +140,7 @@ func printObject(w io.Writer, object record) error {
 			tables = append(tables, field)
 			continue
 		}
-		lines.WriteString(field + "\t" + cell(object.values[field]) + "\n")
+		lines.WriteString(field + "\t" + object.cell(field) + "\n")
 	}
 	if err := writeAligned(w, lines.String()); err != nil {
 		return err
@@ -181,6 +181,14 @@ func writeAligned(w io.Writer, lines string) error {
 	return t.Flush()
 }
 
+// cell formats a field for a table.
+func (r *record) cell(field string) string {
+	if number, ok := r.values[field].(json.Number); ok {
+		return formatNumber(field, number)
+	}
+	return cell(r.values[field])
+}
+
 // cell formats a value for a table: a list on one line, a missing value as a dash.
 func cell(value any) string {
 	switch v := value.(type) {
@@ -203,7 +211,7 @@ func cell(value any) string {
 	case record:
 		parts := make([]string, 0, len(v.fields))
 		for _, field := range v.fields {
-			parts = append(parts, field+"="+cell(v.values[field]))
+			parts = append(parts, field+"="+v.cell(field))
 		}
 		return strings.Join(parts, " ")
 	default:
