@@ -98,11 +98,12 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 		Endpoint: server, Paths: paths, Servers: servers, Selection: interchange.Selection{From: timeOf(c.From), To: timeOf(c.To), Match: c.Match},
 		BatchSamples: c.BatchSamples, Concurrency: c.Concurrency, StateFile: c.State, DryRun: c.DryRun,
 		ContinueOnError: c.ContinueOnError, Patience: time.Duration(c.GiveUpAfter), Logger: screen.logger(),
-		Progress: func(done, total uint64) { screen.show(int64(done), int64(total)) },
+		Progress: func(p interchange.ImportProgress) { showImport(screen, p) },
 	}
 	if err := cfg.Validate(); err != nil {
 		return usageError{err}
 	}
+	screen.announce("looking for samples to import")
 	report, err := c.importFrom(ctx, cfg)
 	screen.close()
 	err = errors.Join(err, printStored(p.stdout, report))
@@ -119,6 +120,15 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 		return fmt.Errorf("interrupted; run the same command again to resume: %w", err)
 	}
 	return err
+}
+
+// showImport shows the progress of an import.
+func showImport(s *screen, p interchange.ImportProgress) {
+	if p.InBlocks {
+		s.countIn("blocks")
+		s.note(fmt.Sprintf("%d samples", p.Written))
+	}
+	s.show(int64(p.Done), int64(p.Total))
 }
 
 // sources separates paths from the URLs of servers.

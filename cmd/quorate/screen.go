@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -17,6 +18,8 @@ const (
 	// and printed elsewhere.
 	barEvery  = 200 * time.Millisecond
 	lineEvery = 10 * time.Second
+	// firstLineAfter is how long a tool that has announced its work stays silent.
+	firstLineAfter = time.Second
 
 	barWidth = 24
 )
@@ -28,20 +31,41 @@ const (
 // There is nowhere to report errors of standard error, so they are ignored.
 type screen struct {
 	out      io.Writer
-	unit     string
 	terminal bool
+	began    time.Time
 
-	mu     sync.Mutex
-	bar    *progressbar.ProgressBar // nil before the first show
-	line   time.Time                // time of the last line
-	lines  int
-	closed bool
+	mu        sync.Mutex
+	bar       *progressbar.ProgressBar // nil before the first show
+	timer     *time.Timer              // calls tick
+	unit      string
+	preparing string // what the tool does before the first show
+	lines     int
+	closed    bool
 }
 
-// newScreen makes a screen that counts units.
+// newScreen makes a screen that counts units. The caller must close it.
 func newScreen(out io.Writer, unit string) *screen {
 	f, ok := out.(*os.File)
-	return &screen{out: out, unit: unit, terminal: ok && term.IsTerminal(int(f.Fd()))}
+	s := &screen{out: out, unit: unit, terminal: ok && term.IsTerminal(int(f.Fd())), began: time.Now()}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.timer = time.AfterFunc(lineEvery, s.tick)
+	return s
+}
+
+// announce says what the tool does until it knows its total, and brings the first line forward.
+func (s *screen) announce(text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.preparing = text
+	s.timer.Reset(firstLineAfter)
+}
+
+// countIn changes the unit. It has no effect after the first show.
+func (s *screen) countIn(unit string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unit = unit
 }
 
 func (s *screen) newBar(total int64) *progressbar.ProgressBar {
@@ -73,13 +97,27 @@ func (s *screen) show(done, total int64) {
 		return
 	}
 	if s.bar == nil {
-		s.bar, s.line = s.newBar(total), time.Now()
+		s.bar = s.newBar(total)
 	}
 	_ = s.bar.Set64(min(done, total))
-	if !s.terminal && time.Since(s.line) >= lineEvery {
-		s.line = time.Now()
-		s.printLocked()
+}
+
+// tick shows the progress, also while there is none.
+func (s *screen) tick() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closed:
+		return
+	case s.bar != nil:
+		_ = s.bar.Add64(0) // draws the elapsed time again
+		if !s.terminal {
+			s.printLocked()
+		}
+	case s.preparing != "":
+		_, _ = fmt.Fprintf(s.out, "%s [%s]\n", s.preparing, time.Since(s.began).Round(time.Second))
 	}
+	s.timer.Reset(lineEvery)
 }
 
 // printLocked prints the bar as a line.
@@ -113,12 +151,13 @@ func (s *screen) logger() *slog.Logger {
 func (s *screen) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || s.bar == nil {
+	if s.closed {
 		return
 	}
 	s.closed = true
+	s.timer.Stop()
 	switch {
-	case s.terminal:
+	case s.terminal && s.bar != nil:
 		_, _ = io.WriteString(s.out, "\n")
 	case s.lines > 0:
 		s.printLocked()

@@ -7,7 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/transfer/interchange"
 )
 
 // shownAs shows progress every so often and returns what was written.
@@ -45,7 +48,7 @@ func TestABarIsDrawnOnATerminal(t *testing.T) {
 }
 
 func TestLinesArePrintedElsewhere(t *testing.T) {
-	got := shownAs(t, false, 6*time.Second, 0, 100, 200, 300, 400)
+	got := shownAs(t, false, 5500*time.Millisecond, 0, 100, 200, 300, 400)
 	if strings.ContainsAny(got, "\r\x1b") {
 		t.Errorf("it has a terminal's signs: %q", got)
 	}
@@ -57,5 +60,26 @@ func TestLinesArePrintedElsewhere(t *testing.T) {
 func TestWhatIsOverAtOnceShowsNothing(t *testing.T) {
 	if got := shownAs(t, false, time.Millisecond, 0, 10); strings.Contains(got, "%") {
 		t.Errorf("it prints %q", got)
+	}
+}
+
+func TestAnImportShowsProgressFromItsFirstSecond(t *testing.T) {
+	for want, progress := range map[string][]interchange.ImportProgress{
+		`^looking \[1s\]\n$`:                     nil,
+		`^25% .*\(100/400, .*samples/`:           {{Total: 400}, {Done: 100, Total: 400}},
+		`^25% .*\(1/4, .*blocks/.* 70 samples\n`: {{Total: 4, InBlocks: true}, {Done: 1, Total: 4, InBlocks: true, Written: 70}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var out bytes.Buffer
+			s := newScreen(&out, "samples")
+			s.announce("looking")
+			for _, p := range progress {
+				showImport(s, p)
+			}
+			require.NoError(t, waiting.For(t.Context(), 1100*time.Millisecond))
+			s.close()
+			require.NoError(t, waiting.For(t.Context(), time.Minute))
+			require.Regexp(t, want, out.String())
+		})
 	}
 }

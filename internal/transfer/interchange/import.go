@@ -63,10 +63,8 @@ type ImportConfig struct {
 	Patience time.Duration
 	// Logger logs messages for the user; nil discards them.
 	Logger *slog.Logger
-	// Progress, unless nil, is called with the number of finished samples and of all
-	// samples, according to the blocks' metadata. It is called by one goroutine at a
-	// time and must not block.
-	Progress func(done, total uint64)
+	// Progress, unless nil, is called by one goroutine at a time and must not block.
+	Progress func(ImportProgress)
 	// Now returns the time until which servers are read; nil means time.Now.
 	Now func() time.Time
 }
@@ -85,7 +83,7 @@ func (c ImportConfig) withDefaults() ImportConfig {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if c.Progress == nil {
-		c.Progress = func(uint64, uint64) {}
+		c.Progress = func(ImportProgress) {}
 	}
 	if c.Now == nil {
 		c.Now = time.Now
@@ -110,6 +108,16 @@ func (c *ImportConfig) Validate() error {
 	}
 	_, err := c.Selection.parse()
 	return errors.Join(append(errs, err)...)
+}
+
+// ImportProgress is how far an import is.
+type ImportProgress struct {
+	// Done and Total count samples, according to the blocks' metadata. With InBlocks they count
+	// blocks, because the samples of a source are not known before they are read.
+	Done, Total uint64
+	InBlocks    bool
+	// Written is the number of samples that this run has written.
+	Written uint64
 }
 
 // ImportReport is the result of an import, or of a dry run.

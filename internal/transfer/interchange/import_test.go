@@ -445,7 +445,8 @@ func TestProgressEndsAtAll(t *testing.T) {
 	var done, total uint64
 	importAll(t, ImportConfig{
 		Endpoint: r.endpoint(), Paths: []string{dir}, BatchSamples: 50, Selection: Selection{Match: []string{`a_counter`}},
-		Progress: func(d, all uint64) {
+		Progress: func(p ImportProgress) {
+			d, all := p.Done, p.Total
 			if d < done || d > all {
 				t.Errorf("%d of %d after %d of %d", d, all, done, total)
 			}

@@ -220,17 +220,25 @@ func (o *outbox) noteLocked() {
 }
 
 func (o *outbox) progressLocked() {
-	var total uint64
-	for _, b := range o.importer.report.Blocks {
-		total += b.Samples
+	report := &o.importer.report
+	var samples, finished uint64
+	for _, b := range report.Blocks {
+		samples += b.Samples
+		if b.Done {
+			finished++
+		}
+	}
+	if samples == 0 || len(o.importer.cfg.Servers) > 0 {
+		o.importer.cfg.Progress(ImportProgress{Done: finished, Total: uint64(len(report.Blocks)), InBlocks: true, Written: report.Samples})
+		return
 	}
 	// A block's estimate may be wrong, so limit the progress to it.
-	of := o.importer.report.Blocks[o.block].Samples
+	of := report.Blocks[o.block].Samples
 	done := min(o.state.Samples, of)
 	if o.state.Done {
 		done = of
 	}
-	o.importer.cfg.Progress(o.base+done, total)
+	o.importer.cfg.Progress(ImportProgress{Done: o.base + done, Total: samples, Written: report.Samples})
 }
 
 // save writes the state file.

@@ -33,7 +33,12 @@ func TestAnImportReadsAServer(t *testing.T) {
 	from, to := serveBlocks(t, blocks), &receiver{}
 	cfg := fromServer(t, from, to)
 	cfg.Selection.Match = []string{`{__name__=~"[a-m].*"}`, `{__name__!=""}`}
+	var progress ImportProgress
+	cfg.Progress = func(p ImportProgress) { progress = p }
 	report := importAll(t, cfg)
+	if all := uint64(len(report.Blocks)); progress != (ImportProgress{Done: all, Total: all, InBlocks: true, Written: report.Samples}) {
+		t.Errorf("the progress ends at %+v", progress)
+	}
 	wantEqual(t, unhinted(to.contents(t)), want)
 	if !to.inOrder() || report.Samples != uint64(want.samples()) {
 		t.Errorf("%d of %d samples were sent, in order: %v", report.Samples, want.samples(), to.inOrder())
