@@ -3,10 +3,9 @@ package node
 import (
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/problems"
 )
 
 // certificates exports when the certificates of a node's listeners expire. Listeners follow
@@ -29,98 +29,88 @@ func (c certificates) Describe(to chan<- *prometheus.Desc) { to <- certificateEx
 // Collect sends the metric for each listener with TLS. An unreadable file is no error here:
 // the listener itself reports it.
 func (c certificates) Collect(to chan<- prometheus.Metric) {
-	c.each(func(listener string, expiry time.Time, err error) {
+	for listener, e := range c.read() {
 		value := 0.0
-		if err == nil {
-			value = float64(expiry.Unix())
+		if !e.at.IsZero() {
+			value = float64(e.at.Unix())
 		}
 		to <- instruments.Constant(certificateExpiry, prometheus.GaugeValue, value, listener)
-	})
+	}
 }
 
-// each reads when the certificate of each listener with TLS expires.
-func (c certificates) each(send func(listener string, expiry time.Time, err error)) {
+// report adds the certificates to a report.
+func (c certificates) report(r *problems.Report) {
+	r.Certificates, r.CertificateFiles = make(map[string]time.Time), make(map[string]problems.CertificateFile)
+	for listener, e := range c.read() {
+		r.Certificates[listener], r.CertificateFiles[listener] = e.at, problems.CertificateFile{Path: e.path, CA: e.ca}
+	}
+}
+
+// expiry is when a certificate in a file expires. The time is zero if the file cannot be read.
+type expiry struct {
+	at   time.Time
+	path string
+	ca   bool
+}
+
+func (e expiry) compare(other expiry) int { return e.at.Compare(other.at) }
+
+// read returns the next expiry of each listener with TLS.
+func (c certificates) read() map[string]expiry {
+	all := make(map[string]expiry)
 	if path := c.settings.HTTP.WebConfigFile; config.WebConfigHasTLS(path) {
-		expiry, err := webExpiry(path)
-		send("http", expiry, err)
+		all["http"] = slices.MinFunc(webExpiries(path), expiry.compare)
 	}
-	if c.settings.Peer.CertFile != "" {
-		expiry, err := peerExpiry(c.settings.Peer)
-		send("peer", expiry, err)
+	if p := c.settings.Peer; p.CertFile != "" {
+		// A CA that has expired beside a valid one does no harm: it may just have been replaced.
+		last := slices.MaxFunc(readExpiries(p.CAFile), expiry.compare)
+		last.ca = true
+		all["peer"] = slices.MinFunc(append(readExpiries(p.CertFile), last), expiry.compare)
 	}
+	return all
 }
 
-// webExpiry returns when the certificate of a web configuration expires.
-func webExpiry(path string) (time.Time, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return time.Time{}, err
-	}
+// webExpiries returns the expiries of the chain in a web configuration.
+func webExpiries(path string) []expiry {
 	var c struct {
 		TLS struct {
 			Cert     string `yaml:"cert"`
 			CertFile string `yaml:"cert_file"`
 		} `yaml:"tls_server_config"`
 	}
-	if err := yaml.Unmarshal(text, &c); err != nil {
-		return time.Time{}, err
+	switch text, err := os.ReadFile(path); {
+	case err != nil || yaml.Unmarshal(text, &c) != nil:
+		return []expiry{{path: path}}
+	case c.TLS.CertFile == "":
+		return expiries(path, []byte(c.TLS.Cert))
+	case filepath.IsAbs(c.TLS.CertFile):
+		return readExpiries(c.TLS.CertFile)
 	}
-	if c.TLS.CertFile == "" {
-		first, _, err := expiries([]byte(c.TLS.Cert))
-		return first, err
-	}
-	if !filepath.IsAbs(c.TLS.CertFile) {
-		c.TLS.CertFile = filepath.Join(filepath.Dir(path), c.TLS.CertFile)
-	}
-	first, _, err := readExpiries(c.TLS.CertFile)
-	return first, err
+	return readExpiries(filepath.Join(filepath.Dir(path), c.TLS.CertFile))
 }
 
-// peerExpiry returns when connections between nodes will fail. An authority that has
-// expired beside a valid one does no harm: it may just have been replaced.
-func peerExpiry(p config.Peer) (time.Time, error) {
-	own, _, err := readExpiries(p.CertFile)
-	_, authority, caErr := readExpiries(p.CAFile)
-	if authority.Before(own) {
-		own = authority
-	}
-	return own, errors.Join(err, caErr)
-}
-
-func readExpiries(path string) (first, last time.Time, err error) {
+func readExpiries(path string) []expiry {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return first, last, err
+		return []expiry{{path: path}}
 	}
-	if first, last, err = expiries(text); err != nil {
-		return first, last, fmt.Errorf("%s: %w", path, err)
-	}
-	return first, last, nil
+	return expiries(path, text)
 }
 
-// expiries returns when the first and the last of the certificates in a PEM text expire.
-func expiries(text []byte) (first, last time.Time, err error) {
-	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
-			break
-		}
+// expiries returns at least one expiry for a chain in PEM. All certificates after the first are CAs.
+func expiries(path string, text []byte) (chain []expiry) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
 			continue
 		}
 		certificate, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return first, last, err
+			return []expiry{{path: path}}
 		}
-		if first.IsZero() || certificate.NotAfter.Before(first) {
-			first = certificate.NotAfter
-		}
-		if certificate.NotAfter.After(last) {
-			last = certificate.NotAfter
-		}
+		chain = append(chain, expiry{at: certificate.NotAfter, path: path, ca: len(chain) > 0})
 	}
-	if last.IsZero() {
-		return first, last, errors.New("no certificate")
+	if len(chain) == 0 {
+		return []expiry{{path: path}}
 	}
-	return first, last, nil
+	return chain
 }

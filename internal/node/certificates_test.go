@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/problems"
 )
 
 // writeCertificates writes certificates with the given lifetimes, and returns the path.
@@ -86,6 +87,23 @@ func TestTheExpiryOfCertificatesIsExported(t *testing.T) {
 		left := time.Until(time.Unix(int64(metric.GetGauge().GetValue()), 0))
 		if c.want == 0 && metric.GetGauge().GetValue() != 0 || c.want != 0 && (left > c.want || left < c.want-time.Hour) {
 			t.Errorf("%s: it expires in %v, want %v", name, left, c.want)
+		}
+	}
+}
+
+func TestTheReportNamesTheCertificateThatExpiresFirst(t *testing.T) {
+	ca := newAuthority(t)
+	soon, late, chain := writeCertificates(t, ca, time.Hour), writeCertificates(t, ca, 9*time.Hour), writeCertificates(t, ca, 9*time.Hour, time.Hour)
+	for want, peer := range map[problems.CertificateFile]config.Peer{
+		{Path: soon}:                    {CertFile: soon, CAFile: late},
+		{Path: soon, CA: true}:          {CertFile: late, CAFile: soon},
+		{Path: chain, CA: true}:         {CertFile: chain, CAFile: late},
+		{Path: "missing.pem", CA: true}: {CertFile: soon, CAFile: "missing.pem"},
+	} {
+		var r problems.Report
+		certificates{config.Config{Peer: peer}}.report(&r)
+		if got := r.CertificateFiles["peer"]; got != want {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	}
 	r := problems.Report{
 		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.host.Held(),
-		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(), Certificates: make(map[string]time.Time),
+		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(),
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.memory.report(), Rules: n.failingRules(),
 		Archive: n.archiveReport(), DiskHangs: len(n.host.Stalled()) > 0,
 	}
@@ -37,12 +37,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		r.Dropped[id] = problems.Drops(drops)
 	}
 	r.Capacity = n.capacityReport()
-	certificates{n.settings}.each(func(listener string, expiry time.Time, err error) {
-		if err != nil {
-			expiry = time.Time{}
-		}
-		r.Certificates[listener] = expiry
-	})
+	certificates{n.settings}.report(&r)
 	n.reportTokens(&r)
 	return r
 }

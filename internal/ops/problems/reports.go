@@ -43,6 +43,8 @@ type Report struct {
 	// Certificates has, for each listener with TLS, when its certificate expires. It is the zero
 	// time if the files cannot be read.
 	Certificates map[string]time.Time `json:"certificates,omitempty"`
+	// CertificateFiles says which certificate that is. Nodes of earlier releases leave it out.
+	CertificateFiles map[string]CertificateFile `json:"certificate_files,omitempty"`
 	// Refused are files of settings that are not in effect.
 	Refused []RefusedFile `json:"refused,omitempty"`
 	// DiskHangs means that a write to a log is stuck.
@@ -82,8 +84,6 @@ type RefusedFile struct {
 }
 
 const (
-	// expiresSoon is how long before it expires a certificate has to be replaced.
-	expiresSoon = 7 * 24 * time.Hour
 	// fillsSoon is how long before a disk is full somebody has to know.
 	fillsSoon = 24 * time.Hour
 	// nearLimit is which part of a limit of the process may be in use, and notNearLimit the part
@@ -102,7 +102,7 @@ func (f *finder) reports() {
 			f.add(Starting(n.ID, r.Starting))
 		}
 		for _, listener := range slices.Sorted(maps.Keys(r.Certificates)) {
-			f.certificate(n, listener, r.Certificates[listener])
+			f.certificate(n, listener, r.Certificates[listener], r.CertificateFiles[listener])
 		}
 		for _, file := range r.Refused {
 			f.add(Problem{
@@ -134,32 +134,6 @@ func Starting(node quorate.NodeID, why string) Problem {
 		ID: "starting/" + node.String(), Level: Mending, Nodes: []string{node.Name}, What: node.Name + " is starting",
 		Effect: "It takes no requests yet.", Self: "It waits: " + why, Todo: "Nothing. If it takes longer than a minute, look at its log.", Command: "quorate ctl nodes list",
 	}
-}
-
-func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time) {
-	left := expires.Sub(f.Now)
-	if left > expiresSoon {
-		return
-	}
-	who := "clients"
-	if listener == "peer" {
-		who = "other nodes"
-	}
-	p := Problem{
-		ID: "certificate/" + listener + "/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name}, Since: expires.Add(-expiresSoon),
-		What:   fmt.Sprintf("The certificate of %s for %s expires in %s", n.ID.Name, who, days(left)),
-		Effect: fmt.Sprintf("Nobody notices it yet. From %s on, %s refuse the node.", expires.UTC().Format("2006-01-02 15:04"), who),
-		Todo:   "Replace the file. New connections use it at once, without a restart.", Command: "openssl x509 -noout -enddate -in FILE",
-	}
-	switch {
-	case expires.IsZero():
-		p.What, p.Since = fmt.Sprintf("The certificate of %s for %s cannot be read", n.ID.Name, who), time.Time{}
-		p.Effect = "The node goes on with the last one until it restarts."
-	case left <= 0:
-		p.Level, p.What, p.Since = Broken, fmt.Sprintf("The certificate of %s for %s has expired", n.ID.Name, who), expires
-		p.Effect = fmt.Sprintf("The %s refuse connections to the node.", who)
-	}
-	f.add(p)
 }
 
 // days writes a duration as people say it.
