@@ -28,6 +28,15 @@ contents:
   - src: docs
     dst: /usr/share/doc/quorate
     type: tree
+  # Not beside the docs, which minimal systems leave out.
+  - src: alerts
+    dst: /usr/share/quorate/alerts
+    type: tree
+  - src: dashboards/*.json
+    dst: /usr/share/quorate/dashboards/
+  - src: dashboards/provisioning
+    dst: /usr/share/quorate/dashboards/provisioning
+    type: tree
   - src: LICENSE
     dst: /usr/share/doc/quorate/copyright
   - src: ${FILES}/licenses.txt

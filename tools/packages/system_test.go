@@ -91,6 +91,7 @@ func live(t *testing.T, s system, f format) {
 	out := s.shell(t, f.install+`
 		systemd-analyze verify quorate.service
 		(! systemctl is-active quorate)          # before it is configured
+		(cd /usr/share/quorate && ls alerts/quorate.yml dashboards/quorate.json dashboards/provisioning/datasources/quorate.yml)
 		quorate version
 		systemctl enable --now quorate`+awaitReady)
 	if !strings.Contains(out, commit(t)) {
