@@ -32,18 +32,18 @@ events {}
 http {
 	access_log access.log;
 	client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
-	server { listen %s; location / { proxy_pass http://%s; } }
+	server { listen %s; %s }
 }`
 
-// startNginx starts a real nginx in front of a Prometheus. It returns its address and a function
+// startNginx starts a real nginx with the location of a path. It returns its address and a function
 // that counts its responses with a status.
-func startNginx(t *testing.T, prometheus string) (address string, responses func(status int) int) {
+func startNginx(t *testing.T, path, location string) (address string, responses func(status int) int) {
 	t.Helper()
 	dir, address := t.TempDir(), testport.FreeAddress(t)
-	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, address, prometheus), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, address, location), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	startProcess(t, "nginx", dir, "nginx", "-p", dir, "-c", "nginx.conf", "-e", "stderr").waitReady(t, "http://"+address+"/-/ready")
+	startProcess(t, "nginx", dir, "nginx", "-p", dir, "-c", "nginx.conf", "-e", "stderr").waitReady(t, "http://"+address+path+"-/ready")
 	return address, func(status int) int {
 		log, err := os.ReadFile(filepath.Join(dir, "access.log"))
 		if err != nil {
@@ -59,7 +59,7 @@ func startNginx(t *testing.T, prometheus string) (address string, responses func
 func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 	t.Parallel()
 	s, prometheus := startServer(t, killSettings), startReceiver(t)
-	nginx, responses := startNginx(t, prometheus)
+	nginx, responses := startNginx(t, "/", "location / { proxy_pass http://"+prometheus+"; }")
 	// Prometheus takes samples of the last hour.
 	l := newLoad(s.url("/api/v1/write"), 3, time.Now().Add(-30*time.Minute), "pear")
 	for i, w := range l.writers {
