@@ -32,12 +32,14 @@ const secret = SecretPrefix + "0123456789"
 // globex (2).
 type metadata struct{ newest *metasvc.Map }
 
+var acmeAliases = []string{"ajax"}
+
 func (m metadata) Map() *metasvc.Map { return m.newest }
 
 func (metadata) Tenant(_ context.Context, name string) (t metasvc.Tenant, found bool, err error) {
 	t.ID, found = map[string]quorate.TenantID{"acme": 1, "ajax": 1, "globex": 2}[name]
 	if t.Name = name; t.ID == 1 {
-		t.Name, t.Aliases = "acme", []string{"ajax"}
+		t.Name, t.Aliases = "acme", acmeAliases
 	}
 	return t, found, nil
 }

@@ -90,7 +90,7 @@ func (c *Control) Recheck(r *http.Request, need Need) error {
 func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	from, err := c.identify(r)
 	_, secret := secretOf(r)
-	if refused := (*refusal)(nil); errors.As(err, &refused) && (refused.reason == reasonUnknown && secret || from.kind == "certificate" && from.token == nil) {
+	if refused, ok := errors.AsType[*refusal](err); ok && (refused.reason == reasonUnknown && secret || from.kind == "certificate" && from.token == nil) {
 		// The token may just have been created on another node.
 		if err := c.config.Confirm(r.Context()); err != nil {
 			return from, quorate.Errorf(quorate.Unavailable, "the token is not known to this node, and it cannot ask for newer ones: %w", err)
@@ -111,7 +111,7 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 		return from, nil
 	}
 	err = c.authorize(r, from, needed)
-	if refused := (*refusal)(nil); errors.As(err, &refused) && refused.reason == reasonTenant && needed.tenant {
+	if refused, ok := errors.AsType[*refusal](err); ok && refused.reason == reasonTenant && needed.tenant {
 		// The tenant may just have got its name on another node.
 		if err := c.config.Confirm(r.Context()); err != nil {
 			return from, quorate.Errorf(quorate.Unavailable, "this node cannot ask whether the token is for this tenant: %w", err)
