@@ -395,6 +395,17 @@ test('a node is drained and kept, after a question', () => visit(full.base + 'ui
   await page.getByRole('button', { name: /^Drain/ }).waitFor();
 }));
 
+test('the bar of free disk space shrinks as the disk fills', () => visit(full.base, async page => {
+  const { data: [node] } = await (await fetch(full.base + 'api/v1/admin/nodes')).json();
+  const data = [90, 15, 2].map((free, i) => ({ ...node, name: `node-${i + 1}`, number: i + 1, free_bytes: free * 2 ** 30, disk_bytes: 100 * 2 ** 30 }));
+  await page.route('**/admin/nodes', route => route.fulfill({ json: { status: 'success', data } }));
+  await page.goto(full.base + 'ui/cluster');
+  await page.getByRole('meter', { name: 'Free disk space of node-3' }).waitFor();
+  const bars = await page.getByRole('meter').evaluateAll(all => all.map(bar => [bar.firstChild.style.width, bar.className]));
+  assert.deepEqual(bars, [['90%', 'meter'], ['15%', 'meter near'], ['2%', 'meter over']]);
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, 'disks.png') });
+}));
+
 test('checksums are compared', () => visit(full.base + 'ui/cluster', async page => {
   await page.getByRole('button', { name: 'Compare checksums' }).click();
   await page.getByRole('cell', { name: /^[0-9a-f]{12}/ }).waitFor();

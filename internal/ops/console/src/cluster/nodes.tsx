@@ -68,7 +68,7 @@ function Free({ node }: { node: Node }) {
   if (node.free_bytes === undefined) return <>–</>;
   const scarce = node.space !== 'ample';
   const text = <span class={scarce ? 'warn-ink' : ''}>{bytes(node.free_bytes)}{scarce && ` (${node.space})`}</span>;
-  return node.disk_bytes ? <span class="disk">{text}<Meter part={1 - node.free_bytes / node.disk_bytes} label={`Disk of ${node.name} in use`} /></span> : text;
+  return node.disk_bytes ? <span class="disk">{text}<Meter free part={node.free_bytes / node.disk_bytes} label={`Free disk space of ${node.name}`} /></span> : text;
 }
 
 function Drain({ node, close, changed }: { node: Node; close: () => void; changed: () => void }) {

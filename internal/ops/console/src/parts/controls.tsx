@@ -34,11 +34,12 @@ export function Copy({ text }: { text: string }) {
   );
 }
 
-/** Meter shows how much of a whole is used. */
-export function Meter({ part, label }: { part: number; label: string }) {
+/** Meter shows how much of a whole is used, or with free, how much is left. It changes colour when little is left. */
+export function Meter({ part, label, free }: { part: number; label: string; free?: boolean }) {
+  const used = free ? 1 - part : part;
   const percent = Math.round(Math.min(1, part) * 100);
   return (
-    <span class={'meter' + (part >= 0.95 ? ' over' : part >= 0.8 ? ' near' : '')} role="meter" aria-valuenow={percent} aria-valuemin={0} aria-valuemax={100} aria-label={label}>
+    <span class={'meter' + (used >= 0.95 ? ' over' : used >= 0.8 ? ' near' : '')} role="meter" aria-valuenow={percent} aria-valuemin={0} aria-valuemax={100} aria-label={label}>
       <i style={{ width: percent + '%' }} />
     </span>
   );
