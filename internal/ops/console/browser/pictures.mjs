@@ -61,7 +61,7 @@ const rules = `groups:
   query_offset: 0s
   rules:
   - {record: "pod:http_requests:rate5m", expr: "sum by (pod) (rate(http_requests_total[5m]))"}
-  - {alert: ManyErrors, expr: "sum(rate(http_requests_total{code='500'}[5m])) > 1", annotations: {summary: "Requests fail with status 500."}}
+  - {alert: ManyErrors, expr: "sum(rate(http_requests_total{code='500'}[5m])) > 1", annotations: {summary: "Requests fail with status 500.", runbook_url: "https://wiki.example/errors"}}
   - {alert: NoRequests, expr: "sum(rate(http_requests_total[5m])) == 0", for: 5m}
 `;
 

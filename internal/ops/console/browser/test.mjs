@@ -546,6 +546,41 @@ test('what fires comes first, and leads to its query', () => visit(full.base + '
   await page.getByRole('img', { name: /^1 series/ }).waitFor();
 }));
 
+test('alerts are searched, and link to their runbooks', async t => {
+  const fresh = await start();
+  t.after(fresh.stop);
+  await write(fresh.base);
+  const body = `groups:
+- name: house
+  interval: 1s
+  query_offset: 0s
+  rules:
+  - {alert: Warm, expr: room_celsius > 0, annotations: {runbook_url: "https://wiki.example/{{ $labels.room }}"}}
+  - {alert: Frost, expr: room_celsius < 0, labels: {severity: page}, annotations: {runbook_url: "https://wiki.example/frost"}}
+  - {alert: Script, expr: vector(1), annotations: {runbook_url: "javascript:void(0)"}}
+`;
+  assert.ok((await fetch(fresh.base + 'config/v1/rules/house.yml', { method: 'POST', body })).ok);
+  for (const dark of [false, true]) {
+    await visit(fresh.base + 'ui/alerts?show=all', async page => {
+      const links = () => page.getByRole('link', { name: /^Runbook/ }).evaluateAll(all => all.map(link => link.pathname).sort());
+      await page.getByText('3 alerts fire').waitFor();
+      assert.deepEqual(await links(), ['/attic', '/cellar', '/frost']);
+      assert.deepEqual(await violations(page), []);
+      if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `runbooks-${dark ? 'dark' : 'light'}.png`) });
+      await page.keyboard.press('/');
+      await page.keyboard.type('warm room=attic');
+      await page.reload();
+      await page.getByRole('button', { name: 'All 1' }).waitFor();
+      assert.deepEqual(await links(), ['/attic']);
+      await page.getByRole('button', { name: 'Need a look' }).click();
+      await page.getByLabel('Find rules').fill('severity=page');
+      await page.getByText('No matching rule needs a look').waitFor();
+      await page.getByLabel('Find rules').fill(odd[0]);
+      await page.getByText(`No rule or alert contains “${odd[0]}”.`).waitFor();
+    }, { dark });
+  }
+});
+
 test('a query that takes long is seen, and ended', () => visit(tenants.base + 'ui/queries', async page => {
   const slow = 'vector(0)' + ' + sum_over_time(vector(1)[1h:1s])'.repeat(100); // a shorter text than would be cut
   const answer = fetch(tenants.base + 'api/v1/query_range', {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Alert, entriesOf, type Rule, verdictOf } from './alerts';
+import { type Alert, entriesOf, matching, type Rule, runbookOf, verdictOf } from './alerts';
 
 const rule = (name: string, more: Partial<Rule>): Rule => ({ name, query: 'up', type: 'alerting', health: 'ok', state: 'inactive', ...more });
 
@@ -28,4 +28,23 @@ test('the title says no more than is known', () => {
   assert.deepEqual(of([fires], true), ['At least 2 alerts fire', 'At least 1 rule in 1 group; 1 fires']);
   assert.deepEqual(of([rule('quiet', {})], true), ['No alert is known to fire', 'At least 1 rule in 1 group']);
   assert.deepEqual(of([rule('new', { health: 'unknown' })]), ['No alert is known to fire', '1 rule in 1 group; 1 not evaluated yet']);
+});
+
+test('a search finds rules, and narrows their alerts', () => {
+  const alerts = ['a', 'b'].map((pod): Alert => ({ labels: { pod }, annotations: {}, state: 'firing', value: '1' }));
+  const rules = [rule('PodDown', { labels: { severity: 'page' }, alerts }), rule('DiskFull', { query: 'free < 1', annotations: { summary: 'No space' } })];
+  const entries = entriesOf([{ name: 'shop', file: 'team.yml', interval: 60, rules }]);
+  for (const [search, want] of Object.entries({
+    '': 'PodDown 2,DiskFull 0', ' team.yml SHOP ': 'PodDown 2,DiskFull 0', 'severity="page"': 'PodDown 2', 'down pod=b': 'PodDown 1', 'space free': 'DiskFull 0', 'pod=a pod=b': '', '.*': '',
+  })) assert.equal(matching(entries, search).map(e => `${e.rule.name} ${e.alerts.length}`).join(), want, search);
+});
+
+test('only an HTTP URL is a runbook link', () => {
+  const url = 'https://wiki.example/down#a';
+  assert.equal(runbookOf(rule('r', { annotations: { runbook_url: url + '\n' } })), url);
+  assert.equal(runbookOf(rule('r', { annotations: { runbook: url } })), url);
+  assert.equal(runbookOf(rule('r', {})), undefined);
+  for (const text of ['javascript:void(0)//https://a', 'data:text/plain,a', '//wiki.example', 'Restart it.', 'https://', 'https://wiki.example/{{ $labels.job }}']) {
+    assert.equal(runbookOf(rule('r', { annotations: { runbook_url: text } })), undefined, text);
+  }
 });

@@ -18,6 +18,9 @@ export interface Rule {
   health: 'ok' | 'err' | 'unknown';
   lastError?: string;
   state?: 'firing' | 'pending' | 'inactive' | 'unknown';
+  /** labels and annotations are templates. Those of an alert are expanded. */
+  labels?: Metric;
+  annotations?: Metric;
   alerts?: Alert[];
 }
 
@@ -37,6 +40,8 @@ export interface Entry {
   rule: Rule;
   group: Group;
   status: Status;
+  /** alerts are the rule's alerts that match the search. */
+  alerts: Alert[];
 }
 
 export function statusOf(rule: Rule): Status {
@@ -49,8 +54,35 @@ export function statusOf(rule: Rule): Status {
 
 /** entriesOf returns the rules of all groups, the most urgent first. */
 export function entriesOf(groups: Group[]): Entry[] {
-  return groups.flatMap(group => group.rules.map(rule => ({ rule, group, status: statusOf(rule) })))
+  return groups.flatMap(group => group.rules.map(rule => ({ rule, group, status: statusOf(rule), alerts: rule.alerts ?? [] })))
     .sort((a, b) => statuses.indexOf(a.status) - statuses.indexOf(b.status));
+}
+
+/** matching returns the rules that contain every word of a search, by themselves or with one of their alerts. */
+export function matching(entries: Entry[], search: string): Entry[] {
+  const words = searchable(search).split(/\s+/);
+  return entries.flatMap(entry => {
+    const { rule, group } = entry;
+    const own = textOf(rule, rule.name, rule.query, group.name, group.file);
+    const missing = words.filter(word => !own.includes(word));
+    if (!missing.length) return [entry];
+    const alerts = entry.alerts.filter(alert => missing.every(word => textOf(alert).includes(word)));
+    return alerts.length ? [{ ...entry, alerts }] : [];
+  });
+}
+
+function textOf({ labels, annotations }: Rule | Alert, ...more: string[]): string {
+  return searchable([...more, ...Object.entries(labels ?? {}).map(pair => pair.join('=')), ...Object.values(annotations ?? {})].join(' '));
+}
+
+/** searchable drops case and quotes, so that job="API" finds job=api. */
+function searchable(text: string): string {
+  return text.toLowerCase().replace(/["']/g, '');
+}
+
+/** runbookOf returns the URL of a runbook. Annotations can contain label values, so only HTTP URLs become links. */
+export function runbookOf({ annotations }: Rule | Alert): string | undefined {
+  return [annotations?.runbook_url, annotations?.runbook].map(text => text?.trim() ?? '').find(url => /^https?:\/\/\S/i.test(url) && !url.includes('{{'));
 }
 
 /** firing returns how many alerts fire. A rule has one for each series that it finds. */

@@ -1,7 +1,7 @@
 // Alerts: what fires, and which rule is broken?
 import { useMemo } from 'preact/hooks';
 import { go, place, to } from '../address';
-import { type Alert, entriesOf, type Entry, type Group, type Status, verdictOf } from '../alerts';
+import { type Alert, entriesOf, type Entry, type Group, matching, runbookOf, type Status, verdictOf } from '../alerts';
 import type { Problem } from '../cluster/answers';
 import { curl } from '../commands';
 import { moment, promSpan, SECOND, short, when } from '../format';
@@ -30,8 +30,6 @@ export function Alerts() {
   if (!live.data) return <Opening name="Alerts" of={live} what="the rules" />;
   const partial = live.warnings.length > 0;
   if (!entries.length && !partial) return <><h1>Alerts</h1><Without /></>;
-  const all = place.value.query.get('show') === 'all';
-  const urgent = entries.filter(e => e.status !== 'quiet' && e.status !== 'recording');
   const { title, rules, calm } = verdictOf(entries, live.data.groups.length, partial);
   return (
     <>
@@ -40,9 +38,30 @@ export function Alerts() {
       <section>
         <Age of={live} />
         {[...live.warnings, ...undelivered].map(text => <Notice key={text} kind="warn"><span class="words">{text}</span></Notice>)}
-        <Segments label="Which rules" options={[['', `Need a look: ${urgent.length}`], ['all', `All ${entries.length}`]]} value={all ? 'all' : ''} pick={show => go(to('alerts', show ? { show } : {}), true)} />
-        {all || urgent.length ? <Rules entries={all ? entries : urgent} /> : <Blank title="No rule needs a look">{calm}</Blank>}
+        <Filtered entries={entries} calm={calm} />
       </section>
+    </>
+  );
+}
+
+/** Filtered lists the rules that the address selects. */
+function Filtered({ entries, calm }: { entries: Entry[]; calm: string }) {
+  const show = place.value.query.get('show') === 'all' ? 'all' : '';
+  const find = place.value.query.get('find') ?? '';
+  const open = (next: { show: string; find: string }) => go(to('alerts', new URLSearchParams(Object.entries(next).filter(([, value]) => value))), true);
+  const found = matching(entries, find);
+  const urgent = found.filter(e => e.status !== 'quiet' && e.status !== 'recording');
+  const listed = show ? found : urgent;
+  return (
+    <>
+      <div class="head">
+        <Segments label="Which rules" options={[['', `Need a look: ${urgent.length}`], ['all', `All ${found.length}`]]} value={show} pick={next => open({ show: next, find })} />
+        <input type="search" data-find placeholder="Find by name, label or text" aria-label="Find rules" value={find} onInput={event => open({ show, find: event.currentTarget.value })} />
+      </div>
+      {listed.length ? <Rules entries={listed} />
+        : !find ? <Blank title="No rule needs a look">{calm}</Blank>
+        : found.length ? <Blank title="No matching rule needs a look">Choose “All {found.length}” to see the matches.</Blank>
+        : <Blank title="No rule matches">No rule or alert contains “<span class="words">{find}</span>”.</Blank>}
     </>
   );
 }
@@ -69,21 +88,27 @@ function Rules({ entries }: { entries: Entry[] }) {
 /** most is how many alerts of a rule are listed. */
 const most = 10;
 
-function What({ entry: { rule } }: { entry: Entry }) {
-  const alerts = rule.alerts ?? [];
+function What({ entry: { rule, alerts } }: { entry: Entry }) {
+  const runbook = runbookOf(rule);
   return (
     <div class="rule">
-      <h2>{rule.name}</h2>
+      <div class="row"><h2>{rule.name}</h2>{runbook && <Runbook url={runbook} of={rule.name} />}</div>
       {rule.lastError && <p class="warn-ink words">{rule.lastError}</p>}
       <code class="words">{rule.query}</code>
-      <ul>{alerts.slice(0, most).map(alert => <Instance key={JSON.stringify(alert.labels)} alert={alert} />)}</ul>
+      <ul>{alerts.slice(0, most).map(alert => <Instance key={JSON.stringify(alert.labels)} alert={alert} linked={runbook} />)}</ul>
       {alerts.length > most && <p class="quiet">and {alerts.length - most} more</p>}
     </div>
   );
 }
 
-function Instance({ alert }: { alert: Alert }) {
-  const { alertname: _, ...labels } = alert.labels;
+function Runbook({ url, of }: { url: string; of: string }) {
+  return <a class="small" href={url} title={url} target="_blank" rel="noreferrer">Runbook<span class="hidden"> of {of}</span></a>;
+}
+
+/** Instance is one alert. It links to its runbook unless the rule has linked to the same. */
+function Instance({ alert, linked }: { alert: Alert; linked?: string }) {
+  const { alertname = '', ...labels } = alert.labels;
+  const runbook = runbookOf(alert);
   const text = alert.annotations.summary ?? alert.annotations.description;
   const since = alert.activeAt ? Date.parse(alert.activeAt) : undefined;
   return (
@@ -91,6 +116,7 @@ function Instance({ alert }: { alert: Alert }) {
       {text && <p class="words">{text}</p>}
       <p class="small">
         {since && <span title={moment(since) + ' UTC'}>since {when(since)}, </span>}value {short(parseValue(alert.value))} <Labels metric={labels} />
+        {runbook && runbook !== linked && <> <Runbook url={runbook} of={alertname} /></>}
       </p>
     </li>
   );
