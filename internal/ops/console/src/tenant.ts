@@ -2,6 +2,7 @@
 // tenant, and the server names no header for it.
 import { computed, signal } from '@preact/signals';
 import { place } from './address';
+import { recall, store } from './storage';
 
 /** Sender is who asks, and what that sender may do: the answer of whoami. */
 export interface Sender {
@@ -31,10 +32,8 @@ export function mayChange(): boolean {
 /** tenants are those that can be chosen, as far as they are known. */
 export const tenants = signal<string[]>([]);
 
-const remembered = 'quorate-tenant';
-
 /** chosen is the tenant that was chosen last in this browser. */
-const chosen = signal(recall());
+const chosen = signal(recall('tenant'));
 
 /** tenant is the tenant of the address, or else the one chosen last. It is empty without multi-tenancy. */
 export const tenant = computed(() => {
@@ -44,21 +43,9 @@ export const tenant = computed(() => {
   return place.value.query.get('tenant') || chosen.value || (tenants.value.length === 1 ? tenants.value[0]! : '');
 });
 
-function recall(): string {
-  try {
-    return localStorage.getItem(remembered) ?? '';
-  } catch {
-    return ''; // the browser keeps nothing for this page
-  }
-}
-
 export function choose(name: string): void {
   chosen.value = name;
-  try {
-    localStorage.setItem(remembered, name);
-  } catch {
-    // It holds as long as the page is open.
-  }
+  store('tenant', name);
 }
 
 export function tenantHeaders(): Record<string, string> {

@@ -3,6 +3,7 @@ import { type Answer, call, Refusal } from '../api';
 import { SECOND } from '../format';
 import { now } from '../now';
 import { tenant } from '../tenant';
+import { record } from './history';
 import { parseMatrix } from './matrix';
 import { addNewest, type Result } from './result';
 import { type Panel, questionOf, stepsOf, timesOf, type View } from './view';
@@ -39,7 +40,10 @@ export function useAnswer(panel: Panel, view: View, run: number): State {
     const abort = running.current = new AbortController();
     const of = tenant.value;
     setState(({ asked }) => ({ asked: asked?.tenant === of ? asked : undefined, since: Date.now() }));
-    send(panel, view, abort.signal).then(answer => setState({ asked: { ...answer, question, tenant: of, expr: panel.expr, table: panel.table } }), error => {
+    send(panel, view, abort.signal).then(answer => {
+      record(of, panel.expr);
+      setState({ asked: { ...answer, question, tenant: of, expr: panel.expr, table: panel.table } });
+    }, error => {
       if (running.current !== abort) return;
       // What was cancelled leaves the old answer only if that is one to the same question.
       setState(({ asked }) => (abort.signal.aborted ? { asked: asked?.question === question ? asked : undefined } : { error }));

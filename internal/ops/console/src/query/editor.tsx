@@ -1,8 +1,10 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { call, search } from '../api';
+import { call, type Refusal, search } from '../api';
 import { SECOND } from '../format';
 import { now } from '../now';
+import { Failed } from '../parts/notice';
 import type { Field } from './codemirror';
+import { History } from './history';
 import type { View } from './view';
 
 /** rich is the editor that knows PromQL. It is loaded after the first paint, since it is larger than all the rest. */
@@ -24,9 +26,23 @@ export function Editor({ label, text, first, view, typed, run }: Props) {
   const [ready, setReady] = useState(!!rich);
   const [composing, setComposing] = useState(false);
   const area = useRef<HTMLTextAreaElement>(null);
+  const [browsing, setBrowsing] = useState(false);
+  const [error, setError] = useState<Refusal>();
+  const formatting = useRef<AbortController | null>(null);
   const change = (next: string) => {
+    formatting.current?.abort(); // its answer would overwrite the newer text
+    setError(undefined);
     setDraft(next);
     typed(next);
+  };
+  const format = () => {
+    formatting.current?.abort();
+    const { signal } = formatting.current = new AbortController();
+    call<string>('format_query', { query: draft }, signal).then(({ data }) => change(data), failure => { if (!signal.aborted) setError(failure); });
+  };
+  const rerun = (query: string) => {
+    change(query);
+    run(query);
   };
   useLayoutEffect(() => change(text), [text]);
   useEffect(() => {
@@ -44,6 +60,10 @@ export function Editor({ label, text, first, view, typed, run }: Props) {
         ? <Rich label={label} text={draft} first={first} view={view} change={change} run={run} focused={!!plain && plain === document.activeElement} from={plain?.selectionStart} to={plain?.selectionEnd} />
         : <Plain area={area} label={label} text={draft} first={first} change={change} run={run} compose={setComposing} />}
       <button type="button" class="button main" onClick={() => run(draft)}>Run</button>
+      <button type="button" class="button" title="Indent the query. This removes comments." disabled={!draft.trim()} onClick={format}>Format</button>
+      <button type="button" class="button" onClick={() => setBrowsing(true)}>History</button>
+      {error && <Failed error={error} />}
+      {browsing && <History pick={rerun} close={() => setBrowsing(false)} />}
     </div>
   );
 }

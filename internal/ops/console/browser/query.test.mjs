@@ -1,0 +1,73 @@
+// The controls and charts of the query page. With PICTURES=DIR, it keeps pictures there.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { launch, violations, visit } from './browser.mjs';
+import { odd, start, write } from './server.mjs';
+
+let browser;
+let server;
+
+before(async () => {
+  [browser, server] = await Promise.all([launch(), start()]);
+  await write(server.base);
+});
+
+after(async () => {
+  await browser?.close();
+  await server?.stop();
+});
+
+const open = (expr, more, steps, options) => visit(browser, `${server.base}ui/query?g0.expr=${encodeURIComponent(expr)}${more}`, steps, options);
+const button = (page, name) => page.getByRole('button', { name, exact: true });
+const chart = (page, name) => page.getByRole('img', { name }).locator('canvas').waitFor();
+
+/** look checks the page's accessibility in both modes. */
+async function look(page, name) {
+  for (const colorScheme of ['dark', 'light']) {
+    await page.emulateMedia({ colorScheme });
+    assert.deepEqual(await violations(page), []);
+    if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${colorScheme}.png`) });
+  }
+}
+
+/** type replaces the query, and does not run it. */
+async function type(page, text) {
+  await page.locator('.cm-content').click();
+  await page.keyboard.press('Control+a');
+  await page.keyboard.insertText(text);
+}
+
+test('the history outlives the page, and has queries as text', () => open(`markup{label='${odd[0]}'}`, '', async page => {
+  await chart(page, /^1 series/);
+  await type(page, 'http_requests_total');
+  await button(page, 'Run').click();
+  await chart(page, /^60 series/);
+  await page.goto(server.base + 'ui/query');
+  await button(page, 'History').click();
+  await page.getByRole('dialog').waitFor();
+  assert.deepEqual(await page.locator('dialog .item').allTextContents(), ['http_requests_total', `markup{label='${odd[0]}'}`]);
+  await look(page, 'history');
+  await page.getByLabel('Find a query').fill('MARKUP');
+  await page.keyboard.press('Enter');
+  await chart(page, /^1 series/);
+  await button(page, 'History').click();
+  await button(page, 'Clear history').click();
+  await page.locator('dialog').waitFor({ state: 'detached' });
+  await button(page, 'History').click();
+  await page.getByText('This browser has no queries stored.').waitFor();
+}));
+
+test('a query is formatted, and an invalid one stays as typed', async () => {
+  const page = await browser.newPage();
+  await page.goto(server.base + 'ui/query');
+  await type(page, 'sum(up');
+  await button(page, 'Format').click();
+  await page.getByRole('alert').getByText('unclosed left parenthesis').waitFor();
+  assert.equal(await page.locator('.cm-content').innerText(), 'sum(up');
+  await type(page, 'sum(up)by(job)');
+  await button(page, 'Format').click();
+  await page.getByText('sum by (job) (up)').waitFor();
+  assert.equal(await page.getByRole('alert').count(), 0);
+  await page.close();
+});
