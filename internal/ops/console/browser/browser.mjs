@@ -14,9 +14,9 @@ export function launch() {
 }
 
 /** visit opens an address, takes the steps, and fails if the browser reports an error: what the policy refuses is one. */
-export async function visit(browser, address, steps, { width = 1280, dark = false, token, password } = {}) {
+export async function visit(browser, address, steps, { width = 1280, dark = false, token, password, timezoneId } = {}) {
   const context = await browser.newContext({
-    viewport: { width, height: 900 }, colorScheme: dark ? 'dark' : 'light', bypassCSP: false,
+    viewport: { width, height: 900 }, colorScheme: dark ? 'dark' : 'light', bypassCSP: false, timezoneId,
     extraHTTPHeaders: token && { Authorization: 'Bearer ' + token }, httpCredentials: password && { username: 'anybody', password },
   });
   const page = await context.newPage();

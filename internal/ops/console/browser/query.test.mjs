@@ -71,3 +71,52 @@ test('a query is formatted, and an invalid one stays as typed', async () => {
   assert.equal(await page.getByRole('alert').count(), 0);
   await page.close();
 });
+
+test('start and end are typed in local time, and the address has UTC', () => open('vector(1)', '', async page => {
+  await page.getByLabel('Time zone').selectOption('Local');
+  for (const [name, text] of [['Start', '2025-03-01 23:00'], ['End', '2025-03-02 01:00']]) {
+    await page.getByLabel(`${name} of the range, Asia/Tokyo`).fill(text);
+    await page.keyboard.press('Enter');
+  }
+  await page.waitForURL(/range_input=2h&g0.end_input=2025-03-01\+16%3A00%3A00/);
+  await page.reload();
+  await chart(page, 'from 2025-03-01 23:00:00 to 2025-03-02 01:00:00 Asia/Tokyo');
+  await page.getByText('Times are in Asia/Tokyo.').waitFor();
+  await look(page, 'local-time');
+  await page.getByLabel('Time zone').selectOption('UTC');
+  await chart(page, 'from 2025-03-01 14:00:00 to 2025-03-01 16:00:00 UTC');
+  assert.equal(await page.getByLabel('Start of the range').inputValue(), '2025-03-01 14:00:00');
+}, { timezoneId: 'Asia/Tokyo' }));
+
+test('a refresh keeps what is being typed, waits for a slow answer, and can be turned off', async () => {
+  const page = await browser.newPage();
+  await page.clock.install();
+  await page.goto(server.base + 'ui/query?g0.expr=late&g0.tab=1&refresh=5m');
+  await page.getByText('No series').waitFor();
+  await type(page, 'unfinished');
+  assert.ok((await fetch(server.base + 'api/v1/import/prometheus', { method: 'POST', body: `late 42 ${Date.now() - 60_000}` })).ok);
+  await page.evaluate(() => {
+    const send = fetch;
+    window.queries = 0;
+    window.fetch = (url, init) => {
+      if (url.includes('/query?')) window.queries++;
+      return send(url, init);
+    };
+  });
+  const sentWithin = async time => {
+    await page.evaluate('queries = 0');
+    await page.clock.fastForward(time);
+    return page.evaluate('queries');
+  };
+  let answer;
+  const answered = new Promise(done => { answer = done; });
+  await page.route('**/v1/query?*', route => answered.then(() => route.continue()));
+  assert.deepEqual([await sentWithin('05:00'), await sentWithin('05:00')], [1, 0]);
+  answer();
+  await page.getByRole('cell', { name: '42' }).waitFor();
+  assert.equal(await page.locator('.cm-content').innerText(), 'unfinished');
+  await page.getByLabel('Refresh').selectOption('off');
+  await page.getByText('No series').waitFor();
+  assert.equal(await sentWithin('05:00'), 0);
+  await page.close();
+});

@@ -193,7 +193,7 @@ test('a time is taken as people write it, and what is none stays to be corrected
   const field = page.getByRole('textbox', { name: 'End of the range, UTC' });
   await field.fill('2026-12-23 8.00');
   await field.press('Enter');
-  await page.getByRole('alert').getByText('“2026-12-23 8.00” is no time.').waitFor();
+  await page.getByRole('alert').getByText('“2026-12-23 8.00” is not a time.').waitFor();
   assert.equal(await field.getAttribute('aria-invalid'), 'true');
   assert.match(page.url(), /range_input=1h$/);
   assert.deepEqual(await violations(page), []);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { env } from 'node:process';
 import { mock, test } from 'node:test';
-import { bytes, DAY, HOUR, many, MINUTE, moment, parseMoment, parseSpan, promSpan, SECOND, short, span, when } from './format';
+import { bytes, DAY, HOUR, localClock, many, MINUTE, moment, parseMoment, parseSpan, promSpan, SECOND, short, span, when } from './format';
 
 test('numbers have three digits that matter', () => {
   const want: [number, string][] = [
@@ -40,5 +41,18 @@ test('a time without a day is the last one', () => {
   mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 11, 23, 8, 30) });
   assert.equal(parseMoment('8:15'), Date.UTC(2026, 11, 23, 8, 15));
   assert.equal(parseMoment('23:50:10'), Date.UTC(2026, 11, 22, 23, 50, 10));
+  mock.timers.reset();
+});
+
+test('local times follow daylight saving time', () => {
+  env.TZ = 'Europe/Berlin';
+  for (const [text, t] of [['2026-01-15 00:30:00', Date.UTC(2026, 0, 14, 23, 30)], ['2026-07-15 00:30:00', Date.UTC(2026, 6, 14, 22, 30)]] as const) {
+    assert.equal(parseMoment(text, true), t);
+    assert.equal(moment(localClock(t)), text);
+    assert.equal(parseMoment(text + ' UTC', true), parseMoment(text));
+  }
+  mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 2, 28, 23, 30) }); // 00:30 on a day of 23 hours
+  assert.equal(parseMoment('0:15', true), Date.UTC(2026, 2, 28, 23, 15));
+  assert.equal(parseMoment('12:00', true), Date.UTC(2026, 2, 28, 11));
   mock.timers.reset();
 });

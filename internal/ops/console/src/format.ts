@@ -64,6 +64,11 @@ export function many(n: number, one: string, more = one + 's'): string {
 
 const iso = (t: number) => new Date(t).toISOString();
 
+/** localClock shifts a time so that date, clock and moment write it in the browser's zone. */
+export function localClock(t: number): number {
+  return t - new Date(t).getTimezoneOffset() * MINUTE;
+}
+
 /** date writes the day: 2026-12-23. */
 export function date(t: number): string {
   return iso(t).slice(0, 10);
@@ -109,8 +114,11 @@ export function promSpan(ms: number): string {
 /** latest is the last moment that a Date can have. */
 const latest = 8.64e15;
 
-/** parseMoment reads a time in UTC as people write it: 2026-12-23 5:04, 2026-12-23T05:04:09Z, 1798001808, or 5:04 for the last time that it was so late. */
-export function parseMoment(text: string): number | undefined {
+/**
+ * parseMoment reads a time in UTC, or with local in the browser's zone, as people write it:
+ * 2026-12-23 5:04, 2026-12-23T05:04:09Z, 1798001808, or 5:04 for the last time that it was so late.
+ */
+export function parseMoment(text: string, local = false): number | undefined {
   text = text.trim();
   if (/^\d{9,}(\.\d+)?$/.test(text)) {
     const t = Number(text) * (text.split('.')[0]!.length > 11 ? 1 : SECOND); // some programs count in ms
@@ -118,11 +126,12 @@ export function parseMoment(text: string): number | undefined {
   }
   const parts = /^(?:(\d{4})-(\d\d?)-(\d\d?))?(?:(?:^|[ T]+)(\d\d?):(\d\d)(:\d\d(?:\.\d+)?)?)? ?(Z|UTC|[+-]\d\d:\d\d)?$/i.exec(text);
   if (!parts?.[1] && !parts?.[4]) return undefined;
-  const [, year, month, day, hour = '0', minute = '00', second = '', zone = 'Z'] = parts;
+  const [, year, month, day, hour = '0', minute = '00', second = '', zone = local ? '' : 'Z'] = parts;
   const two = (digits: string) => digits.padStart(2, '0');
-  const on = year ? `${year}-${two(month!)}-${two(day!)}` : date(now());
+  const on = year ? `${year}-${two(month!)}-${two(day!)}` : date(zone ? now() : localClock(now()));
   if (Number.isNaN(Date.parse(on)) || date(Date.parse(on)) !== on) return undefined; // such as February 30
-  const t = Date.parse(`${on}T${two(hour)}:${minute}${second}${/\d/.test(zone) ? zone : 'Z'}`);
+  const timeOn = (which: string) => Date.parse(`${which}T${two(hour)}:${minute}${second}${zone.replace(/UTC|Z/i, 'Z')}`);
+  const t = timeOn(on);
   if (Number.isNaN(t)) return undefined;
-  return !year && t > now() ? t - DAY : t;
+  return !year && t > now() ? timeOn(date(Date.parse(on) - DAY)) : t; // a local day may have 23 or 25 hours
 }

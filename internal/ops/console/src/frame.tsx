@@ -8,6 +8,7 @@ import { all, open, type Page } from './pages';
 import { Keys, listen } from './parts/keys';
 import { Blank, Opening } from './parts/notice';
 import { forOperators, TenantChoice, TenantQuestion, useNamed } from './parts/tenantchoice';
+import { zoneName } from './query/zone';
 import { type Sender, sender, tenant, tenants } from './tenant';
 
 /** useSender asks who the sender is. */
@@ -58,7 +59,7 @@ export function Frame() {
       <Bar pages={pages} page={page} help={() => setHelp(true)} />
       <main id="main" ref={main} tabIndex={-1}><Body page={page} who={who} list={list} /></main>
       <footer>
-        <span>Times are UTC.</span>
+        <span>Times are in {page?.path === 'query' ? zoneName() : 'UTC'}.</span>
         <a href="licences.txt">Licences</a>
       </footer>
       {help && <Keys pages={pages} close={() => setHelp(false)} />}

@@ -12,3 +12,6 @@ declare module 'node:assert/strict' {
   };
   export default assert;
 }
+declare module 'node:process' {
+  export const env: Record<string, string | undefined>;
+}

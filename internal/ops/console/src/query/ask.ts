@@ -19,15 +19,17 @@ export interface Asked extends Answer<Result> {
 }
 
 export interface State {
-  /** asked is the last answer. It stays until the next one has come. */
+  /** asked is the last answer. It stays until the next one has come, and when a refresh fails. */
   asked?: Asked;
   error?: Refusal;
   /** since is when the query was sent that runs now. */
   since?: number;
+  /** refreshing means that a timer sent that query. The page then does not change until its answer comes. */
+  refreshing?: boolean;
   cancel: () => void;
 }
 
-/** useAnswer runs a panel's query when the panel or the time changes, and with each new run. */
+/** useAnswer runs a panel's query when the panel or the time changes, with each new run, and to refresh it. */
 export function useAnswer(panel: Panel, view: View, run: number): State {
   const [state, setState] = useState<Omit<State, 'cancel'>>({});
   const running = useRef<AbortController | null>(null);
@@ -37,22 +39,39 @@ export function useAnswer(panel: Panel, view: View, run: number): State {
       setState({});
       return;
     }
-    const abort = running.current = new AbortController();
     const of = tenant.value;
-    setState(({ asked }) => ({ asked: asked?.tenant === of ? asked : undefined, since: Date.now() }));
-    send(panel, view, abort.signal).then(answer => {
-      record(of, panel.expr);
-      setState({ asked: { ...answer, question, tenant: of, expr: panel.expr, table: panel.table } });
-    }, error => {
-      if (running.current !== abort) return;
-      // What was cancelled leaves the old answer only if that is one to the same question.
-      setState(({ asked }) => (abort.signal.aborted ? { asked: asked?.question === question ? asked : undefined } : { error }));
-    });
-    return () => {
-      running.current = null;
-      abort.abort();
+    let timer = 0;
+    const ask = async (refreshing: boolean) => {
+      const abort = running.current = new AbortController();
+      setState(({ asked, error }) => ({ asked: asked?.tenant === of ? asked : undefined, error: refreshing ? error : undefined, since: Date.now(), refreshing }));
+      try {
+        const answer = await send(panel, view, abort.signal);
+        if (running.current !== abort) return;
+        if (!refreshing) record(of, panel.expr);
+        setState({ asked: { ...answer, question, tenant: of, expr: panel.expr, table: panel.table } });
+      } catch (failure) {
+        if (running.current !== abort) return;
+        // What was cancelled leaves the old answer only if that is one to the same question. It is not refreshed.
+        if (abort.signal.aborted) return setState(({ asked }) => ({ asked: asked?.question === question ? asked : undefined }));
+        const error = failure as Refusal;
+        setState(({ asked }) => ({ error, asked: refreshing ? asked : undefined }));
+        if (error.status === 400) return; // a refresh cannot repair the query
+      }
+      // The pause begins with the answer, so slow queries do not pile up.
+      if (view.refresh) timer = setTimeout(refresh, view.refresh);
     };
-  }, [question, run]);
+    const refresh = () => {
+      if (document.hidden) document.addEventListener('visibilitychange', refresh, { once: true });
+      else ask(true);
+    };
+    ask(false);
+    return () => {
+      clearTimeout(timer);
+      document.removeEventListener('visibilitychange', refresh);
+      running.current?.abort();
+      running.current = null;
+    };
+  }, [question, run, view.refresh]);
   return { ...state, cancel: () => running.current?.abort() };
 }
 

@@ -6,6 +6,7 @@ import { clock, date, DAY, MINUTE, moment, SECOND, short } from '../format';
 import { Labels } from './labels';
 import { drawMarks, marks } from './marks';
 import { dotsOf, few, type Line, type Metric } from './result';
+import { local, zoned, zoneName } from './zone';
 
 /** coloured is the number of lines with a colour of their own: not every eye tells more apart. */
 export const coloured = 6;
@@ -59,7 +60,7 @@ export function Chart({ lines, times, shown, hot, but, order, zoom }: Props) {
       width: element.clientWidth, height: element.clientHeight,
       legend: { show: false },
       focus: { alpha: 0.2 },
-      tzDate: seconds => uPlot.tzDate(new Date(seconds * SECOND), 'Etc/UTC'),
+      tzDate: local.value ? undefined : seconds => uPlot.tzDate(new Date(seconds * SECOND), 'Etc/UTC'),
       cursor: {
         y: false, points: { one: true, size: 8 }, focus: { prox: 1e4 }, drag: { x: true, y: false, setScale: false },
         sync: { key: 'query', setSeries: false, scales: ['x', null] },
@@ -69,7 +70,7 @@ export function Chart({ lines, times, shown, hot, but, order, zoom }: Props) {
         y: { range: u => rangeOf(lines.filter((_, i) => u.series[lines.length - i]!.show)) },
       },
       axes: [
-        { stroke: colour('--quiet'), font: axisFont, grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false }, size: 28, space: 80, values: (_, at, _axis, _space, gap) => at.map(t => timeText(t * SECOND, gap * SECOND)) },
+        { stroke: colour('--quiet'), font: axisFont, grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false }, size: 28, space: 80, values: (_, at, _axis, _space, gap) => at.map(t => timeText(zoned(t * SECOND), gap * SECOND)) },
         { stroke: colour('--quiet'), font: axisFont, grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false }, size: 56, values: (_, at) => at.map(short) },
       ],
       series: [{}, ...lines.map((line, i) => ({
@@ -111,7 +112,7 @@ export function Chart({ lines, times, shown, hot, but, order, zoom }: Props) {
       element.removeEventListener('pointerleave', leave);
       u.destroy();
     };
-  }, [lines, dark]);
+  }, [lines, dark, local.value]);
 
   useEffect(() => {
     const u = plot.current!;
@@ -120,14 +121,14 @@ export function Chart({ lines, times, shown, hot, but, order, zoom }: Props) {
     u.batch(() => changed.forEach(i => u.setSeries(lines.length - i, { show: shown[i] }, false)));
   }, [shown]);
 
-  const label = `${lines.length} series from ${moment(start)} to ${moment(end)} UTC. Their values are in the list below.`;
-  const begun = marks.value.filter(mark => mark.at >= start && mark.at <= end).map(mark => ` At ${clock(mark.at)}, a problem began: ${mark.text}.`);
+  const label = `${lines.length} series from ${moment(zoned(start))} to ${moment(zoned(end))} ${zoneName()}. Their values are in the list below.`;
+  const begun = marks.value.filter(mark => mark.at >= start && mark.at <= end).map(mark => ` At ${clock(zoned(mark.at))}, a problem began: ${mark.text}.`);
   return (
     <div class="chart">
       <div ref={box} role="img" aria-label={label + begun.join('')} />
       {tip && (
         <div class={tip.right ? 'tip left' : 'tip'} style={{ left: `${tip.left}px`, top: `${tip.top}px` }}>
-          <span class="quiet">{moment(tip.at)}</span>
+          <span class="quiet">{moment(zoned(tip.at))}</span>
           <b>{short(tip.value)}</b>
           <Labels metric={tip.line.metric} but={but} order={order} />
         </div>

@@ -6,6 +6,7 @@ import { coloured, colourOf } from './chart';
 import { type Choice, picked, shortKeyOf, toggled } from './choice';
 import { Labels } from './labels';
 import type { Line, Metric } from './result';
+import { zoned } from './zone';
 
 /** height is that of a row, and room that of the list, in px. Only visible rows are drawn. */
 const height = 29;
@@ -79,7 +80,7 @@ export function Legend({ lines, shown, choice, choose, hot, but, order }: Props)
               onPointerEnter={() => { hot.value = i; }} onPointerLeave={() => { hot.value = null; }}
               onFocus={() => { hot.value = i; }} onBlur={() => { hot.value = null; }}>
               <i style={{ background: `var(${colourOf(i)})` }} />
-              <span class="number">{line.until ? <span class="warn-ink">until {date(line.until) === date(now()) ? clock(line.until) : date(line.until).slice(5)}</span> : short(line.last)}</span>
+              <span class="number">{line.until ? <span class="warn-ink">until {clockOrDay(zoned(line.until))}</span> : short(line.last)}</span>
               <span class="number">{finite(line.mean)}</span>
               <span class="number">{finite(line.largest)}</span>
               <Labels metric={line.metric} but={but} order={order} />
@@ -89,6 +90,10 @@ export function Legend({ lines, shown, choice, choose, hot, but, order }: Props)
       </div>
     </div>
   );
+}
+
+function clockOrDay(t: number): string {
+  return date(t) === date(zoned(now())) ? clock(t) : date(t).slice(5);
 }
 
 function finite(value: number): string {

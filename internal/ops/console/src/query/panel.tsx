@@ -14,6 +14,7 @@ import { Legend } from './legend';
 import { common, linesOf, rowsOf, type Series, telling } from './result';
 import { Start } from './start';
 import type { Consistency, Panel as Shown, View } from './view';
+import { zoned } from './zone';
 
 interface Props {
   panel: Shown;
@@ -61,7 +62,8 @@ export function Panel({ panel, view, index, run, typed, change, choose, remove, 
           </label>
         </div>
         <div class="row">
-          {state.since ? <Running since={state.since} cancel={stay(state.cancel)} /> : state.asked && !state.error && <Said asked={state.asked} />}
+          {state.asked && (!state.since || state.refreshing) && <Said asked={state.asked} />}
+          {state.since && <Running since={state.since} cancel={stay(state.cancel)} />}
           {remove && <button type="button" class="button bare" onClick={leave}>Remove</button>}
         </div>
       </div>
@@ -93,7 +95,7 @@ function Said({ asked: { data } }: { asked: Asked }) {
   );
 }
 
-function Answer({ panel, state: { asked, error, since }, change, choose, zoom }: { panel: Shown; state: State } & Pick<Props, 'change' | 'choose' | 'zoom'>) {
+function Answer({ panel, state: { asked, error, since, refreshing }, change, choose, zoom }: { panel: Shown; state: State } & Pick<Props, 'change' | 'choose' | 'zoom'>) {
   if (error) {
     return (
       <Failed error={error} again={error.status === 400 ? undefined : () => change({})}>
@@ -108,7 +110,7 @@ function Answer({ panel, state: { asked, error, since }, change, choose, zoom }:
   if (!asked && !since) return <Blank title="Cancelled" acts={<button type="button" class="button low" onClick={() => change({})}>Run it again</button>}>There is no answer to this query.</Blank>;
   if (!asked) return <div class="frame" aria-busy="true" />;
   return (
-    <div class={since ? 'old' : ''} aria-busy={!!since}>
+    <div class={since && !refreshing ? 'old' : ''} aria-busy={!!since}>
       {asked.warnings.map(text => (
         <Notice key={text} kind="warn">
           <span class="words">{text}</span>
@@ -137,8 +139,8 @@ function Rows({ asked }: { asked: Asked }) {
   return (
     <>
       {Object.keys(but).length > 0 && <p class="quiet small">All have <Labels metric={but} /></p>}
-      <Table key={asked.times[0]} rows={rows} id={row => row.id} by={1} columns={[
-        { head: `At ${moment(asked.times[0]!)}`, wide: true, cell: row => <Labels metric={row.metric} but={but} order={order} />, sort: row => JSON.stringify(row.metric) },
+      <Table key={asked.question} rows={rows} id={row => row.id} by={1} columns={[
+        { head: `At ${moment(zoned(asked.times[0]!))}`, wide: true, cell: row => <Labels metric={row.metric} but={but} order={order} />, sort: row => JSON.stringify(row.metric) },
         { head: 'Value', number: true, cell: row => <b class="value">{row.text}</b>, sort: row => (Number.isNaN(row.value) ? -Infinity : row.value) },
       ]} />
     </>

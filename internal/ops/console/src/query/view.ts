@@ -28,7 +28,11 @@ export interface View {
   end?: number;
   /** step is the time between two values. Without it, it depends on the range. */
   step?: number;
+  /** refresh is the pause after which queries run again, in ms. */
+  refresh?: number;
 }
+
+export const refreshes = [5, 15, 30, 60, 300].map(s => s * SECOND);
 
 export const newPanel: Panel = { expr: '', table: false, consistency: '' };
 
@@ -51,11 +55,13 @@ export function viewOf(query: URLSearchParams): View {
       ...keys && { choice: { only: !!only, keys: keys.split('.') } },
     });
   }
+  const refresh = parseSpan(query.get('refresh') ?? '') ?? 0;
   return {
     panels: panels.length ? panels : [newPanel],
     range: parseSpan(query.get('g0.range_input') ?? '') ?? usualRange,
     end: parseMoment(query.get('g0.end_input') ?? ''),
     step: parseSpan(query.get('g0.step_input') ?? ''),
+    ...refreshes.includes(refresh) && { refresh },
   };
 }
 
@@ -71,6 +77,7 @@ export function queryOf(view: View, tenant = ''): URLSearchParams {
   query.set('g0.range_input', promSpan(view.range));
   if (view.end) query.set('g0.end_input', moment(view.end));
   if (view.step) query.set('g0.step_input', String(view.step / SECOND));
+  if (view.refresh) query.set('refresh', promSpan(view.refresh));
   if (tenant) query.set('tenant', tenant); // whoever gets the address sees the same
   return query;
 }
