@@ -13,7 +13,7 @@ import (
 )
 
 // firstLoad is how much a browser loads at most before it shows the console, and everything
-// how much it loads in all, with the editor for PromQL.
+// how much it loads in all, with charts and the editor for PromQL.
 const (
 	firstLoad  = 75_000
 	everything = 225_000

@@ -120,3 +120,71 @@ test('a refresh keeps what is being typed, waits for a slow answer, and can be t
   assert.equal(await sentWithin('05:00'), 0);
   await page.close();
 });
+
+/** point moves the pointer over the chart, to parts of its width and height from the lower left. It returns the tooltip's text. */
+async function point(page, x, y) {
+  const over = page.locator('.u-over');
+  const { width, height } = await over.boundingBox();
+  await over.hover({ position: { x: x * width, y: (1 - y) * height } });
+  return page.locator('.tip').innerText();
+}
+
+/** painted waits until the coloured pixels in the middle of the chart, or in all of it, take between min and max of its pixel rows. */
+async function painted(page, min, max, { middle = false } = {}) {
+  await page.waitForFunction(([min, max, narrow]) => {
+    const canvas = document.querySelector('.chart canvas');
+    if (!canvas) return false;
+    const { data, width } = canvas.getContext('2d').getImageData(narrow ? canvas.width / 2 : 0, 0, narrow ? 1 : canvas.width, canvas.height);
+    const rows = new Set();
+    for (let i = 0; i < data.length; i += 4) {
+      const rgb = data.subarray(i, i + 3);
+      if (data[i + 3] > 100 && Math.max(...rgb) - Math.min(...rgb) > 35) rows.add(Math.floor(i / 4 / width));
+    }
+    const part = rows.size / document.querySelector('.u-over').clientHeight;
+    return part >= min && part <= max;
+  }, [min, max, middle]);
+}
+
+test('a fall of 1.3 GB on a large disk fills the chart, unless the axis starts at zero', () => open('800e9 - 1.3e9 * (time() - 1740830400) / 3600', '&g0.end_input=1740834000', async page => {
+  await painted(page, 0.8, 0.9);
+  assert.match(await page.locator('.entries .entry').innerText(), /^798\.7 G\s+799\.35 G\s+800 G/);
+  await look(page, 'axis');
+  assert.match(await point(page, 0.5, 0.5), /12:30:00\s+799\.35 G/);
+  await page.getByLabel('From zero').check();
+  await painted(page, 0.001, 0.02);
+  assert.match(page.url(), /g0.y_axis_min=0/);
+}));
+
+test('series are stacked without a new query, and the tooltip has their own values', () => open('sum by (status) (rate(http_requests_total{status!="404"}[5m]))', '&g0.range_input=30m', async page => {
+  await painted(page, 0.001, 0.05, { middle: true });
+  await page.route('**/query_range?*', route => route.abort());
+  await button(page, 'Stacked').click();
+  await painted(page, 0.9, 0.95, { middle: true });
+  assert.match(await point(page, 0.5, 0.4), /\s2,100\s+status=200/);
+  assert.match(await point(page, 0.5, 0.86), /\s210\s+status=500/); // nearer to the line below
+  await page.locator('.entries .entry').first().click({ modifiers: ['Shift'] });
+  assert.match(await point(page, 0.5, 0.4), /\s210\s+status=500/);
+}));
+
+test('each series has its own colour, and keeps it when the order changes', () => open('count by (pod) (http_requests_total{pod=~"shop-."}) * 4 + sin(sum by (pod) (http_requests_total) / 30000) * 5', '&g0.stacked=1', async page => {
+  const colours = () => page.locator('.entries .entry').evaluateAll(all => all.map(entry => [entry.title, getComputedStyle(entry.firstChild).backgroundColor]));
+  await chart(page, /^10 series, stacked/);
+  await look(page, 'stacked');
+  const first = await colours();
+  assert.equal(new Set(first.map(([, colour]) => colour)).size, 10);
+  const label = await page.locator('.chart [role=img]').getAttribute('aria-label');
+  await button(page, '15m').click();
+  await page.getByRole('img', { name: label }).waitFor({ state: 'detached' });
+  const second = await colours();
+  assert.notDeepEqual(second, first);
+  assert.deepEqual(new Map(second), new Map(first));
+}));
+
+test('without the code for charts, the page says so and lists the values', async () => {
+  const page = await browser.newPage();
+  await page.route('**/uPlot*.js', route => route.abort());
+  await page.goto(server.base + 'ui/query?g0.expr=vector(42)');
+  await page.getByRole('alert').getByText('Reload the page.').waitFor();
+  await page.locator('.entries .entry', { hasText: '42' }).waitFor();
+  await page.close();
+});

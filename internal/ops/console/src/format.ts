@@ -7,8 +7,8 @@ export const HOUR = 60 * MINUTE;
 export const DAY = 24 * HOUR;
 
 /** digits drops digits that do not matter, and zeros at the end. */
-function digits(v: number): string {
-  return String(+v.toPrecision(3));
+function digits(v: number, count = 3): string {
+  return String(+v.toPrecision(count));
 }
 
 /** whole writes an integer with separators: 12,345. */
@@ -18,15 +18,20 @@ export function whole(v: number): string {
 
 /** short writes a number with a unit that fits: 43.4 k. */
 export function short(v: number): string {
+  return precise(v, 3);
+}
+
+/** precise is short with a chosen count of significant digits: 43.412 k. */
+export function precise(v: number, count: number): string {
   const size = Math.abs(v);
   if (!Number.isFinite(v)) return Number.isNaN(v) ? 'NaN' : v > 0 ? '+Inf' : '−Inf';
-  if (size >= 1e15) return v.toExponential(2);
-  if (size >= 1e12) return digits(v / 1e12) + ' T';
-  if (size >= 1e9) return digits(v / 1e9) + ' G';
-  if (size >= 1e6) return digits(v / 1e6) + ' M';
-  if (size >= 1e4) return digits(v / 1e3) + ' k';
-  if (size >= 100) return whole(v);
-  return digits(v);
+  if (size >= 1e15) return v.toExponential(count - 1);
+  if (size >= 1e12) return digits(v / 1e12, count) + ' T';
+  if (size >= 1e9) return digits(v / 1e9, count) + ' G';
+  if (size >= 1e6) return digits(v / 1e6, count) + ' M';
+  if (size >= 1e4) return digits(v / 1e3, count) + ' k';
+  if (size >= 1e3) return digits(v, Math.max(4, count)).replace(/\B(?=\d{3}\b)/, ',');
+  return digits(v, count);
 }
 
 /** bytes writes a size in powers of 1024. */

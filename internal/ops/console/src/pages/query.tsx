@@ -4,6 +4,7 @@ import { go, place, to } from '../address';
 import { useMarks } from '../query/marks';
 import { Panel } from '../query/panel';
 import { idsOf } from '../query/panels';
+import { loadPlot } from '../query/plot';
 import { Time } from '../query/time';
 import { newPanel, type Panel as Shown, queryOf, questionOf, type View, viewOf, zoomed } from '../query/view';
 import { tenant } from '../tenant';
@@ -11,6 +12,7 @@ import { tenant } from '../tenant';
 export function Query() {
   const [run, setRun] = useState(0);
   useMarks();
+  useEffect(loadPlot, []);
   const view = viewOf(place.value.query);
   const known = useRef<{ panels: Shown[]; ids: number[] }>({ panels: [], ids: [] });
   const ids = idsOf(view.panels, known.current.panels, known.current.ids);
@@ -38,7 +40,7 @@ export function Query() {
         <Panel key={ids[i]} panel={panel} view={view} index={i} run={run}
           typed={expr => drafts.current.set(ids[i]!, expr)}
           change={next => change({ panels: typed().map((old, j) => (j === i ? { ...old, ...next } : old)) })}
-          choose={choice => go(to('query', queryOf({ ...view, panels: view.panels.with(i, { ...panel, choice }) }, tenant.value)), true)}
+          adjust={next => go(to('query', queryOf({ ...view, panels: view.panels.with(i, { ...panel, ...next }) }, tenant.value)), true)}
           remove={view.panels.length > 1 ? () => change({ panels: typed().toSpliced(i, 1) }) : undefined}
           zoom={(from, until) => change(zoomed(view, from, until))} />
       ))}

@@ -1,8 +1,8 @@
 import type { Signal } from '@preact/signals';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { clock, date, short } from '../format';
+import { clock, date, precise } from '../format';
 import { now } from '../now';
-import { coloured, colourOf } from './chart';
+import { digitsOf } from './axis';
 import { type Choice, picked, shortKeyOf, toggled } from './choice';
 import { Labels } from './labels';
 import type { Line, Metric } from './result';
@@ -16,8 +16,12 @@ const spare = 2;
 /** searched is the number of series from which on the legend has a search. */
 const searched = 12;
 
+/** maxLength is how many characters fit into a column. */
+const maxLength = 9;
+
 interface Props {
   lines: Line[];
+  colours: string[];
   shown: boolean[];
   choice: Choice;
   choose: (choice: Choice) => void;
@@ -30,7 +34,7 @@ interface Props {
 const steps: Record<string, number> = { ArrowDown: 1, ArrowUp: -1, PageDown: 10, PageUp: -10, Home: -Infinity, End: Infinity };
 
 /** Legend is a list of the lines. A click shows one alone, and again all; with Shift, it hides one. Arrows walk over it. */
-export function Legend({ lines, shown, choice, choose, hot, but, order }: Props) {
+export function Legend({ lines, colours, shown, choice, choose, hot, but, order }: Props) {
   const [find, setFind] = useState('');
   const [top, setTop] = useState(0);
   const [stop, setStop] = useState(0); // the line that Tab goes to
@@ -64,7 +68,7 @@ export function Legend({ lines, shown, choice, choose, hot, but, order }: Props)
         <div class="row">
           <input type="search" placeholder={`Find in ${lines.length} series`} aria-label="Find series" value={find} onInput={event => setFind(event.currentTarget.value)} />
           <span class="quiet small" role="status">{wanted && `${found.length} of ${lines.length}`}</span>
-          <span class="quiet small">The {coloured} largest have colours. Click shows one alone, Shift-click hides it.</span>
+          <span class="quiet small">Click shows one alone, Shift-click hides it.</span>
         </div>
       )}
       <div class="entry title">
@@ -79,10 +83,10 @@ export function Legend({ lines, shown, choice, choose, hot, but, order }: Props)
               onClick={event => click(event, i)}
               onPointerEnter={() => { hot.value = i; }} onPointerLeave={() => { hot.value = null; }}
               onFocus={() => { hot.value = i; }} onBlur={() => { hot.value = null; }}>
-              <i style={{ background: `var(${colourOf(i)})` }} />
-              <span class="number">{line.until ? <span class="warn-ink">until {clockOrDay(zoned(line.until))}</span> : short(line.last)}</span>
-              <span class="number">{finite(line.mean)}</span>
-              <span class="number">{finite(line.largest)}</span>
+              <i style={{ background: colours[i] }} />
+              <span class="number">{line.until ? <span class="warn-ink">until {clockOrDay(zoned(line.until))}</span> : written(line, line.last)}</span>
+              <span class="number">{finite(line, line.mean)}</span>
+              <span class="number">{finite(line, line.largest)}</span>
               <Labels metric={line.metric} but={but} order={order} />
             </button>
           ))}
@@ -96,8 +100,15 @@ function clockOrDay(t: number): string {
   return date(t) === date(zoned(now())) ? clock(t) : date(t).slice(5);
 }
 
-function finite(value: number): string {
-  return Number.isFinite(value) ? short(value) : '–';
+/** written writes a value with enough digits to show how its line changes. */
+function written(line: Line, value: number): string {
+  let digits = digitsOf(line.smallest, line.largest);
+  while (digits > 3 && precise(value, digits).length > maxLength) digits--;
+  return precise(value, digits);
+}
+
+function finite(line: Line, value: number): string {
+  return Number.isFinite(value) ? written(line, value) : '–';
 }
 
 /** text is what is searched, and what is shown where the row is too short. */

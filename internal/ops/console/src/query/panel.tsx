@@ -1,4 +1,3 @@
-import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { many, moment, SECOND, short, span } from '../format';
 import { Segments } from '../parts/controls';
@@ -6,12 +5,11 @@ import { Blank, Failed, Notice } from '../parts/notice';
 import { Table } from '../parts/table';
 import { tenant, tenants } from '../tenant';
 import { type Asked, type State, useAnswer } from './ask';
-import { Chart } from './chart';
-import { type Choice, everything, shortKeyOf, shownOf } from './choice';
 import { Editor } from './editor';
+import { Graph } from './graph';
 import { Labels } from './labels';
-import { Legend } from './legend';
-import { common, linesOf, rowsOf, type Series, telling } from './result';
+import type { Zoom } from './plot';
+import { common, rowsOf, telling } from './result';
 import { Start } from './start';
 import type { Consistency, Panel as Shown, View } from './view';
 import { zoned } from './zone';
@@ -26,16 +24,20 @@ interface Props {
   typed: (expr: string) => void;
   /** change runs what is in the field, with a part of the panel changed. */
   change: (panel: Partial<Shown>) => void;
-  /** choose changes which lines are drawn, and runs nothing. */
-  choose: (choice: Choice) => void;
+  /** adjust changes how the answer is drawn, and runs nothing. */
+  adjust: (panel: Partial<Shown>) => void;
   remove?: () => void;
-  zoom: (from: number, to: number) => void;
+  zoom: Zoom;
 }
+
+type Form = 'lines' | NonNullable<Shown['display']> | 'table';
+
+const forms: [Form, string][] = [['lines', 'Graph'], ['stacked', 'Stacked'], ['table', 'Table']];
 
 const readings: [Consistency, string][] = [['', 'all that was acknowledged'], ['strong', 'the same, or fail if in doubt'], ['stale', 'what the nearest replica has']];
 
 /** Panel is one query with its answer. */
-export function Panel({ panel, view, index, run, typed, change, choose, remove, zoom }: Props) {
+export function Panel({ panel, view, index, run, typed, change, adjust, remove, zoom }: Props) {
   const state = useAnswer(panel, view, run);
   const section = useRef<HTMLElement>(null);
   // What was pressed may vanish. The focus would then be lost.
@@ -48,12 +50,19 @@ export function Panel({ panel, view, index, run, typed, change, choose, remove, 
     ((next?.matches('.panel') ? next : before) as HTMLElement).focus();
     remove!();
   };
+  const form: Form = panel.table ? 'table' : panel.display ?? 'lines';
+  const showAs = (next: Form) => {
+    if (next === 'table') return change({ table: true });
+    const apply = panel.table ? change : adjust; // all graphs draw the same answer
+    apply({ table: false, display: next === 'lines' ? undefined : next });
+  };
   return (
     <section ref={section} class="panel" tabIndex={-1} aria-label={`Query ${index + 1}`}>
       <Editor label={`Query ${index + 1}, PromQL`} text={panel.expr} first={index === 0} view={view} typed={typed} run={expr => change({ expr })} />
       <div class="row apart">
         <div class="row">
-          <Segments label="Shown as" options={[['graph', 'Graph'], ['table', 'Table']]} value={panel.table ? 'table' : 'graph'} pick={as => change({ table: as === 'table' })} />
+          <Segments label="Shown as" options={forms} value={form} pick={showAs} />
+          {form === 'lines' && <label class="row quiet"><input type="checkbox" checked={!!panel.fromZero} onChange={() => adjust({ fromZero: !panel.fromZero })} />From zero</label>}
           <label class="row">
             <span class="quiet">Read</span>
             <select value={panel.consistency} onChange={event => change({ consistency: event.currentTarget.value as Consistency })}>
@@ -67,7 +76,7 @@ export function Panel({ panel, view, index, run, typed, change, choose, remove, 
           {remove && <button type="button" class="button bare" onClick={leave}>Remove</button>}
         </div>
       </div>
-      <Answer panel={panel} state={state} change={stay(change)} choose={choose} zoom={zoom} />
+      <Answer panel={panel} state={state} change={stay(change)} adjust={adjust} zoom={zoom} />
     </section>
   );
 }
@@ -95,7 +104,7 @@ function Said({ asked: { data } }: { asked: Asked }) {
   );
 }
 
-function Answer({ panel, state: { asked, error, since, refreshing }, change, choose, zoom }: { panel: Shown; state: State } & Pick<Props, 'change' | 'choose' | 'zoom'>) {
+function Answer({ panel, state: { asked, error, since, refreshing }, change, adjust, zoom }: { panel: Shown; state: State } & Pick<Props, 'change' | 'adjust' | 'zoom'>) {
   if (error) {
     return (
       <Failed error={error} again={error.status === 400 ? undefined : () => change({})}>
@@ -118,7 +127,7 @@ function Answer({ panel, state: { asked, error, since, refreshing }, change, cho
         </Notice>
       ))}
       {asked.infos.map(text => <Notice key={text}><span class="words">{text}</span></Notice>)}
-      {asked.table ? <Rows asked={asked} /> : <Graph asked={asked} zoom={zoom} choice={panel.choice ?? everything} choose={choose} />}
+      {asked.table ? <Rows asked={asked} /> : asked.data.result.length ? <Graph key={asked.expr} asked={asked} panel={panel} adjust={adjust} zoom={zoom} /> : <Nothing />}
       <div ref={to => void import('./plan').then(plan => plan.show(to, asked.data), () => {})} />
     </div>
   );
@@ -143,28 +152,6 @@ function Rows({ asked }: { asked: Asked }) {
         { head: `At ${moment(zoned(asked.times[0]!))}`, wide: true, cell: row => <Labels metric={row.metric} but={but} order={order} />, sort: row => JSON.stringify(row.metric) },
         { head: 'Value', number: true, cell: row => <b class="value">{row.text}</b>, sort: row => (Number.isNaN(row.value) ? -Infinity : row.value) },
       ]} />
-    </>
-  );
-}
-
-function Graph({ asked, zoom, choice, choose }: { asked: Asked; zoom: Props['zoom']; choice: Choice; choose: (choice: Choice) => void }) {
-  const series = asked.data.result as Series[];
-  const lines = useMemo(() => linesOf(series, asked.times), [asked]);
-  const but = useMemo(() => common(lines.map(line => line.metric)), [lines]);
-  const order = useMemo(() => telling(lines.map(line => line.metric)), [lines]);
-  const shown = useMemo(() => (choice.keys.length ? shownOf(choice, lines.map(line => shortKeyOf(line.metric))) : lines.map(() => true)), [choice, lines]);
-  const hot = useSignal<number | null>(null);
-  const histograms = series.length - lines.length;
-  if (!series.length) return <Nothing />;
-  return (
-    <>
-      {histograms > 0 && <Notice>{many(histograms, 'series is a native histogram', 'series are native histograms')}. <code>histogram_quantile(0.99, …)</code> makes a line of one.</Notice>}
-      {lines.length > 0 && (
-        <>
-          <Chart lines={lines} times={asked.times} shown={shown} hot={hot} but={but} order={order} zoom={zoom} />
-          <Legend lines={lines} shown={shown} choice={choice} choose={choose} hot={hot} but={but} order={order} />
-        </>
-      )}
     </>
   );
 }

@@ -10,10 +10,15 @@ test("a link of Prometheus' alerts shows a table", () => {
 });
 
 test('an address and what it shows are the same', () => {
-  const text = 'g0.expr=sum%28up%29&g0.tab=0&g0.consistency=stale&g0.partial=allow&g0.only=1x.2y&g1.expr=a&g1.tab=1&g1.hide=3z&g0.range_input=1h30m&g0.end_input=2026-12-23+05%3A00%3A00&g0.step_input=60&refresh=30s&tenant=acme';
+  const text = 'g0.expr=sum%28up%29&g0.tab=0&g0.consistency=stale&g0.partial=allow&g0.only=1x.2y&g0.display_mode=stacked&g0.y_axis_min=0&g1.expr=a&g1.tab=1&g1.hide=3z&g0.range_input=1h30m&g0.end_input=2026-12-23+05%3A00%3A00&g0.step_input=60&refresh=30s&tenant=acme';
   assert.equal(queryOf(viewOf(new URLSearchParams(text)), 'acme').toString(), text);
   const odd = viewOf(new URLSearchParams('g0.expr=a&g0.range_input=x&g0.end_input=y&g0.step_input=0&g0.consistency=z&refresh=1ms'));
   assert.deepEqual(odd, { panels: [{ expr: 'a', table: false, consistency: '' }], range: HOUR, end: undefined, step: undefined });
+});
+
+test("Prometheus' links say how a graph is drawn", () => {
+  const of = (text: string) => viewOf(new URLSearchParams('g0.expr=a&g0.' + text)).panels[0]!.display;
+  assert.deepEqual(['stacked=1', 'stacked=0', 'display_mode=stacked', 'display_mode=lines', 'display_mode=x'].map(of), ['stacked', undefined, 'stacked', undefined, undefined]);
 });
 
 test('a graph has at most 250 steps', () => {

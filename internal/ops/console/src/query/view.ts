@@ -13,6 +13,10 @@ export interface Panel {
   partial?: boolean;
   /** choice is which lines of the graph are drawn. It is no part of the question. */
   choice?: Choice;
+  /** display is how a graph is drawn, if not as lines. */
+  display?: 'stacked';
+  /** fromZero means that the axis of values includes zero. */
+  fromZero?: boolean;
 }
 
 /** questionOf is a text that differs between panels that ask the server for different things. */
@@ -47,12 +51,15 @@ export function viewOf(query: URLSearchParams): View {
     const consistency = query.get(`g${i}.consistency`) ?? '';
     const only = query.get(`g${i}.only`);
     const keys = only || query.get(`g${i}.hide`);
+    const display = query.get(`g${i}.stacked`) === '1' ? 'stacked' : query.get(`g${i}.display_mode`); // Prometheus reads both
     panels.push({
       expr: query.get(`g${i}.expr`)!,
       table: /^(1|table)$/.test(query.get(`g${i}.tab`) ?? ''),
       consistency: consistency === 'strong' || consistency === 'stale' ? consistency : '',
       ...query.get(`g${i}.partial`) === 'allow' && { partial: true },
       ...keys && { choice: { only: !!only, keys: keys.split('.') } },
+      ...display === 'stacked' && { display },
+      ...query.get(`g${i}.y_axis_min`) === '0' && { fromZero: true },
     });
   }
   const refresh = parseSpan(query.get('refresh') ?? '') ?? 0;
@@ -73,6 +80,8 @@ export function queryOf(view: View, tenant = ''): URLSearchParams {
     if (panel.consistency) query.set(`g${i}.consistency`, panel.consistency);
     if (panel.partial) query.set(`g${i}.partial`, 'allow');
     if (panel.choice?.keys.length) query.set(`g${i}.${panel.choice.only ? 'only' : 'hide'}`, panel.choice.keys.join('.'));
+    if (panel.display) query.set(`g${i}.display_mode`, panel.display);
+    if (panel.fromZero) query.set(`g${i}.y_axis_min`, '0');
   });
   query.set('g0.range_input', promSpan(view.range));
   if (view.end) query.set('g0.end_input', moment(view.end));
