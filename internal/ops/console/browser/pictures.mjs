@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { launch } from './browser.mjs';
 import { startCluster } from './cluster.mjs';
+import { writeHistograms } from './server.mjs';
 
 const MINUTE = 60_000;
 const DAY = 24 * 60 * MINUTE;
@@ -110,6 +111,8 @@ try {
   await take('alerts', 'alerts?show=all', 700);
   const { data: sets } = await (await fetch(admin + 'cluster/sets')).json();
   await take('cluster', 'cluster?set=' + sets.findLast(set => set.state === 'sealed').set);
+  await writeHistograms(base, 'gateway');
+  await take('heatmap', 'query?g0.expr=sum(rate(native_seconds[1m]))&g0.display_mode=heatmap&tenant=gateway', 600);
   nodes[2].freeze();
   await pause(15_000);
   await take('overview', '');

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { launch, violations, visit } from './browser.mjs';
-import { odd, start, write } from './server.mjs';
+import { odd, start, write, writeHistograms } from './server.mjs';
 
 let browser;
 let server;
 
 before(async () => {
   [browser, server] = await Promise.all([launch(), start()]);
-  await write(server.base);
+  await Promise.all([write(server.base), writeHistograms(server.base)]);
 });
 
 after(async () => {
@@ -188,3 +188,36 @@ test('without the code for charts, the page says so and lists the values', async
   await page.locator('.entries .entry', { hasText: '42' }).waitFor();
   await page.close();
 });
+
+/** written ends the range with the samples, however long the tests before take. */
+const written = `&g0.end_input=${Date.now()}`;
+
+test('classic histograms are a heatmap on request, which zooms', () => open('rate(classic_seconds_bucket[1m])', written, async page => {
+  await chart(page, /^20 series/);
+  await button(page, 'Heatmap').click();
+  await page.reload();
+  await chart(page, /^Heatmap of 2 histograms/);
+  await painted(page, 0.45, 0.65, { middle: true });
+  await look(page, 'heatmap-classic');
+  assert.match(await point(page, 0.2, 0.35), /\s20\s+in the bucket 0\.05 to 0\.125$/);
+  await page.mouse.down();
+  await point(page, 0.45, 0.35);
+  await page.mouse.up();
+  await page.waitForURL(/display_mode=heatmap&g0.range_input=15m&g0.end_input/);
+}));
+
+test('native histograms are a heatmap at once', () => open('sum(rate(native_seconds[1m]))', written, async page => {
+  await chart(page, /^Heatmap of 1 histogram /);
+  await painted(page, 0.6, 0.75, { middle: true });
+  assert.equal(await button(page, 'Heatmap').getAttribute('aria-pressed'), 'true');
+  await look(page, 'heatmap-native');
+  assert.match(await point(page, 0.2, 9.5 / 29), /\s20\s+in the bucket 0\.1051 to 0\.125$/);
+}));
+
+test('a heatmap says what it does not draw', () => open('markup', '&g0.display_mode=heatmap', async page => {
+  await page.getByRole('heading', { name: 'No histograms' }).waitFor();
+  await type(page, 'native_seconds * 0 or markup');
+  await button(page, 'Run').click();
+  await page.getByText('7 series are not part of a histogram').waitFor();
+  await page.getByRole('heading', { name: 'No observations' }).waitFor();
+}));

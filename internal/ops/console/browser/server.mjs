@@ -94,3 +94,30 @@ export async function rule(base) {
   const answer = await fetch(base + 'config/v1/rules/test.yml', { method: 'POST', body });
   if (!answer.ok) throw new Error(`add rules: ${answer.status} ${await answer.text()}`);
 }
+
+/**
+ * writeHistograms writes an hour of latencies of two pods by OTLP, as classic_seconds and native_seconds. A pod answers 10 requests a
+ * second in its fullest bucket. That ends at 0.125 s, except during a slowdown in the last half hour.
+ */
+export async function writeHistograms(base, tenant) {
+  const now = Date.now();
+  const points = (buckets, usual, width, fields) => ['a', 'b'].flatMap(pod => {
+    let counts = Array(buckets).fill(0);
+    return Array.from({ length: 261 }, (_, i) => {
+      const peak = usual + 2.5 * width * Math.exp(-(((i - 190) / 25) ** 2));
+      counts = counts.map((count, bucket) => count + Math.round(150 * Math.exp(-(((bucket - peak) / width) ** 2))));
+      const count = counts.reduce((a, b) => a + b);
+      return { attributes: [{ key: 'pod', value: { stringValue: pod } }], timeUnixNano: `${now - (260 - i) * 15_000}000000`, count, sum: count / 8, ...fields(counts) };
+    });
+  });
+  const explicitBounds = [0.01, 0.025, 0.05, 0.125, 0.25, 0.5, 1, 2.5, 5];
+  const cumulative = dataPoints => ({ aggregationTemporality: 2, dataPoints });
+  const metrics = [
+    { name: 'classic_seconds', histogram: cumulative(points(10, 3, 1, bucketCounts => ({ explicitBounds, bucketCounts }))) },
+    { name: 'native_seconds', exponentialHistogram: cumulative(points(40, 12, 4, bucketCounts => ({ scale: 2, positive: { offset: -25, bucketCounts } }))) },
+  ];
+  const answer = await fetch(base + 'api/v1/otlp/v1/metrics', {
+    method: 'POST', headers: { 'Content-Type': 'application/json', ...tenant && { 'X-Scope-OrgID': tenant } }, body: JSON.stringify({ resourceMetrics: [{ scopeMetrics: [{ metrics }] }] }),
+  });
+  if (!answer.ok) throw new Error(`write histograms: ${answer.status} ${await answer.text()}`);
+}

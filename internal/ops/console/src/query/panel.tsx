@@ -9,7 +9,7 @@ import { Editor } from './editor';
 import { Graph } from './graph';
 import { Labels } from './labels';
 import type { Zoom } from './plot';
-import { common, rowsOf, telling } from './result';
+import { common, onlyNative, rowsOf, telling } from './result';
 import { Start } from './start';
 import type { Consistency, Panel as Shown, View } from './view';
 import { zoned } from './zone';
@@ -32,7 +32,7 @@ interface Props {
 
 type Form = 'lines' | NonNullable<Shown['display']> | 'table';
 
-const forms: [Form, string][] = [['lines', 'Graph'], ['stacked', 'Stacked'], ['table', 'Table']];
+const forms: [Form, string][] = [['lines', 'Graph'], ['stacked', 'Stacked'], ['heatmap', 'Heatmap'], ['table', 'Table']];
 
 const readings: [Consistency, string][] = [['', 'all that was acknowledged'], ['strong', 'the same, or fail if in doubt'], ['stale', 'what the nearest replica has']];
 
@@ -50,7 +50,8 @@ export function Panel({ panel, view, index, run, typed, change, adjust, remove, 
     ((next?.matches('.panel') ? next : before) as HTMLElement).focus();
     remove!();
   };
-  const form: Form = panel.table ? 'table' : panel.display ?? 'lines';
+  const native = !!state.asked && !state.asked.table && onlyNative(state.asked.data);
+  const form: Form = panel.table ? 'table' : native ? 'heatmap' : panel.display ?? 'lines';
   const showAs = (next: Form) => {
     if (next === 'table') return change({ table: true });
     const apply = panel.table ? change : adjust; // all graphs draw the same answer
@@ -61,7 +62,7 @@ export function Panel({ panel, view, index, run, typed, change, adjust, remove, 
       <Editor label={`Query ${index + 1}, PromQL`} text={panel.expr} first={index === 0} view={view} typed={typed} run={expr => change({ expr })} />
       <div class="row apart">
         <div class="row">
-          <Segments label="Shown as" options={forms} value={form} pick={showAs} />
+          <Segments label="Shown as" options={forms.filter(([name]) => !native || name === 'heatmap' || name === 'table')} value={form} pick={showAs} />
           {form === 'lines' && <label class="row quiet"><input type="checkbox" checked={!!panel.fromZero} onChange={() => adjust({ fromZero: !panel.fromZero })} />From zero</label>}
           <label class="row">
             <span class="quiet">Read</span>

@@ -144,7 +144,7 @@ function zoomToSelection(u: uPlot, zoom: Zoom): void {
 }
 
 /** useDark reports whether the system is dark. A canvas does not follow it by itself. */
-function useDark(): boolean {
+export function useDark(): boolean {
   const [query] = useState(() => matchMedia('(prefers-color-scheme: dark)'));
   const [dark, setDark] = useState(query.matches);
   useEffect(() => {

@@ -4,7 +4,13 @@ import type { Part } from './plan';
 
 export type Metric = Record<string, string>;
 type Point = [number, string];
-export interface Histogram { count: string; sum: string }
+
+export interface Histogram {
+  count: string;
+  sum: string;
+  /** buckets are those that are not empty. */
+  buckets?: [inclusion: number, low: string, high: string, count: string][];
+}
 
 export interface Series {
   metric: Metric;
@@ -56,6 +62,11 @@ export function addNewest(all: Result, { resultType, result, stats }: Result): v
     if (value) (one.samples ??= []).push(value[0], parseValue(value[1]));
     if (histogram) (one.histograms ??= []).push(histogram);
   }
+}
+
+/** onlyNative reports whether a range query found native histograms, and nothing to draw a line of. */
+export function onlyNative({ result }: Result): boolean {
+  return result.length > 0 && (result as Series[]).every(s => !s.samples);
 }
 
 /** linesOf returns the series of a graph by their mean, the largest first. Times are in ms. */

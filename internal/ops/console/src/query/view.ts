@@ -14,7 +14,7 @@ export interface Panel {
   /** choice is which lines of the graph are drawn. It is no part of the question. */
   choice?: Choice;
   /** display is how a graph is drawn, if not as lines. */
-  display?: 'stacked';
+  display?: 'stacked' | 'heatmap';
   /** fromZero means that the axis of values includes zero. */
   fromZero?: boolean;
 }
@@ -58,7 +58,7 @@ export function viewOf(query: URLSearchParams): View {
       consistency: consistency === 'strong' || consistency === 'stale' ? consistency : '',
       ...query.get(`g${i}.partial`) === 'allow' && { partial: true },
       ...keys && { choice: { only: !!only, keys: keys.split('.') } },
-      ...display === 'stacked' && { display },
+      ...(display === 'stacked' || display === 'heatmap') && { display },
       ...query.get(`g${i}.y_axis_min`) === '0' && { fromZero: true },
     });
   }
