@@ -395,6 +395,17 @@ test('a node is drained and kept, after a question', () => visit(full.base + 'ui
   await page.getByRole('button', { name: /^Drain/ }).waitFor();
 }));
 
+test('nodes show their versions during an upgrade', () => visit(full.base, async page => {
+  const { data: [node] } = await (await fetch(full.base + 'api/v1/admin/nodes')).json();
+  const versions = ['v1.2.3', 'v1.2.4-0.20261228043000-0123456789ab+dirty'];
+  const data = [...versions, undefined].map((version, i) => ({ ...node, name: `node-${i + 1}`, number: i + 1, version }));
+  await page.route('**/admin/nodes', route => route.fulfill({ json: { status: 'success', data } }));
+  await page.goto(full.base + 'ui/cluster');
+  await page.getByRole('columnheader', { name: 'Version' }).waitFor();
+  assert.deepEqual(await page.locator('.version').allTextContents(), [...versions, 'unknown']);
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, 'versions.png') });
+}));
+
 test('the bar of free disk space shrinks as the disk fills', () => visit(full.base, async page => {
   const { data: [node] } = await (await fetch(full.base + 'api/v1/admin/nodes')).json();
   const data = [90, 15, 2].map((free, i) => ({ ...node, name: `node-${i + 1}`, number: i + 1, free_bytes: free * 2 ** 30, disk_bytes: 100 * 2 ** 30 }));

@@ -38,6 +38,7 @@ export interface Node {
   heard?: string;
   /** heard_at is when the last heartbeat came. What follows came with it. */
   heard_at?: string;
+  version?: string;
   free_bytes?: number;
   disk_bytes?: number;
   space?: string;

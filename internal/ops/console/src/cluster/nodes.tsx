@@ -39,6 +39,7 @@ export function NodeTable({ nodes, silent, only, pick, changed }: Props) {
         },
         ...some(() => !numbered, { head: 'Number', number: true, cell: n => n.number, sort: n => n.number }),
         ...some(n => n.zone, { head: 'Zone', cell: n => n.zone || '–', sort: n => n.zone }),
+        ...some(n => n.version, { head: 'Version', cell: n => <span class="version">{n.version || 'unknown'}</span>, sort: n => n.version ?? '' }),
         { head: 'Heard of', cell: n => <span class={silent.has(n.name) ? 'warn-ink' : ''}>{n.heard_at ? ago(Date.parse(n.heard_at)) : n.heard ?? 'unknown'}</span> },
         ...some(n => n.writes_per_second !== undefined, { head: 'Writes/s', number: true, cell: n => known(n.writes_per_second, short), sort: n => n.writes_per_second ?? -1 }),
         { head: 'Leads', number: true, cell: n => n.leads ?? '–', sort: n => n.leads ?? -1 },
