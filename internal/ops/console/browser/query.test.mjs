@@ -88,7 +88,7 @@ test('start and end are typed in local time, and the address has UTC', () => ope
   assert.equal(await page.getByLabel('Start of the range').inputValue(), '2025-03-01 14:00:00');
 }, { timezoneId: 'Asia/Tokyo' }));
 
-test('a refresh keeps what is being typed, waits for a slow answer, and can be turned off', async () => {
+test('a refresh keeps what is being typed, waits for a slow answer, survives a failure, and can be stopped', async () => {
   const page = await browser.newPage();
   await page.clock.install();
   await page.goto(server.base + 'ui/query?g0.expr=late&g0.tab=1&refresh=5m');
@@ -115,6 +115,15 @@ test('a refresh keeps what is being typed, waits for a slow answer, and can be t
   answer();
   await page.getByRole('cell', { name: '42' }).waitFor();
   assert.equal(await page.locator('.cm-content').innerText(), 'unfinished');
+  await page.route('**/v1/query?*', route => route.abort(), { times: 1 });
+  await sentWithin('05:00');
+  await page.getByRole('alert').waitFor();
+  await page.locator('.old').getByRole('cell', { name: '42' }).waitFor();
+  await page.route('**/v1/query?*', () => {}, { times: 1 }); // never answered
+  assert.equal(await sentWithin('05:00'), 1);
+  await button(page, 'Cancel').click();
+  await button(page, 'Cancel').waitFor({ state: 'detached' });
+  assert.equal(await sentWithin('05:00'), 0);
   await page.getByLabel('Refresh').selectOption('off');
   await page.getByText('No series').waitFor();
   assert.equal(await sentWithin('05:00'), 0);

@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { Refusal } from '../api';
 import { many, moment, SECOND, short, span } from '../format';
 import { Segments } from '../parts/controls';
 import { Blank, Failed, Notice } from '../parts/notice';
@@ -77,7 +78,8 @@ export function Panel({ panel, view, index, run, typed, change, adjust, remove, 
           {remove && <button type="button" class="button bare" onClick={leave}>Remove</button>}
         </div>
       </div>
-      <Answer panel={panel} state={state} change={stay(change)} adjust={adjust} zoom={zoom} />
+      {state.error && <Failure error={state.error} panel={panel} change={stay(change)} />}
+      {(state.asked || !state.error) && <Answer panel={panel} state={state} change={stay(change)} adjust={adjust} zoom={zoom} />}
     </section>
   );
 }
@@ -105,22 +107,23 @@ function Said({ asked: { data } }: { asked: Asked }) {
   );
 }
 
+function Failure({ error, panel, change }: { error: Refusal } & Pick<Props, 'panel' | 'change'>) {
+  return (
+    <Failed error={error} again={error.status === 400 ? undefined : () => change({})}>
+      {error.status === 503 && panel.consistency !== 'stale' && (
+        <button type="button" class="button low" onClick={() => change({ consistency: 'stale' })}>Read what the nearest replica has</button>
+      )}
+      {error.status === 503 && !panel.partial && <button type="button" class="button low" onClick={() => change({ partial: true })}>Leave out what cannot be read</button>}
+    </Failed>
+  );
+}
+
 function Answer({ panel, state: { asked, error, since, refreshing }, change, adjust, zoom }: { panel: Shown; state: State } & Pick<Props, 'change' | 'adjust' | 'zoom'>) {
-  if (error) {
-    return (
-      <Failed error={error} again={error.status === 400 ? undefined : () => change({})}>
-        {error.status === 503 && panel.consistency !== 'stale' && (
-          <button type="button" class="button low" onClick={() => change({ consistency: 'stale' })}>Read what the nearest replica has</button>
-        )}
-        {error.status === 503 && !panel.partial && <button type="button" class="button low" onClick={() => change({ partial: true })}>Leave out what cannot be read</button>}
-      </Failed>
-    );
-  }
   if (!panel.expr.trim()) return <Start pick={expr => change({ expr })} />;
   if (!asked && !since) return <Blank title="Cancelled" acts={<button type="button" class="button low" onClick={() => change({})}>Run it again</button>}>There is no answer to this query.</Blank>;
   if (!asked) return <div class="frame" aria-busy="true" />;
   return (
-    <div class={since && !refreshing ? 'old' : ''} aria-busy={!!since}>
+    <div class={error || since && !refreshing ? 'old' : ''} aria-busy={!!since}>
       {asked.warnings.map(text => (
         <Notice key={text} kind="warn">
           <span class="words">{text}</span>
