@@ -164,7 +164,8 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 
 // serveCommand runs a server. A flag that was not given is nil and overrides nothing.
 type serveCommand struct {
-	ConfigFile string  `name:"config.file" placeholder:"FILE" help:"YAML file with the settings."`
+	ConfigFile string `name:"config.file" placeholder:"FILE" help:"YAML file with the settings."`
+	expansion
 	DataDir    *string `name:"data.dir" placeholder:"DIR" help:"Data directory (default ./data)."`
 	HTTPListen *string `name:"http.listen" placeholder:"HOST:PORT" help:"Address for writes, queries, health and metrics (default 127.0.0.1:9240)."`
 	Admin      *string `name:"admin.listen" placeholder:"HOST:PORT" help:"Address for profiles and administration, on loopback (default 127.0.0.1:9242)."`
@@ -174,6 +175,7 @@ type serveCommand struct {
 	Expect     *string `name:"cluster.expect" placeholder:"N" help:"Found a cluster once N nodes with the same --cluster.join have found each other."`
 	Zone       *string `name:"cluster.zone" placeholder:"NAME" help:"The node's failure domain."`
 	Replicas   *string `name:"buckets.replicas" placeholder:"N" help:"Number of replicas for each set of new buckets (default 1)."`
+	Retention  *string `name:"buckets.retention" placeholder:"DURATION" help:"Maximum age of samples, such as 90d or 1y (default 30d)."`
 	Local      int     `name:"cluster.local" placeholder:"N" help:"Run a test cluster of N nodes (2 to 9) on this machine. Each node is a separate process, with HTTP on port 9240, 9250, 9260 and so on. Sets have three replicas."`
 	LogLevel   *string `name:"log.level" placeholder:"LEVEL" help:"Minimum level of logged messages: debug, info, warn or error (default info)."`
 	LogFormat  *string `name:"log.format" placeholder:"FORMAT" help:"Log format: text or json (default text)."`
@@ -208,6 +210,7 @@ func (c *serveCommand) overrides() []config.Override {
 		{"--cluster.expect", "cluster.expect", c.Expect},
 		{"--cluster.zone", "cluster.zone", c.Zone},
 		{"--buckets.replicas", "buckets.replicas", c.Replicas},
+		{"--buckets.retention", "buckets.retention", c.Retention},
 		{"--log.level", "log.level", c.LogLevel},
 		{"--log.format", "log.format", c.LogFormat},
 		{"--archive.url", "archive.url", c.ArchiveURL},
@@ -230,7 +233,7 @@ func (c *serveCommand) run(ctx context.Context, p process) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	load := func() (config.Config, error) { return config.Load(c.ConfigFile, c.overrides()...) }
+	load := func() (config.Config, error) { return c.load(c.ConfigFile, c.overrides()...) }
 	cfg, err := load()
 	if err != nil {
 		if config.OfFlag(err) { // the error is in a flag, not in a file

@@ -216,7 +216,7 @@ func TestEveryFlagOverridesItsSetting(t *testing.T) {
 	line := serveCommand{
 		DataDir: value("d"), HTTPListen: value("127.0.0.1:1"), Admin: value("127.0.0.1:2"),
 		NodeName: value("n"), PeerListen: value("127.0.0.1:3"), Join: value("127.0.0.1:4"), Expect: value("1"),
-		Zone: value("z"), Replicas: value("3"), LogLevel: value("warn"), LogFormat: value("json"),
+		Zone: value("z"), Replicas: value("3"), Retention: value("60d"), LogLevel: value("warn"), LogFormat: value("json"),
 		ArchiveURL: value("s3://a"), ArchiveOptions: value("o"), RestoreFrom: value("s3://r"), RestoreBefore: value("9"), RestoreBackup: value(""), RestorePoint: value(""), RestoreTenant: value("t"),
 	}
 	got, err := config.Load("", line.overrides()...)
@@ -227,6 +227,7 @@ func TestEveryFlagOverridesItsSetting(t *testing.T) {
 	want.DataDir, want.HTTP.Listen, want.Admin.Listen = "d", "127.0.0.1:1", "127.0.0.1:2"
 	want.NodeName, want.Peer.Listen, want.Buckets.Replicas = "n", "127.0.0.1:3", 3
 	want.Cluster.Join, want.Cluster.Expect, want.Cluster.Zone = "127.0.0.1:4", 1, "z"
+	want.Buckets.Retention *= 2
 	want.Log = config.Log{Level: "warn", Format: "json"}
 	want.Archive.URL, want.Archive.OptionsFile, want.Restore = "s3://a", "o", config.Restore{From: "s3://r", Before: "9", Tenant: "t"}
 	if got != want {

@@ -10,7 +10,7 @@ func TestACommandLineIsCompleted(t *testing.T) {
 	for line, want := range map[string]string{
 		"quorate v":          "verify version",
 		"quorate c":          "ctl config completion",
-		"quorate --config":   "--config.file",
+		"quorate --config":   "--config.file --config.expand-env",
 		"quorate --node":     "--node.name",
 		"quorate ctl nodes ": "list describe drain undrain remove ok-to-stop",
 		"quorate ctl --url http://h:9242 sets tr":   "transfer",

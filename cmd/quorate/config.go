@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -19,7 +20,20 @@ type configCommand struct {
 	Check configCheck `cmd:"" help:"Check a configuration file as the server would read it."`
 }
 
+// expansion is the flag of the commands that read a configuration file.
+type expansion struct {
+	ExpandEnv bool `name:"config.expand-env" help:"Replace $${VAR} and $${VAR:-default} in the file's values from the environment."`
+}
+
+func (e expansion) load(path string, overrides ...config.Override) (config.Config, error) {
+	if e.ExpandEnv {
+		return config.LoadExpanded(path, os.LookupEnv, overrides...)
+	}
+	return config.Load(path, overrides...)
+}
+
 type configCheck struct {
+	expansion
 	File string `arg:"" name:"FILE" help:"The configuration file."`
 }
 
@@ -31,9 +45,14 @@ The exit code is 0 if the file is valid, and 1 otherwise.`
 }
 
 func (c *configCheck) run(_ context.Context, p process) error {
-	settings, err := config.Load(c.File)
+	settings, err := c.load(c.File)
 	if err != nil {
 		return err
+	}
+	for _, doubt := range settings.Doubts() {
+		if _, err := fmt.Fprintln(p.stderr, doubt); err != nil {
+			return err
+		}
 	}
 	if _, err := node.PeerTLS(settings.Peer); err != nil {
 		return err

@@ -169,15 +169,18 @@ func (c *serveCommand) localNodes(cfg config.Config) ([]localNode, error) {
 		// Do not pass settings that only the file has, so that a reload can change
 		// them.
 		for _, o := range c.overrides() {
-			if section, _, _ := strings.Cut(o.Setting, "."); section == "log" || section == "archive" || section == "restore" {
+			if section, _, _ := strings.Cut(o.Setting, "."); section == "log" || section == "archive" || section == "restore" || o.Setting == "buckets.retention" {
 				n.args = append(n.args, o.Origin+"="+o.Value)
 			}
 		}
 		if c.ConfigFile != "" {
 			n.args = append(n.args, "--config.file="+c.ConfigFile)
 		}
+		if c.ExpandEnv {
+			n.args = append(n.args, "--config.expand-env")
+		}
 		replicas := min(localReplicas, c.Local)
-		if c.Replicas != nil {
+		if c.Replicas != nil || !cfg.ReplicasAbsent() {
 			replicas = cfg.Buckets.Replicas
 		}
 		n.args = append(n.args, "--buckets.replicas="+strconv.Itoa(replicas))

@@ -11,6 +11,8 @@ type Config struct {
 	MemoryBytes Bytes
 	// borrowable is set by ShareMemory.
 	borrowable borrowable
+	// doubts has a line for each of Doubts.
+	doubts string
 	// spelled is set by Load.
 	spelled      spelled
 	HTTP         HTTP

@@ -31,6 +31,7 @@ var (
 		{regexp.MustCompile(`[\x01-\x08\x0e-\x1f]`), "has a control character"},
 		{regexp.MustCompile(`^ *\t\s*\S`), "the line begins with a tab; YAML is indented with spaces"},
 		{regexp.MustCompile("^```"), "is a code fence of Markdown; remove it"},
+		{regexp.MustCompile(`^[^#"']*\s[{\[][^#"']*\$\{`), "has a variable between braces or brackets; put the value into quotes"},
 	}
 )
 

@@ -24,7 +24,13 @@ type Override struct {
 // joins an *Error for every invalid setting. Only the error for a file that is not
 // valid YAML has a line but no setting.
 func Load(path string, overrides ...Override) (Config, error) {
+	return LoadExpanded(path, nil, overrides...)
+}
+
+// LoadExpanded is Load with variables in the file's values. If env is nil, they stay text.
+func LoadExpanded(path string, env Environment, overrides ...Override) (Config, error) {
 	l := newLoader()
+	l.env = env
 	if path != "" {
 		content, err := os.ReadFile(path)
 		if err != nil {
@@ -41,6 +47,9 @@ func Load(path string, overrides ...Override) (Config, error) {
 	l.defaultAccess()
 	l.checkTogether()
 	if len(l.errs) > 0 {
+		for _, doubt := range l.config.Doubts() { // it may be the cause
+			l.errs = append(l.errs, errors.New(doubt))
+		}
 		return Config{}, errors.Join(l.errs...)
 	}
 	return *l.config, nil
@@ -51,6 +60,7 @@ type loader struct {
 	config  *Config
 	known   []setting         // bound to config
 	origins map[string]string // by path, only for settings that were set
+	env     Environment
 	errs    []error
 }
 
@@ -103,7 +113,12 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 		case l.find(path) == nil:
 			l.fail(origin(file, key), path, l.unknown(section))
 		default:
+			if at, err := l.env.expandAll(item); err != nil {
+				l.fail(origin(file, at), path, err)
+				continue
+			}
 			l.readValue(origin(file, item), path, item)
+			l.noteDoubts(file, l.find(path), item)
 		}
 	}
 }
@@ -134,6 +149,8 @@ func (l *loader) readValue(from, path string, node *yaml.Node) {
 		l.fail(from, path, fmt.Errorf("wants one %s, not a list or a section", s.value.kind()))
 	case node.ShortTag() == "!!null":
 		l.fail(from, path, fmt.Errorf("has no value; give it one (%s), or delete the line", s.value.rule()))
+	case s.isList(): // a block has a line for each element
+		l.set(from, path, strings.ReplaceAll(strings.TrimSuffix(node.Value, "\n"), "\n", ","))
 	default:
 		l.set(from, path, node.Value)
 	}

@@ -101,6 +101,7 @@ func TestSettingsAreReadAsPeopleWriteThem(t *testing.T) {
 		"a word in capitals":            replaced("warn", "WARN"),
 		"a list of addresses":           replaced("a:1,b:2", `["a:1", "b:2"]`),
 		"a list of roles, line by line": replaced("meta,data", "\n  - meta\n  - data"),
+		"a list as a block":             replaced("a:1,b:2", "|\n    a:1\n    b:2"),
 		"sections in capitals":          replaced("query:", "Query:"),
 		"settings in capitals":          replaced("timeout", "Timeout"),
 		"a hyphen":                      replaced("segment_bytes", "segment-bytes"),
