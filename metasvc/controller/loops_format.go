@@ -59,4 +59,15 @@ func (v view) agreedFormat(own quorate.FormatRange) quorate.Format {
 	return newest
 }
 
+// mayActivate reports whether a format waits for nothing but the first heartbeats.
+func (v view) mayActivate(format quorate.Format, own quorate.FormatRange) bool {
+	for _, node := range v.state.Nodes {
+		formats, certain := v.formatsOf(node, own)
+		if node.State != clusterstate.NodeRemoved && formats.Newest < format && (certain || v.absent(node.ID)) {
+			return false
+		}
+	}
+	return true
+}
+
 func (c *Controller) format() quorate.Format { return c.cfg.StateMachine.Format() }

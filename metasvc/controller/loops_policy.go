@@ -19,6 +19,8 @@ func planPolicy(cfg Config, v view) []Action {
 	switch {
 	case v.state.Cluster == nil:
 		return nil
+	case p == nil && want.LocalFor != cfg.DefaultPolicy.LocalFor && v.mayActivate(clusterstate.ArchiveFormat, cfg.Formats()):
+		return nil // a new cluster begins with the oldest format, which would leave the value out
 	case p == nil:
 		return []Action{action(LoopPolicy, fmt.Sprintf("create policy %q", want.Name), clusterstate.CreatePolicy{Policy: want})}
 	case !p.PolicySpec.Equal(want) && nodesInCluster(v.state) == 1:

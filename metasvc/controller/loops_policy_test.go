@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
@@ -34,5 +35,20 @@ func TestTheLastNodeLowersNoRetentionAndNothingByAnAbsentSetting(t *testing.T) {
 	}
 	if p := configure(2*year, 1, true); p.Retention != 2*year || w.cfg.keptValues(w.state()) != nil {
 		t.Errorf("a longer default made the policy %+v", p)
+	}
+}
+
+func TestANewPolicyWaitsForTheFormatOfItsValues(t *testing.T) {
+	for other, want := range map[quorate.Format]time.Duration{quorate.NewestFormat: time.Hour, clusterstate.ArchiveFormat - 1: 0} {
+		w := newFormatWard(t, quorate.NewestFormat, other)
+		w.cfg.DefaultPolicy = metatest.Policy("new", func(p *clusterstate.PolicySpec) { p.LocalFor = time.Hour })
+		actions := planPolicy(w.cfg, w.view())
+		if len(actions) == 0 {
+			w.settle(planFormats)
+			actions = planPolicy(w.cfg, w.view())
+		}
+		if len(actions) != 1 || actions[0].Command.(clusterstate.CreatePolicy).Policy.LocalFor != want {
+			t.Errorf("with a node of format %d, the actions are %+v", other, actions)
+		}
 	}
 }
