@@ -21,6 +21,8 @@ type (
 	Action             = controller.Action
 	Controller         = controller.Controller
 	ControllerConfig   = controller.Config
+	Declaration        = controller.Declaration
+	Declarations       = controller.Declarations
 	Heartbeat          = controller.Heartbeat
 	HeartbeatAnswer    = controller.HeartbeatAnswer
 	Heartbeats         = controller.Heartbeats
@@ -61,6 +63,11 @@ var ErrClosed = replication.ErrClosed
 
 // CheckLoop is documented in controller.
 func CheckLoop(name string) error { return controller.CheckLoop(name) }
+
+// Declared is documented in controller.
+func Declared(nodes []*Node, beats iter.Seq[Heartbeat], leadingSince, now time.Time) Declarations {
+	return controller.Declared(nodes, beats, leadingSince, now)
+}
 
 // HeartbeatMessage is documented in controller.
 func HeartbeatMessage(h Heartbeat) *nodeproto.Heartbeat { return controller.HeartbeatMessage(h) }

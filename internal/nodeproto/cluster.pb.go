@@ -620,7 +620,11 @@ type Heartbeat struct {
 	// Of the tenants with limits on rates that were active lately, at most 1000.
 	Demands []*Demand `protobuf:"bytes,12,rep,name=demands,proto3" json:"demands,omitempty"`
 	// Not set when it is not known.
-	Load          *NodeLoad `protobuf:"bytes,13,opt,name=load,proto3" json:"load,omitempty"`
+	Load *NodeLoad `protobuf:"bytes,13,opt,name=load,proto3" json:"load,omitempty"`
+	// The version of the node's program, for people.
+	Version string `protobuf:"bytes,14,opt,name=version,proto3" json:"version,omitempty"`
+	// Older versions send none.
+	Declaration   *Declaration `protobuf:"bytes,15,opt,name=declaration,proto3" json:"declaration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -746,6 +750,93 @@ func (x *Heartbeat) GetLoad() *NodeLoad {
 	return nil
 }
 
+func (x *Heartbeat) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *Heartbeat) GetDeclaration() *Declaration {
+	if x != nil {
+		return x.Declaration
+	}
+	return nil
+}
+
+// Declaration is what the files of a node ask of the cluster's policies.
+type Declaration struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The longest retention that they ask for, by the policy's name.
+	RetentionsMs map[string]uint64 `protobuf:"bytes,1,rep,name=retentions_ms,json=retentionsMs,proto3" json:"retentions_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// A file is invalid, so it may ask for any retention.
+	Invalid bool `protobuf:"varint,2,opt,name=invalid,proto3" json:"invalid,omitempty"`
+	// The settings buckets.* that the node was started with, without the section's name.
+	Buckets map[string]string `protobuf:"bytes,3,rep,name=buckets,proto3" json:"buckets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The values at which settings and default policy last agreed. Empty if the policy was altered since.
+	Agreed        map[string]string `protobuf:"bytes,4,rep,name=agreed,proto3" json:"agreed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Declaration) Reset() {
+	*x = Declaration{}
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Declaration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Declaration) ProtoMessage() {}
+
+func (x *Declaration) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
+func (*Declaration) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Declaration) GetRetentionsMs() map[string]uint64 {
+	if x != nil {
+		return x.RetentionsMs
+	}
+	return nil
+}
+
+func (x *Declaration) GetInvalid() bool {
+	if x != nil {
+		return x.Invalid
+	}
+	return false
+}
+
+func (x *Declaration) GetBuckets() map[string]string {
+	if x != nil {
+		return x.Buckets
+	}
+	return nil
+}
+
+func (x *Declaration) GetAgreed() map[string]string {
+	if x != nil {
+		return x.Agreed
+	}
+	return nil
+}
+
 // NodeLoad is what a node does and has, for people.
 type NodeLoad struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -763,7 +854,7 @@ type NodeLoad struct {
 
 func (x *NodeLoad) Reset() {
 	*x = NodeLoad{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -775,7 +866,7 @@ func (x *NodeLoad) String() string {
 func (*NodeLoad) ProtoMessage() {}
 
 func (x *NodeLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -788,7 +879,7 @@ func (x *NodeLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeLoad.ProtoReflect.Descriptor instead.
 func (*NodeLoad) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{10}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *NodeLoad) GetWritesPerSecond() float64 {
@@ -836,7 +927,7 @@ type PairBeat struct {
 
 func (x *PairBeat) Reset() {
 	*x = PairBeat{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -848,7 +939,7 @@ func (x *PairBeat) String() string {
 func (*PairBeat) ProtoMessage() {}
 
 func (x *PairBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -861,7 +952,7 @@ func (x *PairBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairBeat.ProtoReflect.Descriptor instead.
 func (*PairBeat) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{11}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PairBeat) GetElection() uint64 {
@@ -913,7 +1004,7 @@ type PairSpans struct {
 
 func (x *PairSpans) Reset() {
 	*x = PairSpans{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -925,7 +1016,7 @@ func (x *PairSpans) String() string {
 func (*PairSpans) ProtoMessage() {}
 
 func (x *PairSpans) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -938,7 +1029,7 @@ func (x *PairSpans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairSpans.ProtoReflect.Descriptor instead.
 func (*PairSpans) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{12}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PairSpans) GetStoredStartMs() int64 {
@@ -982,7 +1073,7 @@ type Demand struct {
 
 func (x *Demand) Reset() {
 	*x = Demand{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1085,7 @@ func (x *Demand) String() string {
 func (*Demand) ProtoMessage() {}
 
 func (x *Demand) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1098,7 @@ func (x *Demand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Demand.ProtoReflect.Descriptor instead.
 func (*Demand) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{13}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Demand) GetTenant() string {
@@ -1049,7 +1140,7 @@ type HeartbeatResult struct {
 
 func (x *HeartbeatResult) Reset() {
 	*x = HeartbeatResult{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1061,7 +1152,7 @@ func (x *HeartbeatResult) String() string {
 func (*HeartbeatResult) ProtoMessage() {}
 
 func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1074,7 +1165,7 @@ func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResult.ProtoReflect.Descriptor instead.
 func (*HeartbeatResult) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{14}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HeartbeatResult) GetPairs() []*PairBeat {
@@ -1131,7 +1222,7 @@ type SetBeat struct {
 
 func (x *SetBeat) Reset() {
 	*x = SetBeat{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1143,7 +1234,7 @@ func (x *SetBeat) String() string {
 func (*SetBeat) ProtoMessage() {}
 
 func (x *SetBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1156,7 +1247,7 @@ func (x *SetBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBeat.ProtoReflect.Descriptor instead.
 func (*SetBeat) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{15}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetBeat) GetSet() uint64 {
@@ -1241,7 +1332,7 @@ type Introduction_Whereabouts struct {
 
 func (x *Introduction_Whereabouts) Reset() {
 	*x = Introduction_Whereabouts{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1344,7 @@ func (x *Introduction_Whereabouts) String() string {
 func (*Introduction_Whereabouts) ProtoMessage() {}
 
 func (x *Introduction_Whereabouts) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1329,7 +1420,7 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\vWhereabouts\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04node\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x19\n" +
-	"\bsince_ns\x18\x03 \x01(\x04R\asinceNs\"\xa9\x04\n" +
+	"\bsince_ns\x18\x03 \x01(\x04R\asinceNs\"\x83\x05\n" +
 	"\tHeartbeat\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04node\x12\x19\n" +
 	"\bclock_ms\x18\x02 \x01(\x12R\aclockMs\x12\x1f\n" +
@@ -1347,7 +1438,23 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	" \x01(\x04R\twatchedMs\x12<\n" +
 	"\fwanted_pairs\x18\v \x03(\v2\x19.quorate.node.v1.PairBeatR\vwantedPairs\x121\n" +
 	"\ademands\x18\f \x03(\v2\x17.quorate.node.v1.DemandR\ademands\x12-\n" +
-	"\x04load\x18\r \x01(\v2\x19.quorate.node.v1.NodeLoadR\x04load\"\x8a\x01\n" +
+	"\x04load\x18\r \x01(\v2\x19.quorate.node.v1.NodeLoadR\x04load\x12\x18\n" +
+	"\aversion\x18\x0e \x01(\tR\aversion\x12>\n" +
+	"\vdeclaration\x18\x0f \x01(\v2\x1c.quorate.node.v1.DeclarationR\vdeclaration\"\xbb\x03\n" +
+	"\vDeclaration\x12S\n" +
+	"\rretentions_ms\x18\x01 \x03(\v2..quorate.node.v1.Declaration.RetentionsMsEntryR\fretentionsMs\x12\x18\n" +
+	"\ainvalid\x18\x02 \x01(\bR\ainvalid\x12C\n" +
+	"\abuckets\x18\x03 \x03(\v2).quorate.node.v1.Declaration.BucketsEntryR\abuckets\x12@\n" +
+	"\x06agreed\x18\x04 \x03(\v2(.quorate.node.v1.Declaration.AgreedEntryR\x06agreed\x1a?\n" +
+	"\x11RetentionsMsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
+	"\fBucketsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vAgreedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8a\x01\n" +
 	"\bNodeLoad\x12*\n" +
 	"\x11writes_per_second\x18\x01 \x01(\x01R\x0fwritesPerSecond\x12\x10\n" +
 	"\x03cpu\x18\x02 \x01(\x01R\x03cpu\x12!\n" +
@@ -1406,7 +1513,7 @@ func file_internal_nodeproto_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_nodeproto_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_internal_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_internal_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_internal_nodeproto_cluster_proto_goTypes = []any{
 	(Space)(0),                       // 0: quorate.node.v1.Space
 	(*MetaNode)(nil),                 // 1: quorate.node.v1.MetaNode
@@ -1419,39 +1526,47 @@ var file_internal_nodeproto_cluster_proto_goTypes = []any{
 	(*WatchResponse)(nil),            // 8: quorate.node.v1.WatchResponse
 	(*Introduction)(nil),             // 9: quorate.node.v1.Introduction
 	(*Heartbeat)(nil),                // 10: quorate.node.v1.Heartbeat
-	(*NodeLoad)(nil),                 // 11: quorate.node.v1.NodeLoad
-	(*PairBeat)(nil),                 // 12: quorate.node.v1.PairBeat
-	(*PairSpans)(nil),                // 13: quorate.node.v1.PairSpans
-	(*Demand)(nil),                   // 14: quorate.node.v1.Demand
-	(*HeartbeatResult)(nil),          // 15: quorate.node.v1.HeartbeatResult
-	(*SetBeat)(nil),                  // 16: quorate.node.v1.SetBeat
-	(*Introduction_Whereabouts)(nil), // 17: quorate.node.v1.Introduction.Whereabouts
-	(*NodeID)(nil),                   // 18: quorate.node.v1.NodeID
+	(*Declaration)(nil),              // 11: quorate.node.v1.Declaration
+	(*NodeLoad)(nil),                 // 12: quorate.node.v1.NodeLoad
+	(*PairBeat)(nil),                 // 13: quorate.node.v1.PairBeat
+	(*PairSpans)(nil),                // 14: quorate.node.v1.PairSpans
+	(*Demand)(nil),                   // 15: quorate.node.v1.Demand
+	(*HeartbeatResult)(nil),          // 16: quorate.node.v1.HeartbeatResult
+	(*SetBeat)(nil),                  // 17: quorate.node.v1.SetBeat
+	(*Introduction_Whereabouts)(nil), // 18: quorate.node.v1.Introduction.Whereabouts
+	nil,                              // 19: quorate.node.v1.Declaration.RetentionsMsEntry
+	nil,                              // 20: quorate.node.v1.Declaration.BucketsEntry
+	nil,                              // 21: quorate.node.v1.Declaration.AgreedEntry
+	(*NodeID)(nil),                   // 22: quorate.node.v1.NodeID
 }
 var file_internal_nodeproto_cluster_proto_depIdxs = []int32{
-	18, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
-	18, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
-	18, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
-	18, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
+	22, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
+	22, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
+	22, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
+	22, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
 	1,  // 4: quorate.node.v1.HelloResponse.meta_nodes:type_name -> quorate.node.v1.MetaNode
 	1,  // 5: quorate.node.v1.LeaderResponse.leader:type_name -> quorate.node.v1.MetaNode
-	17, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
-	18, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
+	18, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
+	22, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
 	0,  // 8: quorate.node.v1.Heartbeat.space:type_name -> quorate.node.v1.Space
-	16, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
-	12, // 10: quorate.node.v1.Heartbeat.pairs:type_name -> quorate.node.v1.PairBeat
-	12, // 11: quorate.node.v1.Heartbeat.wanted_pairs:type_name -> quorate.node.v1.PairBeat
-	14, // 12: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
-	11, // 13: quorate.node.v1.Heartbeat.load:type_name -> quorate.node.v1.NodeLoad
-	13, // 14: quorate.node.v1.PairBeat.spans:type_name -> quorate.node.v1.PairSpans
-	12, // 15: quorate.node.v1.HeartbeatResult.pairs:type_name -> quorate.node.v1.PairBeat
-	14, // 16: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
-	18, // 17: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	17, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
+	13, // 10: quorate.node.v1.Heartbeat.pairs:type_name -> quorate.node.v1.PairBeat
+	13, // 11: quorate.node.v1.Heartbeat.wanted_pairs:type_name -> quorate.node.v1.PairBeat
+	15, // 12: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
+	12, // 13: quorate.node.v1.Heartbeat.load:type_name -> quorate.node.v1.NodeLoad
+	11, // 14: quorate.node.v1.Heartbeat.declaration:type_name -> quorate.node.v1.Declaration
+	19, // 15: quorate.node.v1.Declaration.retentions_ms:type_name -> quorate.node.v1.Declaration.RetentionsMsEntry
+	20, // 16: quorate.node.v1.Declaration.buckets:type_name -> quorate.node.v1.Declaration.BucketsEntry
+	21, // 17: quorate.node.v1.Declaration.agreed:type_name -> quorate.node.v1.Declaration.AgreedEntry
+	14, // 18: quorate.node.v1.PairBeat.spans:type_name -> quorate.node.v1.PairSpans
+	13, // 19: quorate.node.v1.HeartbeatResult.pairs:type_name -> quorate.node.v1.PairBeat
+	15, // 20: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
+	22, // 21: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_cluster_proto_init() }
@@ -1466,7 +1581,7 @@ func file_internal_nodeproto_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_cluster_proto_rawDesc), len(file_internal_nodeproto_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   17,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -41,6 +41,9 @@ type Config struct {
 	// RetentionAbsent, ReplicasAbsent and LocalForAbsent mean that nobody has configured this value of
 	// DefaultPolicy. It then does not lower the stored one.
 	RetentionAbsent, ReplicasAbsent, LocalForAbsent bool
+	// NodesDeclare means that heartbeats have declarations. No bucket is then dropped that a
+	// node's files may ask to keep (PROTOCOL 11).
+	NodesDeclare bool
 	// Heartbeats returns the last heartbeat of each node, as this node received
 	// them. This node's own describes the state of its replicas. Nil means that
 	// there are none.

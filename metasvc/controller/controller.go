@@ -309,7 +309,7 @@ func (c *Controller) view(s *clusterstate.State, now time.Time, held tenure) vie
 	v := view{
 		state: s, now: now, self: c.cfg.Node.ID, beats: c.cfg.Heartbeats(),
 		term: held.term, leadingSince: held.since, seen: held.seen, begun: held.begun, search: held.search, quiet: c.quiet.since(), maxOldSets: c.cfg.MaxOldSets,
-		steady: held.clock.runs(now, c.cfg.DropAfterLeading), mapVersion: c.cfg.MapVersion,
+		steady: held.clock.runs(now, c.cfg.DropAfterLeading), mapVersion: c.cfg.MapVersion, nodesDeclare: c.cfg.NodesDeclare,
 	}.index()
 	v.waiting = c.admissions.waiting(v)
 	return v

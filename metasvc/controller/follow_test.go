@@ -24,6 +24,11 @@ func testHeartbeat() Heartbeat {
 		Watched: time.Hour, WantedPairs: []PairBeat{{Election: 2, Round: 1}},
 		Demands: []quorate.Demand{{Tenant: "a", Samples: 0.25}, {Tenant: "b", Samples: 1, Requests: 1e-9}},
 		Load:    &NodeLoad{WritesPerSecond: 1500.5, CPU: 0.25, Memory: 1 << 30, Disk: 1 << 41},
+		Version: "v1.2.3",
+		Declaration: &Declaration{
+			Retentions: map[string]time.Duration{"default": time.Hour}, Invalid: true,
+			Buckets: map[string]string{"shards": "4"}, Agreed: map[string]string{"shards": "2", "span": ""},
+		},
 	}
 }
 

@@ -45,6 +45,10 @@ type Heartbeat struct {
 	Demands []quorate.Demand
 	// Load is what the node does and has. It is nil if that is unknown.
 	Load *NodeLoad
+	// Version is that of the node's program, or empty.
+	Version string
+	// Declaration is what the node's files ask for. Earlier versions send none.
+	Declaration *Declaration
 }
 
 // NodeLoad is what a node does and has. Nothing is decided by it.

@@ -20,7 +20,7 @@ func HeartbeatMessage(h Heartbeat) *nodeproto.Heartbeat {
 		OldestFormat: uint32(h.Formats.Oldest), NewestFormat: uint32(h.Formats.Newest),
 		Sets:  make([]*nodeproto.SetBeat, len(h.Sets)),
 		Pairs: pairMessages(h.Pairs), WantedPairs: pairMessages(h.WantedPairs), WatchedMs: uint64(max(0, h.Watched.Milliseconds())),
-		Demands: demandMessages(h.Demands),
+		Demands: demandMessages(h.Demands), Version: h.Version, Declaration: declarationMessage(h.Declaration),
 	}
 	if l := h.Load; l != nil {
 		m.Load = &nodeproto.NodeLoad{WritesPerSecond: l.WritesPerSecond, Cpu: l.CPU, MemoryBytes: l.Memory, DiskBytes: l.Disk}
@@ -68,7 +68,30 @@ func ReadHeartbeat(m *nodeproto.Heartbeat) (Heartbeat, error) {
 	h.Pairs, h.WantedPairs = readPairs(m.GetPairs()), readPairs(m.GetWantedPairs())
 	h.Demands = readDemands(m.GetDemands(), 1)
 	h.Load = readLoad(m.GetLoad())
+	h.Version, h.Declaration = m.GetVersion(), readDeclaration(m.GetDeclaration())
 	return h, nil
+}
+
+func declarationMessage(d *Declaration) *nodeproto.Declaration {
+	if d == nil {
+		return nil
+	}
+	m := &nodeproto.Declaration{RetentionsMs: make(map[string]uint64), Invalid: d.Invalid, Buckets: d.Buckets, Agreed: d.Agreed}
+	for policy, retention := range d.Retentions {
+		m.RetentionsMs[nodeproto.Text(policy, len(policy))] = uint64(max(0, retention.Milliseconds()))
+	}
+	return m
+}
+
+func readDeclaration(m *nodeproto.Declaration) *Declaration {
+	if m == nil {
+		return nil
+	}
+	d := &Declaration{Retentions: make(map[string]time.Duration), Invalid: m.GetInvalid(), Buckets: m.GetBuckets(), Agreed: m.GetAgreed()}
+	for policy, ms := range m.GetRetentionsMs() {
+		d.Retentions[policy] = milliseconds(ms)
+	}
+	return d
 }
 
 // readLoad decodes a node's load. It returns nil if there is none, or one that no node can

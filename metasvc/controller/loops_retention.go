@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -9,16 +10,23 @@ import (
 
 // planRetention drops buckets that are past their policy's retention, oldest first,
 // if the clock can be trusted. If buckets must wait because the clock may have
-// jumped, it returns an error, so that an operator sees it.
+// jumped, it returns an error, so that an operator sees it. It keeps the buckets that a
+// node's files may ask for; the list of problems reports that.
 func planRetention(v view) (actions []Action, err error) {
 	if !v.steady {
+		return nil, nil
+	}
+	declared := Declared(v.state.NodesByNumber(), slices.Values(v.beats), v.leadingSince, v.now)
+	if v.nodesDeclare && len(declared.Unknown()) > 0 {
 		return nil, nil
 	}
 	now := v.now.UnixMilli()
 	var failed error
 	for _, p := range clusterstate.ByKey(v.state.Policies) {
+		kept := *p
+		kept.Retention, _ = declared.Longest(p)
 		for _, b := range v.state.BucketsOf[p.ID] {
-			if b.State == clusterstate.BucketDropping || !p.Expired(v.state.ReadEnd(b), now) {
+			if b.State == clusterstate.BucketDropping || !kept.Expired(v.state.ReadEnd(b), now) {
 				continue
 			}
 			if r := v.state.CheckClock(p, now); r != nil {

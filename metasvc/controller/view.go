@@ -49,6 +49,8 @@ type view struct {
 	// steady is true if the leader's clock has run evenly for long enough to drop
 	// buckets past their retention.
 	steady bool
+	// nodesDeclare is Config.NodesDeclare.
+	nodesDeclare bool
 }
 
 // index prepares the state and the heartbeats for lookups.
