@@ -45,7 +45,8 @@ func (c *ctlNodesList) run(ctx context.Context, p process) error {
 	}
 	return c.print(p, data, []column{{"node", "name"}, {"state", "state"}, {"zone", "zone"}, {"roles", "roles"},
 		{"address", "address"}, {"meta", "meta"}, {"replicas", "replicas"}, {"leads", "leads"},
-		{"heard", "heard"}, {"free bytes", "free_bytes"}, {"space", "space"}, {"formats", "formats"}, {"incarnation", "incarnation"}})
+		{"heard", "heard"}, {"free bytes", "free_bytes"}, {"space", "space"}, {"formats", "formats"}, {"incarnation", "incarnation"},
+		{"version", "version"}})
 }
 
 type ctlFormat struct{ adminFlags }

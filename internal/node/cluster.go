@@ -241,8 +241,10 @@ func lookup(ctx context.Context, address string) []string {
 func (n *Node) beat() metasvc.Heartbeat {
 	free, space := n.replicas.Space()
 	load := n.vitals.Load()
+	version, _, _ := strings.Cut(n.options.Version, " ") // without that of Go
 	return n.pairs.Report(metasvc.Heartbeat{
 		Node:       n.identity.Node,
+		Version:    version,
 		Clock:      n.options.Now(),
 		MapVersion: n.meta.client.Map().Version,
 		Formats:    n.formats(),

@@ -42,6 +42,8 @@ type Node struct {
 	CPU             *float64  `json:"cpu,omitempty"`
 	MemoryBytes     uint64    `json:"memory_bytes,omitempty"`
 	DiskBytes       uint64    `json:"disk_bytes,omitempty"`
+	// Version is that of the node's program, as of its last heartbeat.
+	Version string `json:"version,omitempty"`
 }
 
 func (a *API) nodes(r *http.Request) (any, error) {
@@ -104,7 +106,7 @@ func (n *Node) hear(beat metasvc.Heartbeat, now time.Time) {
 	if age < silentFor {
 		n.Leads = &leads
 	}
-	n.FreeBytes, n.Space = beat.Free, beat.Space.String()
+	n.FreeBytes, n.Space, n.Version = beat.Free, beat.Space.String(), beat.Version
 	n.Heard = age.Round(100*time.Millisecond).String() + " ago"
 	n.HeardAt = beat.Received.UTC().Truncate(time.Millisecond)
 	if l := beat.Load; l != nil {
