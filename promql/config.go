@@ -96,8 +96,10 @@ type Config struct {
 	// CORSOrigin is a regular expression, anchored at both ends, for the origins from
 	// which browsers may call.
 	CORSOrigin string
-	// Retention is the storage's retention in status/runtimeinfo.
+	// Retention is the storage's retention in status/flags.
 	Retention string
+	// RetentionInForce returns the one in status/runtimeinfo. Nil means Retention.
+	RetentionInForce func() string
 }
 
 // Build describes this binary.

@@ -159,6 +159,10 @@ func (a *API) flags() map[string]string {
 // runtimeInfo describes this process without revealing where it runs, because every
 // tenant can request it.
 func (a *API) runtimeInfo() (apiv1.RuntimeInfo, error) {
+	retention := a.config.Retention
+	if a.config.RetentionInForce != nil {
+		retention = a.config.RetentionInForce()
+	}
 	return apiv1.RuntimeInfo{
 		StartTime:           a.started.UTC(),
 		ServerTime:          time.Now().UTC(),
@@ -169,7 +173,7 @@ func (a *API) runtimeInfo() (apiv1.RuntimeInfo, error) {
 		GOMEMLIMIT:          debug.SetMemoryLimit(-1), // a negative value only reads the limit
 		GOGC:                os.Getenv("GOGC"),
 		GODEBUG:             os.Getenv("GODEBUG"),
-		StorageRetention:    a.config.Retention,
+		StorageRetention:    retention,
 	}, nil
 }
 

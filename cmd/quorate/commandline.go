@@ -249,7 +249,10 @@ func (c *serveCommand) run(ctx context.Context, p process) error {
 		cfg, err := load()
 		return cfg.ShareMemory(memoryLimit()), err
 	}
-	return serve(ctx, config.NewLive(cfg.ShareMemory(memoryLimit()), fitted), hangups, p)
+	live := config.NewLive(cfg.ShareMemory(memoryLimit()), fitted)
+	file, err := os.Stat(c.ConfigFile)
+	live.Watched = err == nil && file.Mode().IsRegular() // a pipe can be read only once
+	return serve(ctx, live, hangups, p)
 }
 
 // versionCommand prints the version.

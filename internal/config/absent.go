@@ -1,33 +1,47 @@
 package config
 
+import "strings"
+
 // spelled records which settings were given with exactly their default value. Any other
 // value shows by itself that it was given.
-type spelled struct{ retention, replicas, localFor, memcaches bool }
+type spelled struct {
+	buckets   uint // a bit for each of bucketSettings
+	memcaches bool
+}
 
 // noteSpelled must be called after all settings are read.
 func (l *loader) noteSpelled() {
-	c := l.config
-	_, retention := l.origins["buckets.retention"]
-	_, replicas := l.origins["buckets.replicas"]
-	_, localFor := l.origins["buckets.local_for"]
+	c, usual := l.config, Default().Buckets.Values()
+	for i, s := range bucketSettings(&c.Buckets) {
+		if _, set := l.origins[s.path]; set && s.value.String() == usual[s.name()] {
+			c.spelled.buckets |= 1 << i
+		}
+	}
 	_, memcache := l.origins["flush.max_memcache_bytes"]
 	_, allMemcaches := l.origins["flush.max_total_memcache_bytes"]
-	c.spelled = spelled{
-		retention: retention && c.RetentionAbsent(), replicas: replicas && c.ReplicasAbsent(), localFor: localFor && c.LocalForAbsent(),
-		memcaches: (memcache || allMemcaches) && c.MemcachesMayGrow(),
+	c.spelled.memcaches = (memcache || allMemcaches) && c.MemcachesMayGrow()
+}
+
+// name returns the path without its section.
+func (s setting) name() string { return strings.TrimPrefix(s.path, s.section()+".") }
+
+// GivenBuckets returns those of Buckets.Values that the file or a flag has.
+func (c *Config) GivenBuckets() map[string]string {
+	given, usual := make(map[string]string), Default().Buckets.Values()
+	for i, s := range bucketSettings(&c.Buckets) {
+		if value := s.value.String(); value != usual[s.name()] || c.spelled.buckets&(1<<i) != 0 {
+			given[s.name()] = value
+		}
 	}
+	return given
 }
 
 // RetentionAbsent reports whether Buckets.Retention is only the default, which nobody has
 // asked for. It must then not shorten a stored retention.
-func (c *Config) RetentionAbsent() bool {
-	return !c.spelled.retention && c.Buckets.Retention == Default().Buckets.Retention
-}
+func (c *Config) RetentionAbsent() bool { return c.GivenBuckets()["retention"] == "" }
 
 // ReplicasAbsent reports the same of Buckets.Replicas.
-func (c *Config) ReplicasAbsent() bool {
-	return !c.spelled.replicas && c.Buckets.Replicas == Default().Buckets.Replicas
-}
+func (c *Config) ReplicasAbsent() bool { return c.GivenBuckets()["replicas"] == "" }
 
 // LocalForAbsent reports the same of Buckets.LocalFor.
-func (c *Config) LocalForAbsent() bool { return !c.spelled.localFor && c.Buckets.LocalFor == 0 }
+func (c *Config) LocalForAbsent() bool { return c.GivenBuckets()["local_for"] == "" }

@@ -6,6 +6,15 @@ import (
 	"slices"
 )
 
+// Values returns the settings in the form that Altered takes. Equal values have equal texts.
+func (b Buckets) Values() map[string]string {
+	values := make(map[string]string)
+	for _, s := range bucketSettings(&b) {
+		values[s.name()] = s.value.String()
+	}
+	return values
+}
+
 // Altered returns the buckets' settings with some changes. The keys are the names
 // within the section ("retention"), the values are written as in the file. The rules of
 // the file apply, for single settings and between them. The error names the setting and

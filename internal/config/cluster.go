@@ -32,7 +32,7 @@ func clusterSettings(c *Config) []setting {
 			countValue{&m.Expect, 0, 9}},
 		{"cluster.zone", "The failure domain of the node (rack, availability zone). The replicas of a set are spread over as many zones as possible.",
 			textValue{&m.Zone, "name", "up to 63 letters, digits, `-`, `_` and `.`, or empty", checkZone}},
-		{"cluster.roles", "What the node does: `meta` may hold a replica of the metadata, `data` holds samples, `gateway` takes writes and queries.",
+		{"cluster.roles", "What the node does: `meta` may hold a replica of the metadata, `data` holds samples. `gateway` does nothing, since every node takes writes and queries: alone, it makes a node that stores nothing. `quorate ctl status` reports a node that leaves it out.",
 			list{textValue{&m.Roles, "roles", "some of `meta`, `data`, `gateway`, separated by commas", checkRoles}}},
 		{"cluster.replace_after", "How long a node must be silent before its replicas are replaced on other nodes.",
 			durationValue{&m.ReplaceAfter, time.Second, 30 * day}},
@@ -43,6 +43,11 @@ func clusterSettings(c *Config) []setting {
 		{"cluster.hold_format", "The newest format of stored data that this node agrees to use. 0 allows all that it supports. The cluster activates a newer format when all nodes agree, and older versions cannot read it: set this before an upgrade to allow a rollback. `quorate ctl format` shows the number in use.",
 			live{countValue{&m.HoldFormat, 0, int(quorate.NewestFormat)}}},
 	}
+}
+
+// HasRole reports whether Roles has one.
+func (c Cluster) HasRole(role string) bool {
+	return slices.Contains(Split(strings.ToLower(c.Roles)), role)
 }
 
 // Split returns the elements of a comma-separated list without surrounding spaces. An

@@ -28,6 +28,10 @@ func (s setting) isLive() bool {
 // replaces as a whole. Code that must follow reloads calls Current each time. Live is
 // safe for concurrent use.
 type Live struct {
+	// Watched means that the settings can be read at any time, as those of a regular file can.
+	// Set it before the first use.
+	Watched bool
+
 	current atomic.Pointer[Config]
 	read    func() (Config, error)
 
@@ -44,6 +48,30 @@ func NewLive(settings Config, read func() (Config, error)) *Live {
 
 // Current returns the current settings, which must not be changed.
 func (l *Live) Current() *Config { return l.current.Load() }
+
+// Saved returns the settings that a restart would read, or the current ones unless they are Watched.
+func (l *Live) Saved() (Config, error) {
+	if !l.Watched {
+		return *l.Current(), nil
+	}
+	return l.read()
+}
+
+// Pending returns the settings whose saved values are not in force, by what they wait for.
+func Pending(running, saved Config) (reload, restart []string) {
+	next, given, wanted := settings(&saved), running.GivenBuckets(), saved.GivenBuckets()
+	for i, s := range settings(&running) {
+		added := s.section() == "buckets" && given[s.name()] == "" && wanted[s.name()] != "" // the default need not be in force
+		switch {
+		case s.canonical() == next[i].canonical() && !added:
+		case s.isLive():
+			reload = append(reload, s.path)
+		default:
+			restart = append(restart, s.path)
+		}
+	}
+	return reload, restart
+}
 
 // Change is a setting whose value has changed.
 type Change struct{ Setting, From, To string }

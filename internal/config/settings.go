@@ -232,7 +232,7 @@ func querySettings(q *Query) []setting {
 }
 
 // foundsPolicy is appended to the meaning of every setting of the default policy.
-const foundsPolicy = " In a cluster, use `quorate ctl policies alter`."
+const foundsPolicy = " A cluster needs it [on all nodes](cluster.md#retention-and-replication-factor)."
 
 func bucketSettings(b *Buckets) []setting {
 	return []setting{

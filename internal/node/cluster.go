@@ -255,6 +255,7 @@ func (n *Node) beat() metasvc.Heartbeat {
 		Load: &metasvc.NodeLoad{
 			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: lifecycle.DiskSize(n.settings.DataDir),
 		},
+		Declaration: n.meta.declared.Declaration(),
 	})
 }
 

@@ -190,6 +190,7 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 			MaxSubquerySteps:   s.Query.MaxSubquerySteps,
 			MaxSubquerySamples: s.Query.MaxSubquerySamples,
 		},
-		Retention: model.Duration(n.retention()).String(),
+		Retention:        model.Duration(s.Buckets.Retention).String(),
+		RetentionInForce: n.retention,
 	}
 }

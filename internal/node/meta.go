@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/declared"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/metalink"
 	"github.com/quorate/quorate/internal/config"
@@ -54,6 +55,8 @@ type metaService struct {
 	here    atomic.Pointer[raftset.Group] // the replica's group, for whoever asks meanwhile
 	// controller is the running replica's controller, for concurrent readers.
 	controller atomic.Pointer[metasvc.Controller]
+	// declared tells the leader what this node's files ask of the metadata.
+	declared *declared.Reconciler
 	// left is the newest replica of this node that was removed from the group, or 0.
 	// Only run uses it, and the start before run.
 	left quorate.ReplicaID
@@ -108,6 +111,9 @@ func (n *Node) openMeta(ctx context.Context, known []metalink.MetaNode) (_ *meta
 		return nil, err
 	}
 	client.Store(s.client) // from here on the link knows the map, and with it addresses
+	s.declared = declared.New(declared.Config{
+		Settings: n.live, Client: s.client, Leading: s.leadingSince, Heartbeats: s.beats.List, Now: n.options.Now, Logger: n.logger,
+	})
 	n.metaOf.Store(s)
 	if err := n.openMetaReplica(ctx, s); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -209,6 +215,7 @@ func (n *Node) newController(s *metaService, group *raftset.Group, machine *meta
 		MetaReplica:       firstMetaReplica,
 		MetaGroup:         metaGroup{group},
 		DefaultPolicy:     n.defaultPolicy(),
+		NodesDeclare:      true,
 		Heartbeats:        s.beats.List,
 		Removed:           s.beats.SetRemoved,
 		MapVersion:        func() uint64 { return s.client.Map().Version },
@@ -279,6 +286,7 @@ func (n *Node) runMeta(ctx context.Context) {
 	learn := func(answer metasvc.HeartbeatAnswer) { n.learn(ctx, answer) }
 	n.background.Go(func() { _ = s.link.Beat(ctx, beatEvery, n.beat, learn) }) // returns ctx's error
 	n.background.Go(func() { _ = s.link.Introduce(ctx, s.client.MapCurrent) })
+	n.background.Go(func() { s.declared.Run(ctx) })
 	if err := n.awaitMetaRemoval(ctx); err != nil {
 		if ctx.Err() == nil {
 			n.fail(fmt.Errorf("put the metadata replica away, which has diverged: %w", err))
@@ -426,6 +434,14 @@ func (n *Node) joinMeta(ctx context.Context, replica quorate.ReplicaID) error {
 
 // Leader returns the node that leads the metadata group, or zero if none is known.
 func (s *metaService) Leader() quorate.NodeID { return s.link.Leader() }
+
+// leadingSince returns whether this node leads the metadata group, and since when.
+func (s *metaService) leadingSince() (since time.Time, leads bool) {
+	if controller := s.Controller(); controller != nil {
+		return controller.Leading()
+	}
+	return time.Time{}, false
+}
 
 // Heartbeats returns the heartbeats that this node has received as leader.
 func (s *metaService) Heartbeats() []metasvc.Heartbeat { return s.beats.List() }

@@ -28,8 +28,8 @@ type reloadMetrics struct {
 
 // The files whose errors reloadMetrics remembers.
 const (
-	configName      = "configuration"
-	tenantsFileName = "tenants file"
+	configName      = problems.ConfigurationFile
+	tenantsFileName = problems.TenantsFile
 )
 
 // note remembers why a file is not in effect. Nil means that it is.

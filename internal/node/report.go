@@ -32,6 +32,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	r.RuleFiles = problems.RuleFiles(n.ruleFiles.Status())
 	r.Notifications = n.notifications()
 	r.DataDir, r.MapVersion = n.absoluteDir(), n.meta.client.Map().Version
+	r.Settings = n.meta.declared.Report()
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
 	for id, drops := range n.forwarders.Drops() {
 		r.Dropped[id] = problems.Drops(drops)

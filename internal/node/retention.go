@@ -1,17 +1,15 @@
 package node
 
 import (
-	"time"
+	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate/metasvc"
 )
 
-// retention returns the retention that the status API shows. Without the setting, a
-// longer stored one is in effect.
-func (n *Node) retention() time.Duration {
-	configured := n.settings.Buckets.Retention
-	if stored := n.meta.client.Map().PolicyNamed(metasvc.DefaultPolicyName); stored != nil && n.settings.RetentionAbsent() {
-		return max(configured, stored.Retention)
+// retention returns the retention that the status API shows: the default policy's, once it exists.
+func (n *Node) retention() string {
+	if stored := n.meta.client.Map().PolicyNamed(metasvc.DefaultPolicyName); stored != nil {
+		return model.Duration(stored.Retention).String()
 	}
-	return configured
+	return model.Duration(n.settings.Buckets.Retention).String()
 }

@@ -64,7 +64,7 @@ const (
 	RoleMeta Roles = 1 << iota
 	// RoleData means that the node can have replicas of ReplicaSets.
 	RoleData
-	// RoleGateway means that the node takes writes and queries.
+	// RoleGateway has no effect: every node takes writes and queries.
 	RoleGateway
 
 	// AllRoles is the default.

@@ -104,8 +104,6 @@ type Controller struct {
 	mapLags bool
 	// lapse is how long the next pass may wait for a node to lose its map lease.
 	lapse time.Duration
-	// differing are the settings in the last warning.
-	differing []string
 	// kept are the stored values that were last logged as kept.
 	kept []string
 	// undecided are the sets that had no verdict in the last check.
@@ -232,18 +230,17 @@ func (c *Controller) pass(ctx context.Context) error {
 		failed = errors.Join(failed, err)
 	}
 	var undecided []quorate.ReplicaSetID
-	var settings, kept []string
+	var kept []string
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
 		v := views(s).unsettled()
 		undecided = v.undecided()
-		settings, kept = differing(c.cfg.DefaultPolicy, s), c.cfg.keptValues(s)
+		kept = c.cfg.keptValues(s)
 		pending := hasPending(v.state)
 		c.soon = c.soon || pending || v.crowded() > 0
 		c.lapse = v.nextLapse()
 		c.mapLags = pending && c.cfg.MapVersion != nil && c.cfg.MapVersion() < s.Index
 	})
 	c.noteUndecided(undecided)
-	c.noteDiffering(settings)
 	c.noteKept(kept)
 	c.cfg.Removed(c.tenureNow().search.tenants())
 	return failed

@@ -218,13 +218,7 @@ func TestAFileIsNotTheClustersPolicy(t *testing.T) {
 	if actions, err := w.run(loop); len(actions) != 0 || err != nil {
 		t.Errorf("in a cluster of two nodes %v is wanted, %v", actions, err)
 	}
-	if got := differing(w.cfg.DefaultPolicy, w.state()); strings.Join(got, " ") != "buckets.replicas buckets.retention" {
-		t.Errorf("the settings that differ are %v", got)
-	}
 	w.Must(t, clusterstate.RemoveNode{Node: metatest.Node("n2", 1)})
-	if got := differing(w.cfg.DefaultPolicy, w.state()); got != nil {
-		t.Errorf("of a lone node %v differ", got)
-	}
 	if actions, err := w.run(loop); len(actions) != 1 || err != nil {
 		t.Errorf("on a lone node %v is wanted, %v", actions, err)
 	}

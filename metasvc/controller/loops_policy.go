@@ -91,38 +91,3 @@ func nodesInCluster(s *clusterstate.State) (n int) {
 	}
 	return n
 }
-
-// differing returns the names of this node's settings that differ from the default
-// policy, if the cluster has several nodes. There, these settings have no effect.
-func differing(want clusterstate.PolicySpec, s *clusterstate.State) (settings []string) {
-	p := s.PolicyNamed(want.Name)
-	if p == nil || nodesInCluster(s) < 2 {
-		return nil
-	}
-	for _, setting := range []struct {
-		name    string
-		differs bool
-	}{
-		{"buckets.span", want.Span != p.Span},
-		{"buckets.shards", want.Shards != p.Shards},
-		{"buckets.replicas", want.Replicas != p.Replicas},
-		{"buckets.late_window", want.LateWindow != p.LateWindow},
-		{"buckets.retention", want.Retention != p.Retention},
-		{"buckets.future_bound", want.FutureBound != p.FutureBound},
-		{"buckets.local_for", want.LocalFor != p.LocalFor && want.LocalFor != 0},
-	} {
-		if setting.differs {
-			settings = append(settings, setting.name)
-		}
-	}
-	return settings
-}
-
-// noteDiffering logs one warning about settings that differ from the policy.
-func (c *Controller) noteDiffering(settings []string) {
-	if len(settings) > 0 && !slices.Equal(settings, c.differing) {
-		c.cfg.Logger.Warn("settings of this node differ from the default policy, and change nothing in a cluster of several nodes: quorate ctl policies alter does",
-			"settings", settings, "policy", c.cfg.DefaultPolicy.Name)
-	}
-	c.differing = settings
-}

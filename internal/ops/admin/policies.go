@@ -1,7 +1,11 @@
 package admin
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/prometheus/common/model"
 
@@ -101,7 +105,14 @@ func (a *API) alterPolicy(r *http.Request) (any, error) {
 	if err := a.tenancy.AlterPolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
 	}
-	return warned{a.listPolicy(a.client.Map().PolicyNamed(name)), a.kept(func(f registry.File) bool { return f.Policies[name] != nil })}, nil
+	m, warnings := a.client.Map(), a.kept(func(f registry.File) bool { return f.Policies[name] != nil })
+	policy := m.PolicyNamed(name)
+	declared := metasvc.Declared(m.Nodes(), slices.Values(a.beatList(r.Context())), time.Time{}, a.now())
+	if longest, nodes := declared.Longest(policy); len(nodes) > 0 {
+		warnings = append(warnings, fmt.Sprintf("no day of the last %v is dropped while the files of %s ask for that retention: change it there too",
+			model.Duration(longest), strings.Join(nodes, ", ")))
+	}
+	return warned{a.listPolicy(policy), warnings}, nil
 }
 
 // createPolicy creates a policy and responds with it. Values that are not given are those

@@ -27,7 +27,7 @@ func pictureOf(m *metasvc.Map, now time.Time) Picture {
 		Beats: make(map[quorate.NodeID]metasvc.Heartbeat), ReplaceAfter: 10 * time.Minute,
 	}
 	for _, n := range p.Map.Nodes() {
-		beat := metasvc.Heartbeat{Node: n.ID, Received: now.Add(-time.Second), Clock: now.Add(-time.Second)}
+		beat := metasvc.Heartbeat{Node: n.ID, Received: now.Add(-time.Second), Clock: now.Add(-time.Second), Declaration: new(metasvc.Declaration)}
 		for set, replica := range p.Map.SetsOn(n.ID) {
 			beat.Sets = append(beat.Sets, metasvc.SetBeat{Set: set.ID, Replica: replica, Leads: set.Members[0].Node == n.ID})
 		}

@@ -134,6 +134,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.disagreements()
 	f.few()
 	f.seals()
+	f.settings()
 	f.capacity()
 	f.reports()
 	f.archive()

@@ -57,6 +57,8 @@ type Report struct {
 	OpenFiles float64 `json:"open_files,omitempty"`
 	// Series is the memory of the node's series.
 	Series SeriesMemory `json:"series,omitzero"`
+	// Settings is what its files say that may not be in force.
+	Settings Settings `json:"settings,omitzero"`
 	// Capacity is how near its replicas are to their fixed limits.
 	Capacity Capacity `json:"capacity,omitzero"`
 	// Archive is how the node does with its cluster's archives.

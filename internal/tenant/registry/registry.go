@@ -151,7 +151,7 @@ func (r Registry) AlterPolicy(ctx context.Context, name string, values map[strin
 	switch {
 	case p == nil:
 		return quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
-	case name == metasvc.DefaultPolicyName && r.isLone() && !lastRetention:
+	case name == metasvc.DefaultPolicyName && r.IsLone() && !lastRetention:
 		return quorate.Errorf(quorate.Invalid, "policy %q of a single node follows its settings: change buckets.* in its configuration file and restart it", name)
 	case len(values) == 0:
 		return quorate.Errorf(quorate.Invalid, "nothing of policy %q is to be changed", name)
@@ -174,8 +174,8 @@ func (r Registry) checkLocalFor(p metasvc.PolicySpec) error {
 	return nil
 }
 
-// isLone reports whether the cluster has only one node.
-func (r Registry) isLone() bool {
+// IsLone reports whether the cluster has only one node.
+func (r Registry) IsLone() bool {
 	nodes := 0
 	for _, n := range r.Client.Map().Nodes() {
 		if n.State != metasvc.NodeRemoved {
@@ -188,13 +188,18 @@ func (r Registry) isLone() bool {
 // altered returns a policy with some other values, which follow the rules of the settings.
 // The error names the value, but not the policy.
 func altered(p metasvc.PolicySpec, values map[string]string) (metasvc.PolicySpec, error) {
-	b, err := config.Buckets{
-		Span: p.Span, Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow, Retention: p.Retention, FutureBound: p.FutureBound, LocalFor: p.LocalFor,
-	}.Altered(values)
+	b, err := BucketsOf(p).Altered(values)
 	if err != nil {
 		return p, err
 	}
 	return PolicyOf(p, b), nil
+}
+
+// BucketsOf returns the settings with the values of a policy.
+func BucketsOf(p metasvc.PolicySpec) config.Buckets {
+	return config.Buckets{
+		Span: p.Span, Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow, Retention: p.Retention, FutureBound: p.FutureBound, LocalFor: p.LocalFor,
+	}
 }
 
 // PolicyOf returns a policy with the values of the settings.

@@ -1,0 +1,99 @@
+package declared
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/metasvc"
+)
+
+const (
+	agreedName    = "agreed"
+	agreedVersion = 1
+)
+
+// agreedFile is the JSON form of a node's agreed values, docs/format/agreed.md.
+type agreedFile struct {
+	Version int               `json:"version"`
+	Buckets map[string]string `json:"buckets"`
+}
+
+// readAgreed returns the values of the file at a path, or none if it is missing.
+func readAgreed(path string) (map[string]string, error) {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var f agreedFile
+	if err := json.Unmarshal(data, &f); err != nil {
+		return nil, err
+	}
+	if f.Version != agreedVersion {
+		return nil, fmt.Errorf("version %d is not known to this binary (it knows %d)", f.Version, agreedVersion)
+	}
+	return f.Buckets, nil
+}
+
+func writeAgreed(path string, agreed map[string]string) error {
+	data, err := json.Marshal(agreedFile{agreedVersion, agreed})
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(path, append(data, '\n'))
+}
+
+// agree returns the agreed values of a node that has seen the policy with these values.
+func agree(before, settings, policy map[string]string) map[string]string {
+	after := maps.Collect(maps.All(before))
+	for name, inForce := range policy {
+		switch last, known := before[name]; {
+		case settings[name] == inForce:
+			after[name] = inForce
+		case known && last != inForce:
+			after[name] = "" // it stays a command's value, even if another command restores the last one
+		}
+	}
+	return after
+}
+
+// edits returns the values of the policy that all nodes have changed in their settings.
+func edits(all metasvc.Declarations, policy map[string]string) map[string]string {
+	if len(all.Unknown()) > 0 {
+		return nil
+	}
+	changes := make(map[string]string)
+	for name, inForce := range policy {
+		value, editors := edit(all, name, inForce)
+		// One new node may have had the retention of a command by chance.
+		if editors > 0 && (name != "retention" || 2*editors >= len(all)) {
+			changes[name] = value
+		}
+	}
+	return changes
+}
+
+// edit returns the value that all nodes ask for instead of the one in force, and how many of them
+// had that before. It returns 0 if they differ, or if a node has seen a command set it.
+func edit(all metasvc.Declarations, name, inForce string) (value string, editors int) {
+	for _, d := range all {
+		asked := d.Buckets[name]
+		if asked == "" || asked == inForce || value != "" && asked != value {
+			return "", 0
+		}
+		value = asked
+		if agreed, known := d.Agreed[name]; agreed == inForce {
+			editors++
+		} else if known {
+			return "", 0
+		}
+	}
+	return value, editors
+}

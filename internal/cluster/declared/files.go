@@ -1,0 +1,97 @@
+package declared
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// files has the last valid content of a node's files.
+type files struct {
+	settings config.Config
+	tenants  registry.File
+	// tenantsInfo describes the file that tenants is from. A large one takes a second to parse.
+	tenantsInfo fs.FileInfo
+}
+
+// reading is what the files said at one moment.
+type reading struct {
+	// running are the settings that were in force.
+	running    *config.Config
+	report     problems.Settings
+	retentions map[string]time.Duration
+	invalid    bool
+}
+
+// read reads the files again.
+func (f *files) read(live *config.Live, tenants registry.Registry) reading {
+	r := reading{running: live.Current(), report: problems.Settings{Shared: make(map[string]string), Invalid: make(map[string]string)}}
+	r.report.NoGateway = !r.running.Cluster.HasRole("gateway")
+	for path, value := range r.running.Shared() {
+		r.report.Shared[path] = digest(value)
+	}
+	if saved, err := live.Saved(); err != nil {
+		r.reject(problems.ConfigurationFile, err)
+	} else {
+		f.settings = saved
+		r.report.Reload, r.report.Restart = config.Pending(*r.running, saved)
+	}
+	r.report.Doubts = f.settings.Doubts()
+	path := cmp.Or(f.settings.MultiTenancy.TenantsFile, r.running.MultiTenancy.TenantsFile)
+	if err := f.readTenants(path); err != nil {
+		r.reject(problems.TenantsFile, err)
+	} else if path != "" || r.running.Cluster.HasRole("meta") {
+		r.report.Shared[problems.TenantsFile] = digest(fmt.Sprint(f.tenants.Limits, f.tenants.Policies, f.tenants.Tenants))
+	}
+	r.retentions = tenants.Retentions(f.tenants)
+	asking := &f.settings
+	if asking.RetentionAbsent() { // an absent setting deletes nothing
+		asking = r.running
+	}
+	if !asking.RetentionAbsent() {
+		r.retentions[metasvc.DefaultPolicyName] = max(r.retentions[metasvc.DefaultPolicyName], asking.Buckets.Retention)
+	}
+	return r
+}
+
+// reject notes why a file cannot be read. A missing one asks for nothing new.
+func (r *reading) reject(file string, err error) {
+	r.report.Invalid[file] = err.Error()
+	_, ofSetting := errors.AsType[*config.Error](err) // which may name another file that is missing
+	r.invalid = r.invalid || ofSetting || !errors.Is(err, fs.ErrNotExist)
+}
+
+func (f *files) readTenants(path string) error {
+	if path == "" {
+		f.tenants, f.tenantsInfo = registry.File{}, nil
+		return nil
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if last := f.tenantsInfo; last != nil && os.SameFile(last, info) && last.Size() == info.Size() && last.ModTime().Equal(info.ModTime()) {
+		return nil
+	}
+	tenants, err := registry.ReadFile(path)
+	if err == nil {
+		f.tenants, f.tenantsInfo = tenants, info
+	}
+	return err
+}
+
+// digest lets nodes compare values without sending secrets.
+func digest(value string) string {
+	sum := sha256.Sum256([]byte(value))
+	return hex.EncodeToString(sum[:4])
+}

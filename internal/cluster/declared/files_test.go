@@ -1,0 +1,71 @@
+package declared
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+func TestFilesCountAsTheyAreSaved(t *testing.T) {
+	dir := t.TempDir()
+	settings, tenants := filepath.Join(dir, "quorate.yml"), filepath.Join(dir, "tenants.yml")
+	save := func(path, content string) { require.NoError(t, os.WriteFile(path, []byte(content), 0o600)) }
+	load := func() (config.Config, error) {
+		return config.Load(settings, config.Override{Setting: "data_dir", Value: dir}, config.Override{Setting: "multi_tenancy.tenants_file", Value: tenants})
+	}
+	save(settings, "buckets: {retention: 40d}")
+	save(tenants, "")
+	first, err := load()
+	require.NoError(t, err)
+	live := config.NewLive(first, load)
+	live.Watched = true
+
+	leader := metatest.NewCluster(t)
+	client, err := metasvc.OpenClient(t.Context(), metasvc.ClientConfig{StateMachine: leader.Machine, Leader: leader, Dir: t.TempDir(), Cluster: metatest.Cluster})
+	require.NoError(t, err)
+	defer client.Close()
+	require.NoError(t, client.CreateTenant(t.Context(), "old", 1))
+	r := New(Config{Settings: live, Client: client, Logger: slog.New(slog.DiscardHandler)})
+	asks := func(policy string, days time.Duration, invalid bool) {
+		t.Helper()
+		r.read()
+		require.Equal(t, days*metatest.Day, r.Declaration().Retentions[policy])
+		require.Equal(t, invalid, r.Declaration().Invalid)
+	}
+	asks("default", 40, false)
+	require.Equal(t, map[string]problems.Unmet{"retention": {Asked: "40d", InForce: "30d"}}, r.Report().Buckets)
+
+	save(settings, "buckets: {retention: 1y}\nquery: {timeout: 1s}")
+	asks("default", 365, false)
+	require.Equal(t, []string{"query.timeout"}, r.Report().Reload)
+	_, err = live.Reload(nil)
+	require.NoError(t, err)
+	require.Empty(t, r.Report().Reload)
+	require.Equal(t, []string{"buckets.retention"}, r.Report().Restart)
+
+	save(settings, "")
+	asks("default", 365, false) // it may be half written
+	asks("default", 40, false)
+
+	empty := r.Report().Shared[problems.TenantsFile]
+	save(tenants, "policies: {long: {retention: 2y}}\noverrides: {old: {compactor_blocks_retention_period: 90d}}")
+	asks("long", 730, false)
+	require.NotEqual(t, empty, r.Report().Shared[problems.TenantsFile])
+	require.NoError(t, os.Remove(tenants))
+	asks("default", 90, false)
+	asks("default", 90, false)
+	require.Contains(t, r.Report().Invalid, problems.TenantsFile)
+
+	save(settings, "buckets: {retention: 1 year}\nhttp: {web_config_file: /nowhere}")
+	asks("default", 90, true)
+	require.Contains(t, r.Report().Invalid[problems.ConfigurationFile], "quorate.yml:1: buckets.retention")
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
+)
+
+func TestAClusterFollowsItsSettingsUntilACommandOverridesThem(t *testing.T) {
+	t.Parallel()
+	settings := testserver.Founders(t, 3)
+	nodes := startNodes(t, settings...)
+	agreeOn := func(name, want string) {
+		t.Helper()
+		for _, n := range nodes {
+			testwait.Until(t, "the settings and the policy to agree", func() error {
+				if agreed := n.meta.declared.Declaration().Agreed; agreed[name] != want {
+					return fmt.Errorf("%s has %v, want %s %q", n.settings.NodeName, agreed, name, want)
+				}
+				return nil
+			})
+		}
+	}
+	restart := func(from, to int, retention time.Duration, shards int) {
+		t.Helper()
+		closeAll(t, nodes[from:to])
+		for i := from; i < to; i++ {
+			settings[i].Buckets.Retention, settings[i].Buckets.Shards = retention, shards
+		}
+		copy(nodes[from:], startNodes(t, settings[from:to]...))
+	}
+	for _, n := range nodes {
+		n.awaitMetaVoters(t, 3)
+	}
+	agreeOn("retention", "30d")
+
+	restart(0, 1, 365*day, 2)
+	awaitProblemWith(t, nodes[1], "retention/longer/default", "1y in the files of node-1 is not in force")
+	restart(1, 3, 365*day, 2)
+	agreeOn("retention", "1y")
+
+	testwait.For(t, "a command to warn of the files", func() bool {
+		_, text := nodes[0].client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/policies/alter?policy=default&retention=100d", nil)
+		return strings.Contains(text, "no day of the last 1y is dropped")
+	})
+	agreeOn("retention", "")
+	restart(0, 3, 10*day, 3)
+	agreeOn("shards", "3")
+	require.Equal(t, 100*day, nodes[0].meta.client.Map().PolicyNamed(metasvc.DefaultPolicyName).Retention)
+	awaitProblemWith(t, nodes[0], "settings/buckets/retention", "It says 10d, and the default policy has 100d")
+	_, text := nodes[0].client().Request(t, http.MethodGet, "/api/v1/status/runtimeinfo", nil)
+	require.Contains(t, text, `"storageRetention":"100d"`)
+
+	testwait.For(t, "the versions of the nodes", func() bool {
+		var list []admin.Node
+		nodes[0].client().Operate(t, http.MethodGet, "nodes", &list)
+		return list[0].Version == "test" && list[2].Version == "test"
+	})
+}

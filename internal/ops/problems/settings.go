@@ -1,0 +1,212 @@
+package problems
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate/metasvc"
+)
+
+// The names of a node's files in problems.
+const (
+	ConfigurationFile = "configuration"
+	TenantsFile       = "tenants file"
+)
+
+// Settings is what the files of a node say that may not be in force.
+type Settings struct {
+	// Reload and Restart are the settings whose saved values wait for one.
+	Reload  []string `json:"reload,omitempty"`
+	Restart []string `json:"restart,omitempty"`
+	// Invalid has why files cannot be read, by their names.
+	Invalid map[string]string `json:"invalid,omitempty"`
+	// Doubts are the values of the configuration that are hardly meant as they are read.
+	Doubts []string `json:"doubts,omitempty"`
+	// Buckets are the settings buckets.* that differ from the default policy.
+	Buckets map[string]Unmet `json:"buckets,omitempty"`
+	// Shared has digests of the settings and files that must be equal on all nodes that report them.
+	Shared map[string]string `json:"shared,omitempty"`
+	// NoGateway means that cluster.roles lacks gateway.
+	NoGateway bool `json:"no_gateway,omitempty"`
+}
+
+// Unmet is the value of a setting, and the other one that is in force.
+type Unmet struct {
+	Asked   string `json:"asked"`
+	InForce string `json:"in_force"`
+}
+
+// nodeGroups has the names of nodes by what they say about a subject.
+type nodeGroups map[string]map[string][]string
+
+func (g nodeGroups) add(subject, says, node string) {
+	if g[subject] == nil {
+		g[subject] = make(map[string][]string)
+	}
+	g[subject][says] = append(g[subject][says], node)
+}
+
+// nodes returns all that say something about a subject.
+func (g nodeGroups) nodes(subject string) []string {
+	return slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(g[subject]))...)))
+}
+
+// settings adds what files say that is not in force.
+func (f *finder) settings() {
+	invalid, buckets, shared := make(nodeGroups), make(nodeGroups), make(nodeGroups)
+	inForce := make(map[string]string)
+	var noGateway []string
+	for _, n := range f.Map.Nodes() {
+		r := f.Reports[n.ID]
+		f.pendingSettings(n, r.Settings)
+		f.doubtfulSettings(n, r.Settings.Doubts)
+		for file, why := range r.Settings.Invalid {
+			if !slices.ContainsFunc(r.Refused, func(known RefusedFile) bool { return known.Name == file }) {
+				invalid.add(file, why, n.ID.Name)
+			}
+		}
+		for name, unmet := range r.Settings.Buckets {
+			buckets.add(name, unmet.Asked, n.ID.Name)
+			inForce[name] = unmet.InForce
+		}
+		for name, digest := range r.Settings.Shared {
+			shared.add(name, digest, n.ID.Name)
+		}
+		if r.Settings.NoGateway {
+			noGateway = append(noGateway, n.ID.Name)
+		}
+	}
+	f.invalidFiles(invalid)
+	f.differingSettings(shared)
+	if len(noGateway) > 0 {
+		f.add(Problem{
+			ID: "settings/gateway", Level: Attention, Nodes: noGateway, What: "Leaving out the role gateway has no effect on " + and(noGateway),
+			Effect: "Every node takes writes and queries, whatever its roles.",
+			Todo:   "Add gateway to cluster.roles, and restart. To keep clients away from a node, use http.listen or access.required.",
+		})
+	}
+	if f.Map.Cluster.OnHold() { // no setting alters a policy, and nothing is dropped
+		return
+	}
+	if f.retentions() {
+		delete(buckets, "retention")
+	}
+	f.unmetBuckets(buckets, inForce)
+}
+
+func (f *finder) pendingSettings(n *metasvc.Node, s Settings) {
+	changed := slices.Concat(s.Restart, s.Reload)
+	if len(changed) == 0 {
+		return
+	}
+	p := Problem{
+		ID: "settings/pending/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
+		What:   fmt.Sprintf("Changes in the configuration of %s are not in force", n.ID.Name),
+		Effect: "The node runs with the earlier " + and(changed) + ".",
+		Todo:   "Reload the configuration: send the node a SIGHUP.",
+	}
+	if len(s.Restart) > 0 {
+		p.Todo, p.Command = "Restart the node.", "quorate ctl nodes ok-to-stop "+n.ID.Name
+	}
+	f.add(p)
+}
+
+func (f *finder) doubtfulSettings(n *metasvc.Node, doubts []string) {
+	if len(doubts) > 0 {
+		f.add(Problem{
+			ID: "settings/doubtful/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
+			What:   fmt.Sprintf("The configuration of %s may not be read as it is meant", n.ID.Name),
+			Effect: doubts[0], Todo: "Correct the value. If it is data_dir, move the directory too.", Command: "quorate config check FILE",
+		})
+	}
+}
+
+func (f *finder) invalidFiles(invalid nodeGroups) {
+	for file, reasons := range invalid {
+		nodes, why := invalid.nodes(file), slices.Sorted(maps.Keys(reasons))[0]
+		f.add(Problem{
+			ID: "settings/invalid/" + file, Level: Attention, Nodes: nodes, What: fmt.Sprintf("The %s of %s cannot be read", file, and(nodes)),
+			Effect: "What was valid before still applies, but a restart may fail.", Self: fmt.Sprintf("The reason on %s is: %s", reasons[why][0], why),
+			Todo: "Correct the file.", Command: "quorate config check FILE",
+		})
+	}
+}
+
+func (f *finder) differingSettings(shared nodeGroups) {
+	for name, digests := range shared {
+		if len(digests) < 2 {
+			continue
+		}
+		var groups []string
+		for _, nodes := range digests {
+			groups = append(groups, and(nodes))
+		}
+		slices.Sort(groups)
+		f.add(Problem{
+			ID: "settings/differ/" + name, Level: Attention, Nodes: shared.nodes(name), What: "The nodes differ in their " + name,
+			Effect: "One version is on " + strings.Join(groups, "; another on ") + ". Which applies depends on the node that leads or does the work.",
+			Todo:   "Give all nodes the same one, unless a rollout is doing that.", Command: "quorate config check FILE",
+		})
+	}
+}
+
+func (f *finder) unmetBuckets(buckets nodeGroups, inForce map[string]string) {
+	for name, values := range buckets {
+		asked := slices.Sorted(maps.Keys(values))
+		p := Problem{
+			ID: "settings/buckets/" + name, Level: Attention, Nodes: buckets.nodes(name),
+			What:    fmt.Sprintf("The setting buckets.%s of %s is not in force", name, and(buckets.nodes(name))),
+			Effect:  fmt.Sprintf("It says %s, and the default policy has %s.", strings.Join(asked, " or "), inForce[name]),
+			Self:    "The policy follows when all nodes run with the same change, unless ctl or the tenants file has set this value.",
+			Todo:    fmt.Sprintf("To keep %s, write that into the files, or remove the setting. Otherwise finish the rollout, or alter the policy.", inForce[name]),
+			Command: "quorate ctl policies describe default",
+		}
+		if len(asked) == 1 && name != "retention" { // offer no command that deletes samples
+			p.Command = fmt.Sprintf("quorate ctl policies alter default --%s=%s", strings.ReplaceAll(name, "_", "-"), asked[0])
+		}
+		f.add(p)
+	}
+}
+
+// retentions adds why buckets stay beyond their retention. It reports whether a node asks for more
+// than the default policy has.
+func (f *finder) retentions() (ofDefault bool) {
+	declared := metasvc.Declared(f.Map.Nodes(), maps.Values(f.Beats), f.LeadingSince, f.Now)
+	overdue := false
+	for _, policy := range f.Map.Policies() {
+		if buckets := f.Map.Buckets(policy.ID); len(buckets) > 0 && policy.Expired(buckets[0].Range.End, f.Now.UnixMilli()) {
+			overdue = true
+		}
+		longest, nodes := declared.Longest(policy)
+		if len(nodes) == 0 {
+			continue
+		}
+		asked, has := model.Duration(longest), model.Duration(policy.Retention)
+		p := Problem{
+			ID: "retention/longer/" + policy.Name, Level: Attention, Nodes: nodes,
+			What:    fmt.Sprintf("The retention of %v in the files of %s is not in force", asked, and(nodes)),
+			Effect:  fmt.Sprintf("Policy %s has %v. Queries do not see older samples, and writes of them are rejected.", policy.Name, has),
+			Self:    fmt.Sprintf("It drops no day of the last %v, so the disks fill further.", asked),
+			Todo:    "Finish the rollout, if there is one. Otherwise raise the policy's retention, or lower that in the files. A node that is down counts until it is drained.",
+			Command: fmt.Sprintf("quorate ctl policies alter %s --retention=%v", shellWord(policy.Name), asked),
+		}
+		if policy.Name == metasvc.DefaultPolicyName {
+			if ofDefault = true; len(f.Map.Nodes()) == 1 {
+				p.Todo, p.Command = fmt.Sprintf("Restart the node with buckets.retention: %v, or lower the retention in its files.", asked), ""
+			}
+		}
+		f.add(p)
+	}
+	if nodes := declared.Unknown(); overdue && len(nodes) > 0 && f.Now.Sub(f.LeadingSince) > silentAfter {
+		f.add(Problem{
+			ID: "retention/unknown", Level: Attention, Nodes: nodes, What: "Days past their retention are not dropped",
+			Effect: "The disks fill further.", Self: "It waits to learn which retention the files of " + and(nodes) + " ask for.",
+			Todo: "Start or upgrade such a node, or correct its invalid file. Drain a node that stays down.", Command: "quorate ctl nodes list",
+		})
+	}
+	return ofDefault
+}

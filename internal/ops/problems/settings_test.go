@@ -1,0 +1,55 @@
+package problems
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+// ofSettings returns the problems of settings as one text.
+func (s *story) ofSettings() string {
+	f := finder{Picture: s.Picture}
+	f.settings()
+	return fmt.Sprint(f.list)
+}
+
+func TestWhatAFileSaysIsInForceOrAProblem(t *testing.T) {
+	for want, settings := range map[string]Settings{
+		"line 3 has a variable":                      {Doubts: []string{"line 3 has a variable"}},
+		"One version is on n1; another on n2 and n3": {Shared: map[string]string{"alerting": "2"}},
+		"earlier log.level.  Reload":                 {Reload: []string{"log.level"}},
+		"earlier data_dir and log.level.  Restart":   {Reload: []string{"log.level"}, Restart: []string{"data_dir"}},
+		"tenants file of n2 and n3 cannot be read":   {Invalid: map[string]string{TenantsFile: "line 1"}},
+		"gateway has no effect on n2 and n3":         {NoGateway: true},
+		"ctl policies alter default --local-for=2d":  {Buckets: map[string]Unmet{"local_for": {"2d", "0s"}}},
+		"ctl policies describe default":              {Buckets: map[string]Unmet{"retention": {"1w", "30d"}}},
+	} {
+		s := newStory(t)
+		s.Reports[node("n1")] = Report{Settings: Settings{Shared: map[string]string{"alerting": "1"}}}
+		s.Reports[node("n2")] = Report{Settings: Settings{Shared: map[string]string{"alerting": "1", "of a later version": "2"}}}
+		require.Equal(t, "[]", s.ofSettings())
+		s.Reports[node("n2")], s.Reports[node("n3")] = Report{Settings: settings}, Report{Settings: settings}
+		require.Contains(t, s.ofSettings(), want)
+	}
+}
+
+func TestDaysThatAreKeptForANodeAreAProblem(t *testing.T) {
+	s := newStory(t)
+	beat := s.Beats[node("n3")]
+	beat.Declaration = &metasvc.Declaration{Retentions: map[string]time.Duration{"default": 365 * metatest.Day}}
+	s.Beats[node("n3")] = beat
+	s.stop("n3")
+	s.pass(time.Hour)
+	require.Contains(t, s.ofSettings(), "The retention of 1y in the files of n3 is not in force")
+
+	s.LeadingSince = s.Now
+	s.pass(time.Hour)
+	require.Equal(t, "[]", s.ofSettings(), "no day is due")
+	s.pass(30 * metatest.Day)
+	require.Contains(t, s.ofSettings(), "which retention the files of n3 ask for")
+}
