@@ -108,6 +108,15 @@ groups:
       description: "A day should have been sealed {{ $value | humanizeDuration }} ago. Until then, its series take memory and its logs take disk space."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratesealsoverdue
 
+  - alert: QuorateDropsOverdue
+    expr: max by (cluster) (quorate_meta_drop_overdue_seconds) > 86400
+    for: 2h
+    labels: {severity: warning}
+    annotations:
+      summary: Days past their retention are not dropped.
+      description: "The retention of a day ended {{ $value | humanizeDuration }} ago. The disks fill further."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratedropsoverdue
+
   - alert: QuorateFilesDamaged
     expr: increase(quorate_node_damaged_files_total[1d]) > 0
     labels: {severity: warning}

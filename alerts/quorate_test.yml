@@ -202,6 +202,21 @@ tests:
         summary: Finished days are not sealed.
         description: "A day should have been sealed 3h 0m 0s ago. Until then, its series take memory and its logs take disk space."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratesealsoverdue
+- name: QuorateDropsOverdue
+  interval: 1m
+  input_series:
+  - {series: 'quorate_meta_drop_overdue_seconds{cluster="a"}', values: '172800x130'}
+  - {series: 'quorate_meta_drop_overdue_seconds{cluster="b"}', values: '3600x130'}
+  alert_rule_test:
+  - alertname: QuorateDropsOverdue
+    eval_time: 130m
+    exp_alerts:
+    - exp_labels: {cluster: a, severity: warning}
+      exp_annotations:
+        summary: Days past their retention are not dropped.
+        description: "The retention of a day ended 2d 0h 0m 0s ago. The disks fill further."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratedropsoverdue
+
 - name: QuorateFilesDamaged
   interval: 1m
   input_series:

@@ -28,11 +28,13 @@ var (
 		"Unsealed ReplicaSets without a leader. They take no writes and answer no queries. Only the metadata leader exports it.", nil, nil)
 	sealOverdue = prometheus.NewDesc("quorate_meta_seal_overdue_seconds",
 		"How long ago the oldest unsealed bucket should have been sealed at the latest, or 0. Disputed sets do not count. Only the metadata leader exports it.", nil, nil)
+	dropOverdue = prometheus.NewDesc("quorate_meta_drop_overdue_seconds",
+		"How long ago the retention of the oldest bucket ended that is not dropped, or 0. Only the metadata leader exports it.", nil, nil)
 )
 
 // Describe sends the metrics' descriptions.
 func (h clusterHealth) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{nodeSilence, nodeClockOffset, leaderlessSets, sealOverdue} {
+	for _, d := range []*prometheus.Desc{nodeSilence, nodeClockOffset, leaderlessSets, sealOverdue, dropOverdue} {
 		to <- d
 	}
 }
@@ -47,10 +49,11 @@ func (h clusterHealth) Collect(to chan<- prometheus.Metric) {
 	}
 	var silence, offsets map[string]time.Duration
 	var leaderless int
-	var overdue time.Duration
+	var overdue, kept time.Duration
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
 		v := c.view(s, c.cfg.Now(), held)
 		silence, offsets, leaderless, overdue = v.silences(), v.clockOffsets(), v.leaderless(), v.sealOverdue()
+		kept = v.dropOverdue()
 	})
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 		to <- instruments.Constant(d, prometheus.GaugeValue, value, labels...)
@@ -63,6 +66,7 @@ func (h clusterHealth) Collect(to chan<- prometheus.Metric) {
 	}
 	gauge(leaderlessSets, float64(leaderless))
 	gauge(sealOverdue, overdue.Seconds())
+	gauge(dropOverdue, kept.Seconds())
 }
 
 // silences returns how long each node of the cluster has been silent, by name. If a
@@ -135,6 +139,16 @@ func (v view) sealOverdue() (overdue time.Duration) {
 		}
 		due := time.UnixMilli(b.Range.End).Add(2 * v.state.Policies[b.Policy].LateWindow)
 		overdue = max(overdue, v.now.Sub(due))
+	}
+	return overdue
+}
+
+// dropOverdue returns for how long the oldest bucket has been past its policy's retention.
+func (v view) dropOverdue() (overdue time.Duration) {
+	for _, b := range v.state.Buckets {
+		if b.State != clusterstate.BucketDropping {
+			overdue = max(overdue, v.now.Sub(time.UnixMilli(b.Range.End).Add(v.state.Policies[b.Policy].Retention)))
+		}
 	}
 	return overdue
 }

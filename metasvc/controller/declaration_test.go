@@ -46,6 +46,9 @@ func TestProtocol11NoBucketIsDroppedThatAFileMayAskFor(t *testing.T) {
 			v.beats[i].Declaration = new(Declaration)
 		}
 		v.beats[1].Declaration, v.beats[1].Received = c.says, w.now.Add(-c.ago)
+		if got := v.dropOverdue(); got != 68*metatest.Day {
+			t.Errorf("%s: the oldest bucket is overdue by %v", name, got)
+		}
 		if actions, err := planRetention(v); len(actions) != c.drops || err != nil {
 			t.Errorf("%s: got %v, %v, want %d drops", name, actions, err, c.drops)
 		}
