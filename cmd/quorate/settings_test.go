@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/tenant/registry"
 )
 
 func TestVariablesAndTheRetentionReachLocalNodes(t *testing.T) {
@@ -27,4 +29,9 @@ func TestVariablesAndTheRetentionReachLocalNodes(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 48*time.Hour, settings.Buckets.Retention)
 	require.Equal(t, 5, settings.Buckets.Replicas)
+}
+
+func TestTheCheckDoubtsARetentionOfMinutes(t *testing.T) {
+	file := registry.File{Tenants: map[string]registry.Tenant{"a": {Retention: "6m"}, "b": {Retention: "6h"}, "c": {}}}
+	require.Equal(t, []string{"tenants.a: the retention is only 6m0s; m means minutes, not months"}, doubtsOf(file))
 }
