@@ -218,7 +218,7 @@ func TestThePodsFitTheServer(t *testing.T) {
 	pod := set.Template.Spec.Containers[0]
 	var args []string
 	for _, arg := range pod.Args {
-		args = append(args, strings.NewReplacer("$(POD_NAME)", "quorate-0", "$(POD_IP)", "10.0.0.1").Replace(arg))
+		args = append(args, strings.NewReplacer("$(POD_NAME)", "quorate-0", "$(POD_IP)", "10.0.0.1", "$(POD_ZONE)", "").Replace(arg))
 	}
 	settings := started(t, args, "/etc/quorate/quorate.yml", "kubernetes/quorate.yml")
 	if settings.NodeName != "quorate-0" || settings.Peer.Listen != "[10.0.0.1]:9241" {
@@ -236,7 +236,7 @@ func TestThePodsFitTheServer(t *testing.T) {
 	for _, m := range pod.Mounts {
 		mounts = append(mounts, m.Path)
 	}
-	if want := []string{settings.DataDir, "/etc/quorate", "/tmp"}; !slices.Equal(mounts, want) {
+	if want := []string{settings.DataDir, "/etc/quorate", "/tmp", settings.Ruler.Directory + "/quorate-rules"}; !slices.Equal(mounts, want) {
 		t.Errorf("the pod mounts %q, want %q", mounts, want)
 	}
 

@@ -1,13 +1,15 @@
-# A cluster of three nodes. Any of them takes writes and queries:
-# http://quorate:9240 is the URL for Prometheus and Grafana.
+# Generated from the Helm chart by `make manifests`.
+---
+# Any node takes writes and queries.
 apiVersion: v1
 kind: Service
 metadata:
   name: quorate
-  labels: &labels
+  labels:
     app.kubernetes.io/name: quorate
 spec:
-  selector: *labels
+  selector:
+    app.kubernetes.io/name: quorate
   ports:
   - name: http
     port: 9240
@@ -19,36 +21,46 @@ apiVersion: v1
 kind: Service
 metadata:
   name: quorate-peers
-  labels: &labels
+  labels:
     app.kubernetes.io/name: quorate
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: *labels
+  selector:
+    app.kubernetes.io/name: quorate
   ports:
   - name: peer
     port: 9241
     targetPort: peer
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: quorate-rules
+  labels:
+    app.kubernetes.io/name: quorate
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: quorate
-  labels: &labels
+  labels:
     app.kubernetes.io/name: quorate
 spec:
   serviceName: quorate-peers
   replicas: 3
   selector:
-    matchLabels: *labels
-  # No node is ready before three have found each other, so all must start at once. An
+    matchLabels:
+      app.kubernetes.io/name: quorate
+  # No node is ready before the first ones have found each other, so all must start at once. An
   # update still replaces one after the other.
   podManagementPolicy: Parallel
   # Kubernetes before 1.34 ignores this with Parallel. The preStop hook does not need it.
   minReadySeconds: 30
   template:
     metadata:
-      labels: *labels
+      labels:
+        app.kubernetes.io/name: quorate
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -68,20 +80,23 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
           - topologyKey: kubernetes.io/hostname
             labelSelector:
-              matchLabels: *labels
+              matchLabels:
+                app.kubernetes.io/name: quorate
       topologySpreadConstraints:
       - topologyKey: topology.kubernetes.io/zone
         maxSkew: 1
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
-          matchLabels: *labels
+          matchLabels:
+            app.kubernetes.io/name: quorate
       containers:
       - name: quorate
-        image: quorate
+        image: quorate:latest
         args:
         - --config.file=/etc/quorate/quorate.yml
         - --node.name=$(POD_NAME)
         - --peer.listen=[$(POD_IP)]:9241   # also an IPv6 address
+        - --cluster.zone=$(POD_ZONE)
         env:
         - name: POD_NAME
           valueFrom:
@@ -91,6 +106,11 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
+        # Since 1.35, Kubernetes copies this label from the machine. Without it, the zone is empty.
+        - name: POD_ZONE
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.labels['topology.kubernetes.io/zone']
         ports:
         - name: http
           containerPort: 9240
@@ -100,12 +120,14 @@ spec:
           httpGet:
             path: /-/healthy
             port: http
+            scheme: HTTP
           timeoutSeconds: 5
           terminationGracePeriodSeconds: 60   # a server that hangs does not answer the hook
         readinessProbe:
           httpGet:
             path: /-/ready
             port: http
+            scheme: HTTP
           periodSeconds: 5
           timeoutSeconds: 5
         lifecycle:
@@ -115,12 +137,11 @@ spec:
             # until the service sends nothing here any more.
             exec:
               command: [quorate, ctl, nodes, ok-to-stop, --wait, --timeout=5m, --delay=5s]
-        # The server plans with nine tenths of the limit.
         resources:
+          limits:
+            memory: 2Gi
           requests:
             cpu: 500m
-            memory: 2Gi
-          limits:
             memory: 2Gi
         securityContext:
           allowPrivilegeEscalation: false
@@ -134,12 +155,18 @@ spec:
           mountPath: /etc/quorate
         - name: tmp
           mountPath: /tmp
+        - name: rules-0
+          mountPath: "/etc/quorate-rules/quorate-rules"
       volumes:
       - name: tmp
         emptyDir: {}
       - name: config
         configMap:
           name: quorate
+      - name: rules-0
+        configMap:
+          name: "quorate-rules"
+          optional: true   # a node must start without its rules
   volumeClaimTemplates:
   - metadata:
       name: data
@@ -153,23 +180,25 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: quorate
-  labels: &labels
+  labels:
     app.kubernetes.io/name: quorate
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: *labels
+    matchLabels:
+      app.kubernetes.io/name: quorate
 ---
 # The port between nodes is for the nodes alone.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: quorate
-  labels: &labels
+  labels:
     app.kubernetes.io/name: quorate
 spec:
   podSelector:
-    matchLabels: *labels
+    matchLabels:
+      app.kubernetes.io/name: quorate
   policyTypes: [Ingress]
   ingress:
   - ports:
@@ -178,4 +207,5 @@ spec:
     - port: peer
     from:
     - podSelector:
-        matchLabels: *labels
+        matchLabels:
+          app.kubernetes.io/name: quorate

@@ -3,6 +3,11 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - cluster.yaml
+- guard.yaml   # needs cluster-wide rights
+# Begin with three pods, and scale out here. Run scale-in.sh before you lower the count.
+replicas:
+- name: quorate
+  count: 3
 images:
 - name: quorate
   newName: quorate   # with your registry: registry.example.com/quorate
@@ -11,6 +16,11 @@ configMapGenerator:
 - name: quorate
   files:
   - quorate.yml
+# For rules:
+# - name: quorate-rules
+#   behavior: merge
+#   files:
+#   - rules.yml
 # For an archive, also set its URL in quorate.yml:
 # patches:
 # - path: archive.yaml

@@ -75,8 +75,8 @@ for platform in linux-amd64 linux-arm64 darwin-amd64 darwin-arm64; do
 done
 version=$(go version -m "$tmp/linux-amd64/quorate" | awk '$1 == "mod" { sub(/^v/, "", $3); print $3 }')
 
-# The build context of the image.
-cp -r packaging/container packaging/kubernetes "$dir/"
+# The build context of the image, and what installs it. The chart has links to the alerts and dashboards.
+cp -RL packaging/container packaging/helm packaging/kubernetes "$dir/"
 mkdir "$dir/container/data"
 go -C tools/packages run ./roots >"$dir/container/ca-certificates.crt"
 for arch in amd64 arm64; do

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -34,7 +35,7 @@ type cluster struct {
 func render(t *testing.T) cluster {
 	t.Helper()
 	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{appsv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme, policyv1.AddToScheme} {
+	for _, add := range []func(*runtime.Scheme) error{admissionv1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme, policyv1.AddToScheme} {
 		if err := add(scheme); err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +60,9 @@ func render(t *testing.T) cluster {
 		case *appsv1.StatefulSet:
 			c.nodes = o
 		case *corev1.ConfigMap:
-			c.config = o
+			if o.Data["quorate.yml"] != "" {
+				c.config = o
+			}
 		case *corev1.Service:
 			if o.Spec.ClusterIP == corev1.ClusterIPNone {
 				c.peers = o
@@ -106,6 +109,8 @@ func newPod(t *testing.T, c cluster, hub string, ordinal int) *pod {
 			if err := os.Chown(p.root+m.MountPath, user, user); err != nil {
 				t.Fatal(err)
 			}
+		}
+		if m.Name != "config" {
 			continue
 		}
 		for name, content := range c.config.Data {

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: quorate
+description: Replicated long-term storage for Prometheus
+type: application
+version: 0.1.0
+kubeVersion: ">=1.30.0-0"
+home: https://github.com/quorate/quorate

@@ -1,0 +1,16 @@
+{{/* The installed StatefulSet as JSON. It is empty at first, and for helm template and Argo CD. */}}
+{{- define "quorate.installed" -}}
+{{ lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quorate.name" .) | toJson }}
+{{- end }}
+
+{{- define "quorate.replicas" -}}
+{{ .Values.replicas | default (include "quorate.installed" . | fromJson | dig "spec" "replicas" .Values.replicationFactor) }}
+{{- end }}
+
+{{/*
+cluster.expect must be a majority of the first pods, and at most 9. It then stays, so that scaling restarts no pod.
+*/}}
+{{- define "quorate.expect" -}}
+{{- $majority := div (include "quorate.replicas" .) 2 | add1 | min 9 -}}
+{{ include "quorate.installed" . | fromJson | dig "metadata" "annotations" "quorate/expect" $majority | max .Values.replicationFactor }}
+{{- end }}

@@ -1,0 +1,60 @@
+{{- /* The rules that values.schema.json cannot express, or cannot explain. */}}
+{{- $name := include "quorate.name" . }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
+  {{- fail (printf "the release gives the name %q, which must be up to 52 letters, digits and hyphens, a letter first" $name) }}
+{{- end }}
+
+{{- $installed := include "quorate.installed" . | fromJson }}
+{{- with int .Values.replicas }}
+  {{- if lt . (int $.Values.replicationFactor) }}
+    {{- fail (printf "replicas is %d, but replicationFactor needs %v pods; for a single node, set replicationFactor: 1" . $.Values.replicationFactor) }}
+  {{- end }}
+  {{- $running := dig "spec" "replicas" 0 $installed | int }}
+  {{- if lt . $running }}
+    {{- fail (printf "replicas is %d, but %d pods hold data; set replicas: %d, or run scale-in.sh first" . $running $running) }}
+  {{- end }}
+{{- end }}
+{{- with include "quorate.replicas" . | int }}
+  {{- if lt . (int $.Values.replicationFactor) }}
+    {{- fail (printf "replicationFactor is %v, but the number of pods is %d; also set replicas" $.Values.replicationFactor .) }}
+  {{- end }}
+{{- end }}
+
+{{- $factor := dig "metadata" "annotations" "quorate/factor" .Values.replicationFactor $installed | int }}
+{{- if lt (int .Values.replicationFactor) $factor }}
+  {{- fail (printf "replicationFactor is %v, but the cluster has %d; if you want fewer copies, first run: kubectl annotate statefulset/%s quorate/factor-" .Values.replicationFactor $factor $name) }}
+{{- end }}
+{{- if and (eq $factor 1) (gt (int .Values.replicationFactor) 1) (gt (int .Values.replicas) (int .Values.replicationFactor)) }}
+  {{- fail (printf "replicas is %v, but a single node must first grow to %v pods: more could found a second cluster" .Values.replicas .Values.replicationFactor) }}
+{{- end }}
+
+{{- $size := dig "metadata" "annotations" "quorate/storage" .Values.storage.size $installed }}
+{{- if ne $size .Values.storage.size }}
+  {{- fail (printf "storage.size is %s, but must stay %s; to grow a volume, edit its claim (docs/kubernetes.md)" .Values.storage.size $size) }}
+{{- end }}
+
+{{- range $setting, $source := dict
+  "data_dir" "the pod" "node_name" "the pod" "http.listen" "the pod" "peer.listen" "the pod" "admin.listen" "the pod" "cluster.zone" "the pod"
+  "buckets.retention" "the value retention" "buckets.replicas" "the value replicationFactor" "archive.url" "the value archive.url" }}
+  {{- $path := splitList "." $setting }}
+  {{- $section := ternary $.Values.config (get $.Values.config (first $path) | default dict) (eq (len $path) 1) }}
+  {{- if hasKey $section (last $path) }}
+    {{- fail (printf "config.%s is not allowed: it comes from %s" $setting $source) }}
+  {{- end }}
+{{- end }}
+
+{{- if dig "multi_tenancy" "enabled" false .Values.config }}
+  {{- if and .Values.rules.files (not .Values.rules.tenant) }}
+    {{- fail "rules.files needs rules.tenant, because multi-tenancy is on" }}
+  {{- end }}
+  {{- range .Values.rules.configMaps }}
+    {{- if not .tenant }}
+      {{- fail (printf "rules.configMaps: %s needs a tenant, because multi-tenancy is on" .name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- $authenticates := dig "access" "required" .Values.tokens.secret .Values.config }}
+{{- if and .Values.ingress.host (not $authenticates) (not .Values.ingress.allowAnonymous) }}
+  {{- fail "ingress.host would let everyone read and write; set tokens.secret, or ingress.allowAnonymous: true" }}
+{{- end }}

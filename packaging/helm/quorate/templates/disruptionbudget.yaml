@@ -1,0 +1,12 @@
+{{- if .Values.podDisruptionBudget -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "quorate.name" . }}
+  {{- include "quorate.metadata" . | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{ include "quorate.label" . }}
+{{- end }}

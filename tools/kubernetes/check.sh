@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Checks the chart without a cluster, and that it gives the committed manifests. Needs helm.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+tmp=$(mktemp -d)
+trap 'rm -rf "$tmp"' EXIT
+chart=$tmp/quorate
+cp -RL packaging/helm/quorate "$chart" # Helm warns of each link
+
+fail() {
+	echo "$*" >&2
+	exit 1
+}
+
+# rejects VALUES TEXT expects an error with a text.
+rejects() {
+	if helm template quorate "$chart" --set="$1" >/dev/null 2>"$tmp/error" || ! grep -qF "$2" "$tmp/error"; then
+		fail "the chart does not reject $1 with \"$2\": $(cat "$tmp/error")"
+	fi
+}
+
+helm lint --strict --quiet "$chart"
+helm lint --strict --quiet "$chart" --values=e2e/testdata/all-values.yaml
+rejects retension=1y retension
+rejects retention=12 retention
+rejects retention=6m retention # minutes, not months
+rejects storage.size=50GB size
+rejects replicas=1 'set replicationFactor: 1'
+rejects config.buckets.retention=1y 'the value retention'
+rejects config.data_dir=/tmp config.data_dir
+rejects ingress.host=example.com tokens.secret
+rejects 'config.multi_tenancy.enabled=true,rules.configMaps[0].name=team' 'team needs a tenant'
+
+for dashboard in dashboards/*.json; do
+	[ -e "$chart/files/${dashboard##*/}" ] || fail "packaging/helm/quorate/files lacks a link to $dashboard"
+done
+cp -R packaging/kubernetes "$tmp/"
+tools/kubernetes/generate.sh "$tmp/kubernetes"
+diff -ru packaging/kubernetes "$tmp/kubernetes" || fail 'packaging/kubernetes is not what the chart gives; run make manifests'
