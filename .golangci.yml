@@ -6,7 +6,7 @@ version: "2"
 
 run:
   timeout: 10m
-  build-tags: [faults, mixed] # of `make faults`, and of a test that builds a second server
+  build-tags: [faults, kubernetes, mixed] # of `make faults`, `make test-kubernetes`, and a test that builds a second server
 
 linters:
   default: none

@@ -6,12 +6,12 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 0s
 
-.PHONY: help build console test-console packages test-packages run test race lint fuzz e2e faults mutants ha-pair bench compare prometheus ci soak clean
+.PHONY: help build console test-console packages test-packages manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair bench compare prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
 	@echo
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 	@echo
 	@echo 'variables: BIN=$(BIN) FUZZTIME=$(FUZZTIME) DURATION=$(DURATION) SEED=$(SEED) ONLY=$(ONLY)'
 
@@ -30,6 +30,13 @@ packages: ## build everything that people install into BIN/packages (docs/instal
 
 test-packages: packages ## install and run the packages; needs root, takes a quarter of an hour
 	cd tools/packages && QUORATE_PACKAGES=$(abspath $(BIN)/packages) $(GO) test -count=1 -timeout=1h ./...
+
+manifests: ## generate packaging/kubernetes from the Helm chart; needs micromamba
+	tools/kubernetes/install.sh $(abspath $(BIN)) helm
+	PATH="$(abspath $(BIN))/helm/bin:$$PATH" tools/kubernetes/generate.sh packaging/kubernetes
+
+test-kubernetes: ## the chart under a real control plane; needs root and micromamba
+	.ci/run kubernetes
 
 run: ## start a server with its data in ./data
 	$(GO) run ./cmd/quorate

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -178,7 +179,7 @@ func (c *checker) read(ctx context.Context, base, tenant string, from, to int64)
 	if err != nil {
 		return err
 	}
-	query, err := remote.ToQuery(from, to, []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, labels.MetricName, ".+")}, nil)
+	query, err := remote.ToQuery(from, to, []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, labels.MetricName, cmp.Or(c.load.only, ".+"))}, nil)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,9 @@
 //	QUORATE_MIMIRTOOL      the real mimirtool; default: ../tools/mimirtool/build.sh
 //	QUORATE_SOAK           1 runs the long form of each test: more rounds, longer loads
 //
+// The tests with the build tag kubernetes install the Helm chart under a real control plane. They need
+// its programs on the PATH, and QUORATE_MINIO; `make test-kubernetes` installs those and runs them.
+//
 // The tests with the build tag faults put a cluster under random faults; `make faults`
 // runs them (docs/reliability.md). They also read:
 //

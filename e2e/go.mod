@@ -148,4 +148,5 @@ require (
 	github.com/stretchr/testify v1.12.1
 	go.opentelemetry.io/collector/pdata v1.66.0
 	golang.org/x/net v0.59.0
+	k8s.io/api v0.37.0
 )

@@ -291,6 +291,8 @@ func (w *writer) send(ctx context.Context, client *http.Client, tick int) (statu
 type load struct {
 	writers  []*writer
 	inFlight atomic.Int64
+	// only is a regular expression for the metrics to check, if others write to the same tenants.
+	only string
 }
 
 // newLoad makes writers that share out the tenants.

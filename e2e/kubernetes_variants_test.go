@@ -1,0 +1,124 @@
+//go:build kubernetes
+
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestKubernetesUpgradesTheReleasedManifests(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
+	k := startKubernetes(t)
+	k.run(t, "kubectl apply -k testdata/kubernetes-044eced")
+	k.awaitRollout(t, "quorate", 3)
+	curl := "curl -sS --noproxy '*' --fail " + k.startService(t).URL
+	k.awaitOutput(t, curl+"/api/v1/import/prometheus --data-binary 'before 7' && echo written", "written")
+	k.run(t, "kubectl apply -k ../packaging/kubernetes")
+	k.run(t, "kubectl patch statefulset/quorate -p 'spec: {minReadySeconds: 0}'") // only to save time
+	k.awaitRollout(t, "quorate", 3)
+	k.awaitOutput(t, ctlIn("quorate-0", "nodes list -o json | jq -c 'map(.zone) | sort'"), `["zone-0","zone-1","zone-2"]`)
+
+	k.run(t, "kubectl scale statefulset/quorate --replicas=6")
+	k.rejects(t, "kubectl apply -k ../packaging/kubernetes", "replicas is 3, but 6 pods hold data")
+	k.run(t, "cp -r ../packaging/kubernetes ~/ && sed -i 's/count: 3/count: 6/' ~/kubernetes/kustomization.yaml && kubectl apply -k ~/kubernetes")
+	k.awaitRollout(t, "quorate", 6)
+	require.Equal(t, 1, k.maxStopping)
+	k.awaitOutput(t, curl+"/api/v1/query -d 'query=last_over_time(before[1h])'", `,"7"]`)
+	k.run(t, "kubectl scale statefulset/quorate --replicas=0 --dry-run=server")
+}
+
+func TestKubernetesInstallsSixPodsAtOnce(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
+	k := startKubernetes(t)
+	k.run(t, "helm install quorate "+chartDir+" --set replicas=6")
+	k.awaitRollout(t, "quorate", 6)
+}
+
+// operatorKindYAML lets the API server store a kind of the Prometheus operator, without its schema.
+const operatorKindYAML = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: %[2]ss.monitoring.coreos.com}
+spec:
+  group: monitoring.coreos.com
+  scope: Namespaced
+  names: {kind: %[1]s, plural: %[2]ss}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
+`
+
+// createSources creates what testdata/all-values.yaml refers to, except the keys of the archive.
+const createSources = `cd
+openssl req -x509 -newkey ed25519 -noenc -days 365 -subj /CN=ca -keyout ca.key -out ca.crt
+openssl req -x509 -newkey ed25519 -noenc -days 365 -subj /CN=node -keyout tls.key -out tls.crt -CA ca.crt -CAkey ca.key \
+  -addext basicConstraints=CA:FALSE -addext subjectAltName=$(printf DNS:all-quorate-%d, 0 1 2)DNS:all-quorate.default.svc
+kubectl create secret generic certificate --from-file=tls.crt,tls.key,ca.crt
+echo 'tokens: {prometheus: {secret_file: prometheus, scopes: [read, write], all_tenants: true}}' >tokens.yml
+echo qrt_$(openssl rand -hex 32) >prometheus
+kubectl create secret generic tokens --from-file=tokens.yml,prometheus
+echo 'groups: [{name: team, interval: 1s, rules: [{record: from_team, expr: vector(2)}]}]' >team.yml
+kubectl create configmap team-rules --from-file=team.yml`
+
+func TestKubernetesGrowsASingleNodeWithAllValuesToACluster(t *testing.T) {
+	prometheus, promtool := buildPrometheus(t)
+	if !inOwnNetwork(t, "QUORATE_PROMETHEUS="+prometheus, "QUORATE_PROMTOOL="+promtool) {
+		return
+	}
+	k := startKubernetes(t)
+	for _, kind := range []string{"ServiceMonitor", "PrometheusRule"} {
+		k.run(t, "kubectl create -f "+k.file(t, "kind.yaml", fmt.Sprintf(operatorKindYAML, kind, strings.ToLower(kind))))
+	}
+	k.run(t, createSources)
+	k.run(t, "kubectl create secret generic bucket --from-file="+bucketOptions(t, k.exposeToPods(t, startMinio(t)), minioPassword))
+	t.Log(k.run(t, "helm install all "+chartDir+" -f testdata/all-values.yaml"))
+	k.awaitRollout(t, "all-quorate", 1)
+
+	curl := func(pod, path string) string {
+		return "curl -sS --noproxy '*' --cacert ~/ca.crt -H 'X-Scope-OrgID: acme' --connect-to ::" + k.containers[pod].address +
+			": 'https://all-quorate.default.svc:9240" + path + "'"
+	}
+	const first, withToken = "all-quorate-0", ` --oauth2-bearer "$(cat ~/prometheus)"`
+	k.rejects(t, curl(first, "/api/v1/labels")+" --fail", "error: 401")
+	k.run(t, curl(first, "/api/v1/import/prometheus")+withToken+" --fail --data-binary 'alone 7'")
+	k.awaitOutput(t, curl(first, "/api/v1/query?query=from_values%2Bfrom_team")+withToken, `,"3"]`)
+	k.run(t, ctlIn(first, "backups create test"))
+	k.run(t, "kubectl get prometheusrule all-quorate -o 'jsonpath={.spec}' | "+promtool+" check rules")
+	dashboards, err := filepath.Glob("../dashboards/*.json")
+	require.NoError(t, err)
+	uids := k.run(t, "kubectl get configmaps -l grafana_dashboard=1 -o json | jq '.items[].data[] | fromjson | .uid'")
+	require.Len(t, strings.Fields(uids), len(dashboards))
+
+	grow := "helm upgrade all " + chartDir + " --reuse-values --set replicationFactor=3"
+	k.rejects(t, grow, "also set replicas")
+	k.rejects(t, grow+",replicas=5", "must first grow to 3 pods")
+	k.run(t, grow+",replicas=3")
+	k.awaitRollout(t, "all-quorate", 3)
+	k.awaitOutput(t, ctlIn(first, "policies list -o json | jq -c '.[0] | [.replicas, .shards, .retention]'"), `[3,3,"90d"]`)
+	k.awaitOutput(t, ctlIn(first, "sets list -o json | jq -c 'map(.members | length) | unique'"), "[3]")
+	k.awaitOutput(t, curl("all-quorate-2", "/api/v1/query?query=last_over_time(alone%5B1h%5D)")+withToken, `,"7"]`)
+}
+
+// exposeToPods returns an address at which pods reach an HTTP server on the test's loopback.
+func (k *kubelet) exposeToPods(t *testing.T, address string) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", k.machines.address(0)+":0")
+	require.NoError(t, err)
+	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address}))
+	require.NoError(t, proxy.Listener.Close())
+	proxy.Listener = listener
+	proxy.Start()
+	t.Cleanup(proxy.Close)
+	return listener.Addr().String()
+}
