@@ -125,14 +125,14 @@ func (k *Keeper) admitToTenant(ctx context.Context, key accountKey, shard Shard,
 	if limits.Series == 0 && limits.PerMetric == 0 {
 		return Admission{}, nil
 	}
-	unknown := shard.Unknown(tenant, definitions)
+	unknown := distinct(definitions, shard.Unknown(tenant, definitions))
 	var counted func(bool)
 	if limits.PerMetric > 0 && len(unknown) > 0 {
 		var excess []int
 		excess, counted, err = k.metrics.admit(key, shard, limits.perMetric(), definitions, unknown, k.Now())
 		switch {
 		case excess != nil:
-			return Admission{Excess: excess, Limit: limits.PerMetric, PerMetric: true}, nil
+			return Admission{Excess: withRepeats(definitions, excess), Limit: limits.PerMetric, PerMetric: true}, nil
 		case err != nil:
 			return Admission{}, quorate.Errorf(quorate.Unavailable, "the limit of series per metric cannot be checked: %w", err)
 		}
@@ -159,9 +159,9 @@ func (k *Keeper) admitAll(ctx context.Context, key accountKey, shard Shard, limi
 			return Admission{done: done}, nil
 		}
 		// Another sender may have brought the same series meanwhile.
-		still := shard.Unknown(key.tenant, definitions)
+		still := distinct(definitions, shard.Unknown(key.tenant, definitions))
 		if len(still) == len(unknown) {
-			return Admission{Excess: unknown[admitted:], Limit: limit}, nil
+			return Admission{Excess: withRepeats(definitions, unknown[admitted:]), Limit: limit}, nil
 		}
 		unknown = still
 	}
