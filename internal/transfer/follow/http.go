@@ -42,7 +42,7 @@ type Handler struct {
 	// Recheck returns an error of kind Unauthenticated or Forbidden if the sender may no longer
 	// read. A stream ends then.
 	Recheck func(r *http.Request) error
-	Logger   *slog.Logger
+	Logger  *slog.Logger
 
 	streams atomic.Int64
 }
