@@ -29,7 +29,7 @@
 // One goroutine applies: it alone calls Open, ApplyBatch, Freeze, Restore and Close.
 // Any number of goroutines read views. One goroutine at a time persists, and another may merge.
 //
-// DESIGN.md explains the choices and has the measurements. The formats are specified in
+// DESIGN.md explains the choices. The formats are specified in
 // docs/format/shard-manifest.md and docs/format/checksum.md; the packages block and
 // chunk own those of blocks and chunks.
 package tsdbshard

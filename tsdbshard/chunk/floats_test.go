@@ -43,7 +43,7 @@ func TestTheMixIsBitExact(t *testing.T) {
 	}
 }
 
-// TestColumnsAreSmall checks the sizes stated in DESIGN.md, in bytes per sample.
+// TestColumnsAreSmall checks the size of each kind of series, in bytes per sample.
 func TestColumnsAreSmall(t *testing.T) {
 	sizes := func(kind *mix.Kind, rows int) float64 {
 		var enc chunk.Encoder
