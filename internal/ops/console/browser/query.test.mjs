@@ -230,3 +230,12 @@ test('a heatmap says what it does not draw', () => open('markup', '&g0.display_m
   await page.getByText('7 series are not part of a histogram').waitFor();
   await page.getByRole('heading', { name: 'No observations' }).waitFor();
 }));
+
+test('only the error is underlined, also if the browser is never idle', () => open('', '', async page => {
+  await page.addInitScript(() => { window.requestIdleCallback = () => 0; });
+  await page.route('**/api/v1/query*', route => route.fulfill({ json: { status: 'success', data: { resultType: 'matrix', result: [] } } }));
+  await page.goto(`${server.base}ui/query?g0.expr=${encodeURIComponent(`sum(${'sum by (room) (up) + '.repeat(160)}rate(wrong))`)}`);
+  const underlined = page.locator('.cm-lintRange-error');
+  await underlined.first().waitFor();
+  assert.deepEqual(await underlined.allTextContents(), ['wrong']);
+}));

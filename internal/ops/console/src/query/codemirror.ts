@@ -3,7 +3,7 @@
 // be a third file with what both share, and the first paint would wait for it.
 import { acceptCompletion, autocompletion, closeBrackets, closeBracketsKeymap, closeCompletion, completionStatus, moveCompletionSelection, selectedCompletion } from '@codemirror/autocomplete';
 import { history, historyKeymap, standardKeymap } from '@codemirror/commands';
-import { bracketMatching, HighlightStyle, LRLanguage, syntaxHighlighting } from '@codemirror/language';
+import { bracketMatching, forceParsing, HighlightStyle, LRLanguage, syntaxHighlighting } from '@codemirror/language';
 import { linter } from '@codemirror/lint';
 import { EditorState } from '@codemirror/state';
 import { EditorView, keymap, placeholder } from '@codemirror/view';
@@ -104,6 +104,8 @@ export function edit(host: HTMLElement, { label, text, from, to, server, change,
         autocompletion({ override: [completing(server)], selectOnOpen: false, icons: false, addToOptions: [{ render: helpOf, position: 90 }] }),
         linter(checked => {
           if (!checked.state.doc.toString().trim()) return [];
+          // CodeMirror stops parsing early in a long text or on a busy machine. The end of such a tree looks like an error.
+          forceParsing(checked, checked.state.doc.length, Infinity);
           const checker = new Parser(checked.state);
           checker.analyze();
           return checker.getDiagnostics();
