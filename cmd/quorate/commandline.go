@@ -20,7 +20,8 @@ const about = `A Prometheus-compatible remote-storage server and its tools.
 
 Without a command it runs a server: a single node with all roles, with its data
 in ./data and HTTP on 127.0.0.1:9240. "quorate help COMMAND" describes a
-command, docs/ctl.md and docs/import-export.md the tools, docs/config.md the settings.
+command, docs/ctl.md, docs/import.md and docs/export.md the tools,
+docs/config.md the settings.
 
 Exit codes: 0 for success; 1 if something failed or verify found damage; 2 if
 the arguments are wrong or verify could not check the directory.`

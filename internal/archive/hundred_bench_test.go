@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-// BenchmarkHundredNodes measures a point of the cluster of docs/sizing.md, without its tails. The
+// BenchmarkHundredNodes measures a point of the cluster of benchmarks/README.md, without its tails. The
 // archive has its metadata already, as in most rounds.
 func BenchmarkHundredNodes(b *testing.B) {
 	leader, now := metatest.HundredNodes(b)

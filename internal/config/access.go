@@ -10,9 +10,9 @@ type Access struct {
 
 func accessSettings(a *Access) []setting {
 	return []setting{
-		{"access.required", "Requires a token, a user with a password, or a client certificate that a token names, for every request to `http.listen` except probes ([access.md](access.md)). While this is false, requests without any of them are served, unless `http.web_config_file` has users. With `access.tokens_file`, the default is true.",
+		{"access.required", "[Rejects unknown senders](access.md#requiring-tokens). With `access.tokens_file`, the default is true.",
 			live{boolValue{&a.Required}}},
-		{"access.tokens_file", "A YAML file that declares [tokens](access.md#tokens-from-a-file), such as a mounted Secret. Each node follows changes of its own file, so give all nodes the same one.",
+		{"access.tokens_file", "Declares [tokens](access.md#tokens-from-a-file).",
 			live{textValue{&a.TokensFile, "path", "a path, or empty", func(string) error { return nil }}}},
 	}
 }

@@ -100,19 +100,29 @@ func settingsTables() string {
 			if section == "" {
 				title = "Top level"
 			}
-			fmt.Fprintf(&b, "\n### %s\n\n| setting | value | default | changes by | meaning |\n|---|---|---|---|---|\n", title)
+			fmt.Fprintf(&b, "\n### %s\n\n| setting | value | default | meaning |\n|---|---|---|---|\n", title)
 		}
 		preset := "`" + s.value.String() + "`"
 		if s.value.String() == "" {
 			preset = "empty"
 		}
-		changes := "restart"
+		meaning := s.meaning
 		if s.isLive() {
-			changes = "reload"
+			meaning += " (*reload*)"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", s.path, s.value.kind()+": "+s.value.rule(), preset, changes, s.meaning)
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", s.path, describe(s.value), preset, meaning)
 	}
 	return b.String() + "\n"
+}
+
+// describe returns the kind of a value, and its rule if that says more. The default already shows
+// whether it may be empty. internal/testing/released reads the ranges and words from this column.
+func describe(v value) string {
+	rule := strings.TrimSuffix(v.rule(), ", or empty")
+	if strings.HasSuffix(rule, v.kind()) {
+		return v.kind()
+	}
+	return v.kind() + ": " + rule
 }
 
 func TestBytesAreReadAndPrintedInHumanForms(t *testing.T) {

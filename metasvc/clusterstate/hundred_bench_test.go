@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-// BenchmarkHundredNodes measures what the metadata of docs/sizing.md cost each node.
+// BenchmarkHundredNodes measures what the metadata of benchmarks/README.md cost each node.
 func BenchmarkHundredNodes(b *testing.B) {
 	leader, _ := metatest.HundredNodes(b)
 	s := leader.Machine.Snapshot()

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-// BenchmarkHundredNodes measures what the cluster of docs/sizing.md costs the metadata leader.
+// BenchmarkHundredNodes measures what the cluster of benchmarks/README.md costs the metadata leader.
 func BenchmarkHundredNodes(b *testing.B) {
 	leader, now := metatest.HundredNodes(b)
 	beats := &Heartbeats{Now: func() time.Time { return now }}

@@ -17,7 +17,7 @@ const (
 	firstDay, sealedDays, openDays = 20_000, 1826, 3
 )
 
-// HundredNodes returns the cluster of docs/sizing.md: 100 nodes, and a bucket of 100 shards with three
+// HundredNodes returns the cluster of benchmarks/README.md: 100 nodes, and a bucket of 100 shards with three
 // replicas for each day. Five years are sealed and archived. now is noon of the first open day.
 func HundredNodes(b *testing.B) (leader *Leader, now time.Time) {
 	b.Helper()

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/tsdbshard"
 )
 
-// BenchmarkHundredNodes measures the pass of one node of docs/sizing.md over its sealed replicas,
+// BenchmarkHundredNodes measures the pass of one node of benchmarks/README.md over its sealed replicas,
 // when nothing is due.
 func BenchmarkHundredNodes(b *testing.B) {
 	leader, _ := metatest.HundredNodes(b)

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-// BenchmarkHundredNodes measures what a query of the cluster of docs/sizing.md costs the node that
+// BenchmarkHundredNodes measures what a query of the cluster of benchmarks/README.md costs the node that
 // gets it, until it has its views. That node has no replicas, and the others answer at once.
 func BenchmarkHundredNodes(b *testing.B) {
 	leader, noon := metatest.HundredNodes(b)

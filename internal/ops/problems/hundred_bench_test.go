@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-// BenchmarkHundredNodes measures one look at the cluster of docs/sizing.md, as for ctl status.
+// BenchmarkHundredNodes measures one look at the cluster of benchmarks/README.md, as for ctl status.
 func BenchmarkHundredNodes(b *testing.B) {
 	leader, now := metatest.HundredNodes(b)
 	p := pictureOf(clusterstate.MapOf(leader.Machine.Snapshot()), now)
