@@ -12,8 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
-// The commands of quorate ctl. Each uses one endpoint of a node's admin listener;
-// docs/ctl.md lists them.
+// The commands of quorate ctl. Each uses one endpoint of a node's admin listener.
 
 type ctlNodes struct {
 	List     ctlNodesList     `cmd:"" help:"List the nodes."`
