@@ -171,10 +171,7 @@ type shortage struct {
 // all or nothing, so the last batch exceeds the share. carried means that the bucket before has
 // the series.
 func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.NodeID, series [][]byte, carried bool) (done func(), short *shortage) {
-	bytes := int64(0)
-	for _, labels := range series {
-		bytes += int64(len(labels)) + seriesOverhead
-	}
+	bytes := memoryOf(series)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	localUsage := sync.OnceValue(m.cluster.Usage) // under mu, so that a batch is in the index or in writing

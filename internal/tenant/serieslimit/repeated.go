@@ -1,6 +1,10 @@
 package serieslimit
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+)
 
 // distinct returns those positions at which a series is defined first. A batch defines a new
 // series as often as its request names it, which some senders do for each sample.
@@ -25,4 +29,27 @@ func withRepeats(definitions [][]byte, positions []int) (all []int) {
 		}
 	}
 	return all
+}
+
+// exactFrom is the estimate from which a batch is searched for repeated series. Usual batches are
+// smaller and need no hashing. Their error is at most this, and ends when they are applied.
+const exactFrom = 1 << 20
+
+// memoryOf estimates the memory that the definitions of a batch will take.
+func memoryOf(definitions [][]byte) (bytes int64) {
+	for _, labels := range definitions {
+		bytes += int64(len(labels)) + seriesOverhead
+	}
+	if bytes < exactFrom {
+		return bytes
+	}
+	seen := make(map[uint64]bool, len(definitions))
+	for _, labels := range definitions {
+		hash := xxhash.Sum64(labels) // a collision only lowers the estimate by one series
+		if seen[hash] {
+			bytes -= int64(len(labels)) + seriesOverhead
+		}
+		seen[hash] = true
+	}
+	return bytes
 }
