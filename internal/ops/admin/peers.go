@@ -4,6 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -111,4 +114,61 @@ func (a *API) askShown(ctx context.Context, node quorate.NodeID, method string, 
 		return fmt.Errorf("%s of node %s: %w", method, node.Name, err)
 	}
 	return nil
+}
+
+// nodesOf returns the nodes that are not removed.
+func nodesOf(m *metasvc.Map) (nodes []quorate.NodeID) {
+	for _, node := range m.Nodes() {
+		if node.State != metasvc.NodeRemoved {
+			nodes = append(nodes, node.ID)
+		}
+	}
+	return nodes
+}
+
+// others returns the other nodes of the cluster.
+func (a *API) others() []quorate.NodeID {
+	return slices.DeleteFunc(nodesOf(a.client.Map()), func(node quorate.NodeID) bool { return node == a.self })
+}
+
+// askEach asks nodes in parallel, for at most askTimeout. Each node is in one of the results.
+func askEach[T any](ctx context.Context, nodes []quorate.NodeID, ask func(context.Context, quorate.NodeID) (T, error)) (answers map[quorate.NodeID]T, failed map[quorate.NodeID]error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	answers, failed = make(map[quorate.NodeID]T), make(map[quorate.NodeID]error)
+	var mu sync.Mutex // guards answers and failed
+	var all sync.WaitGroup
+	for _, node := range nodes {
+		all.Go(func() {
+			data, err := ask(ctx, node)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed[node] = err
+				return
+			}
+			answers[node] = data
+		})
+	}
+	all.Wait()
+	return answers, failed
+}
+
+// askNodes sends the same request to other nodes. It returns their data, and why some did not answer.
+func askNodes[T any](ctx context.Context, a *API, nodes []quorate.NodeID, method string, request proto.Message) ([]T, map[quorate.NodeID]error) {
+	answers, failed := askEach(ctx, nodes, func(ctx context.Context, node quorate.NodeID) (data T, err error) {
+		err = a.askShown(ctx, node, method, request, &data)
+		return data, err
+	})
+	return slices.Collect(maps.Values(answers)), failed
+}
+
+// namesOf returns the sorted names of the nodes that did not answer.
+func namesOf(failed map[quorate.NodeID]error) []string {
+	names := []string{}
+	for node := range failed {
+		names = append(names, node.Name)
+	}
+	slices.Sort(names)
+	return names
 }

@@ -1,18 +1,13 @@
 package admin
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/querylog"
-	"github.com/quorate/quorate/metasvc"
 )
 
 // Queries gives access to the queries of this node.
@@ -49,7 +44,7 @@ func (a *API) clusterQueries(r *http.Request) (any, error) {
 	if limited {
 		all.Places = querylog.Places{}
 	}
-	return ClusterQueries{Running: all.Running, Ended: all.Ended, Busiest: all.Places, Missing: missing}, nil
+	return ClusterQueries{Running: all.Running, Ended: all.Ended, Busiest: all.Places, Missing: namesOf(missing)}, nil
 }
 
 // localQueries describes the queries of this node.
@@ -92,7 +87,7 @@ func (a *API) cancelQuery(r *http.Request) (any, error) {
 		}
 	}
 	if len(missing) > 0 {
-		return nil, quorate.Errorf(quorate.Unavailable, "no query %q on the nodes that answer; %s did not", id, strings.Join(missing, ", "))
+		return nil, quorate.Errorf(quorate.Unavailable, "no query %q on the nodes that answer; %s did not", id, strings.Join(namesOf(missing), ", "))
 	}
 	return nil, quorate.Errorf(quorate.NotFound, "no query %q: it has ended, or the ID is wrong", id)
 }
@@ -105,39 +100,4 @@ func (a *API) cancelHere(id string) []querylog.Running {
 	}
 	canceled.Node = a.self.Name
 	return []querylog.Running{*canceled}
-}
-
-// others returns the other nodes of the cluster.
-func (a *API) others() (nodes []quorate.NodeID) {
-	for _, node := range a.client.Map().Nodes() {
-		if node.ID != a.self && node.State != metasvc.NodeRemoved {
-			nodes = append(nodes, node.ID)
-		}
-	}
-	return nodes
-}
-
-// askNodes asks nodes at once for data, and names those that did not answer.
-func askNodes[T any](ctx context.Context, a *API, nodes []quorate.NodeID, method string, request proto.Message) (answers []T, missing []string) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	missing = []string{}
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	for _, node := range nodes {
-		all.Go(func() {
-			var data T
-			err := a.askShown(ctx, node, method, request, &data)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				missing = append(missing, node.Name)
-				return
-			}
-			answers = append(answers, data)
-		})
-	}
-	all.Wait()
-	slices.Sort(missing)
-	return answers, missing
 }

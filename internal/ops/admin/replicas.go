@@ -3,10 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -74,17 +74,6 @@ func (a *API) replicaStatuses(request *nodeproto.InspectRequest) []ReplicaStatus
 		}
 	}
 	return list
-}
-
-// askReplicas asks a node for the state of its replicas.
-func (a *API) askReplicas(ctx context.Context, node quorate.NodeID, request *nodeproto.InspectRequest) (list []ReplicaStatus, err error) {
-	if node == a.self {
-		return a.replicaStatuses(request), nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	err = a.askShown(ctx, node, methodReplicas, request, &list)
-	return list, err
 }
 
 // Replica is one replica in the response of GET /api/v1/admin/replicas.
@@ -192,24 +181,21 @@ func (r *Replica) learn(known map[metasvc.Member]ReplicaStatus, failed map[quora
 	}
 }
 
+// askAllReplicas asks nodes for the state of their replicas.
 func (a *API) askAllReplicas(ctx context.Context, nodes map[quorate.NodeID]bool, request *nodeproto.InspectRequest) (map[metasvc.Member]ReplicaStatus, map[quorate.NodeID]error) {
-	known, failed := make(map[metasvc.Member]ReplicaStatus), make(map[quorate.NodeID]error)
-	var mu sync.Mutex // guards known and failed
-	var wait sync.WaitGroup
-	for node := range nodes {
-		wait.Go(func() {
-			answer, err := a.askReplicas(ctx, node, request)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				failed[node] = err
-			}
-			for _, s := range answer {
-				known[metasvc.Member{Node: node, Replica: s.Replica}] = s
-			}
-		})
+	answers, failed := askEach(ctx, slices.Collect(maps.Keys(nodes)), func(ctx context.Context, node quorate.NodeID) (list []ReplicaStatus, err error) {
+		if node == a.self {
+			return a.replicaStatuses(request), nil
+		}
+		err = a.askShown(ctx, node, methodReplicas, request, &list)
+		return list, err
+	})
+	known := make(map[metasvc.Member]ReplicaStatus)
+	for node, list := range answers {
+		for _, s := range list {
+			known[metasvc.Member{Node: node, Replica: s.Replica}] = s
+		}
 	}
-	wait.Wait()
 	return known, failed
 }
 

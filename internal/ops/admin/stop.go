@@ -148,28 +148,17 @@ func (a *API) judgeStop(ctx context.Context, node quorate.NodeID) StopVerdict {
 
 // standings returns the standing of each node that answers, by the text of its ID.
 func (a *API) standings(ctx context.Context, m *metasvc.Map) map[string]standing {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	all := make(map[string]standing)
-	var mu sync.Mutex // guards all
-	var wait sync.WaitGroup
-	for _, node := range m.Nodes() {
-		if node.State == metasvc.NodeRemoved {
-			continue
+	answers, _ := askEach(ctx, nodesOf(m), func(ctx context.Context, node quorate.NodeID) (s standing, err error) {
+		if node == a.self {
+			return a.standing(ctx), nil
 		}
-		wait.Go(func() {
-			var s standing
-			if node.ID == a.self {
-				s = a.standing(ctx)
-			} else if a.askShown(ctx, node.ID, methodStanding, &emptypb.Empty{}, &s) != nil {
-				return // the verdict names the node
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all[node.ID.String()] = s
-		})
+		err = a.askShown(ctx, node, methodStanding, &emptypb.Empty{}, &s)
+		return s, err // after an error, the verdict names the node
+	})
+	all := make(map[string]standing)
+	for node, s := range answers {
+		all[node.String()] = s
 	}
-	wait.Wait()
 	return all
 }
 

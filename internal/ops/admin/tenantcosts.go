@@ -8,14 +8,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/usage"
-	"github.com/quorate/quorate/metasvc"
 )
 
 // TenantCost is what a tenant costs the cluster at present.
@@ -135,39 +133,22 @@ func (a *API) Cost(ctx context.Context, tenant quorate.TenantID) (TenantCost, er
 func (a *API) clusterCosts(ctx context.Context) (map[quorate.TenantID]TenantCost, error) {
 	total, missing := a.gatherCosts(ctx)
 	for node, err := range missing {
-		return nil, quorate.Errorf(quorate.Unavailable, "what tenants cost node %s is not known: %w", node, err)
+		return nil, quorate.Errorf(quorate.Unavailable, "what tenants cost node %s is not known: %w", node.Name, err)
 	}
 	return total, nil
 }
 
-// gatherCosts returns the sums over all nodes that answer, and why the others do not, by their
-// names.
-func (a *API) gatherCosts(ctx context.Context) (total map[quorate.TenantID]TenantCost, missing map[string]error) {
-	total, missing = a.localCosts(), make(map[string]error)
-	var mu sync.Mutex // guards total and missing
-	var wait sync.WaitGroup
-	for _, node := range a.client.Map().Nodes() {
-		if node.ID == a.self || node.State == metasvc.NodeRemoved {
-			continue
+// gatherCosts returns the sums over all nodes that answer, and why the others do not.
+func (a *API) gatherCosts(ctx context.Context) (total map[quorate.TenantID]TenantCost, missing map[quorate.NodeID]error) {
+	total = a.localCosts()
+	answers, missing := askNodes[map[quorate.TenantID]TenantCost](ctx, a, a.others(), methodCosts, &emptypb.Empty{})
+	for _, costs := range answers {
+		for id, c := range costs {
+			sum := total[id]
+			sum.add(c)
+			total[id] = sum
 		}
-		wait.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, askTimeout)
-			defer cancel()
-			var costs map[quorate.TenantID]TenantCost
-			err := a.askShown(ctx, node.ID, methodCosts, &emptypb.Empty{}, &costs)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				missing[node.ID.Name] = err
-			}
-			for id, c := range costs {
-				sum := total[id]
-				sum.add(c)
-				total[id] = sum
-			}
-		})
 	}
-	wait.Wait()
 	if ctx.Err() == nil {
 		a.noteCosts(total, len(missing) == 0)
 	}

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -108,7 +107,7 @@ func (a *API) tenantsInDetail(ctx context.Context) (any, error) {
 		})
 	}
 	var warnings []string
-	for _, node := range slices.Sorted(maps.Keys(missing)) {
+	for _, node := range slices.Compact(namesOf(missing)) {
 		warnings = append(warnings, fmt.Sprintf("%s does not answer: what it knows of the tenants is missing here", node))
 	}
 	return warned{list, warnings}, nil

@@ -43,7 +43,7 @@ func (a *API) vitals(r *http.Request) (any, error) {
 	request := &nodeproto.VitalsRequest{FromMs: from.UnixMilli(), Values: uint32(count)}
 	nodes, missing := askNodes[map[string]vitals.Series](r.Context(), a, a.others(), methodVitals, request)
 	nodes = append([]map[string]vitals.Series{own}, nodes...) // the first has all signals
-	answer.Series, answer.Missing = vitals.Join(nodes), missing
+	answer.Series, answer.Missing = vitals.Join(nodes), namesOf(missing)
 	if step, partial := vitals.WholeFrom(nodes); partial {
 		answer.PartialUntil = start.Add(time.Duration(step) * vitals.Step)
 	}

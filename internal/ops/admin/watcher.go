@@ -309,28 +309,17 @@ func (a *API) heardLately(beats map[quorate.NodeID]metasvc.Heartbeat) []quorate.
 
 // reports returns what this node and some others say about themselves, as far as they answer.
 func (a *API) reports(ctx context.Context, nodes []quorate.NodeID) map[quorate.NodeID]problems.Report {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	all := map[quorate.NodeID]problems.Report{a.self: a.report()}
-	var mu sync.Mutex
-	var asked sync.WaitGroup
-	for _, node := range nodes {
-		asked.Go(func() {
-			var of problems.Report
-			err := a.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of)
-			if err != nil { // a node of an earlier version only knows this
-				err = a.askShown(ctx, node, methodForwards, &emptypb.Empty{}, &of.Forwarders)
-			}
-			if err != nil {
-				a.logger.Debug("what a node says about itself is not known", "node", node, "err", err)
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all[node] = of
-		})
+	own := a.report()
+	all, failed := askEach(ctx, nodes, func(ctx context.Context, node quorate.NodeID) (of problems.Report, err error) {
+		if err = a.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of); err != nil { // a node of an earlier version only knows this
+			err = a.askShown(ctx, node, methodForwards, &emptypb.Empty{}, &of.Forwarders)
+		}
+		return of, err
+	})
+	for node, err := range failed {
+		a.logger.Debug("what a node says about itself is not known", "node", node, "err", err)
 	}
-	asked.Wait()
+	all[a.self] = own
 	return all
 }
 
