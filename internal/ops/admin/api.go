@@ -137,14 +137,11 @@ func New(c Config) *API {
 	}
 	a.watcher = newWatcher(a)
 	a.handlePeers()
-	a.handleDiscard()
-	a.handleStops()
 	return a
 }
 
 // Register adds the endpoints to a listener's mux.
 func (a *API) Register(mux *http.ServeMux) {
-	a.register(mux, a.archiveEndpoints())
 	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.serveDump)
 	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.problems,
@@ -206,6 +203,18 @@ func (a *API) Register(mux *http.ServeMux) {
 
 		"GET /api/v1/admin/cluster/queries":         a.clusterQueries,
 		"POST /api/v1/admin/cluster/queries/cancel": a.cancelQuery,
+
+		"GET /api/v1/admin/archive":            a.archiveStatus,
+		"POST /api/v1/admin/archive/check":     a.checkArchive,
+		"GET /api/v1/admin/archive/forks":      a.listForks,
+		"POST /api/v1/admin/archive/take-back": a.takeForksBack,
+		"POST /api/v1/admin/archive/give-up":   a.giveForksUp,
+		"POST /api/v1/admin/archive/reset":     a.resetArchive,
+		"GET /api/v1/admin/backups":            a.listBackups,
+		"POST /api/v1/admin/backups/create":    a.createBackup,
+		"POST /api/v1/admin/backups/remove":    a.removeBackup,
+		"POST /api/v1/admin/restore/finish":    a.finishRestore,
+		"POST /api/v1/admin/policies/reopen":   a.reopenPolicy,
 	})
 }
 

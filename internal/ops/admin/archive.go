@@ -46,22 +46,6 @@ type Archives interface {
 	OriginURL() string
 }
 
-func (a *API) archiveEndpoints() endpoints {
-	return endpoints{
-		"GET /api/v1/admin/archive":            a.archiveStatus,
-		"POST /api/v1/admin/archive/check":     a.checkArchive,
-		"GET /api/v1/admin/archive/forks":      a.listForks,
-		"POST /api/v1/admin/archive/take-back": a.takeForksBack,
-		"POST /api/v1/admin/archive/give-up":   a.giveForksUp,
-		"POST /api/v1/admin/archive/reset":     a.resetArchive,
-		"GET /api/v1/admin/backups":            a.listBackups,
-		"POST /api/v1/admin/backups/create":    a.createBackup,
-		"POST /api/v1/admin/backups/remove":    a.removeBackup,
-		"POST /api/v1/admin/restore/finish":    a.finishRestore,
-		"POST /api/v1/admin/policies/reopen":   a.reopenPolicy,
-	}
-}
-
 // ArchiveStatus is the response of GET /api/v1/admin/archive.
 type ArchiveStatus struct {
 	// URL is that of the cluster's folder, or empty if it has no archive.
@@ -218,7 +202,7 @@ func (a *API) finishRestore(r *http.Request) (any, error) {
 }
 
 func (a *API) reopenPolicy(r *http.Request) (any, error) {
-	p, err := a.findPolicy(r.FormValue("policy"))
+	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
 	if err != nil {
 		return nil, err
 	}

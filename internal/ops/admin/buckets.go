@@ -124,7 +124,7 @@ func (a *API) describeBucket(r *http.Request) (any, error) {
 
 // cut ends the current bucket of a policy early.
 func (a *API) cut(r *http.Request) (any, error) {
-	p, err := a.findPolicy(r.FormValue("policy"))
+	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
 	if err != nil {
 		return nil, err
 	}

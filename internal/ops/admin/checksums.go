@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"net/http"
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate"
@@ -51,33 +52,25 @@ func (a *API) localChecksums(ctx context.Context, set quorate.ReplicaSetID) ([]C
 
 // setChecksums asks all nodes with a replica of a set for its checksum.
 func (a *API) setChecksums(r *http.Request) (any, error) {
-	id, err := parseNumber[quorate.ReplicaSetID](r, "set")
+	set, err := findSet(a.client.Map(), r)
 	if err != nil {
 		return nil, err
-	}
-	set := a.client.Map().Set(id)
-	if set == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
 	}
 	lists := make([][]Checksum, len(set.Members))
 	var wait sync.WaitGroup
 	for i, m := range set.Members {
 		wait.Go(func() {
-			list, err := a.askChecksums(r.Context(), m.Node, id)
+			list, err := a.askChecksums(r.Context(), m.Node, set.ID)
 			if err != nil {
-				list = []Checksum{{Set: id, Replica: m.Replica, Node: m.Node.Name, Error: err.Error()}}
+				list = []Checksum{{Set: set.ID, Replica: m.Replica, Node: m.Node.Name, Error: err.Error()}}
 			} else if len(list) == 0 {
-				list = []Checksum{{Set: id, Replica: m.Replica, Node: m.Node.Name, Error: "its node does not have it yet"}}
+				list = []Checksum{{Set: set.ID, Replica: m.Replica, Node: m.Node.Name, Error: "its node does not have it yet"}}
 			}
 			lists[i] = list
 		})
 	}
 	wait.Wait()
-	all := []Checksum{}
-	for _, list := range lists {
-		all = append(all, list...)
-	}
-	return all, nil
+	return append([]Checksum{}, slices.Concat(lists...)...), nil
 }
 
 func (a *API) askChecksums(ctx context.Context, node quorate.NodeID, set quorate.ReplicaSetID) (list []Checksum, err error) {

@@ -16,14 +16,6 @@ import (
 // the members of the metadata group.
 const onMetaGroup = "change_of_the_metadata_group"
 
-// controller returns the controller of this node's metadata replica.
-func (a *API) controller() (*metasvc.Controller, error) {
-	if c := a.metadata.Controller(); c != nil {
-		return c, nil
-	}
-	return nil, quorate.Errorf(quorate.NotFound, "node %s has no replica of the metadata, and so no controllers", a.self.Name)
-}
-
 // Loop is one control loop of the leading controller.
 type Loop struct {
 	Name    string `json:"name"`
@@ -39,9 +31,9 @@ type controlRequest struct{ What, Loop string }
 
 // control executes a controlRequest with this node's controller.
 func (a *API) control(r controlRequest) (any, error) {
-	c, err := a.controller()
-	if err != nil {
-		return nil, err
+	c := a.metadata.Controller()
+	if c == nil {
+		return nil, quorate.Errorf(quorate.NotFound, "node %s has no replica of the metadata, and so no controllers", a.self.Name)
 	}
 	switch r.What {
 	case "list":

@@ -131,7 +131,7 @@ type NodeDetails struct {
 }
 
 func (a *API) describeNode(r *http.Request) (any, error) {
-	id, err := a.findNode(r.FormValue("node"))
+	id, err := findNode(a.client.Map(), r.FormValue("node"))
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func stranded(m *metasvc.Map, set *metasvc.ReplicaSet) bool {
 
 func (a *API) changeNode(change func(*metasvc.Client, context.Context, quorate.NodeID) error, to metasvc.NodeState) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
-		id, err := a.findNode(r.FormValue("node"))
+		id, err := findNode(a.client.Map(), r.FormValue("node"))
 		if err != nil {
 			return nil, err
 		}

@@ -49,12 +49,12 @@ func parseNumber[N ~uint64](r *http.Request, name string) (N, error) {
 
 // findNode returns the node that a parameter names: by its name or, if several nodes
 // had that name, by name/incarnation.
-func (a *API) findNode(text string) (quorate.NodeID, error) {
+func findNode(m *metasvc.Map, text string) (quorate.NodeID, error) {
 	if text == "" {
 		return quorate.NodeID{}, quorate.Errorf(quorate.Invalid, "the parameter node is missing")
 	}
 	var found []quorate.NodeID
-	for _, node := range a.client.Map().Nodes() {
+	for _, node := range m.Nodes() {
 		if node.ID.String() == text || node.ID.Name == text && node.State != metasvc.NodeRemoved {
 			found = append(found, node.ID)
 		}
@@ -74,11 +74,11 @@ func (a *API) findNode(text string) (quorate.NodeID, error) {
 
 // findPolicy returns the policy with a name, or the default policy if the name is
 // empty.
-func (a *API) findPolicy(name string) (*metasvc.Policy, error) {
+func findPolicy(m *metasvc.Map, name string) (*metasvc.Policy, error) {
 	if name == "" {
 		name = metasvc.DefaultPolicyName
 	}
-	p := a.client.Map().PolicyNamed(name)
+	p := m.PolicyNamed(name)
 	if p == nil {
 		return nil, quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
 	}
@@ -86,13 +86,22 @@ func (a *API) findPolicy(name string) (*metasvc.Policy, error) {
 }
 
 // findSet returns the set in the parameter set.
-func (a *API) findSet(r *http.Request) (quorate.ReplicaSetID, error) {
+func findSet(m *metasvc.Map, r *http.Request) (*metasvc.ReplicaSet, error) {
 	id, err := parseNumber[quorate.ReplicaSetID](r, "set")
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	if a.client.Map().Set(id) == nil {
-		return 0, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
+	set := m.Set(id)
+	if set == nil {
+		return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
 	}
-	return id, nil
+	return set, nil
+}
+
+// optionalNode is findNode for a parameter that may be missing. The node is zero then.
+func optionalNode(m *metasvc.Map, text string) (quorate.NodeID, error) {
+	if text == "" {
+		return quorate.NodeID{}, nil
+	}
+	return findNode(m, text)
 }

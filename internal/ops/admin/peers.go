@@ -35,6 +35,7 @@ const (
 	methodMayStop     = "node.maystop"
 	methodQueries     = "node.queries"
 	methodCancelQuery = "node.cancelquery"
+	methodDiscard     = "node.discard"
 )
 
 // askTimeout bounds a request to another node for a listing.
@@ -87,6 +88,15 @@ func (a *API) handlePeers() {
 	}))
 	a.peers.Handle(methodChecksums, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.localChecksums(ctx, quorate.ReplicaSetID(r.GetSet())))
+	}))
+	a.peers.Handle(methodDiscard, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+		return shown(a.discardHere(ctx))
+	}))
+	a.peers.Handle(methodStanding, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+		return shown(a.standing(ctx), nil)
+	}))
+	a.peers.Handle(methodMayStop, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.MayStopRequest) (*nodeproto.AdminResponse, error) {
+		return shown(a.mayStop(ctx, r.GetReserve()), nil)
 	}))
 }
 

@@ -63,7 +63,7 @@ type PolicyDetails struct {
 }
 
 func (a *API) describePolicy(r *http.Request) (any, error) {
-	p, err := a.findPolicy(r.FormValue("policy"))
+	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
 	if err != nil {
 		return nil, err
 	}

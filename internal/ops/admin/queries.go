@@ -68,7 +68,7 @@ func (a *API) cancelQuery(r *http.Request) (any, error) {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameter id is missing: the ID of a query, as cluster/queries lists it")
 	}
 	if name := r.FormValue("node"); name != "" {
-		node, err := a.findNode(name)
+		node, err := findNode(a.client.Map(), name)
 		if err != nil {
 			return nil, err
 		}

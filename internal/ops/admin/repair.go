@@ -34,8 +34,7 @@ type Repaired struct {
 // no other node can take a replica, the old one is removed first, and the new one joins
 // on the same node. A repair is refused if only the old replica could be copied from.
 func (a *API) repair(r *http.Request) (any, error) {
-	id, err := a.findSet(r)
-	if err != nil {
+	if _, err := findSet(a.client.Map(), r); err != nil {
 		return nil, err
 	}
 	timeout, err := parseTimeout(r, repairTimeout)
@@ -47,11 +46,11 @@ func (a *API) repair(r *http.Request) (any, error) {
 	if err := a.client.ConfirmMap(ctx); err != nil {
 		return nil, err
 	}
-	set := a.client.Map().Set(id)
-	if set == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
+	set, err := findSet(a.client.Map(), r) // again, in the confirmed map
+	if err != nil {
+		return nil, err
 	}
-	replicas := a.gatherReplicas(ctx, id, nil)
+	replicas := a.gatherReplicas(ctx, set.ID, nil)
 	old, err := a.patient(r, set, replicas)
 	if err != nil {
 		return nil, err
@@ -130,7 +129,7 @@ func (a *API) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, 
 	var err error
 	switch {
 	case node != "":
-		to, err = a.findNode(node)
+		to, err = findNode(a.client.Map(), node)
 	default:
 		to, err = a.client.Replacement(set.ID, old.Replica, a.beatList(ctx))
 		if old.Replica != 0 && len(set.Members) > 1 && quorate.KindOf(err) == quorate.Unavailable {

@@ -204,17 +204,16 @@ func (a *API) askAllReplicas(ctx context.Context, nodes map[quorate.NodeID]bool,
 // respond.
 func (a *API) replicas(r *http.Request) (any, error) {
 	var set quorate.ReplicaSetID
-	var err error
 	if r.FormValue("set") != "" {
-		if set, err = a.findSet(r); err != nil {
+		found, err := findSet(a.client.Map(), r)
+		if err != nil {
 			return nil, err
 		}
+		set = found.ID
 	}
-	var node quorate.NodeID
-	if text := r.FormValue("node"); text != "" {
-		if node, err = a.findNode(text); err != nil {
-			return nil, err
-		}
+	node, err := optionalNode(a.client.Map(), r.FormValue("node"))
+	if err != nil {
+		return nil, err
 	}
 	broken, err := strconv.ParseBool(cmp.Or(r.FormValue("broken"), "false"))
 	if err != nil {

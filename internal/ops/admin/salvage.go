@@ -7,10 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/nodeproto"
 )
-
-const methodDiscard = "node.discard"
 
 // Discarded says what a node has given up of the samples that it does not serve.
 type Discarded struct {
@@ -23,16 +20,9 @@ type Discarded struct {
 	Waiting []quorate.ReplicaSetID `json:"waiting"`
 }
 
-// handleDiscard lets other nodes ask for discardHere.
-func (a *API) handleDiscard() {
-	a.peers.Handle(methodDiscard, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.discardHere(ctx))
-	}))
-}
-
 // discardUnserved has a node give up the samples that it does not serve.
 func (a *API) discardUnserved(r *http.Request) (any, error) {
-	node, err := a.findNode(r.FormValue("node"))
+	node, err := findNode(a.client.Map(), r.FormValue("node"))
 	if err != nil {
 		return nil, err
 	}

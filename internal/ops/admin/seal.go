@@ -98,7 +98,7 @@ func (a *API) bucketToSeal(r *http.Request) (*metasvc.Bucket, *metasvc.Policy, e
 	if err := a.client.ConfirmMap(r.Context()); err != nil {
 		return nil, nil, err
 	}
-	policy, err := a.findPolicy(r.FormValue("policy"))
+	policy, err := findPolicy(a.client.Map(), r.FormValue("policy"))
 	if err != nil {
 		return nil, nil, err
 	}

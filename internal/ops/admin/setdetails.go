@@ -59,18 +59,14 @@ type SealReport struct {
 }
 
 func (a *API) describeSet(r *http.Request) (any, error) {
-	id, err := a.findSet(r)
+	m := a.client.Map()
+	set, err := findSet(m, r)
 	if err != nil {
 		return nil, err
 	}
-	m := a.client.Map()
-	set := m.Set(id)
-	if set == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
-	}
 	d := a.setRecord(r.Context(), set)
-	d.Deletions = len(m.DeletionsOf(id))
-	d.Replicas = a.gatherReplicas(r.Context(), id, nil)
+	d.Deletions = len(m.DeletionsOf(set.ID))
+	d.Replicas = a.gatherReplicas(r.Context(), set.ID, nil)
 	for _, l := range d.Replicas {
 		d.Term = max(d.Term, l.Term)
 		if l.Broken != "" {

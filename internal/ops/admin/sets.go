@@ -58,12 +58,9 @@ func (a *API) listClusterSets(ctx context.Context, wanted func(*metasvc.ReplicaS
 }
 
 func (a *API) clusterSets(r *http.Request) (any, error) {
-	var node quorate.NodeID
-	if text := r.FormValue("node"); text != "" {
-		var err error
-		if node, err = a.findNode(text); err != nil {
-			return nil, err
-		}
+	node, err := optionalNode(a.client.Map(), r.FormValue("node"))
+	if err != nil {
+		return nil, err
 	}
 	bucket := r.FormValue("bucket")
 	var wanted func(*metasvc.ReplicaSet) bool
@@ -110,11 +107,9 @@ func (a *API) members(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var add quorate.NodeID
-	if text := r.FormValue("add"); text != "" {
-		if add, err = a.findNode(text); err != nil {
-			return nil, err
-		}
+	add, err := optionalNode(a.client.Map(), r.FormValue("add"))
+	if err != nil {
+		return nil, err
 	}
 	var remove quorate.ReplicaID
 	if r.FormValue("remove") != "" {

@@ -83,23 +83,13 @@ func (r *reservation) held() bool {
 	return r.pending > 0 || time.Now().Before(r.until)
 }
 
-// handleStops registers the handlers for other nodes' questions about a stop.
-func (a *API) handleStops() {
-	a.peers.Handle(methodStanding, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.standing(ctx), nil)
-	}))
-	a.peers.Handle(methodMayStop, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.MayStopRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.mayStop(ctx, r.GetReserve()), nil)
-	}))
-}
-
 // okToStop says whether the cluster can do without the node in ?node=, or without this one.
 // A POST also reserves the stop.
 func (a *API) okToStop(r *http.Request) (any, error) {
 	ctx, node, reserve := r.Context(), a.self, r.Method == http.MethodPost
 	if text := r.FormValue("node"); text != "" {
 		var err error
-		if node, err = a.findNode(text); err != nil {
+		if node, err = findNode(a.client.Map(), text); err != nil {
 			return nil, err
 		}
 	}
