@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/admin"
+	"github.com/quorate/quorate/internal/ops/recovery"
 )
 
 type ctlRecover struct {
@@ -74,7 +75,7 @@ func describeRecovery(plan admin.Recovery, lossAccepted bool) string {
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	listed, copied, risky := 0, 0, 0
 	for _, s := range plan.Sets {
-		if s.Action == admin.ActionCopy && !s.MayLoseWrites {
+		if s.Action == recovery.ActionCopy && !s.MayLoseWrites {
 			copied++
 			continue
 		}

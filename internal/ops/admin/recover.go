@@ -6,17 +6,15 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/ops/recovery"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -30,9 +28,24 @@ const (
 	metadataTimeout = 10 * time.Second
 	// lostAfter is how long the metadata leader must not have heard from a lost node.
 	lostAfter = 5 * time.Second
-	// remainsAtOnce bounds how many replicas are read in parallel.
-	remainsAtOnce = 8
 )
+
+// Recovery is the plan of a recovery (PROTOCOL 36).
+type Recovery struct {
+	// Executed means that the metadata have recorded the plan.
+	Executed bool `json:"executed"`
+	// Unfinished says why some sets of an executed plan do not work yet.
+	Unfinished string `json:"unfinished,omitempty"`
+	// Lost are the nodes that are removed for ever, as name/incarnation.
+	Lost []string `json:"lost"`
+	// Sets are the sets that need a recovery. All others lose nothing.
+	Sets []recovery.Set `json:"sets"`
+	// TakenBack are the points of the archive whose samples are written to the cluster afterwards.
+	TakenBack Forks `json:"taken_back"`
+	// AvoidableLoss names what an operator may be able to bring back. Unless it is empty, the plan is
+	// executed only if the loss is accepted.
+	AvoidableLoss string `json:"avoidable_loss,omitempty"`
+}
 
 // recoverSets plans the recovery from the loss of the nodes in ?lost=, and that of the sets
 // in ?set=. Both are lists with commas. A POST also executes the plan, and waits until its
@@ -48,33 +61,33 @@ func (a *API) recoverSets(r *http.Request) (any, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	w, lost, err := a.inspectWreck(ctx, names)
+	survey, err := a.survey(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	w.archived = a.readArchived(ctx, w.m)
-	plan, err := a.planRecovery(ctx, w, lost, numbers)
+	survey.Archive = a.readArchived(ctx, survey.Map)
+	made, err := recovery.NewPlan(ctx, survey, numbers)
 	if err != nil {
 		return nil, err
 	}
-	forks, accepted := forksOf(plan, a.client.Map(), lost), acceptsLoss(r) || r.FormValue("without_archive") == "true"
-	plan.TakenBack, plan.AvoidableLoss = a.describeForks(ctx, forks, plan.refounded()...), w.avoidableLoss(plan)
+	forks, accepted := made.Forks(a.client.Map()), acceptsLoss(r) || r.FormValue("without_archive") == "true"
+	plan := &Recovery{Lost: made.Lost, Sets: made.Sets, TakenBack: a.describeForks(ctx, forks, made.Refounded()...), AvoidableLoss: made.AvoidableLoss}
 	switch {
 	case r.Method != http.MethodPost:
 	case plan.AvoidableLoss != "" && !accepted:
 		return nil, quorate.Errorf(quorate.Unavailable, "nothing was changed, since %s. Bring that back and try again, or add --accept-loss", plan.AvoidableLoss)
 	default:
-		if err := a.executeRecovery(ctx, plan, lost, forks); err != nil {
+		if err := a.executeRecovery(ctx, plan, survey.Declared, forks); err != nil {
 			return nil, err
 		}
 		a.awaitRecovery(ctx, plan)
-		if plan.Unfinished != "" || w.unread != nil {
+		if plan.Unfinished != "" || survey.Archive.Unread != nil {
 			plan.TakenBack.Running = "that waits for the sets or the archive"
 		} else {
 			plan.TakenBack.Running, plan.TakenBack.Failure = a.awaitForks(ctx, forks)
 		}
 	}
-	return warned{plan, w.warnings()}, nil
+	return warned{plan, made.Warnings}, nil
 }
 
 // listOf returns the elements of a parameter that may be repeated and may have commas.
@@ -83,50 +96,75 @@ func listOf(r *http.Request, name string) []string {
 	return strings.FieldsFunc(strings.Join(r.Form[name], ","), func(c rune) bool { return c == ',' })
 }
 
-// inspectWreck asks all nodes for their replicas, and returns the nodes that the names mean.
-func (a *API) inspectWreck(ctx context.Context, names []string) (w *wreck, lost []quorate.NodeID, err error) {
+// survey asks all nodes for their replicas, and finds the lost nodes that the names mean.
+func (a *API) survey(ctx context.Context, names []string) (*recovery.Survey, error) {
 	confirming, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
 	if err := a.client.ConfirmMap(confirming); err != nil {
-		return nil, nil, quorate.Errorf(quorate.Unavailable, "the metadata have no leader. If most of their replicas are lost for ever, "+
+		return nil, quorate.Errorf(quorate.Unavailable, "the metadata have no leader. If most of their replicas are lost for ever, "+
 			"first run quorate ctl meta restore on a stopped survivor (docs/recovery.md): %w", err)
 	}
-	w = &wreck{
-		m: a.client.Map(), now: a.now(), lost: make(map[quorate.NodeID]bool), silent: make(map[quorate.NodeID]bool),
-		remains: make(map[metasvc.Member]lifecycle.Remains), given: make(map[quorate.NodeID]int),
+	s := &recovery.Survey{
+		Map: a.client.Map(), Now: a.now(), Lost: make(map[quorate.NodeID]bool), Silent: make(map[quorate.NodeID]bool), ReadRemains: a.askRemains,
 	}
 	asked := make(map[quorate.NodeID]bool)
-	for _, n := range w.m.Nodes() {
+	for _, n := range s.Map.Nodes() {
 		if n.State == metasvc.NodeRemoved {
-			w.lost[n.ID] = true
+			s.Lost[n.ID] = true
 		} else {
 			asked[n.ID] = true
 		}
 	}
-	var failed map[quorate.NodeID]error
-	w.status, failed = a.askAllReplicas(ctx, asked, &nodeproto.InspectRequest{})
+	known, failed := a.askAllReplicas(ctx, asked, &nodeproto.InspectRequest{})
+	s.Status = forRecovery(known)
 	beats := a.clusterBeats(ctx)
 	if len(beats) == 0 {
-		return nil, nil, quorate.Errorf(quorate.Unavailable, "the metadata leader has no heartbeats yet; try again")
+		return nil, quorate.Errorf(quorate.Unavailable, "the metadata leader has no heartbeats yet; try again")
 	}
 	answers := func(id quorate.NodeID) bool {
 		return asked[id] && (failed[id] == nil || a.now().Sub(beats[id].Received) < lostAfter)
 	}
 	for _, name := range names {
-		meant, err := lostNamed(w.m, name, answers)
+		meant, err := lostNamed(s.Map, name, answers)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		for _, id := range meant {
-			if w.lost[id] = true; !slices.Contains(lost, id) {
-				lost = append(lost, id)
+			if s.Lost[id] = true; !slices.Contains(s.Declared, id) {
+				s.Declared = append(s.Declared, id)
 			}
 		}
 	}
 	for id := range failed {
-		w.silent[id] = !w.lost[id]
+		s.Silent[id] = !s.Lost[id]
 	}
-	return w, lost, w.checkFormat(beats)
+	return s, checkFormat(s, beats)
+}
+
+// readArchived reads the newest point. The context bounds the later checks too.
+func (a *API) readArchived(ctx context.Context, m *metasvc.Map) recovery.Archive {
+	found := recovery.Archive{
+		CheckTail:   func(point string, set quorate.ReplicaSetID) error { return a.archives.CheckTail(ctx, point, set) },
+		CheckSealed: func(set *metasvc.ReplicaSet) error { return a.archives.CheckSealed(ctx, set) },
+	}
+	// Restored metadata may be from before the archive began.
+	if url := a.report().Archive.URL; url != "" && !m.Cluster.OnHold() || m.Cluster.Archive.Marker != (clusterstate.ArchiveMarker{}) {
+		found.URL = (&archive.Folder{URL: url, Cluster: m.Cluster.ID}).String()
+		var err error
+		if found.Point, err = a.backups.Newest(ctx); quorate.KindOf(err) != quorate.NotFound && m.Cluster.Archive.Marker != (clusterstate.ArchiveMarker{}) {
+			found.Unread = err
+		}
+	}
+	return found
+}
+
+// forRecovery returns what a plan needs of the state of replicas.
+func forRecovery(known map[metasvc.Member]ReplicaStatus) map[metasvc.Member]recovery.Status {
+	status := make(map[metasvc.Member]recovery.Status, len(known))
+	for m, s := range known {
+		status[m] = recovery.Status{Serving: s.Serving, Leader: s.Leader, Remote: s.Remote, Differs: s.Differs}
+	}
+	return status
 }
 
 // lostNamed returns the nodes with a name, or name/incarnation, that do not answer. A new node
@@ -151,98 +189,17 @@ func lostNamed(m *metasvc.Map, name string, answers func(quorate.NodeID) bool) (
 
 // checkFormat returns an error unless the format of recoveries is active, or only lost nodes
 // hold it back.
-func (w *wreck) checkFormat(beats map[quorate.NodeID]metasvc.Heartbeat) error {
-	if w.m.Format() >= metasvc.RecoveryFormat {
+func checkFormat(s *recovery.Survey, beats map[quorate.NodeID]metasvc.Heartbeat) error {
+	if s.Map.Format() >= metasvc.RecoveryFormat {
 		return nil
 	}
-	for _, n := range w.m.Nodes() {
-		if agreed := agreedFormats(n, beats); !w.lost[n.ID] && !agreed.Includes(metasvc.RecoveryFormat) {
+	for _, n := range s.Map.Nodes() {
+		if agreed := agreedFormats(n, beats); !s.Lost[n.ID] && !agreed.Includes(metasvc.RecoveryFormat) {
 			return quorate.Errorf(quorate.Unavailable, "a recovery needs format %d, and node %s agrees to formats %v: upgrade it, unset its cluster.hold_format, or name it in --lost",
 				metasvc.RecoveryFormat, n.ID.Name, agreed)
 		}
 	}
 	return nil
-}
-
-// planRecovery plans for the sets with the given numbers, and for all with a replica on a
-// lost node.
-func (a *API) planRecovery(ctx context.Context, w *wreck, lost []quorate.NodeID, numbers []string) (*Recovery, error) {
-	named, err := w.setsNumbered(numbers)
-	if err != nil {
-		return nil, err
-	}
-	w.named = named
-	sets := slices.DeleteFunc(slices.Clone(w.m.Sets()), func(set *metasvc.ReplicaSet) bool {
-		return !named[set.ID] && (len(lost) == 0 || !w.live(set) || !w.hit(set))
-	})
-	if err := a.readRemains(ctx, w, sets); err != nil {
-		return nil, err
-	}
-	plan := &Recovery{Lost: []string{}, Sets: []RecoveredSet{}}
-	for _, id := range lost {
-		if w.m.Node(id).State != metasvc.NodeRemoved {
-			plan.Lost = append(plan.Lost, id.String())
-		}
-	}
-	for _, set := range sets {
-		p, err := w.plan(set)
-		switch {
-		case err != nil:
-			return nil, err
-		case named[set.ID] && p == nil:
-			return nil, quorate.Errorf(quorate.Invalid, "set %d has a leader, or gets one when its nodes run. Name nodes that are gone for ever in --lost; "+
-				"quorate ctl sets repair replaces a single replica", set.ID)
-		case named[set.ID] && p.Action == ActionCopy:
-			return nil, quorate.Errorf(quorate.Invalid, "set %d is sealed, and its file is at the source %s, without known damage. If a file was put back into the archive, run quorate ctl archive check", set.ID, p.Source)
-		case p != nil:
-			plan.Sets = append(plan.Sets, *p)
-		}
-	}
-	return plan, nil
-}
-
-func (w *wreck) setsNumbered(numbers []string) (map[quorate.ReplicaSetID]bool, error) {
-	named := make(map[quorate.ReplicaSetID]bool)
-	for _, text := range numbers {
-		id, err := strconv.ParseUint(text, 10, 64)
-		if err != nil {
-			return nil, quorate.Errorf(quorate.Invalid, "the parameter set has %q, which is not a number", text)
-		}
-		set := w.m.Set(quorate.ReplicaSetID(id))
-		if set == nil || !w.live(set) {
-			return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist, or is being dropped", id)
-		}
-		named[set.ID] = true
-	}
-	return named, nil
-}
-
-// readRemains has the nodes read their replicas of the sets that are named or do not work.
-func (a *API) readRemains(ctx context.Context, w *wreck, sets []*metasvc.ReplicaSet) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(remainsAtOnce)
-	var mu sync.Mutex // guards w.remains
-	for _, set := range sets {
-		if _, served := w.server(set); served && (!w.named[set.ID] || len(set.Members) > 1 && set.Sealed == nil) {
-			continue
-		}
-		for _, m := range set.Holders() {
-			if w.lost[m.Node] || w.silent[m.Node] {
-				continue
-			}
-			group.Go(func() error {
-				found, err := a.askRemains(ctx, set.ID, m)
-				if err != nil {
-					return quorate.Errorf(quorate.Unavailable, "node %s cannot read replica %d of set %d: %w", m.Node.Name, m.Replica, set.ID, err)
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				w.remains[m] = found
-				return nil
-			})
-		}
-	}
-	return group.Wait()
 }
 
 func (a *API) askRemains(ctx context.Context, set quorate.ReplicaSetID, m metasvc.Member) (found lifecycle.Remains, err error) {
@@ -282,7 +239,7 @@ func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorat
 	// Sealed sets come first. Once the nodes are removed, they have no member on a lost node,
 	// and a second attempt would not look at them.
 	sealed := metasvc.ReplicaSetSealed.String()
-	if err := a.refoundAll(ctx, plan, func(p RecoveredSet) bool { return p.State == sealed && p.Action != ActionCopy }); err != nil {
+	if err := a.refoundAll(ctx, plan, func(p recovery.Set) bool { return p.State == sealed && p.Action != recovery.ActionCopy }); err != nil {
 		return err
 	}
 	if len(lost) > 0 {
@@ -291,7 +248,7 @@ func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorat
 			return err
 		}
 	}
-	if err := a.refoundAll(ctx, plan, func(p RecoveredSet) bool { return p.State != sealed }); err != nil {
+	if err := a.refoundAll(ctx, plan, func(p recovery.Set) bool { return p.State != sealed }); err != nil {
 		return err
 	}
 	plan.Executed = true
@@ -315,15 +272,15 @@ func (a *API) awaitRecovery(ctx context.Context, plan *Recovery) {
 	}
 }
 
-func (a *API) refoundAll(ctx context.Context, plan *Recovery, chosen func(RecoveredSet) bool) error {
+func (a *API) refoundAll(ctx context.Context, plan *Recovery, chosen func(recovery.Set) bool) error {
 	for _, p := range plan.Sets {
 		if !chosen(p) {
 			continue
 		}
 		a.logger.Warn("set is recovered", "set", p.ID, "action", p.Action, "source", p.Source, "may_lose_writes", p.MayLoseWrites, "why", p.Why)
-		err := a.client.Refound(ctx, p.command)
-		if err != nil && p.command.IfUnwritten && a.client.ConfirmMap(ctx) == nil {
-			if set := a.client.Map().Set(p.ID); set != nil && set.Bounds.Version != p.command.Version {
+		err := a.client.Refound(ctx, p.Command)
+		if err != nil && p.Command.IfUnwritten && a.client.ConfirmMap(ctx) == nil {
+			if set := a.client.Map().Set(p.ID); set != nil && set.Bounds.Version != p.Command.Version {
 				continue // the repair loop was faster
 			}
 		}
@@ -341,7 +298,7 @@ func (a *API) recovered(ctx context.Context, plan *Recovery) (done bool, pending
 	var sets []*metasvc.ReplicaSet
 	for _, p := range plan.Sets {
 		set := a.client.Map().Set(p.ID)
-		if p.Action == ActionCopy || set == nil || set.State != metasvc.ReplicaSetOpen {
+		if p.Action == recovery.ActionCopy || set == nil || set.State != metasvc.ReplicaSetOpen {
 			continue
 		}
 		sets, request.Sets = append(sets, set), append(request.Sets, uint64(set.ID))
@@ -349,15 +306,15 @@ func (a *API) recovered(ctx context.Context, plan *Recovery) (done bool, pending
 			nodes[m.Node] = true
 		}
 	}
-	var w wreck
-	w.status, _ = a.askAllReplicas(ctx, nodes, request) // a node that does not answer leads nothing
-	beats := a.clusterBeats(ctx)                        // the status of the cluster follows them
+	known, _ := a.askAllReplicas(ctx, nodes, request) // a node that does not answer leads nothing
+	beats := a.clusterBeats(ctx)                      // the status of the cluster follows them
+	survey := recovery.Survey{Status: forRecovery(known)}
 	for _, set := range sets {
 		leads := func(b metasvc.SetBeat) bool { return b.Set == set.ID && b.Leads }
-		if server, served := w.server(set); served && slices.ContainsFunc(beats[server.Node].Sets, leads) {
+		if server, served := survey.Server(set); served && slices.ContainsFunc(beats[server.Node].Sets, leads) {
 			continue
 		}
-		if why := w.status[set.Members[0]].Broken; why != "" {
+		if why := known[set.Members[0]].Broken; why != "" {
 			return true, fmt.Errorf("node %s cannot recover set %d, and keeps trying: %s", set.Members[0].Node.Name, set.ID, why)
 		}
 		pending = errors.Join(pending, fmt.Errorf("set %d has no leader yet", set.ID))

@@ -1,4 +1,4 @@
-package admin
+package recovery
 
 import (
 	"testing"
@@ -40,7 +40,7 @@ func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
 		"alone, end in doubt":    {[]*lifecycle.Remains{broken(whole(2, 9), "", "no mark")}, false, false, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := &wreck{lost: make(map[quorate.NodeID]bool), remains: make(map[metasvc.Member]lifecycle.Remains)}
+			pl := &planner{Survey: Survey{Lost: make(map[quorate.NodeID]bool)}, remains: make(map[metasvc.Member]lifecycle.Remains)}
 			set := new(metasvc.ReplicaSet)
 			var voters []quorate.ReplicaID
 			for i := range c.replicas {
@@ -49,41 +49,41 @@ func TestProtocol36APlanPromisesNoLossOnlyIfItKnows(t *testing.T) {
 			for i, r := range c.replicas {
 				m := metasvc.Member{Node: quorate.NodeID{Name: voters[i].String()}, Replica: voters[i]}
 				set.Members = append(set.Members, m)
-				if w.lost[m.Node] = r == nil; r != nil {
+				if pl.Lost[m.Node] = r == nil; r != nil {
 					r.Voters = voters
-					w.remains[m] = *r
+					pl.remains[m] = *r
 				}
 			}
-			source := w.best(w.sources(set))
-			require.Equal(t, c.majority, w.hasMajority(set))
+			source := pl.best(pl.sources(set))
+			require.Equal(t, c.majority, pl.hasMajority(set))
 			require.Equal(t, c.source, source.Replica)
-			require.Equal(t, c.hasAll, w.hasAll(set, source))
+			require.Equal(t, c.hasAll, pl.hasAll(set, source))
 		})
 	}
 }
 
 func TestProtocol37ANewerDamagedReplicaCountsAsALossSoThatItIsKept(t *testing.T) {
-	whole, damaged := metasvc.Member{Node: numbered(1), Replica: 1}, metasvc.Member{Node: numbered(2), Replica: 2}
+	whole, damaged := metasvc.Member{Node: quorate.NodeID{Name: "n1"}, Replica: 1}, metasvc.Member{Node: quorate.NodeID{Name: "n2"}, Replica: 2}
 	for index, lost := range map[uint64]bool{8: false, 9: true} {
-		w := &wreck{m: clusterstate.MapOf(metatest.RichState(t).Snapshot()), now: time.UnixMilli(5), remains: map[metasvc.Member]lifecycle.Remains{
+		pl := &planner{Survey: Survey{Map: clusterstate.MapOf(metatest.RichState(t).Snapshot()), Now: time.UnixMilli(5)}, remains: map[metasvc.Member]lifecycle.Remains{
 			whole:   {Log: true, Term: 2, Index: 8, Newest: new(int64)},
 			damaged: {Log: true, Term: 2, Index: index, Newest: new(int64), Damage: "a page"},
 		}}
-		set, p := &metasvc.ReplicaSet{Members: []metasvc.Member{whole, damaged}}, new(RecoveredSet)
-		w.refound(p, set, w.best(w.sources(set)))
-		require.Equal(t, whole.Replica, p.command.Source)
-		require.Equal(t, lost, p.command.LostUntil != 0, p.Why)
+		set, p := &metasvc.ReplicaSet{Members: []metasvc.Member{whole, damaged}}, new(Set)
+		pl.refound(p, set, pl.best(pl.sources(set)))
+		require.Equal(t, whole.Replica, p.Command.Source)
+		require.Equal(t, lost, p.Command.LostUntil != 0, p.Why)
 	}
 }
 
 func TestADamagedSealedFileIsTheLastChoice(t *testing.T) {
 	set := &metasvc.ReplicaSet{State: metasvc.ReplicaSetSealed, Members: []metasvc.Member{{Replica: 1}, {Replica: 2}}}
-	w := &wreck{status: map[metasvc.Member]ReplicaStatus{set.Members[0]: {Serving: "file", Differs: true}, set.Members[1]: {Serving: "file"}}}
-	server, _ := w.server(set)
+	pl := &Survey{Status: map[metasvc.Member]Status{set.Members[0]: {Serving: "file", Differs: true}, set.Members[1]: {Serving: "file"}}}
+	server, _ := pl.Server(set)
 	require.Equal(t, set.Members[1], server)
 
-	delete(w.status, set.Members[1])
-	server, found := w.server(set)
+	delete(pl.Status, set.Members[1])
+	server, found := pl.Server(set)
 	require.True(t, found)
 	require.Equal(t, set.Members[0], server)
 }

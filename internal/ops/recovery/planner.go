@@ -1,0 +1,285 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// planner makes one plan from a survey.
+type planner struct {
+	Survey
+	// remains has the replicas of the sets that need a closer look, if their nodes answer.
+	remains map[metasvc.Member]lifecycle.Remains
+	// named are the sets that the operator has named.
+	named map[quorate.ReplicaSetID]bool
+	// given counts the sets that the plan starts empty on each node.
+	given map[quorate.NodeID]int
+}
+
+// live reports whether a set is still read and written.
+func (pl *planner) live(set *metasvc.ReplicaSet) bool {
+	replaced := set.State == metasvc.ReplicaSetSealed && set.Pending
+	return set.State != metasvc.ReplicaSetDropping && !replaced && pl.Map.BucketOf(set) != nil
+}
+
+// hit reports whether a set has a replica on a lost node.
+func (pl *planner) hit(set *metasvc.ReplicaSet) bool {
+	return slices.ContainsFunc(set.Holders(), func(m metasvc.Member) bool { return pl.Lost[m.Node] })
+}
+
+// votes reports whether a replica takes part in elections, now or when its node is back.
+func (pl *planner) votes(m metasvc.Member) bool {
+	return !pl.Lost[m.Node] && pl.remains[m].Broken == "" && !pl.remains[m].Held
+}
+
+// hasMajority reports whether an open set can get a leader without a recovery. The
+// configuration in the newest log counts, because the map may be behind it.
+func (pl *planner) hasMajority(set *metasvc.ReplicaSet) bool {
+	var voters []quorate.ReplicaID
+	for _, m := range set.Members {
+		voters = append(voters, m.Replica)
+	}
+	_, refounding := set.Refounding()
+	if sources := pl.sources(set); len(sources) > 0 && !refounding {
+		if newest := pl.remains[slices.MaxFunc(sources, pl.compareLogs)]; len(newest.Voters) > 0 {
+			voters = newest.Voters
+		}
+	}
+	able := 0
+	for _, m := range set.Holders() {
+		if slices.Contains(voters, m.Replica) && pl.votes(m) {
+			able++
+		}
+	}
+	return able > len(voters)/2
+}
+
+// sources returns the replicas of a set of which something is left. Those that have diverged
+// count only if there is no other.
+func (pl *planner) sources(set *metasvc.ReplicaSet) []metasvc.Member {
+	left := slices.DeleteFunc(set.Holders(), func(m metasvc.Member) bool { return !pl.remains[m].Log })
+	if right := slices.DeleteFunc(slices.Clone(left), func(m metasvc.Member) bool { return pl.remains[m].Diverged }); len(right) > 0 {
+		return right
+	}
+	return left
+}
+
+// compareLogs orders replicas as an election does.
+func (pl *planner) compareLogs(a, b metasvc.Member) int {
+	x, y := pl.remains[a], pl.remains[b]
+	return cmp.Or(cmp.Compare(x.Term, y.Term), cmp.Compare(x.Index, y.Index))
+}
+
+// best returns the newest whole source, or else the newest damaged one. A whole one without
+// samples is not preferred to a damaged one that has some.
+func (pl *planner) best(sources []metasvc.Member) metasvc.Member {
+	whole := slices.DeleteFunc(slices.Clone(sources), func(m metasvc.Member) bool {
+		return pl.remains[m].Damage != "" || pl.remains[m].Newest == nil
+	})
+	if len(whole) > 0 {
+		sources = whole
+	}
+	return slices.MaxFunc(sources, pl.compareLogs)
+}
+
+// hasAll reports whether a source is known to have every committed entry. That is so if no
+// other whole log is newer, and every majority of the set includes one of these logs.
+func (pl *planner) hasAll(set *metasvc.ReplicaSet, source metasvc.Member) bool {
+	if set.Intent != nil && (set.Intent.Kind == metasvc.IntentMembers || set.Intent.Kind == metasvc.IntentRefound) {
+		return false
+	}
+	whole := 0
+	for _, m := range set.Members {
+		r := pl.remains[m]
+		if !r.Log || r.Damage != "" || r.Doubt != "" || r.Diverged {
+			continue
+		}
+		stranger := slices.ContainsFunc(r.Voters, func(id quorate.ReplicaID) bool { return !set.HasMember(id) })
+		if stranger || len(r.Voters) != len(set.Members) || pl.compareLogs(m, source) > 0 {
+			return false
+		}
+		whole++
+	}
+	return whole >= len(set.Members)-len(set.Members)/2
+}
+
+// plan returns what a recovery does with a set, or nil if the set needs none. The error
+// says why there is no plan.
+func (pl *planner) plan(set *metasvc.ReplicaSet) (*Set, error) {
+	times, policy := set.ReadRange(), pl.Map.Policy(pl.Map.BucketOf(set).Policy)
+	p := &Set{
+		ID: set.ID, Policy: policy.Name, Shard: set.Shard, Start: times.Start, End: times.End, State: set.State.String(),
+		Command: metasvc.Refound{Set: set.ID, Version: set.Bounds.Version},
+	}
+	server, served := pl.Server(set)
+	if set.State == metasvc.ReplicaSetSealed {
+		if pl.copyFile(p, set) {
+			return p, nil
+		}
+	} else if damagedAlone := len(set.Holders()) == 1 && pl.remains[server].Damage != ""; !damagedAlone && (served || pl.hasMajority(set)) {
+		return nil, nil //nolint:nilnil // see above
+	}
+	for _, m := range set.Holders() {
+		if pl.Silent[m.Node] {
+			return nil, quorate.Errorf(quorate.Unavailable, "node %s does not answer, and may have the best copy of set %d: start it, or name it in --lost", m.Node.Name, set.ID)
+		}
+	}
+	sources := pl.sources(set)
+	if overlay := pl.Map.BucketOf(set).Overlays[set.Shard]; overlay != nil && overlay != set && overlay.State != metasvc.ReplicaSetForming {
+		sources = nil // the overlay takes its place
+	}
+	return p, pl.goOn(p, set, sources, policy)
+}
+
+// copyFile plans new copies of a sealed set's file, and reports whether there is one to copy. A damaged
+// one is given up only if the operator has named the set.
+func (pl *planner) copyFile(p *Set, set *metasvc.ReplicaSet) bool {
+	damaged := ""
+	for _, m := range set.Members {
+		switch s := pl.Status[m]; {
+		case pl.Lost[m.Node] || !pl.remains[m].File && (s.Serving != "file" || s.Remote):
+		case s.Differs:
+			damaged = m.Node.Name
+		default:
+			p.Action, p.Source, p.Why = ActionCopy, m.Node.Name, "its file has survived"
+			return true
+		}
+	}
+	inArchive := set.InArchive()
+	readsArchive := slices.ContainsFunc(set.Members, func(m metasvc.Member) bool { return pl.Status[m].Remote })
+	if pl.named[set.ID] && inArchive || !inArchive && readsArchive {
+		p.unusable = pl.Archive.CheckSealed(set)
+		inArchive = p.unusable == nil
+	}
+	switch {
+	case inArchive:
+		p.Action, p.Source, p.Why = ActionCopy, SourceArchive, "the archive has its file"
+	case damaged != "" && pl.named[set.ID]:
+		p.unusable = errors.New("its file on " + damaged + " is damaged, and is set aside for quorate import --unused")
+	case damaged != "":
+		p.Action, p.Source, p.unusable = ActionCopy, damaged, nil
+		p.MayLoseWrites, p.Why = true, "the only file that is left is damaged: queries that touch the damage fail"
+	}
+	return p.Action == ActionCopy
+}
+
+// goOn plans to refound a set from the best of its sources and its tail, or else empty.
+func (pl *planner) goOn(p *Set, set *metasvc.ReplicaSet, sources []metasvc.Member, policy *metasvc.Policy) error {
+	point := pl.betterPoint(set, sources)
+	if point != "" {
+		p.unusable = pl.Archive.CheckTail(point, set.ID)
+	}
+	resumes := point != "" && p.unusable == nil
+	if len(sources) > 0 && !resumes {
+		pl.refound(p, set, pl.best(sources))
+	} else if err := pl.empty(p, set, policy); err != nil {
+		return err
+	}
+	pl.excuse(p, set, policy)
+	switch {
+	case resumes:
+		pl.resume(p, set, point, sources)
+		return nil
+	case p.unusable != nil:
+		p.MayLoseWrites, p.Command.LostUntil, p.Why = true, pl.Now.UnixMilli(), "its best copy cannot be read whole: "+p.unusable.Error()
+	case p.Action == ActionEmpty && p.MayLoseWrites && pl.hasShard(set):
+		p.Why = "no replica is left, and the archive lacks its last file"
+	}
+	if p.Action == ActionEmpty && set.Sealed != nil {
+		p.Why = fmt.Sprintf("it starts without its %d samples, since %s", set.Sealed.File.Samples, p.Why)
+	}
+	pl.takeBack(p, set)
+	return nil
+}
+
+// avoidableLoss returns the AvoidableLoss of a plan.
+func (pl *planner) avoidableLoss(plan *Plan) string {
+	for _, p := range plan.Sets {
+		switch {
+		case p.MayLoseWrites && pl.Archive.Unread != nil:
+			return fmt.Sprintf("the archive may have writes that this plan loses, and cannot be read: %v", pl.Archive.Unread)
+		case p.unusable != nil:
+			return fmt.Sprintf("the best copy of a set cannot be read whole, such as that of set %d: %v", p.ID, p.unusable)
+		}
+	}
+	return ""
+}
+
+func (pl *planner) refound(p *Set, set *metasvc.ReplicaSet, source metasvc.Member) {
+	r := pl.remains[source]
+	p.Action, p.Source, p.NewestSample, p.MayLoseWrites = ActionRefound, source.Node.Name, r.Newest, true
+	p.Command.Node, p.Command.Source = source.Node, source.Replica
+	sealed := set.State == metasvc.ReplicaSetSealed
+	switch base := pl.Map.Set(set.Base); {
+	case r.Damage != "":
+		p.Command.LostUntil, p.Why = pl.Now.UnixMilli(), "only what can be read is kept: "+r.Damage
+	case r.Diverged:
+		p.Command.LostUntil, p.Why = pl.Now.UnixMilli(), "the only source is known to differ from the replicas that are lost"
+	case slices.ContainsFunc(pl.sources(set), func(m metasvc.Member) bool { return pl.compareLogs(m, source) > 0 && pl.remains[m].Newest != nil }):
+		p.Command.LostUntil, p.Why = pl.Now.UnixMilli(), "the source lacks writes that a damaged replica has; its files are kept for `quorate import --unused`"
+	case sealed && set.Base != 0 && (base == nil || !base.KeptOn(source.Node)):
+		p.Command.LostUntil, p.Why = pl.Now.UnixMilli(), "its file is lost, and the source has only late samples"
+	case sealed:
+		p.Why = "its file is lost, and the source's log is not the sealed one; deleted samples may come back"
+	case pl.hasAll(set, source):
+		p.MayLoseWrites, p.Why = false, "the source has every acknowledged write"
+	case r.Doubt != "":
+		p.Why = "the source may lack the last writes: " + r.Doubt
+	default:
+		p.Why = "the source may lack writes that only the other replicas had"
+	}
+}
+
+// empty plans a set without a source, on the data node that gets the fewest such sets.
+func (pl *planner) empty(p *Set, set *metasvc.ReplicaSet, policy *metasvc.Policy) error {
+	nodes := slices.DeleteFunc(slices.Clone(pl.Map.Nodes()), func(n *metasvc.Node) bool {
+		return pl.Lost[n.ID] || pl.Silent[n.ID] || n.State != metasvc.NodeActive || n.Roles&metasvc.RoleData == 0 ||
+			len(policy.Zones) > 0 && !slices.Contains(policy.Zones, n.Zone)
+	})
+	if len(nodes) == 0 {
+		return quorate.Errorf(quorate.Unavailable, "no node can take set %d of policy %q: start a data node first", set.ID, policy.Name)
+	}
+	to := slices.MinFunc(nodes, func(a, b *metasvc.Node) int { return cmp.Compare(pl.given[a.ID], pl.given[b.ID]) }).ID
+	pl.given[to]++
+	p.Action, p.MayLoseWrites, p.Why = ActionEmpty, true, "no replica is left: all its samples are lost"
+	p.Command.Node, p.Command.LostUntil = to, pl.Now.UnixMilli()
+	return nil
+}
+
+// excuse corrects the plan of a set that had no samples, or is unlikely to have had any.
+func (pl *planner) excuse(p *Set, set *metasvc.ReplicaSet, policy *metasvc.Policy) {
+	switch {
+	case p.NewestSample != nil:
+	case set.KnownUnwritten(pl.Map.Version):
+		p.MayLoseWrites, p.Why = false, "it has never accepted a write"
+		p.Command.LostUntil, p.Command.IfUnwritten = 0, true
+	case p.MayLoseWrites && p.Start > max(policy.Reach, pl.Now.Add(policy.FutureBound).UnixMilli()):
+		p.Why = "its time has not begun: only a node with a wrong clock can have accepted samples"
+	}
+}
+
+// warnings says what the operator has to do after the recovery.
+func (pl *planner) warnings() (list []string) {
+	if pl.Archive.Unread != nil {
+		list = append(list, fmt.Sprintf("the archive may have newer copies of open sets, and is not in this plan: %v", pl.Archive.Unread))
+	}
+	for _, p := range pl.Map.Policies() {
+		fit := 0
+		for _, n := range pl.Map.Nodes() {
+			if !pl.Lost[n.ID] && n.State == metasvc.NodeActive && n.Roles&metasvc.RoleData != 0 && (len(p.Zones) == 0 || slices.Contains(p.Zones, n.Zone)) {
+				fit++
+			}
+		}
+		if fit < p.Replicas {
+			list = append(list, fmt.Sprintf("policy %q wants %d replicas, and has nodes for %d. Start %d more on empty data directories: "+
+				"until then, samples have fewer copies and no new bucket is planned", p.Name, p.Replicas, fit, p.Replicas-fit))
+		}
+	}
+	return list
+}
