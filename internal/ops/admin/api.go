@@ -98,18 +98,15 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// API serves the endpoints. It is safe for concurrent use.
+// API leads the requests of operators and of other nodes to the parts that serve them. It is safe
+// for concurrent use.
 type API struct {
-	self     quorate.NodeID
-	client   *metasvc.Client
-	tenancy  registry.Registry
-	metadata MetadataGroup
-	local    Replicas
-	peers    Peers
-	costs    *usage.Collector
-	now      func() time.Time
-	logger   *slog.Logger
-
+	self         quorate.NodeID
+	client       *metasvc.Client
+	tenancy      registry.Registry
+	metadata     MetadataGroup
+	local        Replicas
+	usage        *usage.Collector
 	vital        *vitals.Recorder
 	queries      Queries
 	backups      Backups
@@ -117,26 +114,34 @@ type API struct {
 	replaceAfter time.Duration
 	position     func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
 	report       func() problems.Report
-	tenantsFile  func() string
+	tenantsFile  tenantsFile
 	tokensFile   *access.LiveFile
-	watcher      *watcher
 	stopping     func() bool
+	limits       func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
+	now          func() time.Time
+	logger       *slog.Logger
 	reservation  reservation
+	known        atomic.Pointer[knownCosts] // nil before the first look
+	past         usage.Past
 
-	limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
-	known  atomic.Pointer[knownCosts] // nil before the first look
-	past   usage.Past
+	cluster *inspector
+	watcher *watcher
 }
 
 // New returns an API. From now on, it also responds to other nodes.
 func New(c Config) *API {
+	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
-		self: c.Node, client: c.Client, tenancy: registry.Registry{Client: c.Client}, metadata: c.Metadata, local: c.Replicas, peers: c.Peers,
-		costs: c.Costs, now: c.Now, logger: c.Logger, replaceAfter: c.ReplaceAfter, vital: c.Vitals, position: c.Position, report: c.Report,
-		limits: c.Limits, queries: c.Queries, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile, stopping: c.Stopping, backups: c.Backups, archives: c.Archives,
+		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, usage: c.Costs, vital: c.Vitals,
+		queries: c.Queries, backups: c.Backups, archives: c.Archives, replaceAfter: c.ReplaceAfter, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile,
+		tokensFile: c.TokensFile, stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
+	}
+	a.cluster = &inspector{
+		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
+		logger: c.Logger,
 	}
 	a.watcher = newWatcher(a)
-	a.handlePeers()
+	a.handlePeers(c.Peers)
 	return a
 }
 

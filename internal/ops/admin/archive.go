@@ -105,8 +105,8 @@ func (a *API) archiveStatus(r *http.Request) (any, error) {
 		return nil, quorate.Errorf(quorate.Unavailable, "this node has no metadata yet")
 	}
 	s := ArchiveStatus{Now: a.now().UTC(), Files: archive.Count(m), Forks: len(m.Cluster.History.Forks), Unreachable: make(map[string]string)}
-	beats := a.clusterBeats(r.Context())
-	reports := a.reports(r.Context(), a.heardLately(beats))
+	beats := a.cluster.clusterBeats(r.Context())
+	reports := a.cluster.reports(r.Context(), a.cluster.heardLately(beats))
 	for node, report := range reports {
 		if report.Archive.URL != "" && (s.URL == "" || node == a.metadata.Leader()) {
 			s.URL = (&archive.Folder{URL: report.Archive.URL, Cluster: m.Cluster.ID}).String()
@@ -158,7 +158,7 @@ func (a *API) resetArchive(r *http.Request) (any, error) {
 	if m.Cluster.Archive.Marker == (clusterstate.ArchiveMarker{}) {
 		return nil, quorate.Errorf(quorate.Invalid, "the cluster has no archive")
 	}
-	if readArchive(m, a.clusterBeats(r.Context()), func(set *metasvc.ReplicaSet) bool { return !set.AtOrigin && !set.Cold }) > 0 {
+	if readArchive(m, a.cluster.clusterBeats(r.Context()), func(set *metasvc.ReplicaSet) bool { return !set.AtOrigin && !set.Cold }) > 0 {
 		return nil, quorate.Errorf(quorate.Unavailable, "nodes are still fetching files from the archive, or do not answer; quorate ctl replicas list shows them")
 	}
 	forks := slices.DeleteFunc(slices.Clone(m.Cluster.History.Forks), func(f clusterstate.Fork) bool { return f.Cause == clusterstate.ForkOrigin })

@@ -71,9 +71,9 @@ func listBucket(p *metasvc.Policy, b *metasvc.Bucket, open map[quorate.ReplicaSe
 
 // openSamples counts the samples of each set that is not sealed. It uses the replica
 // with the most samples, because others may lag.
-func (a *API) openSamples(ctx context.Context) map[quorate.ReplicaSetID]uint64 {
+func (in *inspector) openSamples(ctx context.Context) map[quorate.ReplicaSetID]uint64 {
 	samples := make(map[quorate.ReplicaSetID]uint64)
-	for _, r := range a.gatherReplicas(ctx, 0, func(s *metasvc.ReplicaSet) bool { return s.Sealed == nil }) {
+	for _, r := range in.gatherReplicas(ctx, 0, func(s *metasvc.ReplicaSet) bool { return s.Sealed == nil }) {
 		if r.Broken == "" {
 			samples[r.Set] = max(samples[r.Set], r.Samples)
 		}
@@ -82,7 +82,7 @@ func (a *API) openSamples(ctx context.Context) map[quorate.ReplicaSetID]uint64 {
 }
 
 func (a *API) buckets(r *http.Request) (any, error) {
-	samples := a.openSamples(r.Context())
+	samples := a.cluster.openSamples(r.Context())
 	m, list := a.client.Map(), []Bucket{}
 	for _, p := range m.Policies() {
 		for _, b := range m.Buckets(p.ID) {
@@ -113,8 +113,8 @@ func (a *API) describeBucket(r *http.Request) (any, error) {
 		for _, b := range m.Buckets(p.ID) {
 			if b.ID == id {
 				return BucketDetails{
-					Bucket: listBucket(p, b, a.openSamples(r.Context())), OnDemand: b.OnDemand, Cut: b.Cut, Pending: b.Pending, Planned: quorate.FormatTime(b.Planned),
-					List: a.listClusterSets(r.Context(), func(set *metasvc.ReplicaSet) bool { return set.Bucket == id }),
+					Bucket: listBucket(p, b, a.cluster.openSamples(r.Context())), OnDemand: b.OnDemand, Cut: b.Cut, Pending: b.Pending, Planned: quorate.FormatTime(b.Planned),
+					List: a.cluster.listClusterSets(r.Context(), func(set *metasvc.ReplicaSet) bool { return set.Bucket == id }),
 				}, nil
 			}
 		}

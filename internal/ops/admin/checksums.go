@@ -77,6 +77,6 @@ func (a *API) askChecksums(ctx context.Context, node quorate.NodeID, set quorate
 	if node == a.self {
 		return a.localChecksums(ctx, set)
 	}
-	err = a.askShown(ctx, node, methodChecksums, &nodeproto.InspectRequest{Set: uint64(set)}, &list)
+	err = a.cluster.askShown(ctx, node, methodChecksums, &nodeproto.InspectRequest{Set: uint64(set)}, &list)
 	return list, err
 }

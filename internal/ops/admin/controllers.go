@@ -30,10 +30,10 @@ type Loop struct {
 type controlRequest struct{ What, Loop string }
 
 // control executes a controlRequest with this node's controller.
-func (a *API) control(r controlRequest) (any, error) {
-	c := a.metadata.Controller()
+func (in *inspector) control(r controlRequest) (any, error) {
+	c := in.metadata.Controller()
 	if c == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "node %s has no replica of the metadata, and so no controllers", a.self.Name)
+		return nil, quorate.Errorf(quorate.NotFound, "node %s has no replica of the metadata, and so no controllers", in.self.Name)
 	}
 	switch r.What {
 	case "list":
@@ -43,9 +43,9 @@ func (a *API) control(r controlRequest) (any, error) {
 	case "tenure":
 		since, leads := c.Leading()
 		if !leads {
-			return nil, quorate.Errorf(quorate.Unavailable, "node %s does not lead the metadata group", a.self.Name)
+			return nil, quorate.Errorf(quorate.Unavailable, "node %s does not lead the metadata group", in.self.Name)
 		}
-		return a.now().Sub(since), nil
+		return in.now().Sub(since), nil
 	case "pause":
 		return nil, c.Pause(r.Loop)
 	case "resume":
@@ -104,9 +104,9 @@ func listActions(actions []metasvc.Action) []Action {
 }
 
 // askControl sends a request to the controller of a node, which may be this one.
-func (a *API) askControl(ctx context.Context, node quorate.NodeID, r controlRequest) (json.RawMessage, error) {
-	if node == a.self {
-		data, err := a.control(r)
+func (in *inspector) askControl(ctx context.Context, node quorate.NodeID, r controlRequest) (json.RawMessage, error) {
+	if node == in.self {
+		data, err := in.control(r)
 		if err != nil {
 			return nil, err
 		}
@@ -115,7 +115,7 @@ func (a *API) askControl(ctx context.Context, node quorate.NodeID, r controlRequ
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	var answer nodeproto.AdminResponse
-	err := a.ask(ctx, node, methodControl, &nodeproto.ControlRequest{What: r.What, Loop: r.Loop}, &answer)
+	err := in.ask(ctx, node, methodControl, &nodeproto.ControlRequest{What: r.What, Loop: r.Loop}, &answer)
 	return answer.GetJson(), err
 }
 
@@ -126,7 +126,7 @@ func (a *API) fromLeader(what string) func(*http.Request) (any, error) {
 		if leader == (quorate.NodeID{}) {
 			return nil, quorate.Errorf(quorate.Unavailable, "nobody is known to lead the metadata group")
 		}
-		return a.askControl(r.Context(), leader, controlRequest{What: what})
+		return a.cluster.askControl(r.Context(), leader, controlRequest{What: what})
 	}
 }
 
@@ -144,7 +144,7 @@ func (a *API) atAll(what string) func(*http.Request) (any, error) {
 		}
 		var failed []error
 		for _, m := range cluster.Meta {
-			if _, err := a.askControl(r.Context(), m.Node, controlRequest{What: what, Loop: loop}); err != nil {
+			if _, err := a.cluster.askControl(r.Context(), m.Node, controlRequest{What: what, Loop: loop}); err != nil {
 				failed = append(failed, fmt.Errorf("node %s: %w", m.Node.Name, err))
 			}
 		}

@@ -145,8 +145,8 @@ func (a *API) awaitForks(ctx context.Context, forks []clusterstate.Fork) (runnin
 			return true
 		}
 		leader := a.metadata.Leader()
-		asked := slices.DeleteFunc(a.others(), func(n quorate.NodeID) bool { return n != leader })
-		state := a.reports(ctx, asked)[leader].Archive.Taking
+		asked := slices.DeleteFunc(a.cluster.others(), func(n quorate.NodeID) bool { return n != leader })
+		state := a.cluster.reports(ctx, asked)[leader].Archive.Taking
 		running = cmp.Or(state.Waits, fmt.Sprintf("%d of %d sets are done", state.Done, state.Sets))
 		return state.IsStuck(a.now())
 	})

@@ -38,7 +38,7 @@ func (a *API) format(r *http.Request) (any, error) {
 	if f.Active == newest {
 		return f, nil
 	}
-	beats := a.clusterBeats(r.Context())
+	beats := a.cluster.clusterBeats(r.Context())
 	for _, node := range m.Nodes() {
 		if agreed := agreedFormats(node, beats); node.State != metasvc.NodeRemoved && !agreed.Includes(newest) {
 			f.WaitingFor = append(f.WaitingFor, FormatHolder{Node: node.ID.Name, Formats: agreed.String()})

@@ -39,7 +39,7 @@ func (a *API) forwarderErrors(ctx context.Context) map[metasvc.ForwarderID]strin
 		of := a.report().Forwarders
 		if f.Node != a.self {
 			of = nil
-			if err := a.askShown(ctx, f.Node, methodForwards, &emptypb.Empty{}, &of); err != nil {
+			if err := a.cluster.askShown(ctx, f.Node, methodForwards, &emptypb.Empty{}, &of); err != nil {
 				a.logger.Debug("how forwarders do is not known", "node", f.Node, "err", err)
 			}
 		}

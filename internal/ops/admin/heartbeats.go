@@ -18,8 +18,8 @@ const silentFor = 10 * time.Second
 
 // clusterBeats returns each node's last heartbeat from the metadata leader. It returns
 // none if the leader cannot be asked.
-func (a *API) clusterBeats(ctx context.Context) map[quorate.NodeID]metasvc.Heartbeat {
-	list := a.beatList(ctx)
+func (in *inspector) clusterBeats(ctx context.Context) map[quorate.NodeID]metasvc.Heartbeat {
+	list := in.beatList(ctx)
 	beats := make(map[quorate.NodeID]metasvc.Heartbeat, len(list))
 	for _, beat := range list {
 		beats[beat.Node] = beat
@@ -27,14 +27,14 @@ func (a *API) clusterBeats(ctx context.Context) map[quorate.NodeID]metasvc.Heart
 	return beats
 }
 
-func (a *API) beatList(ctx context.Context) []metasvc.Heartbeat {
-	switch leader := a.metadata.Leader(); leader {
-	case a.self:
-		return heard(a.metadata.Heartbeats())
+func (in *inspector) beatList(ctx context.Context) []metasvc.Heartbeat {
+	switch leader := in.metadata.Leader(); leader {
+	case in.self:
+		return heard(in.metadata.Heartbeats())
 	case quorate.NodeID{}:
 		return nil
 	default:
-		return a.askBeats(ctx, leader)
+		return in.askBeats(ctx, leader)
 	}
 }
 
@@ -43,22 +43,33 @@ func heard(beats []metasvc.Heartbeat) []metasvc.Heartbeat {
 	return slices.DeleteFunc(beats, func(b metasvc.Heartbeat) bool { return b.Received.IsZero() })
 }
 
+// answerBeats returns the heartbeats that this node has received.
+func (in *inspector) answerBeats(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.HeardResponse, error) {
+	answer := &nodeproto.HeardResponse{}
+	for _, beat := range heard(in.metadata.Heartbeats()) {
+		answer.Heartbeats = append(answer.Heartbeats, &nodeproto.HeardResponse_Heard{
+			Heartbeat: metasvc.HeartbeatMessage(beat), AgeNs: uint64(max(in.now().Sub(beat.Received), 0)),
+		})
+	}
+	return answer, nil
+}
+
 // askBeats asks a node for the heartbeats that it has received.
-func (a *API) askBeats(ctx context.Context, node quorate.NodeID) (beats []metasvc.Heartbeat) {
+func (in *inspector) askBeats(ctx context.Context, node quorate.NodeID) (beats []metasvc.Heartbeat) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	var answer nodeproto.HeardResponse
-	if err := a.ask(ctx, node, methodBeats, &emptypb.Empty{}, &answer); err != nil {
-		a.logger.Debug("heartbeats are not known", "node", node, "err", err)
+	if err := in.ask(ctx, node, methodBeats, &emptypb.Empty{}, &answer); err != nil {
+		in.logger.Debug("heartbeats are not known", "node", node, "err", err)
 		return nil
 	}
 	for _, h := range answer.GetHeartbeats() {
 		beat, err := metasvc.ReadHeartbeat(h.GetHeartbeat())
 		if err != nil {
-			a.logger.Warn("heartbeat cannot be read", "node", node, "err", err)
+			in.logger.Warn("heartbeat cannot be read", "node", node, "err", err)
 			continue
 		}
-		beat.Received = a.now().Add(-time.Duration(h.GetAgeNs()))
+		beat.Received = in.now().Add(-time.Duration(h.GetAgeNs()))
 		beats = append(beats, beat)
 	}
 	return beats
@@ -66,17 +77,17 @@ func (a *API) askBeats(ctx context.Context, node quorate.NodeID) (beats []metasv
 
 // leaderSince returns how long the metadata leader has led. known is false if there is
 // no leader, or if it does not respond.
-func (a *API) leaderSince(ctx context.Context) (d time.Duration, known bool) {
-	leader := a.metadata.Leader()
+func (in *inspector) leaderSince(ctx context.Context) (d time.Duration, known bool) {
+	leader := in.metadata.Leader()
 	if leader == (quorate.NodeID{}) {
 		return 0, false
 	}
-	answer, err := a.askControl(ctx, leader, controlRequest{What: "tenure"})
+	answer, err := in.askControl(ctx, leader, controlRequest{What: "tenure"})
 	if err == nil {
 		err = json.Unmarshal(answer, &d)
 	}
 	if err != nil {
-		a.logger.Debug("since when the metadata leader leads is not known", "node", leader, "err", err)
+		in.logger.Debug("since when the metadata leader leads is not known", "node", leader, "err", err)
 	}
 	return d, err == nil
 }

@@ -36,8 +36,8 @@ type MeasuredSet struct {
 // measureSets lists the sets for which wanted returns true, with what one request to each
 // node tells about their replicas.
 func (a *API) measureSets(ctx context.Context, wanted func(*metasvc.ReplicaSet) bool) []MeasuredSet {
-	replicas := a.gatherReplicas(ctx, 0, wanted)
-	m, sets := a.client.Map(), a.listClusterSets(ctx, wanted)
+	replicas := a.cluster.gatherReplicas(ctx, 0, wanted)
+	m, sets := a.client.Map(), a.cluster.listClusterSets(ctx, wanted)
 	list := make([]MeasuredSet, len(sets))
 	places := make(map[quorate.ReplicaSetID]*MeasuredSet, len(sets))
 	for i, set := range sets {

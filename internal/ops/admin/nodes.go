@@ -47,11 +47,11 @@ type Node struct {
 }
 
 func (a *API) nodes(r *http.Request) (any, error) {
-	return a.listNodes(r.Context(), a.clusterBeats(r.Context())), nil
+	return a.listNodes(r.Context(), a.cluster.clusterBeats(r.Context())), nil
 }
 
 func (a *API) listNodes(ctx context.Context, beats map[quorate.NodeID]metasvc.Heartbeat) []Node {
-	tenure, known := a.leaderSince(ctx)
+	tenure, known := a.cluster.leaderSince(ctx)
 	m, leader := a.client.Map(), a.metadata.Leader()
 	replicas := make(map[quorate.NodeID]int)
 	for _, set := range m.Sets() {
@@ -135,7 +135,7 @@ func (a *API) describeNode(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	beats := a.clusterBeats(r.Context())
+	beats := a.cluster.clusterBeats(r.Context())
 	d := NodeDetails{Sets: []Replica{}}
 	for _, l := range a.listNodes(r.Context(), beats) {
 		if l.Name == id.Name && l.Incarnation == id.Incarnation.String() {
@@ -147,7 +147,7 @@ func (a *API) describeNode(r *http.Request) (any, error) {
 		d.MapBehind = a.client.Map().Version - min(a.client.Map().Version, beat.MapVersion)
 		d.Clock = beat.Clock.Sub(beat.Received).Round(time.Millisecond).String()
 	}
-	for _, l := range a.gatherReplicas(r.Context(), 0, func(s *metasvc.ReplicaSet) bool { return isOn(s, id) }) {
+	for _, l := range a.cluster.gatherReplicas(r.Context(), 0, func(s *metasvc.ReplicaSet) bool { return isOn(s, id) }) {
 		if l.on == id {
 			d.Sets = append(d.Sets, l)
 		}

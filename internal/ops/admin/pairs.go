@@ -30,7 +30,7 @@ func (a *API) pairs(r *http.Request) (any, error) {
 	if len(elections) == 0 {
 		return list, nil
 	}
-	beats, now := a.clusterBeats(r.Context()), a.now()
+	beats, now := a.cluster.clusterBeats(r.Context()), a.now()
 	for _, e := range elections {
 		current := e.Current()
 		p := Pair{Cluster: e.Group, Replica: current.Replica, Since: "the beginning", Pending: e.Pending}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -42,60 +44,52 @@ const (
 const askTimeout = 2 * time.Second
 
 // handlePeers registers the handlers for requests of other nodes.
-func (a *API) handlePeers() {
-	a.peers.Handle(methodBeats, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.HeardResponse, error) {
-		answer := &nodeproto.HeardResponse{}
-		for _, beat := range heard(a.metadata.Heartbeats()) {
-			answer.Heartbeats = append(answer.Heartbeats, &nodeproto.HeardResponse_Heard{
-				Heartbeat: metasvc.HeartbeatMessage(beat), AgeNs: uint64(max(a.now().Sub(beat.Received), 0)),
-			})
-		}
-		return answer, nil
-	}))
-	a.peers.Handle(methodTransfer, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.TransferRequest) (*emptypb.Empty, error) {
+func (a *API) handlePeers(peers Peers) {
+	peers.Handle(methodBeats, nodeproto.Answer(a.cluster.answerBeats))
+	peers.Handle(methodTransfer, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.TransferRequest) (*emptypb.Empty, error) {
 		return &emptypb.Empty{}, a.handOver(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.ReplicaID(r.GetReplica()))
 	}))
-	a.peers.Handle(methodControl, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.ControlRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.control(controlRequest{What: r.GetWhat(), Loop: r.GetLoop()}))
+	peers.Handle(methodControl, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.ControlRequest) (*nodeproto.AdminResponse, error) {
+		return shown(a.cluster.control(controlRequest{What: r.GetWhat(), Loop: r.GetLoop()}))
 	}))
-	a.peers.Handle(methodReplicas, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.replicaStatuses(r), nil)
+	peers.Handle(methodReplicas, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {
+		return shown(a.cluster.replicaStatuses(r), nil)
 	}))
-	a.peers.Handle(methodRemains, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodRemains, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.localRemains(ctx, r))
 	}))
-	a.peers.Handle(methodCosts, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodCosts, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.localCosts(), nil)
 	}))
-	a.peers.Handle(methodForwards, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.report().Forwarders, nil)
+	peers.Handle(methodForwards, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+		return shown(a.cluster.report().Forwarders, nil)
 	}))
-	a.peers.Handle(methodReport, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.report(), nil)
+	peers.Handle(methodReport, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+		return shown(a.cluster.report(), nil)
 	}))
-	a.peers.Handle(methodMemory, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodMemory, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.watcher.memory.Memory(), nil)
 	}))
-	a.peers.Handle(methodQueries, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.QueriesRequest) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodQueries, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.QueriesRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.localQueries(r), nil)
 	}))
-	a.peers.Handle(methodCancelQuery, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.CancelQueryRequest) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodCancelQuery, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.CancelQueryRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.cancelHere(r.GetId()), nil)
 	}))
-	a.peers.Handle(methodVitals, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.VitalsRequest) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodVitals, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.VitalsRequest) (*nodeproto.AdminResponse, error) {
 		_, values := a.vital.Since(time.UnixMilli(r.GetFromMs()), int(r.GetValues()))
 		return shown(values, nil)
 	}))
-	a.peers.Handle(methodChecksums, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodChecksums, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.localChecksums(ctx, quorate.ReplicaSetID(r.GetSet())))
 	}))
-	a.peers.Handle(methodDiscard, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodDiscard, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.discardHere(ctx))
 	}))
-	a.peers.Handle(methodStanding, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodStanding, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.standing(ctx), nil)
 	}))
-	a.peers.Handle(methodMayStop, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.MayStopRequest) (*nodeproto.AdminResponse, error) {
+	peers.Handle(methodMayStop, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.MayStopRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.mayStop(ctx, r.GetReserve()), nil)
 	}))
 }
@@ -109,15 +103,28 @@ func shown(data any, err error) (*nodeproto.AdminResponse, error) {
 	return &nodeproto.AdminResponse{Json: b}, err
 }
 
+// inspector finds out what the map does not say: the heartbeats and control loops of the metadata
+// leader, and what each node reports about itself and its replicas.
+type inspector struct {
+	self     quorate.NodeID
+	client   *metasvc.Client
+	metadata MetadataGroup
+	local    Replicas
+	peers    Peers
+	report   func() problems.Report
+	now      func() time.Time
+	logger   *slog.Logger
+}
+
 // ask sends a request to another node.
-func (a *API) ask(ctx context.Context, node quorate.NodeID, method string, request, response proto.Message) error {
-	return nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return a.peers.Call(ctx, node, method, b) })
+func (in *inspector) ask(ctx context.Context, node quorate.NodeID, method string, request, response proto.Message) error {
+	return nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return in.peers.Call(ctx, node, method, b) })
 }
 
 // askShown requests data for an operator from another node, and reads them into data.
-func (a *API) askShown(ctx context.Context, node quorate.NodeID, method string, request proto.Message, data any) error {
+func (in *inspector) askShown(ctx context.Context, node quorate.NodeID, method string, request proto.Message, data any) error {
 	var answer nodeproto.AdminResponse
-	if err := a.ask(ctx, node, method, request, &answer); err != nil {
+	if err := in.ask(ctx, node, method, request, &answer); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(answer.GetJson(), data); err != nil {
@@ -137,8 +144,8 @@ func nodesOf(m *metasvc.Map) (nodes []quorate.NodeID) {
 }
 
 // others returns the other nodes of the cluster.
-func (a *API) others() []quorate.NodeID {
-	return slices.DeleteFunc(nodesOf(a.client.Map()), func(node quorate.NodeID) bool { return node == a.self })
+func (in *inspector) others() []quorate.NodeID {
+	return slices.DeleteFunc(nodesOf(in.client.Map()), func(node quorate.NodeID) bool { return node == in.self })
 }
 
 // askEach asks nodes in parallel, for at most askTimeout. Each node is in one of the results.
@@ -165,9 +172,9 @@ func askEach[T any](ctx context.Context, nodes []quorate.NodeID, ask func(contex
 }
 
 // askNodes sends the same request to other nodes. It returns their data, and why some did not answer.
-func askNodes[T any](ctx context.Context, a *API, nodes []quorate.NodeID, method string, request proto.Message) ([]T, map[quorate.NodeID]error) {
+func askNodes[T any](ctx context.Context, in *inspector, nodes []quorate.NodeID, method string, request proto.Message) ([]T, map[quorate.NodeID]error) {
 	answers, failed := askEach(ctx, nodes, func(ctx context.Context, node quorate.NodeID) (data T, err error) {
-		err = a.askShown(ctx, node, method, request, &data)
+		err = in.askShown(ctx, node, method, request, &data)
 		return data, err
 	})
 	return slices.Collect(maps.Values(answers)), failed
@@ -181,4 +188,28 @@ func namesOf(failed map[quorate.NodeID]error) []string {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// heardLately returns the other nodes that can be expected to answer.
+func (in *inspector) heardLately(beats map[quorate.NodeID]metasvc.Heartbeat) []quorate.NodeID {
+	return slices.DeleteFunc(in.others(), func(node quorate.NodeID) bool {
+		beat, heard := beats[node]
+		return node != in.metadata.Leader() && (!heard || in.now().Sub(beat.Received) > reportWithin)
+	})
+}
+
+// reports returns what this node and some others say about themselves, as far as they answer.
+func (in *inspector) reports(ctx context.Context, nodes []quorate.NodeID) map[quorate.NodeID]problems.Report {
+	own := in.report()
+	all, failed := askEach(ctx, nodes, func(ctx context.Context, node quorate.NodeID) (of problems.Report, err error) {
+		if err = in.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of); err != nil { // a node of an earlier version only knows this
+			err = in.askShown(ctx, node, methodForwards, &emptypb.Empty{}, &of.Forwarders)
+		}
+		return of, err
+	})
+	for node, err := range failed {
+		in.logger.Debug("what a node says about itself is not known", "node", node, "err", err)
+	}
+	all[in.self] = own
+	return all
 }

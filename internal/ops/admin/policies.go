@@ -76,7 +76,7 @@ func (a *API) describePolicy(r *http.Request) (any, error) {
 			d.Tenants++
 		}
 	}
-	samples := a.openSamples(r.Context())
+	samples := a.cluster.openSamples(r.Context())
 	for _, b := range a.client.Map().Buckets(p.ID) {
 		d.Buckets = append(d.Buckets, listBucket(p, b, samples))
 	}
@@ -105,9 +105,9 @@ func (a *API) alterPolicy(r *http.Request) (any, error) {
 	if err := a.tenancy.AlterPolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
 	}
-	m, warnings := a.client.Map(), a.kept(func(f registry.File) bool { return f.Policies[name] != nil })
+	m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Policies[name] != nil })
 	policy := m.PolicyNamed(name)
-	declared := metasvc.Declared(m.Nodes(), slices.Values(a.beatList(r.Context())), time.Time{}, a.now())
+	declared := metasvc.Declared(m.Nodes(), slices.Values(a.cluster.beatList(r.Context())), time.Time{}, a.now())
 	if longest, nodes := declared.Longest(policy); len(nodes) > 0 {
 		warnings = append(warnings, fmt.Sprintf("no day of the last %v is dropped while the files of %s ask for that retention: change it there too",
 			model.Duration(longest), strings.Join(nodes, ", ")))

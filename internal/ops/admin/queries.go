@@ -39,7 +39,7 @@ func (a *API) clusterQueries(r *http.Request) (any, error) {
 	for _, tenant := range scope.Tenants {
 		request.Tenants = append(request.Tenants, uint64(tenant))
 	}
-	reports, missing := askNodes[querylog.Report](r.Context(), a, a.others(), methodQueries, request)
+	reports, missing := askNodes[querylog.Report](r.Context(), a.cluster, a.cluster.others(), methodQueries, request)
 	all := querylog.Join(append(reports, a.localQueries(request)))
 	if limited {
 		all.Places = querylog.Places{}
@@ -63,7 +63,7 @@ func (a *API) localQueries(r *nodeproto.QueriesRequest) querylog.Report {
 
 // cancelQuery cancels a query, wherever it runs.
 func (a *API) cancelQuery(r *http.Request) (any, error) {
-	id, among := r.FormValue("id"), append(a.others(), a.self)
+	id, among := r.FormValue("id"), append(a.cluster.others(), a.self)
 	if id == "" {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameter id is missing: the ID of a query, as cluster/queries lists it")
 	}
@@ -80,7 +80,7 @@ func (a *API) cancelQuery(r *http.Request) (any, error) {
 		}
 	}
 	others := slices.DeleteFunc(among, func(node quorate.NodeID) bool { return node == a.self })
-	answers, missing := askNodes[[]querylog.Running](r.Context(), a, others, methodCancelQuery, &nodeproto.CancelQueryRequest{Id: id})
+	answers, missing := askNodes[[]querylog.Running](r.Context(), a.cluster, others, methodCancelQuery, &nodeproto.CancelQueryRequest{Id: id})
 	for _, canceled := range answers {
 		if len(canceled) > 0 {
 			return canceled[0], nil

@@ -115,9 +115,9 @@ func (a *API) survey(ctx context.Context, names []string) (*recovery.Survey, err
 			asked[n.ID] = true
 		}
 	}
-	known, failed := a.askAllReplicas(ctx, asked, &nodeproto.InspectRequest{})
+	known, failed := a.cluster.askAllReplicas(ctx, asked, &nodeproto.InspectRequest{})
 	s.Status = forRecovery(known)
-	beats := a.clusterBeats(ctx)
+	beats := a.cluster.clusterBeats(ctx)
 	if len(beats) == 0 {
 		return nil, quorate.Errorf(quorate.Unavailable, "the metadata leader has no heartbeats yet; try again")
 	}
@@ -207,7 +207,7 @@ func (a *API) askRemains(ctx context.Context, set quorate.ReplicaSetID, m metasv
 	if m.Node == a.self {
 		return a.localRemains(ctx, request)
 	}
-	err = a.askShown(ctx, m.Node, methodRemains, request, &found)
+	err = a.cluster.askShown(ctx, m.Node, methodRemains, request, &found)
 	return found, err
 }
 
@@ -306,8 +306,8 @@ func (a *API) recovered(ctx context.Context, plan *Recovery) (done bool, pending
 			nodes[m.Node] = true
 		}
 	}
-	known, _ := a.askAllReplicas(ctx, nodes, request) // a node that does not answer leads nothing
-	beats := a.clusterBeats(ctx)                      // the status of the cluster follows them
+	known, _ := a.cluster.askAllReplicas(ctx, nodes, request) // a node that does not answer leads nothing
+	beats := a.cluster.clusterBeats(ctx)                      // the status of the cluster follows them
 	survey := recovery.Survey{Status: forRecovery(known)}
 	for _, set := range sets {
 		leads := func(b metasvc.SetBeat) bool { return b.Set == set.ID && b.Leads }

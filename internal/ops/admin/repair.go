@@ -50,7 +50,7 @@ func (a *API) repair(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	replicas := a.gatherReplicas(ctx, set.ID, nil)
+	replicas := a.cluster.gatherReplicas(ctx, set.ID, nil)
 	old, err := a.patient(r, set, replicas)
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func (a *API) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, 
 	case node != "":
 		to, err = findNode(a.client.Map(), node)
 	default:
-		to, err = a.client.Replacement(set.ID, old.Replica, a.beatList(ctx))
+		to, err = a.client.Replacement(set.ID, old.Replica, a.cluster.beatList(ctx))
 		if old.Replica != 0 && len(set.Members) > 1 && quorate.KindOf(err) == quorate.Unavailable {
 			to, err = old.Node, nil // there is no other
 		}

@@ -61,13 +61,13 @@ func replicaStatusOf(s lifecycle.SetStatus) ReplicaStatus {
 }
 
 // replicaStatuses returns the state of this node's replicas of the requested sets.
-func (a *API) replicaStatuses(request *nodeproto.InspectRequest) []ReplicaStatus {
+func (in *inspector) replicaStatuses(request *nodeproto.InspectRequest) []ReplicaStatus {
 	only := make(map[uint64]bool, len(request.GetSets()))
 	for _, id := range request.GetSets() {
 		only[id] = true
 	}
 	list := []ReplicaStatus{}
-	for _, s := range a.local.Sets() {
+	for _, s := range in.local.Sets() {
 		id := uint64(s.Record.ID)
 		if (request.GetSet() == 0 || request.GetSet() == id) && (len(only) == 0 || only[id]) {
 			list = append(list, replicaStatusOf(s))
@@ -107,11 +107,11 @@ const (
 
 // gatherReplicas lists the replicas of sets with the state that their nodes report. If
 // a node does not respond, its replicas are listed as broken.
-func (a *API) gatherReplicas(ctx context.Context, only quorate.ReplicaSetID, wanted func(*metasvc.ReplicaSet) bool) []Replica {
+func (in *inspector) gatherReplicas(ctx context.Context, only quorate.ReplicaSetID, wanted func(*metasvc.ReplicaSet) bool) []Replica {
 	var list []Replica
 	nodes := make(map[quorate.NodeID]bool)
 	request := &nodeproto.InspectRequest{Set: uint64(only)}
-	for _, set := range a.client.Map().Sets() {
+	for _, set := range in.client.Map().Sets() {
 		if only != 0 && set.ID != only || wanted != nil && !wanted(set) {
 			continue
 		}
@@ -139,7 +139,7 @@ func (a *API) gatherReplicas(ctx context.Context, only quorate.ReplicaSetID, wan
 			row(m, RoleLeft)
 		}
 	}
-	known, failed := a.askAllReplicas(ctx, nodes, request)
+	known, failed := in.askAllReplicas(ctx, nodes, request)
 	applied := make(map[quorate.ReplicaSetID]uint64)
 	for _, s := range known {
 		if s.Leader {
@@ -182,12 +182,12 @@ func (r *Replica) learn(known map[metasvc.Member]ReplicaStatus, failed map[quora
 }
 
 // askAllReplicas asks nodes for the state of their replicas.
-func (a *API) askAllReplicas(ctx context.Context, nodes map[quorate.NodeID]bool, request *nodeproto.InspectRequest) (map[metasvc.Member]ReplicaStatus, map[quorate.NodeID]error) {
+func (in *inspector) askAllReplicas(ctx context.Context, nodes map[quorate.NodeID]bool, request *nodeproto.InspectRequest) (map[metasvc.Member]ReplicaStatus, map[quorate.NodeID]error) {
 	answers, failed := askEach(ctx, slices.Collect(maps.Keys(nodes)), func(ctx context.Context, node quorate.NodeID) (list []ReplicaStatus, err error) {
-		if node == a.self {
-			return a.replicaStatuses(request), nil
+		if node == in.self {
+			return in.replicaStatuses(request), nil
 		}
-		err = a.askShown(ctx, node, methodReplicas, request, &list)
+		err = in.askShown(ctx, node, methodReplicas, request, &list)
 		return list, err
 	})
 	known := make(map[metasvc.Member]ReplicaStatus)
@@ -219,7 +219,7 @@ func (a *API) replicas(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "broken %q is neither true nor false", r.FormValue("broken"))
 	}
-	list := a.gatherReplicas(r.Context(), set, func(s *metasvc.ReplicaSet) bool { return node == (quorate.NodeID{}) || isOn(s, node) })
+	list := a.cluster.gatherReplicas(r.Context(), set, func(s *metasvc.ReplicaSet) bool { return node == (quorate.NodeID{}) || isOn(s, node) })
 	list = slices.DeleteFunc(list, func(l Replica) bool {
 		return node != (quorate.NodeID{}) && l.on != node || broken && l.Broken == ""
 	})

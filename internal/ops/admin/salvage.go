@@ -30,7 +30,7 @@ func (a *API) discardUnserved(r *http.Request) (any, error) {
 		return a.discardHere(r.Context())
 	}
 	var done Discarded
-	err = a.askShown(r.Context(), node, methodDiscard, &emptypb.Empty{}, &done)
+	err = a.cluster.askShown(r.Context(), node, methodDiscard, &emptypb.Empty{}, &done)
 	return done, err
 }
 

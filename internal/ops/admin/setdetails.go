@@ -66,7 +66,7 @@ func (a *API) describeSet(r *http.Request) (any, error) {
 	}
 	d := a.setRecord(r.Context(), set)
 	d.Deletions = len(m.DeletionsOf(set.ID))
-	d.Replicas = a.gatherReplicas(r.Context(), set.ID, nil)
+	d.Replicas = a.cluster.gatherReplicas(r.Context(), set.ID, nil)
 	for _, l := range d.Replicas {
 		d.Term = max(d.Term, l.Term)
 		if l.Broken != "" {
@@ -86,7 +86,7 @@ func (a *API) describeSet(r *http.Request) (any, error) {
 
 // setRecord returns the metadata of a set.
 func (a *API) setRecord(ctx context.Context, set *metasvc.ReplicaSet) SetDetails {
-	leaders, _ := leadersOf(a.clusterBeats(ctx), a.now())
+	leaders, _ := leadersOf(a.cluster.clusterBeats(ctx), a.now())
 	d := SetDetails{
 		Set: listClusterSet(set, leaders, nil), Generation: set.Generation, BoundsVersion: set.Bounds.Version,
 		Pending: set.Pending, SealAsked: set.SealAsked, Formed: set.Formed,

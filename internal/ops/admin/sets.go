@@ -46,10 +46,10 @@ func listClusterSet(set *metasvc.ReplicaSet, leaders map[quorate.ReplicaSetID]st
 }
 
 // listClusterSets lists the sets for which wanted returns true; nil wants all.
-func (a *API) listClusterSets(ctx context.Context, wanted func(*metasvc.ReplicaSet) bool) []Set {
-	leaders, broken := leadersOf(a.clusterBeats(ctx), a.now())
+func (in *inspector) listClusterSets(ctx context.Context, wanted func(*metasvc.ReplicaSet) bool) []Set {
+	leaders, broken := leadersOf(in.clusterBeats(ctx), in.now())
 	list := []Set{}
-	for _, set := range a.client.Map().Sets() {
+	for _, set := range in.client.Map().Sets() {
 		if wanted == nil || wanted(set) {
 			list = append(list, listClusterSet(set, leaders, broken))
 		}
@@ -74,7 +74,7 @@ func (a *API) clusterSets(r *http.Request) (any, error) {
 	case "1":
 		return a.measureSets(r.Context(), wanted), nil
 	case "", "0":
-		return a.listClusterSets(r.Context(), wanted), nil
+		return a.cluster.listClusterSets(r.Context(), wanted), nil
 	default:
 		return nil, quorate.Errorf(quorate.Invalid, "detail %q is neither 0 nor 1", detail)
 	}

@@ -100,7 +100,7 @@ func (a *API) okToStop(r *http.Request) (any, error) {
 		asking, cancel := context.WithTimeout(ctx, mayStopTimeout)
 		defer cancel()
 		var verdict StopVerdict
-		if a.askShown(asking, node, methodMayStop, &nodeproto.MayStopRequest{Reserve: true}, &verdict) == nil {
+		if a.cluster.askShown(asking, node, methodMayStop, &nodeproto.MayStopRequest{Reserve: true}, &verdict) == nil {
 			return verdict, nil
 		}
 		// No verdict counts on a node that does not answer, so it needs no reservation.
@@ -142,7 +142,7 @@ func (a *API) standings(ctx context.Context, m *metasvc.Map) map[string]standing
 		if node == a.self {
 			return a.standing(ctx), nil
 		}
-		err = a.askShown(ctx, node, methodStanding, &emptypb.Empty{}, &s)
+		err = a.cluster.askShown(ctx, node, methodStanding, &emptypb.Empty{}, &s)
 		return s, err // after an error, the verdict names the node
 	})
 	all := make(map[string]standing)

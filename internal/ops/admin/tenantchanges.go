@@ -120,7 +120,7 @@ func (a *API) moveTenant(r *http.Request) (any, error) {
 		return nil, err
 	}
 	moved.From = placedFrom(from)
-	return warned{moved, a.keptOf(tenant, func(t registry.Tenant) bool { return t.Policy != "" })}, nil
+	return warned{moved, a.tenantsFile.keptOf(tenant, func(t registry.Tenant) bool { return t.Policy != "" })}, nil
 }
 
 // placedFrom returns the start of a placement.
@@ -168,13 +168,13 @@ func listLimits(m *metasvc.Map, own []metasvc.Override) []Limit {
 func (a *API) tenantLimits(r *http.Request) (any, error) {
 	name := r.FormValue("tenant")
 	if name == "" {
-		return warned{listLimits(a.client.Map(), nil), a.kept(func(f registry.File) bool { return f.Limits != nil })}, nil
+		return warned{listLimits(a.client.Map(), nil), a.tenantsFile.kept(func(f registry.File) bool { return f.Limits != nil })}, nil
 	}
 	t, err := a.tenancy.Find(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
-	return warned{listLimits(a.client.Map(), t.Overrides), a.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })}, nil
+	return warned{listLimits(a.client.Map(), t.Overrides), a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })}, nil
 }
 
 // setLimits changes limits of a tenant, or of all tenants, and lists them. Each parameter

@@ -66,18 +66,18 @@ var costOrders = map[string]func(TenantCost) float64{
 // localCosts returns what tenants cost this node.
 func (a *API) localCosts() map[quorate.TenantID]TenantCost {
 	costs := make(map[quorate.TenantID]TenantCost)
-	for id, w := range a.costs.Meter.Work() {
+	for id, w := range a.usage.Meter.Work() {
 		costs[id] = TenantCost{
 			SamplesPerSecond: readable(w.Samples.PerSecond), RefusedPerSecond: readable(w.Refused.PerSecond), QueriesPerSecond: readable(w.Queries.PerSecond),
 			QueryLoad: math.Round(1e6*w.QueryTime.PerSecond) / 1e6, ReadPerSecond: readable(w.Read.PerSecond),
 		}
 	}
-	for id, u := range a.costs.Used() {
+	for id, u := range a.usage.Used() {
 		c := costs[id]
 		c.ActiveSeries, c.MemoryBytes, c.DiskBytes = u.ActiveSeries, int64(u.MemoryBytes), int64(u.DiskBytes)
 		costs[id] = c
 	}
-	for id, exceeded := range a.costs.Meter.Excesses() {
+	for id, exceeded := range a.usage.Meter.Excesses() {
 		c := costs[id]
 		c.Exceeded = exceeded
 		costs[id] = c
@@ -141,7 +141,7 @@ func (a *API) clusterCosts(ctx context.Context) (map[quorate.TenantID]TenantCost
 // gatherCosts returns the sums over all nodes that answer, and why the others do not.
 func (a *API) gatherCosts(ctx context.Context) (total map[quorate.TenantID]TenantCost, missing map[quorate.NodeID]error) {
 	total = a.localCosts()
-	answers, missing := askNodes[map[quorate.TenantID]TenantCost](ctx, a, a.others(), methodCosts, &emptypb.Empty{})
+	answers, missing := askNodes[map[quorate.TenantID]TenantCost](ctx, a.cluster, a.cluster.others(), methodCosts, &emptypb.Empty{})
 	for _, costs := range answers {
 		for id, c := range costs {
 			sum := total[id]

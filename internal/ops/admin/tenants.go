@@ -191,5 +191,5 @@ func (a *API) setRetention(r *http.Request) (any, error) {
 		Tenant    string `json:"tenant"`
 		Retention string `json:"retention"`
 		Warning   string `json:"warning,omitempty"`
-	}{name, retention.String(), a.tenancy.RetentionWarning(tenant)}, a.keptOf(tenant, func(t registry.Tenant) bool { return t.Retention != "" })}, nil
+	}{name, retention.String(), a.tenancy.RetentionWarning(tenant)}, a.tenantsFile.keptOf(tenant, func(t registry.Tenant) bool { return t.Retention != "" })}, nil
 }

@@ -7,10 +7,13 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
+// tenantsFile returns the path of the file in whose state the tenants are kept, or "".
+type tenantsFile func() string
+
 // kept warns of a change that the tenants file will undo. has reports whether the file says
 // anything of what is changed. The errors of the file are reported where it is applied.
-func (a *API) kept(has func(registry.File) bool) []string {
-	path := a.tenantsFile()
+func (tf tenantsFile) kept(has func(registry.File) bool) []string {
+	path := tf()
 	if path == "" {
 		return nil
 	}
@@ -22,8 +25,8 @@ func (a *API) kept(has func(registry.File) bool) []string {
 }
 
 // keptOf is kept for a tenant, which the file may call by an earlier name.
-func (a *API) keptOf(t metasvc.Tenant, has func(registry.Tenant) bool) []string {
-	return a.kept(func(f registry.File) bool {
+func (tf tenantsFile) keptOf(t metasvc.Tenant, has func(registry.Tenant) bool) []string {
+	return tf.kept(func(f registry.File) bool {
 		for name := range t.Names() {
 			if has(f.Tenants[name]) {
 				return true

@@ -51,7 +51,7 @@ func (a *API) transfer(r *http.Request) (any, error) {
 	case leader.Node == a.self:
 		err = a.handOver(r.Context(), id, replica)
 	default:
-		err = a.ask(r.Context(), leader.Node, methodTransfer, &nodeproto.TransferRequest{Set: uint64(id), Replica: uint64(replica)}, &emptypb.Empty{})
+		err = a.cluster.ask(r.Context(), leader.Node, methodTransfer, &nodeproto.TransferRequest{Set: uint64(id), Replica: uint64(replica)}, &emptypb.Empty{})
 	}
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (a *API) handOver(ctx context.Context, set quorate.ReplicaSetID, to quorate
 // leaderOf returns the replica that claims to lead a set in the newest term.
 func (a *API) leaderOf(ctx context.Context, set quorate.ReplicaSetID) (leader metasvc.Member, ok bool) {
 	term := uint64(0)
-	for _, r := range a.gatherReplicas(ctx, set, nil) {
+	for _, r := range a.cluster.gatherReplicas(ctx, set, nil) {
 		if r.Leader && r.Term >= term {
 			leader, term, ok = metasvc.Member{Node: r.on, Replica: r.Replica}, r.Term, true
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/ops/problems"
-	"github.com/quorate/quorate/metasvc"
 )
 
 const (
@@ -119,7 +118,7 @@ func (w *watcher) lookPause() time.Duration {
 	if w.wasAskedLately() {
 		return lookEvery
 	}
-	return min(max(lookEvery, lookPerNode*time.Duration(len(w.api.others()))), lookAtLeast)
+	return min(max(lookEvery, lookPerNode*time.Duration(len(w.api.cluster.others()))), lookAtLeast)
 }
 
 // followCosts keeps the tenants' use of their limits fresh. It runs beside the looks, which would
@@ -133,7 +132,7 @@ func (w *watcher) followCosts(ctx context.Context) {
 		}
 		if time.Since(asked) >= max(pause, least) {
 			tenants := w.askCosts(ctx)
-			asked, least = time.Now(), costsEach*time.Duration(tenants*(1+len(w.api.others())))
+			asked, least = time.Now(), costsEach*time.Duration(tenants*(1+len(w.api.cluster.others())))
 		}
 	}
 }
@@ -189,10 +188,10 @@ func (w *watcher) askCosts(ctx context.Context) int {
 
 // remember takes over what another node knows, since this one has just started.
 func (w *watcher) remember(ctx context.Context) {
-	for _, node := range w.api.others() {
+	for _, node := range w.api.cluster.others() {
 		var memory problems.Memory
 		asking, cancel := context.WithTimeout(ctx, askTimeout)
-		err := w.api.askShown(asking, node, methodMemory, &emptypb.Empty{}, &memory)
+		err := w.api.cluster.askShown(asking, node, methodMemory, &emptypb.Empty{}, &memory)
 		cancel()
 		if err == nil {
 			w.memory.Adopt(memory)
@@ -217,12 +216,12 @@ func (w *watcher) isBlind() bool { return !w.lost.IsZero() && time.Since(w.lost)
 func (w *watcher) askLeader(ctx context.Context, p *problems.Picture) bool {
 	a := w.api
 	leader := a.metadata.Leader()
-	led, known := a.leaderSince(ctx)
+	led, known := a.cluster.leaderSince(ctx)
 	if !known {
 		return false
 	}
-	since, beats := a.now().Add(-led), a.clusterBeats(ctx)
-	if len(beats) == 0 && len(a.others()) > 0 || a.metadata.Leader() != leader { // it was elected or lost just now
+	since, beats := a.now().Add(-led), a.cluster.clusterBeats(ctx)
+	if len(beats) == 0 && len(a.cluster.others()) > 0 || a.metadata.Leader() != leader { // it was elected or lost just now
 		return false
 	}
 	p.Leader, p.LeadingSince, p.Beats = leader, since, beats
@@ -250,10 +249,10 @@ func (w *watcher) look(ctx context.Context) {
 	led := w.awaitLeader(ctx, &p)
 	p.Now, p.Map = a.now(), a.client.Map()
 	if led {
-		p.Reports = a.reports(ctx, a.heardLately(p.Beats))
+		p.Reports = a.cluster.reports(ctx, a.cluster.heardLately(p.Beats))
 		w.memory.See(p.Now, p.Map, p.Leader)
 	} else {
-		p.Reports, p.LostSince = a.reports(ctx, a.others()), began
+		p.Reports, p.LostSince = a.cluster.reports(ctx, a.cluster.others()), began
 		if !w.lost.IsZero() {
 			p.LostSince = a.now().Add(-time.Since(w.lost))
 		}
@@ -277,11 +276,11 @@ func (w *watcher) look(ctx context.Context) {
 // unknown returns a problem for each node that a new metadata leader has not heard yet, and that does
 // not answer either. It may have been gone for long, so nobody knows that all is right.
 func (w *watcher) unknown(ctx context.Context, p problems.Picture) (list []problems.Problem) {
-	unheard := slices.DeleteFunc(w.api.others(), func(node quorate.NodeID) bool { _, heard := p.Beats[node]; return heard })
+	unheard := slices.DeleteFunc(w.api.cluster.others(), func(node quorate.NodeID) bool { _, heard := p.Beats[node]; return heard })
 	if len(unheard) == 0 {
 		return nil
 	}
-	reports := w.api.reports(ctx, unheard)
+	reports := w.api.cluster.reports(ctx, unheard)
 	for _, node := range unheard {
 		if _, answers := reports[node]; !answers {
 			list = append(list, problems.Unheard(node, p.LeadingSince))
@@ -297,30 +296,6 @@ func (a *API) ShortSets() float64 {
 		return float64(short)
 	}
 	return math.NaN()
-}
-
-// heardLately returns the other nodes that can be expected to answer.
-func (a *API) heardLately(beats map[quorate.NodeID]metasvc.Heartbeat) []quorate.NodeID {
-	return slices.DeleteFunc(a.others(), func(node quorate.NodeID) bool {
-		beat, heard := beats[node]
-		return node != a.metadata.Leader() && (!heard || a.now().Sub(beat.Received) > reportWithin)
-	})
-}
-
-// reports returns what this node and some others say about themselves, as far as they answer.
-func (a *API) reports(ctx context.Context, nodes []quorate.NodeID) map[quorate.NodeID]problems.Report {
-	own := a.report()
-	all, failed := askEach(ctx, nodes, func(ctx context.Context, node quorate.NodeID) (of problems.Report, err error) {
-		if err = a.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of); err != nil { // a node of an earlier version only knows this
-			err = a.askShown(ctx, node, methodForwards, &emptypb.Empty{}, &of.Forwarders)
-		}
-		return of, err
-	})
-	for node, err := range failed {
-		a.logger.Debug("what a node says about itself is not known", "node", node, "err", err)
-	}
-	all[a.self] = own
-	return all
 }
 
 // limited returns the tenants that have limits, and what they use of them.
