@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/klauspost/compress/gzhttp"
@@ -106,7 +105,6 @@ type API struct {
 	tenancy      registry.Registry
 	metadata     MetadataGroup
 	local        Replicas
-	usage        *usage.Collector
 	vital        *vitals.Recorder
 	queries      Queries
 	backups      Backups
@@ -121,10 +119,9 @@ type API struct {
 	now          func() time.Time
 	logger       *slog.Logger
 	reservation  reservation
-	known        atomic.Pointer[knownCosts] // nil before the first look
-	past         usage.Past
 
 	cluster *inspector
+	costs   *tenantCosts
 	watcher *watcher
 }
 
@@ -132,14 +129,15 @@ type API struct {
 func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
-		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, usage: c.Costs, vital: c.Vitals,
-		queries: c.Queries, backups: c.Backups, archives: c.Archives, replaceAfter: c.ReplaceAfter, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile,
-		tokensFile: c.TokensFile, stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
+		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, vital: c.Vitals, queries: c.Queries,
+		backups: c.Backups, archives: c.Archives, replaceAfter: c.ReplaceAfter, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile,
+		stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
 		logger: c.Logger,
 	}
+	a.costs = &tenantCosts{client: c.Client, cluster: a.cluster, usage: c.Costs, limits: c.Limits, now: c.Now}
 	a.watcher = newWatcher(a)
 	a.handlePeers(c.Peers)
 	return a
@@ -163,7 +161,7 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/nodes/ok-to-stop":    a.okToStop,
 		"POST /api/v1/admin/nodes/ok-to-stop":   a.okToStop,
 		"GET /api/v1/admin/tenants":             a.tenants,
-		"GET /api/v1/admin/tenants/top":         a.topTenants,
+		"GET /api/v1/admin/tenants/top":         a.costs.topTenants,
 		"GET /api/v1/admin/describe/tenant":     a.describeTenant,
 		"POST /api/v1/admin/tenants/retention":  a.setRetention,
 		"POST /api/v1/admin/tenants/create":     a.createTenant,

@@ -59,7 +59,7 @@ func (a *API) handlePeers(peers Peers) {
 		return shown(a.localRemains(ctx, r))
 	}))
 	peers.Handle(methodCosts, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.localCosts(), nil)
+		return shown(a.costs.localCosts(), nil)
 	}))
 	peers.Handle(methodForwards, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.cluster.report().Forwarders, nil)

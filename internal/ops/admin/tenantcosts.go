@@ -8,12 +8,16 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // TenantCost is what a tenant costs the cluster at present.
@@ -63,26 +67,38 @@ var costOrders = map[string]func(TenantCost) float64{
 	"queries": func(c TenantCost) float64 { return c.QueryLoad },
 }
 
+// tenantCosts sums up what tenants cost all nodes, and remembers earlier sums.
+type tenantCosts struct {
+	client  *metasvc.Client
+	cluster *inspector
+	usage   *usage.Collector
+	limits  func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
+	now     func() time.Time
+
+	known atomic.Pointer[knownCosts] // nil before the first look
+	past  usage.Past
+}
+
 // localCosts returns what tenants cost this node.
-func (a *API) localCosts() map[quorate.TenantID]TenantCost {
+func (tc *tenantCosts) localCosts() map[quorate.TenantID]TenantCost {
 	costs := make(map[quorate.TenantID]TenantCost)
-	for id, w := range a.usage.Meter.Work() {
+	for id, w := range tc.usage.Meter.Work() {
 		costs[id] = TenantCost{
 			SamplesPerSecond: readable(w.Samples.PerSecond), RefusedPerSecond: readable(w.Refused.PerSecond), QueriesPerSecond: readable(w.Queries.PerSecond),
 			QueryLoad: math.Round(1e6*w.QueryTime.PerSecond) / 1e6, ReadPerSecond: readable(w.Read.PerSecond),
 		}
 	}
-	for id, u := range a.usage.Used() {
+	for id, u := range tc.usage.Used() {
 		c := costs[id]
 		c.ActiveSeries, c.MemoryBytes, c.DiskBytes = u.ActiveSeries, int64(u.MemoryBytes), int64(u.DiskBytes)
 		costs[id] = c
 	}
-	for id, exceeded := range a.usage.Meter.Excesses() {
+	for id, exceeded := range tc.usage.Meter.Excesses() {
 		c := costs[id]
 		c.Exceeded = exceeded
 		costs[id] = c
 	}
-	before := a.past.DayBefore(a.now())
+	before := tc.past.DayBefore(tc.now())
 	for id, c := range costs {
 		if series, known := before(id); known {
 			c.SeriesBefore = &series
@@ -96,22 +112,22 @@ func (a *API) localCosts() map[quorate.TenantID]TenantCost {
 func readable(rate float64) float64 { return math.Round(1000*rate) / 1000 }
 
 // topTenants lists the tenants by what they cost, the most expensive first.
-func (a *API) topTenants(r *http.Request) (any, error) {
+func (tc *tenantCosts) topTenants(r *http.Request) (any, error) {
 	by := cmp.Or(r.FormValue("by"), "samples")
 	order := costOrders[by]
 	if order == nil {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameter by is %q, and must be one of %s", by, strings.Join(slices.Sorted(maps.Keys(costOrders)), ", "))
 	}
-	total, err := a.clusterCosts(r.Context())
+	total, err := tc.clusterCosts(r.Context())
 	if err == nil {
-		err = a.client.ConfirmMap(r.Context()) // another node may have just created a tenant
+		err = tc.client.ConfirmMap(r.Context()) // another node may have just created a tenant
 	}
 	if err != nil {
 		return nil, err
 	}
 	list := make([]TenantCost, 0, len(total))
 	for id, c := range total {
-		if name, found := a.client.TenantName(id); found {
+		if name, found := tc.client.TenantName(id); found {
 			c.Tenant = name
 			list = append(list, c)
 		}
@@ -124,14 +140,14 @@ func (a *API) topTenants(r *http.Request) (any, error) {
 
 // Cost returns what a tenant costs the cluster, without its name.
 func (a *API) Cost(ctx context.Context, tenant quorate.TenantID) (TenantCost, error) {
-	total, err := a.clusterCosts(ctx)
+	total, err := a.costs.clusterCosts(ctx)
 	return total[tenant], err
 }
 
 // clusterCosts returns the sums over all nodes. All must answer, or the order would
 // mislead.
-func (a *API) clusterCosts(ctx context.Context) (map[quorate.TenantID]TenantCost, error) {
-	total, missing := a.gatherCosts(ctx)
+func (tc *tenantCosts) clusterCosts(ctx context.Context) (map[quorate.TenantID]TenantCost, error) {
+	total, missing := tc.gatherCosts(ctx)
 	for node, err := range missing {
 		return nil, quorate.Errorf(quorate.Unavailable, "what tenants cost node %s is not known: %w", node.Name, err)
 	}
@@ -139,9 +155,9 @@ func (a *API) clusterCosts(ctx context.Context) (map[quorate.TenantID]TenantCost
 }
 
 // gatherCosts returns the sums over all nodes that answer, and why the others do not.
-func (a *API) gatherCosts(ctx context.Context) (total map[quorate.TenantID]TenantCost, missing map[quorate.NodeID]error) {
-	total = a.localCosts()
-	answers, missing := askNodes[map[quorate.TenantID]TenantCost](ctx, a.cluster, a.cluster.others(), methodCosts, &emptypb.Empty{})
+func (tc *tenantCosts) gatherCosts(ctx context.Context) (total map[quorate.TenantID]TenantCost, missing map[quorate.NodeID]error) {
+	total = tc.localCosts()
+	answers, missing := askNodes[map[quorate.TenantID]TenantCost](ctx, tc.cluster, tc.cluster.others(), methodCosts, &emptypb.Empty{})
 	for _, costs := range answers {
 		for id, c := range costs {
 			sum := total[id]
@@ -150,7 +166,7 @@ func (a *API) gatherCosts(ctx context.Context) (total map[quorate.TenantID]Tenan
 		}
 	}
 	if ctx.Err() == nil {
-		a.noteCosts(total, len(missing) == 0)
+		tc.noteCosts(total, len(missing) == 0)
 	}
 	return total, missing
 }
@@ -167,12 +183,12 @@ const leadersMove = 2 * time.Minute
 
 // noteCosts remembers what tenants cost the cluster. While a node is missing, the last complete
 // numbers are better, but not for long.
-func (a *API) noteCosts(total map[quorate.TenantID]TenantCost, complete bool) {
-	now := a.now()
-	if last := a.known.Load(); !complete && last != nil && now.Sub(last.at) < leadersMove {
+func (tc *tenantCosts) noteCosts(total map[quorate.TenantID]TenantCost, complete bool) {
+	now := tc.now()
+	if last := tc.known.Load(); !complete && last != nil && now.Sub(last.at) < leadersMove {
 		return
 	}
-	a.known.Store(&knownCosts{now, total})
+	tc.known.Store(&knownCosts{now, total})
 	if !complete {
 		return
 	}
@@ -180,5 +196,40 @@ func (a *API) noteCosts(total map[quorate.TenantID]TenantCost, complete bool) {
 	for id, c := range total {
 		series[id] = c.ActiveSeries
 	}
-	a.past.Note(now, series)
+	tc.past.Note(now, series)
+}
+
+// limited returns the tenants that have limits, and what they use of them.
+func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]TenantCost) (list []problems.Tenant) {
+	for _, t := range tc.client.Tenants() {
+		c, uses := total[t.ID]
+		if !uses || t.Deleted != 0 {
+			continue
+		}
+		_, l, err := tc.limits(ctx, t.Name)
+		if err != nil { // there are no metadata yet
+			continue
+		}
+		limited := problems.Tenant{ID: t.ID, Name: t.Name, Series: c.ActiveSeries, MaxSeries: l.MaxSeries}
+		for _, e := range tc.stillExceeded(c, l) {
+			limited.Refused = append(limited.Refused, problems.Refused{Limit: e.Limit, Value: e.Value, PerSecond: e.PerSecond, Since: e.Since, Last: e.Last})
+		}
+		if limited.MaxSeries > 0 || len(limited.Refused) > 0 {
+			list = append(list, limited)
+		}
+	}
+	return list
+}
+
+// stillExceeded returns the limits over which samples of a tenant are refused, except those that
+// were raised since.
+func (tc *tenantCosts) stillExceeded(c TenantCost, l *limits.Limits) (list []usage.Excess) {
+	for _, e := range c.Exceeded {
+		limit := l.Number(e.Limit)
+		if raised := limit == 0 || limit > e.Value; !raised && tc.now().Sub(e.Last) <= usage.KeepExcess {
+			e.Value = limit
+			list = append(list, e)
+		}
+	}
+	return list
 }

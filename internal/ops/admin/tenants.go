@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/usage"
-	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -92,7 +91,7 @@ type UseLimits struct {
 
 // tenantsInDetail asks each node once, however many tenants there are.
 func (a *API) tenantsInDetail(ctx context.Context) (any, error) {
-	total, missing := a.gatherCosts(ctx)
+	total, missing := a.costs.gatherCosts(ctx)
 	m, list := a.client.Map(), []TenantUse{}
 	for _, t := range a.client.Tenants() {
 		_, l, err := a.limits(ctx, t.Name)
@@ -102,7 +101,7 @@ func (a *API) tenantsInDetail(ctx context.Context) (any, error) {
 		c := total[t.ID]
 		list = append(list, TenantUse{
 			Tenant: a.listTenant(m, t), KeptFor: keptFor(m, t), Series: c.ActiveSeries, SeriesBefore: c.SeriesBefore,
-			SamplesPerSecond: c.SamplesPerSecond, RefusedPerSecond: c.RefusedPerSecond, Exceeded: a.stillExceeded(c, l), Bytes: c.DiskBytes,
+			SamplesPerSecond: c.SamplesPerSecond, RefusedPerSecond: c.RefusedPerSecond, Exceeded: a.costs.stillExceeded(c, l), Bytes: c.DiskBytes,
 			Limits: UseLimits{l.MaxSeries, l.IngestionRate},
 		})
 	}
@@ -111,19 +110,6 @@ func (a *API) tenantsInDetail(ctx context.Context) (any, error) {
 		warnings = append(warnings, fmt.Sprintf("%s does not answer: what it knows of the tenants is missing here", node))
 	}
 	return warned{list, warnings}, nil
-}
-
-// stillExceeded returns the limits over which samples of a tenant are refused, except those that
-// were raised since.
-func (a *API) stillExceeded(c TenantCost, l *limits.Limits) (list []usage.Excess) {
-	for _, e := range c.Exceeded {
-		limit := l.Number(e.Limit)
-		if raised := limit == 0 || limit > e.Value; !raised && a.now().Sub(e.Last) <= usage.KeepExcess {
-			e.Value = limit
-			list = append(list, e)
-		}
-	}
-	return list
 }
 
 // keptFor returns the retention that applies to a tenant's current samples.

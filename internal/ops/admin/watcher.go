@@ -177,9 +177,9 @@ func (w *watcher) refreshCosts(ctx context.Context) bool {
 
 // askCosts asks the nodes what tenants cost, and returns how many tenants there are.
 func (w *watcher) askCosts(ctx context.Context) int {
-	total, _ := w.api.gatherCosts(ctx)
-	if known := w.api.known.Load(); known != nil {
-		if limited := w.api.limited(ctx, known.total); ctx.Err() == nil { // else some may be missing
+	total, _ := w.api.costs.gatherCosts(ctx)
+	if known := w.api.costs.known.Load(); known != nil {
+		if limited := w.api.costs.limited(ctx, known.total); ctx.Err() == nil { // else some may be missing
 			w.tenants.Store(&limited)
 		}
 	}
@@ -296,26 +296,4 @@ func (a *API) ShortSets() float64 {
 		return float64(short)
 	}
 	return math.NaN()
-}
-
-// limited returns the tenants that have limits, and what they use of them.
-func (a *API) limited(ctx context.Context, total map[quorate.TenantID]TenantCost) (list []problems.Tenant) {
-	for _, t := range a.client.Tenants() {
-		c, uses := total[t.ID]
-		if !uses || t.Deleted != 0 {
-			continue
-		}
-		_, l, err := a.limits(ctx, t.Name)
-		if err != nil { // there are no metadata yet
-			continue
-		}
-		limited := problems.Tenant{ID: t.ID, Name: t.Name, Series: c.ActiveSeries, MaxSeries: l.MaxSeries}
-		for _, e := range a.stillExceeded(c, l) {
-			limited.Refused = append(limited.Refused, problems.Refused{Limit: e.Limit, Value: e.Value, PerSecond: e.PerSecond, Since: e.Since, Last: e.Last})
-		}
-		if limited.MaxSeries > 0 || len(limited.Refused) > 0 {
-			list = append(list, limited)
-		}
-	}
-	return list
 }
