@@ -100,25 +100,24 @@ type Config struct {
 // API leads the requests of operators and of other nodes to the parts that serve them. It is safe
 // for concurrent use.
 type API struct {
-	self         quorate.NodeID
-	client       *metasvc.Client
-	tenancy      registry.Registry
-	metadata     MetadataGroup
-	local        Replicas
-	vital        *vitals.Recorder
-	queries      Queries
-	backups      Backups
-	archives     Archives
-	replaceAfter time.Duration
-	position     func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
-	report       func() problems.Report
-	tenantsFile  tenantsFile
-	tokensFile   *access.LiveFile
-	stopping     func() bool
-	limits       func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
-	now          func() time.Time
-	logger       *slog.Logger
-	reservation  reservation
+	self        quorate.NodeID
+	client      *metasvc.Client
+	tenancy     registry.Registry
+	metadata    MetadataGroup
+	local       Replicas
+	vital       *vitals.Recorder
+	queries     Queries
+	backups     Backups
+	archives    Archives
+	position    func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
+	report      func() problems.Report
+	tenantsFile tenantsFile
+	tokensFile  *access.LiveFile
+	stopping    func() bool
+	limits      func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
+	now         func() time.Time
+	logger      *slog.Logger
+	reservation reservation
 
 	cluster *inspector
 	costs   *tenantCosts
@@ -130,15 +129,15 @@ func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, vital: c.Vitals, queries: c.Queries,
-		backups: c.Backups, archives: c.Archives, replaceAfter: c.ReplaceAfter, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile,
-		stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
+		backups: c.Backups, archives: c.Archives, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile, stopping: c.Stopping,
+		limits: c.Limits, now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
 		logger: c.Logger,
 	}
 	a.costs = &tenantCosts{client: c.Client, cluster: a.cluster, usage: c.Costs, limits: c.Limits, now: c.Now}
-	a.watcher = newWatcher(a)
+	a.watcher = newWatcher(c, a.cluster, a.costs)
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -147,8 +146,8 @@ func New(c Config) *API {
 func (a *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.serveDump)
 	a.register(mux, endpoints{
-		"GET /api/v1/admin/problems":            a.problems,
-		"GET /api/v1/admin/events":              a.events,
+		"GET /api/v1/admin/problems":            a.watcher.problems,
+		"GET /api/v1/admin/events":              a.watcher.events,
 		"GET /api/v1/admin/vitals":              a.vitals,
 		"POST /api/v1/admin/flush":              a.flush,
 		"GET /api/v1/admin/sets":                a.sets,
@@ -251,4 +250,17 @@ func (a *API) serveNewest(serve func(*http.Request) (any, error), r *http.Reques
 		return data, err
 	}
 	return serve(r)
+}
+
+// WatchProblems remembers what goes wrong in the cluster, until the context ends.
+func (a *API) WatchProblems(ctx context.Context) { a.watcher.run(ctx) }
+
+// ShortSets returns how many sets lack a usable replica, as of the last look, or NaN if that is not
+// known.
+func (a *API) ShortSets() float64 { return a.watcher.shortSets() }
+
+// Cost returns what a tenant costs the cluster, without its name.
+func (a *API) Cost(ctx context.Context, tenant quorate.TenantID) (TenantCost, error) {
+	total, err := a.costs.clusterCosts(ctx)
+	return total[tenant], err
 }

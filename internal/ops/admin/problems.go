@@ -11,8 +11,8 @@ import (
 // usualEvents is the number of events in an answer, unless the request names another one.
 const usualEvents = 50
 
-func (a *API) problems(r *http.Request) (any, error) {
-	found, err := a.watcher.latest(r.Context())
+func (w *watcher) problems(r *http.Request) (any, error) {
+	found, err := w.latest(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -22,7 +22,7 @@ func (a *API) problems(r *http.Request) (any, error) {
 	return problems.ForOperators(found), nil
 }
 
-func (a *API) events(r *http.Request) (any, error) {
+func (w *watcher) events(r *http.Request) (any, error) {
 	limit := usualEvents
 	if text := r.FormValue("limit"); text != "" {
 		var err error
@@ -34,8 +34,8 @@ func (a *API) events(r *http.Request) (any, error) {
 	if scope, limited := scopeOf(r.Context()); limited {
 		wanted = func(e problems.Event) bool { return e.TenantID != 0 && scope.Covers(e.TenantID) }
 	}
-	if _, err := a.watcher.latest(r.Context()); err != nil {
+	if _, err := w.latest(r.Context()); err != nil {
 		return nil, err
 	}
-	return append([]problems.Event{}, a.watcher.memory.Events(limit, wanted)...), nil
+	return append([]problems.Event{}, w.memory.Events(limit, wanted)...), nil
 }

@@ -138,12 +138,6 @@ func (tc *tenantCosts) topTenants(r *http.Request) (any, error) {
 	return list, nil
 }
 
-// Cost returns what a tenant costs the cluster, without its name.
-func (a *API) Cost(ctx context.Context, tenant quorate.TenantID) (TenantCost, error) {
-	total, err := a.costs.clusterCosts(ctx)
-	return total[tenant], err
-}
-
 // clusterCosts returns the sums over all nodes. All must answer, or the order would
 // mislead.
 func (tc *tenantCosts) clusterCosts(ctx context.Context) (map[quorate.TenantID]TenantCost, error) {

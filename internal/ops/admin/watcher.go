@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/metasvc"
 )
 
 const (
@@ -38,7 +39,14 @@ const (
 // watcher looks for problems. All looks are in one goroutine, which requests ask: a client that
 // goes away ends none of them, and many clients cause no more than one.
 type watcher struct {
-	api    *API
+	self         quorate.NodeID
+	client       *metasvc.Client
+	cluster      *inspector
+	costs        *tenantCosts
+	metadata     MetadataGroup
+	replaceAfter time.Duration
+	now          func() time.Time
+
 	memory problems.Watch
 	// wanted has a channel for each request that waits for a look.
 	wanted chan chan []problems.Problem
@@ -61,23 +69,22 @@ type watcher struct {
 	damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
 }
 
-func newWatcher(a *API) *watcher {
-	w := &watcher{api: a, wanted: make(chan chan []problems.Problem), damaged: make(map[quorate.NodeID]map[quorate.ReplicaSetID]string)}
+func newWatcher(c Config, cluster *inspector, costs *tenantCosts) *watcher {
+	w := &watcher{
+		self: c.Node, client: c.Client, cluster: cluster, costs: costs, metadata: c.Metadata, replaceAfter: c.ReplaceAfter, now: c.Now,
+		wanted: make(chan chan []problems.Problem), damaged: make(map[quorate.NodeID]map[quorate.ReplicaSetID]string),
+	}
 	w.short.Store(-1)
 	return w
 }
 
-// WatchProblems remembers what goes wrong in the cluster, until the context ends.
-func (a *API) WatchProblems(ctx context.Context) {
-	a.watcher.begun.Store(true)
-	a.watcher.remember(ctx)
-	var costs sync.WaitGroup
-	costs.Go(func() { a.watcher.followCosts(ctx) })
-	a.watcher.run(ctx)
-	costs.Wait()
-}
-
 func (w *watcher) run(ctx context.Context) {
+	w.begun.Store(true)
+	w.remember(ctx)
+	var costs sync.WaitGroup
+	defer costs.Wait()
+	costs.Go(func() { w.followCosts(ctx) })
+
 	second := waiting.NewTicker(time.Second)
 	defer second.Stop()
 	wasBlind := false
@@ -118,7 +125,7 @@ func (w *watcher) lookPause() time.Duration {
 	if w.wasAskedLately() {
 		return lookEvery
 	}
-	return min(max(lookEvery, lookPerNode*time.Duration(len(w.api.cluster.others()))), lookAtLeast)
+	return min(max(lookEvery, lookPerNode*time.Duration(len(w.cluster.others()))), lookAtLeast)
 }
 
 // followCosts keeps the tenants' use of their limits fresh. It runs beside the looks, which would
@@ -132,7 +139,7 @@ func (w *watcher) followCosts(ctx context.Context) {
 		}
 		if time.Since(asked) >= max(pause, least) {
 			tenants := w.askCosts(ctx)
-			asked, least = time.Now(), costsEach*time.Duration(tenants*(1+len(w.api.cluster.others())))
+			asked, least = time.Now(), costsEach*time.Duration(tenants*(1+len(w.cluster.others())))
 		}
 	}
 }
@@ -140,8 +147,8 @@ func (w *watcher) followCosts(ctx context.Context) {
 // latest returns the present problems.
 func (w *watcher) latest(ctx context.Context) ([]problems.Problem, error) {
 	if !w.begun.Load() {
-		starting := problems.Starting(w.api.self, w.api.report().Starting)
-		starting.Since = w.api.now()
+		starting := problems.Starting(w.self, w.cluster.report().Starting)
+		starting.Since = w.now()
 		return []problems.Problem{starting}, nil
 	}
 	answer := make(chan []problems.Problem, 1)
@@ -177,9 +184,9 @@ func (w *watcher) refreshCosts(ctx context.Context) bool {
 
 // askCosts asks the nodes what tenants cost, and returns how many tenants there are.
 func (w *watcher) askCosts(ctx context.Context) int {
-	total, _ := w.api.costs.gatherCosts(ctx)
-	if known := w.api.costs.known.Load(); known != nil {
-		if limited := w.api.costs.limited(ctx, known.total); ctx.Err() == nil { // else some may be missing
+	total, _ := w.costs.gatherCosts(ctx)
+	if known := w.costs.known.Load(); known != nil {
+		if limited := w.costs.limited(ctx, known.total); ctx.Err() == nil { // else some may be missing
 			w.tenants.Store(&limited)
 		}
 	}
@@ -188,10 +195,10 @@ func (w *watcher) askCosts(ctx context.Context) int {
 
 // remember takes over what another node knows, since this one has just started.
 func (w *watcher) remember(ctx context.Context) {
-	for _, node := range w.api.cluster.others() {
+	for _, node := range w.cluster.others() {
 		var memory problems.Memory
 		asking, cancel := context.WithTimeout(ctx, askTimeout)
-		err := w.api.cluster.askShown(asking, node, methodMemory, &emptypb.Empty{}, &memory)
+		err := w.cluster.askShown(asking, node, methodMemory, &emptypb.Empty{}, &memory)
 		cancel()
 		if err == nil {
 			w.memory.Adopt(memory)
@@ -202,7 +209,7 @@ func (w *watcher) remember(ctx context.Context) {
 
 // noteLeader notes since when nobody is known to lead the metadata.
 func (w *watcher) noteLeader() {
-	if w.api.metadata.Leader() != (quorate.NodeID{}) {
+	if w.metadata.Leader() != (quorate.NodeID{}) {
 		w.lost = time.Time{}
 	} else if w.lost.IsZero() {
 		w.lost = time.Now()
@@ -214,14 +221,13 @@ func (w *watcher) isBlind() bool { return !w.lost.IsZero() && time.Since(w.lost)
 
 // askLeader adds to a picture what the metadata leader knows, and reports whether it answers.
 func (w *watcher) askLeader(ctx context.Context, p *problems.Picture) bool {
-	a := w.api
-	leader := a.metadata.Leader()
-	led, known := a.cluster.leaderSince(ctx)
+	leader := w.metadata.Leader()
+	led, known := w.cluster.leaderSince(ctx)
 	if !known {
 		return false
 	}
-	since, beats := a.now().Add(-led), a.cluster.clusterBeats(ctx)
-	if len(beats) == 0 && len(a.cluster.others()) > 0 || a.metadata.Leader() != leader { // it was elected or lost just now
+	since, beats := w.now().Add(-led), w.cluster.clusterBeats(ctx)
+	if len(beats) == 0 && len(w.cluster.others()) > 0 || w.metadata.Leader() != leader { // it was elected or lost just now
 		return false
 	}
 	p.Leader, p.LeadingSince, p.Beats = leader, since, beats
@@ -240,21 +246,20 @@ func (w *watcher) awaitLeader(ctx context.Context, p *problems.Picture) bool {
 
 // look finds the present problems.
 func (w *watcher) look(ctx context.Context) {
-	a := w.api
 	if w.tenants.Load() == nil { // else the problems of tenants would seem to be over
 		w.askCosts(ctx)
 	}
-	began := a.now()
-	p := problems.Picture{Self: a.self, ReplaceAfter: a.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows, Leaderless: w.leaderless}
+	began := w.now()
+	p := problems.Picture{Self: w.self, ReplaceAfter: w.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows, Leaderless: w.leaderless}
 	led := w.awaitLeader(ctx, &p)
-	p.Now, p.Map = a.now(), a.client.Map()
+	p.Now, p.Map = w.now(), w.client.Map()
 	if led {
-		p.Reports = a.cluster.reports(ctx, a.cluster.heardLately(p.Beats))
+		p.Reports = w.cluster.reports(ctx, w.cluster.heardLately(p.Beats))
 		w.memory.See(p.Now, p.Map, p.Leader)
 	} else {
-		p.Reports, p.LostSince = a.cluster.reports(ctx, a.cluster.others()), began
+		p.Reports, p.LostSince = w.cluster.reports(ctx, w.cluster.others()), began
 		if !w.lost.IsZero() {
-			p.LostSince = a.now().Add(-time.Since(w.lost))
+			p.LostSince = w.now().Add(-time.Since(w.lost))
 		}
 	}
 	for node, report := range p.Reports {
@@ -276,11 +281,11 @@ func (w *watcher) look(ctx context.Context) {
 // unknown returns a problem for each node that a new metadata leader has not heard yet, and that does
 // not answer either. It may have been gone for long, so nobody knows that all is right.
 func (w *watcher) unknown(ctx context.Context, p problems.Picture) (list []problems.Problem) {
-	unheard := slices.DeleteFunc(w.api.cluster.others(), func(node quorate.NodeID) bool { _, heard := p.Beats[node]; return heard })
+	unheard := slices.DeleteFunc(w.cluster.others(), func(node quorate.NodeID) bool { _, heard := p.Beats[node]; return heard })
 	if len(unheard) == 0 {
 		return nil
 	}
-	reports := w.api.cluster.reports(ctx, unheard)
+	reports := w.cluster.reports(ctx, unheard)
 	for _, node := range unheard {
 		if _, answers := reports[node]; !answers {
 			list = append(list, problems.Unheard(node, p.LeadingSince))
@@ -289,10 +294,8 @@ func (w *watcher) unknown(ctx context.Context, p problems.Picture) (list []probl
 	return list
 }
 
-// ShortSets returns how many sets lack a usable replica, as of the last look, or NaN if that is not
-// known.
-func (a *API) ShortSets() float64 {
-	if short := a.watcher.short.Load(); short >= 0 {
+func (w *watcher) shortSets() float64 {
+	if short := w.short.Load(); short >= 0 {
 		return float64(short)
 	}
 	return math.NaN()
