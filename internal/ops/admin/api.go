@@ -105,7 +105,6 @@ type API struct {
 	tenancy     registry.Registry
 	metadata    MetadataGroup
 	local       Replicas
-	vital       *vitals.Recorder
 	queries     Queries
 	backups     Backups
 	archives    Archives
@@ -122,15 +121,16 @@ type API struct {
 	cluster *inspector
 	costs   *tenantCosts
 	watcher *watcher
+	vitals  *vitalsAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
 func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
-		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, vital: c.Vitals, queries: c.Queries,
-		backups: c.Backups, archives: c.Archives, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile, stopping: c.Stopping,
-		limits: c.Limits, now: c.Now, logger: c.Logger,
+		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, queries: c.Queries, backups: c.Backups,
+		archives: c.Archives, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile, stopping: c.Stopping, limits: c.Limits,
+		now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -138,6 +138,7 @@ func New(c Config) *API {
 	}
 	a.costs = &tenantCosts{client: c.Client, cluster: a.cluster, usage: c.Costs, limits: c.Limits, now: c.Now}
 	a.watcher = newWatcher(c, a.cluster, a.costs)
+	a.vitals = &vitalsAPI{cluster: a.cluster, watcher: a.watcher, vital: c.Vitals, now: c.Now}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -148,7 +149,7 @@ func (a *API) Register(mux *http.ServeMux) {
 	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.watcher.problems,
 		"GET /api/v1/admin/events":              a.watcher.events,
-		"GET /api/v1/admin/vitals":              a.vitals,
+		"GET /api/v1/admin/vitals":              a.vitals.show,
 		"POST /api/v1/admin/flush":              a.flush,
 		"GET /api/v1/admin/sets":                a.sets,
 		"GET /api/v1/admin/format":              a.format,

@@ -77,7 +77,7 @@ func (a *API) handlePeers(peers Peers) {
 		return shown(a.cancelHere(r.GetId()), nil)
 	}))
 	peers.Handle(methodVitals, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.VitalsRequest) (*nodeproto.AdminResponse, error) {
-		_, values := a.vital.Since(time.UnixMilli(r.GetFromMs()), int(r.GetValues()))
+		_, values := a.vitals.vital.Since(time.UnixMilli(r.GetFromMs()), int(r.GetValues()))
 		return shown(values, nil)
 	}))
 	peers.Handle(methodChecksums, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {

@@ -29,7 +29,15 @@ type Vitals struct {
 	PartialUntil time.Time `json:"partial_until,omitzero"`
 }
 
-func (a *API) vitals(r *http.Request) (any, error) {
+// vitalsAPI joins the vitals of all nodes.
+type vitalsAPI struct {
+	cluster *inspector
+	watcher *watcher
+	vital   *vitals.Recorder
+	now     func() time.Time
+}
+
+func (a *vitalsAPI) show(r *http.Request) (any, error) {
 	window := usualWindow
 	if text := r.FormValue("window"); text != "" {
 		var err error
@@ -47,7 +55,7 @@ func (a *API) vitals(r *http.Request) (any, error) {
 	if step, partial := vitals.WholeFrom(nodes); partial {
 		answer.PartialUntil = start.Add(time.Duration(step) * vitals.Step)
 	}
-	if short := a.ShortSets(); !math.IsNaN(short) {
+	if short := a.watcher.shortSets(); !math.IsNaN(short) {
 		vitals.Correct(answer.Series["short"], short)
 	}
 	return answer, nil
