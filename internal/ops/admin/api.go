@@ -111,7 +111,6 @@ type API struct {
 	position    func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
 	report      func() problems.Report
 	tenantsFile tenantsFile
-	tokensFile  *access.LiveFile
 	stopping    func() bool
 	limits      func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
 	now         func() time.Time
@@ -122,6 +121,7 @@ type API struct {
 	costs   *tenantCosts
 	watcher *watcher
 	vitals  *vitalsAPI
+	tokens  *tokenAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -129,8 +129,8 @@ func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, queries: c.Queries, backups: c.Backups,
-		archives: c.Archives, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, tokensFile: c.TokensFile, stopping: c.Stopping, limits: c.Limits,
-		now: c.Now, logger: c.Logger,
+		archives: c.Archives, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, limits: c.Limits, now: c.Now,
+		logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -139,6 +139,7 @@ func New(c Config) *API {
 	a.costs = &tenantCosts{client: c.Client, cluster: a.cluster, usage: c.Costs, limits: c.Limits, now: c.Now}
 	a.watcher = newWatcher(c, a.cluster, a.costs)
 	a.vitals = &vitalsAPI{cluster: a.cluster, watcher: a.watcher, vital: c.Vitals, now: c.Now}
+	a.tokens = &tokenAPI{client: c.Client, tokensFile: c.TokensFile, now: c.Now}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -173,9 +174,9 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/tenants/limits":      a.tenantLimits,
 		"POST /api/v1/admin/tenants/limits":     a.setLimits,
 		"GET /api/v1/admin/pairs":               a.pairs,
-		"GET /api/v1/admin/tokens":              a.tokens,
-		"POST /api/v1/admin/tokens/create":      a.createToken,
-		"POST /api/v1/admin/tokens/revoke":      a.revokeToken,
+		"GET /api/v1/admin/tokens":              a.tokens.list,
+		"POST /api/v1/admin/tokens/create":      a.tokens.createToken,
+		"POST /api/v1/admin/tokens/revoke":      a.tokens.revokeToken,
 		"GET /api/v1/admin/forwarders":          a.forwarders,
 		"POST /api/v1/admin/forwarders/set":     a.setForwarder,
 		"POST /api/v1/admin/forwarders/remove":  a.removeForwarder,

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
@@ -40,7 +41,14 @@ type CreatedToken struct {
 	Secret string `json:"secret,omitempty"`
 }
 
-func (a *API) listToken(t *metasvc.Token) Token {
+// tokenAPI lists, creates and revokes tokens.
+type tokenAPI struct {
+	client     *metasvc.Client
+	tokensFile *access.LiveFile
+	now        func() time.Time
+}
+
+func (a *tokenAPI) listToken(t *metasvc.Token) Token {
 	l := Token{
 		Name: t.Name, Scopes: strings.Split(t.Scopes.String(), ","), AllTenants: t.AllTenants, Tenants: []string{},
 		Certificate: t.Certificate, Created: quorate.FormatTime(t.Created),
@@ -56,7 +64,7 @@ func (a *API) listToken(t *metasvc.Token) Token {
 	return l
 }
 
-func (a *API) tokens(*http.Request) (any, error) {
+func (a *tokenAPI) list(*http.Request) (any, error) {
 	list := []Token{}
 	for _, t := range a.client.Map().Tokens() {
 		list = append(list, a.listToken(t))
@@ -71,7 +79,7 @@ func (a *API) tokens(*http.Request) (any, error) {
 }
 
 // createToken creates a token and responds with its secret, which is not stored.
-func (a *API) createToken(r *http.Request) (any, error) {
+func (a *tokenAPI) createToken(r *http.Request) (any, error) {
 	spec, err := a.parseToken(r)
 	if err != nil {
 		return nil, err
@@ -89,7 +97,7 @@ func (a *API) createToken(r *http.Request) (any, error) {
 }
 
 // parseToken reads the parameters of a new token. The metadata check the rest.
-func (a *API) parseToken(r *http.Request) (spec metasvc.TokenSpec, err error) {
+func (a *tokenAPI) parseToken(r *http.Request) (spec metasvc.TokenSpec, err error) {
 	spec.Name, spec.Certificate = r.FormValue("name"), r.FormValue("certificate")
 	if spec.Scopes, err = metasvc.ParseScopes(r.FormValue("scopes")); err != nil {
 		return spec, err
@@ -127,7 +135,7 @@ func (a *API) parseToken(r *http.Request) (spec metasvc.TokenSpec, err error) {
 	return spec, nil
 }
 
-func (a *API) revokeToken(r *http.Request) (any, error) {
+func (a *tokenAPI) revokeToken(r *http.Request) (any, error) {
 	name := r.FormValue("name")
 	list := a.client.Map().Tokens()
 	at := slices.IndexFunc(list, func(t *metasvc.Token) bool { return t.Name == name })
