@@ -108,7 +108,6 @@ type API struct {
 	queries     Queries
 	backups     Backups
 	archives    Archives
-	position    func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
 	report      func() problems.Report
 	tenantsFile tenantsFile
 	stopping    func() bool
@@ -117,11 +116,12 @@ type API struct {
 	logger      *slog.Logger
 	reservation reservation
 
-	cluster *inspector
-	costs   *tenantCosts
-	watcher *watcher
-	vitals  *vitalsAPI
-	tokens  *tokenAPI
+	cluster    *inspector
+	costs      *tenantCosts
+	watcher    *watcher
+	vitals     *vitalsAPI
+	tokens     *tokenAPI
+	forwarders *forwarderAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -129,8 +129,7 @@ func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, queries: c.Queries, backups: c.Backups,
-		archives: c.Archives, position: c.Position, report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, limits: c.Limits, now: c.Now,
-		logger: c.Logger,
+		archives: c.Archives, report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -140,6 +139,7 @@ func New(c Config) *API {
 	a.watcher = newWatcher(c, a.cluster, a.costs)
 	a.vitals = &vitalsAPI{cluster: a.cluster, watcher: a.watcher, vital: c.Vitals, now: c.Now}
 	a.tokens = &tokenAPI{client: c.Client, tokensFile: c.TokensFile, now: c.Now}
+	a.forwarders = &forwarderAPI{self: c.Node, client: c.Client, cluster: a.cluster, position: c.Position, report: c.Report, logger: c.Logger}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -177,9 +177,9 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/tokens":              a.tokens.list,
 		"POST /api/v1/admin/tokens/create":      a.tokens.createToken,
 		"POST /api/v1/admin/tokens/revoke":      a.tokens.revokeToken,
-		"GET /api/v1/admin/forwarders":          a.forwarders,
-		"POST /api/v1/admin/forwarders/set":     a.setForwarder,
-		"POST /api/v1/admin/forwarders/remove":  a.removeForwarder,
+		"GET /api/v1/admin/forwarders":          a.forwarders.list,
+		"POST /api/v1/admin/forwarders/set":     a.forwarders.setForwarder,
+		"POST /api/v1/admin/forwarders/remove":  a.forwarders.removeForwarder,
 		"GET /api/v1/admin/policies":            a.policies,
 		"GET /api/v1/admin/describe/policy":     a.describePolicy,
 		"POST /api/v1/admin/policies/alter":     a.alterPolicy,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -28,8 +30,18 @@ type Forwarder struct {
 	Error string `json:"error,omitempty"`
 }
 
+// forwarderAPI lists and changes forwarders.
+type forwarderAPI struct {
+	self     quorate.NodeID
+	client   *metasvc.Client
+	cluster  *inspector
+	position func(ctx context.Context, tenant quorate.TenantID, text string) (string, error)
+	report   func() problems.Report
+	logger   *slog.Logger
+}
+
 // forwarderErrors asks the nodes that run forwarders why some of them send nothing.
-func (a *API) forwarderErrors(ctx context.Context) map[metasvc.ForwarderID]string {
+func (a *forwarderAPI) forwarderErrors(ctx context.Context) map[metasvc.ForwarderID]string {
 	all, asked := make(map[metasvc.ForwarderID]string), make(map[quorate.NodeID]bool)
 	for _, f := range a.client.Map().Forwarders() {
 		if asked[f.Node] || f.Node == (quorate.NodeID{}) {
@@ -48,7 +60,7 @@ func (a *API) forwarderErrors(ctx context.Context) map[metasvc.ForwarderID]strin
 	return all
 }
 
-func (a *API) forwarders(r *http.Request) (any, error) {
+func (a *forwarderAPI) list(r *http.Request) (any, error) {
 	list, errs := []Forwarder{}, a.forwarderErrors(r.Context())
 	for _, f := range a.client.Map().Forwarders() {
 		l := Forwarder{Name: f.Name, Position: f.Position, Error: errs[f.ID]}
@@ -64,7 +76,7 @@ func (a *API) forwarders(r *http.Request) (any, error) {
 
 // setForwarder adds or changes a forwarder. Its configuration is the body, since it may have
 // secrets, and URLs are logged.
-func (a *API) setForwarder(r *http.Request) (any, error) {
+func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
 	command, err := a.forwarderOf(r) // before the body, which can be read only once
 	if err != nil {
 		return nil, err
@@ -92,7 +104,7 @@ func (a *API) setForwarder(r *http.Request) (any, error) {
 	return nil, a.client.SetForwarder(r.Context(), command)
 }
 
-func (a *API) removeForwarder(r *http.Request) (any, error) {
+func (a *forwarderAPI) removeForwarder(r *http.Request) (any, error) {
 	command, err := a.forwarderOf(r)
 	if err != nil {
 		return nil, err
@@ -101,7 +113,7 @@ func (a *API) removeForwarder(r *http.Request) (any, error) {
 }
 
 // forwarderOf returns a command with the tenant and the name that the request has.
-func (a *API) forwarderOf(r *http.Request) (command metasvc.SetForwarder, err error) {
+func (a *forwarderAPI) forwarderOf(r *http.Request) (command metasvc.SetForwarder, err error) {
 	name := r.URL.Query().Get("tenant")
 	if name == "" {
 		name = quorate.AnonymousTenant
