@@ -105,7 +105,6 @@ type API struct {
 	tenancy     registry.Registry
 	metadata    MetadataGroup
 	local       Replicas
-	queries     Queries
 	backups     Backups
 	archives    Archives
 	report      func() problems.Report
@@ -122,14 +121,15 @@ type API struct {
 	vitals     *vitalsAPI
 	tokens     *tokenAPI
 	forwarders *forwarderAPI
+	queries    *queryAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
 func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
-		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, queries: c.Queries, backups: c.Backups,
-		archives: c.Archives, report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
+		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, backups: c.Backups, archives: c.Archives,
+		report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -140,6 +140,7 @@ func New(c Config) *API {
 	a.vitals = &vitalsAPI{cluster: a.cluster, watcher: a.watcher, vital: c.Vitals, now: c.Now}
 	a.tokens = &tokenAPI{client: c.Client, tokensFile: c.TokensFile, now: c.Now}
 	a.forwarders = &forwarderAPI{self: c.Node, client: c.Client, cluster: a.cluster, position: c.Position, report: c.Report, logger: c.Logger}
+	a.queries = &queryAPI{self: c.Node, client: c.Client, cluster: a.cluster, queries: c.Queries}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -205,8 +206,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/controllers/pause":  a.atAll("pause"),
 		"POST /api/v1/admin/controllers/resume": a.atAll("resume"),
 
-		"GET /api/v1/admin/cluster/queries":         a.clusterQueries,
-		"POST /api/v1/admin/cluster/queries/cancel": a.cancelQuery,
+		"GET /api/v1/admin/cluster/queries":         a.queries.clusterQueries,
+		"POST /api/v1/admin/cluster/queries/cancel": a.queries.cancelQuery,
 
 		"GET /api/v1/admin/archive":            a.archiveStatus,
 		"POST /api/v1/admin/archive/check":     a.checkArchive,

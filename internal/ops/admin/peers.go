@@ -71,10 +71,10 @@ func (a *API) handlePeers(peers Peers) {
 		return shown(a.watcher.memory.Memory(), nil)
 	}))
 	peers.Handle(methodQueries, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.QueriesRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.localQueries(r), nil)
+		return shown(a.queries.localQueries(r), nil)
 	}))
 	peers.Handle(methodCancelQuery, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.CancelQueryRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.cancelHere(r.GetId()), nil)
+		return shown(a.queries.cancelHere(r.GetId()), nil)
 	}))
 	peers.Handle(methodVitals, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.VitalsRequest) (*nodeproto.AdminResponse, error) {
 		_, values := a.vitals.vital.Since(time.UnixMilli(r.GetFromMs()), int(r.GetValues()))

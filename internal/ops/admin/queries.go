@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/querylog"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // Queries gives access to the queries of this node.
@@ -30,7 +31,15 @@ type ClusterQueries struct {
 	Missing []string `json:"missing"`
 }
 
-func (a *API) clusterQueries(r *http.Request) (any, error) {
+// queryAPI lists and cancels the queries of all nodes.
+type queryAPI struct {
+	self    quorate.NodeID
+	client  *metasvc.Client
+	cluster *inspector
+	queries Queries
+}
+
+func (a *queryAPI) clusterQueries(r *http.Request) (any, error) {
 	scope, limited := scopeOf(r.Context())
 	if !limited {
 		scope.All = true
@@ -48,7 +57,7 @@ func (a *API) clusterQueries(r *http.Request) (any, error) {
 }
 
 // localQueries describes the queries of this node.
-func (a *API) localQueries(r *nodeproto.QueriesRequest) querylog.Report {
+func (a *queryAPI) localQueries(r *nodeproto.QueriesRequest) querylog.Report {
 	of := Scope{All: r.GetAll()}
 	for _, tenant := range r.GetTenants() {
 		of.Tenants = append(of.Tenants, quorate.TenantID(tenant))
@@ -62,7 +71,7 @@ func (a *API) localQueries(r *nodeproto.QueriesRequest) querylog.Report {
 }
 
 // cancelQuery cancels a query, wherever it runs.
-func (a *API) cancelQuery(r *http.Request) (any, error) {
+func (a *queryAPI) cancelQuery(r *http.Request) (any, error) {
 	id, among := r.FormValue("id"), append(a.cluster.others(), a.self)
 	if id == "" {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameter id is missing: the ID of a query, as cluster/queries lists it")
@@ -93,7 +102,7 @@ func (a *API) cancelQuery(r *http.Request) (any, error) {
 }
 
 // cancelHere cancels a query of this node and returns it, if it is here.
-func (a *API) cancelHere(id string) []querylog.Running {
+func (a *queryAPI) cancelHere(id string) []querylog.Running {
 	canceled := a.queries.CancelQuery(id)
 	if canceled == nil {
 		return []querylog.Running{}
