@@ -110,7 +110,6 @@ type API struct {
 	report      func() problems.Report
 	tenantsFile tenantsFile
 	stopping    func() bool
-	limits      func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
 	now         func() time.Time
 	logger      *slog.Logger
 	reservation reservation
@@ -122,6 +121,7 @@ type API struct {
 	tokens     *tokenAPI
 	forwarders *forwarderAPI
 	queries    *queryAPI
+	tenants    *tenantAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -129,7 +129,7 @@ func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
 		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, backups: c.Backups, archives: c.Archives,
-		report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, limits: c.Limits, now: c.Now, logger: c.Logger,
+		report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -141,6 +141,9 @@ func New(c Config) *API {
 	a.tokens = &tokenAPI{client: c.Client, tokensFile: c.TokensFile, now: c.Now}
 	a.forwarders = &forwarderAPI{self: c.Node, client: c.Client, cluster: a.cluster, position: c.Position, report: c.Report, logger: c.Logger}
 	a.queries = &queryAPI{self: c.Node, client: c.Client, cluster: a.cluster, queries: c.Queries}
+	a.tenants = &tenantAPI{
+		client: c.Client, cluster: a.cluster, costs: a.costs, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
+	}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -162,19 +165,19 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/nodes/remove":       a.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved),
 		"GET /api/v1/admin/nodes/ok-to-stop":    a.okToStop,
 		"POST /api/v1/admin/nodes/ok-to-stop":   a.okToStop,
-		"GET /api/v1/admin/tenants":             a.tenants,
+		"GET /api/v1/admin/tenants":             a.tenants.list,
 		"GET /api/v1/admin/tenants/top":         a.costs.topTenants,
-		"GET /api/v1/admin/describe/tenant":     a.describeTenant,
-		"POST /api/v1/admin/tenants/retention":  a.setRetention,
-		"POST /api/v1/admin/tenants/create":     a.createTenant,
-		"POST /api/v1/admin/tenants/delete":     a.deleteTenant,
-		"POST /api/v1/admin/tenants/recover":    a.recoverTenant,
-		"POST /api/v1/admin/tenants/rename":     a.renameTenant,
-		"POST /api/v1/admin/tenants/unalias":    a.dropAlias,
-		"POST /api/v1/admin/tenants/move":       a.moveTenant,
-		"GET /api/v1/admin/tenants/limits":      a.tenantLimits,
-		"POST /api/v1/admin/tenants/limits":     a.setLimits,
-		"GET /api/v1/admin/pairs":               a.pairs,
+		"GET /api/v1/admin/describe/tenant":     a.tenants.describeTenant,
+		"POST /api/v1/admin/tenants/retention":  a.tenants.setRetention,
+		"POST /api/v1/admin/tenants/create":     a.tenants.createTenant,
+		"POST /api/v1/admin/tenants/delete":     a.tenants.deleteTenant,
+		"POST /api/v1/admin/tenants/recover":    a.tenants.recoverTenant,
+		"POST /api/v1/admin/tenants/rename":     a.tenants.renameTenant,
+		"POST /api/v1/admin/tenants/unalias":    a.tenants.dropAlias,
+		"POST /api/v1/admin/tenants/move":       a.tenants.moveTenant,
+		"GET /api/v1/admin/tenants/limits":      a.tenants.tenantLimits,
+		"POST /api/v1/admin/tenants/limits":     a.tenants.setLimits,
+		"GET /api/v1/admin/pairs":               a.tenants.pairs,
 		"GET /api/v1/admin/tokens":              a.tokens.list,
 		"POST /api/v1/admin/tokens/create":      a.tokens.createToken,
 		"POST /api/v1/admin/tokens/revoke":      a.tokens.revokeToken,

@@ -24,7 +24,7 @@ type Pair struct {
 	Pending bool `json:"pending,omitempty"`
 }
 
-func (a *API) pairs(r *http.Request) (any, error) {
+func (a *tenantAPI) pairs(r *http.Request) (any, error) {
 	list := []Pair{}
 	elections := a.client.Map().Elections()
 	if len(elections) == 0 {

@@ -24,7 +24,7 @@ type ChangedTenant struct {
 	Already bool `json:"already,omitempty"`
 }
 
-func (a *API) createTenant(r *http.Request) (any, error) {
+func (a *tenantAPI) createTenant(r *http.Request) (any, error) {
 	name := r.FormValue("tenant")
 	if err := a.tenancy.Create(r.Context(), name, r.FormValue("policy")); err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (a *API) createTenant(r *http.Request) (any, error) {
 }
 
 // changed responds with a tenant after its change.
-func (a *API) changed(r *http.Request, name string, already bool) (ChangedTenant, error) {
+func (a *tenantAPI) changed(r *http.Request, name string, already bool) (ChangedTenant, error) {
 	t, err := a.tenancy.Find(r.Context(), name)
 	if err != nil {
 		return ChangedTenant{}, err
@@ -41,7 +41,7 @@ func (a *API) changed(r *http.Request, name string, already bool) (ChangedTenant
 	return ChangedTenant{Tenant: a.listTenant(a.client.Map(), t), Already: already}, nil
 }
 
-func (a *API) deleteTenant(r *http.Request) (any, error) {
+func (a *tenantAPI) deleteTenant(r *http.Request) (any, error) {
 	return a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
 		if name := r.FormValue("tenant"); name != t.Name { // whoever wants to free an old name must not lose the tenant
 			return false, quorate.Errorf(quorate.Invalid, "%q is an earlier name of tenant %q: delete the tenant by its current name", name, t.Name)
@@ -50,13 +50,13 @@ func (a *API) deleteTenant(r *http.Request) (any, error) {
 	})
 }
 
-func (a *API) recoverTenant(r *http.Request) (any, error) {
+func (a *tenantAPI) recoverTenant(r *http.Request) (any, error) {
 	return a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
 		return t.Deleted == 0, a.client.RecoverTenant(r.Context(), t.ID)
 	})
 }
 
-func (a *API) renameTenant(r *http.Request) (any, error) {
+func (a *tenantAPI) renameTenant(r *http.Request) (any, error) {
 	return a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
 		to := r.FormValue("to")
 		return t.Name == to, a.client.RenameTenant(r.Context(), t.ID, to)
@@ -64,7 +64,7 @@ func (a *API) renameTenant(r *http.Request) (any, error) {
 }
 
 // dropAlias frees an earlier name of a tenant, and responds with the tenant.
-func (a *API) dropAlias(r *http.Request) (any, error) {
+func (a *tenantAPI) dropAlias(r *http.Request) (any, error) {
 	if err := a.client.ConfirmMap(r.Context()); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (a *API) dropAlias(r *http.Request) (any, error) {
 
 // changeTenant changes the tenant that a request names, and responds with it. change
 // reports whether the tenant was already so.
-func (a *API) changeTenant(r *http.Request, change func(metasvc.Tenant) (already bool, err error)) (ChangedTenant, error) {
+func (a *tenantAPI) changeTenant(r *http.Request, change func(metasvc.Tenant) (already bool, err error)) (ChangedTenant, error) {
 	if err := a.client.ConfirmMap(r.Context()); err != nil { // an old map would say "already" of what another node has just undone
 		return ChangedTenant{}, err
 	}
@@ -101,7 +101,7 @@ func (a *API) changeTenant(r *http.Request, change func(metasvc.Tenant) (already
 }
 
 // moveTenant places a tenant's later samples under another policy.
-func (a *API) moveTenant(r *http.Request) (any, error) {
+func (a *tenantAPI) moveTenant(r *http.Request) (any, error) {
 	if r.FormValue("policy") == "" {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameter policy is missing")
 	}
@@ -165,7 +165,7 @@ func listLimits(m *metasvc.Map, own []metasvc.Override) []Limit {
 }
 
 // tenantLimits lists the limits of a tenant, or those of all tenants.
-func (a *API) tenantLimits(r *http.Request) (any, error) {
+func (a *tenantAPI) tenantLimits(r *http.Request) (any, error) {
 	name := r.FormValue("tenant")
 	if name == "" {
 		return warned{listLimits(a.client.Map(), nil), a.tenantsFile.kept(func(f registry.File) bool { return f.Limits != nil })}, nil
@@ -179,7 +179,7 @@ func (a *API) tenantLimits(r *http.Request) (any, error) {
 
 // setLimits changes limits of a tenant, or of all tenants, and lists them. Each parameter
 // limit is name=value; an empty value removes the limit.
-func (a *API) setLimits(r *http.Request) (any, error) {
+func (a *tenantAPI) setLimits(r *http.Request) (any, error) {
 	if err := r.ParseForm(); err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
 	}

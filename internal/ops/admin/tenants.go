@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/usage"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -32,7 +33,18 @@ type Tenant struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-func (a *API) listTenant(m *metasvc.Map, t metasvc.Tenant) Tenant {
+// tenantAPI shows and changes tenants and their limits.
+type tenantAPI struct {
+	client      *metasvc.Client
+	cluster     *inspector
+	costs       *tenantCosts
+	tenancy     registry.Registry
+	tenantsFile tenantsFile
+	limits      func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
+	now         func() time.Time
+}
+
+func (a *tenantAPI) listTenant(m *metasvc.Map, t metasvc.Tenant) Tenant {
 	l := Tenant{ID: t.ID, Name: t.Name, Aliases: t.Aliases, Created: quorate.FormatTime(t.Created), State: "active", Warning: a.tenancy.RetentionWarning(t)}
 	if t.Deleted != 0 {
 		l.State, l.Deleted = "deleted", quorate.FormatTime(t.Deleted)
@@ -49,7 +61,7 @@ func (a *API) listTenant(m *metasvc.Map, t metasvc.Tenant) Tenant {
 	return l
 }
 
-func (a *API) tenants(r *http.Request) (any, error) {
+func (a *tenantAPI) list(r *http.Request) (any, error) {
 	switch detail := r.FormValue("detail"); detail {
 	case "", "0":
 	case "1":
@@ -90,7 +102,7 @@ type UseLimits struct {
 }
 
 // tenantsInDetail asks each node once, however many tenants there are.
-func (a *API) tenantsInDetail(ctx context.Context) (any, error) {
+func (a *tenantAPI) tenantsInDetail(ctx context.Context) (any, error) {
 	total, missing := a.costs.gatherCosts(ctx)
 	m, list := a.client.Map(), []TenantUse{}
 	for _, t := range a.client.Tenants() {
@@ -135,7 +147,7 @@ type Placement struct {
 	From   string `json:"from"`
 }
 
-func (a *API) describeTenant(r *http.Request) (any, error) {
+func (a *tenantAPI) describeTenant(r *http.Request) (any, error) {
 	t, err := a.tenancy.Find(r.Context(), r.FormValue("tenant"))
 	if err != nil {
 		return nil, err
@@ -154,7 +166,7 @@ func (a *API) describeTenant(r *http.Request) (any, error) {
 
 // setRetention sets the retention of one tenant, if it is shorter than its policy's. 0s
 // means that only the policy's applies.
-func (a *API) setRetention(r *http.Request) (any, error) {
+func (a *tenantAPI) setRetention(r *http.Request) (any, error) {
 	name, text := r.FormValue("tenant"), r.FormValue("retention")
 	if name == "" || text == "" {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameters tenant and retention are both needed, as in tenant=team-a&retention=7d")
