@@ -122,6 +122,7 @@ type API struct {
 	forwarders *forwarderAPI
 	queries    *queryAPI
 	tenants    *tenantAPI
+	buckets    *bucketAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -144,6 +145,7 @@ func New(c Config) *API {
 	a.tenants = &tenantAPI{
 		client: c.Client, cluster: a.cluster, costs: a.costs, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
 	}
+	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -188,10 +190,10 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/describe/policy":     a.describePolicy,
 		"POST /api/v1/admin/policies/alter":     a.alterPolicy,
 		"POST /api/v1/admin/policies/create":    a.createPolicy,
-		"GET /api/v1/admin/buckets":             a.buckets,
-		"GET /api/v1/admin/describe/bucket":     a.describeBucket,
-		"POST /api/v1/admin/cut":                a.cut,
-		"POST /api/v1/admin/seal":               a.seal,
+		"GET /api/v1/admin/buckets":             a.buckets.list,
+		"GET /api/v1/admin/describe/bucket":     a.buckets.describeBucket,
+		"POST /api/v1/admin/cut":                a.buckets.cut,
+		"POST /api/v1/admin/seal":               a.buckets.seal,
 		"GET /api/v1/admin/cluster/sets":        a.clusterSets,
 		"GET /api/v1/admin/describe/set":        a.describeSet,
 		"GET /api/v1/admin/sets/checksum":       a.setChecksums,

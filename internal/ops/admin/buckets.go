@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -81,7 +82,15 @@ func (in *inspector) openSamples(ctx context.Context) map[quorate.ReplicaSetID]u
 	return samples
 }
 
-func (a *API) buckets(r *http.Request) (any, error) {
+// bucketAPI shows, cuts and seals buckets.
+type bucketAPI struct {
+	client  *metasvc.Client
+	cluster *inspector
+	local   Replicas
+	now     func() time.Time
+}
+
+func (a *bucketAPI) list(r *http.Request) (any, error) {
 	samples := a.cluster.openSamples(r.Context())
 	m, list := a.client.Map(), []Bucket{}
 	for _, p := range m.Policies() {
@@ -103,7 +112,7 @@ type BucketDetails struct {
 	List     []Set  `json:"set_list"`
 }
 
-func (a *API) describeBucket(r *http.Request) (any, error) {
+func (a *bucketAPI) describeBucket(r *http.Request) (any, error) {
 	id, err := parseNumber[quorate.BucketID](r, "bucket")
 	if err != nil {
 		return nil, err
@@ -123,7 +132,7 @@ func (a *API) describeBucket(r *http.Request) (any, error) {
 }
 
 // cut ends the current bucket of a policy early.
-func (a *API) cut(r *http.Request) (any, error) {
+func (a *bucketAPI) cut(r *http.Request) (any, error) {
 	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
 	if err != nil {
 		return nil, err

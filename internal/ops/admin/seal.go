@@ -46,7 +46,7 @@ type SealedSet struct {
 // seal seals one bucket now, with all its open sets and overlays. It waits until the
 // map has them as sealed and this node's replicas serve the result. ?start= is a time in the
 // bucket, &policy= the policy's name, and &timeout= the longest wait.
-func (a *API) seal(r *http.Request) (any, error) {
+func (a *bucketAPI) seal(r *http.Request) (any, error) {
 	bucket, policy, err := a.bucketToSeal(r)
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (a *API) seal(r *http.Request) (any, error) {
 }
 
 // bucketToSeal returns the bucket in a request.
-func (a *API) bucketToSeal(r *http.Request) (*metasvc.Bucket, *metasvc.Policy, error) {
+func (a *bucketAPI) bucketToSeal(r *http.Request) (*metasvc.Bucket, *metasvc.Policy, error) {
 	start, err := parseInstant("start", r.FormValue("start"))
 	if err != nil {
 		return nil, nil, err
@@ -115,7 +115,7 @@ func (a *API) bucketToSeal(r *http.Request) (*metasvc.Bucket, *metasvc.Policy, e
 
 // awaitSealed waits until each set is sealed, and served from its file if this node has a
 // replica. It does not wait for a set that is disputed or does not exist any more.
-func (a *API) awaitSealed(ctx context.Context, sets []quorate.ReplicaSetID) error {
+func (a *bucketAPI) awaitSealed(ctx context.Context, sets []quorate.ReplicaSetID) error {
 	var left []string
 	if err := waiting.Until(ctx, sealPoll, func() bool {
 		left = a.unsealed(sets)
@@ -127,7 +127,7 @@ func (a *API) awaitSealed(ctx context.Context, sets []quorate.ReplicaSetID) erro
 }
 
 // unsealed describes the progress of each set that a request still waits for.
-func (a *API) unsealed(sets []quorate.ReplicaSetID) (waiting []string) {
+func (a *bucketAPI) unsealed(sets []quorate.ReplicaSetID) (waiting []string) {
 	if len(sets) == 0 {
 		return nil
 	}
@@ -151,7 +151,7 @@ func (a *API) unsealed(sets []quorate.ReplicaSetID) (waiting []string) {
 }
 
 // willServe reports whether this node has a replica of a set that is not broken.
-func (a *API) willServe(set quorate.ReplicaSetID) bool {
+func (a *bucketAPI) willServe(set quorate.ReplicaSetID) bool {
 	return slices.ContainsFunc(a.local.Sets(), func(s lifecycle.SetStatus) bool { return s.Record.ID == set && s.Broken == nil })
 }
 
