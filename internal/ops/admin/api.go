@@ -102,13 +102,11 @@ type Config struct {
 type API struct {
 	self        quorate.NodeID
 	client      *metasvc.Client
-	tenancy     registry.Registry
 	metadata    MetadataGroup
 	local       Replicas
 	backups     Backups
 	archives    Archives
 	report      func() problems.Report
-	tenantsFile tenantsFile
 	stopping    func() bool
 	now         func() time.Time
 	logger      *slog.Logger
@@ -123,14 +121,15 @@ type API struct {
 	queries    *queryAPI
 	tenants    *tenantAPI
 	buckets    *bucketAPI
+	policies   *policyAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
 func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
-		self: c.Node, client: c.Client, tenancy: tenancy, metadata: c.Metadata, local: c.Replicas, backups: c.Backups, archives: c.Archives,
-		report: c.Report, tenantsFile: c.TenantsFile, stopping: c.Stopping, now: c.Now, logger: c.Logger,
+		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, backups: c.Backups, archives: c.Archives, report: c.Report,
+		stopping: c.Stopping, now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -146,6 +145,7 @@ func New(c Config) *API {
 		client: c.Client, cluster: a.cluster, costs: a.costs, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
 	}
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
+	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -186,10 +186,10 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/forwarders":          a.forwarders.list,
 		"POST /api/v1/admin/forwarders/set":     a.forwarders.setForwarder,
 		"POST /api/v1/admin/forwarders/remove":  a.forwarders.removeForwarder,
-		"GET /api/v1/admin/policies":            a.policies,
-		"GET /api/v1/admin/describe/policy":     a.describePolicy,
-		"POST /api/v1/admin/policies/alter":     a.alterPolicy,
-		"POST /api/v1/admin/policies/create":    a.createPolicy,
+		"GET /api/v1/admin/policies":            a.policies.list,
+		"GET /api/v1/admin/describe/policy":     a.policies.describePolicy,
+		"POST /api/v1/admin/policies/alter":     a.policies.alterPolicy,
+		"POST /api/v1/admin/policies/create":    a.policies.createPolicy,
 		"GET /api/v1/admin/buckets":             a.buckets.list,
 		"GET /api/v1/admin/describe/bucket":     a.buckets.describeBucket,
 		"POST /api/v1/admin/cut":                a.buckets.cut,
@@ -224,7 +224,7 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/backups/create":    a.createBackup,
 		"POST /api/v1/admin/backups/remove":    a.removeBackup,
 		"POST /api/v1/admin/restore/finish":    a.finishRestore,
-		"POST /api/v1/admin/policies/reopen":   a.reopenPolicy,
+		"POST /api/v1/admin/policies/reopen":   a.policies.reopenPolicy,
 	})
 }
 

@@ -201,14 +201,6 @@ func (a *API) finishRestore(r *http.Request) (any, error) {
 	return nil, a.client.ChangeArchive(r.Context(), clusterstate.FinishRestore{})
 }
 
-func (a *API) reopenPolicy(r *http.Request) (any, error) {
-	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
-	if err != nil {
-		return nil, err
-	}
-	return nil, a.client.ChangeArchive(r.Context(), clusterstate.ReopenPolicy{Policy: p.ID})
-}
-
 func (a *API) listBackups(r *http.Request) (any, error) {
 	refs, err := a.backups.Backups(r.Context())
 	list := make([]Point, len(refs))

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // Policy is one policy in the response of GET /api/v1/admin/policies.
@@ -31,7 +32,16 @@ type Policy struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-func (a *API) listPolicy(p *metasvc.Policy) Policy {
+// policyAPI shows and changes policies.
+type policyAPI struct {
+	client      *metasvc.Client
+	cluster     *inspector
+	tenancy     registry.Registry
+	tenantsFile tenantsFile
+	now         func() time.Time
+}
+
+func (a *policyAPI) listPolicy(p *metasvc.Policy) Policy {
 	listed := Policy{
 		ID: p.ID, Name: p.Name, Span: model.Duration(p.Span).String(), Shards: p.Shards, Replicas: p.Replicas,
 		LateWindow: model.Duration(p.LateWindow).String(), Retention: model.Duration(p.Retention).String(),
@@ -44,7 +54,7 @@ func (a *API) listPolicy(p *metasvc.Policy) Policy {
 	return listed
 }
 
-func (a *API) policies(*http.Request) (any, error) {
+func (a *policyAPI) list(*http.Request) (any, error) {
 	list := []Policy{}
 	for _, p := range a.client.Map().Policies() {
 		list = append(list, a.listPolicy(p))
@@ -62,7 +72,7 @@ type PolicyDetails struct {
 	Buckets []Bucket `json:"buckets"`
 }
 
-func (a *API) describePolicy(r *http.Request) (any, error) {
+func (a *policyAPI) describePolicy(r *http.Request) (any, error) {
 	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
 	if err != nil {
 		return nil, err
@@ -100,7 +110,7 @@ func policyValues(r *http.Request) map[string]string {
 
 // alterPolicy changes a policy and responds with it. The values follow the same rules
 // as the settings.
-func (a *API) alterPolicy(r *http.Request) (any, error) {
+func (a *policyAPI) alterPolicy(r *http.Request) (any, error) {
 	name := r.FormValue("policy")
 	if err := a.tenancy.AlterPolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
@@ -117,10 +127,18 @@ func (a *API) alterPolicy(r *http.Request) (any, error) {
 
 // createPolicy creates a policy and responds with it. Values that are not given are those
 // of the default policy.
-func (a *API) createPolicy(r *http.Request) (any, error) {
+func (a *policyAPI) createPolicy(r *http.Request) (any, error) {
 	name := r.FormValue("policy")
 	if err := a.tenancy.CreatePolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
 	}
 	return a.listPolicy(a.client.Map().PolicyNamed(name)), nil
+}
+
+func (a *policyAPI) reopenPolicy(r *http.Request) (any, error) {
+	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
+	if err != nil {
+		return nil, err
+	}
+	return nil, a.client.ChangeArchive(r.Context(), clusterstate.ReopenPolicy{Policy: p.ID})
 }
