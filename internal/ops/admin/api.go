@@ -122,6 +122,7 @@ type API struct {
 	tenants    *tenantAPI
 	buckets    *bucketAPI
 	policies   *policyAPI
+	nodes      *nodeAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -146,6 +147,7 @@ func New(c Config) *API {
 	}
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
+	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -159,12 +161,12 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/vitals":              a.vitals.show,
 		"POST /api/v1/admin/flush":              a.flush,
 		"GET /api/v1/admin/sets":                a.sets,
-		"GET /api/v1/admin/format":              a.format,
-		"GET /api/v1/admin/nodes":               a.nodes,
-		"GET /api/v1/admin/describe/node":       a.describeNode,
-		"POST /api/v1/admin/nodes/drain":        a.changeNode((*metasvc.Client).DrainNode, metasvc.NodeDraining),
-		"POST /api/v1/admin/nodes/undrain":      a.changeNode((*metasvc.Client).UndrainNode, metasvc.NodeActive),
-		"POST /api/v1/admin/nodes/remove":       a.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved),
+		"GET /api/v1/admin/format":              a.nodes.format,
+		"GET /api/v1/admin/nodes":               a.nodes.list,
+		"GET /api/v1/admin/describe/node":       a.nodes.describeNode,
+		"POST /api/v1/admin/nodes/drain":        a.nodes.changeNode((*metasvc.Client).DrainNode, metasvc.NodeDraining),
+		"POST /api/v1/admin/nodes/undrain":      a.nodes.changeNode((*metasvc.Client).UndrainNode, metasvc.NodeActive),
+		"POST /api/v1/admin/nodes/remove":       a.nodes.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved),
 		"GET /api/v1/admin/nodes/ok-to-stop":    a.okToStop,
 		"POST /api/v1/admin/nodes/ok-to-stop":   a.okToStop,
 		"GET /api/v1/admin/tenants":             a.tenants.list,

@@ -27,7 +27,7 @@ type FormatHolder struct {
 	Formats string `json:"formats"`
 }
 
-func (a *API) format(r *http.Request) (any, error) {
+func (a *nodeAPI) format(r *http.Request) (any, error) {
 	m, newest := a.client.Map(), quorate.SupportedFormats().Newest
 	f := Format{Active: m.Format(), Newest: newest, WaitingFor: []FormatHolder{}}
 	for _, set := range m.Sets() {

@@ -46,11 +46,19 @@ type Node struct {
 	Version string `json:"version,omitempty"`
 }
 
-func (a *API) nodes(r *http.Request) (any, error) {
+// nodeAPI shows the nodes and the formats that they agree to, and changes their states.
+type nodeAPI struct {
+	client   *metasvc.Client
+	cluster  *inspector
+	metadata MetadataGroup
+	now      func() time.Time
+}
+
+func (a *nodeAPI) list(r *http.Request) (any, error) {
 	return a.listNodes(r.Context(), a.cluster.clusterBeats(r.Context())), nil
 }
 
-func (a *API) listNodes(ctx context.Context, beats map[quorate.NodeID]metasvc.Heartbeat) []Node {
+func (a *nodeAPI) listNodes(ctx context.Context, beats map[quorate.NodeID]metasvc.Heartbeat) []Node {
 	tenure, known := a.cluster.leaderSince(ctx)
 	m, leader := a.client.Map(), a.metadata.Leader()
 	replicas := make(map[quorate.NodeID]int)
@@ -130,7 +138,7 @@ type NodeDetails struct {
 	Sets       []Replica `json:"sets"`
 }
 
-func (a *API) describeNode(r *http.Request) (any, error) {
+func (a *nodeAPI) describeNode(r *http.Request) (any, error) {
 	id, err := findNode(a.client.Map(), r.FormValue("node"))
 	if err != nil {
 		return nil, err
@@ -172,7 +180,7 @@ func stranded(m *metasvc.Map, set *metasvc.ReplicaSet) bool {
 	})
 }
 
-func (a *API) changeNode(change func(*metasvc.Client, context.Context, quorate.NodeID) error, to metasvc.NodeState) func(*http.Request) (any, error) {
+func (a *nodeAPI) changeNode(change func(*metasvc.Client, context.Context, quorate.NodeID) error, to metasvc.NodeState) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		id, err := findNode(a.client.Map(), r.FormValue("node"))
 		if err != nil {
