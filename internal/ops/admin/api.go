@@ -100,17 +100,15 @@ type Config struct {
 // API leads the requests of operators and of other nodes to the parts that serve them. It is safe
 // for concurrent use.
 type API struct {
-	self        quorate.NodeID
-	client      *metasvc.Client
-	metadata    MetadataGroup
-	local       Replicas
-	backups     Backups
-	archives    Archives
-	report      func() problems.Report
-	stopping    func() bool
-	now         func() time.Time
-	logger      *slog.Logger
-	reservation reservation
+	self     quorate.NodeID
+	client   *metasvc.Client
+	metadata MetadataGroup
+	local    Replicas
+	backups  Backups
+	archives Archives
+	report   func() problems.Report
+	now      func() time.Time
+	logger   *slog.Logger
 
 	cluster    *inspector
 	costs      *tenantCosts
@@ -123,6 +121,7 @@ type API struct {
 	buckets    *bucketAPI
 	policies   *policyAPI
 	nodes      *nodeAPI
+	stops      *stopAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -130,7 +129,7 @@ func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, backups: c.Backups, archives: c.Archives, report: c.Report,
-		stopping: c.Stopping, now: c.Now, logger: c.Logger,
+		now: c.Now, logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -148,6 +147,7 @@ func New(c Config) *API {
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
 	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
+	a.stops = &stopAPI{self: c.Node, client: c.Client, cluster: a.cluster, metadata: c.Metadata, local: c.Replicas, stopping: c.Stopping}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -167,8 +167,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/nodes/drain":        a.nodes.changeNode((*metasvc.Client).DrainNode, metasvc.NodeDraining),
 		"POST /api/v1/admin/nodes/undrain":      a.nodes.changeNode((*metasvc.Client).UndrainNode, metasvc.NodeActive),
 		"POST /api/v1/admin/nodes/remove":       a.nodes.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved),
-		"GET /api/v1/admin/nodes/ok-to-stop":    a.okToStop,
-		"POST /api/v1/admin/nodes/ok-to-stop":   a.okToStop,
+		"GET /api/v1/admin/nodes/ok-to-stop":    a.stops.okToStop,
+		"POST /api/v1/admin/nodes/ok-to-stop":   a.stops.okToStop,
 		"GET /api/v1/admin/tenants":             a.tenants.list,
 		"GET /api/v1/admin/tenants/top":         a.costs.topTenants,
 		"GET /api/v1/admin/describe/tenant":     a.tenants.describeTenant,

@@ -87,10 +87,10 @@ func (a *API) handlePeers(peers Peers) {
 		return shown(a.discardHere(ctx))
 	}))
 	peers.Handle(methodStanding, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.standing(ctx), nil)
+		return shown(a.stops.standing(ctx), nil)
 	}))
 	peers.Handle(methodMayStop, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.MayStopRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.mayStop(ctx, r.GetReserve()), nil)
+		return shown(a.stops.mayStop(ctx, r.GetReserve()), nil)
 	}))
 }
 

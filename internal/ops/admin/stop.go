@@ -83,9 +83,21 @@ func (r *reservation) held() bool {
 	return r.pending > 0 || time.Now().Before(r.until)
 }
 
+// stopAPI says whether a node may stop, and holds the reservation of this one.
+type stopAPI struct {
+	self     quorate.NodeID
+	client   *metasvc.Client
+	cluster  *inspector
+	metadata MetadataGroup
+	local    Replicas
+	stopping func() bool
+
+	reservation reservation
+}
+
 // okToStop says whether the cluster can do without the node in ?node=, or without this one.
 // A POST also reserves the stop.
-func (a *API) okToStop(r *http.Request) (any, error) {
+func (a *stopAPI) okToStop(r *http.Request) (any, error) {
 	ctx, node, reserve := r.Context(), a.self, r.Method == http.MethodPost
 	if text := r.FormValue("node"); text != "" {
 		var err error
@@ -111,7 +123,7 @@ func (a *API) okToStop(r *http.Request) (any, error) {
 // mayStop returns the verdict about this node. To reserve the stop, the node first counts as
 // stopped, and then asks the others. So if two nodes do that at once, at least one of them
 // sees the other's reservation.
-func (a *API) mayStop(ctx context.Context, reserve bool) StopVerdict {
+func (a *stopAPI) mayStop(ctx context.Context, reserve bool) StopVerdict {
 	// A node that has to wait anyway does not get in the way of others.
 	verdict := a.judgeStop(ctx, a.self)
 	if !reserve || verdict.Wait {
@@ -125,7 +137,7 @@ func (a *API) mayStop(ctx context.Context, reserve bool) StopVerdict {
 }
 
 // judgeStop asks all nodes, and returns the verdict about one of them.
-func (a *API) judgeStop(ctx context.Context, node quorate.NodeID) StopVerdict {
+func (a *stopAPI) judgeStop(ctx context.Context, node quorate.NodeID) StopVerdict {
 	confirming, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	if a.client.ConfirmMap(confirming) != nil || a.client.Map().Cluster == nil {
@@ -137,7 +149,7 @@ func (a *API) judgeStop(ctx context.Context, node quorate.NodeID) StopVerdict {
 }
 
 // standings returns the standing of each node that answers, by the text of its ID.
-func (a *API) standings(ctx context.Context, m *metasvc.Map) map[string]standing {
+func (a *stopAPI) standings(ctx context.Context, m *metasvc.Map) map[string]standing {
 	answers, _ := askEach(ctx, nodesOf(m), func(ctx context.Context, node quorate.NodeID) (s standing, err error) {
 		if node == a.self {
 			return a.standing(ctx), nil
@@ -152,7 +164,7 @@ func (a *API) standings(ctx context.Context, m *metasvc.Map) map[string]standing
 	return all
 }
 
-func (a *API) standing(ctx context.Context) standing {
+func (a *stopAPI) standing(ctx context.Context) standing {
 	full := a.local.Exhausted()
 	s := standing{Usable: make(map[quorate.ReplicaID]bool), Led: a.local.Followers(ctx), Meta: a.metadata.Controller() != nil && !full}
 	for _, r := range a.local.Sets() {
