@@ -122,6 +122,7 @@ type API struct {
 	policies   *policyAPI
 	nodes      *nodeAPI
 	stops      *stopAPI
+	membership *memberAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -148,6 +149,7 @@ func New(c Config) *API {
 	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
 	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
 	a.stops = &stopAPI{self: c.Node, client: c.Client, cluster: a.cluster, metadata: c.Metadata, local: c.Replicas, stopping: c.Stopping}
+	a.membership = &memberAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -199,9 +201,9 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/cluster/sets":        a.clusterSets,
 		"GET /api/v1/admin/describe/set":        a.describeSet,
 		"GET /api/v1/admin/sets/checksum":       a.setChecksums,
-		"POST /api/v1/admin/sets/repair":        a.repair,
-		"POST /api/v1/admin/sets/transfer":      a.transfer,
-		"POST /api/v1/admin/sets/members":       a.members,
+		"POST /api/v1/admin/sets/repair":        a.membership.repair,
+		"POST /api/v1/admin/sets/transfer":      a.membership.transfer,
+		"POST /api/v1/admin/sets/members":       a.membership.members,
 		"GET /api/v1/admin/recover":             a.recoverSets,
 		"POST /api/v1/admin/recover":            a.recoverSets,
 		"GET /api/v1/admin/replicas":            a.replicas,

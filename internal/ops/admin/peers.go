@@ -47,7 +47,7 @@ const askTimeout = 2 * time.Second
 func (a *API) handlePeers(peers Peers) {
 	peers.Handle(methodBeats, nodeproto.Answer(a.cluster.answerBeats))
 	peers.Handle(methodTransfer, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.TransferRequest) (*emptypb.Empty, error) {
-		return &emptypb.Empty{}, a.handOver(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.ReplicaID(r.GetReplica()))
+		return &emptypb.Empty{}, a.membership.handOver(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.ReplicaID(r.GetReplica()))
 	}))
 	peers.Handle(methodControl, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.ControlRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.cluster.control(controlRequest{What: r.GetWhat(), Loop: r.GetLoop()}))

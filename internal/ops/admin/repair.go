@@ -27,13 +27,21 @@ type Repaired struct {
 	Node    string            `json:"node"`
 }
 
+// memberAPI changes the members and the leader of a set.
+type memberAPI struct {
+	self    quorate.NodeID
+	client  *metasvc.Client
+	cluster *inspector
+	local   Replicas
+}
+
 // repair replaces a replica of a set, and waits until that is done. The replica is that
 // in ?replica=, or one that is broken or whose node does not respond. If the set has
 // fewer replicas than its policy requires, repair adds one. The new replica joins on
 // the node in ?node=, or on the most suitable one, and then the old one is removed. If
 // no other node can take a replica, the old one is removed first, and the new one joins
 // on the same node. A repair is refused if only the old replica could be copied from.
-func (a *API) repair(r *http.Request) (any, error) {
+func (a *memberAPI) repair(r *http.Request) (any, error) {
 	if _, err := findSet(a.client.Map(), r); err != nil {
 		return nil, err
 	}
@@ -62,7 +70,7 @@ func (a *API) repair(r *http.Request) (any, error) {
 }
 
 // patient returns the member to replace, or zero if the set only lacks one.
-func (a *API) patient(r *http.Request, set *metasvc.ReplicaSet, replicas []Replica) (old metasvc.Member, err error) {
+func (a *memberAPI) patient(r *http.Request, set *metasvc.ReplicaSet, replicas []Replica) (old metasvc.Member, err error) {
 	if r.FormValue("replica") != "" {
 		id, err := parseNumber[quorate.ReplicaID](r, "replica")
 		if err != nil {
@@ -124,7 +132,7 @@ func checkRepair(set *metasvc.ReplicaSet, old metasvc.Member, replicas []Replica
 }
 
 // remake replaces a replica.
-func (a *API) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, old metasvc.Member) (any, error) {
+func (a *memberAPI) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, old metasvc.Member) (any, error) {
 	var to quorate.NodeID
 	var err error
 	switch {
@@ -167,7 +175,7 @@ func (a *API) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, 
 }
 
 // isMember reports whether a node has a replica of a set other than the old one.
-func (a *API) isMember(id quorate.ReplicaSetID, node quorate.NodeID, old quorate.ReplicaID) bool {
+func (a *memberAPI) isMember(id quorate.ReplicaSetID, node quorate.NodeID, old quorate.ReplicaID) bool {
 	set := a.client.Map().Set(id)
 	if set == nil {
 		return false
@@ -178,7 +186,7 @@ func (a *API) isMember(id quorate.ReplicaSetID, node quorate.NodeID, old quorate
 
 // changeMembers changes the members of a set. It waits until the change is complete and
 // the removed member's files are moved away.
-func (a *API) changeMembers(ctx context.Context, id quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) error {
+func (a *memberAPI) changeMembers(ctx context.Context, id quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) error {
 	if _, err := a.client.BeginMembers(ctx, id, add, remove); err != nil {
 		return err
 	}
@@ -194,7 +202,7 @@ func (a *API) changeMembers(ctx context.Context, id quorate.ReplicaSetID, add qu
 
 // membersChanged reports whether a change of members is complete. It returns an error
 // if the change can never complete.
-func (a *API) membersChanged(id quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) (done bool, err error) {
+func (a *memberAPI) membersChanged(id quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) (done bool, err error) {
 	set := a.client.Map().Set(id)
 	if set == nil {
 		return false, quorate.Errorf(quorate.NotFound, "set %d was dropped meanwhile", id)
@@ -207,4 +215,30 @@ func (a *API) membersChanged(id quorate.ReplicaSetID, add quorate.NodeID, remove
 		return false, quorate.Errorf(quorate.Unavailable, "set %d: the change of its members was given up; the log of the metadata leader says why", id)
 	}
 	return adds || !slices.ContainsFunc(set.Left, func(m metasvc.Member) bool { return m.Replica == remove }), nil
+}
+
+// members adds a replica to a set, removes one, or does both.
+func (a *memberAPI) members(r *http.Request) (any, error) {
+	set, err := parseNumber[quorate.ReplicaSetID](r, "set")
+	if err != nil {
+		return nil, err
+	}
+	add, err := optionalNode(a.client.Map(), r.FormValue("add"))
+	if err != nil {
+		return nil, err
+	}
+	var remove quorate.ReplicaID
+	if r.FormValue("remove") != "" {
+		if remove, err = parseNumber[quorate.ReplicaID](r, "remove"); err != nil {
+			return nil, err
+		}
+	}
+	intent, err := a.client.BeginMembers(r.Context(), set, add, remove)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		Set    quorate.ReplicaSetID `json:"set"`
+		Intent metasvc.IntentID     `json:"intent"`
+	}{set, intent}, nil
 }

@@ -100,29 +100,3 @@ func describeChange(c metasvc.MemberChange) (text string) {
 	}
 	return text
 }
-
-// members adds a replica to a set, removes one, or does both.
-func (a *API) members(r *http.Request) (any, error) {
-	set, err := parseNumber[quorate.ReplicaSetID](r, "set")
-	if err != nil {
-		return nil, err
-	}
-	add, err := optionalNode(a.client.Map(), r.FormValue("add"))
-	if err != nil {
-		return nil, err
-	}
-	var remove quorate.ReplicaID
-	if r.FormValue("remove") != "" {
-		if remove, err = parseNumber[quorate.ReplicaID](r, "remove"); err != nil {
-			return nil, err
-		}
-	}
-	intent, err := a.client.BeginMembers(r.Context(), set, add, remove)
-	if err != nil {
-		return nil, err
-	}
-	return struct {
-		Set    quorate.ReplicaSetID `json:"set"`
-		Intent metasvc.IntentID     `json:"intent"`
-	}{set, intent}, nil
-}

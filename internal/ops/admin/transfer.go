@@ -24,7 +24,7 @@ type Transferred struct {
 }
 
 // transfer asks the leader of a set to transfer the leadership.
-func (a *API) transfer(r *http.Request) (any, error) {
+func (a *memberAPI) transfer(r *http.Request) (any, error) {
 	id, err := parseNumber[quorate.ReplicaSetID](r, "set")
 	if err != nil {
 		return nil, err
@@ -60,14 +60,14 @@ func (a *API) transfer(r *http.Request) (any, error) {
 }
 
 // handOver transfers the leadership of a set that this node leads to another replica.
-func (a *API) handOver(ctx context.Context, set quorate.ReplicaSetID, to quorate.ReplicaID) error {
+func (a *memberAPI) handOver(ctx context.Context, set quorate.ReplicaSetID, to quorate.ReplicaID) error {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	return a.local.TransferLeadership(ctx, set, to)
 }
 
 // leaderOf returns the replica that claims to lead a set in the newest term.
-func (a *API) leaderOf(ctx context.Context, set quorate.ReplicaSetID) (leader metasvc.Member, ok bool) {
+func (a *memberAPI) leaderOf(ctx context.Context, set quorate.ReplicaSetID) (leader metasvc.Member, ok bool) {
 	term := uint64(0)
 	for _, r := range a.cluster.gatherReplicas(ctx, set, nil) {
 		if r.Leader && r.Term >= term {
