@@ -123,6 +123,7 @@ type API struct {
 	nodes      *nodeAPI
 	stops      *stopAPI
 	membership *memberAPI
+	sets       *setAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -150,6 +151,7 @@ func New(c Config) *API {
 	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
 	a.stops = &stopAPI{self: c.Node, client: c.Client, cluster: a.cluster, metadata: c.Metadata, local: c.Replicas, stopping: c.Stopping}
 	a.membership = &memberAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas}
+	a.sets = &setAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -161,8 +163,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/problems":            a.watcher.problems,
 		"GET /api/v1/admin/events":              a.watcher.events,
 		"GET /api/v1/admin/vitals":              a.vitals.show,
-		"POST /api/v1/admin/flush":              a.flush,
-		"GET /api/v1/admin/sets":                a.sets,
+		"POST /api/v1/admin/flush":              a.sets.flush,
+		"GET /api/v1/admin/sets":                a.sets.localSets,
 		"GET /api/v1/admin/format":              a.nodes.format,
 		"GET /api/v1/admin/nodes":               a.nodes.list,
 		"GET /api/v1/admin/describe/node":       a.nodes.describeNode,
@@ -198,17 +200,17 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/describe/bucket":     a.buckets.describeBucket,
 		"POST /api/v1/admin/cut":                a.buckets.cut,
 		"POST /api/v1/admin/seal":               a.buckets.seal,
-		"GET /api/v1/admin/cluster/sets":        a.clusterSets,
-		"GET /api/v1/admin/describe/set":        a.describeSet,
-		"GET /api/v1/admin/sets/checksum":       a.setChecksums,
+		"GET /api/v1/admin/cluster/sets":        a.sets.clusterSets,
+		"GET /api/v1/admin/describe/set":        a.sets.describeSet,
+		"GET /api/v1/admin/sets/checksum":       a.sets.setChecksums,
 		"POST /api/v1/admin/sets/repair":        a.membership.repair,
 		"POST /api/v1/admin/sets/transfer":      a.membership.transfer,
 		"POST /api/v1/admin/sets/members":       a.membership.members,
 		"GET /api/v1/admin/recover":             a.recoverSets,
 		"POST /api/v1/admin/recover":            a.recoverSets,
-		"GET /api/v1/admin/replicas":            a.replicas,
-		"POST /api/v1/admin/salvage/discard":    a.discardUnserved,
-		"GET /api/v1/admin/checksums":           a.checksums,
+		"GET /api/v1/admin/replicas":            a.sets.replicas,
+		"POST /api/v1/admin/salvage/discard":    a.sets.discardUnserved,
+		"GET /api/v1/admin/checksums":           a.sets.checksums,
 		"GET /api/v1/admin/meta":                a.showDump,
 		"GET /api/v1/admin/controllers":         a.fromLeader("list"),
 		"GET /api/v1/admin/controllers/plan":    a.fromLeader("plan"),

@@ -25,7 +25,7 @@ type Checksum struct {
 }
 
 // checksums lists the checksums of this node's replicas.
-func (a *API) checksums(r *http.Request) (any, error) {
+func (a *setAPI) checksums(r *http.Request) (any, error) {
 	return a.localChecksums(r.Context(), 0)
 }
 
@@ -33,7 +33,7 @@ func (a *API) checksums(r *http.Request) (any, error) {
 // all if set is 0. For an open set, the checksum covers its samples up to the index,
 // and two replicas at the same index must agree. For a sealed set, it is the checksum
 // of the seal.
-func (a *API) localChecksums(ctx context.Context, set quorate.ReplicaSetID) ([]Checksum, error) {
+func (a *setAPI) localChecksums(ctx context.Context, set quorate.ReplicaSetID) ([]Checksum, error) {
 	list := []Checksum{}
 	for _, s := range a.local.Sets() {
 		if set != 0 && s.Record.ID != set {
@@ -51,7 +51,7 @@ func (a *API) localChecksums(ctx context.Context, set quorate.ReplicaSetID) ([]C
 }
 
 // setChecksums asks all nodes with a replica of a set for its checksum.
-func (a *API) setChecksums(r *http.Request) (any, error) {
+func (a *setAPI) setChecksums(r *http.Request) (any, error) {
 	set, err := findSet(a.client.Map(), r)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (a *API) setChecksums(r *http.Request) (any, error) {
 	return append([]Checksum{}, slices.Concat(lists...)...), nil
 }
 
-func (a *API) askChecksums(ctx context.Context, node quorate.NodeID, set quorate.ReplicaSetID) (list []Checksum, err error) {
+func (a *setAPI) askChecksums(ctx context.Context, node quorate.NodeID, set quorate.ReplicaSetID) (list []Checksum, err error) {
 	if node == a.self {
 		return a.localChecksums(ctx, set)
 	}

@@ -34,8 +34,8 @@ type LocalSet struct {
 	Checksum string `json:"checksum,omitempty"`
 }
 
-// sets lists the sets that have a replica on this node.
-func (a *API) sets(*http.Request) (any, error) {
+// localSets lists the sets that have a replica on this node.
+func (a *setAPI) localSets(*http.Request) (any, error) {
 	list := []LocalSet{}
 	for _, s := range a.local.Sets() {
 		list = append(list, describeSet(s))
@@ -67,7 +67,7 @@ type Flushed struct {
 
 // flush writes all data of this node that is only in memory to files, including the
 // metadata.
-func (a *API) flush(r *http.Request) (any, error) {
+func (a *setAPI) flush(r *http.Request) (any, error) {
 	report, err := a.local.FlushAll(r.Context())
 	if err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ type MeasuredSet struct {
 
 // measureSets lists the sets for which wanted returns true, with what one request to each
 // node tells about their replicas.
-func (a *API) measureSets(ctx context.Context, wanted func(*metasvc.ReplicaSet) bool) []MeasuredSet {
+func (a *setAPI) measureSets(ctx context.Context, wanted func(*metasvc.ReplicaSet) bool) []MeasuredSet {
 	replicas := a.cluster.gatherReplicas(ctx, 0, wanted)
 	m, sets := a.client.Map(), a.cluster.listClusterSets(ctx, wanted)
 	list := make([]MeasuredSet, len(sets))

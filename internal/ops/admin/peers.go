@@ -81,10 +81,10 @@ func (a *API) handlePeers(peers Peers) {
 		return shown(values, nil)
 	}))
 	peers.Handle(methodChecksums, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.InspectRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.localChecksums(ctx, quorate.ReplicaSetID(r.GetSet())))
+		return shown(a.sets.localChecksums(ctx, quorate.ReplicaSetID(r.GetSet())))
 	}))
 	peers.Handle(methodDiscard, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.discardHere(ctx))
+		return shown(a.sets.discardHere(ctx))
 	}))
 	peers.Handle(methodStanding, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, _ *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.stops.standing(ctx), nil)

@@ -202,7 +202,7 @@ func (in *inspector) askAllReplicas(ctx context.Context, nodes map[quorate.NodeI
 // replicas lists all replicas, or only those of the set in ?set= or on the node in
 // ?node=. With ?broken=true, it lists only those that are broken or whose node does not
 // respond.
-func (a *API) replicas(r *http.Request) (any, error) {
+func (a *setAPI) replicas(r *http.Request) (any, error) {
 	var set quorate.ReplicaSetID
 	if r.FormValue("set") != "" {
 		found, err := findSet(a.client.Map(), r)

@@ -21,7 +21,7 @@ type Discarded struct {
 }
 
 // discardUnserved has a node give up the samples that it does not serve.
-func (a *API) discardUnserved(r *http.Request) (any, error) {
+func (a *setAPI) discardUnserved(r *http.Request) (any, error) {
 	node, err := findNode(a.client.Map(), r.FormValue("node"))
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (a *API) discardUnserved(r *http.Request) (any, error) {
 	return done, err
 }
 
-func (a *API) discardHere(ctx context.Context) (Discarded, error) {
+func (a *setAPI) discardHere(ctx context.Context) (Discarded, error) {
 	u, err := a.local.DiscardUnserved(ctx)
 	done := Discarded{Node: a.self.Name, Moved: []string{}, Dismissed: append([]quorate.TenantID{}, u.Nameless...), Waiting: []quorate.ReplicaSetID{}}
 	for _, r := range append(u.Unknown, u.Kept...) {

@@ -58,7 +58,7 @@ type SealReport struct {
 	Built    bool              `json:"built"`
 }
 
-func (a *API) describeSet(r *http.Request) (any, error) {
+func (a *setAPI) describeSet(r *http.Request) (any, error) {
 	m := a.client.Map()
 	set, err := findSet(m, r)
 	if err != nil {
@@ -85,7 +85,7 @@ func (a *API) describeSet(r *http.Request) (any, error) {
 }
 
 // setRecord returns the metadata of a set.
-func (a *API) setRecord(ctx context.Context, set *metasvc.ReplicaSet) SetDetails {
+func (a *setAPI) setRecord(ctx context.Context, set *metasvc.ReplicaSet) SetDetails {
 	leaders, _ := leadersOf(a.cluster.clusterBeats(ctx), a.now())
 	d := SetDetails{
 		Set: listClusterSet(set, leaders, nil), Generation: set.Generation, BoundsVersion: set.Bounds.Version,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -57,7 +58,16 @@ func (in *inspector) listClusterSets(ctx context.Context, wanted func(*metasvc.R
 	return list
 }
 
-func (a *API) clusterSets(r *http.Request) (any, error) {
+// setAPI shows sets and their replicas, flushes them, and discards those that nobody serves.
+type setAPI struct {
+	self    quorate.NodeID
+	client  *metasvc.Client
+	cluster *inspector
+	local   Replicas
+	now     func() time.Time
+}
+
+func (a *setAPI) clusterSets(r *http.Request) (any, error) {
 	node, err := optionalNode(a.client.Map(), r.FormValue("node"))
 	if err != nil {
 		return nil, err
