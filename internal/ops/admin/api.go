@@ -124,6 +124,7 @@ type API struct {
 	stops      *stopAPI
 	membership *memberAPI
 	sets       *setAPI
+	meta       *metaAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
@@ -152,13 +153,14 @@ func New(c Config) *API {
 	a.stops = &stopAPI{self: c.Node, client: c.Client, cluster: a.cluster, metadata: c.Metadata, local: c.Replicas, stopping: c.Stopping}
 	a.membership = &memberAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas}
 	a.sets = &setAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
+	a.meta = &metaAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata}
 	a.handlePeers(c.Peers)
 	return a
 }
 
 // Register adds the endpoints to a listener's mux.
 func (a *API) Register(mux *http.ServeMux) {
-	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.serveDump)
+	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.meta.serveDump)
 	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.watcher.problems,
 		"GET /api/v1/admin/events":              a.watcher.events,
@@ -211,11 +213,11 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/replicas":            a.sets.replicas,
 		"POST /api/v1/admin/salvage/discard":    a.sets.discardUnserved,
 		"GET /api/v1/admin/checksums":           a.sets.checksums,
-		"GET /api/v1/admin/meta":                a.showDump,
-		"GET /api/v1/admin/controllers":         a.fromLeader("list"),
-		"GET /api/v1/admin/controllers/plan":    a.fromLeader("plan"),
-		"POST /api/v1/admin/controllers/pause":  a.atAll("pause"),
-		"POST /api/v1/admin/controllers/resume": a.atAll("resume"),
+		"GET /api/v1/admin/meta":                a.meta.showDump,
+		"GET /api/v1/admin/controllers":         a.meta.fromLeader("list"),
+		"GET /api/v1/admin/controllers/plan":    a.meta.fromLeader("plan"),
+		"POST /api/v1/admin/controllers/pause":  a.meta.atAll("pause"),
+		"POST /api/v1/admin/controllers/resume": a.meta.atAll("resume"),
 
 		"GET /api/v1/admin/cluster/queries":         a.queries.clusterQueries,
 		"POST /api/v1/admin/cluster/queries/cancel": a.queries.cancelQuery,

@@ -119,8 +119,15 @@ func (in *inspector) askControl(ctx context.Context, node quorate.NodeID, r cont
 	return answer.GetJson(), err
 }
 
+// metaAPI serves the dump of the metadata, and the control loops of their leader.
+type metaAPI struct {
+	client   *metasvc.Client
+	cluster  *inspector
+	metadata MetadataGroup
+}
+
 // fromLeader responds with the result of the metadata leader's controller.
-func (a *API) fromLeader(what string) func(*http.Request) (any, error) {
+func (a *metaAPI) fromLeader(what string) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		leader := a.metadata.Leader()
 		if leader == (quorate.NodeID{}) {
@@ -132,7 +139,7 @@ func (a *API) fromLeader(what string) func(*http.Request) (any, error) {
 
 // atAll pauses or resumes a loop on every node that has a replica of the metadata, so
 // that a change of the leader does not undo it. A restarted process forgets it.
-func (a *API) atAll(what string) func(*http.Request) (any, error) {
+func (a *metaAPI) atAll(what string) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		cluster := a.client.Map().Cluster
 		if cluster == nil {

@@ -10,16 +10,16 @@ import (
 
 // dump returns the whole metadata. Their leader confirms them, unless ?unconfirmed=true
 // requests this node's copy.
-func (a *API) dump(r *http.Request) (*metasvc.Dump, error) {
+func (a *metaAPI) dump(r *http.Request) (*metasvc.Dump, error) {
 	return a.client.Dump(r.Context(), r.FormValue("unconfirmed") != "true")
 }
 
 // showDump responds with the metadata as JSON.
-func (a *API) showDump(r *http.Request) (any, error) { return a.dump(r) }
+func (a *metaAPI) showDump(r *http.Request) (any, error) { return a.dump(r) }
 
 // serveDump responds with the metadata in the form that a restore reads. Errors are
 // sent as JSON.
-func (a *API) serveDump(w http.ResponseWriter, r *http.Request) {
+func (a *metaAPI) serveDump(w http.ResponseWriter, r *http.Request) {
 	d, err := a.dump(r)
 	if err != nil {
 		respond(w, r, nil, err)
