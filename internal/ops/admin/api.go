@@ -102,7 +102,6 @@ type Config struct {
 type API struct {
 	self     quorate.NodeID
 	client   *metasvc.Client
-	metadata MetadataGroup
 	local    Replicas
 	backups  Backups
 	archives Archives
@@ -125,14 +124,15 @@ type API struct {
 	membership *memberAPI
 	sets       *setAPI
 	meta       *metaAPI
+	archive    *archiveAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
 func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
 	a := &API{
-		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, backups: c.Backups, archives: c.Archives, report: c.Report,
-		now: c.Now, logger: c.Logger,
+		self: c.Node, client: c.Client, local: c.Replicas, backups: c.Backups, archives: c.Archives, report: c.Report, now: c.Now,
+		logger: c.Logger,
 	}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
@@ -154,6 +154,7 @@ func New(c Config) *API {
 	a.membership = &memberAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas}
 	a.sets = &setAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.meta = &metaAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata}
+	a.archive = &archiveAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, backups: c.Backups, archives: c.Archives, now: c.Now}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -222,16 +223,16 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/cluster/queries":         a.queries.clusterQueries,
 		"POST /api/v1/admin/cluster/queries/cancel": a.queries.cancelQuery,
 
-		"GET /api/v1/admin/archive":            a.archiveStatus,
-		"POST /api/v1/admin/archive/check":     a.checkArchive,
-		"GET /api/v1/admin/archive/forks":      a.listForks,
-		"POST /api/v1/admin/archive/take-back": a.takeForksBack,
-		"POST /api/v1/admin/archive/give-up":   a.giveForksUp,
-		"POST /api/v1/admin/archive/reset":     a.resetArchive,
-		"GET /api/v1/admin/backups":            a.listBackups,
-		"POST /api/v1/admin/backups/create":    a.createBackup,
-		"POST /api/v1/admin/backups/remove":    a.removeBackup,
-		"POST /api/v1/admin/restore/finish":    a.finishRestore,
+		"GET /api/v1/admin/archive":            a.archive.archiveStatus,
+		"POST /api/v1/admin/archive/check":     a.archive.checkArchive,
+		"GET /api/v1/admin/archive/forks":      a.archive.listForks,
+		"POST /api/v1/admin/archive/take-back": a.archive.takeForksBack,
+		"POST /api/v1/admin/archive/give-up":   a.archive.giveForksUp,
+		"POST /api/v1/admin/archive/reset":     a.archive.resetArchive,
+		"GET /api/v1/admin/backups":            a.archive.listBackups,
+		"POST /api/v1/admin/backups/create":    a.archive.createBackup,
+		"POST /api/v1/admin/backups/remove":    a.archive.removeBackup,
+		"POST /api/v1/admin/restore/finish":    a.archive.finishRestore,
 		"POST /api/v1/admin/policies/reopen":   a.policies.reopenPolicy,
 	})
 }

@@ -99,7 +99,17 @@ func PointOf(ref archive.Ref) Point {
 	return p
 }
 
-func (a *API) archiveStatus(r *http.Request) (any, error) {
+// archiveAPI serves the archive with its backups and forks.
+type archiveAPI struct {
+	client   *metasvc.Client
+	cluster  *inspector
+	metadata MetadataGroup
+	backups  Backups
+	archives Archives
+	now      func() time.Time
+}
+
+func (a *archiveAPI) archiveStatus(r *http.Request) (any, error) {
 	m := a.client.Map()
 	if m.Cluster == nil {
 		return nil, quorate.Errorf(quorate.Unavailable, "this node has no metadata yet")
@@ -150,7 +160,7 @@ func readArchive(m *metasvc.Map, beats map[quorate.NodeID]metasvc.Heartbeat, con
 }
 
 // resetArchive forgets the cluster's archive. If the nodes have a URL, a new one begins there.
-func (a *API) resetArchive(r *http.Request) (any, error) {
+func (a *archiveAPI) resetArchive(r *http.Request) (any, error) {
 	if err := a.client.ConfirmMap(r.Context()); err != nil {
 		return nil, err
 	}
@@ -171,13 +181,13 @@ func (a *API) resetArchive(r *http.Request) (any, error) {
 	return nil, a.changeForks(r.Context(), forks, clusterstate.ForkEnded)
 }
 
-func (a *API) checkArchive(r *http.Request) (any, error) {
+func (a *archiveAPI) checkArchive(r *http.Request) (any, error) {
 	report, err := a.backups.Check(r.Context(), archive.CheckOptions{All: r.FormValue("all") == "true", AcceptLoss: acceptsLoss(r)})
 	return a.qualified(r.Context(), report), err
 }
 
 // qualified warns that a claim about the newest point is only about what the cluster has.
-func (a *API) qualified(ctx context.Context, claim any) any {
+func (a *archiveAPI) qualified(ctx context.Context, claim any) any {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	_ = a.client.ConfirmMap(ctx) // without a leader, there is no claim either
@@ -191,7 +201,7 @@ func (a *API) qualified(ctx context.Context, claim any) any {
 	return answer
 }
 
-func (a *API) finishRestore(r *http.Request) (any, error) {
+func (a *archiveAPI) finishRestore(r *http.Request) (any, error) {
 	if err := a.client.ConfirmMap(r.Context()); err != nil {
 		return nil, err
 	}
@@ -201,7 +211,7 @@ func (a *API) finishRestore(r *http.Request) (any, error) {
 	return nil, a.client.ChangeArchive(r.Context(), clusterstate.FinishRestore{})
 }
 
-func (a *API) listBackups(r *http.Request) (any, error) {
+func (a *archiveAPI) listBackups(r *http.Request) (any, error) {
 	refs, err := a.backups.Backups(r.Context())
 	list := make([]Point, len(refs))
 	for i, ref := range refs {
@@ -210,7 +220,7 @@ func (a *API) listBackups(r *http.Request) (any, error) {
 	return list, err
 }
 
-func (a *API) createBackup(r *http.Request) (any, error) {
+func (a *archiveAPI) createBackup(r *http.Request) (any, error) {
 	timeout, err := parseTimeout(r, backupTimeout)
 	if err != nil {
 		return nil, err
@@ -227,6 +237,6 @@ func (a *API) createBackup(r *http.Request) (any, error) {
 	return a.qualified(ctx, PointOf(ref)), err
 }
 
-func (a *API) removeBackup(r *http.Request) (any, error) {
+func (a *archiveAPI) removeBackup(r *http.Request) (any, error) {
 	return nil, a.backups.Remove(r.Context(), r.FormValue("name"))
 }

@@ -39,12 +39,12 @@ type Forks struct {
 // acceptsLoss reports whether a request has the parameter that accepts a loss.
 func acceptsLoss(r *http.Request) bool { return r.FormValue("accept_loss") == "true" }
 
-func (a *API) listForks(r *http.Request) (any, error) {
+func (a *archiveAPI) listForks(r *http.Request) (any, error) {
 	forks, err := a.findForks(r, r.FormValue("kept") == "true")
 	return a.describeForks(r.Context(), forks), err
 }
 
-func (a *API) takeForksBack(r *http.Request) (any, error) {
+func (a *archiveAPI) takeForksBack(r *http.Request) (any, error) {
 	timeout, err := parseTimeout(r, backupTimeout)
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (a *API) takeForksBack(r *http.Request) (any, error) {
 	return result, nil
 }
 
-func (a *API) giveForksUp(r *http.Request) (any, error) {
+func (a *archiveAPI) giveForksUp(r *http.Request) (any, error) {
 	forks, err := a.findForks(r, true)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (a *API) giveForksUp(r *http.Request) (any, error) {
 
 // findForks returns the forks at the point in the parameter point. Without that, it returns all, or
 // only those that are not being taken back.
-func (a *API) findForks(r *http.Request, onlyKept bool) ([]clusterstate.Fork, error) {
+func (a *archiveAPI) findForks(r *http.Request, onlyKept bool) ([]clusterstate.Fork, error) {
 	if err := a.client.ConfirmMap(r.Context()); err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func (a *API) findForks(r *http.Request, onlyKept bool) ([]clusterstate.Fork, er
 	return forks, nil
 }
 
-func (a *API) describeForks(ctx context.Context, forks []clusterstate.Fork, givenUp ...quorate.ReplicaSetID) Forks {
+func (a *archiveAPI) describeForks(ctx context.Context, forks []clusterstate.Fork, givenUp ...quorate.ReplicaSetID) Forks {
 	all := Forks{Forks: make([]Fork, len(forks))}
 	for i, fork := range forks {
 		all.Forks[i] = a.describeFork(ctx, fork, givenUp)
@@ -100,7 +100,7 @@ func (a *API) describeForks(ctx context.Context, forks []clusterstate.Fork, give
 	return all
 }
 
-func (a *API) describeFork(ctx context.Context, fork clusterstate.Fork, givenUp []quorate.ReplicaSetID) Fork {
+func (a *archiveAPI) describeFork(ctx context.Context, fork clusterstate.Fork, givenUp []quorate.ReplicaSetID) Fork {
 	d := Fork{Point: fork.Point.String(), Why: fork.Cause.String(), Loss: fork.Failure}
 	p, err := a.archives.LoadFork(ctx, fork)
 	if err != nil {
@@ -120,7 +120,7 @@ func (a *API) describeFork(ctx context.Context, fork clusterstate.Fork, givenUp 
 	return d
 }
 
-func (a *API) changeForks(ctx context.Context, forks []clusterstate.Fork, to clusterstate.ForkState) error {
+func (a *archiveAPI) changeForks(ctx context.Context, forks []clusterstate.Fork, to clusterstate.ForkState) error {
 	for _, fork := range forks {
 		fork.State, fork.Failure = to, ""
 		if err := a.client.ChangeArchive(ctx, clusterstate.ChangeFork{Fork: fork}); err != nil {
@@ -132,7 +132,7 @@ func (a *API) changeForks(ctx context.Context, forks []clusterstate.Fork, to clu
 
 // awaitForks waits while forks are being taken back and that goes on. Both texts are empty if all
 // have ended.
-func (a *API) awaitForks(ctx context.Context, forks []clusterstate.Fork) (running, failure string) {
+func (a *archiveAPI) awaitForks(ctx context.Context, forks []clusterstate.Fork) (running, failure string) {
 	_ = waiting.Until(ctx, 2*recoverPoll, func() bool { // running says more than a timeout
 		running, failure = "", ""
 		underWay := false

@@ -71,7 +71,7 @@ func (a *API) recoverSets(r *http.Request) (any, error) {
 		return nil, err
 	}
 	forks, accepted := made.Forks(a.client.Map()), acceptsLoss(r) || r.FormValue("without_archive") == "true"
-	plan := &Recovery{Lost: made.Lost, Sets: made.Sets, TakenBack: a.describeForks(ctx, forks, made.Refounded()...), AvoidableLoss: made.AvoidableLoss}
+	plan := &Recovery{Lost: made.Lost, Sets: made.Sets, TakenBack: a.archive.describeForks(ctx, forks, made.Refounded()...), AvoidableLoss: made.AvoidableLoss}
 	switch {
 	case r.Method != http.MethodPost:
 	case plan.AvoidableLoss != "" && !accepted:
@@ -84,7 +84,7 @@ func (a *API) recoverSets(r *http.Request) (any, error) {
 		if plan.Unfinished != "" || survey.Archive.Unread != nil {
 			plan.TakenBack.Running = "that waits for the sets or the archive"
 		} else {
-			plan.TakenBack.Running, plan.TakenBack.Failure = a.awaitForks(ctx, forks)
+			plan.TakenBack.Running, plan.TakenBack.Failure = a.archive.awaitForks(ctx, forks)
 		}
 	}
 	return warned{plan, made.Warnings}, nil
@@ -253,7 +253,7 @@ func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorat
 	}
 	plan.Executed = true
 	for i, fork := range forks {
-		if err := a.changeForks(ctx, forks[i:i+1], max(fork.State, clusterstate.ForkTaking)); err != nil {
+		if err := a.archive.changeForks(ctx, forks[i:i+1], max(fork.State, clusterstate.ForkTaking)); err != nil {
 			return err
 		}
 	}
