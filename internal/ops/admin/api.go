@@ -100,14 +100,7 @@ type Config struct {
 // API leads the requests of operators and of other nodes to the parts that serve them. It is safe
 // for concurrent use.
 type API struct {
-	self     quorate.NodeID
-	client   *metasvc.Client
-	local    Replicas
-	backups  Backups
-	archives Archives
-	report   func() problems.Report
-	now      func() time.Time
-	logger   *slog.Logger
+	client *metasvc.Client
 
 	cluster    *inspector
 	costs      *tenantCosts
@@ -125,15 +118,13 @@ type API struct {
 	sets       *setAPI
 	meta       *metaAPI
 	archive    *archiveAPI
+	recovery   *recoveryAPI
 }
 
 // New returns an API. From now on, it also responds to other nodes.
 func New(c Config) *API {
 	tenancy := registry.Registry{Client: c.Client}
-	a := &API{
-		self: c.Node, client: c.Client, local: c.Replicas, backups: c.Backups, archives: c.Archives, report: c.Report, now: c.Now,
-		logger: c.Logger,
-	}
+	a := &API{client: c.Client}
 	a.cluster = &inspector{
 		self: c.Node, client: c.Client, metadata: c.Metadata, local: c.Replicas, peers: c.Peers, report: c.Report, now: c.Now,
 		logger: c.Logger,
@@ -155,6 +146,10 @@ func New(c Config) *API {
 	a.sets = &setAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.meta = &metaAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata}
 	a.archive = &archiveAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, backups: c.Backups, archives: c.Archives, now: c.Now}
+	a.recovery = &recoveryAPI{
+		self: c.Node, client: c.Client, cluster: a.cluster, archive: a.archive, local: c.Replicas, backups: c.Backups, archives: c.Archives,
+		report: c.Report, now: c.Now, logger: c.Logger,
+	}
 	a.handlePeers(c.Peers)
 	return a
 }
@@ -209,8 +204,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/sets/repair":        a.membership.repair,
 		"POST /api/v1/admin/sets/transfer":      a.membership.transfer,
 		"POST /api/v1/admin/sets/members":       a.membership.members,
-		"GET /api/v1/admin/recover":             a.recoverSets,
-		"POST /api/v1/admin/recover":            a.recoverSets,
+		"GET /api/v1/admin/recover":             a.recovery.recoverSets,
+		"POST /api/v1/admin/recover":            a.recovery.recoverSets,
 		"GET /api/v1/admin/replicas":            a.sets.replicas,
 		"POST /api/v1/admin/salvage/discard":    a.sets.discardUnserved,
 		"GET /api/v1/admin/checksums":           a.sets.checksums,

@@ -6,4 +6,7 @@
 // loops and heartbeats. Responses have the form of Prometheus' own API:
 // {"status":"success","data":…}, or "error" with errorType and error. The data
 // are this package's exported types.
+//
+// API has the routes. Each subject has a type of its own, such as tokenAPI, and
+// those that ask other nodes share one inspector.
 package admin

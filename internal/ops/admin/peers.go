@@ -56,7 +56,7 @@ func (a *API) handlePeers(peers Peers) {
 		return shown(a.cluster.replicaStatuses(r), nil)
 	}))
 	peers.Handle(methodRemains, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.AdminResponse, error) {
-		return shown(a.localRemains(ctx, r))
+		return shown(a.recovery.localRemains(ctx, r))
 	}))
 	peers.Handle(methodCosts, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
 		return shown(a.costs.localCosts(), nil)

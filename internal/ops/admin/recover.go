@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/recovery"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -47,10 +49,24 @@ type Recovery struct {
 	AvoidableLoss string `json:"avoidable_loss,omitempty"`
 }
 
+// recoveryAPI surveys the cluster for the plan of a recovery, and executes that.
+type recoveryAPI struct {
+	self     quorate.NodeID
+	client   *metasvc.Client
+	cluster  *inspector
+	archive  *archiveAPI
+	local    Replicas
+	backups  Backups
+	archives Archives
+	report   func() problems.Report
+	now      func() time.Time
+	logger   *slog.Logger
+}
+
 // recoverSets plans the recovery from the loss of the nodes in ?lost=, and that of the sets
 // in ?set=. Both are lists with commas. A POST also executes the plan, and waits until its
 // sets have leaders. It may be repeated after an interruption.
-func (a *API) recoverSets(r *http.Request) (any, error) {
+func (a *recoveryAPI) recoverSets(r *http.Request) (any, error) {
 	names, numbers := listOf(r, "lost"), listOf(r, "set")
 	if len(names)+len(numbers) == 0 {
 		return nil, quorate.Errorf(quorate.Invalid, "name the lost nodes (lost) or the sets to recover (set)")
@@ -97,7 +113,7 @@ func listOf(r *http.Request, name string) []string {
 }
 
 // survey asks all nodes for their replicas, and finds the lost nodes that the names mean.
-func (a *API) survey(ctx context.Context, names []string) (*recovery.Survey, error) {
+func (a *recoveryAPI) survey(ctx context.Context, names []string) (*recovery.Survey, error) {
 	confirming, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
 	if err := a.client.ConfirmMap(confirming); err != nil {
@@ -142,7 +158,7 @@ func (a *API) survey(ctx context.Context, names []string) (*recovery.Survey, err
 }
 
 // readArchived reads the newest point. The context bounds the later checks too.
-func (a *API) readArchived(ctx context.Context, m *metasvc.Map) recovery.Archive {
+func (a *recoveryAPI) readArchived(ctx context.Context, m *metasvc.Map) recovery.Archive {
 	found := recovery.Archive{
 		CheckTail:   func(point string, set quorate.ReplicaSetID) error { return a.archives.CheckTail(ctx, point, set) },
 		CheckSealed: func(set *metasvc.ReplicaSet) error { return a.archives.CheckSealed(ctx, set) },
@@ -202,7 +218,7 @@ func checkFormat(s *recovery.Survey, beats map[quorate.NodeID]metasvc.Heartbeat)
 	return nil
 }
 
-func (a *API) askRemains(ctx context.Context, set quorate.ReplicaSetID, m metasvc.Member) (found lifecycle.Remains, err error) {
+func (a *recoveryAPI) askRemains(ctx context.Context, set quorate.ReplicaSetID, m metasvc.Member) (found lifecycle.Remains, err error) {
 	request := &nodeproto.ReplicaRequest{Set: uint64(set), Replica: uint64(m.Replica)}
 	if m.Node == a.self {
 		return a.localRemains(ctx, request)
@@ -211,7 +227,7 @@ func (a *API) askRemains(ctx context.Context, set quorate.ReplicaSetID, m metasv
 	return found, err
 }
 
-func (a *API) localRemains(ctx context.Context, r *nodeproto.ReplicaRequest) (lifecycle.Remains, error) {
+func (a *recoveryAPI) localRemains(ctx context.Context, r *nodeproto.ReplicaRequest) (lifecycle.Remains, error) {
 	if err := a.client.ConfirmMap(ctx); err != nil {
 		return lifecycle.Remains{}, err
 	}
@@ -224,7 +240,7 @@ func (a *API) localRemains(ctx context.Context, r *nodeproto.ReplicaRequest) (li
 
 // executeRecovery records a plan in the metadata, and has its forks taken back. After an error,
 // nothing is given up that the same request would not give up again.
-func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorate.NodeID, forks []clusterstate.Fork) error {
+func (a *recoveryAPI) executeRecovery(ctx context.Context, plan *Recovery, lost []quorate.NodeID, forks []clusterstate.Fork) error {
 	for _, fork := range forks { // before a point can have the sets without these samples
 		fork.State, fork.Failure = clusterstate.ForkKept, ""
 		if err := a.backups.Keep(ctx, fork); err != nil {
@@ -261,7 +277,7 @@ func (a *API) executeRecovery(ctx context.Context, plan *Recovery, lost []quorat
 }
 
 // awaitRecovery waits for the sets of an executed plan.
-func (a *API) awaitRecovery(ctx context.Context, plan *Recovery) {
+func (a *recoveryAPI) awaitRecovery(ctx context.Context, plan *Recovery) {
 	var pending error
 	_ = waiting.Until(ctx, recoverPoll, func() (done bool) { // pending says more than a timeout
 		done, pending = a.recovered(ctx, plan)
@@ -272,7 +288,7 @@ func (a *API) awaitRecovery(ctx context.Context, plan *Recovery) {
 	}
 }
 
-func (a *API) refoundAll(ctx context.Context, plan *Recovery, chosen func(recovery.Set) bool) error {
+func (a *recoveryAPI) refoundAll(ctx context.Context, plan *Recovery, chosen func(recovery.Set) bool) error {
 	for _, p := range plan.Sets {
 		if !chosen(p) {
 			continue
@@ -293,7 +309,7 @@ func (a *API) refoundAll(ctx context.Context, plan *Recovery, chosen func(recove
 
 // recovered returns why the sets of a plan do not all have leaders. done means that they do,
 // or that waiting will not help.
-func (a *API) recovered(ctx context.Context, plan *Recovery) (done bool, pending error) {
+func (a *recoveryAPI) recovered(ctx context.Context, plan *Recovery) (done bool, pending error) {
 	request, nodes := new(nodeproto.InspectRequest), make(map[quorate.NodeID]bool)
 	var sets []*metasvc.ReplicaSet
 	for _, p := range plan.Sets {
