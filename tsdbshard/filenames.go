@@ -3,10 +3,7 @@ package tsdbshard
 import (
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -27,19 +24,18 @@ func deltaFileName(lo, hi uint64, hash [sha256.Size]byte) string {
 
 // isDeltaFileName reports whether deltaFileName could return the name.
 func isDeltaFileName(name string) bool {
-	parts := strings.Split(strings.TrimSuffix(name, deltaSuffix), "-")
-	if len(parts) != 3 {
-		return false
+	_, ok := entryNamed(name)
+	return ok
+}
+
+// entryNamed returns the part of a delta block's entry that its name has.
+func entryNamed(name string) (e fileEntry, ok bool) {
+	var hash []byte
+	if _, err := fmt.Sscanf(name, "%d-%d-%x", &e.lo, &e.hi, &hash); err != nil {
+		return e, false
 	}
-	lo, errLo := strconv.ParseUint(parts[0], 10, 64)
-	hi, errHi := strconv.ParseUint(parts[1], 10, 64)
-	prefix, errHash := hex.DecodeString(parts[2])
-	if errLo != nil || errHi != nil || errHash != nil || len(prefix) != deltaNameHashBytes {
-		return false
-	}
-	var hash [sha256.Size]byte
-	copy(hash[:], prefix)
-	return name == deltaFileName(lo, hi, hash)
+	copy(e.sha256[:], hash)
+	return e, e.name() == name
 }
 
 // SealedFileName names a canonical block by its hash: "sealed-" 64 hexadecimal

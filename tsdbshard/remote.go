@@ -216,5 +216,5 @@ func ResumeRescue(ctx context.Context, to Config, payload []byte, index uint64) 
 	if err := shard.Open(ctx, payload, index); err != nil {
 		return nil, err
 	}
-	return &Rescue{shard: shard}, nil
+	return &Rescue{replayer{shard: shard}}, nil
 }

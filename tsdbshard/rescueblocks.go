@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -36,16 +35,15 @@ func (c *blockCopier) copyAll(ctx context.Context) (*manifest, error) {
 	m := &manifest{bounds: old.bounds, seal: old.seal, lastWrite: old.lastWrite}
 	c.tenants = make(map[quorate.TenantID]bool)
 	for _, e := range old.files {
-		first := c.refs.end
 		copied, err := c.copyBlock(ctx, e)
 		if err != nil {
 			return nil, fmt.Errorf("block %s: %w", e.name(), err)
 		}
-		c.refs.skipTo(first + e.series)
 		if copied != nil {
 			m.files, m.next = append(m.files, *copied), m.next+copied.series
 		}
 	}
+	c.refs.skipTo(old.next)
 	m.tenants = slices.DeleteFunc(slices.Clone(old.tenants), func(r tenantRange) bool { return !c.tenants[r.tenant] })
 	if c.survey.guessed {
 		m.tenants = c.guessRanges(m.files)
@@ -59,14 +57,20 @@ func (c *blockCopier) copyAll(ctx context.Context) (*manifest, error) {
 // copyBlock returns the entry of a block's copy, or nil if nothing of it can be read.
 func (c *blockCopier) copyBlock(ctx context.Context, e fileEntry) (_ *fileEntry, err error) {
 	from := &c.survey.from
-	delta, err := openDelta(from, &e, c.refs.end)
-	if errors.Is(err, block.ErrDamaged) || errors.Is(err, fs.ErrNotExist) {
-		return nil, nil //nolint:nilnil // the survey has reported the damage
+	id, err := identifyDelta(from, &e)
+	if err != nil {
+		return nil, unlessDamage(err) // the survey has reported the damage
 	}
+	f, err := from.open(filepath.Join(from.Dir, e.name()))
 	if err != nil {
 		return nil, err
 	}
+	delta, err := block.OpenDelta(f, *id.Delta, block.WithCache(block.NewCache(ownCacheBytes)))
+	if err != nil {
+		return nil, errors.Join(unlessDamage(err), f.Close())
+	}
 	defer func() { err = errors.Join(err, delta.Release()) }()
+	c.refs.skipTo(id.Delta.FirstRef)
 	whole := !c.survey.damaged[e.name()] && len(c.refs.lost) == 0
 	if whole && os.Link(filepath.Join(from.Dir, e.name()), filepath.Join(c.to.Dir, e.name())) == nil {
 		return &e, c.define(delta, func(quorate.TenantID, []byte) error { return nil })
@@ -92,20 +96,6 @@ func (c *blockCopier) copyBlock(ctx context.Context, e fileEntry) (_ *fileEntry,
 	return &copied, c.to.Disk.Rename(unnamed, filepath.Join(c.to.Dir, copied.name()))
 }
 
-// openDelta opens a block that need not match its entry.
-func openDelta(cfg *Config, e *fileEntry, firstRef uint32) (*block.Delta, error) {
-	f, err := cfg.open(filepath.Join(cfg.Dir, e.name()))
-	if err != nil {
-		return nil, err
-	}
-	header := block.DeltaHeader{Set: cfg.Set, Lo: e.lo, Hi: e.hi, FirstRef: firstRef}
-	delta, err := block.OpenDelta(f, header, block.WithCache(block.NewCache(ownCacheBytes)))
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return delta, nil
-}
-
 // define notes the series of a block whose definitions can be read, and passes them on.
 func (c *blockCopier) define(delta *block.Delta, keep func(quorate.TenantID, []byte) error) error {
 	return delta.ReadableDefinitions(func(ref uint32, tenant quorate.TenantID, canonical []byte) error {
@@ -115,9 +105,9 @@ func (c *blockCopier) define(delta *block.Delta, keep func(quorate.TenantID, []b
 	})
 }
 
-// unlessDamage drops an error about damage, after which a rescue goes on.
+// unlessDamage drops an error about damage or a missing file, after which a rescue goes on.
 func unlessDamage(err error) error {
-	if errors.Is(err, block.ErrDamaged) {
+	if errors.Is(err, ErrDamaged) || errors.Is(err, block.ErrDamaged) || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
@@ -216,43 +206,4 @@ func (c *blockCopier) guessRanges(files []fileEntry) (ranges []tenantRange) {
 	}
 	slices.SortFunc(ranges, func(a, b tenantRange) int { return cmp.Compare(a.tenant, b.tenant) })
 	return ranges
-}
-
-// guessManifest lists the blocks in a directory whose manifest is lost. Of blocks that
-// overlap, it takes the merged one. Their entries have only as much of the hash as their
-// names do. Tombstones are lost with the manifest.
-func guessManifest(cfg Config) (*manifest, error) {
-	entries, err := cfg.Disk.ReadDir(cfg.Dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	var found []fileEntry
-	for _, d := range entries {
-		var e fileEntry
-		var hash string
-		if n, _ := fmt.Sscanf(d.Name(), "%d-%d-%16s", &e.lo, &e.hi, &hash); n == 3 && isDeltaFileName(d.Name()) {
-			_, _ = hex.Decode(e.sha256[:], []byte(hash)) // isDeltaFileName has checked it
-			found = append(found, e)
-		}
-	}
-	slices.SortFunc(found, func(a, b fileEntry) int { return cmp.Or(cmp.Compare(a.lo, b.lo), cmp.Compare(b.hi, a.hi)) })
-	m := new(manifest)
-	for _, e := range found {
-		if n := len(m.files); n > 0 && e.lo < m.files[n-1].hi {
-			continue
-		}
-		delta, err := openDelta(&cfg, &e, m.next)
-		if errors.Is(err, block.ErrDamaged) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		summary := delta.Summary()
-		m.files, m.next = append(m.files, entryOf(e.lo, e.hi, summary, e.sha256)), m.next+summary.Series
-		if err := delta.Release(); err != nil {
-			return nil, err
-		}
-	}
-	return m, nil
 }

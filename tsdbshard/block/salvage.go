@@ -1,6 +1,7 @@
 package block
 
 import (
+	"errors"
 	"fmt"
 	"io"
 
@@ -34,20 +35,35 @@ func Identify(f io.ReaderAt, size int64) (Identity, error) {
 // read or visit returns an error, it tells lost and goes on with the next page.
 func (d *Delta) SalvageDefinitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error, lost func(error)) {
 	for i, page := range d.dir.sections[pageDefinitions].pages {
-		ref := uint32(page.first)
-		err := d.rowsOf(nil, pageDefinitions, i, func(c *cursor.Cursor, _ bool, _ uint32) error {
-			tenant, canonical := quorate.TenantID(c.Uvarint()), c.Bytes()
-			if c.Bad {
-				return fmt.Errorf("%w: definition of series %d", ErrDamaged, ref)
-			}
-			if err := d.checkRef(ref, -1); err != nil {
-				return err
-			}
-			ref++
-			return visit(ref-1, tenant, canonical)
-		})
-		if err != nil {
+		if err := d.definitionsOf(i, visit); err != nil {
 			lost(fmt.Errorf("the labels of %d series, and so their samples: %w", page.rows, err))
 		}
 	}
+}
+
+// ReadableDefinitions is Definitions for a damaged block. It leaves out the series of
+// pages that cannot be read.
+func (d *Delta) ReadableDefinitions(visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error) error {
+	for i := range d.dir.sections[pageDefinitions].pages {
+		if err := d.definitionsOf(i, visit); err != nil && !errors.Is(err, ErrDamaged) {
+			return err
+		}
+	}
+	return nil
+}
+
+// definitionsOf is Definitions for one page. It needs no other page.
+func (d *Delta) definitionsOf(page int, visit func(ref uint32, tenant quorate.TenantID, canonical []byte) error) error {
+	ref := uint32(d.dir.sections[pageDefinitions].pages[page].first)
+	return d.rowsOf(nil, pageDefinitions, page, func(c *cursor.Cursor, _ bool, _ uint32) error {
+		tenant, canonical := quorate.TenantID(c.Uvarint()), c.Bytes()
+		if c.Bad {
+			return fmt.Errorf("%w: definition of series %d", ErrDamaged, ref)
+		}
+		if err := d.checkRef(ref, -1); err != nil {
+			return err
+		}
+		ref++
+		return visit(ref-1, tenant, canonical)
+	})
 }
