@@ -26,9 +26,11 @@ func VerifySealed(ctx context.Context, cfg Config, file wire.SealedFile) error {
 }
 
 // ScrubSummaries computes the summaries of the file again, unless it has done so before: Scrub
-// shows that the bytes are still the same. If they are wrong, the error wraps ErrDamaged, and queries
-// read samples instead from then on. Another node's file would not help, since it has the same
-// bytes. pace is as for Scrub.
+// shows that the bytes are still the same. pace is as for Scrub.
+//
+// If they are wrong, the error wraps block.ErrWrongSummary and ErrDamaged, and queries read samples
+// instead from then on. Another node's file would not help, since it has the same bytes. After any
+// other error, the file could not be read: nothing changes, and the next call tries again.
 func (s *Sealed) ScrubSummaries(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
 	if s.summariesChecked.Load() {
 		return nil
@@ -46,7 +48,9 @@ func (s *Sealed) ScrubSummaries(ctx context.Context, pace func(ctx context.Conte
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	s.summariesWrong.Store(err != nil)
+	if errors.Is(err, block.ErrWrongSummary) {
+		s.summariesWrong.Store(true)
+	}
 	s.summariesChecked.Store(err == nil)
 	if err != nil {
 		return s.named(blockError(err))

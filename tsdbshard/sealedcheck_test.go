@@ -1,19 +1,24 @@
 package tsdbshard
 
 import (
+	"bytes"
 	"context"
 	"math"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
-func TestAWindowOverTheWholeSetReadsNoSampleUnlessSummariesAreWrong(t *testing.T) {
+func TestAWindowOverTheWholeSetReadsNoSampleEvenAfterAFailedScrub(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 1000))
 	for at := range int64(1000) {
 		r.write(oneFloat(at, float64(at%7)))
@@ -34,20 +39,52 @@ func TestAWindowOverTheWholeSetReadsNoSampleUnlessSummariesAreWrong(t *testing.T
 	_, err = f.WriteAt([]byte("in the samples"), 60)
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
-	highest := func() (*kernel.Result, error) {
-		v, err := s.View(nil)
-		require.NoError(t, err)
-		defer v.Close()
-		plan := kernel.Plan{Start: 1000, End: 1000, Step: 1, Window: 2000, Function: kernel.MaxOverTime, Oldest: math.MinInt64}
-		plan.Matchers = append(plan.Matchers, named("a"))
-		return v.Evaluate(t.Context(), 1, &plan, workers.New(1), kernel.Room{MaxValues: math.MaxInt})
-	}
-	result, err := highest()
-	require.NoError(t, err)
-	require.Equal(t, []float64{6}, result.Rows[0].Values)
+	require.Equal(t, []float64{6}, highestOf(t, s))
 
 	s.summariesChecked.Store(false)
-	require.ErrorIs(t, s.ScrubSummaries(t.Context(), pace), ErrDamaged)
-	_, err = highest()
-	require.ErrorContains(t, err, "samples page 0")
+	for range 2 {
+		err = s.ScrubSummaries(t.Context(), pace)
+		require.ErrorIs(t, err, ErrDamaged)
+		require.NotErrorIs(t, err, block.ErrWrongSummary)
+		require.Equal(t, []float64{6}, highestOf(t, s))
+	}
+}
+
+func TestQueriesReadTheSamplesOnceAScrubHasFoundWrongSummaries(t *testing.T) {
+	header := block.CanonicalHeader{Set: testSet, SealIndex: 5, Range: quorate.TimeRange{End: 1000}}
+	var times []int64
+	var values, wrong []float64
+	for i := range 100 {
+		times, values, wrong = append(times, int64(10*i)), append(values, float64(i%7)), append(wrong, float64(i%9))
+	}
+	var content bytes.Buffer
+	w := block.NewCanonicalWriterOf(quorate.NewestFormat, &content, header)
+	chunks := []chunk.Chunk{new(chunk.Encoder).Floats(times, nil, values)}
+	require.NoError(t, w.DecodedSeries(1, canonical("__name__", "a"), nil, chunks, &chunk.Columns{Times: times, Values: wrong}, nil))
+	written, err := w.Finish()
+	require.NoError(t, err)
+	cfg, file := Config{Dir: t.TempDir(), Set: testSet}, sealedFileOf(written)
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, SealedFileName(file)), content.Bytes(), 0o600))
+	s, err := OpenSealed(cfg, header.SealIndex, header.Range, file)
+	require.NoError(t, err)
+	defer s.Close()
+	require.Equal(t, []float64{8}, highestOf(t, s))
+
+	err = s.ScrubSummaries(t.Context(), func(context.Context, int) error { return nil })
+	require.ErrorIs(t, err, block.ErrWrongSummary)
+	require.ErrorIs(t, err, ErrDamaged)
+	require.Equal(t, []float64{6}, highestOf(t, s))
+}
+
+// highestOf evaluates max_over_time of the metric a over the whole set.
+func highestOf(t *testing.T, s *Sealed) []float64 {
+	t.Helper()
+	v, err := s.View(nil)
+	require.NoError(t, err)
+	defer v.Close()
+	plan := kernel.Plan{Start: 1000, End: 1000, Step: 1, Window: 2000, Function: kernel.MaxOverTime, Oldest: math.MinInt64}
+	plan.Matchers = append(plan.Matchers, named("a"))
+	result, err := v.Evaluate(t.Context(), 1, &plan, workers.New(1), kernel.Room{MaxValues: math.MaxInt})
+	require.NoError(t, err)
+	return result.Rows[0].Values
 }

@@ -123,9 +123,9 @@ func (b *blobFinder) row(number uint32) (_ []byte, err error) {
 	return nil, nil
 }
 
-// damaged reports what is wrong with the last row, which is that of a series.
-func (b *blobFinder) damaged(number uint32, err error) error {
-	return b.f.at(b.kind, b.page, fmt.Errorf("%w: series %d: %w", ErrDamaged, number, err))
+// wrongSummary returns the error of a summary in the current page.
+func (b *blobFinder) wrongSummary(number uint32, err error) error {
+	return b.f.at(b.kind, b.page, fmt.Errorf("%w: %w of series %d: %w", ErrDamaged, ErrWrongSummary, number, err))
 }
 
 // blob returns the row with a number and the page that contains it, or nil if there is none.

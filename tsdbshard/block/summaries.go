@@ -87,7 +87,7 @@ func (r *SummaryReader) Day(ref uint32) (*summary.Day, error) {
 	}
 	day, err := r.decoder.Day(row, r.f.dir.header.canonical.Range.Start)
 	if err != nil {
-		return nil, r.days.damaged(r.before+ref, err)
+		return nil, r.days.wrongSummary(r.before+ref, err)
 	}
 	return day, nil
 }
@@ -100,7 +100,7 @@ func (r *SummaryReader) Histograms(ref uint32) (*histograms.Table, error) {
 	}
 	ends, err := r.decoder.Histograms(row, r.f.dir.header.canonical.Range.Start)
 	if err != nil {
-		return nil, r.days.damaged(r.before+ref, err)
+		return nil, r.days.wrongSummary(r.before+ref, err)
 	}
 	return ends, nil
 }
@@ -113,7 +113,7 @@ func (r *SummaryReader) Chunks(ref uint32, n int) ([]summary.Chunk, error) {
 	}
 	each, err := r.decoder.Chunks(row, n)
 	if err != nil {
-		return nil, r.chunks.damaged(r.before+ref, err)
+		return nil, r.chunks.wrongSummary(r.before+ref, err)
 	}
 	return each, nil
 }
@@ -140,14 +140,14 @@ func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded 
 		return err
 	}
 	if storedDay != nil && (day == nil || *day != *storedDay) {
-		return v.stored.days.damaged(number, fmt.Errorf("the summary is %+v, but the samples give %+v", storedDay, day))
+		return v.stored.days.wrongSummary(number, fmt.Errorf("the summary is %+v, but the samples give %+v", storedDay, day))
 	}
 	storedEach, err := v.stored.Chunks(number, len(chunks))
 	if err != nil {
 		return err
 	}
 	if storedEach != nil && !slices.Equal(each, storedEach) {
-		return v.stored.chunks.damaged(number, fmt.Errorf("the summaries of its %d chunks are not those of their samples", len(chunks)))
+		return v.stored.chunks.wrongSummary(number, fmt.Errorf("the summaries of its %d chunks are not those of their samples", len(chunks)))
 	}
 	if storedDay != nil {
 		v.days++
@@ -168,7 +168,7 @@ func (v *summariesVerifier) seriesOfHistograms(number uint32, chunks []chunk.Chu
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if ends == nil || !ends.Equal(stored) {
-		return v.stored.days.damaged(number, fmt.Errorf("the summary with histograms at %v is not that of the samples", stored.Times))
+		return v.stored.days.wrongSummary(number, fmt.Errorf("the summary with histograms at %v is not that of the samples", stored.Times))
 	}
 	v.days++
 	return nil
@@ -176,7 +176,7 @@ func (v *summariesVerifier) seriesOfHistograms(number uint32, chunks []chunk.Chu
 
 // VerifySummaries computes all summaries again from the samples, and compares them with those
 // stored. It is the part of Verify that a file's hash cannot replace, and takes far less memory.
-// The error wraps ErrDamaged, unless it is that of the context.
+// An error that does not wrap ErrWrongSummary says nothing about the summaries.
 func (c *Canonical) VerifySummaries(ctx context.Context) error {
 	if c.dir.version < version2 {
 		return nil

@@ -82,6 +82,7 @@ func TestVerifyFindsEveryWrongSummary(t *testing.T) {
 				continue
 			}
 			require.ErrorIs(t, err, ErrDamaged, name)
+			require.ErrorIs(t, err, ErrWrongSummary, name)
 			require.ErrorContains(t, err, "summaries page", name)
 		}
 	}

@@ -3,12 +3,14 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate/tsdbshard"
+	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // firstScrub is the time between a node's start and its first scrub.
@@ -77,6 +79,9 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 			continue
 		}
 		damage, err := m.scrubReplica(ctx, o.r, o.sealed, o.shard, wait)
+		if damage == nil && err == nil && o.sealed != nil {
+			damage, err = m.scrubSummaries(ctx, o.r, o.sealed, wait)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -88,7 +93,6 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 			m.noteDamage(o.r, damage)
 		default:
 			m.noteChecked(o.r)
-			m.scrubSummaries(ctx, o.r, o.sealed, wait)
 		}
 		m.metrics.scrubDone.Set(float64(i+1) / float64(len(all)))
 	}
@@ -96,14 +100,17 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 
 // scrubSummaries computes the summaries of a sealed replica again. Wrong ones are no damage that
 // another node could mend, because all have the same file. Queries do without them.
-func (m *Manager) scrubSummaries(ctx context.Context, r *replica, sealed *tsdbshard.Sealed, wait func(context.Context, int) error) {
-	if sealed == nil {
-		return
-	}
-	if err := sealed.ScrubSummaries(ctx, wait); errors.Is(err, tsdbshard.ErrDamaged) {
+func (m *Manager) scrubSummaries(ctx context.Context, r *replica, sealed *tsdbshard.Sealed, wait func(context.Context, int) error) (damage, err error) {
+	switch err := sealed.ScrubSummaries(ctx, wait); {
+	case errors.Is(err, block.ErrWrongSummary):
 		m.metrics.damaged.Inc()
 		m.logger.Error("the summaries of a file differ from its samples; queries read the samples", "set", r.set, "replica", r.id, "err", err)
+	case errors.Is(err, tsdbshard.ErrDamaged), errors.Is(err, fs.ErrNotExist):
+		return err, nil
+	case err != nil:
+		return nil, err
 	}
+	return nil, nil
 }
 
 // noteChecked records that all files of a replica are what their hashes say.
