@@ -225,7 +225,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.series.memory.serve()
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return lifecycle.DiskUsed(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.client.TenantName}
-	if err := instruments.Register(n.options.Registry, n.costs, n.series.memory); err != nil {
+	if err := instruments.Register(n.options.Registry, n.costs, n.series.memory, n.workers.Collector()); err != nil {
 		return fmt.Errorf("register the metrics of tenants and series: %w", err)
 	}
 	n.router.Register(n.port)

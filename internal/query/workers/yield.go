@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
@@ -30,7 +32,9 @@ func (p *Pool) Job() *Job { return &Job{pool: p} }
 // Yield often, and without a lock. It may wait for a disk: a turn ends by itself.
 func (j *Job) Yield(ctx context.Context) error {
 	if j.pool != nil && !j.hasTurn.Load() {
+		began := time.Now()
 		j.awaitTurn(ctx)
+		j.pool.yielded.Add(int64(time.Since(began)))
 	}
 	return ctx.Err()
 }
@@ -50,4 +54,11 @@ func (j *Job) awaitTurn(ctx context.Context) {
 			<-from
 		}
 	})
+}
+
+// Collector returns the metric of the time that jobs have waited in Yield.
+func (p *Pool) Collector() prometheus.Collector {
+	return prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "quorate_background_wait_seconds_total", Help: "Time that flushes, seals, comparisons and uploads have waited for a core.",
+	}, func() float64 { return time.Duration(p.yielded.Load()).Seconds() })
 }

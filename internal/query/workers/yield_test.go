@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 )
 
@@ -47,6 +48,7 @@ func TestQueriesDoNotStarveBackgroundWork(t *testing.T) {
 		_, err := p.take(t.Context(), false)
 		require.NoError(t, err)
 		require.InDelta(t, 4, inBackground(t, p, 1, func() {}).Seconds(), 0.4)
+		require.InDelta(t, 3, testutil.ToFloat64(p.Collector()), 0.4)
 	})
 }
 
