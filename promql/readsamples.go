@@ -2,9 +2,7 @@ package promql
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"math"
 	"net/http"
 
 	"github.com/klauspost/compress/s2"
@@ -13,9 +11,9 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/storage/remote"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 // readSamples serves a remote read of the sampled response type: all series of all
@@ -64,18 +62,9 @@ func hintsOf(h *prompb.ReadHints) *storage.SelectHints {
 	return &storage.SelectHints{Start: h.StartMs, End: h.EndMs, Step: h.StepMs, Func: h.Func, Grouping: h.Grouping, Range: h.RangeMs, By: h.By}
 }
 
-// The fields of prometheus.ReadResponse and of its nested messages.
-const (
-	fieldResults     = 1 // of ReadResponse
-	fieldSeries      = 1 // of QueryResult
-	fieldLabels      = 1 // of TimeSeries
-	fieldSamples     = 2
-	fieldHistograms  = 4
-	fieldLabelName   = 1
-	fieldLabelValue  = 2
-	fieldSampleValue = 1
-	fieldSampleTime  = 2
-)
+// tagResult is the tag of a QueryResult in a prometheus.ReadResponse. Its series are encoded as
+// in remote write 1.0.
+const tagResult = 1<<3 | 2
 
 // sampledAnswer encodes a prometheus.ReadResponse. It is reused, because allocating the
 // memory for a response costs more than writing it.
@@ -95,24 +84,14 @@ func (a *sampledAnswer) add(set storage.SeriesSet) error {
 		series := set.At()
 		samples = series.Iterator(samples)
 		a.series = a.series[:0]
-		series.Labels().Range(a.addLabel)
+		series.Labels().Range(func(l labels.Label) { a.series = writeproto.AppendLabel(a.series, l.Name, l.Value) })
 		if err := a.addSamples(samples); err != nil {
 			return err
 		}
-		a.result = appendMessage(a.result, fieldSeries, a.series)
+		a.result = writeproto.AppendField(a.result, writeproto.TagSeries, a.series)
 	}
-	a.results = appendMessage(a.results, fieldResults, a.result)
+	a.results = writeproto.AppendField(a.results, tagResult, a.result)
 	return set.Err()
-}
-
-func (a *sampledAnswer) addLabel(l labels.Label) {
-	size := protowire.SizeTag(fieldLabelName) + protowire.SizeBytes(len(l.Name)) + protowire.SizeTag(fieldLabelValue) + protowire.SizeBytes(len(l.Value))
-	a.series = protowire.AppendTag(a.series, fieldLabels, protowire.BytesType)
-	a.series = protowire.AppendVarint(a.series, uint64(size))
-	a.series = protowire.AppendTag(a.series, fieldLabelName, protowire.BytesType)
-	a.series = protowire.AppendString(a.series, l.Name)
-	a.series = protowire.AppendTag(a.series, fieldLabelValue, protowire.BytesType)
-	a.series = protowire.AppendString(a.series, l.Value)
 }
 
 func (a *sampledAnswer) addSamples(samples chunkenc.Iterator) error {
@@ -122,46 +101,18 @@ func (a *sampledAnswer) addSamples(samples chunkenc.Iterator) error {
 		}
 		switch kind {
 		case chunkenc.ValFloat:
-			a.addFloat(samples.At())
+			at, value := samples.At()
+			if value == 0 {
+				value = 0 // Prometheus answers 0 for a float of -0 here
+			}
+			a.series = writeproto.AppendSample(a.series, at, value)
 		case chunkenc.ValHistogram:
-			at, h := samples.AtHistogram(nil)
-			if err := a.addHistogram(prompb.FromIntHistogram(at, h)); err != nil {
-				return err
-			}
+			a.series = writeproto.AppendHistogram(a.series, prompb.FromIntHistogram(samples.AtHistogram(nil)))
 		case chunkenc.ValFloatHistogram:
-			at, h := samples.AtFloatHistogram(nil)
-			if err := a.addHistogram(prompb.FromFloatHistogram(at, h)); err != nil {
-				return err
-			}
+			a.series = writeproto.AppendHistogram(a.series, prompb.FromFloatHistogram(samples.AtFloatHistogram(nil)))
 		default:
 			return fmt.Errorf("remote read of a sample of unknown kind %v", kind)
 		}
 	}
 	return samples.Err()
-}
-
-// addFloat appends a sample: a double and a varint. As upstream's encoder does, it leaves
-// out what is 0, so that the sign of a negative zero is lost.
-func (a *sampledAnswer) addFloat(at int64, value float64) {
-	a.series = append(a.series, fieldSamples<<3|byte(protowire.BytesType), 0)
-	start := len(a.series)
-	if value != 0 {
-		a.series = append(a.series, fieldSampleValue<<3|byte(protowire.Fixed64Type))
-		a.series = binary.LittleEndian.AppendUint64(a.series, math.Float64bits(value))
-	}
-	if at != 0 {
-		a.series = append(a.series, fieldSampleTime<<3|byte(protowire.VarintType))
-		a.series = protowire.AppendVarint(a.series, uint64(at))
-	}
-	a.series[start-1] = byte(len(a.series) - start) // at most 20
-}
-
-func (a *sampledAnswer) addHistogram(h prompb.Histogram) error {
-	encoded, err := h.Marshal()
-	a.series = appendMessage(a.series, fieldHistograms, encoded)
-	return err
-}
-
-func appendMessage(dst []byte, field protowire.Number, message []byte) []byte {
-	return protowire.AppendBytes(protowire.AppendTag(dst, field, protowire.BytesType), message)
 }

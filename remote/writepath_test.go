@@ -2,11 +2,14 @@ package remote
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
 
@@ -56,6 +59,31 @@ func TestRejectedSeriesAreListedAndTheOthersStored(t *testing.T) {
 	require.Len(t, a.rows, 4997)
 	require.Zero(t, h.InflightBytes())
 	require.Empty(t, h.holdings.tenants)
+}
+
+// valueKeeper is an Appender that keeps the floats and the sums of integer histograms.
+type valueKeeper struct{ values []float64 }
+
+func (k *valueKeeper) Append(_ context.Context, _ quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	k.values = append(k.values, r.Values...)
+	for _, row := range r.Histograms {
+		h, _, err := wire.DecodeHistogram(row.Encoded)
+		if err != nil {
+			return wire.WriteResult{}, err
+		}
+		k.values = append(k.values, h.Sum)
+	}
+	return wire.WriteResult{Floats: len(r.Values), Histograms: len(r.Histograms)}, nil
+}
+
+func TestTheResultOfARuleKeepsTheSignOfZero(t *testing.T) {
+	kept, series, zero := &valueKeeper{}, numberedSeries(2), math.Copysign(0, -1)
+	at := series[0].Samples[0].Timestamp
+	series[0].Samples = []prompb.Sample{{Timestamp: at, Value: zero}}
+	series[1].Samples, series[1].Histograms = nil, []prompb.Histogram{prompb.FromIntHistogram(at, &histogram.Histogram{Sum: zero})}
+	_, err := writepath.StoreSeries(t.Context(), newTestHandler(t, withOptions(t), kept), "acme", series)
+	require.NoError(t, err)
+	require.Equal(t, "[-0 -0]", fmt.Sprint(kept.values))
 }
 
 // lastRefuser is an Appender that refuses the last series of each part.

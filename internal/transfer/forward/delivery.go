@@ -90,7 +90,8 @@ func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
 	}
 	mixed := a.status == http.StatusBadRequest && samples > 1
 	if mixed && s.tryVersion2 {
-		second, err := d.offerVersion2(ctx, m)
+		// It is sent only once, since an endpoint without 2.0 may answer anything.
+		second, err := d.post(ctx, m.version2(), 0)
 		if err != nil {
 			return err
 		}
@@ -121,10 +122,7 @@ func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
 
 // insist sends a message until the answer is final.
 func (d *delivery) insist(ctx context.Context, m message) (answer, error) {
-	b, err := m.version1()
-	if err != nil {
-		return answer{}, err
-	}
+	b := m.version1()
 	backoff := waiting.Backoff{First: firstBackoff, Most: maxBackoff}
 	for attempt := 0; ; attempt++ {
 		a, err := d.post(ctx, b, attempt)
@@ -141,16 +139,6 @@ func (d *delivery) insist(ctx context.Context, m message) (answer, error) {
 			return answer{}, context.Cause(ctx)
 		}
 	}
-}
-
-// offerVersion2 sends a message as remote write 2.0. It tries only once, since an endpoint without
-// 2.0 may answer anything.
-func (d *delivery) offerVersion2(ctx context.Context, m message) (answer, error) {
-	b, err := m.version2()
-	if err != nil {
-		return answer{}, err
-	}
-	return d.post(ctx, b, 0)
 }
 
 // post sends a request once, as soon as that is allowed. Its error is that of the context.

@@ -1,11 +1,11 @@
 package forward
 
 import (
-	"slices"
-
 	"github.com/klauspost/compress/s2"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
-	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+
+	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 // message is the content of one request. Each element has rows of one write, in the order of the
@@ -73,52 +73,32 @@ func divide[T any](list []T, left *int) (first, rest []T) {
 }
 
 // version1 returns the body of a request of remote write 1.0.
-func (m message) version1() (body, error) {
+func (m message) version1() body {
 	var plain []byte
-	for i := range m { // protobuf merges messages that follow each other
-		start, size := len(plain), m[i].Size()
-		plain = slices.Grow(plain, size)[:start+size]
-		if _, err := m[i].MarshalToSizedBuffer(plain[start:]); err != nil {
-			return body{}, err
-		}
+	for i := range m {
+		plain = writeproto.AppendRequest(plain, &m[i])
 	}
-	return body{s2.EncodeSnappy(nil, plain), "application/x-protobuf", "0.1.0"}, nil
+	return body{s2.EncodeSnappy(nil, plain), "application/x-protobuf", "0.1.0"}
 }
 
 // version2 returns the body of a request of remote write 2.0. It has no metadata.
-func (m message) version2() (body, error) {
-	symbols := writev2.NewSymbolTable()
-	refs := func(of []prompb.Label) []uint32 {
-		list := make([]uint32, 0, 2*len(of))
-		for _, l := range of {
-			list = append(list, symbols.Symbolize(l.Name), symbols.Symbolize(l.Value))
-		}
-		return list
-	}
-	var r writev2.Request
+func (m message) version2() body {
+	var r writeproto.RequestV2
+	var builder labels.ScratchBuilder
+	r.Reset()
 	for i := range m {
-		for _, from := range m[i].Timeseries {
-			to := writev2.TimeSeries{LabelsRefs: refs(from.Labels)}
-			for _, s := range from.Samples {
-				to.Samples = append(to.Samples, writev2.Sample{Timestamp: s.Timestamp, Value: s.Value})
+		for _, series := range m[i].Timeseries {
+			r.Series(series.ToLabels(&builder, nil))
+			for _, s := range series.Samples {
+				r.Float(0, s.Timestamp, s.Value)
 			}
-			for _, h := range from.Histograms {
-				to.Histograms = append(to.Histograms, histogramOfVersion2(h))
+			for _, h := range series.Histograms {
+				r.Histogram(0, h)
 			}
-			for _, e := range from.Exemplars {
-				to.Exemplars = append(to.Exemplars, writev2.Exemplar{LabelsRefs: refs(e.Labels), Timestamp: e.Timestamp, Value: e.Value})
+			for _, e := range series.Exemplars {
+				r.Exemplar(e.ToExemplar(&builder, nil).Labels, e.Timestamp, e.Value)
 			}
-			r.Timeseries = append(r.Timeseries, to)
 		}
 	}
-	r.Symbols = symbols.Symbols()
-	plain, err := r.Marshal()
-	return body{s2.EncodeSnappy(nil, plain), "application/x-protobuf;proto=io.prometheus.write.v2.Request", "2.0.0"}, err
-}
-
-func histogramOfVersion2(h prompb.Histogram) writev2.Histogram {
-	if h.IsFloatHistogram() {
-		return writev2.FromFloatHistogram(0, h.Timestamp, h.ToFloatHistogram())
-	}
-	return writev2.FromIntHistogram(0, h.Timestamp, h.ToIntHistogram())
+	return body{s2.EncodeSnappy(nil, r.Finish()), "application/x-protobuf;proto=io.prometheus.write.v2.Request", "2.0.0"}
 }

@@ -3,10 +3,12 @@ package forward
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 
 	"github.com/quorate/quorate/internal/wire"
@@ -51,10 +53,7 @@ write_relabel_configs:
 	r := request{relabel: target.WriteRelabelConfigs, maxRows: target.QueueConfig.MaxSamplesPerSend}
 	floats, histograms, exemplars, metadata, requests := 0, 0, 0, 0, 0
 	send := func(sent message) error {
-		body, err := sent.version1()
-		if err != nil {
-			return err
-		}
+		body := sent.version1()
 		m, samples := decode(t, bytes.NewReader(body.snappy)), sent.samples()
 		requests++
 		metadata += len(m.Metadata)
@@ -122,13 +121,20 @@ func TestTheSamplesOfASeriesAreSentInOrderOfTime(t *testing.T) {
 	}
 }
 
+func TestANegativeZeroIsForwardedWithItsSign(t *testing.T) {
+	m := message{{Timeseries: []prompb.TimeSeries{{Samples: []prompb.Sample{{Timestamp: 1, Value: math.Copysign(0, -1)}}}}}}
+	if got := decode(t, bytes.NewReader(m.version1().snappy)).Timeseries[0].Samples[0].Value; !math.Signbit(got) {
+		t.Errorf("the value is %v, want -0", got)
+	}
+}
+
 // BenchmarkRequest encodes 5000 samples.
 func BenchmarkRequest(b *testing.B) {
 	rows := scrape(defaultSamplesPerSend)
 	r := request{maxRows: defaultSamplesPerSend}
 	encode := func(m message) error {
-		_, err := m.version1()
-		return err
+		m.version1()
+		return nil
 	}
 	for b.Loop() {
 		if err := r.add(rows, encode); err != nil {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 // maxFamily is the maximum size of an encoded metric family.
@@ -94,7 +95,7 @@ func (f *families) translate() error {
 		case textparse.EntryType: // the last before the series
 			name, kind := parser.Type()
 			family.MetricFamilyName, family.Type = string(name), prompb.FromMetadataType(kind)
-			f.put(fieldMetadata, appendBody(nil, &family))
+			f.put(writeproto.TagMetadata, writeproto.Metadata(&family))
 		case textparse.EntrySeries:
 			_, at, value := parser.Series()
 			s := sample{at: f.timeOr(at), value: value}
@@ -174,7 +175,7 @@ func (f *families) begin(parser textparse.Parser, at int64) (name []byte) {
 		if !e.HasTs {
 			e.Ts = at
 		}
-		f.exemplars = appendMessage(f.exemplars, fieldExemplars, &prompb.Exemplar{Labels: prompb.FromLabels(e.Labels, nil), Value: e.Value, Timestamp: e.Ts})
+		f.exemplars = writeproto.AppendExemplar(f.exemplars, prompb.FromLabels(e.Labels, nil), e.Ts, e.Value)
 	}
 	return name
 }
@@ -191,12 +192,12 @@ func (f *families) histogram(parser textparse.Parser) {
 	}
 	name := f.begin(parser, at)
 	f.labels.encode()
-	f.series = append(appendLabel(append(f.series[:0], f.labels.before...), metricName, name), f.labels.after...)
-	f.series = append(appendMessage(f.series, fieldHistograms, &encoded), f.exemplars...)
+	f.series = append(writeproto.AppendLabel(append(f.series[:0], f.labels.before...), metricName, name), f.labels.after...)
+	f.series = append(writeproto.AppendHistogram(f.series, encoded), f.exemplars...)
 	f.exemplars = f.exemplars[:0]
 	if len(f.series) > maxPart/2 {
 		f.refuse(fmt.Errorf("histogram %q has %d bytes, over the limit of %d", shorten(name), len(f.series), maxPart/2))
 		return
 	}
-	f.put(fieldSeries, f.series)
+	f.put(writeproto.TagSeries, f.series)
 }

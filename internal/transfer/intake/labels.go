@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 const (
@@ -99,19 +98,9 @@ func (s *labelSet) encode() {
 		switch {
 		case len(l.value) == 0:
 		case string(l.name) < metricName:
-			s.before = appendLabel(s.before, l.name, l.value)
+			s.before = writeproto.AppendLabel(s.before, l.name, l.value)
 		default:
-			s.after = appendLabel(s.after, l.name, l.value)
+			s.after = writeproto.AppendLabel(s.after, l.name, l.value)
 		}
 	}
-}
-
-// appendLabel appends a label as a field of a series.
-func appendLabel[T ~string | ~[]byte](to []byte, name T, value []byte) []byte {
-	size := 2 + protowire.SizeBytes(len(name)) + protowire.SizeBytes(len(value))
-	to = protowire.AppendVarint(append(to, fieldLabels), uint64(size))
-	to = protowire.AppendVarint(append(to, fieldLabelName), uint64(len(name)))
-	to = append(to, name...)
-	to = protowire.AppendVarint(append(to, fieldLabelValue), uint64(len(value)))
-	return append(to, value...)
 }

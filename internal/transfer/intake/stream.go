@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/transfer/writepath"
+	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 const (
@@ -170,6 +171,12 @@ func (s *stream) readError(err error) error {
 	return quorate.Errorf(quorate.Unavailable, "nothing has arrived for %v", patience)
 }
 
+// sample is a value at a time in milliseconds.
+type sample struct {
+	at    int64
+	value float64
+}
+
 // add adds samples of the series that has this name and the current labels.
 func (s *stream) add(name []byte, samples ...sample) {
 	defer func() { s.exemplars = s.exemplars[:0] }()
@@ -178,19 +185,19 @@ func (s *stream) add(name []byte, samples ...sample) {
 		s.refuse(fmt.Errorf("the labels of the series have %d bytes, over the limit of %d", size, maxPart/2))
 		return
 	}
-	const part = maxPart / 4 / maxSampleBytes
+	const part = maxPart / 4 / writeproto.MaxSampleBytes
 	for len(samples) > 0 {
 		n := min(len(samples), part)
 		s.series = append(s.series[:0], s.labels.before...)
-		s.series = appendLabel(s.series, metricName, name)
+		s.series = writeproto.AppendLabel(s.series, metricName, name)
 		s.series = append(s.series, s.labels.after...)
 		for _, sample := range samples[:n] {
-			s.series = appendSample(s.series, sample)
+			s.series = writeproto.AppendSample(s.series, sample.at, sample.value)
 		}
 		if samples = samples[n:]; len(samples) == 0 {
 			s.series = append(s.series, s.exemplars...)
 		}
-		s.put(fieldSeries, s.series)
+		s.put(writeproto.TagSeries, s.series)
 	}
 }
 
@@ -214,10 +221,10 @@ func (s *stream) put(field byte, content []byte) {
 	if len(s.message) == 0 {
 		s.first = s.line
 	}
-	if field == fieldSeries {
+	if field == writeproto.TagSeries {
 		s.numbers = append(s.numbers, s.line)
 	}
-	s.message = protowire.AppendBytes(append(s.message, field), content)
+	s.message = writeproto.AppendField(s.message, field, content)
 }
 
 // settle translates and stores all lines that were read.

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 // chunkBytes is the size of the texts that a parser gets. One for each line would take half as
@@ -201,7 +202,7 @@ func (t *text) sample(parser textparse.Parser) error {
 		if !e.HasTs {
 			e.Ts = s.at
 		}
-		t.exemplars = appendMessage(t.exemplars, fieldExemplars, &prompb.Exemplar{Labels: prompb.FromLabels(e.Labels, nil), Value: e.Value, Timestamp: e.Ts})
+		t.exemplars = writeproto.AppendExemplar(t.exemplars, prompb.FromLabels(e.Labels, nil), e.Ts, e.Value)
 	}
 	t.add(name, s)
 	return nil
@@ -235,7 +236,7 @@ func (t *text) describe(name []byte, set func(*prompb.MetricMetadata)) error {
 // note adds the family's metadata to the message if they are new.
 func (t *text) note() {
 	if !t.noted && t.family.MetricFamilyName != "" {
-		t.put(fieldMetadata, appendBody(nil, &t.family))
+		t.put(writeproto.TagMetadata, writeproto.Metadata(&t.family))
 	}
 	t.noted = true
 }

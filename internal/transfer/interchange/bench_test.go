@@ -46,6 +46,7 @@ func (sink) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	const tagRequestSeries, tagSeriesSample = 5<<3 | 2, 2<<3 | 2
 	n := 0
 	fields(message, func(tag byte, series []byte) {
 		if tag == tagRequestSeries {

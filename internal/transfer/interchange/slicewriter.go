@@ -40,7 +40,7 @@ func (w *sliceWriter) write(ctx context.Context, lset labels.Labels, series stor
 	w.chunkIterator = series.Iterator(w.chunkIterator)
 	for w.chunkIterator.Next() {
 		w.sampleIterator = w.chunkIterator.At().Chunk.Iterator(w.sampleIterator)
-		some, err := w.writeSamples(ctx, lset, w.sampleIterator, mint, maxt)
+		some, err := w.writeSamples(ctx, w.sampleIterator, mint, maxt)
 		if sent = sent || some; err != nil {
 			return sent, err
 		}
@@ -49,7 +49,7 @@ func (w *sliceWriter) write(ctx context.Context, lset labels.Labels, series stor
 }
 
 // writeSamples is write for a part of the batch's current series.
-func (w *sliceWriter) writeSamples(ctx context.Context, lset labels.Labels, it chunkenc.Iterator, mint, maxt int64) (sent bool, err error) {
+func (w *sliceWriter) writeSamples(ctx context.Context, it chunkenc.Iterator, mint, maxt int64) (sent bool, err error) {
 	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
 		if t := it.AtT(); t < mint || t > maxt {
 			continue
@@ -65,7 +65,6 @@ func (w *sliceWriter) writeSamples(ctx context.Context, lset labels.Labels, it c
 				return sent, err
 			}
 			w.within = true
-			w.batch.begin(lset)
 		}
 	}
 	return sent, it.Err()

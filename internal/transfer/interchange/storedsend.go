@@ -130,7 +130,7 @@ func (i *importer) sendSeries(ctx context.Context, w *sliceWriter, b *blockDir, 
 	some := false
 	for _, run := range s.Runs {
 		w.sampleIterator = run.Iterator(w.sampleIterator)
-		sent, err := w.writeSamples(ctx, lset, &tsdb.DeletedIterator{Iter: w.sampleIterator, Intervals: deleted}, mint, maxt)
+		sent, err := w.writeSamples(ctx, &tsdb.DeletedIterator{Iter: w.sampleIterator, Intervals: deleted}, mint, maxt)
 		if err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (i *importer) sendSeries(ctx context.Context, w *sliceWriter, b *blockDir, 
 	}
 	i.seen.add(lset.Hash() ^ uint64(tenant))
 	if m, described := familyOf(s.Labels.Get(labels.MetricName), families); described {
-		return w.batch.addMetadata(m)
+		w.batch.addMetadata(m)
 	}
 	return nil
 }

@@ -2,11 +2,11 @@ package writepath
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 // messageSeries is the number of series that are encoded at a time.
@@ -23,12 +23,10 @@ func StoreSeries(ctx context.Context, path Path, tenant string, series []prompb.
 	}
 	defer request.Close()
 	var rejection error
+	var body []byte
 	for first := 0; first < len(series); first += messageSeries {
 		message := prompb.WriteRequest{Timeseries: series[first:min(first+messageSeries, len(series))]}
-		body, err := message.Marshal()
-		if err != nil {
-			return total, fmt.Errorf("encode series: %w", err)
-		}
+		body = writeproto.AppendRequest(body[:0], &message)
 		result, err := request.Store(ctx, Message{Body: body})
 		total.add(result, first)
 		switch {
