@@ -71,6 +71,19 @@ func SetRetryAfter(h http.Header, kind quorate.ErrorKind, err error, usual time.
 	h.Set("Retry-After", strconv.FormatInt(int64((after+time.Second-1)/time.Second), 10))
 }
 
+// RetryAfter reads the Retry-After header: seconds or a date (RFC 9110, 10.2.3). It returns at
+// most limit, and 0 for anything else.
+func RetryAfter(h http.Header, limit time.Duration) time.Duration {
+	value := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil {
+		return time.Duration(min(seconds, uint64(limit/time.Second))) * time.Second
+	}
+	if date, err := http.ParseTime(value); err == nil {
+		return min(max(time.Until(date), 0), limit)
+	}
+	return 0
+}
+
 // Refuse sends an error and returns the status code. The error of a context that ended
 // is Unavailable.
 func Refuse(w http.ResponseWriter, err error) (code int) {

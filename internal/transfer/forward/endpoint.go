@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/storage/remote"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
 )
 
 // endpoint posts requests to a receiver of remote write.
@@ -134,7 +135,7 @@ func answerOf(r *http.Response) answer {
 	// Status and headers decide, so it does not matter if the text breaks off.
 	text, _ := io.ReadAll(io.LimitReader(r.Body, quotedBytes))
 	_, _ = io.CopyN(io.Discard, r.Body, drainedBytes)
-	a := answer{status: r.StatusCode, retryAfter: retryAfter(r.Header.Get("Retry-After"))}
+	a := answer{status: r.StatusCode, retryAfter: httperror.RetryAfter(r.Header, maxRetryAfter)}
 	if written, err := remote.ParseWriteResponseStats(r); err == nil {
 		a.written = written
 	}
@@ -145,16 +146,4 @@ func answerOf(r *http.Response) answer {
 		a.why += ": " + strings.Join(words, " ")
 	}
 	return a
-}
-
-// retryAfter reads the value of Retry-After: seconds or a date (RFC 9110, 10.2.3). It returns 0
-// for anything else.
-func retryAfter(value string) time.Duration {
-	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil {
-		return time.Duration(min(seconds, uint64(maxRetryAfter/time.Second))) * time.Second
-	}
-	if date, err := http.ParseTime(value); err == nil {
-		return min(max(time.Until(date), 0), maxRetryAfter)
-	}
-	return 0
 }

@@ -216,7 +216,7 @@ func (d *deleter) ask(ctx context.Context, e *Endpoint, client *http.Client, pat
 	defer resp.Body.Close()
 	cluster = resp.Header.Get(quorate.ClusterHeader)
 	if resp.StatusCode/100 != 2 {
-		return cluster, statusError(resp, time.Now())
+		return cluster, statusError(resp)
 	}
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxErrorText)) // otherwise the connection is not reused
 	return cluster, nil

@@ -8,10 +8,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
 
@@ -134,26 +134,15 @@ func (e *StatusError) isTemporary() bool {
 }
 
 // statusError reads a response without success.
-func statusError(resp *http.Response, now time.Time) *StatusError {
+func statusError(resp *http.Response) *StatusError {
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
 	if err != nil {
 		text = append(text, "..."...)
 	}
 	return &StatusError{
 		Code: resp.StatusCode, Text: strings.TrimSpace(string(text)),
-		RetryAfter: retryAfter(resp.Header.Get("Retry-After"), now),
+		RetryAfter: httperror.RetryAfter(resp.Header, mostRetryAfter),
 	}
-}
-
-// retryAfter parses a Retry-After header, which has seconds or a date.
-func retryAfter(text string, now time.Time) time.Duration {
-	var d time.Duration
-	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
-		d = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(text); err == nil {
-		d = at.Sub(now)
-	}
-	return min(max(d, 0), mostRetryAfter)
 }
 
 // hint returns advice for the user about an error response, in parentheses, or nothing.

@@ -101,7 +101,7 @@ func streamSeries(ctx context.Context, e *Endpoint, client *http.Client, of sele
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return statusError(resp, time.Now())
+		return statusError(resp)
 	}
 	kind := resp.Header.Get("Content-Type")
 	if of.sampled && strings.HasPrefix(kind, readContentType) {

@@ -96,13 +96,13 @@ func (s *sender) attempt(ctx context.Context, body []byte, sent counts) (outcome
 	o := outcome{written: written}
 	switch {
 	case resp.StatusCode == http.StatusBadRequest:
-		o.refusal = statusError(resp, time.Now())
+		o.refusal = statusError(resp)
 		if written.floats > sent.floats || written.histograms > sent.histograms {
 			return o, fmt.Errorf("%w: the server reports %+v of %+v as written", errPermanent, written, sent)
 		}
 		return o, nil
 	case resp.StatusCode/100 != 2:
-		return o, statusError(resp, time.Now())
+		return o, statusError(resp)
 	case !counted:
 		return o, fmt.Errorf("%w: the server returned %d without the written counts, so it does not support remote write 2.0", errPermanent, resp.StatusCode)
 	case written != sent:

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
@@ -61,7 +60,7 @@ func (s *sender) readsTenant(ctx context.Context, tenant string) (reads bool, er
 		if reads = resp.StatusCode == http.StatusBadRequest; reads || resp.StatusCode/100 == 2 {
 			return nil
 		}
-		return statusError(resp, time.Now())
+		return statusError(resp)
 	})
 	if err != nil {
 		err = fmt.Errorf("write to %s: %w%s", to.name(), err, hint(err))
