@@ -72,7 +72,7 @@ func (c *importCommand) importFrom(ctx context.Context, cfg interchange.ImportCo
 	if err != nil {
 		return report, err
 	}
-	if cfg.Archive, err = salvage.OpenArchived(ctx, folder, point, ""); err != nil {
+	if cfg.Archive, err = salvage.OpenArchived(ctx, folder, point, "", cfg.Logger); err != nil {
 		return report, err
 	}
 	cfg.Paths = nil

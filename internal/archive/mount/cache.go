@@ -3,9 +3,13 @@ package mount
 import (
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"slices"
 	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -29,7 +33,10 @@ type cache struct {
 	path     string
 	most     int // slots
 	metrics  *metrics
+	logger   *slog.Logger
+	warnings rate.Sometimes
 	requests chan struct{}
+	running  sync.WaitGroup // the goroutines of start
 
 	mu      sync.Mutex
 	file    *os.File // nil until it is needed
@@ -61,10 +68,11 @@ type flight struct {
 }
 
 // newCache removes the cache of an earlier process.
-func newCache(path string, bytes int64, m *metrics) (*cache, error) {
+func newCache(path string, bytes int64, m *metrics, logger *slog.Logger) (*cache, error) {
 	most := max(int(bytes/pieceBytes), 1)
 	c := &cache{
 		path: path, most: most, limit: min(most, 16*leastSlots), metrics: m, requests: make(chan struct{}, mostRequests),
+		logger: logger, warnings: rate.Sometimes{Interval: time.Minute},
 		index: make(map[key]int32), pieces: make(map[uint64]int64), flights: make(map[key]*flight),
 	}
 	return c, c.remove()
@@ -75,6 +83,18 @@ func (c *cache) remove() error {
 		return err
 	}
 	return nil
+}
+
+// report counts and logs an error of the cache's file, if there is one. No read fails for it: the
+// archive has the bytes.
+func (c *cache) report(err error) {
+	if err == nil || errors.Is(err, fs.ErrClosed) { // the node is stopping
+		return
+	}
+	c.metrics.cacheFailures.Inc()
+	c.warnings.Do(func() {
+		c.logger.Warn("the cache of the archive failed; reads go to the archive instead", "file", c.path, "err", err)
+	})
 }
 
 // read fills b from an offset in a piece, and reports whether the cache has it.
@@ -92,12 +112,16 @@ func (c *cache) read(k key, b []byte, offset int64) bool {
 	_, err := file.ReadAt(b, int64(at)*pieceBytes+offset)
 
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	evicted := int(at) >= len(c.slots) || c.slots[at].write != write
+	if err != nil && !evicted {
+		c.evictLocked(int(at))
+	}
+	c.mu.Unlock()
 	switch {
-	case int(at) >= len(c.slots) || c.slots[at].write != write: // it was evicted meanwhile
+	case evicted: // the file may have shrunk, so an error means nothing
 		return false
 	case err != nil:
-		c.evictLocked(int(at))
+		c.report(err)
 		return false
 	}
 	c.metrics.hits.Inc()
@@ -167,7 +191,7 @@ func (c *cache) claim(k key, first, last int64) (f *flight, isNew bool) {
 // land ends a flight, and stores its pieces as far as the disk takes them.
 func (c *cache) land(f *flight, data []byte, err error) {
 	for i := int64(0); err == nil && i < f.count; i++ {
-		c.store(key{f.first.file, f.first.piece + i}, data[i*pieceBytes:min((i+1)*pieceBytes, int64(len(data)))])
+		c.report(c.store(key{f.first.file, f.first.piece + i}, data[i*pieceBytes:min((i+1)*pieceBytes, int64(len(data)))]))
 		c.metrics.misses.Inc()
 	}
 	c.mu.Lock()
@@ -179,12 +203,12 @@ func (c *cache) land(f *flight, data []byte, err error) {
 	close(f.done)
 }
 
-func (c *cache) store(k key, piece []byte) {
-	file, at := c.reserve()
+func (c *cache) store(k key, piece []byte) error {
+	file, at, err := c.reserve()
 	if file == nil {
-		return
+		return err
 	}
-	_, err := file.WriteAt(piece, int64(at)*pieceBytes)
+	_, err = file.WriteAt(piece, int64(at)*pieceBytes)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.slots[at] = (slot{}); err == nil {
@@ -192,22 +216,23 @@ func (c *cache) store(k key, piece []byte) {
 		c.slots[at], c.index[k] = slot{key: k, write: c.writes, used: true}, int32(at) //nolint:gosec // 64 TiB
 		c.pieces[k.file]++
 	}
+	return err
 }
 
 // reserve returns a slot that the caller must fill. The file is nil if there is none.
-func (c *cache) reserve() (_ *os.File, at int) {
+func (c *cache) reserve() (_ *os.File, at int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.file == nil && !c.closed {
-		c.file, _ = os.OpenFile(c.path, os.O_CREATE|os.O_RDWR, 0o600) // or else reads go on without a cache
+		c.file, err = os.OpenFile(c.path, os.O_CREATE|os.O_RDWR, 0o600)
 	}
 	if c.file == nil {
-		return nil, 0
+		return nil, 0, err
 	}
 	if len(c.slots) < c.limit {
 		c.slots = append(c.slots, slot{filling: true})
 		c.metrics.cached.Set(float64(len(c.slots)) * pieceBytes)
-		return c.file, len(c.slots) - 1
+		return c.file, len(c.slots) - 1, nil
 	}
 	for range 2 * c.limit {
 		c.hand = (c.hand + 1) % c.limit
@@ -217,9 +242,9 @@ func (c *cache) reserve() (_ *os.File, at int) {
 		}
 		c.evictLocked(c.hand)
 		c.slots[c.hand].filling = true
-		return c.file, c.hand
+		return c.file, c.hand, nil
 	}
-	return nil, 0
+	return nil, 0, nil
 }
 
 func (c *cache) evictLocked(at int) {
@@ -264,16 +289,31 @@ func (c *cache) fit(spare int64) {
 	file, after := c.file, len(c.slots)
 	c.mu.Unlock()
 	if after < before { // no slot is added before the next call
-		_ = file.Truncate(int64(after) * pieceBytes) // or else it only takes more room
+		c.report(file.Truncate(int64(after) * pieceBytes))
 		c.metrics.cached.Set(float64(after) * pieceBytes)
 	}
 }
 
+// start runs a request in a goroutine that close waits for. After close, the caller runs it.
+func (c *cache) start(request func()) {
+	c.mu.Lock()
+	if c.closed {
+		c.mu.Unlock()
+		request()
+		return
+	}
+	c.running.Go(request)
+	c.mu.Unlock()
+}
+
+// close waits for the started requests, whose context the caller has ended, and removes the file.
 func (c *cache) close() error {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	file := c.file
-	if c.closed = true; file == nil {
+	c.closed = true
+	c.mu.Unlock()
+	c.running.Wait()
+	if file == nil {
 		return nil
 	}
 	return errors.Join(file.Close(), c.remove())

@@ -4,13 +4,18 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"io/fs"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/archive"
@@ -27,7 +32,7 @@ type far struct {
 
 func newFar(t testing.TB, pieces, slots int) *far {
 	t.Helper()
-	c, err := newCache(filepath.Join(t.TempDir(), "cache"), int64(slots)*pieceBytes, newMetrics())
+	c, err := newCache(filepath.Join(t.TempDir(), "cache"), int64(slots)*pieceBytes, newMetrics(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.close()) })
 	f := &far{content: make([]byte, pieces*pieceBytes-100)}
@@ -115,6 +120,53 @@ func TestTheCacheGivesSpaceBack(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, int64(leastSlots*pieceBytes), info.Size())
 	f.check(t, 0, len(f.content))
+}
+
+func TestFailuresOfTheCacheAreReportedAndFailNoRead(t *testing.T) {
+	t.Parallel()
+	openedAs := func(flag int) func(*cache) error {
+		return func(c *cache) (err error) {
+			c.file, err = os.OpenFile(c.path, os.O_CREATE|flag, 0o600)
+			return err
+		}
+	}
+	for operation, harm := range map[string]func(*cache) error{
+		"open":  func(c *cache) error { return os.Mkdir(c.path, 0o700) },
+		"write": openedAs(os.O_RDONLY),
+		"read":  openedAs(os.O_WRONLY),
+	} {
+		f := newFar(t, 8, 8)
+		var log strings.Builder
+		f.cache.logger = slog.New(slog.NewTextHandler(&log, nil))
+		require.NoError(t, harm(f.cache))
+		for range 3 {
+			f.check(t, 0, 10)
+		}
+		require.GreaterOrEqual(t, testutil.ToFloat64(f.cache.metrics.cacheFailures), 2.0, operation)
+		require.Equal(t, 1, strings.Count(log.String(), operation+" "+f.cache.path), log.String())
+	}
+}
+
+func TestCloseWaitsForAPrefetchThatItsQueryHasLeft(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f, answer := newFar(t, 8, 8), make(chan struct{})
+		query, leave := context.WithCancel(t.Context())
+		f.fetch = func(context.Context, []byte, int64) error {
+			leave()
+			<-answer
+			return fs.ErrClosed
+		}
+		first := []durable.Range{{Length: 1}}
+		require.ErrorIs(t, f.Prefetch(query, first, 1), context.Canceled)
+		closed := make(chan error, 1)
+		go func() { closed <- f.cache.close() }()
+		synctest.Wait()
+		require.Empty(t, closed)
+		close(answer)
+		require.NoError(t, <-closed)
+		require.ErrorIs(t, f.Prefetch(t.Context(), first, 1), fs.ErrClosed)
+	})
 }
 
 func BenchmarkReadOfACachedPage(b *testing.B) {

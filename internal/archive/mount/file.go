@@ -135,7 +135,7 @@ func (f *file) Prefetch(ctx context.Context, ranges []durable.Range, files int) 
 			}
 			flight, isNew := f.cache.claim(key{f.id, piece}, piece, run.last)
 			if isNew {
-				go f.fly(flight) // it ends with life
+				f.cache.start(func() { f.fly(flight) })
 			} else {
 				<-f.cache.requests
 			}

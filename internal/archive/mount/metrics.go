@@ -18,6 +18,7 @@ type metrics struct {
 	uploaded, downloaded prometheus.Counter
 	cached               prometheus.Gauge
 	hits, misses         prometheus.Counter
+	cacheFailures        prometheus.Counter
 }
 
 func newMetrics() *metrics {
@@ -34,6 +35,8 @@ func newMetrics() *metrics {
 		cached:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_archive_cache_bytes", Help: "Size of the cache of the archive on this node's disk."}),
 		hits:       counter("quorate_archive_cache_hits_total", "Reads of pieces of archived files that the cache had."),
 		misses:     counter("quorate_archive_cache_misses_total", "Pieces of archived files that were fetched into the cache."),
+
+		cacheFailures: counter("quorate_archive_cache_failures_total", "Operations on the file of the cache that failed. Reads then go to the archive."),
 	}
 }
 
@@ -49,7 +52,7 @@ func (m *metrics) register(r prometheus.Registerer, away func() (own, origin err
 	for _, operation := range []string{"put", "get", "list", "delete"} {
 		m.requests.WithLabelValues(operation)
 	}
-	return instruments.Register(r, m.requests, m.failures, m.uploaded, m.downloaded, unreachable, m.cached, m.hits, m.misses)
+	return instruments.Register(r, m.requests, m.failures, m.uploaded, m.downloaded, unreachable, m.cached, m.hits, m.misses, m.cacheFailures)
 }
 
 // counted is a store that counts its calls and bytes.

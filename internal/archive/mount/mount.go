@@ -60,7 +60,7 @@ var errNoURL = quorate.Errorf(quorate.Unavailable, "the cluster has an archive, 
 // New returns a mount, which the caller must close. It does not wait for any archive.
 func New(ctx context.Context, cfg Config) (_ *Mount, err error) {
 	m := &Mount{cfg: cfg, metrics: newMetrics()}
-	if m.cache, err = newCache(cfg.CacheFile, cfg.CacheBytes, m.metrics); err != nil {
+	if m.cache, err = newCache(cfg.CacheFile, cfg.CacheBytes, m.metrics, cfg.Logger); err != nil {
 		return nil, fmt.Errorf("cache of the archive: %w", err)
 	}
 	m.life, m.end = context.WithCancel(context.WithoutCancel(ctx))
@@ -322,7 +322,7 @@ func (m *Mount) Interrupt() {
 	m.end()
 }
 
-// Close ends all reads and removes the cache.
+// Close ends all reads, waits for its goroutines, and removes the cache.
 func (m *Mount) Close() error {
 	m.Interrupt()
 	m.running.Wait()

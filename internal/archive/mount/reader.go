@@ -3,6 +3,7 @@ package mount
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 
 	"github.com/quorate/quorate"
@@ -19,21 +20,23 @@ type Reader struct {
 	folder *archive.Folder
 	cache  *cache
 	life   context.Context //nolint:containedctx // reads of files have no context of their own
+	end    context.CancelFunc
 }
 
 // NewReader returns a reader whose reads end with the context. Its cache is a temporary file in a
 // directory, or with "" in the system's.
-func NewReader(ctx context.Context, f *archive.Folder, dir string) (*Reader, error) {
+func NewReader(ctx context.Context, f *archive.Folder, dir string, logger *slog.Logger) (*Reader, error) {
 	temporary, err := os.CreateTemp(dir, "quorate-archive-")
 	if err != nil {
 		return nil, err
 	}
-	c, err := newCache(temporary.Name(), readerCacheBytes, newMetrics()) // which removes the name
+	c, err := newCache(temporary.Name(), readerCacheBytes, newMetrics(), logger) // which removes the name
 	if err != nil {
 		return nil, errors.Join(err, temporary.Close())
 	}
 	c.file = temporary
-	return &Reader{folder: f, cache: c, life: ctx}, nil
+	life, end := context.WithCancel(ctx)
+	return &Reader{folder: f, cache: c, life: life, end: end}, nil
 }
 
 // Open returns a block of a set. It sends no request.
@@ -44,5 +47,8 @@ func (r *Reader) Open(set quorate.ReplicaSetID, f archive.File) durable.RemoteFi
 	})
 }
 
-// Close frees the cache.
-func (r *Reader) Close() error { return r.cache.close() }
+// Close ends all reads and frees the cache.
+func (r *Reader) Close() error {
+	r.end()
+	return r.cache.close()
+}

@@ -193,7 +193,7 @@ func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.
 		return err
 	}
 	watched, failure := watch(folder)
-	source, err := salvage.OpenArchived(ctx, watched, p, t.cfg.Scratch)
+	source, err := salvage.OpenArchived(ctx, watched, p, t.cfg.Scratch, t.cfg.Logger)
 	if err != nil {
 		return err
 	}

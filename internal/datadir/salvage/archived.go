@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -29,8 +30,8 @@ type Archived struct {
 
 // OpenArchived opens a point. Its reads end with the context. Temporary files go to the directory
 // scratch, or with "" to the system's.
-func OpenArchived(ctx context.Context, folder *archive.Folder, p *archive.Point, scratch string) (*Archived, error) {
-	reader, err := mount.NewReader(ctx, folder, scratch)
+func OpenArchived(ctx context.Context, folder *archive.Folder, p *archive.Point, scratch string, logger *slog.Logger) (*Archived, error) {
+	reader, err := mount.NewReader(ctx, folder, scratch, logger)
 	return &Archived{Point: p, folder: folder, reader: reader, scratch: scratch}, err
 }
 
