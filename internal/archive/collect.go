@@ -114,8 +114,8 @@ func (c Catalog) keep(keep time.Duration, now int64) (kept, expired []Ref) {
 	return kept, expired
 }
 
-// isGarbage reports whether no later point can name an object that no kept point names. The leader
-// of an open set may still offer what it has uploaded long ago.
+// isGarbage reports whether an unreferenced object is safe to delete. It is not if a future point
+// may still use it: the leader of an open set may offer what it has uploaded long ago.
 func isGarbage(name string, newest *Point, current *clusterstate.State) bool {
 	m := setObjectName.FindStringSubmatch(name)
 	if m == nil {

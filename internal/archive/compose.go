@@ -163,7 +163,7 @@ func (c *composer) earlier(b *clusterstate.BucketRecord, shard int) (sets []*clu
 	case before == nil:
 		return nil, c.previous.Start
 	case before.Policy != b.Policy || before.Range.Start != b.Range.Start || len(before.SetIDs) != len(b.SetIDs):
-		return nil, 0 // the metadata went back in until, and gave the number again
+		return nil, 0 // the metadata went back in time, and gave the number again
 	}
 	until, behind := c.lags[Lag{Bucket: b.ID, Shard: shard}]
 	if !behind {
@@ -189,7 +189,11 @@ func (c *composer) add(b *clusterstate.BucketRecord, from *clusterstate.State, s
 		if set.Sealed != nil {
 			c.from[set.ID] = from
 		}
-		[2][]quorate.ReplicaSetID{b.SetIDs, b.OverlayIDs}[i][set.Shard] = set.ID
+		if isBase := i == 0; isBase {
+			b.SetIDs[set.Shard] = set.ID
+		} else {
+			b.OverlayIDs[set.Shard] = set.ID
+		}
 	}
 	if tail != nil {
 		c.point.Tails = append(c.point.Tails, *tail)
