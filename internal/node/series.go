@@ -190,7 +190,7 @@ func (s *seriesLimits) giveBack(ctx context.Context, set quorate.ReplicaSetID, t
 	}
 	term, _ = replica.Group().Leadership()
 	if _, err := replica.Group().ConfirmRead(ctx); err != nil {
-		return 0, 0, quorate.Errorf(quorate.Unavailable, "set %v: %w", set, err)
+		return 0, 0, quorate.Errorf(quorate.Unavailable, "%w", err)
 	}
 	active, err = s.keeper.GiveBack(ctx, set, tenant, term, replica.Shard(), version)
 	return active, term, err

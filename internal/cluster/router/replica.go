@@ -257,10 +257,9 @@ func (r *Replica) replaced(err error) error {
 
 // classify marks a group's errors that a retry may fix. A closed group was replaced by
 // the sealed file, or will be reopened. A broken group is removed from Replicas by the
-// code that opened it.
+// code that opened it. The errors of a group already name its set.
 func (r *Replica) classify(err error) error {
 	var notLeader *raftset.NotLeaderError
-	err = fmt.Errorf("set %v: %w", r.set, err)
 	if errors.As(err, &notLeader) || errors.Is(err, raftset.ErrOutcomeUnknown) || errors.Is(err, raftset.ErrStopped) {
 		return retriable(err)
 	}

@@ -348,6 +348,13 @@ func TestTheEndOfALogIsAwaitedOnlyWhileTheSetHasOne(t *testing.T) {
 }
 
 // A deletion goes to the leader too, whoever is asked.
+func TestTheErrorOfAGroupNamesItsSetOnce(t *testing.T) {
+	err := (&Replica{set: 3}).classify(&raftset.NotLeaderError{Set: 3})
+	if !isRetriable(err) || strings.Count(err.Error(), "set 3") != 1 {
+		t.Errorf("the error is %q", err)
+	}
+}
+
 func TestADeletionIsCommittedAtTheLeader(t *testing.T) {
 	t.Parallel()
 	r := newReplicatedRig(t)
