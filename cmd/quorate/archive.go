@@ -147,5 +147,5 @@ func (c *archiveVerify) run(ctx context.Context, p process) error {
 	if _, err := io.WriteString(p.stdout, text.String()); err != nil || len(v.Problems) == 0 {
 		return err
 	}
-	return fmt.Errorf("%v: %d problems found", folder, len(v.Problems))
+	return problemsFound(folder.String(), len(v.Problems))
 }

@@ -44,9 +44,17 @@ func (c *verifyCommand) run(ctx context.Context, p process) error {
 		err = c.print(p.stdout, &report)
 	}
 	if err == nil && len(report.Problems) > 0 {
-		err = fmt.Errorf("%s: %d problems found", c.Dir, len(report.Problems))
+		err = problemsFound(c.Dir, len(report.Problems))
 	}
 	return err
+}
+
+// problemsFound returns the error of a check that has found n problems in a place.
+func problemsFound(place string, n int) error {
+	if n == 1 {
+		return fmt.Errorf("%s: 1 problem found", place)
+	}
+	return fmt.Errorf("%s: %d problems found", place, n)
 }
 
 func (c *verifyCommand) print(w io.Writer, report *verify.Report) error {
