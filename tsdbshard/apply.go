@@ -44,36 +44,39 @@ func (s *Shard) applyEntry(e *quorate.LogEntry) ([]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var results []any
 	switch entry.Kind {
 	case wire.KindWrite:
-		results, err = s.applyWrites(e.Index, entry.Commands)
+		return s.applyWrites(e.Index, entry.Commands)
 	case wire.KindBounds:
-		results, err = s.applyBounds(e.Index, entry.Commands)
+		return s.applyBounds(e.Index, entry.Commands)
 	case wire.KindSeal:
-		results, err = s.applySeals(e.Index, entry.Commands)
+		return s.applySeals(e.Index, entry.Commands)
 	case wire.KindDelete:
-		results, err = s.applyDeletes(e.Index, entry.Commands)
+		return s.applyDeletes(e.Index, entry.Commands)
 	case wire.KindCompare:
-		results, err = s.applyComparisons(e.Index, entry.Commands)
+		return s.applyComparisons(e.Index, entry.Commands)
 	case wire.KindActivate, wire.KindMeta:
-		err = fmt.Errorf("%w: this version of the shard does not support %d", wire.ErrUnknownKind, entry.Kind)
+		return nil, fmt.Errorf("%w: this version of the shard does not support %d", wire.ErrUnknownKind, entry.Kind)
 	default:
-		err = fmt.Errorf("%w: %d", wire.ErrUnknownKind, entry.Kind)
+		return nil, fmt.Errorf("%w: %d", wire.ErrUnknownKind, entry.Kind)
 	}
-	if err != nil {
-		return nil, err
+}
+
+// decodeCommands decodes all commands of an entry, so that none is applied if one is corrupt.
+func decodeCommands[C any](commands [][]byte, decode func([]byte) (C, error)) (decoded []C, err error) {
+	decoded = make([]C, len(commands))
+	for k, c := range commands {
+		if decoded[k], err = decode(c); err != nil {
+			return nil, fmt.Errorf("command %d: %w", k, err)
+		}
 	}
-	return results, nil
+	return decoded, nil
 }
 
 func (s *Shard) applyBounds(index uint64, commands [][]byte) ([]any, error) {
-	wanted := make([]quorate.Bounds, len(commands))
-	for k, c := range commands {
-		var err error
-		if wanted[k], err = decodeBoundsCommand(c); err != nil {
-			return nil, fmt.Errorf("command %d: %w", k, err)
-		}
+	wanted, err := decodeCommands(commands, decodeBoundsCommand)
+	if err != nil {
+		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

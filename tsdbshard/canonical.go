@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -350,12 +351,7 @@ func (m *logicalMerger) metadata(tenants []quorate.TenantID) error {
 			all[familyKey{id, family}] = entry
 		}
 	}
-	keys := make([]familyKey, 0, len(all))
-	for k := range all {
-		keys = append(keys, k)
-	}
-	slices.SortFunc(keys, compareFamilies)
-	for _, k := range keys {
+	for _, k := range slices.SortedFunc(maps.Keys(all), compareFamilies) {
 		if m.oldest(k.tenant) == math.MaxInt64 {
 			continue
 		}

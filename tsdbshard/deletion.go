@@ -23,12 +23,9 @@ type DeleteResult struct {
 // applyDeletes applies a delete entry. It resolves the matchers before it takes the
 // lock, so that readers do not wait for regular expressions.
 func (s *Shard) applyDeletes(index uint64, commands [][]byte) ([]any, error) {
-	deletions := make([]wire.Deletion, len(commands))
-	for k, c := range commands {
-		var err error
-		if deletions[k], err = wire.DecodeDeletion(c); err != nil {
-			return nil, fmt.Errorf("command %d: %w", k, err)
-		}
+	deletions, err := decodeCommands(commands, wire.DecodeDeletion)
+	if err != nil {
+		return nil, err
 	}
 	results := make([]any, len(commands))
 	var added tombstoneList

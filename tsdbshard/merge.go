@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -390,12 +391,7 @@ func (m *deltaMerger) metadata(context.Context) error {
 			last[familyKey{change.tenant, change.entry.Family}] = change.entry
 		}
 	}
-	keys := make([]familyKey, 0, len(last))
-	for k := range last {
-		keys = append(keys, k)
-	}
-	slices.SortFunc(keys, compareFamilies)
-	for _, k := range keys {
+	for _, k := range slices.SortedFunc(maps.Keys(last), compareFamilies) {
 		if err := m.w.Metadata(k.tenant, last[k]); err != nil {
 			return err
 		}

@@ -1,8 +1,6 @@
 package tsdbshard
 
 import (
-	"fmt"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -26,12 +24,9 @@ type SealResult struct {
 func AppendSealCommand(dst []byte, seal *wire.Seal) []byte { return seal.Append(dst) }
 
 func (s *Shard) applySeals(index uint64, commands [][]byte) ([]any, error) {
-	seals := make([]wire.Seal, len(commands))
-	for k, c := range commands {
-		var err error
-		if seals[k], err = wire.DecodeSeal(c); err != nil {
-			return nil, fmt.Errorf("command %d: %w", k, err)
-		}
+	seals, err := decodeCommands(commands, wire.DecodeSeal)
+	if err != nil {
+		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
