@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/node"
@@ -82,14 +81,12 @@ func (c *configCheck) run(_ context.Context, p process) error {
 }
 
 // doubtsOf lists what a valid tenants file may not achieve.
-func doubtsOf(f registry.File) (doubts []string) {
+func doubtsOf(f registry.File) []string {
+	doubts := f.Doubts()
 	if len(f.Ignored) > 0 {
 		doubts = append(doubts, "limits without effect in Quorate: "+strings.Join(f.Ignored, ", "))
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
-		if retention, _ := config.ParseDuration(f.Tenants[name].Retention); retention > 0 && retention < time.Hour {
-			doubts = append(doubts, fmt.Sprintf("tenants.%s: the retention is only %v; m means minutes, not months", name, retention))
-		}
 		if policy := f.Tenants[name].Policy; policy != "" && policy != metasvc.DefaultPolicyName && f.Policies[policy] == nil {
 			doubts = append(doubts, fmt.Sprintf("tenants.%s: the file has no policy %q; unless the cluster has one, nothing of the file is applied", name, policy))
 		}

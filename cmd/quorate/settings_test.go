@@ -32,6 +32,6 @@ func TestVariablesAndTheRetentionReachLocalNodes(t *testing.T) {
 }
 
 func TestTheCheckDoubtsARetentionOfMinutes(t *testing.T) {
-	file := registry.File{Tenants: map[string]registry.Tenant{"a": {Retention: "6m"}, "b": {Retention: "6h"}, "c": {}}}
-	require.Equal(t, []string{"tenants.a: the retention is only 6m0s; m means minutes, not months"}, doubtsOf(file))
+	file := registry.File{Tenants: map[string]registry.Tenant{"a": {Retention: "6m"}, "b": {Retention: "6h"}, "c": {}, "d": {Retention: "360s"}}}
+	require.Equal(t, []string{"tenants.a: the retention 6m is in minutes, not months; write days, or 360s if you mean that"}, doubtsOf(file))
 }

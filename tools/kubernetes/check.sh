@@ -24,6 +24,7 @@ helm lint --strict --quiet "$chart" --values=e2e/testdata/all-values.yaml
 rejects retension=1y retension
 rejects retention=12 retention
 rejects retention=6m retention # minutes, not months
+rejects tenantsFile.tenants.acme.retention=6m 'not months'
 rejects storage.size=50GB size
 rejects replicas=1 'set replicationFactor: 1'
 rejects config.buckets.retention=1y 'the value retention'

@@ -46,13 +46,13 @@ func (f *files) read(live *config.Live, tenants registry.Registry) reading {
 		f.settings = saved
 		r.report.Reload, r.report.Restart = config.Pending(*r.running, saved)
 	}
-	r.report.Doubts = f.settings.Doubts()
 	path := cmp.Or(f.settings.MultiTenancy.TenantsFile, r.running.MultiTenancy.TenantsFile)
 	if err := f.readTenants(path); err != nil {
 		r.reject(problems.TenantsFile, err)
 	} else if path != "" || r.running.Cluster.HasRole("meta") {
 		r.report.Shared[problems.TenantsFile] = digest(fmt.Sprint(f.tenants.Limits, f.tenants.Policies, f.tenants.Tenants))
 	}
+	r.report.Doubts = append(f.tenants.Doubts(), f.settings.Doubts()...)
 	r.retentions = tenants.Retentions(f.tenants)
 	asking := &f.settings
 	if asking.RetentionAbsent() { // an absent setting deletes nothing

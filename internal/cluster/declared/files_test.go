@@ -57,6 +57,11 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	asks("default", 40, false)
 
 	empty := r.Report().Shared[problems.TenantsFile]
+	require.Empty(t, r.Report().Doubts)
+	save(tenants, "tenants: {old: {retention: 6m}}")
+	asks("default", 40, false)
+	require.Len(t, r.Report().Doubts, 1)
+	require.Contains(t, r.Report().Doubts[0], "not months")
 	save(tenants, "policies: {long: {retention: 2y}}\noverrides: {old: {compactor_blocks_retention_period: 90d}}")
 	asks("long", 730, false)
 	require.NotEqual(t, empty, r.Report().Shared[problems.TenantsFile])

@@ -2,6 +2,9 @@ package registry
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
@@ -29,6 +32,17 @@ func (r Registry) Retentions(f File) map[string]time.Duration {
 		ask(cmp.Or(t.Policy, policies[name]), t.Retention)
 	}
 	return longest
+}
+
+// Doubts lists the retentions of tenants that are probably meant as months. Such a slip deletes samples.
+func (f File) Doubts() (doubts []string) {
+	for name, t := range f.Tenants {
+		if retention, _ := config.ParseDuration(t.Retention); retention > 0 && retention < time.Hour && strings.HasSuffix(t.Retention, "m") {
+			doubts = append(doubts, fmt.Sprintf("tenants.%s: the retention %s is in minutes, not months; write days, or %.0fs if you mean that", name, t.Retention, retention.Seconds()))
+		}
+	}
+	slices.Sort(doubts)
+	return doubts
 }
 
 // policiesOfTenants returns the name of each tenant's latest policy, by its names.

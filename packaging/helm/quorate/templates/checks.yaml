@@ -54,6 +54,10 @@
   {{- end }}
 {{- end }}
 
+{{- with toYaml .Values.tenantsFile | regexFind "retention(_period)?: [1-9][0-9]*m\\b" }}
+  {{- fail (printf "tenantsFile has %q, which is minutes, not months; write days, hours or seconds" .) }}
+{{- end }}
+
 {{- $authenticates := dig "access" "required" .Values.tokens.secret .Values.config }}
 {{- if and .Values.ingress.host (not $authenticates) (not .Values.ingress.allowAnonymous) }}
   {{- fail "ingress.host would let everyone read and write; set tokens.secret, or ingress.allowAnonymous: true" }}
