@@ -96,9 +96,9 @@ type Config struct {
 	// CORSOrigin is a regular expression, anchored at both ends, for the origins from
 	// which browsers may call.
 	CORSOrigin string
-	// Retention is the storage's retention in status/flags.
+	// Retention is the storage's retention in status/flags and status/runtimeinfo.
 	Retention string
-	// RetentionInForce returns the one in status/runtimeinfo. Nil means Retention.
+	// RetentionInForce replaces Retention, unless it is nil. It is called for each request.
 	RetentionInForce func() string
 }
 

@@ -48,6 +48,7 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET HEAD", "/status/buildinfo", a.serveBuildInfo},
 		{"GET HEAD", "/status/active_queries", seriesfilter.Reject(a.serveActiveQueries(false))},
 		{"DELETE", "/status/active_queries/{id}", seriesfilter.Reject(a.serveCancelQuery(false))},
+		{"GET", "/status/flags", a.serveFlags},
 		{"GET", "/features", a.serveFeatures(registry)},
 		{"GET", "/openapi.yaml", a.serveOpenAPI()},
 		{"POST", "/write", theirs("/write")}, // which says that it is not enabled
@@ -57,7 +58,7 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		routes = append(routes, route{"GET", path, seriesfilter.Reject(theirs(path))})
 	}
 	for _, path := range []string{
-		"/alertmanagers", "/status/config", "/status/flags", "/status/runtimeinfo",
+		"/alertmanagers", "/status/config", "/status/runtimeinfo",
 		// These are empty.
 		"/scrape_pools", "/scrape_pools/config", "/targets", "/targets/metadata", "/targets/relabel_steps",
 		"/status/tsdb/blocks", "/status/walreplay", "/notifications", "/notifications/live",

@@ -69,7 +69,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		func(context.Context) apiv1.TargetRetriever { return nothing },
 		a.alertmanagers,
 		defaultConfig,
-		a.flags(),
+		nil, // serveFlags has the current flags
 		apiv1.GlobalURLOptions{},
 		func(h http.HandlerFunc) http.HandlerFunc { return h },
 		nothing,
@@ -133,13 +133,13 @@ func (a *API) rules(ctx context.Context) apiv1.RulesRetriever {
 	return absent{}
 }
 
-// flags returns the command-line flags of a Prometheus with the same limits.
-func (a *API) flags() map[string]string {
+// serveFlags answers with the command-line flags of a Prometheus with the same limits.
+func (a *API) serveFlags(w http.ResponseWriter, _ *http.Request) {
 	enabled := "search-api"
 	if a.config.Engine.ExperimentalFunctions {
 		enabled += ",promql-experimental-functions"
 	}
-	return map[string]string{
+	a.respond(w, map[string]string{
 		"enable-feature":                         enabled,
 		"query.lookback-delta":                   a.config.Engine.Lookback.String(),
 		"query.max-concurrency":                  strconv.Itoa(a.config.Engine.Concurrency),
@@ -148,21 +148,24 @@ func (a *API) flags() map[string]string {
 		"storage.remote.read-concurrent-limit":   strconv.Itoa(a.config.Read.Concurrency),
 		"storage.remote.read-max-bytes-in-frame": strconv.Itoa(a.config.Read.FrameBytes),
 		"storage.remote.read-sample-limit":       strconv.Itoa(a.config.Read.Samples),
-		"storage.tsdb.retention.time":            a.config.Retention,
+		"storage.tsdb.retention.time":            a.retention(),
 		"web.enable-admin-api":                   strconv.FormatBool(a.config.EnableAdmin),
 		"web.enable-lifecycle":                   "false",
 		"web.enable-remote-write-receiver":       "true",
 		"web.search.max-limit":                   strconv.Itoa(a.config.SearchLimit),
+	}, nil)
+}
+
+func (a *API) retention() string {
+	if a.config.RetentionInForce != nil {
+		return a.config.RetentionInForce()
 	}
+	return a.config.Retention
 }
 
 // runtimeInfo describes this process without revealing where it runs, because every
 // tenant can request it.
 func (a *API) runtimeInfo() (apiv1.RuntimeInfo, error) {
-	retention := a.config.Retention
-	if a.config.RetentionInForce != nil {
-		retention = a.config.RetentionInForce()
-	}
 	return apiv1.RuntimeInfo{
 		StartTime:           a.started.UTC(),
 		ServerTime:          time.Now().UTC(),
@@ -173,7 +176,7 @@ func (a *API) runtimeInfo() (apiv1.RuntimeInfo, error) {
 		GOMEMLIMIT:          debug.SetMemoryLimit(-1), // a negative value only reads the limit
 		GOGC:                os.Getenv("GOGC"),
 		GODEBUG:             os.Getenv("GODEBUG"),
-		StorageRetention:    retention,
+		StorageRetention:    a.retention(),
 	}, nil
 }
 

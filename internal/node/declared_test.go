@@ -59,6 +59,8 @@ func TestAClusterFollowsItsSettingsUntilACommandOverridesThem(t *testing.T) {
 	awaitProblemWith(t, nodes[0], "settings/buckets/retention", "It says 10d, and the default policy has 100d")
 	_, text := nodes[0].client().Request(t, http.MethodGet, "/api/v1/status/runtimeinfo", nil)
 	require.Contains(t, text, `"storageRetention":"100d"`)
+	_, text = nodes[0].client().Request(t, http.MethodGet, "/api/v1/status/flags", nil)
+	require.Contains(t, text, `"storage.tsdb.retention.time":"100d"`)
 
 	testwait.For(t, "the versions of the nodes", func() bool {
 		var list []admin.Node

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/prometheus/common/model"
 	"github.com/prometheus/otlptranslator"
 	upstream "github.com/prometheus/prometheus/config"
 
@@ -190,7 +189,6 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 			MaxSubquerySteps:   s.Query.MaxSubquerySteps,
 			MaxSubquerySamples: s.Query.MaxSubquerySamples,
 		},
-		Retention:        model.Duration(s.Buckets.Retention).String(),
 		RetentionInForce: n.retention,
 	}
 }
