@@ -21,7 +21,7 @@ import (
 type certificates struct{ settings config.Config }
 
 var certificateExpiry = prometheus.NewDesc("quorate_certificate_expiry_timestamp_seconds",
-	"When the certificate of a listener expires, or the last authority for the certificates of other nodes if that is earlier. 0 if the files cannot be read.", []string{"listener"}, nil)
+	"When the certificate of a listener expires, or the last authority for its clients' certificates if that is earlier. 0 if the files cannot be read.", []string{"listener"}, nil)
 
 // Describe sends the metric's description.
 func (c certificates) Describe(to chan<- *prometheus.Desc) { to <- certificateExpiry }
@@ -62,31 +62,45 @@ func (c certificates) read() map[string]expiry {
 		all["http"] = slices.MinFunc(webExpiries(path), expiry.compare)
 	}
 	if p := c.settings.Peer; p.CertFile != "" {
-		// A CA that has expired beside a valid one does no harm: it may just have been replaced.
-		last := slices.MaxFunc(readExpiries(p.CAFile), expiry.compare)
-		last.ca = true
-		all["peer"] = slices.MinFunc(append(readExpiries(p.CertFile), last), expiry.compare)
+		all["peer"] = slices.MinFunc(append(readExpiries(p.CertFile), lastCA(readExpiries(p.CAFile))), expiry.compare)
 	}
 	return all
 }
 
-// webExpiries returns the expiries of the chain in a web configuration.
+// lastCA ignores a CA that has expired beside a valid one: it may just have been replaced.
+func lastCA(pool []expiry) expiry {
+	last := slices.MaxFunc(pool, expiry.compare)
+	last.ca = true
+	return last
+}
+
+// webExpiries returns the expiries of the chain in a web configuration, and of its CA for clients.
 func webExpiries(path string) []expiry {
 	var c struct {
 		TLS struct {
 			Cert     string `yaml:"cert"`
 			CertFile string `yaml:"cert_file"`
+			CA       string `yaml:"client_ca"`
+			CAFile   string `yaml:"client_ca_file"`
 		} `yaml:"tls_server_config"`
 	}
-	switch text, err := os.ReadFile(path); {
-	case err != nil || yaml.Unmarshal(text, &c) != nil:
+	if text, err := os.ReadFile(path); err != nil || yaml.Unmarshal(text, &c) != nil {
 		return []expiry{{path: path}}
-	case c.TLS.CertFile == "":
-		return expiries(path, []byte(c.TLS.Cert))
-	case filepath.IsAbs(c.TLS.CertFile):
-		return readExpiries(c.TLS.CertFile)
 	}
-	return readExpiries(filepath.Join(filepath.Dir(path), c.TLS.CertFile))
+	read := func(file, inline string) []expiry {
+		switch {
+		case file == "":
+			return expiries(path, []byte(inline))
+		case filepath.IsAbs(file):
+			return readExpiries(file)
+		}
+		return readExpiries(filepath.Join(filepath.Dir(path), file))
+	}
+	all := read(c.TLS.CertFile, c.TLS.Cert)
+	if c.TLS.CAFile != "" || c.TLS.CA != "" {
+		all = append(all, lastCA(read(c.TLS.CAFile, c.TLS.CA)))
+	}
+	return all
 }
 
 func readExpiries(path string) []expiry {

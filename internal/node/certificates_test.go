@@ -62,6 +62,8 @@ func TestTheExpiryOfCertificatesIsExported(t *testing.T) {
 		"the earliest of a chain":       {web("tls_server_config: {cert_file: %s}", writeCertificates(t, ca, 9*day, 4*day)), "http", 4 * day},
 		"a relative path":               {relative, "http", 6 * day},
 		"a certificate in the file":     {web("tls_server_config:\n  cert: |\n    %s", strings.ReplaceAll(string(inline), "\n", "\n    ")), "http", 5 * day},
+		"a renewed CA for clients":      {web("tls_server_config: {cert_file: %s, client_ca_file: %s}", writeCertificates(t, ca, 9*day), writeCertificates(t, ca, -day, 3*day)), "http", 3 * day},
+		"a CA for clients in the file":  {web("tls_server_config: {cert_file: %s, client_ca: %q}", writeCertificates(t, ca, 9*day), inline), "http", 5 * day},
 		"a file that is missing":        {web("tls_server_config: {cert_file: missing.pem}"), "http", 0},
 		"a file without a certificate":  {peer(relative.HTTP.WebConfigFile, writeCertificates(t, ca, day)), "peer", 0},
 		"an authority that was renewed": {peer(writeCertificates(t, ca, 7*day), writeCertificates(t, ca, -day, 30*day)), "peer", 7 * day},
