@@ -54,6 +54,30 @@ func TestHalfAWriteIsNotStored(t *testing.T) {
 	})
 }
 
+// onHold shows a cluster as a restore leaves it.
+type onHold struct{ *metasvc.Client }
+
+func (h onHold) Map() *metasvc.Map {
+	m := *h.Client.Map()
+	m.Cluster = &clusterstate.Cluster{Origin: &clusterstate.Origin{Hold: true}}
+	return &m
+}
+
+func TestARestoredClusterOnHoldKeepsItsRules(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.write("a.yml", rules("g=1"))
+		n.expect("a.yml:g=1")
+		n.loader.config.Metadata = onHold{n.client}
+		n.rename("a.yml", "b.yml")
+		n.scan(4)
+		if got, s := n.stored(), n.loader.Status(); got != "a.yml:g=1" || len(s.Pending) != 2 {
+			n.t.Errorf("on hold, stored is %q with the status %+v", got, s)
+		}
+		n.loader.config.Metadata = n.client
+		n.expect("b.yml:g=1")
+	})
+}
+
 func TestABadFileKeepsItsLastValidRules(t *testing.T) {
 	inCluster(t, 1, func(n *node) {
 		n.write("team/a.yml", "namespace: x\n"+rules("g=1"))
