@@ -30,6 +30,7 @@ rejects replicas=1 'set replicationFactor: 1'
 rejects config.buckets.retention=1y 'the value retention'
 rejects config.data_dir=/tmp config.data_dir
 rejects ingress.host=example.com tokens.secret
+rejects config.multi_tenancy.enabled=true,grafana.dataSource=true 'names the tenant'
 rejects 'config.multi_tenancy.enabled=true,rules.configMaps[0].name=team' 'team needs a tenant'
 
 for dashboard in dashboards/*.json; do

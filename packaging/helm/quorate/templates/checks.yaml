@@ -47,6 +47,9 @@
   {{- if and .Values.rules.files (not .Values.rules.tenant) }}
     {{- fail "rules.files needs rules.tenant, because multi-tenancy is on" }}
   {{- end }}
+  {{- if and .Values.grafana.dataSource (not .Values.tokens.secret) }}
+    {{- fail "grafana.dataSource needs tokens.secret, because multi-tenancy is on: Grafana's token names the tenant" }}
+  {{- end }}
   {{- range .Values.rules.configMaps }}
     {{- if not .tenant }}
       {{- fail (printf "rules.configMaps: %s needs a tenant, because multi-tenancy is on" .name) }}
