@@ -65,7 +65,7 @@ type Config struct {
 	// of disk space, the limit is lower, but never 0. 0 means 192.
 	MaxOldSets int
 	// DropAfterLeading is how long this node must lead, with a clock that runs
-	// evenly, before it drops buckets past their retention. 0 means 1 h.
+	// evenly, before it drops buckets past their retention by that clock alone. 0 means 1 h.
 	DropAfterLeading time.Duration
 	// ReplaceAfter is how long a node must be silent before its replicas are
 	// replaced on other nodes. 0 means 10 min.

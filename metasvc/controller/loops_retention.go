@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -12,8 +13,11 @@ import (
 // if the clock can be trusted. If buckets must wait because the clock may have
 // jumped, it returns an error, so that an operator sees it. It keeps the buckets that a
 // node's files may ask for; the list of problems reports that.
+//
+// A full disk cannot wait until the clock has run evenly for an hour. So while a node is short
+// of space, those buckets are dropped before that whose age the stored samples prove.
 func planRetention(v view) (actions []Action, err error) {
-	if !v.steady {
+	if !v.steady && len(v.fitness().space) == 0 {
 		return nil, nil
 	}
 	declared := Declared(v.state.NodesByNumber(), slices.Values(v.beats), v.leadingSince, v.now)
@@ -25,8 +29,11 @@ func planRetention(v view) (actions []Action, err error) {
 	for _, p := range clusterstate.ByKey(v.state.Policies) {
 		kept := *p
 		kept.Retention, _ = declared.Longest(p)
+		proven := expiredBySamples(v.state, &kept)
 		for _, b := range v.state.BucketsOf[p.ID] {
-			if b.State == clusterstate.BucketDropping || !kept.Expired(v.state.ReadEnd(b), now) {
+			end := v.state.ReadEnd(b)
+			certain := v.steady || end <= proven
+			if b.State == clusterstate.BucketDropping || !kept.Expired(end, now) || !certain {
 				continue
 			}
 			if r := v.state.CheckClock(p, now); r != nil {
@@ -41,6 +48,25 @@ func planRetention(v view) (actions []Action, err error) {
 		return actions, nil // what failed will fail again after these actions
 	}
 	return nil, failed
+}
+
+// expiredBySamples returns a time (ms) after which the sealed samples of a policy cover its whole
+// retention, or math.MinInt64. It reads no clock. It adds up the time that the samples of each bucket
+// span, because the newest sample alone proves nothing: a wrong clock may have written it.
+func expiredBySamples(s *clusterstate.State, p *clusterstate.Policy) int64 {
+	var covered int64
+	for _, b := range slices.Backward(s.BucketsOf[p.ID]) {
+		var longest int64
+		for _, id := range b.SetIDs {
+			if set := s.Sets[id]; set != nil && set.Sealed != nil && set.Sealed.File.Samples > 0 {
+				longest = max(longest, min(set.Sealed.File.MaxTime, b.Range.End)-set.Sealed.File.MinTime)
+			}
+		}
+		if covered += longest; covered >= p.Retention.Milliseconds() {
+			return b.Range.Start
+		}
+	}
+	return math.MinInt64
 }
 
 // steadyClock notes since when the wall clock has run evenly, that is, has advanced

@@ -147,10 +147,15 @@ func (w *ward) bucket(r quorate.TimeRange, shards ...string) []quorate.ReplicaSe
 
 func (w *ward) seal(id quorate.ReplicaSetID) {
 	w.t.Helper()
+	w.sealAs(id, new(wire.SealedFile))
+}
+
+func (w *ward) sealAs(id quorate.ReplicaSetID, file *wire.SealedFile) {
+	w.t.Helper()
 	set := w.state().Sets[id]
 	intent := w.Must(w.t, clusterstate.BeginIntent{Set: id, Kind: clusterstate.IntentSeal, Term: 1, Payload: metatest.SealOf()}).(clusterstate.IntentResult).Intent
 	for _, m := range set.Members {
-		w.Must(w.t, clusterstate.ReportSeal{Set: id, Report: clusterstate.SealReport{Replica: m.Replica, Intent: uint64(intent), Index: 5, File: new(wire.SealedFile)}})
+		w.Must(w.t, clusterstate.ReportSeal{Set: id, Report: clusterstate.SealReport{Replica: m.Replica, Intent: uint64(intent), Index: 5, File: file}})
 	}
 	w.Must(w.t, clusterstate.JudgeSeal{Set: id, Intent: intent, Term: 1, Live: nil})
 }
