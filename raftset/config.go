@@ -57,6 +57,9 @@ type HostConfig struct {
 	// is called for each proposal and each message, and must be fast. Default:
 	// never.
 	Exhausted func() bool
+	// MetaExhausted is Exhausted for the metadata group. That group should stop last,
+	// because its entries drop the data that fill the disk. Default: Exhausted.
+	MetaExhausted func() bool
 	// Format returns the format in which entries are proposed. It is called for
 	// each entry and must be fast. Every member must support the format
 	// (PROTOCOL 22). Default: the oldest.
@@ -159,6 +162,9 @@ func (c HostConfig) withDefaults() HostConfig {
 	}
 	if c.Exhausted == nil {
 		c.Exhausted = func() bool { return false }
+	}
+	if c.MetaExhausted == nil {
+		c.MetaExhausted = c.Exhausted
 	}
 	if c.Format == nil {
 		c.Format = func() quorate.Format { return quorate.OldestFormat }

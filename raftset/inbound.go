@@ -85,7 +85,7 @@ func (t *peerTransport) receive(in inbound) error {
 	if err := t.over(); err != nil {
 		return err
 	}
-	if (in.kind == askPrepare || in.kind == askInstall) && t.group.host.cfg.Exhausted() {
+	if (in.kind == askPrepare || in.kind == askInstall) && t.group.exhausted() {
 		return refuse(refusedNoSpace)
 	}
 	t.group.gate.heardFrom(in.sender)
@@ -272,7 +272,7 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 // entry was left out.
 func (b *inbox) append(r *raft.AppendEntriesRequest) ([]byte, error) {
 	g := b.transport.group
-	leftOut := len(r.Entries) > 0 && g.host.cfg.Exhausted() && g.leaveOutNew(r)
+	leftOut := len(r.Entries) > 0 && g.exhausted() && g.leaveOutNew(r)
 	response, err := b.consume(raft.RPC{Command: r})
 	if err != nil {
 		return nil, err

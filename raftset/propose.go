@@ -103,7 +103,7 @@ func (p *proposer) propose(ctx context.Context, kind wire.Kind, command []byte) 
 		return nil, fmt.Errorf("set %d: %w: a write has been stuck for over %v", g.set, ErrStalled, g.host.cfg.StallAfter)
 	}
 	// A fence is what confirms reads, which go on.
-	if kind != kindFence && g.host.cfg.Exhausted() {
+	if kind != kindFence && g.exhausted() {
 		m.rejected.Inc()
 		return nil, fmt.Errorf("set %d: %w", g.set, ErrNoSpace)
 	}
@@ -320,4 +320,12 @@ func (p *proposer) close(reason error) {
 		m.rejected.Inc()
 		c.done <- outcome{err: reason}
 	}
+}
+
+// exhausted reports whether the disk has no space for the group's entries.
+func (g *Group) exhausted() bool {
+	if g.set == quorate.MetaReplicaSet {
+		return g.host.cfg.MetaExhausted()
+	}
+	return g.host.cfg.Exhausted()
 }

@@ -312,6 +312,10 @@ func (n *Node) openHost() (err error) {
 			manager := n.managed.Load() // none yet while the metadata's replica opens
 			return manager != nil && manager.Exhausted()
 		},
+		MetaExhausted: func() bool {
+			manager := n.managed.Load()
+			return manager != nil && manager.MetaExhausted()
+		},
 	})
 	if err != nil {
 		return err

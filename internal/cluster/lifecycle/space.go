@@ -142,6 +142,12 @@ func (m *Manager) Space() (free int64, level metasvc.Space) {
 // raftset.HostConfig.Exhausted.
 func (m *Manager) Exhausted() bool { return m.space.exhausted() }
 
+// MetaExhausted is Exhausted for the metadata. They may use three quarters of the reserve, so
+// that the node can still learn of a shorter retention and drop buckets.
+func (m *Manager) MetaExhausted() bool {
+	return m.space.exhausted() && m.space.free.Load() < m.cfg.Space.Reserve/4
+}
+
 // ShortOfSpace reports whether the free space is below any limit, so that none may be held back.
 func (m *Manager) ShortOfSpace() bool {
 	free, level := m.Space()
