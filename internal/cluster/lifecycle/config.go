@@ -126,6 +126,8 @@ func (c Config) withDefaults() (Config, error) {
 		c.Fetchers = defaultFetchers
 	}
 	c.Flush, c.Trash = c.Flush.withDefaults(), c.Trash.withDefaults()
+	// The trash never keeps the space that writes wait for.
+	c.Trash.MinFreeBytes = max(c.Trash.MinFreeBytes, c.Space.Full+c.Space.Full/spaceMargin)
 	if c.Scrub.Every <= 0 {
 		c.Scrub.Every = 7 * 24 * time.Hour
 	}
