@@ -158,7 +158,13 @@ func (f *finder) draining(n *metasvc.Node) {
 func (f *finder) space(n *metasvc.Node, beat metasvc.Heartbeat) {
 	p := Problem{
 		ID: "space/" + n.ID.String(), Nodes: []string{n.ID.Name},
-		Todo: "Free space or add a node. A shorter retention frees space, too.",
+		Todo: "Free space or add a node. Or delete the oldest days: lower the retention in the files of all nodes, and with quorate ctl policies alter.",
+	}
+	if len(f.Map.Nodes()) == 1 {
+		p.Todo = "Free space. Or delete the oldest days: restart the node with a shorter buckets.retention."
+	}
+	if beat.Space == metasvc.SpaceExhausted {
+		p.Todo += " That needs a quarter of storage.reserve_space_bytes free."
 	}
 	switch {
 	case beat.Space >= metasvc.SpaceFull:
