@@ -272,7 +272,7 @@ func storageSettings(c *Config) []setting {
 			bytesValue{&c.Storage.LowSpaceBytes, 0, 1024 * GiB}},
 		{"storage.full_space_bytes", "With less, its leaders reject writes (503). At most `storage.low_space_bytes`; 0 turns this off.",
 			bytesValue{&c.Storage.FullSpaceBytes, 0, 1024 * GiB}},
-		{"storage.reserve_space_bytes", "With less, it stores nothing. At most `storage.full_space_bytes`; 0 turns this off.",
+		{"storage.reserve_space_bytes", "With less, it stores only metadata. At most `storage.full_space_bytes`; 0 turns this off.",
 			bytesValue{&c.Storage.ReserveSpaceBytes, 0, 1024 * GiB}},
 		{"storage.scrub_bytes_per_second", "How fast the scrub checks files for damage. 0 turns it off.",
 			bytesValue{&c.Storage.ScrubBytesPerSecond, 0, 16 * GiB}},

@@ -15,7 +15,7 @@ const (
 	// SpaceFull means that the node takes no writes. It stores only what leaders on
 	// other nodes send it.
 	SpaceFull
-	// SpaceExhausted means that the node stores nothing at all.
+	// SpaceExhausted means that the node stores no samples at all.
 	SpaceExhausted
 )
 
