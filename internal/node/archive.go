@@ -43,8 +43,7 @@ func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
 			if manager == nil {
 				return 0
 			}
-			free, _ := manager.Space()
-			return free - int64(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes))
+			return manager.Space().Free() - int64(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes))
 		},
 		Logger: n.logger, Registerer: n.options.Registry,
 	})

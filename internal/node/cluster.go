@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/cluster/metalink"
 	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -239,7 +239,7 @@ func lookup(ctx context.Context, address string) []string {
 
 // beat returns this node's heartbeat for the metadata leader.
 func (n *Node) beat() metasvc.Heartbeat {
-	free, space := n.replicas.Space()
+	disk := n.replicas.Space()
 	load := n.vitals.Load()
 	version, _, _ := strings.Cut(n.options.Version, " ") // without that of Go
 	return n.pairs.Report(metasvc.Heartbeat{
@@ -248,12 +248,12 @@ func (n *Node) beat() metasvc.Heartbeat {
 		Clock:      n.options.Now(),
 		MapVersion: n.meta.client.Map().Version,
 		Formats:    n.formats(),
-		Free:       uint64(max(free, 0)),
-		Space:      space,
+		Free:       uint64(max(disk.Free(), 0)),
+		Space:      disk.Level(),
 		Sets:       append(n.replicas.Beats(n.removed.tenants()), n.meta.asideBeat()...),
 		Demands:    n.limits.rates.Report(),
 		Load: &metasvc.NodeLoad{
-			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: lifecycle.DiskSize(n.settings.DataDir),
+			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: space.Size(n.settings.DataDir),
 		},
 		Declaration: n.meta.declared.Declaration(),
 	})

@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
@@ -223,7 +224,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.router = n.newRouter()
 	n.series.memory.serve()
-	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return lifecycle.DiskUsed(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
+	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.client.TenantName}
 	if err := instruments.Register(n.options.Registry, n.costs, n.series.memory, n.workers.Collector()); err != nil {
 		return fmt.Errorf("register the metrics of tenants and series: %w", err)
@@ -314,7 +315,7 @@ func (n *Node) openHost() (err error) {
 		},
 		MetaExhausted: func() bool {
 			manager := n.managed.Load()
-			return manager != nil && manager.MetaExhausted()
+			return manager != nil && manager.Space().MetaExhausted()
 		},
 	})
 	if err != nil {
@@ -362,7 +363,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		LargeSorts:     n.largeSorts(),
 		PageCacheBytes: int64(s.Storage.PageCacheBytes),
 		Trash:          lifecycle.TrashLimits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
-		Space: lifecycle.SpaceLimits{
+		Space: space.Limits{
 			Low: int64(s.Storage.LowSpaceBytes), Full: int64(s.Storage.FullSpaceBytes), Reserve: int64(s.Storage.ReserveSpaceBytes),
 		},
 		Scrub: lifecycle.ScrubLimits{

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
@@ -57,7 +58,7 @@ type Config struct {
 	// Trash says how long to keep files in the trash.
 	Trash TrashLimits
 	// Space says how much free space the file system needs, and for what.
-	Space SpaceLimits
+	Space space.Limits
 	// Free returns the bytes that this process can still write to the file system of a
 	// directory. Default: ask the operating system.
 	Free func(dir string) (int64, error)
@@ -127,12 +128,12 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	c.Flush, c.Trash = c.Flush.withDefaults(), c.Trash.withDefaults()
 	// The trash never keeps the space that writes wait for.
-	c.Trash.MinFreeBytes = max(c.Trash.MinFreeBytes, c.Space.Full+c.Space.Full/spaceMargin)
+	c.Trash.MinFreeBytes = max(c.Trash.MinFreeBytes, space.WithMargin(c.Space.Full))
 	if c.Scrub.Every <= 0 {
 		c.Scrub.Every = 7 * 24 * time.Hour
 	}
 	if c.Free == nil {
-		c.Free = freeBytes
+		c.Free = space.Free
 	}
 	if c.Metadata == nil {
 		c.Metadata = func() *raftset.Group { return nil }

@@ -47,7 +47,7 @@ func (m *Manager) fetchFile(ctx context.Context, cfg tsdbshard.Config, f tsdbsha
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := m.space.admits(int64(f.Bytes)); err != nil {
+	if err := m.space.Admits(int64(f.Bytes)); err != nil {
 		return fmt.Errorf("fetch %s of set %v: %w", f.Name, cfg.Set, diskError{err})
 	}
 	if m.hasArchive(cfg.Set) {

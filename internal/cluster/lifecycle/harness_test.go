@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/testing/testzstd"
 	"github.com/quorate/quorate/internal/wire"
@@ -79,7 +80,7 @@ type rig struct {
 	// reports the judge of seals waits for.
 	port *port
 	// limits and free are the space's, free nil for the system's.
-	limits SpaceLimits
+	limits space.Limits
 	free   func(string) (int64, error)
 	scrub  ScrubLimits
 	live   func(*metasvc.ReplicaSet) []quorate.ReplicaID
@@ -164,7 +165,7 @@ func emptyMap(t *testing.T) *metasvc.Map {
 
 // bareManager is a manager for what needs no rooms.
 func bareManager() *Manager {
-	return &Manager{space: &space{}, metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), replicas: make(map[setID]*replica)}
+	return &Manager{space: new(space.Meter), metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), replicas: make(map[setID]*replica)}
 }
 
 func failWith(err error) func(context.Context, *metasvc.ReplicaSet, *replica) error {
@@ -179,7 +180,7 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 	host := raftset.HostConfig{Dir: filepath.Join(r.dir, "raft"), Logger: logger, SegmentBytes: 64 << 10, TrailingBytes: 1}
 	if r.port != nil {
 		host.Node, host.Messenger, host.HeartbeatTimeout = r.node, r.port, 400*time.Millisecond
-		host.Exhausted = func() bool { return r.manager != nil && r.manager.Exhausted() }
+		host.Exhausted = func() bool { return r.manager != nil && r.manager.space.Exhausted() }
 		host.Fetch = func(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID, from quorate.NodeID, payload []byte) error {
 			return r.manager.FetchManifest(ctx, set, replica, from, payload)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -58,7 +59,7 @@ type Manager struct {
 	files    *durable.OpenFiles // of all sealed replicas
 	flusher  *flusher
 	trash    *trash
-	space    *space
+	space    *space.Meter
 	strays   strays
 	findings findings
 	// neighbours knows the free space of other nodes.
@@ -117,8 +118,9 @@ func New(cfg Config) (*Manager, error) {
 	if err := m.findings.load(cfg.DataDir); err != nil {
 		m.logger.Error("the record of known damage cannot be read; the damage has to be found again", "err", err)
 	}
-	m.space = &space{dir: cfg.DataDir, limits: cfg.Space, measure: cfg.Free, logger: cfg.Logger, metrics: m.metrics}
-	m.space.look()
+	if m.space, err = space.NewMeter(cfg.DataDir, cfg.Space, cfg.Free, cfg.Logger, cfg.Registerer); err != nil {
+		return nil, err
+	}
 	m.flusher = newFlusher(cfg.Flush, m.flushTargets, cfg.Logger)
 	return m, nil
 }
@@ -361,7 +363,7 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 		}
 	case r.remote:
 		t.what, t.run, t.lane = workDownload, m.downloadBlocks, m.fetchers
-	case set.State == metasvc.ReplicaSetOpen && m.sealDueLocked(set, r) && m.space.now() < metasvc.SpaceFull:
+	case set.State == metasvc.ReplicaSetOpen && m.sealDueLocked(set, r) && m.space.Level() < metasvc.SpaceFull:
 		t.what, t.run, t.lane = workSeal, m.seal, m.workers
 	default:
 		return m.leadLocked(set, t)

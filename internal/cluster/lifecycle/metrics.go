@@ -18,11 +18,9 @@ type metrics struct {
 	mended, scrubbed, scrubbedBytes, scrubPasses prometheus.Counter
 	scrubDone                                    prometheus.Gauge
 	trashed                                      prometheus.Gauge
-	// freeBytes and spaceLevel describe the file system. refused and reliefs count how
-	// this node reacted to a lack of space.
-	freeBytes, spaceLevel prometheus.Gauge
-	refused, reliefs      prometheus.Counter
-	fetched, handovers    prometheus.Counter
+	// refused and reliefs count how this node reacted to a lack of space.
+	refused, reliefs   prometheus.Counter
+	fetched, handovers prometheus.Counter
 	// fetchedBytes came from other nodes, sentBytes went to them.
 	fetchedBytes, sentBytes prometheus.Counter
 	// damagedReplicas and disagreeing count the findings.
@@ -95,10 +93,6 @@ func newMetrics() *metrics {
 		}, []string{"reason"}),
 		handovers: counter("quorate_node_leader_handovers_total",
 			"Sets that this node led and handed over to their preferred leader."),
-		freeBytes: gauge("quorate_node_free_bytes",
-			"Bytes that the file system of the data directory has free."),
-		spaceLevel: gauge("quorate_node_space_level",
-			"What that means: 0 ample, 1 low (no new replicas, leads are handed on), 2 full (no writes), 3 exhausted (nothing is stored)."),
 		refused: counter("quorate_node_space_refusals_total",
 			"Batches that were not proposed because this node's disk, or those of a majority of the set's, are full."),
 		reliefs: counter("quorate_node_space_handovers_total",
@@ -119,6 +113,6 @@ func (m *metrics) register(reg prometheus.Registerer) error {
 		m.fetched, m.fetchedBytes, m.sentBytes, m.fetchFailures, m.handovers,
 		m.mended, m.scrubbed, m.scrubbedBytes, m.scrubPasses, m.scrubDone,
 		m.damagedReplicas, m.disagreeing, m.comparisons, m.comparedSamples, m.compareSeconds,
-		m.freeBytes, m.spaceLevel, m.refused, m.reliefs,
+		m.refused, m.reliefs,
 	)
 }

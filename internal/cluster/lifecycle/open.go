@@ -86,7 +86,7 @@ func isPermanent(err error) bool {
 func (m *Manager) shardConfig(r *replica) tsdbshard.Config {
 	return tsdbshard.Config{
 		Dir: setDir(m.cfg.DataDir, r.set, r.id), Disk: m.cfg.Disk, Set: r.set, Logger: m.logger, Metrics: m.shards, Cache: m.pages, Files: m.files, LargeSorts: m.largeSorts,
-		Workers: m.cfg.Processors, HasRoom: m.space.spares, FlushMerges: m.cfg.Flush.flushMerges(),
+		Workers: m.cfg.Processors, HasRoom: m.space.Spares, FlushMerges: m.cfg.Flush.flushMerges(),
 		Format:  func() quorate.Format { return m.cfg.Client.Map().Format() },
 		Remote:  func(f tsdbshard.FileInfo) durable.RemoteFile { return m.remoteFile(r.set, f) },
 		Damaged: func(err error) { m.noteDamage(r, err) },
@@ -115,7 +115,7 @@ func (m *Manager) openGroup(ctx context.Context, set *metasvc.ReplicaSet, r *rep
 // form writes the set's genesis to disk and reports it. The genesis is identical on all
 // members, because all of it comes from the map's record.
 func (m *Manager) form(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	if err := m.space.admits(0); err != nil {
+	if err := m.space.Admits(0); err != nil {
 		return fmt.Errorf("form set %v: %w", r.set, err)
 	}
 	genesis := raftset.Genesis{Set: r.set, Replica: r.id, Payload: tsdbshard.GenesisPayload(set.Bounds)}

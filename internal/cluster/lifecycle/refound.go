@@ -91,7 +91,7 @@ func (m *Manager) refound(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 
 // makeFounder writes the new replica's blocks, and then its manifest.
 func (m *Manager) makeFounder(ctx context.Context, set *metasvc.ReplicaSet) error {
-	if err := m.space.admits(0); err != nil {
+	if err := m.space.Admits(0); err != nil {
 		return err
 	}
 	// Without a manifest, these files never were a replica's.

@@ -18,6 +18,12 @@ import (
 )
 
 const (
+	// measureEvery is how often the free space is measured, and measureShortEvery how
+	// often if there is little. Writes between two measurements are not refused.
+	measureEvery      = time.Second
+	measureShortEvery = 100 * time.Millisecond
+	// refusedRetry is when a client may retry a write that was refused for lack of space.
+	refusedRetry = 10 * time.Second
 	// askSpaceEvery is how often a leader asks the other members' nodes for their free
 	// space. spaceKnown is how long a response is valid.
 	askSpaceEvery = 5 * time.Second
@@ -67,17 +73,17 @@ func (m *Manager) watchSpace(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-timer.C:
-			before := m.space.now()
-			m.space.look()
+			before := m.space.Level()
+			m.space.Measure()
 			m.judgeWrites(now) // neighbours may take long to answer
 			groups := m.led(m.cfg.Metadata())
-			if (now.Sub(asked) >= askSpaceEvery || m.space.now() > before) && m.cfg.Peers != nil {
+			if (now.Sub(asked) >= askSpaceEvery || m.space.Level() > before) && m.cfg.Peers != nil {
 				asked = now
 				m.askSpace(ctx, groups)
 			}
 			m.judgeWrites(now)
 			every := measureEvery
-			if m.space.now() > metasvc.SpaceAmple {
+			if m.space.Level() > metasvc.SpaceAmple {
 				every = measureShortEvery
 				leads.handOn(ctx, m, groups, now)
 			}
@@ -142,13 +148,13 @@ func (m *Manager) askSpaceOf(ctx context.Context, node quorate.NodeID) {
 
 // handleSpace returns this node's space level.
 func (m *Manager) handleSpace(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.SpaceResponse, error) {
-	return &nodeproto.SpaceResponse{Space: nodeproto.Space(m.space.now())}, nil
+	return &nodeproto.SpaceResponse{Space: nodeproto.Space(m.space.Level())}, nil
 }
 
 // better finds a voter that can lead instead of this replica and has more space than
 // this node. The voter must have enough space for writes.
 func (m *Manager) better(g *raftset.Group, now time.Time) (to replicaID, ok bool) {
-	most, own := metasvc.SpaceExhausted, m.space.now()
+	most, own := metasvc.SpaceExhausted, m.space.Level()
 	for _, v := range g.Configuration().Voters {
 		s, known := m.neighbours.spaceOf(v.Node, now)
 		if v.Node == m.cfg.Node || !known || s >= own || s >= most || s >= metasvc.SpaceFull || !isCaughtUp(g, v.Replica, now) {
@@ -214,7 +220,7 @@ func (m *Manager) judgeWrites(now time.Time) {
 // The error is temporary, and requests wait, if a member with space is about to take
 // the leadership.
 func (m *Manager) inadmissible(g *raftset.Group, now time.Time) error {
-	own := m.space.now()
+	own := m.space.Level()
 	voters := g.Configuration().Voters
 	full := 0
 	for _, v := range voters {
@@ -235,7 +241,8 @@ func (m *Manager) inadmissible(g *raftset.Group, now time.Time) error {
 	case own < metasvc.SpaceFull:
 		return nil
 	}
-	err := fmt.Errorf("set %v takes no writes on node %s: %w", g.Set(), m.cfg.Node.Name, m.space.refusal())
+	reason := &quorate.Error{Kind: quorate.Unavailable, RetryAfter: refusedRetry, Err: m.space.FullError()}
+	err := fmt.Errorf("set %v takes no writes on node %s: %w", g.Set(), m.cfg.Node.Name, reason)
 	if _, leads := g.Leadership(); leads && full <= len(voters)/2 {
 		if _, ok := m.better(g, now); ok {
 			return router.Passing(err)

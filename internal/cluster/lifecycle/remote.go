@@ -203,7 +203,7 @@ func (m *Manager) serveFetched(set *metasvc.ReplicaSet, r *replica) error {
 // download fetches a block that can be read from the archive meanwhile, and puts it in place. That
 // is not worth the space that writes need.
 func (m *Manager) download(ctx context.Context, set *metasvc.ReplicaSet, r *replica, f tsdbshard.FileInfo) error {
-	if free, _ := m.Space(); free-int64(f.Bytes) < m.cfg.Space.Low { //nolint:gosec // a file's size
+	if m.space.Free()-int64(f.Bytes) < m.cfg.Space.Low { //nolint:gosec // a file's size
 		return quorate.Errorf(quorate.Unavailable, "set %v stays in the archive: its %d bytes would leave less than storage.low_space_bytes free", r.set, f.Bytes)
 	}
 	cfg := m.shardConfig(r)

@@ -142,7 +142,7 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if base := m.cfg.Client.Map().Set(set.Base); base != nil && base.Sealed != nil {
 		bytes += int64(base.Sealed.File.Bytes)
 	}
-	defer m.space.claim(bytes)()
+	defer m.space.Claim(bytes)()
 	free, err := m.reserveSeal(ctx, set, shard)
 	if err != nil {
 		return err

@@ -11,10 +11,12 @@ func TestASealClaimsTheSpaceOfItsFile(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.close(t)
-	var claimed atomic.Int64
+	const free = 1 << 30
+	r.free = func(string) (int64, error) { return free, nil }
+	var claimed atomic.Bool
 	r.start(t, func(at moment) error {
 		if at == momentExamined {
-			claimed.Store(r.manager.space.claimed.Load())
+			claimed.Store(!r.manager.space.Spares(free))
 		}
 		return nil
 	})
@@ -24,16 +26,6 @@ func TestASealClaimsTheSpaceOfItsFile(t *testing.T) {
 	require.NoError(t, err)
 	r.seal(t, set)
 	r.awaitSettled(t, set.ID)
-	require.Positive(t, claimed.Load())
-	require.Zero(t, r.manager.space.claimed.Load())
-}
-
-func TestTheClaimsOfSealsAddUp(t *testing.T) {
-	s := &space{limits: SpaceLimits{Full: 100}}
-	s.free.Store(1000)
-	release := s.claim(400)
-	s.claim(400)
-	require.False(t, s.spares(150))
-	release()
-	require.True(t, s.spares(150))
+	require.True(t, claimed.Load())
+	require.True(t, r.manager.space.Spares(free))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -24,7 +25,7 @@ type disk struct{ bytes atomic.Int64 }
 
 func (d *disk) free(string) (int64, error) { return d.bytes.Load(), nil }
 
-var testLimits = SpaceLimits{Low: 1000, Full: 500, Reserve: 100}
+var testLimits = space.Limits{Low: 1000, Full: 500, Reserve: 100}
 
 // newCrampedCluster starts a cluster of three whose disks the test fills.
 func newCrampedCluster(t *testing.T) (*cluster, map[*rig]*disk) {
@@ -43,7 +44,7 @@ func newCrampedCluster(t *testing.T) (*cluster, map[*rig]*disk) {
 
 func (r *rig) awaitSpace(t *testing.T, want metasvc.Space) {
 	t.Helper()
-	testwait.For(t, r.node.Name+" to find its space "+want.String(), func() bool { _, s := r.manager.Space(); return s == want })
+	testwait.For(t, r.node.Name+" to find its space "+want.String(), func() bool { return r.manager.space.Level() == want })
 }
 
 // refused returns the error of a write that is proposed at a node.
@@ -57,32 +58,6 @@ func (r *rig) refused(t *testing.T, set setID) error {
 	batch.Reset(r.tenant, 1)
 	_, err = replica.Write(t.Context(), batch.Append(nil))
 	return err
-}
-
-func TestLevelsOfSpaceHaveAMargin(t *testing.T) {
-	for _, c := range []struct {
-		free         int64
-		before, want metasvc.Space
-	}{
-		{1000, metasvc.SpaceAmple, metasvc.SpaceAmple},
-		{999, metasvc.SpaceAmple, metasvc.SpaceLow},
-		{1124, metasvc.SpaceLow, metasvc.SpaceLow},
-		{1125, metasvc.SpaceLow, metasvc.SpaceAmple},
-		{499, metasvc.SpaceAmple, metasvc.SpaceFull},
-		{561, metasvc.SpaceFull, metasvc.SpaceFull},
-		{562, metasvc.SpaceFull, metasvc.SpaceLow},
-		{99, metasvc.SpaceAmple, metasvc.SpaceExhausted},
-		{111, metasvc.SpaceExhausted, metasvc.SpaceExhausted},
-		{112, metasvc.SpaceExhausted, metasvc.SpaceFull},
-		{0, metasvc.SpaceLow, metasvc.SpaceExhausted},
-	} {
-		if got := testLimits.level(c.free, c.before); got != c.want {
-			t.Errorf("%d bytes after %v are %v, want %v", c.free, c.before, got, c.want)
-		}
-	}
-	if got := (SpaceLimits{}).level(0, metasvc.SpaceAmple); got != metasvc.SpaceAmple {
-		t.Errorf("without limits an empty disk is %v", got)
-	}
 }
 
 // A leader that gets short of space hands its set on before it is full, nobody
@@ -214,7 +189,7 @@ func TestARealFileSystemThatFillsUp(t *testing.T) {
 	cramped := c.nodes[1]
 	free := mountSmall(t, cramped)
 	for _, r := range c.nodes {
-		r.limits = SpaceLimits{Low: 16 << 20, Full: 8 << 20, Reserve: 4 << 20}
+		r.limits = space.Limits{Low: 16 << 20, Full: 8 << 20, Reserve: 4 << 20}
 	}
 	cramped.free = free.measure
 	c.start(t)
@@ -246,7 +221,7 @@ func TestANodeStartsOnADiskWithoutAFreeByte(t *testing.T) {
 	c := newCluster(t, 3)
 	cramped := c.nodes[1]
 	free := mountSmall(t, cramped)
-	cramped.limits = SpaceLimits{Low: 16 << 20, Full: 8 << 20, Reserve: 4 << 20}
+	cramped.limits = space.Limits{Low: 16 << 20, Full: 8 << 20, Reserve: 4 << 20}
 	cramped.free = free.measure
 	c.start(t)
 	c.awaitOpen(t)
@@ -300,7 +275,7 @@ func (b *ballast) measure(dir string) (int64, error) {
 	if b.onPaper {
 		return b.left.Load(), nil
 	}
-	return freeBytes(dir)
+	return space.Free(dir)
 }
 
 // fillTo leaves so many bytes free.
@@ -310,7 +285,7 @@ func (b *ballast) fillTo(t *testing.T, free int64) {
 		b.left.Store(free)
 		return
 	}
-	now, err := freeBytes(filepath.Dir(b.path))
+	now, err := space.Free(filepath.Dir(b.path))
 	if err != nil {
 		t.Fatal(err)
 	}

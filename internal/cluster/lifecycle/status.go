@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -88,3 +89,14 @@ func (m *Manager) Settled(set quorate.ReplicaSetID) bool {
 
 // LingeringBytes returns the memory of closed replicas that queries still read.
 func (m *Manager) LingeringBytes() int64 { return m.shards.LingeringBytes() }
+
+// Space returns the meter of the data directory's file system.
+func (m *Manager) Space() *space.Meter { return m.space }
+
+// Exhausted reports whether this node may store no more samples.
+func (m *Manager) Exhausted() bool { return m.space.Exhausted() }
+
+// ShortOfSpace reports whether the free space is below any limit, so that none may be held back.
+func (m *Manager) ShortOfSpace() bool {
+	return m.space.Level() >= metasvc.SpaceLow || m.space.Free() < m.cfg.Trash.MinFreeBytes
+}

@@ -172,13 +172,6 @@ func TestATrashOnADiskThatCannotTellItsSpaceSaysSo(t *testing.T) {
 	}
 }
 
-func TestTheFileSystemTellsItsFreeSpace(t *testing.T) {
-	free, err := freeBytes(t.TempDir())
-	if err != nil || free <= 0 {
-		t.Errorf("got %d, %v", free, err)
-	}
-}
-
 func FuzzTrashName(f *testing.F) {
 	for _, name := range []string{"42-set-1-2", "42-set-1-2.3", "-1-set-1-2", "42-set-01-2", "42-set-1-2.0", "9223372036854775808-set-1-2"} {
 		f.Add(name)

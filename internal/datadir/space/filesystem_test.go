@@ -1,4 +1,4 @@
-package lifecycle
+package space
 
 import (
 	"math"
@@ -16,7 +16,14 @@ func TestReservedBlocksAreNotInUse(t *testing.T) {
 
 func TestADiskThatCannotBeMeasuredIsUnknown(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "missing")
-	if size, used := DiskSize(missing), DiskUsed(missing); size != 0 || !math.IsNaN(used) {
+	if size, used := Size(missing), Used(missing); size != 0 || !math.IsNaN(used) {
 		t.Errorf("%v of %d bytes are in use", used, size)
+	}
+}
+
+func TestTheFileSystemTellsItsFreeSpace(t *testing.T) {
+	free, err := Free(t.TempDir())
+	if err != nil || free <= 0 {
+		t.Errorf("got %d, %v", free, err)
 	}
 }

@@ -1,4 +1,4 @@
-package lifecycle
+package space
 
 import (
 	"math"
@@ -27,15 +27,15 @@ func (f fileSystem) size() uint64 { return f.used + f.free }
 // partUsed is NaN for a file system without a size.
 func (f fileSystem) partUsed() float64 { return float64(f.used) / float64(f.size()) }
 
-// freeBytes returns the bytes that this process can still write to a file system.
-func freeBytes(dir string) (int64, error) {
+// Free returns the bytes that this process can still write to a file system.
+func Free(dir string) (int64, error) {
 	f, err := measureFileSystem(dir)
 	return int64(f.free), err
 }
 
-// DiskSize returns the used and the free bytes of a directory's file system together, or 0 if the
+// Size returns the used and the free bytes of a directory's file system together, or 0 if the
 // operating system does not tell.
-func DiskSize(dir string) uint64 {
+func Size(dir string) uint64 {
 	f, err := measureFileSystem(dir)
 	if err != nil {
 		return 0
@@ -43,9 +43,9 @@ func DiskSize(dir string) uint64 {
 	return f.size()
 }
 
-// DiskUsed returns which part of a directory's file system is in use, or NaN if the operating
+// Used returns which part of a directory's file system is in use, or NaN if the operating
 // system does not tell.
-func DiskUsed(dir string) float64 {
+func Used(dir string) float64 {
 	f, err := measureFileSystem(dir)
 	if err != nil {
 		return math.NaN()
