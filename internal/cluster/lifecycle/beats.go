@@ -18,11 +18,11 @@ const brokenAfter = time.Minute
 func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 	current := m.cfg.Client.Map()
 	now := time.Now()
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	var beats []metasvc.SetBeat
 	for set, id := range current.SetsOn(m.cfg.Node) {
-		r := m.replicas[set.ID]
+		r := m.table.replicas[set.ID]
 		if r == nil || r.id != id {
 			continue
 		}

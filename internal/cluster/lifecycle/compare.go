@@ -103,9 +103,9 @@ func (m *Manager) compare(ctx context.Context, set setID) error {
 // nextTurn returns this node's replica of a set if it leads, and the number of its next
 // comparison.
 func (m *Manager) nextTurn(set setID) (r *replica, group *raftset.Group, turn uint32) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if r = m.replicas[set]; r == nil || r.group == nil {
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	if r = m.table.replicas[set]; r == nil || r.group == nil {
 		return nil, nil, 0
 	}
 	if _, leads := r.group.Leadership(); !leads {

@@ -38,7 +38,7 @@ func newSkipping(t *testing.T, leads bool) (c *cluster, sick *rig, others []*rig
 	before := flush()
 	c.write(t, later)
 	c.awaitApplied(t, set, c.nodes...)
-	_, _, shard, err := sick.manager.running(set, group.Replica())
+	_, _, shard, err := sick.manager.table.running(set, group.Replica())
 	require.NoError(t, err)
 	require.NoError(t, shard.Restore(t.Context(), before, group.Status().AppliedIndex))
 	c.write(t, early)

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
-	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -64,15 +63,15 @@ func (m *Manager) handleCompare(ctx context.Context, _ quorate.NodeID, req []byt
 func (m *Manager) takePart(ctx context.Context, request *nodeproto.CompareRequest, send func(*nodeproto.CompareStep) error) error {
 	ctx, cancel := context.WithTimeout(ctx, m.compareTimeout()) // the leader may hang
 	defer cancel()
-	r, _, shard, err := m.running(setID(request.GetSet()), replicaID(request.GetReplica()))
+	r, _, shard, err := m.table.running(setID(request.GetSet()), replicaID(request.GetReplica()))
 	if err != nil {
 		return err
 	}
 	mark := shard.Expect(request.GetRound())
 	defer mark.Close()
-	m.mu.Lock()
+	m.table.mu.Lock()
 	disputed := r.compared.disputed
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if err := send(&nodeproto.CompareStep{Slices: slicesFor(workOf(shard), m.digestLoad()), Disputed: sliceMessage(disputed)}); err != nil {
 		return err
 	}
@@ -90,22 +89,11 @@ func (m *Manager) takePart(ctx context.Context, request *nodeproto.CompareReques
 	}
 	m.metrics.comparedSamples.Add(float64(digest.Samples))
 	if work := digest.Samples + seriesWork*digest.Series; work >= leastSliceWork/4 {
-		m.mu.Lock()
+		m.table.mu.Lock()
 		r.compared.nanos = float64(took) / float64(work)
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 	}
 	return send(&nodeproto.CompareStep{Index: view.AppliedIndex(), Digest: digest.Sum[:]})
-}
-
-// running returns a replica that runs on its log.
-func (m *Manager) running(set setID, id replicaID) (*replica, *raftset.Group, *tsdbshard.Shard, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.replicas[set]
-	if r == nil || r.id != id || r.group == nil || hasFailed(r.group) {
-		return nil, nil, nil, errNotHere(set)
-	}
-	return r, r.group, r.shard, nil
 }
 
 func workOf(shard *tsdbshard.Shard) uint64 { return shard.Samples() + seriesWork*shard.Series() }
@@ -114,13 +102,13 @@ func workOf(shard *tsdbshard.Shard) uint64 { return shard.Samples() + seriesWork
 // hash all its open replicas completely in each interval.
 func (m *Manager) digestLoad() float64 {
 	nanos := make(map[*tsdbshard.Shard]float64)
-	m.mu.Lock()
-	for _, r := range m.replicas {
+	m.table.mu.Lock()
+	for _, r := range m.table.replicas {
 		if r.shard != nil {
 			nanos[r.shard] = cmp.Or(r.compared.nanos, assumedNanos)
 		}
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	total := 0.0
 	for shard, each := range nanos {
 		total += each * float64(workOf(shard))
@@ -140,7 +128,7 @@ func slicesFor(work uint64, load float64) uint32 {
 
 // handleVerdict records the result of a comparison.
 func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodeproto.VerdictRequest) (*emptypb.Empty, error) {
-	r, group, _, err := m.running(setID(v.GetSet()), replicaID(v.GetReplica()))
+	r, group, _, err := m.table.running(setID(v.GetSet()), replicaID(v.GetReplica()))
 	if err != nil {
 		return nil, err
 	}
@@ -149,8 +137,8 @@ func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodep
 		return nil, fmt.Errorf("%w: a verdict on set %v needs a valid slice and a voter as its sender, not %v from %v", errMessage, r.set, slice, from)
 	}
 	defer m.notify()
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	switch disputed := &r.compared.disputed; v.GetVerdict() {
 	case nodeproto.Verdict_VERDICT_AGREES:
 		if *disputed == slice {
@@ -176,8 +164,8 @@ func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodep
 
 // settleDispute ends the dispute of a replica.
 func (m *Manager) settleDispute(r *replica) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	r.compared.disputed = wire.Slice{}
 }
 
@@ -190,9 +178,9 @@ func (r *replica) disagreesLocked() bool {
 // Disagreeing returns the open sets whose replica on this node differs from another one,
 // while no majority has the same samples.
 func (m *Manager) Disagreeing() (sets []quorate.ReplicaSetID) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for set, r := range m.replicas {
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	for set, r := range m.table.replicas {
 		if r.disagreesLocked() {
 			sets = append(sets, set)
 		}

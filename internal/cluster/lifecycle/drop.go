@@ -23,7 +23,7 @@ const (
 // map gets a report (PROTOCOL 16).
 func (m *Manager) drop(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	m.cfg.Replicas.Remove(r.set)
-	if err := m.stop(r); err != nil {
+	if err := m.table.stop(r); err != nil {
 		m.logger.Warn("closing a dropped replica failed", "set", r.set, "err", err)
 	}
 	if err := m.cfg.moment(momentHidden); err != nil {
@@ -38,19 +38,10 @@ func (m *Manager) drop(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.cfg.Client.ReportDropped(ctx, r.set, r.id); err != nil {
 		return fmt.Errorf("report set %v as dropped: %w", r.set, err)
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.dropped = true
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	return nil
-}
-
-// stop closes a replica that is already hidden.
-func (m *Manager) stop(r *replica) error {
-	m.mu.Lock()
-	was := &replica{group: r.group, sealed: r.sealed}
-	r.group, r.shard, r.sealed, r.broken = nil, nil, nil, nil
-	m.mu.Unlock()
-	return was.close()
 }
 
 // DiscardMetadata moves the files of a replica of the metadata group to the trash. The
@@ -124,7 +115,7 @@ func (m *Manager) neededLocked(current *metasvc.Map, base *metasvc.ReplicaSet) (
 		if set.Base != base.ID || set.State == metasvc.ReplicaSetDropping {
 			continue
 		}
-		if r := m.replicas[set.ID]; r == nil || r.sealed == nil {
+		if r := m.table.replicas[set.ID]; r == nil || r.sealed == nil {
 			needed = true
 			awaited = awaited || r != nil && (r.group != nil || !r.again.IsZero())
 		}

@@ -110,8 +110,8 @@ func TestABaseIsKeptUntilWhatReplacedItIsOpen(t *testing.T) {
 	if needed, _ := m.neededLocked(r.client.Map(), base); !needed {
 		t.Error("the base is not needed although nothing is open")
 	}
-	r.manager.mu.Lock()
-	defer r.manager.mu.Unlock()
+	r.manager.table.mu.Lock()
+	defer r.manager.table.mu.Unlock()
 	if needed, _ := r.manager.neededLocked(r.client.Map(), base); needed {
 		t.Error("the base is needed although its overlay is served from a file")
 	}

@@ -226,9 +226,9 @@ func (m *Manager) stage(ctx context.Context, r *replica, payload []byte, sources
 // here, so that the installation itself is quick. It is used as
 // raftset.HostConfig.Fetch.
 func (m *Manager) FetchManifest(ctx context.Context, set quorate.ReplicaSetID, id quorate.ReplicaID, from quorate.NodeID, payload []byte) error {
-	m.mu.Lock()
-	r := m.replicas[set]
-	m.mu.Unlock()
+	m.table.mu.Lock()
+	r := m.table.replicas[set]
+	m.table.mu.Unlock()
 	if r == nil || r.id != id || m.cfg.Peers == nil {
 		return quorate.Errorf(quorate.Unavailable, "set %v: replica %v is not open here", set, id)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,7 +49,7 @@ type findings struct {
 	path string
 	// saved is what the file has.
 	saved []finding
-	// waiting were read at the start, and their replicas are not in Manager.replicas yet.
+	// waiting were read at the start, and their replicas are not in table.replicas yet.
 	waiting []finding
 	// failing means that the last attempt to write the file failed.
 	failing bool
@@ -117,13 +118,12 @@ func (f *findings) save(all []finding) error {
 	return nil
 }
 
-// recordFindings brings the file and the gauges up to date.
-func (m *Manager) recordFindings() {
-	f := &m.findings
+// record brings the file and the gauges up to date.
+func (f *findings) record(t *table, metrics *metrics, logger *slog.Logger) {
 	all := append([]finding{}, f.waiting...)
 	damaged, disagreeing := 0, 0
-	m.mu.Lock()
-	for _, r := range m.replicas {
+	t.mu.Lock()
+	for _, r := range t.replicas {
 		one := finding{Set: r.set, Replica: r.id}
 		if r.damage != nil && !r.dropped {
 			one.Damage, one.Outvoted = r.damage.Error(), errors.Is(r.damage, errOutvoted)
@@ -137,13 +137,13 @@ func (m *Manager) recordFindings() {
 			all = append(all, one)
 		}
 	}
-	m.mu.Unlock()
+	t.mu.Unlock()
 	slices.SortFunc(all, func(a, b finding) int { return cmp.Compare(a.Replica, b.Replica) })
 	err := f.save(all)
 	if err != nil && !f.failing {
-		m.logger.Error("known damage cannot be recorded for the next start", "path", f.path, "err", err)
+		logger.Error("known damage cannot be recorded for the next start", "path", f.path, "err", err)
 	}
 	f.failing = err != nil
-	m.metrics.damagedReplicas.Set(float64(damaged))
-	m.metrics.disagreeing.Set(float64(disagreeing))
+	metrics.damagedReplicas.Set(float64(damaged))
+	metrics.disagreeing.Set(float64(disagreeing))
 }

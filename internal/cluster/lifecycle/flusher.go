@@ -127,24 +127,6 @@ func newFlusher(limits FlushLimits, targets func() []flushTarget, logger *slog.L
 	}
 }
 
-// flushTargets lists the replicas that can be flushed now: the metadata's, and those
-// that run on their logs.
-func (m *Manager) flushTargets() []flushTarget {
-	var targets []flushTarget
-	if group := m.cfg.Metadata(); group != nil {
-		none := func() int64 { return 0 }
-		targets = append(targets, flushTarget{group, none, none, min(m.cfg.Flush.LogBytes, metaLogBytes)})
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, r := range m.replicas {
-		if r.group != nil {
-			targets = append(targets, flushTarget{r.group, r.shard.MemcacheBytes, r.shard.MemcacheSeries, m.cfg.Flush.LogBytes})
-		}
-	}
-	return targets
-}
-
 // run flushes replicas until the context ends.
 func (f *flusher) run(ctx context.Context) {
 	tick := waiting.NewTicker(flushEvery)
@@ -323,14 +305,14 @@ func (f *flusher) flushForShutdown(ctx context.Context) {
 // samples, and waits for the result. It does nothing if the set does not run on a log
 // here.
 func (m *Manager) Compact(ctx context.Context, set quorate.ReplicaSetID) error {
-	m.mu.Lock()
-	r := m.replicas[set]
+	m.table.mu.Lock()
+	r := m.table.replicas[set]
 	if r == nil || r.group == nil {
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		return nil
 	}
 	group, shard := r.group, r.shard
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	err := compact(ctx, shard, group)
 	if err != nil { // as on an idle follower, or if the caller has gone
 		r.leftCompaction.Store(true)

@@ -38,7 +38,7 @@ type Voter struct {
 // Followers describes the groups of several voters that this node leads, including the
 // metadata group. If a voter lags, it takes half a second.
 func (m *Manager) Followers(ctx context.Context) []Followers {
-	groups := m.led(m.cfg.Metadata())
+	groups := m.table.led(m.cfg.Metadata())
 	goals := make([]uint64, len(groups))
 	for i, g := range groups {
 		goals[i] = lastIndex(g)

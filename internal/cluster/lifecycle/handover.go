@@ -68,9 +68,9 @@ func (p *preference) made(now time.Time) {
 // handOver transfers the leadership to the preferred member.
 func (m *Manager) handOver(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	preferred := set.Members[0]
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.prefer.made(time.Now()) // also when it fails: it is no matter of haste
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if err := transfer(ctx, r.group, preferred.Replica); err != nil {
 		return fmt.Errorf("hand set %v over to its preferred leader %v: %w", r.set, preferred.Replica, err)
 	}

@@ -165,7 +165,7 @@ func emptyMap(t *testing.T) *metasvc.Map {
 
 // bareManager is a manager for what needs no rooms.
 func bareManager() *Manager {
-	return &Manager{space: new(space.Meter), metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), replicas: make(map[setID]*replica)}
+	return &Manager{space: new(space.Meter), metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), table: newTable()}
 }
 
 func failWith(err error) func(context.Context, *metasvc.ReplicaSet, *replica) error {

@@ -21,7 +21,7 @@ func BenchmarkHundredNodes(b *testing.B) {
 		if r.busy = set.Sealed == nil; !r.busy {
 			r.sealed = new(tsdbshard.Sealed)
 		}
-		m.replicas[set.ID] = r
+		m.table.replicas[set.ID] = r
 	}
 	testcpu.Loop(b, func() { m.reconcile(b.Context(), current) })
 }

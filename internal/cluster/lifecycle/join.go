@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -40,22 +39,11 @@ func (m *Manager) join(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			return err
 		}
 		if err := m.plant(ctx, set, r); err != nil {
-			m.noteUnplanted(r, err)
+			m.table.noteUnplanted(r, err)
 			return err
 		}
 	}
 	return m.open(ctx, set, r)
-}
-
-// noteUnplanted records why a new replica has no directories. As long as it has none,
-// heartbeats report it as broken, so that the change can be given up.
-func (m *Manager) noteUnplanted(r *replica, reason error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r.broken = reason
-	if r.brokenSince.IsZero() {
-		r.brokenSince = time.Now()
-	}
 }
 
 // plant creates a new replica's directories. It uses the newest seed whose files are
@@ -113,11 +101,11 @@ func (m *Manager) fetchSealed(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	if ctx.Err() != nil {
 		return err
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.lacksFile, r.fetchFailed = false, err != nil
 	if err == nil {
 		r.received, r.checked = set.Sealed.File.Hash, m.cfg.Now()
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	return err
 }

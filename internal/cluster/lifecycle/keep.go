@@ -31,9 +31,9 @@ func (m *Manager) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 
 // markIfOutvoted records beside a replica's blocks that it differs from a majority.
 func (m *Manager) markIfOutvoted(r *replica) error {
-	m.mu.Lock()
+	m.table.mu.Lock()
 	outvoted := errors.Is(r.damage, errOutvoted)
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if !outvoted {
 		return nil
 	}

@@ -117,9 +117,9 @@ func TestProtocol37AReplicaThatCouldNotCompareItsLogBeforeTheSealIsKeptAlsoAfter
 	kept := keptDir(r.dir, set.ID, member.Replica)
 	require.Equal(t, 1, salvaged(t, kept))
 
-	r.manager.mu.Lock()
-	sealed := r.manager.replicas[set.ID]
-	r.manager.mu.Unlock()
+	r.manager.table.mu.Lock()
+	sealed := r.manager.table.replicas[set.ID]
+	r.manager.table.mu.Unlock()
 	require.NoError(t, r.manager.discard(t.Context(), r.client.Map().Set(set.ID), sealed, "test"))
 	require.Empty(t, r.files(t, SetsDir))
 	require.Equal(t, 1, salvaged(t, kept))

@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/datadir/space"
@@ -57,6 +56,7 @@ type Manager struct {
 	shards   *tsdbshard.Metrics
 	pages    *block.Cache       // of all replicas
 	files    *durable.OpenFiles // of all sealed replicas
+	table    *table
 	flusher  *flusher
 	trash    *trash
 	space    *space.Meter
@@ -77,12 +77,6 @@ type Manager struct {
 	fetching, sending *rate.Limiter
 	// wake has room for one signal: there may be something to do.
 	wake chan struct{}
-
-	mu       sync.Mutex // guards replicas and what they say they guard by it
-	replicas map[setID]*replica
-	// leaving has replicas that were removed from their sets, until the removal is
-	// reported. They are not in replicas.
-	leaving map[quorate.ReplicaID]*replica
 }
 
 // New returns a manager. It creates the sets and trash directories if they are missing.
@@ -93,13 +87,12 @@ func New(cfg Config) (*Manager, error) {
 		return nil, err
 	}
 	m := &Manager{
-		cfg: cfg, started: time.Now(), logger: cfg.Logger, metrics: newMetrics(),
+		cfg: cfg, started: time.Now(), logger: cfg.Logger, metrics: newMetrics(), table: newTable(),
 		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers),
 		fetchers:   newLane(cfg.Fetchers),
 		fetchSlots: make(chan struct{}, cfg.Fetchers),
 		fetching:   newThrottle(cfg.FetchBytesPerSecond), sending: newThrottle(cfg.FetchBytesPerSecond),
-		wake:     make(chan struct{}, 1),
-		replicas: make(map[setID]*replica), leaving: make(map[quorate.ReplicaID]*replica),
+		wake: make(chan struct{}, 1),
 	}
 	m.pages, m.files = block.NewCache(cfg.PageCacheBytes), durable.NewOpenFiles(durable.SpareDescriptors())
 	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
@@ -112,7 +105,9 @@ func New(cfg Config) (*Manager, error) {
 	if err := m.metrics.register(cfg.Registerer); err != nil {
 		return nil, fmt.Errorf("register lifecycle metrics: %w", err)
 	}
-	if m.trash, err = openTrash(cfg, m.metrics, m.soundlySealed); err != nil {
+	replicas := m.table
+	sealed := func() (map[replicaID]bool, int64) { return replicas.soundlySealed(cfg.Client.Map()) }
+	if m.trash, err = openTrash(cfg, m.metrics, sealed); err != nil {
 		return nil, err
 	}
 	if err := m.findings.load(cfg.DataDir); err != nil {
@@ -121,7 +116,7 @@ func New(cfg Config) (*Manager, error) {
 	if m.space, err = space.NewMeter(cfg.DataDir, cfg.Space, cfg.Free, cfg.Logger, cfg.Registerer); err != nil {
 		return nil, err
 	}
-	m.flusher = newFlusher(cfg.Flush, m.flushTargets, cfg.Logger)
+	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes) }, cfg.Logger)
 	return m, nil
 }
 
@@ -141,7 +136,7 @@ func (m *Manager) Run(ctx context.Context) {
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		m.reconcile(ctx, m.cfg.Client.Map())
-		m.recordFindings()
+		m.findings.record(m.table, m.metrics, m.logger)
 		select {
 		case <-ctx.Done():
 		case <-m.wake:
@@ -152,7 +147,7 @@ func (m *Manager) Run(ctx context.Context) {
 	m.workers.wait.Wait()
 	m.fetchers.wait.Wait()
 	parts.Wait()
-	m.recordFindings()
+	m.findings.record(m.table, m.metrics, m.logger)
 }
 
 // followMap wakes the loop when the map changes.
@@ -210,8 +205,8 @@ type task struct {
 
 // reconcile starts the due tasks for which there is room.
 func (m *Manager) reconcile(ctx context.Context, current *metasvc.Map) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	m.forgetLocked(current)
 	for _, t := range m.dueLocked(current, time.Now()) {
 		t.r.busy = true
@@ -224,12 +219,15 @@ func (m *Manager) reconcile(ctx context.Context, current *metasvc.Map) {
 // forgetLocked removes replicas whose record is gone and that are not open, because
 // they were dropped. An open replica without a record stays as it is (PROTOCOL 16).
 func (m *Manager) forgetLocked(current *metasvc.Map) {
-	for set, r := range m.replicas {
+	broken := 0
+	for set, r := range m.table.replicas {
 		if !r.busy && r.group == nil && r.sealed == nil && current.Set(set) == nil {
-			delete(m.replicas, set)
+			delete(m.table.replicas, set)
+		} else if r.broken != nil {
+			broken++
 		}
 	}
-	m.metrics.broken.Set(float64(m.countLocked(func(r *replica) bool { return r.broken != nil })))
+	m.metrics.broken.Set(float64(broken))
 }
 
 // dueLocked lists the due tasks, the most urgent first: open sets before sealed ones,
@@ -241,16 +239,16 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 	var due []task
 	disputed := 0
 	for set, id := range current.LeftOn(m.cfg.Node) {
-		if r := m.leavingLocked(set, id); r != nil && !r.busy && !now.Before(r.again) && !current.Loaded() {
+		if r := m.table.leavingLocked(set, id); r != nil && !r.busy && !now.Before(r.again) && !current.Loaded() {
 			due = append(due, task{what: workLeave, lane: m.openers, set: set, r: r, run: m.leave})
 		}
 	}
 	for set, id := range current.SetsOn(m.cfg.Node) {
-		r := m.replicas[set.ID]
+		r := m.table.replicas[set.ID]
 		if r == nil {
 			r = newReplica(set.ID, id)
 			m.findings.recall(r)
-			m.replicas[set.ID] = r
+			m.table.replicas[set.ID] = r
 		}
 		if set.Intent != nil && set.Intent.Kind == metasvc.IntentRefound {
 			if t, ok := m.refoundingLocked(set, r, now); ok && !current.Loaded() {
@@ -258,7 +256,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 			}
 			continue
 		}
-		if r.id != id || m.isLeftLocked(set.ID) {
+		if r.id != id || m.table.isLeftLocked(set.ID) {
 			continue // an earlier replica of the set is here; it has to leave first
 		}
 		if set.State == metasvc.ReplicaSetDisputed {
@@ -423,8 +421,8 @@ func (m *Manager) leadLocked(set *metasvc.ReplicaSet, t task) (task, bool) {
 // do runs a task and records its result.
 func (m *Manager) do(ctx context.Context, t task) {
 	err := t.run(ctx, t.set, t.r)
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	t.r.busy = false
 	switch {
 	case err == nil:
@@ -453,11 +451,11 @@ func (m *Manager) do(ctx context.Context, t task) {
 // waits for its disk. Run must have returned.
 func (m *Manager) Close(ctx context.Context) error {
 	m.flusher.flushForShutdown(ctx)
-	m.mu.Lock()
-	all := slices.AppendSeq(slices.Collect(maps.Values(m.replicas)), maps.Values(m.leaving))
-	clear(m.replicas)
-	clear(m.leaving)
-	m.mu.Unlock()
+	m.table.mu.Lock()
+	all := slices.AppendSeq(slices.Collect(maps.Values(m.table.replicas)), maps.Values(m.table.leaving))
+	clear(m.table.replicas)
+	clear(m.table.leaving)
+	m.table.mu.Unlock()
 	// Close the replicas without the lock: a group waits for its fetches, which may
 	// need the lock.
 	var wait sync.WaitGroup

@@ -74,7 +74,7 @@ func TestWhatIsDueForAReplica(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := &replica{set: 5, id: 3}
 			tc.r(r)
-			m := &Manager{space: new(space.Meter), openers: newLane(1), workers: newLane(1)}
+			m := &Manager{table: newTable(), space: new(space.Meter), openers: newLane(1), workers: newLane(1)}
 			task, due := m.nextLocked(emptyMap(t), tc.set, r)
 			if due != (tc.want != "") || due && task.what != tc.want {
 				t.Errorf("due is %q (%v), want %q", task.what, due, tc.want)
@@ -185,7 +185,7 @@ func TestFailedWorkIsTriedAgainWithGrowingPauses(t *testing.T) {
 
 func TestASealWaitsForTheCurrentBucketOnlyAfterAStart(t *testing.T) {
 	r := newRig(t)
-	m := &Manager{cfg: r.manager.cfg, started: time.Now().Add(time.Hour)} // which has opened nothing
+	m := &Manager{table: newTable(), cfg: r.manager.cfg, started: time.Now().Add(time.Hour)} // which has opened nothing
 	m.cfg.Now = func() time.Time { return time.UnixMilli(bucketStart) }
 	if err := m.seal(t.Context(), r.set(), nil); !errors.Is(err, errNotYet) {
 		t.Errorf("the seal ends with %v", err)

@@ -176,9 +176,9 @@ func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member
 		if err := step(ctx, func(ctx context.Context) error { return r.group.AddLearner(ctx, newcomer) }); err != nil {
 			return fmt.Errorf("add learner %v to set %v: %w", newcomer, r.set, err)
 		}
-		m.mu.Lock()
+		m.table.mu.Lock()
 		r.caughtUp = 0
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		if err := m.cfg.moment(momentLearner); err != nil {
 			return err
 		}
@@ -187,9 +187,9 @@ func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member
 	if isCaughtUp(r.group, newcomer.Replica, time.Now()) {
 		looks = r.caughtUp + 1
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.caughtUp = looks
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if looks < caughtUpLooks {
 		return errNotYet
 	}

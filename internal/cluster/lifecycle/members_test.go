@@ -220,9 +220,9 @@ func TestProtocol4AChangeIsConfirmedOnlyWhenItIsCommitted(t *testing.T) {
 	c.await(t, "the old member to be gone from the leader's log", func() bool {
 		return indexOf(group.Configuration().Voters, member.Replica) < 0
 	})
-	leader.manager.mu.Lock()
-	r := leader.manager.replicas[set.ID]
-	leader.manager.mu.Unlock()
+	leader.manager.table.mu.Lock()
+	r := leader.manager.table.replicas[set.ID]
+	leader.manager.table.mu.Unlock()
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	if err := leader.manager.remove(ctx, r, member.Replica); err == nil {
@@ -243,9 +243,9 @@ func TestProtocol4ALeaderCarriesOutNoIntentOlderThanOneItHasSeen(t *testing.T) {
 	r.awaitOpen(t)
 	set := *r.set()
 	m := r.manager
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	own := m.replicas[set.ID]
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	own := m.table.replicas[set.ID]
 	if _, leads := own.group.Leadership(); !leads {
 		t.Fatal("the only replica does not lead")
 	}

@@ -20,12 +20,12 @@ const momentAside moment = "the damaged file is set aside"
 // noteDamage records that a query, a scrub or a task has found damage in a file of a
 // replica. A task then examines the replica. Any reader may call it.
 func (m *Manager) noteDamage(r *replica, err error) {
-	m.mu.Lock()
+	m.table.mu.Lock()
 	first := r.damage == nil
 	if first {
 		r.damage = err
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if first {
 		m.metrics.damaged.Inc()
 		m.logger.Error("a file of a replica is damaged", "set", r.set, "replica", r.id, "err", err)
@@ -36,10 +36,10 @@ func (m *Manager) noteDamage(r *replica, err error) {
 // Damaged returns the sets whose replica on this node has a damaged file or differs from a
 // majority, and what is wrong with it.
 func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	damaged := make(map[quorate.ReplicaSetID]string)
-	for set, r := range m.replicas {
+	for set, r := range m.table.replicas {
 		if r.damage != nil {
 			damaged[set] = r.damage.Error()
 		}
@@ -55,9 +55,9 @@ func (r *replica) damageDueLocked() bool { return r.damage != nil && !r.onlyCopy
 // that runs on its log is quarantined, so that the repair loop replaces it. Nothing is
 // given up if no other replica can stand in.
 func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	m.mu.Lock()
+	m.table.mu.Lock()
 	known, leftover := r.damage, r.leftover
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if leftover { // its own blocks are still here, and the verdict about them is about to be forgotten
 		if err := m.markIfOutvoted(r); err != nil {
 			return err
@@ -77,11 +77,11 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if found == nil {
 		// The error was in memory, or the disk can read the file again.
 		m.logger.Warn("a file of a replica was found damaged and reads well now", "set", r.set, "replica", r.id, "err", known)
-		m.mu.Lock()
+		m.table.mu.Lock()
 		if r.damage == known { //nolint:errorlint // it was not outvoted meanwhile
 			r.damage = nil
 		}
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		return nil
 	}
 	if r.sealed == nil && !m.hasOthers(set) {
@@ -90,9 +90,9 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		}
 	}
 	if !m.hasSources(set) {
-		m.mu.Lock()
+		m.table.mu.Lock()
 		r.onlyCopy = true
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		m.logger.Error("the only replica of a set is damaged; nothing of it is given up", "set", r.set, "replica", r.id, "err", found)
 		return nil
 	}
@@ -172,10 +172,10 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	if err != nil {
 		return served(err)
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.damage, r.received, r.checked = nil, set.Sealed.File.Hash, m.cfg.Now()
 	leftover := r.leftover
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.serveSealed(r, sealed, leftover)
 	if err := old.Close(); err != nil {
 		m.logger.Warn("closing a damaged file failed", "set", r.set, "err", err)
@@ -211,9 +211,9 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 		}
 	}
 	group := r.group
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.forGood, r.failed = true, time.Now()
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.markBroken(r, fmt.Errorf("%w: %w", raftset.ErrQuarantined, damage), false)
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a damaged replica failed", "set", r.set, "err", err)

@@ -20,13 +20,13 @@ func (m *Manager) mergeNowAndThen(ctx context.Context) {
 	var unpublished map[*raftset.Group]bool
 	for waiting.For(ctx, waiting.ToTick(mergeEvery)) == nil {
 		open, left := make(map[*tsdbshard.Shard]*raftset.Group), make(map[*tsdbshard.Shard]bool)
-		m.mu.Lock()
-		for _, r := range m.replicas {
+		m.table.mu.Lock()
+		for _, r := range m.table.replicas {
 			if r.group != nil {
 				open[r.shard], left[r.shard] = r.group, r.leftCompaction.Swap(false)
 			}
 		}
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		before := unpublished
 		unpublished = make(map[*raftset.Group]bool)
 		for shard, group := range open {

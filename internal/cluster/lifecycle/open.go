@@ -29,9 +29,9 @@ func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	}
 	if err != nil {
 		if err = m.restoreClosed(ctx, r, err); ctx.Err() == nil {
-			m.mu.Lock()
+			m.table.mu.Lock()
 			r.forGood = isPermanent(err)
-			m.mu.Unlock()
+			m.table.mu.Unlock()
 			// A missing file may come back, for example with a disk that is mounted
 			// late. But no request waits for that.
 			m.markBroken(r, err, r.forGood || errors.Is(err, fs.ErrNotExist))
@@ -139,13 +139,13 @@ func (m *Manager) handleFailure(ctx context.Context, set *metasvc.ReplicaSet, r 
 	m.logger.Error("replica stopped", "set", r.set, "replica", r.id, "err", reason)
 	m.metrics.failures.Inc()
 	now := time.Now()
-	m.mu.Lock()
+	m.table.mu.Lock()
 	if !errors.Is(reason, raftset.ErrReopen) { // which says nothing against the disk
 		r.forGood = !r.failed.IsZero() && now.Sub(r.failed) < healthyAfter
 		r.failed = now
 	}
 	forGood := r.forGood
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.markBroken(r, reason, forGood)
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a stopped replica failed", "set", r.set, "err", err)
@@ -168,8 +168,8 @@ func (m *Manager) Ready(now int64) error {
 	if len(policies) == 0 {
 		return errors.New("no policy exists yet")
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	for _, p := range policies {
 		bucket := current.Bucket(p.ID, now)
 		if bucket == nil || bucket.State != metasvc.BucketOpen {
@@ -179,7 +179,7 @@ func (m *Manager) Ready(now int64) error {
 			if _, here := set.MemberOn(m.cfg.Node); !here {
 				continue
 			}
-			if err := m.replicas[set.ID].readyLocked(); err != nil {
+			if err := m.table.replicas[set.ID].readyLocked(); err != nil {
 				return fmt.Errorf("set %v %w", set.ID, err)
 			}
 		}

@@ -4,10 +4,10 @@ package lifecycle
 // that stored a sample. A set whose index does not change is quiet. Quiet overlays and
 // buckets of old time are sealed (PROTOCOL 15).
 func (m *Manager) Progress() map[setID]uint64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	progress := make(map[setID]uint64)
-	for set, r := range m.replicas {
+	for set, r := range m.table.replicas {
 		if r.group == nil {
 			continue
 		}

@@ -44,12 +44,12 @@ func (m *Manager) refoundingLocked(set *metasvc.ReplicaSet, r *replica, now time
 // giveWay stops the old replica of a set that is refounded here. Its files stay.
 func (m *Manager) giveWay(_ context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	m.cfg.Replicas.Break(r.set, errRefounding, false)
-	if err := m.stop(r); err != nil {
+	if err := m.table.stop(r); err != nil {
 		m.logger.Warn("closing a replica for a refounding failed", "set", r.set, "err", err)
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.replicas[r.set] = newReplica(r.set, set.Founder)
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	m.table.replicas[r.set] = newReplica(r.set, set.Founder)
 	return nil
 }
 
@@ -65,12 +65,12 @@ func (m *Manager) refound(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		err = m.makeFounder(ctx, set)
 	}
 	if err != nil {
-		m.noteUnplanted(r, err)
+		m.table.noteUnplanted(r, err)
 		return fmt.Errorf("refound set %v: %w", set.ID, err)
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.broken, r.brokenSince = nil, time.Time{}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if err := m.cfg.moment(momentRefounded); err != nil {
 		return err
 	}

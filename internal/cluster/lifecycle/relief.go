@@ -76,7 +76,7 @@ func (m *Manager) watchSpace(ctx context.Context) {
 			before := m.space.Level()
 			m.space.Measure()
 			m.judgeWrites(now) // neighbours may take long to answer
-			groups := m.led(m.cfg.Metadata())
+			groups := m.table.led(m.cfg.Metadata())
 			if (now.Sub(asked) >= askSpaceEvery || m.space.Level() > before) && m.cfg.Peers != nil {
 				asked = now
 				m.askSpace(ctx, groups)
@@ -90,28 +90,6 @@ func (m *Manager) watchSpace(ctx context.Context) {
 			timer.Reset(waiting.ToTick(every))
 		}
 	}
-}
-
-// led lists the groups that this node leads and that have other voters: those of sets,
-// and the given others that are not nil.
-func (m *Manager) led(others ...*raftset.Group) (groups []*raftset.Group) {
-	add := func(g *raftset.Group) {
-		if g == nil {
-			return
-		}
-		if _, leads := g.Leadership(); leads && len(g.Configuration().Voters) > 1 {
-			groups = append(groups, g)
-		}
-	}
-	for _, g := range others {
-		add(g)
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, r := range m.replicas {
-		add(r.group)
-	}
-	return groups
 }
 
 // askSpace asks the nodes of the groups' other members, all in parallel.
@@ -201,9 +179,9 @@ func (l *relief) handOn(ctx context.Context, m *Manager, groups []*raftset.Group
 
 // judgeWrites decides for each replica that runs on its log whether it accepts writes.
 func (m *Manager) judgeWrites(now time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, r := range m.replicas {
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	for _, r := range m.table.replicas {
 		if r.group == nil {
 			continue
 		}

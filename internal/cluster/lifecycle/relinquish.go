@@ -27,7 +27,7 @@ func (m *Manager) Relinquish(ctx context.Context) error {
 		errs []error
 	)
 	turns := make(chan struct{}, handoversAtOnce)
-	for _, g := range m.led() {
+	for _, g := range m.table.led() {
 		if ctx.Err() != nil {
 			break
 		}

@@ -62,9 +62,9 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 			found.Held, found.Doubt = true, why
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.replicas[set.ID]
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	r := m.table.replicas[set.ID]
 	if r == nil || r.id != id {
 		return found, nil
 	}
@@ -124,9 +124,9 @@ func (m *Manager) mayRebuild(set *metasvc.ReplicaSet, id replicaID, seal uint64)
 	if report := reportOf(set, id); report != nil && report.Checksum != set.Sealed.Checksum {
 		return false
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.replicas[set.ID]
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	r := m.table.replicas[set.ID]
 	return r == nil || r.id != id || !r.seal.known || r.seal.checksum == set.Sealed.Checksum
 }
 

@@ -143,9 +143,9 @@ func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	file := tsdbshard.SealedFileInfo(set.Sealed.File)
 	if err := m.download(ctx, set, r, file); err != nil {
 		if isLost(err) {
-			m.mu.Lock()
+			m.table.mu.Lock()
 			r.lostAt = m.cfg.Now()
-			m.mu.Unlock()
+			m.table.mu.Unlock()
 			m.noteDamage(r, fmt.Errorf("%w: the archive has lost the file: %w", tsdbshard.ErrDamaged, err))
 		}
 		return err
@@ -193,9 +193,9 @@ func (m *Manager) serveFetched(set *metasvc.ReplicaSet, r *replica) error {
 		return err
 	}
 	remote := r.sealed
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.damage, r.onlyCopy, r.received, r.checked = nil, false, set.Sealed.File.Hash, m.cfg.Now()
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.serveSealed(r, sealed, false)
 	return remote.Close()
 }
@@ -233,8 +233,8 @@ func (m *Manager) downloadBlocks(ctx context.Context, set *metasvc.ReplicaSet, r
 			return err
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	r.remote = false
 	return nil
 }
@@ -297,8 +297,8 @@ func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (me
 	group := r.group
 	m.markBroken(r, damage, false)
 	err = group.Close()
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	r.damage = nil
 	return true, err
 }
@@ -318,13 +318,13 @@ func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *re
 	if err != nil && !archive.IsLost(err) {
 		return errors.Join(errAway, err)
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	if r.onlyCopy = err != nil; err == nil {
 		r.damage, r.lostAt = nil, time.Time{}
 	} else {
 		r.lostAt = m.cfg.Now()
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if err == nil {
 		return nil
 	}
@@ -381,7 +381,7 @@ func (m *Manager) resume(ctx context.Context, set *metasvc.ReplicaSet, start *ra
 
 // Log returns the group of a replica whose log and blocks may go to the archive.
 func (m *Manager) Log(set quorate.ReplicaSetID) (_ *raftset.Group, ok bool) {
-	h, ok := m.holds(set)
+	h, ok := m.table.holds(set)
 	return h.group, ok && h.group != nil && !hasFailed(h.group) && !h.outvoted
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // replica is one replica of this node: open on its log, open on its canonical file,
-// broken, or not open yet. Manager.mu guards all fields but the first two. While the
+// broken, or not open yet. table.mu guards all fields but the first two. While the
 // replica is busy, only its running task changes them, so that task may read them
 // without the lock.
 type replica struct {
@@ -132,10 +132,10 @@ func hasFailed(g *raftset.Group) bool {
 // serveOpen adds a replica that runs on its log to the router.
 func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.Shard) {
 	remote := len(m.absentBlocks(r, shard)) > 0
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.remote = remote
 	r.group, r.shard, r.broken, r.forGood, r.brokenSince = group, shard, nil, false, time.Time{}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.metrics.opened.Inc()
 	served := router.NewReplica(r.set, group, shard, router.ClientMeta{Client: m.cfg.Client})
 	served.AdmitBy(func() error { return m.refused(r) })
@@ -155,7 +155,7 @@ func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, complete bool) {
 	if record == nil || record.Sealed == nil {
 		return tsdbshard.Fill{}, false
 	}
-	base, unpin := m.pinBase(set.Base)
+	base, unpin := m.table.pinBase(set.Base)
 	defer unpin()
 	return tsdbshard.BaseFill(record.Sealed.File, base)
 }
@@ -165,8 +165,8 @@ func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, complete bool) {
 // longer served, if there was one.
 func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover bool) *raftset.Group {
 	m.cfg.Replicas.Add(router.NewSealedReplica(r.set, sealed))
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	group := r.group
 	r.group, r.shard, r.sealed = nil, nil, sealed
 	r.broken, r.forGood, r.brokenSince, r.leftover = nil, false, time.Time{}, leftover
@@ -194,14 +194,14 @@ func (m *Manager) restNowAndThen(ctx context.Context) {
 
 // rest closes the canonical files that were not read since the last call. The next query reopens them.
 func (m *Manager) rest() {
-	m.mu.Lock()
-	open := make(map[setID]*tsdbshard.Sealed, len(m.replicas))
-	for set, r := range m.replicas {
+	m.table.mu.Lock()
+	open := make(map[setID]*tsdbshard.Sealed, len(m.table.replicas))
+	for set, r := range m.table.replicas {
 		if r.sealed != nil {
 			open[set] = r.sealed
 		}
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	for set, sealed := range open {
 		if err := sealed.Rest(); err != nil {
 			m.logger.Warn("closing an idle canonical file failed", "set", set, "err", err)
@@ -215,21 +215,10 @@ func (m *Manager) rest() {
 func (m *Manager) markBroken(r *replica, reason error, failFast bool) {
 	// Hide it before it is closed, so that no request finds it half closed.
 	m.cfg.Replicas.Break(r.set, reason, failFast)
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	r.group, r.shard, r.sealed, r.remote, r.broken = nil, nil, nil, false, reason
 	if r.brokenSince.IsZero() {
 		r.brokenSince = time.Now()
 	}
-}
-
-// countLocked counts the replicas that satisfy a condition.
-func (m *Manager) countLocked(holds func(*replica) bool) int {
-	n := 0
-	for _, r := range m.replicas {
-		if holds(r) {
-			n++
-		}
-	}
-	return n
 }

@@ -60,21 +60,21 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 		shard  *tsdbshard.Shard
 	}
 	var all []open
-	m.mu.Lock()
-	for _, r := range m.replicas {
+	m.table.mu.Lock()
+	for _, r := range m.table.replicas {
 		all = append(all, open{r: r})
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	wait := func(ctx context.Context, bytes int) error {
 		m.metrics.scrubbedBytes.Add(float64(bytes))
 		return pace.WaitN(ctx, bytes)
 	}
 	for i, o := range all {
-		m.mu.Lock()
+		m.table.mu.Lock()
 		o.sealed, o.shard = o.r.sealed, o.r.shard
 		known := o.r.damage != nil || o.r.remote // quorate archive verify reads those
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		if known {
 			continue
 		}
@@ -87,7 +87,7 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 			return
 		case err != nil:
 			m.logger.Warn("files of a replica could not be read for a check", "set", o.r.set, "err", err)
-		case !m.stillOpen(o.r, o.sealed, o.shard):
+		case !m.table.stillOpen(o.r, o.sealed, o.shard):
 			// What was read belongs to the past.
 		case damage != nil:
 			m.noteDamage(o.r, damage)
@@ -115,15 +115,7 @@ func (m *Manager) scrubSummaries(ctx context.Context, r *replica, sealed *tsdbsh
 
 // noteChecked records that all files of a replica are what their hashes say.
 func (m *Manager) noteChecked(r *replica) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	r.checked = m.cfg.Now()
-}
-
-// stillOpen reports whether a replica is still served from the same shard or file.
-// Otherwise, its files may be gone.
-func (m *Manager) stillOpen(r *replica, sealed *tsdbshard.Sealed, shard *tsdbshard.Shard) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return r.isOpenLocked() && r.sealed == sealed && r.shard == shard
 }

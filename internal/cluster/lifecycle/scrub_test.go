@@ -18,10 +18,10 @@ func TestAReadErrorDuringTheCheckOfSummariesIsNoWrongSummary(t *testing.T) {
 	c.write(t, early)
 	c.one().seal(t, set)
 	c.awaitSettled(t, set.ID, c.nodes...)
-	m.mu.Lock()
-	r := m.replicas[set.ID]
+	m.table.mu.Lock()
+	r := m.table.replicas[set.ID]
 	sealed := r.sealed
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	for _, tc := range []struct{ read, damage, err error }{
 		{read: syscall.EIO, damage: syscall.EIO},
 		{read: syscall.EMFILE, err: syscall.EMFILE},

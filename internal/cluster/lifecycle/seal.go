@@ -61,11 +61,11 @@ func (m *Manager) seal(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		return errNotYet
 	}
 	intent := set.Sealing()
-	m.mu.Lock()
+	m.table.mu.Lock()
 	if r.seal.intent != intent.ID {
 		r.seal = sealing{intent: intent.ID}
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	start := time.Now()
 	info, err := sealLog(ctx, intent, r)
 	if err != nil {
@@ -167,9 +167,9 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if err != nil {
 		return err
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.seal.checksum, r.seal.known, r.seal.built = checksum, true, built
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	return m.cfg.moment(momentExamined)
 }
 
@@ -179,7 +179,7 @@ func (m *Manager) sources(set *metasvc.ReplicaSet, shard *tsdbshard.Shard, info 
 	src := tsdbshard.Sources{Seal: info.Seal}
 	unpin := func() {}
 	if set.Base != 0 {
-		if src.Base, unpin = m.pinBase(set.Base); src.Base == nil {
+		if src.Base, unpin = m.table.pinBase(set.Base); src.Base == nil {
 			// The base and this set are opened in no particular order.
 			return src, nil, fmt.Errorf("base %v of set %v is not open here: %w", set.Base, set.ID, errNotYet)
 		}
@@ -191,23 +191,6 @@ func (m *Manager) sources(set *metasvc.ReplicaSet, shard *tsdbshard.Shard, info 
 	}
 	src.View = view
 	return src, func() { view.Close(); unpin() }, nil
-}
-
-// pinBase returns a sealed set's file, or nil if it is not open. The file stays open
-// until unpin is called.
-func (m *Manager) pinBase(set setID) (sealed *tsdbshard.Sealed, unpin func()) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	base := m.replicas[set]
-	if base == nil || base.sealed == nil {
-		return nil, func() {}
-	}
-	base.users++
-	return base.sealed, func() {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		base.users--
-	}
 }
 
 // fileFormat returns the format in which a set's file is built. The active one counts if it gives the

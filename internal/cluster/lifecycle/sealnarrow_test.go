@@ -34,9 +34,9 @@ func TestALostFileWithNarrowHistogramsIsBuiltAgain(t *testing.T) {
 	c := crashAt(momentReported)
 	r.start(t, func(at moment) error {
 		if at == momentSealed {
-			r.manager.mu.Lock()
-			r.manager.replicas[set.ID].seal.narrow = true
-			r.manager.mu.Unlock()
+			r.manager.table.mu.Lock()
+			r.manager.table.replicas[set.ID].seal.narrow = true
+			r.manager.table.mu.Unlock()
 		}
 		return c.reach(at)
 	})

@@ -26,24 +26,6 @@ func newThrottle(bytesPerSecond int64) *rate.Limiter {
 	return rate.NewLimiter(rate.Limit(bytesPerSecond), max(pieceBytes, int(min(bytesPerSecond/10, 64<<20))))
 }
 
-// present is what this node has of a set at one moment.
-type present struct {
-	replica quorate.ReplicaID
-	group   *raftset.Group // nil unless the replica runs on its log
-	// damaged includes outvoted.
-	damaged, outvoted bool
-}
-
-func (m *Manager) holds(set setID) (h present, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.replicas[set]
-	if r == nil {
-		return h, false
-	}
-	return present{replica: r.id, group: r.group, damaged: r.damage != nil, outvoted: errors.Is(r.damage, errOutvoted)}, true
-}
-
 func errNotHere(set setID) error {
 	return quorate.Errorf(quorate.NotFound, "set %v has no open replica here", set)
 }
@@ -51,7 +33,7 @@ func errNotHere(set setID) error {
 // handleSeed returns the seed of a replica that runs on its log.
 func (m *Manager) handleSeed(_ context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.SeedResponse, error) {
 	set := setID(r.GetSet())
-	h, ok := m.holds(set)
+	h, ok := m.table.holds(set)
 	if !ok || h.group == nil || hasFailed(h.group) || h.outvoted {
 		return nil, errNotHere(set)
 	}
@@ -63,7 +45,7 @@ func (m *Manager) handleSeed(_ context.Context, _ quorate.NodeID, r *nodeproto.R
 // quarantined. If two replicas are damaged, each must not rely on the other, so the one
 // with the smaller ID is quarantined first.
 func (m *Manager) handleReady(_ context.Context, from quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.ReadyResponse, error) {
-	h, ok := m.holds(setID(r.GetSet()))
+	h, ok := m.table.holds(setID(r.GetSet()))
 	open := ok && h.replica == replicaID(r.GetReplica()) && h.group != nil && !hasFailed(h.group)
 	if open && h.damaged {
 		asks := replicaOn(h.group.Configuration().Voters, from)
@@ -136,7 +118,7 @@ func (m *Manager) sendPieces(ctx context.Context, from io.Reader, send func([]by
 // replica's manifest names now, or the canonical file. The name is compared with those
 // before it becomes part of a path.
 func (m *Manager) servedPath(set setID, name string) (string, error) {
-	h, ok := m.holds(set)
+	h, ok := m.table.holds(set)
 	if !ok {
 		return "", errNotHere(set)
 	}

@@ -46,12 +46,12 @@ type SetStatus struct {
 // Sets returns this node's sets, ordered by ID.
 func (m *Manager) Sets() []SetStatus {
 	current := m.cfg.Client.Map()
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	var all []SetStatus
 	for set, id := range current.SetsOn(m.cfg.Node) {
 		s := SetStatus{Record: set, Replica: id, Serving: "nothing"}
-		switch r := m.replicas[set.ID]; {
+		switch r := m.table.replicas[set.ID]; {
 		case r == nil || r.id != id:
 		case r.sealed != nil:
 			s.Serving = "file"
@@ -70,7 +70,7 @@ func (m *Manager) Sets() []SetStatus {
 		default:
 			s.Broken = r.broken
 		}
-		if r := m.replicas[set.ID]; r != nil && r.id == id {
+		if r := m.table.replicas[set.ID]; r != nil && r.id == id {
 			s.Remote, s.Checked, s.Differs = r.remote, r.checked, r.damage != nil || r.differs && r.sealed == nil
 		}
 		all = append(all, s)
@@ -81,9 +81,9 @@ func (m *Manager) Sets() []SetStatus {
 // Settled reports whether a sealed set is served from its file here and its earlier
 // files are in the trash. It is false for a broken set.
 func (m *Manager) Settled(set quorate.ReplicaSetID) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.replicas[set]
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	r := m.table.replicas[set]
 	return r != nil && r.sealed != nil && !r.leftover
 }
 

@@ -100,8 +100,8 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 // has verified.
 func (m *Manager) wantsFetch(set *metasvc.ReplicaSet, r *replica) bool {
 	others := m.hasSources(set) || r.group == nil && m.hasArchive(set.ID) // a lost object may have been put back
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	r.lacksFile = others && !r.fetchFailed
 	r.fetchFailed = false
 	return r.lacksFile
@@ -122,10 +122,10 @@ func (m *Manager) differs(set *metasvc.ReplicaSet, r *replica) bool {
 	if !known || own == set.Sealed.Checksum {
 		return false
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	counted := r.differs
 	r.differs = true
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	if counted {
 		return true
 	}
@@ -152,9 +152,9 @@ func (m *Manager) verify(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 func (m *Manager) setAside(set *metasvc.ReplicaSet, r *replica, reason error) error {
 	path := m.canonicalPath(set, r)
 	m.metrics.damaged.Inc()
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.received = [32]byte{}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.logger.Error("canonical file is damaged and set aside", "set", r.set, "replica", r.id, "path", path+damagedSuffix, "err", reason)
 	return durable.Rename(path, path+damagedSuffix)
 }
@@ -172,9 +172,9 @@ func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		return fmt.Errorf("set %v: %w, and this replica's log does not end with the seal at entry %d", r.set, errNoFile, set.Sealed.Index)
 	}
 	build := func(narrow bool) error {
-		m.mu.Lock()
+		m.table.mu.Lock()
 		r.seal.built, r.seal.narrow = nil, narrow // whatever was built is not here any more
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		return m.examine(ctx, set, r, shard, info, true)
 	}
 	err := build(false)
@@ -327,9 +327,9 @@ func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 			return err
 		}
 	}
-	m.mu.Lock()
+	m.table.mu.Lock()
 	r.leftover = false
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.metrics.swapped.Inc()
 	m.logger.Info("set is sealed and served from its file", "set", r.set, "replica", r.id, "range", set.Bounds.Range,
 		"series", set.Sealed.File.Series, "samples", set.Sealed.File.Samples, "bytes", set.Sealed.File.Bytes, "trash", entry)

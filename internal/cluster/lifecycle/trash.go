@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
-	"github.com/quorate/quorate/metasvc"
 )
 
 const (
@@ -199,22 +198,6 @@ func (t *trash) size(e trashEntry) (bytes int64, err error) {
 		return err
 	})
 	return bytes, err
-}
-
-// soundlySealed is trash.sealed. The room is that of the sealed files themselves.
-func (m *Manager) soundlySealed() (replicas map[quorate.ReplicaID]bool, room int64) {
-	current, replicas := m.cfg.Client.Map(), make(map[quorate.ReplicaID]bool)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, r := range m.replicas {
-		set := current.Set(r.set)
-		if r.sealed == nil || r.remote || r.leftover || r.damage != nil || set == nil || set.State != metasvc.ReplicaSetSealed {
-			continue
-		}
-		replicas[r.id] = !r.busy
-		room += int64(set.Sealed.File.Bytes)
-	}
-	return replicas, max(room, leastSealedTrash)
 }
 
 // list returns the entries, the oldest first. Other files in the trash directory are

@@ -85,10 +85,10 @@ func (m *Manager) unservedLocked(ctx context.Context) (u Unserved, err error) {
 // inUse returns the members whose sets are sealed, or that run on their logs.
 func (m *Manager) inUse() map[setID]quorate.ReplicaID {
 	members := make(map[setID]quorate.ReplicaID)
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
 	for set, id := range m.cfg.Client.Map().SetsOn(m.cfg.Node) {
-		if r := m.replicas[set.ID]; r != nil && r.id == id && (set.Sealed != nil || r.group != nil) {
+		if r := m.table.replicas[set.ID]; r != nil && r.id == id && (set.Sealed != nil || r.group != nil) {
 			members[set.ID] = id
 		}
 	}
@@ -100,9 +100,9 @@ func (m *Manager) inUse() map[setID]quorate.ReplicaID {
 func (m *Manager) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
 	var shards []*tsdbshard.Shard
 	var files []*tsdbshard.Sealed
-	m.mu.Lock()
+	m.table.mu.Lock()
 	for set, id := range current.SetsOn(m.cfg.Node) {
-		switch r := m.replicas[set.ID]; {
+		switch r := m.table.replicas[set.ID]; {
 		case r == nil || r.id != id || set.State == metasvc.ReplicaSetDropping:
 		case r.sealed != nil && r.remote: // a start reads no file from the archive
 		case r.sealed != nil:
@@ -111,7 +111,7 @@ func (m *Manager) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
 			shards = append(shards, r.shard)
 		}
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	present := make(map[quorate.TenantID]bool)
 	for _, shard := range shards {
 		for _, id := range shard.Tenants() {
@@ -219,22 +219,22 @@ func (m *Manager) discardStray(r salvage.Replica) error {
 // closeStray closes a replica that still runs, because its node has not restarted since the
 // metadata were restored.
 func (m *Manager) closeStray(stray salvage.Replica) error {
-	m.mu.Lock()
-	r := m.replicas[stray.Set]
+	m.table.mu.Lock()
+	r := m.table.replicas[stray.Set]
 	if r == nil || r.id != stray.ID {
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		return nil
 	}
 	if r.busy || r.users > 0 {
-		m.mu.Unlock()
+		m.table.mu.Unlock()
 		return quorate.Errorf(quorate.Unavailable, "replica %v of set %v is busy; try again", r.id, r.set)
 	}
 	r.busy = true
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	m.cfg.Replicas.Remove(r.set)
-	err := m.stop(r)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.replicas, r.set)
+	err := m.table.stop(r)
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	delete(m.table.replicas, r.set)
 	return err
 }

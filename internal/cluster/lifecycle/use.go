@@ -28,8 +28,8 @@ func (m *Manager) Use(now time.Time) map[quorate.TenantID]Use {
 		memory, disk float64
 	}
 	var parts []part
-	m.mu.Lock()
-	for _, r := range m.replicas {
+	m.table.mu.Lock()
+	for _, r := range m.table.replicas {
 		switch {
 		case r.sealed != nil && r.remote: // it takes nothing of this node
 		case r.sealed != nil:
@@ -40,7 +40,7 @@ func (m *Manager) Use(now time.Time) map[quorate.TenantID]Use {
 			parts = append(parts, part{shard: r.shard, leads: leads, memory: float64(r.shard.MemcacheBytes()), disk: float64(size)})
 		}
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	total := make(map[quorate.TenantID]Use)
 	for _, p := range parts {
 		var uses []tsdbshard.TenantUse
@@ -70,13 +70,13 @@ func (m *Manager) Use(now time.Time) map[quorate.TenantID]Use {
 // Beats knows it.
 func (m *Manager) ReadTenants(ctx context.Context) {
 	var files []*tsdbshard.Sealed
-	m.mu.Lock()
-	for _, r := range m.replicas {
+	m.table.mu.Lock()
+	for _, r := range m.table.replicas {
 		if r.sealed != nil {
 			files = append(files, r.sealed)
 		}
 	}
-	m.mu.Unlock()
+	m.table.mu.Unlock()
 	var all errgroup.Group
 	all.SetLimit(diskWorkers())
 	for i := 0; i < len(files) && ctx.Err() == nil; i++ {
