@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
@@ -362,7 +363,7 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		SealBytes:      serieslimit.SealShare(n.memoryLimit()),
 		LargeSorts:     n.largeSorts(),
 		PageCacheBytes: int64(s.Storage.PageCacheBytes),
-		Trash:          lifecycle.TrashLimits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
+		Trash:          trash.Limits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
 		Space: space.Limits{
 			Low: int64(s.Storage.LowSpaceBytes), Full: int64(s.Storage.FullSpaceBytes), Reserve: int64(s.Storage.ReserveSpaceBytes),
 		},

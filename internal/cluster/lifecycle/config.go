@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
@@ -56,7 +57,7 @@ type Config struct {
 	// Flush says when to flush replicas.
 	Flush FlushLimits
 	// Trash says how long to keep files in the trash.
-	Trash TrashLimits
+	Trash trash.Limits
 	// Space says how much free space the file system needs, and for what.
 	Space space.Limits
 	// Free returns the bytes that this process can still write to the file system of a
@@ -126,7 +127,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Fetchers <= 0 {
 		c.Fetchers = defaultFetchers
 	}
-	c.Flush, c.Trash = c.Flush.withDefaults(), c.Trash.withDefaults()
+	c.Flush = c.Flush.withDefaults()
 	// The trash never keeps the space that writes wait for.
 	c.Trash.MinFreeBytes = max(c.Trash.MinFreeBytes, space.WithMargin(c.Space.Full))
 	if c.Scrub.Every <= 0 {

@@ -51,7 +51,7 @@ func (m *Manager) DiscardMetadata(replica quorate.ReplicaID) error {
 	if err != nil || !has {
 		return err
 	}
-	entry, err := m.trash.newEntry(quorate.MetaReplicaSet, replica)
+	entry, err := m.trash.NewEntry(quorate.MetaReplicaSet, replica)
 	if err != nil {
 		return err
 	}

@@ -3,9 +3,6 @@ package lifecycle
 import (
 	"fmt"
 	"path/filepath"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
@@ -29,12 +26,6 @@ const (
 	// findingsFile has the known damage of the replicas.
 	findingsFile = "findings"
 
-	// trashedSets is the part of a trash entry that came from SetsDir.
-	trashedSets = "sets"
-	// trashedLog is the part that has the log.
-	trashedLog = "raft"
-	// replacedFile in a trash entry says that a sealed file has exactly the entry's samples.
-	replacedFile = "replaced"
 	// dismissedFile in SalvageDir has a line for each tenant without a record whose samples are
 	// no longer reported.
 	dismissedFile = "dismissed-tenants"
@@ -52,36 +43,4 @@ func setDir(dataDir string, set setID, replica quorate.ReplicaID) string {
 // laid out like an entry of the trash.
 func keptDir(dataDir string, set setID, replica quorate.ReplicaID) string {
 	return filepath.Join(dataDir, SalvageDir, fmt.Sprintf("%d-%d", set, replica))
-}
-
-// trashName returns the name of a trash entry. The count distinguishes entries that one
-// replica made in the same millisecond.
-func trashName(ms int64, set setID, replica quorate.ReplicaID, count int) string {
-	name := fmt.Sprintf("%d-set-%d-%d", ms, set, replica)
-	if count > 0 {
-		name += fmt.Sprintf(".%d", count)
-	}
-	return name
-}
-
-// parseTrashName returns when a trash entry was made, and of which replica. ok is false for
-// names of another form, which do not belong to the trash.
-func parseTrashName(name string) (e trashEntry, ok bool) {
-	digits, rest, found := strings.Cut(name, "-set-")
-	ms, err := strconv.ParseInt(digits, 10, 64)
-	if !found || err != nil || ms < 0 {
-		return e, false
-	}
-	count := 0
-	rest, number, counted := strings.Cut(rest, ".")
-	if counted {
-		if count, err = strconv.Atoi(number); err != nil || count < 1 {
-			return e, false
-		}
-	}
-	e = trashEntry{name: name, made: time.UnixMilli(ms)}
-	if n, err := fmt.Sscanf(rest, "%d-%d", &e.set, &e.replica); err != nil || n != 2 {
-		return e, false
-	}
-	return e, trashName(ms, e.set, e.replica, count) == name
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/testing/testzstd"
 	"github.com/quorate/quorate/internal/wire"
@@ -196,7 +197,7 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 	}
 	r.manager, err = New(Config{
 		Peers: peers, DataDir: r.dir, Node: r.node, Host: r.host, Client: r.client, Replicas: r.open, Flush: r.flush,
-		Trash: TrashLimits{Keep: time.Hour}, Space: r.limits, Free: r.free, Scrub: r.scrub, CompareEvery: r.compareEvery, Now: r.now.now, Logger: logger, Registerer: r.metrics, moment: at,
+		Trash: trash.Limits{Keep: time.Hour}, Space: r.limits, Free: r.free, Scrub: r.scrub, CompareEvery: r.compareEvery, Now: r.now.now, Logger: logger, Registerer: r.metrics, moment: at,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -455,3 +456,8 @@ func emptyClient(t *testing.T) *metasvc.Client {
 }
 
 func noReplicas() *router.Replicas { return new(router.Replicas) }
+
+// clockAt is a wall clock that tests move.
+type clockAt struct{ at time.Time }
+
+func (c *clockAt) now() time.Time { return c.at }

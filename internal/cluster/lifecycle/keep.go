@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -22,7 +23,7 @@ func (m *Manager) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 		return "", err
 	}
 	if !unique {
-		return m.trash.newEntry(r.set, r.id)
+		return m.trash.NewEntry(r.set, r.id)
 	}
 	entry := keptDir(m.cfg.DataDir, r.set, r.id)
 	m.logger.Warn("the files of a replica are kept for salvage, since no other may have their samples", "set", r.set, "replica", r.id, "dir", entry)
@@ -73,7 +74,7 @@ func (m *Manager) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry stri
 	if err != nil {
 		return err
 	}
-	dir, aside := setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trashedSets)
+	dir, aside := setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir)
 	if err := durable.MkdirAll(aside); err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func (m *Manager) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry stri
 // moveBlocks moves a replica's directory of blocks to an entry. If the entry has kept its blocks
 // at the seal already, the canonical file goes to the trash.
 func (m *Manager) moveBlocks(set *metasvc.ReplicaSet, r *replica, entry string) error {
-	taken, err := exists(filepath.Join(entry, trashedSets))
+	taken, err := exists(filepath.Join(entry, trash.BlocksDir))
 	if err != nil {
 		return err
 	}
@@ -96,9 +97,9 @@ func (m *Manager) moveBlocks(set *metasvc.ReplicaSet, r *replica, entry string) 
 		if err := m.moveBesideFile(set, r, entry); err != nil {
 			return err
 		}
-		if entry, err = m.trash.newEntry(r.set, r.id); err != nil {
+		if entry, err = m.trash.NewEntry(r.set, r.id); err != nil {
 			return err
 		}
 	}
-	return durable.Rename(setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trashedSets))
+	return durable.Rename(setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir))
 }

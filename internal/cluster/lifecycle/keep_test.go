@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -77,8 +78,9 @@ func TestProtocol37AReplicaThatHasDivergedIsKeptUntilAnOperatorDiscardsIt(t *tes
 
 			giveUp(t, c, set, member)
 			kept := keptDir(r.dir, set.ID, member.Replica)
-			later := &trash{dir: r.manager.trash.dir, now: func() time.Time { return clock.AddDate(1, 0, 0) }, logger: r.manager.logger, metrics: r.manager.metrics}
-			require.NoError(t, later.sweep(t.Context()))
+			later, err := trash.Open(trash.Config{Dir: filepath.Join(r.dir, TrashDir), Now: func() time.Time { return clock.AddDate(1, 0, 0) }, Logger: r.manager.logger})
+			require.NoError(t, err)
+			require.NoError(t, later.Sweep(t.Context()))
 			require.Equal(t, 2, salvaged(t, kept))
 			found, err := r.manager.Unserved(t.Context())
 			require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -58,7 +60,7 @@ type Manager struct {
 	files    *durable.OpenFiles // of all sealed replicas
 	table    *table
 	flusher  *flusher
-	trash    *trash
+	trash    *trash.Trash
 	space    *space.Meter
 	strays   strays
 	findings findings
@@ -106,9 +108,13 @@ func New(cfg Config) (*Manager, error) {
 		return nil, fmt.Errorf("register lifecycle metrics: %w", err)
 	}
 	replicas := m.table
-	sealed := func() (map[replicaID]bool, int64) { return replicas.soundlySealed(cfg.Client.Map()) }
-	if m.trash, err = openTrash(cfg, m.metrics, sealed); err != nil {
-		return nil, err
+	m.trash, err = trash.Open(trash.Config{
+		Dir: filepath.Join(cfg.DataDir, TrashDir), Disk: cfg.Disk, Limits: cfg.Trash,
+		Now: cfg.Now, Free: cfg.Free, Logger: cfg.Logger, Registerer: cfg.Registerer,
+		Sealed: func() (map[replicaID]bool, int64) { return replicas.soundlySealed(cfg.Client.Map()) },
+	})
+	if err := errors.Join(err, durable.MkdirAll(filepath.Join(cfg.DataDir, SetsDir))); err != nil {
+		return nil, fmt.Errorf("lifecycle: %w", err)
 	}
 	if err := m.findings.load(cfg.DataDir); err != nil {
 		m.logger.Error("the record of known damage cannot be read; the damage has to be found again", "err", err)
@@ -127,7 +133,7 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.followMap(ctx) })
 	parts.Go(func() { m.flusher.run(ctx) })
 	parts.Go(func() { m.mergeNowAndThen(ctx) })
-	parts.Go(func() { m.trash.run(ctx) })
+	parts.Go(func() { m.trash.Run(ctx) })
 	parts.Go(func() { m.restNowAndThen(ctx) })
 	parts.Go(func() { m.watchSpace(ctx) })
 	parts.Go(func() { m.scrub(ctx) })

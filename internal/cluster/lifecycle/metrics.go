@@ -17,7 +17,6 @@ type metrics struct {
 	// the finished part of a pass.
 	mended, scrubbed, scrubbedBytes, scrubPasses prometheus.Counter
 	scrubDone                                    prometheus.Gauge
-	trashed                                      prometheus.Gauge
 	// refused and reliefs count how this node reacted to a lack of space.
 	refused, reliefs   prometheus.Counter
 	fetched, handovers prometheus.Counter
@@ -28,7 +27,6 @@ type metrics struct {
 	comparisons                     *prometheus.CounterVec
 	comparedSamples, compareSeconds prometheus.Counter
 	fetchFailures                   *prometheus.CounterVec
-	removed                         *prometheus.CounterVec
 }
 
 func newMetrics() *metrics {
@@ -97,19 +95,13 @@ func newMetrics() *metrics {
 			"Batches that were not proposed because this node's disk, or those of a majority of the set's, are full."),
 		reliefs: counter("quorate_node_space_handovers_total",
 			"Sets that this node led and handed over for want of space."),
-		trashed: gauge("quorate_node_trash_entries",
-			"Entries in the trash when it was last looked at."),
-		removed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_node_trash_removed_total",
-			Help: "Entries removed from the trash, by reason: old, space when that was short, or sealed when the logs of sealed sets took more space than the sealed files.",
-		}, []string{"reason"}),
 	}
 }
 
 func (m *metrics) register(reg prometheus.Registerer) error {
 	return instruments.Register(reg,
 		m.opened, m.failures, m.broken, m.disputed, m.sealSeconds, m.swapped, m.dropped,
-		m.differing, m.damaged, m.trashed, m.removed,
+		m.differing, m.damaged,
 		m.fetched, m.fetchedBytes, m.sentBytes, m.fetchFailures, m.handovers,
 		m.mended, m.scrubbed, m.scrubbedBytes, m.scrubPasses, m.scrubDone,
 		m.damagedReplicas, m.disagreeing, m.comparisons, m.comparedSamples, m.compareSeconds,

@@ -127,7 +127,7 @@ func (m *Manager) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.cfg.moment(momentCooled); err != nil {
 		return err
 	}
-	entry, err := m.trash.newEntry(r.set, r.id)
+	entry, err := m.trash.NewEntry(r.set, r.id)
 	if err != nil {
 		return err
 	}
@@ -394,7 +394,7 @@ func (m *Manager) OpenBlock(set quorate.ReplicaSetID, name string) (*os.File, er
 	}
 	f, err := os.Open(filepath.Join(setDir(m.cfg.DataDir, set, own.Replica), name))
 	if errors.Is(err, fs.ErrNotExist) {
-		if trashed, found := m.trash.open(own.Replica, name); found {
+		if trashed, found := m.trash.OpenBlock(own.Replica, name); found {
 			return trashed, nil
 		}
 	}

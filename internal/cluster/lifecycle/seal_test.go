@@ -72,7 +72,7 @@ func TestProtocol3ASealedSetIsServedFromItsFileAlsoAfterARestart(t *testing.T) {
 	}
 	if got := r.files(t, TrashDir); len(got) != 1 {
 		t.Errorf("the trash holds %v, want what the set was before", got)
-	} else if _, err := os.Stat(filepath.Join(r.dir, TrashDir, got[0], replacedFile)); err != nil {
+	} else if _, err := os.Stat(filepath.Join(r.dir, TrashDir, got[0], "replaced")); err != nil {
 		t.Error(err)
 	}
 	sealed := r.client.Map().Set(set.ID).Sealed

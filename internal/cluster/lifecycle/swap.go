@@ -323,7 +323,7 @@ func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 		return err
 	}
 	if own, known := ownChecksum(set, r); known && own == set.Sealed.Checksum {
-		if err := m.trash.markReplaced(entry); err != nil {
+		if err := m.trash.MarkReplaced(entry); err != nil {
 			return err
 		}
 	}

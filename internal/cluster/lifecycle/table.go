@@ -83,7 +83,10 @@ func (t *table) led(others ...*raftset.Group) (groups []*raftset.Group) {
 	return groups
 }
 
-// soundlySealed is trash.sealed. The room is that of the sealed files themselves.
+// leastSealedTrash is the space that the logs and blocks of sealed sets may always take.
+const leastSealedTrash = 256 << 20
+
+// soundlySealed is trash.Config.Sealed. The room is that of the sealed files themselves.
 func (t *table) soundlySealed(current *metasvc.Map) (replicas map[quorate.ReplicaID]bool, room int64) {
 	replicas = make(map[quorate.ReplicaID]bool)
 	t.mu.Lock()

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -197,11 +198,11 @@ func (m *Manager) discardStray(r salvage.Replica) error {
 			return err
 		}
 	}
-	entry, err := m.trash.newEntry(r.Set, r.ID)
+	entry, err := m.trash.NewEntry(r.Set, r.ID)
 	if err != nil {
 		return err
 	}
-	for _, part := range [][2]string{{r.Log, trashedLog}, {r.Blocks, trashedSets}} {
+	for _, part := range [][2]string{{r.Log, trash.LogDir}, {r.Blocks, trash.BlocksDir}} {
 		if part[0] == "" {
 			continue
 		}
