@@ -37,7 +37,7 @@ func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 		case r.broken != nil && (r.forGood || now.Sub(r.brokenSince) >= brokenAfter):
 			beat.Broken, beat.Why = true, r.broken.Error()
 		case r.sealed != nil:
-			beat.Without, beat.Whole = r.sealed.Without(removed), !r.checked.IsZero() && r.damage == nil
+			beat.Without, beat.Whole = r.sealed.Without(removed), !r.checked.IsZero() && !r.damage.known()
 		}
 		beats = append(beats, beat)
 	}

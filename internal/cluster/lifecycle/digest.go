@@ -146,8 +146,8 @@ func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodep
 			m.logger.Info("a majority agrees with a replica that was in dispute", "set", r.set, "replica", r.id)
 		}
 	case nodeproto.Verdict_VERDICT_OUTVOTED:
-		if *disputed = (wire.Slice{}); !errors.Is(r.damage, errOutvoted) {
-			r.damage = fmt.Errorf("%w, in %v at log index %d", errOutvoted, slice, v.GetIndex())
+		*disputed = wire.Slice{}
+		if r.damage.note(fmt.Errorf("%w, in %v at log index %d", errOutvoted, slice, v.GetIndex())) {
 			m.metrics.differing.Inc()
 			m.logger.Error("replica differs from a majority of its set", "set", r.set, "replica", r.id, "slice", slice, "index", v.GetIndex())
 		}

@@ -86,7 +86,7 @@ func (f *findings) recall(r *replica) {
 	known := storedDamage(f.waiting[at])
 	f.waiting = slices.Delete(f.waiting, at, at+1)
 	if known.Damage != "" {
-		r.damage = &known
+		r.damage.note(&known)
 	}
 	r.compared.disputed = wire.Slice{Number: known.Slice, Of: known.Slices}
 }
@@ -125,8 +125,8 @@ func (f *findings) record(t *table, metrics *metrics, logger *slog.Logger) {
 	t.mu.Lock()
 	for _, r := range t.replicas {
 		one := finding{Set: r.set, Replica: r.id}
-		if r.damage != nil && !r.dropped {
-			one.Damage, one.Outvoted = r.damage.Error(), errors.Is(r.damage, errOutvoted)
+		if r.damage.known() && !r.dropped {
+			one.Damage, one.Outvoted = r.damage.err.Error(), r.damage.outvoted()
 			damaged++
 		}
 		if r.disagreesLocked() {

@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
 
 	"github.com/quorate/quorate/internal/base/durable"
@@ -33,7 +32,7 @@ func (m *Manager) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 // markIfOutvoted records beside a replica's blocks that it differs from a majority.
 func (m *Manager) markIfOutvoted(r *replica) error {
 	m.table.mu.Lock()
-	outvoted := errors.Is(r.damage, errOutvoted)
+	outvoted := r.damage.outvoted()
 	m.table.mu.Unlock()
 	if !outvoted {
 		return nil

@@ -384,7 +384,7 @@ func (m *Manager) sealedLocked(t task) (task, bool) {
 		t.what, t.run, t.lane = workMend, m.mendRemote, m.workers
 	case r.remote && !set.Cold && !set.Pending && set.State == metasvc.ReplicaSetSealed:
 		t.what, t.run, t.lane = workDownload, m.warm, m.fetchers
-		return t, m.cfg.Now().Sub(r.lostAt) >= lostAgain
+		return t, m.cfg.Now().Sub(r.damage.lostAt) >= lostAgain
 	case joins(set, r) && r.remote:
 		t.what, t.run, t.lane = workJoined, m.joinCold, m.fetchers
 	case joins(set, r):

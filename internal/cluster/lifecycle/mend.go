@@ -21,10 +21,7 @@ const momentAside moment = "the damaged file is set aside"
 // replica. A task then examines the replica. Any reader may call it.
 func (m *Manager) noteDamage(r *replica, err error) {
 	m.table.mu.Lock()
-	first := r.damage == nil
-	if first {
-		r.damage = err
-	}
+	first := r.damage.note(err)
 	m.table.mu.Unlock()
 	if first {
 		m.metrics.damaged.Inc()
@@ -40,8 +37,8 @@ func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
 	defer m.table.mu.Unlock()
 	damaged := make(map[quorate.ReplicaSetID]string)
 	for set, r := range m.table.replicas {
-		if r.damage != nil {
-			damaged[set] = r.damage.Error()
+		if r.damage.known() {
+			damaged[set] = r.damage.err.Error()
 		}
 	}
 	return damaged
@@ -49,14 +46,16 @@ func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
 
 // damageDueLocked reports whether a replica's damage must still be examined. A set's
 // only replica is left as it is, because nothing else has its samples.
-func (r *replica) damageDueLocked() bool { return r.damage != nil && !r.onlyCopy && r.isOpenLocked() }
+func (r *replica) damageDueLocked() bool {
+	return r.damage.known() && !r.damage.onlyCopy && r.isOpenLocked()
+}
 
 // mend examines a damaged replica. A sealed one gets its file from another node or the archive. One
 // that runs on its log is quarantined, so that the repair loop replaces it. Nothing is
 // given up if no other replica can stand in.
 func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	m.table.mu.Lock()
-	known, leftover := r.damage, r.leftover
+	known, leftover := r.damage.err, r.leftover
 	m.table.mu.Unlock()
 	if leftover { // its own blocks are still here, and the verdict about them is about to be forgotten
 		if err := m.markIfOutvoted(r); err != nil {
@@ -70,7 +69,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if r.sealed != nil && r.remote {
 		return m.mendRemote(ctx, set, r)
 	}
-	found, err := m.examineFiles(ctx, r)
+	found, err := m.scrubReplica(ctx, r, r.sealed, r.shard, nil)
 	if err != nil {
 		return err
 	}
@@ -78,8 +77,8 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		// The error was in memory, or the disk can read the file again.
 		m.logger.Warn("a file of a replica was found damaged and reads well now", "set", r.set, "replica", r.id, "err", known)
 		m.table.mu.Lock()
-		if r.damage == known { //nolint:errorlint // it was not outvoted meanwhile
-			r.damage = nil
+		if r.damage.err == known { //nolint:errorlint // it was not outvoted meanwhile
+			r.damage.repaired()
 		}
 		m.table.mu.Unlock()
 		return nil
@@ -91,7 +90,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	}
 	if !m.hasSources(set) {
 		m.table.mu.Lock()
-		r.onlyCopy = true
+		r.damage.markOnlyCopy()
 		m.table.mu.Unlock()
 		m.logger.Error("the only replica of a set is damaged; nothing of it is given up", "set", r.set, "replica", r.id, "err", found)
 		return nil
@@ -102,13 +101,8 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	return m.quarantine(ctx, r, found)
 }
 
-// examineFiles reads all files of a replica. damage describes the first damaged file.
-// err is set if the files could not be examined.
-func (m *Manager) examineFiles(ctx context.Context, r *replica) (damage, err error) {
-	return m.scrubReplica(ctx, r, r.sealed, r.shard, nil)
-}
-
-// scrubReplica reads the open files of a replica at a limited pace.
+// scrubReplica reads the open files of a replica at a limited pace. damage describes the first
+// damaged file. err is set if the files could not be examined.
 func (m *Manager) scrubReplica(ctx context.Context, r *replica, sealed *tsdbshard.Sealed, shard *tsdbshard.Shard, pace func(context.Context, int) error) (damage, err error) {
 	cfg := m.shardConfig(r)
 	var files []tsdbshard.FileInfo
@@ -173,7 +167,8 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 		return served(err)
 	}
 	m.table.mu.Lock()
-	r.damage, r.received, r.checked = nil, set.Sealed.File.Hash, m.cfg.Now()
+	r.damage.repaired()
+	r.received, r.checked = set.Sealed.File.Hash, m.cfg.Now()
 	leftover := r.leftover
 	m.table.mu.Unlock()
 	m.serveSealed(r, sealed, leftover)

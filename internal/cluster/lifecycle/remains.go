@@ -68,7 +68,7 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 	if r == nil || r.id != id {
 		return found, nil
 	}
-	found.Diverged = found.Diverged || errors.Is(r.damage, errOutvoted)
+	found.Diverged = found.Diverged || r.damage.outvoted()
 	if r.broken != nil && (r.forGood || !found.Log || found.Damage != "" || time.Since(r.brokenSince) >= brokenAfter) {
 		found.Broken = r.broken.Error()
 	}

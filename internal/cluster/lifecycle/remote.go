@@ -144,7 +144,7 @@ func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.download(ctx, set, r, file); err != nil {
 		if isLost(err) {
 			m.table.mu.Lock()
-			r.lostAt = m.cfg.Now()
+			r.damage.markLost(m.cfg.Now())
 			m.table.mu.Unlock()
 			m.noteDamage(r, fmt.Errorf("%w: the archive has lost the file: %w", tsdbshard.ErrDamaged, err))
 		}
@@ -194,7 +194,8 @@ func (m *Manager) serveFetched(set *metasvc.ReplicaSet, r *replica) error {
 	}
 	remote := r.sealed
 	m.table.mu.Lock()
-	r.damage, r.onlyCopy, r.received, r.checked = nil, false, set.Sealed.File.Hash, m.cfg.Now()
+	r.damage.repaired()
+	r.received, r.checked = set.Sealed.File.Hash, m.cfg.Now()
 	m.table.mu.Unlock()
 	m.serveSealed(r, sealed, false)
 	return remote.Close()
@@ -299,16 +300,16 @@ func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (me
 	err = group.Close()
 	m.table.mu.Lock()
 	defer m.table.mu.Unlock()
-	r.damage = nil
+	r.damage.repaired()
 	return true, err
 }
 
 // mayBeBackLocked reports whether the lost file of a replica that reads the archive is worth another look.
 func (m *Manager) mayBeBackLocked(set *metasvc.ReplicaSet, r *replica) bool {
-	if !r.remote || !r.onlyCopy {
+	if !r.remote || !r.damage.onlyCopy {
 		return false
 	}
-	waited := m.cfg.Now().Sub(r.lostAt)
+	waited := m.cfg.Now().Sub(r.damage.lostAt)
 	return set.Archived && waited >= reconcileEvery || set.Cold && waited >= lostAgain
 }
 
@@ -319,10 +320,11 @@ func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *re
 		return errors.Join(errAway, err)
 	}
 	m.table.mu.Lock()
-	if r.onlyCopy = err != nil; err == nil {
-		r.damage, r.lostAt = nil, time.Time{}
+	if err == nil {
+		r.damage = damage{}
 	} else {
-		r.lostAt = m.cfg.Now()
+		r.damage.markOnlyCopy()
+		r.damage.markLost(m.cfg.Now())
 	}
 	m.table.mu.Unlock()
 	if err == nil {

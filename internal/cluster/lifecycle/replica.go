@@ -34,8 +34,6 @@ type replica struct {
 	leftover bool
 	// remote means that the open replica reads a file from the archive.
 	remote bool
-	// lostAt is when neither a node nor the archive had a whole file for it.
-	lostAt time.Time
 	// users counts the overlays whose tasks read sealed.
 	users int
 	// dropped means that the drop was executed and reported.
@@ -60,10 +58,7 @@ type replica struct {
 	// differs means that the replica's own samples are not those that its set was
 	// sealed with.
 	differs bool
-	// damage is damage in a file of the replica, or a difference from a majority of its
-	// set, that is not repaired yet. onlyCopy means that it cannot be repaired, because there is no other replica.
-	damage   error
-	onlyCopy bool
+	damage  damage
 	// checked is when all files of the replica were last compared with their hashes, by
 	// this process. It is zero before.
 	checked time.Time

@@ -73,7 +73,7 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 	for i, o := range all {
 		m.table.mu.Lock()
 		o.sealed, o.shard = o.r.sealed, o.r.shard
-		known := o.r.damage != nil || o.r.remote // quorate archive verify reads those
+		known := o.r.damage.known() || o.r.remote // quorate archive verify reads those
 		m.table.mu.Unlock()
 		if known {
 			continue

@@ -71,7 +71,7 @@ func (m *Manager) Sets() []SetStatus {
 			s.Broken = r.broken
 		}
 		if r := m.table.replicas[set.ID]; r != nil && r.id == id {
-			s.Remote, s.Checked, s.Differs = r.remote, r.checked, r.damage != nil || r.differs && r.sealed == nil
+			s.Remote, s.Checked, s.Differs = r.remote, r.checked, r.damage.known() || r.differs && r.sealed == nil
 		}
 		all = append(all, s)
 	}

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"errors"
 	"sync"
 	"time"
 
@@ -39,7 +38,7 @@ func (t *table) holds(set setID) (h present, ok bool) {
 	if r == nil {
 		return h, false
 	}
-	return present{replica: r.id, group: r.group, damaged: r.damage != nil, outvoted: errors.Is(r.damage, errOutvoted)}, true
+	return present{replica: r.id, group: r.group, damaged: r.damage.known(), outvoted: r.damage.outvoted()}, true
 }
 
 // running returns a replica that runs on its log.
@@ -93,7 +92,7 @@ func (t *table) soundlySealed(current *metasvc.Map) (replicas map[quorate.Replic
 	defer t.mu.Unlock()
 	for _, r := range t.replicas {
 		set := current.Set(r.set)
-		if r.sealed == nil || r.remote || r.leftover || r.damage != nil || set == nil || set.State != metasvc.ReplicaSetSealed {
+		if r.sealed == nil || r.remote || r.leftover || r.damage.known() || set == nil || set.State != metasvc.ReplicaSetSealed {
 			continue
 		}
 		replicas[r.id] = !r.busy
