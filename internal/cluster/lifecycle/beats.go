@@ -7,11 +7,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// brokenAfter is how long a replica must be broken before it is reported as such,
-// unless the failure is permanent. Most failures disappear when the replica is
-// reopened.
-const brokenAfter = time.Minute
-
 // Beats returns this node's replicas for its heartbeat. From heartbeats, the metadata
 // leader knows which replicas lead, how far they have applied their logs, which are broken
 // and must be replaced, and which have no samples of the tenants that are being removed.
@@ -34,8 +29,8 @@ func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 			if r.isReplayedLocked() {
 				beat.LastWrite = r.shard.LastWriteIndex()
 			}
-		case r.broken != nil && (r.forGood || now.Sub(r.brokenSince) >= brokenAfter):
-			beat.Broken, beat.Why = true, r.broken.Error()
+		case r.retry.staysBroken(now):
+			beat.Broken, beat.Why = true, r.retry.broken.Error()
 		case r.sealed != nil:
 			beat.Without, beat.Whole = r.sealed.Without(removed), !r.checked.IsZero() && !r.damage.known()
 		}

@@ -117,7 +117,7 @@ func (m *Manager) neededLocked(current *metasvc.Map, base *metasvc.ReplicaSet) (
 		}
 		if r := m.table.replicas[set.ID]; r == nil || r.sealed == nil {
 			needed = true
-			awaited = awaited || r != nil && (r.group != nil || !r.again.IsZero())
+			awaited = awaited || r != nil && (r.group != nil || !r.retry.again.IsZero())
 		}
 	}
 	return needed, awaited

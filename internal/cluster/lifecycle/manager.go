@@ -31,12 +31,6 @@ const (
 	// restEvery is how often sealed replicas close files that nobody has read since the
 	// last time.
 	restEvery = time.Minute
-	// The pause before a failed task is retried. It doubles from first to most.
-	firstPause = time.Second
-	mostPause  = time.Minute
-	// healthyAfter is how long a reopened replica must run before an earlier failure is
-	// forgotten. A replica that fails twice within this time stays closed.
-	healthyAfter = 10 * time.Minute
 )
 
 // errNotYet ends a task that has to wait for something else, such as a leader or a
@@ -229,7 +223,7 @@ func (m *Manager) forgetLocked(current *metasvc.Map) {
 	for set, r := range m.table.replicas {
 		if !r.busy && r.group == nil && r.sealed == nil && current.Set(set) == nil {
 			delete(m.table.replicas, set)
-		} else if r.broken != nil {
+		} else if r.retry.broken != nil {
 			broken++
 		}
 	}
@@ -245,7 +239,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 	var due []task
 	disputed := 0
 	for set, id := range current.LeftOn(m.cfg.Node) {
-		if r := m.table.leavingLocked(set, id); r != nil && !r.busy && !now.Before(r.again) && !current.Loaded() {
+		if r := m.table.leavingLocked(set, id); r != nil && !r.busy && r.retry.due(now) && !current.Loaded() {
 			due = append(due, task{what: workLeave, lane: m.openers, set: set, r: r, run: m.leave})
 		}
 	}
@@ -268,7 +262,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 		if set.State == metasvc.ReplicaSetDisputed {
 			disputed++
 		}
-		if r.busy || now.Before(r.again) {
+		if r.busy || !r.retry.due(now) {
 			continue
 		}
 		if t, ok := m.nextLocked(current, set, r); ok && (t.harmless() || !current.Loaded()) {
@@ -358,7 +352,7 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 			t.lane = m.workers // it may have to build the file
 		}
 	case r.group == nil:
-		if r.forGood {
+		if r.retry.permanent {
 			return t, false
 		}
 		t.what, t.run = workOpen, m.open
@@ -432,23 +426,22 @@ func (m *Manager) do(ctx context.Context, t task) {
 	t.r.busy = false
 	switch {
 	case err == nil:
-		t.r.pause, t.r.again = 0, time.Time{}
+		t.r.retry.taskSucceeded()
 	case ctx.Err() != nil: // the manager closes
 	case errors.Is(err, errNotYet):
-		t.r.again = time.Now().Add(reconcileEvery)
+		t.r.retry.taskWaits(reconcileEvery)
 		if t.what == workMembers {
-			t.r.again = time.Now().Add(reconcileEvery / 2) // it is one step of several
+			t.r.retry.taskWaits(reconcileEvery / 2) // it is one step of several
 		}
 		m.logger.Debug("replica work waits", "work", t.what, "set", t.set.ID, "replica", t.r.id, "err", err)
 	default:
-		t.r.pause = min(max(2*t.r.pause, firstPause), mostPause)
-		t.r.again = time.Now().Add(t.r.pause)
+		t.r.retry.taskFailed()
 		if errors.Is(err, errAway) {
 			return
 		}
 		m.metrics.failures.Inc()
 		m.logger.Error("replica work failed", "work", t.what, "set", t.set.ID, "replica", t.r.id, "err", err,
-			"again_in", t.r.pause, "for_good", t.r.forGood)
+			"again_in", t.r.retry.pause, "for_good", t.r.retry.permanent)
 	}
 }
 

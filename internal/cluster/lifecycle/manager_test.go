@@ -36,7 +36,7 @@ func TestWhatIsDueForAReplica(t *testing.T) {
 	running := func(r *replica) { r.group = new(raftset.Group) }
 	fromFile := func(r *replica) { r.sealed = new(tsdbshard.Sealed) }
 	withLeftover := func(r *replica) { fromFile(r); r.leftover = true }
-	givenUp := func(r *replica) { r.broken, r.forGood = errDisk, true }
+	givenUp := func(r *replica) { r.retry.broken, r.retry.permanent = errDisk, true }
 	newerSeen := func(r *replica) { running(r); r.seal.intent = 5 }
 	inUse := func(r *replica) { fromFile(r); r.users = 1 }
 	dropped := func(r *replica) { r.dropped = true }
@@ -165,21 +165,21 @@ func TestFailedWorkIsTriedAgainWithGrowingPauses(t *testing.T) {
 	var last time.Duration
 	for range 10 {
 		m.do(t.Context(), fail)
-		if r.pause <= last && r.pause != mostPause {
-			t.Fatalf("after a pause of %v comes one of %v", last, r.pause)
+		if r.retry.pause <= last && r.retry.pause != mostPause {
+			t.Fatalf("after a pause of %v comes one of %v", last, r.retry.pause)
 		}
-		last = r.pause
+		last = r.retry.pause
 	}
 	if last != mostPause {
 		t.Errorf("the pauses end at %v, want %v", last, mostPause)
 	}
 	m.do(t.Context(), task{what: "test", set: &metasvc.ReplicaSet{}, r: r, run: failWith(errNotYet)})
-	if wait := time.Until(r.again); r.pause != last || wait > reconcileEvery {
+	if wait := time.Until(r.retry.again); r.retry.pause != last || wait > reconcileEvery {
 		t.Errorf("work that has to wait is tried again in %v, want within %v", wait, reconcileEvery)
 	}
 	m.do(t.Context(), task{what: "test", set: &metasvc.ReplicaSet{}, r: r, run: failWith(nil)})
-	if r.pause != 0 || !r.again.IsZero() {
-		t.Errorf("after success the pause is %v", r.pause)
+	if r.retry.pause != 0 || !r.retry.again.IsZero() {
+		t.Errorf("after success the pause is %v", r.retry.pause)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
@@ -207,7 +206,7 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 	}
 	group := r.group
 	m.table.mu.Lock()
-	r.forGood, r.failed = true, time.Now()
+	r.retry.quarantined()
 	m.table.mu.Unlock()
 	m.markBroken(r, fmt.Errorf("%w: %w", raftset.ErrQuarantined, damage), false)
 	if err := group.Close(); err != nil {

@@ -30,11 +30,11 @@ func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err != nil {
 		if err = m.restoreClosed(ctx, r, err); ctx.Err() == nil {
 			m.table.mu.Lock()
-			r.forGood = isPermanent(err)
+			r.retry.openFailed(err)
 			m.table.mu.Unlock()
 			// A missing file may come back, for example with a disk that is mounted
 			// late. But no request waits for that.
-			m.markBroken(r, err, r.forGood || errors.Is(err, fs.ErrNotExist))
+			m.markBroken(r, err, r.retry.permanent || errors.Is(err, fs.ErrNotExist))
 		}
 		return err
 	}
@@ -141,16 +141,15 @@ func (m *Manager) handleFailure(ctx context.Context, set *metasvc.ReplicaSet, r 
 	now := time.Now()
 	m.table.mu.Lock()
 	if !errors.Is(reason, raftset.ErrReopen) { // which says nothing against the disk
-		r.forGood = !r.failed.IsZero() && now.Sub(r.failed) < healthyAfter
-		r.failed = now
+		r.retry.stopped(now)
 	}
-	forGood := r.forGood
+	permanent := r.retry.permanent
 	m.table.mu.Unlock()
-	m.markBroken(r, reason, forGood)
+	m.markBroken(r, reason, permanent)
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a stopped replica failed", "set", r.set, "err", err)
 	}
-	if forGood {
+	if permanent {
 		return nil
 	}
 	return m.open(ctx, set, r)
@@ -198,8 +197,8 @@ func (r *replica) readyLocked() error {
 	switch {
 	case r == nil:
 		return errNotOpen
-	case r.broken != nil:
-		return fmt.Errorf("is broken: %w", r.broken)
+	case r.retry.broken != nil:
+		return fmt.Errorf("is broken: %w", r.retry.broken)
 	case r.sealed != nil:
 		return nil
 	case r.group == nil:

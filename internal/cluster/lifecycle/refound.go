@@ -38,7 +38,7 @@ func (m *Manager) refoundingLocked(set *metasvc.ReplicaSet, r *replica, now time
 		t.lane, t.run = m.openers, m.giveWay
 		return t, !r.busy && r.users == 0
 	}
-	return t, !r.busy && !now.Before(r.again)
+	return t, !r.busy && r.retry.due(now)
 }
 
 // giveWay stops the old replica of a set that is refounded here. Its files stay.
@@ -69,7 +69,7 @@ func (m *Manager) refound(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		return fmt.Errorf("refound set %v: %w", set.ID, err)
 	}
 	m.table.mu.Lock()
-	r.broken, r.brokenSince = nil, time.Time{}
+	r.retry.recovered()
 	m.table.mu.Unlock()
 	if err := m.cfg.moment(momentRefounded); err != nil {
 		return err

@@ -69,8 +69,8 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 		return found, nil
 	}
 	found.Diverged = found.Diverged || r.damage.outvoted()
-	if r.broken != nil && (r.forGood || !found.Log || found.Damage != "" || time.Since(r.brokenSince) >= brokenAfter) {
-		found.Broken = r.broken.Error()
+	if r.retry.staysBroken(time.Now()) || r.retry.broken != nil && (!found.Log || found.Damage != "") {
+		found.Broken = r.retry.broken.Error()
 	}
 	return found, nil
 }

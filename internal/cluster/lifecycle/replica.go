@@ -39,18 +39,7 @@ type replica struct {
 	// dropped means that the drop was executed and reported.
 	dropped bool
 
-	// broken is why the replica is not open. forGood means that reopening would not
-	// help, because its files are damaged, or it failed twice within healthyAfter.
-	broken  error
-	forGood bool
-	// pause is the last pause after a failed task, and again is its end.
-	pause time.Duration
-	again time.Time
-	// failed is when the replica last stopped by itself.
-	failed time.Time
-
-	// brokenSince is when the replica became broken; zero while it is not.
-	brokenSince time.Time
+	retry retry
 
 	// lacksFile means that the canonical file of a sealed set must come from another
 	// node. fetchFailed means that no node gave it at the last attempt.
@@ -129,7 +118,8 @@ func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.S
 	remote := len(m.absentBlocks(r, shard)) > 0
 	m.table.mu.Lock()
 	r.remote = remote
-	r.group, r.shard, r.broken, r.forGood, r.brokenSince = group, shard, nil, false, time.Time{}
+	r.group, r.shard = group, shard
+	r.retry.recovered()
 	m.table.mu.Unlock()
 	m.metrics.opened.Inc()
 	served := router.NewReplica(r.set, group, shard, router.ClientMeta{Client: m.cfg.Client})
@@ -164,8 +154,8 @@ func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover boo
 	defer m.table.mu.Unlock()
 	group := r.group
 	r.group, r.shard, r.sealed = nil, nil, sealed
-	r.broken, r.forGood, r.brokenSince, r.leftover = nil, false, time.Time{}, leftover
-	r.lacksFile, r.fetchFailed = false, false
+	r.retry.recovered()
+	r.leftover, r.lacksFile, r.fetchFailed = leftover, false, false
 	if r.remote = sealed.IsRemote(); r.remote {
 		r.checked, r.received = time.Time{}, [32]byte{}
 	}
@@ -212,8 +202,6 @@ func (m *Manager) markBroken(r *replica, reason error, failFast bool) {
 	m.cfg.Replicas.Break(r.set, reason, failFast)
 	m.table.mu.Lock()
 	defer m.table.mu.Unlock()
-	r.group, r.shard, r.sealed, r.remote, r.broken = nil, nil, nil, false, reason
-	if r.brokenSince.IsZero() {
-		r.brokenSince = time.Now()
-	}
+	r.group, r.shard, r.sealed, r.remote = nil, nil, nil, false
+	r.retry.markBroken(reason)
 }

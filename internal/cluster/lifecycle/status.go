@@ -68,7 +68,7 @@ func (m *Manager) Sets() []SetStatus {
 			s.Files, s.FileBytes = r.shard.FileSize()
 			s.Samples, s.Series, s.MemcacheBytes = r.shard.Samples(), r.shard.Series(), r.shard.MemcacheBytes()
 		default:
-			s.Broken = r.broken
+			s.Broken = r.retry.broken
 		}
 		if r := m.table.replicas[set.ID]; r != nil && r.id == id {
 			s.Remote, s.Checked, s.Differs = r.remote, r.checked, r.damage.known() || r.differs && r.sealed == nil

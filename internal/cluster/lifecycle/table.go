@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"sync"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -180,17 +179,15 @@ func (t *table) takesPlace(r *replica) bool {
 func (t *table) noteUnplanted(r *replica, reason error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r.broken = reason
-	if r.brokenSince.IsZero() {
-		r.brokenSince = time.Now()
-	}
+	r.retry.markBroken(reason)
 }
 
 // stop closes a replica that is already hidden.
 func (t *table) stop(r *replica) error {
 	t.mu.Lock()
 	was := &replica{group: r.group, sealed: r.sealed}
-	r.group, r.shard, r.sealed, r.broken = nil, nil, nil, nil
+	r.group, r.shard, r.sealed = nil, nil, nil
+	r.retry.closed()
 	t.mu.Unlock()
 	return was.close()
 }
