@@ -196,7 +196,7 @@ func (m *Manager) tell(ctx context.Context, to raftset.Member, verdict *nodeprot
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	return m.ask(ctx, to.Node, methodVerdict, verdict, new(emptypb.Empty))
+	return m.peers.ask(ctx, to.Node, methodVerdict, verdict, new(emptypb.Empty))
 }
 
 // poll is one comparison of one slice.

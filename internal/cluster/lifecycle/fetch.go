@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +12,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
-	"github.com/quorate/quorate/metasvc"
-	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -240,78 +237,10 @@ func (m *Manager) FetchManifest(ctx context.Context, set quorate.ReplicaSetID, i
 	}
 	sources := []quorate.NodeID{from}
 	if record := m.cfg.Client.Map().Set(set); record != nil {
-		sources = append(sources, m.others(record, from)...)
+		sources = append(sources, m.peers.others(record, from)...)
 	}
 	if err := m.stage(ctx, r, payload, sources); err != nil {
 		return fmt.Errorf("fetch a manifest of set %v: %w", set, err)
 	}
 	return m.cfg.moment(momentStaged)
-}
-
-// others lists the nodes of a set's members that may have its files, without this node
-// and the given ones. The nodes that have built the canonical file come first.
-func (m *Manager) others(set *metasvc.ReplicaSet, but ...quorate.NodeID) (nodes []quorate.NodeID) {
-	var rest []quorate.NodeID
-members:
-	for _, member := range set.Members {
-		for _, n := range append(but, m.cfg.Node) {
-			if member.Node == n {
-				continue members
-			}
-		}
-		if report := reportOf(set, member.Replica); report != nil && report.File != nil {
-			nodes = append(nodes, member.Node)
-		} else {
-			rest = append(rest, member.Node)
-		}
-	}
-	return append(nodes, rest...)
-}
-
-// hasOthers reports whether another node may have a file that the replica here lacks.
-func (m *Manager) hasOthers(set *metasvc.ReplicaSet) bool {
-	return m.cfg.Peers != nil && len(m.others(set)) > 0
-}
-
-// offer is a seed from a member: its manifest for a new member.
-type offer struct {
-	bytes []byte
-	info  raftset.SeedInfo
-	from  quorate.NodeID // which has the files that it names
-}
-
-// askSeeds returns the seeds of a set's members, the newest first. It returns an error
-// if there is none.
-func (m *Manager) askSeeds(ctx context.Context, set *metasvc.ReplicaSet) ([]offer, error) {
-	var seeds []offer
-	errs := []error{errNoSources}
-	for _, node := range m.others(set) {
-		given, info, err := m.askSeedOf(ctx, set.ID, node)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("node %v: %w", node, err))
-			continue
-		}
-		seeds = append(seeds, offer{bytes: given, info: info, from: node})
-	}
-	if len(seeds) == 0 {
-		return nil, fmt.Errorf("get a seed of set %v: %w", set.ID, errors.Join(errs...))
-	}
-	slices.SortStableFunc(seeds, func(a, b offer) int { return cmp.Compare(b.info.Index, a.info.Index) })
-	return seeds, nil
-}
-
-func (m *Manager) askSeedOf(ctx context.Context, set setID, node quorate.NodeID) (seed []byte, info raftset.SeedInfo, err error) {
-	ctx, cancel := context.WithTimeout(ctx, seedTimeout)
-	defer cancel()
-	var answer nodeproto.SeedResponse
-	if err := m.ask(ctx, node, methodSeed, &nodeproto.ReplicaRequest{Set: uint64(set)}, &answer); err != nil {
-		return nil, info, err
-	}
-	if info, err = raftset.ParseSeed(answer.GetSeed()); err != nil {
-		return nil, info, err
-	}
-	if info.Set != set {
-		return nil, info, fmt.Errorf("%w: it is one of set %v", errMessage, info.Set)
-	}
-	return answer.GetSeed(), info, nil
 }

@@ -49,13 +49,13 @@ func (m *Manager) join(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 // plant creates a new replica's directories. It uses the newest seed whose files are
 // available, because one member's files may be damaged.
 func (m *Manager) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	offers, err := m.askSeeds(ctx, set)
+	offers, err := m.peers.askSeeds(ctx, set)
 	if err != nil {
 		return err
 	}
 	var errs []error
 	for _, o := range offers {
-		err := m.stage(ctx, r, o.info.Payload, append([]quorate.NodeID{o.from}, m.others(set, o.from)...))
+		err := m.stage(ctx, r, o.info.Payload, append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...))
 		if err == nil {
 			return m.plantSeed(ctx, r, o)
 		}
@@ -94,7 +94,7 @@ func (m *Manager) reportJoined(ctx context.Context, _ *metasvc.ReplicaSet, r *re
 // replica's own samples, if that is possible.
 func (m *Manager) fetchSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	err := m.fetchFile(ctx, cfg, file, m.others(set))
+	err := m.fetchFile(ctx, cfg, file, m.peers.others(set))
 	if err == nil {
 		err = tsdbshard.AdoptFile(cfg, file)
 	}

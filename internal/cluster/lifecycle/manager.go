@@ -58,6 +58,7 @@ type Manager struct {
 	space    *space.Meter
 	strays   strays
 	findings findings
+	peers    *peers
 	// neighbours knows the free space of other nodes.
 	neighbours neighbours
 
@@ -117,6 +118,7 @@ func New(cfg Config) (*Manager, error) {
 		return nil, err
 	}
 	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes) }, cfg.Logger)
+	m.peers = &peers{self: cfg.Node, port: cfg.Peers}
 	return m, nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -169,7 +168,7 @@ func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member
 	if indexOf(configuration.Learners, newcomer.Replica) < 0 {
 		// Only add it when it runs, so that a replica that never starts leaves no
 		// learner behind.
-		ready, err := m.isReady(ctx, r.set, newcomer)
+		ready, err := m.peers.isReady(ctx, r.set, newcomer)
 		if err != nil || !ready {
 			return errors.Join(errNotYet, err)
 		}
@@ -204,18 +203,6 @@ func (m *Manager) promote(ctx context.Context, r *replica, newcomer raftset.Memb
 		return fmt.Errorf("make %v a voter of set %v: %w", newcomer, r.set, err)
 	}
 	return nil
-}
-
-// isReady asks a new member's node whether its replica runs.
-func (m *Manager) isReady(ctx context.Context, set setID, newcomer raftset.Member) (bool, error) {
-	if newcomer.Node == m.cfg.Node || m.cfg.Peers == nil {
-		return false, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	var answer nodeproto.ReadyResponse
-	err := m.ask(ctx, newcomer.Node, methodReady, &nodeproto.ReplicaRequest{Set: uint64(set), Replica: uint64(newcomer.Replica)}, &answer)
-	return answer.GetReady(), err
 }
 
 // isCaughtUp reports whether a member responds and has nearly all of its leader's log.

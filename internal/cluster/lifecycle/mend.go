@@ -82,7 +82,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		m.table.mu.Unlock()
 		return nil
 	}
-	if r.sealed == nil && !m.hasOthers(set) {
+	if r.sealed == nil && !m.peers.hasOthers(set) {
 		if mended, err := m.restoreOpen(ctx, r, found); mended || err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 		return err
 	}
 	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	if err := m.fetchFile(ctx, cfg, file, m.others(set)); err != nil {
+	if err := m.fetchFile(ctx, cfg, file, m.peers.others(set)); err != nil {
 		return served(err)
 	}
 	if err := m.setAside(set, r, damage); err != nil {
@@ -190,7 +190,7 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 		if v.Node == m.cfg.Node {
 			continue
 		}
-		if ok, err := m.isReady(ctx, r.set, v); err == nil && ok {
+		if ok, err := m.peers.isReady(ctx, r.set, v); err == nil && ok {
 			ready++
 		}
 	}

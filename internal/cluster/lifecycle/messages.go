@@ -1,10 +1,7 @@
 package lifecycle
 
 import (
-	"context"
 	"fmt"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
@@ -29,11 +26,6 @@ func (m *Manager) Register(h router.Handlers) {
 	h.Handle(methodVerdict, nodeproto.Answer(m.handleVerdict))
 	h.HandleStream(methodFile, m.handleFile)
 	h.HandleStream(methodCompare, m.handleCompare)
-}
-
-// ask sends a request to another node.
-func (m *Manager) ask(ctx context.Context, node quorate.NodeID, method string, request, response proto.Message) error {
-	return nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return m.cfg.Peers.Call(ctx, node, method, b) })
 }
 
 // maxNameBytes bounds the name in a request for a file.

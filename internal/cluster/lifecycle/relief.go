@@ -113,7 +113,7 @@ func (m *Manager) askSpace(ctx context.Context, groups []*raftset.Group) {
 
 func (m *Manager) askSpaceOf(ctx context.Context, node quorate.NodeID) {
 	var answer nodeproto.SpaceResponse
-	if m.ask(ctx, node, methodSpace, &emptypb.Empty{}, &answer) != nil {
+	if m.peers.ask(ctx, node, methodSpace, &emptypb.Empty{}, &answer) != nil {
 		return // it stays as it was known, until that is too old
 	}
 	space, err := metasvc.ReadSpace(answer.GetSpace())

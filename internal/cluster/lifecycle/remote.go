@@ -49,7 +49,7 @@ func (m *Manager) hasArchive(set setID) bool {
 
 // hasSources reports whether a set's files may be had from elsewhere.
 func (m *Manager) hasSources(set *metasvc.ReplicaSet) bool {
-	return m.hasOthers(set) || set.InArchive()
+	return m.peers.hasOthers(set) || set.InArchive()
 }
 
 // remoteFile is tsdbshard.Config.Remote of a set.
@@ -208,7 +208,7 @@ func (m *Manager) download(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 		return quorate.Errorf(quorate.Unavailable, "set %v stays in the archive: its %d bytes would leave less than storage.low_space_bytes free", r.set, f.Bytes)
 	}
 	cfg := m.shardConfig(r)
-	if err := m.fetchFile(ctx, cfg, f, m.others(set)); err != nil {
+	if err := m.fetchFile(ctx, cfg, f, m.peers.others(set)); err != nil {
 		return err
 	}
 	return tsdbshard.AdoptFile(cfg, f)

@@ -1,0 +1,105 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+)
+
+// peers asks the managers of other nodes.
+type peers struct {
+	self quorate.NodeID
+	port router.Peers // nil on a single node
+}
+
+// others lists the nodes of a set's members that may have its files, without this node
+// and the given ones. The nodes that have built the canonical file come first.
+func (p *peers) others(set *metasvc.ReplicaSet, but ...quorate.NodeID) (nodes []quorate.NodeID) {
+	var rest []quorate.NodeID
+	for _, member := range set.Members {
+		if member.Node == p.self || slices.Contains(but, member.Node) {
+			continue
+		}
+		if report := reportOf(set, member.Replica); report != nil && report.File != nil {
+			nodes = append(nodes, member.Node)
+		} else {
+			rest = append(rest, member.Node)
+		}
+	}
+	return append(nodes, rest...)
+}
+
+// hasOthers reports whether another node may have a file that the replica here lacks.
+func (p *peers) hasOthers(set *metasvc.ReplicaSet) bool {
+	return p.port != nil && len(p.others(set)) > 0
+}
+
+// ask sends a request to another node.
+func (p *peers) ask(ctx context.Context, node quorate.NodeID, method string, request, response proto.Message) error {
+	return nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return p.port.Call(ctx, node, method, b) })
+}
+
+// isReady asks a new member's node whether its replica runs.
+func (p *peers) isReady(ctx context.Context, set setID, newcomer raftset.Member) (bool, error) {
+	if newcomer.Node == p.self || p.port == nil {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	var answer nodeproto.ReadyResponse
+	err := p.ask(ctx, newcomer.Node, methodReady, &nodeproto.ReplicaRequest{Set: uint64(set), Replica: uint64(newcomer.Replica)}, &answer)
+	return answer.GetReady(), err
+}
+
+// offer is a seed from a member: its manifest for a new member.
+type offer struct {
+	bytes []byte
+	info  raftset.SeedInfo
+	from  quorate.NodeID // which has the files that it names
+}
+
+// askSeeds returns the seeds of a set's members, the newest first. It returns an error
+// if there is none.
+func (p *peers) askSeeds(ctx context.Context, set *metasvc.ReplicaSet) ([]offer, error) {
+	var seeds []offer
+	errs := []error{errNoSources}
+	for _, node := range p.others(set) {
+		given, info, err := p.askSeedOf(ctx, set.ID, node)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("node %v: %w", node, err))
+			continue
+		}
+		seeds = append(seeds, offer{bytes: given, info: info, from: node})
+	}
+	if len(seeds) == 0 {
+		return nil, fmt.Errorf("get a seed of set %v: %w", set.ID, errors.Join(errs...))
+	}
+	slices.SortStableFunc(seeds, func(a, b offer) int { return cmp.Compare(b.info.Index, a.info.Index) })
+	return seeds, nil
+}
+
+func (p *peers) askSeedOf(ctx context.Context, set setID, node quorate.NodeID) (seed []byte, info raftset.SeedInfo, err error) {
+	ctx, cancel := context.WithTimeout(ctx, seedTimeout)
+	defer cancel()
+	var answer nodeproto.SeedResponse
+	if err := p.ask(ctx, node, methodSeed, &nodeproto.ReplicaRequest{Set: uint64(set)}, &answer); err != nil {
+		return nil, info, err
+	}
+	if info, err = raftset.ParseSeed(answer.GetSeed()); err != nil {
+		return nil, info, err
+	}
+	if info.Set != set {
+		return nil, info, fmt.Errorf("%w: it is one of set %v", errMessage, info.Set)
+	}
+	return answer.GetSeed(), info, nil
+}
