@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"time"
 
+	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -35,28 +39,48 @@ var (
 	errNoSources = quorate.Errorf(quorate.Unavailable, "no other node has a replica")
 )
 
+// fetcher copies files of replicas from other nodes and from the archive.
+type fetcher struct {
+	peers   router.Peers
+	archive Archive // may be nil
+	space   *space.Meter
+	logger  *slog.Logger
+	metrics *metrics
+	moment  func(moment) error
+	// slots bounds how many files are fetched in parallel, by tasks and for raftset.
+	slots    chan struct{}
+	throttle *rate.Limiter
+}
+
+func newFetcher(cfg Config, meter *space.Meter, metrics *metrics) *fetcher {
+	return &fetcher{
+		peers: cfg.Peers, archive: cfg.Archive, space: meter, logger: cfg.Logger, metrics: metrics, moment: cfg.moment,
+		slots: make(chan struct{}, cfg.Fetchers), throttle: newThrottle(cfg.FetchBytesPerSecond),
+	}
+}
+
 // fetchFile fetches one file of a set. It asks the given nodes in turn, and then the archive. If one
 // fails, the received part is kept, and the next continues after it.
-func (m *Manager) fetchFile(ctx context.Context, cfg tsdbshard.Config, f tsdbshard.FileInfo, sources []quorate.NodeID) error {
+func (f *fetcher) fetchFile(ctx context.Context, cfg tsdbshard.Config, file tsdbshard.FileInfo, sources []quorate.NodeID) error {
 	select {
-	case m.fetchSlots <- struct{}{}:
-		defer func() { <-m.fetchSlots }()
+	case f.slots <- struct{}{}:
+		defer func() { <-f.slots }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := m.space.Admits(int64(f.Bytes)); err != nil {
-		return fmt.Errorf("fetch %s of set %v: %w", f.Name, cfg.Set, diskError{err})
+	if err := f.space.Admits(int64(file.Bytes)); err != nil {
+		return fmt.Errorf("fetch %s of set %v: %w", file.Name, cfg.Set, diskError{err})
 	}
-	if m.hasArchive(cfg.Set) {
+	if f.archive != nil && f.archive.MayHave(cfg.Set) {
 		sources = append(slices.Clip(sources), theArchive)
 	}
 	errs := []error{errNoSources}
 	for _, source := range sources {
-		resumed, err := m.fetchFrom(ctx, cfg, f, source)
+		resumed, err := f.fetchFrom(ctx, cfg, file, source)
 		if errors.Is(err, tsdbshard.ErrDamaged) && resumed {
 			// The damage may be in the part that was received earlier.
-			m.noteFetch(cfg.Set, f, source, err)
-			_, err = m.fetchFrom(ctx, cfg, f, source)
+			f.noteFetch(cfg.Set, file, source, err)
+			_, err = f.fetchFrom(ctx, cfg, file, source)
 		}
 		if err == nil {
 			return nil
@@ -64,13 +88,13 @@ func (m *Manager) fetchFile(ctx context.Context, cfg tsdbshard.Config, f tsdbsha
 		if ctx.Err() != nil || isDisk(err) {
 			return err
 		}
-		m.noteFetch(cfg.Set, f, source, err)
+		f.noteFetch(cfg.Set, file, source, err)
 		errs = append(errs, fmt.Errorf("%s: %w", sourceName(source), err))
 	}
 	if len(errs) > 1 {
 		errs = errs[1:]
 	}
-	return fmt.Errorf("fetch %s of set %v: %w", f.Name, cfg.Set, errors.Join(errs...))
+	return fmt.Errorf("fetch %s of set %v: %w", file.Name, cfg.Set, errors.Join(errs...))
 }
 
 // theArchive stands for the archive among the sources of a file.
@@ -85,13 +109,13 @@ func sourceName(source quorate.NodeID) string {
 
 // noteFetch counts and logs that a node did not give a file. A damaged file is logged
 // at a higher level, because an operator has to look at that node.
-func (m *Manager) noteFetch(set setID, f tsdbshard.FileInfo, source quorate.NodeID, err error) {
-	reason, tell := "unavailable", m.logger.Info
+func (f *fetcher) noteFetch(set setID, file tsdbshard.FileInfo, source quorate.NodeID, err error) {
+	reason, tell := "unavailable", f.logger.Info
 	if errors.Is(err, tsdbshard.ErrDamaged) {
-		reason, tell = "damaged", m.logger.Error
+		reason, tell = "damaged", f.logger.Error
 	}
-	m.metrics.fetchFailures.WithLabelValues(reason).Inc()
-	tell("file was not fetched", "set", set, "file", f.Name, "from", sourceName(source), "reason", reason, "err", err)
+	f.metrics.fetchFailures.WithLabelValues(reason).Inc()
+	tell("file was not fetched", "set", set, "file", file.Name, "from", sourceName(source), "reason", reason, "err", err)
 }
 
 // diskError is an error of this node's own disk. Another source does not help.
@@ -106,49 +130,49 @@ func isDisk(err error) bool {
 
 // fetchFrom fetches the missing part of a file from one node, verifies the whole file,
 // and makes it durable. It reports whether part of the file was here before.
-func (m *Manager) fetchFrom(ctx context.Context, cfg tsdbshard.Config, f tsdbshard.FileInfo, source quorate.NodeID) (resumed bool, err error) {
+func (f *fetcher) fetchFrom(ctx context.Context, cfg tsdbshard.Config, file tsdbshard.FileInfo, source quorate.NodeID) (resumed bool, err error) {
 	start := time.Now()
-	r, err := tsdbshard.ReceiveFile(cfg, f)
+	r, err := tsdbshard.ReceiveFile(cfg, file)
 	if err != nil {
 		return false, diskError{err}
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	from := r.Offset()
-	if from < f.Bytes || f.Bytes == 0 {
-		if err := m.receive(ctx, r, f, cfg.Set, source); err != nil {
+	if from < file.Bytes || file.Bytes == 0 {
+		if err := f.receive(ctx, r, file, cfg.Set, source); err != nil {
 			return from > 0, err
 		}
 	}
 	if err := r.Finish(ctx); err != nil {
 		return from > 0, err
 	}
-	m.metrics.fetched.Inc()
-	m.logger.Info("file fetched", "set", cfg.Set, "file", f.Name, "from", sourceName(source), "bytes", f.Bytes, "resumed_at", from, "took", time.Since(start))
-	return from > 0, m.cfg.moment(momentReceived)
+	f.metrics.fetched.Inc()
+	f.logger.Info("file fetched", "set", cfg.Set, "file", file.Name, "from", sourceName(source), "bytes", file.Bytes, "resumed_at", from, "took", time.Since(start))
+	return from > 0, f.moment(momentReceived)
 }
 
 // receive appends the data that a node sends to the received part of a file.
-func (m *Manager) receive(ctx context.Context, r *tsdbshard.FileReceiver, f tsdbshard.FileInfo, set setID, source quorate.NodeID) error {
+func (f *fetcher) receive(ctx context.Context, r *tsdbshard.FileReceiver, file tsdbshard.FileInfo, set setID, source quorate.NodeID) error {
 	if source == theArchive {
-		return m.fetchArchived(ctx, r, f, set)
+		return f.fetchArchived(ctx, r, file, set)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(stallAfter, func() { cancel(errStalled) })
 	defer stall.Stop()
-	err := m.receivePieces(ctx, r, f, set, source, func() { stall.Reset(stallAfter) })
+	err := f.receivePieces(ctx, r, file, set, source, func() { stall.Reset(stallAfter) })
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		return cause
 	}
 	return err
 }
 
-func (m *Manager) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, f tsdbshard.FileInfo, set setID, source quorate.NodeID, alive func()) error {
-	req, err := proto.Marshal(&nodeproto.FileRequest{Set: uint64(set), Name: f.Name, Offset: r.Offset()})
+func (f *fetcher) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, file tsdbshard.FileInfo, set setID, source quorate.NodeID, alive func()) error {
+	req, err := proto.Marshal(&nodeproto.FileRequest{Set: uint64(set), Name: file.Name, Offset: r.Offset()})
 	if err != nil {
 		return err
 	}
-	recv, err := m.cfg.Peers.Stream(ctx, source, methodFile, req)
+	recv, err := f.peers.Stream(ctx, source, methodFile, req)
 	if err != nil {
 		return err
 	}
@@ -160,10 +184,10 @@ func (m *Manager) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, 
 	if err != nil {
 		return err
 	}
-	if size != f.Bytes {
-		return fmt.Errorf("%w: its file has %d bytes, not %d", tsdbshard.ErrDamaged, size, f.Bytes)
+	if size != file.Bytes {
+		return fmt.Errorf("%w: its file has %d bytes, not %d", tsdbshard.ErrDamaged, size, file.Bytes)
 	}
-	for r.Offset() < f.Bytes {
+	for r.Offset() < file.Bytes {
 		element, err := recv()
 		if err != nil {
 			return unexpected(err)
@@ -173,7 +197,27 @@ func (m *Manager) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, 
 			return err
 		}
 		alive()
-		if err := m.takePiece(ctx, r, piece); err != nil {
+		if err := f.takePiece(ctx, r, piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fetchArchived is receive for the archive.
+func (f *fetcher) fetchArchived(ctx context.Context, r *tsdbshard.FileReceiver, file tsdbshard.FileInfo, set setID) error {
+	from, err := f.archive.Read(ctx, set, file, int64(r.Offset())) //nolint:gosec // a file's size
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	piece := make([]byte, pieceBytes)
+	for r.Offset() < file.Bytes {
+		n, err := io.ReadFull(from, piece[:min(pieceBytes, file.Bytes-r.Offset())])
+		if err != nil {
+			return unexpected(err)
+		}
+		if err := f.takePiece(ctx, r, piece[:n]); err != nil {
 			return err
 		}
 	}
@@ -181,8 +225,8 @@ func (m *Manager) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, 
 }
 
 // takePiece appends a piece to the received part of a file.
-func (m *Manager) takePiece(ctx context.Context, r *tsdbshard.FileReceiver, piece []byte) error {
-	if err := m.fetching.WaitN(ctx, len(piece)); err != nil {
+func (f *fetcher) takePiece(ctx context.Context, r *tsdbshard.FileReceiver, piece []byte) error {
+	if err := f.throttle.WaitN(ctx, len(piece)); err != nil {
 		return err
 	}
 	switch _, err := r.Write(piece); {
@@ -191,8 +235,8 @@ func (m *Manager) takePiece(ctx context.Context, r *tsdbshard.FileReceiver, piec
 	case err != nil:
 		return diskError{err}
 	}
-	m.metrics.fetchedBytes.Add(float64(len(piece)))
-	return m.cfg.moment(momentPiece)
+	f.metrics.fetchedBytes.Add(float64(len(piece)))
+	return f.moment(momentPiece)
 }
 
 // unexpected turns a premature end of a stream into an error.
@@ -205,42 +249,15 @@ func unexpected(err error) error {
 
 // stage prepares the files that another replica's manifest names. It fetches the
 // missing ones. The files that the shard has open are not touched.
-func (m *Manager) stage(ctx context.Context, r *replica, payload []byte, sources []quorate.NodeID) error {
-	cfg := m.shardConfig(r)
+func (f *fetcher) stage(ctx context.Context, cfg tsdbshard.Config, payload []byte, sources []quorate.NodeID) error {
 	missing, err := tsdbshard.Stage(cfg, payload)
 	if err != nil {
 		return err
 	}
-	for _, f := range missing {
-		if err := m.fetchFile(ctx, cfg, f, sources); err != nil {
+	for _, file := range missing {
+		if err := f.fetchFile(ctx, cfg, file, sources); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// FetchManifest fetches the files of a manifest that node from is about to install
-// here, so that the installation itself is quick. It is used as
-// raftset.HostConfig.Fetch.
-func (m *Manager) FetchManifest(ctx context.Context, set quorate.ReplicaSetID, id quorate.ReplicaID, from quorate.NodeID, payload []byte) error {
-	m.table.mu.Lock()
-	r := m.table.replicas[set]
-	m.table.mu.Unlock()
-	if r == nil || r.id != id || m.cfg.Peers == nil {
-		return quorate.Errorf(quorate.Unavailable, "set %v: replica %v is not open here", set, id)
-	}
-	select {
-	case r.staging <- struct{}{}:
-		defer func() { <-r.staging }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	sources := []quorate.NodeID{from}
-	if record := m.cfg.Client.Map().Set(set); record != nil {
-		sources = append(sources, m.peers.others(record, from)...)
-	}
-	if err := m.stage(ctx, r, payload, sources); err != nil {
-		return fmt.Errorf("fetch a manifest of set %v: %w", set, err)
-	}
-	return m.cfg.moment(momentStaged)
 }

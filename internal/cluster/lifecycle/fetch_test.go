@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -79,9 +80,9 @@ func (s sources) Stream(ctx context.Context, to quorate.NodeID, method string, r
 	}, nil
 }
 
-// fetchRig is a manager that fetches one file.
+// fetchRig fetches one file.
 type fetchRig struct {
-	*Manager
+	*fetcher
 
 	nodes sources
 	file  tsdbshard.FileInfo
@@ -96,14 +97,11 @@ func newFetchRig(t *testing.T, at func(moment) error) *fetchRig {
 		r.data[i] = byte(i * i / 7)
 	}
 	r.file = tsdbshard.SealedFileInfo(wire.SealedFile{Hash: sha256.Sum256(r.data), Bytes: uint64(len(r.data))})
-	r.Manager = bareManager()
-	cfg, err := Config{Peers: r.nodes, moment: at, DataDir: "-", Host: new(raftset.Host), Client: emptyClient(t), Replicas: noReplicas()}.withDefaults()
+	cfg, err := Config{Peers: r.nodes, Fetchers: 1, moment: at, DataDir: "-", Host: new(raftset.Host), Client: emptyClient(t), Replicas: noReplicas()}.withDefaults()
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.cfg = cfg
-	r.fetchSlots = make(chan struct{}, 1)
-	r.Manager.fetching = newThrottle(cfg.FetchBytesPerSecond)
+	r.fetcher = newFetcher(cfg, new(space.Meter), newMetrics())
 	return r
 }
 
@@ -252,8 +250,8 @@ func TestANodeThatSendsNothingIsGivenUp(t *testing.T) {
 func TestAFetchIsThrottled(t *testing.T) {
 	r := newFetchRig(t, nil)
 	synctest.Test(t, func(t *testing.T) {
-		r.Manager.fetching = newThrottle(1000)
-		r.Manager.fetching.AllowN(time.Now(), pieceBytes) // what may be taken at once
+		r.throttle = newThrottle(1000)
+		r.throttle.AllowN(time.Now(), pieceBytes) // what may be taken at once
 		r.nodes["a"] = &source{data: r.data}
 		start := time.Now()
 		if err := r.fetchFile(t.Context(), r.into, r.file, []quorate.NodeID{nodeNamed("a")}); err != nil {
@@ -270,7 +268,7 @@ func TestAFetchIsThrottled(t *testing.T) {
 func TestFetchesWaitForRoom(t *testing.T) {
 	r := newFetchRig(t, nil)
 	r.nodes["a"] = &source{data: r.data}
-	r.fetchSlots <- struct{}{}
+	r.slots <- struct{}{}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := r.fetchFile(canceled, r.into, r.file, []quorate.NodeID{nodeNamed("a")}); !errors.Is(err, context.Canceled) {

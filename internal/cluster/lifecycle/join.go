@@ -55,7 +55,7 @@ func (m *Manager) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	}
 	var errs []error
 	for _, o := range offers {
-		err := m.stage(ctx, r, o.info.Payload, append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...))
+		err := m.fetcher.stage(ctx, m.shardConfig(r), o.info.Payload, append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...))
 		if err == nil {
 			return m.plantSeed(ctx, r, o)
 		}
@@ -94,7 +94,7 @@ func (m *Manager) reportJoined(ctx context.Context, _ *metasvc.ReplicaSet, r *re
 // replica's own samples, if that is possible.
 func (m *Manager) fetchSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	err := m.fetchFile(ctx, cfg, file, m.peers.others(set))
+	err := m.fetcher.fetchFile(ctx, cfg, file, m.peers.others(set))
 	if err == nil {
 		err = tsdbshard.AdoptFile(cfg, file)
 	}
@@ -108,4 +108,30 @@ func (m *Manager) fetchSealed(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	}
 	m.table.mu.Unlock()
 	return err
+}
+
+// FetchManifest fetches the files of a manifest that node from is about to install
+// here, so that the installation itself is quick. It is used as
+// raftset.HostConfig.Fetch.
+func (m *Manager) FetchManifest(ctx context.Context, set quorate.ReplicaSetID, id quorate.ReplicaID, from quorate.NodeID, payload []byte) error {
+	m.table.mu.Lock()
+	r := m.table.replicas[set]
+	m.table.mu.Unlock()
+	if r == nil || r.id != id || m.cfg.Peers == nil {
+		return quorate.Errorf(quorate.Unavailable, "set %v: replica %v is not open here", set, id)
+	}
+	select {
+	case r.staging <- struct{}{}:
+		defer func() { <-r.staging }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	sources := []quorate.NodeID{from}
+	if record := m.cfg.Client.Map().Set(set); record != nil {
+		sources = append(sources, m.peers.others(record, from)...)
+	}
+	if err := m.fetcher.stage(ctx, m.shardConfig(r), payload, sources); err != nil {
+		return fmt.Errorf("fetch a manifest of set %v: %w", set, err)
+	}
+	return m.cfg.moment(momentStaged)
 }

@@ -58,6 +58,7 @@ type Manager struct {
 	space    *space.Meter
 	strays   strays
 	findings findings
+	fetcher  *fetcher
 	peers    *peers
 	// neighbours knows the free space of other nodes.
 	neighbours neighbours
@@ -67,11 +68,7 @@ type Manager struct {
 	openers, workers, fetchers *lane
 	sealMemory                 *semaphore.Weighted // of Config.SealBytes
 	largeSorts                 chan struct{}       // nil without a bound
-	// fetchSlots bounds how many files are fetched in parallel, by fetchers and for
-	// raftset.
-	fetchSlots chan struct{}
-	// fetching and sending limit the bytes per second.
-	fetching, sending *rate.Limiter
+	sending                    *rate.Limiter
 	// wake has room for one signal: there may be something to do.
 	wake chan struct{}
 }
@@ -86,10 +83,9 @@ func New(cfg Config) (*Manager, error) {
 	m := &Manager{
 		cfg: cfg, started: time.Now(), logger: cfg.Logger, metrics: newMetrics(), table: newTable(),
 		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers),
-		fetchers:   newLane(cfg.Fetchers),
-		fetchSlots: make(chan struct{}, cfg.Fetchers),
-		fetching:   newThrottle(cfg.FetchBytesPerSecond), sending: newThrottle(cfg.FetchBytesPerSecond),
-		wake: make(chan struct{}, 1),
+		fetchers: newLane(cfg.Fetchers),
+		sending:  newThrottle(cfg.FetchBytesPerSecond),
+		wake:     make(chan struct{}, 1),
 	}
 	m.pages, m.files = block.NewCache(cfg.PageCacheBytes), durable.NewOpenFiles(durable.SpareDescriptors())
 	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
@@ -119,6 +115,7 @@ func New(cfg Config) (*Manager, error) {
 	}
 	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes) }, cfg.Logger)
 	m.peers = &peers{self: cfg.Node, port: cfg.Peers}
+	m.fetcher = newFetcher(cfg, m.space, m.metrics)
 	return m, nil
 }
 

@@ -149,7 +149,7 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 		return err
 	}
 	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	if err := m.fetchFile(ctx, cfg, file, m.peers.others(set)); err != nil {
+	if err := m.fetcher.fetchFile(ctx, cfg, file, m.peers.others(set)); err != nil {
 		return served(err)
 	}
 	if err := m.setAside(set, r, damage); err != nil {

@@ -161,7 +161,7 @@ func (m *Manager) joinCold(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 		return m.reportJoined(ctx, set, r)
 	}
 	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	switch _, err := m.fetchFrom(ctx, cfg, file, leaves.Node); {
+	switch _, err := m.fetcher.fetchFrom(ctx, cfg, file, leaves.Node); {
 	case err == nil:
 		if err := tsdbshard.AdoptFile(cfg, file); err != nil {
 			return err
@@ -208,7 +208,7 @@ func (m *Manager) download(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 		return quorate.Errorf(quorate.Unavailable, "set %v stays in the archive: its %d bytes would leave less than storage.low_space_bytes free", r.set, f.Bytes)
 	}
 	cfg := m.shardConfig(r)
-	if err := m.fetchFile(ctx, cfg, f, m.peers.others(set)); err != nil {
+	if err := m.fetcher.fetchFile(ctx, cfg, f, m.peers.others(set)); err != nil {
 		return err
 	}
 	return tsdbshard.AdoptFile(cfg, f)
@@ -251,7 +251,7 @@ func (m *Manager) restoreBlocks(ctx context.Context, r *replica, files []tsdbsha
 		if err := tsdbshard.Scrub(ctx, cfg, f, nil); !errors.Is(err, tsdbshard.ErrDamaged) && !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if err := m.fetchFile(ctx, cfg, f, nil); err != nil {
+		if err := m.fetcher.fetchFile(ctx, cfg, f, nil); err != nil {
 			return false, err
 		}
 		if err := tsdbshard.AdoptFile(cfg, f); err != nil {
@@ -334,26 +334,6 @@ func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *re
 	m.logger.Error("the archive's file of a set is damaged or missing", "set", r.set, "err", err)
 	marker := m.cfg.Client.Map().Cluster.Archive.Marker
 	return m.cfg.Client.ChangeArchive(ctx, clusterstate.NoteFiles{Marker: marker, Change: clusterstate.FileMissing, Sets: []setID{r.set}})
-}
-
-// fetchArchived is receive for the archive.
-func (m *Manager) fetchArchived(ctx context.Context, r *tsdbshard.FileReceiver, f tsdbshard.FileInfo, set setID) error {
-	from, err := m.cfg.Archive.Read(ctx, set, f, int64(r.Offset())) //nolint:gosec // a file's size
-	if err != nil {
-		return err
-	}
-	defer from.Close()
-	piece := make([]byte, pieceBytes)
-	for r.Offset() < f.Bytes {
-		n, err := io.ReadFull(from, piece[:min(pieceBytes, f.Bytes-r.Offset())])
-		if err != nil {
-			return unexpected(err)
-		}
-		if err := m.takePiece(ctx, r, piece[:n]); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // resume gives a refounded set its tail in a point. The tail's blocks stay in the archive.
