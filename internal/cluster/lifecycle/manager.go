@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
-	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -58,6 +57,7 @@ type Manager struct {
 	space    *space.Meter
 	strays   strays
 	findings findings
+	server   *server
 	fetcher  *fetcher
 	peers    *peers
 	// neighbours knows the free space of other nodes.
@@ -68,7 +68,6 @@ type Manager struct {
 	openers, workers, fetchers *lane
 	sealMemory                 *semaphore.Weighted // of Config.SealBytes
 	largeSorts                 chan struct{}       // nil without a bound
-	sending                    *rate.Limiter
 	// wake has room for one signal: there may be something to do.
 	wake chan struct{}
 }
@@ -84,7 +83,6 @@ func New(cfg Config) (*Manager, error) {
 		cfg: cfg, started: time.Now(), logger: cfg.Logger, metrics: newMetrics(), table: newTable(),
 		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers),
 		fetchers: newLane(cfg.Fetchers),
-		sending:  newThrottle(cfg.FetchBytesPerSecond),
 		wake:     make(chan struct{}, 1),
 	}
 	m.pages, m.files = block.NewCache(cfg.PageCacheBytes), durable.NewOpenFiles(durable.SpareDescriptors())
@@ -116,6 +114,7 @@ func New(cfg Config) (*Manager, error) {
 	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes) }, cfg.Logger)
 	m.peers = &peers{self: cfg.Node, port: cfg.Peers}
 	m.fetcher = newFetcher(cfg, m.space, m.metrics)
+	m.server = &server{dataDir: cfg.DataDir, client: cfg.Client, table: m.table, throttle: newThrottle(cfg.FetchBytesPerSecond), sentBytes: m.metrics.sentBytes}
 	return m, nil
 }
 

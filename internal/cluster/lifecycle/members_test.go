@@ -496,7 +496,7 @@ func TestProtocol23AFileThatIsBeingSentOutlivesItsMerge(t *testing.T) {
 	}
 	var got []byte
 	messages := 0
-	err = r.manager.handleFile(t.Context(), r.node, askForFile(t, set.ID, file.Name, 0), func(b []byte) error {
+	err = r.manager.server.handleFile(t.Context(), r.node, askForFile(t, set.ID, file.Name, 0), func(b []byte) error {
 		if messages++; messages > 1 {
 			_, piece, err := readPiece(b)
 			got = append(got, piece...)
@@ -520,7 +520,7 @@ func TestOnlyFilesThatASetHasAreServed(t *testing.T) {
 	r := newRig(t)
 	set, file := r.flushed(t)
 	get := func(set setID, name string, offset uint64) (messages int, err error) {
-		err = r.manager.handleFile(t.Context(), r.node, askForFile(t, set, name, offset), func([]byte) error { messages++; return nil })
+		err = r.manager.server.handleFile(t.Context(), r.node, askForFile(t, set, name, offset), func([]byte) error { messages++; return nil })
 		return messages, err
 	}
 	if n, err := get(set.ID, file.Name, 10); err != nil || n != 2 {

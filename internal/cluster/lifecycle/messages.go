@@ -20,11 +20,11 @@ const (
 
 // Register registers the handlers for requests from the managers of other nodes.
 func (m *Manager) Register(h router.Handlers) {
-	h.Handle(methodSeed, nodeproto.Answer(m.handleSeed))
-	h.Handle(methodReady, nodeproto.Answer(m.handleReady))
+	h.Handle(methodSeed, nodeproto.Answer(m.server.handleSeed))
+	h.Handle(methodReady, nodeproto.Answer(m.server.handleReady))
 	h.Handle(methodSpace, nodeproto.Answer(m.handleSpace))
 	h.Handle(methodVerdict, nodeproto.Answer(m.handleVerdict))
-	h.HandleStream(methodFile, m.handleFile)
+	h.HandleStream(methodFile, m.server.handleFile)
 	h.HandleStream(methodCompare, m.handleCompare)
 }
 

@@ -9,10 +9,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -26,14 +28,23 @@ func newThrottle(bytesPerSecond int64) *rate.Limiter {
 	return rate.NewLimiter(rate.Limit(bytesPerSecond), max(pieceBytes, int(min(bytesPerSecond/10, 64<<20))))
 }
 
+// server gives other nodes the seeds and files of this node's replicas.
+type server struct {
+	dataDir   string
+	client    *metasvc.Client
+	table     *table
+	throttle  *rate.Limiter
+	sentBytes prometheus.Counter
+}
+
 func errNotHere(set setID) error {
 	return quorate.Errorf(quorate.NotFound, "set %v has no open replica here", set)
 }
 
 // handleSeed returns the seed of a replica that runs on its log.
-func (m *Manager) handleSeed(_ context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.SeedResponse, error) {
+func (s *server) handleSeed(_ context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.SeedResponse, error) {
 	set := setID(r.GetSet())
-	h, ok := m.table.holds(set)
+	h, ok := s.table.holds(set)
 	if !ok || h.group == nil || hasFailed(h.group) || h.outvoted {
 		return nil, errNotHere(set)
 	}
@@ -44,8 +55,8 @@ func (m *Manager) handleSeed(_ context.Context, _ quorate.NodeID, r *nodeproto.R
 // that before it makes the replica a member. A damaged replica asks it before it is
 // quarantined. If two replicas are damaged, each must not rely on the other, so the one
 // with the smaller ID is quarantined first.
-func (m *Manager) handleReady(_ context.Context, from quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.ReadyResponse, error) {
-	h, ok := m.table.holds(setID(r.GetSet()))
+func (s *server) handleReady(_ context.Context, from quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.ReadyResponse, error) {
+	h, ok := s.table.holds(setID(r.GetSet()))
 	open := ok && h.replica == replicaID(r.GetReplica()) && h.group != nil && !hasFailed(h.group)
 	if open && h.damaged {
 		asks := replicaOn(h.group.Configuration().Voters, from)
@@ -57,13 +68,13 @@ func (m *Manager) handleReady(_ context.Context, from quorate.NodeID, r *nodepro
 // handleFile sends a file of a set. The open descriptor is enough to keep the data: if
 // the file is removed meanwhile, it is only unlinked, and its bytes stay until they are
 // sent (PROTOCOL 23).
-func (m *Manager) handleFile(ctx context.Context, _ quorate.NodeID, req []byte, send func([]byte) error) error {
+func (s *server) handleFile(ctx context.Context, _ quorate.NodeID, req []byte, send func([]byte) error) error {
 	r, err := decodeFileRequest(req)
 	if err != nil {
 		return err
 	}
 	set := setID(r.GetSet())
-	path, err := m.servedPath(set, r.GetName())
+	path, err := s.servedPath(set, r.GetName())
 	if err != nil {
 		return err
 	}
@@ -87,23 +98,23 @@ func (m *Manager) handleFile(ctx context.Context, _ quorate.NodeID, req []byte, 
 	if err := send(appendHead(nil, size)); err != nil {
 		return err
 	}
-	return m.sendPieces(ctx, io.NewSectionReader(file, int64(offset), int64(size-offset)), send)
+	return s.sendPieces(ctx, io.NewSectionReader(file, int64(offset), int64(size-offset)), send)
 }
 
-func (m *Manager) sendPieces(ctx context.Context, from io.Reader, send func([]byte) error) error {
+func (s *server) sendPieces(ctx context.Context, from io.Reader, send func([]byte) error) error {
 	piece := make([]byte, pieceBytes)
 	var element []byte
 	for {
 		n, err := io.ReadFull(from, piece)
 		if n > 0 {
-			if err := m.sending.WaitN(ctx, n); err != nil {
+			if err := s.throttle.WaitN(ctx, n); err != nil {
 				return err
 			}
 			element = appendPiece(element[:0], piece[:n])
 			if err := send(element); err != nil {
 				return err
 			}
-			m.metrics.sentBytes.Add(float64(n))
+			s.sentBytes.Add(float64(n))
 		}
 		switch {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -117,13 +128,13 @@ func (m *Manager) sendPieces(ctx context.Context, from io.Reader, send func([]by
 // servedPath returns the path of a file that other nodes may fetch: one that the
 // replica's manifest names now, or the canonical file. The name is compared with those
 // before it becomes part of a path.
-func (m *Manager) servedPath(set setID, name string) (string, error) {
-	h, ok := m.table.holds(set)
+func (s *server) servedPath(set setID, name string) (string, error) {
+	h, ok := s.table.holds(set)
 	if !ok {
 		return "", errNotHere(set)
 	}
-	dir := setDir(m.cfg.DataDir, set, h.replica)
-	if record := m.cfg.Client.Map().Set(set); record != nil && record.Sealed != nil {
+	dir := setDir(s.dataDir, set, h.replica)
+	if record := s.client.Map().Set(set); record != nil && record.Sealed != nil {
 		if own := tsdbshard.SealedFileName(record.Sealed.File); name == own {
 			return filepath.Join(dir, own), nil
 		}
