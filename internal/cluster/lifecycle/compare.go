@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -26,17 +27,29 @@ const (
 	comparedIncomplete = "incomplete"
 )
 
-// compareTimeout bounds one comparison. Reading a slice should take a hundredth of the
-// interval.
-func (m *Manager) compareTimeout() time.Duration { return 30*time.Second + m.cfg.CompareEvery/10 }
+// comparer finds open replicas whose samples differ. It leads the comparisons of the sets that this
+// node leads, and takes part in those of other leaders (digest.go).
+type comparer struct {
+	every   time.Duration
+	client  *metasvc.Client
+	table   *table
+	peers   *peers
+	wake    signal // after a verdict
+	logger  *slog.Logger
+	metrics *metrics
+}
 
-// compareNowAndThen compares the replicas of the open sets that this node leads, one set
+// timeout bounds one comparison. Reading a slice should take a hundredth of the
+// interval.
+func (c *comparer) timeout() time.Duration { return 30*time.Second + c.every/10 }
+
+// run compares the replicas of the open sets that this node leads, one set
 // after the other, until the context ends (PROTOCOL 35).
-func (m *Manager) compareNowAndThen(ctx context.Context) {
-	if m.cfg.CompareEvery <= 0 || m.cfg.Peers == nil {
+func (c *comparer) run(ctx context.Context) {
+	if c.every <= 0 || c.peers.port == nil {
 		return
 	}
-	tick := time.NewTicker(m.cfg.CompareEvery)
+	tick := time.NewTicker(c.every)
 	defer tick.Stop()
 	for {
 		select {
@@ -44,17 +57,17 @@ func (m *Manager) compareNowAndThen(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		current := m.cfg.Client.Map()
+		current := c.client.Map()
 		if current.Format() < wire.ComparisonFormat {
 			continue
 		}
-		for set := range current.SetsOn(m.cfg.Node) {
+		for set := range current.SetsOn(c.peers.self) {
 			if set.State != metasvc.ReplicaSetOpen || set.Sealing() != nil {
 				continue // a seal compares everything
 			}
-			if err := m.compare(ctx, set.ID); err != nil && ctx.Err() == nil {
-				m.metrics.comparisons.WithLabelValues(comparedIncomplete).Inc()
-				m.logger.Info("replicas were not compared this time", "set", set.ID, "err", err)
+			if err := c.compare(ctx, set.ID); err != nil && ctx.Err() == nil {
+				c.metrics.comparisons.WithLabelValues(comparedIncomplete).Inc()
+				c.logger.Info("replicas were not compared this time", "set", set.ID, "err", err)
 			}
 		}
 	}
@@ -62,27 +75,27 @@ func (m *Manager) compareNowAndThen(ctx context.Context) {
 
 // compare compares the next slice of a set, if this node leads it, and tells the replicas
 // that need to know the result.
-func (m *Manager) compare(ctx context.Context, set setID) error {
-	r, group, turn := m.nextTurn(set)
+func (c *comparer) compare(ctx context.Context, set setID) error {
+	r, group, turn := c.nextTurn(set)
 	if r == nil {
 		return nil
 	}
 	if len(group.Configuration().Voters) == 1 {
-		m.settleDispute(r) // nobody is left to disagree
+		c.settleDispute(r) // nobody is left to disagree
 		return nil
 	}
-	first, err := m.poll(ctx, r, group, func(p *poll) wire.Slice { return p.choose(turn) })
+	first, err := c.poll(ctx, r, group, func(p *poll) wire.Slice { return p.choose(turn) })
 	if err != nil || !first.slice.Valid() {
 		return err
 	}
 	last := first
 	if first.differs() && !first.repeats {
 		// One wrong bit while a slice is hashed must not cost a replica.
-		if last, err = m.poll(ctx, r, group, func(*poll) wire.Slice { return first.slice }); err != nil {
+		if last, err = c.poll(ctx, r, group, func(*poll) wire.Slice { return first.slice }); err != nil {
 			return err
 		}
 	}
-	m.metrics.comparisons.WithLabelValues(last.outcome()).Inc()
+	c.metrics.comparisons.WithLabelValues(last.outcome()).Inc()
 	var errs []error
 	for _, b := range last.ballots {
 		verdict := last.verdictOf(b.member)
@@ -90,22 +103,22 @@ func (m *Manager) compare(ctx context.Context, set setID) error {
 			verdict == nodeproto.Verdict_VERDICT_AGREES && b.disputed != last.slice {
 			continue
 		}
-		errs = append(errs, m.tell(ctx, b.member, &nodeproto.VerdictRequest{
+		errs = append(errs, c.tell(ctx, b.member, &nodeproto.VerdictRequest{
 			Set: uint64(set), Replica: uint64(b.member.Replica), Verdict: verdict, Index: b.index, Slice: sliceMessage(last.slice),
 		}))
 	}
 	if err := errors.Join(errs...); err != nil {
-		m.logger.Warn("a replica was not told the result of a comparison", "set", set, "err", err)
+		c.logger.Warn("a replica was not told the result of a comparison", "set", set, "err", err)
 	}
 	return nil
 }
 
 // nextTurn returns this node's replica of a set if it leads, and the number of its next
 // comparison.
-func (m *Manager) nextTurn(set setID) (r *replica, group *raftset.Group, turn uint32) {
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	if r = m.table.replicas[set]; r == nil || r.group == nil {
+func (c *comparer) nextTurn(set setID) (r *replica, group *raftset.Group, turn uint32) {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	if r = c.table.replicas[set]; r == nil || r.group == nil {
 		return nil, nil, 0
 	}
 	if _, leads := r.group.Leadership(); !leads {
@@ -120,10 +133,10 @@ func (m *Manager) nextTurn(set setID) (r *replica, group *raftset.Group, turn ui
 
 // poll has the voters of a set hash the slice that choose returns, at one log index. If
 // that slice is not valid, nothing is written to the log.
-func (m *Manager) poll(ctx context.Context, r *replica, group *raftset.Group, choose func(*poll) wire.Slice) (*poll, error) {
+func (c *comparer) poll(ctx context.Context, r *replica, group *raftset.Group, choose func(*poll) wire.Slice) (*poll, error) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	ctx, cancel := context.WithTimeout(ctx, m.compareTimeout())
+	ctx, cancel := context.WithTimeout(ctx, c.timeout())
 	defer cancel()
 	voters, round := group.Configuration().Voters, rand.Uint64()
 	p := &poll{voters: len(voters)}
@@ -136,8 +149,8 @@ func (m *Manager) poll(ctx context.Context, r *replica, group *raftset.Group, ch
 		calls.Go(func() {
 			defer close(b.steps)
 			request := &nodeproto.CompareRequest{Set: uint64(r.set), Replica: uint64(v.Replica), Round: round}
-			if err := m.askDigest(ctx, b, request); err != nil && ctx.Err() == nil {
-				m.logger.Debug("a replica gave no digest", "set", r.set, "replica", v.Replica, "err", err)
+			if err := c.askDigest(ctx, b, request); err != nil && ctx.Err() == nil {
+				c.logger.Debug("a replica gave no digest", "set", r.set, "replica", v.Replica, "err", err)
 			}
 		})
 	}
@@ -153,16 +166,16 @@ func (m *Manager) poll(ctx context.Context, r *replica, group *raftset.Group, ch
 	if _, err := group.Propose(ctx, wire.KindCompare, wire.Comparison{Round: round, Slice: p.slice}.Append(nil)); err != nil {
 		return nil, err
 	}
-	p.collect(ctx, m.compareTimeout(), func(b *ballot, step *nodeproto.CompareStep) {
+	p.collect(ctx, c.timeout(), func(b *ballot, step *nodeproto.CompareStep) {
 		b.index, b.digest = step.GetIndex(), string(step.GetDigest())
 	})
 	return p, nil
 }
 
 // askDigest passes the two steps of a replica's answer to its ballot.
-func (m *Manager) askDigest(ctx context.Context, b *ballot, request *nodeproto.CompareRequest) error {
-	if b.member.Node == m.cfg.Node {
-		return m.takePart(ctx, request, func(step *nodeproto.CompareStep) error {
+func (c *comparer) askDigest(ctx context.Context, b *ballot, request *nodeproto.CompareRequest) error {
+	if b.member.Node == c.peers.self {
+		return c.takePart(ctx, request, func(step *nodeproto.CompareStep) error {
 			b.steps <- step
 			return nil
 		})
@@ -171,7 +184,7 @@ func (m *Manager) askDigest(ctx context.Context, b *ballot, request *nodeproto.C
 	if err != nil {
 		return err
 	}
-	recv, err := m.cfg.Peers.Stream(ctx, b.member.Node, methodCompare, encoded)
+	recv, err := c.peers.port.Stream(ctx, b.member.Node, methodCompare, encoded)
 	if err != nil {
 		return err
 	}
@@ -189,14 +202,14 @@ func (m *Manager) askDigest(ctx context.Context, b *ballot, request *nodeproto.C
 }
 
 // tell sends a verdict to a replica.
-func (m *Manager) tell(ctx context.Context, to raftset.Member, verdict *nodeproto.VerdictRequest) error {
-	if to.Node == m.cfg.Node {
-		_, err := m.handleVerdict(ctx, m.cfg.Node, verdict)
+func (c *comparer) tell(ctx context.Context, to raftset.Member, verdict *nodeproto.VerdictRequest) error {
+	if to.Node == c.peers.self {
+		_, err := c.handleVerdict(ctx, c.peers.self, verdict)
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	return m.peers.ask(ctx, to.Node, methodVerdict, verdict, new(emptypb.Empty))
+	return c.peers.ask(ctx, to.Node, methodVerdict, verdict, new(emptypb.Empty))
 }
 
 // poll is one comparison of one slice.

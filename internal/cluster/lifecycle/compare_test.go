@@ -53,7 +53,7 @@ func (c *cluster) compareUntil(t *testing.T, what string, condition func() bool)
 		if condition() {
 			return true
 		}
-		if err := c.leading(t, c.set().ID).manager.compare(t.Context(), c.set().ID); err != nil {
+		if err := c.leading(t, c.set().ID).manager.comparer.compare(t.Context(), c.set().ID); err != nil {
 			t.Log(err)
 		}
 		return false
@@ -155,7 +155,7 @@ func TestProtocol35KnownDamageSurvivesARestart(t *testing.T) {
 		sick, set := c.one(), c.set()
 		member, _ := set.MemberOn(sick.node)
 		sick.awaitOpen(t)
-		require.NoError(t, sick.manager.tell(t.Context(), raftset.Member{Node: sick.node}, outvoted(set.ID, member.Replica)))
+		require.NoError(t, sick.manager.comparer.tell(t.Context(), raftset.Member{Node: sick.node}, outvoted(set.ID, member.Replica)))
 		sick.close(t)
 		c.start(t, sick, c.nodes[2])
 		testwait.For(t, "the replica to be given up", func() bool { return sick.tellsBroken(set.ID) })

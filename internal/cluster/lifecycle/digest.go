@@ -44,12 +44,12 @@ type comparing struct {
 }
 
 // handleCompare takes part in a comparison that another node leads.
-func (m *Manager) handleCompare(ctx context.Context, _ quorate.NodeID, req []byte, send func([]byte) error) error {
+func (c *comparer) handleCompare(ctx context.Context, _ quorate.NodeID, req []byte, send func([]byte) error) error {
 	request := new(nodeproto.CompareRequest)
 	if err := nodeproto.Read(req, request); err != nil {
 		return err
 	}
-	return m.takePart(ctx, request, func(step *nodeproto.CompareStep) error {
+	return c.takePart(ctx, request, func(step *nodeproto.CompareStep) error {
 		encoded, err := proto.Marshal(step)
 		if err != nil {
 			return err
@@ -60,19 +60,19 @@ func (m *Manager) handleCompare(ctx context.Context, _ quorate.NodeID, req []byt
 
 // takePart says that a replica waits for the compare entry of a round. When the replica
 // has applied the entry, takePart sends the digest at that index.
-func (m *Manager) takePart(ctx context.Context, request *nodeproto.CompareRequest, send func(*nodeproto.CompareStep) error) error {
-	ctx, cancel := context.WithTimeout(ctx, m.compareTimeout()) // the leader may hang
+func (c *comparer) takePart(ctx context.Context, request *nodeproto.CompareRequest, send func(*nodeproto.CompareStep) error) error {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout()) // the leader may hang
 	defer cancel()
-	r, _, shard, err := m.table.running(setID(request.GetSet()), replicaID(request.GetReplica()))
+	r, _, shard, err := c.table.running(setID(request.GetSet()), replicaID(request.GetReplica()))
 	if err != nil {
 		return err
 	}
 	mark := shard.Expect(request.GetRound())
 	defer mark.Close()
-	m.table.mu.Lock()
+	c.table.mu.Lock()
 	disputed := r.compared.disputed
-	m.table.mu.Unlock()
-	if err := send(&nodeproto.CompareStep{Slices: slicesFor(workOf(shard), m.digestLoad()), Disputed: sliceMessage(disputed)}); err != nil {
+	c.table.mu.Unlock()
+	if err := send(&nodeproto.CompareStep{Slices: slicesFor(workOf(shard), c.digestLoad()), Disputed: sliceMessage(disputed)}); err != nil {
 		return err
 	}
 	view, slice, err := mark.Await(ctx)
@@ -83,15 +83,15 @@ func (m *Manager) takePart(ctx context.Context, request *nodeproto.CompareReques
 	began := time.Now()
 	digest, err := view.Digest(ctx, slice)
 	took := time.Since(began)
-	m.metrics.compareSeconds.Add(took.Seconds())
+	c.metrics.compareSeconds.Add(took.Seconds())
 	if err != nil {
 		return err
 	}
-	m.metrics.comparedSamples.Add(float64(digest.Samples))
+	c.metrics.comparedSamples.Add(float64(digest.Samples))
 	if work := digest.Samples + seriesWork*digest.Series; work >= leastSliceWork/4 {
-		m.table.mu.Lock()
+		c.table.mu.Lock()
 		r.compared.nanos = float64(took) / float64(work)
-		m.table.mu.Unlock()
+		c.table.mu.Unlock()
 	}
 	return send(&nodeproto.CompareStep{Index: view.AppliedIndex(), Digest: digest.Sum[:]})
 }
@@ -100,20 +100,20 @@ func workOf(shard *tsdbshard.Shard) uint64 { return shard.Samples() + seriesWork
 
 // digestLoad returns how many times its share of the processor this node would need to
 // hash all its open replicas completely in each interval.
-func (m *Manager) digestLoad() float64 {
+func (c *comparer) digestLoad() float64 {
 	nanos := make(map[*tsdbshard.Shard]float64)
-	m.table.mu.Lock()
-	for _, r := range m.table.replicas {
+	c.table.mu.Lock()
+	for _, r := range c.table.replicas {
 		if r.shard != nil {
 			nanos[r.shard] = cmp.Or(r.compared.nanos, assumedNanos)
 		}
 	}
-	m.table.mu.Unlock()
+	c.table.mu.Unlock()
 	total := 0.0
 	for shard, each := range nanos {
 		total += each * float64(workOf(shard))
 	}
-	return total / (compareShare * float64(max(m.cfg.CompareEvery, time.Second)))
+	return total / (compareShare * float64(max(c.every, time.Second)))
 }
 
 // slicesFor returns into how many slices a replica is divided on a node with a load, or 0
@@ -127,8 +127,8 @@ func slicesFor(work uint64, load float64) uint32 {
 }
 
 // handleVerdict records the result of a comparison.
-func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodeproto.VerdictRequest) (*emptypb.Empty, error) {
-	r, group, _, err := m.table.running(setID(v.GetSet()), replicaID(v.GetReplica()))
+func (c *comparer) handleVerdict(_ context.Context, from quorate.NodeID, v *nodeproto.VerdictRequest) (*emptypb.Empty, error) {
+	r, group, _, err := c.table.running(setID(v.GetSet()), replicaID(v.GetReplica()))
 	if err != nil {
 		return nil, err
 	}
@@ -136,25 +136,25 @@ func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodep
 	if !slice.Valid() || replicaOn(group.Configuration().Voters, from) == 0 {
 		return nil, fmt.Errorf("%w: a verdict on set %v needs a valid slice and a voter as its sender, not %v from %v", errMessage, r.set, slice, from)
 	}
-	defer m.notify()
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
+	defer c.wake.notify()
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
 	switch disputed := &r.compared.disputed; v.GetVerdict() {
 	case nodeproto.Verdict_VERDICT_AGREES:
 		if *disputed == slice {
 			*disputed = wire.Slice{}
-			m.logger.Info("a majority agrees with a replica that was in dispute", "set", r.set, "replica", r.id)
+			c.logger.Info("a majority agrees with a replica that was in dispute", "set", r.set, "replica", r.id)
 		}
 	case nodeproto.Verdict_VERDICT_OUTVOTED:
 		*disputed = wire.Slice{}
 		if r.damage.note(fmt.Errorf("%w, in %v at log index %d", errOutvoted, slice, v.GetIndex())) {
-			m.metrics.differing.Inc()
-			m.logger.Error("replica differs from a majority of its set", "set", r.set, "replica", r.id, "slice", slice, "index", v.GetIndex())
+			c.metrics.differing.Inc()
+			c.logger.Error("replica differs from a majority of its set", "set", r.set, "replica", r.id, "slice", slice, "index", v.GetIndex())
 		}
 	case nodeproto.Verdict_VERDICT_DISPUTED:
 		if !disputed.Valid() {
 			*disputed = slice
-			m.logger.Error("replicas differ, and no majority agrees; all are kept", "set", r.set, "replica", r.id, "slice", slice, "index", v.GetIndex())
+			c.logger.Error("replicas differ, and no majority agrees; all are kept", "set", r.set, "replica", r.id, "slice", slice, "index", v.GetIndex())
 		}
 	default:
 		return nil, fmt.Errorf("%w: verdict %v", errMessage, v.GetVerdict())
@@ -163,9 +163,9 @@ func (m *Manager) handleVerdict(_ context.Context, from quorate.NodeID, v *nodep
 }
 
 // settleDispute ends the dispute of a replica.
-func (m *Manager) settleDispute(r *replica) {
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
+func (c *comparer) settleDispute(r *replica) {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
 	r.compared.disputed = wire.Slice{}
 }
 

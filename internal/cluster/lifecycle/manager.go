@@ -57,6 +57,7 @@ type Manager struct {
 	space    *space.Meter
 	strays   strays
 	findings findings
+	comparer *comparer
 	server   *server
 	fetcher  *fetcher
 	peers    *peers
@@ -68,8 +69,8 @@ type Manager struct {
 	openers, workers, fetchers *lane
 	sealMemory                 *semaphore.Weighted // of Config.SealBytes
 	largeSorts                 chan struct{}       // nil without a bound
-	// wake has room for one signal: there may be something to do.
-	wake chan struct{}
+	// wake tells Run that there may be something to do.
+	wake signal
 }
 
 // New returns a manager. It creates the sets and trash directories if they are missing.
@@ -83,7 +84,7 @@ func New(cfg Config) (*Manager, error) {
 		cfg: cfg, started: time.Now(), logger: cfg.Logger, metrics: newMetrics(), table: newTable(),
 		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers),
 		fetchers: newLane(cfg.Fetchers),
-		wake:     make(chan struct{}, 1),
+		wake:     make(signal, 1),
 	}
 	m.pages, m.files = block.NewCache(cfg.PageCacheBytes), durable.NewOpenFiles(durable.SpareDescriptors())
 	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
@@ -115,6 +116,7 @@ func New(cfg Config) (*Manager, error) {
 	m.peers = &peers{self: cfg.Node, port: cfg.Peers}
 	m.fetcher = newFetcher(cfg, m.space, m.metrics)
 	m.server = &server{dataDir: cfg.DataDir, client: cfg.Client, table: m.table, throttle: newThrottle(cfg.FetchBytesPerSecond), sentBytes: m.metrics.sentBytes}
+	m.comparer = &comparer{every: cfg.CompareEvery, client: cfg.Client, table: m.table, peers: m.peers, wake: m.wake, logger: m.logger, metrics: m.metrics}
 	return m, nil
 }
 
@@ -129,7 +131,7 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.restNowAndThen(ctx) })
 	parts.Go(func() { m.watchSpace(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
-	parts.Go(func() { m.compareNowAndThen(ctx) })
+	parts.Go(func() { m.comparer.run(ctx) })
 	tick := waiting.NewTicker(reconcileEvery)
 	defer tick.Stop()
 	for ctx.Err() == nil {
@@ -157,13 +159,16 @@ func (m *Manager) followMap(ctx context.Context) {
 			return // the context's end
 		}
 		seen = current
-		m.notify()
+		m.wake.notify()
 	}
 }
 
-func (m *Manager) notify() {
+// signal wakes a loop. It has room for one value.
+type signal chan struct{}
+
+func (s signal) notify() {
 	select {
-	case m.wake <- struct{}{}:
+	case s <- struct{}{}:
 	default:
 	}
 }
@@ -208,7 +213,7 @@ func (m *Manager) reconcile(ctx context.Context, current *metasvc.Map) {
 	m.forgetLocked(current)
 	for _, t := range m.dueLocked(current, time.Now()) {
 		t.r.busy = true
-		if !t.lane.try(func() { m.do(ctx, t) }, m.notify) {
+		if !t.lane.try(func() { m.do(ctx, t) }, m.wake.notify) {
 			t.r.busy = false // its turn comes when other work ends
 		}
 	}

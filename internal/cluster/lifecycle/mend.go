@@ -25,7 +25,7 @@ func (m *Manager) noteDamage(r *replica, err error) {
 	if first {
 		m.metrics.damaged.Inc()
 		m.logger.Error("a file of a replica is damaged", "set", r.set, "replica", r.id, "err", err)
-		m.notify()
+		m.wake.notify()
 	}
 }
 

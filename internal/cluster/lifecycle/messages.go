@@ -23,9 +23,9 @@ func (m *Manager) Register(h router.Handlers) {
 	h.Handle(methodSeed, nodeproto.Answer(m.server.handleSeed))
 	h.Handle(methodReady, nodeproto.Answer(m.server.handleReady))
 	h.Handle(methodSpace, nodeproto.Answer(m.handleSpace))
-	h.Handle(methodVerdict, nodeproto.Answer(m.handleVerdict))
+	h.Handle(methodVerdict, nodeproto.Answer(m.comparer.handleVerdict))
 	h.HandleStream(methodFile, m.server.handleFile)
-	h.HandleStream(methodCompare, m.handleCompare)
+	h.HandleStream(methodCompare, m.comparer.handleCompare)
 }
 
 // maxNameBytes bounds the name in a request for a file.
