@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/datadir/space"
@@ -57,12 +58,11 @@ type Manager struct {
 	space    *space.Meter
 	strays   strays
 	findings findings
+	guard    *spaceGuard
 	comparer *comparer
 	server   *server
 	fetcher  *fetcher
 	peers    *peers
-	// neighbours knows the free space of other nodes.
-	neighbours neighbours
 
 	// openers run quick tasks. workers run tasks that read all samples of a set.
 	// fetchers run tasks that wait for other nodes.
@@ -117,6 +117,10 @@ func New(cfg Config) (*Manager, error) {
 	m.fetcher = newFetcher(cfg, m.space, m.metrics)
 	m.server = &server{dataDir: cfg.DataDir, client: cfg.Client, table: m.table, throttle: newThrottle(cfg.FetchBytesPerSecond), sentBytes: m.metrics.sentBytes}
 	m.comparer = &comparer{every: cfg.CompareEvery, client: cfg.Client, table: m.table, peers: m.peers, wake: m.wake, logger: m.logger, metrics: m.metrics}
+	m.guard = &spaceGuard{
+		space: m.space, table: m.table, metadata: cfg.Metadata, peers: m.peers, logger: m.logger, metrics: m.metrics,
+		notBefore: make(map[setID]time.Time), known: make(map[quorate.NodeID]neighbour),
+	}
 	return m, nil
 }
 
@@ -129,7 +133,7 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.mergeNowAndThen(ctx) })
 	parts.Go(func() { m.trash.Run(ctx) })
 	parts.Go(func() { m.restNowAndThen(ctx) })
-	parts.Go(func() { m.watchSpace(ctx) })
+	parts.Go(func() { m.guard.run(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
 	parts.Go(func() { m.comparer.run(ctx) })
 	tick := waiting.NewTicker(reconcileEvery)

@@ -22,7 +22,7 @@ const (
 func (m *Manager) Register(h router.Handlers) {
 	h.Handle(methodSeed, nodeproto.Answer(m.server.handleSeed))
 	h.Handle(methodReady, nodeproto.Answer(m.server.handleReady))
-	h.Handle(methodSpace, nodeproto.Answer(m.handleSpace))
+	h.Handle(methodSpace, nodeproto.Answer(m.guard.handleSpace))
 	h.Handle(methodVerdict, nodeproto.Answer(m.comparer.handleVerdict))
 	h.HandleStream(methodFile, m.server.handleFile)
 	h.HandleStream(methodCompare, m.comparer.handleCompare)

@@ -123,7 +123,7 @@ func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.S
 	m.table.mu.Unlock()
 	m.metrics.opened.Inc()
 	served := router.NewReplica(r.set, group, shard, router.ClientMeta{Client: m.cfg.Client})
-	served.AdmitBy(func() error { return m.refused(r) })
+	served.AdmitBy(func() error { return m.guard.refused(r) })
 	served.LimitSeries(m.cfg.Series)
 	served.LimitFill(cmp.Or(m.cfg.Capacity, tsdbshard.Capacity()), func() (tsdbshard.Fill, bool) { return m.baseFill(r.set) })
 	m.cfg.Replicas.Add(served)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -32,9 +34,18 @@ const (
 	relieveAgain = 5 * time.Second
 )
 
-// neighbours knows the free space of other nodes. The zero value knows nothing.
-type neighbours struct {
-	mu    sync.Mutex
+// spaceGuard keeps writes and leaderships away from full disks, this node's and those of others.
+type spaceGuard struct {
+	space    *space.Meter
+	table    *table
+	metadata func() *raftset.Group
+	peers    *peers
+	logger   *slog.Logger
+	metrics  *metrics
+	// notBefore is the end of the pause after a failed transfer. Only run uses it.
+	notBefore map[setID]time.Time
+
+	mu    sync.Mutex // taken after table.mu
 	known map[quorate.NodeID]neighbour
 }
 
@@ -43,49 +54,45 @@ type neighbour struct {
 	asked time.Time
 }
 
-func (n *neighbours) note(node quorate.NodeID, s metasvc.Space, now time.Time) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.known == nil {
-		n.known = make(map[quorate.NodeID]neighbour)
-	}
-	n.known[node] = neighbour{s, now}
+func (s *spaceGuard) note(node quorate.NodeID, level metasvc.Space, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.known[node] = neighbour{level, now}
 }
 
 // spaceOf returns a node's level, if a recent response is known.
-func (n *neighbours) spaceOf(node quorate.NodeID, now time.Time) (s metasvc.Space, known bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	of, ok := n.known[node]
+func (s *spaceGuard) spaceOf(node quorate.NodeID, now time.Time) (level metasvc.Space, known bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	of, ok := s.known[node]
 	return of.space, ok && now.Sub(of.asked) <= spaceKnown
 }
 
-// watchSpace measures the free space until the context ends. If space is short, it
+// run measures the free space until the context ends. If space is short, it
 // transfers the leadership of groups that this node should not lead, and makes the node
 // refuse writes that would not fit.
-func (m *Manager) watchSpace(ctx context.Context) {
+func (s *spaceGuard) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var asked time.Time
-	var leads relief
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case now := <-timer.C:
-			before := m.space.Level()
-			m.space.Measure()
-			m.judgeWrites(now) // neighbours may take long to answer
-			groups := m.table.led(m.cfg.Metadata())
-			if (now.Sub(asked) >= askSpaceEvery || m.space.Level() > before) && m.cfg.Peers != nil {
+			before := s.space.Level()
+			s.space.Measure()
+			s.judgeWrites(now) // neighbours may take long to answer
+			groups := s.table.led(s.metadata())
+			if (now.Sub(asked) >= askSpaceEvery || s.space.Level() > before) && s.peers.port != nil {
 				asked = now
-				m.askSpace(ctx, groups)
+				s.askSpace(ctx, groups)
 			}
-			m.judgeWrites(now)
+			s.judgeWrites(now)
 			every := measureEvery
-			if m.space.Level() > metasvc.SpaceAmple {
+			if s.space.Level() > metasvc.SpaceAmple {
 				every = measureShortEvery
-				leads.handOn(ctx, m, groups, now)
+				s.handOn(ctx, groups, now)
 			}
 			timer.Reset(waiting.ToTick(every))
 		}
@@ -93,11 +100,11 @@ func (m *Manager) watchSpace(ctx context.Context) {
 }
 
 // askSpace asks the nodes of the groups' other members, all in parallel.
-func (m *Manager) askSpace(ctx context.Context, groups []*raftset.Group) {
+func (s *spaceGuard) askSpace(ctx context.Context, groups []*raftset.Group) {
 	nodes := make(map[quorate.NodeID]bool)
 	for _, g := range groups {
 		for _, v := range g.Configuration().Voters {
-			nodes[v.Node] = v.Node != m.cfg.Node
+			nodes[v.Node] = v.Node != s.peers.self
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
@@ -105,58 +112,52 @@ func (m *Manager) askSpace(ctx context.Context, groups []*raftset.Group) {
 	var all sync.WaitGroup
 	for node, other := range nodes {
 		if other {
-			all.Go(func() { m.askSpaceOf(ctx, node) })
+			all.Go(func() { s.askSpaceOf(ctx, node) })
 		}
 	}
 	all.Wait()
 }
 
-func (m *Manager) askSpaceOf(ctx context.Context, node quorate.NodeID) {
+func (s *spaceGuard) askSpaceOf(ctx context.Context, node quorate.NodeID) {
 	var answer nodeproto.SpaceResponse
-	if m.peers.ask(ctx, node, methodSpace, &emptypb.Empty{}, &answer) != nil {
+	if s.peers.ask(ctx, node, methodSpace, &emptypb.Empty{}, &answer) != nil {
 		return // it stays as it was known, until that is too old
 	}
-	space, err := metasvc.ReadSpace(answer.GetSpace())
+	level, err := metasvc.ReadSpace(answer.GetSpace())
 	if err != nil {
-		m.logger.Warn("another node's space is not known", "node", node, "err", err)
+		s.logger.Warn("another node's space is not known", "node", node, "err", err)
 		return
 	}
-	m.neighbours.note(node, space, time.Now())
+	s.note(node, level, time.Now())
 }
 
 // handleSpace returns this node's space level.
-func (m *Manager) handleSpace(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.SpaceResponse, error) {
-	return &nodeproto.SpaceResponse{Space: nodeproto.Space(m.space.Level())}, nil
+func (s *spaceGuard) handleSpace(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.SpaceResponse, error) {
+	return &nodeproto.SpaceResponse{Space: nodeproto.Space(s.space.Level())}, nil
 }
 
 // better finds a voter that can lead instead of this replica and has more space than
 // this node. The voter must have enough space for writes.
-func (m *Manager) better(g *raftset.Group, now time.Time) (to replicaID, ok bool) {
-	most, own := metasvc.SpaceExhausted, m.space.Level()
+func (s *spaceGuard) better(g *raftset.Group, now time.Time) (to replicaID, ok bool) {
+	most, own := metasvc.SpaceExhausted, s.space.Level()
 	for _, v := range g.Configuration().Voters {
-		s, known := m.neighbours.spaceOf(v.Node, now)
-		if v.Node == m.cfg.Node || !known || s >= own || s >= most || s >= metasvc.SpaceFull || !isCaughtUp(g, v.Replica, now) {
+		level, known := s.spaceOf(v.Node, now)
+		if v.Node == s.peers.self || !known || level >= own || level >= most || level >= metasvc.SpaceFull || !isCaughtUp(g, v.Replica, now) {
 			continue
 		}
-		to, ok, most = v.Replica, true, s
+		to, ok, most = v.Replica, true, level
 	}
 	return to, ok
 }
 
-// relief transfers the leadership of groups.
-type relief struct{ notBefore map[setID]time.Time }
-
 // handOn transfers the leadership of the groups to members that have more space than
 // this node.
-func (l *relief) handOn(ctx context.Context, m *Manager, groups []*raftset.Group, now time.Time) {
-	if l.notBefore == nil {
-		l.notBefore = make(map[setID]time.Time)
-	}
+func (s *spaceGuard) handOn(ctx context.Context, groups []*raftset.Group, now time.Time) {
 	for _, g := range groups {
-		if now.Before(l.notBefore[g.Set()]) {
+		if now.Before(s.notBefore[g.Set()]) {
 			continue
 		}
-		to, ok := m.better(g, now)
+		to, ok := s.better(g, now)
 		if !ok {
 			continue
 		}
@@ -165,27 +166,27 @@ func (l *relief) handOn(ctx context.Context, m *Manager, groups []*raftset.Group
 		case ctx.Err() != nil:
 			return
 		case err == nil:
-			delete(l.notBefore, g.Set())
-			m.metrics.reliefs.Inc()
-			m.logger.Info("set handed over for want of space here", "set", g.Set(), "replica", to)
+			delete(s.notBefore, g.Set())
+			s.metrics.reliefs.Inc()
+			s.logger.Info("set handed over for want of space here", "set", g.Set(), "replica", to)
 		default:
-			l.notBefore[g.Set()] = now.Add(relieveAgain)
+			s.notBefore[g.Set()] = now.Add(relieveAgain)
 			if !errors.Is(err, errNotYet) {
-				m.logger.Warn("set was not handed over for want of space here", "set", g.Set(), "replica", to, "err", err)
+				s.logger.Warn("set was not handed over for want of space here", "set", g.Set(), "replica", to, "err", err)
 			}
 		}
 	}
 }
 
 // judgeWrites decides for each replica that runs on its log whether it accepts writes.
-func (m *Manager) judgeWrites(now time.Time) {
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	for _, r := range m.table.replicas {
+func (s *spaceGuard) judgeWrites(now time.Time) {
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	for _, r := range s.table.replicas {
 		if r.group == nil {
 			continue
 		}
-		if err := m.inadmissible(r.group, now); err != nil {
+		if err := s.inadmissible(r.group, now); err != nil {
 			r.refusal.Store(&err)
 		} else {
 			r.refusal.Store(nil)
@@ -197,16 +198,16 @@ func (m *Manager) judgeWrites(now time.Time) {
 // is full, or so many members' nodes are full that no majority could store the write.
 // The error is temporary, and requests wait, if a member with space is about to take
 // the leadership.
-func (m *Manager) inadmissible(g *raftset.Group, now time.Time) error {
-	own := m.space.Level()
+func (s *spaceGuard) inadmissible(g *raftset.Group, now time.Time) error {
+	own := s.space.Level()
 	voters := g.Configuration().Voters
 	full := 0
 	for _, v := range voters {
-		s, known := m.neighbours.spaceOf(v.Node, now)
-		if v.Node == m.cfg.Node {
-			s, known = own, true
+		level, known := s.spaceOf(v.Node, now)
+		if v.Node == s.peers.self {
+			level, known = own, true
 		}
-		if known && s >= metasvc.SpaceFull {
+		if known && level >= metasvc.SpaceFull {
 			full++
 		}
 	}
@@ -219,10 +220,10 @@ func (m *Manager) inadmissible(g *raftset.Group, now time.Time) error {
 	case own < metasvc.SpaceFull:
 		return nil
 	}
-	reason := &quorate.Error{Kind: quorate.Unavailable, RetryAfter: refusedRetry, Err: m.space.FullError()}
-	err := fmt.Errorf("set %v takes no writes on node %s: %w", g.Set(), m.cfg.Node.Name, reason)
+	reason := &quorate.Error{Kind: quorate.Unavailable, RetryAfter: refusedRetry, Err: s.space.FullError()}
+	err := fmt.Errorf("set %v takes no writes on node %s: %w", g.Set(), s.peers.self.Name, reason)
 	if _, leads := g.Leadership(); leads && full <= len(voters)/2 {
-		if _, ok := m.better(g, now); ok {
+		if _, ok := s.better(g, now); ok {
 			return router.Passing(err)
 		}
 	}
@@ -231,11 +232,11 @@ func (m *Manager) inadmissible(g *raftset.Group, now time.Time) error {
 
 // refused is the function for router.Replica.AdmitBy. It returns why a write is not
 // proposed here.
-func (m *Manager) refused(r *replica) error {
+func (s *spaceGuard) refused(r *replica) error {
 	reason := r.refusal.Load()
 	if reason == nil {
 		return nil
 	}
-	m.metrics.refused.Inc()
+	s.metrics.refused.Inc()
 	return *reason
 }
