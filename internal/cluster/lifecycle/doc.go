@@ -19,6 +19,10 @@
 // A replica has at most one task at a time. A sealed set needs neither a goroutine
 // nor a timer.
 //
+// The Manager has that loop and its tasks. Its parts do the rest: flusher, fetcher, server,
+// comparer, spaceGuard and strays. None of them knows the Manager; they find the replicas
+// in the table.
+//
 // # Invariants
 //
 //  1. Every task may be interrupted at any point and repeated. The next task

@@ -45,18 +45,20 @@ var errAway = errors.New("the archive is away")
 // ends. Then Close closes the open replicas. Between New and Close, the other methods
 // are safe for concurrent use.
 type Manager struct {
-	cfg      Config
-	started  time.Time
-	logger   *slog.Logger
-	metrics  *metrics
-	shards   *tsdbshard.Metrics
-	pages    *block.Cache       // of all replicas
-	files    *durable.OpenFiles // of all sealed replicas
+	cfg     Config
+	started time.Time
+	logger  *slog.Logger
+	metrics *metrics
+	shards  *tsdbshard.Metrics
+	pages   *block.Cache       // of all replicas
+	files   *durable.OpenFiles // of all sealed replicas
+
+	// The parts.
 	table    *table
 	flusher  *flusher
 	trash    *trash.Trash
 	space    *space.Meter
-	strays   strays
+	strays   *strays
 	findings findings
 	guard    *spaceGuard
 	comparer *comparer
@@ -82,9 +84,8 @@ func New(cfg Config) (*Manager, error) {
 	}
 	m := &Manager{
 		cfg: cfg, started: time.Now(), logger: cfg.Logger, metrics: newMetrics(), table: newTable(),
-		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers),
-		fetchers: newLane(cfg.Fetchers),
-		wake:     make(signal, 1),
+		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers), fetchers: newLane(cfg.Fetchers),
+		wake: make(signal, 1),
 	}
 	m.pages, m.files = block.NewCache(cfg.PageCacheBytes), durable.NewOpenFiles(durable.SpareDescriptors())
 	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
@@ -121,6 +122,7 @@ func New(cfg Config) (*Manager, error) {
 		space: m.space, table: m.table, metadata: cfg.Metadata, peers: m.peers, logger: m.logger, metrics: m.metrics,
 		notBefore: make(map[setID]time.Time), known: make(map[quorate.NodeID]neighbour),
 	}
+	m.strays = &strays{dataDir: cfg.DataDir, node: cfg.Node, client: cfg.Client, served: cfg.Replicas, table: m.table, trash: m.trash, logger: m.logger}
 	return m, nil
 }
 

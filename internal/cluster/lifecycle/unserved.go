@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/metasvc"
@@ -29,33 +31,43 @@ type Unserved struct {
 	Nameless []quorate.TenantID
 }
 
-// strays guards the search for unserved samples, and their removal.
+// strays finds the samples that no query finds, and removes them at an operator's command.
 type strays struct {
-	mu sync.Mutex
+	dataDir string
+	node    quorate.NodeID
+	client  *metasvc.Client
+	served  *router.Replicas
+	table   *table
+	trash   *trash.Trash
+	logger  *slog.Logger
+
+	mu sync.Mutex // held during a search or a removal
 	// empty remembers whether a replica has no samples, because finding out reads its log.
 	empty map[salvage.Replica]bool
 }
 
 // Unserved looks for samples that no query finds. While the map is not confirmed, it finds only
 // the kept replicas: the others may be known to the current metadata.
-func (m *Manager) Unserved(ctx context.Context) (Unserved, error) {
-	m.strays.mu.Lock()
-	defer m.strays.mu.Unlock()
-	return m.unservedLocked(ctx)
+func (m *Manager) Unserved(ctx context.Context) (Unserved, error) { return m.strays.find(ctx) }
+
+func (s *strays) find(ctx context.Context) (Unserved, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.findLocked(ctx)
 }
 
-func (m *Manager) unservedLocked(ctx context.Context) (u Unserved, err error) {
+func (s *strays) findLocked(ctx context.Context) (u Unserved, err error) {
 	// The map has a replica before its files exist, so the files are listed first.
-	replicas, err := salvage.OthersInDataDir(m.cfg.DataDir, m.inUse())
+	replicas, err := salvage.OthersInDataDir(s.dataDir, s.inUse())
 	if err != nil {
 		return u, err
 	}
-	current := m.cfg.Client.Map()
-	confirmed := !current.Loaded() && m.cfg.Client.MapCurrent()
+	current := s.client.Map()
+	confirmed := !current.Loaded() && s.client.MapCurrent()
 	empty := make(map[salvage.Replica]bool)
 	for _, r := range replicas {
 		var list *[]salvage.Replica
-		switch standing := r.Standing(m.cfg.Node, current.Set(r.Set)); {
+		switch standing := r.Standing(s.node, current.Set(r.Set)); {
 		case standing == salvage.Kept:
 			list = &u.Kept
 		case standing == salvage.Unknown && confirmed:
@@ -65,7 +77,7 @@ func (m *Manager) unservedLocked(ctx context.Context) (u Unserved, err error) {
 		default:
 			continue
 		}
-		is, known := m.strays.empty[r]
+		is, known := s.empty[r]
 		if !known || is && r.Entry != "" { // an entry is filled file by file
 			is = r.IsEmpty(ctx)
 		}
@@ -76,20 +88,20 @@ func (m *Manager) unservedLocked(ctx context.Context) (u Unserved, err error) {
 	if err := ctx.Err(); err != nil {
 		return Unserved{}, err
 	}
-	m.strays.empty = empty
+	s.empty = empty
 	if confirmed && metasvc.Epoch(current.Version) > 0 { // only a restore loses a tenant's record
-		u.Nameless, err = m.nameless(current)
+		u.Nameless, err = s.nameless(current)
 	}
 	return u, err
 }
 
 // inUse returns the members whose sets are sealed, or that run on their logs.
-func (m *Manager) inUse() map[setID]quorate.ReplicaID {
+func (s *strays) inUse() map[setID]quorate.ReplicaID {
 	members := make(map[setID]quorate.ReplicaID)
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	for set, id := range m.cfg.Client.Map().SetsOn(m.cfg.Node) {
-		if r := m.table.replicas[set.ID]; r != nil && r.id == id && (set.Sealed != nil || r.group != nil) {
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	for set, id := range s.client.Map().SetsOn(s.node) {
+		if r := s.table.replicas[set.ID]; r != nil && r.id == id && (set.Sealed != nil || r.group != nil) {
 			members[set.ID] = id
 		}
 	}
@@ -98,12 +110,12 @@ func (m *Manager) inUse() map[setID]quorate.ReplicaID {
 
 // nameless returns the tenants without a record that have samples in the sets of a map, except
 // for those that an operator has dismissed.
-func (m *Manager) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
+func (s *strays) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
 	var shards []*tsdbshard.Shard
 	var files []*tsdbshard.Sealed
-	m.table.mu.Lock()
-	for set, id := range current.SetsOn(m.cfg.Node) {
-		switch r := m.table.replicas[set.ID]; {
+	s.table.mu.Lock()
+	for set, id := range current.SetsOn(s.node) {
+		switch r := s.table.replicas[set.ID]; {
 		case r == nil || r.id != id || set.State == metasvc.ReplicaSetDropping:
 		case r.sealed != nil && r.remote: // a start reads no file from the archive
 		case r.sealed != nil:
@@ -112,7 +124,7 @@ func (m *Manager) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
 			shards = append(shards, r.shard)
 		}
 	}
-	m.table.mu.Unlock()
+	s.table.mu.Unlock()
 	present := make(map[quorate.TenantID]bool)
 	for _, shard := range shards {
 		for _, id := range shard.Tenants() {
@@ -125,17 +137,17 @@ func (m *Manager) nameless(current *metasvc.Map) ([]quorate.TenantID, error) {
 			present[use.Tenant] = present[use.Tenant] || use.Share > 0
 		}
 	}
-	dismissed, err := m.dismissed()
+	dismissed, err := s.dismissed()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(present)), func(id quorate.TenantID) bool {
 		// A tenant of this epoch may only be newer than the map.
-		_, named := m.cfg.Client.TenantName(id)
+		_, named := s.client.TenantName(id)
 		return named || !present[id] || metasvc.EpochOfID(uint64(id)) >= metasvc.Epoch(current.Version) || slices.Contains(dismissed, fmt.Sprint(uint64(id)))
 	}), err
 }
 
 // dismissed returns the numbers in dismissedFile.
-func (m *Manager) dismissed() ([]string, error) {
-	data, err := os.ReadFile(filepath.Join(m.cfg.DataDir, SalvageDir, dismissedFile))
+func (s *strays) dismissed() ([]string, error) {
+	data, err := os.ReadFile(filepath.Join(s.dataDir, SalvageDir, dismissedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -145,30 +157,34 @@ func (m *Manager) dismissed() ([]string, error) {
 // DiscardUnserved moves the unknown and the kept replicas to the trash, and dismisses the nameless
 // tenants. It returns what it has done, also with an error. A replica that was sealed since stays:
 // its day takes no import until its set is recovered, and then it is a kept one.
-func (m *Manager) DiscardUnserved(ctx context.Context) (done Unserved, err error) {
-	if err := m.cfg.Client.ConfirmMap(ctx); err != nil {
+func (m *Manager) DiscardUnserved(ctx context.Context) (Unserved, error) {
+	return m.strays.discardAll(ctx)
+}
+
+func (s *strays) discardAll(ctx context.Context) (done Unserved, err error) {
+	if err := s.client.ConfirmMap(ctx); err != nil {
 		return done, fmt.Errorf("ask the metadata which replicas they know: %w", err)
 	}
-	m.strays.mu.Lock()
-	defer m.strays.mu.Unlock()
-	u, err := m.unservedLocked(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	u, err := s.findLocked(ctx)
 	if err != nil {
 		return done, err
 	}
 	done.SealedSince = u.SealedSince
 	for _, r := range u.Unknown {
-		if err := m.discardStray(r); err != nil {
+		if err := s.discard(r); err != nil {
 			return done, err
 		}
 		done.Unknown = append(done.Unknown, r)
 	}
 	for _, r := range u.Kept {
-		if err := m.discardStray(r); err != nil {
+		if err := s.discard(r); err != nil {
 			return done, err
 		}
 		done.Kept = append(done.Kept, r)
 	}
-	if err := m.dismiss(u.Nameless); err != nil {
+	if err := s.dismiss(u.Nameless); err != nil {
 		return done, err
 	}
 	done.Nameless = u.Nameless
@@ -176,29 +192,29 @@ func (m *Manager) DiscardUnserved(ctx context.Context) (done Unserved, err error
 }
 
 // dismiss adds tenants to dismissedFile.
-func (m *Manager) dismiss(tenants []quorate.TenantID) error {
-	numbers, err := m.dismissed()
+func (s *strays) dismiss(tenants []quorate.TenantID) error {
+	numbers, err := s.dismissed()
 	if err != nil || len(tenants) == 0 {
 		return err
 	}
 	for _, id := range tenants {
 		numbers = append(numbers, fmt.Sprint(uint64(id)))
 	}
-	dir := filepath.Join(m.cfg.DataDir, SalvageDir)
+	dir := filepath.Join(s.dataDir, SalvageDir)
 	if err := durable.MkdirAll(dir); err != nil {
 		return err
 	}
 	return durable.WriteFile(filepath.Join(dir, dismissedFile), []byte(strings.Join(numbers, "\n")+"\n"))
 }
 
-// discardStray moves a replica that no record names to the trash.
-func (m *Manager) discardStray(r salvage.Replica) error {
+// discard moves a replica that no record names to the trash.
+func (s *strays) discard(r salvage.Replica) error {
 	if r.Entry == "" {
-		if err := m.closeStray(r); err != nil {
+		if err := s.stop(r); err != nil {
 			return err
 		}
 	}
-	entry, err := m.trash.NewEntry(r.Set, r.ID)
+	entry, err := s.trash.NewEntry(r.Set, r.ID)
 	if err != nil {
 		return err
 	}
@@ -210,32 +226,32 @@ func (m *Manager) discardStray(r salvage.Replica) error {
 			return fmt.Errorf("move %s to the trash: %w", part[0], err)
 		}
 	}
-	m.logger.Info("unserved replica moved to the trash by an operator", "set", r.Set, "replica", r.ID, "from", r.Path(), "trash", entry)
+	s.logger.Info("unserved replica moved to the trash by an operator", "set", r.Set, "replica", r.ID, "from", r.Path(), "trash", entry)
 	if r.Entry != "" {
 		_ = os.Remove(r.Entry) // it stays if it has unknown files
 	}
 	return nil
 }
 
-// closeStray closes a replica that still runs, because its node has not restarted since the
+// stop closes a replica that still runs, because its node has not restarted since the
 // metadata were restored.
-func (m *Manager) closeStray(stray salvage.Replica) error {
-	m.table.mu.Lock()
-	r := m.table.replicas[stray.Set]
+func (s *strays) stop(stray salvage.Replica) error {
+	s.table.mu.Lock()
+	r := s.table.replicas[stray.Set]
 	if r == nil || r.id != stray.ID {
-		m.table.mu.Unlock()
+		s.table.mu.Unlock()
 		return nil
 	}
 	if r.busy || r.users > 0 {
-		m.table.mu.Unlock()
+		s.table.mu.Unlock()
 		return quorate.Errorf(quorate.Unavailable, "replica %v of set %v is busy; try again", r.id, r.set)
 	}
 	r.busy = true
-	m.table.mu.Unlock()
-	m.cfg.Replicas.Remove(r.set)
-	err := m.table.stop(r)
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	delete(m.table.replicas, r.set)
+	s.table.mu.Unlock()
+	s.served.Remove(r.set)
+	err := s.table.stop(r)
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	delete(s.table.replicas, r.set)
 	return err
 }
