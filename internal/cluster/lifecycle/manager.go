@@ -370,7 +370,7 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 		}
 	case r.remote:
 		t.what, t.run, t.lane = workDownload, m.downloadBlocks, m.fetchers
-	case set.State == metasvc.ReplicaSetOpen && m.sealDueLocked(set, r) && m.space.Level() < metasvc.SpaceFull:
+	case set.State == metasvc.ReplicaSetOpen && r.sealDueLocked(set) && m.space.Level() < metasvc.SpaceFull:
 		t.what, t.run, t.lane = workSeal, m.seal, m.workers
 	default:
 		return m.leadLocked(set, t)

@@ -163,7 +163,7 @@ func (m *Manager) removeStrangers(ctx context.Context, set *metasvc.ReplicaSet, 
 func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member) error {
 	configuration := r.group.Configuration()
 	if indexOf(configuration.Voters, newcomer.Replica) >= 0 {
-		return m.promote(ctx, r, newcomer)
+		return promote(ctx, r, newcomer)
 	}
 	if indexOf(configuration.Learners, newcomer.Replica) < 0 {
 		// Only add it when it runs, so that a replica that never starts leaves no
@@ -192,13 +192,13 @@ func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member
 	if looks < caughtUpLooks {
 		return errNotYet
 	}
-	if err := m.promote(ctx, r, newcomer); err != nil {
+	if err := promote(ctx, r, newcomer); err != nil {
 		return err
 	}
 	return m.cfg.moment(momentPromoted)
 }
 
-func (m *Manager) promote(ctx context.Context, r *replica, newcomer raftset.Member) error {
+func promote(ctx context.Context, r *replica, newcomer raftset.Member) error {
 	if err := step(ctx, func(ctx context.Context) error { return r.group.Promote(ctx, newcomer.Replica) }); err != nil {
 		return fmt.Errorf("make %v a voter of set %v: %w", newcomer, r.set, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
@@ -130,12 +131,7 @@ func (m *Manager) scrubReplica(ctx context.Context, r *replica, sealed *tsdbshar
 }
 
 func isNamed(files []tsdbshard.FileInfo, f tsdbshard.FileInfo) bool {
-	for _, other := range files {
-		if other.Name == f.Name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(files, func(other tsdbshard.FileInfo) bool { return other.Name == f.Name })
 }
 
 // replaceFile replaces the file of a sealed replica with a copy from another node.

@@ -207,10 +207,8 @@ func (r *replica) readyLocked() error {
 	if r.group.Status().Leader.Replica == 0 { // without one, the replay waits too
 		return errNoLeader
 	}
-	select {
-	case <-r.group.Replayed():
-		return nil
-	default:
+	if !r.isReplayedLocked() {
 		return errReplaying
 	}
+	return nil
 }

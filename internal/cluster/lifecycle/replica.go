@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -91,6 +92,16 @@ type sealing struct {
 
 func (r *replica) isOpenLocked() bool { return r.group != nil || r.sealed != nil }
 
+// isReplayedLocked reports whether an open replica has replayed its own log.
+func (r *replica) isReplayedLocked() bool {
+	select {
+	case <-r.group.Replayed():
+		return true
+	default:
+		return false
+	}
+}
+
 // close closes the open parts of the replica, and leaves its fields as they are. Open
 // views stay valid.
 func (r *replica) close() error {
@@ -165,15 +176,8 @@ func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover boo
 // restNowAndThen regularly closes sealed files that nobody reads, until the context
 // ends.
 func (m *Manager) restNowAndThen(ctx context.Context) {
-	tick := time.NewTicker(restEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			m.rest()
-		}
+	for waiting.For(ctx, restEvery) == nil {
+		m.rest()
 	}
 }
 

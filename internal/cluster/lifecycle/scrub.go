@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
 
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/tsdbshard"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
@@ -32,14 +35,8 @@ func (m *Manager) scrub(ctx context.Context) {
 	}
 	pace := newThrottle(m.cfg.Scrub.BytesPerSecond)
 	// After a start, the node has to open its replicas first.
-	timer := time.NewTimer(min(m.cfg.Scrub.Every, firstScrub))
-	defer timer.Stop()
-	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return
-		}
+	pause := min(m.cfg.Scrub.Every, firstScrub)
+	for waiting.For(ctx, pause) == nil {
 		began := time.Now()
 		m.scrubPass(ctx, pace)
 		if ctx.Err() != nil {
@@ -47,52 +44,44 @@ func (m *Manager) scrub(ctx context.Context) {
 		}
 		m.metrics.scrubPasses.Inc()
 		m.logger.Debug("all files of samples were read and compared with their hashes", "took", time.Since(began))
-		timer.Reset(m.cfg.Scrub.Every - time.Since(began))
+		pause = m.cfg.Scrub.Every - time.Since(began)
 	}
 }
 
 // scrubPass reads the files of all replicas in random order. So a node that restarts
 // often still reaches all of them.
 func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
-	type open struct {
-		r      *replica
-		sealed *tsdbshard.Sealed
-		shard  *tsdbshard.Shard
-	}
-	var all []open
 	m.table.mu.Lock()
-	for _, r := range m.table.replicas {
-		all = append(all, open{r: r})
-	}
+	all := slices.Collect(maps.Values(m.table.replicas))
 	m.table.mu.Unlock()
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	wait := func(ctx context.Context, bytes int) error {
 		m.metrics.scrubbedBytes.Add(float64(bytes))
 		return pace.WaitN(ctx, bytes)
 	}
-	for i, o := range all {
+	for i, r := range all {
 		m.table.mu.Lock()
-		o.sealed, o.shard = o.r.sealed, o.r.shard
-		known := o.r.damage.known() || o.r.remote // quorate archive verify reads those
+		sealed, shard := r.sealed, r.shard
+		known := r.damage.known() || r.remote // quorate archive verify reads those
 		m.table.mu.Unlock()
 		if known {
 			continue
 		}
-		damage, err := m.scrubReplica(ctx, o.r, o.sealed, o.shard, wait)
-		if damage == nil && err == nil && o.sealed != nil {
-			damage, err = m.scrubSummaries(ctx, o.r, o.sealed, wait)
+		damage, err := m.scrubReplica(ctx, r, sealed, shard, wait)
+		if damage == nil && err == nil && sealed != nil {
+			damage, err = m.scrubSummaries(ctx, r, sealed, wait)
 		}
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			m.logger.Warn("files of a replica could not be read for a check", "set", o.r.set, "err", err)
-		case !m.table.stillOpen(o.r, o.sealed, o.shard):
+			m.logger.Warn("files of a replica could not be read for a check", "set", r.set, "err", err)
+		case !m.table.stillOpen(r, sealed, shard):
 			// What was read belongs to the past.
 		case damage != nil:
-			m.noteDamage(o.r, damage)
+			m.noteDamage(r, damage)
 		default:
-			m.noteChecked(o.r)
+			m.noteChecked(r)
 		}
 		m.metrics.scrubDone.Set(float64(i+1) / float64(len(all)))
 	}

@@ -33,7 +33,7 @@ func reportOf(set *metasvc.ReplicaSet, replica quorate.ReplicaID) *metasvc.SealR
 
 // sealDueLocked reports whether a replica has a task for the seal of its set: to seal
 // the log, to compute the checksum of its own samples, to build the file, or to report.
-func (m *Manager) sealDueLocked(set *metasvc.ReplicaSet, r *replica) bool {
+func (r *replica) sealDueLocked(set *metasvc.ReplicaSet) bool {
 	intent := set.Sealing()
 	if intent == nil || intent.ID < r.seal.intent { // PROTOCOL 4
 		return false
