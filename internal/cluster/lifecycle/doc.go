@@ -19,7 +19,7 @@
 // A replica has at most one task at a time. A sealed set needs neither a goroutine
 // nor a timer.
 //
-// The Manager has that loop and its tasks. Its parts do the rest: flusher, fetcher, server,
+// The Manager has that loop and its tasks. Its parts do the rest: flusher, merger, fetcher, server,
 // comparer, spaceGuard and strays. None of them knows the Manager; they find the replicas
 // in the table.
 //

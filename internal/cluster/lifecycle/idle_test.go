@@ -34,11 +34,11 @@ func TestASealedSetThatNobodyReadsLetsGoOfItsFile(t *testing.T) {
 	if got := r.read(t); got != wroteEarly {
 		t.Errorf("the set reads as\n%s", got)
 	}
-	r.manager.rest()
+	r.manager.table.rest(r.manager.logger)
 	if got := r.value(t, openFiles); got != 1 {
 		t.Errorf("%v files are open just after a query, want 1", got)
 	}
-	r.manager.rest()
+	r.manager.table.rest(r.manager.logger)
 	if got := r.value(t, openFiles); got != 0 {
 		t.Errorf("%v files are open long after a query, want none", got)
 	}

@@ -56,6 +56,7 @@ type Manager struct {
 	// The parts.
 	table    *table
 	flusher  *flusher
+	merger   *merger
 	trash    *trash.Trash
 	space    *space.Meter
 	strays   *strays
@@ -114,6 +115,7 @@ func New(cfg Config) (*Manager, error) {
 		return nil, err
 	}
 	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes) }, cfg.Logger)
+	m.merger = &merger{table: m.table, logger: m.logger, failures: m.metrics.failures}
 	m.peers = &peers{self: cfg.Node, port: cfg.Peers}
 	m.fetcher = newFetcher(cfg, m.space, m.metrics)
 	m.server = &server{dataDir: cfg.DataDir, client: cfg.Client, table: m.table, throttle: newThrottle(cfg.FetchBytesPerSecond), sentBytes: m.metrics.sentBytes}
@@ -132,9 +134,9 @@ func (m *Manager) Run(ctx context.Context) {
 	var parts sync.WaitGroup
 	parts.Go(func() { m.followMap(ctx) })
 	parts.Go(func() { m.flusher.run(ctx) })
-	parts.Go(func() { m.mergeNowAndThen(ctx) })
+	parts.Go(func() { m.merger.run(ctx) })
 	parts.Go(func() { m.trash.Run(ctx) })
-	parts.Go(func() { m.restNowAndThen(ctx) })
+	parts.Go(func() { m.table.restNowAndThen(ctx, m.logger) })
 	parts.Go(func() { m.guard.run(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
 	parts.Go(func() { m.comparer.run(ctx) })

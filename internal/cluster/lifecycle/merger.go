@@ -3,6 +3,9 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"log/slog"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset"
@@ -15,8 +18,15 @@ const mergeEvery = 2 * flushEvery
 // flushMerges returns tsdbshard.Config.FlushMerges: about half the samples of a full memcache.
 func (l FlushLimits) flushMerges() uint64 { return uint64(l.MemcacheBytes/4 + 1) }
 
-// mergeNowAndThen runs the merges that would hold up the flusher, one at a time.
-func (m *Manager) mergeNowAndThen(ctx context.Context) {
+// merger merges the blocks of open replicas beside the flusher.
+type merger struct {
+	table    *table
+	logger   *slog.Logger
+	failures prometheus.Counter
+}
+
+// run runs the merges that would hold up the flusher, one at a time.
+func (m *merger) run(ctx context.Context) {
 	var unpublished map[*raftset.Group]bool
 	for waiting.For(ctx, waiting.ToTick(mergeEvery)) == nil {
 		open, left := make(map[*tsdbshard.Shard]*raftset.Group), make(map[*tsdbshard.Shard]bool)
@@ -36,7 +46,7 @@ func (m *Manager) mergeNowAndThen(ctx context.Context) {
 				unpublished[group], err = publishMerge(ctx, group, group.Status(), first)
 			}
 			if err != nil && ctx.Err() == nil && !errors.Is(err, raftset.ErrStopped) {
-				m.metrics.failures.Inc()
+				m.failures.Inc()
 				m.logger.Error("merge failed", "set", group.Status().Set, "err", err)
 			}
 		}

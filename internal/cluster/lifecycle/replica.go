@@ -2,13 +2,11 @@ package lifecycle
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -171,31 +169,6 @@ func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover boo
 		r.checked, r.received = time.Time{}, [32]byte{}
 	}
 	return group
-}
-
-// restNowAndThen regularly closes sealed files that nobody reads, until the context
-// ends.
-func (m *Manager) restNowAndThen(ctx context.Context) {
-	for waiting.For(ctx, restEvery) == nil {
-		m.rest()
-	}
-}
-
-// rest closes the canonical files that were not read since the last call. The next query reopens them.
-func (m *Manager) rest() {
-	m.table.mu.Lock()
-	open := make(map[setID]*tsdbshard.Sealed, len(m.table.replicas))
-	for set, r := range m.table.replicas {
-		if r.sealed != nil {
-			open[set] = r.sealed
-		}
-	}
-	m.table.mu.Unlock()
-	for set, sealed := range open {
-		if err := sealed.Rest(); err != nil {
-			m.logger.Warn("closing an idle canonical file failed", "set", set, "err", err)
-		}
-	}
 }
 
 // markBroken records why a replica is not open, and tells the router. If failFast is

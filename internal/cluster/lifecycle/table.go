@@ -1,9 +1,12 @@
 package lifecycle
 
 import (
+	"context"
+	"log/slog"
 	"sync"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -190,4 +193,29 @@ func (t *table) stop(r *replica) error {
 	r.retry.closed()
 	t.mu.Unlock()
 	return was.close()
+}
+
+// restNowAndThen regularly closes sealed files that nobody reads, until the context
+// ends.
+func (t *table) restNowAndThen(ctx context.Context, logger *slog.Logger) {
+	for waiting.For(ctx, restEvery) == nil {
+		t.rest(logger)
+	}
+}
+
+// rest closes the canonical files that were not read since the last call. The next query reopens them.
+func (t *table) rest(logger *slog.Logger) {
+	t.mu.Lock()
+	open := make(map[setID]*tsdbshard.Sealed, len(t.replicas))
+	for set, r := range t.replicas {
+		if r.sealed != nil {
+			open[set] = r.sealed
+		}
+	}
+	t.mu.Unlock()
+	for set, sealed := range open {
+		if err := sealed.Rest(); err != nil {
+			logger.Warn("closing an idle canonical file failed", "set", set, "err", err)
+		}
+	}
 }
