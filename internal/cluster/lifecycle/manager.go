@@ -49,9 +49,8 @@ type Manager struct {
 	started time.Time
 	logger  *slog.Logger
 	metrics *metrics
-	shards  *tsdbshard.Metrics
-	pages   *block.Cache       // of all replicas
-	files   *durable.OpenFiles // of all sealed replicas
+	// shards is what the configurations of all replicas share.
+	shards tsdbshard.Config
 
 	// The parts.
 	table    *table
@@ -71,7 +70,6 @@ type Manager struct {
 	// fetchers run tasks that wait for other nodes.
 	openers, workers, fetchers *lane
 	sealMemory                 *semaphore.Weighted // of Config.SealBytes
-	largeSorts                 chan struct{}       // nil without a bound
 	// wake tells Run that there may be something to do.
 	wake signal
 }
@@ -88,12 +86,16 @@ func New(cfg Config) (*Manager, error) {
 		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers), fetchers: newLane(cfg.Fetchers),
 		wake: make(signal, 1),
 	}
-	m.pages, m.files = block.NewCache(cfg.PageCacheBytes), durable.NewOpenFiles(durable.SpareDescriptors())
 	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
-	if cfg.LargeSorts > 0 {
-		m.largeSorts = make(chan struct{}, cfg.LargeSorts)
+	m.shards = tsdbshard.Config{
+		Disk: cfg.Disk, Logger: cfg.Logger, Workers: cfg.Processors, FlushMerges: cfg.Flush.flushMerges(),
+		Cache: block.NewCache(cfg.PageCacheBytes), Files: durable.NewOpenFiles(durable.SpareDescriptors()),
+		Format: func() quorate.Format { return cfg.Client.Map().Format() },
 	}
-	if m.shards, err = tsdbshard.NewMetrics(cfg.Registerer); err != nil {
+	if cfg.LargeSorts > 0 {
+		m.shards.LargeSorts = make(chan struct{}, cfg.LargeSorts)
+	}
+	if m.shards.Metrics, err = tsdbshard.NewMetrics(cfg.Registerer); err != nil {
 		return nil, err
 	}
 	if err := m.metrics.register(cfg.Registerer); err != nil {

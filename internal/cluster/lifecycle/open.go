@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -84,13 +83,11 @@ func isPermanent(err error) bool {
 }
 
 func (m *Manager) shardConfig(r *replica) tsdbshard.Config {
-	return tsdbshard.Config{
-		Dir: setDir(m.cfg.DataDir, r.set, r.id), Disk: m.cfg.Disk, Set: r.set, Logger: m.logger, Metrics: m.shards, Cache: m.pages, Files: m.files, LargeSorts: m.largeSorts,
-		Workers: m.cfg.Processors, HasRoom: m.space.Spares, FlushMerges: m.cfg.Flush.flushMerges(),
-		Format:  func() quorate.Format { return m.cfg.Client.Map().Format() },
-		Remote:  func(f tsdbshard.FileInfo) durable.RemoteFile { return m.remoteFile(r.set, f) },
-		Damaged: func(err error) { m.noteDamage(r, err) },
-	}
+	cfg := m.shards
+	cfg.Dir, cfg.Set, cfg.HasRoom = setDir(m.cfg.DataDir, r.set, r.id), r.set, m.space.Spares
+	cfg.Remote = func(f tsdbshard.FileInfo) durable.RemoteFile { return m.remoteFile(r.set, f) }
+	cfg.Damaged = func(err error) { m.noteDamage(r, err) }
+	return cfg
 }
 
 // openGroup opens the replica. It first forms and reports it (PROTOCOL 2) if its set is

@@ -88,7 +88,7 @@ func (m *Manager) Settled(set quorate.ReplicaSetID) bool {
 }
 
 // LingeringBytes returns the memory of closed replicas that queries still read.
-func (m *Manager) LingeringBytes() int64 { return m.shards.LingeringBytes() }
+func (m *Manager) LingeringBytes() int64 { return m.shards.Metrics.LingeringBytes() }
 
 // Space returns the meter of the data directory's file system.
 func (m *Manager) Space() *space.Meter { return m.space }
