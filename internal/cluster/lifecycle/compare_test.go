@@ -71,94 +71,99 @@ func TestProtocol35AReplicaThatDiffersFromTheMajorityIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, leads := range map[string]bool{"a follower": false, "the leader": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c, sick, others := newSkipping(t, leads)
-			set := c.set()
-			member, _ := set.MemberOn(sick.node)
-			c.compareUntil(t, "the replica to be told as broken", func() bool { return sick.tellsBroken(set.ID) })
-			require.Contains(t, sick.manager.Damaged()[set.ID], errOutvoted.Error())
-			for _, r := range others {
-				require.Empty(t, r.manager.Damaged())
-			}
-			c.change(t, set.ID, quorate.NodeID{}, member.Replica)
-			c.awaitChanged(t, set.ID)
-			c.change(t, set.ID, sick.node, 0)
-			c.awaitChanged(t, set.ID)
-			c.compareUntil(t, "all to be equal", func() bool { return c.compared(comparedEqual) > 0 })
-			require.Empty(t, sick.manager.Damaged())
-			require.Len(t, sick.files(t, SalvageDir), 1, "the old replica is kept")
-			require.Equal(t, wroteAll, c.leading(t, set.ID).read(t))
+			inVirtualTime(t, func(t *testing.T) {
+				c, sick, others := newSkipping(t, leads)
+				set := c.set()
+				member, _ := set.MemberOn(sick.node)
+				c.compareUntil(t, "the replica to be told as broken", func() bool { return sick.tellsBroken(set.ID) })
+				require.Contains(t, sick.manager.Damaged()[set.ID], errOutvoted.Error())
+				for _, r := range others {
+					require.Empty(t, r.manager.Damaged())
+				}
+				c.change(t, set.ID, quorate.NodeID{}, member.Replica)
+				c.awaitChanged(t, set.ID)
+				c.change(t, set.ID, sick.node, 0)
+				c.awaitChanged(t, set.ID)
+				c.compareUntil(t, "all to be equal", func() bool { return c.compared(comparedEqual) > 0 })
+				require.Empty(t, sick.manager.Damaged())
+				require.Len(t, sick.files(t, SalvageDir), 1, "the old replica is kept")
+				require.Equal(t, wroteAll, c.leading(t, set.ID).read(t))
+			})
 		})
 	}
 }
 
 func TestProtocol35WithoutAMajorityAllAreKeptAndTheAlarmSurvivesARestart(t *testing.T) {
-	t.Parallel()
-	c, sick, others := newSkipping(t, false)
-	set, well, away := c.set().ID, others[0], others[1]
-	disagrees := func(r *rig) bool { return slices.Equal(r.manager.Disagreeing(), []setID{set}) }
-	away.close(t)
-	c.compareUntil(t, "the dispute", func() bool { return disagrees(sick) && disagrees(well) })
-	for _, r := range []*rig{sick, well} {
-		r.close(t)
-		r.start(t, nil)
-		testwait.For(t, "the dispute to be known again", func() bool { return testutil.ToFloat64(r.manager.metrics.disagreeing) == 1 })
-		require.Empty(t, r.manager.Damaged())
-	}
-	away.start(t, nil)
-	c.compareUntil(t, "the third replica to decide", func() bool { return sick.tellsBroken(set) && !disagrees(well) })
-	require.False(t, disagrees(sick))
-	require.Empty(t, well.manager.Damaged())
+	inVirtualTime(t, func(t *testing.T) {
+		c, sick, others := newSkipping(t, false)
+		set, well, away := c.set().ID, others[0], others[1]
+		disagrees := func(r *rig) bool { return slices.Equal(r.manager.Disagreeing(), []setID{set}) }
+		away.close(t)
+		c.compareUntil(t, "the dispute", func() bool { return disagrees(sick) && disagrees(well) })
+		for _, r := range []*rig{sick, well} {
+			r.close(t)
+			r.start(t, nil)
+			testwait.For(t, "the dispute to be known again", func() bool { return testutil.ToFloat64(r.manager.metrics.disagreeing) == 1 })
+			require.Empty(t, r.manager.Damaged())
+		}
+		away.start(t, nil)
+		c.compareUntil(t, "the third replica to decide", func() bool { return sick.tellsBroken(set) && !disagrees(well) })
+		require.False(t, disagrees(sick))
+		require.Empty(t, well.manager.Damaged())
+	})
 }
 
 func TestProtocol35EqualReplicasAreFoundEqualWhileTheyAreWrittenAndFlushed(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
-	for _, r := range c.nodes {
-		r.compareEvery = 5 * time.Millisecond
-	}
-	c.one().do(t, metasvc.ActivateFormat{Format: wire.ComparisonFormat, Term: term})
-	c.start(t)
-	c.awaitOpen(t)
-	second := int64(0)
-	testwait.For(t, "many comparisons", func() bool {
-		second++
-		c.write(t, floats{"m", map[int64]float64{second % 3600: 1}})
-		if _, err := c.nodes[second%2].manager.FlushAll(t.Context()); err != nil {
-			t.Log(err)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		for _, r := range c.nodes {
+			r.compareEvery = 5 * time.Millisecond
 		}
-		return c.compared(comparedEqual) >= 20 && second >= 10
+		c.one().do(t, metasvc.ActivateFormat{Format: wire.ComparisonFormat, Term: term})
+		c.start(t)
+		c.awaitOpen(t)
+		second := int64(0)
+		testwait.For(t, "many comparisons", func() bool {
+			second++
+			c.write(t, floats{"m", map[int64]float64{second % 3600: 1}})
+			if _, err := c.nodes[second%2].manager.FlushAll(t.Context()); err != nil {
+				t.Log(err)
+			}
+			return c.compared(comparedEqual) >= 20 && second >= 10
+		})
+		require.Zero(t, c.compared(comparedOutvoted)+c.compared(comparedDisputed))
 	})
-	require.Zero(t, c.compared(comparedOutvoted)+c.compared(comparedDisputed))
 }
 
 func TestProtocol35KnownDamageSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	t.Run("in the only copy", func(t *testing.T) {
-		t.Parallel()
-		r := newRig(t)
-		set := r.set()
-		r.write(t, early)
-		r.harmDelta(t, set.ID, set.Members[0].Replica)
-		r.awaitOpen(t)
-		require.Error(t, r.readError(t))
-		r.close(t)
-		r.start(t, nil)
-		r.awaitOpen(t)
-		require.Contains(t, r.manager.Damaged()[set.ID], ".qdelta")
+		inVirtualTime(t, func(t *testing.T) {
+			r := newRig(t)
+			set := r.set()
+			r.write(t, early)
+			r.harmDelta(t, set.ID, set.Members[0].Replica)
+			r.awaitOpen(t)
+			require.Error(t, r.readError(t))
+			r.close(t)
+			r.start(t, nil)
+			r.awaitOpen(t)
+			require.Contains(t, r.manager.Damaged()[set.ID], ".qdelta")
+		})
 	})
 	t.Run("of a replica that was outvoted and is still needed", func(t *testing.T) {
-		t.Parallel()
-		c := newCluster(t, 3)
-		c.start(t, c.nodes[:2]...)
-		c.awaitOpen(t)
-		sick, set := c.one(), c.set()
-		member, _ := set.MemberOn(sick.node)
-		sick.awaitOpen(t)
-		require.NoError(t, sick.manager.comparer.tell(t.Context(), raftset.Member{Node: sick.node}, outvoted(set.ID, member.Replica)))
-		sick.close(t)
-		c.start(t, sick, c.nodes[2])
-		testwait.For(t, "the replica to be given up", func() bool { return sick.tellsBroken(set.ID) })
+		inVirtualTime(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			c.start(t, c.nodes[:2]...)
+			c.awaitOpen(t)
+			sick, set := c.one(), c.set()
+			member, _ := set.MemberOn(sick.node)
+			sick.awaitOpen(t)
+			require.NoError(t, sick.manager.comparer.tell(t.Context(), raftset.Member{Node: sick.node}, outvoted(set.ID, member.Replica)))
+			sick.close(t)
+			c.start(t, sick, c.nodes[2])
+			testwait.For(t, "the replica to be given up", func() bool { return sick.tellsBroken(set.ID) })
+		})
 	})
 }
 

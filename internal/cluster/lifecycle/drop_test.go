@@ -48,28 +48,30 @@ func (r *rig) wantDropped(t *testing.T) {
 func TestProtocol23ADropLeavesQueriesUnderWayAlone(t *testing.T) {
 	for name, sealed := range map[string]bool{"open": false, "sealed": true} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
-			set := r.set()
-			r.write(t, early)
-			if sealed {
-				r.seal(t, set)
-				r.awaitSettled(t, set.ID)
-			} else if _, err := r.manager.FlushAll(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			held := r.querier(t)
-			r.retire(t)
-			r.await(t, "the record to be gone", func() bool { return r.client.Map().Set(set.ID) == nil })
-			if got := readAll(t, held); got != wroteEarly {
-				t.Errorf("a query from before the drop reads\n%s", got)
-			}
-			if err := held.Close(); err != nil {
-				t.Error(err)
-			}
-			if got := r.read(t); got != "" {
-				t.Errorf("a query after the drop reads\n%s", got)
-			}
-			r.wantDropped(t)
+			inVirtualTime(t, func(t *testing.T) {
+				r := newRig(t)
+				set := r.set()
+				r.write(t, early)
+				if sealed {
+					r.seal(t, set)
+					r.awaitSettled(t, set.ID)
+				} else if _, err := r.manager.FlushAll(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				held := r.querier(t)
+				r.retire(t)
+				r.await(t, "the record to be gone", func() bool { return r.client.Map().Set(set.ID) == nil })
+				if got := readAll(t, held); got != wroteEarly {
+					t.Errorf("a query from before the drop reads\n%s", got)
+				}
+				if err := held.Close(); err != nil {
+					t.Error(err)
+				}
+				if got := r.read(t); got != "" {
+					t.Errorf("a query after the drop reads\n%s", got)
+				}
+				r.wantDropped(t)
+			})
 		})
 	}
 }
@@ -77,55 +79,61 @@ func TestProtocol23ADropLeavesQueriesUnderWayAlone(t *testing.T) {
 func TestADropThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
 	for _, at := range []moment{momentHidden, momentMoved} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
-			r := newRig(t)
-			set := r.set()
-			r.write(t, early)
-			r.close(t)
-			c := crashAt(at)
-			r.start(t, c.reach)
-			r.retire(t)
-			r.await(t, "the crash", c.isHit)
-			r.close(t)
-			r.start(t, nil)
-			r.await(t, "the record to be gone", func() bool { return r.client.Map().Set(set.ID) == nil })
-			r.wantDropped(t)
-			r.await(t, "the replica to be forgotten", func() bool { return len(r.manager.Sets()) == 0 })
+			inVirtualTime(t, func(t *testing.T) {
+				r := newRig(t)
+				set := r.set()
+				r.write(t, early)
+				r.close(t)
+				c := crashAt(at)
+				r.start(t, c.reach)
+				r.retire(t)
+				r.await(t, "the crash", c.isHit)
+				r.close(t)
+				r.start(t, nil)
+				r.await(t, "the record to be gone", func() bool { return r.client.Map().Set(set.ID) == nil })
+				r.wantDropped(t)
+				r.await(t, "the replica to be forgotten", func() bool { return len(r.manager.Sets()) == 0 })
+			})
 		})
 	}
 }
 
 func TestABaseIsKeptUntilWhatReplacedItIsOpen(t *testing.T) {
-	m := bareManager()
-	base := &metasvc.ReplicaSet{ID: 1, State: metasvc.ReplicaSetDropping}
-	r, first, _ := sealedRig(t)
-	r.write(t, later)
-	overlay := r.bucket().Overlays[0]
-	m.cfg.Node = r.node
-	base.ID = first.ID
-	if needed, _ := m.neededLocked(r.client.Map(), base); !needed {
-		t.Error("the base of an open overlay is not needed")
-	}
-	r.seal(t, overlay)
-	r.awaitSettled(t, overlay.ID)
-	if needed, _ := m.neededLocked(r.client.Map(), base); !needed {
-		t.Error("the base is not needed although nothing is open")
-	}
-	r.manager.table.mu.Lock()
-	defer r.manager.table.mu.Unlock()
-	if needed, _ := r.manager.neededLocked(r.client.Map(), base); needed {
-		t.Error("the base is needed although its overlay is served from a file")
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		m := bareManager()
+		base := &metasvc.ReplicaSet{ID: 1, State: metasvc.ReplicaSetDropping}
+		r, first, _ := sealedRig(t)
+		r.write(t, later)
+		overlay := r.bucket().Overlays[0]
+		m.cfg.Node = r.node
+		base.ID = first.ID
+		if needed, _ := m.neededLocked(r.client.Map(), base); !needed {
+			t.Error("the base of an open overlay is not needed")
+		}
+		r.seal(t, overlay)
+		r.awaitSettled(t, overlay.ID)
+		if needed, _ := m.neededLocked(r.client.Map(), base); !needed {
+			t.Error("the base is not needed although nothing is open")
+		}
+		r.manager.table.mu.Lock()
+		defer r.manager.table.mu.Unlock()
+		if needed, _ := r.manager.neededLocked(r.client.Map(), base); needed {
+			t.Error("the base is needed although its overlay is served from a file")
+		}
+	})
 }
 
 func TestProtocol16DirectoriesThatNoRecordNamesAreLeftAlone(t *testing.T) {
-	r := newRig(t)
-	r.write(t, early)
-	r.close(t)
-	stranger := setDir(r.dir, 4711, 1)
-	mkdir(t, stranger)
-	r.start(t, nil)
-	r.awaitOpen(t)
-	if !slices.Contains(r.files(t, SetsDir), "4711-1") {
-		t.Error("a directory without a record was removed")
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t)
+		r.write(t, early)
+		r.close(t)
+		stranger := setDir(r.dir, 4711, 1)
+		mkdir(t, stranger)
+		r.start(t, nil)
+		r.awaitOpen(t)
+		if !slices.Contains(r.files(t, SetsDir), "4711-1") {
+			t.Error("a directory without a record was removed")
+		}
+	})
 }

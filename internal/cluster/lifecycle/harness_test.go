@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -36,6 +37,13 @@ func TestMain(m *testing.M) {
 	testwait.Hurry(8)
 	defer testzstd.Keep()()
 	goleak.VerifyTestMain(m)
+}
+
+// inVirtualTime runs a parallel test whose elections and pauses take no time.
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	t.Parallel()
+	synctest.Test(t, test)
 }
 
 // clock is where the harness' clock stands: an hour past the end of its bucket.

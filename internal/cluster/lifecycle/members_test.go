@@ -72,41 +72,42 @@ func TestAReplicaMovesToAnotherNode(t *testing.T) {
 	t.Parallel()
 	for says, leads := range map[string]bool{"from a follower": false, "from the leader": true} {
 		t.Run(says, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 4)
-			c.start(t)
-			c.awaitOpen(t)
-			set := c.set()
-			c.write(t, early)
-			leader := c.leading(t, set.ID)
-			if _, err := leader.manager.FlushAll(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			c.awaitApplied(t, set.ID, c.nodes[:3]...)
-			newcomer := c.nodes[3]
-			old := leader
-			if !leads {
-				old = c.nodes[(slices.Index(c.nodes, leader)+1)%3]
-			}
-			member, _ := set.MemberOn(old.node)
-			c.change(t, set.ID, newcomer.node, member.Replica)
-			c.awaitChanged(t, set.ID)
-			rest := slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == old })
-			c.wantMembers(t, set.ID, rest...)
-			testwait.For(t, "the old replica to be gone", func() bool { return len(old.manager.Sets()) == 0 })
-			old.wantGone(t, set.ID)
-			c.write(t, later)
-			c.awaitApplied(t, set.ID, newcomer)
-			// It counts: with it and one other the set goes on.
-			for _, r := range rest {
-				if r != newcomer {
-					r.close(t)
-					break
+			inVirtualTime(t, func(t *testing.T) {
+				c := newCluster(t, 4)
+				c.start(t)
+				c.awaitOpen(t)
+				set := c.set()
+				c.write(t, early)
+				leader := c.leading(t, set.ID)
+				if _, err := leader.manager.FlushAll(t.Context()); err != nil {
+					t.Fatal(err)
 				}
-			}
-			if got := c.leading(t, set.ID).read(t); got != wroteAll {
-				t.Errorf("read\n%s", got)
-			}
+				c.awaitApplied(t, set.ID, c.nodes[:3]...)
+				newcomer := c.nodes[3]
+				old := leader
+				if !leads {
+					old = c.nodes[(slices.Index(c.nodes, leader)+1)%3]
+				}
+				member, _ := set.MemberOn(old.node)
+				c.change(t, set.ID, newcomer.node, member.Replica)
+				c.awaitChanged(t, set.ID)
+				rest := slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == old })
+				c.wantMembers(t, set.ID, rest...)
+				testwait.For(t, "the old replica to be gone", func() bool { return len(old.manager.Sets()) == 0 })
+				old.wantGone(t, set.ID)
+				c.write(t, later)
+				c.awaitApplied(t, set.ID, newcomer)
+				// It counts: with it and one other the set goes on.
+				for _, r := range rest {
+					if r != newcomer {
+						r.close(t)
+						break
+					}
+				}
+				if got := c.leading(t, set.ID).read(t); got != wroteAll {
+					t.Errorf("read\n%s", got)
+				}
+			})
 		})
 	}
 }
@@ -125,58 +126,59 @@ func TestAMoveThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
 		momentLeftHidden: old, momentLeftMoved: old,
 	} {
 		t.Run(strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 4)
-			c.start(t)
-			c.awaitOpen(t)
-			set := c.set()
-			c.write(t, early)
-			first := c.leading(t, set.ID)
-			if _, err := first.manager.FlushAll(t.Context()); err != nil { // there are files to fetch
-				t.Fatal(err)
-			}
-			c.awaitApplied(t, set.ID, c.nodes[:3]...)
-			goes := c.nodes[(slices.Index(c.nodes, first)+1)%3]
-			crash := crashAt(at)
-			var crashed *rig
-			switch crashes {
-			case newcomer:
-				crashed = c.nodes[3]
-			case leader:
-				crashed = first
-			case old:
-				crashed = goes
-			}
-			crashed.close(t)
-			crashed.start(t, crash.reach)
-			if crashes == leader {
-				// Whoever leads now is the one to crash.
-				for _, r := range c.nodes[:3] {
-					if r != crashed {
-						r.close(t)
-						r.start(t, crash.reach)
+			inVirtualTime(t, func(t *testing.T) {
+				c := newCluster(t, 4)
+				c.start(t)
+				c.awaitOpen(t)
+				set := c.set()
+				c.write(t, early)
+				first := c.leading(t, set.ID)
+				if _, err := first.manager.FlushAll(t.Context()); err != nil { // there are files to fetch
+					t.Fatal(err)
+				}
+				c.awaitApplied(t, set.ID, c.nodes[:3]...)
+				goes := c.nodes[(slices.Index(c.nodes, first)+1)%3]
+				crash := crashAt(at)
+				var crashed *rig
+				switch crashes {
+				case newcomer:
+					crashed = c.nodes[3]
+				case leader:
+					crashed = first
+				case old:
+					crashed = goes
+				}
+				crashed.close(t)
+				crashed.start(t, crash.reach)
+				if crashes == leader {
+					// Whoever leads now is the one to crash.
+					for _, r := range c.nodes[:3] {
+						if r != crashed {
+							r.close(t)
+							r.start(t, crash.reach)
+						}
 					}
 				}
-			}
-			c.leading(t, set.ID)
-			member, _ := set.MemberOn(goes.node)
-			c.change(t, set.ID, c.nodes[3].node, member.Replica)
-			c.await(t, "the crash", crash.isHit)
-			for _, r := range c.nodes {
-				if r == crashed || crashes == leader && r != c.nodes[3] {
-					r.close(t)
-					r.start(t, nil)
+				c.leading(t, set.ID)
+				member, _ := set.MemberOn(goes.node)
+				c.change(t, set.ID, c.nodes[3].node, member.Replica)
+				c.await(t, "the crash", crash.isHit)
+				for _, r := range c.nodes {
+					if r == crashed || crashes == leader && r != c.nodes[3] {
+						r.close(t)
+						r.start(t, nil)
+					}
 				}
-			}
-			c.awaitChanged(t, set.ID)
-			c.wantMembers(t, set.ID, slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == goes })...)
-			testwait.For(t, "the old replica to be gone", func() bool { return len(goes.manager.Sets()) == 0 })
-			goes.wantGone(t, set.ID)
-			c.write(t, later)
-			c.awaitApplied(t, set.ID, c.nodes[3])
-			if got := c.leading(t, set.ID).read(t); got != wroteAll {
-				t.Errorf("read\n%s", got)
-			}
+				c.awaitChanged(t, set.ID)
+				c.wantMembers(t, set.ID, slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == goes })...)
+				testwait.For(t, "the old replica to be gone", func() bool { return len(goes.manager.Sets()) == 0 })
+				goes.wantGone(t, set.ID)
+				c.write(t, later)
+				c.awaitApplied(t, set.ID, c.nodes[3])
+				if got := c.leading(t, set.ID).read(t); got != wroteAll {
+					t.Errorf("read\n%s", got)
+				}
+			})
 		})
 	}
 }
@@ -184,251 +186,260 @@ func TestAMoveThatIsCutShortAnywhereIsFinishedAfterARestart(t *testing.T) {
 // What only the leader's log says is no fact yet: a voter that gave its files up
 // for it would be missing if it never became one.
 func TestProtocol4AChangeIsConfirmedOnlyWhenItIsCommitted(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 4)
-	c.start(t)
-	c.awaitOpen(t)
-	set := c.set()
-	c.write(t, early)
-	leader := c.leading(t, set.ID)
-	c.awaitApplied(t, set.ID, c.nodes[:3]...)
-	goes := c.nodes[(slices.Index(c.nodes, leader)+1)%3]
-	member, _ := set.MemberOn(goes.node)
-	stall := func(stalled bool) {
-		c.network.mu.Lock()
-		defer c.network.mu.Unlock()
-		c.network.stalled = map[quorate.NodeID]bool{leader.node: stalled}
-	}
-	leader.close(t)
-	leader.start(t, func(m moment) error {
-		if m == momentPromoted {
-			stall(true)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set()
+		c.write(t, early)
+		leader := c.leading(t, set.ID)
+		c.awaitApplied(t, set.ID, c.nodes[:3]...)
+		goes := c.nodes[(slices.Index(c.nodes, leader)+1)%3]
+		member, _ := set.MemberOn(goes.node)
+		stall := func(stalled bool) {
+			c.network.mu.Lock()
+			defer c.network.mu.Unlock()
+			c.network.stalled = map[quorate.NodeID]bool{leader.node: stalled}
 		}
-		return nil
-	})
-	testwait.Until(t, "the leader to lead again", func() error {
-		now := c.leading(t, set.ID)
-		if now == leader {
+		leader.close(t)
+		leader.start(t, func(m moment) error {
+			if m == momentPromoted {
+				stall(true)
+			}
 			return nil
+		})
+		testwait.Until(t, "the leader to lead again", func() error {
+			now := c.leading(t, set.ID)
+			if now == leader {
+				return nil
+			}
+			mine, _ := set.MemberOn(leader.node)
+			group, _ := now.host.Group(set.ID)
+			return errors.Join(errors.New("another leads"), group.TransferLeadership(t.Context(), mine.Replica))
+		})
+		c.change(t, set.ID, c.nodes[3].node, member.Replica)
+		group, _ := leader.host.Group(set.ID)
+		c.await(t, "the old member to be gone from the leader's log", func() bool {
+			return indexOf(group.Configuration().Voters, member.Replica) < 0
+		})
+		leader.manager.table.mu.Lock()
+		r := leader.manager.table.replicas[set.ID]
+		leader.manager.table.mu.Unlock()
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		if err := leader.manager.remove(ctx, r, member.Replica); err == nil {
+			t.Error("the removal passes for made before it is committed")
 		}
-		mine, _ := set.MemberOn(leader.node)
-		group, _ := now.host.Group(set.ID)
-		return errors.Join(errors.New("another leads"), group.TransferLeadership(t.Context(), mine.Replica))
+		if now := c.one().client.Map().Set(set.ID); now.Intent == nil {
+			t.Errorf("the change is confirmed: %+v", now)
+		}
+		stall(false)
+		c.awaitChanged(t, set.ID)
+		c.wantMembers(t, set.ID, slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == goes })...)
 	})
-	c.change(t, set.ID, c.nodes[3].node, member.Replica)
-	group, _ := leader.host.Group(set.ID)
-	c.await(t, "the old member to be gone from the leader's log", func() bool {
-		return indexOf(group.Configuration().Voters, member.Replica) < 0
-	})
-	leader.manager.table.mu.Lock()
-	r := leader.manager.table.replicas[set.ID]
-	leader.manager.table.mu.Unlock()
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
-	if err := leader.manager.remove(ctx, r, member.Replica); err == nil {
-		t.Error("the removal passes for made before it is committed")
-	}
-	if now := c.one().client.Map().Set(set.ID); now.Intent == nil {
-		t.Errorf("the change is confirmed: %+v", now)
-	}
-	stall(false)
-	c.awaitChanged(t, set.ID)
-	c.wantMembers(t, set.ID, slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == goes })...)
 }
 
 // A copy of the record that is older than one that was seen has nothing for the
 // set's leader to do.
 func TestProtocol4ALeaderCarriesOutNoIntentOlderThanOneItHasSeen(t *testing.T) {
-	r := newRig(t)
-	r.awaitOpen(t)
-	set := *r.set()
-	m := r.manager
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	own := m.table.replicas[set.ID]
-	if _, leads := own.group.Leadership(); !leads {
-		t.Fatal("the only replica does not lead")
-	}
-	for _, step := range []struct {
-		intent metasvc.IntentID
-		kind   metasvc.IntentKind
-		due    bool
-	}{
-		{4, metasvc.IntentMembers, true},
-		{6, metasvc.IntentBounds, true},
-		{5, metasvc.IntentMembers, false},
-		{5, metasvc.IntentBounds, false},
-		{6, metasvc.IntentBounds, true}, // until it is confirmed
-		{7, metasvc.IntentMembers, true},
-	} {
-		set.Intent = &metasvc.Intent{ID: step.intent, Kind: step.kind}
-		if _, due := m.nextLocked(m.cfg.Client.Map(), &set, own); due != step.due {
-			t.Errorf("intent %d of kind %v is to be carried out: %v, want %v", step.intent, step.kind, due, step.due)
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t)
+		r.awaitOpen(t)
+		set := *r.set()
+		m := r.manager
+		m.table.mu.Lock()
+		defer m.table.mu.Unlock()
+		own := m.table.replicas[set.ID]
+		if _, leads := own.group.Leadership(); !leads {
+			t.Fatal("the only replica does not lead")
 		}
-	}
+		for _, step := range []struct {
+			intent metasvc.IntentID
+			kind   metasvc.IntentKind
+			due    bool
+		}{
+			{4, metasvc.IntentMembers, true},
+			{6, metasvc.IntentBounds, true},
+			{5, metasvc.IntentMembers, false},
+			{5, metasvc.IntentBounds, false},
+			{6, metasvc.IntentBounds, true}, // until it is confirmed
+			{7, metasvc.IntentMembers, true},
+		} {
+			set.Intent = &metasvc.Intent{ID: step.intent, Kind: step.kind}
+			if _, due := m.nextLocked(m.cfg.Client.Map(), &set, own); due != step.due {
+				t.Errorf("intent %d of kind %v is to be carried out: %v, want %v", step.intent, step.kind, due, step.due)
+			}
+		}
+	})
 }
 
 // A node that is gone for good is replaced without it, and moves its files away
 // when it comes back after all.
 func TestAReplicaOfALostNodeIsReplaced(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 4)
-	c.start(t)
-	c.awaitOpen(t)
-	set := c.set()
-	c.write(t, early)
-	c.awaitApplied(t, set.ID, c.nodes[:3]...)
-	lost := c.nodes[2]
-	lost.close(t)
-	member, _ := set.MemberOn(lost.node)
-	c.change(t, set.ID, c.nodes[3].node, member.Replica)
-	c.await(t, "the members to be changed", func() bool { return len(c.one().client.Map().Set(set.ID).Left) == 1 })
-	c.wantMembers(t, set.ID, c.nodes[0], c.nodes[1], c.nodes[3])
-	c.write(t, later)
-	lost.start(t, nil)
-	c.awaitChanged(t, set.ID)
-	lost.wantGone(t, set.ID)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set()
+		c.write(t, early)
+		c.awaitApplied(t, set.ID, c.nodes[:3]...)
+		lost := c.nodes[2]
+		lost.close(t)
+		member, _ := set.MemberOn(lost.node)
+		c.change(t, set.ID, c.nodes[3].node, member.Replica)
+		c.await(t, "the members to be changed", func() bool { return len(c.one().client.Map().Set(set.ID).Left) == 1 })
+		c.wantMembers(t, set.ID, c.nodes[0], c.nodes[1], c.nodes[3])
+		c.write(t, later)
+		lost.start(t, nil)
+		c.awaitChanged(t, set.ID)
+		lost.wantGone(t, set.ID)
+	})
 }
 
 // After its replica has left, and not before, a node may get another one.
 func TestANodeGetsAnotherReplicaOfASet(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 4)
-	c.start(t)
-	c.awaitOpen(t)
-	set := c.set()
-	c.write(t, early)
-	c.awaitApplied(t, set.ID, c.nodes[:3]...)
-	there := c.nodes[1]
-	first, _ := set.MemberOn(there.node)
-	c.change(t, set.ID, c.nodes[3].node, first.Replica)
-	c.awaitChanged(t, set.ID)
-	record := c.one().client.Map().Set(set.ID)
-	spare, _ := record.MemberOn(c.nodes[3].node)
-	c.change(t, set.ID, there.node, spare.Replica)
-	c.awaitChanged(t, set.ID)
-	c.wantMembers(t, set.ID, c.nodes[:3]...)
-	second, _ := c.one().client.Map().Set(set.ID).MemberOn(there.node)
-	if second.Replica == first.Replica {
-		t.Error("a ReplicaID was used again")
-	}
-	if got := there.files(t, SetsDir); len(got) != 1 || got[0] != filepath.Base(setDir("", set.ID, second.Replica)) {
-		t.Errorf("%s has %v", there.node.Name, got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set()
+		c.write(t, early)
+		c.awaitApplied(t, set.ID, c.nodes[:3]...)
+		there := c.nodes[1]
+		first, _ := set.MemberOn(there.node)
+		c.change(t, set.ID, c.nodes[3].node, first.Replica)
+		c.awaitChanged(t, set.ID)
+		record := c.one().client.Map().Set(set.ID)
+		spare, _ := record.MemberOn(c.nodes[3].node)
+		c.change(t, set.ID, there.node, spare.Replica)
+		c.awaitChanged(t, set.ID)
+		c.wantMembers(t, set.ID, c.nodes[:3]...)
+		second, _ := c.one().client.Map().Set(set.ID).MemberOn(there.node)
+		if second.Replica == first.Replica {
+			t.Error("a ReplicaID was used again")
+		}
+		if got := there.files(t, SetsDir); len(got) != 1 || got[0] != filepath.Base(setDir("", set.ID, second.Replica)) {
+			t.Errorf("%s has %v", there.node.Name, got)
+		}
+	})
 }
 
 func TestAReplicaOfASealedSetMovesToAnotherNode(t *testing.T) {
 	t.Parallel()
 	for _, at := range []moment{"", momentPiece, momentReceived, momentLeftHidden, momentLeftMoved} {
 		t.Run("cut short: "+strings.ReplaceAll(string(at), " ", "-"), func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 4)
-			c.start(t)
-			c.awaitOpen(t)
-			set := c.set()
-			c.write(t, early)
-			c.awaitApplied(t, set.ID, c.nodes[:3]...)
-			c.one().seal(t, set)
-			c.awaitSettled(t, set.ID, c.nodes[:3]...)
-			newcomer, old := c.nodes[3], c.nodes[1]
-			crash := crashAt(at)
-			for _, r := range []*rig{newcomer, old} {
-				r.close(t)
-				r.start(t, crash.reach)
-			}
-			member, _ := set.MemberOn(old.node)
-			c.change(t, set.ID, newcomer.node, member.Replica)
-			if at != "" {
-				c.await(t, "the crash", crash.isHit)
+			inVirtualTime(t, func(t *testing.T) {
+				c := newCluster(t, 4)
+				c.start(t)
+				c.awaitOpen(t)
+				set := c.set()
+				c.write(t, early)
+				c.awaitApplied(t, set.ID, c.nodes[:3]...)
+				c.one().seal(t, set)
+				c.awaitSettled(t, set.ID, c.nodes[:3]...)
+				newcomer, old := c.nodes[3], c.nodes[1]
+				crash := crashAt(at)
 				for _, r := range []*rig{newcomer, old} {
 					r.close(t)
-					r.start(t, nil)
+					r.start(t, crash.reach)
 				}
-			}
-			c.awaitChanged(t, set.ID)
-			c.awaitSettled(t, set.ID, newcomer)
-			c.wantMembers(t, set.ID, c.nodes[0], c.nodes[2], c.nodes[3])
-			c.wantFile(t, newcomer, set, wroteEarly)
-			old.wantGone(t, set.ID)
-			if got := newcomer.files(t, TrashDir); len(got) != 0 {
-				t.Errorf("the newcomer's trash has %v", got)
-			}
+				member, _ := set.MemberOn(old.node)
+				c.change(t, set.ID, newcomer.node, member.Replica)
+				if at != "" {
+					c.await(t, "the crash", crash.isHit)
+					for _, r := range []*rig{newcomer, old} {
+						r.close(t)
+						r.start(t, nil)
+					}
+				}
+				c.awaitChanged(t, set.ID)
+				c.awaitSettled(t, set.ID, newcomer)
+				c.wantMembers(t, set.ID, c.nodes[0], c.nodes[2], c.nodes[3])
+				c.wantFile(t, newcomer, set, wroteEarly)
+				old.wantGone(t, set.ID)
+				if got := newcomer.files(t, TrashDir); len(got) != 0 {
+					t.Errorf("the newcomer's trash has %v", got)
+				}
+			})
 		})
 	}
 }
 
 func TestProtocol13ALeaderCarriesOutAnIntentOfBounds(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
-	c.start(t)
-	c.awaitOpen(t)
-	set := c.set()
-	c.write(t, early)
-	// The bucket is cut while its time lasts.
-	at := c.one().do(t, metasvc.CutBucket{Policy: 1, Now: bucketStart + time.Minute.Milliseconds(), Term: term}).(metasvc.CutBucketResult).At
-	bounds := set.Bounds
-	bounds.Version++
-	bounds.Range.End = at
-	c.await(t, "the intent to be confirmed", func() bool {
-		done := c.one().client.Map().Set(set.ID).Done
-		return done != nil && done.Kind == metasvc.IntentBounds && done.LogIndex > 0
-	})
-	for _, r := range c.nodes {
-		testwait.For(t, "the bounds on "+r.node.Name, func() bool {
-			replica, err := r.open.Get(set.ID)
-			return err == nil && replica.Shard().Bounds().Range == bounds.Range && replica.Shard().Bounds().Version == bounds.Version
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set()
+		c.write(t, early)
+		// The bucket is cut while its time lasts.
+		at := c.one().do(t, metasvc.CutBucket{Policy: 1, Now: bucketStart + time.Minute.Milliseconds(), Term: term}).(metasvc.CutBucketResult).At
+		bounds := set.Bounds
+		bounds.Version++
+		bounds.Range.End = at
+		c.await(t, "the intent to be confirmed", func() bool {
+			done := c.one().client.Map().Set(set.ID).Done
+			return done != nil && done.Kind == metasvc.IntentBounds && done.LogIndex > 0
 		})
-	}
+		for _, r := range c.nodes {
+			testwait.For(t, "the bounds on "+r.node.Name, func() bool {
+				replica, err := r.open.Get(set.ID)
+				return err == nil && replica.Shard().Bounds().Range == bounds.Range && replica.Shard().Bounds().Version == bounds.Version
+			})
+		}
+	})
 }
 
 func TestALeaderHandsOverToThePreferredOne(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
-	c.start(t)
-	c.awaitOpen(t)
-	set := c.set()
-	c.write(t, early)
-	preferred := c.one()
-	if c.leading(t, set.ID) == preferred {
-		preferred.close(t)
-		c.write(t, later)
-		preferred.start(t, nil)
-	}
-	c.await(t, "the preferred node to lead", func() bool {
-		g, ok := preferred.host.Group(set.ID)
-		if !ok {
-			return false
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set()
+		c.write(t, early)
+		preferred := c.one()
+		if c.leading(t, set.ID) == preferred {
+			preferred.close(t)
+			c.write(t, later)
+			preferred.start(t, nil)
 		}
-		_, leads := g.Leadership()
-		return leads
+		c.await(t, "the preferred node to lead", func() bool {
+			g, ok := preferred.host.Group(set.ID)
+			if !ok {
+				return false
+			}
+			_, leads := g.Leadership()
+			return leads
+		})
 	})
 }
 
 func TestANodeThatStopsHandsOverWhatItLeads(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
-	c.start(t)
-	c.awaitOpen(t)
-	set := c.set()
-	c.write(t, early)
-	leader := c.leading(t, set.ID)
-	group, _ := leader.host.Group(set.ID)
-	term, _ := group.Leadership()
-	c.await(t, "the lead to be handed over", func() bool {
-		if err := leader.manager.Relinquish(t.Context()); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set()
+		c.write(t, early)
+		leader := c.leading(t, set.ID)
+		group, _ := leader.host.Group(set.ID)
+		term, _ := group.Leadership()
+		c.await(t, "the lead to be handed over", func() bool {
+			if err := leader.manager.Relinquish(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			_, leads := group.Leadership()
+			return !leads // a member that had not caught up yet was passed over
+		})
+		c.write(t, later)
+		next, _ := c.leading(t, set.ID).host.Group(set.ID)
+		if now, _ := next.Leadership(); now != term+1 {
+			t.Errorf("the next leader is of term %d, want %d: by a hand-over, not by an election", now, term+1)
 		}
-		_, leads := group.Leadership()
-		return !leads // a member that had not caught up yet was passed over
+		if err := leader.manager.Relinquish(t.Context()); err != nil {
+			t.Errorf("handing over what it does not lead: %v", err)
+		}
 	})
-	c.write(t, later)
-	next, _ := c.leading(t, set.ID).host.Group(set.ID)
-	if now, _ := next.Leadership(); now != term+1 {
-		t.Errorf("the next leader is of term %d, want %d: by a hand-over, not by an election", now, term+1)
-	}
-	if err := leader.manager.Relinquish(t.Context()); err != nil {
-		t.Errorf("handing over what it does not lead: %v", err)
-	}
 }
 
 func TestAPreferredLeaderThatDoesNotKeepTheLeadIsGivenItLessAndLess(t *testing.T) {
@@ -487,61 +498,65 @@ func (r *rig) flushed(t *testing.T) (set *metasvc.ReplicaSet, file tsdbshard.Fil
 
 // Another node goes on fetching a file that a merge has replaced meanwhile.
 func TestProtocol23AFileThatIsBeingSentOutlivesItsMerge(t *testing.T) {
-	r := newRig(t)
-	set, file := r.flushed(t)
-	path := filepath.Join(setDir(r.dir, set.ID, set.Members[0].Replica), file.Name)
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got []byte
-	messages := 0
-	err = r.manager.server.handleFile(t.Context(), r.node, askForFile(t, set.ID, file.Name, 0), func(b []byte) error {
-		if messages++; messages > 1 {
-			_, piece, err := readPiece(b)
-			got = append(got, piece...)
-			return err
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t)
+		set, file := r.flushed(t)
+		path := filepath.Join(setDir(r.dir, set.ID, set.Members[0].Replica), file.Name)
+		want, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
 		}
-		r.write(t, later)
-		if err := r.manager.Compact(t.Context(), set.ID); err != nil {
-			return err
+		var got []byte
+		messages := 0
+		err = r.manager.server.handleFile(t.Context(), r.node, askForFile(t, set.ID, file.Name, 0), func(b []byte) error {
+			if messages++; messages > 1 {
+				_, piece, err := readPiece(b)
+				got = append(got, piece...)
+				return err
+			}
+			r.write(t, later)
+			if err := r.manager.Compact(t.Context(), set.ID); err != nil {
+				return err
+			}
+			if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("the merge has left the file: %v", err)
+			}
+			return nil
+		})
+		if err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%d of %d bytes were sent as they are, %v", len(got), len(want), err)
 		}
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("the merge has left the file: %v", err)
-		}
-		return nil
 	})
-	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("%d of %d bytes were sent as they are, %v", len(got), len(want), err)
-	}
 }
 
 func TestOnlyFilesThatASetHasAreServed(t *testing.T) {
-	r := newRig(t)
-	set, file := r.flushed(t)
-	get := func(set setID, name string, offset uint64) (messages int, err error) {
-		err = r.manager.server.handleFile(t.Context(), r.node, askForFile(t, set, name, offset), func([]byte) error { messages++; return nil })
-		return messages, err
-	}
-	if n, err := get(set.ID, file.Name, 10); err != nil || n != 2 {
-		t.Errorf("a file came in %d messages, %v", n, err)
-	}
-	if n, err := get(set.ID, file.Name, file.Bytes); err != nil || n != 1 {
-		t.Errorf("the end of a file came in %d messages, %v", n, err)
-	}
-	if _, err := get(set.ID, file.Name, file.Bytes+1); quorate.KindOf(err) != quorate.Invalid {
-		t.Errorf("an offset behind the file gives %v", err)
-	}
-	own := filepath.Base(setDir("", set.ID, set.Members[0].Replica))
-	for _, name := range []string{
-		"", ".", "..", "../" + own + "/" + file.Name, "../../raft/" + own + "/vote", "/etc/passwd", file.Name + "\x00",
-		"incoming", strings.ToUpper(file.Name),
-	} {
-		if n, err := get(set.ID, name, 0); quorate.KindOf(err) != quorate.NotFound || n != 0 {
-			t.Errorf("%q gives %d messages, %v", name, n, err)
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t)
+		set, file := r.flushed(t)
+		get := func(set setID, name string, offset uint64) (messages int, err error) {
+			err = r.manager.server.handleFile(t.Context(), r.node, askForFile(t, set, name, offset), func([]byte) error { messages++; return nil })
+			return messages, err
 		}
-	}
-	if _, err := get(set.ID+1, file.Name, 0); quorate.KindOf(err) != quorate.NotFound {
-		t.Errorf("another set's file gives %v", err)
-	}
+		if n, err := get(set.ID, file.Name, 10); err != nil || n != 2 {
+			t.Errorf("a file came in %d messages, %v", n, err)
+		}
+		if n, err := get(set.ID, file.Name, file.Bytes); err != nil || n != 1 {
+			t.Errorf("the end of a file came in %d messages, %v", n, err)
+		}
+		if _, err := get(set.ID, file.Name, file.Bytes+1); quorate.KindOf(err) != quorate.Invalid {
+			t.Errorf("an offset behind the file gives %v", err)
+		}
+		own := filepath.Base(setDir("", set.ID, set.Members[0].Replica))
+		for _, name := range []string{
+			"", ".", "..", "../" + own + "/" + file.Name, "../../raft/" + own + "/vote", "/etc/passwd", file.Name + "\x00",
+			"incoming", strings.ToUpper(file.Name),
+		} {
+			if n, err := get(set.ID, name, 0); quorate.KindOf(err) != quorate.NotFound || n != 0 {
+				t.Errorf("%q gives %d messages, %v", name, n, err)
+			}
+		}
+		if _, err := get(set.ID+1, file.Name, 0); quorate.KindOf(err) != quorate.NotFound {
+			t.Errorf("another set's file gives %v", err)
+		}
+	})
 }

@@ -129,21 +129,23 @@ func TestProtocol36ARefoundingThatIsCutShortIsFinishedAfterARestart(t *testing.T
 }
 
 func TestProtocol36ASealedSetWithoutACopyStartsEmptyAndWarns(t *testing.T) {
-	r, _, file := sealedRig(t)
-	r.do(t, metasvc.ActivateFormat{Format: metasvc.RecoveryFormat, Term: term})
-	r.close(t)
-	require.NoError(t, os.Remove(file))
-	r.start(t, nil)
-	require.False(t, r.refound(t).Log)
-	r.awaitRefounded(t)
-	r.write(t, floats{"again", map[int64]float64{1: 1}})
-	require.Equal(t, "again 1=1\n", r.read(t))
-	q := r.querier(t)
-	defer q.Close()
-	_, warnings, err := q.LabelNames(t.Context(), nil)
-	require.NoError(t, err)
-	require.Len(t, warnings, 1)
-	require.ErrorContains(t, warnings.AsErrors()[0], "samples_lost")
+	inVirtualTime(t, func(t *testing.T) {
+		r, _, file := sealedRig(t)
+		r.do(t, metasvc.ActivateFormat{Format: metasvc.RecoveryFormat, Term: term})
+		r.close(t)
+		require.NoError(t, os.Remove(file))
+		r.start(t, nil)
+		require.False(t, r.refound(t).Log)
+		r.awaitRefounded(t)
+		r.write(t, floats{"again", map[int64]float64{1: 1}})
+		require.Equal(t, "again 1=1\n", r.read(t))
+		q := r.querier(t)
+		defer q.Close()
+		_, warnings, err := q.LabelNames(t.Context(), nil)
+		require.NoError(t, err)
+		require.Len(t, warnings, 1)
+		require.ErrorContains(t, warnings.AsErrors()[0], "samples_lost")
+	})
 }
 
 func TestProtocol36ADamagedPageLosesOnlyWhatNeedsIt(t *testing.T) {

@@ -60,121 +60,125 @@ func (r *rig) refused(t *testing.T, set setID) error {
 // A leader that gets short of space hands its set on before it is full, nobody
 // prefers it meanwhile, and writes go on.
 func TestANodeThatIsShortOfSpaceHandsItsLeadsOn(t *testing.T) {
-	t.Parallel()
-	c, disks := newCrampedCluster(t)
-	set := c.set()
-	c.write(t, early)
-	short := c.leading(t, set.ID)
-	c.awaitApplied(t, set.ID, c.nodes...)
-	disks[short].bytes.Store(999)
-	short.awaitSpace(t, metasvc.SpaceLow)
-	c.await(t, "another to lead", func() bool { return c.leading(t, set.ID) != short })
-	c.write(t, later)
-	testwait.For(t, "the lead to be counted as handed on", func() bool { return testutil.ToFloat64(short.manager.metrics.reliefs) >= 1 })
-	c.awaitApplied(t, set.ID, c.nodes...) // it follows still
-	disks[short].bytes.Store(499)
-	short.awaitSpace(t, metasvc.SpaceFull)
-	c.write(t, floats{"x", map[int64]float64{200: 1}})
-	c.awaitApplied(t, set.ID, c.nodes...)
+	inVirtualTime(t, func(t *testing.T) {
+		c, disks := newCrampedCluster(t)
+		set := c.set()
+		c.write(t, early)
+		short := c.leading(t, set.ID)
+		c.awaitApplied(t, set.ID, c.nodes...)
+		disks[short].bytes.Store(999)
+		short.awaitSpace(t, metasvc.SpaceLow)
+		c.await(t, "another to lead", func() bool { return c.leading(t, set.ID) != short })
+		c.write(t, later)
+		testwait.For(t, "the lead to be counted as handed on", func() bool { return testutil.ToFloat64(short.manager.metrics.reliefs) >= 1 })
+		c.awaitApplied(t, set.ID, c.nodes...) // it follows still
+		disks[short].bytes.Store(499)
+		short.awaitSpace(t, metasvc.SpaceFull)
+		c.write(t, floats{"x", map[int64]float64{200: 1}})
+		c.awaitApplied(t, set.ID, c.nodes...)
 
-	// Below the reserve it stores nothing more, and stays a member.
-	disks[short].bytes.Store(99)
-	short.awaitSpace(t, metasvc.SpaceExhausted)
-	g, _ := short.host.Group(set.ID)
-	before := g.Status().LastIndex
-	c.write(t, floats{"x", map[int64]float64{210: 1}})
-	if s := g.Status(); s.LastIndex != before || s.Broken != nil {
-		t.Errorf("it was given entries after %d: %+v", before, s)
-	}
-	disks[short].bytes.Store(1 << 40)
-	c.awaitApplied(t, set.ID, c.nodes...)
+		// Below the reserve it stores nothing more, and stays a member.
+		disks[short].bytes.Store(99)
+		short.awaitSpace(t, metasvc.SpaceExhausted)
+		g, _ := short.host.Group(set.ID)
+		before := g.Status().LastIndex
+		c.write(t, floats{"x", map[int64]float64{210: 1}})
+		if s := g.Status(); s.LastIndex != before || s.Broken != nil {
+			t.Errorf("it was given entries after %d: %+v", before, s)
+		}
+		disks[short].bytes.Store(1 << 40)
+		c.awaitApplied(t, set.ID, c.nodes...)
+	})
 }
 
 // When all disks are full, writes are refused before they are proposed, with the
 // reason; reads go on, and writes when there is space again.
 func TestWhereAllDisksAreFullWritesAreRefusedAndReadsGoOn(t *testing.T) {
-	t.Parallel()
-	c, disks := newCrampedCluster(t)
-	set := c.set()
-	c.write(t, early)
-	for r, d := range disks {
-		d.bytes.Store(499)
-		r.awaitSpace(t, metasvc.SpaceFull)
-	}
-	// Until the leader has judged writes by its space it takes them, and until it
-	// has heard of the others' it hands the lead on.
-	var leader *rig
-	testwait.Until(t, "a write to be refused and not proposed", func() error {
-		leader = c.leading(t, set.ID)
-		g, _ := leader.host.Group(set.ID)
-		before := g.Status().LastIndex
-		err := leader.refused(t, set.ID)
-		var kinded *quorate.Error
-		if !errors.As(err, &kinded) || kinded.Kind != quorate.Unavailable || kinded.RetryAfter <= 0 {
-			return fmt.Errorf("a write to a full disk got %w", err)
+	inVirtualTime(t, func(t *testing.T) {
+		c, disks := newCrampedCluster(t)
+		set := c.set()
+		c.write(t, early)
+		for r, d := range disks {
+			d.bytes.Store(499)
+			r.awaitSpace(t, metasvc.SpaceFull)
 		}
-		for _, want := range []string{leader.dir, "499 bytes free", "500", "storage.full_space_bytes"} {
-			if !strings.Contains(err.Error(), want) {
-				return fmt.Errorf("the error does not say %q: %w", want, err)
+		// Until the leader has judged writes by its space it takes them, and until it
+		// has heard of the others' it hands the lead on.
+		var leader *rig
+		testwait.Until(t, "a write to be refused and not proposed", func() error {
+			leader = c.leading(t, set.ID)
+			g, _ := leader.host.Group(set.ID)
+			before := g.Status().LastIndex
+			err := leader.refused(t, set.ID)
+			var kinded *quorate.Error
+			if !errors.As(err, &kinded) || kinded.Kind != quorate.Unavailable || kinded.RetryAfter <= 0 {
+				return fmt.Errorf("a write to a full disk got %w", err)
 			}
+			for _, want := range []string{leader.dir, "499 bytes free", "500", "storage.full_space_bytes"} {
+				if !strings.Contains(err.Error(), want) {
+					return fmt.Errorf("the error does not say %q: %w", want, err)
+				}
+			}
+			if got := g.Status().LastIndex; got != before {
+				return fmt.Errorf("entry %d was proposed all the same", got)
+			}
+			return nil
+		})
+		if got := leader.read(t); got != wroteEarly {
+			t.Errorf("read\n%s", got)
 		}
-		if got := g.Status().LastIndex; got != before {
-			return fmt.Errorf("entry %d was proposed all the same", got)
+		for r, d := range disks {
+			d.bytes.Store(1 << 40)
+			r.awaitSpace(t, metasvc.SpaceAmple)
 		}
-		return nil
+		testwait.For(t, "writes to be taken again", func() bool { return c.leading(t, set.ID).refused(t, set.ID) == nil })
+		c.write(t, later)
+		if got := c.leading(t, set.ID).read(t); got != wroteAll {
+			t.Errorf("read\n%s", got)
+		}
 	})
-	if got := leader.read(t); got != wroteEarly {
-		t.Errorf("read\n%s", got)
-	}
-	for r, d := range disks {
-		d.bytes.Store(1 << 40)
-		r.awaitSpace(t, metasvc.SpaceAmple)
-	}
-	testwait.For(t, "writes to be taken again", func() bool { return c.leading(t, set.ID).refused(t, set.ID) == nil })
-	c.write(t, later)
-	if got := c.leading(t, set.ID).read(t); got != wroteAll {
-		t.Errorf("read\n%s", got)
-	}
 }
 
 // Neighbours that take long to say how much space they have hold no refusal up.
 func TestAFullLeaderRefusesWritesBeforeItsNeighboursAnswer(t *testing.T) {
-	t.Parallel()
-	c, disks := newCrampedCluster(t)
-	set := c.set()
-	leader := c.leading(t, set.ID)
-	release := make(chan struct{})
-	defer close(release)
-	for _, r := range c.nodes {
-		if r != leader {
-			r.port.Handle(methodSpace, func(context.Context, quorate.NodeID, []byte) ([]byte, error) {
-				<-release
-				return nil, errDown
-			})
+	inVirtualTime(t, func(t *testing.T) {
+		c, disks := newCrampedCluster(t)
+		set := c.set()
+		leader := c.leading(t, set.ID)
+		release := make(chan struct{})
+		defer close(release)
+		for _, r := range c.nodes {
+			if r != leader {
+				r.port.Handle(methodSpace, func(context.Context, quorate.NodeID, []byte) ([]byte, error) {
+					<-release
+					return nil, errDown
+				})
+			}
 		}
-	}
-	disks[leader].bytes.Store(499)
-	testwait.For(t, "writes to be refused", func() bool { return leader.refused(t, set.ID) != nil })
+		disks[leader].bytes.Store(499)
+		testwait.For(t, "writes to be refused", func() bool { return leader.refused(t, set.ID) != nil })
+	})
 }
 
 // A leader whose own disk has space refuses what no majority could store.
 func TestALeaderRefusesWhatItsFollowersHaveNoSpaceFor(t *testing.T) {
-	t.Parallel()
-	c, disks := newCrampedCluster(t)
-	set := c.set()
-	leader := c.leading(t, set.ID)
-	for r, d := range disks {
-		if r != leader {
-			d.bytes.Store(499)
-			r.awaitSpace(t, metasvc.SpaceFull)
+	inVirtualTime(t, func(t *testing.T) {
+		c, disks := newCrampedCluster(t)
+		set := c.set()
+		leader := c.leading(t, set.ID)
+		for r, d := range disks {
+			if r != leader {
+				d.bytes.Store(499)
+				r.awaitSpace(t, metasvc.SpaceFull)
+			}
 		}
-	}
-	testwait.For(t, "the leader to hear of it", func() bool {
-		err := leader.refused(t, set.ID)
-		return err != nil && strings.Contains(err.Error(), "2 of the 3 nodes")
+		testwait.For(t, "the leader to hear of it", func() bool {
+			err := leader.refused(t, set.ID)
+			return err != nil && strings.Contains(err.Error(), "2 of the 3 nodes")
+		})
+		for _, d := range disks {
+			d.bytes.Store(1 << 40)
+		}
+		testwait.For(t, "writes to be taken again", func() bool { return c.leading(t, set.ID).refused(t, set.ID) == nil })
 	})
-	for _, d := range disks {
-		d.bytes.Store(1 << 40)
-	}
-	testwait.For(t, "writes to be taken again", func() bool { return c.leading(t, set.ID).refused(t, set.ID) == nil })
 }
