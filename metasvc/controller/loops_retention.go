@@ -31,9 +31,12 @@ func planRetention(v view) (actions []Action, err error) {
 		kept.Retention, _ = declared.Longest(p)
 		proven := expiredBySamples(v.state, &kept)
 		for _, b := range v.state.BucketsOf[p.ID] {
+			if b.State == clusterstate.BucketDropping { // its sets may be gone
+				continue
+			}
 			end := v.state.ReadEnd(b)
 			certain := v.steady || end <= proven
-			if b.State == clusterstate.BucketDropping || !kept.Expired(end, now) || !certain {
+			if !kept.Expired(end, now) || !certain {
 				continue
 			}
 			if r := v.state.CheckClock(p, now); r != nil {
