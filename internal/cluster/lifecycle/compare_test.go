@@ -114,24 +114,41 @@ func TestProtocol35WithoutAMajorityAllAreKeptAndTheAlarmSurvivesARestart(t *test
 }
 
 func TestProtocol35EqualReplicasAreFoundEqualWhileTheyAreWrittenAndFlushed(t *testing.T) {
+	t.Parallel() // in real time: no virtual timer would fire during a write or a flush
+	c := newCluster(t, 3)
+	for _, r := range c.nodes {
+		r.compareEvery = 5 * time.Millisecond
+	}
+	c.one().do(t, metasvc.ActivateFormat{Format: wire.ComparisonFormat, Term: term})
+	c.start(t)
+	c.awaitOpen(t)
+	second := int64(0)
+	testwait.For(t, "many comparisons", func() bool {
+		second++
+		c.write(t, floats{"m", map[int64]float64{second % 3600: 1}})
+		if _, err := c.nodes[second%2].manager.FlushAll(t.Context()); err != nil {
+			t.Log(err)
+		}
+		return c.compared(comparedEqual) >= 20 && second >= 10
+	})
+	require.Zero(t, c.compared(comparedOutvoted)+c.compared(comparedDisputed))
+}
+
+func TestAComparisonWithoutOtherReplicasIsIncomplete(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		for _, r := range c.nodes {
-			r.compareEvery = 5 * time.Millisecond
+			r.compareEvery = time.Second
 		}
-		c.one().do(t, metasvc.ActivateFormat{Format: wire.ComparisonFormat, Term: term})
 		c.start(t)
 		c.awaitOpen(t)
-		second := int64(0)
-		testwait.For(t, "many comparisons", func() bool {
-			second++
-			c.write(t, floats{"m", map[int64]float64{second % 3600: 1}})
-			if _, err := c.nodes[second%2].manager.FlushAll(t.Context()); err != nil {
-				t.Log(err)
-			}
-			return c.compared(comparedEqual) >= 20 && second >= 10
-		})
-		require.Zero(t, c.compared(comparedOutvoted)+c.compared(comparedDisputed))
+		c.write(t, early)
+		for _, r := range c.nodes {
+			r.port.HandleStream(methodCompare, nil)
+		}
+		c.one().do(t, metasvc.ActivateFormat{Format: wire.ComparisonFormat, Term: term})
+		testwait.For(t, "the comparisons to be given up", func() bool { return c.compared(comparedIncomplete) >= 3 })
+		require.Zero(t, c.compared(comparedEqual)+c.compared(comparedOutvoted)+c.compared(comparedDisputed))
 	})
 }
 
