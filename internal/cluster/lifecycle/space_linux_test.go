@@ -112,5 +112,8 @@ func fillTo(t *testing.T, ballast string, free int64) {
 	f, err := os.OpenFile(ballast, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	require.NoError(t, err)
 	_, err = f.Write(make([]byte, now-free))
+	if free == 0 && errors.Is(err, syscall.ENOSPC) {
+		err = nil // the node has taken the last bytes meanwhile
+	}
 	require.NoError(t, errors.Join(err, f.Close()))
 }
