@@ -339,7 +339,7 @@ func (x *exporter) receive(ctx context.Context, w window) (*spool, error) {
 // empty string if the window has no samples.
 func (x *exporter) writeBlock(ctx context.Context, s *spool, w window) (string, error) {
 	compactor, err := tsdb.NewLeveledCompactorWithOptions(ctx, nil, slog.New(slog.DiscardHandler),
-		[]int64{x.cfg.BlockSpan.Milliseconds()}, nil, tsdb.LeveledCompactorOptions{EnableOverlappingCompaction: true})
+		[]int64{x.cfg.BlockSpan.Milliseconds()}, nil, tsdb.LeveledCompactorOptions{EnableOverlappingCompaction: true, MaxBlockChunkSegmentSize: s.segmentBytes()})
 	if err != nil {
 		return "", err
 	}

@@ -84,6 +84,10 @@ func (s *spool) add(lset labels.Labels, chks []chunks.Meta) error {
 // series returns the number of series added.
 func (s *spool) series() int { return len(s.offsets) - 1 }
 
+// segmentBytes returns a size of chunk files that is ample for the spool. Prometheus allocates a
+// whole file before it writes, so its default needs 512 MiB of free space for the smallest block.
+func (s *spool) segmentBytes() int64 { return min(3*s.size+1<<16, chunks.DefaultChunkSegmentSize) }
+
 // finish ends writing.
 func (s *spool) finish() error { return s.out.Flush() }
 
