@@ -28,10 +28,12 @@ type store struct {
 	deletions []string
 	// fail, if set, reports from which request on all responses are 403.
 	fail func(n int) bool
+	// parsed has the labels of the series by their text.
+	parsed map[string]labels.Labels
 }
 
 func newStore(t testing.TB) *store {
-	s := &store{receiver: &receiver{taken: map[string][]sample{}}, t: t}
+	s := &store{receiver: &receiver{taken: map[string][]sample{}}, t: t, parsed: map[string]labels.Labels{}}
 	s.receiver.answer = s.serve
 	return s
 }
@@ -56,9 +58,13 @@ func (s *store) serve(n int, r *http.Request, w http.ResponseWriter) bool {
 // selected lists the series that match and have samples in a closed range.
 func (s *store) selected(mint, maxt int64, matchers []*labels.Matcher) (all []labels.Labels) {
 	for name, samples := range s.taken {
-		lset, err := parser.NewParser(parser.Options{}).ParseMetric(name)
-		if err != nil {
-			s.t.Error(err)
+		lset, known := s.parsed[name]
+		if !known {
+			var err error
+			if lset, err = parser.NewParser(parser.Options{}).ParseMetric(name); err != nil {
+				s.t.Error(err)
+			}
+			s.parsed[name] = lset
 		}
 		if slices.ContainsFunc(samples, func(p sample) bool { return p.t >= mint && p.t <= maxt }) &&
 			!slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(lset.Get(m.Name)) }) {
