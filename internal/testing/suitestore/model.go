@@ -42,6 +42,8 @@ type seriesModel struct {
 	labels    labels.Labels
 	samples   []chunks.Sample // ascending, one a timestamp
 	exemplars []exemplar.Exemplar
+	// read returns the samples as a query gets them. It is nil after a change, until the next view.
+	read func() ([]chunks.Sample, error)
 }
 
 // Append stores a request. The first sample of a timestamp stays; another value
@@ -104,7 +106,7 @@ func (s *seriesModel) add(p sample, result *wire.WriteResult) int {
 	i, found := slices.BinarySearchFunc(s.samples, p.t, func(q chunks.Sample, t int64) int { return cmp.Compare(q.T(), t) })
 	switch {
 	case !found:
-		s.samples = slices.Insert(s.samples, i, chunks.Sample(p))
+		s.samples, s.read = slices.Insert(s.samples, i, chunks.Sample(p)), nil
 	case p.equal(s.samples[i]):
 		result.Duplicates++
 	case i == len(s.samples)-1:
@@ -125,6 +127,7 @@ func (m *Model) Delete(tenant quorate.TenantID, mint, maxt int64, matchers ...*l
 	}
 	for _, s := range matching(slices.Collect(maps.Values(t.series)), matchers) {
 		s.samples = slices.DeleteFunc(s.samples, func(p chunks.Sample) bool { return mint <= p.T() && p.T() <= maxt })
+		s.read = nil
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/histogram"
@@ -81,7 +82,12 @@ func (m *Model) view(tenant quorate.TenantID) []*seriesModel {
 	}
 	view := make([]*seriesModel, 0, len(t.series))
 	for _, s := range t.series {
-		view = append(view, &seriesModel{labels: s.labels, samples: slices.Clone(s.samples), exemplars: slices.Clone(s.exemplars)})
+		copied := &seriesModel{labels: s.labels, samples: slices.Clone(s.samples), exemplars: slices.Clone(s.exemplars)}
+		if s.read == nil {
+			s.read = sync.OnceValues(copied.withResetHints)
+		}
+		copied.read = s.read
+		view = append(view, copied)
 	}
 	slices.SortFunc(view, func(a, b *seriesModel) int { return labels.Compare(a.labels, b.labels) })
 	return view
@@ -140,7 +146,7 @@ func (q *modelQuerier) Select(_ context.Context, _ bool, hints *storage.SelectHi
 	}
 	var found []storage.Series
 	for _, s := range matching(q.view, matchers) {
-		samples, err := withResetHints(s)
+		samples, err := s.read()
 		if err != nil {
 			return storage.ErrSeriesSet(err)
 		}
@@ -170,7 +176,7 @@ func listed(ls labels.Labels, samples []chunks.Sample) storage.Series {
 // histograms the counter reset hints that its engine expects of any storage.
 // All of it, since a histogram's hint follows from the one before, which may
 // lie outside of what is asked for.
-func withResetHints(s *seriesModel) ([]chunks.Sample, error) {
+func (s *seriesModel) withResetHints() ([]chunks.Sample, error) {
 	if len(s.samples) == 0 {
 		return nil, nil
 	}
