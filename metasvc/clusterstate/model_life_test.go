@@ -20,8 +20,11 @@ import (
 // dumb model of PROTOCOL 8, 14, 15, 16 and 19. The map that a watch builds must
 // be the state's.
 func TestRandomLivesKeepThePromises(t *testing.T) {
-	reached := make(map[string]bool)
-	rapid.Check(t, func(rt *rapid.T) {
+	missing := []string{
+		"sealed", "disputed", "replaced", "folded", "dropped", "disputed and sealed", "bucket gone", "forgotten with its set",
+		"joined", "joined by its file", "left", "given up", "dropped as it moved", "cut", "followed its base",
+	}
+	life := func(rt *rapid.T) {
 		machine := replication.NewStateMachine(replication.StateMachineConfig{ChangeLog: 8})
 		noError(rt, machine.Open(t.Context(), nil, 1))
 		leader := metatest.NewLeader(machine)
@@ -63,17 +66,14 @@ func TestRandomLivesKeepThePromises(t *testing.T) {
 		_, err := whole.ApplyBatch(leader.Entries)
 		noError(rt, err)
 		sameState(rt, "replayed", metatest.Persist(t, whole), metatest.Persist(t, machine))
-		for what := range model.reached {
-			reached[what] = true
+		missing = slices.DeleteFunc(missing, func(what string) bool { return model.reached[what] })
+	}
+	// The lives of one seed may lack a rare event. Each check has another seed, unless RAPID_SEED is set.
+	for checks := 0; len(missing) > 0; checks++ {
+		if checks == 20 {
+			t.Fatalf("no random life came to be: %q", missing)
 		}
-	})
-	for _, what := range []string{
-		"sealed", "disputed", "replaced", "folded", "dropped", "disputed and sealed", "bucket gone", "forgotten with its set",
-		"joined", "joined by its file", "left", "given up", "dropped as it moved", "cut", "followed its base",
-	} {
-		if !reached[what] {
-			t.Errorf("no random life came to be: %s", what)
-		}
+		rapid.Check(t, life)
 	}
 }
 
