@@ -3,6 +3,7 @@ package metasvc
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -22,6 +23,18 @@ const (
 	retryMost    = 5 * time.Second
 	bucketsAhead = 2
 )
+
+// evening is a time of day for a test to begin. A virtual day takes half a second of passes and
+// renewals, and most tests need only its end.
+const evening = 22 * time.Hour
+
+// inForm returns the size of a test: the long one with QUORATE_SOAK=1.
+func inForm[T any](short, long T) T {
+	if os.Getenv("QUORATE_SOAK") == "1" {
+		return long
+	}
+	return short
+}
 
 // paperCluster is a cluster whose nodes exist on paper only: its controller
 // runs, and its nodes form their replicas after a delay, or never.
@@ -65,6 +78,12 @@ func startPaperCluster(t *testing.T, change func(*ControllerConfig)) *paperClust
 	if p.controller, err = NewController(cfg); err != nil {
 		t.Fatal(err)
 	}
+	p.start(t)
+	return p
+}
+
+func (p *paperCluster) start(t *testing.T) {
+	t.Helper()
 	p.client = openClient(t, p.leader, func(c *ClientConfig) { c.MaxOnDemandBuckets = 5 })
 	ctx, stop := context.WithCancel(t.Context())
 	p.stop = stop
@@ -78,7 +97,22 @@ func startPaperCluster(t *testing.T, change func(*ControllerConfig)) *paperClust
 		p.doAsRecorded(ctx)
 		p.done <- struct{}{}
 	}()
-	return p
+}
+
+// passQuickly lets a multiple of six hours pass. In the short form, the cluster runs only at the end
+// of each six hours, with a new client.
+func (p *paperCluster) passQuickly(t *testing.T, d time.Duration) {
+	t.Helper()
+	const period = 6 * time.Hour
+	running := inForm(5*time.Minute, period)
+	for range d / period {
+		if running < period {
+			p.close(t)
+			pass(period - running)
+			p.start(t)
+		}
+		pass(running)
+	}
 }
 
 // doAsRecorded is what all nodes do: form, seal and drop what the map says.
@@ -198,16 +232,17 @@ func TestProtocol10BucketsExistAheadOverDays(t *testing.T) {
 		p := startPaperCluster(t, nil)
 		defer p.close(t)
 		pass(time.Minute)
-		for range 8 * 24 * 2 {
+		days := inForm(2, 8)
+		for range days * 24 * 2 {
 			p.checkAhead(t)
 			pass(30 * time.Minute)
 		}
 		if err := p.leader.Machine.Snapshot().Check(); err != nil {
 			t.Fatal(err)
 		}
-		// 8 days, the one before, the current and two ahead.
-		if n := len(p.buckets()); n != 12 {
-			t.Errorf("8 days made %d buckets, want 12", n)
+		// These days, the one before, the current and two ahead.
+		if n := len(p.buckets()); n != days+4 {
+			t.Errorf("%d days made %d buckets, want %d", days, n, days+4)
 		}
 	})
 }
@@ -245,11 +280,10 @@ func TestProtocol11ANewSpanStartsWhereThePlannedBucketsEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 8*metatest.Day)
-		defer cancel()
-		if err := again.Run(ctx); err != nil {
-			t.Fatal(err)
-		}
+		p.controller = again
+		p.start(t)
+		defer p.close(t)
+		p.passQuickly(t, 8*metatest.Day)
 		list := p.leader.Machine.Snapshot().BucketsOf[1]
 		for i, b := range list {
 			switch {
@@ -274,7 +308,7 @@ func TestControllerWorksOnlyWhileItLeads(t *testing.T) {
 		pass(time.Second)
 		p.leader.Set(func(l *metatest.Leader) { l.Elsewhere = true })
 		before := len(p.leader.Commands())
-		pass(26 * time.Hour)
+		p.passQuickly(t, 30*time.Hour)
 		if n := len(p.leader.Commands()); n != before {
 			t.Fatalf("a follower's controller proposed %v", p.leader.Commands()[before:])
 		}
@@ -320,7 +354,7 @@ func TestAPolicyThatCannotBePlacedStopsNoOther(t *testing.T) {
 		defer p.close(t)
 		pass(time.Second)
 		p.leader.Must(t, CreatePolicy{Policy: metatest.Policy("three", func(p *PolicySpec) { p.Replicas = 3 })})
-		pass(2 * metatest.Day)
+		p.passQuickly(t, 2*metatest.Day)
 		p.checkAhead(t)
 		found := false
 		for _, st := range p.controller.Status() {
@@ -353,7 +387,7 @@ func TestPauseAndDryRun(t *testing.T) {
 			t.Fatal(err)
 		}
 		planned := len(p.buckets())
-		pass(2 * metatest.Day)
+		p.passQuickly(t, 2*metatest.Day)
 		if after := len(p.buckets()); after != planned {
 			t.Fatalf("a paused loop planned %d buckets", after-planned)
 		}

@@ -46,7 +46,8 @@ func TestProtocol17AClockThatJumpsDropsNothing(t *testing.T) {
 
 		// Who was off for so long drops again once the next bucket has begun.
 		jump.Store(int64(400 * metatest.Day))
-		pass(metatest.Day + 2*time.Hour)
+		p.passQuickly(t, metatest.Day)
+		pass(2 * time.Hour)
 		m := p.client.Map()
 		if oldest := m.Buckets(1)[0].Range.Start; oldest < ago(-370*metatest.Day) {
 			t.Errorf("a day later the bucket at %s is still there", quorate.FormatTime(oldest))

@@ -27,40 +27,41 @@ func TestProtocol30ADeletedTenantIsGoneAfterAWeek(t *testing.T) {
 		}
 		p.progress.Store(&idle)
 		pass(time.Second)
-		client, ctx := p.client, t.Context()
+		ctx := t.Context()
 		must := func(err error) {
 			t.Helper()
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
-		gone, err := client.EnsureTenant(ctx, "gone")
+		gone, err := p.client.EnsureTenant(ctx, "gone")
 		must(err)
-		kept, err := client.EnsureTenant(ctx, "kept")
+		kept, err := p.client.EnsureTenant(ctx, "kept")
 		must(err)
 		pass(6 * time.Hour)
-		must(client.HideTenant(ctx, gone.ID))
-		must(client.HideTenant(ctx, kept.ID))
-		if _, err := client.EnsureTenant(ctx, "gone"); quorate.KindOf(err) != quorate.NotFound {
+		must(p.client.HideTenant(ctx, gone.ID))
+		must(p.client.HideTenant(ctx, kept.ID))
+		if _, err := p.client.EnsureTenant(ctx, "gone"); quorate.KindOf(err) != quorate.NotFound {
 			t.Errorf("a deleted tenant is there for a write: %v", err)
 		}
-		pass(6 * metatest.Day)
-		must(client.RecoverTenant(ctx, kept.ID))
+		p.passQuickly(t, 6*metatest.Day)
+		must(p.client.RecoverTenant(ctx, kept.ID))
 		sealedBefore := p.leader.Machine.Snapshot().Last.Intent
-		pass(metatest.Day + time.Minute)
-		if err := client.RecoverTenant(ctx, gone.ID); quorate.KindOf(err) != quorate.Invalid && quorate.KindOf(err) != quorate.NotFound {
+		p.passQuickly(t, metatest.Day)
+		pass(time.Minute)
+		if err := p.client.RecoverTenant(ctx, gone.ID); quorate.KindOf(err) != quorate.Invalid && quorate.KindOf(err) != quorate.NotFound {
 			t.Errorf("after a week the tenant is recovered: %v", err)
 		}
 		pass(6 * time.Hour)
-		if _, found, err := client.Tenant(ctx, "gone"); found || err != nil {
+		if _, found, err := p.client.Tenant(ctx, "gone"); found || err != nil {
 			t.Fatalf("the tenant is there after eight days: %v", err)
 		}
-		again, err := client.EnsureTenant(ctx, "gone")
+		again, err := p.client.EnsureTenant(ctx, "gone")
 		must(err)
 		if again.ID == gone.ID {
 			t.Error("a tenant created again has the old one's number")
 		}
-		if _, err := client.EnsureTenant(ctx, "kept"); err != nil {
+		if _, err := p.client.EnsureTenant(ctx, "kept"); err != nil {
 			t.Errorf("the recovered tenant takes no samples: %v", err)
 		}
 		rewritten := 0

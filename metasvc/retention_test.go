@@ -22,7 +22,7 @@ func TestProtocol16RetentionDropsWholeBuckets(t *testing.T) {
 		pass(time.Second)
 		gone := ago(0)
 		for range 12 * 4 {
-			pass(6 * time.Hour)
+			p.passQuickly(t, 6*time.Hour)
 			p.checkAhead(t)
 			oldest := ago(3 * metatest.Day)
 			for _, b := range p.client.Map().Buckets(1) {

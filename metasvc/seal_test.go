@@ -132,7 +132,7 @@ func TestABucketIsNotSealedUnderASenderThatCatchesUp(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				pass(100 * metatest.Day)
+				pass(100*metatest.Day + evening)
 				p := startPaperCluster(t, nil)
 				defer p.close(t)
 				pass(time.Second)
@@ -166,11 +166,11 @@ func TestABucketIsNotSealedUnderASenderThatCatchesUp(t *testing.T) {
 // sealedDay returns a cluster whose bucket at ts is sealed.
 func sealedDay(t *testing.T, change func(*ControllerConfig)) (p *paperCluster, ts int64) {
 	t.Helper()
-	pass(100 * metatest.Day)
+	pass(100*metatest.Day + evening)
 	p = startPaperCluster(t, change)
 	pass(time.Second)
 	ts = time.Now().UnixMilli()
-	pass(27 * time.Hour)
+	pass(27*time.Hour - evening)
 	if got := states(p.setsAt(t, ts)); got != "sealed" {
 		t.Fatalf("the sets of yesterday are %s", got)
 	}
@@ -181,6 +181,7 @@ func sealedDay(t *testing.T, change func(*ControllerConfig)) (p *paperCluster, t
 func TestProtocol14TheJudgeWaitsForLiveVoters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		pass(evening)
 		p := startPaperCluster(t, func(cfg *ControllerConfig) {
 			cfg.DefaultPolicy = metatest.Policy(DefaultPolicyName, func(p *PolicySpec) { p.Replicas = 3 })
 		})
@@ -190,7 +191,7 @@ func TestProtocol14TheJudgeWaitsForLiveVoters(t *testing.T) {
 		p.sealers.Store(&[]string{"n1", "n2"})
 		pass(10 * time.Second)
 		ts := time.Now().UnixMilli()
-		for time.Now().Before(metatest.Today().Add(2*time.Hour+time.Minute)) || time.Now().UnixMilli() < ts+24*metatest.Hour {
+		for due := metatest.Today().Add(metatest.Day + 2*time.Hour + time.Minute); time.Now().Before(due); {
 			p.beats.Store(&[]Heartbeat{{Node: metatest.Node("n3", 1), Received: time.Now(), Clock: time.Now(), MapVersion: 1 << 40}})
 			pass(20 * time.Second)
 		}
