@@ -77,8 +77,8 @@ func definedMetrics(t *testing.T, root string) map[string]bool {
 
 func TestPanelsHaveAQueryAnIdAndAPlaceAndSayWhatTheyShow(t *testing.T) {
 	names, err := fs.Glob(Files, "*.json")
-	if err != nil {
-		t.Fatal(err)
+	if err != nil || len(names) == 0 {
+		t.Fatalf("found %q, %v", names, err)
 	}
 	for _, name := range names {
 		data, err := Files.ReadFile(name)
