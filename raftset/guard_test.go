@@ -22,6 +22,7 @@ func (*fsError) Unwrap() error { return syscall.EIO }
 // Every failure stops its replica alone, tells why, answers everybody, and
 // leaves a directory from which the replica starts again.
 func TestAFailureStopsItsReplicaAlone(t *testing.T) {
+	t.Parallel() // it waits for the mark
 	for name, c := range map[string]struct {
 		// breaks makes the replica fail and returns the error of the call that
 		// met it.

@@ -35,6 +35,7 @@ func TestAFailedReplicaTouchesItsLogNoMore(t *testing.T) {
 // A follower that gives up entries lowers its mark first: a crash in between
 // must not look like damage.
 func TestTheMarkFallsBeforeTheLogLosesItsEnd(t *testing.T) {
+	t.Parallel() // it waits for the mark
 	for name, suffix := range map[string]func(first, last uint64) (uint64, uint64){
 		"an end":    func(_, last uint64) (uint64, uint64) { return last - 1, last },
 		"all of it": func(first, last uint64) (uint64, uint64) { return first, last },

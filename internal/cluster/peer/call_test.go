@@ -112,6 +112,7 @@ func TestAMethodThatNothingHandlesIsOfANodeThatStarts(t *testing.T) {
 }
 
 func TestAPanicOfAHandlerIsAnInternalError(t *testing.T) {
+	t.Parallel()
 	a := newAtlas()
 	n1, n2 := a.open(t, "n1"), a.open(t, "n2")
 	n2.Handle("bug", func(context.Context, quorate.NodeID, []byte) ([]byte, error) { panic("nil map") })
@@ -281,7 +282,7 @@ func TestAStreamEndsWhenItsNodeGoes(t *testing.T) {
 }
 
 func TestACallEndsWithItsContext(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	a := newAtlas()
 	n1, n2 := a.open(t, "n1"), a.open(t, "n2")
 	gone := make(chan struct{})

@@ -12,10 +12,18 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
+
+// The tests that wait for a timeout run in parallel. They cannot use noLeaks, so their goroutines are
+// checked at the end.
+func TestMain(m *testing.M) {
+	testwait.Hurry(4)
+	goleak.VerifyTestMain(m)
+}
 
 // patience is a timeout that no test waits for.
 const patience = time.Minute

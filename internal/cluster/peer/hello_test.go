@@ -127,7 +127,7 @@ func TestNodesWithoutAClusterGetNoFurtherThanTheyMay(t *testing.T) {
 }
 
 func TestGarbageIsCutOff(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	a := newAtlas()
 	n1 := a.open(t, "n1", func(c *Config) { c.HandshakeTimeout = time.Second })
 	n2 := answering(a.open(t, "n2", func(c *Config) { c.HandshakeTimeout = time.Second }))

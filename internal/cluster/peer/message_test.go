@@ -131,7 +131,7 @@ func TestDataDoesNotHoldUpControl(t *testing.T) {
 }
 
 func TestMessagesThatNobodyAnswersTimeOutInTheirOrder(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	a := newAtlas()
 	n1, n2 := a.open(t, "n1"), a.open(t, "n2")
 	answers := make(chan func([]byte), 10)

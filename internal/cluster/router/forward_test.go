@@ -103,30 +103,32 @@ func TestAWriteWhoseAnswerIsLostIsSentAgain(t *testing.T) {
 // A node that takes a request and says nothing must not use up the deadline.
 func TestAWriteGivesUpOnANodeThatHangs(t *testing.T) {
 	t.Parallel()
-	r := newRigOf(t, 2)
-	var once sync.Once
-	hung := make(chan struct{})
-	r.network.setHarm(func(ctx context.Context, _ quorate.NodeID, method string, n int) error {
-		hangs := false
-		if method == methodWrite && n == 0 {
-			once.Do(func() { hangs = true })
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigOf(t, 2)
+		var once sync.Once
+		hung := make(chan struct{})
+		r.network.setHarm(func(ctx context.Context, _ quorate.NodeID, method string, n int) error {
+			hangs := false
+			if method == methodWrite && n == 0 {
+				once.Do(func() { hangs = true })
+			}
+			if !hangs {
+				return nil
+			}
+			close(hung)
+			<-ctx.Done()
+			return quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
+		})
+		start := time.Now()
+		result, _, err := r.write(t, manySeries(20, at(-10))...)
+		if err != nil || result.Floats != 20 {
+			t.Errorf("got %+v, %v; want all stored", result, err)
 		}
-		if !hangs {
-			return nil
+		<-hung
+		if took := time.Since(start); took < forwardTimeout/2 {
+			t.Errorf("it took %v; a node is waited for %v", took, forwardTimeout)
 		}
-		close(hung)
-		<-ctx.Done()
-		return quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
 	})
-	start := time.Now()
-	result, _, err := r.write(t, manySeries(20, at(-10))...)
-	if err != nil || result.Floats != 20 {
-		t.Errorf("got %+v, %v; want all stored", result, err)
-	}
-	<-hung
-	if took := time.Since(start); took < forwardTimeout/2 {
-		t.Errorf("it took %v; a node is waited for %v", took, forwardTimeout)
-	}
 }
 
 func TestWarmUpReachesOtherNodes(t *testing.T) {
