@@ -20,6 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testwait.TempInMemory()
 	goleak.VerifyTestMain(m)
 }
 

@@ -252,7 +252,8 @@ func TestExportMakesATSDBBlock(t *testing.T) {
 	v := r.view()
 	defer v.Close()
 	tv := v.Tenant(1)
-	compactor, err := tsdb.NewLeveledCompactor(t.Context(), nil, nil, []int64{24 * time.Hour.Milliseconds()}, nil, nil)
+	compactor, err := tsdb.NewLeveledCompactorWithOptions(t.Context(), nil, nil, []int64{24 * time.Hour.Milliseconds()}, nil,
+		tsdb.LeveledCompactorOptions{MaxBlockChunkSegmentSize: 1 << 20}) // it allocates a whole segment
 	require.NoError(t, err)
 	dir := t.TempDir()
 	ids, err := compactor.Write(dir, tv, tv.Meta().MinTime, tv.Meta().MaxTime, nil)

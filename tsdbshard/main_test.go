@@ -7,6 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testwait.TempInMemory()
 	testwait.Hurry(1)
 	m.Run()
 }

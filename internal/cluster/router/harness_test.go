@@ -29,6 +29,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testwait.TempInMemory()
 	testwait.Hurry(2)
 	defer testzstd.Keep()()
 	m.Run()

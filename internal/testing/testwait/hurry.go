@@ -2,9 +2,11 @@ package testwait
 
 import (
 	"flag"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"strconv"
+	"syscall"
 )
 
 // Hurry is for the TestMain of a package with long tests. It lets so many parallel tests run for each
@@ -17,5 +19,15 @@ func Hurry(perProcessor int) {
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
 	if !given {
 		_ = flag.Set("test.parallel", strconv.Itoa(perProcessor*runtime.GOMAXPROCS(0))) // a number is valid
+	}
+}
+
+// TempInMemory is for the TestMain of a package that syncs many files. An fsync shows nothing without
+// a crash of the machine. So temporary directories are in memory, unless TMPDIR is set or space is short.
+func TempInMemory() {
+	const memory, minFreeBytes = "/dev/shm", 2 << 30
+	var fs syscall.Statfs_t
+	if os.Getenv("TMPDIR") == "" && syscall.Statfs(memory, &fs) == nil && float64(fs.Bavail)*float64(fs.Bsize) >= minFreeBytes {
+		_ = os.Setenv("TMPDIR", memory) // name and value are valid
 	}
 }

@@ -23,6 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testwait.TempInMemory()
 	testwait.Hurry(1)
 	goleak.VerifyTestMain(m)
 }
@@ -216,7 +217,8 @@ func writeBlock(t testing.TB, dir string, mint, maxt int64, all []series) string
 	if err := s.finish(); err != nil {
 		t.Fatal(err)
 	}
-	c, err := tsdb.NewLeveledCompactor(t.Context(), nil, slog.New(slog.DiscardHandler), []int64{maxt - mint}, nil, nil)
+	c, err := tsdb.NewLeveledCompactorWithOptions(t.Context(), nil, slog.New(slog.DiscardHandler), []int64{maxt - mint}, nil,
+		tsdb.LeveledCompactorOptions{MaxBlockChunkSegmentSize: s.segmentBytes()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -165,6 +165,9 @@ temperature{room="c"} +Inf 1728129601
 `
 
 func TestAnImportReadsOpenMetrics(t *testing.T) {
+	if os.TempDir() == "/dev/shm" { // Prometheus' block writer would fill 512 MiB of memory for each block
+		t.Setenv("TMPDIR", "")
+	}
 	want := contents{
 		`{__name__="requests_total", code="200"}`: {textOf(sample{t: 1728043200000, v: 1}), textOf(sample{t: 1728043215500, v: 2}), textOf(sample{t: 1728129600000, v: 3})},
 		`{__name__="requests_total", code="500"}`: {textOf(sample{t: 1728043200000})},
