@@ -3,7 +3,6 @@ package promql
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"runtime"
@@ -214,7 +213,7 @@ const (
 const unreserved = 8 << 20
 
 // errCrowded ends an attempt at a query for which there is not enough memory now.
-var errCrowded = errors.New("other queries take the memory for queries (query.max_memory_bytes)")
+var errCrowded = quorate.Errorf(quorate.Unavailable, "other queries take the memory for queries (query.max_memory_bytes)")
 
 // share is the part of the memory that one query uses.
 type share struct {

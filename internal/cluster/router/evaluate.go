@@ -45,7 +45,8 @@ func (q *querier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.R
 	// receive as much again.
 	defer func() { q.pinned.remoteBytes.Add(e.received.Load()) }()
 	answer, err := fanout.Evaluate(ctx, e, q.router.workers, plan, room)
-	if q.router.logPanic(err); err != nil {
+	if err != nil {
+		e.Failed(ctx, err)
 		return nil, err
 	}
 	answer.Warnings.Merge(q.pinned.warnings)
@@ -66,6 +67,16 @@ func (r *Router) logPanic(err error) {
 type evaluation struct {
 	*querier
 	received atomic.Int64 // what it has taken of pinned.remoteBytes
+}
+
+// Failed logs the error of a kernel. The query then reads samples instead, so no client sees it.
+// Unsupported plans, limits and unreachable nodes are no faults of a kernel.
+func (e *evaluation) Failed(ctx context.Context, err error) {
+	if errors.As(err, new(*workers.PanicError)) {
+		e.router.logPanic(err)
+	} else if ctx.Err() == nil && !errors.Is(err, kernel.ErrNotTaken) && quorate.KindOf(err) == quorate.Internal {
+		e.router.logger.Warn("a query kernel failed", "tenant_id", e.tenant, "err", err)
+	}
 }
 
 // earliest is before every sample, and far from an overflow.

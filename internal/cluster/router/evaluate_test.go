@@ -32,8 +32,8 @@ func TestProtocol25KernelsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
 	var engines, kernels agreement
 	engines.uncounted = true // the size of a histogram depends on its chunk
-	registry := prometheus.NewRegistry()
-	with, without := engineOf(t, registry, false), engineOf(t, prometheus.NewRegistry(), true)
+	with := newStrictEngine(t, randomCauses)
+	without := engineOf(t, prometheus.NewRegistry(), true)
 	inHistories(t, 25, func(t *testing.T, h *history) {
 		for h.next(t) {
 			for range h.queries {
@@ -41,14 +41,14 @@ func TestProtocol25KernelsEqualPrometheusEngine(t *testing.T) {
 				plain := queryctx.WithoutCache(t.Context())
 				stored := q.run(plain, t, h.rig, without)
 				engines.compare(t, q, stored, q.over(plain, t, promql.ForTenant(h.model, h.tenant), without))
-				kernels.compare(t, q, q.run(plain, t, h.rig, with), stored)
+				kernels.compare(t, q, with.run(plain, t, h.rig, q), stored)
 			}
 		}
 	})
-	taken := counterOf(t, registry, "quorate_query_evaluations_total", "kernels")
+	taken := counterOf(t, with.registry, "quorate_query_evaluations_total", "kernels")
 	t.Logf("the engine and the model: %v", &engines)
 	t.Logf("kernels and the engine: %v; %d all by kernels", &kernels, taken)
-	if kernels.values < 1000 || taken < kernels.queries/3 {
+	if kernels.values < 1000 || taken < kernels.queries*2/3 {
 		t.Error("hardly anything was compared")
 	}
 }

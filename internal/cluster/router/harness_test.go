@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"io"
 	"log/slog"
 	"maps"
 	"math"
@@ -60,6 +61,7 @@ type rig struct {
 	registries []*prometheus.Registry // of the routers
 	dir        string
 	tenant     quorate.TenantID
+	failures   kernelFailures // of the routers
 }
 
 // directLeader applies metadata commands without a log.
@@ -169,7 +171,7 @@ func (r *rig) newRouter(t testing.TB, node quorate.NodeID, networked bool) *Rout
 	registry := prometheus.NewPedanticRegistry()
 	cfg := Config{
 		Meta: ClientMeta{r.client}, Replicas: new(Replicas), Self: node, Now: func() time.Time { return now },
-		Logger:           slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
+		Logger:           slog.New(slog.NewTextHandler(io.MultiWriter(t.Output(), &r.failures), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Registerer:       registry,
 		ResultCacheBytes: 1 << 20,
 		WriteTimeout:     testwait.Deadline, QueryTimeout: testwait.Deadline,

@@ -34,8 +34,9 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	if os.Getenv("QUORATE_SOAK") == "1" {
 		rounds, queries = 50, 200
 	}
-	seen, registry := agreement{uncounted: true}, prometheus.NewRegistry()
-	with, without := engineOf(t, registry, false), engineOf(t, prometheus.NewRegistry(), true)
+	seen := agreement{uncounted: true}
+	with := newStrictEngine(t, causes{"native_histograms": histogramCauses})
+	without := engineOf(t, prometheus.NewRegistry(), true)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
 			h := &histogramHistory{history: newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(36, uint64(round))), now.Truncate(time.Hour).UnixMilli())}
@@ -43,12 +44,12 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 				event(t)
 				for range queries {
 					q, ctx := h.histogramQuery(), pick(h.rng, t.Context(), queryctx.WithoutCache(t.Context()))
-					seen.compare(t, q, compacted(q.run(ctx, t, h.rig, with)), compacted(q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)))
+					seen.compare(t, q, compacted(with.run(ctx, t, h.rig, q)), compacted(q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)))
 				}
 			}
 		})
 	}
-	taken := counterOf(t, registry, "quorate_query_evaluations_total", "kernels")
+	taken := counterOf(t, with.registry, "quorate_query_evaluations_total", "kernels")
 	t.Logf("%v; %d all by kernels", &seen, taken)
 	if seen.values < 10*seen.queries || taken < seen.queries/2 {
 		t.Error("hardly anything was compared")
@@ -209,6 +210,9 @@ func (h *histogramHistory) cool(t *testing.T) {
 		}
 	})
 }
+
+// histogramCauses matches odd histograms, other functions than rate and increase, products and plain selectors.
+const histogramCauses = `any|delta|irate|resets|_over_time|\* 2|^[^[]*$`
 
 func (h *histogramHistory) histogramQuery() query {
 	rng := h.rng

@@ -34,8 +34,9 @@ func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 		rounds, queries = 40, 250
 	}
 	seen, cached := agreement{}, agreement{uncounted: true}
-	registry, fromCache := prometheus.NewRegistry(), 0
-	with, without := engineOf(t, registry, false), engineOf(t, prometheus.NewRegistry(), true)
+	fromCache := 0
+	with := newStrictEngine(t, randomCauses)
+	without := engineOf(t, prometheus.NewRegistry(), true)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
 			h := newLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(24, uint64(round))))
@@ -50,8 +51,8 @@ func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 					earlier = append(earlier, q)
 					plain := queryctx.WithoutCache(t.Context())
 					want := q.run(plain, t, h.rig, without)
-					seen.compare(t, q, q.run(plain, t, h.rig, with), want)
-					cached.compare(t, q, q.run(t.Context(), t, h.rig, with), want)
+					seen.compare(t, q, with.run(plain, t, h.rig, q), want)
+					cached.compare(t, q, with.run(t.Context(), t, h.rig, q), want)
 				}
 			}
 			for _, of := range h.registries {
@@ -59,7 +60,7 @@ func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 			}
 		})
 	}
-	taken := counterOf(t, registry, "quorate_query_evaluations_total", "kernels")
+	taken := counterOf(t, with.registry, "quorate_query_evaluations_total", "kernels")
 	t.Logf("without the cache: %v", &seen)
 	t.Logf("with it: %v; %d all by kernels, %d sets' states from the cache", &cached, taken, fromCache)
 	if seen.values < 1000 || taken < seen.queries || fromCache < 100 {

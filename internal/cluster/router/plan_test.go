@@ -2,7 +2,6 @@ package router
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -25,9 +24,13 @@ func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 	if os.Getenv("QUORATE_SOAK") == "1" {
 		rounds, queries = 20, 5000
 	}
-	registry := prometheus.NewRegistry()
-	with, without := engineOf(t, registry, false), engineOf(t, prometheus.NewRegistry(), true)
-	seen, fellBack := agreement{uncounted: true}, 0
+	with := newStrictEngine(t, causes{
+		"native_histograms": `latency`,
+		"modifier":          `@`,
+		"function":          `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,
+	})
+	without := engineOf(t, prometheus.NewRegistry(), true)
+	seen := agreement{uncounted: true}
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
 			h := newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(35, uint64(round))), now.Truncate(time.Hour).UnixMilli())
@@ -41,55 +44,21 @@ func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 				if i%2 == 0 {
 					ctx = queryctx.WithoutCache(ctx)
 				}
-				before := fallbacksOf(t, registry)
-				got, want := q.run(ctx, t, h.rig, with), q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)
+				got, want := with.run(ctx, t, h.rig, q), q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)
 				if seen.compare(t, q, got, want); want.Err != nil {
 					require.Equal(t, labelSets.ReplaceAllString(want.Err.Error(), ""), labelSets.ReplaceAllString(got.Err.Error(), ""), "%+v", q)
-					continue
-				}
-				after := fallbacksOf(t, registry)
-				for reason, n := range after {
-					if cause := fallbackCauses[reason]; n > before[reason] && (cause == nil || !cause.MatchString(q.text)) {
-						t.Errorf("%+v falls back for the reason %s", q, reason)
-					}
-				}
-				if !maps.Equal(before, after) {
-					fellBack++
 				}
 			}
 		})
 	}
 	succeeded := seen.queries - seen.errors
-	t.Logf("%v; %d of %d that succeeded had a fallback; of all: %v", &seen, fellBack, succeeded, fallbacksOf(t, registry))
+	t.Logf("%v; %d of %d that succeeded had a fallback; of all: %v", &seen, with.fellBack, succeeded, with.fallbacks)
 	require.Greater(t, succeeded, seen.queries*2/3)
-	require.LessOrEqual(t, fellBack, succeeded/20)
+	require.LessOrEqual(t, with.fellBack, succeeded/20)
 }
 
 // labelSets are those in an error. Which of several duplicates it names depends on their order.
 var labelSets = regexp.MustCompile(`\{.*\}`)
-
-// fallbackCauses has what a query that succeeds must contain, to fall back for a reason.
-var fallbackCauses = map[string]*regexp.Regexp{
-	"native_histograms": regexp.MustCompile(`latency`),
-	"modifier":          regexp.MustCompile(`@`),
-	"function":          regexp.MustCompile(`(last|first)_over_time\(\(.*(__name__|histogram_|@)`),
-}
-
-// fallbacksOf returns the number of fallbacks by reason.
-func fallbacksOf(t *testing.T, registry *prometheus.Registry) map[string]int {
-	t.Helper()
-	families, err := registry.Gather()
-	require.NoError(t, err)
-	all := make(map[string]int)
-	for _, f := range families {
-		for _, m := range f.Metric {
-			if n := int(m.Counter.GetValue()); f.GetName() == "quorate_query_fallbacks_total" && n > 0 {
-				all[m.Label[0].GetValue()] = n
-			}
-		}
-	}
-	return all
-}
 
 // A narrowed join reads few samples, and still fails for duplicates without a partner, wherever they are.
 func TestANarrowedJoinFindsDuplicatesInTheIndex(t *testing.T) {

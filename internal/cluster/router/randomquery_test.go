@@ -5,6 +5,16 @@ import (
 	"math/rand/v2"
 )
 
+// randomCauses are those of the expressions of this file.
+var randomCauses = causes{
+	"native_histograms": `latency|mixed|(^|\W)\{job`,
+	"type_and_unit":     `typed_total|(^|\W)\{job`,
+	"parameter":         `quantile_over_time\(1\.5`,
+	"modifier":          `(predict_linear|timestamp).*@|@.*:|:.*@`, // or with a subquery
+	"overflow":          `avg[ (]`,
+	"function":          `last_over_time\(\(.*(__name__|histogram_|@)`,
+}
+
 // randomQuery returns an instant query or a range query. Most are about the last change.
 func (h *history) randomQuery() query {
 	rng := h.rng

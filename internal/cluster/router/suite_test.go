@@ -55,7 +55,8 @@ func TestShardsPassTheUpstreamSuite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSuiteStore(t, way)
 			var last quorate.TenantID
-			with, without := engineOf(t, prometheus.NewRegistry(), false), engineOf(t, prometheus.NewRegistry(), true)
+			registry := prometheus.NewRegistry()
+			with, without := engineOf(t, registry, false), engineOf(t, prometheus.NewRegistry(), true)
 			seen := agreement{uncounted: true}
 			cases := suitestore.RunSuite(t, suitestore.Opener(suitestore.Config{Append: s.Append, Queryable: s, FreshTenant: func() quorate.TenantID {
 				s.mu.Lock()
@@ -70,6 +71,11 @@ func TestShardsPassTheUpstreamSuite(t *testing.T) {
 			})
 			if way.compare {
 				t.Logf("%d queries, %d values with kernels and without", seen.queries, seen.values)
+				for _, reason := range []string{"read_failed", "wrong_summary", "other_node", "other"} {
+					if n := counterOf(t, registry, "quorate_query_fallbacks_total", reason); n > 0 {
+						t.Errorf("%d fallbacks for the reason %s", n, reason)
+					}
+				}
 			}
 			if cases != upstreamCases {
 				t.Errorf("the suite has %d cases, want %d", cases, upstreamCases)

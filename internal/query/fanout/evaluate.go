@@ -70,6 +70,7 @@ func (e *evaluation) results(ctx context.Context, room kernel.Room) ([]*kernel.R
 		}
 		// Native histograms and huge sums have no states, there may be too many, and a node of an
 		// earlier version sends none.
+		e.storage.Failed(ctx, err)
 	}
 	return e.run(ctx, append(e.tasks(own, nil), e.joinedTasks(spanning)...), nil, room)
 }

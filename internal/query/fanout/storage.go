@@ -47,4 +47,6 @@ type Storage interface {
 	Querier(shards []int, mint, maxt int64) (storage.Querier, error)
 	// OverlayQuerier reads only the overlay of a shard.
 	OverlayQuerier(shard int, mint, maxt int64) (storage.Querier, error)
+	// Failed is told an error after which the evaluation goes on in a slower way.
+	Failed(ctx context.Context, err error)
 }
