@@ -38,17 +38,18 @@ const upstreamCases = 2243
 func TestShardsPassTheUpstreamSuite(t *testing.T) {
 	t.Parallel()
 	ways := map[string]suiteWay{
-		"in the file that an overlay was sealed to": {late: true, merged: true},
 		"elsewhere, in two layers":                  {remote: true, late: true},
-		"in a sealed file some of which is deleted": {deleted: true, compare: true},
+		"in a merged file some of which is deleted": {late: true, merged: true, deleted: true, compare: true},
 	}
 	if os.Getenv("QUORATE_SOAK") == "1" {
 		maps.Copy(ways, map[string]suiteWay{
-			"in a sealed file":                         {},
-			"in a sealed file and the overlay over it": {late: true},
-			"elsewhere, in an open shard":              {remote: true, open: true, compare: true},
-			"in an open shard":                         {open: true, compare: true},
-			"elsewhere, some of it deleted":            {remote: true, deleted: true},
+			"in the file that an overlay was sealed to": {late: true, merged: true},
+			"in a sealed file some of which is deleted": {deleted: true, compare: true},
+			"in a sealed file":                          {},
+			"in a sealed file and the overlay over it":  {late: true},
+			"elsewhere, in an open shard":               {remote: true, open: true, compare: true},
+			"in an open shard":                          {open: true, compare: true},
+			"elsewhere, some of it deleted":             {remote: true, deleted: true},
 		})
 	}
 	for name, way := range ways {
