@@ -35,34 +35,34 @@ func archivedServer(t *testing.T) (config.Config, member, testserver.Server) {
 	m := startMembers(t, s)[0]
 	server := testserver.Server{HTTP: m.HTTPAddr(), Admin: m.AdminAddr()}
 	for _, days := range []int{9, 3} {
-		at := time.Now().AddDate(0, 0, -days)
+		at := testserver.Now().AddDate(0, 0, -days)
 		server.WriteJobs(t, at, 1)
 		server.Seal(t, at, nil)
 	}
-	server.WriteJobs(t, time.Now().Add(-2*time.Second), 1)
+	server.WriteJobs(t, testserver.Now().Add(-2*time.Second), 1)
 	server.Operate(t, http.MethodPost, "flush", nil)
-	server.WriteJobs(t, time.Now().Add(-time.Second), 1)
+	server.WriteJobs(t, testserver.Now().Add(-time.Second), 1)
 	m.answers(t, "backups create good", 0, "has every write")
 	return s, m, server
 }
 
 func samplesOf(t *testing.T, server testserver.Server) string {
 	t.Helper()
-	return fmt.Sprint(server.Query(t, "", "sum(count_over_time(m[20d]))", time.Now().UnixMilli()))
+	return fmt.Sprint(server.Query(t, "", "sum(count_over_time(m[20d]))", testserver.Now().UnixMilli()))
 }
 
 func TestAnImportFromTheArchiveUndoesADeletion(t *testing.T) {
 	t.Parallel()
 	s, m, server := archivedServer(t)
-	before := time.Now().Add(time.Millisecond)
-	testwait.For(t, "a later point", func() bool { return time.Now().After(before.Add(time.Millisecond)) })
+	before := testserver.Now().Add(time.Millisecond)
+	testwait.For(t, "a later point", func() bool { return testserver.Now().After(before.Add(time.Millisecond)) })
 	status, text := server.RequestAdmin(t, http.MethodPost, "/api/v1/admin/tsdb/delete_series?match[]=m", nil)
 	require.Equal(t, http.StatusNoContent, status, text)
 	m.succeeds(t, "backups create bad")
 	for _, step := range []struct{ flags, want string }{
 		{"", "[]"}, // the newest point has the deletion
 		{`--match={job="a"} --before=` + before.UTC().Format(time.RFC3339Nano), "[map[] 4]"},
-		{`--match={job=~"b|c"} --match={job="c"} --backup=good --from=` + fmt.Sprint(time.Now().AddDate(0, 0, -5).Unix()), "[map[] 10]"},
+		{`--match={job=~"b|c"} --match={job="c"} --backup=good --from=` + fmt.Sprint(testserver.Now().AddDate(0, 0, -5).Unix()), "[map[] 10]"},
 		{"--backup=good", "[map[] 16]"},
 	} {
 		output, code := runLine(t, "import --state= --url=http://%s %s %s", m.HTTPAddr(), step.flags, s.Archive.URL)

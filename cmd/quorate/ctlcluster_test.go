@@ -31,7 +31,7 @@ type member struct{ *node.Node }
 
 func startMembers(t *testing.T, settings ...config.Config) []member {
 	t.Helper()
-	return startMembersAt(t, time.Now, settings...)
+	return startMembersAt(t, testserver.Now, settings...)
 }
 
 func startMembersAt(t *testing.T, now func() time.Time, settings ...config.Config) []member {
@@ -151,7 +151,7 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 		return startMembers(t, s)[0]
 	}
 	gateway := added("gateway", "gateway")
-	past := time.Now().Add(-72 * time.Hour)
+	past := testserver.Now().Add(-72 * time.Hour)
 	testserver.Server{HTTP: gateway.HTTPAddr()}.WriteJobs(t, past, 1)
 	var replicas []admin.Replica
 	if err := json.Unmarshal([]byte(gateway.succeeds(t, "replicas list -o json")), &replicas); err != nil {

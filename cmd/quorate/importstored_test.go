@@ -42,7 +42,6 @@ func newSite(t *testing.T, multiTenancy bool) *site {
 	t.Helper()
 	s := &site{settings: testserver.Settings(t.TempDir()), clock: new(testserver.Clock)}
 	s.settings.NodeName, s.settings.MultiTenancy.Enabled, s.settings.Buckets.Shards = "n1", multiTenancy, 1
-	s.clock.MoveToNoon()
 	s.start(t)
 	return s
 }

@@ -155,14 +155,14 @@ func TestATokensOnlyTenantNeedsNoHeader(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	for _, tenant := range []string{"acme", "globex"} {
 		if status, text := n.client().Write(t, tenant, map[string]string{"__name__": "m", "of": tenant}, prompb.Sample{Timestamp: now, Value: 1}); status != http.StatusNoContent {
 			t.Fatalf("%d %s", status, text)
 		}
 	}
 	secret := n.createToken(t, "one", "read,write", "tenant=acme")
-	status, text := n.client().Request(t, http.MethodGet, "/api/v1/query?query=m", nil, "Authorization", "Bearer "+secret)
+	status, text := n.client().Request(t, http.MethodGet, n.instant("m"), nil, "Authorization", "Bearer "+secret)
 	if status != http.StatusOK || !strings.Contains(text, `"of":"acme"`) || strings.Contains(text, "globex") {
 		t.Errorf("%d %s", status, text)
 	}
@@ -174,7 +174,7 @@ func TestATenantLearnsNothingOfAnother(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	c, now := n.client(), time.Now()
+	c, now := n.client(), testserver.Now()
 	for _, tenant := range []string{"acme", "globex"} {
 		header := []string{"X-Scope-OrgID", tenant}
 		if status, text := c.Write(t, tenant, map[string]string{"__name__": "m", "of": tenant, tenant: "1"}, prompb.Sample{Timestamp: now.UnixMilli(), Value: 1}); status != http.StatusNoContent {
@@ -206,7 +206,7 @@ func TestATenantLearnsNothingOfAnother(t *testing.T) {
 		paths = append(paths, path)
 	}
 	token := "Bearer " + n.createToken(t, "one", "read,write,admin", "tenant=acme")
-	parameters := fmt.Sprintf("?query=m&match[]=m&label=of&tenant=globex&position=none&start=%d&end=%d&step=1", now.Unix()-1, now.Unix()+1)
+	parameters := fmt.Sprintf("?query=m&match[]=m&label=of&tenant=globex&position=none&start=%d&end=%d&time=%[2]d&step=1", now.Unix()-1, now.Unix()+1)
 	for _, path := range paths {
 		status, text := c.Request(t, http.MethodGet, path+parameters, nil, "Authorization", token)
 		if strings.Contains(text, "globex") || strings.Contains(path, "self") && status != http.StatusForbidden {

@@ -107,7 +107,7 @@ func TestProtocol41ColdDaysAreReadChangedAndWarmed(t *testing.T) {
 	testwait.For(t, "all nodes to notice", func() bool {
 		return !slices.ContainsFunc(nodes, func(n *Node) bool { away, _ := n.mount.Away(); return away == nil })
 	})
-	ask := "/api/v1/query?nocache=1&query=sum(count_over_time(m[9d]))"
+	ask := n.instant("sum(count_over_time(m[9d]))") + "&nocache=1"
 	status, text = n.client().Request(t, http.MethodGet, ask, nil, "X-Scope-OrgID", "acme")
 	require.Equal(t, http.StatusServiceUnavailable, status, text)
 	status, text = n.client().Request(t, http.MethodGet, ask+"&partial=allow", nil, "X-Scope-OrgID", "acme")

@@ -164,7 +164,7 @@ func TestProtocol44AFailedReadOfAColdFileIsReportedUntilItIsBack(t *testing.T) {
 	awaitAllRight(t, n)
 	object := s.objects(n, "sets/*/*.qblock")[0]
 	require.NoError(t, os.Rename(object, object+".aside"))
-	status, text := n.client().Request(t, http.MethodGet, "/api/v1/query?query=count_over_time(m[9d])", nil, "X-Scope-OrgID", "acme")
+	status, text := n.client().Request(t, http.MethodGet, n.instant("count_over_time(m[9d])"), nil, "X-Scope-OrgID", "acme")
 	require.NotEqual(t, http.StatusOK, status, text)
 	awaitProblemWith(t, n, "archive/lost", "Level:broken")
 	status, text = n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=never", nil)

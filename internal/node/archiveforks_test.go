@@ -60,7 +60,7 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	checkArchive(t, n, "")
 	awaitProblemWith(t, n, "archive/fork", "Command:quorate ctl archive take-back ")
 	_, answer := testserver.Retry(t, "a query", func() (int, string) {
-		return n.client().Request(t, http.MethodGet, "/api/v1/query?query=m", nil, "X-Scope-OrgID", "acme")
+		return n.client().Request(t, http.MethodGet, n.instant("m"), nil, "X-Scope-OrgID", "acme")
 	})
 	require.Contains(t, answer, "samples_in_archive")
 	require.NoError(t, n.Close())
@@ -149,7 +149,6 @@ func TestProtocol43AnOnlyReplicaThatWentBackIsAForkAndALossMustBeAccepted(t *tes
 func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
-	s.clock.Move(time.Since(s.clock.Now())) // the metadata group grows only by the real clock
 	settings := s.settings(3)
 	nodes := s.start(settings...)
 	n, old := nodes[0], s.clock.Now().Truncate(day).Add(-4*day)

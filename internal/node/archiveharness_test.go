@@ -45,7 +45,6 @@ func newSite(t *testing.T, seed uint64) *site {
 	t.Helper()
 	s := &site{t: t, dir: t.TempDir()}
 	s.url = "file://" + s.dir
-	s.clock.MoveToNoon()
 	at, err := store.Parse(s.url)
 	require.NoError(t, err)
 	s.sound, err = store.Open(at, "")

@@ -18,16 +18,14 @@ import (
 
 var twelveJobs = strings.Split("abcdefghijkl", "") // in all of three shards
 
-// unreplicated starts three nodes, each of which has one shard of a new bucket. The last has no metadata.
+// unreplicated starts three nodes, each of which has one shard of a new bucket. Only the first has the metadata.
 func (s *site) unreplicated() []*Node {
 	settings := s.settings(3)
 	for i := range settings {
 		settings[i].Buckets.Replicas, settings[i].Buckets.Shards = 1, 3
 	}
+	settings[1].Cluster.Roles, settings[2].Cluster.Roles = "data,gateway", "data,gateway"
 	nodes := s.start(settings...)
-	if nodes[0].meta.Leader() == nodes[2].identity.Node {
-		slices.Reverse(nodes)
-	}
 	testwait.For(s.t, "the heartbeats of all nodes", func() bool {
 		return slices.ContainsFunc(nodes, func(n *Node) bool { return len(n.meta.Heartbeats()) == 3 })
 	})
@@ -79,7 +77,7 @@ func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
 		require.Regexp(t, action, byDay[at.Truncate(day).UnixMilli()])
 	}
 	testwait.For(t, "the sealed set to have a new member", func() bool {
-		status, _ := n.client().Request(t, http.MethodGet, "/api/v1/query?query=count_over_time(m[9d])", nil, "X-Scope-OrgID", "acme")
+		status, _ := n.client().Request(t, http.MethodGet, n.instant("count_over_time(m[9d])"), nil, "X-Scope-OrgID", "acme")
 		return status == http.StatusOK
 	})
 	awaitProblem(t, n, "archive/taking", false)
@@ -137,10 +135,9 @@ func TestProtocol41AColdSetThatMovesKeepsItsFileUntilTheArchiveIsRead(t *testing
 
 	s.store.Set(faultstore.Faults{})
 	awaitSealedFiles(t, 0, nodes...)
-	leaves := slices.IndexFunc(nodes[:2], func(other *Node) bool { return other.identity.Node != n.meta.Leader() })
-	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[leaves].identity.Node.Name, nil)
+	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[1].identity.Node.Name, nil)
 	testwait.For(t, "the cold sets to move", func() bool {
-		for set := range n.meta.client.Map().SetsOn(nodes[leaves].identity.Node) {
+		for set := range n.meta.client.Map().SetsOn(nodes[1].identity.Node) {
 			if set.Cold {
 				return false
 			}

@@ -27,7 +27,7 @@ func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 			s, options := testserver.Settings(t.TempDir()), Options{Capacity: tsdbshard.Capacity()}
 			s.Buckets.Shards = 1
 			c.lower(&options.Capacity)
-			n, at := startNodeWith(t, s, options), time.Now().Add(-72*time.Hour).Truncate(time.Minute)
+			n, at := startNodeWith(t, s, options), testserver.Now().Add(-72*time.Hour).Truncate(time.Minute)
 			status, text := n.importText(t, urls(0, at))
 			for group := 1; status == http.StatusNoContent && group < 10; group++ {
 				status, text = n.importText(t, urls(group, at))
@@ -56,11 +56,10 @@ func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 
 func TestTheWayOutOfAFullSetAltersNoPolicyOfASingleNode(t *testing.T) {
 	t.Parallel()
-	ahead := time.Until(time.Now().Truncate(24 * time.Hour).Add(25 * time.Hour)) // far from the end of a bucket
-	options := Options{Capacity: tsdbshard.Capacity(), Now: func() time.Time { return time.Now().Add(ahead) }}
+	options := Options{Capacity: tsdbshard.Capacity()}
 	options.Capacity.Entries = 1
 	n := startNodeWith(t, testserver.Settings(t.TempDir()), options)
-	n.importText(t, urls(0, options.Now()))
+	n.importText(t, urls(0, testserver.Now()))
 	full := n.capacityReport().Sets
 	require.NotEmpty(t, full)
 	for set := range full {
@@ -79,7 +78,7 @@ func TestASetThatIsFullOfSamplesRejectsKnownSeries(t *testing.T) {
 			s, options := testserver.Settings(t.TempDir()), Options{Capacity: tsdbshard.Capacity()}
 			s.Buckets.Shards = 1
 			lower(&options.Capacity)
-			n, at := startNodeWith(t, s, options), time.Now().Add(-72*time.Hour).Truncate(time.Minute)
+			n, at := startNodeWith(t, s, options), testserver.Now().Add(-72*time.Hour).Truncate(time.Minute)
 			status, _ := n.importText(t, urls(0, at))
 			require.Equal(t, http.StatusNoContent, status)
 			rejects := func() {

@@ -57,7 +57,7 @@ func TestAReplicaThatCouldNotBeOpenedIsTriedAgain(t *testing.T) {
 	}
 	done := make(chan string, 1)
 	go func() {
-		status, text := n.client().Write(t, "", metricM, sampleAt(time.Now().Add(-10*24*time.Hour)))
+		status, text := n.client().Write(t, "", metricM, sampleAt(testserver.Now().Add(-10*24*time.Hour)))
 		if status != http.StatusNoContent {
 			done <- text
 		}
@@ -77,7 +77,7 @@ func TestASetThatCannotApplyItsLogAnswersWithTheReasonAndTheOthersGoOn(t *testin
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	n := startNode(t, s)
-	now := time.Now()
+	now := testserver.Now()
 	sick := n.meta.client.Map().Bucket(1, now.UnixMilli()).Sets[0]
 	n.client().WriteJobs(t, now, 1) // a set without samples would be refounded
 	if n.meta.client.Map().Set(sick.ID).Unwritten {

@@ -39,7 +39,7 @@ func startFederated(t *testing.T) *federated {
 	t.Helper()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
-	f := &federated{now: time.Now().Truncate(time.Second), chance: rand.New(rand.NewPCG(1, 2))}
+	f := &federated{now: testserver.Now().Truncate(time.Second), chance: rand.New(rand.NewPCG(1, 2))}
 	f.Node = startNode(t, s)
 	for tenant, names := range map[string][]string{
 		"east":  {"Zone", "job", "site"},
@@ -148,7 +148,7 @@ func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
 	}
 	exactly := func(text string) string { return text }
 	compare("/api/v1/metadata", nil, unordered)
-	_, explained := f.client().Request(t, http.MethodGet, "/api/v1/query?query=sum(m)&stats=all", nil, "X-Scope-OrgID", "east|north")
+	_, explained := f.client().Request(t, http.MethodGet, f.instant("sum(m)")+"&stats=all", nil, "X-Scope-OrgID", "east|north")
 	if !strings.Contains(explained, `"plan":{"name":"sum"`) || strings.Contains(explained, "fallback") {
 		t.Errorf("the plan has not evaluated %s", explained)
 	}

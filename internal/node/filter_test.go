@@ -18,8 +18,6 @@ import (
 func TestAFilterConfinesReadsAndDeletions(t *testing.T) {
 	t.Parallel()
 	var clock testserver.Clock
-	clock.MoveToNoon()
-	clock.Move(20 * time.Minute) // status/tsdb describes the current bucket, so that must not end
 	n := startNodeAt(t, testserver.HourlySettings(t.TempDir()), clock.Now)
 	c, old := n.client(), clock.Now().Add(-3*time.Hour).Truncate(time.Hour).Add(10*time.Minute)
 	write := func(job string, value float64, at time.Time) string {

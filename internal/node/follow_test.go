@@ -111,9 +111,9 @@ func (f *followerOf) await(t *testing.T, what string, want []string) string {
 
 func TestProtocol23AFollowerGetsAllWritesPastRestartsFlushesAndSeals(t *testing.T) {
 	t.Parallel()
-	s := testserver.HourlySettings(t.TempDir())
+	s := testserver.Settings(t.TempDir())
 	n := startNode(t, s)
-	now := time.Now().Add(-3 * time.Hour) // so that the bucket can be sealed
+	now := testserver.Now().Add(-3 * day) // so that the bucket can be sealed
 	var all []string
 	write := func(value int, at time.Time) string {
 		t.Helper()
@@ -184,7 +184,7 @@ func TestAStreamEndsWithItsToken(t *testing.T) {
 	}
 	s.Access.TokensFile = declare("read")
 	n := startNode(t, s)
-	if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli()}); status != http.StatusNoContent {
+	if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: testserver.Now().UnixMilli()}); status != http.StatusNoContent {
 		t.Fatalf("write: %d %s", status, text)
 	}
 	revoked := n.follow(t, "now", "Authorization", "Bearer "+n.createToken(t, "reader", "read", "all_tenants=true"))

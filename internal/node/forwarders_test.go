@@ -36,7 +36,7 @@ func TestProtocol31AForwarderGoesOnWhereItsLastNodeWas(t *testing.T) {
 	mirrorSettings := testserver.Settings(t.TempDir())
 	mirrorSettings.HTTP.Listen = testport.FreeAddress(t) // it is the same after a restart
 	mirror := startNode(t, mirrorSettings)
-	now := time.Now().Add(-time.Minute).UnixMilli()
+	now := testserver.Now().Add(-time.Minute).UnixMilli()
 	written := 0
 	write := func(n *Node) {
 		t.Helper()
@@ -49,7 +49,7 @@ func TestProtocol31AForwarderGoesOnWhereItsLastNodeWas(t *testing.T) {
 		t.Helper()
 		testwait.Until(t, what, func() error {
 			want := fmt.Sprintf("[map[] %d]", written)
-			if got := fmt.Sprint(mirror.client().Query(t, "", "count_over_time(m[5m])", time.Now().UnixMilli())); got != want {
+			if got := fmt.Sprint(mirror.client().Query(t, "", "count_over_time(m[5m])", testserver.Now().UnixMilli())); got != want {
 				return fmt.Errorf("the mirror has %s, want %s", got, want)
 			}
 			return nil
@@ -85,7 +85,7 @@ func TestProtocol31AForwarderGoesOnWhereItsLastNodeWas(t *testing.T) {
 func TestAForwarderIsRefusedWithItsReason(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
-	if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli()}); status != http.StatusNoContent {
+	if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: testserver.Now().UnixMilli()}); status != http.StatusNoContent {
 		t.Fatalf("write: %d %s", status, text)
 	}
 	const good = "url: http://127.0.0.1:1/api/v1/write"
@@ -138,7 +138,7 @@ func TestAForwarderSendsWhatItWasSetTo(t *testing.T) {
 		w.WriteHeader(http.StatusNoContent)
 	}))
 	defer endpoint.Close()
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	put := func(value int64) {
 		t.Helper()
 		if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: now + value, Value: float64(value)}); status != http.StatusNoContent {
@@ -205,7 +205,7 @@ func TestTenantsThatMirrorEachOtherComeToRest(t *testing.T) {
 			t.Fatalf("set: %d %s", status, text)
 		}
 	}
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	for i, at := range []int64{now - 1, now - 3, now - 2, now} { // two are late
 		if status, text := n.client().Write(t, "north", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: at}); status != http.StatusNoContent {
 			t.Fatalf("write: %d %s", status, text)

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/prometheus/prompb"
 
@@ -18,7 +17,7 @@ func TestWritesAndQueriesByEveryPath(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.AllowedHosts = "quorate.example.com"
 	n := startNode(t, s)
-	now := time.Now()
+	now := testserver.Now()
 	for _, path := range []string{
 		"/api/v1/write", "/api/v1/write/", "//api/v1/write", "/api/v1/push", "/api/v1/receive",
 		"/prometheus/api/v1/write", "/prometheus/api/v1/write/", "/api/prom/push", "/api/prom/push/", "/api/v1/write/api/v1/write",

@@ -141,7 +141,7 @@ func BenchmarkStartThatReplaysItsLog(b *testing.B) {
 	s.Flush.MaxMemcacheBytes, s.Flush.MaxTotalMemcacheBytes = config.GiB, 2*config.GiB
 	s.Flush.MaxLogBytes, s.Flush.ShutdownTimeout = config.GiB, 0
 	n := startNodeAt(b, s, nil)
-	now := time.Now()
+	now := testserver.Now()
 	for i := range scrapes {
 		n.writeMany(b, "", now.Add(time.Duration(i-scrapes)*time.Second), series)
 	}

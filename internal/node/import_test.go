@@ -20,7 +20,7 @@ import (
 func TestSamplesInOtherFormats(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	for path, c := range map[string]struct{ body, query, want string }{
 		"/api/v1/import/prometheus":                       {"a 1\n", "a", "map[__name__:a] 1"},
 		"/prometheus/api/v1/import/prometheus?timestamp=": {"b 2\n", "b", "map[__name__:b] 2"},
@@ -35,7 +35,7 @@ func TestSamplesInOtherFormats(t *testing.T) {
 		if status, text := n.client().Request(t, http.MethodPost, path, strings.NewReader(c.body)); status != http.StatusNoContent {
 			t.Errorf("POST %s: %d %s", path, status, text)
 		}
-		if got := n.client().Query(t, "", c.query, time.Now().UnixMilli()); fmt.Sprint(got) != "["+c.want+"]" {
+		if got := n.client().Query(t, "", c.query, testserver.Now().UnixMilli()); fmt.Sprint(got) != "["+c.want+"]" {
 			t.Errorf("%s reads back as %v, want %s", path, got, c.want)
 		}
 	}
@@ -53,7 +53,7 @@ func TestAStreamEndsWithTheServer(t *testing.T) {
 	}()
 	fmt.Fprint(out, "a 1\n")
 	testwait.For(t, "the line to be stored while the request goes on", func() bool {
-		return len(n.client().Query(t, "", "a", time.Now().UnixMilli())) == 1
+		return len(n.client().Query(t, "", "a", testserver.Now().UnixMilli())) == 1
 	})
 	if err := n.Close(); err != nil {
 		t.Error(err)
@@ -70,7 +70,7 @@ func TestAnExportComesBackByAnImport(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	now := time.Now().Truncate(time.Second).UnixMilli()
+	now := testserver.Now().Truncate(time.Second).UnixMilli()
 	for i, labels := range []map[string]string{
 		{"__name__": "odd.name", "Ünï": " a\r\nb\t\"c\",;\\", "x": "=1+1"},
 		{"__name__": "=m", "x": "'=1", "job": "'quoted'"},
@@ -106,7 +106,7 @@ func TestAnExportComesBackByAnImport(t *testing.T) {
 func TestAnErrorOfTheStorageNamesItsLine(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	old := fmt.Sprintf("m{a=\"old\"} 1 %d", now-40*24*time.Hour.Milliseconds())
 	long := fmt.Sprintf("m{a=%q} 1", strings.Repeat("x", 9000))
 	good := fmt.Sprintf("m{a=\"good\"} 1 %d", now)

@@ -25,9 +25,9 @@ var ofOwner = regexp.MustCompile(`T\d\dX`)
 // questionsAbout are paths that ask for the data of every tenant, or of the one whose text is
 // OWNER.
 var questionsAbout = []string{
-	`query?query={owner=~".%2B"}`, `query?query=m_OWNER`, `query?query=count+by(owner,__name__)({__name__=~".%2B"})`,
-	`query?query=sum+by(owner)(rate({owner=~"T.*"}[5m]))`, `query?query=topk(3,{owner=~"T.*",__name__!="m_OWNER"})`,
-	`query?query=group+by(__tenant_id__,owner)({__name__=~"m_.*"})`, `query?query={__tenant_id__="OWNER"}`,
+	`query?time=TO&query={owner=~".%2B"}`, `query?time=TO&query=m_OWNER`, `query?time=TO&query=count+by(owner,__name__)({__name__=~".%2B"})`,
+	`query?time=TO&query=sum+by(owner)(rate({owner=~"T.*"}[5m]))`, `query?time=TO&query=topk(3,{owner=~"T.*",__name__!="m_OWNER"})`,
+	`query?time=TO&query=group+by(__tenant_id__,owner)({__name__=~"m_.*"})`, `query?time=TO&query={__tenant_id__="OWNER"}`,
 	`query_range?start=FROM&end=TO&step=15&query=sum+by(owner)({owner=~".%2B"})`,
 	`query_range?start=FROM&end=TO&step=15&query=max_over_time({owner=~"T.*"}[1m])`,
 	`series?match[]={owner=~".%2B"}`, `series?match[]=m_OWNER`, `labels?match[]={owner="OWNER"}`, `labels`,
@@ -48,7 +48,7 @@ func TestNoTenantSeesAnothersData(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Access.Required = true, true
 	n := startNode(t, s)
-	c, now := n.client(), time.Now()
+	c, now := n.client(), testserver.Now()
 	tokens := make([]string, tenants)
 	for i := range tokens {
 		if _, err := n.meta.client.EnsureTenant(t.Context(), owner(i)); err != nil {
@@ -69,6 +69,7 @@ func TestNoTenantSeesAnothersData(t *testing.T) {
 	}
 	for i := range tenants {
 		write(i, now.Add(-time.Minute))
+		write(i, now.Add(-time.Second)) // a rate needs two samples
 	}
 	from, to := strconv.FormatInt(now.Unix()-300, 10), strconv.FormatInt(now.Unix(), 10)
 	var wg sync.WaitGroup
@@ -83,7 +84,7 @@ func TestNoTenantSeesAnothersData(t *testing.T) {
 				refused := false
 				switch random.IntN(10) {
 				case 0:
-					write(tenant, time.Now()) // so that instant queries find samples, however long this takes
+					write(tenant, testserver.Now())
 				case 1:
 					headers, refused = append(headers, "X-Scope-OrgID", owner(other)), other != tenant
 				case 2:

@@ -83,7 +83,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 		_, err := os.Stat(filepath.Join(leaves.settings.DataDir, raftDirName, dir))
 		return os.IsNotExist(err)
 	})
-	if status, text := leaves.client().Write(t, "", metricM, sampleAt(time.Now())); status != http.StatusNoContent {
+	if status, text := leaves.client().Write(t, "", metricM, sampleAt(testserver.Now())); status != http.StatusNoContent {
 		t.Errorf("a write at the drained node got %d %s", status, text)
 	}
 	change(leaves, "undrain", leaves)
@@ -134,8 +134,15 @@ func TestANodeWhoseMetadataReplicaWasNeverMadeStartsWithout(t *testing.T) {
 // The group has one voter, and gives up its learner. Nobody tells the learner.
 func TestALearnerThatIsGivenUpFollowsAnotherNode(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1) // by its clock a learner's last answer is old, so it is never promoted
-	nodes := s.unreplicated()
+	// Raft notes a learner's last answer by the system's clock. By a later clock it is old, so the
+	// learner is never promoted.
+	var clock testserver.Clock
+	clock.Move(time.Since(clock.Now()).Truncate(day) + 2*day)
+	settings := testserver.Founders(t, 2)
+	for i := range settings {
+		settings[i].MultiTenancy.Enabled, settings[i].Buckets.Replicas = true, 1
+	}
+	nodes := startNodesAt(t, clock.Now, settings...)
 	var learner *Node
 	testwait.For(t, "a learner", func() bool {
 		for _, n := range nodes {
@@ -147,5 +154,5 @@ func TestALearnerThatIsGivenUpFollowsAnotherNode(t *testing.T) {
 	})
 	learner.client().Operate(t, http.MethodPost, "nodes/drain?node="+learner.identity.Node.Name, nil)
 	testwait.For(t, "the learner to be closed", func() bool { return learner.meta.here.Load() == nil })
-	write(t, learner, "a-new-tenant", s.clock.Now(), "a") // it needs a current map
+	write(t, learner, "a-new-tenant", clock.Now(), "a") // it needs a current map
 }

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/config"
@@ -63,7 +62,7 @@ func TestProtocol34CopiesAndRestoresOfAWholeCluster(t *testing.T) {
 		settings[i].MultiTenancy.Enabled = true
 	}
 	nodes := startNodes(t, settings...)
-	at := sampleAt(time.Now())
+	at := sampleAt(testserver.Now())
 	write := func(tenant string) {
 		t.Helper()
 		status, text := testserver.Retry(t, "a write", func() (int, string) {

@@ -36,7 +36,7 @@ func TestManyTenantsComeAndGoUnderLoad(t *testing.T) {
 	var written atomic.Int64
 	for i, n := range nodes {
 		load.Go(func() {
-			for at := time.Now(); !over.Load(); at = at.Add(time.Millisecond) {
+			for at := testserver.Now(); !over.Load(); at = at.Add(time.Millisecond) {
 				if status, text := n.client().Write(t, "busy", map[string]string{"__name__": "m", "node": fmt.Sprint(i)}, prompb.Sample{Timestamp: at.UnixMilli(), Value: 1}); status != http.StatusNoContent {
 					t.Errorf("a write: %d %s", status, text)
 					return

@@ -21,7 +21,7 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 	t.Parallel()
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
-	now := time.Now()
+	now := testserver.Now()
 	old := now.Add(-48 * time.Hour).Truncate(24 * time.Hour).Add(time.Hour)
 	nodes[0].client().WriteJobs(t, now, 1)
 	nodes[1].client().WriteJobs(t, old, 2)
@@ -77,7 +77,7 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 		}
 	}
 
-	third := startUnready(t, settings[2])[0]
+	third := startUnready(t, testserver.Now, settings[2])[0]
 	nodes = append(startNodes(t, settings[:2]...), third)
 	testwait.Until(t, "the third node to be ready", third.ready)
 	for _, n := range nodes {

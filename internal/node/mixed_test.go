@@ -47,7 +47,7 @@ func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = cmd.Wait() }) // it ends with the test's context
 	}
-	n := startNodes(t, s)[0]
+	n := startNodesAt(t, time.Now, s)[0] // the clock of the other two
 	n.awaitMetaVoters(t, 3)
 	var tenants atomic.Int64
 	open := suitestore.Opener(suitestore.Config{

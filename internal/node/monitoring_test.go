@@ -47,7 +47,7 @@ func TestMonitoringOfALoadedCluster(t *testing.T) {
 	for _, n := range nodes {
 		n.options.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
-	now := time.Now()
+	now := testserver.Now()
 	for _, at := range []time.Time{now.Add(-time.Minute), now} {
 		for _, n := range nodes {
 			n.work(t, at)
@@ -79,7 +79,7 @@ func TestMonitoringOfALoadedCluster(t *testing.T) {
 	}
 	// On a busy machine, a set may be electing a leader just then.
 	testwait.Until(t, "alerts without a reason", func() error {
-		at := time.Now()
+		at := testserver.Now()
 		for _, n := range nodes {
 			n.scrape(t, at)
 		}
@@ -92,7 +92,7 @@ func TestNoAlertAsksForAnArchive(t *testing.T) {
 	t.Parallel()
 	settings := testserver.Founders(t, 1)[0]
 	settings.Buckets.Replicas = 1
-	n, now := startNodes(t, settings)[0], time.Now()
+	n, now := startNodes(t, settings)[0], testserver.Now()
 	n.work(t, now)
 	n.scrape(t, now)
 	asked := 0

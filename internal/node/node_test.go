@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -28,9 +29,14 @@ func (n *Node) client() testserver.Server {
 	return testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}
 }
 
+// instant returns the path of an instant query at the node's time.
+func (n *Node) instant(expression string) string {
+	return "/api/v1/query?" + url.Values{"query": {expression}, "time": {n.options.Now().Format(time.RFC3339Nano)}}.Encode()
+}
+
 func startNode(t *testing.T, s config.Config) *Node {
 	t.Helper()
-	return startNodeAt(t, s, nil)
+	return startNodeWith(t, s, Options{})
 }
 
 // startNodeAt starts a node with a clock of its own and waits until it is ready.
@@ -45,6 +51,9 @@ func startNodeWith(t testing.TB, s config.Config, options Options) *Node {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	options.Version, options.Registry = "test", registry
+	if options.Now == nil {
+		options.Now = testserver.Now
+	}
 	if options.Logger == nil {
 		options.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}
@@ -72,7 +81,7 @@ func (n *Node) flushAll(t *testing.T) {
 func TestWhatIsWrittenIsReadBackAlsoAfterARestart(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	n := startNode(t, s)
 	for i := range int64(3) {
 		at := now - 30_000 + i*10_000
@@ -101,7 +110,7 @@ func TestTenantsDoNotSeeEachOther(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	for i, tenant := range []string{"a", "b"} {
 		if status, text := n.client().Write(t, tenant, map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: now, Value: float64(i + 1)}); status != http.StatusNoContent {
 			t.Fatalf("write: %d %s", status, text)
@@ -120,7 +129,7 @@ func TestTenantsDoNotSeeEachOther(t *testing.T) {
 func TestTimesThatNoBucketMayCoverAreRefused(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
-	now := time.Now()
+	now := testserver.Now()
 	series := map[string]string{"__name__": "m"}
 	for name, tc := range map[string]struct {
 		at   time.Time
@@ -147,12 +156,12 @@ func TestProtocol16ALostMetadataLogIsNotReplacedByAnEmptyOne(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	n := startNode(t, s)
-	n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli(), Value: 1})
+	n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: testserver.Now().UnixMilli(), Value: 1})
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
 	removeAll(t, s.DataDir, "raft", "0-1")
-	n, err := Start(context.WithoutCancel(t.Context()), s, Options{Logger: slog.New(slog.DiscardHandler), Registry: prometheus.NewRegistry()})
+	n, err := Start(context.WithoutCancel(t.Context()), s, Options{Now: testserver.Now, Logger: slog.New(slog.DiscardHandler), Registry: prometheus.NewRegistry()})
 	if err == nil {
 		n.Close()
 		t.Fatal("the node started without its metadata log")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -17,7 +18,13 @@ import (
 // startNodes starts nodes at once and waits until all are ready.
 func startNodes(t *testing.T, settings ...config.Config) []*Node {
 	t.Helper()
-	nodes := startUnready(t, settings...)
+	return startNodesAt(t, testserver.Now, settings...)
+}
+
+// startNodesAt is startNodes with another clock.
+func startNodesAt(t *testing.T, now func() time.Time, settings ...config.Config) []*Node {
+	t.Helper()
+	nodes := startUnready(t, now, settings...)
 	for _, n := range nodes {
 		testwait.Until(t, "the nodes to be ready", n.ready)
 	}
@@ -25,11 +32,11 @@ func startNodes(t *testing.T, settings ...config.Config) []*Node {
 }
 
 // startUnready starts nodes at once.
-func startUnready(t *testing.T, settings ...config.Config) []*Node {
+func startUnready(t *testing.T, now func() time.Time, settings ...config.Config) []*Node {
 	t.Helper()
 	return testserver.StartAll(t, settings, func(ctx context.Context, s config.Config) (*Node, error) {
 		n, err := Start(ctx, s, Options{
-			Version: "test", Registry: prometheus.NewPedanticRegistry(),
+			Version: "test", Registry: prometheus.NewPedanticRegistry(), Now: now,
 			Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", s.NodeName),
 		})
 		if err == nil {

@@ -27,7 +27,7 @@ func TestSamplesOfManyOldDaysAreStored(t *testing.T) {
 			s := testserver.Settings(t.TempDir())
 			s.Storage.MaxOldSets = c.maxOldSets
 			n := startNode(t, s)
-			now := time.Now()
+			now := testserver.Now()
 			series := prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: "m"}}}
 			for day := range c.days + 1 {
 				series.Samples = append(series.Samples, prompb.Sample{Timestamp: now.Add(-time.Duration(c.days-day) * 24 * time.Hour).UnixMilli(), Value: 1})

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/transfer/intake"
@@ -16,7 +15,7 @@ func TestOpenTelemetryMetricsAreStoredForTheirTenant(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	now := time.Now()
+	now := testserver.Now()
 	body := func(value int, key string) string {
 		return fmt.Sprintf(`{"resourceMetrics":[{"resource":{"attributes":[
 			{"key":"service.name","value":{"stringValue":"shop"}},{"key":"host.name","value":{"stringValue":"h1"}}]},

@@ -72,7 +72,7 @@ func (r remoteRead) of(t *testing.T, n *Node, tenant string, hints storage.Selec
 func TestARemoteReadForAListHasEverySeriesOfItsTime(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	for job, at := range map[string]int64{"a": now, "b": now, "ended": now - 2000} {
 		if status, text := n.client().Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at, Value: 1}); status != http.StatusNoContent {
 			t.Fatalf("%d %s", status, text)

@@ -35,7 +35,7 @@ func TestAClusterWhoseNodesAllHaveNewAddressesFindsItself(t *testing.T) {
 	for _, n := range nodes {
 		n.awaitMetaVoters(t, 3)
 	}
-	at := sampleAt(time.Now())
+	at := sampleAt(testserver.Now())
 	if status, text := nodes[0].client().Write(t, "", metricM, at); status != http.StatusNoContent {
 		t.Fatalf("write: %d %s", status, text)
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
@@ -20,7 +19,7 @@ func TestWhatIsExportedCanBeImported(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	c, now := n.client(), time.Now().UnixMilli()
+	c, now := n.client(), testserver.Now().UnixMilli()
 	floats := []float64{0.1, math.Copysign(0, -1), math.NaN(), math.Inf(1), math.Inf(-1), math.Float64frombits(value.StaleNaN), 1e300, -7}
 	for i, text := range []string{"plain", "=1+1", "'=1", "'", "-1", "+", "@a", "\tx", "\rx", "a,b;c", `"quoted"`, "two\nlines", "dos\r\nlines\r\n", " spaces ", "ünï", `back\slash`, "null"} {
 		var samples []prompb.Sample

@@ -25,7 +25,7 @@ func TestAClusterEvaluatesItsRuleFiles(t *testing.T) {
 		settings[i].Ruler.Directory = t.TempDir()
 		save(i, object)
 	}
-	server := startNodes(t, settings...)[0].client()
+	server := startRulers(t, settings...)[0].client()
 	testwait.Until(t, "the rule's result", func() error {
 		_, listed := server.Request(t, http.MethodGet, "/config/v1/rules/ovens", nil)
 		if _, text := server.Request(t, http.MethodGet, "/api/v1/query?query=seven", nil); !strings.Contains(text, `"7"`) || !strings.Contains(listed, "seven") {

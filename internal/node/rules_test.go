@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
@@ -49,6 +50,20 @@ func (a *alertmanager) told(alert string) string {
 	return a.says[alert]
 }
 
+// startRulers starts nodes with the system's clock, by which Prometheus evaluates rules. It
+// lengthens their buckets until none has just begun or is about to end.
+func startRulers(t *testing.T, settings ...config.Config) []*Node {
+	t.Helper()
+	from, to, span := time.Now().Add(-2*time.Hour), time.Now().Add(2*time.Hour), day
+	for from.UnixMilli()/span.Milliseconds() != to.UnixMilli()/span.Milliseconds() {
+		span += time.Hour
+	}
+	for i := range settings {
+		settings[i].Buckets.Span = span
+	}
+	return startNodesAt(t, time.Now, settings...)
+}
+
 // setRules sets a group of rules, as mimirtool does.
 func setRules(t *testing.T, s testserver.Server, tenant, namespace, group string) {
 	t.Helper()
@@ -65,7 +80,7 @@ func TestRulesMayUseTheExperimentalFunctionsOfTheirTenant(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Query.ExperimentalFunctions = true, true
-	server := startNode(t, s).client()
+	server := startRulers(t, s)[0].client()
 	const group = "name: g\ninterval: 200ms\nquery_offset: 0s\nrules: [{record: one, expr: 'limitk(1, vector(7))'}]"
 	setRules(t, server, "acme", "n", group)
 	testwait.Until(t, "the rule's result", func() error {
@@ -93,7 +108,7 @@ func TestRulesAreEvaluatedForTheirTenant(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Ruler.AlertmanagerURL = true, strings.Replace(receiver.URL, "//", "//user:secret@", 1)+"/am"
 	s.Ruler.ExternalLabels = "region=eu,severity=none"
-	n := startNode(t, s)
+	n := startRulers(t, s)[0]
 	server := n.client()
 	write := func(tenant string, value float64) {
 		if status, text := server.Write(t, tenant, map[string]string{"__name__": "m", "job": "a"}, prompb.Sample{Timestamp: time.Now().UnixMilli(), Value: value}); status != http.StatusNoContent {
@@ -202,7 +217,7 @@ func TestAnyNodeListsTheRulesOfAll(t *testing.T) {
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true
 	}
-	server := startNodes(t, settings...)[0].client()
+	server := startRulers(t, settings...)[0].client()
 	file := "groups:\n"
 	for i := range 6 {
 		file += fmt.Sprintf("- name: g%d\n  rules: [{record: r%d, expr: vector(1)}]\n", i, i)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/push"
@@ -53,7 +52,7 @@ func TestGosClientOfAPushgatewayWorksWithItsDefaults(t *testing.T) {
 		t.Error(err)
 	}
 	for _, query := range []string{"histogram_sum(took_seconds)", "took_seconds_sum * 1"} {
-		if got := fmt.Sprint(n.client().Query(t, "", query, time.Now().UnixMilli())); got != "[map[dir:/var/tmp job:back/up] 0.5]" {
+		if got := fmt.Sprint(n.client().Query(t, "", query, testserver.Now().UnixMilli())); got != "[map[dir:/var/tmp job:back/up] 0.5]" {
 			t.Errorf("%s is %s", query, got)
 		}
 	}

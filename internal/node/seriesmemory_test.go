@@ -38,7 +38,7 @@ func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 	}
 	settings[2].MemoryBytes = small
 	nodes := startNodes(t, settings...)
-	n, now := nodes[0], time.Now()
+	n, now := nodes[0], testserver.Now()
 	next := now.Truncate(settings[0].Buckets.Span).Add(settings[0].Buckets.Span)
 	rejected := func(status int, text string) {
 		t.Helper()
@@ -85,7 +85,7 @@ func TestProtocol38AnOldDayThatExceedsTheMemoryIsImportedInSeveralSeals(t *testi
 	s := testserver.Settings(t.TempDir())
 	s.MemoryBytes = 64 * config.MiB
 	n := startNode(t, s)
-	day := time.Now().Add(-72 * time.Hour)
+	day := testserver.Now().Add(-72 * time.Hour)
 	groups, waited := int(serieslimit.SeriesShare(int64(s.MemoryBytes))/500_000)+1, false
 	for group := range groups {
 		status, text := testserver.Retry(t, "an import", func() (int, string) {

@@ -21,7 +21,7 @@ func TestAFullDiskRefusesWritesUntilThereIsSpace(t *testing.T) {
 	free.Store(int64(config.GiB) * 10)
 	s := testserver.Settings(t.TempDir())
 	n := startNodeWith(t, s, Options{Free: func(string) (int64, error) { return free.Load(), nil }})
-	now := time.Now()
+	now := testserver.Now()
 	n.client().WriteJobs(t, now, 1)
 
 	free.Store(int64(config.MiB) * 300)

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/prometheus/prompb"
 
@@ -118,7 +117,7 @@ func TestAReloadIsAnsweredAndCounted(t *testing.T) {
 		t.Errorf("the metric says %s after a success", got)
 	}
 	labels := map[string]string{"__name__": "m", "job": "a"}
-	if code, text := n.client().Write(t, "", labels, prompb.Sample{Timestamp: time.Now().UnixMilli()}); code != http.StatusNoContent {
+	if code, text := n.client().Write(t, "", labels, prompb.Sample{Timestamp: testserver.Now().UnixMilli()}); code != http.StatusNoContent {
 		t.Fatalf("write: %d %s", code, text)
 	}
 	wanted.Query.MaxSamples, wanted.Write.MaxLabelNames = 1000, 1
@@ -129,7 +128,7 @@ func TestAReloadIsAnsweredAndCounted(t *testing.T) {
 	if code, text := n.client().Request(t, http.MethodGet, "/api/v1/query?query=count_over_time(vector(1)[1h:1s])", nil); code != http.StatusUnprocessableEntity {
 		t.Errorf("a query beyond the new limit got %d %q", code, text)
 	}
-	if code, text := n.client().Write(t, "", labels, prompb.Sample{Timestamp: time.Now().UnixMilli()}); code != http.StatusBadRequest || !strings.Contains(text, "over the limit of 1") {
+	if code, text := n.client().Write(t, "", labels, prompb.Sample{Timestamp: testserver.Now().UnixMilli()}); code != http.StatusBadRequest || !strings.Contains(text, "over the limit of 1") {
 		t.Errorf("a series that is beyond the new limit, and was stored before, got %d %q", code, text)
 	}
 	if code, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/tsdb/delete_series", nil); code != http.StatusBadRequest {

@@ -20,10 +20,9 @@ func TestUpstreamPromQLSuiteThroughARealRaftGroup(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.Buckets.Span, s.Buckets.FutureBound, s.Buckets.Retention = year, year, 10*year
 	s.Buckets.Shards = 2
-	started := time.Now()
-	n := startNodeAt(t, s, func() time.Time {
-		return started.Add(time.Hour - started.Sub(time.UnixMilli(0))).Add(time.Since(started))
-	})
+	var clock testserver.Clock
+	clock.Move(time.UnixMilli(0).Add(time.Hour).Sub(clock.Now()))
+	n := startNodeAt(t, s, clock.Now)
 	var tenants atomic.Int64
 	fresh := func() quorate.TenantID {
 		tenant, err := n.meta.client.EnsureTenant(t.Context(), fmt.Sprintf("suite-%d", tenants.Add(1)))

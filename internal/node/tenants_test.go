@@ -41,7 +41,7 @@ func TestTheLifeOfATenant(t *testing.T) {
 	s.MultiTenancy.Enabled, s.MultiTenancy.CreateTenants = true, false
 	n := startNode(t, s)
 	n.awaitFormat(t)
-	c, now := n.client(), time.Now().UnixMilli()
+	c, now := n.client(), testserver.Now().UnixMilli()
 	write := func(tenant string, want int, says string) {
 		t.Helper()
 		if status, text := c.Write(t, tenant, map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: now, Value: 1}); status != want || !strings.Contains(text, says) {
@@ -93,7 +93,6 @@ func TestLimitsActAtOnce(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	var clock testserver.Clock
-	clock.MoveToNoon()
 	n := startNodeAt(t, s, clock.Now)
 	n.awaitFormat(t)
 	c, now := n.client(), clock.Now().UnixMilli()
@@ -155,7 +154,7 @@ func TestNodesShareALimitOfSeries(t *testing.T) {
 			return nil
 		})
 	}
-	now := time.Now().UnixMilli()
+	now := testserver.Now().UnixMilli()
 	var writers sync.WaitGroup
 	for w := range 20 {
 		writers.Go(func() {

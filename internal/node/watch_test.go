@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/prometheus/prompb"
 
@@ -18,7 +17,7 @@ func TestSendersLearnTheirRights(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	if status, text := n.client().Write(t, "acme", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli()}); status != http.StatusNoContent {
+	if status, text := n.client().Write(t, "acme", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: testserver.Now().UnixMilli()}); status != http.StatusNoContent {
 		t.Fatalf("%d %s", status, text)
 	}
 	reader := n.createToken(t, "grafana", "read", "tenant=acme")
@@ -56,7 +55,6 @@ func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	var clock testserver.Clock
-	clock.MoveToNoon()
 	n := startNodeAt(t, s, clock.Now)
 	for _, tenant := range []string{"acme", "globex"} {
 		n.client().Operate(t, http.MethodPost, "tenants/create?tenant="+tenant, nil)
@@ -107,7 +105,7 @@ func TestVitalsAreThoseOfTheWholeCluster(t *testing.T) {
 	t.Parallel() // it waits most of the time
 	nodes := startNodes(t, testserver.Founders(t, 3)...)
 	for i, n := range nodes {
-		if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli() + int64(i)}); status != http.StatusNoContent {
+		if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: testserver.Now().UnixMilli() + int64(i)}); status != http.StatusNoContent {
 			t.Fatalf("%d %s", status, text)
 		}
 		n.vitals.Wrote(198 + i) // the sample above is one more

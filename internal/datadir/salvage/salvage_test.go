@@ -43,7 +43,6 @@ func newStopped(t *testing.T) stopped {
 	settings := testserver.Settings(s.dir)
 	settings.Buckets.Shards = 1
 	var clock testserver.Clock
-	clock.MoveToNoon()
 	n, err := node.Start(t.Context(), settings, node.Options{Now: clock.Now, Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close()) }()

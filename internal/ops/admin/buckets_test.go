@@ -212,7 +212,6 @@ func TestTheLateWindowSealsByItself(t *testing.T) {
 func TestAdminRequestsThatCannotBeServedSayWhy(t *testing.T) {
 	t.Parallel()
 	var clock testserver.Clock
-	clock.MoveToNoon()
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), clock.Now)
 	now := clock.Now().Add(time.Minute)
 	for name, tc := range map[string]struct {
@@ -242,16 +241,13 @@ func TestAdminRequestsThatCannotBeServedSayWhy(t *testing.T) {
 
 func TestFlushSaysWhatItFlushed(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
-	n.WriteJobs(t, time.Now(), 1)
+	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	n.WriteJobs(t, testserver.Now(), 1)
 	report := post[admin.Flushed](t, n, "flush")
 	if report.Sets < 2 || report.Bytes <= 0 || report.Seconds <= 0 {
 		t.Errorf("the flush reports %+v", report)
 	}
 	for _, set := range get[[]admin.LocalSet](t, n, "sets") {
-		if set.Start > quorate.FormatTime(time.Now().UnixMilli()) {
-			continue // late in the hour the next bucket's sets are told of the series
-		}
 		if set.LogBytes != 0 || set.MemcacheBytes != 0 {
 			t.Errorf("after the flush a set is %+v", set)
 		}
@@ -260,8 +256,8 @@ func TestFlushSaysWhatItFlushed(t *testing.T) {
 
 func TestATenantsOwnRetentionHidesWhatIsOlder(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
-	now := time.Now()
+	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	now := testserver.Now()
 	n.WriteJobs(t, now.Add(-2*time.Hour), 1)
 	n.WriteJobs(t, now, 1)
 	const counts = "sum(count_over_time(m[3h]))"

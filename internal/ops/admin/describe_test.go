@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/admin"
@@ -58,8 +57,8 @@ func measures(t *testing.T, n *server, id quorate.ReplicaSetID) error {
 
 func TestEverythingAboutAClusterIsShownAtAnyNode(t *testing.T) {
 	t.Parallel()
-	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
-	nodes[0].WriteJobs(t, time.Now(), 1)
+	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
+	nodes[0].WriteJobs(t, testserver.Now(), 1)
 	id := get[[]admin.Set](t, nodes[0], "cluster/sets")[0].Set
 	for _, n := range nodes {
 		d := awaitSet(t, n, id, "the set to have a leader", func(d admin.SetDetails) bool { return allWell(d) && d.Term > 0 && d.Leader != "" })

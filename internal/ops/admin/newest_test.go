@@ -3,7 +3,6 @@ package admin_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
@@ -16,7 +15,7 @@ func TestAllNodesKnowWhatOneHasJustCreated(t *testing.T) {
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true
 	}
-	nodes := startNodes(t, time.Now, settings...)
+	nodes := startNodes(t, testserver.Now, settings...)
 	awaitVoters(t, nodes, 3)
 	for round := range 4 {
 		at := func(step int) *server { return nodes[(round+step)%3] }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
@@ -18,9 +17,9 @@ import (
 // what an operator asks for then is answered with that, and costs nothing.
 func TestADrainThatCannotGoOnSaysSo(t *testing.T) {
 	t.Parallel()
-	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
+	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	n := nodes[0]
-	n.WriteJobs(t, time.Now(), 1)
+	n.WriteJobs(t, testserver.Now(), 1)
 	awaitVoters(t, nodes, 3)
 	done := post[admin.ChangedNode](t, n, "nodes/drain?node=node-2")
 	if done.Replicas == 0 || done.Waiting != done.Replicas || done.State != "draining" {
@@ -67,7 +66,7 @@ func TestADrainThatCannotGoOnSaysSo(t *testing.T) {
 // so whoever leads.
 func TestALoopStaysPausedWhenAnotherNodeLeads(t *testing.T) {
 	t.Parallel()
-	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
+	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	leader := awaitVoters(t, nodes, 3)
 	paused := func(n *server, want bool) {
 		t.Helper()

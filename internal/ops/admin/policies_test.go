@@ -16,7 +16,7 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 	t.Parallel()
 	s := testserver.HourlySettings(t.TempDir())
 	s.Peer.Listen = testport.FreeAddress(t)
-	n := startNode(t, s, nil)
+	n := startNode(t, s, testserver.Now)
 	alter := func(parameters string, wantStatus int, says string) {
 		t.Helper()
 		status, text := n.RequestAdmin(t, http.MethodPost, "/api/v1/admin/policies/alter?"+parameters, nil)
@@ -27,7 +27,7 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 	alter("policy=default&retention=90d", 400, "of a single node follows its settings")
 	other := testserver.HourlySettings(t.TempDir())
 	other.NodeName, other.Cluster.Roles, other.Cluster.Join = "other", "gateway", s.Peer.Listen
-	second := startNode(t, other, nil)
+	second := startNode(t, other, testserver.Now)
 	testwait.For(t, "the other node to be known", func() bool { return len(get[[]admin.Node](t, n, "nodes")) == 2 })
 	alter("policy=gold&retention=90d", 404, `policy "gold" does not exist`)
 	alter("policy=default", 400, "nothing")
@@ -57,7 +57,7 @@ func TestAPolicyOfAClusterIsAlteredByCommand(t *testing.T) {
 
 func TestAPolicyThatCannotWorkIsNotCreated(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
+	n := startNode(t, testserver.HourlySettings(t.TempDir()), testserver.Now)
 	for parameters, want := range map[string]string{
 		"policy=year&retention=forever": `policy "year": retention: "forever" is not a duration`,
 		"policy=safe&replicas=3":        `policy "safe": 3 replicas need as many data nodes, and the cluster has 1: add nodes first`,

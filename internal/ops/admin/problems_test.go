@@ -23,7 +23,7 @@ import (
 func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
 	t.Parallel()
 	settings := testserver.Founders(t, 3)
-	servers := startNodes(t, nil, settings...)
+	servers := startNodes(t, testserver.Now, settings...)
 	leader := awaitVoters(t, servers, 3)
 	all := func(s *server) []problems.Problem { return get[[]problems.Problem](t, s, "problems") }
 	well := func(s *server) {
@@ -38,10 +38,10 @@ func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
 	testwait.Until(t, "clients that go away to cause no event", func() error { // an election may cause one meanwhile
 		other := servers[(leader+1)%3]
 		well(other)
-		start := time.Now()
+		start := testserver.Now()
 		testwait.For(t, "several looks", func() bool {
 			askAndLeave(t, other)
-			return time.Since(start) > 2*time.Second
+			return testserver.Now().Sub(start) > 2*time.Second
 		})
 		events := get[[]problems.Event](t, other, "events")
 		if slices.ContainsFunc(events, func(e problems.Event) bool { return e.Kind != problems.Changed && e.At.After(start) }) {
@@ -70,7 +70,7 @@ func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
 		if found.Level != problems.Attention || found.What != servers[at].name+" does not answer" || !strings.Contains(found.Effect, "a replica less") || found.Todo == "" {
 			t.Errorf("the problem is %+v", found)
 		}
-		servers[at] = startNode(t, settings[at], nil)
+		servers[at] = startNode(t, settings[at], testserver.Now)
 		well(other)
 		testwait.Until(t, "the events", func() error {
 			events := get[[]problems.Event](t, other, "events")
@@ -114,9 +114,9 @@ func awaitProblem(t *testing.T, s *server, id string) (found problems.Problem) {
 
 func TestTheLastNodeNamesTheOthers(t *testing.T) {
 	t.Parallel()
-	servers := startNodes(t, nil, testserver.Founders(t, 3)...)
+	servers := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	awaitVoters(t, servers, 3)
-	servers[0].WriteJobs(t, time.Now(), 1)
+	servers[0].WriteJobs(t, testserver.Now(), 1)
 	for _, s := range servers[1:] {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)

@@ -36,9 +36,9 @@ func queriesOfAll(t *testing.T, n *server) (all admin.ClusterQueries) {
 
 func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 	t.Parallel()
-	nodes := startNodes(t, time.Now, testserver.Founders(t, 3)...)
-	nodes[0].WriteJobs(t, time.Now(), 1)
-	if status, text := nodes[1].Request(t, http.MethodGet, "/api/v1/query?query=count(m)&stats=all", nil); status != http.StatusOK || !setsRead.MatchString(text) {
+	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
+	nodes[0].WriteJobs(t, testserver.Now(), 1)
+	if status, text := nodes[1].Request(t, http.MethodGet, fmt.Sprint("/api/v1/query?query=count(m)&stats=all&time=", testserver.Now().Unix()+1), nil); status != http.StatusOK || !setsRead.MatchString(text) {
 		t.Errorf("statistics without the sets: %d %s", status, text)
 	}
 	answered := make(chan string, 1)

@@ -20,10 +20,10 @@ func TestProtocol36ARecoveryRefusesLivingNodesAndRefoundsTheSetsOfLostOnes(t *te
 	for i := range settings {
 		settings[i].Buckets.Replicas = 2
 	}
-	nodes := startNodes(t, nil, settings...)
+	nodes := startNodes(t, testserver.Now, settings...)
 	awaitVoters(t, nodes, 3)
 	pauseRepairs(t, nodes[0])
-	now := time.Now()
+	now := testserver.Now()
 	nodes[0].WriteJobs(t, now, 1)
 	asked := now.Add(time.Second).UnixMilli()
 	before := nodes[0].Query(t, "", testserver.SumAndCount, asked)

@@ -18,8 +18,8 @@ import (
 
 func TestAReplicaOfASealedSetIsMadeAnew(t *testing.T) {
 	t.Parallel()
-	nodes := startNodes(t, nil, testserver.Founders(t, 3)...)
-	old := time.Now().Add(-48 * time.Hour).Truncate(24 * time.Hour).Add(time.Hour)
+	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
+	old := testserver.Now().Add(-48 * time.Hour).Truncate(24 * time.Hour).Add(time.Hour)
 	nodes[0].WriteJobs(t, old, 1)
 	asked := old.Add(time.Second).UnixMilli()
 	before := fmt.Sprint(nodes[0].Query(t, "", testserver.SumAndCount, asked))
@@ -48,8 +48,8 @@ func TestAReplicaOfASealedSetIsMadeAnew(t *testing.T) {
 func TestAReplicaIsMadeAnew(t *testing.T) {
 	t.Parallel()
 	settings := testserver.Founders(t, 3)
-	nodes := startNodes(t, nil, settings...)
-	now := time.Now()
+	nodes := startNodes(t, testserver.Now, settings...)
+	now := testserver.Now()
 	nodes[0].WriteJobs(t, now, 1)
 	asked := now.Add(time.Second).UnixMilli()
 	before := fmt.Sprint(nodes[0].Query(t, "", testserver.SumAndCount, asked))
@@ -91,7 +91,7 @@ func TestAReplicaIsMadeAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	settings[at].Cluster.Expect = 0
-	nodes[at] = startUnready(t, nil, settings[at])[0]
+	nodes[at] = startUnready(t, testserver.Now, settings[at])[0]
 	// The node that was started anew does not know that the loop is paused: if it
 	// leads, the loop is at it too.
 	testwait.Until(t, "the lost replica to be made anew", func() error {

@@ -16,7 +16,6 @@ import (
 func TestOperatorsSeeWhatEachTenantCosts(t *testing.T) {
 	t.Parallel()
 	var clock testserver.Clock
-	clock.MoveToNoon()
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true

@@ -15,7 +15,7 @@ import (
 // startWithTenants starts a node with the tenant a, whose records use the newest format.
 func startWithTenants(t *testing.T) *server {
 	t.Helper()
-	n := startNode(t, testserver.HourlySettings(t.TempDir()), nil)
+	n := startNode(t, testserver.HourlySettings(t.TempDir()), testserver.Now)
 	testwait.Until(t, "the newest format", func() error {
 		if f := get[admin.Format](t, n, "format"); f.Active != quorate.NewestFormat {
 			return fmt.Errorf("it is %d", f.Active)

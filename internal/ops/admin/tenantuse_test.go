@@ -20,7 +20,6 @@ import (
 func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	t.Parallel()
 	var clock testserver.Clock
-	clock.MoveToNoon()
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true
@@ -87,6 +86,7 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	post[any](t, nodes[1], "tenants/limits?tenant=full&limit=max_global_series_per_user=100")
 	awaitProblems(0)
 
+	awaitVoters(t, nodes, 3)
 	if err := nodes[2].Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,6 @@ func tenantUses(t *testing.T, n *server) (list []admin.TenantUse, warnings []str
 func TestTheGrowthOfATenantIsThatOfADay(t *testing.T) {
 	t.Parallel()
 	var clock testserver.Clock
-	clock.Move(time.Until(time.Now().Truncate(time.Hour).Add(61 * time.Minute))) // series are noted by the hour
 	n := startNode(t, testserver.Settings(t.TempDir()), clock.Now)
 	for _, name := range []string{"a", "b"} {
 		if status, text := n.Write(t, "", map[string]string{"__name__": name}, prompb.Sample{Timestamp: clock.Now().UnixMilli(), Value: 1}); status != http.StatusNoContent {

@@ -13,7 +13,7 @@ import (
 
 func TestTokensAreCreatedListedAndRevoked(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.Settings(t.TempDir()), nil)
+	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
 	testwait.For(t, "the format with tokens", func() bool { return get[admin.Format](t, n, "format").Active >= 3 })
 	n.Operate(t, http.MethodPost, "tenants/create?tenant=acme", nil)
 	n.Operate(t, http.MethodPost, "tenants/rename?tenant=acme&to=ajax", nil)

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,9 +21,9 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/node"
+	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -39,23 +38,19 @@ const (
 type running struct {
 	*node.Node
 	dir   string
-	clock atomic.Int64 // ns
+	clock testserver.Clock
 }
 
 func startNode(t *testing.T) *running {
 	t.Helper()
 	r := &running{dir: filepath.Join(t.TempDir(), "data")}
-	// Early in the bucket, because late in it series are announced to the next one.
-	r.clock.Store(time.Now().Truncate(bucketSpan).Add(bucketSpan / 4).UnixNano())
-	s := config.Default()
-	s.DataDir = r.dir
-	s.HTTP.Listen, s.Admin.Listen, s.Peer.Listen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	s := testserver.Settings(r.dir)
 	s.Buckets.Span, s.Buckets.LateWindow, s.Buckets.Shards = bucketSpan, time.Minute, 1
 	s.Flush.ShutdownTimeout = 0
 	s.Flush.MaxAge = time.Second
 	n, err := node.Start(t.Context(), s, node.Options{
 		Version: "test", Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
-		Registry: prometheus.NewRegistry(), Now: func() time.Time { return time.Unix(0, r.clock.Load()) },
+		Registry: prometheus.NewRegistry(), Now: r.clock.Now,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -141,10 +136,10 @@ func check1(t *testing.T, dir string) Report {
 func filled(t *testing.T) *running {
 	t.Helper()
 	r := startNode(t)
-	start := time.Unix(0, r.clock.Load())
+	start := r.clock.Now()
 	r.write(t, start)
 	testwait.For(t, "a flush", func() bool { return len(r.glob(t, "sets/*/*.qdelta")) > 0 })
-	r.clock.Add(int64(3 * bucketSpan))
+	r.clock.Move(3 * bucketSpan)
 	testwait.For(t, "the bucket to be sealed and its log to be gone", func() bool {
 		for _, path := range r.glob(t, "sets/*/sealed-*.qblock") {
 			if _, err := os.Stat(filepath.Join(r.dir, "raft", filepath.Base(filepath.Dir(path)))); errors.Is(err, fs.ErrNotExist) {
@@ -153,12 +148,12 @@ func filled(t *testing.T) *running {
 		}
 		return false
 	})
-	r.write(t, time.Unix(0, r.clock.Load()))
+	r.write(t, r.clock.Now())
 	testwait.For(t, "another flush, and the first bucket's files to be gone", func() bool {
 		deltas := r.glob(t, "sets/*/*.qdelta")
 		return len(deltas) == 1 && len(r.glob(t, filepath.Join("sets", filepath.Base(filepath.Dir(deltas[0])), "sealed-*"))) == 0
 	})
-	r.write(t, time.Unix(0, r.clock.Load()).Add(-time.Second))
+	r.write(t, r.clock.Now().Add(time.Second))
 	r.close(t)
 	return r
 }

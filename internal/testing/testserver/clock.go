@@ -1,23 +1,31 @@
 package testserver
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// Clock is a wall clock that runs, and that tests set ahead. The zero value shows
-// the system's time.
-type Clock struct{ ahead atomic.Int64 }
+// Clock is a wall clock that runs, and that tests can move. It starts when it is first read: at
+// noon, UTC, of a fixed day. So no test depends on the hour, and no bucket ends by itself.
+//
+// That day is long past, so a node rejects a sample that has the system's time by mistake.
+// Prometheus' own code still reads the system's clock: in rules, and for a query without a time.
+type Clock struct {
+	start  sync.Once
+	offset atomic.Int64 // from the system's clock
+}
 
 // Now returns the time.
-func (c *Clock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+func (c *Clock) Now() time.Time {
+	c.start.Do(func() { c.Move(time.Until(time.Date(2025, time.June, 11, 12, 0, 0, 0, time.UTC))) })
+	return time.Now().Add(time.Duration(c.offset.Load()))
+}
 
 // Move sets the clock ahead.
-func (c *Clock) Move(by time.Duration) { c.ahead.Add(int64(by)) }
+func (c *Clock) Move(by time.Duration) { c.offset.Add(int64(by)) }
 
-// MoveToNoon sets the clock ahead to noon, UTC, so that no daily bucket ends during a test.
-func (c *Clock) MoveToNoon() {
-	const day = 24 * time.Hour
-	now := c.Now()
-	c.Move(now.Round(day).Add(day / 2).Sub(now))
-}
+var shared Clock
+
+// Now reads a Clock that all tests share, and that nobody can move.
+func Now() time.Time { return shared.Now() }
