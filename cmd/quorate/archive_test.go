@@ -93,7 +93,7 @@ func TestAnImportFromTheArchiveUndoesAShortRetention(t *testing.T) {
 		return strings.Contains(m.succeeds(t, "policies describe"), "horizon")
 	})
 	server := restart(31 * 24 * time.Hour)
-	m.answers(t, "policies list", 0, "31d")
+	m.await(t, "policies list", 0, "31d")
 	require.Equal(t, "[map[] 12]", samplesOf(t, server))
 	output, code := runLine(t, "import --state= --url=http://%s --backup=good %s", m.HTTPAddr(), s.Archive.URL)
 	require.Equal(t, exitFailed, code, output)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/node"
@@ -45,7 +46,7 @@ func startMembersAt(t *testing.T, now func() time.Time, settings ...config.Confi
 		return member{n}, err
 	})
 	for _, m := range members {
-		m.succeeds(t, "ready")
+		m.await(t, "ready", 0, "")
 	}
 	return members
 }
@@ -61,8 +62,8 @@ func (m member) ctl(t *testing.T, command string) (output string, code int) {
 	return stdout.String(), 0
 }
 
-// answers repeats a command until it has an exit code and its output has a text.
-func (m member) answers(t *testing.T, command string, code int, text string) (output string) {
+// await repeats a command until it has an exit code and its output has a text.
+func (m member) await(t *testing.T, command string, code int, text string) (output string) {
 	t.Helper()
 	testwait.Until(t, fmt.Sprintf("ctl %s to exit with %d and say %q", command, code, text), func() error {
 		var got int
@@ -71,6 +72,15 @@ func (m member) answers(t *testing.T, command string, code int, text string) (ou
 		}
 		return nil
 	})
+	return output
+}
+
+// answers runs a command once, and expects an exit code and a text in its output.
+func (m member) answers(t *testing.T, command string, code int, text string) string {
+	t.Helper()
+	output, got := m.ctl(t, command)
+	require.Equal(t, code, got, "ctl %s: %s", command, output)
+	require.Contains(t, output, text, "ctl %s", command)
 	return output
 }
 
@@ -84,7 +94,7 @@ func TestOnlyOneOfThreeNodesMayStop(t *testing.T) {
 	settings := testserver.Founders(t, 3)
 	nodes := startMembers(t, settings...)
 	for _, s := range settings {
-		nodes[0].answers(t, "nodes ok-to-stop "+s.NodeName, 0, s.NodeName+" can stop")
+		nodes[0].await(t, "nodes ok-to-stop "+s.NodeName, 0, s.NodeName+" can stop")
 	}
 
 	// All ask at once. They may all refuse each other, and then ask again.
@@ -109,13 +119,13 @@ func TestOnlyOneOfThreeNodesMayStop(t *testing.T) {
 		t.Fatalf("the nodes %v may stop together", allowed)
 	}
 	first, next := settings[allowed[0]], nodes[(allowed[0]+1)%3]
-	next.answers(t, "nodes ok-to-stop", exitFailed, first.NodeName+" is about to stop")
+	next.await(t, "nodes ok-to-stop", exitFailed, first.NodeName+" is about to stop")
 	if err := nodes[allowed[0]].Close(); err != nil {
 		t.Fatal(err)
 	}
-	next.answers(t, "nodes ok-to-stop", exitFailed, "the metadata, set ")
-	next.answers(t, "nodes ok-to-stop --wait --timeout=0s", exitFailed, first.NodeName+" does not answer")
-	next.answers(t, "nodes ok-to-stop --wait --timeout=0s "+first.NodeName, 0, "can stop")
+	next.await(t, "nodes ok-to-stop", exitFailed, "the metadata, set ")
+	next.await(t, "nodes ok-to-stop --wait --timeout=0s", exitFailed, first.NodeName+" does not answer")
+	next.await(t, "nodes ok-to-stop --wait --timeout=0s "+first.NodeName, 0, "can stop")
 
 	// The restart ends the reservation.
 	var waited sync.WaitGroup
@@ -139,6 +149,7 @@ func TestASingleNodeIsToldThatWaitingDoesNotHelp(t *testing.T) {
 // The node that is asked has no replica of any set, and none of the metadata.
 func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings, archive := testserver.Founders(t, 3), "file://"+t.TempDir()
 	for i := range settings {
 		settings[i].Buckets.Shards, settings[i].Archive.URL = 1, archive
@@ -154,7 +165,7 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 	past := testserver.Now().Add(-72 * time.Hour)
 	testserver.Server{HTTP: gateway.HTTPAddr()}.WriteJobs(t, past, 1)
 	var replicas []admin.Replica
-	if err := json.Unmarshal([]byte(gateway.succeeds(t, "replicas list -o json")), &replicas); err != nil {
+	if err := json.Unmarshal([]byte(gateway.await(t, "replicas list -o json", 0, "")), &replicas); err != nil {
 		t.Fatal(err)
 	}
 	added("spare", "data")
@@ -186,11 +197,11 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 		"salvage discard spare --yes", "nodes list", "nodes describe gateway", "nodes ok-to-stop", "nodes drain leaving", "nodes undrain leaving", "nodes remove leaving --yes",
 	}
 	for _, command := range commands {
-		gateway.succeeds(t, fill.Replace(command))
+		gateway.await(t, fill.Replace(command), 0, "")
 	}
 	// These have nothing to act on.
 	for command, text := range map[string]string{"queries cancel 1": "no query", "recover --lost=spare": "is not lost", "restore finish": "never restored"} {
-		gateway.answers(t, command, exitFailed, text)
+		gateway.await(t, command, exitFailed, text)
 		commands = append(commands, command)
 	}
 

@@ -52,10 +52,7 @@ func (s *site) start(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })
 	s.node, s.Server = n, testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}
-	testwait.For(t, "the node to be ready", func() bool {
-		status, _ := s.Request(t, http.MethodGet, "/-/ready", nil)
-		return status == http.StatusOK
-	})
+	s.AwaitReady(t)
 }
 
 func tool(t *testing.T, args ...string) (string, error) {
@@ -109,9 +106,7 @@ func (s *site) restore(t *testing.T, dump string) {
 // write writes a sample of a metric whose label names the tenant.
 func (s *site) write(t *testing.T, tenant, metric string, at time.Time) {
 	t.Helper()
-	status, text := testserver.Retry(t, "a write", func() (int, string) {
-		return s.Write(t, tenant, map[string]string{"__name__": metric, "of": tenant}, prompb.Sample{Timestamp: at.UnixMilli(), Value: 1})
-	})
+	status, text := s.Write(t, tenant, map[string]string{"__name__": metric, "of": tenant}, prompb.Sample{Timestamp: at.UnixMilli(), Value: 1})
 	require.Equal(t, http.StatusNoContent, status, text)
 }
 

@@ -10,18 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testing/testserver"
-	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // newPairSite returns a site with HA deduplication, where replica a of the cluster eu is elected.
 func newPairSite(t *testing.T) *site {
 	t.Helper()
 	s := newSite(t, false)
-	testwait.Until(t, "the newest format to be active", func() error {
-		_, err := tool(t, "ctl", "tenants", "limits", "--all", "accept_ha_samples=true", "ha_replica_label=replica", "--url="+s.Admin)
-		return err
-	})
+	s.ctl(t, "tenants", "limits", "--all", "accept_ha_samples=true", "ha_replica_label=replica")
 	s.push(t, scraped("up", "a", s.clock.Now(), 1))
 	return s
 }
@@ -37,9 +32,7 @@ func scraped(metric, replica string, from time.Time, samples int) string {
 
 func (s *site) push(t *testing.T, lines string, headers ...string) {
 	t.Helper()
-	status, text := testserver.Retry(t, "a write", func() (int, string) {
-		return s.Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(lines), headers...)
-	})
+	status, text := s.Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(lines), headers...)
 	require.Equal(t, http.StatusNoContent, status, text)
 }
 

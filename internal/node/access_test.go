@@ -1,7 +1,6 @@
 package node
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -22,21 +21,12 @@ import (
 	"github.com/quorate/quorate/promql"
 )
 
-// createToken creates a token by the admin API and returns its secret. A young cluster
-// may not have activated the format with tokens yet.
+// createToken creates a token by the admin API and returns its secret.
 func (n *Node) createToken(t *testing.T, name, scopes, more string) (secret string) {
 	t.Helper()
-	path := fmt.Sprintf("/api/v1/admin/tokens/create?name=%s&scopes=%s&%s", name, scopes, more)
-	testwait.Until(t, "a token to be created", func() error {
-		status, text := n.client().RequestAdmin(t, http.MethodPost, path, nil)
-		var answer struct{ Data admin.CreatedToken }
-		if err := json.Unmarshal([]byte(text), &answer); err != nil || status != http.StatusOK {
-			return fmt.Errorf("%d %s", status, text)
-		}
-		secret = answer.Data.Secret
-		return nil
-	})
-	return secret
+	var created admin.CreatedToken
+	n.client().Operate(t, http.MethodPost, fmt.Sprintf("tokens/create?name=%s&scopes=%s&%s", name, scopes, more), &created)
+	return created.Secret
 }
 
 // request returns a request for a route: for its pattern itself, or for something below
@@ -176,18 +166,12 @@ func TestATenantLearnsNothingOfAnother(t *testing.T) {
 	n := startNode(t, s)
 	c, now := n.client(), testserver.Now()
 	for _, tenant := range []string{"acme", "globex"} {
-		header := []string{"X-Scope-OrgID", tenant}
 		if status, text := c.Write(t, tenant, map[string]string{"__name__": "m", "of": tenant, tenant: "1"}, prompb.Sample{Timestamp: now.UnixMilli(), Value: 1}); status != http.StatusNoContent {
 			t.Fatalf("%d %s", status, text)
 		}
 		c.Query(t, tenant, `m{of="`+tenant+`"}`, now.UnixMilli())
 		group := fmt.Sprintf("name: %s\nrules: [{alert: %[1]s, expr: m}]", tenant)
-		testwait.Until(t, "a rule group to be stored", func() error {
-			if status, text := c.Request(t, http.MethodPost, "/config/v1/rules/"+tenant, strings.NewReader(group), header...); status != http.StatusAccepted {
-				return fmt.Errorf("%d %s", status, text)
-			}
-			return nil
-		})
+		setRules(t, c, tenant, tenant, group)
 	}
 	if _, text := c.Request(t, http.MethodGet, "/metrics", nil); !strings.Contains(text, "globex") {
 		t.Fatal("the metrics do not name the other tenant")
@@ -269,6 +253,7 @@ func TestUsersOfTheWebConfigurationHaveAllRights(t *testing.T) {
 
 func TestARevokedTokenIsRefusedByEveryNode(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Founders(t, 3)...)
 	bearer := "Bearer " + nodes[0].createToken(t, "one", "read", "all_tenants=true")
 	query := func(n *Node) int {

@@ -79,6 +79,7 @@ func TestAnArchiveThatIsNotThereIsNamed(t *testing.T) {
 
 func TestProtocol41ColdDaysAreReadChangedAndWarmed(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	s := newSite(t, 1)
 	nodes := s.start(s.settings(3)...)
 	n := nodes[0]
@@ -212,6 +213,7 @@ func TestProtocol41AnOnlyCopyIsMendedFromTheArchive(t *testing.T) {
 
 func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	s := newSite(t, 1)
 	first := s.start(s.settings(1)...)[0]
 	s.writeDays(first, "acme", 2)

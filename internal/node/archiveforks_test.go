@@ -59,9 +59,7 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	write(t, n, "other", s.clock.Now().Add(-5*day), "b")
 	checkArchive(t, n, "")
 	awaitProblemWith(t, n, "archive/fork", "Command:quorate ctl archive take-back ")
-	_, answer := testserver.Retry(t, "a query", func() (int, string) {
-		return n.client().Request(t, http.MethodGet, n.instant("m"), nil, "X-Scope-OrgID", "acme")
-	})
+	_, answer := n.client().Request(t, http.MethodGet, n.instant("m"), nil, "X-Scope-OrgID", "acme")
 	require.Contains(t, answer, "samples_in_archive")
 	require.NoError(t, n.Close())
 
@@ -71,9 +69,7 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	checkArchive(t, n, "")
 	require.Zero(t, n.backups.Status().Collected)
 	require.Empty(t, n.backups.Status().Uncollected, "no collection was even tried")
-	status, text := testserver.Retry(t, "a backup", func() (int, string) {
-		return n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=beside", nil)
-	})
+	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=beside", nil)
 	require.Contains(t, text, "The archive has others", status)
 
 	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qblock"})
@@ -120,6 +116,7 @@ func TestProtocol43TwoWritersNoticeEachOtherAndARestoreDoesNotChoose(t *testing.
 
 func TestProtocol43AnOnlyReplicaThatWentBackIsAForkAndALossMustBeAccepted(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	s := newSite(t, 1)
 	nodes := s.unreplicated()
 	n, at := nodes[0], s.clock.Now().Add(-3*day)
@@ -148,6 +145,7 @@ func TestProtocol43AnOnlyReplicaThatWentBackIsAForkAndALossMustBeAccepted(t *tes
 
 func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	s := newSite(t, 1)
 	settings := s.settings(3)
 	nodes := s.start(settings...)
@@ -214,6 +212,7 @@ func TestProtocol43ATenantThatIsRejectedHoldsUpNoOther(t *testing.T) {
 // The index of a manifest counts changes of members, which are no commands.
 func TestAFlushAfterAChangeOfMembersIsNoFork(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	s := newSite(t, 1)
 	nodes := s.unreplicated()
 	n, at := nodes[0], s.clock.Now().Add(-3*day)

@@ -127,7 +127,7 @@ func write(t *testing.T, n *Node, tenant string, at time.Time, jobs ...string) {
 			Samples: []prompb.Sample{{Timestamp: at.UnixMilli(), Value: float64(at.Unix())}},
 		})
 	}
-	status, text := testserver.Retry(t, "a write", func() (int, string) { return n.client().Send(t, "/api/v1/write", series, "X-Scope-OrgID", tenant) })
+	status, text := testserver.Ask(t, "a write", func() (int, string) { return n.client().Send(t, "/api/v1/write", series, "X-Scope-OrgID", tenant) })
 	require.Equal(t, http.StatusNoContent, status, text)
 }
 
@@ -142,7 +142,7 @@ type sample struct {
 // exported returns the samples of a tenant, sorted.
 func exported(t *testing.T, n *Node, tenant string) (all []sample) {
 	t.Helper()
-	status, text := testserver.Retry(t, "an export", func() (int, string) {
+	status, text := testserver.Ask(t, "an export", func() (int, string) {
 		return n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=m", nil, "X-Scope-OrgID", tenant)
 	})
 	require.Equal(t, http.StatusOK, status, text)
@@ -164,7 +164,7 @@ func exported(t *testing.T, n *Node, tenant string) (all []sample) {
 
 func deleteJob(t *testing.T, n *Node, tenant, job string) {
 	t.Helper()
-	status, text := testserver.Retry(t, "a deletion", func() (int, string) {
+	status, text := testserver.Ask(t, "a deletion", func() (int, string) {
 		return n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/tsdb/delete_series?match[]="+url.QueryEscape(fmt.Sprintf("m{job=%q}", job)), nil, "X-Scope-OrgID", tenant)
 	})
 	require.Equal(t, http.StatusNoContent, status, text)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/faultstore"
+	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -49,6 +50,7 @@ var withoutSets = faultstore.Faults{Fail: 1, Only: "/sets/"}
 
 func TestProtocol41ARecoveryTakesWhatOnlyTheArchiveHas(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	s := newSite(t, 1)
 	nodes := s.unreplicated()
 	n, open, sealed, unsent := nodes[0], s.clock.Now().Add(-3*day), s.clock.Now().Add(-4*day), s.clock.Now().Add(-5*day)
@@ -117,6 +119,7 @@ func TestProtocol41ADamagedReplicaIsNotGivenUpForAnOlderTail(t *testing.T) {
 
 func TestProtocol41AColdSetThatMovesKeepsItsFileUntilTheArchiveIsRead(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	s := newSite(t, 1)
 	nodes := s.unreplicated()
 	n, at := nodes[0], s.clock.Now().Add(-4*day)

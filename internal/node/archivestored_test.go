@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testhistograms"
-	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -56,9 +55,7 @@ func TestArchivesOfEveryFormatAreRestored(t *testing.T) {
 
 // hashOfHistograms returns the SHA-256 of the answer with all samples of writeHistograms.
 func hashOfHistograms(t *testing.T, n *Node, now time.Time) string {
-	status, text := testserver.Retry(t, "a query", func() (int, string) {
-		return n.client().Request(t, http.MethodGet, fmt.Sprint("/api/v1/query?query=h[5d]&time=", now.Unix()), nil, "X-Scope-OrgID", "acme")
-	})
+	status, text := n.client().Request(t, http.MethodGet, fmt.Sprint("/api/v1/query?query=h[5d]&time=", now.Unix()), nil, "X-Scope-OrgID", "acme")
 	require.Equal(t, http.StatusOK, status, text)
 	require.Contains(t, text, "buckets")
 	return fmt.Sprintf("%x\n", sha256.Sum256([]byte(text)))
@@ -78,7 +75,7 @@ func writeHistograms(t *testing.T, n *Node, at time.Time) {
 		}
 		all = append(all, series)
 	}
-	status, text := testserver.Retry(t, "a write", func() (int, string) { return n.client().Send(t, "/api/v1/write", all, "X-Scope-OrgID", "acme") })
+	status, text := n.client().Send(t, "/api/v1/write", all, "X-Scope-OrgID", "acme")
 	require.Equal(t, http.StatusNoContent, status, text)
 }
 

@@ -17,6 +17,7 @@ import (
 
 func TestAClusterFollowsItsSettingsUntilACommandOverridesThem(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
 	agreeOn := func(name, want string) {

@@ -84,10 +84,8 @@ func (f *federated) write(t *testing.T, tenant string, r *prompb.WriteRequest) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	status, text := testserver.Retry(t, "a write", func() (int, string) {
-		return f.client().Request(t, http.MethodPost, "/api/v1/write", bytes.NewReader(s2.EncodeSnappy(nil, body)),
-			"X-Scope-OrgID", tenant, "Content-Type", "application/x-protobuf", "Content-Encoding", "snappy")
-	})
+	status, text := f.client().Request(t, http.MethodPost, "/api/v1/write", bytes.NewReader(s2.EncodeSnappy(nil, body)),
+		"X-Scope-OrgID", tenant, "Content-Type", "application/x-protobuf", "Content-Encoding", "snappy")
 	if status != http.StatusNoContent {
 		t.Fatalf("%d %s", status, text)
 	}

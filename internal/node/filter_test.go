@@ -21,14 +21,12 @@ func TestAFilterConfinesReadsAndDeletions(t *testing.T) {
 	n := startNodeAt(t, testserver.HourlySettings(t.TempDir()), clock.Now)
 	c, old := n.client(), clock.Now().Add(-3*time.Hour).Truncate(time.Hour).Add(10*time.Minute)
 	write := func(job string, value float64, at time.Time) string {
-		status, text := testserver.Retry(t, "a write", func() (int, string) {
-			return c.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
-		})
+		status, text := c.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
 		require.Equal(t, http.StatusNoContent, status, text)
 		return fmt.Sprintf("m %v@%d", value, at.UnixMilli())
 	}
 	get := func(path string) string {
-		_, text := testserver.Retry(t, path, func() (int, string) { return c.Request(t, http.MethodGet, "/api/v1/"+path, nil) })
+		_, text := c.Request(t, http.MethodGet, "/api/v1/"+path, nil)
 		return text
 	}
 	query := func(expression, filter string) string {

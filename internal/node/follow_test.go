@@ -40,16 +40,10 @@ func (n *Node) follow(t *testing.T, position string, headers ...string) *followe
 	for i := 0; i < len(headers); i += 2 {
 		request.Header.Set(headers[i], headers[i+1])
 	}
-	var answer *http.Response
-	testwait.For(t, "each set to have a leader", func() bool {
-		if answer, err = http.DefaultClient.Do(request); err != nil {
-			t.Fatal(err)
-		}
-		if answer.StatusCode == http.StatusServiceUnavailable {
-			answer.Body.Close()
-		}
-		return answer.StatusCode != http.StatusServiceUnavailable
-	})
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
 	if answer.StatusCode != http.StatusOK {
 		t.Fatalf("follow from %q: %s", position, answer.Status)
 	}

@@ -24,13 +24,16 @@ import (
 // setForwarder asks for a forwarder and returns the answer.
 func (n *Node) setForwarder(t *testing.T, parameters, config string) (int, string) {
 	t.Helper()
-	return n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/forwarders/set?"+parameters, strings.NewReader(config))
+	return testserver.Ask(t, "a forwarder", func() (int, string) {
+		return n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/forwarders/set?"+parameters, strings.NewReader(config))
+	})
 }
 
 // A forwarder must deliver everything, whichever node dies, and whether its own position or the
 // endpoint is gone for a while.
 func TestProtocol31AForwarderGoesOnWhereItsLastNodeWas(t *testing.T) {
 	t.Parallel() // it waits most of the time
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
 	mirrorSettings := testserver.Settings(t.TempDir())
@@ -76,7 +79,9 @@ func TestProtocol31AForwarderGoesOnWhereItsLastNodeWas(t *testing.T) {
 	mirror = startNode(t, mirrorSettings)
 	write(nodes[0])
 	mirrored("what was written while the endpoint was down")
-	_, list := nodes[2].client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/forwarders", nil)
+	_, list := testserver.Ask(t, "the list", func() (int, string) {
+		return nodes[2].client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/forwarders", nil)
+	})
 	if !strings.Contains(list, `"url":"http://`+mirror.HTTPAddr()) || strings.Contains(list, "secret\"") || !strings.Contains(list, `"node":"n`) {
 		t.Errorf("the list is %s", list)
 	}

@@ -134,6 +134,7 @@ func TestANodeWhoseMetadataReplicaWasNeverMadeStartsWithout(t *testing.T) {
 // The group has one voter, and gives up its learner. Nobody tells the learner.
 func TestALearnerThatIsGivenUpFollowsAnotherNode(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	// Raft notes a learner's last answer by the system's clock. By a later clock it is old, so the
 	// learner is never promoted.
 	var clock testserver.Clock

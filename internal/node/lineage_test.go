@@ -57,6 +57,7 @@ func supervised(t *testing.T, settings config.Config, like *Node) (n *Node, rest
 // One cluster lives through both, since a cluster takes seconds to found.
 func TestProtocol34CopiesAndRestoresOfAWholeCluster(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true
@@ -65,7 +66,7 @@ func TestProtocol34CopiesAndRestoresOfAWholeCluster(t *testing.T) {
 	at := sampleAt(testserver.Now())
 	write := func(tenant string) {
 		t.Helper()
-		status, text := testserver.Retry(t, "a write", func() (int, string) {
+		status, text := testserver.Ask(t, "a write", func() (int, string) {
 			return nodes[0].client().Write(t, tenant, map[string]string{"__name__": "m", "of": tenant}, at)
 		})
 		if status != http.StatusNoContent {

@@ -21,6 +21,7 @@ import (
 // takes writes. Every node follows each change.
 func TestManyTenantsComeAndGoUnderLoad(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	count := 24
 	if os.Getenv("QUORATE_SOAK") == "1" {
 		count = 1002
@@ -30,7 +31,6 @@ func TestManyTenantsComeAndGoUnderLoad(t *testing.T) {
 		settings[i].MultiTenancy.Enabled = true
 	}
 	nodes := startNodes(t, settings...)
-	nodes[0].awaitFormat(t)
 	var load sync.WaitGroup
 	var over atomic.Bool
 	var written atomic.Int64

@@ -19,6 +19,7 @@ import (
 // and hold metadata again.
 func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
 	now := testserver.Now()

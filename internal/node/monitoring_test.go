@@ -35,6 +35,7 @@ import (
 // and no alert may have a reason, although a sender makes mistakes.
 func TestMonitoringOfALoadedCluster(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings, ca := testserver.Founders(t, 3), newAuthority(t)
 	archiveURL := "file://" + t.TempDir()
 	for i := range settings {
@@ -233,7 +234,7 @@ func (n *Node) work(t *testing.T, at time.Time) {
 	}
 	for _, query := range []string{"sum(m)", "sum(m)", "sum("} {
 		path := fmt.Sprintf("/api/v1/query_range?start=%d&end=%d&step=15&query=%s", at.Unix()-1800, at.Unix(), url.QueryEscape(query))
-		status, text := testserver.Retry(t, query, func() (int, string) { return n.client().Request(t, http.MethodGet, path, nil) })
+		status, text := testserver.Ask(t, query, func() (int, string) { return n.client().Request(t, http.MethodGet, path, nil) })
 		if status != http.StatusOK && status != http.StatusBadRequest {
 			t.Fatalf("%s: %d %s", query, status, text)
 		}
@@ -265,10 +266,10 @@ func (n *Node) scrape(t *testing.T, at time.Time) {
 	n.store(t, series)
 }
 
-// store writes series. Like a sender, it tries again if a set has no leader.
+// store writes series.
 func (n *Node) store(t *testing.T, series []prompb.TimeSeries) {
 	t.Helper()
-	status, text := testserver.Retry(t, "a write", func() (int, string) { return n.client().Send(t, "/api/v1/write", series) })
+	status, text := testserver.Ask(t, "a write", func() (int, string) { return n.client().Send(t, "/api/v1/write", series) })
 	if status != http.StatusNoContent {
 		t.Fatalf("write: %d %s", status, text)
 	}

@@ -30,6 +30,7 @@ func closeAll(t *testing.T, nodes []*Node) {
 // before their voters have found each other.
 func TestAClusterWhoseNodesAllHaveNewAddressesFindsItself(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, settings...)
 	for _, n := range nodes {

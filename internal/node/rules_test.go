@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/prompb"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testserver"
@@ -67,13 +68,10 @@ func startRulers(t *testing.T, settings ...config.Config) []*Node {
 // setRules sets a group of rules, as mimirtool does.
 func setRules(t *testing.T, s testserver.Server, tenant, namespace, group string) {
 	t.Helper()
-	testwait.Until(t, "rules to be set", func() error { // a young cluster may not have activated the format with rules yet
-		status, text := s.Request(t, http.MethodPost, "/prometheus/config/v1/rules/"+namespace, strings.NewReader(group), "X-Scope-OrgID", tenant)
-		if status != http.StatusAccepted {
-			return fmt.Errorf("%d %s", status, text)
-		}
-		return nil
+	status, text := testserver.Ask(t, "rules to be set", func() (int, string) {
+		return s.Request(t, http.MethodPost, "/prometheus/config/v1/rules/"+namespace, strings.NewReader(group), "X-Scope-OrgID", tenant)
 	})
+	require.Equal(t, http.StatusAccepted, status, text)
 }
 
 func TestRulesMayUseTheExperimentalFunctionsOfTheirTenant(t *testing.T) {
@@ -213,6 +211,7 @@ rules:
 // name of the tenant.
 func TestAnyNodeListsTheRulesOfAll(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true

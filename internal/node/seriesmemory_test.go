@@ -23,13 +23,14 @@ func urls(group int, at time.Time) string {
 
 func (n *Node) importText(t *testing.T, text string) (int, string) {
 	t.Helper()
-	return testserver.Retry(t, "an import", func() (int, string) {
+	return testserver.Ask(t, "an import", func() (int, string) {
 		return n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(text))
 	})
 }
 
 func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	const small = 80 * config.MiB
 	settings := testserver.Founders(t, 3)
 	for i := range settings {

@@ -24,23 +24,11 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// awaitFormat waits until the cluster uses the newest format, which tenants' records need.
-func (n *Node) awaitFormat(t testing.TB) {
-	t.Helper()
-	testwait.Until(t, "the newest format", func() error {
-		if f := n.meta.client.Map().Format(); f != quorate.NewestFormat {
-			return fmt.Errorf("the cluster uses format %d", f)
-		}
-		return nil
-	})
-}
-
 func TestTheLifeOfATenant(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.MultiTenancy.CreateTenants = true, false
 	n := startNode(t, s)
-	n.awaitFormat(t)
 	c, now := n.client(), testserver.Now().UnixMilli()
 	write := func(tenant string, want int, says string) {
 		t.Helper()
@@ -94,7 +82,6 @@ func TestLimitsActAtOnce(t *testing.T) {
 	s.MultiTenancy.Enabled = true
 	var clock testserver.Clock
 	n := startNodeAt(t, s, clock.Now)
-	n.awaitFormat(t)
 	c, now := n.client(), clock.Now().UnixMilli()
 	write := func(tenant, name string, want int, says string) {
 		t.Helper()
@@ -138,12 +125,12 @@ func TestLimitsActAtOnce(t *testing.T) {
 // nodes, whose sets have different leaders.
 func TestNodesShareALimitOfSeries(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	founders := testserver.Founders(t, 3)
 	for i := range founders {
 		founders[i].Buckets.Shards = 4
 	}
 	nodes := startNodes(t, founders...)
-	nodes[0].awaitFormat(t)
 	const limit = 100
 	nodes[0].client().Operate(t, http.MethodPost, fmt.Sprint("tenants/limits?all=true&limit=max_global_series_per_user=", limit), nil)
 	for _, n := range nodes {
@@ -176,8 +163,8 @@ func TestNodesShareALimitOfSeries(t *testing.T) {
 // third of the rate. The next sample is accepted after 1,000 seconds at the whole rate.
 func TestNodesShareALimitOnRates(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Founders(t, 3)...)
-	nodes[0].awaitFormat(t)
 	nodes[0].client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=ingestion_rate=0.001&limit=ingestion_burst_size=1", nil)
 	testwait.Until(t, "a third of the rate on every node", func() error {
 		var failed error

@@ -31,9 +31,7 @@ func mountTokens(t *testing.T, dir, content string) string {
 
 func (n *Node) writeWithToken(t *testing.T, secret string) int {
 	t.Helper()
-	status, _ := testserver.Retry(t, "a write", func() (int, string) {
-		return n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader("m 1\n"), "Authorization", "Bearer "+secret)
-	})
+	status, _ := n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader("m 1\n"), "Authorization", "Bearer "+secret)
 	return status
 }
 

@@ -103,6 +103,7 @@ func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 
 func TestVitalsAreThoseOfTheWholeCluster(t *testing.T) {
 	t.Parallel() // it waits most of the time
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Founders(t, 3)...)
 	for i, n := range nodes {
 		if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: testserver.Now().UnixMilli() + int64(i)}); status != http.StatusNoContent {

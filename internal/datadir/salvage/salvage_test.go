@@ -47,6 +47,7 @@ func newStopped(t *testing.T) stopped {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close()) }()
 	server := testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}
+	server.AwaitReady(t)
 	write := func(into samples, at time.Time, from, to int) {
 		var all []prompb.TimeSeries
 		for i := from; i < to; i++ {
@@ -57,7 +58,7 @@ func newStopped(t *testing.T) stopped {
 				Samples: []prompb.Sample{{Timestamp: at.UnixMilli(), Value: value}},
 			})
 		}
-		status, text := testserver.Retry(t, "a write", func() (int, string) { return server.Send(t, "/api/v1/write", all) })
+		status, text := server.Send(t, "/api/v1/write", all)
 		require.Equal(t, http.StatusNoContent, status, text)
 	}
 	old, now := clock.Now().Add(-72*time.Hour), clock.Now().Add(-time.Minute)

@@ -57,6 +57,7 @@ func measures(t *testing.T, n *server, id quorate.ReplicaSetID) error {
 
 func TestEverythingAboutAClusterIsShownAtAnyNode(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	nodes[0].WriteJobs(t, testserver.Now(), 1)
 	id := get[[]admin.Set](t, nodes[0], "cluster/sets")[0].Set
@@ -97,7 +98,8 @@ func TestEverythingAboutAClusterIsShownAtAnyNode(t *testing.T) {
 		t.Errorf("the tenant is %+v", described)
 	}
 	for _, path := range []string{"describe/set?set=999999", "describe/bucket?bucket=999", "describe/tenant?tenant=z", "describe/policy?policy=z", "describe/node?node=z", "replicas?set=999999"} {
-		if status, text := n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+path, nil); status != http.StatusNotFound {
+		status, text := testserver.Ask(t, path, func() (int, string) { return n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+path, nil) })
+		if status != http.StatusNotFound {
 			t.Errorf("%s: %d %s", path, status, text)
 		}
 	}

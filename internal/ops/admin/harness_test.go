@@ -2,7 +2,6 @@ package admin_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -43,12 +42,7 @@ func startNodes(t *testing.T, now func() time.Time, settings ...config.Config) [
 	t.Helper()
 	servers := startUnready(t, now, settings...)
 	for _, s := range servers {
-		testwait.Until(t, "the nodes to be ready", func() error {
-			if status, text := s.Request(t, http.MethodGet, "/-/ready", nil); status != http.StatusOK {
-				return errors.New(text)
-			}
-			return nil
-		})
+		s.AwaitReady(t)
 	}
 	return servers
 }

@@ -11,6 +11,7 @@ import (
 // A load balancer may lead each request of an operator to another node.
 func TestAllNodesKnowWhatOneHasJustCreated(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true

@@ -17,6 +17,7 @@ import (
 // what an operator asks for then is answered with that, and costs nothing.
 func TestADrainThatCannotGoOnSaysSo(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	n := nodes[0]
 	n.WriteJobs(t, testserver.Now(), 1)
@@ -66,6 +67,7 @@ func TestADrainThatCannotGoOnSaysSo(t *testing.T) {
 // so whoever leads.
 func TestALoopStaysPausedWhenAnotherNodeLeads(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	leader := awaitVoters(t, nodes, 3)
 	paused := func(n *server, want bool) {

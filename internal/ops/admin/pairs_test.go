@@ -1,9 +1,7 @@
 package admin_test
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
 	"testing"
 	"time"
 
@@ -22,21 +20,13 @@ func TestPairsShowTheServersThatAreStored(t *testing.T) {
 	if list := get[[]admin.Pair](t, n, "pairs"); len(list) != 0 {
 		t.Errorf("without HA pairs, the list is %+v", list)
 	}
-	testwait.Until(t, "the newest format to be active", func() error {
-		if status, text := n.RequestAdmin(t, http.MethodPost, "/api/v1/admin/tenants/limits?all=true&limit=accept_ha_samples=true", nil); status != http.StatusOK {
-			return errors.New(text)
-		}
-		return nil
-	})
+	post[any](t, n, "tenants/limits?all=true&limit=accept_ha_samples=true")
 	send := func(server string, at time.Time, value float64) {
 		t.Helper()
-		testwait.Until(t, "the samples of server "+server+" to be answered", func() error {
-			status, text := n.Write(t, "", map[string]string{"__name__": "up", "cluster": "eu", "__replica__": server}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
-			if status/100 != 2 {
-				return fmt.Errorf("%d %s", status, text)
-			}
-			return nil
-		})
+		status, text := n.Write(t, "", map[string]string{"__name__": "up", "cluster": "eu", "__replica__": server}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
+		if status/100 != 2 {
+			t.Fatalf("the samples of server %s: %d %s", server, status, text)
+		}
 	}
 	listed := func(server string, newest time.Time) (since string) {
 		t.Helper()

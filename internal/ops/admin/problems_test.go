@@ -22,6 +22,7 @@ import (
 // lead the metadata, then the one that does.
 func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	servers := startNodes(t, testserver.Now, settings...)
 	leader := awaitVoters(t, servers, 3)
@@ -114,6 +115,7 @@ func awaitProblem(t *testing.T, s *server, id string) (found problems.Problem) {
 
 func TestTheLastNodeNamesTheOthers(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	servers := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	awaitVoters(t, servers, 3)
 	servers[0].WriteJobs(t, testserver.Now(), 1)

@@ -36,6 +36,7 @@ func queriesOfAll(t *testing.T, n *server) (all admin.ClusterQueries) {
 
 func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	nodes[0].WriteJobs(t, testserver.Now(), 1)
 	if status, text := nodes[1].Request(t, http.MethodGet, fmt.Sprint("/api/v1/query?query=count(m)&stats=all&time=", testserver.Now().Unix()+1), nil); status != http.StatusOK || !setsRead.MatchString(text) {
@@ -58,7 +59,7 @@ func TestQueriesAreSeenAndCancelledFromAnyNode(t *testing.T) {
 		t.Errorf("there are %+v", all)
 	}
 	for path, want := range map[string]int{"": http.StatusBadRequest, "?id=1": http.StatusNotFound, "?node=nobody&id=" + q.ID: http.StatusNotFound, "?node=" + nodes[0].name + "&id=" + q.ID: http.StatusNotFound} {
-		status, text := testserver.Retry(t, "all nodes to answer", func() (int, string) {
+		status, text := testserver.Ask(t, "all nodes to answer", func() (int, string) {
 			return nodes[2].RequestAdmin(t, http.MethodPost, "/api/v1/admin/cluster/queries/cancel"+path, nil)
 		})
 		if status != want {

@@ -16,6 +16,7 @@ import (
 
 func TestProtocol36ARecoveryRefusesLivingNodesAndRefoundsTheSetsOfLostOnes(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].Buckets.Replicas = 2

@@ -18,6 +18,7 @@ import (
 
 func TestAReplicaOfASealedSetIsMadeAnew(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	nodes := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	old := testserver.Now().Add(-48 * time.Hour).Truncate(24 * time.Hour).Add(time.Hour)
 	nodes[0].WriteJobs(t, old, 1)
@@ -47,6 +48,7 @@ func TestAReplicaOfASealedSetIsMadeAnew(t *testing.T) {
 
 func TestAReplicaIsMadeAnew(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	settings := testserver.Founders(t, 3)
 	nodes := startNodes(t, testserver.Now, settings...)
 	now := testserver.Now()

@@ -15,6 +15,7 @@ import (
 
 func TestOperatorsSeeWhatEachTenantCosts(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	var clock testserver.Clock
 	settings := testserver.Founders(t, 3)
 	for i := range settings {

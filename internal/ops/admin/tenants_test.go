@@ -1,27 +1,18 @@
 package admin_test
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
-	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// startWithTenants starts a node with the tenant a, whose records use the newest format.
+// startWithTenants starts a node with the tenant a.
 func startWithTenants(t *testing.T) *server {
 	t.Helper()
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), testserver.Now)
-	testwait.Until(t, "the newest format", func() error {
-		if f := get[admin.Format](t, n, "format"); f.Active != quorate.NewestFormat {
-			return fmt.Errorf("it is %d", f.Active)
-		}
-		return nil
-	})
 	post[admin.ChangedTenant](t, n, "tenants/create?tenant=a")
 	return n
 }

@@ -19,6 +19,7 @@ import (
 // A tenant fills its limit of series, and goes on sending new ones through all nodes.
 func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	t.Parallel()
+	testserver.Allow503(t)
 	var clock testserver.Clock
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
@@ -27,7 +28,7 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	nodes := startNodes(t, clock.Now, settings...)
 	write := func(at int, tenant, name string) {
 		t.Helper()
-		status, text := testserver.Retry(t, "a write", func() (int, string) {
+		status, text := testserver.Ask(t, "a write", func() (int, string) {
 			return nodes[at].Write(t, tenant, map[string]string{"__name__": name}, prompb.Sample{Timestamp: clock.Now().UnixMilli(), Value: 1})
 		})
 		if status != http.StatusNoContent && status != http.StatusBadRequest {
@@ -100,7 +101,7 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 
 func tenantUses(t *testing.T, n *server) (list []admin.TenantUse, warnings []string) {
 	t.Helper()
-	status, text := n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/tenants?detail=1", nil)
+	status, text := testserver.Ask(t, "the tenants", func() (int, string) { return n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/tenants?detail=1", nil) })
 	var answer struct {
 		Data     []admin.TenantUse
 		Warnings []string

@@ -8,13 +8,11 @@ import (
 
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
-	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 func TestTokensAreCreatedListedAndRevoked(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
-	testwait.For(t, "the format with tokens", func() bool { return get[admin.Format](t, n, "format").Active >= 3 })
 	n.Operate(t, http.MethodPost, "tenants/create?tenant=acme", nil)
 	n.Operate(t, http.MethodPost, "tenants/rename?tenant=acme&to=ajax", nil)
 	created := post[admin.CreatedToken](t, n, "tokens/create?name=one&scopes=write,read&tenant=acme&tenant=ajax&expires=90d")

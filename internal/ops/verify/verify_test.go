@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/prompb"
 
@@ -56,53 +55,25 @@ func startNode(t *testing.T) *running {
 		t.Fatal(err)
 	}
 	r.Node = n
-	testwait.Until(t, "the node to be ready", func() error {
-		status, err := r.do(t.Context(), http.MethodGet, "/-/ready", nil)
-		if err == nil && status != http.StatusOK {
-			err = fmt.Errorf("status %d", status)
-		}
-		return err
-	})
+	testserver.Server{HTTP: n.HTTPAddr()}.AwaitReady(t)
 	return r
-}
-
-func (r *running) do(ctx context.Context, method, path string, body []byte) (int, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+r.HTTPAddr()+path, bytes.NewReader(body))
-	if err != nil {
-		return 0, err
-	}
-	req.Header.Set("Content-Type", "application/x-protobuf")
-	req.Header.Set("Content-Encoding", "snappy")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	return resp.StatusCode, resp.Body.Close()
 }
 
 // write writes samples of all series around a time.
 func (r *running) write(t *testing.T, at time.Time) {
 	t.Helper()
-	var request prompb.WriteRequest
+	var series []prompb.TimeSeries
 	for i := range someSeries {
 		s := prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: "some"}, {Name: "n", Value: fmt.Sprint(i)}}}
 		for k := range samplesAtOne {
 			s.Samples = append(s.Samples, prompb.Sample{Timestamp: at.UnixMilli() + int64(k), Value: float64(i * k)})
 		}
-		request.Timeseries = append(request.Timeseries, s)
+		series = append(series, s)
 	}
-	body, err := request.Marshal()
-	if err != nil {
-		t.Fatal(err)
+	status, text := testserver.Server{HTTP: r.HTTPAddr()}.Send(t, "/api/v1/write", series)
+	if status != http.StatusNoContent {
+		t.Fatalf("write: %d %s", status, text)
 	}
-	// The bucket may first have to be created.
-	testwait.Until(t, "the samples to be taken", func() error {
-		status, err := r.do(t.Context(), http.MethodPost, "/api/v1/write", s2.EncodeSnappy(nil, body))
-		if err == nil && status/100 != 2 {
-			err = fmt.Errorf("status %d", status)
-		}
-		return err
-	})
 }
 
 func (r *running) close(t *testing.T) {

@@ -3,7 +3,6 @@ package testserver
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,8 +14,6 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/prompb"
-
-	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // Server is a running server, by the host:port of its listeners.
@@ -29,14 +26,10 @@ func (s Server) Request(t testing.TB, method, path string, body io.Reader, heade
 	return request(t, s.HTTP, method, path, body, headers)
 }
 
-// RequestAdmin is Request to the admin listener. A GET is sent with Retry.
+// RequestAdmin is Request to the admin listener.
 func (s Server) RequestAdmin(t testing.TB, method, path string, body io.Reader, headers ...string) (int, string) {
 	t.Helper()
-	once := func() (int, string) { return request(t, s.Admin, method, path, body, headers) }
-	if method == http.MethodGet {
-		return Retry(t, "GET "+path, once)
-	}
-	return once()
+	return request(t, s.Admin, method, path, body, headers)
 }
 
 func request(t testing.TB, address, method, path string, body io.Reader, headers []string) (int, string) {
@@ -60,24 +53,19 @@ func request(t testing.TB, address, method, path string, body io.Reader, headers
 	return answer.StatusCode, string(text)
 }
 
-// Retry repeats a request while it is answered with 503, as clients do, and returns the
-// last status and body. On a busy machine, a cluster may elect a leader at any time.
-func Retry(t testing.TB, what string, request func() (int, string)) (status int, text string) {
+// AwaitReady waits until the server says that it is ready.
+func (s Server) AwaitReady(t testing.TB) {
 	t.Helper()
-	testwait.Until(t, what, func() error {
-		if status, text = request(); status == http.StatusServiceUnavailable {
-			return errors.New(text)
-		}
-		return nil
-	})
-	return status, text
+	if status, text := Retry(t, "the server to be ready", func() (int, string) { return s.Request(t, http.MethodGet, "/-/ready", nil) }); status != http.StatusOK {
+		t.Fatalf("/-/ready: %d %s", status, text)
+	}
 }
 
-// Operate sends a request to an endpoint below /api/v1/admin/ with Retry, expects it
+// Operate sends a request to an endpoint below /api/v1/admin/ with Ask, expects it
 // to succeed, and decodes the data of the answer.
 func (s Server) Operate(t testing.TB, method, path string, data any) {
 	t.Helper()
-	status, text := Retry(t, method+" "+path, func() (int, string) { return s.RequestAdmin(t, method, "/api/v1/admin/"+path, nil) })
+	status, text := Ask(t, method+" "+path, func() (int, string) { return s.RequestAdmin(t, method, "/api/v1/admin/"+path, nil) })
 	if status != http.StatusOK {
 		t.Fatalf("%s %s: %d %s", method, path, status, text)
 	}
@@ -120,11 +108,11 @@ func (s Server) Send(t testing.TB, path string, series []prompb.TimeSeries, head
 }
 
 // WriteJobs writes a sample of m{job="a"} to m{job="d"}, which lie in both of two
-// shards. As senders do, it tries again where the server cannot take them yet.
+// shards. They are sent with Ask.
 func (s Server) WriteJobs(t testing.TB, at time.Time, value float64) {
 	t.Helper()
 	for _, job := range []string{"a", "b", "c", "d"} {
-		status, text := Retry(t, "a write", func() (int, string) {
+		status, text := Ask(t, "a write", func() (int, string) {
 			return s.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
 		})
 		if status != http.StatusNoContent {
@@ -138,11 +126,11 @@ func (s Server) WriteJobs(t testing.TB, at time.Time, value float64) {
 const SumAndCount = "sum by (job) (sum_over_time(m[3h])) + 1000 * sum by (job) (count_over_time(m[3h]))"
 
 // Query returns the instant vector of an expression at a time, as "labels value"
-// lines. It is sent with Retry.
+// lines. It is sent with Ask.
 func (s Server) Query(t testing.TB, tenant, expression string, at int64) []string {
 	t.Helper()
 	path := fmt.Sprintf("/api/v1/query?query=%s&time=%d.%03d", url.QueryEscape(expression), at/1000, at%1000)
-	status, text := Retry(t, expression, func() (int, string) { return s.Request(t, http.MethodGet, path, nil, "X-Scope-OrgID", tenant) })
+	status, text := Ask(t, expression, func() (int, string) { return s.Request(t, http.MethodGet, path, nil, "X-Scope-OrgID", tenant) })
 	if status != http.StatusOK {
 		t.Fatalf("query %s: %d %s", expression, status, text)
 	}
