@@ -256,7 +256,7 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request, buf *buffers, 
 	control := http.NewResponseController(w)
 	// Only writers of tests cannot set deadlines. The server's own timeouts apply in
 	// any case.
-	_ = control.SetReadDeadline(h.config.Now().Add(h.config.BodyTimeout))
+	_ = control.SetReadDeadline(time.Now().Add(h.config.BodyTimeout))
 	var err error
 	if buf.packed, err = readBody(buf.packed[:0], r, h.config.MaxWireBytes, held); err != nil {
 		return err
