@@ -146,9 +146,11 @@ func refillSegment(path string, size int64, fill func(io.Writer) error) (err err
 	return f.Sync()
 }
 
+// zeros is never written to.
+var zeros [zeroBlock]byte
+
 // zero writes n zeros, and none if n is negative.
 func zero(w io.Writer, n int64) error {
-	zeros := make([]byte, max(0, min(n, zeroBlock)))
 	for ; n > 0; n -= int64(len(zeros)) {
 		if _, err := w.Write(zeros[:min(n, int64(len(zeros)))]); err != nil {
 			return err
