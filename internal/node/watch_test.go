@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/prometheus/prompb"
 
@@ -102,15 +103,17 @@ func TestSendersSeeHowTheirTenantsDo(t *testing.T) {
 }
 
 func TestVitalsAreThoseOfTheWholeCluster(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	testserver.Allow503(t)
-	nodes := startNodes(t, testserver.Founders(t, 3)...)
+	var clock testserver.Clock
+	nodes := startNodesAt(t, clock.Now, testserver.Founders(t, 3)...)
 	for i, n := range nodes {
-		if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: testserver.Now().UnixMilli() + int64(i)}); status != http.StatusNoContent {
+		if status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: clock.Now().UnixMilli() + int64(i)}); status != http.StatusNoContent {
 			t.Fatalf("%d %s", status, text)
 		}
 		n.vitals.Wrote(198 + i) // the sample above is one more
 	}
+	clock.Move(30 * time.Second)
 	testwait.Until(t, "a step to be over", func() error {
 		var vitals struct {
 			Step   int

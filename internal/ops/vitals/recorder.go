@@ -80,12 +80,11 @@ func number(at time.Time) int64 { return at.UnixNano() / int64(Step) }
 // Run ends a step whenever its time is over, until the context ends.
 func (r *Recorder) Run(ctx context.Context) {
 	for {
-		now := r.now()
-		end := time.Unix(0, (number(now)+1)*int64(Step))
-		if waiting.For(ctx, end.Sub(now)) != nil {
+		step := number(r.now())
+		if waiting.Until(ctx, time.Second, func() bool { return number(r.now()) != step }) != nil {
 			return
 		}
-		r.end(number(now))
+		r.end(step)
 	}
 }
 
