@@ -12,6 +12,7 @@ import (
 )
 
 func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	var out strings.Builder
 	l := newServerLab(t, &out)

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,27 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/benchmarks"
-	"github.com/quorate/quorate/internal/testing/testport"
 )
 
-// newServerLab returns a lab with the built server, and two free ports in a row.
-func newServerLab(t *testing.T, out *strings.Builder) *lab {
-	t.Helper()
-	l := &lab{quorate: os.Getenv("QUORATE_BINARY"), dir: t.TempDir(), out: out}
-	t.Cleanup(l.close)
-	if l.quorate == "" {
-		l.quorate = filepath.Join(l.dir, "quorate")
-		said, err := exec.CommandContext(t.Context(), "go", "build", "-o", l.quorate, "../../cmd/quorate").CombinedOutput()
-		require.NoError(t, err, "%s", said)
-	}
-	free := func() int { return int(netip.MustParseAddrPort(testport.FreeAddress(t)).Port()) }
-	for next := free(); next != l.port+1; next = free() {
-		l.port = next
-	}
-	return l
-}
-
 func TestAShortDayIsSealedArchivedAndRestored(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	l := newServerLab(t, &out)
 	d := &dayInTheLife{

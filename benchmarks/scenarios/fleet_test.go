@@ -10,6 +10,7 @@ import (
 )
 
 func TestTheFleetAnswersAllPanelsAndAnEmptyOneIsAnError(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	l := newServerLab(t, &out)
 	f := fleet{Systems: []string{"quorate"}, Pods: 160, Hours: 1, Ranges: []int{1}, MemoryBytes: "1GiB", Times: 1}
@@ -29,6 +30,7 @@ func TestTheFleetAnswersAllPanelsAndAnEmptyOneIsAnError(t *testing.T) {
 }
 
 func TestTheFleetAnswersThePanelsOfNativeHistograms(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	f := fleet{Systems: []string{"quorate"}, Native: true, Pods: 160, Hours: 1, Ranges: []int{1}, Times: 1}
 	require.NoError(t, f.run(t.Context(), newServerLab(t, &out)))
