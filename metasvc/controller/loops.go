@@ -77,6 +77,8 @@ func loops(cfg Config) []loop {
 		{LoopCluster, func(v view) ([]Action, error) { return planCluster(cfg, v), nil }},
 		{LoopRestore, planRestore},
 		{LoopPolicy, func(v view) ([]Action, error) { return planPolicy(cfg, v), nil }},
+		// A node is ready when it has a bucket. From then on, commands must find their format active.
+		{LoopFormat, func(v view) ([]Action, error) { return planFormat(cfg, v), nil }},
 		{LoopBuckets, planBuckets},
 		{LoopRetention, planRetention},
 		{LoopSeal, func(v view) ([]Action, error) { return planSeal(v.unsettled()) }},
@@ -85,7 +87,6 @@ func loops(cfg Config) []loop {
 		{LoopRepair, func(v view) ([]Action, error) { return planRepair(cfg, v) }},
 		{LoopDrain, func(v view) ([]Action, error) { return planDrain(cfg, v) }},
 		{LoopMeta, func(v view) ([]Action, error) { return planMeta(cfg, v) }},
-		{LoopFormat, func(v view) ([]Action, error) { return planFormat(cfg, v), nil }},
 		{LoopPurge, func(v view) ([]Action, error) { return planPurge(v), nil }},
 		{LoopRewrite, func(v view) ([]Action, error) { return planRewrite(v), nil }},
 		{LoopCold, func(v view) ([]Action, error) { return planCold(v), nil }},
