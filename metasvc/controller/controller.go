@@ -99,6 +99,9 @@ type Controller struct {
 	// These fields belong to Run.
 	// soon is true if the next pass should run early, because there is more to do.
 	soon bool
+	// regrouped is true if the pass has changed the members of the metadata group. No entry
+	// announces that, and the next step can usually follow at once.
+	regrouped bool
 	// mapLags is true if a change waits until every node knows it, and this node's
 	// own map does not have it yet.
 	mapLags bool
@@ -152,7 +155,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		}
 		seen := c.cfg.StateMachine.LastChange()
 		wait := passEvery
-		elected = nil
+		elected, c.regrouped = nil, false
 		switch err := c.pass(ctx); {
 		case errors.Is(err, errNotLeading):
 			elected, wait = c.election()
@@ -166,7 +169,7 @@ func (c *Controller) Run(ctx context.Context) error {
 			wait = c.lapse
 			backoff.Reset()
 			switch {
-			case c.mapLags:
+			case c.mapLags || c.regrouped:
 				wait = leadershipPoll
 			case c.soon:
 				wait = soonAgain
@@ -347,7 +350,7 @@ func (c *Controller) run(ctx context.Context, l loop, views func(*clusterstate.S
 			case err == nil:
 				committed++
 				done = done || a.do != nil
-				c.soon = c.soon || done
+				c.regrouped = c.regrouped || done
 				continue
 			case !errors.As(err, &refusal):
 				return committed, errors.Join(fmt.Errorf("%s: %w", a.Why, err), refusals)
