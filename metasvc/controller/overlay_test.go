@@ -14,7 +14,8 @@ import (
 func TestTheControllerWantsOnlyWhatApplyTakes(t *testing.T) {
 	leader := metatest.NewCluster(t)
 	leader.Must(t, clusterstate.CreateTenant{Name: "acme", Policy: 1}, clusterstate.AdmitNode{Node: clusterstate.NodeSpec{ID: metatest.Node("n2", 1), Roles: clusterstate.RoleGateway}})
-	start := metatest.Today().UnixMilli()/metatest.Hour - 24
+	noon := time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)
+	start := noon.UnixMilli()/metatest.Hour - 36 // of the day before
 	leader.Must(t, clusterstate.PlanBucket{Policy: 1, Range: metatest.Hours(start, start+24), HashVersion: 1, Placement: metatest.NodesOf("n1", "n1", "n1")},
 		clusterstate.ReportFormed{Set: 1, Replica: 2}, clusterstate.ReportFormed{Set: 2, Replica: 3}, clusterstate.ReportFormed{Set: 3, Replica: 4})
 	leader.Must(t, metatest.SealedAs(1, 1, metatest.SealOf(), 2)...)
@@ -30,8 +31,9 @@ func TestTheControllerWantsOnlyWhatApplyTakes(t *testing.T) {
 		t.Helper()
 		c, err := NewController(Config{
 			StateMachine: leader.Machine, Leader: leader, Leadership: leader.Leadership, Cluster: metatest.Cluster, Node: metatest.NodeSpec("n1", "a"),
+			Now: func() time.Time { return noon },
 			Heartbeats: func() []Heartbeat {
-				return []Heartbeat{{Node: metatest.Node("n2", 1), Received: time.Now().Add(time.Second), Clock: time.Now().Add(time.Second), MapVersion: version}}
+				return []Heartbeat{{Node: metatest.Node("n2", 1), Received: noon.Add(time.Second), Clock: noon.Add(time.Second), MapVersion: version}}
 			},
 		})
 		if err != nil {
