@@ -25,10 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-func TestMain(m *testing.M) {
-	testwait.Hurry(4)
-	m.Run()
-}
+func TestMain(m *testing.M) { testserver.Main(m) }
 
 // site is a node that an operator works with by commands.
 type site struct {
@@ -300,6 +297,7 @@ func TestASealedFileIsImportedWithoutMetadata(t *testing.T) {
 }
 
 func TestProtocol37AnImportTakesNoNumberThatWasGivenAgainAndNoOutvotedReplica(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, true)
 	dir, now, older := s.settings.DataDir, s.clock.Now(), filepath.Join(t.TempDir(), "older")
 	require.NoError(t, s.node.Close())

@@ -257,7 +257,9 @@ func TestARevokedTokenIsRefusedByEveryNode(t *testing.T) {
 	nodes := startNodes(t, testserver.Founders(t, 3)...)
 	bearer := "Bearer " + nodes[0].createToken(t, "one", "read", "all_tenants=true")
 	query := func(n *Node) int {
-		status, _ := n.client().Request(t, http.MethodGet, "/api/v1/query?query=1", nil, "Authorization", bearer)
+		status, _ := testserver.Ask(t, "a query", func() (int, string) {
+			return n.client().Request(t, http.MethodGet, "/api/v1/query?query=1", nil, "Authorization", bearer)
+		})
 		return status
 	}
 	for i, n := range nodes { // at once, also where it was not created

@@ -41,6 +41,7 @@ func TestProtocol39NothingWaitsForAnArchiveThatHangs(t *testing.T) {
 	n.flushAll(t)
 	want := exported(t, n, "acme")
 	require.Len(t, want, 16)
+	s.store.Set(faultstore.Faults{Hang: 1, Only: "/sets/"}) // or it soon counts as unreachable instead
 	awaitProblemWith(t, n, "archive/late", "A restore would lack writes from")
 
 	s.store.Set(faultstore.Faults{Fail: 1})
@@ -205,7 +206,7 @@ func TestProtocol41AnOnlyCopyIsMendedFromTheArchive(t *testing.T) {
 	}
 	n = s.start(settings)[0]
 	testwait.For(t, "the blocks to be mended", func() bool {
-		n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=m", nil, "X-Scope-OrgID", "acme") // it finds the damage
+		n.client().Request(t, http.MethodGet, n.exportPath(), nil, "X-Scope-OrgID", "acme") // it finds the damage
 		return !slices.ContainsFunc(blocks, func(path string) bool { content, _ := os.ReadFile(path); return string(content) != whole[path] })
 	})
 	require.Equal(t, want, exported(t, n, "acme"))
@@ -362,7 +363,7 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testin
 		require.NoError(t, n.Close())
 		n = s.start(settings)[0]
 		testwait.For(t, "the damage to be known", func() bool {
-			n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=m", nil, "X-Scope-OrgID", "acme")
+			n.client().Request(t, http.MethodGet, n.exportPath(), nil, "X-Scope-OrgID", "acme")
 			return len(n.replicas.Damaged()) == 1 && archive.Count(n.meta.client.Map()).Waiting.Sets == 1
 		})
 		_, text := n.client().Request(t, http.MethodGet, "/api/v1/label/job/values", nil, "X-Scope-OrgID", "acme")

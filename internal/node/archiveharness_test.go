@@ -139,11 +139,16 @@ type sample struct {
 	at  int64 // in seconds
 }
 
+// exportPath asks for all that tests write. Without a start, an export visits each day since 1970.
+func (n *Node) exportPath() string {
+	return fmt.Sprint("/api/v1/export?match[]=m&start=", n.options.Now().Add(-100*day).Unix())
+}
+
 // exported returns the samples of a tenant, sorted.
 func exported(t *testing.T, n *Node, tenant string) (all []sample) {
 	t.Helper()
 	status, text := testserver.Ask(t, "an export", func() (int, string) {
-		return n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=m", nil, "X-Scope-OrgID", tenant)
+		return n.client().Request(t, http.MethodGet, n.exportPath(), nil, "X-Scope-OrgID", tenant)
 	})
 	require.Equal(t, http.StatusOK, status, text)
 	for line := range strings.Lines(text) {

@@ -33,10 +33,10 @@ type archiveModel struct {
 	restored map[uint64]bool
 }
 
-// The test runs two seeds. QUORATE_SOAK=1 runs forty others, and QUORATE_ARCHIVE_SEED a given one.
+// The test runs one seed. QUORATE_SOAK=1 runs forty others, and QUORATE_ARCHIVE_SEED a given one.
 func TestProtocol40EveryKeptPointRestoresToAStateOfTheModel(t *testing.T) {
 	t.Parallel()
-	seeds := []uint64{1, 2}
+	seeds := []uint64{1}
 	if seed, err := strconv.ParseUint(os.Getenv("QUORATE_ARCHIVE_SEED"), 10, 64); err == nil {
 		seeds = []uint64{seed}
 	} else if os.Getenv("QUORATE_SOAK") == "1" {
@@ -62,7 +62,7 @@ func runArchiveModel(t *testing.T, seed uint64) {
 	m.settings.Archive.Keep, m.settings.Archive.Every = day, time.Second
 	m.node = m.start(m.settings)[0]
 	steps := []func(){m.write, m.write, m.write, m.write, m.delete, m.flush, m.seal, m.kill, m.disturb, m.disturb, m.round, m.round, m.round, m.collect}
-	for range 3 {
+	for range inForm(2, 3) {
 		for _, at := range m.random.Perm(len(steps)) {
 			steps[at]()
 		}

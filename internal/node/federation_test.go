@@ -150,7 +150,7 @@ func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
 	if !strings.Contains(explained, `"plan":{"name":"sum"`) || strings.Contains(explained, "fallback") {
 		t.Errorf("the plan has not evaluated %s", explained)
 	}
-	for round := range 40 {
+	for round := range inForm(12, 120) {
 		matchers, selector := f.selector()
 		_, second := f.selector()
 		match := [][]string{{selector}, {selector, second}}[round%2]

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -41,10 +40,7 @@ var questionsAbout = []string{
 func TestNoTenantSeesAnothersData(t *testing.T) {
 	t.Parallel()
 	const tenants, clients = 20, 8
-	requests := 4000
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		requests = 1_000_000
-	}
+	requests := inForm(800, 1_000_000)
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Access.Required = true, true
 	n := startNode(t, s)

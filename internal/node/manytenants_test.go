@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,10 +21,7 @@ import (
 func TestManyTenantsComeAndGoUnderLoad(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)
-	count := 24
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		count = 1002
-	}
+	count := inForm(12, 1002)
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true

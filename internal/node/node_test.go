@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -19,9 +20,14 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-func TestMain(m *testing.M) {
-	testwait.Hurry(4)
-	m.Run()
+func TestMain(m *testing.M) { testserver.Main(m) }
+
+// inForm returns the size of a test: in the short form, or in the long one of QUORATE_SOAK=1.
+func inForm(short, long int) int {
+	if os.Getenv("QUORATE_SOAK") == "1" {
+		return long
+	}
+	return short
 }
 
 // client speaks to the node over HTTP.

@@ -24,6 +24,7 @@ func TestSamplesOfManyOldDaysAreStored(t *testing.T) {
 		"with room for four": {8, 7},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			s := testserver.Settings(t.TempDir())
 			s.Storage.MaxOldSets = c.maxOldSets
 			n := startNode(t, s)

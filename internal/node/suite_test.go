@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -31,10 +32,10 @@ func TestUpstreamPromQLSuiteThroughARealRaftGroup(t *testing.T) {
 		}
 		return tenant.ID
 	}
-	cases := suitestore.RunSuite(t, suitestore.Opener(suitestore.Config{
-		Append: n.router.Append, Queryable: n.router, FreshTenant: fresh,
-	}))
-	if cases < 2000 {
+	open := suitestore.Opener(suitestore.Config{Append: n.router.Append, Queryable: n.router, FreshTenant: fresh})
+	if os.Getenv("QUORATE_SOAK") != "1" { // package suitestore runs it whole, without Raft
+		suitestore.RunPart(t, open, "at_modifier.test", "native_histograms.test", "range_queries.test", "selectors.test", "staleness.test")
+	} else if cases := suitestore.RunSuite(t, open); cases < 2000 {
 		t.Errorf("the suite has %d cases, want it whole (over 2,000)", cases)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -204,6 +205,8 @@ overrides:
 	testwait.Until(t, "the tenants of the file", func() error {
 		var list []admin.Tenant
 		n.client().Operate(t, http.MethodGet, "tenants", &list)
+		// A tenant whose creation is tried again gets a later number.
+		slices.SortFunc(list, func(a, b admin.Tenant) int { return strings.Compare(a.Name, b.Name) })
 		text := fmt.Sprint(len(list))
 		for _, tenant := range list {
 			text += fmt.Sprintf(" %s:%s:%s", tenant.Name, tenant.Policy, tenant.Retention)

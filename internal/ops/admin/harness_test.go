@@ -17,10 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-func TestMain(m *testing.M) {
-	testwait.Hurry(4)
-	m.Run()
-}
+func TestMain(m *testing.M) { testserver.Main(m) }
 
 // server is a node of this process, asked over HTTP.
 type server struct {

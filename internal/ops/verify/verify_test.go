@@ -46,7 +46,6 @@ func startNode(t *testing.T) *running {
 	s := testserver.Settings(r.dir)
 	s.Buckets.Span, s.Buckets.LateWindow, s.Buckets.Shards = bucketSpan, time.Minute, 1
 	s.Flush.ShutdownTimeout = 0
-	s.Flush.MaxAge = time.Second
 	n, err := node.Start(t.Context(), s, node.Options{
 		Version: "test", Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Registry: prometheus.NewRegistry(), Now: r.clock.Now,
@@ -109,8 +108,10 @@ func filled(t *testing.T) *running {
 	r := startNode(t)
 	start := r.clock.Now()
 	r.write(t, start)
-	testwait.For(t, "a flush", func() bool { return len(r.glob(t, "sets/*/*.qdelta")) > 0 })
-	r.clock.Move(3 * bucketSpan)
+	server := testserver.Server{Admin: r.AdminAddr()}
+	server.Operate(t, http.MethodPost, "flush", nil)
+	r.clock.Move(bucketSpan)
+	server.Seal(t, start, nil)
 	testwait.For(t, "the bucket to be sealed and its log to be gone", func() bool {
 		for _, path := range r.glob(t, "sets/*/sealed-*.qblock") {
 			if _, err := os.Stat(filepath.Join(r.dir, "raft", filepath.Base(filepath.Dir(path)))); errors.Is(err, fs.ErrNotExist) {
@@ -120,7 +121,8 @@ func filled(t *testing.T) *running {
 		return false
 	})
 	r.write(t, r.clock.Now())
-	testwait.For(t, "another flush, and the first bucket's files to be gone", func() bool {
+	server.Operate(t, http.MethodPost, "flush", nil)
+	testwait.For(t, "the first bucket's files to be gone", func() bool {
 		deltas := r.glob(t, "sets/*/*.qdelta")
 		return len(deltas) == 1 && len(r.glob(t, filepath.Join("sets", filepath.Base(filepath.Dir(deltas[0])), "sealed-*"))) == 0
 	})
@@ -129,7 +131,7 @@ func filled(t *testing.T) *running {
 	return r
 }
 
-// All cases use one directory, because a seal takes seconds.
+// All cases use one directory.
 func TestADirectoryThatANodeLeft(t *testing.T) {
 	t.Parallel()
 	r := filled(t)

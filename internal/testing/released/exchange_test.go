@@ -70,6 +70,9 @@ func (s server) checksum(t *testing.T, path string) string {
 	var answer struct{ Data []checksum }
 	testwait.For(t, "the replicas of a set to be equal", func() bool {
 		status, body := s.request(t, "", http.MethodGet, path, nil)
+		if status == http.StatusServiceUnavailable { // a cluster may be electing a leader
+			return false
+		}
 		if err := json.Unmarshal(body, &answer); err != nil || status != http.StatusOK {
 			t.Fatalf("%s: %d %s", path, status, body)
 		}
