@@ -66,11 +66,17 @@ func memoryUsed() float64 {
 // system does not say.
 func filesUsed() float64 {
 	var limit unix.Rlimit
-	open, err := os.ReadDir("/proc/self/fd")
+	const dir = "/proc/self/fd"
+	info, err := os.Stat(dir)
 	if err != nil || unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil || limit.Cur == 0 {
 		return 0
 	}
-	return float64(len(open)) / float64(limit.Cur)
+	open := info.Size() // their number, since Linux 6.2; a list of thousands takes milliseconds
+	if open == 0 {
+		list, _ := os.ReadDir(dir) // empty if the system does not say
+		open = int64(len(list))
+	}
+	return float64(open) / float64(limit.Cur)
 }
 
 // notifications returns how the node does with the alerts of its rules.
