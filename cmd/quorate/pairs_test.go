@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
 // newPairSite returns a site with HA deduplication, where replica a of the cluster eu is elected.
@@ -54,7 +55,11 @@ func TestHistoryOfAnHAReplicaIsStoredUnlessItsCopyIs(t *testing.T) {
 	require.Equal(t, []string{"map[cluster:eu] 30"}, s.samplesOf(t, "m"), "an import stores everything")
 
 	s.clock.Move(2 * time.Minute)
-	s.push(t, scraped("up", "c", s.clock.Now(), 1)) // the period of a ends
+	// The period of a ends. So has the node's lease, and the election takes a moment.
+	status, text := testserver.Retry(t, "a failover", func() (int, string) {
+		return s.Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(scraped("up", "c", s.clock.Now(), 1)))
+	})
+	require.Equal(t, http.StatusNoContent, status, text)
 	s.push(t, scraped("late", "c", at, 5))
 	require.Empty(t, s.samplesOf(t, "late"))
 	s.awaitStatus(t, "HA deduplication cannot match some series", true)

@@ -23,7 +23,9 @@ func TestPairsShowTheServersThatAreStored(t *testing.T) {
 	post[any](t, n, "tenants/limits?all=true&limit=accept_ha_samples=true")
 	send := func(server string, at time.Time, value float64) {
 		t.Helper()
-		status, text := n.Write(t, "", map[string]string{"__name__": "up", "cluster": "eu", "__replica__": server}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
+		status, text := testserver.Ask(t, "a write", func() (int, string) {
+			return n.Write(t, "", map[string]string{"__name__": "up", "cluster": "eu", "__replica__": server}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
+		})
 		if status/100 != 2 {
 			t.Fatalf("the samples of server %s: %d %s", server, status, text)
 		}
@@ -51,6 +53,7 @@ func TestPairsShowTheServersThatAreStored(t *testing.T) {
 	}
 
 	clock.Move(2 * time.Minute)
+	testserver.Allow503(t) // the node's lease has ended, and the election takes a moment
 	second := first.Add(2 * time.Minute)
 	send("b", second, 2)
 	send("a", second, 1)
