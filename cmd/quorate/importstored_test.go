@@ -45,6 +45,7 @@ func newSite(t *testing.T, multiTenancy bool) *site {
 
 func (s *site) start(t *testing.T) {
 	t.Helper()
+	testserver.Admit(t)
 	n, err := node.Start(t.Context(), s.settings, node.Options{Now: s.clock.Now, Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })

@@ -54,6 +54,7 @@ func startNodeAt(t testing.TB, s config.Config, now func() time.Time) *Node {
 // startNodeWith starts a node with some options and waits until it is ready.
 func startNodeWith(t testing.TB, s config.Config, options Options) *Node {
 	t.Helper()
+	testserver.Admit(t)
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	options.Version, options.Registry = "test", registry

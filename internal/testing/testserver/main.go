@@ -9,7 +9,7 @@ import (
 )
 
 // Main is the TestMain of a package that starts many nodes. Its tests mostly wait for elections and
-// leases, so many run at once.
+// leases, so as many run at once as Admit allows.
 //
 // A node creates and syncs dozens of files when it starts. On a disk, that takes a third of the CPU
 // time, and shows nothing without a crash of the machine. So temporary directories are in memory,
@@ -20,6 +20,6 @@ func Main(m *testing.M) {
 	if os.Getenv("TMPDIR") == "" && syscall.Statfs(memory, &fs) == nil && float64(fs.Bavail)*float64(fs.Bsize) >= minFreeBytes {
 		_ = os.Setenv("TMPDIR", memory) // name and value are valid
 	}
-	testwait.Hurry(12)
+	testwait.Hurry(16)
 	m.Run()
 }

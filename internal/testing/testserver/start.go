@@ -14,6 +14,7 @@ import (
 // only the start.
 func StartAll[S any](t *testing.T, settings []config.Config, start func(context.Context, config.Config) (S, error)) []S {
 	t.Helper()
+	Admit(t)
 	servers, errs := make([]S, len(settings)), make([]error, len(settings))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
