@@ -18,27 +18,24 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// One node after the other leaves a cluster of three and comes back: first one that does not
-// lead the metadata, then the one that does.
-func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
+func awaitNoProblems(t *testing.T, s *server) {
+	t.Helper()
+	testwait.Until(t, "no problems", func() error {
+		if list := get[[]problems.Problem](t, s, "problems"); len(list) > 0 {
+			return fmt.Errorf("%+v", list)
+		}
+		return nil
+	})
+}
+
+func TestClientsThatGoAwayCauseNoEvent(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)
-	settings := testserver.Founders(t, 3)
-	servers := startNodes(t, testserver.Now, settings...)
+	servers := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
 	leader := awaitVoters(t, servers, 3)
-	all := func(s *server) []problems.Problem { return get[[]problems.Problem](t, s, "problems") }
-	well := func(s *server) {
-		t.Helper()
-		testwait.Until(t, "no problems", func() error {
-			if list := all(s); len(list) > 0 {
-				return fmt.Errorf("%+v", list)
-			}
-			return nil
-		})
-	}
 	testwait.Until(t, "clients that go away to cause no event", func() error { // an election may cause one meanwhile
 		other := servers[(leader+1)%3]
-		well(other)
+		awaitNoProblems(t, other)
 		start := testserver.Now()
 		testwait.For(t, "several looks", func() bool {
 			askAndLeave(t, other)
@@ -50,36 +47,49 @@ func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
 		}
 		return nil
 	})
-	for _, at := range []int{(leader + 1) % 3, leader} {
-		other := servers[(leader+2)%3]
-		well(other)
-		if err := servers[at].Close(); err != nil {
-			t.Fatal(err)
-		}
-		var found problems.Problem
-		testwait.Until(t, "the problem", func() error {
-			list := all(other)
-			i := slices.IndexFunc(list, func(p problems.Problem) bool {
-				return slices.Contains(p.Nodes, servers[at].name) && strings.HasPrefix(p.ID, "silent/")
+}
+
+// A node leaves a cluster of three and comes back.
+func TestProblemsNameTheNodeThatIsGone(t *testing.T) {
+	t.Parallel()
+	for afterLeader, name := range []string{"the metadata leader", "another"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testserver.Allow503(t)
+			settings := testserver.Founders(t, 3)
+			servers := startNodes(t, testserver.Now, settings...)
+			leader := awaitVoters(t, servers, 3)
+			at := (leader + afterLeader) % 3
+			other := servers[(leader+2)%3]
+			awaitNoProblems(t, other)
+			if err := servers[at].Close(); err != nil {
+				t.Fatal(err)
+			}
+			var found problems.Problem
+			testwait.Until(t, "the problem", func() error {
+				list := get[[]problems.Problem](t, other, "problems")
+				i := slices.IndexFunc(list, func(p problems.Problem) bool {
+					return slices.Contains(p.Nodes, servers[at].name) && strings.HasPrefix(p.ID, "silent/")
+				})
+				if i < 0 {
+					return fmt.Errorf("%+v", list)
+				}
+				found = list[i]
+				return nil
 			})
-			if i < 0 {
-				return fmt.Errorf("%+v", list)
+			if found.Level != problems.Attention || found.What != servers[at].name+" does not answer" || !strings.Contains(found.Effect, "a replica less") || found.Todo == "" {
+				t.Errorf("the problem is %+v", found)
 			}
-			found = list[i]
-			return nil
-		})
-		if found.Level != problems.Attention || found.What != servers[at].name+" does not answer" || !strings.Contains(found.Effect, "a replica less") || found.Todo == "" {
-			t.Errorf("the problem is %+v", found)
-		}
-		servers[at] = startNode(t, settings[at], testserver.Now)
-		well(other)
-		testwait.Until(t, "the events", func() error {
-			events := get[[]problems.Event](t, other, "events")
-			at := slices.IndexFunc(events, func(e problems.Event) bool { return e.Problem == found.ID })
-			if at < 0 || events[at].Kind != problems.Ended || !slices.ContainsFunc(events[at:], func(e problems.Event) bool { return e.Problem == found.ID && e.Kind == problems.Begun }) {
-				return errors.New(fmt.Sprint(events))
-			}
-			return nil
+			servers[at] = startNode(t, settings[at], testserver.Now)
+			awaitNoProblems(t, other)
+			testwait.Until(t, "the events", func() error {
+				events := get[[]problems.Event](t, other, "events")
+				at := slices.IndexFunc(events, func(e problems.Event) bool { return e.Problem == found.ID })
+				if at < 0 || events[at].Kind != problems.Ended || !slices.ContainsFunc(events[at:], func(e problems.Event) bool { return e.Problem == found.ID && e.Kind == problems.Begun }) {
+					return errors.New(fmt.Sprint(events))
+				}
+				return nil
+			})
 		})
 	}
 }
