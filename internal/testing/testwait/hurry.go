@@ -25,7 +25,7 @@ func Hurry(perProcessor int) {
 // TempInMemory is for the TestMain of a package that syncs many files. An fsync shows nothing without
 // a crash of the machine. So temporary directories are in memory, unless TMPDIR is set or space is short.
 func TempInMemory() {
-	const memory, minFreeBytes = "/dev/shm", 2 << 30
+	const memory, minFreeBytes = "/dev/shm", 4 << 30 // a node wants 2 GiB to stay free
 	var fs syscall.Statfs_t
 	if os.Getenv("TMPDIR") == "" && syscall.Statfs(memory, &fs) == nil && float64(fs.Bavail)*float64(fs.Bsize) >= minFreeBytes {
 		_ = os.Setenv("TMPDIR", memory) // name and value are valid
