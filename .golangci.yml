@@ -6,7 +6,7 @@ version: "2"
 
 run:
   timeout: 10m
-  build-tags: [faults, kubernetes, mixed] # of `make faults`, `make test-kubernetes`, and a test that builds a second server
+  build-tags: [clients, faults, freeze, kubernetes, mixed, quiet] # all that select tests; see e2e/doc.go
 
 linters:
   default: none

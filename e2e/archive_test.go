@@ -102,10 +102,7 @@ func sealedHashes(t *testing.T, nodes []*server) map[string]string {
 // The long form has a point a minute, as by default, and destroys the nodes just before the next.
 func TestProtocol42ADestroyedClusterIsRestoredIntoOneNodeAndIntoFive(t *testing.T) {
 	t.Parallel()
-	between, options := 2*time.Second, bucketOptions(t, startMinio(t), minioPassword)
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		between = time.Minute
-	}
+	between, options := inForm(2*time.Second, time.Minute), bucketOptions(t, startMinio(t), minioPassword)
 	common := "multi_tenancy: {enabled: true}\nflush: {max_memcache_bytes: 64KiB}\n"
 	c := startCluster(t, 3, common+fmt.Sprintf("archive: {url: %s, options_file: %s, every: %v}\n", bucketURL, options, between))
 	day := time.Now().Truncate(24*time.Hour).AddDate(0, 0, -3)

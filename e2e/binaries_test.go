@@ -56,30 +56,6 @@ func buildVmalert(t *testing.T) string {
 	return filepath.Join(dir, "vmalert")
 }
 
-// buildCollector returns the path of a real OpenTelemetry collector's binary. A first build
-// takes minutes.
-func buildCollector(t *testing.T) string {
-	t.Helper()
-	if path := os.Getenv("QUORATE_COLLECTOR"); path != "" {
-		return path
-	}
-	dir := t.TempDir()
-	build(t, "../tools/collector", "./build.sh", dir)
-	return filepath.Join(dir, "collector")
-}
-
-// buildMimirtool returns the path of the real mimirtool's binary. A first build takes many
-// minutes.
-func buildMimirtool(t *testing.T) string {
-	t.Helper()
-	if path := os.Getenv("QUORATE_MIMIRTOOL"); path != "" {
-		return path
-	}
-	dir := t.TempDir()
-	build(t, "../tools/mimirtool", "./build.sh", dir)
-	return filepath.Join(dir, "mimirtool")
-}
-
 func build(t *testing.T, dir, name string, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)

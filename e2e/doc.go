@@ -17,6 +17,12 @@
 //	QUORATE_MIMIRTOOL      the real mimirtool; default: ../tools/mimirtool/build.sh
 //	QUORATE_SOAK           1 runs the long form of each test: more rounds, longer loads
 //
+// No test skips itself. Those that need more than root have a build tag:
+//
+//	freeze    they mount and freeze a file system, which some containers forbid
+//	clients   they use mimirtool or a collector, which take many minutes to compile
+//	quiet     they follow two programs second by second, so the machine must be idle
+//
 // The tests with the build tag kubernetes install the Helm chart under a real control plane. They need
 // its programs on the PATH, and QUORATE_MINIO; `make test-kubernetes` installs those and runs them.
 //

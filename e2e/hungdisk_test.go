@@ -1,3 +1,5 @@
+//go:build freeze || faults
+
 package e2e
 
 import (
@@ -155,9 +157,6 @@ func TestTheOnlyNodeOutlivesAHungDisk(t *testing.T) {
 		t.Error("the samples are not those that were acknowledged")
 	}
 }
-
-// name is that of a cluster's node.
-func (s *server) name() string { return strings.TrimPrefix(s.args[0], "--node.name=") }
 
 // lead hands the leadership of all open sets to a node.
 func (c *cluster) lead(t *testing.T, s *server) {

@@ -1,3 +1,5 @@
+//go:build clients
+
 package e2e
 
 import (
@@ -22,9 +24,6 @@ groups:
 
 // mimirtool changes rules from files as the documentation says.
 func TestMimirtoolChangesRules(t *testing.T) {
-	if !soaking() && os.Getenv("QUORATE_MIMIRTOOL") == "" {
-		return // it takes many minutes to build
-	}
 	binary, dir, s := buildMimirtool(t), t.TempDir(), startServer(t, "")
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -64,4 +63,16 @@ func TestMimirtoolChangesRules(t *testing.T) {
 			t.Errorf("mimirtool rules %s prints\n%s\nwant %q", step.args, out, step.want)
 		}
 	}
+}
+
+// buildMimirtool returns the path of the real mimirtool's binary. A first build takes many
+// minutes.
+func buildMimirtool(t *testing.T) string {
+	t.Helper()
+	if path := os.Getenv("QUORATE_MIMIRTOOL"); path != "" {
+		return path
+	}
+	dir := t.TempDir()
+	build(t, "../tools/mimirtool", "./build.sh", dir)
+	return filepath.Join(dir, "mimirtool")
 }

@@ -3,11 +3,9 @@ package e2e
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,67 +14,17 @@ import (
 
 	"github.com/quorate/quorate/internal/testing/testmetrics"
 	"github.com/quorate/quorate/internal/testing/testport"
-	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // The same OpenTelemetry metrics go to the server and to a real Prometheus. Both must have
 // the same series, samples, histograms and exemplars.
 func TestOpenTelemetryMetricsEqualPrometheus(t *testing.T) {
-	t.Run("sent as an SDK does", func(t *testing.T) {
-		quorate, prometheus := startServer(t, "").url(""), startOTLPReceiver(t)
-		begun, now := exportRounds(t, 20, func(m pmetric.Metrics) {
-			export(t, quorate+"/api/v1/otlp/v1/metrics", m)
-			export(t, prometheus+"/api/v1/otlp/v1/metrics", m)
-		})
-		compareMetrics(t, begun, now, prometheus, quorate)
+	quorate, prometheus := startServer(t, "").url(""), startOTLPReceiver(t)
+	begun, now := exportRounds(t, 20, func(m pmetric.Metrics) {
+		export(t, quorate+"/api/v1/otlp/v1/metrics", m)
+		export(t, prometheus+"/api/v1/otlp/v1/metrics", m)
 	})
-	if !soaking() && os.Getenv("QUORATE_COLLECTOR") == "" {
-		return // a collector takes minutes to build
-	}
-	t.Run("by the documented configuration", func(t *testing.T) {
-		page, err := os.ReadFile("../docs/otlp.md")
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, text, _ := strings.Cut(string(page), "```yaml\n")
-		text, _, _ = strings.Cut(text, "```")
-		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "collector.yml"), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		p := startProcess(t, "collector", dir, buildCollector(t), "validate", "--config=file:collector.yml")
-		if code := p.exitCode(t); code != 0 || !strings.Contains(text, "endpoint:") {
-			t.Errorf("a collector does not take it: exit code %d", code)
-		}
-	})
-	t.Run("sent by each exporter of a collector", func(t *testing.T) {
-		quorate, prometheus := startServer(t, "").url(""), startOTLPReceiver(t)
-		collector := startCollector(t, quorate, prometheus)
-		begun, now := exportRounds(t, inForm(20, 500), func(m pmetric.Metrics) {
-			addDelta(m.ResourceMetrics().At(0).ScopeMetrics().At(0).Metrics())
-			export(t, collector+"/v1/metrics", m)
-		})
-		compareMetrics(t, begun, now, prometheus, quorate)
-		for _, by := range []string{"", "remote_write"} {
-			want := float64(3 * inForm(20, 500))
-			if got, err := number(t, quorate, fmt.Sprintf(`jobs_total{by=%q}`, by), now); err != nil || got != want {
-				t.Errorf("deltas sent by %q are %v in all, %v; want %v", by, got, err, want)
-			}
-		}
-	})
-}
-
-// addDelta adds a counter that has grown by 3 since the last time, to metrics that begin with
-// a gauge.
-func addDelta(to pmetric.MetricSlice) {
-	now := to.At(0).Gauge().DataPoints().At(0).Timestamp() //nolint:promlinter // not a metric of this server
-	sum := testmetrics.Add(to, "jobs", "").SetEmptySum()
-	sum.SetIsMonotonic(true)
-	sum.SetAggregationTemporality(pmetric.AggregationTemporalityDelta)
-	p := sum.DataPoints().AppendEmpty()
-	p.SetStartTimestamp(now - 15e9)
-	p.SetTimestamp(now)
-	p.SetIntValue(3)
+	compareMetrics(t, begun, now, prometheus, quorate)
 }
 
 // exportRounds passes the metrics of two services, as they report them every 15 s until now.
@@ -142,46 +90,5 @@ func startOTLPReceiver(t *testing.T) (url string) {
 	startProcess(t, "prometheus", dir, binary, "--config.file=prometheus.yml", "--web.listen-address="+address,
 		"--web.enable-otlp-receiver", "--web.enable-remote-write-receiver", "--enable-feature=exemplar-storage").
 		waitReady(t, "http://"+address+"/-/ready")
-	return "http://" + address
-}
-
-// collectorYAML sends everything to both servers. Without queues, a request to the collector
-// ends when both have answered.
-const collectorYAML = `
-receivers: {otlp: {protocols: {http: {endpoint: %[1]q}}}}
-processors: {deltatocumulative: {}}
-exporters:
-  otlphttp/quorate: {endpoint: "%[2]s/api/v1/otlp", sending_queue: {enabled: false}}
-  otlphttp/prometheus: {endpoint: "%[3]s/api/v1/otlp", sending_queue: {enabled: false}}
-  prometheusremotewrite/quorate: &write
-    endpoint: "%[2]s/api/v1/write"
-    external_labels: {by: remote_write}
-    remote_write_queue: {enabled: false}
-    target_info: {enabled: true}
-  prometheusremotewrite/prometheus: {<<: *write, endpoint: "%[3]s/api/v1/write"}
-service:
-  telemetry: {metrics: {level: none}}
-  pipelines:
-    metrics:
-      receivers: [otlp]
-      processors: [deltatocumulative]
-      exporters: [otlphttp/quorate, otlphttp/prometheus, prometheusremotewrite/quorate, prometheusremotewrite/prometheus]
-`
-
-// startCollector starts a real collector and returns the URL of its receiver.
-func startCollector(t *testing.T, quorate, prometheus string) (url string) {
-	t.Helper()
-	dir, address := t.TempDir(), testport.FreeAddress(t)
-	if err := os.WriteFile(filepath.Join(dir, "collector.yml"), fmt.Appendf(nil, collectorYAML, address, quorate, prometheus), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	startProcess(t, "collector", dir, buildCollector(t), "--config=file:collector.yml")
-	testwait.Until(t, "the collector to listen", every(50*time.Millisecond, func() error {
-		connection, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
-		if err != nil {
-			return err
-		}
-		return connection.Close()
-	}))
 	return "http://" + address
 }

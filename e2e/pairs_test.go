@@ -1,9 +1,9 @@
+//go:build quiet || faults
+
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
-	"strconv"
 	"testing"
 	"time"
 
@@ -109,31 +109,4 @@ func (c *cluster) electedPrometheus(t *testing.T, before string) (replica string
 		return nil
 	}))
 	return replica
-}
-
-// timesOf returns the times of the samples that a server has of a series.
-func timesOf(t *testing.T, base, selector string, since time.Time) (times []string) {
-	t.Helper()
-	now := time.Now()
-	found := query(t, base, fmt.Sprintf("%s[%ds]", selector, int(now.Sub(since).Seconds())+1), now)
-	if len(found) != 1 {
-		t.Fatalf("%s has %d series, want one", base, len(found))
-	}
-	for _, v := range found[0].Values {
-		text, err := json.Marshal(v[0])
-		if err != nil {
-			t.Fatal(err)
-		}
-		times = append(times, string(text))
-	}
-	return times
-}
-
-func secondsOf(t *testing.T, text string) time.Time {
-	t.Helper()
-	s, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return time.UnixMilli(int64(s*1000 + 0.5))
 }

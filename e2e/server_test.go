@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,3 +76,6 @@ func (s *server) adminURL(path string) string {
 	}
 	return "http://" + s.admin + "/api/v1/admin/" + path
 }
+
+// name is that of a cluster's node.
+func (s *server) name() string { return strings.TrimPrefix(s.args[0], "--node.name=") }
