@@ -56,22 +56,6 @@ func (a *alertmanager) firing(t *testing.T, label string) map[string]firingAlert
 	return alerts
 }
 
-// postUntilAccepted repeats a request through an election or a start.
-func (s *server) postUntilAccepted(t *testing.T, path, body string) {
-	t.Helper()
-	testwait.Until(t, "a 2xx of "+path, every(time.Second/2, func() error {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url(path), strings.NewReader(body))
-		if err != nil {
-			return err
-		}
-		req.Header.Set("X-Scope-OrgID", "pear")
-		if status, text := do(t, req); status/100 != 2 {
-			return fmt.Errorf("%d %s", status, text)
-		}
-		return nil
-	}))
-}
-
 // statusSays returns a check of the exit code and the output of ctl status.
 func (s *server) statusSays(t *testing.T, code int, text string) func() error {
 	t.Helper()
@@ -103,10 +87,10 @@ func TestAlertsArriveOrTheStatusSaysSo(t *testing.T) {
 	interval, offset := inForm(time.Second, time.Minute), inForm(0, time.Minute)
 	am := startAlertmanager(t, testport.FreeAddress(t))
 	c := startCluster(t, 3, fmt.Sprintf("log: {level: warn}\nalerting: {alertmanagers: [{static_configs: [{targets: [%q]}]}]}\n", am.address))
-	c.nodes[0].postUntilAccepted(t, "/config/v1/rules/pumps.yml", inForm("interval: 1s\nquery_offset: 0s\n", "")+
+	postRetrying(t, c.nodes[0].url("/config/v1/rules/pumps.yml"), inForm("interval: 1s\nquery_offset: 0s\n", "")+
 		"name: pumps\nrules: [{alert: PumpStopped, expr: 'last_over_time(stopped[1h]) == 1'}]")
 	write := func(sample string) time.Time {
-		c.nodes[0].postUntilAccepted(t, "/api/v1/import/prometheus", sample+"\n")
+		postRetrying(t, c.nodes[0].url("/api/v1/import/prometheus"), sample+"\n")
 		return time.Now()
 	}
 	has := func(want int) func() error {
@@ -173,7 +157,7 @@ alerting:
   alertmanagers:
   - dns_sd_configs: [{names: [alertmanager.test], type: A, port: 9093}]
 `)
-	s.postUntilAccepted(t, "/config/v1/rules/watched.yml", failingRules)
+	mustPost(t, s.url("/config/v1/rules/watched.yml"), failingRules)
 	testwait.For(t, "an alert of the tenant", func() bool { return am.firing(t, "tenant")["pear"].Labels != nil })
 	if _, text := s.within(t, testwait.Deadline, http.MethodGet, "/api/v1/alertmanagers", nil); !strings.Contains(text, am.address) {
 		t.Errorf("the Alertmanagers are %s", text)

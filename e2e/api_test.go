@@ -9,10 +9,13 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // do sends a request and returns the answer's status and body.
@@ -42,6 +45,41 @@ func get(t *testing.T, base, path string, params url.Values) (status int, body [
 		t.Fatal(err)
 	}
 	return do(t, req)
+}
+
+// postText sends a body for tenant pear.
+func postText(t *testing.T, url, body string) (status int, text []byte) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("X-Scope-OrgID", "pear")
+	return do(t, req)
+}
+
+// mustPost is postText of what must succeed at once.
+func mustPost(t *testing.T, url, body string) {
+	t.Helper()
+	if status, text := postText(t, url, body); status/100 != 2 {
+		t.Fatalf("%s: %d %s", url, status, text)
+	}
+}
+
+// postRetrying is mustPost for a cluster, which answers 503 during an election and until it has
+// activated its format.
+func postRetrying(t *testing.T, url, body string) {
+	t.Helper()
+	testwait.Until(t, url, every(time.Second/2, func() error {
+		status, text := postText(t, url, body)
+		if status == http.StatusServiceUnavailable {
+			return fmt.Errorf("%d %s", status, text)
+		}
+		if status/100 != 2 {
+			t.Fatalf("%s: %d %s", url, status, text)
+		}
+		return nil
+	}))
 }
 
 // answer is the envelope of Prometheus' API.

@@ -106,7 +106,7 @@ func TestProtocol42ADestroyedClusterIsRestoredIntoOneNodeAndIntoFive(t *testing.
 	common := "multi_tenancy: {enabled: true}\nflush: {max_memcache_bytes: 64KiB}\n"
 	c := startCluster(t, 3, common+fmt.Sprintf("archive: {url: %s, options_file: %s, every: %v}\n", bucketURL, options, between))
 	day := time.Now().Truncate(24*time.Hour).AddDate(0, 0, -3)
-	past, live := newLoadOn(c.writeURLs(), 2, day, "past"), newLiveLoad(c.writeURLs(), 3, "pear", "plum")
+	past, live := newLoadOn(c.writeURLs(), 2, day, "past").retrying(), newLiveLoad(c.writeURLs(), 3, "pear", "plum").retrying()
 	past.during(t, func() { past.awaitRound(t) })
 	c.nodes[0].mustCtl(t, "buckets", "seal", fmt.Sprint(day.Unix()))
 	for _, w := range live.writers {
@@ -167,7 +167,9 @@ func checkRestored(t *testing.T, s *server, past, live *load, destroyed time.Tim
 	through, c := status.Restore.Point.Through, newChecker(live)
 	c.announce(lossOfAll(period{slices.MaxFunc([]time.Time{through, destroyed.Add(-75 * time.Second)}, time.Time.Compare), destroyed}))
 	for _, tenant := range live.tenants() {
-		testwait.Until(t, "an answer", func() error { return c.read(t.Context(), s.url(""), tenant, 0, live.end()) })
+		if err := c.read(t.Context(), s.url(""), tenant, 0, live.end()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	found, old := c.verdict(), past.check(t, s.url(""))
 	found.report(t)

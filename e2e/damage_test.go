@@ -25,16 +25,10 @@ func TestRottenBitsAreMendedFromTheOtherNodes(t *testing.T) {
 	settings := killSettings + "storage: {scrub_bytes_per_second: 64MiB, scrub_every: 1s}\n"
 	c := startCluster(t, 3, settings)
 	past := time.Now().UTC().Truncate(24 * time.Hour).Add(-36 * time.Hour)
-	old := newLoadOn(c.writeURLs(), 2, past, "pear", "plum")
+	old := newLoadOn(c.writeURLs(), 2, past, "pear", "plum").retrying()
 	old.during(t, func() { old.awaitRound(t) })
 	sick := c.nodes[1]
-	admin := "http://" + c.nodes[0].admin + "/api/v1/admin/"
-	testwait.Until(t, "the past day to be sealed", every(time.Second, func() error {
-		if status, body := post(t, admin+"seal?start="+url.QueryEscape(past.Format(time.RFC3339))); status != http.StatusOK {
-			return fmt.Errorf("%d %s", status, body)
-		}
-		return nil
-	}))
+	postRetrying(t, c.nodes[0].adminURL("seal?start="+url.QueryEscape(past.Format(time.RFC3339))), "")
 	testwait.For(t, "the node to have its sealed files", func() bool { return len(sick.dataFiles(t, "sets/*/sealed-*.qblock")) >= 2 })
 	l := clusterLoad(c)
 	l.during(t, func() { l.awaitRound(t) })

@@ -15,7 +15,7 @@ const (
 
 // clusterLoad is a load whose samples lie in the last hours.
 func clusterLoad(c *cluster) *load {
-	l := newLoadOn(c.writeURLs(), clusterWriters, time.Now().Add(-6*time.Hour), "pear", "plum")
+	l := newLoadOn(c.writeURLs(), clusterWriters, time.Now().Add(-6*time.Hour), "pear", "plum").retrying()
 	for _, w := range l.writers {
 		w.every = clusterPace
 	}

@@ -184,7 +184,7 @@ func newTrial(t *testing.T, binary string, seed uint64) *trial {
 	// Each writer stays with its node, so that a node under a fault has clients too. Together
 	// they send 900 samples and 10 new series a second. A series lives for 18 s.
 	// Most are of one tenant: a wrong ref to another tenant's series is easier to notice.
-	r.load = newLiveLoad(r.writeURLs(), 2*len(r.nodes), "pear", "pear", "pear", "pear", "pear", "plum")
+	r.load = newLiveLoad(r.writeURLs(), 2*len(r.nodes), "pear", "pear", "pear", "pear", "pear", "plum").retrying()
 	for _, w := range r.load.writers {
 		w.urls, w.at, w.patient = w.urls[w.at:w.at+1], 0, true
 		w.step, w.width, w.churn = 200, 30, 3

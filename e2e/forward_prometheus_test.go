@@ -67,7 +67,7 @@ func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 	}
 	l.writers[2].width, l.writers[2].padding, l.writers[2].every = 1000, noise, time.Second
 	l.during(t, func() { l.awaitRound(t) })
-	setForwarder(t, s, "pear", "http://"+nginx+"/api/v1/write")
+	setForwarder(t, mustPost, s, "pear", "http://"+nginx+"/api/v1/write")
 
 	kills, random := inForm(3, 20), rand.New(rand.NewPCG(1, 2))
 	for range kills {

@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,21 +9,9 @@ import (
 )
 
 // setForwarder has a tenant's samples sent on, all that are stored first.
-func setForwarder(t *testing.T, from *server, tenant, to string) {
+func setForwarder(t *testing.T, post func(t *testing.T, url, body string), from *server, tenant, to string) {
 	t.Helper()
-	target := fmt.Sprintf("{url: %q, headers: {X-Scope-OrgID: %s}}", to, tenant)
-	url := fmt.Sprintf("http://%s/api/v1/admin/forwarders/set?name=mirror&from=start&tenant=%s", from.admin, tenant)
-	testwait.Until(t, "a forwarder", every(time.Second, func() error { // once the nodes have agreed on the newest format
-		resp, err := http.Post(url, "application/yaml", strings.NewReader(target))
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("the answer is %s", resp.Status)
-		}
-		return nil
-	}))
+	post(t, from.adminURL("forwarders/set?name=mirror&from=start&tenant="+tenant), fmt.Sprintf("{url: %q, headers: {X-Scope-OrgID: %s}}", to, tenant))
 }
 
 // Two loaded tenants are mirrored to another server while one node after the other is killed:
@@ -35,7 +21,7 @@ func TestForwardersMirrorTenantsWhileNodesDie(t *testing.T) {
 	l := clusterLoad(c)
 	l.during(t, func() { l.awaitRound(t) })
 	for _, tenant := range []string{"pear", "plum"} {
-		setForwarder(t, c.nodes[0], tenant, mirror.url("/api/v1/write"))
+		setForwarder(t, postRetrying, c.nodes[0], tenant, mirror.url("/api/v1/write"))
 	}
 	rounds := inForm(2, 20)
 	for round := range rounds {

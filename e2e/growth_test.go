@@ -98,7 +98,7 @@ func TestNewNodesTakeTheirShareFromACutOn(t *testing.T) {
 	}
 	settings := killSettings + fmt.Sprintf("buckets: {future_bound: %v, shards: %d}\n", bound, shards)
 	c := startCluster(t, 3, settings)
-	l, live := clusterLoad(c), newLiveLoad(c.writeURLs(), clusterWriters, "fig")
+	l, live := clusterLoad(c), newLiveLoad(c.writeURLs(), clusterWriters, "fig").retrying()
 	before := c.nodes[0].clusterSets(t)
 	var cut time.Time
 	l.during(t, func() {

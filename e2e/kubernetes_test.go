@@ -56,7 +56,7 @@ func TestKubernetesLosesNoSampleInTheLifeOfARelease(t *testing.T) {
 
 	service := k.startService(t)
 	prometheus := newPrometheus(t, prometheusConfig{Quorate: service.Listener.Addr().String(), Template: selfScrapeYAML})
-	r := helmRelease{k, service.URL, newLiveLoad([]string{service.URL + "/api/v1/write"}, 2, "anonymous")}
+	r := helmRelease{k, service.URL, newLiveLoad([]string{service.URL + "/api/v1/write"}, 2, "anonymous").retrying()}
 	r.load.only = "load"
 	for _, w := range r.load.writers {
 		w.patient = true

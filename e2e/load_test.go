@@ -96,6 +96,8 @@ type writer struct {
 	padding func(series int) string
 	// live sends each tick at its time, and leaves out those whose time has passed.
 	live bool
+	// retries goes on after a 503. Without it, a 503 fails the test.
+	retries bool
 	// patient goes on when its only node is gone.
 	patient bool
 	every   time.Duration
@@ -173,7 +175,7 @@ func (w *writer) run(ctx context.Context, client *http.Client, inFlight *atomic.
 		switch {
 		case acknowledged:
 			w.pending = -1
-		case err == nil && status != http.StatusServiceUnavailable:
+		case err == nil && (status != http.StatusServiceUnavailable || !w.retries):
 			return fmt.Errorf("writer %d, tick %d: %d %s", w.number, tick, status, text)
 		default:
 			w.pending = tick
@@ -318,6 +320,15 @@ func newLiveLoad(urls []string, writers int, tenants ...string) *load {
 	l := newLoadOn(urls, writers, time.Now(), tenants...)
 	for _, w := range l.writers {
 		w.live = true
+	}
+	return l
+}
+
+// retrying has the writers go on after a 503. Tests ask for it if they stop a server, or have a
+// cluster: on a busy machine, that may elect a leader at any time.
+func (l *load) retrying() *load {
+	for _, w := range l.writers {
+		w.retries = true
 	}
 	return l
 }

@@ -1,13 +1,10 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 func TestNginxPassesTheAPIAsDocumented(t *testing.T) {
@@ -26,15 +23,12 @@ func TestNginxPassesTheAPIAsDocumented(t *testing.T) {
 		{http.MethodPost, "config/v1/rules/team%2Fa", "name: I/O load\nrules: [{record: r, expr: m}]\n", ""},
 		{http.MethodGet, "config/v1/rules/team%2Fa/I%2FO%20load", "", "I/O load"},
 	} {
-		testwait.Until(t, c.path, func() error { // a new server may answer 503
-			req, err := http.NewRequestWithContext(t.Context(), c.method, "http://"+nginx+"/quorate/"+c.path, strings.NewReader(c.body))
-			if err != nil {
-				return err
-			}
-			if status, body := do(t, req); status/100 != 2 || !strings.Contains(string(body), c.want) {
-				return fmt.Errorf("%d %s", status, body)
-			}
-			return nil
-		})
+		req, err := http.NewRequestWithContext(t.Context(), c.method, "http://"+nginx+"/quorate/"+c.path, strings.NewReader(c.body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if status, body := do(t, req); status/100 != 2 || !strings.Contains(string(body), c.want) {
+			t.Fatalf("%s: %d %s", c.path, status, body)
+		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/prompb"
+
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // mostBehind is how far a sender of fresh samples may fall behind because of old
@@ -20,7 +22,7 @@ import (
 const mostBehind = 5 * time.Second
 
 // queue sends as the queue of a Prometheus does: one request after the other, each
-// again until it is answered with something else than 5xx. A real one would send no
+// again until it is answered with something else than 503. A real one would send no
 // samples that are older than its own start.
 type queue struct {
 	server  *server
@@ -34,13 +36,14 @@ func (q *queue) send(t *testing.T, due time.Time, old ...prompb.Sample) {
 	body := write1(t,
 		prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: "old"}}, Samples: old},
 		prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: "fresh"}}, Samples: []prompb.Sample{{Timestamp: due.UnixMilli(), Value: 1}}})
+	began := time.Now()
 	for pause := 30 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
 		status, after, text := q.post(t, body)
 		if status/100 == 2 {
 			q.behind = max(q.behind, time.Since(due))
 			return
 		}
-		if status/100 != 5 {
+		if status != http.StatusServiceUnavailable || time.Since(began) > testwait.Deadline {
 			t.Fatalf("a request with an old sample is answered %d %s", status, text)
 		}
 		q.retries++

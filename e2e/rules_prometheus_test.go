@@ -29,7 +29,7 @@ rules:
 func TestRulesHaveTheResultsOfPrometheus(t *testing.T) {
 	quorate := startServer(t, "log: {level: warn}\n")
 	prometheus := newPrometheus(t, prometheusConfig{Quorate: quorate.address, Shop: startShop(t).address, Protobuf: remoteWrite2, Rules: comparedRules})
-	quorate.postUntilAccepted(t, "/config/v1/rules/rules.yml", comparedRules)
+	mustPost(t, quorate.url("/config/v1/rules/rules.yml"), comparedRules)
 	const offset, begins = 5 * time.Second, 20 * time.Second // until both know their alerts
 	let(t, begins)
 	length := inForm(15*time.Second, 3*time.Minute)

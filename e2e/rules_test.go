@@ -88,7 +88,7 @@ func TestRulesOutliveTheirNodes(t *testing.T) {
 	if soaking() {
 		rules, groups, alerts = rules+ordinaryRules, 2, append(alerts, "Ordinary")
 	}
-	c.nodes[0].postUntilAccepted(t, "/config/v1/rules/watched.yml", rules)
+	postRetrying(t, c.nodes[0].url("/config/v1/rules/watched.yml"), rules)
 	for _, alert := range alerts {
 		testwait.For(t, "alert "+alert, func() bool { return len(receiver.of(alert)) > 0 })
 	}
