@@ -105,7 +105,7 @@ func TestProtocol42ADestroyedClusterIsRestoredIntoOneNodeAndIntoFive(t *testing.
 	between, options := inForm(2*time.Second, time.Minute), bucketOptions(t, startMinio(t), minioPassword)
 	common := "multi_tenancy: {enabled: true}\nflush: {max_memcache_bytes: 64KiB}\n"
 	c := startCluster(t, 3, common+fmt.Sprintf("archive: {url: %s, options_file: %s, every: %v}\n", bucketURL, options, between))
-	day := time.Now().Truncate(24*time.Hour).AddDate(0, 0, -3)
+	day := midnight().AddDate(0, 0, -3)
 	past, live := newLoadOn(c.writeURLs(), 2, day, "past").retrying(), newLiveLoad(c.writeURLs(), 3, "pear", "plum").retrying()
 	past.during(t, func() { past.awaitRound(t) })
 	c.nodes[0].mustCtl(t, "buckets", "seal", fmt.Sprint(day.Unix()))

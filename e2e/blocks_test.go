@@ -23,18 +23,18 @@ import (
 
 const (
 	// blocksSpan is how much time the generated blocks cover, in steps of a
-	// minute, and blocksAge how long ago they end.
+	// minute, and blocksAge how long before today they end.
 	blocksSpan  = 30 * time.Hour
 	blocksAge   = 3 * time.Hour
 	blocksSteps = int(blocksSpan / time.Minute)
 )
 
-// makeBlocks makes TSDB blocks that end some hours ago: by promtool from
+// makeBlocks makes TSDB blocks that end yesterday: by promtool from
 // OpenMetrics text, and by Prometheus' own library with what text cannot say.
 func makeBlocks(t *testing.T, promtool string) (dir string, w window) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "blocks")
-	w.end = time.Now().Add(-blocksAge).Truncate(time.Minute)
+	w.end = midnight().Add(-blocksAge)
 	w.start = w.end.Add(-blocksSpan)
 	text := filepath.Join(t.TempDir(), "text")
 	if err := os.WriteFile(text, openMetrics(w.start), 0o600); err != nil {

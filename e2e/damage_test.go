@@ -24,7 +24,7 @@ import (
 func TestRottenBitsAreMendedFromTheOtherNodes(t *testing.T) {
 	settings := killSettings + "storage: {scrub_bytes_per_second: 64MiB, scrub_every: 1s}\n"
 	c := startCluster(t, 3, settings)
-	past := time.Now().UTC().Truncate(24 * time.Hour).Add(-36 * time.Hour)
+	past := midnight().Add(-36 * time.Hour)
 	old := newLoadOn(c.writeURLs(), 2, past, "pear", "plum").retrying()
 	old.during(t, func() { old.awaitRound(t) })
 	sick := c.nodes[1]

@@ -13,9 +13,9 @@ const (
 	clusterPace = 40 * time.Millisecond
 )
 
-// clusterLoad is a load whose samples lie in the last hours.
+// clusterLoad is a load whose samples lie in today's bucket.
 func clusterLoad(c *cluster) *load {
-	l := newLoadOn(c.writeURLs(), clusterWriters, time.Now().Add(-6*time.Hour), "pear", "plum").retrying()
+	l := newLoadOn(c.writeURLs(), clusterWriters, midnight(), "pear", "plum").retrying()
 	for _, w := range l.writers {
 		w.every = clusterPace
 	}

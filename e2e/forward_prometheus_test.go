@@ -60,10 +60,10 @@ func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 	t.Parallel()
 	s, prometheus := startServer(t, killSettings), startReceiver(t)
 	nginx, responses := startNginx(t, "/", "location / { proxy_pass http://"+prometheus+"; }")
-	// Prometheus takes samples of the last hour.
-	l := newLoad(s.url("/api/v1/write"), 3, time.Now().Add(-30*time.Minute), "pear")
+	// Prometheus takes samples of the last hour. These lie in one bucket.
+	l := newLoad(s.url("/api/v1/write"), 3, time.Now().Truncate(30*time.Minute), "pear")
 	for i, w := range l.writers {
-		w.step, w.every = 10, time.Duration(i+1)*50*time.Millisecond // the writers drift apart
+		w.every = time.Duration(i+1) * 50 * time.Millisecond // the writers drift apart
 	}
 	l.writers[2].width, l.writers[2].padding, l.writers[2].every = 1000, noise, time.Second
 	l.during(t, func() { l.awaitRound(t) })

@@ -35,11 +35,7 @@ log: {level: warn}
 func TestKillNineLosesNothing(t *testing.T) {
 	s := startServer(t, killSettings)
 	random := rand.New(rand.NewPCG(uint64(os.Getpid()), 1))
-	// The load starts in the bucket before the current one.
-	start := time.Now().Truncate(24 * time.Hour).Add(-20 * time.Minute)
-	if time.Since(start) < 4*time.Hour { // the load's time must not run into the future
-		start = start.Add(-12 * time.Hour)
-	}
+	start := midnight().Add(-100 * tickMillis * time.Millisecond) // the load crosses into a second bucket
 	l := newLoad(s.url("/api/v1/write"), killWriters, start, "pear", "plum")
 
 	rounds := inForm(8, 40)

@@ -10,7 +10,7 @@ import (
 
 func TestSIGTERMDrainsAndARestartServesTheSame(t *testing.T) {
 	s := startServer(t, killSettings)
-	l := newLoad(s.url("/api/v1/write"), 4, time.Now().Add(-2*time.Hour), "pear", "plum").retrying()
+	l := newLoad(s.url("/api/v1/write"), 4, midnight(), "pear", "plum").retrying()
 	for round := range 3 {
 		var code int
 		var took time.Duration

@@ -41,9 +41,9 @@ type attempt struct {
 
 const (
 	seriesPerWriter = 250
-	// tickMillis lets the samples of a run spread over the better part of a
-	// day, so that they lie in two buckets for most of it.
-	tickMillis = 1000
+	// tickMillis is less than the time between two requests of a paced writer, so that its
+	// samples do not run into the future.
+	tickMillis = 10
 	// maxWriters and maxTicks are the room that a value has for them.
 	maxWriters, maxTicks = 100, 1_000_000
 )
@@ -297,6 +297,10 @@ type load struct {
 	only string
 }
 
+// midnight is the start of today's bucket. Samples whose times count from it lie in the same
+// buckets at whatever hour a test runs.
+func midnight() time.Time { return time.Now().UTC().Truncate(24 * time.Hour) }
+
 // newLoad makes writers that share out the tenants.
 func newLoad(url string, writers int, start time.Time, tenants ...string) *load {
 	return newLoadOn([]string{url}, writers, start, tenants...)
@@ -319,7 +323,7 @@ func newLoadOn(urls []string, writers int, start time.Time, tenants ...string) *
 func newLiveLoad(urls []string, writers int, tenants ...string) *load {
 	l := newLoadOn(urls, writers, time.Now(), tenants...)
 	for _, w := range l.writers {
-		w.live = true
+		w.live, w.step = true, 1000
 	}
 	return l
 }

@@ -13,7 +13,7 @@ func TestAPrometheusMissesNothingWhenNodesAreKilled(t *testing.T) {
 	c := startCluster(t, 3, "flush: {max_memcache_bytes: 256KiB, max_age: 5s}\nraft: {segment_bytes: 256KiB}\nlog: {level: warn}\n")
 	shop := startShop(t)
 	prometheus := startPrometheus(t, c.nodes[0].address, shop.address, remoteWrite2)
-	l := newLoadOn(c.writeURLs(), clusterWriters, time.Now().Add(-6*time.Hour), "anonymous").retrying()
+	l := newLoadOn(c.writeURLs(), clusterWriters, midnight(), "anonymous").retrying()
 
 	w := window{start: time.Now()}
 	var gaps []time.Duration

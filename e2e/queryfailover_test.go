@@ -16,6 +16,9 @@ import (
 func TestQueriesWhileLeadersDieAreWholeOrErrors(t *testing.T) {
 	c := startCluster(t, 3, killSettings)
 	l := clusterLoad(c)
+	for _, w := range l.writers {
+		w.step = 1000
+	}
 	l.during(t, func() { let(t, 3*time.Second) })
 	c.awaitEqualReplicas(t, 3)
 	q := &questioners{want: map[string]string{}}

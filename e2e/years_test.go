@@ -20,11 +20,11 @@ const (
 	yearsSamples = 96 // of a series and day
 )
 
-// writeDays writes a block for each of the days before now, the last of which ended
+// writeDays writes a block for each of the days before today, the last of which ended
 // two days ago.
-func writeDays(t *testing.T, dir string, days int, value float64) {
+func writeDays(t *testing.T, dir string, today time.Time, days int, value float64) {
 	t.Helper()
-	first := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -days-2)
+	first := today.AddDate(0, 0, -days-2)
 	for day := range days {
 		w, err := tsdb.NewBlockWriter(slog.New(slog.DiscardHandler), dir, (24 * time.Hour).Milliseconds())
 		if err != nil {
@@ -77,9 +77,9 @@ func (m *peak) mebibytes() int { return m.pages * os.Getpagesize() >> 20 }
 // More than a year of daily blocks goes into a server in one command, which needs no
 // more memory and files for the last of them than for the first.
 func TestYearsAreImportedInOneGo(t *testing.T) {
-	days := inForm(30, 400)
+	today, days := midnight(), inForm(30, 400)
 	blocks := t.TempDir()
-	writeDays(t, blocks, days, 1)
+	writeDays(t, blocks, today, days, 1)
 	s := startServer(t, "buckets: {retention: 500d}\n")
 	importing := func(days int, args ...string) {
 		t.Helper()
@@ -122,7 +122,7 @@ func TestYearsAreImportedInOneGo(t *testing.T) {
 
 	// The last tenth with other values.
 	corrected := t.TempDir()
-	writeDays(t, corrected, days/10, 2)
+	writeDays(t, corrected, today, days/10, 2)
 	importing(days/10, "--replace", "--admin-url=http://"+s.admin, corrected)
 	sums("corrected,", wrong+days/10*yearsSeries*yearsSamples)
 }
