@@ -44,12 +44,15 @@ func theOne(t *testing.T, pattern string) string {
 	return files[0]
 }
 
-// run runs a command and returns what it prints.
+// run runs a command and returns its standard output.
 func run(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), name, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %q: %v\n%s", name, args, err, out)
+		t.Fatalf("%s %q: %v\n%s%s", name, args, err, out, &stderr)
 	}
 	return string(out)
 }
