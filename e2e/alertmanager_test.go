@@ -83,6 +83,7 @@ func awaitDocumented(t *testing.T, what string, since time.Time, delay time.Dura
 // The node that evaluates is killed, then the only Alertmanager, then the next node too. The long
 // form has the default interval and offset.
 func TestAlertsArriveOrTheStatusSaysSo(t *testing.T) {
+	t.Parallel()
 	const move, resend, allRight = 15 * time.Second, time.Minute, "Everything is all right."
 	interval, offset := inForm(time.Second, time.Minute), inForm(0, time.Minute)
 	am := startAlertmanager(t, testport.FreeAddress(t))

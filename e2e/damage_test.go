@@ -22,6 +22,7 @@ import (
 // without a command: nothing acknowledged is lost, nothing else is read anywhere,
 // and all replicas are equal in the end.
 func TestRottenBitsAreMendedFromTheOtherNodes(t *testing.T) {
+	t.Parallel()
 	settings := killSettings + "storage: {scrub_bytes_per_second: 64MiB, scrub_every: 1s}\n"
 	c := startCluster(t, 3, settings)
 	past := midnight().Add(-36 * time.Hour)

@@ -49,6 +49,7 @@ func TestDashboardsAskForWhatAClusterExposes(t *testing.T) {
 // Prometheus' own tool loads the alerts. Each of them fires in its test, and none does
 // during a rolling restart.
 func TestAlertsFireWhenTheyShould(t *testing.T) {
+	t.Parallel()
 	_, promtool := buildPrometheus(t)
 	tests, err := filepath.Glob("../alerts/*_test.yml")
 	if err != nil || len(tests) == 0 {

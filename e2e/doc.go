@@ -15,7 +15,7 @@
 //	QUORATE_ALERTMANAGER   the real Alertmanager; default: Debian's prometheus-alertmanager
 //	QUORATE_COLLECTOR      a real OpenTelemetry collector; default: ../tools/collector/build.sh
 //	QUORATE_MIMIRTOOL      the real mimirtool; default: ../tools/mimirtool/build.sh
-//	QUORATE_SOAK           1 runs the long form of each test: more rounds, longer loads
+//	QUORATE_SOAK           1 runs the long form of each test: more rounds, longer loads; use -parallel 1
 //
 // No test skips itself. Those that need more than root have a build tag:
 //

@@ -26,6 +26,7 @@ func clusterLoad(c *cluster) *load {
 // the middle of a write load: the two others go on, nothing acknowledged is lost,
 // nothing is invented, and when the node is back all replicas are equal.
 func TestKillingEachNodeInTurnLosesNothing(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, killSettings)
 	l := clusterLoad(c)
 	var gaps []time.Duration
@@ -58,6 +59,7 @@ func TestKillingEachNodeInTurnLosesNothing(t *testing.T) {
 
 // All nodes are killed at once.
 func TestKillingAllNodesAtOnceLosesNothing(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, killSettings)
 	l := clusterLoad(c)
 	for range inForm(2, 12) {
@@ -80,6 +82,7 @@ func TestKillingAllNodesAtOnceLosesNothing(t *testing.T) {
 // A node is frozen for longer than elections take, and goes on: it must neither
 // acknowledge nor answer what is stale then.
 func TestAFrozenNodeIsNeverStale(t *testing.T) {
+	t.Parallel()
 	for name, settings := range readSettings(killSettings) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // both wait most of the time

@@ -17,6 +17,7 @@ func setForwarder(t *testing.T, post func(t *testing.T, url, body string), from 
 // Two loaded tenants are mirrored to another server while one node after the other is killed:
 // the leaders of the sets, the nodes that run the forwarders, and the leader of the metadata.
 func TestForwardersMirrorTenantsWhileNodesDie(t *testing.T) {
+	t.Parallel()
 	c, mirror := startCluster(t, 3, killSettings), startServer(t, killSettings)
 	l := clusterLoad(c)
 	l.during(t, func() { l.awaitRound(t) })

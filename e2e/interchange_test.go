@@ -20,6 +20,7 @@ import (
 // as a Prometheus on the same blocks does; and the blocks that are exported from
 // the server must make a Prometheus answer so again.
 func TestImportedAndExportedBlocksAnswerEqual(t *testing.T) {
+	t.Parallel()
 	prometheus, promtool := buildPrometheus(t)
 	blocks, w := makeBlocks(t, promtool)
 	before := fileStates(t, blocks)

@@ -74,6 +74,7 @@ func (q *queue) post(t *testing.T, body []byte) (status int, retryAfter time.Dur
 // Samples of ever more past days, between fresh ones: all are stored, though more days
 // are touched than may be open at once, and the fresh ones wait for none of them.
 func TestOldDaysHoldUpNoFreshSamples(t *testing.T) {
+	t.Parallel()
 	days := inForm(40, 400)
 	pause := inForm(500*time.Millisecond, 2*time.Second)
 	s := startServer(t, inForm("storage: {max_old_sets: 64}\n", "")+"buckets: {retention: 500d}\n")
@@ -104,6 +105,7 @@ func TestOldDaysHoldUpNoFreshSamples(t *testing.T) {
 // A target exposes exemplars that are months old, and Prometheus queues them like new
 // ones. They are no reason to open a bucket of their time, nor to wait.
 func TestOldExemplarsHoldUpNoPrometheus(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "buckets: {retention: 90d}\n")
 	old := time.Now().Add(-70 * 24 * time.Hour)
 	var scrapes atomic.Int64

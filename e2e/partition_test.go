@@ -61,6 +61,7 @@ func newClusterOn(t *testing.T, h *hosts, binary, settings string, on ...int) *c
 // the others acknowledge nothing that is lost and answer nothing that is stale,
 // and after it has healed all is as it was.
 func TestProtocol24PartitionsLoseNothingAndShowNothingStale(t *testing.T) {
+	t.Parallel()
 	for name, settings := range readSettings(partitionSettings) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // both wait most of the time

@@ -13,6 +13,7 @@ import (
 // A node that does not lead the metadata is frozen, and then the one that does. The others say so,
 // and are content again when it goes on.
 func TestProblemsNameAFrozenNode(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, killSettings)
 	leader := c.metaLeader(t)
 	for _, victim := range []*server{c.other(leader), leader} {

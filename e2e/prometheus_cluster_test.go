@@ -10,10 +10,14 @@ import (
 // while each node in turn is killed and started again, the one that it writes to
 // as well. It drops nothing, and in the end every node answers as it does.
 func TestAPrometheusMissesNothingWhenNodesAreKilled(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, "flush: {max_memcache_bytes: 256KiB, max_age: 5s}\nraft: {segment_bytes: 256KiB}\nlog: {level: warn}\n")
 	shop := startShop(t)
 	prometheus := startPrometheus(t, c.nodes[0].address, shop.address, remoteWrite2)
-	l := newLoadOn(c.writeURLs(), clusterWriters, midnight(), "anonymous").retrying()
+	l := clusterLoad(c)
+	for _, w := range l.writers {
+		w.tenant = "anonymous"
+	}
 
 	w := window{start: time.Now()}
 	var gaps []time.Duration

@@ -16,6 +16,7 @@ import (
 // and the server must give them again after a restart. Prometheus' own answers
 // are what is right.
 func TestRealPrometheusAnswersEqual(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ protobuf, settings string }{
 		// Restarts from the log alone.
 		"remote write 1.0": {remoteWrite1, "flush: {shutdown_timeout: 0s}\n"},

@@ -82,6 +82,7 @@ const ordinaryRules = `
 // A node that evaluates rules is killed in each round, and in the long form also the leader of
 // the metadata. Other nodes go on with the rules, and no alert begins anew.
 func TestRulesOutliveTheirNodes(t *testing.T) {
+	t.Parallel()
 	receiver := newPager(t)
 	c := startCluster(t, 3, fmt.Sprintf("log: {level: warn}\nruler: {alertmanager_url: %q}\n", receiver.URL))
 	rules, groups, alerts := failingRules, 1, []string{"AtOnce", "Later"}

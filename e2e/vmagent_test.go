@@ -29,6 +29,7 @@ scrape_configs:
 // the same page as a real Prometheus. All that it scrapes arrives: of each scrape
 // as many samples as Prometheus counts, with the same labels and values.
 func TestAVmagentWithDefaultSettingsLosesNothing(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "")
 	page := startPage(t, startShop(t))
 	binary, _ := buildPrometheus(t)

@@ -26,6 +26,7 @@ groups:
 // A vmalert that is told no more than where its rules and servers are stores its results here.
 // After a restart it knows since when an alert is active.
 func TestAVmalertWithDefaultSettings(t *testing.T) {
+	t.Parallel()
 	s, receiver, dir := startServer(t, ""), newPager(t), t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(vmalertRules), 0o600); err != nil {
 		t.Fatal(err)

@@ -77,6 +77,7 @@ func (m *peak) mebibytes() int { return m.pages * os.Getpagesize() >> 20 }
 // More than a year of daily blocks goes into a server in one command, which needs no
 // more memory and files for the last of them than for the first.
 func TestYearsAreImportedInOneGo(t *testing.T) {
+	t.Parallel()
 	today, days := midnight(), inForm(30, 400)
 	blocks := t.TempDir()
 	writeDays(t, blocks, today, days, 1)
