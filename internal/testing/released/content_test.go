@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,9 @@ import (
 )
 
 const day = 24 * time.Hour
+
+// The first formats (docs/format/formats.md) whose releases have the data of fillTenants and of fillColdDay.
+const tenantsFormat, archiveFormat = 4, 7
 
 // settings are those of every data directory. The data outlive any usual
 // retention, late samples stay in an overlay until a test seals it, and all of the
@@ -64,6 +68,18 @@ func fill(t *testing.T, servers []server, today time.Time) {
 	s.write(t, "lab", lab(today.Add(4*time.Hour))...)
 }
 
+// fillColdDay writes a day, and waits until only the archive has it.
+func fillColdDay(t *testing.T, s server, home string, today time.Time) {
+	t.Helper()
+	s.administer(t, "/api/v1/admin/policies/create", "policy=cooling", "retention=90y", "shards=1", "late_window=1h", "local_for=2d")
+	s.administer(t, "/api/v1/admin/tenants/create", "tenant=cold", "policy=cooling")
+	s.write(t, "cold", shop(today.Add(-5*day))...)
+	s.administer(t, "/api/v1/admin/seal", "policy=cooling", "start="+instant(today.Add(-5*day)), "timeout=30s")
+	local := len(sealedFiles(t, home))
+	s.administer(t, "/api/v1/admin/backups/create", "name=released", "timeout=50s")
+	testwait.For(t, "the day to be cold", func() bool { return len(sealedFiles(t, home)) < local })
+}
+
 // questions ask for all that fill has written, and for some of what PromQL makes of it.
 func questions(today time.Time) []question {
 	var list []question
@@ -86,6 +102,7 @@ func questions(today time.Time) []question {
 		ask("lab", "/api/v1/query", "query", "histogram_count(sum(latency_seconds))", "time", instant(midnight.Add(90*time.Minute)))
 	}
 	ask("shop", "/api/v1/query_range", "query", "count_over_time(http_requests_total[1d])", "start", instant(today.Add(-day)), "end", instant(today.Add(day)), "step", "21600")
+	ask("cold", "/api/v1/query", "query", `{__name__=~".+"}[6d]`, "time", instant(today))
 	ask("killed", "/api/v1/query", "query", `{__name__=~".+"}[1d]`, "time", instant(today.Add(day-time.Millisecond)))
 	for _, tenant := range []string{"shop", "lab", "old"} {
 		ask(tenant, "/api/v1/metadata")
@@ -235,7 +252,7 @@ func (s server) post(t *testing.T, tenant string, body []byte, contentType strin
 func answeredWell(t *testing.T, status int, text []byte) error {
 	t.Helper()
 	switch status {
-	case http.StatusOK, http.StatusNoContent:
+	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
 		return nil
 	case http.StatusServiceUnavailable:
 		return fmt.Errorf("%d %s", status, text)
@@ -252,9 +269,29 @@ func (s server) administer(t *testing.T, path string, parameters ...string) {
 
 func (s server) administerAs(t *testing.T, tenant, path string, parameters ...string) {
 	t.Helper()
+	s.succeed(t, tenant, http.MethodPost, path+"?"+strings.Join(parameters, "&"), "")
+}
+
+// succeed repeats a request while it gets a 503, and returns the answer.
+func (s server) succeed(t *testing.T, tenant, method, path, body string) (answer string) {
+	t.Helper()
 	testwait.Until(t, path, func() error {
-		status, text := s.request(t, tenant, http.MethodPost, path+"?"+strings.Join(parameters, "&"), nil)
+		status, text := s.request(t, tenant, method, path, []byte(body))
+		answer = string(text)
 		return answeredWell(t, status, text)
+	})
+	return answer
+}
+
+// awaitText waits until the answer to a GET matches a regular expression.
+func (s server) awaitText(t *testing.T, tenant, path, pattern string) {
+	t.Helper()
+	want := regexp.MustCompile(pattern)
+	testwait.Until(t, pattern, func() error {
+		if text := s.succeed(t, tenant, http.MethodGet, path, ""); !want.MatchString(text) {
+			return fmt.Errorf("%s answers %s", path, text)
+		}
+		return nil
 	})
 }
 

@@ -11,17 +11,23 @@
 //	commands.txt       the help of every command; tested in cmd/quorate
 //	settings.txt       every setting with values that it took; tested in internal/config
 //
-// For each version, goapi_VERSION_test.go uses every exported Go name outside
-// internal. Where it does not compile, neither do users' programs.
+// From format 4 on, the data have limits, aliases, a deleted tenant, tokens, an HA
+// election, rules and a forwarder. From format 7 on, the stopped node has an archive
+// and a cold day.
 //
-// After a release, add it by
+// For each version, goapi_VERSION_test.go uses every exported Go name outside
+// internal. Where it does not compile, neither do users' programs. This file and
+// commands.txt leave out what an earlier release has unchanged.
+//
+// To record a release, add it to releases in stored_test.go. Add what it can store
+// that earlier ones could not to recordData, and its new routes to routes_test.go. Then run
 //
 //	go test ./internal/testing/released -record v1.2.3
 //
-// which builds the binary of that commit or tag, has it make the data and answer,
+// This builds the binary of that commit or tag, has it make the data and answer,
 // and then tests today's code with it. It takes a few minutes and must not run
-// within ten minutes of midnight UTC. content_test.go says what the data are; add
-// what a release can store that earlier ones could not.
+// within ten minutes of midnight UTC. Afterwards, run the tests a few times, and delete
+// from routes.txt the fields that only a passing state has.
 //
 // Do not record a version again to make a test pass: users have its data and
 // programs. Only the answer of a PromQL function may change, when it changes in

@@ -16,7 +16,11 @@ import (
 )
 
 // server is a running node, of today's code or of a released binary.
-type server struct{ testserver.Server }
+type server struct {
+	testserver.Server
+	// clustered has a 503 retried: on a busy machine, a cluster may elect a leader at any time.
+	clustered bool
+}
 
 // request sends one request and returns the answer's status and body. Paths of
 // administration go to the admin listener.
@@ -26,7 +30,13 @@ func (s server) request(t *testing.T, tenant, method, path string, body []byte, 
 	if strings.HasPrefix(path, "/api/v1/admin/") || strings.HasPrefix(path, "/debug/") {
 		send = s.RequestAdmin
 	}
-	status, text := send(t, method, path, bytes.NewReader(body), append(headers, "X-Scope-OrgID", tenant)...)
+	once := func() (int, string) {
+		return send(t, method, path, bytes.NewReader(body), append(headers, "X-Scope-OrgID", tenant)...)
+	}
+	status, text := once()
+	if s.clustered && status == http.StatusServiceUnavailable {
+		status, text = testserver.Retry(t, path, once)
+	}
 	return status, []byte(text)
 }
 

@@ -2,7 +2,6 @@ package released
 
 import (
 	"bytes"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"net"
@@ -16,17 +15,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate/internal/testing/testport"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-var record = flag.String("record", "", "commit or tag of a release to record first")
+var toRecord = flag.String("record", "", "commit or tag of a release to record first")
 
 // release is a version that is being recorded.
 type release struct {
 	source string // its checkout
 	binary string
+	format int
 	folder string // where the results go
 	// now is when recording began, and today the midnight (UTC) before.
 	now, today time.Time
@@ -35,7 +37,8 @@ type release struct {
 // recordRelease builds a version and writes its folder of testdata.
 func recordRelease(t *testing.T, version string) {
 	t.Helper()
-	r := release{source: t.TempDir(), folder: filepath.Join("testdata", version), now: time.Now().UTC()}
+	r := release{source: t.TempDir(), format: releases()[version], folder: filepath.Join("testdata", version), now: time.Now().UTC()}
+	require.Positive(t, r.format, "add %s to releases", version)
 	r.today = r.now.Truncate(day)
 	if r.now.Sub(r.today) < 10*time.Minute || r.now.Sub(r.today) > day-10*time.Minute {
 		t.Fatal("too near to midnight UTC: the day must not end while data are made")
@@ -43,16 +46,28 @@ func recordRelease(t *testing.T, version string) {
 	extract(t, bytes.NewReader(output(t, "../../..", "git", "archive", version)), r.source)
 	r.binary = filepath.Join(r.source, "quorate")
 	output(t, r.source, "go", "build", "-o", r.binary, "./cmd/quorate")
-	if err := os.MkdirAll(r.folder, 0o755); err != nil {
+	if err := os.Mkdir(r.folder, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	r.recordData(t, "stopped", (*process).stop, "node-1")
 	r.recordData(t, "killed", (*process).kill, "node-1")
 	r.recordData(t, "cluster", (*process).stop, "node-1", "node-2", "node-3")
 	r.recordRoutes(t)
-	writeLines(t, filepath.Join(r.folder, "commands.txt"), r.helpOf(t))
+	writeLines(t, filepath.Join(r.folder, "commands.txt"), r.helpOf(t, recorded(t, "testdata/*/commands.txt")))
 	writeLines(t, filepath.Join(r.folder, "settings.txt"), r.settings(t))
 	r.recordGoAPI(t, version)
+}
+
+// recorded returns the text of all files that match.
+func recorded(t *testing.T, pattern string) string {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
+	require.NoError(t, err)
+	var lines []string
+	for _, file := range files {
+		lines = append(lines, readLines(t, file)...)
+	}
+	return strings.Join(lines, "\n") + "\n"
 }
 
 // output runs a program and returns what it prints.
@@ -89,8 +104,21 @@ func (r release) recordData(t *testing.T, name string, end func(*process, *testi
 		writeLines(t, filepath.Join(p.home, "quorate.yml"), strings.Split(strings.TrimSpace(text), "\n"))
 		processes = append(processes, p)
 	}
+	archived := r.format >= archiveFormat && name == "stopped"
+	if archived {
+		require.NoError(t, os.Mkdir(filepath.Join(processes[0].home, "archive"), 0o755))
+	}
 	servers := startProcesses(t, processes)
+	if r.format > 1 {
+		servers[0].awaitText(t, "", "/api/v1/admin/format", fmt.Sprintf(`"active":%d\b`, r.format))
+	}
 	fill(t, servers, r.today)
+	if r.format >= tenantsFormat {
+		fillTenants(t, servers[0], home, r.today)
+	}
+	if archived {
+		fillColdDay(t, servers[0], home, r.today)
+	}
 	for _, p := range processes {
 		end(p, t, r.today)
 	}
@@ -113,24 +141,26 @@ func (r release) recordData(t *testing.T, name string, end func(*process, *testi
 	}
 }
 
-// openSets are the sets of a day that is not over.
+// openSets are the default policy's sets of a day that is not over.
 func (s server) openSets(t *testing.T, midnight time.Time) (sets []int) {
 	t.Helper()
-	status, text := s.request(t, "", http.MethodGet, "/api/v1/admin/sets", nil)
-	var answer struct {
-		Data []struct {
-			Set   int
-			Start time.Time
+	var buckets []struct {
+		Bucket int
+		Policy string
+		Start  time.Time
+	}
+	s.Operate(t, http.MethodGet, "buckets", &buckets)
+	for _, b := range buckets {
+		if b.Policy != "default" || !b.Start.Equal(midnight) {
+			continue
+		}
+		var list []struct{ Set int }
+		s.Operate(t, http.MethodGet, fmt.Sprint("cluster/sets?bucket=", b.Bucket), &list)
+		for _, one := range list {
+			sets = append(sets, one.Set)
 		}
 	}
-	if err := json.Unmarshal(text, &answer); err != nil {
-		t.Fatalf("%d %s: %v", status, text, err)
-	}
-	for _, s := range answer.Data {
-		if s.Start.Equal(midnight) {
-			sets = append(sets, s.Set)
-		}
-	}
+	require.NotEmpty(t, sets)
 	return sets
 }
 
@@ -146,9 +176,12 @@ func startProcesses(t *testing.T, processes []*process) []server {
 	t.Helper()
 	servers := make([]server, len(processes))
 	for i, p := range processes {
-		p.server = server{testserver.Server{HTTP: testport.FreeAddress(t), Admin: testport.FreeAddress(t)}}
+		p.server = server{Server: testserver.Server{HTTP: testport.FreeAddress(t), Admin: testport.FreeAddress(t)}}
 		p.command = exec.CommandContext(t.Context(), p.binary, "--config.file=quorate.yml", "--data.dir=data",
 			"--http.listen="+p.server.HTTP, "--admin.listen="+p.server.Admin, "--peer.listen="+p.peer)
+		if url, ok := archiveOf(p.home); ok {
+			p.command.Args = append(p.command.Args, "--archive.url="+url)
+		}
 		p.command.Dir, p.command.Stdout, p.command.Stderr = p.home, t.Output(), t.Output()
 		if err := p.command.Start(); err != nil {
 			t.Fatal(err)
@@ -205,15 +238,18 @@ func (p *process) kill(t *testing.T, today time.Time) {
 }
 
 // helpOf returns the help of a command and of all below it, each text after a line
-// "$ quorate COMMAND --help".
-func (r release) helpOf(t *testing.T, command ...string) []string {
+// "$ quorate COMMAND --help". It leaves out the texts that earlier releases have.
+func (r release) helpOf(t *testing.T, earlier string, command ...string) []string {
 	t.Helper()
 	args := append(command, "--help")
 	text := strings.TrimSpace(string(output(t, r.source, r.binary, args...)))
 	lines := append([]string{"$ quorate " + strings.Join(args, " ")}, strings.Split(text, "\n")...)
+	if strings.Contains(earlier, strings.Join(lines, "\n")+"\n") {
+		lines = nil
+	}
 	_, commands, _ := strings.Cut(text, "\nCommands:\n")
-	for _, found := range regexp.MustCompile(`(?m)^  ([a-z][a-z ]*?)(?: [<\[-].*)?$`).FindAllStringSubmatch(commands, -1) {
-		lines = append(lines, r.helpOf(t, strings.Fields(found[1])...)...)
+	for _, found := range regexp.MustCompile(`(?m)^  ([a-z][a-z -]*?)(?: [<\[-].*)?$`).FindAllStringSubmatch(commands, -1) {
+		lines = append(lines, r.helpOf(t, earlier, strings.Fields(found[1])...)...)
 	}
 	return lines
 }
@@ -239,7 +275,7 @@ func (r release) settings(t *testing.T) []string {
 			values = append(values, limits[1:]...)
 		}
 		if words := listOfValues.FindStringSubmatch(row[2]); words != nil {
-			values = append(values, strings.Split(words[1], ", ")...)
+			values = append(values, strings.Split(strings.ReplaceAll(words[1], "`", ""), ", ")...)
 		}
 		lines = append(lines, strings.Join(values, "\t"))
 	}

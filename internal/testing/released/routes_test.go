@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// routes are all that a release serves but writes, which content_test.go sends. In
+// routes are what the first release serves, but for remote write and read. In
 // the values, START and END are the limits of a day and SET is a set. Requests that
 // change something come last.
 const routes = `
@@ -88,6 +88,94 @@ POST /api/v1/admin/nodes/undrain node=node-1
 POST /api/v1/admin/cut
 `
 
+// tenantsRoutes came with tenantsFormat.
+const tenantsRoutes = `
+GET /ui/
+GET /graph
+GET /federate match[]=http_requests_total
+GET,POST /api/v1/export match[]=http_requests_total start=START end=END max_rows_per_line=10 consistency=strong partial=allow
+GET,POST /api/v1/export/csv match[]=http_requests_total start=START end=END format=__name__,__value__
+GET /api/v1/follow position=invalid
+GET /api/v1/limits
+GET /api/v1/whoami
+GET /api/v1/status/active_queries
+GET /api/v1/admin/format
+GET /api/v1/admin/pairs
+GET /api/v1/admin/forwarders
+GET /api/v1/admin/problems
+GET /api/v1/admin/events limit=50
+GET /api/v1/admin/vitals window=3h
+GET /api/v1/admin/queries
+GET /api/v1/admin/cluster/queries
+GET /api/v1/admin/tenants/top by=disk
+GET /api/v1/admin/tenants/limits tenant=limited
+GET /api/v1/admin/tokens
+POST,PUT /api/v1/import extra_label=a=b
+POST,PUT /api/v1/import/prometheus extra_label=a=b
+POST,PUT /api/v1/import/csv format=1:metric:m extra_label=a=b
+POST /write db=home precision=s
+POST /api/v2/write bucket=home precision=s
+POST /api/v1/otlp/v1/metrics
+POST,GET /config/v1/rules/space
+GET /prometheus/config/v1/rules
+GET,DELETE /config/v1/rules/space/group
+POST /api/v1/admin/forwarders/set tenant=shop name=mirror from=now
+POST /api/v1/admin/forwarders/remove tenant=shop name=mirror
+POST /api/v1/admin/policies/create policy=year retention=1y replicas=1 shards=1 span=1d late_window=1h future_bound=5m
+POST /api/v1/admin/policies/alter policy=year retention=2y replicas=1 shards=1 span=1d late_window=2h future_bound=10m
+POST /api/v1/admin/tenants/create tenant=team-a policy=year
+POST /api/v1/admin/tenants/limits tenant=team-a limit=ingestion_rate=100000
+POST /api/v1/admin/tenants/move tenant=team-a policy=default
+POST /api/v1/admin/tenants/rename tenant=team-a to=team-b
+POST /api/v1/admin/tokens/create name=grafana scopes=read,write tenant=team-b expires=90d
+POST /api/v1/admin/tokens/revoke name=grafana
+POST /api/v1/admin/tenants/delete tenant=team-b
+POST /api/v1/admin/tenants/recover tenant=team-b
+POST /api/v1/admin/tenants/unalias tenant=team-a`
+
+// archiveRoutes came with archiveFormat.
+const archiveRoutes = `
+GET /ping
+GET /health
+GET,POST /query q=SHOW
+POST,PUT /api/v1/import/prometheus/metrics/job/nightly
+POST /api/v1/admin/backups/create name=kept keep=90d timeout=50s
+GET /api/v1/admin/backups
+GET /api/v1/admin/archive
+POST /api/v1/admin/backups/remove name=kept
+POST /api/v1/admin/restore/finish
+POST /api/v1/admin/policies/reopen policy=default
+GET /api/v1/admin/nodes/ok-to-stop node=node-1
+GET /api/v1/admin/recover set=SET without_archive=true
+POST /api/v1/admin/salvage/discard node=node-1`
+
+func (r release) routes() string {
+	all := strings.TrimSpace(routes)
+	if r.format >= tenantsFormat {
+		all += tenantsRoutes
+	}
+	if r.format >= archiveFormat {
+		all += archiveRoutes
+	}
+	return all
+}
+
+// bodyOf returns what is sent to a route.
+func bodyOf(method, path string) string {
+	if method == http.MethodGet {
+		return ""
+	}
+	path, _, _ = strings.Cut(path, "?")
+	return map[string]string{
+		"/api/v1/import/prometheus":    "m 1",
+		"/api/v1/import/csv":           "1",
+		"/write":                       "m value=1",
+		"/api/v2/write":                "m value=1",
+		"/config/v1/rules/space":       "name: group\nrules: [{record: r, expr: m}]",
+		"/api/v1/admin/forwarders/set": stuckForwarder,
+	}[path]
+}
+
 // route is a request and what of its answer programs rely on.
 type route struct {
 	method, path string
@@ -105,7 +193,7 @@ func (r release) recordRoutes(t *testing.T) {
 	s.awaitHeartbeat(t)
 	values := strings.NewReplacer("START", instant(r.today.Add(-day)), "END", instant(r.today.Add(-time.Millisecond)), "SET", fmt.Sprint(s.openSets(t, r.today)[0]))
 	var lines []string
-	for line := range strings.Lines(strings.TrimSpace(routes)) {
+	for line := range strings.Lines(r.routes()) {
 		word := strings.Fields(values.Replace(line))
 		methods := strings.Split(word[0], ",")
 		for _, method := range methods {
@@ -164,7 +252,7 @@ func (s server) awaitHeartbeat(t *testing.T) {
 // try sends a request and notes what programs rely on.
 func (s server) try(t *testing.T, method, path string) route {
 	t.Helper()
-	status, text := s.request(t, "shop", method, path, nil)
+	status, text := s.request(t, "shop", method, path, []byte(bodyOf(method, path)))
 	r := route{method: method, path: path, status: status}
 	var answer any
 	if json.Unmarshal(text, &answer) == nil { // others are text
@@ -195,6 +283,7 @@ func (r route) String() string {
 }
 
 func TestEveryReleasedRouteIsServed(t *testing.T) {
+	t.Parallel()
 	for _, version := range versions(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
@@ -208,16 +297,28 @@ func TestEveryReleasedRouteIsServed(t *testing.T) {
 				if _, err := fmt.Sscan(strings.Join(word[:3], " "), &want.method, &want.path, &want.status); err != nil {
 					t.Fatalf("%s: %v", line, err)
 				}
-				got := s.try(t, want.method, want.path)
-				if got.status != want.status {
-					t.Errorf("%s %s answers %d, not %d", want.method, want.path, got.status, want.status)
-				}
-				for _, field := range word[3:] {
-					if !slices.Contains(got.fields, field) {
-						t.Errorf("the answer to %s %s lacks %s", want.method, want.path, field)
-					}
-				}
+				want.fields = word[3:]
+				s.checkRoute(t, want)
 			}
 		})
 	}
+}
+
+// checkRoute wants the status at once. It repeats a GET for missing fields, since some come
+// with a later heartbeat.
+func (s server) checkRoute(t *testing.T, want route) {
+	t.Helper()
+	testwait.Until(t, "the fields of "+want.path, func() error {
+		got := s.try(t, want.method, want.path)
+		missing := slices.DeleteFunc(slices.Clone(want.fields), func(field string) bool { return slices.Contains(got.fields, field) })
+		switch {
+		case got.status != want.status:
+			t.Errorf("%s %s answers %d, not %d", want.method, want.path, got.status, want.status)
+		case len(missing) > 0 && want.method == http.MethodGet:
+			return fmt.Errorf("it lacks %s", missing)
+		case len(missing) > 0:
+			t.Errorf("the answer to %s %s lacks %s", want.method, want.path, missing)
+		}
+		return nil
+	})
 }

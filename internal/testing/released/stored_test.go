@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,23 +28,25 @@ import (
 	"github.com/quorate/quorate/tsdbshard/block"
 )
 
+func TestMain(m *testing.M) {
+	testwait.Hurry(8)
+	m.Run()
+}
+
+// releases returns the newest format of each released version.
+func releases() map[string]int {
+	return map[string]int{"f539000": 1, "3b92ae6": 4, "044eced": 7}
+}
+
 // versions lists the released versions, after one was recorded if that is asked for.
 func versions(t *testing.T) []string {
 	t.Helper()
 	recording.Do(func() {
-		if *record != "" {
-			recordRelease(t, *record)
+		if *toRecord != "" {
+			recordRelease(t, *toRecord)
 		}
 	})
-	folders, err := os.ReadDir("testdata")
-	if err != nil {
-		t.Fatal(err)
-	}
-	names := make([]string, len(folders))
-	for i, f := range folders {
-		names[i] = f.Name()
-	}
-	return names
+	return slices.Sorted(maps.Keys(releases()))
 }
 
 var recording sync.Once
@@ -51,6 +54,7 @@ var recording sync.Once
 // Each data directory is opened by today's code as if no time had passed, then a
 // day later, when all that was open is over and can be sealed.
 func TestWhatReleasesStoredIsAnsweredAsTheyDid(t *testing.T) {
+	t.Parallel()
 	for _, version := range versions(t) {
 		for _, name := range []string{"stopped", "killed", "cluster"} {
 			t.Run(version+"/"+name, func(t *testing.T) {
@@ -63,6 +67,9 @@ func TestWhatReleasesStoredIsAnsweredAsTheyDid(t *testing.T) {
 				was.compare(t, serversOf(nodes))
 				written := series{labels: labels.FromStrings("__name__", "written_later"), times: []time.Time{tomorrow}, float: func(int) float64 { return 1 }}
 				nodes[0].server().write(t, "new", written)
+				if releases()[version] >= tenantsFormat {
+					checkTenants(t, serversOf(nodes)[0], home, tomorrow.Add(-day))
+				}
 				closeNodes(t, nodes)
 
 				nodes = startNodes(t, home, was.at.Add(day))
@@ -82,7 +89,11 @@ func TestWhatReleasesStoredIsAnsweredAsTheyDid(t *testing.T) {
 
 // After an hour, the metadata leader has every file of a release written again. No answer changes.
 func TestWhatReleasesSealedIsWrittenAgainInTheNewestVersion(t *testing.T) {
+	t.Parallel()
 	for _, version := range versions(t) {
+		if quorate.Format(releases()[version]).Versions().Block == quorate.NewestFormat.Versions().Block {
+			continue
+		}
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			file := filepath.Join("testdata", version, "stopped")
@@ -120,8 +131,7 @@ func TestWhatReleasesSealedIsWrittenAgainInTheNewestVersion(t *testing.T) {
 // outdatedFiles counts the sealed files with samples that have not the newest version.
 func outdatedFiles(t *testing.T, home string) (n int) {
 	t.Helper()
-	paths, _ := filepath.Glob(filepath.Join(home, "*", "data", "sets", "*", "sealed-*.qblock"))
-	for _, path := range paths {
+	for _, path := range sealedFiles(t, home) {
 		b, _ := os.ReadFile(path) // it may just have been replaced
 		const versionFromEnd = 16
 		if found, err := block.Identify(bytes.NewReader(b), int64(len(b))); err == nil && found.Summary.Samples > 0 &&
@@ -132,17 +142,32 @@ func outdatedFiles(t *testing.T, home string) (n int) {
 	return n
 }
 
+func sealedFiles(t *testing.T, home string) []string {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(home, "*", "data", "sets", "*", "sealed-*.qblock"))
+	require.NoError(t, err)
+	return paths
+}
+
+// archiveOf returns the URL of the archive in a node's folder, if it has one.
+func archiveOf(dir string) (url string, ok bool) {
+	dir = filepath.Join(dir, "archive")
+	_, err := os.Stat(dir)
+	return "file://" + dir, err == nil
+}
+
 // opened is a node of today's code.
 type opened struct{ *node.Node }
 
 func (n opened) server() server {
-	return server{testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}}
+	return server{Server: testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}}
 }
 
 func serversOf(nodes []opened) []server {
 	servers := make([]server, len(nodes))
 	for i, n := range nodes {
 		servers[i] = n.server()
+		servers[i].clustered = len(nodes) > 1
 	}
 	return servers
 }
@@ -176,6 +201,9 @@ func startNodesAt(t *testing.T, home string, at func() time.Time, more ...config
 		}
 		if len(folders) > 1 {
 			overrides = append(overrides, config.Override{Setting: "cluster.join", Value: strings.Join(addresses, ",")})
+		}
+		if url, ok := archiveOf(dir); ok {
+			overrides = append(overrides, config.Override{Setting: "archive.url", Value: url})
 		}
 		s, err := config.Load(filepath.Join(dir, "quorate.yml"), append(overrides, more...)...)
 		if err != nil {
