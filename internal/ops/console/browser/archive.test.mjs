@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { launch, violations, visit } from './browser.mjs';
+import { launch, newPage, violations, visit } from './browser.mjs';
 import { start } from './server.mjs';
 
 const DAY = 86_400_000;
@@ -35,7 +35,7 @@ test('cold days are striped, and say so', async () => {
   for (const [width, dark] of [[1280, false], [390, true]]) {
     await visit(browser, server.base + 'ui/cluster', async page => {
       const cell = page.getByRole('gridcell', { name: /, cold/ }).first();
-      await cell.click({ timeout: 120_000 });
+      await cell.click();
       assert.match(await cell.evaluate(e => getComputedStyle(e).backgroundImage), /repeating-linear-gradient/);
       await page.locator('.card').getByText('serves from the archive').waitFor();
       await sectionOf(page).getByText(/The backup is complete until .* ago/).waitFor();
@@ -59,7 +59,7 @@ test('the reason of an unreachable archive stays text', () => visit(browser, ser
 }));
 
 test('a node of an older version shows no archive, and no error', async () => {
-  const page = await browser.newPage(); // visit would fail for the 404
+  const page = await newPage(browser); // visit would fail for the 404
   await page.route('**/admin/archive', route => route.fulfill({ status: 404, contentType: 'text/plain', body: '404 page not found' }));
   await Promise.all([page.waitForResponse('**/admin/archive'), page.goto(server.base + 'ui/cluster')]);
   await page.locator('.card .facts').waitFor();

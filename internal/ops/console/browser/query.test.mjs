@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { launch, violations, visit } from './browser.mjs';
+import { launch, newPage, violations, visit } from './browser.mjs';
 import { odd, start, write, writeHistograms } from './server.mjs';
 
 let browser;
@@ -59,7 +59,7 @@ test('the history outlives the page, and has queries as text', () => open(`marku
 }));
 
 test('a query is formatted, and an invalid one stays as typed', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.goto(server.base + 'ui/query');
   await type(page, 'sum(up');
   await button(page, 'Format').click();
@@ -89,7 +89,7 @@ test('start and end are typed in local time, and the address has UTC', () => ope
 }, { timezoneId: 'Asia/Tokyo' }));
 
 test('a refresh keeps what is being typed, waits for a slow answer, survives a failure, and can be stopped', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.clock.install();
   await page.goto(server.base + 'ui/query?g0.expr=late&g0.tab=1&refresh=5m');
   await page.getByText('No series').waitFor();
@@ -190,7 +190,7 @@ test('each series has its own colour, and keeps it when the order changes', () =
 }));
 
 test('without the code for charts, the page says so and lists the values', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.route('**/uPlot*.js', route => route.abort());
   await page.goto(server.base + 'ui/query?g0.expr=vector(42)');
   await page.getByRole('alert').getByText('Reload the page.').waitFor();

@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { until } from './wait.mjs';
 
-/** start runs the program QUORATE on free ports. */
+/** start runs the program QUORATE on free ports, and waits until it is ready. */
 export async function start(settings = '', { peer = '127.0.0.1:0', adminAPI = true } = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'console-browser-'));
   writeFileSync(join(dir, 'quorate.yml'), `
@@ -25,6 +26,10 @@ ${settings}`);
     });
     server.once('error', failed);
     ended.then(() => failed(new Error('the server ended:\n' + log)));
+  });
+  await until('a ready server', async () => (await fetch(admin + '-/ready')).ok).catch(error => {
+    server.kill('SIGKILL');
+    throw new Error(log, { cause: error });
   });
   return {
     base,
@@ -64,6 +69,8 @@ export async function write(base, tenant) {
     }
   }
   for (const label of odd) lines.push({ metric: { __name__: 'markup', label }, timestamps, values: timestamps.map(() => 1) });
+  // In the first hour of a day, these series are yesterday's too. Make them so at every hour.
+  lines.unshift(...lines.map(({ metric }) => ({ metric, timestamps: [now - 86_400_000], values: [0] })));
   for (let user = 0; user < 150; user++) {
     const times = user < 30 ? [now - 86_400_000, now] : [now];
     lines.push({ metric: { __name__: 'sessions', user: `user-${user}` }, timestamps: times, values: times.map(() => 1) });

@@ -5,24 +5,29 @@ import { execSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
-import { launch, violations, visit as visitWith } from './browser.mjs';
+import { after, before, beforeEach, test } from 'node:test';
+import { launch, newPage, violations, visit as visitWith } from './browser.mjs';
 import { odd, rule, start, write } from './server.mjs';
+import { daily, until } from './wait.mjs';
 
 let browser;
 let empty;
 let full;
 let tenants;
 
-before(async () => {
-  browser = await launch();
+const stopServers = () => Promise.all([empty?.stop(), full?.stop(), tenants?.stop()]);
+
+before(async () => { browser = await launch(); });
+
+beforeEach(daily(async () => {
+  await stopServers();
   [empty, full, tenants] = await Promise.all([start(), start(), start('multi_tenancy: {enabled: true}')]);
   await Promise.all([write(full.base), write(tenants.base, 'acme'), write(tenants.base, 'globex'), rule(full.base)]);
-});
+}));
 
 after(async () => {
   await browser?.close();
-  await Promise.all([empty?.stop(), full?.stop(), tenants?.stop()]);
+  await stopServers();
 });
 
 const visit = (address, steps, options) => visitWith(browser, address, steps, options);
@@ -45,16 +50,17 @@ const pages = {
 };
 
 for (const [name, path] of Object.entries(pages)) {
-  for (const dark of [false, true]) {
-    for (const width of [1280, 390]) {
-      test(`${name}, ${dark ? 'dark' : 'light'}, ${width} wide`, () => visit(full.base + path, async page => {
-        await page.waitForLoadState('networkidle');
-        assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
-        assert.ok(await page.locator('.scroll').evaluateAll(all => all.every(table => table.scrollWidth <= table.clientWidth)), 'a table is cut off');
-        if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${dark ? 'dark' : 'light'}-${width}.png`), fullPage: true });
+  for (const width of [1280, 390]) {
+    test(`${name}, ${width} wide`, () => visit(full.base + path, async page => {
+      await page.waitForLoadState('networkidle');
+      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
+      assert.ok(await page.locator('.scroll').evaluateAll(all => all.every(table => table.scrollWidth <= table.clientWidth)), 'a table is cut off');
+      for (const colorScheme of ['light', 'dark']) {
+        await page.emulateMedia({ colorScheme });
+        if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${colorScheme}-${width}.png`), fullPage: true });
         assert.deepEqual(await violations(page), []);
-      }, { width, dark }));
-    }
+      }
+    }, { width }));
   }
 }
 
@@ -123,6 +129,7 @@ test('what was typed stays when the editor comes that knows PromQL', () => visit
   await page.keyboard.type('sum(http_total)');
   for (let i = 0; i < 'total)'.length; i++) await page.keyboard.press('ArrowLeft');
   assert.equal(await field.evaluate(element => element.tagName), 'TEXTAREA');
+  await until('the request for the editor', () => send);
   send();
   await page.locator('.cm-content').waitFor();
   await page.keyboard.type('requests_');
@@ -156,7 +163,7 @@ test('names are completed with what they mean, and Tab leaves the field', () => 
 }));
 
 test('without the editor that knows PromQL, a plain field takes queries', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.route('**/codemirror-*.js', route => route.abort());
   await page.goto(full.base + 'ui/query');
   await page.getByLabel('Query 1, PromQL').fill('count(http_requests_total)');
@@ -311,14 +318,14 @@ for (const [path, values] of Object.entries(places)) {
 }
 
 test('an error has the words of the server', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.goto(full.base + 'ui/query?g0.expr=sum(up');
   assert.match(await page.getByRole('alert').innerText(), /1:7: parse error: unclosed left parenthesis/);
   await page.close();
 });
 
 test('what cannot be read is left out on request, and then asked for again', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.route('**/query_range?*', async route => {
     if (!route.request().url().includes('partial=allow')) return route.fulfill({ status: 503, json: { status: 'error', error: 'set 7 has no leader' } });
     return route.fulfill({ json: { ...await (await route.fetch()).json(), warnings: ['partial_answer: it lacks shard 3'] } });
@@ -436,8 +443,9 @@ test('clicks on values make a selector, and the selector a graph', () => visit(f
 test('the metric that grows is named, and one is found by its help', () => visit(full.base + 'ui/metrics', async page => {
   await page.getByText('sessions has 120 more than in the whole day before.').waitFor();
   await page.getByRole('button', { name: /^sessions \+400 % 150/ }).waitFor();
+  await page.getByRole('button', { name: /^room_celsius new 2/ }).waitFor();
   await page.getByLabel('Find metrics').fill('status answer');
-  await page.getByRole('button', { name: /^http_requests_total new 60 counter. Requests answered, by pod and status/ }).click();
+  await page.getByRole('button', { name: /^http_requests_total 60 counter. Requests answered, by pod and status/ }).click();
   await page.getByRole('heading', { name: 'Values of pod' }).waitFor();
   await page.getByLabel('Find metrics').fill('nothing like it');
   await page.getByText('No metric has “nothing like it” in its name or help.').waitFor();
@@ -470,19 +478,19 @@ test('a retention is shortened in a dialog, which warns of one that is too long'
   await page.getByRole('row', { name: /globex.* 9d / }).waitFor();
 }));
 
-test('whoever changes a limit of the tenants file is warned', async () => {
+test('whoever changes a limit of the tenants file is warned', async t => {
   const dir = mkdtempSync(join(tmpdir(), 'console-tenants-'));
   const file = join(dir, 'tenants.yml');
   writeFileSync(file, 'tenants: {acme: {limits: {ingestion_rate: 5000}}}');
   const server = await start(`multi_tenancy: {enabled: true, tenants_file: ${file}}`);
+  t.after(server.stop);
+  t.after(() => rmSync(dir, { recursive: true }));
   await fetch(server.base + 'api/v1/admin/tenants/create?tenant=acme', { method: 'POST' }); // before the file does
   await visit(server.base + 'ui/tenants?limits=acme', page => page.getByRole('dialog').getByText(`the tenants file ${file} has this, too`).waitFor());
-  await server.stop();
-  rmSync(dir, { recursive: true });
 });
 
 test('a limit that the server refuses stays to be corrected', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.goto(tenants.base + 'ui/tenants?limits=acme');
   await page.getByRole('textbox', { name: 'Another limit' }).fill('request_rate=fast');
   await page.keyboard.press('Enter');
@@ -549,10 +557,10 @@ test('alerts are counted in one way, and no more is said than is known', () => v
 }));
 
 test('what fires comes first, and leads to its query', () => visit(full.base + 'ui/alerts', async page => {
-  await page.getByText('1 alert fires').waitFor({ timeout: 15_000 });
+  await page.getByText('1 alert fires').waitFor();
   await page.getByText('It is <b>always</b> so.').waitFor();
-  await page.getByText('Firing alerts are not sent to an Alertmanager').waitFor({ timeout: 15_000 });
-  await page.getByText('many-to-many matching not allowed').waitFor({ timeout: 15_000 });
+  await page.getByText('Firing alerts are not sent to an Alertmanager').waitFor();
+  await page.getByText('many-to-many matching not allowed').waitFor();
   await page.getByRole('link', { name: 'Open the query of Always' }).click();
   await page.getByRole('img', { name: /^1 series/ }).waitFor();
 }));
@@ -600,9 +608,9 @@ test('a query that takes long is seen, and ended', () => visit(tenants.base + 'u
   });
   await page.reload(); // it may end before the page asks again
   const row = page.getByRole('row', { name: 'Grafana, dashboard "Shop"' });
-  await row.getByRole('button', { name: 'Cancel' }).click({ timeout: 15_000 });
+  await row.getByRole('button', { name: 'Cancel' }).click();
   assert.equal((await answer).status, 503);
-  await row.getByRole('cell', { name: '1', exact: true }).first().waitFor({ timeout: 15_000 });
+  await row.getByRole('cell', { name: '1', exact: true }).first().waitFor();
   assert.equal(await page.getByRole('button', { name: 'Cancel' }).count(), 0);
   await row.getByRole('link', { name: 'Open' }).waitFor();
 }));
@@ -660,7 +668,7 @@ test('whoever may read one tenant sees how that one does, and nothing of the clu
 
 for (const [how, answer] of [['does not answer', route => route.abort()], ['hangs', () => {}]]) {
   test(`nothing is all right while the server ${how}`, async () => {
-    const page = await browser.newPage();
+    const page = await newPage(browser);
     await page.clock.install();
     await page.goto(full.base + 'ui/');
     await page.getByRole('heading', { name: verdict }).waitFor();
@@ -677,7 +685,7 @@ for (const [how, answer] of [['does not answer', route => route.abort()], ['hang
 }
 
 test('a page that could not ask who uses it asks again', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.clock.install();
   await page.route('**/whoami', route => route.abort(), { times: 1 });
   await page.goto(tenants.base + 'ui/metrics?tenant=acme');
@@ -688,7 +696,7 @@ test('a page that could not ask who uses it asks again', async () => {
 });
 
 test('a dialog stays open when another set becomes more urgent', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.clock.install();
   await page.goto(full.base + 'ui/cluster');
   await page.getByRole('button', { name: 'Rebuild a replica' }).click();
@@ -706,7 +714,7 @@ test('a dialog stays open when another set becomes more urgent', async () => {
 });
 
 test('a query that takes long is cancelled, and the old answer stays', async () => {
-  const page = await browser.newPage();
+  const page = await newPage(browser);
   await page.goto(full.base + many);
   await page.getByText('60 series').first().waitFor();
   await page.route('**/query_range?*', () => {}); // never answered
