@@ -47,7 +47,7 @@ test: ## all tests of the root module
 race: ## all tests of the root module under the race detector
 	$(GO) test -race ./...
 
-lint: ## golangci-lint as pinned in tools/lint, gofmt, vet of the nested modules
+lint: ## golangci-lint as pinned in tools/lint, gofmt, the console, the chart, types for macOS
 	.ci/run lint
 
 fuzz: ## every fuzz target for FUZZTIME
@@ -78,7 +78,7 @@ compare: ## Quorate beside its peers, which are built into BIN/peers; OPTIONS=--
 prometheus: ## build the real Prometheus and promtool into BIN
 	tools/prometheus/build.sh $(BIN)
 
-ci: ## everything that CI runs, in a quarter of an hour
+ci: ## everything that CI runs; needs root
 	.ci/run
 
 soak: ## the long form of everything that CI runs, for hours

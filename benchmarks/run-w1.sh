@@ -8,6 +8,7 @@
 #   PROTOCOL=2.0               remote write 2.0
 #   PROFILE=cpu.pprof          a CPU profile of the steady phase
 #   DATA=DIR                   where the data directory is made (TMPDIR or /tmp)
+#   BIN=DIR                    where the programs are built and kept
 #   PORT=19240                 HTTP; Quorate takes the next two ports, too
 #
 # Further arguments go to the load generator: benchmarks/run-w1.sh --json
@@ -36,8 +37,9 @@ explain() {
 	fi
 }
 
-go build -o "$tmp/" ./cmd/quorate ./benchmarks/loadgen
-"$tmp/quorate" --data.dir "$tmp/data" --log.level warn \
+bin=${BIN:-$tmp}
+go build -o "$bin/" ./cmd/quorate ./benchmarks/loadgen
+"$bin/quorate" --data.dir "$tmp/data" --log.level warn \
 	--http.listen "$http" --admin.listen "$admin" --peer.listen "127.0.0.1:$((port + 2))" >"$tmp/server.log" 2>&1 &
 server=$!
 
@@ -45,7 +47,7 @@ measure=(--metrics "http://$http/metrics" --log-bytes-metric quorate_raft_entry_
 if [ -n "${PROFILE:-}" ]; then
 	measure+=(--profile "http://$admin/debug/pprof/profile" --profile-out "$PROFILE")
 fi
-"$tmp/loadgen" \
+"$bin/loadgen" \
 	--url "http://$http/api/v1/write" \
 	--ready "http://$http/-/ready" \
 	--read-back "http://$http/api/v1/query" \

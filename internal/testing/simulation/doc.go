@@ -82,8 +82,8 @@
 //	QUORATE_SIM_SEEDS=60 QUORATE_SIM_MINUTES=30 go test -timeout 1h -run TestSimulation -v ./internal/testing/simulation
 //
 // The second command runs 30 virtual hours. Ten virtual minutes cost 3 to 4 seconds
-// of CPU, including the cost of idle sets. Stage simulation of .ci/run has 60 runs
-// of ten minutes, which take four minutes of CPU. QUORATE_SIM_FIRST is the first
+// of CPU, including the cost of idle sets. Stage simulation of .ci/run has 18 runs
+// of ten minutes, which take a minute of CPU. QUORATE_SIM_FIRST is the first
 // seed. A failure prints the seed and the last events.
 //
 // A seed does not determine everything. Raft draws its timeouts itself, and two
