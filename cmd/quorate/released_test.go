@@ -16,6 +16,7 @@ func TestEveryReleasedCommandLineIsAccepted(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no help of released commands: %v", err)
 	}
+	usages := map[string]usage{} // of today, by command
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -26,12 +27,15 @@ func TestEveryReleasedCommandLineIsAccepted(t *testing.T) {
 			if command == "" {
 				continue // before the first
 			}
-			var now, stderr bytes.Buffer
-			if err := run(t.Context(), strings.Fields(command), &now, &stderr, exitInTest); err != nil {
-				t.Errorf("quorate %s: %v", command, err)
-				continue
+			if _, known := usages[command]; !known {
+				var now, stderr bytes.Buffer
+				if err := run(t.Context(), strings.Fields(command), &now, &stderr, exitInTest); err != nil {
+					t.Errorf("quorate %s: %v", command, err)
+					continue
+				}
+				usages[command] = usageOf(now.String())
 			}
-			compareUsage(t, command, usageOf(help), usageOf(now.String()))
+			compareUsage(t, command, usageOf(help), usages[command])
 		}
 	}
 }
