@@ -128,7 +128,7 @@ func (n *Node) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	case origin != nil && decision.Found:
 		err = n.foundFrom(ctx, origin, cluster)
 	default:
-		err = n.identity.enter(n.settings.DataDir, cluster, decision.Found)
+		err = n.identity.Enter(n.settings.DataDir, cluster, decision.Found)
 	}
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
@@ -51,7 +52,7 @@ func TestAReplicaThatCouldNotBeOpenedIsTriedAgain(t *testing.T) {
 	// the write below asks for; a file in the place of its directory blocks it.
 	sets := n.meta.client.Map().Sets()
 	last := sets[len(sets)-1]
-	blocked := filepath.Join(s.DataDir, raftDirName, (last.ID+1).String()+"-"+(last.Members[0].Replica+1).String())
+	blocked := filepath.Join(s.DataDir, identity.RaftDir, (last.ID+1).String()+"-"+(last.Members[0].Replica+1).String())
 	if err := os.WriteFile(blocked, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

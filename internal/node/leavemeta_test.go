@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
@@ -74,13 +75,13 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 		return leaves.meta.here.Load() == nil && leaves.meta.Controller() == nil
 	})
 	testwait.For(t, "its samples to have moved", func() bool { return len(leaves.replicas.Sets()) == 0 })
-	id, err := openIdentity(leaves.settings.DataDir, leaves.settings.NodeName)
+	id, _, err := identity.Read(leaves.settings.DataDir)
 	if err != nil || id.MetaReplica != 0 {
 		t.Errorf("its identity is %+v, %v", id, err)
 	}
 	dir := fmt.Sprint("0-", group.Replica())
 	testwait.For(t, "its metadata replica to be in the trash", func() bool {
-		_, err := os.Stat(filepath.Join(leaves.settings.DataDir, raftDirName, dir))
+		_, err := os.Stat(filepath.Join(leaves.settings.DataDir, identity.RaftDir, dir))
 		return os.IsNotExist(err)
 	})
 	if status, text := leaves.client().Write(t, "", metricM, sampleAt(testserver.Now())); status != http.StatusNoContent {
@@ -113,11 +114,11 @@ func TestANodeWhoseMetadataReplicaWasNeverMadeStartsWithout(t *testing.T) {
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := second.identity.holdMeta(settings[1].DataDir, 77); err != nil {
+	if err := second.identity.HoldMeta(settings[1].DataDir, 77); err != nil {
 		t.Fatal(err)
 	}
 	again := startNodes(t, settings[1:]...)[0]
-	id, err := openIdentity(settings[1].DataDir, settings[1].NodeName)
+	id, _, err := identity.Read(settings[1].DataDir)
 	if err != nil || id.MetaReplica != 0 || again.identity.MetaReplica != 0 {
 		t.Errorf("its identity is %+v, %v", id, err)
 	}

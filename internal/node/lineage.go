@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -36,7 +37,7 @@ func (n *Node) openLineage() (err error) {
 // seenNodes returns the nodes that this one has met, if it has no map. It asks them for
 // the metadata then.
 func (n *Node) seenNodes() (nodes []metalink.MetaNode) {
-	if _, err := os.Stat(filepath.Join(n.settings.DataDir, metaDirName, metasvc.MapFile)); err == nil {
+	if _, err := os.Stat(filepath.Join(n.settings.DataDir, identity.MetaDir, metasvc.MapFile)); err == nil {
 		return nil
 	}
 	for id, address := range n.lineage.Addresses() {

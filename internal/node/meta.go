@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/metalink"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/volume"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
@@ -26,9 +27,6 @@ import (
 )
 
 const (
-	// firstMetaReplica is the ID of the founder's metadata replica. The group's genesis
-	// needs it before there is a log that could assign IDs.
-	firstMetaReplica quorate.ReplicaID = 1
 	// beatEvery is the interval of the heartbeats to the metadata leader.
 	beatEvery = time.Second
 	// joinMetaAgain is the pause before a node retries to create its replica of the
@@ -101,7 +99,7 @@ func (n *Node) openMeta(ctx context.Context, known []metalink.MetaNode) (_ *meta
 	s.client, err = metasvc.OpenClient(ctx, metasvc.ClientConfig{
 		StateMachine: machine,
 		Leader:       s.link,
-		Dir:          filepath.Join(n.settings.DataDir, metaDirName),
+		Dir:          filepath.Join(n.settings.DataDir, identity.MetaDir),
 		Cluster:      n.identity.Cluster,
 		Now:          n.options.Now,
 		Logger:       n.logger,
@@ -131,16 +129,16 @@ func (n *Node) openMetaReplica(ctx context.Context, s *metaService) error {
 	if n.metaReplicaRemoved(ctx, s) {
 		n.logger.Warn("this node's metadata replica was removed from its group while the node was away", "replica", replica)
 		s.left = replica
-		return n.identity.holdMeta(n.settings.DataDir, 0)
+		return n.identity.HoldMeta(n.settings.DataDir, 0)
 	}
 	if err := n.formMeta(ctx); err != nil {
 		return err
 	}
 	err := n.startMetaReplica(ctx, s, replica)
-	if errors.Is(err, raftset.ErrNotFormed) && replica != firstMetaReplica && !votes(s.client.Map().Cluster, replica) {
+	if errors.Is(err, raftset.ErrNotFormed) && replica != identity.FirstMetaReplica && !votes(s.client.Map().Cluster, replica) {
 		// It was noted and never made, and so has never voted.
 		n.logger.Warn("this node's metadata replica was never made", "replica", replica)
-		return n.identity.holdMeta(n.settings.DataDir, 0)
+		return n.identity.HoldMeta(n.settings.DataDir, 0)
 	}
 	return err
 }
@@ -212,7 +210,7 @@ func (n *Node) newController(s *metaService, group *raftset.Group, machine *meta
 		LeadershipChanged: group.Changed,
 		Cluster:           n.identity.Cluster,
 		Node:              n.spec(),
-		MetaReplica:       firstMetaReplica,
+		MetaReplica:       identity.FirstMetaReplica,
 		MetaGroup:         metaGroup{group},
 		DefaultPolicy:     n.defaultPolicy(),
 		NodesDeclare:      true,
@@ -248,10 +246,10 @@ func maxOldSets(s config.Config) int {
 // would replace a lost one (PROTOCOL 16). Opening the group then reports what is
 // missing.
 func (n *Node) formMeta(ctx context.Context) error {
-	if n.identity.MetaReplica != firstMetaReplica {
+	if n.identity.MetaReplica != identity.FirstMetaReplica {
 		return nil // it joined, and its directory was made from a seed
 	}
-	for _, trace := range []string{lifecycle.SetsDir, lifecycle.TrashDir, metaDirName} {
+	for _, trace := range []string{lifecycle.SetsDir, lifecycle.TrashDir, identity.MetaDir} {
 		switch entries, err := volume.ReadDir(filepath.Join(n.settings.DataDir, trace)); {
 		case errors.Is(err, os.ErrNotExist):
 		case err != nil:
@@ -262,8 +260,8 @@ func (n *Node) formMeta(ctx context.Context) error {
 	}
 	return n.host.Form(ctx, raftset.Genesis{
 		Set:     quorate.MetaReplicaSet,
-		Replica: firstMetaReplica,
-		Voters:  []raftset.Member{{Node: n.identity.Node, Replica: firstMetaReplica}},
+		Replica: identity.FirstMetaReplica,
+		Voters:  []raftset.Member{{Node: n.identity.Node, Replica: identity.FirstMetaReplica}},
 	})
 }
 
@@ -361,7 +359,7 @@ func (n *Node) leaveMeta() error {
 	if err != nil {
 		return err
 	}
-	if err := n.identity.holdMeta(n.settings.DataDir, 0); err != nil {
+	if err := n.identity.HoldMeta(n.settings.DataDir, 0); err != nil {
 		return err
 	}
 	n.logger.Info("this node's metadata replica was removed from its group", "replica", replica)
@@ -426,7 +424,7 @@ func (n *Node) joinMeta(ctx context.Context, replica quorate.ReplicaID) error {
 	if err := n.host.Join(ctx, quorate.MetaReplicaSet, replica, seed); err != nil {
 		return err
 	}
-	if err := n.identity.holdMeta(n.settings.DataDir, replica); err != nil {
+	if err := n.identity.HoldMeta(n.settings.DataDir, replica); err != nil {
 		return err
 	}
 	return n.startMetaReplica(ctx, n.meta, replica)

@@ -50,7 +50,7 @@ func (n *Node) awaitMetaRemoval(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := n.identity.holdMeta(n.settings.DataDir, 0); err != nil {
+	if err := n.identity.HoldMeta(n.settings.DataDir, 0); err != nil {
 		return err
 	}
 	s.aside.Store(0)

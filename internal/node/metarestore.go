@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
-	idfile "github.com/quorate/quorate/internal/datadir/identity"
+	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/volume"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -33,7 +33,7 @@ type MetaSource struct {
 // DumpMeta returns the newest metadata in a data directory that no server uses. It
 // reads the directory's metadata replica to the end of its log, or its copy of the map.
 func DumpMeta(ctx context.Context, dir string) (*metasvc.Dump, MetaSource, error) {
-	lock, id, err := openStopped(dir)
+	lock, id, err := identity.OpenStopped(dir)
 	if err != nil {
 		return nil, MetaSource{}, err
 	}
@@ -41,17 +41,7 @@ func DumpMeta(ctx context.Context, dir string) (*metasvc.Dump, MetaSource, error
 	return d, source, errors.Join(err, lock.Close())
 }
 
-// openStopped locks a data directory that was used before.
-func openStopped(dir string) (*dirLock, identity, error) {
-	id, _, err := idfile.Read(dir)
-	if err != nil {
-		return nil, identity{}, fmt.Errorf("identity file of %s: %w", dir, err)
-	}
-	lock, err := lockDir(dir)
-	return lock, identity(id), err
-}
-
-func newestMeta(ctx context.Context, dir string, id identity) (newest *metasvc.Dump, source MetaSource, err error) {
+func newestMeta(ctx context.Context, dir string, id identity.Identity) (newest *metasvc.Dump, source MetaSource, err error) {
 	consider := func(file string, d *metasvc.Dump, err error) {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
@@ -64,11 +54,11 @@ func newestMeta(ctx context.Context, dir string, id identity) (newest *metasvc.D
 		}
 	}
 	if id.MetaReplica != 0 {
-		file := filepath.Join(raftDirName, metaReplicaDir(id.MetaReplica))
+		file := filepath.Join(identity.RaftDir, metaReplicaDir(id.MetaReplica))
 		d, err := replicaMeta(ctx, filepath.Join(dir, file))
 		consider(file, d, err)
 	}
-	file := filepath.Join(metaDirName, metasvc.MapFile)
+	file := filepath.Join(identity.MetaDir, metasvc.MapFile)
 	b, err := os.ReadFile(filepath.Join(dir, file))
 	var d *metasvc.Dump
 	if err == nil {
@@ -166,23 +156,23 @@ func RestoreMeta(ctx context.Context, o RestoreOptions) (RestoredMeta, error) {
 
 // openForRestore locks the directory and reads its identity, or creates one if the
 // directory is empty.
-func openForRestore(o RestoreOptions) (*dirLock, identity, error) {
-	if _, err := os.Stat(filepath.Join(o.Dir, identityName)); err == nil {
-		return openStopped(o.Dir)
+func openForRestore(o RestoreOptions) (*identity.Lock, identity.Identity, error) {
+	if _, err := os.Stat(filepath.Join(o.Dir, identity.FileName)); err == nil {
+		return identity.OpenStopped(o.Dir)
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		return nil, identity{}, err
+		return nil, identity.Identity{}, err
 	}
 	if o.Dump == nil || o.Name == "" {
-		return nil, identity{}, quorate.Errorf(quorate.Invalid, "data directory %s is no node's: that takes a dump, and a name for the node", o.Dir)
+		return nil, identity.Identity{}, quorate.Errorf(quorate.Invalid, "data directory %s is no node's: that takes a dump, and a name for the node", o.Dir)
 	}
-	lock, id, err := openDir(o.Dir, o.Name)
+	lock, id, err := identity.OpenDir(o.Dir, o.Name)
 	if err != nil && lock != nil {
 		err = errors.Join(err, lock.Close())
 	}
 	return lock, id, err
 }
 
-func restoreMeta(ctx context.Context, o RestoreOptions, id identity) (RestoredMeta, error) {
+func restoreMeta(ctx context.Context, o RestoreOptions, id identity.Identity) (RestoredMeta, error) {
 	if !id.Cluster.IsZero() && id.Cluster != o.Cluster {
 		return RestoredMeta{}, quorate.Errorf(quorate.Invalid, "data directory %s belongs to cluster %s, not to %s", o.Dir, id.Cluster, o.Cluster)
 	}
@@ -212,7 +202,7 @@ func restoreMeta(ctx context.Context, o RestoreOptions, id identity) (RestoredMe
 	if err != nil {
 		return RestoredMeta{}, err
 	}
-	host, err := raftset.NewHost(raftset.HostConfig{Dir: filepath.Join(o.Dir, raftDirName), Node: id.Node})
+	host, err := raftset.NewHost(raftset.HostConfig{Dir: filepath.Join(o.Dir, identity.RaftDir), Node: id.Node})
 	if err != nil {
 		return RestoredMeta{}, err
 	}
@@ -225,11 +215,11 @@ func restoreMeta(ctx context.Context, o RestoreOptions, id identity) (RestoredMe
 	// Once the identity is written, the directory belongs to the new replica.
 	old := id.MetaReplica
 	id.Cluster = o.Cluster
-	if err := id.holdMeta(o.Dir, restored.Member.Replica); err != nil {
+	if err := id.HoldMeta(o.Dir, restored.Member.Replica); err != nil {
 		return RestoredMeta{}, err
 	}
 	if old != 0 {
-		if err := supersede(filepath.Join(o.Dir, raftDirName, metaReplicaDir(old))); err != nil {
+		if err := supersede(filepath.Join(o.Dir, identity.RaftDir, metaReplicaDir(old))); err != nil {
 			return RestoredMeta{}, err
 		}
 	}
@@ -240,11 +230,11 @@ func restoreMeta(ctx context.Context, o RestoreOptions, id identity) (RestoredMe
 }
 
 // checkUnused refuses a directory that belongs to no cluster but has samples of one.
-func checkUnused(dir string, id identity) error {
+func checkUnused(dir string, id identity.Identity) error {
 	if !id.Cluster.IsZero() {
 		return nil
 	}
-	for _, name := range []string{lifecycle.SetsDir, lifecycle.TrashDir, metaDirName} {
+	for _, name := range []string{lifecycle.SetsDir, lifecycle.TrashDir, identity.MetaDir} {
 		switch entries, err := volume.ReadDir(filepath.Join(dir, name)); {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
@@ -48,7 +49,7 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 		settings[i].Cluster.Expect = 0
 	}
 	for _, s := range settings[:2] {
-		lost, err := filepath.Glob(filepath.Join(s.DataDir, raftDirName, "0-*"))
+		lost, err := filepath.Glob(filepath.Join(s.DataDir, identity.RaftDir, "0-*"))
 		if err != nil || len(lost) != 1 {
 			t.Fatalf("the metadata replica of %s: %q, %v", s.NodeName, lost, err)
 		}

@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/internal/ops/admin"
@@ -85,7 +86,7 @@ type Node struct {
 	settings config.Config
 	options  Options
 	logger   *slog.Logger
-	identity identity
+	identity identity.Identity
 	entered  atomic.Pointer[quorate.ClusterID] // of identity, for whoever asks early
 	// holdsMeta means that a metadata replica runs here, or is about to.
 	holdsMeta atomic.Bool
@@ -99,7 +100,7 @@ type Node struct {
 	began     time.Time
 	starting  atomic.Pointer[string] // what the start is at; nil when it is over
 
-	lock       *dirLock
+	lock       *identity.Lock
 	reclaimer  *durable.Reclaimer
 	peers      net.Listener // of port
 	port       *peer.Port
@@ -197,7 +198,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.serveHTTP(ctx)
-	if n.lock, n.identity, err = openDir(n.settings.DataDir, n.settings.NodeName); err != nil {
+	if n.lock, n.identity, err = identity.OpenDir(n.settings.DataDir, n.settings.NodeName); err != nil {
 		return err
 	}
 	wasEmpty := n.identity.Cluster.IsZero()
@@ -298,7 +299,7 @@ func (n *Node) startingWith(step string) { n.starting.Store(&step) }
 // openHost opens the host of the Raft groups. The port carries their messages.
 func (n *Node) openHost() (err error) {
 	n.host, err = raftset.NewHost(raftset.HostConfig{
-		Dir:          filepath.Join(n.settings.DataDir, raftDirName),
+		Dir:          filepath.Join(n.settings.DataDir, identity.RaftDir),
 		Disk:         durable.Disk{FS: n.reclaimer},
 		Node:         n.identity.Node,
 		Messenger:    n.port,

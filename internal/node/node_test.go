@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -175,5 +176,12 @@ func TestProtocol16ALostMetadataLogIsNotReplacedByAnEmptyOne(t *testing.T) {
 	}
 	if !strings.Contains(err.Error(), "never formed") {
 		t.Fatalf("refused with %v", err)
+	}
+}
+
+func removeAll(t *testing.T, path ...string) {
+	t.Helper()
+	if err := os.RemoveAll(filepath.Join(path...)); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/datadir/identity"
 )
 
 // findOrigin returns the folder from which a first start restores its cluster, or nil if it does not.
@@ -25,7 +26,7 @@ func (n *Node) findOrigin(ctx context.Context) (*archive.Folder, error) {
 		return nil, err
 	}
 	// An interrupted restore leaves a metadata replica that has never run.
-	return folder, os.RemoveAll(filepath.Join(n.settings.DataDir, raftDirName))
+	return folder, os.RemoveAll(filepath.Join(n.settings.DataDir, identity.RaftDir))
 }
 
 func (n *Node) restoreOf(cluster quorate.ClusterID) archive.Restore {

@@ -10,12 +10,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Directories that internal/node creates in a data directory.
-const (
-	metaDir = "meta"
-	raftDir = "raft"
-)
-
 // compareWithMap looks for damaged values in a file without a checksum. The directory's
 // copy of the map has the same values, with a checksum. The copy may be old, so only a
 // contradiction counts: a node that it lacks may have joined later.
@@ -43,7 +37,7 @@ func (id Identity) compareWithMap(dir string) error {
 // readMap returns the directory's copy of the map, or nil. The server can do without
 // the copy, so one that cannot be read is no error.
 func readMap(dir string) *metasvc.Dump {
-	data, err := os.ReadFile(filepath.Join(dir, metaDir, metasvc.MapFile))
+	data, err := os.ReadFile(filepath.Join(dir, MetaDir, metasvc.MapFile))
 	if err != nil {
 		return nil
 	}
@@ -67,6 +61,6 @@ func resemble(a, b quorate.Incarnation) bool {
 }
 
 func hasMetaReplica(dir string, replica quorate.ReplicaID) bool {
-	_, err := os.Stat(filepath.Join(dir, raftDir, fmt.Sprintf("%d-%d", quorate.MetaReplicaSet, replica)))
+	_, err := os.Stat(filepath.Join(dir, RaftDir, fmt.Sprintf("%d-%d", quorate.MetaReplicaSet, replica)))
 	return err == nil
 }

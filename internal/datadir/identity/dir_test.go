@@ -1,4 +1,4 @@
-package node
+package identity
 
 import (
 	"os"
@@ -22,11 +22,11 @@ func TestProtocol1IdentityIsMintedOnceAndKept(t *testing.T) {
 	if err != nil || again != first {
 		t.Fatalf("second start read %+v, %v; want %+v", again, err, first)
 	}
-	if err := first.enter(dir, quorate.NewClusterID(), true); err != nil {
+	if err := first.Enter(dir, quorate.NewClusterID(), true); err != nil {
 		t.Fatal(err)
 	}
 	again, err = openIdentity(dir, "node-1")
-	if err != nil || again != first || again.Cluster.IsZero() || again.MetaReplica != firstMetaReplica {
+	if err != nil || again != first || again.Cluster.IsZero() || again.MetaReplica != FirstMetaReplica {
 		t.Fatalf("after it entered a cluster it read %+v, %v; want %+v", again, err, first)
 	}
 }
@@ -42,7 +42,7 @@ func TestIdentityRefusals(t *testing.T) {
 		return func(t *testing.T, dir string) {
 			t.Helper()
 			mint(t, dir)
-			if err := os.WriteFile(filepath.Join(dir, identityName), []byte(content), 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, FileName), []byte(content), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -76,7 +76,7 @@ func TestIdentityRefusals(t *testing.T) {
 
 func TestAnInterruptedMintIsMintedAgain(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, identityName+".tmp"), []byte("half"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, FileName+".tmp"), []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := openIdentity(dir, "node-1"); err != nil {
@@ -112,17 +112,17 @@ func TestProtocol16AForeignDirectoryKeepsItsFiles(t *testing.T) {
 
 func TestTheDataDirectoryHasOneOwner(t *testing.T) {
 	dir := t.TempDir()
-	lock, _, err := openDir(dir, "node-1")
+	lock, _, err := OpenDir(dir, "node-1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := openDir(dir, "node-1"); err == nil || !strings.Contains(err.Error(), "in use by another process") {
+	if _, _, err := OpenDir(dir, "node-1"); err == nil || !strings.Contains(err.Error(), "in use by another process") {
 		t.Fatalf("a second owner got %v", err)
 	}
 	if err := lock.Close(); err != nil {
 		t.Fatal(err)
 	}
-	lock, _, err = openDir(dir, "node-1")
+	lock, _, err = OpenDir(dir, "node-1")
 	if err != nil {
 		t.Fatalf("the lock was not given back: %v", err)
 	}
@@ -131,21 +131,14 @@ func TestTheDataDirectoryHasOneOwner(t *testing.T) {
 	}
 }
 
-func removeAll(t *testing.T, path ...string) {
-	t.Helper()
-	if err := os.RemoveAll(filepath.Join(path...)); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestANewDataDirectoryIsNotNamedByWhatNobodyExpanded(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, dir := range []string{"~/data", "${HOME}/data"} {
-		if _, _, err := openDir(dir, "node-1"); err == nil || !strings.Contains(err.Error(), "expanded") {
+		if _, _, err := OpenDir(dir, "node-1"); err == nil || !strings.Contains(err.Error(), "expanded") {
 			t.Errorf("%s: got %v", dir, err)
 		}
 		for _, meant := range []string{"./" + dir, dir} { // the second is there by then
-			lock, _, err := openDir(meant, "node-1")
+			lock, _, err := OpenDir(meant, "node-1")
 			if err != nil {
 				t.Fatalf("%s: %v", meant, err)
 			}
