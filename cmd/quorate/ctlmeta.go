@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
-	"github.com/quorate/quorate/internal/node"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -34,7 +34,7 @@ type metaSource struct {
 
 // fromDir reads the metadata of a data directory and prints where it was found.
 func (s *metaSource) fromDir(ctx context.Context, p process) (*metasvc.Dump, error) {
-	d, source, err := node.DumpMeta(ctx, s.FromDir)
+	d, source, err := metanode.DumpMeta(ctx, s.FromDir)
 	var told strings.Builder
 	for _, note := range source.Notes {
 		fmt.Fprintln(&told, "not usable:", note)
@@ -153,13 +153,13 @@ func (c *ctlMetaRestore) run(ctx context.Context, p process) error {
 	if !c.Yes {
 		return usageError{errors.New("a restore is only for a cluster that has lost its metadata: if most of the metadata replicas still run, or will run again, it would create a second cluster; add --yes if they are permanently lost (docs/recovery.md, Losing the metadata)")}
 	}
-	o := node.RestoreOptions{Dir: c.Dir, Cluster: cluster, Name: c.Name}
+	o := metanode.RestoreOptions{Dir: c.Dir, Cluster: cluster, Name: c.Name}
 	if c.File != "" {
 		if o.Dump, err = readDump(c.File); err != nil {
 			return err
 		}
 	}
-	done, err := node.RestoreMeta(ctx, o)
+	done, err := metanode.RestoreMeta(ctx, o)
 	if err != nil {
 		return err
 	}

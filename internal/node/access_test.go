@@ -54,7 +54,7 @@ func TestEveryRouteNeedsTheRightToken(t *testing.T) {
 	now := new(testserver.Clock)
 	n := startNodeAt(t, s, now.Now)
 	for _, tenant := range []string{"acme", "globex"} {
-		if _, err := n.meta.client.EnsureTenant(t.Context(), tenant); err != nil {
+		if _, err := n.meta.Client.EnsureTenant(t.Context(), tenant); err != nil {
 			t.Fatal(err)
 		}
 	}

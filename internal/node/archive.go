@@ -36,7 +36,7 @@ func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
 	s := &n.settings
 	return mount.New(ctx, mount.Config{
 		URL: s.Archive.URL, Open: n.opener(s.Archive.OptionsFile), OriginURL: s.Restore.From, OpenOrigin: n.opener(s.OriginOptionsFile()),
-		Cluster: n.identity.Cluster, Map: n.meta.client.Map,
+		Cluster: n.identity.Cluster, Map: n.meta.Client.Map,
 		CacheFile: filepath.Join(s.DataDir, archiveCacheName), CacheBytes: int64(s.Archive.CacheBytes),
 		Spare: func() int64 {
 			manager := n.managed.Load()
@@ -52,21 +52,15 @@ func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
 // openBackups starts this node's part of the backup. It ends with the context. The taker of forks
 // runs later, since it needs the handlers.
 func (n *Node) openBackups(ctx context.Context) (err error) {
-	leadership := func() (term uint64, leads bool) {
-		if group := n.meta.here.Load(); group != nil {
-			return group.Leadership()
-		}
-		return 0, false
-	}
 	n.taker = takeback.New(takeback.Config{
-		Mount: n.mount, Client: n.meta.client, Leads: func() bool { _, leads := leadership(); return leads },
+		Mount: n.mount, Client: n.meta.Client, Leads: func() bool { _, leads := n.meta.Leadership(); return leads },
 		Writes:       http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.handlers.Load().writes.ServeHTTP(w, r) }),
 		TenantHeader: n.settings.MultiTenancy.Header, Scratch: n.settings.DataDir, Now: n.options.Now, Logger: n.logger,
 	})
 	n.backups, err = backup.New(ctx, backup.Config{
-		Self: n.identity.Node, Mount: n.mount, Client: n.meta.client, Replicas: n.replicas, Peers: n.port, Leader: n.meta.Leader,
+		Self: n.identity.Node, Mount: n.mount, Client: n.meta.Client, Replicas: n.replicas, Peers: n.port, Leader: n.meta.Leader,
 		Workers:    n.workers,
-		Leadership: leadership,
+		Leadership: n.meta.Leadership,
 		Every:      n.settings.Archive.Every, Keep: n.settings.Archive.Keep, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
@@ -79,8 +73,8 @@ func (n *Node) openBackups(ctx context.Context) (err error) {
 // archiveReport returns what the node says about its archives.
 func (n *Node) archiveReport() problems.Archive {
 	r := problems.Archive{URL: n.mount.URL(), Rounds: n.backups.Status(), Taking: n.taker.Status()}
-	r.HidesTenants = n.meta.client.Map().Cluster.OnHold() && !n.settings.MultiTenancy.Enabled &&
-		slices.ContainsFunc(n.meta.client.Tenants(), func(t metasvc.Tenant) bool { return t.Name != quorate.AnonymousTenant && t.Deleted == 0 })
+	r.HidesTenants = n.meta.Client.Map().Cluster.OnHold() && !n.settings.MultiTenancy.Enabled &&
+		slices.ContainsFunc(n.meta.Client.Tenants(), func(t metasvc.Tenant) bool { return t.Name != quorate.AnonymousTenant && t.Deleted == 0 })
 	own, origin := n.mount.Away()
 	if own != nil {
 		r.Away, r.NoMarker = own.Error(), errors.Is(own, mount.ErrNoMarker)

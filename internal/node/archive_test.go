@@ -169,7 +169,7 @@ func TestRetentionAndPurgesReachColdDays(t *testing.T) {
 	s.clock.Move(13 * time.Hour) // after a jump of the clock, nothing is dropped before midnight
 	testwait.Until(t, "one day of one tenant to be left", func() error {
 		var samples uint64
-		for _, set := range n.meta.client.Map().Sets() {
+		for _, set := range n.meta.Client.Map().Sets() {
 			if set.Sealed != nil {
 				samples += set.Sealed.File.Samples
 			}
@@ -255,7 +255,7 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	require.Equal(t, want[:len(want)-1], exported(t, n, "acme")[:len(want)-1])
 	require.Empty(t, s.objects(n, "*"))
 	require.Zero(t, n.metric(t, "quorate_rule_groups_unassigned"), "it would fire an alert")
-	require.Equal(t, 4, archive.Count(n.meta.client.Map()).Cold.Sets)
+	require.Equal(t, 4, archive.Count(n.meta.Client.Map()).Cold.Sets)
 
 	n.client().Operate(t, http.MethodPost, "restore/finish", nil)
 	awaitArchive(t, n, "the origin to be free", func(s admin.ArchiveStatus) bool { return isCurrent(s) && !s.Restore.Needed })
@@ -364,7 +364,7 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testin
 		n = s.start(settings)[0]
 		testwait.For(t, "the damage to be known", func() bool {
 			n.client().Request(t, http.MethodGet, n.exportPath(), nil, "X-Scope-OrgID", "acme")
-			return len(n.replicas.Damaged()) == 1 && archive.Count(n.meta.client.Map()).Waiting.Sets == 1
+			return len(n.replicas.Damaged()) == 1 && archive.Count(n.meta.Client.Map()).Waiting.Sets == 1
 		})
 		_, text := n.client().Request(t, http.MethodGet, "/api/v1/label/job/values", nil, "X-Scope-OrgID", "acme")
 		require.Contains(t, text, `["a","b","c","d"]`)
@@ -375,7 +375,7 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testin
 	require.NoError(t, os.WriteFile(object, whole, 0o600))
 	s.clock.Move(10 * time.Minute)
 	awaitArchive(t, n, "the day to be cold again", func(admin.ArchiveStatus) bool {
-		set := n.meta.client.Map().Bucket(1, s.clock.Now().Add(-3*day).UnixMilli()).Sets[0] // an empty yesterday may be cold too
+		set := n.meta.Client.Map().Bucket(1, s.clock.Now().Add(-3*day).UnixMilli()).Sets[0] // an empty yesterday may be cold too
 		return set.Cold && set.Archived
 	})
 	require.Len(t, exported(t, n, "acme"), 4)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/problems"
@@ -166,7 +167,7 @@ func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	want := exported(t, n, "acme")
 	closeAll(t, nodes[:2])
 
-	_, err := RestoreMeta(t.Context(), RestoreOptions{Dir: settings[2].DataDir, Cluster: n.cluster()})
+	_, err := metanode.RestoreMeta(t.Context(), metanode.RestoreOptions{Dir: settings[2].DataDir, Cluster: n.cluster()})
 	require.NoError(t, err)
 	n, err = s.launch(t.Context(), settings[2])
 	require.NoError(t, err)
@@ -217,11 +218,11 @@ func TestAFlushAfterAChangeOfMembersIsNoFork(t *testing.T) {
 	nodes := s.unreplicated()
 	n, at := nodes[0], s.clock.Now().Add(-3*day)
 	write(t, n, "acme", at, twelveJobs...)
-	m := n.meta.client.Map()
+	m := n.meta.Client.Map()
 	set := m.Bucket(m.Policies()[0].ID, at.UnixMilli()).Sets[0]
 	holder := slices.IndexFunc(nodes, func(n *Node) bool { return n.identity.Node == set.Members[0].Node })
 	n.client().Operate(t, http.MethodPost, fmt.Sprintf("sets/members?set=%d&add=%s", set.ID, nodes[(holder+1)%3].identity.Node.Name), nil)
-	testwait.For(t, "a second member", func() bool { return len(n.meta.client.Map().Set(set.ID).Members) == 2 })
+	testwait.For(t, "a second member", func() bool { return len(n.meta.Client.Map().Set(set.ID).Members) == 2 })
 	nodes[holder].flushAll(t)
 	backUp(t, n, "early")
 	testwait.For(t, "the upload of the block", func() bool { return len(s.objects(n, fmt.Sprintf("sets/%d/*.qdelta", set.ID))) > 0 })
@@ -232,6 +233,6 @@ func TestAFlushAfterAChangeOfMembersIsNoFork(t *testing.T) {
 		removeFile(t, path)
 	}
 	require.Positive(t, checkArchive(t, n, "").Found)
-	require.NoError(t, n.meta.client.ConfirmMap(t.Context()))
-	require.Empty(t, n.meta.client.Map().Cluster.History.Forks)
+	require.NoError(t, n.meta.Client.ConfirmMap(t.Context()))
+	require.Empty(t, n.meta.Client.Map().Cluster.History.Forks)
 }

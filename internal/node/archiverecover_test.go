@@ -140,7 +140,7 @@ func TestProtocol41AColdSetThatMovesKeepsItsFileUntilTheArchiveIsRead(t *testing
 	awaitSealedFiles(t, 0, nodes...)
 	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[1].identity.Node.Name, nil)
 	testwait.For(t, "the cold sets to move", func() bool {
-		for set := range n.meta.client.Map().SetsOn(nodes[1].identity.Node) {
+		for set := range n.meta.Client.Map().SetsOn(nodes[1].identity.Node) {
 			if set.Cold {
 				return false
 			}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -9,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/space"
@@ -162,52 +163,13 @@ func (n *Node) spec() metasvc.NodeSpec {
 	return spec
 }
 
-// joinCluster asks the cluster to admit a node that was never admitted. The node can do
-// nothing before that, so joinCluster waits until the context ends.
-func (n *Node) joinCluster(ctx context.Context) error {
-	if n.meta.here.Load() != nil || n.meta.client.Map().Node(n.identity.Node) != nil {
-		return nil
-	}
-	_, err := n.meta.link.Join(ctx, n.spec())
-	return err
-}
-
-// keepJoined keeps the node's record in the cluster equal to its configuration, until
-// the context ends. If the node was removed from the cluster, it cannot continue, and
-// fails as a whole.
-func (n *Node) keepJoined(ctx context.Context) {
-	var seen *metasvc.Map
-	for {
-		m, err := n.meta.client.AwaitMap(ctx, seen)
-		if err != nil {
-			return // the context's end
-		}
-		seen = m
-		if m.Loaded() || m.Cluster == nil {
-			continue
-		}
-		known := m.Node(n.identity.Node)
-		switch {
-		case known != nil && known.State == metasvc.NodeRemoved:
-			n.fail(lineage.RemovedError(n.identity.Node))
-			return
-		case known != nil && known.NodeSpec == n.spec():
-			continue
-		}
-		if _, err := n.meta.link.Join(ctx, n.spec()); err != nil && ctx.Err() == nil {
-			n.fail(err)
-			return
-		}
-	}
-}
-
 // addressOf returns the address of another node's port.
 func (n *Node) addressOf(id quorate.NodeID) (string, bool) {
 	meta := n.metaOf.Load()
 	if meta == nil {
 		return "", false
 	}
-	return meta.link.Address(id)
+	return meta.Link.Address(id)
 }
 
 // lookup returns all addresses behind a host:port, because one name may stand for all
@@ -237,6 +199,9 @@ func lookup(ctx context.Context, address string) []string {
 	return found
 }
 
+// beatEvery is the interval of the heartbeats to the metadata leader.
+const beatEvery = time.Second
+
 // beat returns this node's heartbeat for the metadata leader.
 func (n *Node) beat() metasvc.Heartbeat {
 	disk := n.replicas.Space()
@@ -246,16 +211,16 @@ func (n *Node) beat() metasvc.Heartbeat {
 		Node:       n.identity.Node,
 		Version:    version,
 		Clock:      n.options.Now(),
-		MapVersion: n.meta.client.Map().Version,
+		MapVersion: n.meta.Client.Map().Version,
 		Formats:    n.formats(),
 		Free:       uint64(max(disk.Free(), 0)),
 		Space:      disk.Level(),
-		Sets:       append(n.replicas.Beats(n.removed.tenants()), n.meta.asideBeat()...),
+		Sets:       append(n.replicas.Beats(n.removed.tenants()), n.meta.AsideBeat()...),
 		Demands:    n.limits.rates.Report(),
 		Load: &metasvc.NodeLoad{
 			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: space.Size(n.settings.DataDir),
 		},
-		Declaration: n.meta.declared.Declaration(),
+		Declaration: n.meta.Declared.Declaration(),
 	})
 }
 
@@ -282,4 +247,26 @@ func (r *removedTenants) tenants() []quorate.TenantID {
 		return *known
 	}
 	return nil
+}
+
+// openMeta opens the metadata service with the node's replica, if it has one. known are
+// metadata nodes that were found while entering the cluster.
+func (n *Node) openMeta(ctx context.Context, known []metalink.MetaNode) (*metanode.Service, error) {
+	s, err := metanode.Open(ctx, metanode.Config{
+		Settings: &n.settings, Live: n.live, Identity: &n.identity, Spec: n.spec(), Formats: n.formats, Host: n.host,
+		Link: metalink.Config{
+			Self: n.identity.Node, Port: n.port, Greeter: n.greeter, Addresses: n.joinAddresses(), Address: n.spec().Address,
+			Formats: quorate.SupportedFormats(), Lookup: lookup, Logger: n.logger, Registerer: n.options.Registry,
+		},
+		Known: func() []metalink.MetaNode { return append(known, n.seenNodes()...) },
+		Holds: n.holdsMeta.Store, Fail: n.fail, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.metaOf.Store(s)
+	if err := s.OpenReplica(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
 }

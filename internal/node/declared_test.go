@@ -24,7 +24,7 @@ func TestAClusterFollowsItsSettingsUntilACommandOverridesThem(t *testing.T) {
 		t.Helper()
 		for _, n := range nodes {
 			testwait.Until(t, "the settings and the policy to agree", func() error {
-				if agreed := n.meta.declared.Declaration().Agreed; agreed[name] != want {
+				if agreed := n.meta.Declared.Declaration().Agreed; agreed[name] != want {
 					return fmt.Errorf("%s has %v, want %s %q", n.settings.NodeName, agreed, name, want)
 				}
 				return nil
@@ -56,7 +56,7 @@ func TestAClusterFollowsItsSettingsUntilACommandOverridesThem(t *testing.T) {
 	agreeOn("retention", "")
 	restart(0, 3, 10*day, 3)
 	agreeOn("shards", "3")
-	require.Equal(t, 100*day, nodes[0].meta.client.Map().PolicyNamed(metasvc.DefaultPolicyName).Retention)
+	require.Equal(t, 100*day, nodes[0].meta.Client.Map().PolicyNamed(metasvc.DefaultPolicyName).Retention)
 	awaitProblemWith(t, nodes[0], "settings/buckets/retention", "It says 10d, and the default policy has 100d")
 	_, text := nodes[0].client().Request(t, http.MethodGet, "/api/v1/status/runtimeinfo", nil)
 	require.Contains(t, text, `"storageRetention":"100d"`)

@@ -50,7 +50,7 @@ func TestAReplicaThatCouldNotBeOpenedIsTriedAgain(t *testing.T) {
 	n := startNode(t, s)
 	// The next set and replica that metasvc mints are those of the bucket that
 	// the write below asks for; a file in the place of its directory blocks it.
-	sets := n.meta.client.Map().Sets()
+	sets := n.meta.Client.Map().Sets()
 	last := sets[len(sets)-1]
 	blocked := filepath.Join(s.DataDir, identity.RaftDir, (last.ID+1).String()+"-"+(last.Members[0].Replica+1).String())
 	if err := os.WriteFile(blocked, nil, 0o600); err != nil {
@@ -79,9 +79,9 @@ func TestASetThatCannotApplyItsLogAnswersWithTheReasonAndTheOthersGoOn(t *testin
 	s := testserver.Settings(t.TempDir())
 	n := startNode(t, s)
 	now := testserver.Now()
-	sick := n.meta.client.Map().Bucket(1, now.UnixMilli()).Sets[0]
+	sick := n.meta.Client.Map().Bucket(1, now.UnixMilli()).Sets[0]
 	n.client().WriteJobs(t, now, 1) // a set without samples would be refounded
-	if n.meta.client.Map().Set(sick.ID).Unwritten {
+	if n.meta.Client.Map().Set(sick.ID).Unwritten {
 		t.Fatal("the set has got no sample")
 	}
 	replica, err := n.open.Get(sick.ID)
@@ -117,7 +117,7 @@ func TestASetThatCannotApplyItsLogAnswersWithTheReasonAndTheOthersGoOn(t *testin
 func TestANodeWhoseMetadataReplicaStoppedFailsAsAWhole(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()))
-	if _, err := n.meta.replica.group.Propose(t.Context(), wire.KindWrite, []byte("not for metadata")); err == nil {
+	if _, err := n.meta.Group().Propose(t.Context(), wire.KindWrite, []byte("not for metadata")); err == nil {
 		t.Fatal("the metadata took a write")
 	}
 	testwait.For(t, "the node to fail", func() bool {

@@ -27,7 +27,7 @@ func (n *Node) followRoutes() (routes []route) {
 // openFollowing makes what follows writes and samples: streams, forwarders and rules. None of
 // them runs yet.
 func (n *Node) openFollowing() (err error) {
-	metadata := router.ClientMeta{Client: n.meta.client}
+	metadata := router.ClientMeta{Client: n.meta.Client}
 	recheck := func(r *http.Request) error { return n.access.Recheck(r, access.Read) }
 	n.followers = &follow.Handler{Source: n.router, Metadata: metadata, Tenancy: tenancyOf(&n.settings), Tenant: n.tenantNamed, Recheck: recheck, Logger: n.logger}
 	n.forwarders, err = forward.New(forward.Config{
@@ -49,13 +49,13 @@ func (n *Node) openFollowing() (err error) {
 // bring back.
 func (n *Node) withoutEchoes() forward.EchoFilter {
 	return forward.EchoFilter{Store: n.router, Logger: n.logger, Forwards: func(tenant quorate.TenantID) bool {
-		return slices.ContainsFunc(n.meta.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == tenant })
+		return slices.ContainsFunc(n.meta.Client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == tenant })
 	}}
 }
 
 // tenantNamed returns the ID of a tenant, or 0 if there is none with this name.
 func (n *Node) tenantNamed(ctx context.Context, name string) (quorate.TenantID, error) {
-	tenant, found, err := n.meta.client.Tenant(ctx, name)
+	tenant, found, err := n.meta.Client.Tenant(ctx, name)
 	if err != nil || !found || tenant.Deleted != 0 {
 		return 0, err
 	}

@@ -154,7 +154,7 @@ func TestProtocol23AFollowerGetsAllWritesPastRestartsFlushesAndSeals(t *testing.
 	write(5, now.Add(4*time.Millisecond))
 	n.client().Seal(t, now, nil)
 	testwait.Until(t, "the seal", func() error {
-		for _, set := range n.meta.client.Map().Sets() {
+		for _, set := range n.meta.Client.Map().Sets() {
 			if set.Bounds.Range.Contains(now.UnixMilli()) && set.State == metasvc.ReplicaSetSealed {
 				return nil
 			}

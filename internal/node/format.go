@@ -6,7 +6,7 @@ import "github.com/quorate/quorate"
 // that the cluster uses, according to the node's map.
 func (n *Node) format() quorate.Format {
 	if meta := n.metaOf.Load(); meta != nil {
-		return meta.client.Map().Format()
+		return meta.Client.Map().Format()
 	}
 	return quorate.OldestFormat
 }

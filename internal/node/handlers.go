@@ -74,7 +74,7 @@ func (n *Node) applyLimits(next *config.Config, changed []config.Change) error {
 }
 
 func (n *Node) tenantNames() tenantNames {
-	return newTenantNames(n.meta.client, func() bool { return n.live.Current().MultiTenancy.CreateTenants })
+	return newTenantNames(n.meta.Client, func() bool { return n.live.Current().MultiTenancy.CreateTenants })
 }
 
 func tenancyOf(s *config.Config) tenancy.Config {
@@ -111,7 +111,7 @@ func (n *Node) writeConfig(s *config.Config) remote.Config {
 // noteRefused counts refused samples of a tenant, and remembers the limit that it is over.
 func (n *Node) noteRefused(ctx context.Context, name string, samples int, limit string) {
 	n.vitals.Refused(samples)
-	tenant, found, err := n.meta.client.Tenant(ctx, name)
+	tenant, found, err := n.meta.Client.Tenant(ctx, name)
 	if !found || err != nil {
 		return
 	}

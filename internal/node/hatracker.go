@@ -26,7 +26,7 @@ func (n *Node) openPairs(client *metasvc.Client) (*hatracker.Elections, error) {
 func (n *Node) pairWarnings() map[quorate.TenantID]problems.PairWarning {
 	warnings := make(map[quorate.TenantID]problems.PairWarning)
 	for id, why := range n.pairs.Warnings() {
-		if name, ok := n.meta.client.TenantName(id); ok {
+		if name, ok := n.meta.Client.TenantName(id); ok {
 			warnings[id] = problems.PairWarning{Tenant: name, Why: why}
 		}
 	}

@@ -36,7 +36,7 @@ func BenchmarkIdleNode(b *testing.B) {
 		empty := idle(b)
 		b.ReportMetric(empty.cpu, "%cpu-open-sets-alone")
 		for i := range tenants {
-			if _, err := n.meta.client.EnsureTenant(b.Context(), fmt.Sprintf("tenant-%d", i)); err != nil {
+			if _, err := n.meta.Client.EnsureTenant(b.Context(), fmt.Sprintf("tenant-%d", i)); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -47,7 +47,7 @@ func TestNoTenantSeesAnothersData(t *testing.T) {
 	c, now := n.client(), testserver.Now()
 	tokens := make([]string, tenants)
 	for i := range tokens {
-		if _, err := n.meta.client.EnsureTenant(t.Context(), owner(i)); err != nil {
+		if _, err := n.meta.Client.EnsureTenant(t.Context(), owner(i)); err != nil {
 			t.Fatal(err)
 		}
 		tokens[i] = "Bearer " + n.createToken(t, owner(i), "read,write", "tenant="+owner(i))

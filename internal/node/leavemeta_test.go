@@ -10,20 +10,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
-	"github.com/quorate/quorate/metasvc"
 )
 
 // hasMeta tells whether the node runs a metadata replica that votes.
 func (n *Node) hasMeta() bool {
-	group := n.meta.here.Load()
+	group := n.meta.Group()
 	if group == nil {
 		return false
 	}
-	for _, m := range n.meta.client.Map().Cluster.Meta {
+	for _, m := range n.meta.Client.Map().Cluster.Meta {
 		if m.Node == n.identity.Node && m.Replica == group.Replica() {
 			return n.meta.Controller() != nil
 		}
@@ -56,7 +54,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 		return len(voters) == 3
 	})
 	leaves, other := voters[0], voters[1]
-	group := leaves.meta.here.Load()
+	group := leaves.meta.Group()
 	change := func(by *Node, what string, node *Node) {
 		t.Helper()
 		path := "/api/v1/admin/nodes/" + what + "?node=" + url.QueryEscape(node.identity.Node.Name)
@@ -72,7 +70,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 		if !leaves.isUp() {
 			t.Fatalf("the drained node has ended: %v", context.Cause(leaves.failed))
 		}
-		return leaves.meta.here.Load() == nil && leaves.meta.Controller() == nil
+		return leaves.meta.Group() == nil && leaves.meta.Controller() == nil
 	})
 	testwait.For(t, "its samples to have moved", func() bool { return len(leaves.replicas.Sets()) == 0 })
 	id, _, err := identity.Read(leaves.settings.DataDir)
@@ -90,7 +88,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 	change(leaves, "undrain", leaves)
 	change(leaves, "drain", other) // so that one is wanted that has none
 	testwait.For(t, "the node to have a metadata replica again", func() bool {
-		return leaves.hasMeta() && leaves.meta.here.Load().Replica() > group.Replica()
+		return leaves.hasMeta() && leaves.meta.Group().Replica() > group.Replica()
 	})
 	if !leaves.isUp() || !other.isUp() {
 		t.Errorf("a drained node has ended: %v, %v", context.Cause(leaves.failed), context.Cause(other.failed))
@@ -122,14 +120,6 @@ func TestANodeWhoseMetadataReplicaWasNeverMadeStartsWithout(t *testing.T) {
 	if err != nil || id.MetaReplica != 0 || again.identity.MetaReplica != 0 {
 		t.Errorf("its identity is %+v, %v", id, err)
 	}
-	// One that is a voter of the group by this node's own map has voted: what it
-	// lacks was lost.
-	if err := again.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if !votes(&metasvc.Cluster{Meta: []metasvc.Member{{Node: quorate.NodeID{Name: "x"}, Replica: 77}}}, 77) || votes(nil, 77) {
-		t.Error("voters are not known for what they are")
-	}
 }
 
 // The group has one voter, and gives up its learner. Nobody tells the learner.
@@ -148,13 +138,13 @@ func TestALearnerThatIsGivenUpFollowsAnotherNode(t *testing.T) {
 	var learner *Node
 	testwait.For(t, "a learner", func() bool {
 		for _, n := range nodes {
-			if n.meta.here.Load() != nil && !n.hasMeta() && n.meta.Controller() != nil {
+			if n.meta.Group() != nil && !n.hasMeta() && n.meta.Controller() != nil {
 				learner = n
 			}
 		}
 		return learner != nil
 	})
 	learner.client().Operate(t, http.MethodPost, "nodes/drain?node="+learner.identity.Node.Name, nil)
-	testwait.For(t, "the learner to be closed", func() bool { return learner.meta.here.Load() == nil })
+	testwait.For(t, "the learner to be closed", func() bool { return learner.meta.Group() == nil })
 	write(t, learner, "a-new-tenant", clock.Now(), "a") // it needs a current map
 }

@@ -56,7 +56,7 @@ func (n *Node) serveLimits(w http.ResponseWriter, r *http.Request) {
 		httperror.Refuse(w, err)
 		return
 	}
-	tenant, _, err := n.meta.client.Tenant(r.Context(), name)
+	tenant, _, err := n.meta.Client.Tenant(r.Context(), name)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
@@ -93,7 +93,7 @@ func (n *Node) awaitTenantsFile(ctx context.Context) {
 	n.startingWith("waiting for the tenants file to be applied")
 	ctx, cancel := context.WithTimeout(ctx, tenantsFileTimeout)
 	defer cancel()
-	tenants := registry.Registry{Client: n.meta.client}
+	tenants := registry.Registry{Client: n.meta.Client}
 	if waiting.Until(ctx, tenantsFileTimeout/100, func() bool { return !tenants.Awaits(ctx, file) }) != nil {
 		n.logger.Warn("starting before the tenants file is applied", "path", n.tenantsFile())
 	}
@@ -103,18 +103,11 @@ func (n *Node) awaitTenantsFile(ctx context.Context) {
 // one, until the context ends.
 func (n *Node) followTenantsFile(ctx context.Context) {
 	follower := registry.Follower{
-		Registry: registry.Registry{Client: n.meta.client},
+		Registry: registry.Registry{Client: n.meta.Client},
 		Path:     n.tenantsFile,
-		Leads: func() bool {
-			controller := n.meta.Controller()
-			if controller == nil {
-				return false
-			}
-			_, leads := controller.Leading()
-			return leads
-		},
-		Applied: func(err error) { n.reloads.note(tenantsFileName, err, n.options.Now()) },
-		Logger:  n.logger,
+		Leads:    func() bool { _, leads := n.meta.LeadingSince(); return leads },
+		Applied:  func(err error) { n.reloads.note(tenantsFileName, err, n.options.Now()) },
+		Logger:   n.logger,
 	}
 	follower.Run(ctx)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/metasvc"
@@ -18,9 +19,8 @@ import (
 // greetingFormat is the first format whose nodes all greet each other.
 const greetingFormat quorate.Format = 5
 
-// ErrRestart is wrapped by the error of Start or Close if what the node has in memory is
-// from a history that its cluster has abandoned (PROTOCOL 34). Start it again at once.
-var ErrRestart = errors.New("the node must start again")
+// ErrRestart is wrapped by the error of Start or Close if the node must be started again at once.
+var ErrRestart = metanode.ErrRestart
 
 // errMapAbandoned is why a node starts again without its copy of the map.
 var errMapAbandoned = fmt.Errorf("%w: disks with the metadata went back in time, so its map may be newer than the cluster's", ErrRestart)
@@ -59,8 +59,8 @@ func (k kept) current() (m *metasvc.Map, confirmed bool) {
 	if meta == nil {
 		return nil, false
 	}
-	confirmed = meta.client.MapCurrent()
-	return meta.client.Map(), confirmed
+	confirmed = meta.Client.MapCurrent()
+	return meta.Client.Map(), confirmed
 }
 
 // Members implements lineage.Node.

@@ -90,7 +90,7 @@ func TestProtocol34CopiesAndRestoresOfAWholeCluster(t *testing.T) {
 	write("lost")
 	late := nodes[2]
 	testwait.For(t, "the third node to have the tenant and its sample", func() bool {
-		return late.samples() == 2 && slices.ContainsFunc(late.meta.client.Tenants(), func(t metasvc.Tenant) bool { return t.Name == "lost" })
+		return late.samples() == 2 && slices.ContainsFunc(late.meta.Client.Tenants(), func(t metasvc.Tenant) bool { return t.Name == "lost" })
 	})
 	closeAll(t, nodes)
 	nodes = startNodes(t, older...)
@@ -102,8 +102,8 @@ func TestProtocol34CopiesAndRestoresOfAWholeCluster(t *testing.T) {
 		t.Error("the third node has kept what it had in memory")
 	}
 	testwait.Until(t, "its replicas to be made anew", func() error {
-		c := late.meta.client.Map().Cluster
-		if len(c.Meta) != 3 || votes(c, aside) || late.samples() != 2 {
+		c := late.meta.Client.Map().Cluster
+		if len(c.Meta) != 3 || slices.ContainsFunc(c.Meta, func(m metasvc.Member) bool { return m.Replica == aside }) || late.samples() != 2 {
 			return fmt.Errorf("the metadata's voters are %v, and it has %d samples", c.Meta, late.samples())
 		}
 		return nil

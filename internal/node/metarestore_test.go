@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -39,7 +40,7 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 	cluster := nodes[0].identity.Cluster
 	known := nodes[0].awaitMetaVoters(t, 3)
 	ids := make(map[quorate.ReplicaSetID]bool)
-	for _, set := range nodes[0].meta.client.Map().Sets() {
+	for _, set := range nodes[0].meta.Client.Map().Sets() {
 		ids[set.ID] = true
 	}
 	for i, n := range nodes {
@@ -58,15 +59,15 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 		}
 	}
 
-	for name, o := range map[string]RestoreOptions{
+	for name, o := range map[string]metanode.RestoreOptions{
 		"belongs to cluster": {Dir: settings[2].DataDir, Cluster: quorate.NewClusterID()},
 		"is no node's":       {Dir: t.TempDir(), Cluster: cluster},
 	} {
-		if _, err := RestoreMeta(t.Context(), o); err == nil || !strings.Contains(err.Error(), name) {
+		if _, err := metanode.RestoreMeta(t.Context(), o); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%+v: %v, want %q", o, err, name)
 		}
 	}
-	done, err := RestoreMeta(t.Context(), RestoreOptions{Dir: settings[2].DataDir, Cluster: cluster})
+	done, err := metanode.RestoreMeta(t.Context(), metanode.RestoreOptions{Dir: settings[2].DataDir, Cluster: cluster})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +87,7 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 		if got := answers(n); got != before {
 			t.Errorf("%s after the restore: %s, before: %s", n.settings.NodeName, got, before)
 		}
-		if version := n.meta.client.Map().Version; metasvc.Epoch(version) != 1 {
+		if version := n.meta.Client.Map().Version; metasvc.Epoch(version) != 1 {
 			t.Errorf("%s has a map of version %d", n.settings.NodeName, version)
 		}
 		for _, l := range n.replicas.Sets() {
@@ -110,7 +111,7 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 	if err := third.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := RestoreMeta(t.Context(), RestoreOptions{Dir: settings[2].DataDir, Cluster: cluster}); err != nil {
+	if _, err := metanode.RestoreMeta(t.Context(), metanode.RestoreOptions{Dir: settings[2].DataDir, Cluster: cluster}); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := Start(t.Context(), settings[2], third.optionsAgain()); err == nil || !strings.Contains(err.Error(), "from before the restore") {

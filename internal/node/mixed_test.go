@@ -52,7 +52,7 @@ func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 	var tenants atomic.Int64
 	open := suitestore.Opener(suitestore.Config{
 		Append: n.router.Append, Queryable: n.router, FreshTenant: func() quorate.TenantID {
-			tenant, err := n.meta.client.EnsureTenant(t.Context(), fmt.Sprintf("suite-%d", tenants.Add(1)))
+			tenant, err := n.meta.Client.EnsureTenant(t.Context(), fmt.Sprintf("suite-%d", tenants.Add(1)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -66,7 +66,7 @@ func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 	} else {
 		suitestore.RunPart(t, open, "at_modifier.test", "limit.test", "range_queries.test", "selectors.test", "staleness.test", "subquery.test")
 	}
-	if got := n.meta.client.Map().Format(); got != quorate.NewestFormat {
+	if got := n.meta.Client.Map().Format(); got != quorate.NewestFormat {
 		t.Errorf("with this node the cluster uses format %d, want %d", got, quorate.NewestFormat)
 	}
 }

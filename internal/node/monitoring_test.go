@@ -240,7 +240,7 @@ func (n *Node) work(t *testing.T, at time.Time) {
 		}
 	}
 	n.flushAll(t)
-	testwait.Until(t, "the metadata leader to answer", func() error { return n.meta.client.ConfirmMap(t.Context()) })
+	testwait.Until(t, "the metadata leader to answer", func() error { return n.meta.Client.ConfirmMap(t.Context()) })
 }
 
 // scrape stores the node's metrics in the cluster, as Prometheus does.

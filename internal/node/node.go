@@ -23,10 +23,10 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/base/instruments"
-	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
@@ -47,14 +47,12 @@ import (
 	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/remote"
 	"github.com/quorate/quorate/tsdbshard"
 )
-
-// metadataTimeout bounds how long a start waits for the metadata leader.
-const metadataTimeout = 10 * time.Second
 
 // Options are the inputs of a node that come from the process, not from its operator.
 type Options struct {
@@ -107,8 +105,8 @@ type Node struct {
 	lineage    *lineage.Keeper
 	greeter    *metalink.Greeter
 	host       *raftset.Host
-	metaOf     atomic.Pointer[metaService] // meta, for whoever asks early
-	meta       *metaService
+	metaOf     atomic.Pointer[metanode.Service] // meta, for whoever asks early
+	meta       *metanode.Service
 	pairs      *hatracker.Elections
 	workers    *workers.Pool
 	open       *router.Replicas
@@ -138,7 +136,7 @@ type Node struct {
 	admin      *httpserver.Server
 
 	// background has the goroutines that run until Close. start starts each of them,
-	// directly or through serve and runMeta, and Close waits for them.
+	// and Close waits for them.
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
 
@@ -214,9 +212,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.meta, err = n.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
 	}
-	n.limits = &tenantLimits{client: n.meta.client, rates: limits.NewRates(n.options.Now)}
+	n.limits = &tenantLimits{client: n.meta.Client, rates: limits.NewRates(n.options.Now)}
 	n.series = n.newSeriesLimits()
-	if n.pairs, err = n.openPairs(n.meta.client); err != nil {
+	if n.pairs, err = n.openPairs(n.meta.Client); err != nil {
 		return err
 	}
 	processors := cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0))
@@ -227,7 +225,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.router = n.newRouter()
 	n.series.memory.serve()
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
-	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.client.TenantName}
+	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
 	if err := instruments.Register(n.options.Registry, n.costs, n.series.memory, n.workers.Collector()); err != nil {
 		return fmt.Errorf("register the metrics of tenants and series: %w", err)
 	}
@@ -237,21 +235,23 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.operation = admin.New(admin.Config{
-		Node: n.identity.Node, Client: n.meta.client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
+		Node: n.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
 		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.access.File(), Stopping: n.stop.begun, Backups: n.backups, Archives: n.mount,
 	})
-	n.background.Go(func() { n.runMeta(background) })
+	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
+	learn := func(answer metasvc.HeartbeatAnswer) { n.learn(background, answer) }
+	n.background.Go(func() { _ = n.meta.Link.Beat(background, beatEvery, n.beat, learn) }) // returns the context's error
 	n.startingWith("waiting for the cluster to admit this node")
-	if err := n.joinCluster(ctx); err != nil {
+	if err := n.meta.Join(ctx); err != nil {
 		return err
 	}
-	n.background.Go(func() { n.keepJoined(background) })
+	n.background.Go(func() { n.meta.KeepJoined(background) })
 	n.background.Go(func() { n.followTenantsFile(background) })
 	// The sets elect their leaders at the same time as the metadata group.
 	n.background.Go(func() { n.replicas.Run(background) })
 	n.startingWith("waiting for the metadata leader")
-	n.awaitMetadata(ctx)
+	n.meta.AwaitLeader(ctx)
 	if err := n.checkRestored(wasEmpty); err != nil {
 		return err
 	}
@@ -276,7 +276,7 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 		return err
 	}
 	n.managed.Store(n.replicas)
-	if err := n.discardLeft(); err != nil {
+	if err := n.meta.DiscardLeft(n.replicas.DiscardMetadata); err != nil {
 		return fmt.Errorf("metadata replica that was removed: %w", err)
 	}
 	return nil
@@ -285,7 +285,7 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 // newRouter returns the router over the open replicas.
 func (n *Node) newRouter() *router.Router {
 	return router.New(router.Config{
-		Meta: router.ClientMeta{Client: n.meta.client}, Replicas: n.open, Compact: n.replicas.Compact,
+		Meta: router.ClientMeta{Client: n.meta.Client}, Replicas: n.open, Compact: n.replicas.Compact,
 		Self: n.identity.Node, Peers: n.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
 		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: n.workers,
 		RouteCacheBytes: serieslimit.RouteShare(n.memoryLimit()), ListBytes: n.memoryLimit() / listPart,
@@ -344,8 +344,8 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Disk:     durable.Disk{FS: n.reclaimer},
 		Node:     n.identity.Node,
 		Host:     n.host,
-		Client:   n.meta.client,
-		Metadata: n.meta.here.Load,
+		Client:   n.meta.Client,
+		Metadata: n.meta.Group,
 		Peers:    n.port,
 		Archive:  n.mount,
 		Replicas: n.open,
@@ -377,21 +377,6 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Logger:       n.logger,
 		Registerer:   n.options.Registry,
 	})
-}
-
-// awaitMetadata waits a while until this node's metadata has everything that was
-// committed before the start. So the first request does not see an older map. Without a
-// leader, the node starts with the map that it has.
-func (n *Node) awaitMetadata(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, metadataTimeout)
-	defer cancel()
-	var err error
-	if waiting.Until(ctx, metadataTimeout/2000, func() bool {
-		err = n.meta.client.ConfirmMap(ctx)
-		return err == nil
-	}) != nil {
-		n.logger.Warn("starting without confirmed metadata", "err", err)
-	}
 }
 
 // bind binds all addresses. It comes first, so that the start reports a port in use
@@ -444,7 +429,7 @@ func (n *Node) ready() error {
 		return fmt.Errorf("it is starting: %s", *step)
 	}
 	err := n.replicas.Ready(n.options.Now().UnixMilli())
-	if unreached := n.meta.link.Unreached(); err != nil && unreached != nil {
+	if unreached := n.meta.Link.Unreached(); err != nil && unreached != nil {
 		return fmt.Errorf("the metadata leader is not reached: %w; %w", unreached, err)
 	}
 	return err

@@ -51,12 +51,12 @@ func startUnready(t *testing.T, now func() time.Time, settings ...config.Config)
 func (n *Node) awaitMetaVoters(t *testing.T, want int) []metasvc.Member {
 	t.Helper()
 	testwait.Until(t, "the metadata group's voters", func() error {
-		if c := n.meta.client.Map().Cluster; c == nil || len(c.Meta) != want {
+		if c := n.meta.Client.Map().Cluster; c == nil || len(c.Meta) != want {
 			return fmt.Errorf("the metadata group is %+v, want %d voters", c, want)
 		}
 		return nil
 	})
-	return n.meta.client.Map().Cluster.Meta
+	return n.meta.Client.Map().Cluster.Meta
 }
 
 // optionsAgain are options to start a node again with.

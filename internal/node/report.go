@@ -31,8 +31,8 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	r.Pairs = n.pairWarnings()
 	r.RuleFiles = problems.RuleFiles(n.ruleFiles.Status())
 	r.Notifications = n.notifications()
-	r.DataDir, r.MapVersion = n.absoluteDir(), n.meta.client.Map().Version
-	r.Settings = n.meta.declared.Report()
+	r.DataDir, r.MapVersion = n.absoluteDir(), n.meta.Client.Map().Version
+	r.Settings = n.meta.Declared.Report()
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
 	for id, drops := range n.forwarders.Drops() {
 		r.Dropped[id] = problems.Drops(drops)

@@ -105,7 +105,7 @@ func TestANodeThatRestartsWithoutClusterJoinReachesTheOthers(t *testing.T) {
 	closeAll(t, nodes[:1])
 	settings[0].Cluster.Join, settings[0].Cluster.Expect = "", 0
 	again := startNode(t, settings[0])
-	testwait.Until(t, "the metadata leader to be reached", func() error { return again.meta.client.ConfirmMap(t.Context()) })
+	testwait.Until(t, "the metadata leader to be reached", func() error { return again.meta.Client.ConfirmMap(t.Context()) })
 	for _, n := range nodes[1:] {
 		if address, ok := again.addressOf(n.identity.Node); !ok || address != n.port.Address() {
 			t.Errorf("the restarted node looks for %s at %q, which is at %s", n.identity.Node, address, n.port.Address())

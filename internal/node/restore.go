@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/datadir/identity"
 )
 
@@ -43,7 +44,7 @@ func (n *Node) foundFrom(ctx context.Context, origin *archive.Folder, cluster qu
 	if err != nil {
 		return err
 	}
-	done, err := restoreMeta(ctx, RestoreOptions{Dir: n.settings.DataDir, Cluster: cluster, Dump: dump}, n.identity)
+	done, err := metanode.RestoreLocked(ctx, metanode.RestoreOptions{Dir: n.settings.DataDir, Cluster: cluster, Dump: dump}, n.identity)
 	if err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func (n *Node) foundFrom(ctx context.Context, origin *archive.Folder, cluster qu
 // checkRestored returns an error if the operator has asked for a restore, and the node is in a
 // cluster that was never restored.
 func (n *Node) checkRestored(wasEmpty bool) error {
-	switch c := n.meta.client.Map().Cluster; {
+	switch c := n.meta.Client.Map().Cluster; {
 	case n.settings.Restore.From == "" || c == nil:
 	case c.Origin == nil:
 		return fmt.Errorf("restore.from: nothing was restored, since %s belongs to cluster %s; a restore needs empty data directories on all nodes", n.settings.DataDir, c.ID)

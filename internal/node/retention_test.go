@@ -23,7 +23,7 @@ func TestARestartWithoutTheRetentionKeepsIt(t *testing.T) {
 	s.Buckets = config.Default().Buckets
 	s.Buckets.Shards++
 	n := startNode(t, s)
-	policy := func() *metasvc.Policy { return n.meta.client.Map().PolicyNamed(metasvc.DefaultPolicyName) }
+	policy := func() *metasvc.Policy { return n.meta.Client.Map().PolicyNamed(metasvc.DefaultPolicyName) }
 	testwait.For(t, "the settings to be applied", func() bool { return policy().Shards == s.Buckets.Shards })
 	if got := policy().Retention; got != year {
 		t.Errorf("the retention is %v, want a year", got)

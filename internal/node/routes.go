@@ -39,14 +39,14 @@ func (n *Node) newAccess() (*access.Control, error) {
 	if err != nil {
 		return nil, err
 	}
-	confirmations := newConfirmations(func(ctx context.Context) error { return n.metaOf.Load().client.ConfirmMap(ctx) })
+	confirmations := newConfirmations(func(ctx context.Context) error { return n.metaOf.Load().Client.ConfirmMap(ctx) })
 	return access.New(access.Config{
 		File:     tokens,
 		Users:    n.public.Users,
 		Required: func() bool { return n.live.Current().Access.Required },
 		Metadata: func() access.Metadata {
 			if meta := n.metaOf.Load(); meta != nil {
-				return meta.client
+				return meta.Client
 			}
 			return nil
 		},

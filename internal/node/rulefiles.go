@@ -22,7 +22,7 @@ func CheckRuleFiles(s *config.Config) error {
 // newRuleLoader returns what follows the rule directory. It runs when the handlers are built.
 func (n *Node) newRuleLoader() (*ruledir.Loader, error) {
 	return ruledir.New(ruledir.Config{
-		Directory: ruleDirectory(&n.settings), Metadata: n.meta.client, Tenants: n.tenantNames(),
+		Directory: ruleDirectory(&n.settings), Metadata: n.meta.Client, Tenants: n.tenantNames(),
 		Permit: func(ctx context.Context, tenant, expression string) error {
 			return n.handlers.Load().queries.CheckFunctions(ctx, tenant, expression)
 		},

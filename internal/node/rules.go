@@ -52,7 +52,7 @@ func (n *Node) newRuler() (*ruler.Ruler, error) {
 		to.TenantHeader = tenancyOf(&n.settings).HeaderName()
 	}
 	return ruler.New(ruler.Config{
-		Metadata: n.meta.client,
+		Metadata: n.meta.Client,
 		Self:     n.identity.Node,
 		Query: func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error) {
 			return n.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
@@ -81,7 +81,7 @@ func (n *Node) rulesOf(tenants ...quorate.TenantID) apiv1.RulesRetriever {
 func (n *Node) failingRules() map[metasvc.RuleGroupID]problems.FailingRules {
 	groups := make(map[metasvc.RuleGroupID]problems.FailingRules)
 	for id, f := range n.rules.Failures() {
-		tenant, _ := n.meta.client.TenantName(f.Tenant) // empty if it has just been removed
+		tenant, _ := n.meta.Client.TenantName(f.Tenant) // empty if it has just been removed
 		groups[id] = problems.FailingRules{Tenant: tenant, Why: f.Why, Since: f.Since}
 	}
 	return groups
@@ -103,7 +103,7 @@ func (n *Node) ruleRoutes() (routes []route) {
 			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: n.signed(lists.Serve(path))})
 		}
 	}
-	changes := httpserver.SameOrigin(ruler.ConfigHandler(n.meta.client, tenancyOf(&n.settings), n.tenantNames(), n.queries.CheckFunctions, n.settings.Ruler.Directory != ""))
+	changes := httpserver.SameOrigin(ruler.ConfigHandler(n.meta.Client, tenancyOf(&n.settings), n.tenantNames(), n.queries.CheckFunctions, n.settings.Ruler.Directory != ""))
 	for _, path := range ruler.ConfigPaths() {
 		for _, below := range []string{"", "/"} {
 			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes},

@@ -59,12 +59,12 @@ func versionMessage(v serieslimit.Version) *nodeproto.ShareVersion {
 
 // limits returns a tenant's limits of active series.
 func (s *seriesLimits) limits(ctx context.Context, tenant quorate.TenantID) (serieslimit.Limits, error) {
-	name, found := s.node.meta.client.TenantName(tenant)
+	name, found := s.node.meta.Client.TenantName(tenant)
 	if !found { // another node has just created it
-		if err := s.node.meta.client.ConfirmMap(ctx); err != nil {
+		if err := s.node.meta.Client.ConfirmMap(ctx); err != nil {
 			return serieslimit.Limits{}, err
 		}
-		name, _ = s.node.meta.client.TenantName(tenant)
+		name, _ = s.node.meta.Client.TenantName(tenant)
 	}
 	_, l, err := s.node.limits.of(ctx, name)
 	if err != nil {
@@ -102,7 +102,7 @@ func (s *seriesLimits) borrow(ctx context.Context, loan serieslimit.Loan) (serie
 
 // lend raises a set's share, if this node leads the metadata group.
 func (s *seriesLimits) lend(ctx context.Context, loan serieslimit.Loan) (serieslimit.Share, error) {
-	if group := s.node.meta.here.Load(); group != nil {
+	if group := s.node.meta.Group(); group != nil {
 		if term, leads := group.Leadership(); leads {
 			return s.lender.Lend(ctx, term, loan)
 		}
@@ -116,7 +116,7 @@ func (s *seriesLimits) sets(ctx context.Context, tenant quorate.TenantID) (sets 
 	if err != nil {
 		return nil, 0, err
 	}
-	client := s.node.meta.client
+	client := s.node.meta.Client
 	name, _ := client.TenantName(tenant)
 	if limits.Series == 0 { // which the node that asks does not know yet
 		return nil, 0, quorate.Errorf(quorate.Unavailable, "the limit of tenant %q has just been removed", name)
@@ -127,7 +127,7 @@ func (s *seriesLimits) sets(ctx context.Context, tenant quorate.TenantID) (sets 
 
 // current returns the sets of the bucket in which a tenant's current samples are.
 func (s *seriesLimits) current(ctx context.Context, tenant string) ([]quorate.ReplicaSetID, error) {
-	t, m, _, err := s.node.meta.client.TenantMap(ctx, tenant)
+	t, m, _, err := s.node.meta.Client.TenantMap(ctx, tenant)
 	if err != nil {
 		return nil, err
 	}
@@ -164,12 +164,12 @@ func (s *seriesLimits) takeBack(ctx context.Context, set quorate.ReplicaSetID, t
 // likelyLeaders returns the nodes with replicas of a set, first those that said that they
 // lead it.
 func (s *seriesLimits) likelyLeaders(set quorate.ReplicaSetID) (nodes []quorate.NodeID) {
-	for _, beat := range s.node.meta.beats.List() {
+	for _, beat := range s.node.meta.Heartbeats() {
 		if slices.ContainsFunc(beat.Sets, func(b metasvc.SetBeat) bool { return b.Set == set && b.Leads }) {
 			nodes = append(nodes, beat.Node)
 		}
 	}
-	if record := s.node.meta.client.Map().Set(set); record != nil {
+	if record := s.node.meta.Client.Map().Set(set); record != nil {
 		for _, m := range record.Members {
 			if !slices.Contains(nodes, m.Node) {
 				nodes = append(nodes, m.Node)

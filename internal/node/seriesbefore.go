@@ -65,11 +65,11 @@ func positions(n int) []int {
 // bucketBefore returns the bucket that has a tenant's samples just before those of a set. It is
 // nil if there is none, or if the set's time is over: memory is reserved only for the next bucket.
 func (s *seriesMemory) bucketBefore(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID) (*metasvc.Bucket, error) {
-	name, found := s.node.meta.client.TenantName(tenant)
+	name, found := s.node.meta.Client.TenantName(tenant)
 	if !found {
 		return nil, nil // another node has just created it
 	}
-	t, m, found, err := s.node.meta.client.TenantMap(ctx, name)
+	t, m, found, err := s.node.meta.Client.TenantMap(ctx, name)
 	if err != nil || !found {
 		return nil, err
 	}

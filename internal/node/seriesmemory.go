@@ -106,7 +106,7 @@ func (s *seriesMemory) Ask(ctx context.Context, node quorate.NodeID) (serieslimi
 
 // Set returns the nodes and the age of an open set.
 func (s *seriesMemory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslimit.Age) {
-	m := s.node.meta.client.Map()
+	m := s.node.meta.Client.Map()
 	set := m.Set(id)
 	if set == nil {
 		return nil, serieslimit.Old
@@ -129,7 +129,7 @@ func (s *seriesMemory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslim
 
 // Seal asks for the seal of those sets for which nobody has asked yet.
 func (s *seriesMemory) Seal(ctx context.Context, sets []quorate.ReplicaSetID) {
-	client := s.node.meta.client
+	client := s.node.meta.Client
 	sets = slices.DeleteFunc(sets, func(id quorate.ReplicaSetID) bool {
 		set := client.Map().Set(id)
 		return set == nil || !set.Writable() || set.SealAsked
@@ -154,7 +154,7 @@ func (s *seriesMemory) Largest(node quorate.NodeID) string {
 }
 
 func (s *seriesMemory) nameOf(tenant quorate.TenantID) string {
-	if name, found := s.node.meta.client.TenantName(tenant); found {
+	if name, found := s.node.meta.Client.TenantName(tenant); found {
 		return name
 	}
 	return tenant.String() // it is deleted

@@ -72,7 +72,7 @@ func (n *Node) relinquish(ctx context.Context) {
 		errs = append(errs, n.replicas.Relinquish(ctx))
 	}
 	if n.meta != nil {
-		if group := n.meta.here.Load(); group != nil {
+		if group := n.meta.Group(); group != nil {
 			errs = append(errs, lifecycle.RelinquishLead(ctx, group))
 		}
 	}
@@ -126,7 +126,7 @@ func (n *Node) close() error {
 		errs = append(errs, n.mount.Close())
 	}
 	if n.meta != nil {
-		errs = append(errs, n.meta.close())
+		errs = append(errs, n.meta.Close())
 	}
 	if n.lineage != nil {
 		n.lineage.Close()

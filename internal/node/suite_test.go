@@ -26,7 +26,7 @@ func TestUpstreamPromQLSuiteThroughARealRaftGroup(t *testing.T) {
 	n := startNodeAt(t, s, clock.Now)
 	var tenants atomic.Int64
 	fresh := func() quorate.TenantID {
-		tenant, err := n.meta.client.EnsureTenant(t.Context(), fmt.Sprintf("suite-%d", tenants.Add(1)))
+		tenant, err := n.meta.Client.EnsureTenant(t.Context(), fmt.Sprintf("suite-%d", tenants.Add(1)))
 		if err != nil {
 			t.Fatal(err)
 		}

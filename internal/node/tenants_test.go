@@ -61,7 +61,7 @@ func TestTheLifeOfATenant(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	done, rejected, err := registry.Registry{Client: n.meta.client}.Reconcile(t.Context(), file)
+	done, rejected, err := registry.Registry{Client: n.meta.Client}.Reconcile(t.Context(), file)
 	if len(done) > 0 || !rejected || err == nil || !strings.Contains(err.Error(), "are one tenant") || !strings.Contains(err.Error(), `policy "nobodys" does not exist`) {
 		t.Errorf("a file with mistakes did %q: %v", done, err)
 	}
@@ -136,7 +136,7 @@ func TestNodesShareALimitOfSeries(t *testing.T) {
 	nodes[0].client().Operate(t, http.MethodPost, fmt.Sprint("tenants/limits?all=true&limit=max_global_series_per_user=", limit), nil)
 	for _, n := range nodes {
 		testwait.Until(t, "the limit on every node", func() error {
-			if c := n.meta.client.Map().Cluster; len(c.Overrides) == 0 {
+			if c := n.meta.Client.Map().Cluster; len(c.Overrides) == 0 {
 				return fmt.Errorf("node %s does not know it", n.identity.Node.Name)
 			}
 			return nil
@@ -278,7 +278,7 @@ func TestANodeServesOnlyAfterItsTenantsFileIsAppliedOrWarns(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { log.Close() })
 	n := startNodeWith(t, s, Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
-	_, missing := registry.Registry{Client: n.meta.client}.Find(t.Context(), "a")
+	_, missing := registry.Registry{Client: n.meta.Client}.Find(t.Context(), "a")
 	logged, err := os.ReadFile(log.Name())
 	require.NoError(t, err)
 	if missing != nil {
@@ -310,7 +310,7 @@ func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
 	}
 	var log logBuffer
 	follower := registry.Follower{
-		Registry: registry.Registry{Client: n.meta.client}, Path: func() string { return s.MultiTenancy.TenantsFile },
+		Registry: registry.Registry{Client: n.meta.Client}, Path: func() string { return s.MultiTenancy.TenantsFile },
 		Leads: func() bool { return true }, Applied: func(error) {}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	ctx, cancel := context.WithCancel(t.Context())

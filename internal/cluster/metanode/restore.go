@@ -1,4 +1,4 @@
-package node
+package metanode
 
 import (
 	"context"
@@ -147,7 +147,7 @@ func RestoreMeta(ctx context.Context, o RestoreOptions) (RestoredMeta, error) {
 	if err != nil {
 		return RestoredMeta{}, fmt.Errorf("restore metadata: %w", err)
 	}
-	done, err := restoreMeta(ctx, o, id)
+	done, err := RestoreLocked(ctx, o, id)
 	if err = errors.Join(err, lock.Close()); err != nil {
 		return RestoredMeta{}, fmt.Errorf("restore metadata: %w", err)
 	}
@@ -172,7 +172,8 @@ func openForRestore(o RestoreOptions) (*identity.Lock, identity.Identity, error)
 	return lock, id, err
 }
 
-func restoreMeta(ctx context.Context, o RestoreOptions, id identity.Identity) (RestoredMeta, error) {
+// RestoreLocked is RestoreMeta for a caller that has locked the directory and read its identity.
+func RestoreLocked(ctx context.Context, o RestoreOptions, id identity.Identity) (RestoredMeta, error) {
 	if !id.Cluster.IsZero() && id.Cluster != o.Cluster {
 		return RestoredMeta{}, quorate.Errorf(quorate.Invalid, "data directory %s belongs to cluster %s, not to %s", o.Dir, id.Cluster, o.Cluster)
 	}
@@ -234,16 +235,25 @@ func checkUnused(dir string, id identity.Identity) error {
 	if !id.Cluster.IsZero() {
 		return nil
 	}
-	for _, name := range []string{lifecycle.SetsDir, lifecycle.TrashDir, identity.MetaDir} {
-		switch entries, err := volume.ReadDir(filepath.Join(dir, name)); {
-		case errors.Is(err, fs.ErrNotExist):
+	used, err := usedPart(dir)
+	if used != "" {
+		return quorate.Errorf(quorate.Invalid, "data directory %s belongs to no cluster, and its %s is not empty", dir, used)
+	}
+	return err
+}
+
+// usedPart returns a part of a data directory in which a cluster has left files, or "".
+func usedPart(dir string) (string, error) {
+	for _, trace := range []string{lifecycle.SetsDir, lifecycle.TrashDir, identity.MetaDir} {
+		switch entries, err := volume.ReadDir(filepath.Join(dir, trace)); {
+		case errors.Is(err, os.ErrNotExist):
 		case err != nil:
-			return err
+			return "", err
 		case len(entries) > 0:
-			return quorate.Errorf(quorate.Invalid, "data directory %s belongs to no cluster, and its %s is not empty", dir, name)
+			return trace, nil
 		}
 	}
-	return nil
+	return "", nil
 }
 
 // supersede renames the directory of the replica that the restored one replaces. It is

@@ -1,0 +1,14 @@
+package metanode
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc"
+)
+
+func TestAReplicaVotesOnlyIfARecordSaysSo(t *testing.T) {
+	if !votes(&metasvc.Cluster{Meta: []metasvc.Member{{Node: quorate.NodeID{Name: "x"}, Replica: 77}}}, 77) || votes(nil, 77) {
+		t.Error("voters are not known for what they are")
+	}
+}
