@@ -174,7 +174,7 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 			MaxMemoryBytes:     int(s.Query.MaxMemoryBytes),
 			SpareBytes:         n.spareForQueries(s),
 			BesideBytes:        n.besideQueries(s),
-			ProcessMemoryBytes: n.memoryLimit(),
+			ProcessMemoryBytes: memoryLimit(&n.settings),
 			Lookback:           s.Query.Lookback,
 			Concurrency:        s.Query.Concurrency,
 			Processors:         n.options.Processors,

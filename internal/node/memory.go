@@ -2,10 +2,10 @@ package node
 
 import (
 	"math"
+	"runtime/debug"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/tenant/serieslimit"
 )
 
 // sharedMemory is the memory that writes and queries lend each other on a node with little
@@ -58,27 +58,13 @@ func (n *Node) spareForQueries(s *config.Config) func() int64 {
 	}
 }
 
-// spareForMemcaches returns a function for what the memcaches may use beyond their budget, or
-// nil if their limits were chosen. It is half of the share that the series leave free.
-func (n *Node) spareForMemcaches(s *config.Config) func() int64 {
-	if !s.MemcachesMayGrow() {
-		return nil
-	}
-	return func() int64 {
-		if n.series.memory.limit == 0 {
-			return math.MaxInt64
-		}
-		return max(serieslimit.SeriesShare(n.series.memory.limit)-n.series.memory.gate.Need(), 0) / 2
-	}
-}
-
 // listPart is the part of the process's memory that a list of series may take.
 const listPart = 32
 
 // largeSorts returns how many selections of many series are sorted at a time: one for each GiB,
 // or 0 without a limit.
-func (n *Node) largeSorts() int {
-	return int((n.memoryLimit() + int64(config.GiB) - 1) / int64(config.GiB))
+func largeSorts(s *config.Config) int {
+	return int((memoryLimit(s) + int64(config.GiB) - 1) / int64(config.GiB))
 }
 
 // besideQueries returns a function for the memory that no query can have. Writes rarely use
@@ -91,6 +77,17 @@ func (n *Node) besideQueries(s *config.Config) func() int64 {
 		for _, r := range n.open.Open() {
 			memcaches += r.Shard().MemcacheBytes()
 		}
-		return budgets + max(memcaches, forMemcaches) + (n.series.memory.Usage().Held()+n.replicas.LingeringBytes())*3/2
+		return budgets + max(memcaches, forMemcaches) + (n.series.Usage().Held()+n.replicas.LingeringBytes())*3/2
 	}
+}
+
+// memoryLimit returns the memory that the process may use, or 0 if it has no limit.
+func memoryLimit(s *config.Config) int64 {
+	if s.MemoryBytes > 0 {
+		return int64(s.MemoryBytes)
+	}
+	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 { // a negative value only reads it
+		return limit
+	}
+	return 0
 }

@@ -44,6 +44,7 @@ import (
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
+	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
 	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
@@ -117,7 +118,7 @@ type Node struct {
 	managed    atomic.Pointer[lifecycle.Manager] // replicas, for whoever asks early
 	router     *router.Router
 	limits     *tenantLimits
-	series     *seriesLimits
+	series     *seriesnode.Memory
 	costs      *usage.Collector
 	vitals     *vitals.Recorder
 	queries    *promql.API
@@ -213,7 +214,6 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return fmt.Errorf("metadata service: %w", err)
 	}
 	n.limits = &tenantLimits{client: n.meta.Client, rates: limits.NewRates(n.options.Now)}
-	n.series = n.newSeriesLimits()
 	if n.pairs, err = n.openPairs(n.meta.Client); err != nil {
 		return err
 	}
@@ -223,10 +223,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.router = n.newRouter()
-	n.series.memory.serve()
+	n.series.Serve(n.router.RouteCacheBytes)
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
-	if err := instruments.Register(n.options.Registry, n.costs, n.series.memory, n.workers.Collector()); err != nil {
+	if err := instruments.Register(n.options.Registry, n.costs, n.series, n.workers.Collector()); err != nil {
 		return fmt.Errorf("register the metrics of tenants and series: %w", err)
 	}
 	n.router.Register(n.port)
@@ -260,7 +260,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.Run, n.ruleFiles.Run, n.forwarders.Run, n.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.memory.gate.Run} {
+	for _, run := range []func(context.Context){n.rules.Run, n.ruleFiles.Run, n.forwarders.Run, n.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil
@@ -268,11 +268,16 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 // openReplicas makes the manager of the replicas, which does not run yet.
 func (n *Node) openReplicas(ctx context.Context) (err error) {
+	n.open = new(router.Replicas)
+	var keeper *serieslimit.Keeper
+	keeper, n.series = seriesnode.New(seriesnode.Config{
+		Self: n.identity.Node, Meta: n.meta, Port: n.port, Replicas: n.open, Limits: n.limits.of,
+		MemoryBytes: memoryLimit(&n.settings), Now: n.options.Now, Logger: n.logger,
+	})
 	if n.mount, err = n.openMount(ctx); err != nil {
 		return err
 	}
-	n.open = new(router.Replicas)
-	if n.replicas, err = n.newLifecycle(); err != nil {
+	if n.replicas, err = n.newLifecycle(keeper); err != nil {
 		return err
 	}
 	n.managed.Store(n.replicas)
@@ -288,7 +293,7 @@ func (n *Node) newRouter() *router.Router {
 		Meta: router.ClientMeta{Client: n.meta.Client}, Replicas: n.open, Compact: n.replicas.Compact,
 		Self: n.identity.Node, Peers: n.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
 		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: n.workers,
-		RouteCacheBytes: serieslimit.RouteShare(n.memoryLimit()), ListBytes: n.memoryLimit() / listPart,
+		RouteCacheBytes: serieslimit.RouteShare(memoryLimit(&n.settings)), ListBytes: memoryLimit(&n.settings) / listPart,
 		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }
@@ -337,8 +342,12 @@ func (n *Node) fetchManifest(ctx context.Context, set quorate.ReplicaSetID, repl
 }
 
 // newLifecycle returns the manager that opens, seals and drops this node's replicas.
-func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
+func (n *Node) newLifecycle(keeper *serieslimit.Keeper) (*lifecycle.Manager, error) {
 	s := n.settings
+	var spare func() int64 // nil if the limits of the memcaches were chosen
+	if s.MemcachesMayGrow() {
+		spare = n.series.Spare
+	}
 	return lifecycle.New(lifecycle.Config{
 		DataDir:  s.DataDir,
 		Disk:     durable.Disk{FS: n.reclaimer},
@@ -349,20 +358,20 @@ func (n *Node) newLifecycle() (*lifecycle.Manager, error) {
 		Peers:    n.port,
 		Archive:  n.mount,
 		Replicas: n.open,
-		Series:   n.series.keeper,
+		Series:   keeper,
 		Capacity: n.options.Capacity,
 
 		Processors: n.workers,
 		Flush: lifecycle.FlushLimits{
 			MemcacheBytes:      int64(s.Flush.MaxMemcacheBytes),
 			TotalMemcacheBytes: int64(s.Flush.MaxTotalMemcacheBytes),
-			Spare:              n.spareForMemcaches(&s),
+			Spare:              spare,
 			LogBytes:           int64(s.Flush.MaxLogBytes),
 			Age:                s.Flush.MaxAge,
 			ShutdownTimeout:    s.Flush.ShutdownTimeout,
 		},
-		SealBytes:      serieslimit.SealShare(n.memoryLimit()),
-		LargeSorts:     n.largeSorts(),
+		SealBytes:      serieslimit.SealShare(memoryLimit(&n.settings)),
+		LargeSorts:     largeSorts(&s),
 		PageCacheBytes: int64(s.Storage.PageCacheBytes),
 		Trash:          trash.Limits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
 		Space: space.Limits{

@@ -25,7 +25,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	r := problems.Report{
 		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.host.Held(),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(),
-		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.memory.report(), Rules: n.failingRules(),
+		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.Report(), Rules: n.failingRules(),
 		Archive: n.archiveReport(), DiskHangs: len(n.host.Stalled()) > 0,
 	}
 	r.Pairs = n.pairWarnings()

@@ -1,4 +1,4 @@
-package node
+package seriesnode
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 const methodUnknown = "series.unknown"
 
 // NotBefore returns the positions of the series that the bucket before a set's does not have.
-func (s *seriesMemory) NotBefore(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID, series [][]byte) ([]int, error) {
+func (s *Memory) NotBefore(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID, series [][]byte) ([]int, error) {
 	before, err := s.bucketBefore(ctx, id, tenant)
 	if err != nil {
 		return nil, err
@@ -64,17 +64,17 @@ func positions(n int) []int {
 
 // bucketBefore returns the bucket that has a tenant's samples just before those of a set. It is
 // nil if there is none, or if the set's time is over: memory is reserved only for the next bucket.
-func (s *seriesMemory) bucketBefore(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID) (*metasvc.Bucket, error) {
-	name, found := s.node.meta.Client.TenantName(tenant)
+func (s *Memory) bucketBefore(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID) (*metasvc.Bucket, error) {
+	name, found := s.config.Meta.Client.TenantName(tenant)
 	if !found {
 		return nil, nil // another node has just created it
 	}
-	t, m, found, err := s.node.meta.Client.TenantMap(ctx, name)
+	t, m, found, err := s.config.Meta.Client.TenantMap(ctx, name)
 	if err != nil || !found {
 		return nil, err
 	}
 	set := m.Set(id)
-	if set == nil || set.Bounds.Range.End <= s.node.options.Now().UnixMilli() {
+	if set == nil || set.Bounds.Range.End <= s.config.Now().UnixMilli() {
 		return nil, nil
 	}
 	last := set.Bounds.Range.Start - 1
@@ -83,21 +83,21 @@ func (s *seriesMemory) bucketBefore(ctx context.Context, id quorate.ReplicaSetID
 
 // askUnknown asks the replica on this node, or else one member after the other. A replica that is
 // behind is good enough: it lacks at most the series of the last moments.
-func (s *seriesMemory) askUnknown(ctx context.Context, set *metasvc.ReplicaSet, request *nodeproto.UnknownRequest) ([]int, error) {
+func (s *Memory) askUnknown(ctx context.Context, set *metasvc.ReplicaSet, request *nodeproto.UnknownRequest) ([]int, error) {
 	if !hasIndex(set) {
 		return positions(len(request.GetSeries())), nil
 	}
-	answer, err := s.answerUnknown(ctx, s.node.identity.Node, request)
+	answer, err := s.answerUnknown(ctx, s.config.Self, request)
 	for i := 0; err != nil && i < len(set.Members); i++ {
 		node := set.Members[i].Node
-		if node == s.node.identity.Node {
+		if node == s.config.Self {
 			continue
 		}
 		answer = new(nodeproto.UnknownResponse)
 		failed := nodeproto.Call(request, answer, func(b []byte) ([]byte, error) {
 			ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 			defer cancel()
-			return s.node.port.Call(ctx, node, methodUnknown, b)
+			return s.config.Port.Call(ctx, node, methodUnknown, b)
 		})
 		if failed == nil {
 			err = nil
@@ -115,9 +115,9 @@ func (s *seriesMemory) askUnknown(ctx context.Context, set *metasvc.ReplicaSet, 
 	return unknown, nil
 }
 
-func (s *seriesMemory) answerUnknown(_ context.Context, _ quorate.NodeID, r *nodeproto.UnknownRequest) (*nodeproto.UnknownResponse, error) {
+func (s *Memory) answerUnknown(_ context.Context, _ quorate.NodeID, r *nodeproto.UnknownRequest) (*nodeproto.UnknownResponse, error) {
 	set := quorate.ReplicaSetID(r.GetSet())
-	replica, err := s.node.open.Get(set)
+	replica, err := s.config.Replicas.Get(set)
 	if err != nil {
 		return nil, err
 	}

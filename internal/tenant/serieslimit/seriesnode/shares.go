@@ -1,13 +1,20 @@
-package node
+// Package seriesnode connects serieslimit to the replicas of a node, its map and the other nodes.
+// It is a package of its own because the router imports serieslimit.
+package seriesnode
 
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/metanode"
+	"github.com/quorate/quorate/internal/cluster/peer"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -22,21 +29,37 @@ const (
 // returnTimeout bounds how long a loan waits for one set's leader.
 const returnTimeout = 2 * time.Second
 
-// seriesLimits keeps tenants within their limits of active series: for the sets that this
-// node leads, and for all sets while it leads the metadata group.
-type seriesLimits struct {
-	node   *Node
-	keeper *serieslimit.Keeper
-	lender *serieslimit.Lender
-	memory *seriesMemory
+// Config says which node the limits run on. All fields are required.
+type Config struct {
+	Self     quorate.NodeID
+	Meta     *metanode.Service
+	Port     *peer.Port
+	Replicas *router.Replicas
+	// Limits returns the limits of a tenant, and its current name.
+	Limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
+	// MemoryBytes is the memory that the process may use; 0 means no limit.
+	MemoryBytes int64
+	Now         func() time.Time
+	Logger      *slog.Logger
 }
 
-// newSeriesLimits returns the part of this node, and serves other nodes from then on.
-func (n *Node) newSeriesLimits() *seriesLimits {
-	s := &seriesLimits{node: n, memory: n.newSeriesMemory()}
-	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: n.options.Now, Memory: s.memory.gate}
-	s.lender = &serieslimit.Lender{Sets: s.sets, Return: s.takeBack, Now: n.options.Now}
-	n.port.Handle(methodBorrow, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
+// shares keeps tenants within their limits of active series: for the sets that this
+// node leads, and for all sets while it leads the metadata group.
+type shares struct {
+	config Config
+	keeper *serieslimit.Keeper
+	lender *serieslimit.Lender
+}
+
+// New returns the keeper for the node's replicas, and the memory of their series. From now on,
+// the node lends shares to others and gives its own back.
+func New(c Config) (*serieslimit.Keeper, *Memory) {
+	memory := &Memory{config: c, largest: make(map[quorate.NodeID]largestTenant)}
+	memory.gate = serieslimit.NewMemory(c.Self, memory)
+	s := &shares{config: c}
+	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: c.Now, Memory: memory.gate}
+	s.lender = &serieslimit.Lender{Sets: s.sets, Return: s.takeBack, Now: c.Now}
+	c.Port.Handle(methodBorrow, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
 		share, err := s.lend(ctx, serieslimit.Loan{
 			Set: quorate.ReplicaSetID(r.GetSet()), Term: r.GetSetTerm(), Tenant: quorate.TenantID(r.GetTenant()), Active: int(r.GetActive()), Wanted: int(r.GetWanted()),
 		})
@@ -45,12 +68,12 @@ func (n *Node) newSeriesLimits() *seriesLimits {
 		}
 		return &nodeproto.BorrowResponse{Share: uint64(share.Series), Version: versionMessage(share.Version)}, err
 	}))
-	n.port.Handle(methodReturn, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReturnRequest) (*nodeproto.ReturnResponse, error) {
+	c.Port.Handle(methodReturn, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReturnRequest) (*nodeproto.ReturnResponse, error) {
 		version := serieslimit.Version{Term: r.GetVersion().GetTerm(), Change: r.GetVersion().GetChange()}
 		active, term, err := s.giveBack(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.TenantID(r.GetTenant()), version)
 		return &nodeproto.ReturnResponse{Active: uint64(active), SetTerm: term}, err
 	}))
-	return s
+	return s.keeper, memory
 }
 
 func versionMessage(v serieslimit.Version) *nodeproto.ShareVersion {
@@ -58,15 +81,15 @@ func versionMessage(v serieslimit.Version) *nodeproto.ShareVersion {
 }
 
 // limits returns a tenant's limits of active series.
-func (s *seriesLimits) limits(ctx context.Context, tenant quorate.TenantID) (serieslimit.Limits, error) {
-	name, found := s.node.meta.Client.TenantName(tenant)
+func (s *shares) limits(ctx context.Context, tenant quorate.TenantID) (serieslimit.Limits, error) {
+	name, found := s.config.Meta.Client.TenantName(tenant)
 	if !found { // another node has just created it
-		if err := s.node.meta.Client.ConfirmMap(ctx); err != nil {
+		if err := s.config.Meta.Client.ConfirmMap(ctx); err != nil {
 			return serieslimit.Limits{}, err
 		}
-		name, _ = s.node.meta.Client.TenantName(tenant)
+		name, _ = s.config.Meta.Client.TenantName(tenant)
 	}
-	_, l, err := s.node.limits.of(ctx, name)
+	_, l, err := s.config.Limits(ctx, name)
 	if err != nil {
 		return serieslimit.Limits{}, err
 	}
@@ -82,18 +105,18 @@ func (s *seriesLimits) limits(ctx context.Context, tenant quorate.TenantID) (ser
 }
 
 // borrow asks the leader of the metadata for a larger share.
-func (s *seriesLimits) borrow(ctx context.Context, loan serieslimit.Loan) (serieslimit.Share, error) {
-	leader := s.node.meta.Leader()
+func (s *shares) borrow(ctx context.Context, loan serieslimit.Loan) (serieslimit.Share, error) {
+	leader := s.config.Meta.Leader()
 	switch leader {
 	case quorate.NodeID{}:
 		return serieslimit.Share{}, quorate.Errorf(quorate.Unavailable, "nobody is known to lead the metadata group")
-	case s.node.identity.Node:
+	case s.config.Self:
 		return s.lend(ctx, loan)
 	}
 	var answer nodeproto.BorrowResponse
 	err := nodeproto.Call(&nodeproto.BorrowRequest{
 		Set: uint64(loan.Set), SetTerm: loan.Term, Tenant: uint64(loan.Tenant), Active: uint64(loan.Active), Wanted: uint64(loan.Wanted),
-	}, &answer, func(b []byte) ([]byte, error) { return s.node.port.Call(ctx, leader, methodBorrow, b) })
+	}, &answer, func(b []byte) ([]byte, error) { return s.config.Port.Call(ctx, leader, methodBorrow, b) })
 	if err == nil && answer.GetUnshared() {
 		err = serieslimit.ErrUnshared
 	}
@@ -101,22 +124,20 @@ func (s *seriesLimits) borrow(ctx context.Context, loan serieslimit.Loan) (serie
 }
 
 // lend raises a set's share, if this node leads the metadata group.
-func (s *seriesLimits) lend(ctx context.Context, loan serieslimit.Loan) (serieslimit.Share, error) {
-	if group := s.node.meta.Group(); group != nil {
-		if term, leads := group.Leadership(); leads {
-			return s.lender.Lend(ctx, term, loan)
-		}
+func (s *shares) lend(ctx context.Context, loan serieslimit.Loan) (serieslimit.Share, error) {
+	if term, leads := s.config.Meta.Leadership(); leads {
+		return s.lender.Lend(ctx, term, loan)
 	}
-	return serieslimit.Share{}, quorate.Errorf(quorate.Unavailable, "node %s does not lead the metadata group", s.node.identity.Node.Name)
+	return serieslimit.Share{}, quorate.Errorf(quorate.Unavailable, "node %s does not lead the metadata group", s.config.Self.Name)
 }
 
 // sets returns the sets that share a tenant's limit, and the limit.
-func (s *seriesLimits) sets(ctx context.Context, tenant quorate.TenantID) (sets []quorate.ReplicaSetID, limit int, err error) {
+func (s *shares) sets(ctx context.Context, tenant quorate.TenantID) (sets []quorate.ReplicaSetID, limit int, err error) {
 	limits, err := s.limits(ctx, tenant)
 	if err != nil {
 		return nil, 0, err
 	}
-	client := s.node.meta.Client
+	client := s.config.Meta.Client
 	name, _ := client.TenantName(tenant)
 	if limits.Series == 0 { // which the node that asks does not know yet
 		return nil, 0, quorate.Errorf(quorate.Unavailable, "the limit of tenant %q has just been removed", name)
@@ -126,12 +147,12 @@ func (s *seriesLimits) sets(ctx context.Context, tenant quorate.TenantID) (sets 
 }
 
 // current returns the sets of the bucket in which a tenant's current samples are.
-func (s *seriesLimits) current(ctx context.Context, tenant string) ([]quorate.ReplicaSetID, error) {
-	t, m, _, err := s.node.meta.Client.TenantMap(ctx, tenant)
+func (s *shares) current(ctx context.Context, tenant string) ([]quorate.ReplicaSetID, error) {
+	t, m, _, err := s.config.Meta.Client.TenantMap(ctx, tenant)
 	if err != nil {
 		return nil, err
 	}
-	now := s.node.options.Now().UnixMilli()
+	now := s.config.Now().UnixMilli()
 	if bucket := m.Bucket(t.PolicyAt(now), now); bucket != nil {
 		return bucket.SetIDs, nil
 	}
@@ -139,18 +160,18 @@ func (s *seriesLimits) current(ctx context.Context, tenant string) ([]quorate.Re
 }
 
 // takeBack asks the leader of a set for what it does not use.
-func (s *seriesLimits) takeBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, version serieslimit.Version) (active int, term uint64, err error) {
+func (s *shares) takeBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, version serieslimit.Version) (active int, term uint64, err error) {
 	request := &nodeproto.ReturnRequest{Set: uint64(set), Tenant: uint64(tenant), Version: versionMessage(version)}
 	err = quorate.Errorf(quorate.Unavailable, "set %v has no member", set)
 	for _, node := range s.likelyLeaders(set) {
-		if node == s.node.identity.Node {
+		if node == s.config.Self {
 			active, term, err = s.giveBack(ctx, set, tenant, version)
 		} else {
 			var answer nodeproto.ReturnResponse
 			err = nodeproto.Call(request, &answer, func(b []byte) ([]byte, error) {
 				ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 				defer cancel()
-				return s.node.port.Call(ctx, node, methodReturn, b)
+				return s.config.Port.Call(ctx, node, methodReturn, b)
 			})
 			active, term = int(answer.GetActive()), answer.GetSetTerm()
 		}
@@ -163,13 +184,13 @@ func (s *seriesLimits) takeBack(ctx context.Context, set quorate.ReplicaSetID, t
 
 // likelyLeaders returns the nodes with replicas of a set, first those that said that they
 // lead it.
-func (s *seriesLimits) likelyLeaders(set quorate.ReplicaSetID) (nodes []quorate.NodeID) {
-	for _, beat := range s.node.meta.Heartbeats() {
+func (s *shares) likelyLeaders(set quorate.ReplicaSetID) (nodes []quorate.NodeID) {
+	for _, beat := range s.config.Meta.Heartbeats() {
 		if slices.ContainsFunc(beat.Sets, func(b metasvc.SetBeat) bool { return b.Set == set && b.Leads }) {
 			nodes = append(nodes, beat.Node)
 		}
 	}
-	if record := s.node.meta.Client.Map().Set(set); record != nil {
+	if record := s.config.Meta.Client.Map().Set(set); record != nil {
 		for _, m := range record.Members {
 			if !slices.Contains(nodes, m.Node) {
 				nodes = append(nodes, m.Node)
@@ -180,8 +201,8 @@ func (s *seriesLimits) likelyLeaders(set quorate.ReplicaSetID) (nodes []quorate.
 }
 
 // giveBack lowers the share of a set that this node leads to what the set uses.
-func (s *seriesLimits) giveBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, version serieslimit.Version) (active int, term uint64, err error) {
-	replica, err := s.node.open.Get(set)
+func (s *shares) giveBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, version serieslimit.Version) (active int, term uint64, err error) {
+	replica, err := s.config.Replicas.Get(set)
 	if err != nil {
 		return 0, 0, err
 	}

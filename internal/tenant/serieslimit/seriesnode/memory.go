@@ -1,10 +1,9 @@
-package node
+package seriesnode
 
 import (
 	"context"
 	"fmt"
 	"math"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -26,13 +25,12 @@ const methodMemory = "series.memory"
 // largestLasts is how long the tenant with the most series is not searched again.
 const largestLasts = time.Second
 
-// seriesMemory keeps the series within the memory of the nodes (PROTOCOL 38). It is the
+// Memory keeps the series within the memory of the nodes (PROTOCOL 38). It is the
 // serieslimit.Cluster of this node, and a collector of metrics.
-type seriesMemory struct {
-	node *Node
-	gate *serieslimit.Memory
-	// limit is the memory that the process may use; 0 means no limit.
-	limit int64
+type Memory struct {
+	config     Config
+	gate       *serieslimit.Memory
+	routeBytes func() int64
 
 	mu      sync.Mutex
 	largest map[quorate.NodeID]largestTenant
@@ -45,40 +43,37 @@ type largestTenant struct {
 	at     time.Time // when this node's was found
 }
 
-// memoryLimit returns the memory that the process may use, or 0 if it has no limit.
-func (n *Node) memoryLimit() int64 {
-	if n.settings.MemoryBytes > 0 {
-		return int64(n.settings.MemoryBytes)
-	}
-	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 { // a negative value only reads it
-		return limit
-	}
-	return 0
+// Serve answers other nodes from now on. It must be called before any other method. routeBytes
+// returns the size of the router's caches.
+func (s *Memory) Serve(routeBytes func() int64) {
+	s.routeBytes = routeBytes
+	s.config.Port.Handle(methodMemory, nodeproto.Answer(s.answer))
+	s.config.Port.Handle(methodUnknown, nodeproto.Answer(s.answerUnknown))
 }
 
-func (n *Node) newSeriesMemory() *seriesMemory {
-	s := &seriesMemory{node: n, limit: n.memoryLimit(), largest: make(map[quorate.NodeID]largestTenant)}
-	s.gate = serieslimit.NewMemory(n.identity.Node, s)
-	return s
-}
+// Run follows the memory of the other nodes until the context ends.
+func (s *Memory) Run(ctx context.Context) { s.gate.Run(ctx) }
 
-// serve answers other nodes from now on. The router must be built.
-func (s *seriesMemory) serve() {
-	s.node.port.Handle(methodMemory, nodeproto.Answer(s.answer))
-	s.node.port.Handle(methodUnknown, nodeproto.Answer(s.answerUnknown))
+// Spare returns what the memcaches may use beyond their budget. It is half of the share that the
+// series leave free.
+func (s *Memory) Spare() int64 {
+	if s.config.MemoryBytes == 0 {
+		return math.MaxInt64
+	}
+	return max(serieslimit.SeriesShare(s.config.MemoryBytes)-s.gate.Need(), 0) / 2
 }
 
 // Usage returns the memory of the series on this node.
-func (s *seriesMemory) Usage() serieslimit.Usage {
-	u := serieslimit.Usage{Limit: s.limit, RouteBytes: s.node.router.RouteCacheBytes(), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
-	for _, r := range s.node.open.Open() {
+func (s *Memory) Usage() serieslimit.Usage {
+	u := serieslimit.Usage{Limit: s.config.MemoryBytes, RouteBytes: s.routeBytes(), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
+	for _, r := range s.config.Replicas.Open() {
 		u.Sets[r.Set()] = serieslimit.Footprint(r.Shard().Footprint())
 	}
 	return u
 }
 
-func (s *seriesMemory) answer(context.Context, quorate.NodeID, *nodeproto.MemoryRequest) (*nodeproto.MemoryResponse, error) {
-	u, largest := s.Usage(), s.largestOn(s.node.identity.Node)
+func (s *Memory) answer(context.Context, quorate.NodeID, *nodeproto.MemoryRequest) (*nodeproto.MemoryResponse, error) {
+	u, largest := s.Usage(), s.largestOn(s.config.Self)
 	m := &nodeproto.MemoryResponse{LimitBytes: uint64(u.Limit), RouteBytes: uint64(u.RouteBytes), LargestTenant: uint64(largest.id), LargestSeries: uint64(largest.series)}
 	for id, f := range u.Sets {
 		m.Sets = append(m.Sets, &nodeproto.SetMemory{Set: uint64(id), Series: uint64(f.Series), IndexBytes: uint64(f.IndexBytes), SealBytes: uint64(f.SealBytes)})
@@ -87,9 +82,9 @@ func (s *seriesMemory) answer(context.Context, quorate.NodeID, *nodeproto.Memory
 }
 
 // Ask returns the usage of another node. A node of an older version does not answer.
-func (s *seriesMemory) Ask(ctx context.Context, node quorate.NodeID) (serieslimit.Usage, error) {
+func (s *Memory) Ask(ctx context.Context, node quorate.NodeID) (serieslimit.Usage, error) {
 	var m nodeproto.MemoryResponse
-	if err := nodeproto.Call(&nodeproto.MemoryRequest{}, &m, func(b []byte) ([]byte, error) { return s.node.port.Call(ctx, node, methodMemory, b) }); err != nil {
+	if err := nodeproto.Call(&nodeproto.MemoryRequest{}, &m, func(b []byte) ([]byte, error) { return s.config.Port.Call(ctx, node, methodMemory, b) }); err != nil {
 		return serieslimit.Usage{}, err
 	}
 	u := serieslimit.Usage{Limit: int64(m.GetLimitBytes()), RouteBytes: int64(m.GetRouteBytes()), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
@@ -105,8 +100,8 @@ func (s *seriesMemory) Ask(ctx context.Context, node quorate.NodeID) (serieslimi
 }
 
 // Set returns the nodes and the age of an open set.
-func (s *seriesMemory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslimit.Age) {
-	m := s.node.meta.Client.Map()
+func (s *Memory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslimit.Age) {
+	m := s.config.Meta.Client.Map()
 	set := m.Set(id)
 	if set == nil {
 		return nil, serieslimit.Old
@@ -114,7 +109,7 @@ func (s *seriesMemory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslim
 	age := serieslimit.Old
 	if bucket := m.BucketOf(set); bucket != nil && set.Base == 0 {
 		if policy := m.Policy(bucket.Policy); policy != nil {
-			age = serieslimit.AgeOf(bucket.Range, policy.LateWindow, s.node.options.Now())
+			age = serieslimit.AgeOf(bucket.Range, policy.LateWindow, s.config.Now())
 		}
 	}
 	if !hasIndex(set) {
@@ -128,14 +123,14 @@ func (s *seriesMemory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslim
 }
 
 // Seal asks for the seal of those sets for which nobody has asked yet.
-func (s *seriesMemory) Seal(ctx context.Context, sets []quorate.ReplicaSetID) {
-	client := s.node.meta.Client
+func (s *Memory) Seal(ctx context.Context, sets []quorate.ReplicaSetID) {
+	client := s.config.Meta.Client
 	sets = slices.DeleteFunc(sets, func(id quorate.ReplicaSetID) bool {
 		set := client.Map().Set(id)
 		return set == nil || !set.Writable() || set.SealAsked
 	})
 	if err := client.RequestSeal(ctx, sets); err != nil && ctx.Err() == nil {
-		s.node.logger.Warn("asking for the seal of old sets to free memory failed", "sets", sets, "err", err)
+		s.config.Logger.Warn("asking for the seal of old sets to free memory failed", "sets", sets, "err", err)
 	}
 }
 
@@ -145,29 +140,29 @@ func hasIndex(set *metasvc.ReplicaSet) bool {
 }
 
 // Largest describes the tenant with the most series on a node.
-func (s *seriesMemory) Largest(node quorate.NodeID) string {
+func (s *Memory) Largest(node quorate.NodeID) string {
 	largest := s.largestOn(node)
 	if largest.series == 0 { // it was last heard when it was empty, and has this node's series by now
-		largest = s.largestOn(s.node.identity.Node)
+		largest = s.largestOn(s.config.Self)
 	}
 	return fmt.Sprintf("tenant %q has the most series there (%d)", s.nameOf(largest.id), largest.series)
 }
 
-func (s *seriesMemory) nameOf(tenant quorate.TenantID) string {
-	if name, found := s.node.meta.Client.TenantName(tenant); found {
+func (s *Memory) nameOf(tenant quorate.TenantID) string {
+	if name, found := s.config.Meta.Client.TenantName(tenant); found {
 		return name
 	}
 	return tenant.String() // it is deleted
 }
 
-func (s *seriesMemory) largestOn(node quorate.NodeID) largestTenant {
+func (s *Memory) largestOn(node quorate.NodeID) largestTenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if node != s.node.identity.Node || time.Since(s.largest[node].at) < largestLasts {
+	if node != s.config.Self || time.Since(s.largest[node].at) < largestLasts {
 		return s.largest[node]
 	}
 	sums := make(map[quorate.TenantID]int64)
-	for _, r := range s.node.open.Open() {
+	for _, r := range s.config.Replicas.Open() {
 		r.Shard().SeriesByTenant(sums)
 	}
 	largest := largestTenant{at: time.Now()}
@@ -180,13 +175,13 @@ func (s *seriesMemory) largestOn(node quorate.NodeID) largestTenant {
 	return largest
 }
 
-// report returns the memory of the series for the list of problems.
-func (s *seriesMemory) report() problems.SeriesMemory {
-	if s.limit == 0 {
+// Report returns the memory of the series for the list of problems.
+func (s *Memory) Report() problems.SeriesMemory {
+	if s.config.MemoryBytes == 0 {
 		return problems.SeriesMemory{}
 	}
-	largest := s.largestOn(s.node.identity.Node)
-	r := problems.SeriesMemory{Need: s.gate.Need(), Share: serieslimit.SeriesShare(s.limit), LargestSeries: largest.series}
+	largest := s.largestOn(s.config.Self)
+	r := problems.SeriesMemory{Need: s.gate.Need(), Share: serieslimit.SeriesShare(s.config.MemoryBytes), LargestSeries: largest.series}
 	if largest.series > 0 {
 		r.Largest = s.nameOf(largest.id)
 	}
@@ -203,19 +198,19 @@ var (
 )
 
 // Describe sends the descriptions of the metrics.
-func (s *seriesMemory) Describe(to chan<- *prometheus.Desc) {
+func (s *Memory) Describe(to chan<- *prometheus.Desc) {
 	to <- seriesHeldBytes
 	to <- seriesNeedBytes
 	to <- seriesShareBytes
 }
 
 // Collect sends the metrics.
-func (s *seriesMemory) Collect(to chan<- prometheus.Metric) {
+func (s *Memory) Collect(to chan<- prometheus.Metric) {
 	to <- instruments.Constant(seriesHeldBytes, prometheus.GaugeValue, float64(s.Usage().Held()))
 	to <- instruments.Constant(seriesNeedBytes, prometheus.GaugeValue, float64(s.gate.Need()))
 	share := math.Inf(1)
-	if s.limit > 0 {
-		share = float64(serieslimit.SeriesShare(s.limit))
+	if s.config.MemoryBytes > 0 {
+		share = float64(serieslimit.SeriesShare(s.config.MemoryBytes))
 	}
 	to <- instruments.Constant(seriesShareBytes, prometheus.GaugeValue, share)
 }
