@@ -44,7 +44,7 @@ func (n *Node) meetCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 	if err := n.openPort(); err != nil {
 		return nil, fmt.Errorf("port between nodes: %w", err)
 	}
-	n.startingWith("looking for the other nodes of the cluster")
+	n.status.startingWith("looking for the other nodes of the cluster")
 	known, err := n.enterCluster(ctx)
 	if err != nil {
 		return nil, err
@@ -54,11 +54,11 @@ func (n *Node) meetCluster(ctx context.Context) ([]metalink.MetaNode, error) {
 		return nil, fmt.Errorf("raft host: %w", err)
 	}
 	n.holdsMeta.Store(n.identity.MetaReplica != 0)
-	n.startingWith("checking that no other process runs this node")
+	n.status.startingWith("checking that no other process runs this node")
 	if err := n.lineage.Start(ctx, n.port); err != nil {
 		return nil, err
 	}
-	return known, context.Cause(n.failed) //nolint:contextcheck // the node's failure, not a request's
+	return known, context.Cause(n.status.failed) //nolint:contextcheck // the node's failure, not a request's
 }
 
 // openPort opens the port between nodes, and answers other nodes that ask for this
@@ -259,7 +259,7 @@ func (n *Node) openMeta(ctx context.Context, known []metalink.MetaNode) (*metano
 			Formats: quorate.SupportedFormats(), Lookup: lookup, Logger: n.logger, Registerer: n.options.Registry,
 		},
 		Known: func() []metalink.MetaNode { return append(known, n.seenNodes()...) },
-		Holds: n.holdsMeta.Store, Fail: n.fail, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+		Holds: n.holdsMeta.Store, Fail: n.status.fail, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
 		return nil, err

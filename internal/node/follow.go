@@ -17,7 +17,7 @@ import (
 
 // followRoutes returns the endpoints that stream a tenant's writes.
 func (n *Node) followRoutes() (routes []route) {
-	handler := n.stop.interruptible(n.signed(n.followers))
+	handler := n.status.interruptible(n.signed(n.followers))
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{pattern: "GET " + prefix + "/follow", need: access.Read, handler: handler})
 	}

@@ -18,7 +18,7 @@ func (n *Node) listenHTTP(ctx context.Context) (err error) {
 	}
 	if n.public, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "http.listen", Address: s.HTTP.Listen, WebConfigFile: s.HTTP.WebConfigFile, Hosts: config.Split(s.HTTP.AllowedHosts),
-		AuthenticateProbes: s.HTTP.AuthenticateProbes, Identify: func(r *http.Request) error { return n.access.Identify(r) }, Ready: n.ready, Connections: connections, Logger: n.logger,
+		AuthenticateProbes: s.HTTP.AuthenticateProbes, Identify: func(r *http.Request) error { return n.access.Identify(r) }, Ready: n.status.ready, Connections: connections, Logger: n.logger,
 	}); err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func (n *Node) listenHTTP(ctx context.Context) (err error) {
 	}
 	if n.admin, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "admin.listen", Address: s.Admin.Listen, Hosts: config.Split(s.Admin.AllowedHosts), Private: true,
-		Ready: n.ready, Connections: connections, Logger: n.logger,
+		Ready: n.status.ready, Connections: connections, Logger: n.logger,
 	}); err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (n *Node) serveHTTP(ctx context.Context) {
 	for _, server := range []*httpserver.Server{n.public, n.admin} {
 		n.background.Go(func() {
 			if err := server.Serve(ctx); err != nil {
-				n.fail(err)
+				n.status.fail(err)
 			}
 		})
 	}

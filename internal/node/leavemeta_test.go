@@ -68,7 +68,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 	change(other, "drain", leaves)
 	testwait.For(t, "the drained node to have no metadata replica", func() bool {
 		if !leaves.isUp() {
-			t.Fatalf("the drained node has ended: %v", context.Cause(leaves.failed))
+			t.Fatalf("the drained node has ended: %v", context.Cause(leaves.status.failed))
 		}
 		return leaves.meta.Group() == nil && leaves.meta.Controller() == nil
 	})
@@ -91,7 +91,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 		return leaves.hasMeta() && leaves.meta.Group().Replica() > group.Replica()
 	})
 	if !leaves.isUp() || !other.isUp() {
-		t.Errorf("a drained node has ended: %v, %v", context.Cause(leaves.failed), context.Cause(other.failed))
+		t.Errorf("a drained node has ended: %v, %v", context.Cause(leaves.status.failed), context.Cause(other.status.failed))
 	}
 }
 

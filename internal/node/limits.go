@@ -90,7 +90,7 @@ func (n *Node) awaitTenantsFile(ctx context.Context) {
 	if err != nil {
 		return // the metadata leader reports it
 	}
-	n.startingWith("waiting for the tenants file to be applied")
+	n.status.startingWith("waiting for the tenants file to be applied")
 	ctx, cancel := context.WithTimeout(ctx, tenantsFileTimeout)
 	defer cancel()
 	tenants := registry.Registry{Client: n.meta.Client}

@@ -110,10 +110,10 @@ func (k kept) Doubt(rewound quorate.NodeID) error {
 	switch m, confirmed := k.current(); {
 	case k.n.holdsMeta.Load() || confirmed:
 	case m == nil:
-		k.n.fail(errMapAbandoned)
+		k.n.status.fail(errMapAbandoned)
 	case m.Cluster != nil:
 		if _, votes := m.Cluster.Replica(rewound); votes {
-			k.n.fail(errMapAbandoned)
+			k.n.status.fail(errMapAbandoned)
 		}
 	}
 	return nil
@@ -124,5 +124,5 @@ func (k kept) Fail(reason error) {
 	if errors.Is(reason, lineage.ErrRewound) {
 		reason = fmt.Errorf("%w: %w", ErrRestart, reason)
 	}
-	k.n.fail(reason)
+	k.n.status.fail(reason)
 }

@@ -39,7 +39,7 @@ func supervised(t *testing.T, settings config.Config, like *Node) (n *Node, rest
 	testwait.Until(t, "the node to be ready", func() (err error) {
 		if n == nil {
 			n, err = Start(t.Context(), settings, like.optionsAgain())
-		} else if n.failed.Err() != nil {
+		} else if n.status.failed.Err() != nil {
 			n, err = nil, n.Close()
 		}
 		switch {

@@ -95,9 +95,7 @@ type Node struct {
 	servesTLS bool
 	// reloading is held while the handlers are built or changed. Close waits for it.
 	reloading sync.Mutex
-	stop      *stop
-	began     time.Time
-	starting  atomic.Pointer[string] // what the start is at; nil when it is over
+	status    *status
 
 	lock       *identity.Lock
 	reclaimer  *durable.Reclaimer
@@ -141,10 +139,6 @@ type Node struct {
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
 
-	// fail makes the whole node fail, and ends failed. Close returns the first reason.
-	fail   context.CancelCauseFunc
-	failed context.Context
-
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -155,8 +149,7 @@ type Node struct {
 // takes writes. The context bounds only the start. If it ends early, Start returns its
 // error.
 func Start(ctx context.Context, settings config.Config, options Options) (*Node, error) {
-	n := &Node{settings: settings, options: options, logger: options.Logger, live: options.Live, began: time.Now(), stop: newStop()}
-	n.failed, n.fail = context.WithCancelCause(context.WithoutCancel(ctx))
+	n := &Node{settings: settings, options: options, logger: options.Logger, live: options.Live, status: newStatus(ctx)}
 	if n.live == nil {
 		n.live = config.NewLive(settings, nil)
 	}
@@ -182,8 +175,8 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	// A failure, such as the news that this is a copy, ends whatever the start waits for.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(n.failed, cancel)() //nolint:contextcheck // the node's failure ends the start as well
-	if err = n.start(ctx); n.failed.Err() != nil {
+	defer context.AfterFunc(n.status.failed, cancel)() //nolint:contextcheck // the node's failure ends the start as well
+	if err = n.start(ctx); n.status.failed.Err() != nil {
 		return nil, n.Close()
 	} else if err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -192,7 +185,7 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 }
 
 func (n *Node) start(ctx context.Context) (err error) {
-	n.startingWith("opening the data directory")
+	n.status.startingWith("opening the data directory")
 	if err := n.bind(ctx); err != nil {
 		return err
 	}
@@ -209,7 +202,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stopBackground = stop
 	n.background.Go(func() { n.access.File().Run(background) })
-	n.startingWith("opening the metadata")
+	n.status.startingWith("opening the metadata")
 	if n.meta, err = n.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
 	}
@@ -237,12 +230,12 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.operation = admin.New(admin.Config{
 		Node: n.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.access.File(), Stopping: n.stop.begun, Backups: n.backups, Archives: n.mount,
+		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
 	})
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	learn := func(answer metasvc.HeartbeatAnswer) { n.learn(background, answer) }
 	n.background.Go(func() { _ = n.meta.Link.Beat(background, beatEvery, n.beat, learn) }) // returns the context's error
-	n.startingWith("waiting for the cluster to admit this node")
+	n.status.startingWith("waiting for the cluster to admit this node")
 	if err := n.meta.Join(ctx); err != nil {
 		return err
 	}
@@ -250,7 +243,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.background.Go(func() { n.followTenantsFile(background) })
 	// The sets elect their leaders at the same time as the metadata group.
 	n.background.Go(func() { n.replicas.Run(background) })
-	n.startingWith("waiting for the metadata leader")
+	n.status.startingWith("waiting for the metadata leader")
 	n.meta.AwaitLeader(ctx)
 	if err := n.checkRestored(wasEmpty); err != nil {
 		return err
@@ -297,9 +290,6 @@ func (n *Node) newRouter() *router.Router {
 		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }
-
-// startingWith records the current step of the start, for /-/ready.
-func (n *Node) startingWith(step string) { n.starting.Store(&step) }
 
 // openHost opens the host of the Raft groups. The port carries their messages.
 func (n *Node) openHost() (err error) {
@@ -407,7 +397,7 @@ func (n *Node) serve() error {
 	if err := n.buildHandlers(); err != nil {
 		return err
 	}
-	n.starting.Store(nil)
+	n.status.started(n.replicas, n.meta.Link, n.options.Now)
 	n.logger.Info("listening", "http", n.HTTPAddr(), "admin", n.AdminAddr(), "peer", n.port.Address())
 	if s := &n.settings; s.HTTP.EnableAdminAPI && s.HTTP.AllowedHosts == "" && !s.Access.Required && s.HTTP.WebConfigFile == "" {
 		n.logger.Warn("http.listen serves the admin API without credentials, under any host name; set http.allowed_hosts or access.required")
@@ -424,22 +414,4 @@ func (n *Node) AdminAddr() string { return n.admin.Address() }
 
 // Failed is closed when the node cannot continue, because a listener or the metadata
 // replica stopped by itself. Close then returns the reason.
-func (n *Node) Failed() <-chan struct{} { return n.failed.Done() }
-
-// ready returns what the node still waits for before it can take writes, or nil.
-func (n *Node) ready() error {
-	if err := context.Cause(n.failed); err != nil {
-		return err
-	}
-	if n.stop.begun() {
-		return errStopping
-	}
-	if step := n.starting.Load(); step != nil {
-		return fmt.Errorf("it is starting: %s", *step)
-	}
-	err := n.replicas.Ready(n.options.Now().UnixMilli())
-	if unreached := n.meta.Link.Unreached(); err != nil && unreached != nil {
-		return fmt.Errorf("the metadata leader is not reached: %w; %w", unreached, err)
-	}
-	return err
-}
+func (n *Node) Failed() <-chan struct{} { return n.status.failed.Done() }

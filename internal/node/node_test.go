@@ -185,3 +185,6 @@ func removeAll(t *testing.T, path ...string) {
 		t.Fatal(err)
 	}
 }
+
+// ready returns what /-/ready reports.
+func (n *Node) ready() error { return n.status.ready() }

@@ -83,7 +83,7 @@ func newReloadMetrics(r prometheus.Registerer) (*reloadMetrics, error) {
 func (n *Node) Reload() (config.Reload, error) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
-	if n.stop.begun() {
+	if n.status.stopping.Load() {
 		return config.Reload{}, errStopping
 	}
 	done, err := n.live.Reload(n.applySettings)

@@ -19,7 +19,7 @@ const startTakes = 2 * time.Minute
 // report returns what the node says about itself, for the list of problems.
 func (n *Node) report(ctx context.Context) problems.Report {
 	starting := ""
-	if err := n.ready(); err != nil && !n.stop.begun() && time.Since(n.began) < startTakes { // later, other problems say what is wrong
+	if err := n.status.ready(); err != nil && !n.status.stopping.Load() && time.Since(n.status.began) < startTakes { // later, other problems say what is wrong
 		starting = err.Error()
 	}
 	r := problems.Report{

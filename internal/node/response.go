@@ -71,7 +71,7 @@ func (w *response) reportStop() {
 // minutes, and operators' requests. When the node stops, they are cancelled and
 // answered with 503. Writes are not interruptible: they take milliseconds, and the
 // sender would have to repeat them.
-func (s *stop) interruptible(next http.Handler) http.Handler {
+func (s *status) interruptible(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancelCause(r.Context())
 		defer cancel(nil)

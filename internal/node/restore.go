@@ -18,7 +18,7 @@ func (n *Node) findOrigin(ctx context.Context) (*archive.Folder, error) {
 	if n.settings.Restore.From == "" {
 		return nil, nil //nolint:nilnil // see above
 	}
-	n.startingWith("reading the archive to restore")
+	n.status.startingWith("reading the archive to restore")
 	folder, err := archive.Find(ctx, n.settings.Restore.From, n.opener(n.settings.OriginOptionsFile()))
 	if err != nil {
 		return nil, err

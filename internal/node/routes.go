@@ -84,7 +84,7 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	routes = append(routes, n.importRoutes(writes)...)
 	routes = append(routes, n.otlpRoutes()...)
 	query := func(h http.Handler) http.Handler {
-		return n.timed(n.stop.interruptible(n.signed(h)), func(time.Duration) {}) // the query API notes the time
+		return n.timed(n.status.interruptible(n.signed(h)), func(time.Duration) {}) // the query API notes the time
 	}
 	answers := query(n.queries)
 	for _, prefix := range promql.Prefixes() {
@@ -144,7 +144,7 @@ func (n *Node) importRoutes(writes *remote.Handler) []route {
 	config := intake.Config{
 		Write:    writes,
 		Tenancy:  tenancyOf(&n.settings),
-		Stopping: n.stop.interrupting,
+		Stopping: n.status.interrupting,
 		Now:      n.options.Now,
 	}
 	routes := []route{ // as InfluxDB has them
@@ -207,7 +207,7 @@ func (n *Node) watchRoutes() (routes []route) {
 	own := http.NewServeMux()
 	n.operation.Register(own)
 	for _, path := range []string{"problems", "events", "cluster/queries"} {
-		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.Watch, handler: n.stop.interruptible(n.signed(n.scoped(own)))})
+		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.Watch, handler: n.status.interruptible(n.signed(n.scoped(own)))})
 	}
 	if n.settings.HTTP.EnableAdminAPI {
 		return routes // the rest is among all others
@@ -216,7 +216,7 @@ func (n *Node) watchRoutes() (routes []route) {
 		"vitals", "nodes", "buckets", "cluster/sets", "replicas", "tenants", "tenants/top", "policies", "archive",
 		"describe/node", "describe/tenant", "describe/policy", "describe/bucket", "describe/set",
 	} {
-		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.AdminCluster, handler: n.stop.interruptible(n.signed(own))})
+		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.AdminCluster, handler: n.status.interruptible(n.signed(own))})
 	}
 	return routes
 }
@@ -266,7 +266,7 @@ func (n *Node) adminRoutes() []route {
 		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.AdminTenant, handler: deletions})
 	}
 	for i := range routes {
-		routes[i].handler = n.stop.interruptible(n.signed(routes[i].handler))
+		routes[i].handler = n.status.interruptible(n.signed(routes[i].handler))
 	}
 	return routes
 }
@@ -283,7 +283,7 @@ func (n *Node) adminHandler() *http.ServeMux {
 	for path, profile := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		mux.Handle("/debug/pprof/"+path, n.stop.interruptible(profile))
+		mux.Handle("/debug/pprof/"+path, n.status.interruptible(profile))
 	}
 	mux.HandleFunc("GET /debug/pprof", func(w http.ResponseWriter, _ *http.Request) {
 		// The index has relative links. This redirect is relative too, because a proxy

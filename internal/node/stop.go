@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 )
@@ -20,26 +19,6 @@ const (
 	// drainTimeout bounds how long Close waits for running writes.
 	drainTimeout = 2 * time.Second
 )
-
-// errStopping is the response to requests that a stopping node does not serve any more.
-var errStopping = quorate.Errorf(quorate.Unavailable, "the server is stopping")
-
-// stop tells the parts of a node that it stops, in two steps. First, clients should
-// switch to other nodes. Then, requests that can be repeated elsewhere are cancelled.
-type stop struct {
-	beginning, interrupting context.Context
-	begin, interrupt        context.CancelFunc
-}
-
-func newStop() *stop {
-	s := new(stop)
-	s.beginning, s.begin = context.WithCancel(context.Background())        //nolint:forbidigo // no caller's context lives as long as the node
-	s.interrupting, s.interrupt = context.WithCancel(context.Background()) //nolint:forbidigo // as above
-	return s
-}
-
-// begun reports whether the node is stopping.
-func (s *stop) begun() bool { return s.beginning.Err() != nil }
 
 // Close drains and closes the node. It may be called more than once. The order has
 // reasons:
@@ -84,7 +63,7 @@ func (n *Node) relinquish(ctx context.Context) {
 // drain closes the listeners when the running writes have finished, or after the time
 // limit.
 func (n *Node) drain(ctx context.Context) error {
-	n.stop.interrupt()
+	n.status.interrupt()
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	var errs []error
@@ -98,7 +77,7 @@ func (n *Node) drain(ctx context.Context) error {
 
 func (n *Node) close() error {
 	ctx := context.Background() //nolint:forbidigo // Close outlives every request's context
-	n.stop.begin()
+	n.status.stopping.Store(true)
 	n.reloading.Lock()   // one under way ends first, and there are no others
 	n.reloading.Unlock() //nolint:staticcheck // as above
 	if n.public != nil {
@@ -131,7 +110,7 @@ func (n *Node) close() error {
 	if n.lineage != nil {
 		n.lineage.Close()
 	}
-	failure := context.Cause(n.failed)
+	failure := context.Cause(n.status.failed)
 	if errs = append(errs, failure); errors.Is(failure, errMapAbandoned) {
 		errs = append(errs, n.forgetMap())
 	}

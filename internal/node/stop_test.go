@@ -20,7 +20,7 @@ import (
 )
 
 func TestAStopAnswersQueriesUnderWayAndLaterOnes(t *testing.T) {
-	s, begun := newStop(), make(chan struct{})
+	s, begun := newStatus(t.Context()), make(chan struct{})
 	server := httptest.NewServer(s.interruptible(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		close(begun)
 		<-r.Context().Done()
@@ -62,7 +62,7 @@ func TestAStopWaitsForWritesUnderWay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{public: server, stop: newStop()}
+	n := &Node{public: server, status: newStatus(t.Context())}
 	begun, finish := make(chan struct{}), make(chan struct{})
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -77,7 +77,7 @@ func TestAStopWaitsForWritesUnderWay(t *testing.T) {
 	go func() {
 		<-begun
 		go func() {
-			<-n.stop.interrupting.Done()
+			<-n.status.interrupting.Done()
 			close(finish)
 		}()
 		drained <- n.drain(context.WithoutCancel(t.Context()))

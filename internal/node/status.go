@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/metalink"
+)
+
+// errStopping is the response to requests that a stopping node does not serve any more.
+var errStopping = quorate.Errorf(quorate.Unavailable, "the server is stopping")
+
+// status is where a node is between its start and its end. It is safe for concurrent use.
+type status struct {
+	began    time.Time
+	starting atomic.Pointer[string] // what the start is at; nil when it is over
+	// writable says why the node takes no writes. It is set before starting becomes nil.
+	writable func() error
+	// fail makes the whole node fail, and ends failed. Close returns the first reason.
+	fail   context.CancelCauseFunc
+	failed context.Context
+	// A node stops in two steps. First, clients should switch to other nodes. Then, requests
+	// that can be repeated elsewhere are cancelled.
+	stopping     atomic.Bool
+	interrupt    context.CancelFunc
+	interrupting context.Context
+}
+
+func newStatus(ctx context.Context) *status {
+	s := &status{began: time.Now()}
+	s.failed, s.fail = context.WithCancelCause(context.WithoutCancel(ctx))
+	s.interrupting, s.interrupt = context.WithCancel(context.WithoutCancel(ctx))
+	return s
+}
+
+// startingWith records the current step of the start, for /-/ready.
+func (s *status) startingWith(step string) { s.starting.Store(&step) }
+
+// started ends the start. From now on, the replicas say whether the node is ready.
+func (s *status) started(replicas *lifecycle.Manager, link *metalink.Link, now func() time.Time) {
+	s.writable = func() error {
+		err := replicas.Ready(now().UnixMilli())
+		if unreached := link.Unreached(); err != nil && unreached != nil {
+			return fmt.Errorf("the metadata leader is not reached: %w; %w", unreached, err)
+		}
+		return err
+	}
+	s.starting.Store(nil)
+}
+
+// ready returns what the node still waits for before it can take writes, or nil.
+func (s *status) ready() error {
+	if err := context.Cause(s.failed); err != nil {
+		return err
+	}
+	if s.stopping.Load() {
+		return errStopping
+	}
+	if step := s.starting.Load(); step != nil {
+		return fmt.Errorf("it is starting: %s", *step)
+	}
+	return s.writable()
+}
