@@ -38,13 +38,7 @@ func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
 		URL: s.Archive.URL, Open: n.opener(s.Archive.OptionsFile), OriginURL: s.Restore.From, OpenOrigin: n.opener(s.OriginOptionsFile()),
 		Cluster: n.identity.Cluster, Map: n.meta.Client.Map,
 		CacheFile: filepath.Join(s.DataDir, archiveCacheName), CacheBytes: int64(s.Archive.CacheBytes),
-		Spare: func() int64 {
-			manager := n.managed.Load()
-			if manager == nil {
-				return 0
-			}
-			return manager.Space().Free() - int64(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes))
-		},
+		Spare:  func() int64 { return n.disk.freeBeyond(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes)) },
 		Logger: n.logger, Registerer: n.options.Registry,
 	})
 }

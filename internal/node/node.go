@@ -97,8 +97,7 @@ type Node struct {
 	reloading sync.Mutex
 	status    *status
 
-	lock       *identity.Lock
-	reclaimer  *durable.Reclaimer
+	disk       *disk
 	peers      net.Listener // of port
 	port       *peer.Port
 	lineage    *lineage.Keeper
@@ -113,7 +112,6 @@ type Node struct {
 	backups    *backup.Service
 	taker      *takeback.Taker
 	replicas   *lifecycle.Manager
-	managed    atomic.Pointer[lifecycle.Manager] // replicas, for whoever asks early
 	router     *router.Router
 	limits     *tenantLimits
 	series     *seriesnode.Memory
@@ -168,10 +166,7 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	}
 	n.noteReload() // the settings have just been read
 	n.servesTLS = config.WebConfigHasTLS(settings.HTTP.WebConfigFile)
-	n.reclaimer = durable.NewReclaimer(ctx, func() bool {
-		manager := n.managed.Load()
-		return manager == nil || manager.ShortOfSpace()
-	})
+	n.disk = newDisk(ctx)
 	// A failure, such as the news that this is a copy, ends whatever the start waits for.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -190,7 +185,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.serveHTTP(ctx)
-	if n.lock, n.identity, err = identity.OpenDir(n.settings.DataDir, n.settings.NodeName); err != nil {
+	if n.disk.lock, n.identity, err = identity.OpenDir(n.settings.DataDir, n.settings.NodeName); err != nil {
 		return err
 	}
 	wasEmpty := n.identity.Cluster.IsZero()
@@ -273,7 +268,7 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 	if n.replicas, err = n.newLifecycle(keeper); err != nil {
 		return err
 	}
-	n.managed.Store(n.replicas)
+	n.disk.manager.Store(n.replicas)
 	if err := n.meta.DiscardLeft(n.replicas.DiscardMetadata); err != nil {
 		return fmt.Errorf("metadata replica that was removed: %w", err)
 	}
@@ -294,41 +289,26 @@ func (n *Node) newRouter() *router.Router {
 // openHost opens the host of the Raft groups. The port carries their messages.
 func (n *Node) openHost() (err error) {
 	n.host, err = raftset.NewHost(raftset.HostConfig{
-		Dir:          filepath.Join(n.settings.DataDir, identity.RaftDir),
-		Disk:         durable.Disk{FS: n.reclaimer},
-		Node:         n.identity.Node,
-		Messenger:    n.port,
-		Fetch:        n.fetchManifest,
-		Logger:       n.logger,
-		Registerer:   n.options.Registry,
-		SegmentBytes: int(n.settings.Raft.SegmentBytes),
-		ReadLease:    n.settings.Cluster.ReadLease,
-		StallAfter:   n.settings.Raft.StallTimeout,
-		Fatal:        n.options.Fatal,
-		Format:       n.format,
-		Exhausted: func() bool {
-			manager := n.managed.Load() // none yet while the metadata's replica opens
-			return manager != nil && manager.Exhausted()
-		},
-		MetaExhausted: func() bool {
-			manager := n.managed.Load()
-			return manager != nil && manager.Space().MetaExhausted()
-		},
+		Dir:           filepath.Join(n.settings.DataDir, identity.RaftDir),
+		Disk:          durable.Disk{FS: n.disk.reclaimer},
+		Node:          n.identity.Node,
+		Messenger:     n.port,
+		Fetch:         n.disk.fetchManifest,
+		Logger:        n.logger,
+		Registerer:    n.options.Registry,
+		SegmentBytes:  int(n.settings.Raft.SegmentBytes),
+		ReadLease:     n.settings.Cluster.ReadLease,
+		StallAfter:    n.settings.Raft.StallTimeout,
+		Fatal:         n.options.Fatal,
+		Format:        n.format,
+		Exhausted:     n.disk.exhausted,
+		MetaExhausted: n.disk.metaExhausted,
 	})
 	if err != nil {
 		return err
 	}
 	n.port.HandleMessages(n.host.Deliver)
 	return nil
-}
-
-// fetchManifest fetches the files that a manifest names from the node that sends the
-// manifest. The metadata's manifest names no files.
-func (n *Node) fetchManifest(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID, from quorate.NodeID, payload []byte) error {
-	if set == quorate.MetaReplicaSet {
-		return nil
-	}
-	return n.replicas.FetchManifest(ctx, set, replica, from, payload)
 }
 
 // newLifecycle returns the manager that opens, seals and drops this node's replicas.
@@ -340,7 +320,7 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper) (*lifecycle.Manager, err
 	}
 	return lifecycle.New(lifecycle.Config{
 		DataDir:  s.DataDir,
-		Disk:     durable.Disk{FS: n.reclaimer},
+		Disk:     durable.Disk{FS: n.disk.reclaimer},
 		Node:     n.identity.Node,
 		Host:     n.host,
 		Client:   n.meta.Client,

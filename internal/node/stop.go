@@ -123,9 +123,5 @@ func (n *Node) close() error {
 	case n.peers != nil:
 		errs = append(errs, n.peers.Close())
 	}
-	n.reclaimer.Close()
-	if n.lock != nil {
-		errs = append(errs, n.lock.Close())
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, n.disk.close())...)
 }
