@@ -165,7 +165,7 @@ func TestRetentionAndPurgesReachColdDays(t *testing.T) {
 	awaitSealedFiles(t, 0, n)
 	n.client().Operate(t, http.MethodPost, "tenants/delete?tenant=gone", nil)
 	s.clock.Move(8 * day)
-	testwait.For(t, "the purge to begin", func() bool { return len(n.removed.tenants()) > 0 })
+	testwait.For(t, "the purge to begin", func() bool { return len(n.heartbeat.removedTenants()) > 0 })
 	s.clock.Move(13 * time.Hour) // after a jump of the clock, nothing is dropped before midnight
 	testwait.Until(t, "one day of one tenant to be left", func() error {
 		var samples uint64

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -14,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -197,56 +195,6 @@ func lookup(ctx context.Context, address string) []string {
 		found[i] = net.JoinHostPort(ip, port)
 	}
 	return found
-}
-
-// beatEvery is the interval of the heartbeats to the metadata leader.
-const beatEvery = time.Second
-
-// beat returns this node's heartbeat for the metadata leader.
-func (n *Node) beat() metasvc.Heartbeat {
-	disk := n.replicas.Space()
-	load := n.vitals.Load()
-	version, _, _ := strings.Cut(n.options.Version, " ") // without that of Go
-	return n.pairs.Report(metasvc.Heartbeat{
-		Node:       n.identity.Node,
-		Version:    version,
-		Clock:      n.options.Now(),
-		MapVersion: n.meta.Client.Map().Version,
-		Formats:    n.formats(),
-		Free:       uint64(max(disk.Free(), 0)),
-		Space:      disk.Level(),
-		Sets:       append(n.replicas.Beats(n.removed.tenants()), n.meta.AsideBeat()...),
-		Demands:    n.limits.rates.Report(),
-		Load: &metasvc.NodeLoad{
-			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: space.Size(n.settings.DataDir),
-		},
-		Declaration: n.meta.Declared.Declaration(),
-	})
-}
-
-// learn takes the metadata leader's answer to a heartbeat.
-func (n *Node) learn(ctx context.Context, answer metasvc.HeartbeatAnswer) {
-	n.pairs.Learn(answer.Pairs)
-	n.limits.rates.Learn(answer.Nodes, answer.OtherDemands)
-	if n.removed.Store(&answer.Removed); len(answer.Removed) > 0 && !n.removed.looking.Swap(true) {
-		n.background.Go(func() {
-			defer n.removed.looking.Store(false)
-			n.replicas.ReadTenants(ctx)
-		})
-	}
-}
-
-// removedTenants are the deleted tenants whose samples are being removed.
-type removedTenants struct {
-	atomic.Pointer[[]quorate.TenantID]
-	looking atomic.Bool // for them in the sealed replicas
-}
-
-func (r *removedTenants) tenants() []quorate.TenantID {
-	if known := r.Load(); known != nil {
-		return *known
-	}
-	return nil
 }
 
 // openMeta opens the metadata service with the node's replica, if it has one. known are

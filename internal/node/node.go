@@ -48,7 +48,6 @@ import (
 	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
-	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/remote"
@@ -126,7 +125,7 @@ type Node struct {
 	followers  *follow.Handler
 	forwarders *forward.Forwarders
 	shared     sharedMemory
-	removed    removedTenants
+	heartbeat  *heartbeat
 	public     *httpserver.Server
 	access     *access.Control // of public
 	operation  *admin.API
@@ -228,8 +227,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
 	})
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
-	learn := func(answer metasvc.HeartbeatAnswer) { n.learn(background, answer) }
-	n.background.Go(func() { _ = n.meta.Link.Beat(background, beatEvery, n.beat, learn) }) // returns the context's error
+	n.heartbeat = &heartbeat{
+		self: n.identity.Node, dataDir: n.settings.DataDir, options: n.options, formats: n.formats,
+		meta: n.meta, replicas: n.replicas, vitals: n.vitals, pairs: n.pairs, rates: n.limits.rates,
+	}
+	n.background.Go(func() { n.heartbeat.run(background) })
 	n.status.startingWith("waiting for the cluster to admit this node")
 	if err := n.meta.Join(ctx); err != nil {
 		return err

@@ -1,0 +1,83 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/metanode"
+	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/ops/vitals"
+	"github.com/quorate/quorate/internal/tenant/hatracker"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// beatEvery is the interval of the heartbeats to the metadata leader.
+const beatEvery = time.Second
+
+// heartbeat tells the metadata leader how this node does, and passes its answers on.
+type heartbeat struct {
+	self     quorate.NodeID
+	dataDir  string
+	options  Options
+	formats  func() quorate.FormatRange
+	meta     *metanode.Service
+	replicas *lifecycle.Manager
+	vitals   *vitals.Recorder
+	pairs    *hatracker.Elections
+	rates    *limits.Rates
+
+	// removed are the deleted tenants whose samples are being removed.
+	removed atomic.Pointer[[]quorate.TenantID]
+	looking atomic.Bool // for them in the sealed replicas
+}
+
+// run sends heartbeats until the context ends.
+func (h *heartbeat) run(ctx context.Context) {
+	var looks sync.WaitGroup
+	defer looks.Wait()
+	_ = h.meta.Link.Beat(ctx, beatEvery, h.beat, func(answer metasvc.HeartbeatAnswer) { // returns ctx's error
+		h.pairs.Learn(answer.Pairs)
+		h.rates.Learn(answer.Nodes, answer.OtherDemands)
+		if h.removed.Store(&answer.Removed); len(answer.Removed) > 0 && !h.looking.Swap(true) {
+			looks.Go(func() {
+				defer h.looking.Store(false)
+				h.replicas.ReadTenants(ctx)
+			})
+		}
+	})
+}
+
+// beat returns this node's heartbeat for the metadata leader.
+func (h *heartbeat) beat() metasvc.Heartbeat {
+	disk := h.replicas.Space()
+	load := h.vitals.Load()
+	version, _, _ := strings.Cut(h.options.Version, " ") // without that of Go
+	return h.pairs.Report(metasvc.Heartbeat{
+		Node:       h.self,
+		Version:    version,
+		Clock:      h.options.Now(),
+		MapVersion: h.meta.Client.Map().Version,
+		Formats:    h.formats(),
+		Free:       uint64(max(disk.Free(), 0)),
+		Space:      disk.Level(),
+		Sets:       append(h.replicas.Beats(h.removedTenants()), h.meta.AsideBeat()...),
+		Demands:    h.rates.Report(),
+		Load: &metasvc.NodeLoad{
+			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: space.Size(h.dataDir),
+		},
+		Declaration: h.meta.Declared.Declaration(),
+	})
+}
+
+func (h *heartbeat) removedTenants() []quorate.TenantID {
+	if known := h.removed.Load(); known != nil {
+		return *known
+	}
+	return nil
+}
