@@ -23,8 +23,8 @@ import (
 const archiveCacheName = "archive.cache"
 
 // opener returns a function that opens stores with an options file.
-func (n *Node) opener(optionsFile string) archive.Opener {
-	open := n.options.OpenStore
+func (o Options) opener(optionsFile string) archive.Opener {
+	open := o.OpenStore
 	if open == nil {
 		open = store.Open
 	}
@@ -35,8 +35,8 @@ func (n *Node) opener(optionsFile string) archive.Opener {
 func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
 	s := &n.settings
 	return mount.New(ctx, mount.Config{
-		URL: s.Archive.URL, Open: n.opener(s.Archive.OptionsFile), OriginURL: s.Restore.From, OpenOrigin: n.opener(s.OriginOptionsFile()),
-		Cluster: n.identity.Cluster, Map: n.meta.Client.Map,
+		URL: s.Archive.URL, Open: n.options.opener(s.Archive.OptionsFile), OriginURL: s.Restore.From, OpenOrigin: n.options.opener(s.OriginOptionsFile()),
+		Cluster: n.member.identity.Cluster, Map: n.meta.Client.Map,
 		CacheFile: filepath.Join(s.DataDir, archiveCacheName), CacheBytes: int64(s.Archive.CacheBytes),
 		Spare:  func() int64 { return n.disk.freeBeyond(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes)) },
 		Logger: n.logger, Registerer: n.options.Registry,
@@ -52,7 +52,7 @@ func (n *Node) openBackups(ctx context.Context) (err error) {
 		TenantHeader: n.settings.MultiTenancy.Header, Scratch: n.settings.DataDir, Now: n.options.Now, Logger: n.logger,
 	})
 	n.backups, err = backup.New(ctx, backup.Config{
-		Self: n.identity.Node, Mount: n.mount, Client: n.meta.Client, Replicas: n.replicas, Peers: n.port, Leader: n.meta.Leader,
+		Self: n.member.identity.Node, Mount: n.mount, Client: n.meta.Client, Replicas: n.replicas, Peers: n.member.port, Leader: n.meta.Leader,
 		Workers:    n.workers,
 		Leadership: n.meta.Leadership,
 		Every:      n.settings.Archive.Every, Keep: n.settings.Archive.Keep, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,

@@ -235,7 +235,7 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	}
 	nodes := s.start(settings...)
 	n := nodes[1]
-	require.NotEqual(t, first.cluster(), n.cluster())
+	require.NotEqual(t, first.member.cluster(), n.member.cluster())
 	awaitProblem(t, n, "restore/hold", true)
 	write(t, n, "acme", s.clock.Now(), "z")
 	want = append(want, sample{"z", s.clock.Now().Unix()})
@@ -260,7 +260,7 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	n.client().Operate(t, http.MethodPost, "restore/finish", nil)
 	awaitArchive(t, n, "the origin to be free", func(s admin.ArchiveStatus) bool { return isCurrent(s) && !s.Restore.Needed })
 	require.Equal(t, origin, slices.Concat(s.objects(first, "*/*"), s.objects(first, "*/*/*")))
-	require.NoError(t, os.RemoveAll(filepath.Join(s.dir, first.cluster().String())))
+	require.NoError(t, os.RemoveAll(filepath.Join(s.dir, first.member.cluster().String())))
 	want = exported(t, n, "acme")
 	require.Len(t, want, 13)
 	backUp(t, n, "own")
@@ -320,7 +320,7 @@ func TestARestoreTakesATimeOrOneTenant(t *testing.T) {
 		require.ErrorContains(t, err, text)
 	}
 	joins := s.restoring(1, config.Restore{})[0]
-	joins.NodeName, joins.Cluster.Join = "drill", n.port.Address()
+	joins.NodeName, joins.Cluster.Join = "drill", n.member.port.Address()
 	_, err := s.launch(t.Context(), joins)
 	require.ErrorContains(t, err, "leads to the running cluster")
 

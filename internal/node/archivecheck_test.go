@@ -146,7 +146,7 @@ func TestProtocol44ALostMarkerIsNoLockOutAndAnEmptiedArchiveHasAWayOut(t *testin
 	awaitAllRight(t, n)
 
 	require.NoError(t, n.Close())
-	removeFile(t, filepath.Join(s.dir, n.cluster().String()))
+	removeFile(t, filepath.Join(s.dir, n.member.cluster().String()))
 	n = s.start(n.settings)[0]
 	awaitProblemWith(t, n, "archive/away", "Command:quorate ctl archive check ")
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/check", nil)
@@ -223,7 +223,7 @@ func TestProtocol44ADamagedPieceLosesOnlyItself(t *testing.T) {
 func TestARestoredClusterFollowsItsFolderAndSaysWhatStaysThere(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
-	folder, moved := s.withColdDay().cluster().String(), t.TempDir()
+	folder, moved := s.withColdDay().member.cluster().String(), t.TempDir()
 	settings := s.restoring(1, config.Restore{})[0]
 	require.NoError(t, s.start(settings)[0].Close())
 	require.NoError(t, os.Rename(filepath.Join(s.dir, folder), filepath.Join(moved, folder)))

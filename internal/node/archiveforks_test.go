@@ -167,7 +167,7 @@ func TestProtocol43ARecoveryTakesBackWhatItsSurvivorHasMissed(t *testing.T) {
 	want := exported(t, n, "acme")
 	closeAll(t, nodes[:2])
 
-	_, err := metanode.RestoreMeta(t.Context(), metanode.RestoreOptions{Dir: settings[2].DataDir, Cluster: n.cluster()})
+	_, err := metanode.RestoreMeta(t.Context(), metanode.RestoreOptions{Dir: settings[2].DataDir, Cluster: n.member.cluster()})
 	require.NoError(t, err)
 	n, err = s.launch(t.Context(), settings[2])
 	require.NoError(t, err)
@@ -220,8 +220,8 @@ func TestAFlushAfterAChangeOfMembersIsNoFork(t *testing.T) {
 	write(t, n, "acme", at, twelveJobs...)
 	m := n.meta.Client.Map()
 	set := m.Bucket(m.Policies()[0].ID, at.UnixMilli()).Sets[0]
-	holder := slices.IndexFunc(nodes, func(n *Node) bool { return n.identity.Node == set.Members[0].Node })
-	n.client().Operate(t, http.MethodPost, fmt.Sprintf("sets/members?set=%d&add=%s", set.ID, nodes[(holder+1)%3].identity.Node.Name), nil)
+	holder := slices.IndexFunc(nodes, func(n *Node) bool { return n.member.identity.Node == set.Members[0].Node })
+	n.client().Operate(t, http.MethodPost, fmt.Sprintf("sets/members?set=%d&add=%s", set.ID, nodes[(holder+1)%3].member.identity.Node.Name), nil)
 	testwait.For(t, "a second member", func() bool { return len(n.meta.Client.Map().Set(set.ID).Members) == 2 })
 	nodes[holder].flushAll(t)
 	backUp(t, n, "early")

@@ -107,12 +107,12 @@ func (s *site) start(settings ...config.Config) []*Node {
 
 // folder returns a node's folder, without faults.
 func (s *site) folder(n *Node) *archive.Folder {
-	return &archive.Folder{Store: s.sound, URL: s.url, Cluster: n.cluster()}
+	return &archive.Folder{Store: s.sound, URL: s.url, Cluster: n.member.cluster()}
 }
 
 // objects returns the paths of a node's objects that match a pattern below its folder.
 func (s *site) objects(n *Node, pattern string) []string {
-	found, err := filepath.Glob(filepath.Join(s.dir, n.cluster().String(), pattern))
+	found, err := filepath.Glob(filepath.Join(s.dir, n.member.cluster().String(), pattern))
 	require.NoError(s.t, err)
 	return found
 }

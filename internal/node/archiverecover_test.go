@@ -37,7 +37,7 @@ func (s *site) unreplicated() []*Node {
 func lose(t *testing.T, survivor, lost *Node) string {
 	t.Helper()
 	require.NoError(t, lost.Close())
-	request := "recover?lost=" + lost.identity.Node.Name
+	request := "recover?lost=" + lost.member.identity.Node.Name
 	testwait.For(t, "the node to count as lost", func() bool {
 		status, _ := survivor.client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+request, nil)
 		return status == http.StatusOK
@@ -132,15 +132,15 @@ func TestProtocol41AColdSetThatMovesKeepsItsFileUntilTheArchiveIsRead(t *testing
 	}
 	n.client().Operate(t, http.MethodPost, "policies/alter?policy=default&local_for=1d", nil)
 	awaitArchive(t, n, "the day to be cold", func(s admin.ArchiveStatus) bool { return s.Files.Cold.Sets == 3 })
-	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[2].identity.Node.Name, nil)
+	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[2].member.identity.Node.Name, nil)
 	awaitSealedFiles(t, 0, nodes[2])
 	require.Len(t, exported(t, n, "acme"), 12)
 
 	s.store.Set(faultstore.Faults{})
 	awaitSealedFiles(t, 0, nodes...)
-	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[1].identity.Node.Name, nil)
+	n.client().Operate(t, http.MethodPost, "nodes/drain?node="+nodes[1].member.identity.Node.Name, nil)
 	testwait.For(t, "the cold sets to move", func() bool {
-		for set := range n.meta.Client.Map().SetsOn(nodes[1].identity.Node) {
+		for set := range n.meta.Client.Map().SetsOn(nodes[1].member.identity.Node) {
 			if set.Cold {
 				return false
 			}

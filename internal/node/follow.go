@@ -31,7 +31,7 @@ func (n *Node) openFollowing() (err error) {
 	recheck := func(r *http.Request) error { return n.access.Recheck(r, access.Read) }
 	n.followers = &follow.Handler{Source: n.router, Metadata: metadata, Tenancy: tenancyOf(&n.settings), Tenant: n.tenantNamed, Recheck: recheck, Logger: n.logger}
 	n.forwarders, err = forward.New(forward.Config{
-		Metadata: metadata, Source: n.router, Self: n.identity.Node, Logger: n.logger, Registerer: n.options.Registry,
+		Metadata: metadata, Source: n.router, Self: n.member.identity.Node, Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
 		return fmt.Errorf("forwarders: %w", err)

@@ -84,5 +84,5 @@ Writes, queries and /metrics are served on %s (http.listen).
 
 func (n *Node) serveAdminFrontPage(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	fmt.Fprintf(w, adminFrontPage, n.options.Version, n.identity.Node.Name, n.HTTPAddr())
+	fmt.Fprintf(w, adminFrontPage, n.options.Version, n.member.identity.Node.Name, n.HTTPAddr())
 }

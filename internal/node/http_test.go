@@ -94,7 +94,7 @@ func TestReadsAndDeletionsNameTheirCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		answer.Body.Close()
-		if got, want := answer.Header.Get(quorate.ClusterHeader), n.identity.Cluster.String(); answer.StatusCode != http.StatusBadRequest || got != want {
+		if got, want := answer.Header.Get(quorate.ClusterHeader), n.member.identity.Cluster.String(); answer.StatusCode != http.StatusBadRequest || got != want {
 			t.Errorf("POST %s: %d from cluster %q, want 400 from %q", url, answer.StatusCode, got, want)
 		}
 	}

@@ -22,7 +22,7 @@ func (n *Node) hasMeta() bool {
 		return false
 	}
 	for _, m := range n.meta.Client.Map().Cluster.Meta {
-		if m.Node == n.identity.Node && m.Replica == group.Replica() {
+		if m.Node == n.member.identity.Node && m.Replica == group.Replica() {
 			return n.meta.Controller() != nil
 		}
 	}
@@ -57,7 +57,7 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 	group := leaves.meta.Group()
 	change := func(by *Node, what string, node *Node) {
 		t.Helper()
-		path := "/api/v1/admin/nodes/" + what + "?node=" + url.QueryEscape(node.identity.Node.Name)
+		path := "/api/v1/admin/nodes/" + what + "?node=" + url.QueryEscape(node.member.identity.Node.Name)
 		testwait.Until(t, what, func() error {
 			if status, text := by.client().RequestAdmin(t, http.MethodPost, path, nil); status != http.StatusOK {
 				return fmt.Errorf("%s: %d %s", path, status, text)
@@ -112,12 +112,12 @@ func TestANodeWhoseMetadataReplicaWasNeverMadeStartsWithout(t *testing.T) {
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := second.identity.HoldMeta(settings[1].DataDir, 77); err != nil {
+	if err := second.member.identity.HoldMeta(settings[1].DataDir, 77); err != nil {
 		t.Fatal(err)
 	}
 	again := startNodes(t, settings[1:]...)[0]
 	id, _, err := identity.Read(settings[1].DataDir)
-	if err != nil || id.MetaReplica != 0 || again.identity.MetaReplica != 0 {
+	if err != nil || id.MetaReplica != 0 || again.member.identity.MetaReplica != 0 {
 		t.Errorf("its identity is %+v, %v", id, err)
 	}
 }
@@ -144,7 +144,7 @@ func TestALearnerThatIsGivenUpFollowsAnotherNode(t *testing.T) {
 		}
 		return learner != nil
 	})
-	learner.client().Operate(t, http.MethodPost, "nodes/drain?node="+learner.identity.Node.Name, nil)
+	learner.client().Operate(t, http.MethodPost, "nodes/drain?node="+learner.member.identity.Node.Name, nil)
 	testwait.For(t, "the learner to be closed", func() bool { return learner.meta.Group() == nil })
 	write(t, learner, "a-new-tenant", clock.Now(), "a") // it needs a current map
 }

@@ -95,7 +95,7 @@ func TestProtocol34CopiesAndRestoresOfAWholeCluster(t *testing.T) {
 	closeAll(t, nodes)
 	nodes = startNodes(t, older...)
 	write("after") // its tenant gets the ID that the lost one had
-	aside := late.identity.MetaReplica
+	aside := late.member.identity.MetaReplica
 
 	late, restarts := supervised(t, settings[2], late)
 	if restarts == 0 {

@@ -37,7 +37,7 @@ func TestTheMetadataAreRestoredFromOneReplica(t *testing.T) {
 		return all
 	}
 	before := answers(nodes[0])
-	cluster := nodes[0].identity.Cluster
+	cluster := nodes[0].member.identity.Cluster
 	known := nodes[0].awaitMetaVoters(t, 3)
 	ids := make(map[quorate.ReplicaSetID]bool)
 	for _, set := range nodes[0].meta.Client.Map().Sets() {

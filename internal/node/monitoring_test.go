@@ -224,7 +224,7 @@ func (n *Node) work(t *testing.T, at time.Time) {
 	var series []prompb.TimeSeries
 	for i := range 1000 {
 		series = append(series, prompb.TimeSeries{
-			Labels:  []prompb.Label{{Name: "__name__", Value: "m"}, {Name: "node", Value: n.identity.Node.Name}, {Name: "series", Value: fmt.Sprint(i)}},
+			Labels:  []prompb.Label{{Name: "__name__", Value: "m"}, {Name: "node", Value: n.member.identity.Node.Name}, {Name: "series", Value: fmt.Sprint(i)}},
 			Samples: []prompb.Sample{{Timestamp: at.UnixMilli(), Value: 1}},
 		})
 	}
@@ -257,7 +257,7 @@ func (n *Node) scrape(t *testing.T, at time.Time) {
 	samples = append(samples, &model.Sample{Metric: model.Metric{model.MetricNameLabel: "up"}, Value: 1})
 	series := make([]prompb.TimeSeries, len(samples))
 	for i, s := range samples {
-		s.Metric["job"], s.Metric["instance"] = "quorate", model.LabelValue(n.identity.Node.Name)
+		s.Metric["job"], s.Metric["instance"] = "quorate", model.LabelValue(n.member.identity.Node.Name)
 		for name, value := range s.Metric {
 			series[i].Labels = append(series[i].Labels, prompb.Label{Name: string(name), Value: string(value)})
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"path/filepath"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive/backup"
 	"github.com/quorate/quorate/internal/archive/mount"
 	"github.com/quorate/quorate/internal/archive/store"
@@ -24,10 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
-	"github.com/quorate/quorate/internal/cluster/lineage"
-	"github.com/quorate/quorate/internal/cluster/metalink"
 	"github.com/quorate/quorate/internal/cluster/metanode"
-	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/identity"
@@ -49,7 +44,6 @@ import (
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
-	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/remote"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -84,12 +78,8 @@ type Node struct {
 	settings config.Config
 	options  Options
 	logger   *slog.Logger
-	identity identity.Identity
-	entered  atomic.Pointer[quorate.ClusterID] // of identity, for whoever asks early
-	// holdsMeta means that a metadata replica runs here, or is about to.
-	holdsMeta atomic.Bool
-	live      *config.Live
-	reloads   *reloadMetrics
+	live     *config.Live
+	reloads  *reloadMetrics
 	// servesTLS reports whether the web configuration had certificates at the start.
 	servesTLS bool
 	// reloading is held while the handlers are built or changed. Close waits for it.
@@ -97,12 +87,7 @@ type Node struct {
 	status    *status
 
 	disk       *disk
-	peers      net.Listener // of port
-	port       *peer.Port
-	lineage    *lineage.Keeper
-	greeter    *metalink.Greeter
-	host       *raftset.Host
-	metaOf     atomic.Pointer[metanode.Service] // meta, for whoever asks early
+	member     *member
 	meta       *metanode.Service
 	pairs      *hatracker.Elections
 	workers    *workers.Pool
@@ -166,6 +151,7 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	n.noteReload() // the settings have just been read
 	n.servesTLS = config.WebConfigHasTLS(settings.HTTP.WebConfigFile)
 	n.disk = newDisk(ctx)
+	n.member = &member{settings: &n.settings, live: n.live, options: n.options, logger: n.logger, status: n.status, disk: n.disk}
 	// A failure, such as the news that this is a copy, ends whatever the start waits for.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -184,11 +170,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.serveHTTP(ctx)
-	if n.disk.lock, n.identity, err = identity.OpenDir(n.settings.DataDir, n.settings.NodeName); err != nil {
+	if n.disk.lock, n.member.identity, err = identity.OpenDir(n.settings.DataDir, n.settings.NodeName); err != nil {
 		return err
 	}
-	wasEmpty := n.identity.Cluster.IsZero()
-	known, err := n.meetCluster(ctx)
+	wasEmpty := n.member.identity.Cluster.IsZero()
+	known, err := n.member.meetCluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -197,7 +183,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.stopBackground = stop
 	n.background.Go(func() { n.access.File().Run(background) })
 	n.status.startingWith("opening the metadata")
-	if n.meta, err = n.openMeta(ctx, known); err != nil {
+	if n.meta, err = n.member.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
 	}
 	n.limits = &tenantLimits{client: n.meta.Client, rates: limits.NewRates(n.options.Now)}
@@ -216,19 +202,19 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := instruments.Register(n.options.Registry, n.costs, n.series, n.workers.Collector()); err != nil {
 		return fmt.Errorf("register the metrics of tenants and series: %w", err)
 	}
-	n.router.Register(n.port)
-	n.replicas.Register(n.port)
+	n.router.Register(n.member.port)
+	n.replicas.Register(n.member.port)
 	if err := errors.Join(n.openFollowing(), n.openBackups(background)); err != nil {
 		return err
 	}
 	n.operation = admin.New(admin.Config{
-		Node: n.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.port,
+		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
 		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
 	})
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	n.heartbeat = &heartbeat{
-		self: n.identity.Node, dataDir: n.settings.DataDir, options: n.options, formats: n.formats,
+		self: n.member.identity.Node, dataDir: n.settings.DataDir, options: n.options, formats: n.member.formats,
 		meta: n.meta, replicas: n.replicas, vitals: n.vitals, pairs: n.pairs, rates: n.limits.rates,
 	}
 	n.background.Go(func() { n.heartbeat.run(background) })
@@ -261,7 +247,7 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 	n.open = new(router.Replicas)
 	var keeper *serieslimit.Keeper
 	keeper, n.series = seriesnode.New(seriesnode.Config{
-		Self: n.identity.Node, Meta: n.meta, Port: n.port, Replicas: n.open, Limits: n.limits.of,
+		Self: n.member.identity.Node, Meta: n.meta, Port: n.member.port, Replicas: n.open, Limits: n.limits.of,
 		MemoryBytes: memoryLimit(&n.settings), Now: n.options.Now, Logger: n.logger,
 	})
 	if n.mount, err = n.openMount(ctx); err != nil {
@@ -281,36 +267,11 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 func (n *Node) newRouter() *router.Router {
 	return router.New(router.Config{
 		Meta: router.ClientMeta{Client: n.meta.Client}, Replicas: n.open, Compact: n.replicas.Compact,
-		Self: n.identity.Node, Peers: n.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
+		Self: n.member.identity.Node, Peers: n.member.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
 		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: n.workers,
 		RouteCacheBytes: serieslimit.RouteShare(memoryLimit(&n.settings)), ListBytes: memoryLimit(&n.settings) / listPart,
 		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
-}
-
-// openHost opens the host of the Raft groups. The port carries their messages.
-func (n *Node) openHost() (err error) {
-	n.host, err = raftset.NewHost(raftset.HostConfig{
-		Dir:           filepath.Join(n.settings.DataDir, identity.RaftDir),
-		Disk:          durable.Disk{FS: n.disk.reclaimer},
-		Node:          n.identity.Node,
-		Messenger:     n.port,
-		Fetch:         n.disk.fetchManifest,
-		Logger:        n.logger,
-		Registerer:    n.options.Registry,
-		SegmentBytes:  int(n.settings.Raft.SegmentBytes),
-		ReadLease:     n.settings.Cluster.ReadLease,
-		StallAfter:    n.settings.Raft.StallTimeout,
-		Fatal:         n.options.Fatal,
-		Format:        n.format,
-		Exhausted:     n.disk.exhausted,
-		MetaExhausted: n.disk.metaExhausted,
-	})
-	if err != nil {
-		return err
-	}
-	n.port.HandleMessages(n.host.Deliver)
-	return nil
 }
 
 // newLifecycle returns the manager that opens, seals and drops this node's replicas.
@@ -323,11 +284,11 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper) (*lifecycle.Manager, err
 	return lifecycle.New(lifecycle.Config{
 		DataDir:  s.DataDir,
 		Disk:     durable.Disk{FS: n.disk.reclaimer},
-		Node:     n.identity.Node,
-		Host:     n.host,
+		Node:     n.member.identity.Node,
+		Host:     n.member.host,
 		Client:   n.meta.Client,
 		Metadata: n.meta.Group,
-		Peers:    n.port,
+		Peers:    n.member.port,
 		Archive:  n.mount,
 		Replicas: n.open,
 		Series:   keeper,
@@ -367,7 +328,7 @@ func (n *Node) bind(ctx context.Context) (err error) {
 		return err
 	}
 	var lc net.ListenConfig
-	if n.peers, err = lc.Listen(ctx, "tcp", n.settings.Peer.Listen); err != nil {
+	if n.member.peers, err = lc.Listen(ctx, "tcp", n.settings.Peer.Listen); err != nil {
 		return fmt.Errorf("peer.listen: %w", err)
 	}
 	return nil
@@ -380,7 +341,7 @@ func (n *Node) serve() error {
 		return err
 	}
 	n.status.started(n.replicas, n.meta.Link, n.options.Now)
-	n.logger.Info("listening", "http", n.HTTPAddr(), "admin", n.AdminAddr(), "peer", n.port.Address())
+	n.logger.Info("listening", "http", n.HTTPAddr(), "admin", n.AdminAddr(), "peer", n.member.port.Address())
 	if s := &n.settings; s.HTTP.EnableAdminAPI && s.HTTP.AllowedHosts == "" && !s.Access.Required && s.HTTP.WebConfigFile == "" {
 		n.logger.Warn("http.listen serves the admin API without credentials, under any host name; set http.allowed_hosts or access.required")
 	}

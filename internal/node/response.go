@@ -101,7 +101,7 @@ func (n *Node) timed(next http.Handler, took func(time.Duration)) http.Handler {
 // signed adds the cluster's ID to each response.
 func (n *Node) signed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(quorate.ClusterHeader, n.cluster().String())
+		w.Header().Set(quorate.ClusterHeader, n.member.cluster().String())
 		next.ServeHTTP(w, r)
 	})
 }

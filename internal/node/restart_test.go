@@ -47,7 +47,7 @@ func TestAClusterWhoseNodesAllHaveNewAddressesFindsItself(t *testing.T) {
 	t.Logf("three nodes with new addresses are ready after %v", time.Since(began))
 	for _, n := range nodes {
 		if got := n.client().Query(t, "", "m", at.Timestamp); len(got) != 1 {
-			t.Errorf("node %s answers %q", n.identity.Node.Name, got)
+			t.Errorf("node %s answers %q", n.member.identity.Node.Name, got)
 		}
 	}
 }
@@ -107,8 +107,8 @@ func TestANodeThatRestartsWithoutClusterJoinReachesTheOthers(t *testing.T) {
 	again := startNode(t, settings[0])
 	testwait.Until(t, "the metadata leader to be reached", func() error { return again.meta.Client.ConfirmMap(t.Context()) })
 	for _, n := range nodes[1:] {
-		if address, ok := again.addressOf(n.identity.Node); !ok || address != n.port.Address() {
-			t.Errorf("the restarted node looks for %s at %q, which is at %s", n.identity.Node, address, n.port.Address())
+		if address, ok := again.member.addressOf(n.member.identity.Node); !ok || address != n.member.port.Address() {
+			t.Errorf("the restarted node looks for %s at %q, which is at %s", n.member.identity.Node, address, n.member.port.Address())
 		}
 	}
 }

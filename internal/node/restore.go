@@ -14,44 +14,44 @@ import (
 
 // findOrigin returns the folder from which a first start restores its cluster, or nil if it does not.
 // Each node looks for the point, so that a wrong URL ends them all before any has entered a cluster.
-func (n *Node) findOrigin(ctx context.Context) (*archive.Folder, error) {
-	if n.settings.Restore.From == "" {
+func (m *member) findOrigin(ctx context.Context) (*archive.Folder, error) {
+	if m.settings.Restore.From == "" {
 		return nil, nil //nolint:nilnil // see above
 	}
-	n.status.startingWith("reading the archive to restore")
-	folder, err := archive.Find(ctx, n.settings.Restore.From, n.opener(n.settings.OriginOptionsFile()))
+	m.status.startingWith("reading the archive to restore")
+	folder, err := archive.Find(ctx, m.settings.Restore.From, m.options.opener(m.settings.OriginOptionsFile()))
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := folder.Restore(ctx, n.restoreOf(quorate.NewClusterID())); err != nil {
+	if _, _, err := folder.Restore(ctx, m.restoreOf(quorate.NewClusterID())); err != nil {
 		return nil, err
 	}
 	// An interrupted restore leaves a metadata replica that has never run.
-	return folder, os.RemoveAll(filepath.Join(n.settings.DataDir, identity.RaftDir))
+	return folder, os.RemoveAll(filepath.Join(m.settings.DataDir, identity.RaftDir))
 }
 
-func (n *Node) restoreOf(cluster quorate.ClusterID) archive.Restore {
-	r := n.settings.Restore
+func (m *member) restoreOf(cluster quorate.ClusterID) archive.Restore {
+	r := m.settings.Restore
 	return archive.Restore{
 		Choice: archive.Choice{Backup: r.Backup, Point: r.Point, Before: r.BeforeMs()}, Tenant: r.Tenant,
-		Cluster: cluster, Founder: n.spec(), Expect: n.settings.Cluster.Expect, Now: n.options.Now(),
+		Cluster: cluster, Founder: m.spec(), Expect: m.settings.Cluster.Expect, Now: m.options.Now(),
 	}
 }
 
 // foundFrom founds a cluster with the metadata of a point (PROTOCOL 42).
-func (n *Node) foundFrom(ctx context.Context, origin *archive.Folder, cluster quorate.ClusterID) error {
-	point, dump, err := origin.Restore(ctx, n.restoreOf(cluster))
+func (m *member) foundFrom(ctx context.Context, origin *archive.Folder, cluster quorate.ClusterID) error {
+	point, dump, err := origin.Restore(ctx, m.restoreOf(cluster))
 	if err != nil {
 		return err
 	}
-	done, err := metanode.RestoreLocked(ctx, metanode.RestoreOptions{Dir: n.settings.DataDir, Cluster: cluster, Dump: dump}, n.identity)
+	done, err := metanode.RestoreLocked(ctx, metanode.RestoreOptions{Dir: m.settings.DataDir, Cluster: cluster, Dump: dump}, m.identity)
 	if err != nil {
 		return err
 	}
-	n.identity.Cluster, n.identity.MetaReplica = done.Cluster, done.Replica
-	n.logger.Info("cluster restored; it is on hold until quorate ctl restore finish", "from", origin.String(), "point", point.Ref.Number, "written", quorate.FormatTime(point.Ref.End))
+	m.identity.Cluster, m.identity.MetaReplica = done.Cluster, done.Replica
+	m.logger.Info("cluster restored; it is on hold until quorate ctl restore finish", "from", origin.String(), "point", point.Ref.Number, "written", quorate.FormatTime(point.Ref.End))
 	for _, gap := range point.Gaps() {
-		n.logger.Warn("the restored point lacks writes", "what", gap)
+		m.logger.Warn("the restored point lacks writes", "what", gap)
 	}
 	return nil
 }

@@ -39,13 +39,13 @@ func (n *Node) newAccess() (*access.Control, error) {
 	if err != nil {
 		return nil, err
 	}
-	confirmations := newConfirmations(func(ctx context.Context) error { return n.metaOf.Load().Client.ConfirmMap(ctx) })
+	confirmations := newConfirmations(func(ctx context.Context) error { return n.member.metaOf.Load().Client.ConfirmMap(ctx) })
 	return access.New(access.Config{
 		File:     tokens,
 		Users:    n.public.Users,
 		Required: func() bool { return n.live.Current().Access.Required },
 		Metadata: func() access.Metadata {
-			if meta := n.metaOf.Load(); meta != nil {
+			if meta := n.member.metaOf.Load(); meta != nil {
 				return meta.Client
 			}
 			return nil

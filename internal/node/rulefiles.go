@@ -26,7 +26,7 @@ func (n *Node) newRuleLoader() (*ruledir.Loader, error) {
 		Permit: func(ctx context.Context, tenant, expression string) error {
 			return n.handlers.Load().queries.CheckFunctions(ctx, tenant, expression)
 		},
-		Self: n.identity.Node, Peers: n.port, Leads: func() bool { return n.meta.Leader() == n.identity.Node },
+		Self: n.member.identity.Node, Peers: n.member.port, Leads: func() bool { return n.meta.Leader() == n.member.identity.Node },
 		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }

@@ -53,7 +53,7 @@ func (n *Node) newRuler() (*ruler.Ruler, error) {
 	}
 	return ruler.New(ruler.Config{
 		Metadata: n.meta.Client,
-		Self:     n.identity.Node,
+		Self:     n.member.identity.Node,
 		Query: func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error) {
 			return n.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
 		},
@@ -89,7 +89,7 @@ func (n *Node) failingRules() map[metasvc.RuleGroupID]problems.FailingRules {
 
 // listRules returns the lists of rules and alerts of the whole cluster.
 func (n *Node) listRules() *ruler.Everywhere {
-	return &ruler.Everywhere{Ruler: n.rules, Peers: n.port, Tenancy: tenancyOf(&n.settings), Own: func(w http.ResponseWriter, r *http.Request) {
+	return &ruler.Everywhere{Ruler: n.rules, Peers: n.member.port, Tenancy: tenancyOf(&n.settings), Own: func(w http.ResponseWriter, r *http.Request) {
 		r.URL.Path = promql.Prefix + r.URL.Path
 		n.handlers.Load().queries.ServeHTTP(w, r)
 	}}

@@ -107,21 +107,5 @@ func (n *Node) close() error {
 	if n.meta != nil {
 		errs = append(errs, n.meta.Close())
 	}
-	if n.lineage != nil {
-		n.lineage.Close()
-	}
-	failure := context.Cause(n.status.failed)
-	if errs = append(errs, failure); errors.Is(failure, errMapAbandoned) {
-		errs = append(errs, n.forgetMap())
-	}
-	if n.host != nil {
-		errs = append(errs, n.host.Close())
-	}
-	switch {
-	case n.port != nil:
-		errs = append(errs, n.port.Close())
-	case n.peers != nil:
-		errs = append(errs, n.peers.Close())
-	}
-	return errors.Join(append(errs, n.disk.close())...)
+	return errors.Join(append(errs, n.member.close(), n.disk.close())...)
 }

@@ -137,7 +137,7 @@ func TestNodesShareALimitOfSeries(t *testing.T) {
 	for _, n := range nodes {
 		testwait.Until(t, "the limit on every node", func() error {
 			if c := n.meta.Client.Map().Cluster; len(c.Overrides) == 0 {
-				return fmt.Errorf("node %s does not know it", n.identity.Node.Name)
+				return fmt.Errorf("node %s does not know it", n.member.identity.Node.Name)
 			}
 			return nil
 		})
