@@ -28,7 +28,7 @@ func (n *Node) followRoutes() (routes []route) {
 // them runs yet.
 func (n *Node) openFollowing() (err error) {
 	metadata := router.ClientMeta{Client: n.meta.Client}
-	recheck := func(r *http.Request) error { return n.access.Recheck(r, access.Read) }
+	recheck := func(r *http.Request) error { return n.listeners.access.Recheck(r, access.Read) }
 	n.followers = &follow.Handler{Source: n.router, Metadata: metadata, Tenancy: tenancyOf(&n.settings), Tenant: n.tenantNamed, Recheck: recheck, Logger: n.logger}
 	n.forwarders, err = forward.New(forward.Config{
 		Metadata: metadata, Source: n.router, Self: n.member.identity.Node, Logger: n.logger, Registerer: n.options.Registry,

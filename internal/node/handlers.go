@@ -53,8 +53,8 @@ func (n *Node) changeHandlers(s *config.Config) error {
 
 func (n *Node) serveHandlers() {
 	n.handlers.Store(&handlers{n.writes, n.queries})
-	n.public.Handle(n.publicHandler(n.writes))
-	n.admin.Handle(n.adminHandler()) // it has endpoints of the query API
+	n.listeners.public.Handle(n.publicHandler(n.writes))
+	n.listeners.admin.Handle(n.adminHandler()) // it has endpoints of the query API
 }
 
 // applyLimits applies changed settings to parts that received them when they were

@@ -2,49 +2,100 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 
 	"github.com/quorate/quorate/internal/base/httpserver"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/access"
 )
 
-// listenHTTP binds the addresses of the two HTTP listeners.
-func (n *Node) listenHTTP(ctx context.Context) (err error) {
-	s := n.settings
-	connections, err := httpserver.NewConnections(0, n.options.Registry)
+// listeners are the two HTTP listeners. Each is nil until it is bound.
+type listeners struct {
+	status *status
+	public *httpserver.Server
+	access *access.Control // of public
+	admin  *httpserver.Server
+}
+
+// bind binds the addresses of both. metadata returns nil until the map is open.
+func (l *listeners) bind(ctx context.Context, s *config.Config, live *config.Live, o Options, metadata func() *metanode.Service) (err error) {
+	connections, err := httpserver.NewConnections(0, o.Registry)
 	if err != nil {
 		return fmt.Errorf("connections: %w", err)
 	}
-	if n.public, err = httpserver.Listen(ctx, httpserver.Config{
+	if l.public, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "http.listen", Address: s.HTTP.Listen, WebConfigFile: s.HTTP.WebConfigFile, Hosts: config.Split(s.HTTP.AllowedHosts),
-		AuthenticateProbes: s.HTTP.AuthenticateProbes, Identify: func(r *http.Request) error { return n.access.Identify(r) }, Ready: n.status.ready, Connections: connections, Logger: n.logger,
+		AuthenticateProbes: s.HTTP.AuthenticateProbes, Identify: func(r *http.Request) error { return l.access.Identify(r) }, Ready: l.status.ready, Connections: connections, Logger: o.Logger,
 	}); err != nil {
 		return err
 	}
-	if n.access, err = n.newAccess(); err != nil {
+	if l.access, err = l.newAccess(s, live, o, metadata); err != nil {
 		return fmt.Errorf("access control: %w", err)
 	}
-	if n.admin, err = httpserver.Listen(ctx, httpserver.Config{
+	if l.admin, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "admin.listen", Address: s.Admin.Listen, Hosts: config.Split(s.Admin.AllowedHosts), Private: true,
-		Ready: n.status.ready, Connections: connections, Logger: n.logger,
+		Ready: l.status.ready, Connections: connections, Logger: o.Logger,
 	}); err != nil {
 		return err
 	}
 	return nil
 }
 
-// serveHTTP serves both listeners until Close. Until the node has started, it answers
+// newAccess builds the access control of the public listener. The metadata, which have the
+// stored tokens, are opened later.
+func (l *listeners) newAccess(s *config.Config, live *config.Live, o Options, metadata func() *metanode.Service) (*access.Control, error) {
+	tokens, err := ReadTokens(s)
+	if err != nil {
+		return nil, err
+	}
+	confirmations := newConfirmations(func(ctx context.Context) error { return metadata().Client.ConfirmMap(ctx) })
+	return access.New(access.Config{
+		File:     tokens,
+		Users:    l.public.Users,
+		Required: func() bool { return live.Current().Access.Required },
+		Metadata: func() access.Metadata {
+			if meta := metadata(); meta != nil {
+				return meta.Client
+			}
+			return nil
+		},
+		Confirm:  confirmations.confirm,
+		AdminAPI: s.HTTP.EnableAdminAPI,
+		Tenancy:  tenancyOf(s),
+		Now:      o.Now, Logger: o.Logger, Registerer: o.Registry,
+	})
+}
+
+// serve serves both listeners until they are drained. Until the node has started, they answer
 // only probes. All other requests get the reason why they have to wait.
-func (n *Node) serveHTTP(ctx context.Context) {
+func (l *listeners) serve(ctx context.Context, running *sync.WaitGroup) {
 	ctx = context.WithoutCancel(ctx) // it bounds only the start
-	for _, server := range []*httpserver.Server{n.public, n.admin} {
-		n.background.Go(func() {
+	for _, server := range []*httpserver.Server{l.public, l.admin} {
+		running.Go(func() {
 			if err := server.Serve(ctx); err != nil {
-				n.status.fail(err)
+				l.status.fail(err)
 			}
 		})
 	}
+}
+
+// drain closes the listeners when the running writes have finished, or after the time
+// limit.
+func (l *listeners) drain(ctx context.Context) error {
+	l.status.interrupt()
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	var errs []error
+	for _, server := range []*httpserver.Server{l.public, l.admin} {
+		if server != nil {
+			errs = append(errs, server.Shutdown(ctx))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // frontPage is what curl shows at the node's address.

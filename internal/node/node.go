@@ -19,7 +19,6 @@ import (
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/archive/takeback"
 	"github.com/quorate/quorate/internal/base/durable"
-	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/metanode"
@@ -35,7 +34,6 @@ import (
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/ruler"
 	"github.com/quorate/quorate/internal/ruler/ruledir"
-	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
@@ -111,10 +109,8 @@ type Node struct {
 	forwarders *forward.Forwarders
 	shared     sharedMemory
 	heartbeat  *heartbeat
-	public     *httpserver.Server
-	access     *access.Control // of public
+	listeners  *listeners
 	operation  *admin.API
-	admin      *httpserver.Server
 
 	// background has the goroutines that run until Close. start starts each of them,
 	// and Close waits for them.
@@ -150,6 +146,7 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	}
 	n.noteReload() // the settings have just been read
 	n.servesTLS = config.WebConfigHasTLS(settings.HTTP.WebConfigFile)
+	n.listeners = &listeners{status: n.status}
 	n.disk = newDisk(ctx)
 	n.member = &member{settings: &n.settings, live: n.live, options: n.options, logger: n.logger, status: n.status, disk: n.disk}
 	// A failure, such as the news that this is a copy, ends whatever the start waits for.
@@ -169,7 +166,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.bind(ctx); err != nil {
 		return err
 	}
-	n.serveHTTP(ctx)
+	n.listeners.serve(ctx, &n.background)
 	if n.disk.lock, n.member.identity, err = identity.OpenDir(n.settings.DataDir, n.settings.NodeName); err != nil {
 		return err
 	}
@@ -181,7 +178,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stopBackground = stop
-	n.background.Go(func() { n.access.File().Run(background) })
+	n.background.Go(func() { n.listeners.access.File().Run(background) })
 	n.status.startingWith("opening the metadata")
 	if n.meta, err = n.member.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
@@ -210,7 +207,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.operation = admin.New(admin.Config{
 		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
+		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
 	})
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	n.heartbeat = &heartbeat{
@@ -324,7 +321,7 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper) (*lifecycle.Manager, err
 // bind binds all addresses. It comes first, so that the start reports a port in use
 // before it has created anything.
 func (n *Node) bind(ctx context.Context) (err error) {
-	if err := n.listenHTTP(ctx); err != nil {
+	if err := n.listeners.bind(ctx, &n.settings, n.live, n.options, n.member.metaOf.Load); err != nil {
 		return err
 	}
 	var lc net.ListenConfig
@@ -349,11 +346,11 @@ func (n *Node) serve() error {
 }
 
 // HTTPAddr returns the host:port on which writes and queries are served.
-func (n *Node) HTTPAddr() string { return n.public.Address() }
+func (n *Node) HTTPAddr() string { return n.listeners.public.Address() }
 
 // AdminAddr returns the host:port on which the admin endpoints and profiles are
 // served.
-func (n *Node) AdminAddr() string { return n.admin.Address() }
+func (n *Node) AdminAddr() string { return n.listeners.admin.Address() }
 
 // Failed is closed when the node cannot continue, because a listener or the metadata
 // replica stopped by itself. Close then returns the reason.

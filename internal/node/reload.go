@@ -123,7 +123,7 @@ func (n *Node) applySettings(next *config.Config, changed []config.Change) error
 	if err := n.applyLimits(next, changed); err != nil {
 		return err
 	}
-	n.access.File().Use(tokens)
+	n.listeners.access.File().Use(tokens)
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -30,31 +29,6 @@ type route struct {
 	handler http.Handler
 	// refuse writes an error in the form of the endpoint; nil means httperror.Refuse.
 	refuse func(http.ResponseWriter, *http.Request, error)
-}
-
-// newAccess builds the access control of the public listener. The metadata, which have the
-// stored tokens, are opened later.
-func (n *Node) newAccess() (*access.Control, error) {
-	tokens, err := ReadTokens(&n.settings)
-	if err != nil {
-		return nil, err
-	}
-	confirmations := newConfirmations(func(ctx context.Context) error { return n.member.metaOf.Load().Client.ConfirmMap(ctx) })
-	return access.New(access.Config{
-		File:     tokens,
-		Users:    n.public.Users,
-		Required: func() bool { return n.live.Current().Access.Required },
-		Metadata: func() access.Metadata {
-			if meta := n.member.metaOf.Load(); meta != nil {
-				return meta.Client
-			}
-			return nil
-		},
-		Confirm:  confirmations.confirm,
-		AdminAPI: n.settings.HTTP.EnableAdminAPI,
-		Tenancy:  tenancyOf(&n.settings),
-		Now:      n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
-	})
 }
 
 // publicRoutes returns everything that the listener for clients serves.
@@ -193,7 +167,7 @@ func (n *Node) publicHandler(writes *remote.Handler) *http.ServeMux {
 		if r.refuse == nil {
 			r.refuse = func(w http.ResponseWriter, _ *http.Request, err error) { httperror.Refuse(w, err) }
 		}
-		mux.Handle(r.pattern, n.access.Guard(r.need, r.refuse, r.handler))
+		mux.Handle(r.pattern, n.listeners.access.Guard(r.need, r.refuse, r.handler))
 	}
 	return mux
 }
@@ -224,7 +198,7 @@ func (n *Node) watchRoutes() (routes []route) {
 // scoped lets a sender who may not know about the cluster know about its own tenants.
 func (n *Node) scoped(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		rights, err := n.access.RightsOf(r)
+		rights, err := n.listeners.access.RightsOf(r)
 		if err != nil {
 			httperror.Refuse(w, err)
 			return
@@ -238,7 +212,7 @@ func (n *Node) scoped(next http.Handler) http.Handler {
 
 // serveRights says what the sender may do.
 func (n *Node) serveRights(w http.ResponseWriter, r *http.Request) {
-	rights, err := n.access.RightsOf(r)
+	rights, err := n.listeners.access.RightsOf(r)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
@@ -277,7 +251,7 @@ func (n *Node) adminRoutes() []route {
 func (n *Node) adminHandler() *http.ServeMux {
 	mux := http.NewServeMux()
 	for _, r := range n.adminRoutes() {
-		mux.Handle(r.pattern, n.access.Trusted(r.handler))
+		mux.Handle(r.pattern, n.listeners.access.Trusted(r.handler))
 	}
 	mux.HandleFunc("GET /{$}", n.serveAdminFrontPage)
 	for path, profile := range map[string]http.HandlerFunc{

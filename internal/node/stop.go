@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 )
 
@@ -60,31 +59,16 @@ func (n *Node) relinquish(ctx context.Context) {
 	}
 }
 
-// drain closes the listeners when the running writes have finished, or after the time
-// limit.
-func (n *Node) drain(ctx context.Context) error {
-	n.status.interrupt()
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
-	defer cancel()
-	var errs []error
-	for _, server := range []*httpserver.Server{n.public, n.admin} {
-		if server != nil {
-			errs = append(errs, server.Shutdown(ctx))
-		}
-	}
-	return errors.Join(errs...)
-}
-
 func (n *Node) close() error {
 	ctx := context.Background() //nolint:forbidigo // Close outlives every request's context
 	n.status.stopping.Store(true)
 	n.reloading.Lock()   // one under way ends first, and there are no others
 	n.reloading.Unlock() //nolint:staticcheck // as above
-	if n.public != nil {
-		n.public.Drain()
+	if n.listeners.public != nil {
+		n.listeners.public.Drain()
 	}
 	n.relinquish(ctx)
-	errs := []error{n.drain(ctx)}
+	errs := []error{n.listeners.drain(ctx)}
 	if n.mount != nil {
 		n.mount.Interrupt() // reads of cold files have no other context
 	}

@@ -62,7 +62,7 @@ func TestAStopWaitsForWritesUnderWay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{public: server, status: newStatus(t.Context())}
+	l := &listeners{public: server, status: newStatus(t.Context())}
 	begun, finish := make(chan struct{}), make(chan struct{})
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -77,12 +77,12 @@ func TestAStopWaitsForWritesUnderWay(t *testing.T) {
 	go func() {
 		<-begun
 		go func() {
-			<-n.status.interrupting.Done()
+			<-l.status.interrupting.Done()
 			close(finish)
 		}()
-		drained <- n.drain(context.WithoutCancel(t.Context()))
+		drained <- l.drain(context.WithoutCancel(t.Context()))
 	}()
-	if code, _ := (testserver.Server{HTTP: n.HTTPAddr()}).Request(t, http.MethodPost, "/api/v1/write", http.NoBody); code != http.StatusNoContent {
+	if code, _ := (testserver.Server{HTTP: server.Address()}).Request(t, http.MethodPost, "/api/v1/write", http.NoBody); code != http.StatusNoContent {
 		t.Errorf("the write got %d", code)
 	}
 	if err := errors.Join(<-drained, <-served); err != nil {

@@ -19,7 +19,7 @@ func ReadTokens(s *config.Config) (access.File, error) {
 
 // reportTokens adds the state of the tokens file to a report.
 func (n *Node) reportTokens(r *problems.Report) {
-	state := n.access.File().State()
+	state := n.listeners.access.File().State()
 	if state.Path != "" {
 		r.Tokens = problems.TokensFile{Digest: state.Digest, Since: state.Since}
 	}
