@@ -4,56 +4,83 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/prometheus/otlptranslator"
 	upstream "github.com/prometheus/prometheus/config"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/query/querylog"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
 )
 
+// handlers take writes and queries under one version of the settings.
+type handlers struct {
+	writes  *remote.Handler
+	otlp    *intake.OTLP
+	queries *promql.API
+}
+
+// liveHandlers has the handlers with the current settings. There are none until the node serves.
+type liveHandlers struct{ atomic.Pointer[handlers] }
+
+// Queries describes the queries of some tenants.
+func (l *liveHandlers) Queries(covers querylog.Covers) querylog.Report {
+	if handlers := l.Load(); handlers != nil {
+		return handlers.queries.Queries(covers)
+	}
+	return querylog.Report{}
+}
+
+// CancelQuery cancels a query.
+func (l *liveHandlers) CancelQuery(id string) *querylog.Running {
+	if handlers := l.Load(); handlers != nil {
+		return handlers.queries.CancelQuery(id)
+	}
+	return nil
+}
+
 // buildHandlers builds the write handler and the query API over the router and serves them.
-func (n *Node) buildHandlers() (err error) {
+func (n *Node) buildHandlers() error {
 	n.reloading.Lock() // one may wait for the first listener to answer
 	defer n.reloading.Unlock()
 	s := n.live.Current()
-	if n.writes, err = remote.NewHandler(n.writeConfig(s), n.withoutEchoes(), n.tenantNames()); err != nil {
+	writes, err := remote.NewHandler(n.writeConfig(s), n.withoutEchoes(), n.tenantNames())
+	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}
-	if n.queries, err = promql.New(n.queryConfig(s)); err != nil {
+	queries, err := promql.New(n.queryConfig(s))
+	if err != nil {
 		return fmt.Errorf("query API: %w", err)
 	}
-	n.otlp = n.newOTLP(s)
-	n.shared.between(n.writes.InflightBytes, n.queries.MemoryBytes)
-	n.serveHandlers()
+	n.shared.between(writes.InflightBytes, queries.MemoryBytes)
+	n.serveHandlers(s, writes, queries)
 	return nil
 }
 
 // changeHandlers replaces the handlers by ones with other settings. Running requests finish
 // on the old handlers. After an error nothing has changed.
 func (n *Node) changeHandlers(s *config.Config) error {
-	writes, err := n.writes.WithConfig(n.writeConfig(s))
+	before := n.handlers.Load()
+	writes, err := before.writes.WithConfig(n.writeConfig(s))
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}
-	queries, err := n.queries.WithConfig(n.queryConfig(s))
+	queries, err := before.queries.WithConfig(n.queryConfig(s))
 	if err != nil {
 		return fmt.Errorf("query API: %w", err)
 	}
-	before := n.queries
-	n.writes, n.queries = writes, queries
-	n.otlp = n.newOTLP(s)
-	n.serveHandlers()
-	return before.Close() // which takes nothing from queries under way
+	n.serveHandlers(s, writes, queries)
+	return before.queries.Close() // which takes nothing from queries under way
 }
 
-func (n *Node) serveHandlers() {
-	n.handlers.Store(&handlers{n.writes, n.queries})
-	n.listeners.public.Handle(n.publicHandler(n.writes))
+func (n *Node) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
+	n.handlers.Store(&handlers{writes, n.newOTLP(s, writes), queries})
+	n.listeners.public.Handle(n.publicHandler(writes))
 	n.listeners.admin.Handle(n.adminHandler()) // it has endpoints of the query API
 }
 
@@ -125,7 +152,7 @@ func (n *Node) noteRefused(ctx context.Context, name string, samples int, limit 
 }
 
 // newOTLP returns the endpoint for OpenTelemetry metrics over the write handler.
-func (n *Node) newOTLP(s *config.Config) *intake.OTLP {
+func (n *Node) newOTLP(s *config.Config, writes *remote.Handler) *intake.OTLP {
 	return intake.NewOTLP(intake.OTLPConfig{
 		Tenancy:         tenancyOf(s),
 		MaxWireBytes:    int64(s.Write.MaxWireBytes),
@@ -133,7 +160,7 @@ func (n *Node) newOTLP(s *config.Config) *intake.OTLP {
 		Lookback:        s.Query.Lookback,
 		Translation:     translationOf(&s.OTLP),
 		Now:             n.options.Now,
-	}, n.writes)
+	}, writes)
 }
 
 // translationOf returns how metrics become series.

@@ -61,7 +61,7 @@ func (n *Node) serveLimits(w http.ResponseWriter, r *http.Request) {
 		httperror.Refuse(w, err)
 		return
 	}
-	used := map[string]float64{"max_concurrent_queries": float64(n.queries.Running(name))}
+	used := map[string]float64{"max_concurrent_queries": float64(n.handlers.Load().queries.Running(name))}
 	if cost, err := n.operation.Cost(r.Context(), tenant.ID); err == nil {
 		used["ingestion_rate"], used["max_global_series_per_user"] = cost.SamplesPerSecond, float64(cost.ActiveSeries)
 	} else { // the limits are worth showing without it

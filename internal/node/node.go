@@ -9,7 +9,6 @@ import (
 	"net"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,9 +39,6 @@ import (
 	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
 	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/forward"
-	"github.com/quorate/quorate/internal/transfer/intake"
-	"github.com/quorate/quorate/promql"
-	"github.com/quorate/quorate/remote"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -99,10 +95,7 @@ type Node struct {
 	series     *seriesnode.Memory
 	costs      *usage.Collector
 	vitals     *vitals.Recorder
-	queries    *promql.API
-	writes     *remote.Handler
-	otlp       *intake.OTLP
-	handlers   atomic.Pointer[handlers] // writes and queries, for background work
+	handlers   *liveHandlers
 	rules      *ruler.Ruler
 	ruleFiles  *ruledir.Loader
 	followers  *follow.Handler
@@ -127,7 +120,7 @@ type Node struct {
 // takes writes. The context bounds only the start. If it ends early, Start returns its
 // error.
 func Start(ctx context.Context, settings config.Config, options Options) (*Node, error) {
-	n := &Node{settings: settings, options: options, logger: options.Logger, live: options.Live, status: newStatus(ctx)}
+	n := &Node{settings: settings, options: options, logger: options.Logger, live: options.Live, status: newStatus(ctx), handlers: new(liveHandlers)}
 	if n.live == nil {
 		n.live = config.NewLive(settings, nil)
 	}
@@ -207,7 +200,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.operation = admin.New(admin.Config{
 		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: ownQueries{n}, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
+		Queries: n.handlers, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
 	})
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	n.heartbeat = &heartbeat{

@@ -60,7 +60,7 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	query := func(h http.Handler) http.Handler {
 		return n.timed(n.status.interruptible(n.signed(h)), func(time.Duration) {}) // the query API notes the time
 	}
-	answers := query(n.queries)
+	answers := query(n.handlers.Load().queries)
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes,
 			route{pattern: prefix, need: access.Read, handler: answers},
@@ -142,7 +142,7 @@ func (n *Node) importRoutes(writes *remote.Handler) []route {
 // otlpRoutes returns the endpoints for OpenTelemetry metrics.
 func (n *Node) otlpRoutes() []route {
 	const path = "/otlp/v1/metrics"
-	otlp := httpserver.SameOrigin(n.timed(n.otlp, n.vitals.Write))
+	otlp := httpserver.SameOrigin(n.timed(n.handlers.Load().otlp, n.vitals.Write))
 	routes := []route{
 		{path, access.Write, otlp, intake.RefuseOTLP}, // as Mimir has it
 		{pattern: "POST " + intake.GRPCPath, need: access.Anyone, handler: http.HandlerFunc(intake.RefuseGRPC)},
@@ -227,7 +227,7 @@ func (n *Node) adminRoutes() []route {
 	n.operation.Register(own)
 	own.HandleFunc("POST /-/reload", n.serveReload)
 	own.HandleFunc("PUT /-/reload", n.serveReload)
-	queries := n.queries.QueriesHandler("/admin/queries")
+	queries := n.handlers.Load().queries.QueriesHandler("/admin/queries")
 	routes := []route{
 		{pattern: "/-/reload", need: access.AdminCluster, handler: own},
 		{pattern: promql.Prefix + "/admin/", need: access.AdminCluster, handler: own},
@@ -235,7 +235,7 @@ func (n *Node) adminRoutes() []route {
 		{pattern: promql.Prefix + "/admin/queries/", need: access.AdminCluster, handler: queries},
 	}
 	routes = unfiltered(routes)
-	deletions := n.queries.AdminHandler()
+	deletions := n.handlers.Load().queries.AdminHandler()
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.AdminTenant, handler: deletions})
 	}

@@ -22,14 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
-	"github.com/quorate/quorate/remote"
 )
-
-// handlers are the write handler and the query API with the current settings.
-type handlers struct {
-	writes  *remote.Handler
-	queries *promql.API
-}
 
 // newRuler returns what evaluates rules over the handlers, which are built later.
 func (n *Node) newRuler() (*ruler.Ruler, error) {
@@ -103,7 +96,7 @@ func (n *Node) ruleRoutes() (routes []route) {
 			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: n.signed(lists.Serve(path))})
 		}
 	}
-	changes := httpserver.SameOrigin(ruler.ConfigHandler(n.meta.Client, tenancyOf(&n.settings), n.tenantNames(), n.queries.CheckFunctions, n.settings.Ruler.Directory != ""))
+	changes := httpserver.SameOrigin(ruler.ConfigHandler(n.meta.Client, tenancyOf(&n.settings), n.tenantNames(), n.handlers.Load().queries.CheckFunctions, n.settings.Ruler.Directory != ""))
 	for _, path := range ruler.ConfigPaths() {
 		for _, below := range []string{"", "/"} {
 			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes},

@@ -76,8 +76,8 @@ func (n *Node) close() error {
 		n.stopBackground()
 	}
 	n.background.Wait()
-	if n.queries != nil {
-		errs = append(errs, n.queries.Close())
+	if h := n.handlers.Load(); h != nil {
+		errs = append(errs, h.queries.Close())
 	}
 	if n.router != nil {
 		errs = append(errs, n.router.Close())
