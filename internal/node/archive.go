@@ -14,8 +14,11 @@ import (
 	"github.com/quorate/quorate/internal/archive/mount"
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/archive/takeback"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -31,45 +34,57 @@ func (o Options) opener(optionsFile string) archive.Opener {
 	return func(at store.Location) (store.Store, error) { return open(at, optionsFile) }
 }
 
-// openMount returns the node's access to its cluster's archive, and to the origin of a restore.
-func (n *Node) openMount(ctx context.Context) (*mount.Mount, error) {
-	s := &n.settings
-	return mount.New(ctx, mount.Config{
-		URL: s.Archive.URL, Open: n.options.opener(s.Archive.OptionsFile), OriginURL: s.Restore.From, OpenOrigin: n.options.opener(s.OriginOptionsFile()),
-		Cluster: n.member.identity.Cluster, Map: n.meta.Client.Map,
-		CacheFile: filepath.Join(s.DataDir, archiveCacheName), CacheBytes: int64(s.Archive.CacheBytes),
-		Spare:  func() int64 { return n.disk.freeBeyond(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes)) },
-		Logger: n.logger, Registerer: n.options.Registry,
-	})
+// archiver is this node's part in the cluster's archive: it reads from there, uploads, and takes
+// forks back.
+type archiver struct {
+	settings *config.Config
+	options  Options
+	meta     *metanode.Service
+
+	mount   *mount.Mount
+	backups *backup.Service
+	taker   *takeback.Taker
 }
 
-// openBackups starts this node's part of the backup. It ends with the context. The taker of forks
-// runs later, since it needs the handlers.
-func (n *Node) openBackups(ctx context.Context) (err error) {
-	n.taker = takeback.New(takeback.Config{
-		Mount: n.mount, Client: n.meta.Client, Leads: func() bool { _, leads := n.meta.Leadership(); return leads },
-		Writes:       http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.handlers.Load().writes.ServeHTTP(w, r) }),
-		TenantHeader: n.settings.MultiTenancy.Header, Scratch: n.settings.DataDir, Now: n.options.Now, Logger: n.logger,
+// openMount opens the node's access to its cluster's archive, and to the origin of a restore.
+func (a *archiver) openMount(ctx context.Context, cluster quorate.ClusterID, d *disk) (err error) {
+	s := a.settings
+	a.mount, err = mount.New(ctx, mount.Config{
+		URL: s.Archive.URL, Open: a.options.opener(s.Archive.OptionsFile), OriginURL: s.Restore.From, OpenOrigin: a.options.opener(s.OriginOptionsFile()),
+		Cluster: cluster, Map: a.meta.Client.Map,
+		CacheFile: filepath.Join(s.DataDir, archiveCacheName), CacheBytes: int64(s.Archive.CacheBytes),
+		Spare:  func() int64 { return d.freeBeyond(max(s.Storage.MinFreeBytes, s.Storage.LowSpaceBytes)) },
+		Logger: a.options.Logger, Registerer: a.options.Registry,
 	})
-	n.backups, err = backup.New(ctx, backup.Config{
-		Self: n.member.identity.Node, Mount: n.mount, Client: n.meta.Client, Replicas: n.replicas, Peers: n.member.port, Leader: n.meta.Leader,
-		Workers:    n.workers,
-		Leadership: n.meta.Leadership,
-		Every:      n.settings.Archive.Every, Keep: n.settings.Archive.Keep, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+	return err
+}
+
+// openBackups makes this node's part of the backup, which ends with the context, and the taker of
+// forks. Neither runs yet.
+func (a *archiver) openBackups(ctx context.Context, m *member, replicas *lifecycle.Manager, pool *workers.Pool, handlers *liveHandlers) (err error) {
+	a.taker = takeback.New(takeback.Config{
+		Mount: a.mount, Client: a.meta.Client, Leads: func() bool { _, leads := a.meta.Leadership(); return leads },
+		Writes:       http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handlers.Load().writes.ServeHTTP(w, r) }),
+		TenantHeader: a.settings.MultiTenancy.Header, Scratch: a.settings.DataDir, Now: a.options.Now, Logger: a.options.Logger,
+	})
+	a.backups, err = backup.New(ctx, backup.Config{
+		Self: m.identity.Node, Mount: a.mount, Client: a.meta.Client, Replicas: replicas, Peers: m.port, Leader: a.meta.Leader,
+		Workers:    pool,
+		Leadership: a.meta.Leadership,
+		Every:      a.settings.Archive.Every, Keep: a.settings.Archive.Keep, Now: a.options.Now, Logger: a.options.Logger, Registerer: a.options.Registry,
 	})
 	if err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
-	n.background.Go(func() { n.backups.Run(ctx) })
 	return nil
 }
 
-// archiveReport returns what the node says about its archives.
-func (n *Node) archiveReport() problems.Archive {
-	r := problems.Archive{URL: n.mount.URL(), Rounds: n.backups.Status(), Taking: n.taker.Status()}
-	r.HidesTenants = n.meta.Client.Map().Cluster.OnHold() && !n.settings.MultiTenancy.Enabled &&
-		slices.ContainsFunc(n.meta.Client.Tenants(), func(t metasvc.Tenant) bool { return t.Name != quorate.AnonymousTenant && t.Deleted == 0 })
-	own, origin := n.mount.Away()
+// report returns what the node says about its archives.
+func (a *archiver) report() problems.Archive {
+	r := problems.Archive{URL: a.mount.URL(), Rounds: a.backups.Status(), Taking: a.taker.Status()}
+	r.HidesTenants = a.meta.Client.Map().Cluster.OnHold() && !a.settings.MultiTenancy.Enabled &&
+		slices.ContainsFunc(a.meta.Client.Tenants(), func(t metasvc.Tenant) bool { return t.Name != quorate.AnonymousTenant && t.Deleted == 0 })
+	own, origin := a.mount.Away()
 	if own != nil {
 		r.Away, r.NoMarker = own.Error(), errors.Is(own, mount.ErrNoMarker)
 	}

@@ -107,7 +107,7 @@ func TestProtocol41ColdDaysAreReadChangedAndWarmed(t *testing.T) {
 	s.store.Set(faultstore.Faults{Fail: 1})
 	awaitProblemWith(t, n, "archive/away", "Level:broken")
 	testwait.For(t, "all nodes to notice", func() bool {
-		return !slices.ContainsFunc(nodes, func(n *Node) bool { away, _ := n.mount.Away(); return away == nil })
+		return !slices.ContainsFunc(nodes, func(n *Node) bool { away, _ := n.archive.mount.Away(); return away == nil })
 	})
 	ask := n.instant("sum(count_over_time(m[9d]))") + "&nocache=1"
 	status, text = n.client().Request(t, http.MethodGet, ask, nil, "X-Scope-OrgID", "acme")

@@ -68,14 +68,14 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	awaitArchive(t, n, "both lost histories", func(s admin.ArchiveStatus) bool { return s.Forks == 2 && isCurrent(s) })
 	s.clock.Move(2 * time.Hour)
 	checkArchive(t, n, "")
-	require.Zero(t, n.backups.Status().Collected)
-	require.Empty(t, n.backups.Status().Uncollected, "no collection was even tried")
+	require.Zero(t, n.archive.backups.Status().Collected)
+	require.Empty(t, n.archive.backups.Status().Uncollected, "no collection was even tried")
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=beside", nil)
 	require.Contains(t, text, "The archive has others", status)
 
 	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qblock"})
 	n.client().Operate(t, http.MethodPost, "archive/take-back?accept_loss=true&timeout=2s", nil)
-	testwait.For(t, "a failing store not to count as a loss", func() bool { return strings.Contains(n.taker.Status().Waits, "injected") })
+	testwait.For(t, "a failing store not to count as a loss", func() bool { return strings.Contains(n.archive.taker.Status().Waits, "injected") })
 	s.store.Set(faultstore.Faults{})
 	awaitAllRight(t, n)
 	for _, n := range []*Node{n, s.start(s.restoring(1, config.Restore{})...)[0]} {

@@ -117,7 +117,7 @@ func (m *archiveModel) seal() {
 
 // kill ends the node in the middle of its uploads, and of its other work.
 func (m *archiveModel) kill() {
-	m.node.mount.Interrupt()
+	m.node.archive.mount.Interrupt()
 	m.node.stopBackground()
 	require.NoError(m.t, m.node.Close())
 	m.node = m.start(m.settings)[0]
@@ -148,7 +148,7 @@ func (m *archiveModel) collect() {
 	m.disturb()
 	testwait.For(m.t, "a collection", func() bool {
 		m.round()
-		status := m.node.backups.Status()
+		status := m.node.archive.backups.Status()
 		if status.Uncollected != "" {
 			m.clock.Move(70 * time.Minute)
 		}

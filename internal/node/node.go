@@ -13,10 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/archive/backup"
-	"github.com/quorate/quorate/internal/archive/mount"
 	"github.com/quorate/quorate/internal/archive/store"
-	"github.com/quorate/quorate/internal/archive/takeback"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
@@ -86,9 +83,7 @@ type Node struct {
 	pairs      *hatracker.Elections
 	workers    *workers.Pool
 	open       *router.Replicas
-	mount      *mount.Mount
-	backups    *backup.Service
-	taker      *takeback.Taker
+	archive    *archiver
 	replicas   *lifecycle.Manager
 	router     *router.Router
 	limits     *tenantLimits
@@ -194,13 +189,14 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.router.Register(n.member.port)
 	n.replicas.Register(n.member.port)
-	if err := errors.Join(n.openFollowing(), n.openBackups(background)); err != nil {
+	if err := errors.Join(n.openFollowing(), n.archive.openBackups(background, n.member, n.replicas, n.workers, n.handlers)); err != nil {
 		return err
 	}
+	n.background.Go(func() { n.archive.backups.Run(background) })
 	n.operation = admin.New(admin.Config{
 		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: n.handlers, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load, Backups: n.backups, Archives: n.mount,
+		Queries: n.handlers, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load, Backups: n.archive.backups, Archives: n.archive.mount,
 	})
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	n.heartbeat = &heartbeat{
@@ -226,7 +222,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.Run, n.ruleFiles.Run, n.forwarders.Run, n.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run} {
+	for _, run := range []func(context.Context){n.rules.Run, n.ruleFiles.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil
@@ -240,9 +236,11 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 		Self: n.member.identity.Node, Meta: n.meta, Port: n.member.port, Replicas: n.open, Limits: n.limits.of,
 		MemoryBytes: memoryLimit(&n.settings), Now: n.options.Now, Logger: n.logger,
 	})
-	if n.mount, err = n.openMount(ctx); err != nil {
+	archive := &archiver{settings: &n.settings, options: n.options, meta: n.meta}
+	if err := archive.openMount(ctx, n.member.identity.Cluster, n.disk); err != nil {
 		return err
 	}
+	n.archive = archive
 	if n.replicas, err = n.newLifecycle(keeper); err != nil {
 		return err
 	}
@@ -279,7 +277,7 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper) (*lifecycle.Manager, err
 		Client:   n.meta.Client,
 		Metadata: n.meta.Group,
 		Peers:    n.member.port,
-		Archive:  n.mount,
+		Archive:  n.archive.mount,
 		Replicas: n.open,
 		Series:   keeper,
 		Capacity: n.options.Capacity,

@@ -26,7 +26,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.member.host.Held(),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(),
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.Report(), Rules: n.failingRules(),
-		Archive: n.archiveReport(), DiskHangs: len(n.member.host.Stalled()) > 0,
+		Archive: n.archive.report(), DiskHangs: len(n.member.host.Stalled()) > 0,
 	}
 	r.Pairs = n.pairWarnings()
 	r.RuleFiles = problems.RuleFiles(n.ruleFiles.Status())

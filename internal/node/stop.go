@@ -69,8 +69,8 @@ func (n *Node) close() error {
 	}
 	n.relinquish(ctx)
 	errs := []error{n.listeners.drain(ctx)}
-	if n.mount != nil {
-		n.mount.Interrupt() // reads of cold files have no other context
+	if n.archive != nil {
+		n.archive.mount.Interrupt() // reads of cold files have no other context
 	}
 	if n.stopBackground != nil {
 		n.stopBackground()
@@ -85,8 +85,8 @@ func (n *Node) close() error {
 	if n.replicas != nil {
 		errs = append(errs, n.replicas.Close(ctx))
 	}
-	if n.mount != nil {
-		errs = append(errs, n.mount.Close())
+	if n.archive != nil {
+		errs = append(errs, n.archive.mount.Close())
 	}
 	if n.meta != nil {
 		errs = append(errs, n.meta.Close())
