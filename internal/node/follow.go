@@ -36,13 +36,8 @@ func (n *Node) openFollowing() (err error) {
 	if err != nil {
 		return fmt.Errorf("forwarders: %w", err)
 	}
-	if n.rules, err = n.newRuler(); err != nil {
-		return fmt.Errorf("rules: %w", err)
-	}
-	if n.ruleFiles, err = n.newRuleLoader(); err != nil {
-		return fmt.Errorf("rule files: %w", err)
-	}
-	return nil
+	n.rules = &ruleService{settings: &n.settings, live: n.live, self: n.member.identity.Node, port: n.member.port, meta: n.meta, handlers: n.handlers}
+	return n.rules.open(n.router, n.options)
 }
 
 // withoutEchoes returns the router for the write handler. It leaves out the samples that forwarders

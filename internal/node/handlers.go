@@ -49,7 +49,7 @@ func (n *Node) buildHandlers() error {
 	n.reloading.Lock() // one may wait for the first listener to answer
 	defer n.reloading.Unlock()
 	s := n.live.Current()
-	writes, err := remote.NewHandler(n.writeConfig(s), n.withoutEchoes(), n.tenantNames())
+	writes, err := remote.NewHandler(n.writeConfig(s), n.withoutEchoes(), liveTenantNames(n.meta.Client, n.live))
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}
@@ -98,10 +98,6 @@ func (n *Node) applyLimits(next *config.Config, changed []config.Change) error {
 		}
 	}
 	return nil
-}
-
-func (n *Node) tenantNames() tenantNames {
-	return newTenantNames(n.meta.Client, func() bool { return n.live.Current().MultiTenancy.CreateTenants })
 }
 
 func tenancyOf(s *config.Config) tenancy.Config {
@@ -179,10 +175,10 @@ func translationOf(o *config.OTLP) upstream.OTLPConfig {
 func (n *Node) queryConfig(s *config.Config) promql.Config {
 	return promql.Config{
 		Queryable:    n.router,
-		Rules:        n.rulesOf,
-		Discovered:   n.rules.Notifier(),
+		Rules:        n.rules.rulesOf,
+		Discovered:   n.rules.ruler.Notifier(),
 		Consistent:   func(c quorate.Consistency) promql.Queryable { return n.router.Reads(c) },
-		Tenants:      n.tenantNames(),
+		Tenants:      liveTenantNames(n.meta.Client, n.live),
 		TenantLimits: n.limits.of,
 		Queried:      n.costs.Meter.Queried,
 		Answered:     n.vitals.Query,

@@ -28,8 +28,6 @@ import (
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/workers"
-	"github.com/quorate/quorate/internal/ruler"
-	"github.com/quorate/quorate/internal/ruler/ruledir"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
@@ -91,8 +89,7 @@ type Node struct {
 	costs      *usage.Collector
 	vitals     *vitals.Recorder
 	handlers   *liveHandlers
-	rules      *ruler.Ruler
-	ruleFiles  *ruledir.Loader
+	rules      *ruleService
 	followers  *follow.Handler
 	forwarders *forward.Forwarders
 	shared     sharedMemory
@@ -221,8 +218,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.serve(); err != nil {
 		return err
 	}
-	n.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.Run, n.ruleFiles.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run} {
+	n.rules.listRules().Register() // its answers need the handlers
+	for _, run := range []func(context.Context){n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil

@@ -25,12 +25,12 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	r := problems.Report{
 		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.member.host.Held(),
 		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(),
-		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.Report(), Rules: n.failingRules(),
+		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.Report(), Rules: n.rules.failingRules(),
 		Archive: n.archive.report(), DiskHangs: len(n.member.host.Stalled()) > 0,
 	}
 	r.Pairs = n.pairWarnings()
-	r.RuleFiles = problems.RuleFiles(n.ruleFiles.Status())
-	r.Notifications = n.notifications()
+	r.RuleFiles = problems.RuleFiles(n.rules.files.Status())
+	r.Notifications = n.rules.notifications()
 	r.DataDir, r.MapVersion = n.absoluteDir(), n.meta.Client.Map().Version
 	r.Settings = n.meta.Declared.Report()
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
@@ -77,14 +77,4 @@ func filesUsed() float64 {
 		open = int64(len(list))
 	}
 	return float64(open) / float64(limit.Cur)
-}
-
-// notifications returns how the node does with the alerts of its rules.
-func (n *Node) notifications() problems.Notifications {
-	status := n.rules.Notifier().Status()
-	report := problems.Notifications{Undelivered: make(map[string]problems.Undelivered), Unlabelled: status.Unlabelled[:min(2, len(status.Unlabelled))]}
-	for to, u := range status.Undelivered {
-		report.Undelivered[to] = problems.Undelivered(u)
-	}
-	return report
 }

@@ -71,7 +71,7 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	for _, path := range promql.FederatePaths() {
 		routes = append(routes, route{pattern: path, need: access.Read, handler: answers})
 	}
-	routes = append(routes, unfiltered(n.ruleRoutes())...)
+	routes = append(routes, unfiltered(n.rules.ruleRoutes(n.signed))...)
 	routes = append(routes, n.followRoutes()...)
 	routes = append(routes, unfiltered(n.watchRoutes())...)
 	if !n.settings.HTTP.EnableAdminAPI {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"time"
@@ -14,89 +15,126 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httpserver"
+	"github.com/quorate/quorate/internal/cluster/metanode"
+	"github.com/quorate/quorate/internal/cluster/peer"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ruler"
 	"github.com/quorate/quorate/internal/ruler/notify"
+	"github.com/quorate/quorate/internal/ruler/ruledir"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 )
 
+// ruleService evaluates this node's rule groups over the handlers, and follows the rule directory.
+type ruleService struct {
+	settings *config.Config
+	live     *config.Live
+	self     quorate.NodeID
+	port     *peer.Port
+	meta     *metanode.Service
+	handlers *liveHandlers
+
+	ruler *ruler.Ruler
+	files *ruledir.Loader
+}
+
+// open makes the ruler and the loader of files. They run when the handlers are built.
+func (s *ruleService) open(samples promql.Queryable, o Options) (err error) {
+	if s.ruler, err = s.newRuler(samples, o); err != nil {
+		return fmt.Errorf("rules: %w", err)
+	}
+	if s.files, err = s.newRuleLoader(o); err != nil {
+		return fmt.Errorf("rule files: %w", err)
+	}
+	return nil
+}
+
 // newRuler returns what evaluates rules over the handlers, which are built later.
-func (n *Node) newRuler() (*ruler.Ruler, error) {
-	external, err := config.ParseLabels(n.settings.Ruler.ExternalLabels)
+func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Ruler, error) {
+	external, err := config.ParseLabels(s.settings.Ruler.ExternalLabels)
 	if err != nil {
 		return nil, err
 	}
-	alerting, err := n.settings.Alertmanagers()
+	alerting, err := s.settings.Alertmanagers()
 	if err != nil {
 		return nil, err
 	}
-	to := notify.Config{Alerting: alerting, ExternalLabels: labels.FromMap(external), TenantLabel: n.settings.Ruler.TenantLabel}
+	to := notify.Config{Alerting: alerting, ExternalLabels: labels.FromMap(external), TenantLabel: s.settings.Ruler.TenantLabel}
 	var externalURL *url.URL
-	if text := n.settings.Ruler.ExternalURL; text != "" {
+	if text := s.settings.Ruler.ExternalURL; text != "" {
 		if externalURL, err = url.Parse(text); err != nil {
 			return nil, err
 		}
 	}
-	if n.settings.MultiTenancy.Enabled {
-		to.TenantHeader = tenancyOf(&n.settings).HeaderName()
+	if s.settings.MultiTenancy.Enabled {
+		to.TenantHeader = tenancyOf(s.settings).HeaderName()
 	}
 	return ruler.New(ruler.Config{
-		Metadata: n.meta.Client,
-		Self:     n.member.identity.Node,
+		Metadata: s.meta.Client,
+		Self:     s.self,
 		Query: func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error) {
-			return n.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
+			return s.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
 		},
-		Samples:     func(tenant quorate.TenantID) storage.Queryable { return promql.ForTenant(n.router, tenant) },
-		Write:       n.writeResults,
+		Samples:     func(tenant quorate.TenantID) storage.Queryable { return promql.ForTenant(samples, tenant) },
+		Write:       s.writeResults,
 		Notify:      to,
 		ExternalURL: externalURL,
-		Served:      func(tenant string) bool { return n.settings.MultiTenancy.Enabled || tenant == quorate.AnonymousTenant },
-		Logger:      n.logger,
-		Registerer:  n.options.Registry,
+		Served:      func(tenant string) bool { return s.settings.MultiTenancy.Enabled || tenant == quorate.AnonymousTenant },
+		Logger:      o.Logger,
+		Registerer:  o.Registry,
 	})
 }
 
 // writeResults writes the results of a tenant's rules as a sender does.
-func (n *Node) writeResults(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error) {
-	return writepath.StoreSeries(ctx, n.handlers.Load().writes, tenant, series)
+func (s *ruleService) writeResults(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error) {
+	return writepath.StoreSeries(ctx, s.handlers.Load().writes, tenant, series)
 }
 
 // rulesOf returns the rule groups of tenants that this node evaluates.
-func (n *Node) rulesOf(tenants ...quorate.TenantID) apiv1.RulesRetriever {
-	return n.rules.Tenant(tenants...)
+func (s *ruleService) rulesOf(tenants ...quorate.TenantID) apiv1.RulesRetriever {
+	return s.ruler.Tenant(tenants...)
 }
 
 // failingRules returns the rule groups that this node reports as failing.
-func (n *Node) failingRules() map[metasvc.RuleGroupID]problems.FailingRules {
+func (s *ruleService) failingRules() map[metasvc.RuleGroupID]problems.FailingRules {
 	groups := make(map[metasvc.RuleGroupID]problems.FailingRules)
-	for id, f := range n.rules.Failures() {
-		tenant, _ := n.meta.Client.TenantName(f.Tenant) // empty if it has just been removed
+	for id, f := range s.ruler.Failures() {
+		tenant, _ := s.meta.Client.TenantName(f.Tenant) // empty if it has just been removed
 		groups[id] = problems.FailingRules{Tenant: tenant, Why: f.Why, Since: f.Since}
 	}
 	return groups
 }
 
+// notifications returns how the node does with the alerts of its rules.
+func (s *ruleService) notifications() problems.Notifications {
+	status := s.ruler.Notifier().Status()
+	report := problems.Notifications{Undelivered: make(map[string]problems.Undelivered), Unlabelled: status.Unlabelled[:min(2, len(status.Unlabelled))]}
+	for to, u := range status.Undelivered {
+		report.Undelivered[to] = problems.Undelivered(u)
+	}
+	return report
+}
+
 // listRules returns the lists of rules and alerts of the whole cluster.
-func (n *Node) listRules() *ruler.Everywhere {
-	return &ruler.Everywhere{Ruler: n.rules, Peers: n.member.port, Tenancy: tenancyOf(&n.settings), Own: func(w http.ResponseWriter, r *http.Request) {
+func (s *ruleService) listRules() *ruler.Everywhere {
+	return &ruler.Everywhere{Ruler: s.ruler, Peers: s.port, Tenancy: tenancyOf(s.settings), Own: func(w http.ResponseWriter, r *http.Request) {
 		r.URL.Path = promql.Prefix + r.URL.Path
-		n.handlers.Load().queries.ServeHTTP(w, r)
+		s.handlers.Load().queries.ServeHTTP(w, r)
 	}}
 }
 
 // ruleRoutes returns the endpoints that list and change rules.
-func (n *Node) ruleRoutes() (routes []route) {
-	lists := n.listRules()
+func (s *ruleService) ruleRoutes(signed func(http.Handler) http.Handler) (routes []route) {
+	lists := s.listRules()
 	for _, prefix := range promql.Prefixes() {
 		for _, path := range []string{"/rules", "/alerts"} {
-			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: n.signed(lists.Serve(path))})
+			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: signed(lists.Serve(path))})
 		}
 	}
-	changes := httpserver.SameOrigin(ruler.ConfigHandler(n.meta.Client, tenancyOf(&n.settings), n.tenantNames(), n.handlers.Load().queries.CheckFunctions, n.settings.Ruler.Directory != ""))
+	changes := httpserver.SameOrigin(ruler.ConfigHandler(s.meta.Client, tenancyOf(s.settings), liveTenantNames(s.meta.Client, s.live), s.handlers.Load().queries.CheckFunctions, s.settings.Ruler.Directory != ""))
 	for _, path := range ruler.ConfigPaths() {
 		for _, below := range []string{"", "/"} {
 			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes},
@@ -104,4 +142,28 @@ func (n *Node) ruleRoutes() (routes []route) {
 		}
 	}
 	return routes
+}
+
+func ruleDirectory(s *config.Config) ruledir.Directory {
+	return ruledir.Directory{Path: s.Ruler.Directory, ByTenant: s.MultiTenancy.Enabled}
+}
+
+// CheckRuleFiles returns the errors of the files in ruler.directory, if that is set.
+func CheckRuleFiles(s *config.Config) error {
+	if s.Ruler.Directory == "" {
+		return nil
+	}
+	return ruleDirectory(s).Check()
+}
+
+// newRuleLoader returns what follows the rule directory.
+func (s *ruleService) newRuleLoader(o Options) (*ruledir.Loader, error) {
+	return ruledir.New(ruledir.Config{
+		Directory: ruleDirectory(s.settings), Metadata: s.meta.Client, Tenants: liveTenantNames(s.meta.Client, s.live),
+		Permit: func(ctx context.Context, tenant, expression string) error {
+			return s.handlers.Load().queries.CheckFunctions(ctx, tenant, expression)
+		},
+		Self: s.self, Peers: s.port, Leads: func() bool { return s.meta.Leader() == s.self },
+		Now: o.Now, Logger: o.Logger, Registerer: o.Registry,
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 )
@@ -89,4 +90,9 @@ func (t tenantNames) Tenant(ctx context.Context, name string, consistency quorat
 func (t tenantNames) known(ctx context.Context, name string) (promql.Tenant, error) {
 	tenant, found, err := t.client.Tenant(ctx, name)
 	return promql.Tenant{ID: tenant.ID, Found: found && tenant.Deleted == 0}, err
+}
+
+// liveTenantNames returns tenantNames that follow multi_tenancy.create_tenants.
+func liveTenantNames(client *metasvc.Client, live *config.Live) tenantNames {
+	return newTenantNames(client, func() bool { return live.Current().MultiTenancy.CreateTenants })
 }
