@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/forward"
@@ -16,20 +18,18 @@ import (
 )
 
 // followRoutes returns the endpoints that stream a tenant's writes.
-func (n *Node) followRoutes() (routes []route) {
-	handler := n.status.interruptible(n.signed(n.followers))
+func (t *routeTable) followRoutes() (routes []route) {
+	handler := t.status.interruptible(t.signed(t.followers))
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{pattern: "GET " + prefix + "/follow", need: access.Read, handler: handler})
 	}
 	return routes
 }
 
-// openFollowing makes what follows writes and samples: streams, forwarders and rules. None of
+// openFollowing makes what follows writes and samples: forwarders and rules. None of
 // them runs yet.
 func (n *Node) openFollowing() (err error) {
 	metadata := router.ClientMeta{Client: n.meta.Client}
-	recheck := func(r *http.Request) error { return n.listeners.access.Recheck(r, access.Read) }
-	n.followers = &follow.Handler{Source: n.router, Metadata: metadata, Tenancy: tenancyOf(&n.settings), Tenant: n.tenantNamed, Recheck: recheck, Logger: n.logger}
 	n.forwarders, err = forward.New(forward.Config{
 		Metadata: metadata, Source: n.router, Self: n.member.identity.Node, Logger: n.logger, Registerer: n.options.Registry,
 	})
@@ -48,11 +48,17 @@ func (n *Node) withoutEchoes() forward.EchoFilter {
 	}}
 }
 
-// tenantNamed returns the ID of a tenant, or 0 if there is none with this name.
-func (n *Node) tenantNamed(ctx context.Context, name string) (quorate.TenantID, error) {
-	tenant, found, err := n.meta.Client.Tenant(ctx, name)
-	if err != nil || !found || tenant.Deleted != 0 {
-		return 0, err
+// newFollowers returns the handler of the streams.
+func newFollowers(source *router.Router, client *metasvc.Client, control *access.Control, s *config.Config, logger *slog.Logger) *follow.Handler {
+	return &follow.Handler{
+		Source: source, Metadata: router.ClientMeta{Client: client}, Tenancy: tenancyOf(s), Logger: logger,
+		Recheck: func(r *http.Request) error { return control.Recheck(r, access.Read) },
+		Tenant: func(ctx context.Context, name string) (quorate.TenantID, error) {
+			tenant, found, err := client.Tenant(ctx, name)
+			if err != nil || !found || tenant.Deleted != 0 {
+				return 0, err
+			}
+			return tenant.ID, nil
+		},
 	}
-	return tenant.ID, nil
 }

@@ -80,8 +80,7 @@ func (n *Node) changeHandlers(s *config.Config) error {
 
 func (n *Node) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
 	n.handlers.Store(&handlers{writes, n.newOTLP(s, writes), queries})
-	n.listeners.public.Handle(n.publicHandler(writes))
-	n.listeners.admin.Handle(n.adminHandler()) // it has endpoints of the query API
+	n.routes.mount()
 }
 
 // applyLimits applies changed settings to parts that received them when they were

@@ -113,13 +113,13 @@ const frontPage = `Quorate %s
 A Grafana data source of type Prometheus takes this address as its URL.
 `
 
-func (n *Node) serveFrontPage(w http.ResponseWriter, _ *http.Request) {
+func (t *routeTable) serveFrontPage(w http.ResponseWriter, _ *http.Request) {
 	pages := ""
-	if n.settings.HTTP.Console {
+	if t.settings.HTTP.Console {
 		pages = "/ui/             the web console\n"
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	fmt.Fprintf(w, frontPage, n.options.Version, pages)
+	fmt.Fprintf(w, frontPage, t.options.Version, pages)
 }
 
 // adminFrontPage is the same for the admin listener.
@@ -133,7 +133,7 @@ const adminFrontPage = `Quorate %s, administration of node %s
 Writes, queries and /metrics are served on %s (http.listen).
 `
 
-func (n *Node) serveAdminFrontPage(w http.ResponseWriter, _ *http.Request) {
+func (t *routeTable) serveAdminFrontPage(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	fmt.Fprintf(w, adminFrontPage, n.options.Version, n.member.identity.Node.Name, n.HTTPAddr())
+	fmt.Fprintf(w, adminFrontPage, t.options.Version, t.name, t.listeners.public.Address())
 }

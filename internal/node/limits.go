@@ -45,27 +45,27 @@ func overridesOf(recorded []metasvc.Override) []limits.Override {
 }
 
 // serveLimits shows a tenant its limits, and how much of them it uses.
-func (n *Node) serveLimits(w http.ResponseWriter, r *http.Request) {
-	name, err := tenancyOf(n.live.Current()).FromRequest(r)
+func (t *routeTable) serveLimits(w http.ResponseWriter, r *http.Request) {
+	name, err := tenancyOf(t.live.Current()).FromRequest(r)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
 	}
-	name, l, err := n.limits.of(r.Context(), name)
+	name, l, err := t.limits.of(r.Context(), name)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
 	}
-	tenant, _, err := n.meta.Client.Tenant(r.Context(), name)
+	tenant, _, err := t.limits.client.Tenant(r.Context(), name)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
 	}
-	used := map[string]float64{"max_concurrent_queries": float64(n.handlers.Load().queries.Running(name))}
-	if cost, err := n.operation.Cost(r.Context(), tenant.ID); err == nil {
+	used := map[string]float64{"max_concurrent_queries": float64(t.handlers.Load().queries.Running(name))}
+	if cost, err := t.operation.Cost(r.Context(), tenant.ID); err == nil {
 		used["ingestion_rate"], used["max_global_series_per_user"] = cost.SamplesPerSecond, float64(cost.ActiveSeries)
 	} else { // the limits are worth showing without it
-		n.logger.Debug("what the tenant uses in the cluster is not known", "tenant", name, "err", err)
+		t.options.Logger.Debug("what the tenant uses in the cluster is not known", "tenant", name, "err", err)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(map[string]any{ // it fails only if the client has disconnected

@@ -32,7 +32,6 @@ import (
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
-	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -90,9 +89,9 @@ type Node struct {
 	vitals     *vitals.Recorder
 	handlers   *liveHandlers
 	rules      *ruleService
-	followers  *follow.Handler
 	forwarders *forward.Forwarders
 	shared     sharedMemory
+	routes     *routeTable
 	heartbeat  *heartbeat
 	listeners  *listeners
 	operation  *admin.API
@@ -322,6 +321,12 @@ func (n *Node) bind(ctx context.Context) (err error) {
 // serve makes the listeners answer all requests. It comes last, so that no request
 // reaches a node that is not complete.
 func (n *Node) serve() error {
+	n.routes = &routeTable{
+		settings: &n.settings, live: n.live, options: n.options, name: n.member.identity.Node.Name, cluster: n.member.cluster(),
+		status: n.status, listeners: n.listeners, vitals: n.vitals,
+		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.serveReload,
+		followers: newFollowers(n.router, n.meta.Client, n.listeners.access, &n.settings, n.logger),
+	}
 	if err := n.buildHandlers(); err != nil {
 		return err
 	}

@@ -87,21 +87,21 @@ func (s *status) interruptible(next http.Handler) http.Handler {
 }
 
 // timed tells how long each request takes, and counts those that the server could not answer.
-func (n *Node) timed(next http.Handler, took func(time.Duration)) http.Handler {
+func (t *routeTable) timed(next http.Handler, took func(time.Duration)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		start, answer := time.Now(), responseOf(w)
 		next.ServeHTTP(answer, r)
 		took(time.Since(start))
 		if answer.code >= http.StatusInternalServerError {
-			n.vitals.Failed()
+			t.vitals.Failed()
 		}
 	})
 }
 
 // signed adds the cluster's ID to each response.
-func (n *Node) signed(next http.Handler) http.Handler {
+func (t *routeTable) signed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(quorate.ClusterHeader, n.member.cluster().String())
+		w.Header().Set(quorate.ClusterHeader, t.cluster.String())
 		next.ServeHTTP(w, r)
 	})
 }

@@ -13,10 +13,13 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/base/httpserver"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/console"
+	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
@@ -31,17 +34,42 @@ type route struct {
 	refuse func(http.ResponseWriter, *http.Request, error)
 }
 
+// routeTable says which handler serves which path on the two listeners, and to whom.
+type routeTable struct {
+	settings  *config.Config
+	live      *config.Live
+	options   Options
+	name      string // of this node
+	cluster   quorate.ClusterID
+	status    *status
+	listeners *listeners
+	vitals    *vitals.Recorder
+
+	handlers  *liveHandlers
+	operation *admin.API
+	rules     *ruleService
+	limits    *tenantLimits
+	followers *follow.Handler
+	reload    http.HandlerFunc
+}
+
+// mount makes both listeners serve the current handlers.
+func (t *routeTable) mount() {
+	t.listeners.public.Handle(t.publicHandler(t.handlers.Load().writes))
+	t.listeners.admin.Handle(t.adminHandler()) // it has endpoints of the query API
+}
+
 // publicRoutes returns everything that the listener for clients serves.
-func (n *Node) publicRoutes(writes *remote.Handler) []route {
-	registry := n.options.Registry
+func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
+	registry := t.options.Registry
 	routes := []route{
 		{pattern: "/", need: access.Anyone, handler: http.NotFoundHandler()},
 		{pattern: "GET /metrics", need: access.Observe, handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{Registry: registry, EnableOpenMetrics: true})},
 	}
-	routes = append(routes, n.consoleRoutes()...)
+	routes = append(routes, t.consoleRoutes()...)
 	// A browser lets every page send a request without a content type, and writes may
 	// have none.
-	write := httpserver.SameOrigin(n.timed(writes, n.vitals.Write))
+	write := httpserver.SameOrigin(t.timed(writes, t.vitals.Write))
 	paths := []string{
 		"/api/prom/push", // as Cortex has it
 		// promtool adds the path to the URL for remote write, for which its help asks.
@@ -55,26 +83,26 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 	for _, path := range paths {
 		routes = append(routes, route{path, access.Write, write, refuseWrite})
 	}
-	routes = append(routes, n.importRoutes(writes)...)
-	routes = append(routes, n.otlpRoutes()...)
+	routes = append(routes, t.importRoutes(writes)...)
+	routes = append(routes, t.otlpRoutes()...)
 	query := func(h http.Handler) http.Handler {
-		return n.timed(n.status.interruptible(n.signed(h)), func(time.Duration) {}) // the query API notes the time
+		return t.timed(t.status.interruptible(t.signed(h)), func(time.Duration) {}) // the query API notes the time
 	}
-	answers := query(n.handlers.Load().queries)
+	answers := query(t.handlers.Load().queries)
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes,
 			route{pattern: prefix, need: access.Read, handler: answers},
 			route{pattern: prefix + "/", need: access.Read, handler: answers},
-			route{pattern: "GET " + prefix + "/limits", need: access.Read, handler: query(http.HandlerFunc(n.serveLimits))},
+			route{pattern: "GET " + prefix + "/limits", need: access.Read, handler: query(http.HandlerFunc(t.serveLimits))},
 			route{pattern: "GET " + prefix + "/status/self_metrics", need: access.Observe, handler: answers})
 	}
 	for _, path := range promql.FederatePaths() {
 		routes = append(routes, route{pattern: path, need: access.Read, handler: answers})
 	}
-	routes = append(routes, unfiltered(n.rules.ruleRoutes(n.signed))...)
-	routes = append(routes, n.followRoutes()...)
-	routes = append(routes, unfiltered(n.watchRoutes())...)
-	if !n.settings.HTTP.EnableAdminAPI {
+	routes = append(routes, unfiltered(t.rules.ruleRoutes(t.signed))...)
+	routes = append(routes, t.followRoutes()...)
+	routes = append(routes, unfiltered(t.watchRoutes())...)
+	if !t.settings.HTTP.EnableAdminAPI {
 		for _, prefix := range promql.Prefixes() { // which says so to everybody who is known
 			routes = append(routes, route{pattern: prefix + "/admin/", need: access.Anyone, handler: answers})
 		}
@@ -82,7 +110,7 @@ func (n *Node) publicRoutes(writes *remote.Handler) []route {
 			http.Error(w, "admin.listen serves this path; http.listen does only with http.enable_admin_api", http.StatusNotFound)
 		})})
 	}
-	for _, r := range n.adminRoutes() {
+	for _, r := range t.adminRoutes() {
 		r.handler = httpserver.SameOrigin(r.handler)
 		routes = append(routes, r)
 	}
@@ -99,9 +127,9 @@ func unfiltered(routes []route) []route {
 
 // consoleRoutes returns what people open in a browser. Its pages ask the other endpoints, which
 // judge what the sender may see.
-func (n *Node) consoleRoutes() []route {
-	front := http.HandlerFunc(n.serveFrontPage)
-	if !n.settings.HTTP.Console {
+func (t *routeTable) consoleRoutes() []route {
+	front := http.HandlerFunc(t.serveFrontPage)
+	if !t.settings.HTTP.Console {
 		return []route{{pattern: "GET /{$}", need: access.Anyone, handler: front}}
 	}
 	pages := console.New()
@@ -114,12 +142,12 @@ func (n *Node) consoleRoutes() []route {
 }
 
 // importRoutes returns the endpoints for samples in other formats than remote write.
-func (n *Node) importRoutes(writes *remote.Handler) []route {
+func (t *routeTable) importRoutes(writes *remote.Handler) []route {
 	config := intake.Config{
 		Write:    writes,
-		Tenancy:  tenancyOf(&n.settings),
-		Stopping: n.status.interrupting,
-		Now:      n.options.Now,
+		Tenancy:  tenancyOf(t.settings),
+		Stopping: t.status.interrupting,
+		Now:      t.options.Now,
 	}
 	routes := []route{ // as InfluxDB has them
 		{"/write", access.Write, intake.Influx(config), intake.RefuseInflux},
@@ -134,15 +162,15 @@ func (n *Node) importRoutes(writes *remote.Handler) []route {
 			route{prefix + "/import/prometheus", access.Write, intake.Prometheus(config), intake.Refuse})
 	}
 	for i := range routes {
-		routes[i].handler = httpserver.SameOrigin(n.timed(routes[i].handler, n.vitals.Write))
+		routes[i].handler = httpserver.SameOrigin(t.timed(routes[i].handler, t.vitals.Write))
 	}
 	return routes
 }
 
 // otlpRoutes returns the endpoints for OpenTelemetry metrics.
-func (n *Node) otlpRoutes() []route {
+func (t *routeTable) otlpRoutes() []route {
 	const path = "/otlp/v1/metrics"
-	otlp := httpserver.SameOrigin(n.timed(n.handlers.Load().otlp, n.vitals.Write))
+	otlp := httpserver.SameOrigin(t.timed(t.handlers.Load().otlp, t.vitals.Write))
 	routes := []route{
 		{path, access.Write, otlp, intake.RefuseOTLP}, // as Mimir has it
 		{pattern: "POST " + intake.GRPCPath, need: access.Anyone, handler: http.HandlerFunc(intake.RefuseGRPC)},
@@ -161,44 +189,44 @@ func refuseWrite(w http.ResponseWriter, _ *http.Request, err error) {
 }
 
 // publicHandler serves the endpoints for clients to those who may use them.
-func (n *Node) publicHandler(writes *remote.Handler) *http.ServeMux {
+func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 	mux := http.NewServeMux()
-	for _, r := range n.publicRoutes(writes) {
+	for _, r := range t.publicRoutes(writes) {
 		if r.refuse == nil {
 			r.refuse = func(w http.ResponseWriter, _ *http.Request, err error) { httperror.Refuse(w, err) }
 		}
-		mux.Handle(r.pattern, n.listeners.access.Guard(r.need, r.refuse, r.handler))
+		mux.Handle(r.pattern, t.listeners.access.Guard(r.need, r.refuse, r.handler))
 	}
 	return mux
 }
 
 // watchRoutes returns the endpoints that say who the sender is and how the cluster does. They
 // change nothing, so http.listen serves them without http.enable_admin_api.
-func (n *Node) watchRoutes() (routes []route) {
+func (t *routeTable) watchRoutes() (routes []route) {
 	for _, prefix := range promql.Prefixes() {
-		routes = append(routes, route{pattern: "GET " + prefix + "/whoami", need: access.Anyone, handler: http.HandlerFunc(n.serveRights)})
+		routes = append(routes, route{pattern: "GET " + prefix + "/whoami", need: access.Anyone, handler: http.HandlerFunc(t.serveRights)})
 	}
 	own := http.NewServeMux()
-	n.operation.Register(own)
+	t.operation.Register(own)
 	for _, path := range []string{"problems", "events", "cluster/queries"} {
-		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.Watch, handler: n.status.interruptible(n.signed(n.scoped(own)))})
+		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.Watch, handler: t.status.interruptible(t.signed(t.scoped(own)))})
 	}
-	if n.settings.HTTP.EnableAdminAPI {
+	if t.settings.HTTP.EnableAdminAPI {
 		return routes // the rest is among all others
 	}
 	for _, path := range []string{
 		"vitals", "nodes", "buckets", "cluster/sets", "replicas", "tenants", "tenants/top", "policies", "archive",
 		"describe/node", "describe/tenant", "describe/policy", "describe/bucket", "describe/set",
 	} {
-		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.AdminCluster, handler: n.status.interruptible(n.signed(own))})
+		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.AdminCluster, handler: t.status.interruptible(t.signed(own))})
 	}
 	return routes
 }
 
 // scoped lets a sender who may not know about the cluster know about its own tenants.
-func (n *Node) scoped(next http.Handler) http.Handler {
+func (t *routeTable) scoped(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		rights, err := n.listeners.access.RightsOf(r)
+		rights, err := t.listeners.access.RightsOf(r)
 		if err != nil {
 			httperror.Refuse(w, err)
 			return
@@ -211,8 +239,8 @@ func (n *Node) scoped(next http.Handler) http.Handler {
 }
 
 // serveRights says what the sender may do.
-func (n *Node) serveRights(w http.ResponseWriter, r *http.Request) {
-	rights, err := n.listeners.access.RightsOf(r)
+func (t *routeTable) serveRights(w http.ResponseWriter, r *http.Request) {
+	rights, err := t.listeners.access.RightsOf(r)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
@@ -222,12 +250,12 @@ func (n *Node) serveRights(w http.ResponseWriter, r *http.Request) {
 }
 
 // adminRoutes returns the endpoints for operators.
-func (n *Node) adminRoutes() []route {
+func (t *routeTable) adminRoutes() []route {
 	own := http.NewServeMux()
-	n.operation.Register(own)
-	own.HandleFunc("POST /-/reload", n.serveReload)
-	own.HandleFunc("PUT /-/reload", n.serveReload)
-	queries := n.handlers.Load().queries.QueriesHandler("/admin/queries")
+	t.operation.Register(own)
+	own.HandleFunc("POST /-/reload", t.reload)
+	own.HandleFunc("PUT /-/reload", t.reload)
+	queries := t.handlers.Load().queries.QueriesHandler("/admin/queries")
 	routes := []route{
 		{pattern: "/-/reload", need: access.AdminCluster, handler: own},
 		{pattern: promql.Prefix + "/admin/", need: access.AdminCluster, handler: own},
@@ -235,12 +263,12 @@ func (n *Node) adminRoutes() []route {
 		{pattern: promql.Prefix + "/admin/queries/", need: access.AdminCluster, handler: queries},
 	}
 	routes = unfiltered(routes)
-	deletions := n.handlers.Load().queries.AdminHandler()
+	deletions := t.handlers.Load().queries.AdminHandler()
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.AdminTenant, handler: deletions})
 	}
 	for i := range routes {
-		routes[i].handler = n.status.interruptible(n.signed(routes[i].handler))
+		routes[i].handler = t.status.interruptible(t.signed(routes[i].handler))
 	}
 	return routes
 }
@@ -248,16 +276,16 @@ func (n *Node) adminRoutes() []route {
 // adminHandler serves the admin endpoints and profiles. It has a listener of its own on
 // a loopback address, because it does not authenticate clients: the endpoints change
 // what tenants see, and profiles cost CPU time and expose memory.
-func (n *Node) adminHandler() *http.ServeMux {
+func (t *routeTable) adminHandler() *http.ServeMux {
 	mux := http.NewServeMux()
-	for _, r := range n.adminRoutes() {
-		mux.Handle(r.pattern, n.listeners.access.Trusted(r.handler))
+	for _, r := range t.adminRoutes() {
+		mux.Handle(r.pattern, t.listeners.access.Trusted(r.handler))
 	}
-	mux.HandleFunc("GET /{$}", n.serveAdminFrontPage)
+	mux.HandleFunc("GET /{$}", t.serveAdminFrontPage)
 	for path, profile := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		mux.Handle("/debug/pprof/"+path, n.status.interruptible(profile))
+		mux.Handle("/debug/pprof/"+path, t.status.interruptible(profile))
 	}
 	mux.HandleFunc("GET /debug/pprof", func(w http.ResponseWriter, _ *http.Request) {
 		// The index has relative links. This redirect is relative too, because a proxy
