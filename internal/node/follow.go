@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
@@ -38,14 +37,6 @@ func (n *Node) openFollowing() (err error) {
 	}
 	n.rules = &ruleService{settings: &n.settings, live: n.live, self: n.member.identity.Node, port: n.member.port, meta: n.meta, handlers: n.handlers}
 	return n.rules.open(n.router, n.options)
-}
-
-// withoutEchoes returns the router for the write handler. It leaves out the samples that forwarders
-// bring back.
-func (n *Node) withoutEchoes() forward.EchoFilter {
-	return forward.EchoFilter{Store: n.router, Logger: n.logger, Forwards: func(tenant quorate.TenantID) bool {
-		return slices.ContainsFunc(n.meta.Client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == tenant })
-	}}
 }
 
 // newFollowers returns the handler of the streams.

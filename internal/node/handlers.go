@@ -3,17 +3,25 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/otlptranslator"
 	upstream "github.com/prometheus/prometheus/config"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/usage"
+	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/querylog"
+	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
+	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
 )
@@ -44,55 +52,72 @@ func (l *liveHandlers) CancelQuery(id string) *querylog.Running {
 	return nil
 }
 
+// gateway builds the handlers over the router, and replaces them when their settings change. Its
+// caller does one of these at a time.
+type gateway struct {
+	settings *config.Config // of the start
+	live     *config.Live
+	options  Options
+	client   *metasvc.Client
+	router   *router.Router
+	limits   *tenantLimits
+	pairs    *hatracker.Elections
+	rules    *ruleService
+	meter    *usage.Meter
+	vitals   *vitals.Recorder
+
+	shared   *sharedMemory
+	handlers *liveHandlers
+	routes   *routeTable
+}
+
 // buildHandlers builds the write handler and the query API over the router and serves them.
-func (n *Node) buildHandlers() error {
-	n.reloading.Lock() // one may wait for the first listener to answer
-	defer n.reloading.Unlock()
-	s := n.live.Current()
-	writes, err := remote.NewHandler(n.writeConfig(s), n.withoutEchoes(), liveTenantNames(n.meta.Client, n.live))
+func (g *gateway) buildHandlers() error {
+	s := g.live.Current()
+	writes, err := remote.NewHandler(g.writeConfig(s), g.withoutEchoes(), liveTenantNames(g.client, g.live))
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}
-	queries, err := promql.New(n.queryConfig(s))
+	queries, err := promql.New(g.queryConfig(s))
 	if err != nil {
 		return fmt.Errorf("query API: %w", err)
 	}
-	n.shared.between(writes.InflightBytes, queries.MemoryBytes)
-	n.serveHandlers(s, writes, queries)
+	g.shared.between(writes.InflightBytes, queries.MemoryBytes)
+	g.serveHandlers(s, writes, queries)
 	return nil
 }
 
 // changeHandlers replaces the handlers by ones with other settings. Running requests finish
 // on the old handlers. After an error nothing has changed.
-func (n *Node) changeHandlers(s *config.Config) error {
-	before := n.handlers.Load()
-	writes, err := before.writes.WithConfig(n.writeConfig(s))
+func (g *gateway) changeHandlers(s *config.Config) error {
+	before := g.handlers.Load()
+	writes, err := before.writes.WithConfig(g.writeConfig(s))
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}
-	queries, err := before.queries.WithConfig(n.queryConfig(s))
+	queries, err := before.queries.WithConfig(g.queryConfig(s))
 	if err != nil {
 		return fmt.Errorf("query API: %w", err)
 	}
-	n.serveHandlers(s, writes, queries)
+	g.serveHandlers(s, writes, queries)
 	return before.queries.Close() // which takes nothing from queries under way
 }
 
-func (n *Node) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
-	n.handlers.Store(&handlers{writes, n.newOTLP(s, writes), queries})
-	n.routes.mount()
+func (g *gateway) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
+	g.handlers.Store(&handlers{writes, g.newOTLP(s, writes), queries})
+	g.routes.mount()
 }
 
 // applyLimits applies changed settings to parts that received them when they were
 // built.
-func (n *Node) applyLimits(next *config.Config, changed []config.Change) error {
+func (g *gateway) applyLimits(next *config.Config, changed []config.Change) error {
 	for _, c := range changed {
 		if strings.HasPrefix(c.Setting, "write.") || strings.HasPrefix(c.Setting, "query.") || strings.HasPrefix(c.Setting, "otlp.") {
-			if err := n.changeHandlers(next); err != nil {
+			if err := g.changeHandlers(next); err != nil {
 				return err
 			}
-			n.router.SetMaxRemoteBytes(int64(next.Query.MaxRemoteBytes))
-			n.router.SetResultCacheBytes(int64(next.Query.ResultCacheBytes))
+			g.router.SetMaxRemoteBytes(int64(next.Query.MaxRemoteBytes))
+			g.router.SetResultCacheBytes(int64(next.Query.ResultCacheBytes))
 			return nil
 		}
 	}
@@ -103,58 +128,58 @@ func tenancyOf(s *config.Config) tenancy.Config {
 	return tenancy.Config{Enabled: s.MultiTenancy.Enabled, Header: s.MultiTenancy.Header}
 }
 
-func (n *Node) writeConfig(s *config.Config) remote.Config {
+func (g *gateway) writeConfig(s *config.Config) remote.Config {
 	return remote.Config{
 		Tenancy:      tenancyOf(s),
-		TenantLimits: n.limits.of,
-		Rates:        n.limits.rates,
+		TenantLimits: g.limits.of,
+		Rates:        g.limits.rates,
 		Wrote: func(tenant quorate.TenantID, samples int) {
-			n.costs.Meter.Wrote(tenant, samples)
-			n.vitals.Wrote(samples)
+			g.meter.Wrote(tenant, samples)
+			g.vitals.Wrote(samples)
 		},
-		Refused: n.noteRefused,
+		Refused: g.noteRefused,
 		Limits: remote.LabelLimits{
 			MaxLabels:     s.Write.MaxLabelNames,
 			MaxNameBytes:  int(s.Write.MaxLabelNameBytes),
 			MaxValueBytes: int(s.Write.MaxLabelValueBytes),
 			SortUnsorted:  s.Write.SortUnsortedLabels,
 		},
-		Deduplicator:     n.pairs,
+		Deduplicator:     g.pairs,
 		MaxWireBytes:     int64(s.Write.MaxWireBytes),
 		MaxDecodedBytes:  int64(s.Write.MaxDecodedBytes),
 		MaxInflightBytes: int64(s.Write.MaxInFlightBytes),
-		SpareBytes:       n.spareForWrites(s),
-		Logger:           n.logger,
-		Registerer:       n.options.Registry,
-		Now:              n.options.Now,
+		SpareBytes:       g.shared.spareForWrites(s),
+		Logger:           g.options.Logger,
+		Registerer:       g.options.Registry,
+		Now:              g.options.Now,
 	}
 }
 
 // noteRefused counts refused samples of a tenant, and remembers the limit that it is over.
-func (n *Node) noteRefused(ctx context.Context, name string, samples int, limit string) {
-	n.vitals.Refused(samples)
-	tenant, found, err := n.meta.Client.Tenant(ctx, name)
+func (g *gateway) noteRefused(ctx context.Context, name string, samples int, limit string) {
+	g.vitals.Refused(samples)
+	tenant, found, err := g.client.Tenant(ctx, name)
 	if !found || err != nil {
 		return
 	}
-	n.costs.Meter.Refused(tenant.ID, samples)
+	g.meter.Refused(tenant.ID, samples)
 	if limit == "" {
 		return
 	}
-	if _, l, err := n.limits.of(ctx, name); err == nil {
-		n.costs.Meter.Exceeded(tenant.ID, samples, limit, l.Number(limit))
+	if _, l, err := g.limits.of(ctx, name); err == nil {
+		g.meter.Exceeded(tenant.ID, samples, limit, l.Number(limit))
 	}
 }
 
 // newOTLP returns the endpoint for OpenTelemetry metrics over the write handler.
-func (n *Node) newOTLP(s *config.Config, writes *remote.Handler) *intake.OTLP {
+func (g *gateway) newOTLP(s *config.Config, writes *remote.Handler) *intake.OTLP {
 	return intake.NewOTLP(intake.OTLPConfig{
 		Tenancy:         tenancyOf(s),
 		MaxWireBytes:    int64(s.Write.MaxWireBytes),
 		MaxDecodedBytes: int64(s.Write.MaxDecodedBytes),
 		Lookback:        s.Query.Lookback,
 		Translation:     translationOf(&s.OTLP),
-		Now:             n.options.Now,
+		Now:             g.options.Now,
 	}, writes)
 }
 
@@ -171,35 +196,35 @@ func translationOf(o *config.OTLP) upstream.OTLPConfig {
 	return t
 }
 
-func (n *Node) queryConfig(s *config.Config) promql.Config {
+func (g *gateway) queryConfig(s *config.Config) promql.Config {
 	return promql.Config{
-		Queryable:    n.router,
-		Rules:        n.rules.rulesOf,
-		Discovered:   n.rules.ruler.Notifier(),
-		Consistent:   func(c quorate.Consistency) promql.Queryable { return n.router.Reads(c) },
-		Tenants:      liveTenantNames(n.meta.Client, n.live),
-		TenantLimits: n.limits.of,
-		Queried:      n.costs.Meter.Queried,
-		Answered:     n.vitals.Query,
-		Admin:        n.router,
+		Queryable:    g.router,
+		Rules:        g.rules.rulesOf,
+		Discovered:   g.rules.ruler.Notifier(),
+		Consistent:   func(c quorate.Consistency) promql.Queryable { return g.router.Reads(c) },
+		Tenants:      liveTenantNames(g.client, g.live),
+		TenantLimits: g.limits.of,
+		Queried:      g.meter.Queried,
+		Answered:     g.vitals.Query,
+		Admin:        g.router,
 		EnableAdmin:  s.HTTP.EnableAdminAPI,
 		CORSOrigin:   s.HTTP.CORSOrigin,
 		Tenancy:      tenancyOf(s),
-		Now:          n.options.Now,
-		Logger:       n.logger,
-		Registerer:   n.options.Registry,
-		Gatherer:     n.options.Registry,
-		Build:        promql.Build{Version: n.options.Version},
+		Now:          g.options.Now,
+		Logger:       g.options.Logger,
+		Registerer:   g.options.Registry,
+		Gatherer:     g.options.Registry,
+		Build:        promql.Build{Version: g.options.Version},
 		Engine: promql.EngineConfig{
 			Timeout:            s.Query.Timeout,
 			MaxSamples:         s.Query.MaxSamples,
 			MaxMemoryBytes:     int(s.Query.MaxMemoryBytes),
-			SpareBytes:         n.spareForQueries(s),
-			BesideBytes:        n.besideQueries(s),
-			ProcessMemoryBytes: memoryLimit(&n.settings),
+			SpareBytes:         g.shared.spareForQueries(s),
+			BesideBytes:        g.shared.besideQueries(s),
+			ProcessMemoryBytes: memoryLimit(g.settings),
 			Lookback:           s.Query.Lookback,
 			Concurrency:        s.Query.Concurrency,
-			Processors:         n.options.Processors,
+			Processors:         g.options.Processors,
 
 			LogSlowerThan:         s.Query.LogSlowerThan,
 			ExperimentalFunctions: s.Query.ExperimentalFunctions,
@@ -211,6 +236,22 @@ func (n *Node) queryConfig(s *config.Config) promql.Config {
 			MaxSubquerySteps:   s.Query.MaxSubquerySteps,
 			MaxSubquerySamples: s.Query.MaxSubquerySamples,
 		},
-		RetentionInForce: n.retention,
+		RetentionInForce: g.retention,
 	}
+}
+
+// withoutEchoes returns the router for the write handler. It leaves out the samples that forwarders
+// bring back.
+func (g *gateway) withoutEchoes() forward.EchoFilter {
+	return forward.EchoFilter{Store: g.router, Logger: g.options.Logger, Forwards: func(tenant quorate.TenantID) bool {
+		return slices.ContainsFunc(g.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == tenant })
+	}}
+}
+
+// retention returns the retention that the status API shows: the default policy's, once it exists.
+func (g *gateway) retention() string {
+	if stored := g.client.Map().PolicyNamed(metasvc.DefaultPolicyName); stored != nil {
+		return model.Duration(stored.Retention).String()
+	}
+	return model.Duration(g.settings.Buckets.Retention).String()
 }

@@ -5,7 +5,10 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
 )
 
 // sharedMemory is the memory that writes and queries lend each other on a node with little
@@ -13,6 +16,10 @@ import (
 type sharedMemory struct {
 	// writes and queries return what each uses. They are nil until both are built.
 	writes, queries atomic.Pointer[func() int64]
+	// These hold the memory that neither can have.
+	open     *router.Replicas
+	replicas *lifecycle.Manager
+	series   *seriesnode.Memory
 }
 
 func (m *sharedMemory) between(writes, queries func() int64) {
@@ -32,25 +39,25 @@ func unused(used *atomic.Pointer[func() int64], budget config.Bytes) int64 {
 // spareForWrites returns a function for what writes may use beyond their budget, or nil if the
 // memory is ample. They always have the whole budget, also while queries use a part of it: a
 // single query may reserve more than all of the memory.
-func (n *Node) spareForWrites(s *config.Config) func() int64 {
+func (m *sharedMemory) spareForWrites(s *config.Config) func() int64 {
 	most, _ := s.Borrowable()
 	if most == 0 {
 		return nil
 	}
 	queries := s.Query.MaxMemoryBytes
-	return func() int64 { return min(max(unused(&n.shared.queries, queries), 0), int64(most)) }
+	return func() int64 { return min(max(unused(&m.queries, queries), 0), int64(most)) }
 }
 
 // spareForQueries is the same for queries. They may borrow only half of what writes leave
 // unused, so that writes find room at once.
-func (n *Node) spareForQueries(s *config.Config) func() int64 {
+func (m *sharedMemory) spareForQueries(s *config.Config) func() int64 {
 	_, most := s.Borrowable()
 	if most == 0 {
 		return nil
 	}
 	writes := s.Write.MaxInFlightBytes
 	return func() int64 {
-		spare := unused(&n.shared.writes, writes)
+		spare := unused(&m.writes, writes)
 		if spare > 0 {
 			spare /= 2
 		}
@@ -70,14 +77,14 @@ func largeSorts(s *config.Config) int {
 // besideQueries returns a function for the memory that no query can have. Writes rarely use
 // all of their budget, so half of it counts. The series count one and a half times: sorts, seals,
 // lists and the rows that views keep all grow with them, and reserve nothing.
-func (n *Node) besideQueries(s *config.Config) func() int64 {
+func (m *sharedMemory) besideQueries(s *config.Config) func() int64 {
 	budgets, forMemcaches := int64(s.Storage.PageCacheBytes+s.Query.ResultCacheBytes+s.Write.MaxInFlightBytes/2), int64(s.Flush.MaxTotalMemcacheBytes)
 	return func() int64 {
 		memcaches := int64(0)
-		for _, r := range n.open.Open() {
+		for _, r := range m.open.Open() {
 			memcaches += r.Shard().MemcacheBytes()
 		}
-		return budgets + max(memcaches, forMemcaches) + (n.series.Usage().Held()+n.replicas.LingeringBytes())*3/2
+		return budgets + max(memcaches, forMemcaches) + (m.series.Usage().Held()+m.replicas.LingeringBytes())*3/2
 	}
 }
 

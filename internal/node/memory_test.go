@@ -10,9 +10,9 @@ import (
 func TestWritesAndQueriesLendEachOtherMemory(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir()).ShareMemory(int64(config.GiB))
-	n := startNode(t, s)
+	shared := new(sharedMemory)
 	writes, queries := int64(s.Write.MaxInFlightBytes), int64(s.Query.MaxMemoryBytes)
-	forWrites, forQueries := n.spareForWrites(&s), n.spareForQueries(&s)
+	forWrites, forQueries := shared.spareForWrites(&s), shared.spareForQueries(&s)
 	for _, tc := range []struct{ byWrites, byQueries, forWrites, forQueries int64 }{
 		{0, 0, queries, writes / 2},
 		{writes, queries, 0, 0},
@@ -20,13 +20,13 @@ func TestWritesAndQueriesLendEachOtherMemory(t *testing.T) {
 		{writes + 7, 0, queries, -7}, // which queries cannot use now
 		{0, 10 * queries, 0, writes / 2},
 	} {
-		n.shared.between(func() int64 { return tc.byWrites }, func() int64 { return tc.byQueries })
+		shared.between(func() int64 { return tc.byWrites }, func() int64 { return tc.byQueries })
 		if w, q := forWrites(), forQueries(); w != tc.forWrites || q != tc.forQueries {
 			t.Errorf("with %d and %d in use, writes may have %d more and queries %d; want %d and %d", tc.byWrites, tc.byQueries, w, q, tc.forWrites, tc.forQueries)
 		}
 	}
 	ample := testserver.Settings(t.TempDir())
-	if n.spareForWrites(&ample) != nil || n.spareForQueries(&ample) != nil {
+	if shared.spareForWrites(&ample) != nil || shared.spareForQueries(&ample) != nil {
 		t.Error("with ample memory, something is lent")
 	}
 }

@@ -90,8 +90,7 @@ type Node struct {
 	handlers   *liveHandlers
 	rules      *ruleService
 	forwarders *forward.Forwarders
-	shared     sharedMemory
-	routes     *routeTable
+	gateway    *gateway
 	heartbeat  *heartbeat
 	listeners  *listeners
 	operation  *admin.API
@@ -321,13 +320,18 @@ func (n *Node) bind(ctx context.Context) (err error) {
 // serve makes the listeners answer all requests. It comes last, so that no request
 // reaches a node that is not complete.
 func (n *Node) serve() error {
-	n.routes = &routeTable{
+	routes := &routeTable{
 		settings: &n.settings, live: n.live, options: n.options, name: n.member.identity.Node.Name, cluster: n.member.cluster(),
 		status: n.status, listeners: n.listeners, vitals: n.vitals,
 		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.serveReload,
 		followers: newFollowers(n.router, n.meta.Client, n.listeners.access, &n.settings, n.logger),
 	}
-	if err := n.buildHandlers(); err != nil {
+	g := &gateway{
+		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, router: n.router,
+		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, vitals: n.vitals,
+		shared: &sharedMemory{open: n.open, replicas: n.replicas, series: n.series}, handlers: n.handlers, routes: routes,
+	}
+	if err := n.openGateway(g); err != nil {
 		return err
 	}
 	n.status.started(n.replicas, n.meta.Link, n.options.Now)

@@ -77,6 +77,14 @@ func newReloadMetrics(r prometheus.Registerer) (*reloadMetrics, error) {
 	return m, instruments.Register(r, m.successful, m.succeeded, m.tenantsFile)
 }
 
+// openGateway has a gateway serve the current settings, and all later ones.
+func (n *Node) openGateway(g *gateway) error {
+	n.reloading.Lock() // one may wait for the first listener to answer
+	defer n.reloading.Unlock()
+	n.gateway = g
+	return g.buildHandlers()
+}
+
 // Reload reads the configuration again. It applies the settings that can change while
 // the node runs. The result names the others, which keep their values. After an error
 // nothing has changed.
@@ -114,13 +122,13 @@ func (n *Node) noteReload() {
 // applySettings applies reloaded settings. After an error nothing has changed.
 func (n *Node) applySettings(next *config.Config, changed []config.Change) error {
 	if next.Access.TokensFile == n.live.Current().Access.TokensFile {
-		return n.applyLimits(next, changed)
+		return n.gateway.applyLimits(next, changed)
 	}
 	tokens, err := ReadTokens(next)
 	if err != nil {
 		return err
 	}
-	if err := n.applyLimits(next, changed); err != nil {
+	if err := n.gateway.applyLimits(next, changed); err != nil {
 		return err
 	}
 	n.listeners.access.File().Use(tokens)
