@@ -82,7 +82,7 @@ func TestEveryRouteNeedsTheRightToken(t *testing.T) {
 		access.AdminTenant:  "globex reader writer",
 		access.AdminCluster: "tenant globex reader writer",
 	}
-	routes := n.gateway.routes.publicRoutes(n.handlers.Load().writes)
+	routes := n.reloader.gateway.routes.publicRoutes(n.handlers.Load().writes)
 	for _, path := range []string{"/export", "/export/csv"} { // below a prefix that also has imports
 		routes = append(routes, route{pattern: promql.Prefix + path, need: access.Read})
 	}
@@ -185,7 +185,7 @@ func TestATenantLearnsNothingOfAnother(t *testing.T) {
 	for path := range description.Paths {
 		paths = append(paths, promql.Prefix+strings.ReplaceAll(path, "{name}", "of"))
 	}
-	for _, r := range n.gateway.routes.publicRoutes(n.handlers.Load().writes) {
+	for _, r := range n.reloader.gateway.routes.publicRoutes(n.handlers.Load().writes) {
 		_, path := r.request()
 		paths = append(paths, path)
 	}

@@ -106,7 +106,7 @@ func (n *Node) followTenantsFile(ctx context.Context) {
 		Registry: registry.Registry{Client: n.meta.Client},
 		Path:     n.tenantsFile,
 		Leads:    func() bool { _, leads := n.meta.LeadingSince(); return leads },
-		Applied:  func(err error) { n.reloads.note(tenantsFileName, err, n.options.Now()) },
+		Applied:  func(err error) { n.reloader.metrics.note(tenantsFileName, err, n.options.Now()) },
 		Logger:   n.logger,
 	}
 	follower.Run(ctx)

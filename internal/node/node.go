@@ -67,12 +67,8 @@ type Node struct {
 	options  Options
 	logger   *slog.Logger
 	live     *config.Live
-	reloads  *reloadMetrics
-	// servesTLS reports whether the web configuration had certificates at the start.
-	servesTLS bool
-	// reloading is held while the handlers are built or changed. Close waits for it.
-	reloading sync.Mutex
-	status    *status
+	reloader *reloader
+	status   *status
 
 	disk       *disk
 	member     *member
@@ -90,7 +86,6 @@ type Node struct {
 	handlers   *liveHandlers
 	rules      *ruleService
 	forwarders *forward.Forwarders
-	gateway    *gateway
 	heartbeat  *heartbeat
 	listeners  *listeners
 	operation  *admin.API
@@ -121,14 +116,12 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 		n.options.Fatal = func(reason error) { panic(reason) }
 	}
 	var err error
-	if n.reloads, err = newReloadMetrics(options.Registry); err != nil {
+	if n.reloader, err = newReloader(settings.HTTP.WebConfigFile, n.live, n.options, n.status); err != nil {
 		return nil, err
 	}
 	if err := instruments.Register(options.Registry, certificates{settings}); err != nil {
 		return nil, err
 	}
-	n.noteReload() // the settings have just been read
-	n.servesTLS = config.WebConfigHasTLS(settings.HTTP.WebConfigFile)
 	n.listeners = &listeners{status: n.status}
 	n.disk = newDisk(ctx)
 	n.member = &member{settings: &n.settings, live: n.live, options: n.options, logger: n.logger, status: n.status, disk: n.disk}
@@ -323,7 +316,7 @@ func (n *Node) serve() error {
 	routes := &routeTable{
 		settings: &n.settings, live: n.live, options: n.options, name: n.member.identity.Node.Name, cluster: n.member.cluster(),
 		status: n.status, listeners: n.listeners, vitals: n.vitals,
-		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.serveReload,
+		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.reloader.serveReload,
 		followers: newFollowers(n.router, n.meta.Client, n.listeners.access, &n.settings, n.logger),
 	}
 	g := &gateway{
@@ -331,7 +324,7 @@ func (n *Node) serve() error {
 		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, vitals: n.vitals,
 		shared: &sharedMemory{open: n.open, replicas: n.replicas, series: n.series}, handlers: n.handlers, routes: routes,
 	}
-	if err := n.openGateway(g); err != nil {
+	if err := n.reloader.openGateway(g, n.listeners.access.File()); err != nil {
 		return err
 	}
 	n.status.started(n.replicas, n.meta.Link, n.options.Now)
@@ -352,3 +345,8 @@ func (n *Node) AdminAddr() string { return n.listeners.admin.Address() }
 // Failed is closed when the node cannot continue, because a listener or the metadata
 // replica stopped by itself. Close then returns the reason.
 func (n *Node) Failed() <-chan struct{} { return n.status.failed.Done() }
+
+// Reload reads the configuration again. It applies the settings that can change while
+// the node runs. The result names the others, which keep their values. After an error
+// nothing has changed.
+func (n *Node) Reload() (config.Reload, error) { return n.reloader.reload() }

@@ -59,7 +59,7 @@ func TestOpenTelemetryMetricsAreStoredForTheirTenant(t *testing.T) {
 	// The settings of Prometheus' section otlp apply without a restart.
 	changed := s
 	changed.OTLP.PromoteResourceAttributes, changed.OTLP.TranslationStrategy = "host.name, os", "NoTranslation"
-	if err := n.gateway.changeHandlers(&changed); err != nil {
+	if err := n.reloader.gateway.changeHandlers(&changed); err != nil {
 		t.Fatal(err)
 	}
 	if status, text := n.client().Request(t, http.MethodPost, "/otlp/v1/metrics", strings.NewReader(body(7, "other")), "Content-Type", "application/json", "X-Scope-OrgID", "translated"); status != http.StatusOK {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/tenant/access"
 )
 
 // reloadMetrics report the result of the last reload of the configuration, and of the last
@@ -77,68 +78,97 @@ func newReloadMetrics(r prometheus.Registerer) (*reloadMetrics, error) {
 	return m, instruments.Register(r, m.successful, m.succeeded, m.tenantsFile)
 }
 
+// reloader applies the settings that can change while the node runs.
+type reloader struct {
+	live    *config.Live
+	options Options
+	status  *status
+	metrics *reloadMetrics
+	// servesTLS reports whether webConfig had certificates at the start.
+	webConfig string
+	servesTLS bool
+
+	// mu is held while the handlers are built or changed.
+	mu      sync.Mutex
+	gateway *gateway
+	tokens  *access.LiveFile
+}
+
+func newReloader(webConfig string, live *config.Live, o Options, status *status) (*reloader, error) {
+	metrics, err := newReloadMetrics(o.Registry)
+	if err != nil {
+		return nil, err
+	}
+	r := &reloader{live: live, options: o, status: status, metrics: metrics, webConfig: webConfig, servesTLS: config.WebConfigHasTLS(webConfig)}
+	r.noteReload() // the settings have just been read
+	return r, nil
+}
+
+// wait waits for a reload that is under way. None begins once the node is stopping.
+func (r *reloader) wait() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+}
+
 // openGateway has a gateway serve the current settings, and all later ones.
-func (n *Node) openGateway(g *gateway) error {
-	n.reloading.Lock() // one may wait for the first listener to answer
-	defer n.reloading.Unlock()
-	n.gateway = g
+func (r *reloader) openGateway(g *gateway, tokens *access.LiveFile) error {
+	r.mu.Lock() // one may wait for the first listener to answer
+	defer r.mu.Unlock()
+	r.gateway, r.tokens = g, tokens
 	return g.buildHandlers()
 }
 
-// Reload reads the configuration again. It applies the settings that can change while
-// the node runs. The result names the others, which keep their values. After an error
-// nothing has changed.
-func (n *Node) Reload() (config.Reload, error) {
-	n.reloading.Lock()
-	defer n.reloading.Unlock()
-	if n.status.stopping.Load() {
+func (r *reloader) reload() (config.Reload, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.status.stopping.Load() {
 		return config.Reload{}, errStopping
 	}
-	done, err := n.live.Reload(n.applySettings)
+	done, err := r.live.Reload(r.applySettings)
 	if err != nil {
-		n.reloads.note(configName, err, n.options.Now())
-		n.logger.Error("the configuration was not reloaded, and nothing has changed", "err", err)
+		r.metrics.note(configName, err, r.options.Now())
+		r.options.Logger.Error("the configuration was not reloaded, and nothing has changed", "err", err)
 		return done, err
 	}
-	if tls := config.WebConfigHasTLS(n.settings.HTTP.WebConfigFile); tls != n.servesTLS {
-		done.Kept = append(done.Kept, config.Change{Setting: "http.web_config_file", From: protocolOf(n.servesTLS), To: protocolOf(tls)})
+	if tls := config.WebConfigHasTLS(r.webConfig); tls != r.servesTLS {
+		done.Kept = append(done.Kept, config.Change{Setting: "http.web_config_file", From: protocolOf(r.servesTLS), To: protocolOf(tls)})
 	}
-	n.noteReload()
-	n.logger.Info("configuration reloaded", "changed", len(done.Changed))
+	r.noteReload()
+	r.options.Logger.Info("configuration reloaded", "changed", len(done.Changed))
 	for _, c := range done.Changed {
-		n.logger.Info("setting changed", "setting", c.Setting, "from", c.From, "to", c.To)
+		r.options.Logger.Info("setting changed", "setting", c.Setting, "from", c.From, "to", c.To)
 	}
 	for _, c := range done.Kept {
-		n.logger.Warn("setting needs a restart", "setting", c.Setting, "stays", c.From, "configured", c.To)
+		r.options.Logger.Warn("setting needs a restart", "setting", c.Setting, "stays", c.From, "configured", c.To)
 	}
 	return done, nil
 }
 
-func (n *Node) noteReload() {
-	n.reloads.note(configName, nil, n.options.Now())
-	n.reloads.succeeded.Set(float64(n.options.Now().UnixMilli()) / 1000)
+func (r *reloader) noteReload() {
+	r.metrics.note(configName, nil, r.options.Now())
+	r.metrics.succeeded.Set(float64(r.options.Now().UnixMilli()) / 1000)
 }
 
 // applySettings applies reloaded settings. After an error nothing has changed.
-func (n *Node) applySettings(next *config.Config, changed []config.Change) error {
-	if next.Access.TokensFile == n.live.Current().Access.TokensFile {
-		return n.gateway.applyLimits(next, changed)
+func (r *reloader) applySettings(next *config.Config, changed []config.Change) error {
+	if next.Access.TokensFile == r.live.Current().Access.TokensFile {
+		return r.gateway.applyLimits(next, changed)
 	}
 	tokens, err := ReadTokens(next)
 	if err != nil {
 		return err
 	}
-	if err := n.gateway.applyLimits(next, changed); err != nil {
+	if err := r.gateway.applyLimits(next, changed); err != nil {
 		return err
 	}
-	n.listeners.access.File().Use(tokens)
+	r.tokens.Use(tokens)
 	return nil
 }
 
 // serveReload answers as Prometheus does: 200, or 500 with the reason. It also reports
 // which settings have changed and which have not.
-func (n *Node) serveReload(w http.ResponseWriter, _ *http.Request) {
-	done, err := n.Reload()
+func (r *reloader) serveReload(w http.ResponseWriter, _ *http.Request) {
+	done, err := r.reload()
 	if err != nil {
 		http.Error(w, "failed to reload the configuration, and nothing has changed: "+err.Error(), http.StatusInternalServerError)
 		return

@@ -24,7 +24,7 @@ func (n *Node) report(ctx context.Context) problems.Report {
 	}
 	r := problems.Report{
 		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.member.host.Held(),
-		Forwarders: n.forwarders.Failures(), Refused: n.reloads.notInEffect(),
+		Forwarders: n.forwarders.Failures(), Refused: n.reloader.metrics.notInEffect(),
 		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.Report(), Rules: n.rules.failingRules(),
 		Archive: n.archive.report(), DiskHangs: len(n.member.host.Stalled()) > 0,
 	}

@@ -62,8 +62,7 @@ func (n *Node) relinquish(ctx context.Context) {
 func (n *Node) close() error {
 	ctx := context.Background() //nolint:forbidigo // Close outlives every request's context
 	n.status.stopping.Store(true)
-	n.reloading.Lock()   // one under way ends first, and there are no others
-	n.reloading.Unlock() //nolint:staticcheck // as above
+	n.reloader.wait()
 	if n.listeners.public != nil {
 		n.listeners.public.Drain()
 	}
