@@ -42,7 +42,7 @@ func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 			require.Regexp(t, `\b500]$`, fmt.Sprint(got))
 
 			id := ""
-			for set := range n.capacityReport().Sets {
+			for set := range capacityReport(n.open, n.meta).Sets {
 				id = fmt.Sprintf("capacity/%d", set)
 			}
 			awaitProblemWith(t, n, id, "Level:broken")
@@ -60,7 +60,7 @@ func TestTheWayOutOfAFullSetAltersNoPolicyOfASingleNode(t *testing.T) {
 	options.Capacity.Entries = 1
 	n := startNodeWith(t, testserver.Settings(t.TempDir()), options)
 	n.importText(t, urls(0, testserver.Now()))
-	full := n.capacityReport().Sets
+	full := capacityReport(n.open, n.meta).Sets
 	require.NotEmpty(t, full)
 	for set := range full {
 		awaitProblemWith(t, n, fmt.Sprintf("capacity/%d", set), "Command:quorate ctl buckets cut --policy=default ")
@@ -89,7 +89,7 @@ func TestASetThatIsFullOfSamplesRejectsKnownSeries(t *testing.T) {
 			rejects()
 
 			id := ""
-			for set := range n.capacityReport().Sets {
+			for set := range capacityReport(n.open, n.meta).Sets {
 				id = fmt.Sprintf("capacity/%d", set)
 			}
 			awaitProblemWith(t, n, id, "All writes")

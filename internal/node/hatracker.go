@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -20,15 +19,4 @@ func (n *Node) openPairs(client *metasvc.Client) (*hatracker.Elections, error) {
 			return n.router.Querier(ctx, tenant, mint, maxt) // the router is built later
 		},
 	})
-}
-
-// pairWarnings returns what HA deduplication has warned senders of lately.
-func (n *Node) pairWarnings() map[quorate.TenantID]problems.PairWarning {
-	warnings := make(map[quorate.TenantID]problems.PairWarning)
-	for id, why := range n.pairs.Warnings() {
-		if name, ok := n.meta.Client.TenantName(id); ok {
-			warnings[id] = problems.PairWarning{Tenant: name, Why: why}
-		}
-	}
-	return warnings
 }

@@ -45,6 +45,15 @@ func (l *listeners) bind(ctx context.Context, s *config.Config, live *config.Liv
 	return nil
 }
 
+// ReadTokens reads the tokens file of the settings, if they have one.
+func ReadTokens(s *config.Config) (access.File, error) {
+	file, err := access.ReadFile(s.Access.TokensFile, s.MultiTenancy.Enabled)
+	if err != nil {
+		return file, fmt.Errorf("access.tokens_file: %w", err)
+	}
+	return file, nil
+}
+
 // newAccess builds the access control of the public listener. The metadata, which have the
 // stored tokens, are opened later.
 func (l *listeners) newAccess(s *config.Config, live *config.Live, o Options, metadata func() *metanode.Service) (*access.Control, error) {

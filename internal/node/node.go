@@ -181,11 +181,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.background.Go(func() { n.archive.backups.Run(background) })
-	n.operation = admin.New(admin.Config{
-		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
-		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position, Report: func() problems.Report { return n.report(background) }, Now: n.options.Now, Logger: n.logger,
-		Queries: n.handlers, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load, Backups: n.archive.backups, Archives: n.archive.mount,
-	})
+	n.operation = n.newAdmin(background)
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	n.heartbeat = &heartbeat{
 		self: n.member.identity.Node, dataDir: n.settings.DataDir, options: n.options, formats: n.member.formats,
@@ -237,6 +233,22 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 		return fmt.Errorf("metadata replica that was removed: %w", err)
 	}
 	return nil
+}
+
+// newAdmin returns the admin API, which answers other nodes at once. The context bounds its reports.
+func (n *Node) newAdmin(ctx context.Context) *admin.API {
+	own := &reporter{
+		settings: &n.settings, status: n.status, meta: n.meta, host: n.member.host, replicas: n.replicas, open: n.open, series: n.series,
+		archive: n.archive, rules: n.rules, forwarders: n.forwarders, pairs: n.pairs, vitals: n.vitals,
+		reloads: n.reloader.metrics, tokens: n.listeners.access.File(),
+	}
+	return admin.New(admin.Config{
+		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
+		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position,
+		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
+		Queries: n.handlers, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
+		Backups: n.archive.backups, Archives: n.archive.mount,
+	})
 }
 
 // newRouter returns the router over the open replicas.

@@ -3,53 +3,83 @@ package node
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/metanode"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/ops/vitals"
+	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/internal/tenant/hatracker"
+	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
+	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
 )
 
 // startTakes is how long after its start a node may say that it still starts.
 const startTakes = 2 * time.Minute
 
+// reporter collects what the parts of a node know to be wrong. It only reads them.
+type reporter struct {
+	settings   *config.Config
+	status     *status
+	meta       *metanode.Service
+	host       *raftset.Host
+	replicas   *lifecycle.Manager
+	open       *router.Replicas
+	series     *seriesnode.Memory
+	archive    *archiver
+	rules      *ruleService
+	forwarders *forward.Forwarders
+	pairs      *hatracker.Elections
+	vitals     *vitals.Recorder
+	reloads    *reloadMetrics
+	tokens     *access.LiveFile
+}
+
 // report returns what the node says about itself, for the list of problems.
-func (n *Node) report(ctx context.Context) problems.Report {
+func (p *reporter) report(ctx context.Context) problems.Report {
 	starting := ""
-	if err := n.status.ready(); err != nil && !n.status.stopping.Load() && time.Since(n.status.began) < startTakes { // later, other problems say what is wrong
+	if err := p.status.ready(); err != nil && !p.status.stopping.Load() && time.Since(p.status.began) < startTakes { // later, other problems say what is wrong
 		starting = err.Error()
 	}
 	r := problems.Report{
-		Starting: starting, Damaged: n.replicas.Damaged(), Disagreeing: n.replicas.Disagreeing(), Unserved: n.unserved(ctx), Held: n.member.host.Held(),
-		Forwarders: n.forwarders.Failures(), Refused: n.reloader.metrics.notInEffect(),
-		DiskFull: n.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: n.series.Report(), Rules: n.rules.failingRules(),
-		Archive: n.archive.report(), DiskHangs: len(n.member.host.Stalled()) > 0,
+		Starting: starting, Damaged: p.replicas.Damaged(), Disagreeing: p.replicas.Disagreeing(), Unserved: p.unserved(ctx), Held: p.host.Held(),
+		Forwarders: p.forwarders.Failures(), Refused: p.reloads.notInEffect(),
+		DiskFull: p.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: p.series.Report(), Rules: p.rules.failingRules(),
+		Archive: p.archive.report(), DiskHangs: len(p.host.Stalled()) > 0,
 	}
-	r.Pairs = n.pairWarnings()
-	r.RuleFiles = problems.RuleFiles(n.rules.files.Status())
-	r.Notifications = n.rules.notifications()
-	r.DataDir, r.MapVersion = n.absoluteDir(), n.meta.Client.Map().Version
-	r.Settings = n.meta.Declared.Report()
+	r.Pairs = p.pairWarnings()
+	r.RuleFiles = problems.RuleFiles(p.rules.files.Status())
+	r.Notifications = p.rules.notifications()
+	r.DataDir, r.MapVersion = p.absoluteDir(), p.meta.Client.Map().Version
+	r.Settings = p.meta.Declared.Report()
 	r.Dropped = make(map[metasvc.ForwarderID]problems.Drops)
-	for id, drops := range n.forwarders.Drops() {
+	for id, drops := range p.forwarders.Drops() {
 		r.Dropped[id] = problems.Drops(drops)
 	}
-	r.Capacity = n.capacityReport()
-	certificates{n.settings}.report(&r)
-	n.reportTokens(&r)
+	r.Capacity = capacityReport(p.open, p.meta)
+	certificates{*p.settings}.report(&r)
+	p.reportTokens(&r)
 	return r
 }
 
 // capacityReport returns how near the node's replicas are to their fixed limits.
-func (n *Node) capacityReport() problems.Capacity {
+func capacityReport(open *router.Replicas, meta *metanode.Service) problems.Capacity {
 	var c problems.Capacity
-	for _, r := range n.open.Open() {
+	for _, r := range open.Open() {
 		c.Note(r.Set(), problems.FixedLimit(r.NearestLimit()))
 	}
-	if controller := n.meta.Controller(); controller != nil {
+	if controller := meta.Controller(); controller != nil {
 		c.Metadata.Used, c.Metadata.Limit = controller.StateBytes()
 	}
 	return c
@@ -77,4 +107,60 @@ func filesUsed() float64 {
 		open = int64(len(list))
 	}
 	return float64(open) / float64(limit.Cur)
+}
+
+// pairWarnings returns what HA deduplication has warned senders of lately.
+func (p *reporter) pairWarnings() map[quorate.TenantID]problems.PairWarning {
+	warnings := make(map[quorate.TenantID]problems.PairWarning)
+	for id, why := range p.pairs.Warnings() {
+		if name, ok := p.meta.Client.TenantName(id); ok {
+			warnings[id] = problems.PairWarning{Tenant: name, Why: why}
+		}
+	}
+	return warnings
+}
+
+// reportTokens adds the state of the tokens file to a report.
+func (p *reporter) reportTokens(r *problems.Report) {
+	state := p.tokens.State()
+	if state.Path != "" {
+		r.Tokens = problems.TokensFile{Digest: state.Digest, Since: state.Since}
+	}
+	if state.Err != nil {
+		r.Refused = append(r.Refused, problems.RefusedFile{Name: "tokens file", Why: state.Err.Error(), Since: state.Since})
+	}
+}
+
+// unserved returns which samples the node has and does not serve, or nil if there are none.
+func (p *reporter) unserved(ctx context.Context) *problems.Unserved {
+	found, err := p.replicas.Unserved(ctx)
+	if err == nil && len(found.Unknown)+len(found.Kept)+len(found.SealedSince)+len(found.Nameless) == 0 {
+		return nil
+	}
+	u := &problems.Unserved{Dir: p.absoluteDir(), Nameless: found.Nameless}
+	if err != nil {
+		u.Failure = err.Error()
+	}
+	for _, r := range found.Unknown {
+		u.Unknown = append(u.Unknown, r.Set)
+	}
+	for _, r := range found.Kept {
+		if r.IsOutvoted() {
+			u.Outvoted = append(u.Outvoted, r.Set)
+		} else {
+			u.Kept = append(u.Kept, r.Set)
+		}
+	}
+	for _, r := range found.SealedSince {
+		u.SealedSince = append(u.SealedSince, r.Set)
+	}
+	return u
+}
+
+// absoluteDir returns the data directory as commands in another directory need it.
+func (p *reporter) absoluteDir() string {
+	if dir, err := filepath.Abs(p.settings.DataDir); err == nil {
+		return dir
+	}
+	return p.settings.DataDir
 }
