@@ -140,6 +140,6 @@ func TestANodeWhoseMetadataReplicaStoppedFailsAsAWhole(t *testing.T) {
 // test's cleanup, succeed.
 func (n *Node) closeExpectingFailure() error {
 	err := n.Close()
-	n.closeErr = nil
+	n.closeOnce = func() error { return nil }
 	return err
 }

@@ -74,19 +74,16 @@ func (t *routeTable) serveLimits(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// tenantsFile returns the path of the file with tenants, or "".
-func (n *Node) tenantsFile() string { return n.live.Current().MultiTenancy.TenantsFile }
-
 // tenantsFileTimeout bounds how long a start waits for the tenants file to be applied.
 const tenantsFileTimeout = 3 * time.Second
 
 // awaitTenantsFile waits a while until the cluster has the state of the file with tenants. Else the
 // first write would create its tenant under the default policy and without its limits.
 func (n *Node) awaitTenantsFile(ctx context.Context) {
-	if n.tenantsFile() == "" {
+	if n.reloader.tenantsFile() == "" {
 		return
 	}
-	file, err := registry.ReadFile(n.tenantsFile())
+	file, err := registry.ReadFile(n.reloader.tenantsFile())
 	if err != nil {
 		return // the metadata leader reports it
 	}
@@ -95,7 +92,7 @@ func (n *Node) awaitTenantsFile(ctx context.Context) {
 	defer cancel()
 	tenants := registry.Registry{Client: n.meta.Client}
 	if waiting.Until(ctx, tenantsFileTimeout/100, func() bool { return !tenants.Awaits(ctx, file) }) != nil {
-		n.logger.Warn("starting before the tenants file is applied", "path", n.tenantsFile())
+		n.logger.Warn("starting before the tenants file is applied", "path", n.reloader.tenantsFile())
 	}
 }
 
@@ -104,7 +101,7 @@ func (n *Node) awaitTenantsFile(ctx context.Context) {
 func (n *Node) followTenantsFile(ctx context.Context) {
 	follower := registry.Follower{
 		Registry: registry.Registry{Client: n.meta.Client},
-		Path:     n.tenantsFile,
+		Path:     n.reloader.tenantsFile,
 		Leads:    func() bool { _, leads := n.meta.LeadingSince(); return leads },
 		Applied:  func(err error) { n.reloader.metrics.note(tenantsFileName, err, n.options.Now()) },
 		Logger:   n.logger,

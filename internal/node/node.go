@@ -61,42 +61,41 @@ type Options struct {
 	Capacity tsdbshard.Fill
 }
 
-// Node is one running process of the cluster.
+// Node is one running process of the cluster. It builds its parts, runs them and closes them.
 type Node struct {
-	settings config.Config
+	settings config.Config // of the start
+	live     *config.Live
 	options  Options
 	logger   *slog.Logger
-	live     *config.Live
-	reloader *reloader
-	status   *status
 
-	disk       *disk
-	member     *member
+	// These parts exist from the beginning.
+	status    *status
+	handlers  *liveHandlers
+	reloader  *reloader
+	listeners *listeners
+	disk      *disk
+	member    *member
+
+	// These are opened in this order. After a failed start, the later ones are nil.
 	meta       *metanode.Service
-	pairs      *hatracker.Elections
-	workers    *workers.Pool
+	limits     *tenantLimits
 	open       *router.Replicas
+	series     *seriesnode.Memory
 	archive    *archiver
 	replicas   *lifecycle.Manager
 	router     *router.Router
-	limits     *tenantLimits
-	series     *seriesnode.Memory
-	costs      *usage.Collector
+	pairs      *hatracker.Elections
 	vitals     *vitals.Recorder
-	handlers   *liveHandlers
-	rules      *ruleService
+	costs      *usage.Collector
 	forwarders *forward.Forwarders
-	heartbeat  *heartbeat
-	listeners  *listeners
+	rules      *ruleService
 	operation  *admin.API
+	heartbeat  *heartbeat
 
-	// background has the goroutines that run until Close. start starts each of them,
-	// and Close waits for them.
+	// background has the goroutines that run until Close, which waits for them.
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
-
-	closeOnce sync.Once
-	closeErr  error
+	closeOnce      func() error
 }
 
 // Start opens a node on the settings' data directory and serves it. The listeners
@@ -106,6 +105,7 @@ type Node struct {
 // error.
 func Start(ctx context.Context, settings config.Config, options Options) (*Node, error) {
 	n := &Node{settings: settings, options: options, logger: options.Logger, live: options.Live, status: newStatus(ctx), handlers: new(liveHandlers)}
+	n.closeOnce = sync.OnceValue(n.close)
 	if n.live == nil {
 		n.live = config.NewLive(settings, nil)
 	}
@@ -159,29 +159,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.meta, err = n.member.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
 	}
-	n.limits = &tenantLimits{client: n.meta.Client, rates: limits.NewRates(n.options.Now)}
-	if n.pairs, err = n.openPairs(n.meta.Client); err != nil {
+	if err := n.openParts(ctx, background); err != nil {
 		return err
 	}
-	processors := cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0))
-	n.workers = workers.New(processors)
-	if err := n.openReplicas(ctx); err != nil {
-		return err
-	}
-	n.router = n.newRouter()
-	n.series.Serve(n.router.RouteCacheBytes)
-	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
-	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
-	if err := instruments.Register(n.options.Registry, n.costs, n.series, n.workers.Collector()); err != nil {
-		return fmt.Errorf("register the metrics of tenants and series: %w", err)
-	}
-	n.router.Register(n.member.port)
-	n.replicas.Register(n.member.port)
-	if err := errors.Join(n.openFollowing(), n.archive.openBackups(background, n.member, n.replicas, n.workers, n.handlers)); err != nil {
-		return err
-	}
-	n.background.Go(func() { n.archive.backups.Run(background) })
-	n.operation = n.newAdmin(background)
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	n.heartbeat = &heartbeat{
 		self: n.member.identity.Node, dataDir: n.settings.DataDir, options: n.options, formats: n.member.formats,
@@ -212,8 +192,40 @@ func (n *Node) start(ctx context.Context) (err error) {
 	return nil
 }
 
+// openParts builds everything between the metadata and the handlers. Of these parts, only the
+// backup runs yet. It ends with background.
+func (n *Node) openParts(ctx, background context.Context) (err error) {
+	n.limits = &tenantLimits{client: n.meta.Client, rates: limits.NewRates(n.options.Now)}
+	processors := cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0))
+	pool := workers.New(processors)
+	if err := n.openReplicas(ctx, pool); err != nil {
+		return err
+	}
+	n.router = n.newRouter(pool)
+	n.pairs, err = hatracker.New(hatracker.Config{
+		Metadata: n.meta.Client, Querier: n.router.Querier, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+	})
+	if err != nil {
+		return err
+	}
+	n.series.Serve(n.router.RouteCacheBytes)
+	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
+	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
+	if err := instruments.Register(n.options.Registry, n.costs, n.series, pool.Collector()); err != nil {
+		return fmt.Errorf("register the metrics of tenants and series: %w", err)
+	}
+	n.router.Register(n.member.port)
+	n.replicas.Register(n.member.port)
+	if err := errors.Join(n.openFollowing(), n.archive.openBackups(background, n.member, n.replicas, pool, n.handlers)); err != nil {
+		return err
+	}
+	n.background.Go(func() { n.archive.backups.Run(background) })
+	n.operation = n.newAdmin(background)
+	return nil
+}
+
 // openReplicas makes the manager of the replicas, which does not run yet.
-func (n *Node) openReplicas(ctx context.Context) (err error) {
+func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error) {
 	n.open = new(router.Replicas)
 	var keeper *serieslimit.Keeper
 	keeper, n.series = seriesnode.New(seriesnode.Config{
@@ -225,7 +237,7 @@ func (n *Node) openReplicas(ctx context.Context) (err error) {
 		return err
 	}
 	n.archive = archive
-	if n.replicas, err = n.newLifecycle(keeper); err != nil {
+	if n.replicas, err = n.newLifecycle(keeper, pool); err != nil {
 		return err
 	}
 	n.disk.manager.Store(n.replicas)
@@ -246,24 +258,24 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position,
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
-		Queries: n.handlers, TenantsFile: n.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
+		Queries: n.handlers, TenantsFile: n.reloader.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
 		Backups: n.archive.backups, Archives: n.archive.mount,
 	})
 }
 
 // newRouter returns the router over the open replicas.
-func (n *Node) newRouter() *router.Router {
+func (n *Node) newRouter(pool *workers.Pool) *router.Router {
 	return router.New(router.Config{
 		Meta: router.ClientMeta{Client: n.meta.Client}, Replicas: n.open, Compact: n.replicas.Compact,
 		Self: n.member.identity.Node, Peers: n.member.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
-		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: n.workers,
+		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: pool,
 		RouteCacheBytes: serieslimit.RouteShare(memoryLimit(&n.settings)), ListBytes: memoryLimit(&n.settings) / listPart,
 		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }
 
 // newLifecycle returns the manager that opens, seals and drops this node's replicas.
-func (n *Node) newLifecycle(keeper *serieslimit.Keeper) (*lifecycle.Manager, error) {
+func (n *Node) newLifecycle(keeper *serieslimit.Keeper, pool *workers.Pool) (*lifecycle.Manager, error) {
 	s := n.settings
 	var spare func() int64 // nil if the limits of the memcaches were chosen
 	if s.MemcachesMayGrow() {
@@ -282,7 +294,7 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper) (*lifecycle.Manager, err
 		Series:   keeper,
 		Capacity: n.options.Capacity,
 
-		Processors: n.workers,
+		Processors: pool,
 		Flush: lifecycle.FlushLimits{
 			MemcacheBytes:      int64(s.Flush.MaxMemcacheBytes),
 			TotalMemcacheBytes: int64(s.Flush.MaxTotalMemcacheBytes),

@@ -104,6 +104,9 @@ func newReloader(webConfig string, live *config.Live, o Options, status *status)
 	return r, nil
 }
 
+// tenantsFile returns the current path of the file with tenants, or "".
+func (r *reloader) tenantsFile() string { return r.live.Current().MultiTenancy.TenantsFile }
+
 // wait waits for a reload that is under way. None begins once the node is stopping.
 func (r *reloader) wait() {
 	r.mu.Lock()

@@ -35,10 +35,7 @@ const (
 //     them, because their leaders ask it. Then the host closes, which runs all
 //     groups, and the port, which the groups use until the end.
 //  5. The directory's lock is released last, when none of its files is open.
-func (n *Node) Close() error {
-	n.closeOnce.Do(func() { n.closeErr = n.close() })
-	return n.closeErr
-}
+func (n *Node) Close() error { return n.closeOnce() }
 
 // relinquish hands over the leadership of this node's groups where another replica can
 // take it. The other groups elect a leader when the node is gone.
