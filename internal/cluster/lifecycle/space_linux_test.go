@@ -1,3 +1,5 @@
+//go:build userns
+
 package lifecycle
 
 import (
@@ -76,6 +78,7 @@ func TestANodeStartsOnADiskWithoutAFreeByte(t *testing.T) {
 
 // mountSmall gives a node a file system of 32 MiB, and returns the path of a file that fills it.
 // A child process mounts it in namespaces of its own, which needs no root and leaves nothing behind.
+// Some systems forbid that, hence the build tag. Stage e2e of .ci/run sets it.
 func mountSmall(t *testing.T, r *rig) (ballast string) {
 	t.Helper()
 	child := exec.Command("sh", "-c", `mount -t tmpfs -o size=32m tmpfs "$0" && echo && exec cat`, r.dir)
@@ -90,10 +93,10 @@ func mountSmall(t *testing.T, r *rig) (ballast string) {
 	mounted, err := child.StdoutPipe()
 	require.NoError(t, err)
 	if err := child.Start(); err != nil {
-		t.Skipf("this system allows no user namespace: %v", err)
+		t.Fatalf("this system allows no user namespace: %v", err)
 	}
 	if _, err := mounted.Read(make([]byte, 1)); err != nil {
-		t.Skipf("this system allows no mount in a user namespace: %v", child.Wait())
+		t.Fatalf("this system allows no mount in a user namespace: %v", child.Wait())
 	}
 	t.Cleanup(func() {
 		r.close(t)
