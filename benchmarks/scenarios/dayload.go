@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -101,16 +100,13 @@ func (r *dayRun) sealAndUpload(ctx context.Context) error {
 	defer cancel()
 	s := r.cluster.nodes[0]
 	r.record.enter(phaseSeal)
-	body, err := s.call(ctx, http.MethodPost, fmt.Sprintf("%s/api/v1/admin/seal?timeout=1h&start=%d", s.admin, r.plan.start.Unix()+1), nil)
+	target := fmt.Sprintf("%s/api/v1/admin/seal?timeout=1h&start=%d", s.admin, r.plan.start.Unix()+1)
+	sealed, err := dataOf[struct{ Sets []sealedSet }](s.call(ctx, http.MethodPost, target, nil))
 	if err != nil {
 		return err
 	}
 	r.record.enter(phaseUpload)
-	var sealed struct{ Data struct{ Sets []sealedSet } }
-	if err := json.Unmarshal(body, &sealed); err != nil {
-		return err
-	}
-	for _, set := range sealed.Data.Sets {
+	for _, set := range sealed.Sets {
 		r.result.sealed.Samples += set.Samples
 		r.result.sealed.Bytes += set.Bytes
 	}
@@ -134,17 +130,12 @@ func (r *dayRun) sealAndUpload(ctx context.Context) error {
 
 // hasArchived reports whether the archive has all sets of the bucket that covers a time.
 func (s *server) hasArchived(ctx context.Context, at time.Time) (bool, error) {
-	body, err := s.call(ctx, http.MethodGet, s.admin+"/api/v1/admin/buckets", nil)
-	if err != nil {
-		return false, err
-	}
 	type listed struct {
 		Start, End     time.Time
 		Sets, Archived int
 	}
-	var answer struct{ Data []listed }
-	err = json.Unmarshal(body, &answer)
-	return slices.ContainsFunc(answer.Data, func(b listed) bool {
+	buckets, err := dataOf[[]listed](s.call(ctx, http.MethodGet, s.admin+"/api/v1/admin/buckets", nil))
+	return slices.ContainsFunc(buckets, func(b listed) bool {
 		return !at.Before(b.Start) && at.Before(b.End) && b.Archived == b.Sets
 	}), err
 }

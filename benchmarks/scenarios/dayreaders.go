@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -130,7 +129,7 @@ func (r *dayRun) moveRules(ctx context.Context) error {
 		}
 		// One more interval, because the newest time moves once a round, and the clock all the time.
 		if behind := time.Since(newest) + r.Interval; first || (behind-stored).Abs() > 2*r.Interval {
-			if err := r.cluster.nodes[0].storeRules(ctx, r.rules(behind)); err != nil {
+			if _, _, err := fetch(ctx, http.MethodPost, r.cluster.nodes[0].http+"/config/v1/rules/day", nil, []byte(r.rules(behind))); err != nil {
 				r.record.failed(ctx, err)
 			} else {
 				stored = behind
@@ -140,21 +139,4 @@ func (r *dayRun) moveRules(ctx context.Context) error {
 			return err
 		}
 	}
-}
-
-func (s *server) storeRules(ctx context.Context, file string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.http+"/config/v1/rules/day", strings.NewReader(file))
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode/100 != 2 {
-		err = fmt.Errorf("store the rules: %s: %.512s", resp.Status, body)
-	}
-	return err
 }

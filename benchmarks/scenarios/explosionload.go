@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -68,29 +66,11 @@ func (x *explosionLoad) send(ctx context.Context, method, path string, body []by
 		nodes = nodes[:len(nodes)-1]
 	}
 	node := int(x.turn.Add(1)) % len(nodes)
-	status, text, err := exchange(ctx, method, nodes[node].http+path, body)
+	status, text, err := exchange(ctx, method, nodes[node].http+path, http.Header{"Accept-Encoding": {"identity"}}, body, 512)
 	if err != nil && node == explosionNodes-1 && x.down.Load() {
 		return x.send(ctx, method, path, body)
 	}
-	return status, text, err
-}
-
-func exchange(ctx context.Context, method, url string, body []byte) (int, string, error) {
-	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
-	if err != nil {
-		return 0, "", err
-	}
-	req.Header.Set("Accept-Encoding", "identity")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, "", err
-	}
-	defer resp.Body.Close()
-	head, err := io.ReadAll(io.LimitReader(resp.Body, 512))
-	if err == nil {
-		_, err = io.Copy(io.Discard, resp.Body)
-	}
-	return resp.StatusCode, strings.TrimSpace(string(head)), err
+	return status, strings.TrimSpace(string(text)), err
 }
 
 // writeKnownRound writes a sample of each known series. It repeats no request that was answered.

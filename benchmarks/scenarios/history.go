@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
@@ -271,28 +271,13 @@ func equalAnswers(a, b []byte) (bool, error) {
 
 // matrix maps series and timestamp to the value.
 func matrix(body []byte) (map[string]float64, error) {
-	var answer struct {
-		Data struct {
-			Result []struct {
-				Metric map[string]string `json:"metric"`
-				Values [][2]any          `json:"values"`
-			} `json:"result"`
-		} `json:"data"`
-	}
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return nil, err
-	}
+	data, err := dataOf[struct{ Result model.Matrix }](body, nil)
 	all := make(map[string]float64)
-	for _, series := range answer.Data.Result {
-		name := labels.FromMap(series.Metric).String()
+	for _, series := range data.Result {
+		name := series.Metric.String()
 		for _, point := range series.Values {
-			text, _ := point[1].(string)
-			v, err := strconv.ParseFloat(text, 64)
-			if err != nil {
-				return nil, err
-			}
-			all[fmt.Sprint(name, point[0])] = v
+			all[name+point.Timestamp.String()] = float64(point.Value)
 		}
 	}
-	return all, nil
+	return all, err
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate/benchmarks"
 )
@@ -210,41 +211,16 @@ func (s *server) settledRSS(ctx context.Context) (int64, error) {
 
 // call returns the body of a 2xx.
 func (s *server) call(ctx context.Context, method, rawURL string, header http.Header) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, method, rawURL, http.NoBody)
-	if err != nil {
-		return nil, err
-	}
-	for name, values := range header {
-		req.Header[name] = values
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode/100 != 2 {
-		return nil, fmt.Errorf("%s %s answers %s: %.512s", method, rawURL, resp.Status, body)
-	}
-	return body, nil
+	_, body, err := fetch(ctx, method, rawURL, header, nil)
+	return body, err
 }
 
 // seal seals the bucket that starts at a time and returns what the server says
 // of its sets.
 func (s *server) seal(ctx context.Context, start time.Time) ([]sealedSet, error) {
-	body, err := s.call(ctx, http.MethodPost, s.admin+"/api/v1/admin/seal?timeout=10m&start="+strconv.FormatInt(start.Unix(), 10), nil)
-	if err != nil {
-		return nil, err
-	}
-	var answer struct {
-		Data struct {
-			Sets []sealedSet `json:"sets"`
-		} `json:"data"`
-	}
-	return answer.Data.Sets, json.Unmarshal(body, &answer)
+	target := s.admin + "/api/v1/admin/seal?timeout=10m&start=" + strconv.FormatInt(start.Unix(), 10)
+	sealed, err := dataOf[struct{ Sets []sealedSet }](s.call(ctx, http.MethodPost, target, nil))
+	return sealed.Sets, err
 }
 
 // sealedSet is what the seal endpoint says of one set.
@@ -256,25 +232,14 @@ type sealedSet struct {
 // query asks an instant query for its one value.
 func (s *server) query(ctx context.Context, expr string, at time.Time) (float64, error) {
 	values := url.Values{"query": {expr}, "time": {strconv.FormatInt(at.Unix(), 10)}, "timeout": {"2m"}}
-	body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1/query?"+values.Encode(), nil)
+	data, err := dataOf[struct{ Result model.Vector }](s.call(ctx, http.MethodGet, s.http+"/api/v1/query?"+values.Encode(), nil))
 	if err != nil {
 		return 0, err
 	}
-	var answer struct {
-		Data struct {
-			Result []struct {
-				Value [2]any `json:"value"`
-			} `json:"result"`
-		} `json:"data"`
+	if len(data.Result) != 1 {
+		return 0, fmt.Errorf("query %s: %d results, want 1", expr, len(data.Result))
 	}
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return 0, err
-	}
-	if len(answer.Data.Result) != 1 {
-		return 0, fmt.Errorf("query %s: %d results, want 1", expr, len(answer.Data.Result))
-	}
-	text, _ := answer.Data.Result[0].Value[1].(string)
-	return strconv.ParseFloat(text, 64)
+	return float64(data.Result[0].Value), nil
 }
 
 // diskUsage sums the lengths of the files below a directory whose name ends so.

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"time"
 
@@ -69,22 +67,11 @@ func writeToAll(ctx context.Context, series []prompb.TimeSeries, servers []*serv
 func remoteWrite(ctx context.Context, target string, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
+	header := http.Header{"Content-Type": {"application/x-protobuf"}, "Content-Encoding": {"snappy"}, "X-Prometheus-Remote-Write-Version": {"0.1.0"}}
 	for {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, target, bytes.NewReader(body))
-		if err != nil {
+		status, _, err := fetch(ctx, http.MethodPost, target, header, body)
+		if status != http.StatusServiceUnavailable || waiting.For(ctx, 100*time.Millisecond) != nil {
 			return err
-		}
-		req.Header = http.Header{"Content-Type": {"application/x-protobuf"}, "Content-Encoding": {"snappy"}, "X-Prometheus-Remote-Write-Version": {"0.1.0"}}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return err
-		}
-		text, err := io.ReadAll(resp.Body)
-		if err = errors.Join(err, resp.Body.Close()); err != nil || resp.StatusCode/100 == 2 {
-			return err
-		}
-		if resp.StatusCode != http.StatusServiceUnavailable || waiting.For(ctx, 100*time.Millisecond) != nil {
-			return fmt.Errorf("%s answers a write with %s: %.512s", target, resp.Status, text)
 		}
 	}
 }

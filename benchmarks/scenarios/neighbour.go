@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -182,22 +181,13 @@ func stormBody(sender, request int) []byte {
 
 // send sends a request of the loud tenant and returns its status, or 0 without an answer.
 func send(ctx context.Context, method, target string, body []byte) int {
-	req, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
+	header := http.Header{"Content-Type": {"application/x-protobuf"}, "Content-Encoding": {"snappy"}}
+	header.Set(tenantHeader, loud)
+	status, _, err := exchange(ctx, method, target, header, body, 0)
 	if err != nil {
 		return 0
 	}
-	req.Header.Set(tenantHeader, loud)
-	req.Header.Set("Content-Type", "application/x-protobuf")
-	req.Header.Set("Content-Encoding", "snappy")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0
-	}
-	defer resp.Body.Close()
-	if _, err := new(bytes.Buffer).ReadFrom(resp.Body); err != nil {
-		return 0
-	}
-	return resp.StatusCode
+	return status
 }
 
 // ask sends one query of the quiet tenant after the other, and returns how long they took.
