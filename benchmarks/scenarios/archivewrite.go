@@ -79,14 +79,11 @@ func (a *archiveWrite) load(ctx context.Context, servers []*server) ([]*benchmar
 	reports, start := make([]*benchmarks.Report, len(servers)), benchmarks.RecentStart(time.Now(), a.Rounds, 15*time.Second)
 	var loads errgroup.Group
 	for i, s := range servers {
-		loads.Go(func() error {
-			w, err := benchmarks.NewWorkload(benchmarks.WorkloadConfig{Series: a.Series, Rounds: a.Rounds, Start: start, Seed: 1})
+		loads.Go(func() (err error) {
+			load := benchmarks.WorkloadConfig{Series: a.Series, Rounds: a.Rounds, Start: start, Seed: 1}
+			reports[i], err = runWholeLoad(ctx, benchmarks.Config{URLs: writeURLs(s), Server: s.processes(), Live: true}, load)
 			if err != nil {
-				return err
-			}
-			reports[i], err = benchmarks.Run(ctx, benchmarks.Config{URLs: []string{s.http + "/api/v1/write"}, Server: s.processes(), Live: true}, w)
-			if err == nil && reports[i].Errors() > 0 {
-				err = errors.Join(fmt.Errorf("%d requests failed: %q", reports[i].Errors(), reports[i].Failures), s.explain())
+				err = errors.Join(err, s.explain())
 			}
 			return err
 		})

@@ -72,13 +72,9 @@ func (b *besideQueries) half(ctx context.Context, s *server, l *lab, name string
 }
 
 func (b *besideQueries) write(ctx context.Context, s *server, cfg benchmarks.WorkloadConfig, rate float64) (*benchmarks.Report, error) {
-	w, err := benchmarks.NewWorkload(cfg)
-	if err != nil {
-		return nil, err
-	}
-	to := benchmarks.Config{URLs: []string{s.http + "/api/v1/write"}, Live: true, Server: s.processes(), Rate: rate}
+	to := benchmarks.Config{URLs: writeURLs(s), Live: true, Server: s.processes(), Rate: rate}
 	if b.Profile != "" && rate > 0 { // the second half's comes last
 		to.Profiles = []benchmarks.Profile{{URL: s.admin + "/debug/pprof/profile", Path: b.Profile}}
 	}
-	return benchmarks.Run(ctx, to, w)
+	return runLoad(ctx, to, cfg)
 }

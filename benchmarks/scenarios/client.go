@@ -9,6 +9,8 @@ import (
 	"maps"
 	"math"
 	"net/http"
+
+	"github.com/quorate/quorate/benchmarks"
 )
 
 // exchange sends a request and reads the whole response. It returns the status, and the first bytes of the body.
@@ -46,4 +48,30 @@ func dataOf[T any](body []byte, err error) (T, error) {
 		err = json.Unmarshal(body, &answer)
 	}
 	return answer.Data, err
+}
+
+// runLoad sends a workload. The report counts the requests that have failed.
+func runLoad(ctx context.Context, to benchmarks.Config, load benchmarks.WorkloadConfig) (*benchmarks.Report, error) {
+	w, err := benchmarks.NewWorkload(load)
+	if err != nil {
+		return nil, err
+	}
+	return benchmarks.Run(ctx, to, w)
+}
+
+// runWholeLoad is runLoad, for which a failed request is an error.
+func runWholeLoad(ctx context.Context, to benchmarks.Config, load benchmarks.WorkloadConfig) (*benchmarks.Report, error) {
+	report, err := runLoad(ctx, to, load)
+	if err == nil && report.Errors() > 0 {
+		err = fmt.Errorf("%d requests failed: %q", report.Errors(), report.Failures)
+	}
+	return report, err
+}
+
+// writeURLs returns the endpoints of remote write.
+func writeURLs(servers ...*server) (urls []string) {
+	for _, s := range servers {
+		urls = append(urls, s.http+"/api/v1/write")
+	}
+	return urls
 }

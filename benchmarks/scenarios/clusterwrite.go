@@ -49,11 +49,8 @@ func (c *clusterWrite) load(ctx context.Context, l *lab, protocol benchmarks.Pro
 	if err != nil {
 		return err
 	}
-	w, err := benchmarks.NewWorkload(benchmarks.WorkloadConfig{
+	load := benchmarks.WorkloadConfig{
 		Series: c.Series, Rounds: c.Rounds, Start: benchmarks.RecentStart(time.Now(), c.Rounds, 15*time.Second), Seed: 1,
-	})
-	if err != nil {
-		return err
 	}
 	cfg := benchmarks.Config{
 		Protocol: protocol, Concurrency: c.Concurrency, Rate: c.Rate,
@@ -72,7 +69,7 @@ func (c *clusterWrite) load(ctx context.Context, l *lab, protocol benchmarks.Pro
 			})
 		}
 	}
-	report, err := benchmarks.Run(ctx, cfg, w)
+	report, err := runLoad(ctx, cfg, load)
 	if err != nil {
 		return errors.Join(err, servers.explain())
 	}

@@ -222,15 +222,7 @@ func (t *trial) measureQueries(ctx context.Context, d *deployment, queries []ben
 
 // send sends a load. A failed request is an error.
 func (d *deployment) send(ctx context.Context, load benchmarks.WorkloadConfig, connections int) (*benchmarks.Report, error) {
-	w, err := benchmarks.NewWorkload(load)
-	if err != nil {
-		return nil, err
-	}
-	report, err := benchmarks.Run(ctx, benchmarks.Config{URLs: d.writes, Concurrency: connections}, w)
-	if err == nil && report.Errors() > 0 {
-		err = fmt.Errorf("%d requests failed: %q", report.Errors(), report.Failures)
-	}
-	return report, err
+	return runWholeLoad(ctx, benchmarks.Config{URLs: d.writes, Concurrency: connections}, load)
 }
 
 // awaitSamples waits until queries find each sample of some loads once.

@@ -97,9 +97,7 @@ func (d *dayInTheLife) measure(ctx context.Context, l *lab) (_ *dayResult, err e
 		QueryURL: r.cluster.nodes[0].http + "/api/v1/query", Protocol: benchmarks.Protocol(d.Protocol), Concurrency: 3 + d.Nodes,
 		MaxErrors: 10_000, // one fails the day, but a short refusal must not cost its figures
 	}
-	for _, s := range r.cluster.nodes {
-		cfg.URLs = append(cfg.URLs, s.http+"/api/v1/write")
-	}
+	cfg.URLs = writeURLs(r.cluster.nodes...)
 	if r.feed, err = benchmarks.NewFeed(ctx, cfg, w, r.record.wrote); err != nil {
 		return nil, err
 	}

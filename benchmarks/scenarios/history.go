@@ -85,7 +85,7 @@ func (h *history) fill(ctx context.Context, l *lab, w *benchmarks.Workload, star
 	if err != nil {
 		return nil, err
 	}
-	report, err := benchmarks.Run(ctx, benchmarks.Config{URLs: []string{s.http + "/api/v1/write"}, Live: true, Server: s.processes(), Timeout: 5 * time.Minute}, w)
+	report, err := benchmarks.Run(ctx, benchmarks.Config{URLs: writeURLs(s), Live: true, Server: s.processes(), Timeout: 5 * time.Minute}, w)
 	if err != nil {
 		return nil, errors.Join(err, s.explain())
 	}

@@ -109,12 +109,9 @@ func (i *idle) seal(ctx context.Context, s *server) error {
 
 // write sends a small workload for a tenant.
 func write(ctx context.Context, s *server, tenant string, series, rounds int, start time.Time) error {
-	w, err := benchmarks.NewWorkload(benchmarks.WorkloadConfig{Series: series, Rounds: rounds, Start: start, Seed: 1})
-	if err != nil {
-		return err
-	}
-	_, err = benchmarks.Run(ctx, benchmarks.Config{
-		URLs: []string{s.http + "/api/v1/write"}, Tenant: tenant, Concurrency: 1, MaxErrors: 1,
-	}, w)
+	load := benchmarks.WorkloadConfig{Series: series, Rounds: rounds, Start: start, Seed: 1}
+	_, err := runLoad(ctx, benchmarks.Config{
+		URLs: writeURLs(s), Tenant: tenant, Concurrency: 1, MaxErrors: 1,
+	}, load)
 	return err
 }

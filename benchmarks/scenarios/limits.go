@@ -48,16 +48,10 @@ func (m *limitCosts) run(ctx context.Context, l *lab) error {
 	for turn := range m.Turns + 1 {
 		start := benchmarks.RecentStart(time.Now(), m.Rounds*(m.Turns+1), time.Second).Add(time.Duration(turn*m.Rounds) * time.Second)
 		for _, kind := range []string{without, with} {
-			w, err := benchmarks.NewWorkload(benchmarks.WorkloadConfig{Series: m.Series, Rounds: m.Rounds, Start: start, Interval: time.Second, Seed: 1})
+			load := benchmarks.WorkloadConfig{Series: m.Series, Rounds: m.Rounds, Start: start, Interval: time.Second, Seed: 1}
+			report, err := runWholeLoad(ctx, benchmarks.Config{URLs: writeURLs(s), Tenant: names[kind], Server: s.processes()}, load)
 			if err != nil {
-				return err
-			}
-			report, err := benchmarks.Run(ctx, benchmarks.Config{URLs: []string{s.http + "/api/v1/write"}, Tenant: names[kind], Server: s.processes()}, w)
-			if err != nil {
-				return errors.Join(err, s.explain())
-			}
-			if report.Errors() > 0 {
-				return fmt.Errorf("%d requests %s failed: %s", report.Errors(), kind, strings.Join(report.Failures, "; "))
+				return errors.Join(fmt.Errorf("%s: %w", kind, err), s.explain())
 			}
 			if turn > 0 { // in the first, all series are new
 				costs[kind] = append(costs[kind], 1e9/report.Steady.SamplesPerCPUSecond)

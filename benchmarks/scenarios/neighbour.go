@@ -87,19 +87,12 @@ func (n *neighbour) half(ctx context.Context, l *lab, c *cluster, times int) (p9
 
 	const series = 5000
 	round := time.Duration(series) * time.Second / time.Duration(n.Rate)
-	w, err := benchmarks.NewWorkload(benchmarks.WorkloadConfig{Series: series, Rounds: int(n.For/round) + 1, Start: time.Now(), Interval: round, Seed: 1})
-	if err != nil {
-		done()
-		return p99, err
-	}
-	cfg := benchmarks.Config{Tenant: quiet, Live: true, Rate: float64(n.Rate), Server: c.processes()}
-	for _, s := range c.nodes {
-		cfg.URLs = append(cfg.URLs, s.http+"/api/v1/write")
-	}
+	load := benchmarks.WorkloadConfig{Series: series, Rounds: int(n.For/round) + 1, Start: time.Now(), Interval: round, Seed: 1}
+	cfg := benchmarks.Config{URLs: writeURLs(c.nodes...), Tenant: quiet, Live: true, Rate: float64(n.Rate), Server: c.processes()}
 	if n.Profile != "" && times > 1 {
 		cfg.Profiles = []benchmarks.Profile{{URL: c.nodes[0].admin + "/debug/pprof/profile", Path: n.Profile}}
 	}
-	report, err := benchmarks.Run(ctx, cfg, w)
+	report, err := runLoad(ctx, cfg, load)
 	done()
 	wg.Wait()
 	if err = errors.Join(err, failed); err != nil {

@@ -12,7 +12,7 @@ func deployQuorate(ctx context.Context, l *lab, binary string) (*deployment, err
 	if err != nil {
 		return nil, err
 	}
-	return &deployment{lab: l, servers: []*server{s}, writes: []string{s.http + "/api/v1/write"}, reads: s}, nil
+	return &deployment{lab: l, servers: []*server{s}, writes: writeURLs(s), reads: s}, nil
 }
 
 func deployQuorateCluster(ctx context.Context, l *lab, binary string) (*deployment, error) {
@@ -21,11 +21,7 @@ func deployQuorateCluster(ctx context.Context, l *lab, binary string) (*deployme
 	if err != nil {
 		return nil, err
 	}
-	d := &deployment{lab: l, servers: c.nodes, reads: c.nodes[0]}
-	for _, s := range c.nodes {
-		d.writes = append(d.writes, s.http+"/api/v1/write")
-	}
-	return d, nil
+	return &deployment{lab: l, servers: c.nodes, writes: writeURLs(c.nodes...), reads: c.nodes[0]}, nil
 }
 
 // compactQuorate seals the day, as the server does by itself two hours after midnight.

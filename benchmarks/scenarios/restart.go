@@ -41,11 +41,7 @@ func (r *restart) writePast(ctx context.Context, s *server, current benchmarks.W
 	gone := current
 	gone.Series, gone.Seed = r.Gone, current.Seed+1
 	for _, cfg := range []benchmarks.WorkloadConfig{gone, current} {
-		w, err := benchmarks.NewWorkload(cfg)
-		if err != nil {
-			return err
-		}
-		if _, err := benchmarks.Run(ctx, benchmarks.Config{URLs: []string{s.http + "/api/v1/write"}, Live: true, MaxErrors: 1, Server: s.processes()}, w); err != nil {
+		if _, err := runLoad(ctx, benchmarks.Config{URLs: writeURLs(s), Live: true, MaxErrors: 1, Server: s.processes()}, cfg); err != nil {
 			return errors.Join(err, s.explain())
 		}
 		if _, err := s.call(ctx, "POST", s.admin+"/api/v1/admin/flush", nil); err != nil {
@@ -71,7 +67,7 @@ func (r *restart) measure(ctx context.Context, l *lab) error {
 		return err
 	}
 	report, err := benchmarks.Run(ctx, benchmarks.Config{
-		URLs: []string{s.http + "/api/v1/write"}, Live: true, Server: s.processes(), QueryURL: s.http + "/api/v1/query",
+		URLs: writeURLs(s), Live: true, Server: s.processes(), QueryURL: s.http + "/api/v1/query",
 	}, w)
 	if err != nil {
 		return errors.Join(err, s.explain())

@@ -33,14 +33,11 @@ func (r *rollover) run(ctx context.Context, l *lab) error {
 		return err
 	}
 	rounds := int((before + 70*time.Second) / r.Interval)
-	w, err := benchmarks.NewWorkload(benchmarks.WorkloadConfig{Series: r.Series, Rounds: rounds, Start: start, Interval: r.Interval, Seed: 1})
-	if err != nil {
-		return err
-	}
-	report, err := benchmarks.Run(ctx, benchmarks.Config{
-		URLs: []string{s.http + "/api/v1/write"}, Live: true, Server: s.processes(), QueryURL: s.http + "/api/v1/query",
+	load := benchmarks.WorkloadConfig{Series: r.Series, Rounds: rounds, Start: start, Interval: r.Interval, Seed: 1}
+	report, err := runLoad(ctx, benchmarks.Config{
+		URLs: writeURLs(s), Live: true, Server: s.processes(), QueryURL: s.http + "/api/v1/query",
 		Rate: float64(r.Series) / r.Interval.Seconds(), Around: border,
-	}, w)
+	}, load)
 	if err != nil {
 		return errors.Join(err, s.explain())
 	}
