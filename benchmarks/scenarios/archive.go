@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -75,9 +74,6 @@ func (c *coldDays) compare(ctx context.Context, l *lab, b *bucket, local *server
 	spare := l.part("", "restored")
 	defer spare.killAll()
 	spare.port += clusterPorts
-	if err := os.MkdirAll(spare.dir, 0o700); err != nil {
-		return err
-	}
 	settings := []string{longRetention, "restore: " + b.settings("from")}
 	began := time.Now()
 	s, _, err := spare.startQuorate(ctx, settings...)

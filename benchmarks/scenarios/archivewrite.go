@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -37,9 +36,6 @@ func (a *archiveWrite) run(ctx context.Context, l *lab) error {
 		own := l.part("", names[i])
 		defer own.killAll()
 		own.port += clusterPorts * i
-		if err := os.MkdirAll(own.dir, 0o700); err != nil {
-			return err
-		}
 		var settings []string
 		if of != nil {
 			settings = append(settings, "archive: "+of.settings(fmt.Sprintf("every: %v, url", a.Every)))

@@ -29,28 +29,22 @@ type cluster struct {
 // nodes are ready. Settings are lines of YAML.
 func (l *lab) startCluster(ctx context.Context, nodes int, settings ...string) (*cluster, error) { //nolint:unparam // each scenario says how many nodes it counts on
 	dir := filepath.Join(l.dir, "cluster")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
-	}
 	config := filepath.Join(dir, "quorate.yaml")
-	if err := os.WriteFile(config, []byte(strings.Join(settings, "\n")+"\n"), 0o600); err != nil {
+	if err := writeConfig(config, settings...); err != nil {
 		return nil, err
-	}
-	address := func(node, port int) string {
-		return "127.0.0.1:" + strconv.Itoa(l.port+clusterPorts*node+port)
 	}
 	peers := make([]string, nodes)
 	for i := range peers {
-		peers[i] = address(i, 1)
+		peers[i] = l.address(i, 1)
 	}
 	c := &cluster{dir: dir}
 	g, waiting := errgroup.WithContext(ctx)
 	for i := range nodes {
-		s := &server{name: "node-" + strconv.Itoa(i+1), http: "http://" + address(i, 0), admin: "http://" + address(i, 2)}
+		s := &server{name: "node-" + strconv.Itoa(i+1), http: "http://" + l.address(i, 0), admin: "http://" + l.address(i, 2)}
 		line := []string{
 			l.quorate,
 			"--config.file", config, "--data.dir", filepath.Join(dir, s.name), "--log.level", "warn",
-			"--node.name", s.name, "--http.listen", address(i, 0), "--peer.listen", peers[i], "--admin.listen", address(i, 2),
+			"--node.name", s.name, "--http.listen", l.address(i, 0), "--peer.listen", peers[i], "--admin.listen", l.address(i, 2),
 			"--cluster.join", strings.Join(peers, ","), "--cluster.expect", strconv.Itoa(nodes),
 			"--buckets.replicas", "3",
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/benchmarks"
@@ -104,16 +105,13 @@ func shares(c *cluster) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text := ""
-	for i, s := range c.nodes {
+	var parts []string
+	for _, s := range c.nodes {
 		own, err := s.processes().CPU()
 		if err != nil {
 			return "", err
 		}
-		if i > 0 {
-			text += "/"
-		}
-		text += fmt.Sprintf("%.0f", 100*own.Seconds()/all.Seconds())
+		parts = append(parts, fmt.Sprintf("%.0f", 100*own.Seconds()/all.Seconds()))
 	}
-	return text + " %", nil
+	return strings.Join(parts, "/") + " %", nil
 }

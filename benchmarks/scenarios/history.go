@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
@@ -221,11 +220,8 @@ func (h *history) compare(ctx context.Context, l *lab, quorate, prometheus *serv
 			differences++
 			l.printf("| DIFFERENT ANSWERS: `%s` | | | |\n", q)
 		}
-		first := [2]float64{took[0][0], took[1][0]}
-		slices.Sort(took[0])
-		slices.Sort(took[1])
-		a, b := took[0][len(took[0])/2], took[1][len(took[1])/2]
-		l.printf("| `%s` | %.0f / %.0f | %.0f / %.0f | %.2f |\n", q, first[0], first[1], a, b, a/b)
+		a, b := median(took[0]), median(took[1])
+		l.printf("| `%s` | %.0f / %.0f | %.0f / %.0f | %.2f |\n", q, took[0][0], took[1][0], a, b, a/b)
 	}
 	for _, s := range []*server{quorate, prometheus} {
 		peak, err := s.processes().PeakRSS()

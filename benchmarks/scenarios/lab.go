@@ -82,6 +82,14 @@ func (l *lab) loadOnce(load func(end time.Time) error) (end time.Time, err error
 	return end, os.WriteFile(loaded, []byte(end.Format(time.RFC3339)), 0o600)
 }
 
+// writeConfig writes lines of YAML to a file, and makes its folder.
+func writeConfig(path string, lines ...string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o600)
+}
+
 // server is one process.
 type server struct {
 	name    string
@@ -96,10 +104,10 @@ type server struct {
 // YAML.
 func (l *lab) startQuorate(ctx context.Context, settings ...string) (*server, time.Duration, error) {
 	config := filepath.Join(l.dir, "quorate.yaml")
-	if err := os.WriteFile(config, []byte(strings.Join(settings, "\n")+"\n"), 0o600); err != nil {
+	if err := writeConfig(config, settings...); err != nil {
 		return nil, 0, err
 	}
-	listen, admin := "127.0.0.1:"+strconv.Itoa(l.port), "127.0.0.1:"+strconv.Itoa(l.port+1)
+	listen, admin := l.address(0, 0), l.address(0, 1)
 	line := []string{
 		l.quorate, "--config.file", config, "--data.dir", filepath.Join(l.dir, "data"),
 		"--http.listen", listen, "--admin.listen", admin, "--peer.listen", "127.0.0.1:0",
@@ -114,10 +122,10 @@ func (l *lab) startQuorate(ctx context.Context, settings ...string) (*server, ti
 // leaves as they are.
 func (l *lab) startPrometheus(ctx context.Context, binary, blocks string) (*server, time.Duration, error) {
 	config := filepath.Join(l.dir, "prometheus.yaml")
-	if err := os.WriteFile(config, []byte("global: {}\n"), 0o600); err != nil {
+	if err := writeConfig(config, "global: {}"); err != nil {
 		return nil, 0, err
 	}
-	listen := "127.0.0.1:" + strconv.Itoa(l.port+2)
+	listen := l.address(0, 2)
 	return l.start(ctx, &server{name: "prometheus", http: "http://" + listen}, binary,
 		"--config.file", config, "--storage.tsdb.path", blocks, "--web.listen-address", listen,
 		"--storage.tsdb.retention.time=3650d", "--storage.tsdb.min-block-duration=2h", "--storage.tsdb.max-block-duration=2h", "--log.level=warn")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,13 +34,8 @@ func (m *limitCosts) run(ctx context.Context, l *lab) error {
 	}
 	const without, with = "without limits", "with limits"
 	names := map[string]string{without: "free", with: "limited"}
-	for _, path := range []string{"tenants/create?tenant=" + names[with], "tenants/limits?" + url.Values{"tenant": {names[with]}, "limit": highLimits}.Encode()} {
-		if waiting.Until(ctx, time.Second, func() bool {
-			_, err = s.call(ctx, http.MethodPost, s.admin+"/api/v1/admin/"+path, nil)
-			return err == nil
-		}) != nil {
-			return errors.Join(err, s.explain())
-		}
+	if err := s.createTenant(ctx, names[with], highLimits); err != nil {
+		return errors.Join(err, s.explain())
 	}
 	l.printf("%d series x %d rounds in each turn; %s\n\n", m.Series, m.Rounds, strings.Join(highLimits, ", "))
 	costs := make(map[string][]float64)
@@ -58,14 +52,24 @@ func (m *limitCosts) run(ctx context.Context, l *lab) error {
 			}
 		}
 	}
-	median := make(map[string]float64)
 	l.printf("| tenant | server CPU ns/sample, each turn | median |\n|---|---|---|\n")
 	for _, kind := range []string{without, with} {
 		text := fmt.Sprintf("%.0f", costs[kind])
-		slices.Sort(costs[kind])
-		median[kind] = costs[kind][len(costs[kind])/2]
-		l.printf("| %s | %s | %.0f |\n", kind, strings.Trim(text, "[]"), median[kind])
+		l.printf("| %s | %s | %.0f |\n", kind, strings.Trim(text, "[]"), median(costs[kind]))
 	}
-	l.printf("\nwith / without: %.3f\n", median[with]/median[without])
+	l.printf("\nwith / without: %.3f\n", median(costs[with])/median(costs[without]))
 	return s.stop()
+}
+
+// createTenant creates a tenant with limits. It retries, because the nodes agree on the newest format a moment after their start.
+func (s *server) createTenant(ctx context.Context, name string, limits []string) (err error) {
+	for _, path := range []string{"tenants/create?tenant=" + name, "tenants/limits?" + url.Values{"tenant": {name}, "limit": limits}.Encode()} {
+		if waiting.Until(ctx, time.Second, func() bool {
+			_, err = s.call(ctx, http.MethodPost, s.admin+"/api/v1/admin/"+path, nil)
+			return err == nil
+		}) != nil {
+			return err
+		}
+	}
+	return nil
 }

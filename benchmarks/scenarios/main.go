@@ -73,14 +73,12 @@ type scenario interface {
 }
 
 func (cl *commandLine) run(ctx context.Context, parsed *kong.Context, out io.Writer) error {
-	all := map[string]scenario{"restart": &cl.Restart, "rollover": &cl.Rollover, "idle": &cl.Idle, "history": &cl.History, "months": &cl.Months, "wide": &cl.Wide, "backfill": &cl.Backfill,
-		"beside-queries": &cl.BesideQueries, "neighbour": &cl.Neighbour, "limits": &cl.Limits, "day": &cl.Day, "compare": &cl.Compare, "fleet": &cl.Fleet, "short-queries": &cl.ShortQueries,
-		"real-pace": &cl.RealPace, "cluster-write": &cl.ClusterWrite, "cluster-idle": &cl.ClusterIdle, "explosion": &cl.Explosion, "cold": &cl.Cold, "archive-write": &cl.ArchiveWrite}
 	dir, err := os.MkdirTemp(cl.Dir, "quorate-scenario.")
 	if err != nil {
 		return err
 	}
 	l := &lab{quorate: cl.Quorate, baseline: cl.Baseline, dir: dir, port: cl.Port, out: out}
 	defer l.close()
-	return errors.Join(all[parsed.Command()].run(ctx, l), l.printing)
+	chosen := parsed.Selected().Target.Addr().Interface().(scenario)
+	return errors.Join(chosen.run(ctx, l), l.printing)
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -138,9 +137,6 @@ func (m *months) startPeer(ctx context.Context, l *lab) (*server, error) {
 	}
 	own := l.part("", baselineName)
 	own.quorate, own.port = l.baseline, l.port+2
-	if err := os.MkdirAll(own.dir, 0o700); err != nil {
-		return nil, err
-	}
 	s, _, err := own.startQuorate(ctx, longRetention)
 	l.running = append(l.running, own.running...)
 	return s, err

@@ -44,17 +44,11 @@ func (n *neighbour) run(ctx context.Context, l *lab) error {
 	if err != nil {
 		return err
 	}
-	// The nodes agree on the newest format a moment after their start.
-	limits := url.Values{"tenant": {loud}, "limit": {
+	limits := []string{
 		fmt.Sprintf("ingestion_rate=%d", n.Rate), fmt.Sprintf("max_global_series_per_user=%d", n.Rate), fmt.Sprintf("max_concurrent_queries=%d", stormQueries),
-	}}
-	for _, path := range []string{"tenants/create?tenant=" + loud, "tenants/limits?" + limits.Encode()} {
-		if waiting.Until(ctx, time.Second, func() bool {
-			_, err = c.nodes[0].call(ctx, http.MethodPost, c.nodes[0].admin+"/api/v1/admin/"+path, nil)
-			return err == nil
-		}) != nil {
-			return errors.Join(err, c.explain())
-		}
+	}
+	if err := c.nodes[0].createTenant(ctx, loud, limits); err != nil {
+		return errors.Join(err, c.explain())
 	}
 	l.printf("3 nodes with %s; %d samples/s and a query after the other of the quiet tenant\n\n", n.Memory, n.Rate)
 	l.printf("| the loud tenant | its answers | writes p50/p99 ms | queries p50/p99 ms | errors | peak RSS MB a node |\n|---|---|---|---|---|---|\n")

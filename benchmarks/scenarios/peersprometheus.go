@@ -2,14 +2,13 @@ package main
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"time"
 )
 
 func deployPrometheus(ctx context.Context, l *lab, binary string) (*deployment, error) {
 	config, listen := filepath.Join(l.dir, "prometheus.yaml"), l.address(0, 0)
-	if err := os.WriteFile(config, []byte("global: {}\n"), 0o600); err != nil {
+	if err := writeConfig(config, "global: {}"); err != nil {
 		return nil, err
 	}
 	d := &deployment{lab: l, writes: []string{"http://" + listen + "/api/v1/write"}, reads: &server{http: "http://" + listen}}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -53,8 +54,10 @@ func (t turns) measure(servers int, ask func(server int) (time.Duration, error))
 	}
 	medians := make([]float64, servers)
 	for i := range took {
-		slices.Sort(took[i])
-		medians[i] = inMillis(took[i][len(took[i])/2])
+		medians[i] = inMillis(median(took[i]))
 	}
 	return medians, nil
 }
+
+// median returns the middle one of some values, or the greater of two.
+func median[T cmp.Ordered](values []T) T { return slices.Sorted(slices.Values(values))[len(values)/2] }

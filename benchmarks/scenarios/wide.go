@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
@@ -30,8 +29,6 @@ var wideQueries = []longQuery{
 	{text: `sum by(job)(increase(requests_total[1d]))`},
 }
 
-const wideSettings = "buckets: {retention: 2y}"
-
 func (w *wide) run(ctx context.Context, l *lab) error {
 	l.printf("| series | query | s | cores busy | a short query alone / beside it: ms | CPU from 1 to 2 s after a cancel: ms | peak RSS MiB |\n|---|---|---|---|---|---|---|\n")
 	for _, series := range w.Series {
@@ -49,7 +46,7 @@ func (w *wide) run(ctx context.Context, l *lab) error {
 
 // load writes and seals the whole days before a time.
 func (w *wide) load(ctx context.Context, l *lab, series int, end time.Time) error {
-	s, _, err := l.startQuorate(ctx, wideSettings)
+	s, _, err := l.startQuorate(ctx, longRetention)
 	if err != nil {
 		return err
 	}
@@ -84,7 +81,7 @@ func (w *wide) ask(ctx context.Context, l *lab, series int, q longQuery, end tim
 	l.within = func(_ int, line ...string) []string {
 		return append([]string{"sh", "-c", `ulimit -n "$0" && exec "$@"`, strconv.Itoa(w.Files)}, line...)
 	}
-	s, _, err := l.startQuorate(ctx, wideSettings, "memory_bytes: "+w.Memory)
+	s, _, err := l.startQuorate(ctx, longRetention, "memory_bytes: "+w.Memory)
 	if err != nil {
 		return err
 	}
@@ -133,8 +130,7 @@ func medianWhile(ctx context.Context, short func(context.Context) error, long fu
 		took = append(took, float64(time.Since(began).Microseconds())/1e3)
 		select {
 		case err := <-done:
-			slices.Sort(took)
-			return took[len(took)/2], err
+			return median(took), err
 		case <-tick.C:
 		}
 	}
