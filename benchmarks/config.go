@@ -1,6 +1,7 @@
 package benchmarks
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -68,13 +69,13 @@ type Profile struct {
 
 // validate fills in the defaults. Its error names the setting and the rule.
 func (c Config) validate() (Config, error) {
-	c.Protocol = defaultTo(c.Protocol, RemoteWrite1)
-	c.TenantHeader = defaultTo(c.TenantHeader, "X-Scope-OrgID")
-	c.Batch = defaultTo(c.Batch, 2000)
-	c.Concurrency = defaultTo(c.Concurrency, 4)
-	c.Timeout = defaultTo(c.Timeout, time.Minute)
-	c.MaxErrors = defaultTo(c.MaxErrors, 100)
-	c.ProfileFor = defaultTo(c.ProfileFor, 10*time.Second)
+	c.Protocol = cmp.Or(c.Protocol, RemoteWrite1)
+	c.TenantHeader = cmp.Or(c.TenantHeader, "X-Scope-OrgID")
+	c.Batch = cmp.Or(c.Batch, 2000)
+	c.Concurrency = cmp.Or(c.Concurrency, 4)
+	c.Timeout = cmp.Or(c.Timeout, time.Minute)
+	c.MaxErrors = cmp.Or(c.MaxErrors, 100)
+	c.ProfileFor = cmp.Or(c.ProfileFor, 10*time.Second)
 	switch {
 	case len(c.URLs) == 0:
 		return c, errors.New("no remote-write URL")
@@ -102,14 +103,6 @@ func (c Config) validate() (Config, error) {
 		}
 	}
 	return c, nil
-}
-
-func defaultTo[T comparable](v, def T) T {
-	var zero T
-	if v == zero {
-		return def
-	}
-	return v
 }
 
 // checkLoopback keeps a load generator with a typing error off other people's

@@ -73,7 +73,7 @@ func TestPercentilesAreRanks(t *testing.T) {
 		"of two":     {[]time.Duration{9, 5}, Latency{5, 9, 9, 9}},
 		"of hundred": {hundred, Latency{50, 90, 99, 100}},
 	} {
-		if got := summarise(test.durations); got != test.want {
+		if got := LatencyOf(test.durations); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}

@@ -11,12 +11,9 @@ type Latency struct {
 	P50, P90, P99, Max time.Duration
 }
 
-// LatencyOf summarises durations, which it sorts in place.
-func LatencyOf(durations []time.Duration) Latency { return summarise(durations) }
-
-// summarise sorts the durations in place; with none of them all is zero. A
+// LatencyOf summarises durations, which it sorts in place; with none all is zero. A
 // percentile is the smallest duration that at least that share does not exceed.
-func summarise(durations []time.Duration) Latency {
+func LatencyOf(durations []time.Duration) Latency {
 	if len(durations) == 0 {
 		return Latency{}
 	}

@@ -1,52 +1,34 @@
 package benchmarks
 
-import "time"
+import (
+	"context"
+	"sync"
+	"time"
 
-// memoryWatch looks at the resident memory of processes ten times a second and
-// keeps the largest sum.
-type memoryWatch struct {
-	processes Processes
-	end       chan struct{}
-	ended     chan struct{}
-	peak      int64
-	err       error
-}
+	"github.com/quorate/quorate/internal/base/waiting"
+)
 
-// watchMemory starts the watch; stop ends it.
-func watchMemory(p Processes) *memoryWatch {
-	m := &memoryWatch{processes: p, end: make(chan struct{}), ended: make(chan struct{})}
-	go m.run()
-	return m
-}
-
-func (m *memoryWatch) run() {
-	defer close(m.ended)
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		m.look()
-		select {
-		case <-tick.C:
-		case <-m.end:
-			m.look()
-			return
+// watchMemory looks at the resident memory of processes ten times a second. Stop
+// looks once more, and returns the largest sum in bytes.
+func watchMemory(ctx context.Context, p Processes) (stop func() (int64, error)) {
+	var peak int64
+	var err error
+	look := func() (failed bool) {
+		var now int64
+		now, err = p.RSS()
+		peak = max(peak, now)
+		return err != nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		if waiting.Until(ctx, 100*time.Millisecond, look) != nil {
+			look()
 		}
+	})
+	return func() (int64, error) {
+		cancel()
+		wg.Wait()
+		return peak, err
 	}
-}
-
-func (m *memoryWatch) look() {
-	if m.err != nil {
-		return
-	}
-	var now int64
-	if now, m.err = m.processes.RSS(); now > m.peak {
-		m.peak = now
-	}
-}
-
-// stop returns the largest resident memory seen, in bytes.
-func (m *memoryWatch) stop() (int64, error) {
-	close(m.end)
-	<-m.ended
-	return m.peak, m.err
 }

@@ -2,6 +2,7 @@ package benchmarks
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -99,9 +100,5 @@ func statusField(status []byte, field string) (int64, error) {
 }
 
 func (p Processes) path(pid int, file string) string {
-	root := p.Root
-	if root == "" {
-		root = "/proc"
-	}
-	return filepath.Join(root, strconv.Itoa(pid), file)
+	return filepath.Join(cmp.Or(p.Root, "/proc"), strconv.Itoa(pid), file)
 }

@@ -192,20 +192,6 @@ func hasSeries(answer []byte) bool {
 
 // ask returns an answer as it was sent. It must be a 200.
 func ask(ctx context.Context, target string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
-	if err != nil {
-		return nil, err
-	}
 	// Set here, so that nobody decompresses: that would be the client's time.
-	req.Header.Set("Accept-Encoding", "gzip")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s: %.200s", target, resp.Status, body)
-	}
-	return body, err
+	return get(ctx, http.DefaultClient, target, http.Header{"Accept-Encoding": {"gzip"}})
 }

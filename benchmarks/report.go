@@ -102,8 +102,8 @@ func around(instant time.Time, all *measured) *Around {
 		}
 	}
 	return &Around{
-		Before: MinuteOf{Requests: len(before), LatencyMillis: millis(summarise(before))},
-		After:  MinuteOf{Requests: len(after), LatencyMillis: millis(summarise(after))},
+		Before: MinuteOf{Requests: len(before), LatencyMillis: millis(LatencyOf(before))},
+		After:  MinuteOf{Requests: len(after), LatencyMillis: millis(LatencyOf(after))},
 	}
 }
 
@@ -144,37 +144,34 @@ func (r *Report) WriteTable(w io.Writer) error {
 	if r.Rate > 0 {
 		rate = fmt.Sprintf("%.0f samples/s", r.Rate)
 	}
-	if _, err := fmt.Fprintf(w, "remote write %s, %d series x %d rounds from %s, %d samples a request, %d connections, %s, %.0f label bytes a series\n\n"+
+	table := fmt.Sprintf("remote write %s, %d series x %d rounds from %s, %d samples a request, %d connections, %s, %.0f label bytes a series\n\n"+
 		"| phase | samples/s | server CPU s | samples/server CPU s | µs/sample | p50/p90/p99/max ms | errors | peak RSS MB | sent B/sample (raw) | log B/sample | generator CPU s |\n"+
 		"|---|---|---|---|---|---|---|---|---|---|---|\n",
-		r.Protocol, r.Series, r.Rounds, r.Start.UTC().Format(time.RFC3339), r.Batch, r.Concurrency, rate, r.LabelBytes); err != nil {
-		return err
-	}
-	if err := r.New.writeRow(w, "new"); err != nil {
-		return err
-	}
+		r.Protocol, r.Series, r.Rounds, r.Start.UTC().Format(time.RFC3339), r.Batch, r.Concurrency, rate, r.LabelBytes)
+	table += r.New.row("new")
 	if r.Steady != nil {
-		if err := r.Steady.writeRow(w, "steady"); err != nil {
-			return err
-		}
+		table += r.Steady.row("steady")
 	}
-	return r.writeNotes(w)
+	if notes := r.notes(); notes != "" {
+		table += "\n" + notes
+	}
+	_, err := io.WriteString(w, table)
+	return err
 }
 
-func (p *Phase) writeRow(w io.Writer, name string) error {
+func (p *Phase) row(name string) string {
 	micros := 0.0
 	if p.SamplesPerCPUSecond > 0 {
 		micros = 1e6 / p.SamplesPerCPUSecond
 	}
 	l := p.LatencyMillis
-	_, err := fmt.Fprintf(w, "| %s | %.0f | %.2f | %.0f | %.2f | %.1f/%.1f/%.1f/%.1f | %d | %.0f | %.1f (%.1f) | %.2f | %.2f |\n",
+	return fmt.Sprintf("| %s | %.0f | %.2f | %.0f | %.2f | %.1f/%.1f/%.1f/%.1f | %d | %.0f | %.1f (%.1f) | %.2f | %.2f |\n",
 		name, p.SamplesPerSecond, p.ServerCPUSeconds, p.SamplesPerCPUSecond, micros,
 		l.P50, l.P90, l.P99, l.Max, p.Errors, float64(p.PeakRSSBytes)/1e6,
 		p.SentBytesPerSample, p.RawBytesPerSample, p.LogBytesPerSample, p.GeneratorCPUSeconds)
-	return err
 }
 
-func (r *Report) writeNotes(w io.Writer) error {
+func (r *Report) notes() string {
 	notes := ""
 	if r.Steady != nil && r.Steady.DelayMillis != nil {
 		d := r.Steady.DelayMillis
@@ -189,9 +186,5 @@ func (r *Report) writeNotes(w io.Writer) error {
 	for _, f := range r.Failures {
 		notes += "failure: " + f + "\n"
 	}
-	if notes == "" {
-		return nil
-	}
-	_, err := io.WriteString(w, "\n"+notes)
-	return err
+	return notes
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -104,14 +105,14 @@ func (r *run) phase(ctx context.Context, first, last int) (*Phase, error) {
 	if err != nil {
 		return nil, err
 	}
-	memory := watchMemory(r.cfg.Server)
+	stopWatch := watchMemory(ctx, r.cfg.Server)
 	g, sending := errgroup.WithContext(ctx)
 	for _, s := range r.senders {
 		s.measured = measured{}
 		g.Go(func() error { return s.send(sending, begin.at, first, last) })
 	}
 	failed := g.Wait()
-	peak, err := memory.stop()
+	peak, err := stopWatch()
 	if err != nil {
 		return nil, err
 	}
@@ -161,11 +162,11 @@ func (r *run) summarise(begin, end reading, peakRSS int64) *Phase {
 		WallSeconds:         end.at.Sub(begin.at).Seconds(),
 		ServerCPUSeconds:    (end.server - begin.server).Seconds(),
 		GeneratorCPUSeconds: (end.own - begin.own).Seconds(),
-		LatencyMillis:       millis(summarise(all.latencies)),
+		LatencyMillis:       millis(LatencyOf(all.latencies)),
 		PeakRSSBytes:        peakRSS,
 	}
 	if r.cfg.Rate > 0 {
-		delay := millis(summarise(all.delays))
+		delay := millis(LatencyOf(all.delays))
 		p.DelayMillis = &delay
 	}
 	p.SamplesPerSecond = float64(p.Samples) / p.WallSeconds
@@ -185,11 +186,9 @@ func (r *run) summarise(begin, end reading, peakRSS int64) *Phase {
 func (r *run) failures() []string {
 	const enough = 5
 	var distinct []string
-	seen := map[string]bool{}
 	for _, s := range r.senders {
 		for _, f := range s.failures {
-			if !seen[f] && len(distinct) < enough {
-				seen[f] = true
+			if len(distinct) < enough && !slices.Contains(distinct, f) {
 				distinct = append(distinct, f)
 			}
 		}

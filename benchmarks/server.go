@@ -56,7 +56,7 @@ func get(ctx context.Context, client *http.Client, rawURL string, header http.He
 		return nil, fmt.Errorf("read %s: %w", rawURL, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s: %.512s", req.URL.Host+req.URL.Path, resp.Status, data)
+		return nil, fmt.Errorf("%s answers %s: %.512s", req.URL.Redacted(), resp.Status, data)
 	}
 	return data, nil
 }
