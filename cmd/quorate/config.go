@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -97,17 +98,10 @@ func doubtsOf(f registry.File) []string {
 func printSettings(w io.Writer, file string, changes []config.Change) error {
 	var lines strings.Builder
 	for _, c := range changes {
-		fmt.Fprintf(&lines, "%s\t%s\t(default %s)\n", c.Setting, c.To, emptyOr(c.From))
+		fmt.Fprintf(&lines, "%s\t%s\t(default %s)\n", c.Setting, c.To, cmp.Or(c.From, "empty"))
 	}
 	if _, err := fmt.Fprintf(w, "%s is valid. Settings that differ from their defaults: %d\n", file, len(changes)); err != nil {
 		return err
 	}
 	return writeAligned(w, lines.String())
-}
-
-func emptyOr(value string) string {
-	if value == "" {
-		return "empty"
-	}
-	return value
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"github.com/quorate/quorate/internal/config"
 )
@@ -52,15 +51,10 @@ func (c *confirmation) confirm(ctx context.Context, p process, question string) 
 // nil if there is none.
 func personAt(in *os.File, out io.Writer) io.Reader {
 	screen, ok := out.(*os.File)
-	if !ok || !isTerminal(screen) || !isTerminal(in) {
+	if !ok || !term.IsTerminal(int(screen.Fd())) || !term.IsTerminal(int(in.Fd())) {
 		return nil
 	}
 	return in
-}
-
-func isTerminal(f *os.File) bool {
-	_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	return err == nil
 }
 
 // confirmRetention asks for confirmation if another retention of a policy or tenant would
@@ -76,13 +70,9 @@ func (c *confirmation) confirmRetention(ctx context.Context, p process, from *ad
 	if after == 0 {
 		return nil
 	}
-	data, err := from.get(ctx, p, "describe/"+kind, url.Values{kind: {name}})
-	if err != nil {
-		return err
-	}
 	var now struct{ Retention string }
-	if err := json.Unmarshal(data, &now); err != nil {
-		return fmt.Errorf("read the response of %s: %w", from.URL.Host, err)
+	if _, err := from.read(ctx, p, "describe/"+kind, url.Values{kind: {name}}, &now); err != nil {
+		return err
 	}
 	question := fmt.Sprintf("Limit the age of the samples of %s %s to %s?", kind, name, retention)
 	if now.Retention != "" {

@@ -83,6 +83,18 @@ func (f *adminFlags) get(ctx context.Context, p process, path string, parameters
 	return f.request(ctx, p, http.MethodGet, path, parameters)
 }
 
+// read is get, and also decodes the data into answer.
+func (f *adminFlags) read(ctx context.Context, p process, path string, parameters url.Values, answer any) (json.RawMessage, error) {
+	data, err := f.get(ctx, p, path, parameters)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(data, answer); err != nil {
+		return nil, fmt.Errorf("read the response of %s: %w", f.URL.Host, err)
+	}
+	return data, nil
+}
+
 // post requests a change.
 func (f *adminFlags) post(ctx context.Context, p process, path string, parameters url.Values) (json.RawMessage, error) {
 	return f.request(ctx, p, http.MethodPost, path, parameters)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/url"
@@ -26,20 +25,14 @@ type ctlNodes struct {
 type ctlNodesList struct{ adminFlags }
 
 func (c *ctlNodesList) run(ctx context.Context, p process) error {
-	data, err := c.get(ctx, p, "nodes", nil)
+	var nodes []admin.Node
+	data, err := c.read(ctx, p, "nodes", nil, &nodes)
 	if err != nil {
 		return err
 	}
-	var nodes []admin.Node
-	if err := json.Unmarshal(data, &nodes); err != nil {
-		return fmt.Errorf("read the response of %s: %w", c.URL.Host, err)
-	}
-	for _, n := range nodes {
-		if n.Heard == admin.HeardUnknown {
-			if _, err := fmt.Fprintln(p.stderr, "no metadata leader responds: its information about the nodes is missing"); err != nil {
-				return err
-			}
-			break
+	if slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Heard == admin.HeardUnknown }) {
+		if _, err := fmt.Fprintln(p.stderr, "no metadata leader responds: its information about the nodes is missing"); err != nil {
+			return err
 		}
 	}
 	return c.print(p, data, []column{{"node", "name"}, {"state", "state"}, {"zone", "zone"}, {"roles", "roles"},
@@ -51,11 +44,7 @@ func (c *ctlNodesList) run(ctx context.Context, p process) error {
 type ctlFormat struct{ adminFlags }
 
 func (c *ctlFormat) run(ctx context.Context, p process) error {
-	data, err := c.get(ctx, p, "format", nil)
-	if err != nil {
-		return err
-	}
-	return c.print(p, data, nil)
+	return c.show(ctx, p, "format", nil)
 }
 
 // nodeArgument is the argument for a node.
@@ -266,13 +255,10 @@ func (c *ctlSetsMove) run(ctx context.Context, p process) error {
 type ctlSetsChecksum struct{ setArgument }
 
 func (c *ctlSetsChecksum) run(ctx context.Context, p process) error {
-	data, err := c.get(ctx, p, "sets/checksum", url.Values{"set": {c.Set}})
+	var list []admin.Checksum
+	data, err := c.read(ctx, p, "sets/checksum", url.Values{"set": {c.Set}}, &list)
 	if err != nil {
 		return err
-	}
-	var list []admin.Checksum
-	if err := json.Unmarshal(data, &list); err != nil {
-		return fmt.Errorf("read the response of %s: %w", c.URL.Host, err)
 	}
 	if err := c.print(p, data, []column{
 		{"replica", "replica"}, {"node", "node"},

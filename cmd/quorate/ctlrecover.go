@@ -82,10 +82,7 @@ func describeRecovery(plan admin.Recovery, lossAccepted bool) string {
 		if listed++; listed == 1 {
 			_, _ = fmt.Fprintln(table, "SET\tPOLICY\tSHARD\tSTART\tEND\tSOURCE\tNEWEST SAMPLE\tLOSS\tWHY")
 		}
-		source, newest, loss := "-", "-", "none"
-		if s.Source != "" {
-			source = s.Source
-		}
+		source, newest, loss := cmp.Or(s.Source, "-"), "-", "none"
 		if s.NewestSample != nil {
 			newest = quorate.FormatTime(*s.NewestSample)
 		}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -19,13 +18,10 @@ func (*ctlStatus) Help() string {
 }
 
 func (c *ctlStatus) run(ctx context.Context, p process) error {
-	data, err := c.get(ctx, p, "problems", nil)
+	var list []problems.Problem
+	data, err := c.read(ctx, p, "problems", nil, &list)
 	if err != nil {
 		return err
-	}
-	var list []problems.Problem
-	if err := json.Unmarshal(data, &list); err != nil {
-		return fmt.Errorf("read the response of %s: %w", c.URL.Host, err)
 	}
 	if c.Output == "json" {
 		err = printJSON(p.stdout, data)
