@@ -275,10 +275,8 @@ func (c *Client) renew(ctx context.Context) error {
 	defer timer.Stop()
 	current := false
 	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-timer.C:
+		if err := waiting.On(ctx, timer.C); err != nil {
+			return err
 		}
 		attempt, cancel := context.WithTimeout(ctx, confirmTimeout)
 		err := c.ConfirmMap(attempt)

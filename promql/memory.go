@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -143,10 +144,8 @@ func (m *memory) take(ctx context.Context, t fairqueue.Tenant, need int64) error
 	m.queued = append(m.queued, p)
 	m.admit()
 	m.mu.Unlock()
-	select {
-	case <-p.ready:
+	if waiting.On(ctx, p.ready) == nil {
 		return nil
-	case <-ctx.Done():
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

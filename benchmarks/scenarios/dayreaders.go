@@ -82,10 +82,8 @@ func (r *dayRun) showDashboards(ctx context.Context) error {
 			err = fmt.Errorf("%s has no result at %v", p.query, newest)
 		}
 		r.record.asked(time.Since(began), err)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := waiting.On(ctx, tick.C); err != nil {
+			return err
 		}
 	}
 }

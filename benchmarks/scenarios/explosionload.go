@@ -99,14 +99,10 @@ func (x *explosionLoad) writeKnownRound(ctx context.Context) error {
 func (x *explosionLoad) writeKnown(ctx context.Context) error {
 	tick := time.NewTicker(knownEvery)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			_ = x.writeKnownRound(ctx) // the report has the failures
-		}
+	for waiting.On(ctx, tick.C) == nil {
+		_ = x.writeKnownRound(ctx) // the report has the failures
 	}
+	return nil
 }
 
 // offer offers the new series at an even pace.

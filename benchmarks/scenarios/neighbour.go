@@ -124,14 +124,10 @@ func (n *neighbour) storm(ctx context.Context, s *server, sender, times, senders
 	pause := time.Duration(senders) * stormBatch * time.Second / time.Duration(n.Rate*times)
 	next := time.NewTicker(pause)
 	defer next.Stop()
-	for i := 0; ; i++ {
-		select {
-		case <-ctx.Done():
-			return answers
-		case <-next.C:
-		}
+	for i := 0; waiting.On(ctx, next.C) == nil; i++ {
 		answers[send(ctx, http.MethodPost, s.http+"/api/v1/write", stormBody(sender, i))]++
 	}
+	return answers
 }
 
 // askBroadly sends one query over everything of the loud tenant after the other until ctx

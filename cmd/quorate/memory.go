@@ -51,9 +51,7 @@ func paceCollector(ctx context.Context) (stop func()) {
 				current = percent
 				debug.SetGCPercent(percent)
 			}
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
+			if waiting.On(ctx, tick.C) != nil {
 				return
 			}
 		}

@@ -108,13 +108,8 @@ func (m *Mount) openPlace(url string, open archive.Opener, cluster quorate.Clust
 func (m *Mount) fitCache() {
 	tick := waiting.NewTicker(time.Second)
 	defer tick.Stop()
-	for {
-		select {
-		case <-m.life.Done():
-			return
-		case <-tick.C:
-			m.cache.fit(m.cfg.Spare())
-		}
+	for waiting.On(m.life, tick.C) == nil {
+		m.cache.fit(m.cfg.Spare())
 	}
 }
 

@@ -322,10 +322,8 @@ func (k *Keeper) Await(ctx context.Context, node quorate.NodeID) (process uint64
 	}
 	k.mu.RUnlock()
 	p, done := k.meet(node)
-	select {
-	case <-ctx.Done():
+	if waiting.On(ctx, done) != nil {
 		return 0, context.Cause(ctx)
-	case <-done:
 	}
 	k.mu.RLock()
 	defer k.mu.RUnlock()

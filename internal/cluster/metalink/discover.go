@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/nodeproto"
 )
 
@@ -104,9 +105,7 @@ func Discover(ctx context.Context, cfg DiscoverConfig) (Decision, error) {
 				cfg.Logger.Warn("this node only joins an existing cluster: cluster.expect is not more than half of the nodes that cluster.join has named since the start", "expect", cfg.Expect, "nodes", round.nodes)
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if waiting.On(ctx, tick.C) != nil {
 			return Decision{}, quorate.Errorf(quorate.Unavailable, "no cluster was found: %w; seen %q, last errors: %w", context.Cause(ctx), round.names(), errors.Join(round.errs...))
 		}
 	}

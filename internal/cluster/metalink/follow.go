@@ -242,10 +242,8 @@ func (l *Link) Beat(ctx context.Context, every time.Duration, beat func() metasv
 				l.logger.Warn("heartbeats do not reach the metadata leader", "err", err)
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := waiting.On(ctx, tick.C); err != nil {
+			return err
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // These are the lanes. Send takes their numbers, which are those of nodeproto.Lane.
@@ -261,12 +262,7 @@ func (l *lane) next(f *framer) *outgoing {
 // closed.
 func (l *lane) run() {
 	ctx := l.port.running
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-l.wake:
-		}
+	for waiting.On(ctx, l.wake) == nil {
 		if l.idle() {
 			continue
 		}

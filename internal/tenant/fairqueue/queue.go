@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // Queue limits the number of turns that are taken at the same time. A turn that becomes
@@ -84,10 +86,8 @@ func (q *Queue) Take(ctx context.Context, t Tenant) (Turn, error) {
 	q.admit()
 	q.mu.Unlock()
 	turn := Turn{q, w.of}
-	select {
-	case <-w.turn:
+	if waiting.On(ctx, w.turn) == nil {
 		return turn, nil
-	case <-ctx.Done():
 	}
 	q.mu.Lock()
 	i := slices.Index(q.waiting, w)

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 const (
@@ -43,12 +45,7 @@ type Follower struct {
 func (f *Follower) Run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
+	for waiting.On(ctx, timer.C) == nil {
 		next, err := FollowEvery, error(nil)
 		switch {
 		case f.Path() == "":

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // Shard counts the series of the set that a leader keeps within its share.
@@ -82,12 +83,10 @@ func (a *account) await(ctx context.Context, holds func() bool) error {
 	for !holds() {
 		changed := a.changed
 		a.mu.Unlock()
-		select {
-		case <-changed:
-			a.mu.Lock()
-		case <-ctx.Done():
-			a.mu.Lock()
-			return ctx.Err()
+		err := waiting.On(ctx, changed)
+		a.mu.Lock()
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // ErrInjected is the error of a request that fails.
@@ -84,10 +85,8 @@ func (s *Store) do(ctx context.Context, name string, repeats bool, request func(
 		_ = request(ctx) // that is the answer which is lost
 		return ErrInjected
 	case hangs:
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := waiting.On(ctx, changed); err != nil {
+			return err
 		}
 	}
 	return request(ctx)

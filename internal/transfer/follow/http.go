@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
@@ -251,12 +252,7 @@ func (s *stream) writePosition() error {
 func (s *stream) repeat(ctx context.Context, recheck func() error) error {
 	tick := time.NewTicker(repeatEvery)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for waiting.On(ctx, tick.C) == nil {
 		if err := recheck(); quorate.KindOf(err) == quorate.Unauthenticated || quorate.KindOf(err) == quorate.Forbidden {
 			return err
 		}
@@ -267,4 +263,5 @@ func (s *stream) repeat(ctx context.Context, recheck func() error) error {
 			return err
 		}
 	}
+	return nil
 }
