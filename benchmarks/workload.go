@@ -1,6 +1,7 @@
 package benchmarks
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -48,9 +49,7 @@ type WorkloadConfig struct {
 
 // NewWorkload makes a workload. Its error names the setting and the rule.
 func NewWorkload(cfg WorkloadConfig) (*Workload, error) {
-	if cfg.Interval == 0 {
-		cfg.Interval = 15 * time.Second
-	}
+	cfg.Interval = cmp.Or(cfg.Interval, 15*time.Second)
 	switch {
 	case cfg.Series < 1:
 		return nil, fmt.Errorf("%d series: want at least 1", cfg.Series)

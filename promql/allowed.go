@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -40,10 +41,7 @@ func wantsNoCache(r *http.Request, parameters url.Values) bool {
 // mayBePartial reports whether the response may lack data that cannot be read now.
 // Thanos has another name for the parameter.
 func mayBePartial(parameters url.Values) (bool, error) {
-	given := parameters.Get("partial")
-	if given == "" {
-		given = parameters.Get("partial_response")
-	}
+	given := cmp.Or(parameters.Get("partial"), parameters.Get("partial_response"))
 	switch strings.ToLower(given) {
 	case "allow", "true", "1":
 		return true, nil

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -203,21 +204,15 @@ func (c Config) withDefaults() (Config, *regexp.Regexp, error) {
 			return c, nil, err
 		}
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
 	}
 	if c.Gatherer == nil {
 		c.Gatherer = prometheus.NewRegistry()
 	}
-	if c.Retention == "" {
-		c.Retention = defaultStorageRetention
-	}
-	if c.CORSOrigin == "" {
-		c.CORSOrigin = DefaultCORSOrigin
-	}
+	c.Retention = cmp.Or(c.Retention, defaultStorageRetention)
+	c.CORSOrigin = cmp.Or(c.CORSOrigin, DefaultCORSOrigin)
 	origin, err := regexp.Compile("^(?:" + c.CORSOrigin + ")$")
 	if err != nil {
 		return c, nil, quorate.Errorf(quorate.Invalid, "promql: CORSOrigin %q: %w", c.CORSOrigin, err)

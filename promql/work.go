@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -65,10 +66,7 @@ func (w *work) add(node parser.Node, at evaluation) {
 // inside returns the steps of a subquery's expression. It is evaluated once for all
 // steps of the surrounding expression.
 func (w *work) inside(s *parser.SubqueryExpr, at evaluation) evaluation {
-	step := s.Step
-	if step == 0 {
-		step = w.defaultStep
-	}
+	step := cmp.Or(s.Step, w.defaultStep)
 	return evaluation{span: at.span + millis(s.Range), step: max(millis(step), 1)}
 }
 

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,30 +140,21 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
-	setDefault(&c.Limits.MaxLabels, 128)
-	setDefault(&c.Limits.MaxNameBytes, 1024)
-	setDefault(&c.Limits.MaxValueBytes, 8192)
-	setDefault(&c.MaxWireBytes, 32<<20)
-	setDefault(&c.MaxDecodedBytes, 64<<20)
-	setDefault(&c.MaxRows, 2<<20)
-	setDefault(&c.MaxHistogramBytes, 256<<10)
-	setDefault(&c.MaxInflightBytes, 512<<20)
-	setDefault(&c.MaxConcurrent, 512)
-	setDefault(&c.BodyTimeout, 30*time.Second)
-	setDefault(&c.AppendTimeout, 25*time.Second)
-	setDefault(&c.RetryAfter, time.Second)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Limits.MaxLabels = cmp.Or(c.Limits.MaxLabels, 128)
+	c.Limits.MaxNameBytes = cmp.Or(c.Limits.MaxNameBytes, 1024)
+	c.Limits.MaxValueBytes = cmp.Or(c.Limits.MaxValueBytes, 8192)
+	c.MaxWireBytes = cmp.Or(c.MaxWireBytes, 32<<20)
+	c.MaxDecodedBytes = cmp.Or(c.MaxDecodedBytes, 64<<20)
+	c.MaxRows = cmp.Or(c.MaxRows, 2<<20)
+	c.MaxHistogramBytes = cmp.Or(c.MaxHistogramBytes, 256<<10)
+	c.MaxInflightBytes = cmp.Or(c.MaxInflightBytes, 512<<20)
+	c.MaxConcurrent = cmp.Or(c.MaxConcurrent, 512)
+	c.BodyTimeout = cmp.Or(c.BodyTimeout, 30*time.Second)
+	c.AppendTimeout = cmp.Or(c.AppendTimeout, 25*time.Second)
+	c.RetryAfter = cmp.Or(c.RetryAfter, time.Second)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
 	}
 	return c
-}
-
-func setDefault[T comparable](setting *T, value T) {
-	var zero T
-	if *setting == zero {
-		*setting = value
-	}
 }

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,10 +58,7 @@ func (r *refusals) count(result wire.WriteResult) int {
 // warn names the first thing that this package or the Appender left out without an
 // error, and counts all. It is empty if there is none.
 func warn(result wire.WriteResult, r *refusals) string {
-	first := r.omitted.first
-	if first == "" {
-		first = result.FirstExemplar
-	}
+	first := cmp.Or(r.omitted.first, result.FirstExemplar)
 	if first == "" {
 		return ""
 	}

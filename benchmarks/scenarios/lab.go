@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,9 +60,7 @@ func (l *lab) killAll() {
 
 // part returns a lab in a folder of its own, below keep unless that is empty.
 func (l *lab) part(keep, name string) *lab {
-	if keep == "" {
-		keep = l.dir
-	}
+	keep = cmp.Or(keep, l.dir)
 	return &lab{quorate: l.quorate, baseline: l.baseline, settings: l.settings, dir: filepath.Join(keep, name), port: l.port, out: l.out}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -195,10 +196,7 @@ func cell(value any) string {
 	case nil:
 		return "-"
 	case string:
-		if v == "" {
-			return "-"
-		}
-		return v
+		return cmp.Or(v, "-")
 	case []any:
 		parts := make([]string, len(v))
 		for i, element := range v {

@@ -1,6 +1,7 @@
 package metalink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,9 +72,7 @@ type Decision struct {
 // all nodes answer without a cluster and Expect is no majority, two nodes have the
 // same name, or there are two clusters. The latter errors are of kind Invalid.
 func Discover(ctx context.Context, cfg DiscoverConfig) (Decision, error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Every <= 0 {
 		cfg.Every = defaultAskEvery
 	}

@@ -1,6 +1,7 @@
 package metalink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -92,9 +93,7 @@ const maxLearned = 256
 
 // Open returns a link whose handlers answer from now on.
 func Open(cfg Config) (*Link, error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Port == nil || cfg.Machine == nil || cfg.Beats == nil {
 		return nil, errors.New("metalink: port, machine or beats is nil")
 	}

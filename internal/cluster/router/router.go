@@ -117,18 +117,10 @@ func New(c Config) *Router {
 	if r.now == nil {
 		r.now = time.Now
 	}
-	if r.writeTimeout == 0 {
-		r.writeTimeout = 25 * time.Second
-	}
-	if r.queryTimeout == 0 {
-		r.queryTimeout = 10 * time.Second
-	}
-	if r.cacheSeries == 0 {
-		r.cacheSeries = 4 << 20
-	}
-	if r.logger == nil {
-		r.logger = slog.New(slog.DiscardHandler)
-	}
+	r.writeTimeout = cmp.Or(r.writeTimeout, 25*time.Second)
+	r.queryTimeout = cmp.Or(r.queryTimeout, 10*time.Second)
+	r.cacheSeries = cmp.Or(r.cacheSeries, 4<<20)
+	r.logger = cmp.Or(r.logger, slog.New(slog.DiscardHandler))
 	if r.compact == nil {
 		r.compact = func(context.Context, quorate.ReplicaSetID) error { return nil }
 	}

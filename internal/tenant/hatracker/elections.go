@@ -1,6 +1,7 @@
 package hatracker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -96,9 +97,7 @@ func New(cfg Config) (*Elections, error) {
 	if e.now == nil {
 		e.now = time.Now
 	}
-	if e.logger == nil {
-		e.logger = slog.New(slog.DiscardHandler)
-	}
+	e.logger = cmp.Or(e.logger, slog.New(slog.DiscardHandler))
 	e.started, e.lease.current = e.now(), cfg.Metadata.MapCurrent
 	var err error
 	if e.metrics, err = newMetrics(cfg.Registerer); err != nil {

@@ -3,6 +3,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -35,9 +36,7 @@ func (r Registry) Find(ctx context.Context, name string) (metasvc.Tenant, error)
 
 // Policy returns a policy by its name, or the default policy if the name is empty.
 func (r Registry) Policy(name string) (*metasvc.Policy, error) {
-	if name == "" {
-		name = metasvc.DefaultPolicyName
-	}
+	name = cmp.Or(name, metasvc.DefaultPolicyName)
 	p := r.Client.Map().PolicyNamed(name)
 	if p == nil {
 		return nil, quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)

@@ -4,6 +4,7 @@
 package tenancy
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -25,10 +26,7 @@ type Config struct {
 
 // HeaderName returns the name of the header that names the tenant.
 func (c Config) HeaderName() string {
-	if c.Header == "" {
-		return DefaultHeader
-	}
-	return c.Header
+	return cmp.Or(c.Header, DefaultHeader)
 }
 
 // MaxTenants is the maximum number of tenants that a read may name.

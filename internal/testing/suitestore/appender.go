@@ -1,6 +1,7 @@
 package suitestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -66,10 +67,7 @@ func (a *appender) Append(_ storage.SeriesRef, ls labels.Labels, st, t int64, v 
 		r.exemplars = append(r.exemplars, wire.RequestExemplar{Timestamp: e.Ts, Value: e.Value, Labels: canonicalLabels(e.Labels)})
 	}
 	if !opts.Metadata.IsEmpty() {
-		family := opts.MetricFamilyName
-		if family == "" {
-			family = ls.Get(labels.MetricName)
-		}
+		family := cmp.Or(opts.MetricFamilyName, ls.Get(labels.MetricName))
 		a.metadata = append(a.metadata, wire.Metadata{Family: family, Type: string(opts.Metadata.Type), Unit: opts.Metadata.Unit, Help: opts.Metadata.Help})
 	}
 	return 0, nil

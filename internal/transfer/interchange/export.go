@@ -1,6 +1,7 @@
 package interchange
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,18 +65,10 @@ type ExportConfig struct {
 }
 
 func (c ExportConfig) withDefaults() ExportConfig {
-	if c.Match == "" {
-		c.Match = everything
-	}
-	if c.BlockSpan == 0 {
-		c.BlockSpan = defaultBlockSpan
-	}
-	if c.Patience == 0 {
-		c.Patience = defaultPatience
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Match = cmp.Or(c.Match, everything)
+	c.BlockSpan = cmp.Or(c.BlockSpan, defaultBlockSpan)
+	c.Patience = cmp.Or(c.Patience, defaultPatience)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Progress == nil {
 		c.Progress = func(int, int, uint64, int) {}
 	}

@@ -1,6 +1,7 @@
 package interchange
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,18 +71,10 @@ type ImportConfig struct {
 }
 
 func (c ImportConfig) withDefaults() ImportConfig {
-	if c.BatchSamples == 0 {
-		c.BatchSamples = defaultBatchSamples
-	}
-	if c.Concurrency == 0 {
-		c.Concurrency = defaultConcurrency
-	}
-	if c.Patience == 0 {
-		c.Patience = defaultPatience
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.BatchSamples = cmp.Or(c.BatchSamples, defaultBatchSamples)
+	c.Concurrency = cmp.Or(c.Concurrency, defaultConcurrency)
+	c.Patience = cmp.Or(c.Patience, defaultPatience)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Progress == nil {
 		c.Progress = func(ImportProgress) {}
 	}

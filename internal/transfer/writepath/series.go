@@ -1,6 +1,7 @@
 package writepath
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/prometheus/prometheus/prompb"
@@ -50,7 +51,5 @@ func (r *Result) add(part Result, first int) {
 	for _, i := range part.Rejected {
 		r.Rejected = append(r.Rejected, first+i)
 	}
-	if r.Warning == "" {
-		r.Warning = part.Warning
-	}
+	r.Warning = cmp.Or(r.Warning, part.Warning)
 }
