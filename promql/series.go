@@ -59,7 +59,7 @@ func (a *API) parseSeries(r *http.Request) (d selection, limit int, err error) {
 		return d, 0, err
 	}
 	for _, matchers := range d.selectors {
-		if matchesNoLabels(matchers) {
+		if labels.Selector(matchers).Matches(labels.EmptyLabels()) {
 			return d, 0, quorate.Errorf(quorate.Invalid, "invalid parameter %q: match[] must contain at least one non-empty matcher", "match[]")
 		}
 	}
@@ -72,16 +72,6 @@ func (a *API) parseSeries(r *http.Request) (d selection, limit int, err error) {
 		}
 	}
 	return d, limit, nil
-}
-
-// matchesNoLabels reports whether a series without labels would match.
-func matchesNoLabels(matchers []*labels.Matcher) bool {
-	for _, m := range matchers {
-		if !m.Matches("") {
-			return false
-		}
-	}
-	return true
 }
 
 var (

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -110,12 +111,7 @@ func (p *realPace) warmUp(ctx context.Context, all lineup, sender *server) (read
 	defer cancel()
 	if late := waiting.Until(ctx, time.Second, func() bool {
 		readings, err = readPace(ctx, all, sender)
-		for _, r := range readings {
-			if r.samples-r.failed < float64(2*p.Series) {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(readings, func(r paceReading) bool { return r.samples-r.failed < float64(2*p.Series) })
 	}); late != nil {
 		return nil, errors.Join(fmt.Errorf("wait for the first two scrapes: %w", late), sender.explain())
 	}

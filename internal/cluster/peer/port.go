@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -172,10 +174,7 @@ func (p *Port) node(id quorate.NodeID) (*node, error) {
 // connected returns the number of open connections to other nodes.
 func (p *Port) connected() float64 {
 	p.mu.Lock()
-	nodes := make([]*node, 0, len(p.nodes))
-	for _, n := range p.nodes {
-		nodes = append(nodes, n)
-	}
+	nodes := slices.Collect(maps.Values(p.nodes))
 	p.mu.Unlock()
 	count := 0
 	for _, n := range nodes {

@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -140,12 +141,7 @@ func (s *search) next() (quorate.NodeID, bool) {
 }
 
 func (s *search) wasTried(node quorate.NodeID) bool {
-	for _, t := range s.tried {
-		if t == node {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(s.tried, node)
 }
 
 // prefer moves a node to the front, unless it was asked already. The node need not be a

@@ -121,7 +121,7 @@ func (f Filter) Narrow(selectors ...[]*labels.Matcher) (narrowed [][]*labels.Mat
 // Admits reports whether a series passes the filter.
 func (f Filter) Admits(series labels.Labels) bool {
 	return len(f) == 0 || slices.ContainsFunc(f, func(matchers []*labels.Matcher) bool {
-		return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(series.Get(m.Name)) })
+		return labels.Selector(matchers).Matches(series)
 	})
 }
 

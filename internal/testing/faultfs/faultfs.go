@@ -3,6 +3,7 @@ package faultfs
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -144,11 +145,7 @@ func (n *node) after(loss Loss, chance *rand.Rand, copies map[*node]*node) *node
 	c := newDir()
 	copies[n] = c
 	// In order of name, so that one seed gives one outcome.
-	sorted := make([]string, 0, len(names))
-	for name := range names {
-		sorted = append(sorted, name)
-	}
-	slices.Sort(sorted)
+	sorted := slices.Sorted(maps.Keys(names))
 	for _, name := range sorted {
 		child := names[name].after(loss, chance, copies)
 		c.names[name], c.durable[name] = child, child

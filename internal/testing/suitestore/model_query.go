@@ -96,7 +96,7 @@ func (m *Model) view(tenant quorate.TenantID) []*seriesModel {
 func matching(view []*seriesModel, matchers []*labels.Matcher) []*seriesModel {
 	var found []*seriesModel
 	for _, s := range view {
-		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(s.labels.Get(m.Name)) }) {
+		if labels.Selector(matchers).Matches(s.labels) {
 			found = append(found, s)
 		}
 	}

@@ -100,7 +100,7 @@ func madeBlock(from, content string, mint, end int64, opener func(context.Contex
 // matchesAny reports whether a series matches one of the selectors.
 func matchesAny(series labels.Labels, selectors [][]*labels.Matcher) bool {
 	return slices.ContainsFunc(selectors, func(matchers []*labels.Matcher) bool {
-		return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(series.Get(m.Name)) })
+		return labels.Selector(matchers).Matches(series)
 	})
 }
 

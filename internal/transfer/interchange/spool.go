@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -119,11 +120,7 @@ type spoolIndex struct {
 
 // Symbols implements tsdb.IndexReader.
 func (x *spoolIndex) Symbols() index.StringIter {
-	sorted := make([]string, 0, len(x.spool.symbols))
-	for text := range x.spool.symbols {
-		sorted = append(sorted, text)
-	}
-	slices.Sort(sorted)
+	sorted := slices.Sorted(maps.Keys(x.spool.symbols))
 	return index.NewStringListIter(sorted)
 }
 
