@@ -177,6 +177,14 @@ func (c *Client) awaitVersion(ctx context.Context, index uint64) (*Map, error) {
 	return m, nil
 }
 
+// awaitProposal returns the error of a proposal, or else waits until the map has its index.
+func (c *Client) awaitProposal(ctx context.Context, index uint64, err error) error {
+	if err == nil {
+		_, err = c.awaitVersion(ctx, index)
+	}
+	return err
+}
+
 // ConfirmMap makes the map current. When it returns nil, the map contains
 // everything that was committed before the call, and the lease is extended. The
 // error is of kind Unavailable.

@@ -98,11 +98,7 @@ func (c *Client) planBucket(ctx context.Context, policy quorate.PolicyID, ts int
 // genesis (PROTOCOL 2). It may be repeated.
 func (c *Client) ReportFormed(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID) error {
 	formed, err := replication.Propose[ReportFormedResult](ctx, c.cfg.Leader, c.format(), ReportFormed{Set: set, Replica: replica})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, formed.Index)
-	return err
+	return c.awaitProposal(ctx, formed.Index, err)
 }
 
 // ConfirmBounds returns the newest bounds version that the metadata leader intends
@@ -141,10 +137,7 @@ func (c *Client) ConfirmBounds(ctx context.Context, set quorate.ReplicaSetID) (q
 // otherwise Unavailable.
 func (c *Client) CutBucket(ctx context.Context, policy quorate.PolicyID) (at int64, err error) {
 	cut, err := replication.Propose[CutBucketResult](ctx, c.cfg.Leader, c.format(), CutBucket{Policy: policy})
-	if err != nil {
-		return 0, err
-	}
-	if _, err := c.awaitVersion(ctx, cut.Index); err != nil {
+	if err := c.awaitProposal(ctx, cut.Index, err); err != nil {
 		return 0, err
 	}
 	c.logger.Info("bucket cut", "policy_id", policy, "bucket_id", cut.Bucket, "at", quorate.FormatTime(cut.At))

@@ -12,9 +12,5 @@ import (
 // otherwise Unavailable, also while the elected replica is not silent for long enough.
 func (c *Client) Elect(ctx context.Context, command Elect) (ElectionResult, error) {
 	elected, err := replication.Propose[ElectionResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return ElectionResult{}, err
-	}
-	_, err = c.awaitVersion(ctx, elected.Index)
-	return elected, err
+	return elected, c.awaitProposal(ctx, elected.Index, err)
 }

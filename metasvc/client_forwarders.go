@@ -11,11 +11,7 @@ import (
 // NotFound for an unknown tenant or forwarder, and otherwise Unavailable.
 func (c *Client) SetForwarder(ctx context.Context, command SetForwarder) error {
 	set, err := replication.Propose[ForwarderResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, set.Index)
-	return err
+	return c.awaitProposal(ctx, set.Index, err)
 }
 
 // NotePosition records how far a forwarder of this node has come. It returns the metadata index

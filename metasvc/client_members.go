@@ -22,11 +22,7 @@ import (
 // would remain.
 func (c *Client) BeginMembers(ctx context.Context, set quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) (IntentID, error) {
 	begun, err := replication.Propose[IntentResult](ctx, c.cfg.Leader, c.format(), BeginMembers{Set: set, Add: add, Remove: remove})
-	if err != nil {
-		return 0, err
-	}
-	_, err = c.awaitVersion(ctx, begun.Index)
-	return begun.Intent, err
+	return begun.Intent, c.awaitProposal(ctx, begun.Index, err)
 }
 
 // ConfirmIntent tells metasvc that a set's own log contains a change of members,
@@ -34,7 +30,7 @@ func (c *Client) BeginMembers(ctx context.Context, set quorate.ReplicaSetID, add
 // change. It may be repeated. The error is of kind Unavailable also if the intent
 // is no longer in progress.
 func (c *Client) ConfirmIntent(ctx context.Context, set quorate.ReplicaSetID, intent IntentID, logIndex uint64) error {
-	return c.confirm(ctx, ConfirmIntent{Set: set, Intent: intent, LogIndex: logIndex})
+	return c.changeSet(ctx, ConfirmIntent{Set: set, Intent: intent, LogIndex: logIndex})
 }
 
 // ConfirmBoundsIntent is ConfirmIntent for a change of bounds. It also reports the
@@ -42,16 +38,7 @@ func (c *Client) ConfirmIntent(ctx context.Context, set quorate.ReplicaSetID, in
 // sample is at or past the new end, reads consult the set up to it for ever
 // (PROTOCOL 13).
 func (c *Client) ConfirmBoundsIntent(ctx context.Context, set quorate.ReplicaSetID, intent IntentID, logIndex uint64, newest int64) error {
-	return c.confirm(ctx, ConfirmIntent{Set: set, Intent: intent, LogIndex: logIndex, Newest: newest})
-}
-
-func (c *Client) confirm(ctx context.Context, command ConfirmIntent) error {
-	confirmed, err := replication.Propose[IntentResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, confirmed.Index)
-	return err
+	return c.changeSet(ctx, ConfirmIntent{Set: set, Intent: intent, LogIndex: logIndex, Newest: newest})
 }
 
 // ReportJoined tells metasvc that a replica on this node, which joins a sealed set,
@@ -59,22 +46,14 @@ func (c *Client) confirm(ctx context.Context, command ConfirmIntent) error {
 // repeated. The error is of kind Unavailable if the replica is no longer to join.
 func (c *Client) ReportJoined(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID) error {
 	joined, err := replication.Propose[ReportJoinedResult](ctx, c.cfg.Leader, c.format(), ReportJoined{Set: set, Replica: replica})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, joined.Index)
-	return err
+	return c.awaitProposal(ctx, joined.Index, err)
 }
 
 // ReportLeft tells metasvc that a replica on this node has left its set and that
 // its files are moved away (PROTOCOL 16). It may be repeated.
 func (c *Client) ReportLeft(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID) error {
 	left, err := replication.Propose[ReportLeftResult](ctx, c.cfg.Leader, c.format(), ReportLeft{Set: set, Replica: replica})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, left.Index)
-	return err
+	return c.awaitProposal(ctx, left.Index, err)
 }
 
 // Replacement chooses the best node for a new replica of a set. The replica

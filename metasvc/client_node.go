@@ -38,9 +38,5 @@ func (c *Client) RemoveNode(ctx context.Context, node quorate.NodeID) error {
 
 func (c *Client) changeNode(ctx context.Context, command Command) error {
 	changed, err := replication.Propose[NodeResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, changed.Index)
-	return err
+	return c.awaitProposal(ctx, changed.Index, err)
 }

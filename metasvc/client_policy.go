@@ -12,11 +12,7 @@ import (
 // otherwise Unavailable.
 func (c *Client) CreatePolicy(ctx context.Context, spec PolicySpec) (quorate.PolicyID, error) {
 	created, err := replication.Propose[PolicyResult](ctx, c.cfg.Leader, c.format(), CreatePolicy{Policy: spec})
-	if err != nil {
-		return 0, err
-	}
-	_, err = c.awaitVersion(ctx, created.Index)
-	return created.Policy, err
+	return created.Policy, c.awaitProposal(ctx, created.Index, err)
 }
 
 // AlterPolicy replaces the fields of a policy, except its name. A new retention and
@@ -26,10 +22,7 @@ func (c *Client) CreatePolicy(ctx context.Context, spec PolicySpec) (quorate.Pol
 // NotFound if the policy does not exist, and otherwise Unavailable.
 func (c *Client) AlterPolicy(ctx context.Context, policy quorate.PolicyID, spec PolicySpec) error {
 	altered, err := replication.Propose[PolicyResult](ctx, c.cfg.Leader, c.format(), AlterPolicy{ID: policy, Policy: spec})
-	if err != nil {
-		return err
-	}
-	if _, err := c.awaitVersion(ctx, altered.Index); err != nil {
+	if err := c.awaitProposal(ctx, altered.Index, err); err != nil {
 		return err
 	}
 	c.logger.Info("policy altered", "policy_id", policy, "policy", spec.Name)

@@ -26,11 +26,7 @@ const RecoveryFormat = clusterstate.RecoveryFormat
 // that are lost. The error is of kind Unavailable.
 func (c *Client) ActivateFormat(ctx context.Context, format quorate.Format) error {
 	activated, err := replication.Propose[clusterstate.FormatResult](ctx, c.cfg.Leader, c.format(), clusterstate.ActivateFormat{Format: format})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, activated.Index)
-	return err
+	return c.awaitProposal(ctx, activated.Index, err)
 }
 
 // LoseNodes removes nodes from the cluster for ever, although they have replicas. It may
@@ -47,9 +43,5 @@ func (c *Client) Refound(ctx context.Context, command Refound) error {
 
 func (c *Client) changeSet(ctx context.Context, command Command) error {
 	changed, err := replication.Propose[IntentResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, changed.Index)
-	return err
+	return c.awaitProposal(ctx, changed.Index, err)
 }

@@ -11,9 +11,5 @@ import (
 // breaks a rule, NotFound for an unknown tenant, and otherwise Unavailable.
 func (c *Client) SetRules(ctx context.Context, command SetRules) (changed int, err error) {
 	set, err := replication.Propose[RulesResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return 0, err
-	}
-	_, err = c.awaitVersion(ctx, set.Index)
-	return set.Changed, err
+	return set.Changed, c.awaitProposal(ctx, set.Index, err)
 }

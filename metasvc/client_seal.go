@@ -30,11 +30,7 @@ func (c *Client) RequestSeal(ctx context.Context, sets []quorate.ReplicaSetID) e
 		}
 	}
 	asked, err := replication.Propose[RequestSealResult](ctx, c.cfg.Leader, c.format(), RequestSeal{Sets: rising(sets)})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, asked.Index)
-	return err
+	return c.awaitProposal(ctx, asked.Index, err)
 }
 
 // rising returns the numbers in order, without duplicates.
@@ -52,20 +48,12 @@ func rising[ID ~uint64](ids []ID) []ID {
 func (c *Client) ReportSeal(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID, report SealReport) error {
 	report.Replica = replica
 	reported, err := replication.Propose[ReportSealResult](ctx, c.cfg.Leader, c.format(), ReportSeal{Set: set, Report: report})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, reported.Index)
-	return err
+	return c.awaitProposal(ctx, reported.Index, err)
 }
 
 // ReportDropped tells metasvc that a replica on this node, whose set is dropped,
 // has moved its files away (PROTOCOL 16). It may be repeated.
 func (c *Client) ReportDropped(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID) error {
 	reported, err := replication.Propose[ReportDroppedResult](ctx, c.cfg.Leader, c.format(), ReportDropped{Set: set, Replica: replica})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, reported.Index)
-	return err
+	return c.awaitProposal(ctx, reported.Index, err)
 }

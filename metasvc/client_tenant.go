@@ -207,11 +207,7 @@ func (c *Client) RecoverTenant(ctx context.Context, tenant quorate.TenantID) err
 
 func (c *Client) changeTenant(ctx context.Context, command Command) error {
 	changed, err := replication.Propose[TenantResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, changed.Index)
-	return err
+	return c.awaitProposal(ctx, changed.Index, err)
 }
 
 // MoveTenant places a tenant's new samples under another policy. It returns the time
@@ -250,10 +246,5 @@ func (c *Client) SetTenantRetention(ctx context.Context, tenant quorate.TenantID
 	if retention < 0 || retention%time.Millisecond != 0 {
 		return quorate.Errorf(quorate.Invalid, "tenant %d: retention %v is not a whole number of milliseconds from 0", tenant, retention)
 	}
-	set, err := replication.Propose[TenantResult](ctx, c.cfg.Leader, c.format(), SetTenantRetention{Tenant: tenant, Retention: retention})
-	if err != nil {
-		return err
-	}
-	_, err = c.awaitVersion(ctx, set.Index)
-	return err
+	return c.changeTenant(ctx, SetTenantRetention{Tenant: tenant, Retention: retention})
 }

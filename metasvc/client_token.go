@@ -23,9 +23,5 @@ func (c *Client) RevokeToken(ctx context.Context, token TokenID) error {
 
 func (c *Client) changeToken(ctx context.Context, command Command) (TokenID, error) {
 	changed, err := replication.Propose[TokenResult](ctx, c.cfg.Leader, c.format(), command)
-	if err != nil {
-		return 0, err
-	}
-	_, err = c.awaitVersion(ctx, changed.Index)
-	return changed.Token, err
+	return changed.Token, c.awaitProposal(ctx, changed.Index, err)
 }
