@@ -3,12 +3,9 @@ package suitestore
 import (
 	"cmp"
 	"context"
-	"errors"
 
-	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate/internal/wire"
@@ -104,39 +101,4 @@ type labelSource []*rows
 // CanonicalLabels appends series i's labels. It never fails.
 func (s labelSource) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 	return append(dst, s[i].canonical...), nil
-}
-
-var errOnlyV2 = errors.New("this storage is loaded by AppenderV2")
-
-// onlyV2 refuses what comes by the older interface, which has no start timestamps.
-type onlyV2 struct{}
-
-var _ storage.Appender = onlyV2{}
-
-func (onlyV2) SetOptions(*storage.AppendOptions) {}
-func (onlyV2) Rollback() error                   { return nil }
-func (onlyV2) Commit() error                     { return errOnlyV2 }
-
-func (onlyV2) Append(storage.SeriesRef, labels.Labels, int64, float64) (storage.SeriesRef, error) {
-	return 0, errOnlyV2
-}
-
-func (onlyV2) AppendExemplar(storage.SeriesRef, labels.Labels, exemplar.Exemplar) (storage.SeriesRef, error) {
-	return 0, errOnlyV2
-}
-
-func (onlyV2) AppendHistogram(storage.SeriesRef, labels.Labels, int64, *histogram.Histogram, *histogram.FloatHistogram) (storage.SeriesRef, error) {
-	return 0, errOnlyV2
-}
-
-func (onlyV2) AppendHistogramSTZeroSample(storage.SeriesRef, labels.Labels, int64, int64, *histogram.Histogram, *histogram.FloatHistogram) (storage.SeriesRef, error) {
-	return 0, errOnlyV2
-}
-
-func (onlyV2) UpdateMetadata(storage.SeriesRef, labels.Labels, metadata.Metadata) (storage.SeriesRef, error) {
-	return 0, errOnlyV2
-}
-
-func (onlyV2) AppendSTZeroSample(storage.SeriesRef, labels.Labels, int64, int64) (storage.SeriesRef, error) {
-	return 0, errOnlyV2
 }

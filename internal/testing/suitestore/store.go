@@ -32,10 +32,11 @@ type Config struct {
 // data of a fresh tenant. Closing one closes nothing of what is behind.
 func Opener(c Config) func(testing.TB) storage.Storage {
 	hi, lo := maphash.MakeSeed(), maphash.MakeSeed()
-	return func(testing.TB) storage.Storage {
+	return func(tb testing.TB) storage.Storage {
 		tenant := c.FreshTenant()
 		return &store{
 			SampleAndChunkQueryable: promql.ForTenant(c.Queryable, tenant),
+			tb:                      tb,
 			tenant:                  tenant,
 			append:                  c.Append,
 			key: func(labels []byte) wire.SeriesKey {
@@ -48,6 +49,7 @@ func Opener(c Config) func(testing.TB) storage.Storage {
 // store is one tenant's data as a storage.Storage.
 type store struct {
 	storage.SampleAndChunkQueryable
+	tb     testing.TB
 	tenant quorate.TenantID
 	append AppendFunc
 	// key hashes canonical labels as one sender's bytes would be; its seeds
@@ -60,8 +62,11 @@ func (s *store) AppenderV2(ctx context.Context) storage.AppenderV2 {
 	return &appender{ctx: ctx, store: s, byLabels: map[string]*rows{}}
 }
 
-// Appender refuses everything: the suite loads by AppenderV2.
-func (s *store) Appender(context.Context) storage.Appender { return onlyV2{} }
+// Appender fails the test: this older interface has no start timestamps.
+func (s *store) Appender(context.Context) storage.Appender {
+	s.tb.Fatal("this storage is loaded by AppenderV2")
+	return nil
+}
 
 // StartTime is before every sample.
 func (s *store) StartTime() (int64, error) { return math.MinInt64, nil }
