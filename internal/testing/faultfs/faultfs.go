@@ -48,17 +48,22 @@ type change struct {
 	node *node
 }
 
+func (c change) applyTo(names map[string]*node) {
+	if c.node == nil {
+		delete(names, c.name)
+	} else {
+		names[c.name] = c.node
+	}
+}
+
 func newDir() *node {
 	return &node{isDir: true, names: make(map[string]*node), durable: make(map[string]*node)}
 }
 
 func (n *node) set(name string, to *node) {
-	if to == nil {
-		delete(n.names, name)
-	} else {
-		n.names[name] = to
-	}
-	n.pending = append(n.pending, change{name, to})
+	ch := change{name, to}
+	ch.applyTo(n.names)
+	n.pending = append(n.pending, ch)
 }
 
 // New returns an empty file system.
@@ -130,23 +135,15 @@ func (n *node) after(loss Loss, chance *rand.Rand, copies map[*node]*node) *node
 		if loss == LoseSome {
 			keep = chance.IntN(len(n.pending) + 1)
 		}
-		names = make(map[string]*node, len(n.durable))
-		for name, child := range n.durable {
-			names[name] = child
-		}
+		names = maps.Clone(n.durable)
 		for _, ch := range n.pending[:keep] {
-			if ch.node == nil {
-				delete(names, ch.name)
-			} else {
-				names[ch.name] = ch.node
-			}
+			ch.applyTo(names)
 		}
 	}
 	c := newDir()
 	copies[n] = c
 	// In order of name, so that one seed gives one outcome.
-	sorted := slices.Sorted(maps.Keys(names))
-	for _, name := range sorted {
+	for _, name := range slices.Sorted(maps.Keys(names)) {
 		child := names[name].after(loss, chance, copies)
 		c.names[name], c.durable[name] = child, child
 	}
@@ -346,11 +343,7 @@ func (f *FS) SyncDir(path string) error {
 		return &fs.PathError{Op: "syncdir", Path: path, Err: fs.ErrNotExist}
 	}
 	for _, ch := range n.pending {
-		if ch.node == nil {
-			delete(n.durable, ch.name)
-		} else {
-			n.durable[ch.name] = ch.node
-		}
+		ch.applyTo(n.durable)
 	}
 	n.pending = nil
 	return nil
