@@ -47,9 +47,6 @@ type Config struct {
 	// at once. CleanTombstones uses it for sets that have a log. If it is nil, deleted
 	// samples take space until a flush removes them.
 	Compact func(ctx context.Context, set quorate.ReplicaSetID) error
-	// RouteCacheSeries bounds the series in a tenant's route cache. Each takes 40
-	// bytes. Zero means 4 Mi.
-	RouteCacheSeries int
 	// RouteCacheBytes bounds the route caches of all tenants together. Zero means no bound.
 	RouteCacheBytes int64
 	// ListBytes bounds the memory with which a list over several buckets or selectors remembers its
@@ -74,7 +71,6 @@ type Router struct {
 	now          func() time.Time
 	writeTimeout time.Duration
 	queryTimeout time.Duration
-	cacheSeries  int
 	compact      func(ctx context.Context, set quorate.ReplicaSetID) error
 	logger       *slog.Logger
 	metrics      *Metrics
@@ -99,28 +95,29 @@ func (r *Router) SetMaxRemoteBytes(limit int64) { r.remoteBytes.Store(limit) }
 // SetResultCacheBytes changes Config.ResultCacheBytes.
 func (r *Router) SetResultCacheBytes(limit int64) { r.results.Resize(limit) }
 
+// routeCacheSeries bounds the series in a tenant's route cache. Each takes 40
+// bytes.
+const routeCacheSeries = 4 << 20
+
 // New returns a Router. The caller closes it.
 func New(c Config) *Router {
 	r := &Router{
 		meta: c.Meta, replicas: c.Replicas, now: c.Now,
 		self: c.Self, peers: c.Peers,
-		writeTimeout: c.WriteTimeout, queryTimeout: c.QueryTimeout, cacheSeries: c.RouteCacheSeries,
-		compact: c.Compact,
-		logger:  c.Logger,
-		metrics: newMetrics(c.Registerer),
-		caches:  make(map[quorate.TenantID]*routeCache),
-		workers: cmp.Or(c.Workers, workers.New(runtime.GOMAXPROCS(0))),
-		results: resultcache.New(c.ResultCacheBytes, c.Registerer),
+		writeTimeout: cmp.Or(c.WriteTimeout, 25*time.Second),
+		queryTimeout: cmp.Or(c.QueryTimeout, 10*time.Second),
+		compact:      c.Compact,
+		logger:       cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
+		metrics:      newMetrics(c.Registerer),
+		caches:       make(map[quorate.TenantID]*routeCache),
+		workers:      cmp.Or(c.Workers, workers.New(runtime.GOMAXPROCS(0))),
+		results:      resultcache.New(c.ResultCacheBytes, c.Registerer),
 	}
 	r.routeMemory.most, r.lists = c.RouteCacheBytes, newLargeLists(c.ListBytes)
 	r.SetMaxRemoteBytes(cmp.Or(c.MaxRemoteBytes, 512<<20))
 	if r.now == nil {
 		r.now = time.Now
 	}
-	r.writeTimeout = cmp.Or(r.writeTimeout, 25*time.Second)
-	r.queryTimeout = cmp.Or(r.queryTimeout, 10*time.Second)
-	r.cacheSeries = cmp.Or(r.cacheSeries, 4<<20)
-	r.logger = cmp.Or(r.logger, slog.New(slog.DiscardHandler))
 	if r.compact == nil {
 		r.compact = func(context.Context, quorate.ReplicaSetID) error { return nil }
 	}
@@ -150,7 +147,7 @@ func (r *Router) routesOf(tenant quorate.TenantID) *routeCache {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c = r.caches[tenant]; c == nil {
-		c = newRouteCache(r.cacheSeries / 2)
+		c = newRouteCache(routeCacheSeries / 2)
 		c.memory = &r.routeMemory
 		c.memory.caches.Add(1)
 		r.caches[tenant] = c

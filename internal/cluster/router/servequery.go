@@ -79,11 +79,9 @@ func (r *Router) handleLabels(ctx context.Context, from quorate.NodeID, b []byte
 	hints := &storage.LabelHints{Limit: readLimit(req.GetLimit())}
 	read := func() ([]string, map[string]error, error) {
 		if req.GetName() == "" {
-			list, warnings, err := q.LabelNames(ctx, hints, matchers...)
-			return list, warnings, err
+			return q.LabelNames(ctx, hints, matchers...)
 		}
-		list, warnings, err := q.LabelValues(ctx, req.GetName(), hints, matchers...)
-		return list, warnings, err
+		return q.LabelValues(ctx, req.GetName(), hints, matchers...)
 	}
 	list, warnings, err := read()
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"sort"
 	"time"
@@ -23,7 +22,6 @@ type server struct {
 	endpoint *Endpoint
 	client   *http.Client
 	retrier  *retrier
-	logger   *slog.Logger
 }
 
 // withName selects all series, unless they have no name.
@@ -33,7 +31,7 @@ var withName = []*labels.Matcher{labels.MustNewMatcher(labels.MatchNotEqual, lab
 // oldest sample until now.
 func (i *importer) serverBlocks(ctx context.Context, from *Endpoint) ([]blockDir, error) {
 	s := &server{
-		endpoint: from, client: from.client(1), logger: i.cfg.Logger,
+		endpoint: from, client: from.client(1),
 		retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger},
 	}
 	first, end := i.cfg.Selection.clip(0, i.cfg.Now().UnixMilli())
