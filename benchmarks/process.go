@@ -26,19 +26,8 @@ type Processes struct {
 // CPU returns the user and system time that the processes have used since they
 // started, in steps of 10 ms. Children that they have waited for do not count.
 func (p Processes) CPU() (time.Duration, error) {
-	var total time.Duration
-	for _, pid := range p.PIDs {
-		stat, err := os.ReadFile(p.path(pid, "stat"))
-		if err != nil {
-			return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
-		}
-		ticks, err := cpuTicks(stat)
-		if err != nil {
-			return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
-		}
-		total += time.Duration(ticks) * clockTick
-	}
-	return total, nil
+	ticks, err := p.sum("CPU time", "stat", cpuTicks)
+	return time.Duration(ticks) * clockTick, err
 }
 
 // cpuTicks reads utime and stime, fields 14 and 15 of proc_pid_stat(5). The
@@ -68,19 +57,8 @@ func (p Processes) RSS() (int64, error) { return p.status("VmRSS:") }
 func (p Processes) PeakRSS() (int64, error) { return p.status("VmHWM:") }
 
 func (p Processes) status(field string) (int64, error) {
-	var total int64
-	for _, pid := range p.PIDs {
-		status, err := os.ReadFile(p.path(pid, "status"))
-		if err != nil {
-			return 0, fmt.Errorf("memory of process %d: %w", pid, err)
-		}
-		kib, err := statusField(status, field)
-		if err != nil {
-			return 0, fmt.Errorf("memory of process %d: %w", pid, err)
-		}
-		total += kib << 10
-	}
-	return total, nil
+	kib, err := p.sum("memory", "status", func(status []byte) (int64, error) { return statusField(status, field) })
+	return kib << 10, err
 }
 
 // statusField reads a line such as "VmHWM:	  123456 kB".
@@ -99,6 +77,18 @@ func statusField(status []byte, field string) (int64, error) {
 	return 0, fmt.Errorf("no %s in status", field)
 }
 
-func (p Processes) path(pid int, file string) string {
-	return filepath.Join(cmp.Or(p.Root, "/proc"), strconv.Itoa(pid), file)
+// sum adds up what parse finds in a file of each process.
+func (p Processes) sum(what, file string, parse func([]byte) (int64, error)) (total int64, _ error) {
+	for _, pid := range p.PIDs {
+		var n int64
+		text, err := os.ReadFile(filepath.Join(cmp.Or(p.Root, "/proc"), strconv.Itoa(pid), file))
+		if err == nil {
+			n, err = parse(text)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("%s of process %d: %w", what, pid, err)
+		}
+		total += n
+	}
+	return total, nil
 }
