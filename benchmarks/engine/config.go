@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -32,14 +33,10 @@ const (
 )
 
 func (c *Config) setDefaults() error {
-	for _, d := range []struct {
-		value *int
-		none  int
-	}{{&c.Series, 100_000}, {&c.Rounds, 100}, {&c.BlockRounds, 240}, {&c.Passes, 15}} {
-		if *d.value == 0 {
-			*d.value = d.none
-		}
-	}
+	c.Series = cmp.Or(c.Series, 100_000)
+	c.Rounds = cmp.Or(c.Rounds, 100)
+	c.BlockRounds = cmp.Or(c.BlockRounds, 240)
+	c.Passes = cmp.Or(c.Passes, 15)
 	if c.Dir == "" {
 		return errors.New("engine benchmark: Dir is empty")
 	}

@@ -25,7 +25,7 @@ type engine interface {
 	// read from memory is let go of by release.
 	memory() (tsdb.BlockReader, error)
 	block() (tsdb.BlockReader, error)
-	release() error
+	release()
 	close() error
 }
 
@@ -71,9 +71,7 @@ func measure(ctx context.Context, cfg Config, open func(context.Context, string,
 	if f.selected, _, err = selectAll(ctx, e.memory); err != nil {
 		return e, f, fmt.Errorf("select from memory: %w", err)
 	}
-	if err := e.release(); err != nil {
-		return e, f, err
-	}
+	e.release()
 	if err := flush.run(func() error { return e.flush(ctx) }); err != nil {
 		return e, f, fmt.Errorf("flush: %w", err)
 	}

@@ -93,7 +93,7 @@ func (h *head) memory() (tsdb.BlockReader, error) {
 
 func (h *head) block() (tsdb.BlockReader, error) { return h.written, nil }
 
-func (h *head) release() error { return nil }
+func (h *head) release() {}
 
 func (h *head) close() error {
 	var err error

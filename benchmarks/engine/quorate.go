@@ -160,9 +160,7 @@ func (s *shard) seal(ctx context.Context) error {
 }
 
 func (s *shard) memory() (tsdb.BlockReader, error) {
-	if err := s.release(); err != nil {
-		return nil, err
-	}
+	s.release()
 	var err error
 	if s.view, err = s.shard.View(); err != nil {
 		return nil, err
@@ -175,12 +173,11 @@ func (s *shard) block() (tsdb.BlockReader, error) {
 }
 
 // release closes the view that memory gave.
-func (s *shard) release() error {
+func (s *shard) release() {
 	if s.view != nil {
 		s.view.Close()
 		s.view = nil
 	}
-	return nil
 }
 
 func (s *shard) close() error {
@@ -192,8 +189,6 @@ func (s *shard) close() error {
 			return err
 		}
 	}
-	if err := s.release(); err != nil {
-		return err
-	}
+	s.release()
 	return s.shard.Close()
 }

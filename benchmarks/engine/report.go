@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -102,7 +103,7 @@ func (r *Report) measureShard(ctx context.Context) error {
 
 // WriteTo prints the report: a table of the engines and one of the encodings.
 func (r *Report) WriteTo(w io.Writer) (int64, error) {
-	out := &counter{w: w}
+	out := new(bytes.Buffer)
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	row := func(what, format string, a, b float64) {
 		fmt.Fprintf(t, "%s\t"+format+"\t"+format+"\t%.2f\t\n", what, a, b, a/b) //nolint:errcheck // Flush tells
@@ -121,22 +122,11 @@ func (r *Report) WriteTo(w io.Writer) (int64, error) {
 	row("seal and read back a sample, ns", "%.1f", r.seal, p.flush)
 	row("sealed block: with series and index, B", "%.3f", r.sealBytes, p.blockBytes)
 	if err := t.Flush(); err != nil {
-		return out.n, err
+		return 0, err
 	}
-	if _, err := fmt.Fprintln(out); err != nil {
-		return out.n, err
+	out.WriteByte('\n')
+	if err := writeCodecs(out, r.codecs); err != nil {
+		return 0, err
 	}
-	return out.n, writeCodecs(out, r.codecs)
-}
-
-// counter counts what is written.
-type counter struct {
-	w io.Writer
-	n int64
-}
-
-func (c *counter) Write(b []byte) (int, error) {
-	n, err := c.w.Write(b)
-	c.n += int64(n)
-	return n, err
+	return out.WriteTo(w)
 }
