@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/tsdb/chunks"
 )
 
 // errFound ends a read after the first series.
@@ -45,12 +42,5 @@ func (x *exporter) skipGap(ctx context.Context, windows []window) (passed int, e
 // [mint, maxt] (ms).
 func (x *exporter) hasSeries(ctx context.Context, mint, maxt int64) (some bool, err error) {
 	of := selection{mint: mint, maxt: maxt, matchers: x.matchers, chunks: noChunks, partial: x.cfg.AllowIncomplete}
-	err = x.retrier.do(ctx, func(ctx context.Context) error {
-		err := streamSeries(ctx, &x.cfg.Endpoint, x.client, of, func(labels.Labels, []chunks.Meta) error { return errFound })
-		if some = errors.Is(err, errFound); some {
-			return nil
-		}
-		return err
-	})
-	return some, err
+	return (&server{endpoint: &x.cfg.Endpoint, client: x.client, retrier: x.retrier}).has(ctx, of)
 }

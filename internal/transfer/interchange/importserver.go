@@ -82,20 +82,24 @@ func (s *server) oldest(ctx context.Context, selectors [][]*labels.Matcher, end 
 
 func (s *server) hasSeries(ctx context.Context, selectors [][]*labels.Matcher, mint, maxt int64) (some bool, err error) {
 	for _, matchers := range selectors {
-		err := s.retrier.do(ctx, func(ctx context.Context) error {
-			err := streamSeries(ctx, s.endpoint, s.client, selection{mint: mint, maxt: maxt, matchers: matchers, chunks: noChunks}, func(labels.Labels, []chunks.Meta) error {
-				return errFound
-			})
-			if some = errors.Is(err, errFound); some {
-				return nil
-			}
-			return err
-		})
+		some, err := s.has(ctx, selection{mint: mint, maxt: maxt, matchers: matchers, chunks: noChunks})
 		if some || err != nil {
 			return some, err
 		}
 	}
 	return false, nil
+}
+
+// has reports whether a selection has a series. It reads only the first.
+func (s *server) has(ctx context.Context, of selection) (some bool, err error) {
+	err = s.retrier.do(ctx, func(ctx context.Context) error {
+		err := streamSeries(ctx, s.endpoint, s.client, of, func(labels.Labels, []chunks.Meta) error { return errFound })
+		if some = errors.Is(err, errFound); some {
+			return nil
+		}
+		return err
+	})
+	return some, err
 }
 
 // each reads the series of one selector after the other.
