@@ -25,11 +25,11 @@ type sectionValue struct{ textValue }
 // ruler.alertmanager_url. The error has no secrets.
 func (c *Config) Alertmanagers() (upstream.AlertingConfig, error) {
 	alerting, err := parseAlerting(c.Alerting)
-	if err = cmp.Or(err, checkURLs(c.Ruler.AlertmanagerURL)); err != nil {
+	if err = cmp.Or(err, listOf(checkURL)(c.Ruler.AlertmanagerURL)); err != nil {
 		return alerting, err
 	}
 	for _, text := range Split(c.Ruler.AlertmanagerURL) {
-		u, _ := url.Parse(text) // checkURLs has parsed it
+		u, _ := url.Parse(text) // listOf(checkURL) has parsed it
 		entry := upstream.DefaultAlertmanagerConfig
 		entry.Scheme, entry.PathPrefix = u.Scheme, u.Path
 		entry.ServiceDiscoveryConfigs = discovery.Configs{discovery.StaticConfig{{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(u.Host)}}}}}

@@ -17,7 +17,7 @@ func clusterSettings(c *Config) []setting {
 		{"peer.listen", "Serves the other nodes. Beyond loopback, it needs `peer.cert_file`.",
 			textValue{&p.Listen, "address", "`host:port`", checkAddress}},
 		{"peer.advertise", "Where other nodes reach `peer.listen`, if that differs.",
-			textValue{&p.Advertise, "address", "`host:port`, or empty", checkAdvertised}},
+			textValue{&p.Advertise, "address", "`host:port`, or empty", emptyOr(checkAddress)}},
 		{"peer.allow_insecure", "Allows any `peer.listen` without TLS. Whoever reaches it can read and change all data.",
 			boolValue{&p.AllowInsecure}},
 		{"peer.cert_file", "The node's certificate for [mutual TLS](cluster.md#on-several-machines). It is reread when it changes.",
@@ -27,11 +27,11 @@ func clusterSettings(c *Config) []setting {
 		{"peer.ca_file", "The authorities of the nodes' certificates. They should sign nothing else.",
 			textValue{&p.CAFile, "path", "a PEM file, or empty", anyText}},
 		{"cluster.join", "The `peer` addresses at which the node [finds its cluster](cluster.md#on-several-machines). Empty founds a cluster of one, which others can join.",
-			list{textValue{&m.Join, "addresses", "`host:port,host:port,…`, or empty", checkAddresses}}},
+			list{textValue{&m.Join, "addresses", "`host:port,host:port,…`, or empty", listOf(checkAddress)}}},
 		{"cluster.expect", "How many nodes with the same `cluster.join` must meet to found a cluster: more than half of those that it resolves to. A node that finds a cluster joins it. 0 never founds one.",
 			countValue{&m.Expect, 0, 9}},
 		{"cluster.zone", "The node's failure domain. A set's replicas are spread over the zones.",
-			textValue{&m.Zone, "name", "up to 63 letters, digits, `-`, `_` and `.`, or empty", checkZone}},
+			textValue{&m.Zone, "name", "up to 63 letters, digits, `-`, `_` and `.`, or empty", emptyOr(checkNodeName)}},
 		{"cluster.roles", "`meta` may hold a metadata replica, and `data` holds samples. `gateway` alone stores nothing. Every node takes writes and queries, whatever its roles, so `ctl status` reports one without `gateway`.",
 			list{textValue{&m.Roles, "roles", "some of `meta`, `data`, `gateway`, separated by commas", checkRoles}}},
 		{"cluster.replace_after", "How long a node must be silent before its replicas are replaced.",
@@ -63,29 +63,6 @@ func Split(list string) []string {
 }
 
 func anyText(string) error { return nil }
-
-func checkAdvertised(text string) error {
-	if text == "" {
-		return nil
-	}
-	return checkAddress(text)
-}
-
-func checkAddresses(text string) error {
-	for _, address := range Split(text) {
-		if err := checkAddress(address); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func checkZone(text string) error {
-	if text == "" {
-		return nil
-	}
-	return checkNodeName(text)
-}
 
 func checkRoles(text string) error {
 	roles := Split(text)

@@ -148,7 +148,7 @@ func rulerSettings(r *Ruler) []setting {
 		{"ruler.directory", "A directory of [rule files](rules.md#rules-from-files).",
 			textValue{&r.Directory, "path", "a path, or empty", anyText}},
 		{"ruler.alertmanager_url", "Alertmanagers beside those of `alerting`. A URL may have a path, user and password.",
-			urlsValue{textValue{&r.AlertmanagerURL, "URLs", "`http://host:port,…`, or empty", checkURLs}}},
+			urlsValue{textValue{&r.AlertmanagerURL, "URLs", "`http://host:port,…`, or empty", listOf(checkURL)}}},
 		{"ruler.external_labels", "Labels for [notifications](rules.md#notifications) and `$externalLabels`. A YAML map works too.",
 			labelsValue{textValue{&r.ExternalLabels, "labels", "`name=value,…`, or empty", checkLabels}}},
 		{"ruler.external_url", "The server's public URL, for links in notifications and `$externalURL`.",
@@ -156,16 +156,6 @@ func rulerSettings(r *Ruler) []setting {
 		{"ruler.tenant_label", "The label that names the tenant in notifications.",
 			textValue{&r.TenantLabel, "label name", "letters, digits and `_`, or empty", checkTenantLabel}},
 	}
-}
-
-// checkURLs checks URLs that are separated by commas.
-func checkURLs(text string) error {
-	for _, one := range Split(text) {
-		if err := checkURL(one); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func checkURL(text string) error {

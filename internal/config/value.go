@@ -178,6 +178,28 @@ func (v textValue) kind() string   { return v.word }
 func (v textValue) rule() string   { return v.must }
 func (v textValue) target() any    { return v.field }
 
+// emptyOr returns a check that also accepts an empty text.
+func emptyOr(check func(string) error) func(string) error {
+	return func(text string) error {
+		if text == "" {
+			return nil
+		}
+		return check(text)
+	}
+}
+
+// listOf returns a check of each element of a comma-separated list.
+func listOf(check func(string) error) func(string) error {
+	return func(text string) error {
+		for _, element := range Split(text) {
+			if err := check(element); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
 // list is a comma-separated list. In a file it may also be a YAML list.
 type list struct{ textValue }
 
