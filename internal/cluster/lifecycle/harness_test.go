@@ -35,6 +35,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testwait.Hurry(8)
+	testwait.TempInMemory()
 	defer testzstd.Keep()()
 	goleak.VerifyTestMain(m)
 }
