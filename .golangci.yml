@@ -27,7 +27,6 @@ linters:
     - nilerr
     - noctx
     - nolintlint
-    - promlinter
     - revive
     - sloglint
     - staticcheck
@@ -126,8 +125,6 @@ linters:
       require-explanation: true
       require-specific: true
       allow-unused: false
-    promlinter:
-      strict: true
     revive:
       enable-all-rules: false
       rules:

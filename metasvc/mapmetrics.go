@@ -2,11 +2,13 @@ package metasvc
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/internal/base/instruments"
 )
 
-// mapGauges returns gauges that are computed from the newest map when they are
+// addMapGauges adds gauges that are computed from the newest map when they are
 // collected.
-func mapGauges(newest func() *Map) (list []prometheus.Collector) {
+func addMapGauges(set *instruments.Set, newest func() *Map) {
 	count := func(which func(*ReplicaSet) bool) func() float64 {
 		return func() float64 {
 			n := 0
@@ -19,26 +21,15 @@ func mapGauges(newest func() *Map) (list []prometheus.Collector) {
 		}
 	}
 	for state := ReplicaSetForming; state <= ReplicaSetDropping; state++ {
-		list = append(list, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		instruments.Add(set, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "quorate_meta_replica_sets",
 			Help:        "ReplicaSets in this node's map, by state. A disputed one needs an operator: its replicas differ.",
 			ConstLabels: prometheus.Labels{"state": state.String()},
 		}, count(func(s *ReplicaSet) bool { return s.State == state })))
 	}
-	return append(list,
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "quorate_meta_sealing_sets",
-			Help: "ReplicaSets whose seal is under way, disputed ones included.",
-		}, count(func(s *ReplicaSet) bool { return s.Sealing() != nil })),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "quorate_meta_overlays",
-			Help: "Overlays that hold late samples of sealed sets and are not sealed into them yet.",
-		}, count(func(s *ReplicaSet) bool {
-			return s.Base != 0 && s.State != ReplicaSetSealed && s.State != ReplicaSetDropping
-		})),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "quorate_meta_sealed_deletions",
-			Help: "Deletions that reads of sealed sets apply because no file has them folded in yet.",
-		}, func() float64 { return float64(newest().SealedDeletions()) }),
-	)
+	set.GaugeFunc("quorate_meta_sealing_sets", "ReplicaSets whose seal is under way, disputed ones included.", count(func(s *ReplicaSet) bool { return s.Sealing() != nil }))
+	set.GaugeFunc("quorate_meta_overlays", "Overlays that hold late samples of sealed sets and are not sealed into them yet.", count(func(s *ReplicaSet) bool {
+		return s.Base != 0 && s.State != ReplicaSetSealed && s.State != ReplicaSetDropping
+	}))
+	set.GaugeFunc("quorate_meta_sealed_deletions", "Deletions that reads of sealed sets apply because no file has them folded in yet.", func() float64 { return float64(newest().SealedDeletions()) })
 }

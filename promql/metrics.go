@@ -23,40 +23,22 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
+	set := new(instruments.Set)
 	m := &metrics{
-		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_query_requests_total",
-			Help: "Requests to the query API, by endpoint and status code.",
-		}, []string{"endpoint", "code"}),
-		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		requests: set.CounterVec("quorate_query_requests_total", "Requests to the query API, by endpoint and status code.", "endpoint", "code"),
+		duration: instruments.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "quorate_query_request_duration_seconds",
 			Help:    "Time from a request's arrival at the query API to the end of its response, by endpoint.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120},
-		}, []string{"endpoint"}),
-		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_query_requests_in_flight",
-			Help: "Requests to the query API in progress.",
-		}),
-		waiting: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_query_waiting",
-			Help: "PromQL queries that wait because the maximum number of queries is running.",
-		}),
-		evaluations: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_query_evaluations_total",
-			Help: "PromQL queries by the reader of their samples: kernels, or engine if Prometheus' engine has read any.",
-		}, []string{"by"}),
-		fallbacks: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_query_fallbacks_total",
-			Help: "Parts of PromQL queries that were left to Prometheus' engine, by reason.",
-		}, []string{"reason"}),
+		}, []string{"endpoint"})),
+		inFlight:    set.Gauge("quorate_query_requests_in_flight", "Requests to the query API in progress."),
+		waiting:     set.Gauge("quorate_query_waiting", "PromQL queries that wait because the maximum number of queries is running."),
+		evaluations: set.CounterVec("quorate_query_evaluations_total", "PromQL queries by the reader of their samples: kernels, or engine if Prometheus' engine has read any.", "by"),
+		fallbacks:   set.CounterVec("quorate_query_fallbacks_total", "Parts of PromQL queries that were left to Prometheus' engine, by reason.", "reason"),
 	}
-	for _, by := range []string{"kernels", "engine"} {
-		m.evaluations.WithLabelValues(by) // created now, so that the first query shows as an increase
-	}
-	for _, reason := range plan.Reasons() {
-		m.fallbacks.WithLabelValues(reason)
-	}
-	if err := instruments.Register(reg, m.requests, m.duration, m.inFlight, m.waiting, m.evaluations, m.fallbacks); err != nil {
+	instruments.StartAtZero(m.evaluations, "kernels", "engine")
+	instruments.StartAtZero(m.fallbacks, plan.Reasons()...)
+	if err := instruments.Register(reg, *set...); err != nil {
 		return nil, fmt.Errorf("register metrics of the query API: %w", err)
 	}
 	return m, nil

@@ -32,61 +32,35 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, bytes, requests *budget) (*metrics, error) {
+	set := new(instruments.Set)
 	m := &metrics{
-		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_remote_write_requests_total",
-			Help: "Remote write requests answered, by protocol version and status code.",
-		}, []string{"version", "code"}),
-		standby: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_remote_write_standby_requests_total",
-			Help: "Remote write requests answered with 503 only because an HA standby waits for the elected replica's next samples.",
-		}),
-		dup: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_remote_write_duplicate_rows_total",
-			Help: "Rows of remote write requests that were already stored with identical bits.",
-		}),
-		leftOut: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_remote_write_left_out_samples_total",
-			Help: "Samples of remote write requests that were not stored because of options of their tenant, such as relabelling.",
-		}),
-		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		requests: set.CounterVec("quorate_remote_write_requests_total", "Remote write requests answered, by protocol version and status code.", "version", "code"),
+		standby:  set.Counter("quorate_remote_write_standby_requests_total", "Remote write requests answered with 503 only because an HA standby waits for the elected replica's next samples."),
+		dup:      set.Counter("quorate_remote_write_duplicate_rows_total", "Rows of remote write requests that were already stored with identical bits."),
+		leftOut:  set.Counter("quorate_remote_write_left_out_samples_total", "Samples of remote write requests that were not stored because of options of their tenant, such as relabelling."),
+		duration: instruments.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:                           "quorate_remote_write_duration_seconds",
 			Help:                           "Time from the headers of a remote write request to its response, by protocol version.",
 			Buckets:                        prometheus.ExponentialBuckets(0.001, 2, 15),
 			NativeHistogramBucketFactor:    1.1,
 			NativeHistogramMaxBucketNumber: 100,
-		}, []string{"version"}),
+		}, []string{"version"})),
 	}
-	rows := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "quorate_remote_write_rows_total",
-		Help: "Rows of remote write requests that were stored, by kind.",
-	}, []string{"kind"})
+	rows := set.CounterVec("quorate_remote_write_rows_total", "Rows of remote write requests that were stored, by kind.", "kind")
 	for i, kind := range [3]string{"float", "histogram", "exemplar"} {
 		m.rows[i] = rows.WithLabelValues(kind)
 	}
-	refused := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "quorate_remote_write_refused_rows_total",
-		Help: "Rows of remote write requests that were permanently rejected, by reason. A series without rows counts as one.",
-	}, []string{"reason"})
+	refused := set.CounterVec("quorate_remote_write_refused_rows_total", "Rows of remote write requests that were permanently rejected, by reason. A series without rows counts as one.", "reason")
 	for reason := range refusalReasons {
 		m.refused[reason] = refused.WithLabelValues(reason.String())
 	}
 	m.refusedStored = refused.WithLabelValues("not_storable")
 	m.refusedExemplars = refused.WithLabelValues("not_storable_exemplar")
-	size := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "quorate_remote_write_received_bytes_total",
-		Help: "Bytes of remote write bodies, as sent and as decompressed.",
-	}, []string{"form"})
+	size := set.CounterVec("quorate_remote_write_received_bytes_total", "Bytes of remote write bodies, as sent and as decompressed.", "form")
 	m.wireBytes, m.decodedBytes = size.WithLabelValues("sent"), size.WithLabelValues("decompressed")
-	inflightBytes := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "quorate_remote_write_inflight_bytes",
-		Help: "Memory charged to remote write requests in progress.",
-	}, func() float64 { return float64(bytes.used.Load()) })
-	inflightRequests := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "quorate_remote_write_inflight_requests",
-		Help: "Remote write requests being parsed and stored.",
-	}, func() float64 { return float64(requests.used.Load()) })
-	if err := instruments.Register(r, m.requests, m.standby, rows, m.dup, m.leftOut, refused, size, inflightBytes, inflightRequests, m.duration); err != nil {
+	set.GaugeFunc("quorate_remote_write_inflight_bytes", "Memory charged to remote write requests in progress.", func() float64 { return float64(bytes.used.Load()) })
+	set.GaugeFunc("quorate_remote_write_inflight_requests", "Remote write requests being parsed and stored.", func() float64 { return float64(requests.used.Load()) })
+	if err := instruments.Register(r, *set...); err != nil {
 		return nil, fmt.Errorf("register metrics of remote write: %w", err)
 	}
 	return m, nil

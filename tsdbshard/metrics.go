@@ -27,31 +27,16 @@ func (m *Metrics) LingeringBytes() int64 { return m.lingering.Load() }
 
 // NewMetrics creates the metrics and registers them, unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
+	set := new(instruments.Set)
 	m := &Metrics{
-		applyMetrics: newApplyMetrics(), blockMetrics: newBlockMetrics(),
-		deleteMetrics: newDeleteMetrics(), sealedMetrics: newSealedMetrics(),
-		views: gauge("quorate_shard_views", "Open read views."),
+		applyMetrics: newApplyMetrics(set), blockMetrics: newBlockMetrics(set),
+		deleteMetrics: newDeleteMetrics(set), sealedMetrics: newSealedMetrics(set),
+		views: set.Gauge("quorate_shard_views", "Open read views."),
 	}
-	if err := instruments.Register(reg,
-		m.samples, m.duplicates, m.outOfOrder, m.refusedRows, m.refusedBatch, m.series, m.memcache,
-		m.flushes, m.flushBytes, m.flushSeconds, m.files, m.fileBytes, m.mergedFiles, m.readErrors,
-		m.deletes, m.tombstones, m.tombstoneBytes, m.sealedSets, m.sealedOpen, m.sealedBytes, m.views,
-	); err != nil {
+	if err := instruments.Register(reg, *set...); err != nil {
 		return nil, fmt.Errorf("register shard metrics: %w", err)
 	}
 	return m, nil
-}
-
-func gauge(name, help string) prometheus.Gauge {
-	return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
-}
-
-func counter(name, help string) prometheus.Counter {
-	return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-}
-
-func counters(name, help, label string) *prometheus.CounterVec {
-	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{label})
 }
 
 // applyMetrics count applied entries and measure the memory they use.
@@ -65,15 +50,15 @@ type applyMetrics struct {
 	memcache     prometheus.Gauge
 }
 
-func newApplyMetrics() applyMetrics {
+func newApplyMetrics(set *instruments.Set) applyMetrics {
 	return applyMetrics{
-		samples:      counters("quorate_shard_applied_rows_total", "Rows that Apply stored or that were already stored, by section of the batch.", "section"),
-		duplicates:   counter("quorate_shard_duplicate_samples_total", "Samples identical to the newest sample of their series."),
-		outOfOrder:   counter("quorate_shard_out_of_order_samples_total", "Samples older than the newest sample of their series."),
-		refusedRows:  counters("quorate_shard_refused_rows_total", "Rows that Apply rejected, by reason.", "reason"),
-		refusedBatch: counters("quorate_shard_refused_batches_total", "Batches that Apply rejected as a whole, by reason.", "reason"),
-		series:       gauge("quorate_shard_series", "Series defined in open shards."),
-		memcache:     gauge("quorate_shard_memcache_bytes", "Memory of samples that are not yet in a block, in bytes."),
+		samples:      set.CounterVec("quorate_shard_applied_rows_total", "Rows that Apply stored or that were already stored, by section of the batch.", "section"),
+		duplicates:   set.Counter("quorate_shard_duplicate_samples_total", "Samples identical to the newest sample of their series."),
+		outOfOrder:   set.Counter("quorate_shard_out_of_order_samples_total", "Samples older than the newest sample of their series."),
+		refusedRows:  set.CounterVec("quorate_shard_refused_rows_total", "Rows that Apply rejected, by reason.", "reason"),
+		refusedBatch: set.CounterVec("quorate_shard_refused_batches_total", "Batches that Apply rejected as a whole, by reason.", "reason"),
+		series:       set.Gauge("quorate_shard_series", "Series defined in open shards."),
+		memcache:     set.Gauge("quorate_shard_memcache_bytes", "Memory of samples that are not yet in a block, in bytes."),
 	}
 }
 
@@ -88,20 +73,20 @@ type blockMetrics struct {
 	readErrors   prometheus.Counter
 }
 
-func newBlockMetrics() blockMetrics {
+func newBlockMetrics(set *instruments.Set) blockMetrics {
 	return blockMetrics{
-		flushes:    counters("quorate_shard_flushes_total", "Flushes by outcome: published, discarded, failed.", "outcome"),
-		flushBytes: counter("quorate_shard_flush_written_bytes_total", "Bytes written to blocks."),
-		flushSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
+		flushes:    set.CounterVec("quorate_shard_flushes_total", "Flushes by outcome: published, discarded, failed.", "outcome"),
+		flushBytes: set.Counter("quorate_shard_flush_written_bytes_total", "Bytes written to blocks."),
+		flushSeconds: instruments.Add(set, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:                        "quorate_shard_flush_duration_seconds",
 			Help:                        "Time to write and fsync one block.",
 			NativeHistogramBucketFactor: 1.1,
 			Buckets:                     prometheus.ExponentialBuckets(0.001, 4, 9),
-		}),
-		files:       gauge("quorate_shard_files", "Blocks of open shards."),
-		fileBytes:   gauge("quorate_shard_file_bytes", "Size of the blocks of open shards, in bytes."),
-		mergedFiles: counter("quorate_shard_merged_files_total", "Blocks that flushes merged into new ones."),
-		readErrors:  counter("quorate_shard_read_errors_total", "Failed reads of blocks of open shards."),
+		})),
+		files:       set.Gauge("quorate_shard_files", "Blocks of open shards."),
+		fileBytes:   set.Gauge("quorate_shard_file_bytes", "Size of the blocks of open shards, in bytes."),
+		mergedFiles: set.Counter("quorate_shard_merged_files_total", "Blocks that flushes merged into new ones."),
+		readErrors:  set.Counter("quorate_shard_read_errors_total", "Failed reads of blocks of open shards."),
 	}
 }
 
@@ -112,11 +97,11 @@ type deleteMetrics struct {
 	tombstoneBytes prometheus.Gauge
 }
 
-func newDeleteMetrics() deleteMetrics {
+func newDeleteMetrics(set *instruments.Set) deleteMetrics {
 	return deleteMetrics{
-		deletes:        counter("quorate_shard_deletes_total", "Applied deletes that selected at least one series."),
-		tombstones:     gauge("quorate_shard_tombstones", "Deletes in open shards that are not yet merged into blocks."),
-		tombstoneBytes: gauge("quorate_shard_tombstone_bytes", "Memory of the tombstones of open shards, in bytes."),
+		deletes:        set.Counter("quorate_shard_deletes_total", "Applied deletes that selected at least one series."),
+		tombstones:     set.Gauge("quorate_shard_tombstones", "Deletes in open shards that are not yet merged into blocks."),
+		tombstoneBytes: set.Gauge("quorate_shard_tombstone_bytes", "Memory of the tombstones of open shards, in bytes."),
 	}
 }
 
@@ -127,11 +112,11 @@ type sealedMetrics struct {
 	sealedBytes prometheus.Gauge
 }
 
-func newSealedMetrics() sealedMetrics {
+func newSealedMetrics(set *instruments.Set) sealedMetrics {
 	return sealedMetrics{
-		sealedSets:  gauge("quorate_shard_sealed_sets", "Readable sealed sets."),
-		sealedOpen:  gauge("quorate_shard_sealed_open_files", "Sealed sets with an open file, because they were read recently."),
-		sealedBytes: gauge("quorate_shard_sealed_bytes", "Size of the canonical blocks of sealed sets, in bytes."),
+		sealedSets:  set.Gauge("quorate_shard_sealed_sets", "Readable sealed sets."),
+		sealedOpen:  set.Gauge("quorate_shard_sealed_open_files", "Sealed sets with an open file, because they were read recently."),
+		sealedBytes: set.Gauge("quorate_shard_sealed_bytes", "Size of the canonical blocks of sealed sets, in bytes."),
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
@@ -55,6 +56,15 @@ func TestMonitoringOfALoadedCluster(t *testing.T) {
 		}
 		for _, n := range nodes {
 			n.scrape(t, at)
+		}
+	}
+	flaws, err := testutil.GatherAndLint(nodes[0].options.Registry)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, flaw := range flaws {
+		if strings.HasPrefix(flaw.Metric, "quorate_") {
+			t.Errorf("%s: %s", flaw.Metric, flaw.Text)
 		}
 	}
 	asked, err := dashboards.Queries()

@@ -17,23 +17,13 @@ type controllerMetrics struct {
 
 // newControllerMetrics registers the controller's metrics.
 func newControllerMetrics(reg prometheus.Registerer) (*controllerMetrics, error) {
+	set := new(instruments.Set)
 	m := &controllerMetrics{
-		leading: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_meta_controller_leading",
-			Help: "1 while this node leads the metadata group and its controller works, else 0.",
-		}),
-		passes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_meta_controller_passes_total",
-			Help: "Runs of the controller's loops, by loop and result.",
-		}, []string{"loop", "result"}),
-		actions: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_meta_controller_actions_total",
-			Help: "Changes that the controller's loops committed, by loop.",
-		}, []string{"loop"}),
-		undecided: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_meta_controller_undecided_seals",
-			Help: "ReplicaSets all of whose live replicas have reported their seal without a majority that agrees, on the node whose controller works.",
-		}),
+		leading: set.Gauge("quorate_meta_controller_leading", "1 while this node leads the metadata group and its controller works, else 0."),
+		passes:  set.CounterVec("quorate_meta_controller_passes_total", "Runs of the controller's loops, by loop and result.", "loop", "result"),
+		actions: set.CounterVec("quorate_meta_controller_actions_total", "Changes that the controller's loops committed, by loop.", "loop"),
+		undecided: set.Gauge("quorate_meta_controller_undecided_seals",
+			"ReplicaSets all of whose live replicas have reported their seal without a majority that agrees, on the node whose controller works."),
 	}
-	return m, instruments.Register(reg, m.leading, m.passes, m.actions, m.undecided)
+	return m, instruments.Register(reg, *set...)
 }

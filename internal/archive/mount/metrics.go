@@ -13,6 +13,7 @@ import (
 )
 
 type metrics struct {
+	set                  *instruments.Set
 	requests             *prometheus.CounterVec
 	failures             prometheus.Counter
 	uploaded, downloaded prometheus.Counter
@@ -22,37 +23,26 @@ type metrics struct {
 }
 
 func newMetrics() *metrics {
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
+	set := new(instruments.Set)
 	return &metrics{
-		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_archive_requests_total", Help: "Calls to archives, by operation: put, get, list or delete. A large put or list takes several requests.",
-		}, []string{"operation"}),
-		failures:   counter("quorate_archive_request_failures_total", "Calls to archives that failed."),
-		uploaded:   counter("quorate_archive_uploaded_bytes_total", "Bytes that this node has stored in the archive."),
-		downloaded: counter("quorate_archive_downloaded_bytes_total", "Bytes that this node has read from archives."),
-		cached:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_archive_cache_bytes", Help: "Size of the cache of the archive on this node's disk."}),
-		hits:       counter("quorate_archive_cache_hits_total", "Reads of pieces of archived files that the cache had."),
-		misses:     counter("quorate_archive_cache_misses_total", "Pieces of archived files that were fetched into the cache."),
+		set:        set,
+		requests:   set.CounterVec("quorate_archive_requests_total", "Calls to archives, by operation: put, get, list or delete. A large put or list takes several requests.", "operation"),
+		failures:   set.Counter("quorate_archive_request_failures_total", "Calls to archives that failed."),
+		uploaded:   set.Counter("quorate_archive_uploaded_bytes_total", "Bytes that this node has stored in the archive."),
+		downloaded: set.Counter("quorate_archive_downloaded_bytes_total", "Bytes that this node has read from archives."),
+		cached:     set.Gauge("quorate_archive_cache_bytes", "Size of the cache of the archive on this node's disk."),
+		hits:       set.Counter("quorate_archive_cache_hits_total", "Reads of pieces of archived files that the cache had."),
+		misses:     set.Counter("quorate_archive_cache_misses_total", "Pieces of archived files that were fetched into the cache."),
 
-		cacheFailures: counter("quorate_archive_cache_failures_total", "Operations on the file of the cache that failed. Reads then go to the archive."),
+		cacheFailures: set.Counter("quorate_archive_cache_failures_total", "Operations on the file of the cache that failed. Reads then go to the archive."),
 	}
 }
 
 func (m *metrics) register(r prometheus.Registerer, away func() (own, origin error)) error {
-	unreachable := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "quorate_archive_unreachable", Help: "1 if this node cannot reach its cluster's archive, or lacks its URL, or cannot read from the archive that was restored.",
-	}, func() float64 {
-		if errors.Join(away()) != nil {
-			return 1
-		}
-		return 0
-	})
-	for _, operation := range []string{"put", "get", "list", "delete"} {
-		m.requests.WithLabelValues(operation)
-	}
-	return instruments.Register(r, m.requests, m.failures, m.uploaded, m.downloaded, unreachable, m.cached, m.hits, m.misses, m.cacheFailures)
+	m.set.Flag("quorate_archive_unreachable", "1 if this node cannot reach its cluster's archive, or lacks its URL, or cannot read from the archive that was restored.",
+		func() bool { return errors.Join(away()) != nil })
+	instruments.StartAtZero(m.requests, "put", "get", "list", "delete")
+	return instruments.Register(r, *m.set...)
 }
 
 // counted is a store that counts its calls and bytes.

@@ -12,19 +12,11 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, open func() float64) (*metrics, error) {
+	set := new(instruments.Set)
 	m := &metrics{
-		closed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_http_evicted_connections_total",
-			Help: "Connections that the server closed to free a file or memory.",
-		}),
-		refused: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_http_refused_connections_total",
-			Help: "New connections that were closed immediately because all others had a request in progress.",
-		}),
+		closed:  set.Counter("quorate_http_evicted_connections_total", "Connections that the server closed to free a file or memory."),
+		refused: set.Counter("quorate_http_refused_connections_total", "New connections that were closed immediately because all others had a request in progress."),
 	}
-	count := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "quorate_http_connections",
-		Help: "Client connections to the HTTP listeners, public and admin.",
-	}, open)
-	return m, instruments.Register(r, m.closed, m.refused, count)
+	set.GaugeFunc("quorate_http_connections", "Client connections to the HTTP listeners, public and admin.", open)
+	return m, instruments.Register(r, *set...)
 }

@@ -8,6 +8,7 @@ import (
 
 // metrics describe the state of this node's replicas.
 type metrics struct {
+	set                *instruments.Set
 	opened, failures   prometheus.Counter
 	broken, disputed   prometheus.Gauge
 	sealSeconds        prometheus.Histogram
@@ -30,81 +31,64 @@ type metrics struct {
 }
 
 func newMetrics() *metrics {
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
-	gauge := func(name, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
-	}
+	set := new(instruments.Set)
 	return &metrics{
-		opened: counter("quorate_node_replicas_opened_total",
+		set: set,
+		opened: set.Counter("quorate_node_replicas_opened_total",
 			"Replicas opened on their logs on this node, reopened ones included."),
-		failures: counter("quorate_node_replica_failures_total",
+		failures: set.Counter("quorate_node_replica_failures_total",
 			"Times that a replica of this node stopped by itself, could not be opened, or could not be sealed, swapped or dropped."),
-		broken: gauge("quorate_node_broken_replicas",
+		broken: set.Gauge("quorate_node_broken_replicas",
 			"Replicas placed on this node that are not open now, those of buckets to come included."),
-		disputed: gauge("quorate_node_disputed_sets",
+		disputed: set.Gauge("quorate_node_disputed_sets",
 			"Sets with a replica on this node whose replicas do not agree on the samples to seal. Nothing of them is deleted; somebody has to look."),
-		sealSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "quorate_node_seal_seconds", Buckets: prometheus.ExponentialBuckets(.01, 4, 9),
-			Help: "Time to seal a set's log, compute its checksum, build its canonical file where this replica led, and report that.",
-		}),
-		swapped: counter("quorate_node_sealed_replicas_total",
+		sealSeconds: set.Histogram("quorate_node_seal_seconds",
+			"Time to seal a set's log, compute its checksum, build its canonical file where this replica led, and report that.", prometheus.ExponentialBuckets(.01, 4, 9)),
+		swapped: set.Counter("quorate_node_sealed_replicas_total",
 			"Replicas that gave their log and blocks up for their set's canonical file."),
-		dropped: counter("quorate_node_dropped_replicas_total",
+		dropped: set.Counter("quorate_node_dropped_replicas_total",
 			"Replicas whose files went to the trash because their set was dropped, or they were removed from it."),
-		differing: counter("quorate_node_differing_replicas_total",
+		differing: set.Counter("quorate_node_differing_replicas_total",
 			"Replicas whose own samples were not those of a majority of their set, while it was open or at its seal."),
-		damagedReplicas: gauge("quorate_node_damaged_replicas",
+		damagedReplicas: set.Gauge("quorate_node_damaged_replicas",
 			"Replicas on this node that have a damaged file or differ from a majority of their set, and are not repaired or replaced yet."),
-		disagreeing: gauge("quorate_node_disagreeing_replicas",
+		disagreeing: set.Gauge("quorate_node_disagreeing_replicas",
 			"Open replicas on this node that differ from another one while no majority has the same samples. All are kept."),
-		comparisons: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_node_comparisons_total",
-			Help: "Comparisons of the replicas of open sets that this node led, by outcome: equal, outvoted, disputed, or incomplete when a replica did not take part.",
-		}, []string{"outcome"}),
-		comparedSamples: counter("quorate_node_compared_samples_total",
+		comparisons: set.CounterVec("quorate_node_comparisons_total",
+			"Comparisons of the replicas of open sets that this node led, by outcome: equal, outvoted, disputed, or incomplete when a replica did not take part.", "outcome"),
+		comparedSamples: set.Counter("quorate_node_compared_samples_total",
 			"Samples that this node has read to compare open replicas."),
-		compareSeconds: counter("quorate_node_compare_seconds_total",
+		compareSeconds: set.Counter("quorate_node_compare_seconds_total",
 			"Time that this node has spent reading samples to compare open replicas."),
-		damaged: counter("quorate_node_damaged_files_total",
+		damaged: set.Counter("quorate_node_damaged_files_total",
 			"Times that a file of samples was found damaged."),
-		mended: counter("quorate_node_mended_files_total",
+		mended: set.Counter("quorate_node_mended_files_total",
 			"Files of samples that were found damaged and replaced by another node's or the archive's."),
-		scrubbed: counter("quorate_node_scrubbed_files_total",
+		scrubbed: set.Counter("quorate_node_scrubbed_files_total",
 			"Files of samples that were read whole and found to be what their hash says."),
-		scrubbedBytes: counter("quorate_node_scrubbed_bytes_total",
+		scrubbedBytes: set.Counter("quorate_node_scrubbed_bytes_total",
 			"Bytes of files of samples read in the background, to be compared with their hashes."),
-		scrubPasses: counter("quorate_node_scrub_passes_total",
+		scrubPasses: set.Counter("quorate_node_scrub_passes_total",
 			"Times that all files of samples were read in the background."),
-		scrubDone: gauge("quorate_node_scrub_done_ratio",
+		scrubDone: set.Gauge("quorate_node_scrub_done_ratio",
 			"How much of the replicas the background check that is under way, or was last, has read."),
-		fetched: counter("quorate_node_fetched_files_total",
+		fetched: set.Counter("quorate_node_fetched_files_total",
 			"Files of replicas that were fetched from other nodes, whole."),
-		fetchedBytes: counter("quorate_node_fetched_bytes_total",
+		fetchedBytes: set.Counter("quorate_node_fetched_bytes_total",
 			"Bytes of replicas' files that came from other nodes."),
-		sentBytes: counter("quorate_node_sent_file_bytes_total",
+		sentBytes: set.Counter("quorate_node_sent_file_bytes_total",
 			"Bytes of replicas' files that were sent to other nodes."),
-		fetchFailures: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_node_fetch_failures_total",
-			Help: "Times that another node did not give a replica's file, by reason: unavailable, or damaged when its bytes were not those of the file.",
-		}, []string{"reason"}),
-		handovers: counter("quorate_node_leader_handovers_total",
+		fetchFailures: set.CounterVec("quorate_node_fetch_failures_total",
+			"Times that another node did not give a replica's file, by reason: unavailable, or damaged when its bytes were not those of the file.", "reason"),
+		handovers: set.Counter("quorate_node_leader_handovers_total",
 			"Sets that this node led and handed over to their preferred leader."),
-		refused: counter("quorate_node_space_refusals_total",
+		refused: set.Counter("quorate_node_space_refusals_total",
 			"Batches that were not proposed because this node's disk, or those of a majority of the set's, are full."),
-		reliefs: counter("quorate_node_space_handovers_total",
+		reliefs: set.Counter("quorate_node_space_handovers_total",
 			"Sets that this node led and handed over for want of space."),
 	}
 }
 
 func (m *metrics) register(reg prometheus.Registerer) error {
-	return instruments.Register(reg,
-		m.opened, m.failures, m.broken, m.disputed, m.sealSeconds, m.swapped, m.dropped,
-		m.differing, m.damaged,
-		m.fetched, m.fetchedBytes, m.sentBytes, m.fetchFailures, m.handovers,
-		m.mended, m.scrubbed, m.scrubbedBytes, m.scrubPasses, m.scrubDone,
-		m.damagedReplicas, m.disagreeing, m.comparisons, m.comparedSamples, m.compareSeconds,
-		m.refused, m.reliefs,
-	)
+	return instruments.Register(reg, *m.set...)
 }

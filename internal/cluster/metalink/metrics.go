@@ -18,21 +18,16 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
+	set := new(instruments.Set)
 	m := &metrics{
-		asked: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_metalink_requests_total",
-			Help: "Requests to the metadata leader on another node, by outcome: ok, or the kind of error.",
-		}, []string{"method", "outcome"}),
-		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		asked: set.CounterVec("quorate_metalink_requests_total", "Requests to the metadata leader on another node, by outcome: ok, or the kind of error.", "method", "outcome"),
+		seconds: instruments.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "quorate_metalink_request_seconds", Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 			Help: "Time until a metadata leader on another node was found and has answered.",
-		}, []string{"method"}),
-		watches: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_metalink_watches_total",
-			Help: "Watches of the metadata of another node that were begun.",
-		}),
+		}, []string{"method"})),
+		watches: set.Counter("quorate_metalink_watches_total", "Watches of the metadata of another node that were begun."),
 	}
-	if err := instruments.Register(r, m.asked, m.seconds, m.watches); err != nil {
+	if err := instruments.Register(r, *set...); err != nil {
 		return nil, fmt.Errorf("metalink: register metrics: %w", err)
 	}
 	return m, nil

@@ -279,7 +279,7 @@ func TestThreeNodesTalkToEachOther(t *testing.T) {
 		}
 	}
 	pending.Wait()
-	if n := testutil.ToFloat64(ports[0].metrics.outbound); n != 9 {
+	if n := ports[0].connected(); n != 9 {
 		t.Errorf("want 9 connections, for three lanes to three nodes, got %v", n)
 	}
 	if n := testutil.ToFloat64(ports[0].metrics.inbound); n != 9 {

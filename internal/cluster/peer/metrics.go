@@ -28,9 +28,8 @@ func outcomeOf(err error) string {
 // metrics are the metrics of a Port. They have no labels for nodes, because nodes
 // come and go, and the number of pairs grows with the square of their number.
 type metrics struct {
-	inbound  prometheus.Gauge
-	outbound prometheus.GaugeFunc
-	refused  prometheus.Counter
+	inbound prometheus.Gauge
+	refused prometheus.Counter
 
 	calls       *prometheus.CounterVec
 	handled     *prometheus.CounterVec
@@ -38,8 +37,6 @@ type metrics struct {
 	callBytes   *prometheus.CounterVec
 
 	lanes [laneCount]laneMetrics
-
-	collectors []prometheus.Collector
 }
 
 // laneMetrics are the metrics of one lane to all nodes.
@@ -57,61 +54,34 @@ type laneMetrics struct {
 var secondsBuckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
 
 func newMetrics(r prometheus.Registerer, connected func() float64) (*metrics, error) {
+	set := new(instruments.Set)
 	m := &metrics{
-		inbound: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_peer_inbound_connections",
-			Help: "Connections that other nodes have made to this one.",
-		}),
-		outbound: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "quorate_peer_outbound_connections",
-			Help: "Connections to other nodes that stand.",
-		}, connected),
-		refused: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_peer_refused_total",
-			Help: "Requests refused for their handshake: another cluster, another node, a certificate that does not fit, no membership.",
-		}),
-		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_peer_calls_total",
-			Help: "Calls and streams of other nodes' methods, by outcome: ok, starting, or the kind of error.",
-		}, []string{"method", "outcome"}),
-		handled: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_peer_handled_total",
-			Help: "Calls and streams that other nodes have made here, by outcome: ok, starting, or the kind of error.",
-		}, []string{"method", "outcome"}),
-		callSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "quorate_peer_call_seconds", Buckets: secondsBuckets,
-			Help: "Time from a unary call to its answer or error.",
-		}),
-		callBytes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_peer_call_bytes_total",
-			Help: "Bytes of calls to other nodes and of their answers and streams, by direction.",
-		}, []string{"direction"}),
+		inbound:     set.Gauge("quorate_peer_inbound_connections", "Connections that other nodes have made to this one."),
+		refused:     set.Counter("quorate_peer_refused_total", "Requests refused for their handshake: another cluster, another node, a certificate that does not fit, no membership."),
+		calls:       set.CounterVec("quorate_peer_calls_total", "Calls and streams of other nodes' methods, by outcome: ok, starting, or the kind of error.", "method", "outcome"),
+		handled:     set.CounterVec("quorate_peer_handled_total", "Calls and streams that other nodes have made here, by outcome: ok, starting, or the kind of error.", "method", "outcome"),
+		callSeconds: set.Histogram("quorate_peer_call_seconds", "Time from a unary call to its answer or error.", secondsBuckets),
+		callBytes:   set.CounterVec("quorate_peer_call_bytes_total", "Bytes of calls to other nodes and of their answers and streams, by direction.", "direction"),
 	}
-	m.collectors = []prometheus.Collector{m.inbound, m.outbound, m.refused, m.calls, m.handled, m.callSeconds, m.callBytes}
-	m.addLanes()
-	return m, instruments.Register(r, m.collectors...)
+	set.GaugeFunc("quorate_peer_outbound_connections", "Connections to other nodes that stand.", connected)
+	m.addLanes(set)
+	return m, instruments.Register(r, *set...)
 }
 
 // addLanes creates the metrics of messages, and looks them up once for each lane.
-func (m *metrics) addLanes() {
-	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
-		c := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, append([]string{"lane"}, labels...))
-		m.collectors = append(m.collectors, c)
-		return c
-	}
-	messages := counter("quorate_peer_messages_total", "Messages of Raft: sent to other nodes, answered by them, and received from them.", "event")
-	bytes := counter("quorate_peer_message_bytes_total", "Bytes of messages and their answers with what frames them, by direction.", "direction")
-	frames := counter("quorate_peer_frames_total", "Frames sent with messages, several of which may share one.")
-	failures := counter("quorate_peer_failures_total", "Messages without an answer, by reason: timeout, overflow (the queue is full), unreachable (no connection, or it broke).", "reason")
-	queued := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+func (m *metrics) addLanes(set *instruments.Set) {
+	messages := set.CounterVec("quorate_peer_messages_total", "Messages of Raft: sent to other nodes, answered by them, and received from them.", "lane", "event")
+	bytes := set.CounterVec("quorate_peer_message_bytes_total", "Bytes of messages and their answers with what frames them, by direction.", "lane", "direction")
+	frames := set.CounterVec("quorate_peer_frames_total", "Frames sent with messages, several of which may share one.", "lane")
+	failures := set.CounterVec("quorate_peer_failures_total", "Messages without an answer, by reason: timeout, overflow (the queue is full), unreachable (no connection, or it broke).", "lane", "reason")
+	queued := instruments.Add(set, prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "quorate_peer_queued_bytes",
 		Help: "Bytes of messages that wait to be sent, to all nodes.",
-	}, []string{"lane"})
-	roundTrip := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	}, []string{"lane"}))
+	roundTrip := instruments.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "quorate_peer_round_trip_seconds", Buckets: secondsBuckets,
 		Help: "Time from a message's Send until its answer.",
-	}, []string{"lane"})
-	m.collectors = append(m.collectors, queued, roundTrip)
+	}, []string{"lane"}))
 	for i := range m.lanes {
 		name := laneName(uint8(i))
 		m.lanes[i] = laneMetrics{

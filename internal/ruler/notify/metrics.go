@@ -12,28 +12,22 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, status func() Status) (*metrics, error) {
-	m := &metrics{requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "quorate_alert_notifications_total", Help: "Requests with alerts to Alertmanagers, by result: ok or failed.",
-	}, []string{"result"})}
-	m.requests.WithLabelValues("ok")
-	m.requests.WithLabelValues("failed")
-	undelivered := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "quorate_alerts_undelivered", Help: "Alerts of this node that have not reached an Alertmanager, once for each that lacks them, and firing alerts without any.",
-	}, func() (alerts float64) {
+	set := new(instruments.Set)
+	m := &metrics{requests: set.CounterVec("quorate_alert_notifications_total", "Requests with alerts to Alertmanagers, by result: ok or failed.", "result")}
+	instruments.StartAtZero(m.requests, "ok", "failed")
+	set.GaugeFunc("quorate_alerts_undelivered", "Alerts of this node that have not reached an Alertmanager, once for each that lacks them, and firing alerts without any.", func() (alerts float64) {
 		for _, u := range status().Undelivered {
 			alerts += float64(u.Alerts)
 		}
 		return alerts
 	})
-	down := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "quorate_alertmanagers_unreachable", Help: "1 if this node has alerts that reach none of the configured Alertmanagers, else 0.",
-	}, func() float64 {
+	set.Flag("quorate_alertmanagers_unreachable", "1 if this node has alerts that reach none of the configured Alertmanagers, else 0.", func() bool {
 		for _, u := range status().Undelivered {
 			if u.Down {
-				return 1
+				return true
 			}
 		}
-		return 0
+		return false
 	})
-	return m, instruments.Register(r, m.requests, undelivered, down)
+	return m, instruments.Register(r, *set...)
 }

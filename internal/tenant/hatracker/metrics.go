@@ -13,15 +13,11 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
+	set := new(instruments.Set)
 	m := &metrics{
-		elections: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_pairs_elections_total",
-			Help: "Replicas of HA clusters that were elected because their samples arrived at this node.",
-		}),
-		deferred: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_pairs_deferred_requests_total",
-			Help: "Write requests that were answered with 503 because the elected replica of their HA cluster is silent or behind, another one is being elected, or this node does not reach the metadata leader.",
-		}),
+		elections: set.Counter("quorate_pairs_elections_total", "Replicas of HA clusters that were elected because their samples arrived at this node."),
+		deferred: set.Counter("quorate_pairs_deferred_requests_total",
+			"Write requests that were answered with 503 because the elected replica of their HA cluster is silent or behind, another one is being elected, or this node does not reach the metadata leader."),
 	}
-	return m, instruments.Register(reg, m.elections, m.deferred)
+	return m, instruments.Register(reg, *set...)
 }
