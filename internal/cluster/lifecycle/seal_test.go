@@ -234,11 +234,17 @@ func TestASealedSetWithoutFileAndLogServesNothingAndSaysSo(t *testing.T) {
 		if got := r.files(t, SetsDir, filepath.Base(filepath.Dir(path))); len(got) != 1 {
 			t.Errorf("the set's directory holds %v, want what was there", got)
 		}
+		if why := r.manager.Damaged()[set.ID]; !strings.Contains(why, errNoFile.Error()) {
+			t.Errorf("the status says %q", why)
+		}
 		// An operator puts the file back.
 		if err := os.Rename(path+".away", path); err != nil {
 			t.Fatal(err)
 		}
 		r.awaitSettled(t, set.ID)
+		if damaged := r.manager.Damaged(); len(damaged) > 0 {
+			t.Errorf("the status still says %v", damaged)
+		}
 		r.wantSealed(t, set, wroteEarly)
 	})
 }
