@@ -387,6 +387,7 @@ func TestChangesAreLogged(t *testing.T) {
 		{b.Guard(AdminCluster, refuse, change), http.MethodPost, "tenant=acme", `who="token grafana" from=192.0.2.1:1234 method=POST path=/alter parameters="policy=b&tenant=acme" code=200 err=""`},
 		{b.Guard(AdminCluster, refuse, change), http.MethodDelete, "", "method=DELETE path=/alter parameters=\"policy=b\" code=404 err=\"no such tenant\""},
 		{b.Trusted(change), http.MethodPost, "tenant=acme", `who=nobody`},
+		{b.Trusted(change), http.MethodPost, "point=7&accept_loss=true&bucket=2&broken=true", `"accept_loss=true&broken=true&bucket=2&point=7&policy=b"`},
 		{b.Trusted(change), http.MethodGet, "", ""},
 	} {
 		b.log.Reset()
