@@ -54,7 +54,7 @@ func TestEachExporterOfACollectorEqualsPrometheus(t *testing.T) {
 // addDelta adds a counter that has grown by 3 since the last time, to metrics that begin with
 // a gauge.
 func addDelta(to pmetric.MetricSlice) {
-	now := to.At(0).Gauge().DataPoints().At(0).Timestamp() //nolint:promlinter // not a metric of this server
+	now := to.At(0).Gauge().DataPoints().At(0).Timestamp()
 	sum := testmetrics.Add(to, "jobs", "").SetEmptySum()
 	sum.SetIsMonotonic(true)
 	sum.SetAggregationTemporality(pmetric.AggregationTemporalityDelta)

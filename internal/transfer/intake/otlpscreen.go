@@ -69,7 +69,7 @@ func (s *otlpScreen) metric(m pmetric.Metric) int {
 	//exhaustive:enforce
 	switch m.Type() {
 	case pmetric.MetricTypeGauge:
-		return screenPoints(s, m, pmetric.AggregationTemporalityCumulative, m.Gauge().DataPoints(), numberRule) //nolint:promlinter // not a metric of this server
+		return screenPoints(s, m, pmetric.AggregationTemporalityCumulative, m.Gauge().DataPoints(), numberRule)
 	case pmetric.MetricTypeSum:
 		return screenPoints(s, m, m.Sum().AggregationTemporality(), m.Sum().DataPoints(), numberRule)
 	case pmetric.MetricTypeHistogram:
