@@ -24,7 +24,14 @@ func Hurry(perProcessor int) {
 
 // TempInMemory is for the TestMain of a package that syncs many files. An fsync shows nothing without
 // a crash of the machine. So temporary directories are in memory, unless TMPDIR is set or space is short.
+// Benchmarks stay on the disk, because they measure the fsyncs.
 func TempInMemory() {
+	if !flag.Parsed() {
+		flag.Parse()
+	}
+	if flag.Lookup("test.bench").Value.String() != "" {
+		return
+	}
 	const memory, minFreeBytes = "/dev/shm", 4 << 30 // a node wants 2 GiB to stay free
 	var fs syscall.Statfs_t
 	if os.Getenv("TMPDIR") == "" && syscall.Statfs(memory, &fs) == nil && float64(fs.Bavail)*float64(fs.Bsize) >= minFreeBytes {
