@@ -195,7 +195,7 @@ type Storage struct {
 	TrashKeep      time.Duration
 	MinFreeBytes   Bytes
 	// Below these amounts of free space, a node gets no replicas, accepts no writes,
-	// and stores nothing.
+	// and stores only metadata.
 	LowSpaceBytes, FullSpaceBytes, ReserveSpaceBytes Bytes
 	// The rate and the interval at which files of samples are read again for a check.
 	ScrubBytesPerSecond Bytes
