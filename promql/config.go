@@ -168,41 +168,25 @@ func (c Config) withDefaults() (Config, *regexp.Regexp, error) {
 	if c.Queryable == nil || c.Tenants == nil {
 		return c, nil, quorate.Errorf(quorate.Invalid, "promql: Queryable and Tenants are required")
 	}
-	for _, f := range []struct {
-		name  string
-		value *int
-		usual int
-	}{
-		{"Engine.MaxSamples", &c.Engine.MaxSamples, DefaultMaxSamples},
-		{"Engine.MaxMemoryBytes", &c.Engine.MaxMemoryBytes, DefaultMaxMemoryBytes},
-		{"Engine.Concurrency", &c.Engine.Concurrency, DefaultConcurrency},
-		{"Limits.MaxParts", &c.Limits.MaxParts, DefaultMaxParts},
-		{"Limits.MaxNesting", &c.Limits.MaxNesting, DefaultMaxNesting},
-		{"Limits.MaxRegexpBytes", &c.Limits.MaxRegexpBytes, DefaultMaxRegexpBytes},
-		{"Limits.MaxSubquerySteps", &c.Limits.MaxSubquerySteps, DefaultMaxSubquerySteps},
-		{"Limits.MaxSubquerySamples", &c.Limits.MaxSubquerySamples, DefaultMaxSubquerySamples},
-		{"Read.Samples", &c.Read.Samples, DefaultReadSamples},
-		{"Read.Concurrency", &c.Read.Concurrency, DefaultReadConcurrency},
-		{"Read.FrameBytes", &c.Read.FrameBytes, DefaultReadFrameBytes},
-		{"SearchLimit", &c.SearchLimit, DefaultSearchLimit},
-	} {
-		if err := orDefault(f.name, f.value, f.usual); err != nil {
-			return c, nil, err
-		}
-	}
-	for _, f := range []struct {
-		name  string
-		value *time.Duration
-		usual time.Duration
-	}{
-		{"Engine.Timeout", &c.Engine.Timeout, DefaultTimeout},
-		{"Engine.Lookback", &c.Engine.Lookback, DefaultLookback},
-		{"Engine.SubqueryStep", &c.Engine.SubqueryStep, DefaultSubqueryStep},
-		{"WriteStall", &c.WriteStall, DefaultWriteStall},
-	} {
-		if err := orDefault(f.name, f.value, f.usual); err != nil {
-			return c, nil, err
-		}
+	if err := cmp.Or(
+		orDefault("Engine.MaxSamples", &c.Engine.MaxSamples, DefaultMaxSamples),
+		orDefault("Engine.MaxMemoryBytes", &c.Engine.MaxMemoryBytes, DefaultMaxMemoryBytes),
+		orDefault("Engine.Concurrency", &c.Engine.Concurrency, DefaultConcurrency),
+		orDefault("Limits.MaxParts", &c.Limits.MaxParts, DefaultMaxParts),
+		orDefault("Limits.MaxNesting", &c.Limits.MaxNesting, DefaultMaxNesting),
+		orDefault("Limits.MaxRegexpBytes", &c.Limits.MaxRegexpBytes, DefaultMaxRegexpBytes),
+		orDefault("Limits.MaxSubquerySteps", &c.Limits.MaxSubquerySteps, DefaultMaxSubquerySteps),
+		orDefault("Limits.MaxSubquerySamples", &c.Limits.MaxSubquerySamples, DefaultMaxSubquerySamples),
+		orDefault("Read.Samples", &c.Read.Samples, DefaultReadSamples),
+		orDefault("Read.Concurrency", &c.Read.Concurrency, DefaultReadConcurrency),
+		orDefault("Read.FrameBytes", &c.Read.FrameBytes, DefaultReadFrameBytes),
+		orDefault("SearchLimit", &c.SearchLimit, DefaultSearchLimit),
+		orDefault("Engine.Timeout", &c.Engine.Timeout, DefaultTimeout),
+		orDefault("Engine.Lookback", &c.Engine.Lookback, DefaultLookback),
+		orDefault("Engine.SubqueryStep", &c.Engine.SubqueryStep, DefaultSubqueryStep),
+		orDefault("WriteStall", &c.WriteStall, DefaultWriteStall),
+	); err != nil {
+		return c, nil, err
 	}
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
@@ -224,8 +208,6 @@ func orDefault[T ~int | ~int64](name string, value *T, usual T) error {
 	if *value < 0 {
 		return quorate.Errorf(quorate.Invalid, "promql: %s is %s; must be positive, or zero for the default", name, fmt.Sprint(*value))
 	}
-	if *value == 0 {
-		*value = usual
-	}
+	*value = cmp.Or(*value, usual)
 	return nil
 }
