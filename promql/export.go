@@ -176,14 +176,7 @@ func (e *export) sendSpan(ctx context.Context, mint, maxt int64) error {
 func (e *export) readSpan(ctx context.Context, mint, maxt int64) error {
 	q := e.source.querier(mint, maxt)
 	defer q.Close() //nolint:errcheck // all data has been read
-	sets := make([]storage.SeriesSet, len(e.selectors))
-	for i, matchers := range e.selectors {
-		sets[i] = q.Select(ctx, true, &storage.SelectHints{Start: mint, End: maxt}, slices.Clone(matchers)...)
-	}
-	set := sets[0]
-	if len(sets) > 1 {
-		set = storage.NewMergeSeriesSet(sets, 0, storage.ChainedSeriesMerge)
-	}
+	set := selectAny(ctx, q, true, &storage.SelectHints{Start: mint, End: maxt}, e.selectors)
 	var runs sampletext.SeriesRuns
 	var it chunkenc.Iterator
 	for set.Next() {

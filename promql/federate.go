@@ -91,11 +91,8 @@ func (a *API) newest(ctx context.Context, selectors [][]*labels.Matcher, now tim
 	mint := maxt - a.config.Engine.Lookback.Milliseconds()
 	q := a.source.querier(mint, maxt)
 	defer q.Close() //nolint:errcheck // all data has been read
-	sets := make([]storage.SeriesSet, len(selectors))
-	for i, matchers := range selectors {
-		sets[i] = q.Select(ctx, true, &storage.SelectHints{Start: mint, End: maxt}, matchers...)
-	}
-	set := &countedSet{SeriesSet: storage.NewMergeSeriesSet(sets, 0, storage.ChainedSeriesMerge), share: room, steps: 1}
+	selected := selectAny(ctx, q, true, &storage.SelectHints{Start: mint, End: maxt}, selectors)
+	set := &countedSet{SeriesSet: selected, share: room, steps: 1}
 	var samples []newestSample
 	var it chunkenc.Iterator
 	for set.Next() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/exemplar"
@@ -192,17 +193,21 @@ func listerOf(q storage.Querier) lister {
 type seriesLister struct{ storage.Querier }
 
 func (l seriesLister) List(ctx context.Context, hints *storage.SelectHints, selectors [][]*labels.Matcher, send func(*listing.Page) error) (annotations.Annotations, error) {
-	several := len(selectors) > 1
-	sets := make([]storage.SeriesSet, len(selectors))
-	for i, matchers := range selectors {
-		sets[i] = l.Select(ctx, several, hints, matchers...)
-	}
-	set := sets[0]
-	if several {
-		set = storage.NewMergeSeriesSet(sets, 0, storage.ChainedSeriesMerge)
-	}
+	set := selectAny(ctx, l.Querier, len(selectors) > 1, hints, selectors)
 	err := listing.Send(set, send)
 	return set.Warnings(), err
+}
+
+// selectAny returns the series that match at least one of the selectors. Several need sorted series.
+func selectAny(ctx context.Context, q storage.Querier, sorted bool, hints *storage.SelectHints, selectors [][]*labels.Matcher) storage.SeriesSet {
+	sets := make([]storage.SeriesSet, len(selectors))
+	for i, matchers := range selectors {
+		sets[i] = q.Select(ctx, sorted, hints, slices.Clone(matchers)...)
+	}
+	if len(sets) == 1 {
+		return sets[0]
+	}
+	return storage.NewMergeSeriesSet(sets, 0, storage.ChainedSeriesMerge)
 }
 
 // SearchLabelNames uses the inner querier's search, or its label names if it has none.
