@@ -8,23 +8,8 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 )
 
-// emptyQuerier returns the querier of a tenant that was not found. It is empty, and warns if
+// nobodyQuerier is the querier of a tenant that was not found. It is empty, and warns if
 // the tenant may exist although this node does not know it.
-func emptyQuerier(tenant Tenant) storage.Querier {
-	if len(tenant.Warnings) == 0 {
-		return storage.NoopQuerier()
-	}
-	return nobodyQuerier{storage.NoopQuerier(), tenant.Warnings}
-}
-
-// emptyChunkQuerier is emptyQuerier for chunks.
-func emptyChunkQuerier(tenant Tenant) storage.ChunkQuerier {
-	if len(tenant.Warnings) == 0 {
-		return storage.NoopChunkedQuerier()
-	}
-	return nobodyChunks{storage.NoopChunkedQuerier(), tenant.Warnings}
-}
-
 type nobodyQuerier struct {
 	storage.Querier
 	warnings annotations.Annotations
@@ -49,6 +34,7 @@ type nobodySeries struct {
 
 func (s nobodySeries) Warnings() annotations.Annotations { return s.warnings }
 
+// nobodyChunks is nobodyQuerier for chunks.
 type nobodyChunks struct {
 	storage.ChunkQuerier
 	warnings annotations.Annotations

@@ -44,7 +44,7 @@ func (q *queryable) querier(mint, maxt int64) *querier {
 		open: func(ctx context.Context) (storage.Querier, error) {
 			of, err := q.of(ctx)
 			if err != nil || !of.tenant.Found {
-				return emptyQuerier(of.tenant), err
+				return nobodyQuerier{storage.NoopQuerier(), of.tenant.Warnings}, err
 			}
 			return of.querier(ctx, mint, maxt)
 		},
@@ -57,7 +57,7 @@ func (q *queryable) ChunkQuerier(mint, maxt int64) (storage.ChunkQuerier, error)
 		open: func(ctx context.Context) (storage.ChunkQuerier, error) {
 			of, err := q.of(ctx)
 			if err != nil || !of.tenant.Found {
-				return emptyChunkQuerier(of.tenant), err
+				return nobodyChunks{storage.NoopChunkedQuerier(), of.tenant.Warnings}, err
 			}
 			return of.chunkQuerier(ctx, mint, maxt)
 		},
