@@ -3,7 +3,6 @@ package router
 import (
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -25,18 +24,9 @@ func describe(canonical []byte) string {
 		b.WriteByte('=')
 		b.WriteString(strconv.Quote(string(it.Value())))
 		if b.Len() > maxDescribedBytes {
-			return strings.ToValidUTF8(b.String()[:cutAt(b.String())], "") + "…}"
+			return strings.ToValidUTF8(b.String()[:maxDescribedBytes], "") + "…}"
 		}
 	}
 	b.WriteByte('}')
 	return b.String()
-}
-
-// cutAt returns the last rune start at or before maxDescribedBytes.
-func cutAt(s string) int {
-	at := maxDescribedBytes
-	for at > 0 && !utf8.RuneStart(s[at]) {
-		at--
-	}
-	return at
 }
