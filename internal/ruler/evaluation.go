@@ -86,12 +86,7 @@ func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 	return e
 }
 
-func (r *Ruler) externalURL() *url.URL {
-	if r.config.ExternalURL == nil {
-		return new(url.URL)
-	}
-	return r.config.ExternalURL
-}
+func (r *Ruler) externalURL() *url.URL { return cmp.Or(r.config.ExternalURL, new(url.URL)) }
 
 // change evaluates the group as its record says from now on.
 func (e *evaluation) change(g *metasvc.RuleGroup) {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -63,12 +64,8 @@ func (a *forwarderAPI) forwarderErrors(ctx context.Context) map[metasvc.Forwarde
 func (a *forwarderAPI) list(r *http.Request) (any, error) {
 	list, errs := []Forwarder{}, a.forwarderErrors(r.Context())
 	for _, f := range a.client.Map().Forwarders() {
-		l := Forwarder{Name: f.Name, Position: f.Position, Error: errs[f.ID]}
+		l := Forwarder{Name: f.Name, Node: f.Node.Name, URL: forward.Endpoint(f.Text), Position: f.Position, Error: errs[f.ID]}
 		l.Tenant, _ = a.client.TenantName(f.Tenant)
-		if f.Node != (quorate.NodeID{}) {
-			l.Node = f.Node.Name
-		}
-		l.URL = forward.Endpoint(f.Text)
 		list = append(list, l)
 	}
 	return list, nil
@@ -114,10 +111,7 @@ func (a *forwarderAPI) removeForwarder(r *http.Request) (any, error) {
 
 // forwarderOf returns a command with the tenant and the name that the request has.
 func (a *forwarderAPI) forwarderOf(r *http.Request) (command metasvc.SetForwarder, err error) {
-	name := r.URL.Query().Get("tenant")
-	if name == "" {
-		name = quorate.AnonymousTenant
-	}
+	name := cmp.Or(r.URL.Query().Get("tenant"), quorate.AnonymousTenant)
 	if err := a.client.ConfirmMap(r.Context()); err != nil { // another node may have set it
 		return command, err
 	}

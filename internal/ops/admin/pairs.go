@@ -2,7 +2,6 @@ package admin
 
 import (
 	"maps"
-	"math"
 	"net/http"
 
 	"github.com/quorate/quorate"
@@ -33,11 +32,8 @@ func (a *tenantAPI) pairs(r *http.Request) (any, error) {
 	beats, now := a.cluster.clusterBeats(r.Context()), a.now()
 	for _, e := range elections {
 		current := e.Current()
-		p := Pair{Cluster: e.Group, Replica: current.Replica, Since: "the beginning", Pending: e.Pending}
+		p := Pair{Cluster: e.Group, Replica: current.Replica, Since: placedFrom(current.From), Pending: e.Pending}
 		p.Tenant, _ = a.client.TenantName(e.Tenant)
-		if current.From != math.MinInt64 {
-			p.Since = quorate.FormatTime(current.From)
-		}
 		last, heard := metasvc.LastHeard(maps.Values(beats), e.ID, e.Round, now)
 		if stored := last.StoredSpan().Join(last.Early, 0); heard && !stored.Empty() {
 			p.LastSample = quorate.FormatTime(stored.Last())

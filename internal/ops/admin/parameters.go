@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -75,9 +76,7 @@ func findNode(m *metasvc.Map, text string) (quorate.NodeID, error) {
 // findPolicy returns the policy with a name, or the default policy if the name is
 // empty.
 func findPolicy(m *metasvc.Map, name string) (*metasvc.Policy, error) {
-	if name == "" {
-		name = metasvc.DefaultPolicyName
-	}
+	name = cmp.Or(name, metasvc.DefaultPolicyName)
 	p := m.PolicyNamed(name)
 	if p == nil {
 		return nil, quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)

@@ -90,10 +90,8 @@ func (a *queryAPI) cancelQuery(r *http.Request) (any, error) {
 	}
 	others := slices.DeleteFunc(among, func(node quorate.NodeID) bool { return node == a.self })
 	answers, missing := askNodes[[]querylog.Running](r.Context(), a.cluster, others, methodCancelQuery, &nodeproto.CancelQueryRequest{Id: id})
-	for _, canceled := range answers {
-		if len(canceled) > 0 {
-			return canceled[0], nil
-		}
+	if canceled := slices.Concat(answers...); len(canceled) > 0 {
+		return canceled[0], nil
 	}
 	if len(missing) > 0 {
 		return nil, quorate.Errorf(quorate.Unavailable, "no query %q on the nodes that answer; %s did not", id, strings.Join(namesOf(missing), ", "))

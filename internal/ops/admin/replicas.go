@@ -50,9 +50,7 @@ func replicaStatusOf(s lifecycle.SetStatus) ReplicaStatus {
 		Set: s.Record.ID, Replica: s.Replica, Serving: s.Serving, Remote: s.Remote, Leader: s.Leader, Learner: s.Learner, Term: s.Term,
 		Applied: s.AppliedIndex, Last: s.LastIndex, LogBytes: s.LogBytes, MemcacheBytes: s.MemcacheBytes,
 		Files: s.Files, FileBytes: s.FileBytes, Samples: s.Samples, Series: s.Series, Differs: s.Differs,
-	}
-	if !s.Checked.IsZero() {
-		r.CheckedAt = s.Checked.UTC().Truncate(time.Second)
+		CheckedAt: s.Checked.UTC().Truncate(time.Second),
 	}
 	if s.Broken != nil {
 		r.Broken = s.Broken.Error()
@@ -223,10 +221,7 @@ func (a *setAPI) replicas(r *http.Request) (any, error) {
 	list = slices.DeleteFunc(list, func(l Replica) bool {
 		return node != (quorate.NodeID{}) && l.on != node || broken && l.Broken == ""
 	})
-	if list == nil {
-		list = []Replica{}
-	}
-	return list, nil
+	return append([]Replica{}, list...), nil
 }
 
 // isOn reports whether a node has, will have or had a replica of a set.

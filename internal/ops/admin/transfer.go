@@ -53,10 +53,7 @@ func (a *memberAPI) transfer(r *http.Request) (any, error) {
 	default:
 		err = a.cluster.ask(r.Context(), leader.Node, methodTransfer, &nodeproto.TransferRequest{Set: uint64(id), Replica: uint64(replica)}, &emptypb.Empty{})
 	}
-	if err != nil {
-		return nil, err
-	}
-	return done, nil
+	return done, err
 }
 
 // handOver transfers the leadership of a set that this node leads to another replica.

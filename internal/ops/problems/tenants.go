@@ -101,10 +101,7 @@ func almostFull(t Tenant) Problem {
 
 // raise returns the command that doubles a limit.
 func raise(t Tenant, limit string, value float64) string {
-	name := t.Name
-	if strings.ContainsAny(name, "!*'()") { // which shells take for something else
-		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
-	}
+	name := shellWord(t.Name)
 	if t.Name[0] == '-' {
 		name = "-- " + name
 	}

@@ -1,9 +1,8 @@
 package vitals
 
 import (
-	"bytes"
+	"fmt"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 )
@@ -69,12 +68,8 @@ func residentMemory() uint64 {
 	if err != nil {
 		return 0
 	}
-	fields := bytes.Fields(text)
-	if len(fields) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseUint(string(fields[1]), 10, 64)
-	if err != nil {
+	var size, pages uint64
+	if _, err := fmt.Sscan(string(text), &size, &pages); err != nil {
 		return 0
 	}
 	return pages * uint64(os.Getpagesize())
