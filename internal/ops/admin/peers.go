@@ -45,6 +45,15 @@ const askTimeout = 2 * time.Second
 
 // handlePeers registers the handlers for requests of other nodes.
 func (a *API) handlePeers(peers Peers) {
+	show := func(method string, data func() any) {
+		peers.Handle(method, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
+			return shown(data(), nil)
+		}))
+	}
+	show(methodCosts, func() any { return a.costs.localCosts() })
+	show(methodForwards, func() any { return a.cluster.report().Forwarders })
+	show(methodReport, func() any { return a.cluster.report() })
+	show(methodMemory, func() any { return a.watcher.memory.Memory() })
 	peers.Handle(methodBeats, nodeproto.Answer(a.cluster.answerBeats))
 	peers.Handle(methodTransfer, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.TransferRequest) (*emptypb.Empty, error) {
 		return &emptypb.Empty{}, a.membership.handOver(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.ReplicaID(r.GetReplica()))
@@ -57,18 +66,6 @@ func (a *API) handlePeers(peers Peers) {
 	}))
 	peers.Handle(methodRemains, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.recovery.localRemains(ctx, r))
-	}))
-	peers.Handle(methodCosts, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.costs.localCosts(), nil)
-	}))
-	peers.Handle(methodForwards, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.cluster.report().Forwarders, nil)
-	}))
-	peers.Handle(methodReport, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.cluster.report(), nil)
-	}))
-	peers.Handle(methodMemory, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.AdminResponse, error) {
-		return shown(a.watcher.memory.Memory(), nil)
 	}))
 	peers.Handle(methodQueries, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, r *nodeproto.QueriesRequest) (*nodeproto.AdminResponse, error) {
 		return shown(a.queries.localQueries(r), nil)
