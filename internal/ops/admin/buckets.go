@@ -2,10 +2,16 @@ package admin
 
 import (
 	"context"
+	"encoding/hex"
+	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -145,4 +151,154 @@ func (a *bucketAPI) cut(r *http.Request) (any, error) {
 		Policy string `json:"policy"`
 		At     string `json:"at"`
 	}{p.Name, quorate.FormatTime(at)}, nil
+}
+
+const (
+	// sealTimeout is how long a seal request waits by default. The seal itself
+	// continues after that.
+	sealTimeout = 10 * time.Minute
+	// sealPoll is how often the request checks the progress.
+	sealPoll = 10 * time.Millisecond
+)
+
+// SealedBucket is the result of a seal request.
+type SealedBucket struct {
+	Policy string      `json:"policy"`
+	Start  string      `json:"start"`
+	End    string      `json:"end"`
+	Sets   []SealedSet `json:"sets"`
+}
+
+// SealedSet is one shard of a bucket after a seal.
+type SealedSet struct {
+	Set            quorate.ReplicaSetID `json:"set"`
+	Shard          int                  `json:"shard"`
+	State          string               `json:"state"`
+	Samples        uint64               `json:"samples"`
+	Series         uint64               `json:"series"`
+	Bytes          uint64               `json:"bytes"`
+	BytesPerSample float64              `json:"bytes_per_sample"`
+	Checksum       string               `json:"checksum,omitempty"`
+}
+
+// seal seals one bucket now, with all its open sets and overlays. It waits until the
+// map has them as sealed and this node's replicas serve the result. ?start= is a time in the
+// bucket, &policy= the policy's name, and &timeout= the longest wait.
+func (a *bucketAPI) seal(r *http.Request) (any, error) {
+	bucket, policy, err := a.bucketToSeal(r)
+	if err != nil {
+		return nil, err
+	}
+	timeout, err := parseTimeout(r, sealTimeout)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	var asked []quorate.ReplicaSetID
+	for shard, set := range bucket.Sets {
+		for _, s := range []*metasvc.ReplicaSet{set, bucket.Overlays[shard]} {
+			if s != nil && s.State != metasvc.ReplicaSetSealed && s.State != metasvc.ReplicaSetDisputed {
+				asked = append(asked, s.ID)
+			}
+		}
+	}
+	if err := a.client.RequestSeal(ctx, asked); err != nil {
+		return nil, err
+	}
+	if err := a.awaitSealed(ctx, asked); err != nil {
+		return nil, err
+	}
+	now := a.client.Map().Bucket(policy.ID, bucket.Range.Start)
+	if now == nil {
+		return nil, quorate.Errorf(quorate.NotFound, "bucket %v of policy %q was dropped meanwhile", bucket.Range, policy.Name)
+	}
+	answer := SealedBucket{Policy: policy.Name, Start: quorate.FormatTime(now.Range.Start), End: quorate.FormatTime(now.Range.End)}
+	var disputed []string
+	for _, set := range now.Sets {
+		answer.Sets = append(answer.Sets, describeSealed(set))
+		if set.State == metasvc.ReplicaSetDisputed {
+			disputed = append(disputed, set.ID.String())
+		}
+	}
+	if len(disputed) > 0 {
+		return nil, fmt.Errorf("the replicas of set %s disagree on its samples: it stays as it is until somebody has looked", strings.Join(disputed, ", "))
+	}
+	return answer, nil
+}
+
+// bucketToSeal returns the bucket in a request.
+func (a *bucketAPI) bucketToSeal(r *http.Request) (*metasvc.Bucket, *metasvc.Policy, error) {
+	start, err := parseInstant("start", r.FormValue("start"))
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return nil, nil, err
+	}
+	policy, err := findPolicy(a.client.Map(), r.FormValue("policy"))
+	if err != nil {
+		return nil, nil, err
+	}
+	bucket := a.client.Map().Bucket(policy.ID, start)
+	if bucket == nil {
+		return nil, nil, quorate.Errorf(quorate.NotFound, "policy %q has no bucket that covers %s", policy.Name, quorate.FormatTime(start))
+	}
+	if now := a.now().UnixMilli(); bucket.Range.End > now {
+		return nil, nil, quorate.Errorf(quorate.Invalid, "bucket %v is not over yet: it takes samples until %s, and it is %s",
+			bucket.Range, quorate.FormatTime(bucket.Range.End), quorate.FormatTime(now))
+	}
+	return bucket, policy, nil
+}
+
+// awaitSealed waits until each set is sealed, and served from its file if this node has a
+// replica. It does not wait for a set that is disputed or does not exist any more.
+func (a *bucketAPI) awaitSealed(ctx context.Context, sets []quorate.ReplicaSetID) error {
+	var left []string
+	if err := waiting.Until(ctx, sealPoll, func() bool {
+		left = a.unsealed(sets)
+		return len(left) == 0
+	}); err != nil {
+		return quorate.Errorf(quorate.Unavailable, "the seal goes on: %s: %w", strings.Join(left, ", "), err)
+	}
+	return nil
+}
+
+// unsealed describes the progress of each set that a request still waits for.
+func (a *bucketAPI) unsealed(sets []quorate.ReplicaSetID) (waiting []string) {
+	if len(sets) == 0 {
+		return nil
+	}
+	current := a.client.Map()
+	for _, id := range sets {
+		set := current.Set(id)
+		if set == nil {
+			continue
+		}
+		switch set.State {
+		case metasvc.ReplicaSetSealed:
+			if !a.local.Settled(id) && a.willServe(id) {
+				waiting = append(waiting, fmt.Sprintf("set %v is sealed and about to be served from its file", id))
+			}
+		case metasvc.ReplicaSetForming, metasvc.ReplicaSetOpen:
+			waiting = append(waiting, fmt.Sprintf("set %v is %s", id, set.State))
+		case metasvc.ReplicaSetDisputed, metasvc.ReplicaSetDropping:
+		}
+	}
+	return waiting
+}
+
+// willServe reports whether this node has a replica of a set that is not broken.
+func (a *bucketAPI) willServe(set quorate.ReplicaSetID) bool {
+	return slices.ContainsFunc(a.local.Sets(), func(s lifecycle.SetStatus) bool { return s.Record.ID == set && s.Broken == nil })
+}
+
+func describeSealed(set *metasvc.ReplicaSet) SealedSet {
+	s := SealedSet{Set: set.ID, Shard: set.Shard, State: set.State.String()}
+	if record := set.Sealed; record != nil {
+		s.Samples, s.Series, s.Bytes = record.File.Samples, record.File.Series, record.File.Bytes
+		s.BytesPerSample = float64(s.Bytes) / float64(max(s.Samples, 1))
+		s.Checksum = hex.EncodeToString(record.Checksum[:])
+	}
+	return s
 }

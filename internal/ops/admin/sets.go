@@ -2,8 +2,10 @@ package admin
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -109,4 +111,187 @@ func describeChange(c metasvc.MemberChange) (text string) {
 		text += fmt.Sprintf(" removes %d", c.Remove)
 	}
 	return text
+}
+
+// MeasuredSet is one set in the response of GET /api/v1/admin/cluster/sets?detail=1. Values
+// that nobody knows are missing.
+type MeasuredSet struct {
+	Set
+
+	// Samples, Series and Bytes are those of one replica. For a set that runs on its log, they
+	// are those of the replica that has applied most of it, and Bytes includes the log.
+	Samples *uint64 `json:"samples,omitempty"`
+	Series  *uint64 `json:"series,omitempty"`
+	Bytes   *uint64 `json:"bytes,omitempty"`
+	// Checksum is that of the samples of a sealed set.
+	Checksum string `json:"checksum,omitempty"`
+	// CheckedAt is when the files of a replica were last compared with their hashes: of the
+	// replica for which that is the longest ago. Replicas that were not checked since their
+	// node started do not count.
+	CheckedAt time.Time `json:"checked_at,omitzero"`
+	// Differing are replicas whose samples are not those of the others.
+	Differing []quorate.ReplicaID `json:"differing,omitempty"`
+	// Lag is how many log entries each follower lacks that its leader has applied.
+	Lag map[quorate.ReplicaID]uint64 `json:"lag,omitempty"`
+
+	applied uint64
+}
+
+// measureSets lists the sets for which wanted returns true, with what one request to each
+// node tells about their replicas.
+func (a *setAPI) measureSets(ctx context.Context, wanted func(*metasvc.ReplicaSet) bool) []MeasuredSet {
+	replicas := a.cluster.gatherReplicas(ctx, 0, wanted)
+	m, sets := a.client.Map(), a.cluster.listClusterSets(ctx, wanted)
+	list := make([]MeasuredSet, len(sets))
+	places := make(map[quorate.ReplicaSetID]*MeasuredSet, len(sets))
+	for i, set := range sets {
+		list[i].Set = set
+		places[set.Set] = &list[i]
+		if record := m.Set(set.Set); record != nil {
+			list[i].readRecord(record)
+		}
+	}
+	for i := range replicas {
+		if set := places[replicas[i].Set]; set != nil { // else it was dropped meanwhile
+			set.add(&replicas[i])
+		}
+	}
+	return list
+}
+
+// readRecord adds what the metadata know.
+func (s *MeasuredSet) readRecord(set *metasvc.ReplicaSet) {
+	if sealed := set.Sealed; sealed != nil {
+		file := sealed.File
+		s.Samples, s.Series, s.Bytes, s.Checksum = &file.Samples, &file.Series, &file.Bytes, hex.EncodeToString(sealed.Checksum[:])
+	}
+	if set.State == metasvc.ReplicaSetDisputed { // no majority has the same samples
+		for _, report := range set.Reports {
+			s.Differing = append(s.Differing, report.Replica)
+		}
+	}
+}
+
+// add adds what a node says about its replica.
+func (s *MeasuredSet) add(r *Replica) {
+	if !r.CheckedAt.IsZero() && (s.CheckedAt.IsZero() || r.CheckedAt.Before(s.CheckedAt)) {
+		s.CheckedAt = r.CheckedAt
+	}
+	if r.Differs && s.State != metasvc.ReplicaSetDisputed.String() {
+		s.Differing = append(s.Differing, r.Replica)
+	}
+	if r.Lag != nil && !r.Leader {
+		if s.Lag == nil {
+			s.Lag = make(map[quorate.ReplicaID]uint64)
+		}
+		s.Lag[r.Replica] = *r.Lag
+	}
+	if r.Serving != "log" || s.Checksum != "" || s.Samples != nil && r.Applied < s.applied {
+		return
+	}
+	s.applied = r.Applied
+	bytes := uint64(max(0, r.FileBytes+r.LogBytes))
+	s.Samples, s.Bytes, s.Series = &r.Samples, &bytes, nil
+	if r.Series > 0 || r.Samples == 0 { // else its node is of an earlier version
+		s.Series = &r.Series
+	}
+}
+
+// SetDetails is a set with its replicas and any changes in progress.
+type SetDetails struct {
+	Set
+
+	Policy        string                `json:"policy,omitempty"`
+	Generation    int                   `json:"generation"`
+	BoundsVersion quorate.BoundsVersion `json:"bounds_version"`
+	Term          uint64                `json:"term,omitempty"`
+	Pending       bool                  `json:"pending"`
+	SealAsked     bool                  `json:"seal_asked"`
+	Intent        *Intent               `json:"intent,omitempty"`
+	LastIntent    *Intent               `json:"last_intent,omitempty"`
+	Formed        []quorate.ReplicaID   `json:"formed"`
+	Sealed        *Seal                 `json:"sealed,omitempty"`
+	Reports       []SealReport          `json:"seal_reports,omitempty"`
+	Deletions     int                   `json:"deletions"`
+	Replicas      []Replica             `json:"replicas"`
+}
+
+// Intent is a structural change, in progress or complete.
+type Intent struct {
+	ID   metasvc.IntentID `json:"id"`
+	Kind string           `json:"kind"`
+	// Term is the metadata group's term in which a change in progress was decided.
+	Term uint64 `json:"term,omitempty"`
+	// Index is the position in the set's log of a complete change.
+	Index uint64 `json:"index,omitempty"`
+}
+
+// Seal describes a set's seal.
+type Seal struct {
+	Index    uint64 `json:"index"`
+	Voters   int    `json:"voters"`
+	Checksum string `json:"checksum"`
+	File     string `json:"file"`
+	Bytes    uint64 `json:"bytes"`
+	Series   uint64 `json:"series"`
+	Samples  uint64 `json:"samples"`
+}
+
+// SealReport is a replica's report of the seal.
+type SealReport struct {
+	Replica  quorate.ReplicaID `json:"replica"`
+	Index    uint64            `json:"index"`
+	Checksum string            `json:"checksum"`
+	Built    bool              `json:"built"`
+}
+
+func (a *setAPI) describeSet(r *http.Request) (any, error) {
+	m := a.client.Map()
+	set, err := findSet(m, r)
+	if err != nil {
+		return nil, err
+	}
+	d := a.setRecord(r.Context(), set)
+	d.Deletions = len(m.DeletionsOf(set.ID))
+	d.Replicas = a.cluster.gatherReplicas(r.Context(), set.ID, nil)
+	for _, l := range d.Replicas {
+		d.Term = max(d.Term, l.Term)
+		if l.Broken != "" {
+			d.Broken = append(d.Broken, listedMember(metasvc.Member{Node: l.on, Replica: l.Replica})+": "+l.Broken)
+		}
+		if l.Leader && l.Term == d.Term {
+			d.Leader = listedMember(metasvc.Member{Node: l.on, Replica: l.Replica})
+		}
+	}
+	for _, p := range m.Policies() {
+		if slices.ContainsFunc(m.Buckets(p.ID), func(b *metasvc.Bucket) bool { return b.ID == set.Bucket }) {
+			d.Policy = p.Name
+		}
+	}
+	return d, nil
+}
+
+// setRecord returns the metadata of a set.
+func (a *setAPI) setRecord(ctx context.Context, set *metasvc.ReplicaSet) SetDetails {
+	leaders, _ := leadersOf(a.cluster.clusterBeats(ctx), a.now())
+	d := SetDetails{
+		Set: listClusterSet(set, leaders, nil), Generation: set.Generation, BoundsVersion: set.Bounds.Version,
+		Pending: set.Pending, SealAsked: set.SealAsked, Formed: set.Formed,
+	}
+	if i := set.Intent; i != nil {
+		d.Intent = &Intent{ID: i.ID, Kind: i.Kind.String(), Term: i.Term}
+	}
+	if i := set.Done; i != nil {
+		d.LastIntent = &Intent{ID: i.ID, Kind: i.Kind.String(), Index: i.LogIndex}
+	}
+	if s := set.Sealed; s != nil {
+		d.Sealed = &Seal{
+			Index: s.Index, Voters: s.Voters, Checksum: hex.EncodeToString(s.Checksum[:]), File: hex.EncodeToString(s.File.Hash[:]),
+			Bytes: s.File.Bytes, Series: s.File.Series, Samples: s.File.Samples,
+		}
+	}
+	for _, r := range set.Reports {
+		d.Reports = append(d.Reports, SealReport{Replica: r.Replica, Index: r.Index, Checksum: hex.EncodeToString(r.Checksum[:]), Built: r.File != nil})
+	}
+	return d
 }
