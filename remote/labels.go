@@ -227,3 +227,11 @@ func quoteShort(text []byte) string {
 	}
 	return strconv.Quote(string(text[:quoteBytes])) + "..."
 }
+
+// Errors of a series' labels that need no further details.
+var (
+	errNoLabels        = errors.New("no labels")
+	errNoName          = errors.New("label __name__ is missing or empty")
+	errRelabelled      = errors.New("the tenant's relabelling drops it")
+	errMalformedLabels = errors.New("invalid labels: malformed protobuf")
+)
