@@ -28,7 +28,11 @@ func TestAShortDayIsSealedArchivedAndRestored(t *testing.T) {
 	rounds := result.found.Total() / 1000
 	require.GreaterOrEqual(t, rounds, int64(leastRounds))
 	require.Equal(t, benchmarks.Counts{Floats: 980 * rounds, Histograms: 20 * rounds}, result.found)
-	require.InDelta(t, 1000*dayRounds+500, result.sealed.Samples, 500, "the sealed day has its rounds, and a few results of rules")
+	const maxResults = 60 // of one evaluation of all rules; a busy machine has time for more evaluations
+	ofRules := float64(result.sealed.Samples - 1000*dayRounds)
+	t.Logf("the sealed day has %v results of rules, which were evaluated %v times in all", ofRules, result.ruleResults)
+	require.GreaterOrEqual(t, ofRules, 0.0, "the sealed day has its rounds")
+	require.LessOrEqual(t, ofRules, maxResults*result.ruleResults, "and besides them only results of rules")
 	require.Positive(t, result.sealed.Bytes)
 	require.GreaterOrEqual(t, result.archivedBytes, result.sealed.Bytes)
 	require.Positive(t, result.ruleResults)
