@@ -11,7 +11,7 @@ import (
 )
 
 // recordTimeout limits a request for one node's record of the cluster.
-const recordTimeout = 2 * time.Second
+const recordTimeout = 10 * time.Second
 
 // ClusterRecord returns the cluster's record as other nodes have it. It takes the
 // newer one of the first two answers. A node uses it if it cannot rely on its own

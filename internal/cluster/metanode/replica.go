@@ -114,8 +114,12 @@ func (s *Service) metaReplicaRemoved(ctx context.Context) bool {
 	case has(own):
 		s.memberAt = own.ModIndex
 	}
-	ctx, cancel := context.WithTimeout(ctx, removedTimeout)
-	defer cancel()
+	// Without its files, the start fails unless the replica was removed. So it waits for slow nodes.
+	if exists, err := s.config.Host.Exists(quorate.MetaReplicaSet, replica); exists || err != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, removedTimeout)
+		defer cancel()
+	}
 	record, err := s.Link.ClusterRecord(ctx)
 	if err != nil || has(record) {
 		return false
