@@ -31,11 +31,10 @@ func (r *results) Append(_ storage.SeriesRef, l labels.Labels, t int64, v float6
 
 // AppendHistogram adds a native histogram.
 func (r *results) AppendHistogram(_ storage.SeriesRef, l labels.Labels, t int64, h *histogram.Histogram, fh *histogram.FloatHistogram) (storage.SeriesRef, error) {
-	sample := prompb.FromFloatHistogram(t, fh)
 	if h != nil {
-		sample = prompb.FromIntHistogram(t, h)
+		fh = h.ToFloat(nil)
 	}
-	r.add(l, prompb.TimeSeries{Histograms: []prompb.Histogram{sample}})
+	r.add(l, prompb.TimeSeries{Histograms: []prompb.Histogram{prompb.FromFloatHistogram(t, fh)}})
 	return 0, nil
 }
 
