@@ -47,8 +47,10 @@ func newSite(t *testing.T, seed uint64) *site {
 	s.url = "file://" + s.dir
 	at, err := store.Parse(s.url)
 	require.NoError(t, err)
-	s.sound, err = store.Open(at, "")
+	directory, err := store.Open(at, "")
 	require.NoError(t, err)
+	// All readers must agree on whether an object is newer than the note of its damage.
+	s.sound = faultstore.New(directory, s.clock.Now, seed)
 	s.store = faultstore.New(s.sound, s.clock.Now, seed)
 	return s
 }
@@ -84,10 +86,13 @@ func (s *site) launch(ctx context.Context, settings config.Config) (*Node, error
 		Version: "test", Registry: prometheus.NewPedanticRegistry(), Now: s.clock.Now,
 		Logger: slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", settings.NodeName),
 		OpenStore: func(at store.Location, file string) (store.Store, error) {
-			if at.String() == s.url && settings.Archive.URL == s.url {
+			switch {
+			case at.String() != s.url:
+				return store.Open(at, file)
+			case settings.Archive.URL == s.url:
 				return s.store, nil
 			}
-			return store.Open(at, file)
+			return s.sound, nil
 		},
 	})
 	if err == nil {
