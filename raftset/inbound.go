@@ -240,14 +240,14 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 		return b.heartbeat(r, b.transport.keepPromise(in.sender, r.Term))
 	case askVote:
 		r := in.vote()
-		r.RPCHeader = header
+		r.RPCHeader = g.asVoter(header)
 		if !b.transport.mayVote(in.sender, r.Term, r.LeadershipTransfer) {
 			return reply(&raft.RequestVoteResponse{Term: g.raft.CurrentTerm()})
 		}
 		return b.feed(raft.RPC{Command: r})
 	case askPreVote:
 		r := in.preVote()
-		r.RPCHeader = header
+		r.RPCHeader = g.asVoter(header)
 		if !b.transport.mayVote(in.sender, r.Term, false) {
 			return reply(&raft.RequestPreVoteResponse{Term: g.raft.CurrentTerm()})
 		}
@@ -264,6 +264,19 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 	case askPrepare, askTerms, askRollCall:
 	}
 	return nil, fmt.Errorf("%w: kind %d", errMalformed, in.kind)
+}
+
+// asVoter gives an admitted candidate's header the ID of some voter. This replica may have
+// missed the candidate's promotion, and the library rejects the ID of a learner. It uses the
+// ID for nothing else: the vote goes to the address.
+func (g *Group) asVoter(header raft.RPCHeader) raft.RPCHeader {
+	for _, s := range g.roster.latest().servers {
+		if s.suffrage == raft.Voter {
+			header.ID = []byte(s.serverID())
+			break
+		}
+	}
+	return header
 }
 
 // append has the library append entries. On an exhausted disk it gets only those

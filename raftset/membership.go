@@ -64,7 +64,8 @@ func (g *Group) AddLearner(ctx context.Context, m Member) error {
 
 // Promote makes a learner a voter. The learner must have answered lately and
 // lack almost nothing of the log: from then on the set may need it for every
-// commitment.
+// commitment. It must have the latest configuration, because it will vote
+// only for members that it knows.
 func (g *Group) Promote(ctx context.Context, replica quorate.ReplicaID) error {
 	m, err := g.member(replica)
 	if err != nil {
@@ -79,6 +80,9 @@ func (g *Group) Promote(ctx context.Context, replica quorate.ReplicaID) error {
 		check: func(servers []server) error {
 			if _, ok := find(servers, replica); !ok {
 				return quorate.Errorf(quorate.NotFound, "set %d has no member %d", g.set, replica)
+			}
+			if s, _ := g.progress.of(g.raft.CurrentTerm(), replica); s.match < g.roster.latest().index {
+				return quorate.Errorf(quorate.Unavailable, "set %d: %s does not know all members yet", g.set, m)
 			}
 			return g.checkFit(m)
 		},

@@ -33,6 +33,16 @@ func awaitCaughtUp(t testing.TB, leader *node, m Member) {
 	})
 }
 
+// addLearner adds a node with a learner that has the whole log.
+func (c *cluster) addLearner(t *testing.T, leader *node, m Member) *node {
+	t.Helper()
+	n := c.addNode(t, m)
+	n.join(t, leader.group.Seed())
+	must(t, leader.group.AddLearner(t.Context(), m))
+	awaitCaughtUp(t, leader, m)
+	return n
+}
+
 // The leader may have added a newcomer, and written a manifest that names it,
 // before the newcomer asks for a seed.
 func TestANewcomerStartsFromASeedThatNamesItAsALearner(t *testing.T) {
@@ -271,5 +281,79 @@ func TestTheSetKeepsAQuorum(t *testing.T) {
 		}
 		propose(t, leader.group, "y")
 		dead.open(t)
+	})
+}
+
+// A promotion is committed when two of three have it. If the leader dies then, the two others
+// disagree on who votes, and only the one with the promotion can be elected.
+func TestTwoOfThreeElectALeaderThoughOneMissedAPromotion(t *testing.T) {
+	for _, missedBy := range []string{"the other voter", "the promoted one"} {
+		t.Run(missedBy, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				leader := c.leader(t)
+				removed := c.other(leader)
+				must(t, leader.group.RemoveMember(t.Context(), removed.member.Replica))
+				closeGroup(t, removed.group)
+				c.nodes = slices.DeleteFunc(c.nodes, func(n *node) bool { return n == removed })
+				behind := c.other(leader)
+				newcomer := c.addLearner(t, leader, member(4))
+				if missedBy == "the promoted one" {
+					behind = newcomer
+				}
+
+				c.network.isolate(behind.member.Node)
+				must(t, leader.group.Promote(t.Context(), newcomer.member.Replica))
+				propose(t, leader.group, "before")
+				closeGroup(t, leader.group)
+				c.network.isolate(leader.member.Node)
+				c.network.heal(behind.member.Node)
+				if got := behind.group.Configuration(); len(got.Learners) != 1 {
+					t.Fatalf("the promotion was not missed: %+v", got)
+				}
+
+				propose(t, c.leader(t, leader).group, "after")
+				c.network.heal(leader.member.Node)
+				leader.open(t)
+				c.awaitSame(t, "before", "after")
+			})
+		})
+	}
+}
+
+func TestALearnerIsNotPromotedBeforeItKnowsAllMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		leader := c.leader(t)
+		newcomer := c.addLearner(t, leader, member(4))
+		c.network.isolate(newcomer.member.Node)
+		must(t, leader.group.AddLearner(t.Context(), member(5)))
+		if err := leader.group.Promote(t.Context(), newcomer.member.Replica); quorate.KindOf(err) != quorate.Unavailable {
+			t.Fatalf("the promotion gave %v, want Unavailable", err)
+		}
+		c.network.heal(newcomer.member.Node)
+		awaitCaughtUp(t, leader, newcomer.member)
+		must(t, leader.group.Promote(t.Context(), newcomer.member.Replica))
+	})
+}
+
+// The library sees the same ID for all candidates (asVoter). It must still tell them apart.
+func TestAVoteForALearnerIsTheOnlyOneOfItsTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		leader := c.leader(t)
+		voter := c.other(leader)
+		learner := c.addLearner(t, leader, member(4))
+		awaitCaughtUp(t, leader, voter.member)
+		c.network.isolate(voter.member.Node)
+		for range 2 { // the second time, the vote is read from the disk
+			voter.reopen(t)
+			pauseFor(promiseSpan(defaultHeartbeatTimeout))
+			for _, n := range slices.Backward(c.nodes) {
+				if n != voter && voter.votes(t, n.member, 50, false) != (n == learner) {
+					t.Errorf("%s got the wrong answer: want a vote only for %s", n.member, learner.member)
+				}
+			}
+		}
 	})
 }

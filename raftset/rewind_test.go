@@ -321,10 +321,6 @@ func TestProtocol33AHeldSoleVoterListensBeforeItLeads(t *testing.T) {
 			must(t, first.group.AddLearner(t.Context(), m))
 			testwait.Until(t, "a promotion", func() error { return first.group.Promote(t.Context(), m.Replica) })
 		}
-		// The library votes only for those that it knows as voters. So the others can elect a leader
-		// only if both have the promotions.
-		lines = append(lines, proposeAll(t, first.group, "promoted", 1)...)
-		c.awaitSame(t, lines...)
 		first.putBack(t, copied)
 		lines = append(lines, proposeAll(t, c.leader(t, first).group, "y", 3)...)
 		must(t, first.host.Hold())
