@@ -241,6 +241,22 @@ func TestASlowBodyIsCut(t *testing.T) {
 	testwait.For(t, "the budget to be given back", func() bool { return h.bytes.used.Load() == 0 })
 }
 
+// The network compares a deadline with the system's clock. With "100-continue", the body is
+// read only after the deadline is set.
+func TestTheBodysDeadlineIgnoresTheClockOfSamples(t *testing.T) {
+	server := httptest.NewServer(newTestHandler(t, Config{Now: func() time.Time { return time.Now().Add(-time.Hour) }}, &recorder{}))
+	defer server.Close()
+	transport := &http.Transport{ExpectContinueTimeout: time.Hour}
+	defer transport.CloseIdleConnections()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, bytes.NewReader(snappy.Encode(nil, exampleBodyV1(1))))
+	require.NoError(t, err)
+	req.Header.Set("Expect", "100-continue")
+	resp, err := transport.RoundTrip(req)
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	require.Equal(t, http.StatusNoContent, resp.StatusCode)
+}
+
 func TestTheBodysDeadlineDoesNotCutTheStoring(t *testing.T) {
 	const timeout = 30 * time.Millisecond
 	a := &recorder{hold: make(chan struct{}), entered: make(chan struct{}, 1)}
