@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
@@ -184,6 +185,24 @@ func (p *paperCluster) checkAhead(t *testing.T) {
 	if b := p.client.Map().Bucket(1, now); b == nil || ahead < bucketsAhead {
 		t.Fatalf("at %s the current bucket is %v and %d are ahead", quorate.FormatTime(now), b, ahead)
 	}
+}
+
+// A node is ready when it has a bucket, and must then take the commands of its format.
+func TestTheFormatIsActiveBeforeTheFirstBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := startPaperCluster(t, func(cfg *ControllerConfig) { cfg.Formats = quorate.SupportedFormats })
+		defer p.close(t)
+		pass(time.Second)
+		for _, command := range p.leader.Commands() {
+			switch command.(type) {
+			case clusterstate.ActivateFormat:
+				return
+			case clusterstate.PlanBucket:
+				t.Fatal("a bucket was planned first")
+			}
+		}
+		t.Fatal("no format was activated")
+	})
 }
 
 func TestFirstStartMakesWhatIsNeeded(t *testing.T) {
