@@ -81,10 +81,13 @@ func (g *Group) Promote(ctx context.Context, replica quorate.ReplicaID) error {
 			if _, ok := find(servers, replica); !ok {
 				return quorate.Errorf(quorate.NotFound, "set %d has no member %d", g.set, replica)
 			}
+			if err := g.checkFit(m); err != nil {
+				return err
+			}
 			if s, _ := g.progress.of(g.raft.CurrentTerm(), replica); s.match < g.roster.latest().index {
 				return quorate.Errorf(quorate.Unavailable, "set %d: %s does not know all members yet", g.set, m)
 			}
-			return g.checkFit(m)
+			return nil
 		},
 		request: func(prev uint64, patience time.Duration) {
 			g.raft.AddVoter(m.serverID(), m.address(), prev, patience)

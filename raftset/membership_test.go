@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -293,10 +294,11 @@ func TestTwoOfThreeElectALeaderThoughOneMissedAPromotion(t *testing.T) {
 				c := newCluster(t)
 				leader := c.leader(t)
 				removed := c.other(leader)
-				must(t, leader.group.RemoveMember(t.Context(), removed.member.Replica))
-				closeGroup(t, removed.group)
 				c.nodes = slices.DeleteFunc(c.nodes, func(n *node) bool { return n == removed })
 				behind := c.other(leader)
+				awaitCaughtUp(t, leader, behind.member)
+				must(t, leader.group.RemoveMember(t.Context(), removed.member.Replica))
+				closeGroup(t, removed.group)
 				newcomer := c.addLearner(t, leader, member(4))
 				if missedBy == "the promoted one" {
 					behind = newcomer
@@ -321,19 +323,25 @@ func TestTwoOfThreeElectALeaderThoughOneMissedAPromotion(t *testing.T) {
 	}
 }
 
-func TestALearnerIsNotPromotedBeforeItKnowsAllMembers(t *testing.T) {
+func TestALearnerIsPromotedOnlyIfItAnswersAndKnowsAllMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		leader := c.leader(t)
-		newcomer := c.addLearner(t, leader, member(4))
-		c.network.isolate(newcomer.member.Node)
-		must(t, leader.group.AddLearner(t.Context(), member(5)))
-		if err := leader.group.Promote(t.Context(), newcomer.member.Replica); quorate.KindOf(err) != quorate.Unavailable {
-			t.Fatalf("the promotion gave %v, want Unavailable", err)
+		learner := c.addLearner(t, leader, member(4)).member
+		promote := func() error { return leader.group.Promote(t.Context(), learner.Replica) }
+		rejected := func(reason string) {
+			t.Helper()
+			if err := promote(); quorate.KindOf(err) != quorate.Unavailable || !strings.Contains(err.Error(), reason) {
+				t.Fatalf("the promotion gave %v, want Unavailable with %q", err, reason)
+			}
 		}
-		c.network.heal(newcomer.member.Node)
-		awaitCaughtUp(t, leader, newcomer.member)
-		must(t, leader.group.Promote(t.Context(), newcomer.member.Replica))
+		c.network.isolate(learner.Node)
+		must(t, leader.group.AddLearner(t.Context(), member(5)))
+		rejected("does not know all members")
+		pauseFor(2 * defaultHeartbeatTimeout)
+		rejected("last answered")
+		c.network.heal(learner.Node)
+		testwait.Until(t, "the promotion", promote)
 	})
 }
 
@@ -346,10 +354,11 @@ func TestAVoteForALearnerIsTheOnlyOneOfItsTerm(t *testing.T) {
 		learner := c.addLearner(t, leader, member(4))
 		awaitCaughtUp(t, leader, voter.member)
 		c.network.isolate(voter.member.Node)
-		for range 2 { // the second time, the vote is read from the disk
+		for range 2 { // the learner asks first, and after a restart last
+			slices.Reverse(c.nodes)
 			voter.reopen(t)
 			pauseFor(promiseSpan(defaultHeartbeatTimeout))
-			for _, n := range slices.Backward(c.nodes) {
+			for _, n := range c.nodes {
 				if n != voter && voter.votes(t, n.member, 50, false) != (n == learner) {
 					t.Errorf("%s got the wrong answer: want a vote only for %s", n.member, learner.member)
 				}
