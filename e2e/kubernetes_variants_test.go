@@ -38,6 +38,35 @@ func TestKubernetesUpgradesTheReleasedManifests(t *testing.T) {
 	k.run(t, "kubectl scale statefulset/quorate --replicas=0 --dry-run=server")
 }
 
+// The steps are those of docs/install.md.
+func TestKubernetesManifestsTakeNewKeysOfTheArchiveAtARestart(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
+	k := startKubernetes(t)
+	k.run(t, "cp -r ../packaging/kubernetes ~/ && kubectl apply -k ~/kubernetes")
+	k.awaitRollout(t, "quorate", 3)
+	store := k.exposeToPods(t, startMinio(t))
+	createSecret := func(password string) {
+		k.run(t, "cd "+filepath.Dir(bucketOptions(t, store, password))+" && kubectl create secret generic quorate-archive --from-file=bucket.yml")
+	}
+	createSecret("an-outdated-password")
+	k.run(t, `cd ~/kubernetes
+sed -i '/^# patches:/,$s/^# //' kustomization.yaml
+sed -i '/^# archive:/,$s/^# //; s|s3://.*|`+bucketURL+`|' quorate.yml
+kubectl apply -k .`)
+	k.run(t, "kubectl patch statefulset/quorate -p 'spec: {minReadySeconds: 0}'") // only to save time
+	k.run(t, "kubectl rollout status statefulset/quorate")
+	k.awaitOutput(t, ctlIn("quorate-0", "archive status"), "does not accept access_key and secret_key")
+
+	k.run(t, "kubectl delete secret quorate-archive")
+	createSecret(minioPassword)
+	k.run(t, "kubectl rollout restart statefulset/quorate")
+	k.awaitRollout(t, "quorate", 3)
+	k.run(t, ctlIn("quorate-0", "backups create test"))
+	require.Equal(t, 1, k.maxStopping)
+}
+
 func TestKubernetesInstallsSixPodsAtOnce(t *testing.T) {
 	if !inOwnNetwork(t) {
 		return
