@@ -2,8 +2,9 @@
 #
 #	docker build -t quorate bin/packages/container
 FROM scratch
+# Only BuildKit sets it. With Docker's older builder on Arm, add --build-arg TARGETARCH=arm64.
 ARG TARGETARCH
-COPY ${TARGETARCH}/quorate /usr/bin/quorate
+COPY ${TARGETARCH:-amd64}/quorate /usr/bin/quorate
 COPY quorate.yml /etc/quorate/quorate.yml
 # Forwarders, notifications and imports check HTTPS servers against these.
 COPY ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
