@@ -1,7 +1,7 @@
-// Package packages tests what build.sh makes, as people use it: the Linux packages on
-// clean Debian systems with a running systemd, the archive and the image on an empty root,
-// and the Kubernetes manifests as a cluster in network namespaces. `make test-packages` runs the tests. They need root,
-// and debootstrap, systemd-container, iproute2 and curl.
+// Package packages tests what build.sh makes, as people use it: the Linux packages and the
+// image on clean Debian systems with systemd and Docker, the archive on an empty root, and the
+// Kubernetes manifests as a cluster in network namespaces. `make test-packages` runs the tests.
+// They need root, debootstrap, systemd-container, iproute2, curl, and micromamba for MinIO.
 //
 // QUORATE_PACKAGES names the directory with the packages.
 package packages

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -16,7 +14,9 @@ type system struct{ init string }
 // boot starts the system in a directory. It ends with the test.
 func boot(t *testing.T, root string) system {
 	t.Helper()
-	cmd := exec.Command("systemd-nspawn", "--quiet", "--directory="+root, "--private-network", "--register=no", "--keep-unit", "--console=read-only", "--boot")
+	cmd := exec.Command("systemd-nspawn", "--quiet", "--directory="+root, "--private-network", "--register=no", "--keep-unit", "--console=read-only",
+		"--system-call-filter=@keyring bpf", // for Docker
+		"--boot")
 	cmd.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -46,95 +46,28 @@ func boot(t *testing.T, root string) system {
 	return s
 }
 
-// shell runs a script in the system, which fails the test when a command fails.
+// shell runs a script in the system's /mnt. A command that fails ends the test.
 func (s system) shell(t *testing.T, script string) string {
 	t.Helper()
 	return run(t, "nsenter", "--target="+s.init, "--all", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive",
-		"bash", "-euxo", "pipefail", "-c", script)
+		"bash", "-euxo", "pipefail", "-c", "cd /mnt\n"+script)
 }
 
-// format is what differs between the kinds of Linux packages. PACKAGE is the file.
-type format struct{ file, install, upgrade, remove, purge string }
-
-func TestTheLinuxPackages(t *testing.T) {
-	clean := filepath.Join(t.TempDir(), "clean")
-	run(t, "debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,curl,rpm", "bookworm", clean)
-	for name, f := range map[string]format{
-		"deb": {
-			file:    "quorate_*_amd64.deb",
-			install: "apt-get install --yes /mnt/quorate.deb",
-			upgrade: "dpkg --install /mnt/quorate.deb",
-			remove:  "apt-get remove --yes quorate",
-			purge:   "apt-get purge --yes quorate",
-		},
-		"rpm": { // no package of Debian tells rpm that there is a shell
-			file:    "quorate-*.x86_64.rpm",
-			install: "rpm --install --force-debian --nodeps /mnt/quorate.rpm",
-			upgrade: "rpm --upgrade --force --force-debian --nodeps /mnt/quorate.rpm",
-			remove:  "rpm --erase --force-debian quorate",
-			purge:   "rm -f /etc/quorate/quorate.yml.rpmsave",
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			root := filepath.Join(t.TempDir(), "root")
-			run(t, "cp", "--archive", "--reflink=auto", clean, root)
-			run(t, "cp", theOne(t, f.file), filepath.Join(root, "mnt", "quorate."+name))
-			live(t, boot(t, root), f)
-		})
-	}
+// until returns a line of shell that repeats a command until it succeeds.
+func until(command string) string {
+	return "\ntimeout 60 sh -c 'until " + command + "; do sleep 0.1; done'\n"
 }
 
-// live takes a package from its installation to its removal.
-func live(t *testing.T, s system, f format) {
+// startStore starts the MinIO in /mnt with the bucket of the packaged settings, and writes bucket.yml.
+// Its address is the system's own on Docker's bridge, so that containers reach it too.
+func (s system) startStore(t *testing.T) {
 	t.Helper()
-	const awaitReady = "\ntimeout 60 sh -c 'until quorate ctl ready 2>/dev/null; do sleep 0.1; done'\n"
-	out := s.shell(t, f.install+`
-		systemd-analyze verify quorate.service
-		(! systemctl is-active quorate)          # before it is configured
-		(cd /usr/share/quorate && ls alerts/quorate.yml dashboards/quorate.json dashboards/provisioning/datasources/quorate.yml)
-		quorate version
-		systemctl enable --now quorate`+awaitReady)
-	if !strings.Contains(out, commit(t)) {
-		t.Errorf("quorate version does not name commit %s:\n%s", commit(t), out)
-	}
-
-	for _, line := range firstLines(t) {
-		if out := s.shell(t, line); strings.Contains(line, "query=") && !strings.Contains(out, `"value":[`) {
-			t.Errorf("%s finds nothing:\n%s", line, out)
-		}
-	}
-
 	s.shell(t, `
-		echo 'log: {level: debug}' >>/etc/quorate/quorate.yml
-		systemctl reload quorate
-		timeout 60 sh -c 'until journalctl -u quorate | grep -q "configuration reloaded"; do sleep 0.1; done'
-		before=$(systemctl show -P MainPID quorate)
-		`+f.upgrade+`
-		test "$before" != "$(systemctl show -P MainPID quorate)"
-		grep 'level: debug' /etc/quorate/quorate.yml`+awaitReady+`
-		journalctl -u quorate | grep 'msg=stopped'
-		(! journalctl -u quorate | grep -E 'level=(WARN|ERROR)|Failed with result')
-		test "$(stat -c %U /var/lib/quorate/identity)" = quorate`)
-
-	s.shell(t, f.remove+`
-		(! systemctl is-active quorate)
-		(! test -e /usr/bin/quorate)
-		`+f.purge+`
-		(! ls /etc/quorate/quorate.yml*)
-		test -s /var/lib/quorate/identity`)
-}
-
-// firstLines returns the commands with which the README writes and queries a first
-// sample.
-func firstLines(t *testing.T) []string {
-	t.Helper()
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(readme), 2)
-	if len(blocks) != 2 || strings.Count(blocks[1][1], "curl ") != 2 {
-		t.Fatalf("the README does not begin with a start, a first sample and a query: %q", blocks)
-	}
-	return strings.Split(strings.TrimSpace(blocks[1][1]), "\n")
+		export address=$(ip -4 -brief address show docker0 | grep -o '[0-9.]*/' | tr / :)9000
+		test "$address" != 9000
+		mkdir -p /srv/store/my-bucket
+		systemd-run -E HOME -E MINIO_ROOT_USER=the-access-key -E MINIO_ROOT_PASSWORD=the-secret-key -E MINIO_UPDATE=off -E MINIO_BROWSER=off \
+			/mnt/minio server --address "$address" /srv/store
+		echo "{endpoint: '$address', insecure: true, access_key: the-access-key, secret_key: the-secret-key}" >bucket.yml`+
+		until("curl -sf http://$address/minio/health/cluster"))
 }
