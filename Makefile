@@ -28,7 +28,7 @@ packages: ## build everything that people install into BIN/packages (docs/instal
 	rm -rf $(BIN)/packages
 	tools/packages/build.sh $(BIN)/packages
 
-test-packages: packages ## install and run the packages; needs root, takes a quarter of an hour
+test-packages: packages ## install and run the packages; needs root, debootstrap, systemd-container and micromamba
 	cd tools/packages && QUORATE_PACKAGES=$(abspath $(BIN)/packages) $(GO) test -count=1 -timeout=1h ./...
 
 manifests: ## generate packaging/kubernetes from the Helm chart; needs micromamba
