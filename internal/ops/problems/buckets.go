@@ -71,7 +71,7 @@ func (f *finder) few() {
 	p := Problem{
 		ID: "few", Level: Mending, What: have(few) + " fewer replicas than the policy wants", Sets: few,
 		Effect: "Writes and queries work. The loss of another node may stop them.",
-		Self:   "Other nodes get copies, a few at a time.", Todo: "Nothing.", Command: "quorate ctl controllers plan",
+		Self:   "Other nodes get copies, a few at a time.", Todo: "There is nothing to do.", Command: "quorate ctl controllers plan",
 	}
 	if alone > 0 {
 		p.Effect = fmt.Sprintf("Writes and queries work, but there is a single copy of %d of these sets. Their samples are lost with that disk.", alone)

@@ -120,7 +120,7 @@ func (f *finder) damage(d damage) {
 			ID: "damage/" + node.String(), Level: Mending, What: what, Sets: sets, Nodes: []string{node.Name},
 			Effect: "Another node has a whole copy, and queries read that. A copy that has diverged is kept and reported.",
 			Self:   "A new copy is made from that one. " + f.reason(sets[0], node),
-			Todo:   "Nothing. If it happens again on this node, check its disk.", Command: describe(sets),
+			Todo:   "There is nothing to do. If it happens again on this node, check its disk.", Command: describe(sets),
 		})
 	}
 	if len(d.waiting) > 0 {

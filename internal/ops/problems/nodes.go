@@ -87,7 +87,7 @@ func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 		p.Effect = setsHave(alone) + " no other replica. Their samples are lost if its disk is."
 	case f.Beats == nil: // nothing is replaced without the metadata
 	case f.hasSuccessor(n):
-		p.Self, p.Todo = "A new node has its name, and gets the replicas of all sets that have a majority.", "Nothing, unless sets have no leader."
+		p.Self, p.Todo = "A new node has its name, and gets the replicas of all sets that have a majority.", "There is nothing to do, unless sets have no leader."
 	case !f.hasRoom(n):
 		p.Self = "There is no other node that could take its replicas, so they wait for it."
 	case left > 0:

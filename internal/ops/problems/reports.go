@@ -134,7 +134,7 @@ func (f *finder) reports() {
 func Starting(node quorate.NodeID, why string) Problem {
 	return Problem{
 		ID: "starting/" + node.String(), Level: Mending, Nodes: []string{node.Name}, What: node.Name + " is starting",
-		Effect: "It takes no requests yet.", Self: "It waits: " + why, Todo: "Nothing. If it takes longer than a minute, look at its log.", Command: "quorate ctl nodes list",
+		Effect: "It takes no requests yet.", Self: "It waits: " + why, Todo: "There is nothing to do. If it takes longer than a minute, look at its log.", Command: "quorate ctl nodes list",
 	}
 }
 

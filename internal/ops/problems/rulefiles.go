@@ -61,7 +61,7 @@ func (f *finder) ruleFiles() {
 func (f *finder) pendingRuleFiles(invalid map[string]Problem) {
 	p := Problem{
 		ID: "rulefiles/pending", Level: Mending, What: "Changed rule files are not in effect yet", Effect: "The rules that were stored last apply on all nodes.",
-		Todo: "Nothing. A change may take a few minutes to reach all nodes.", Command: "quorate ctl nodes list",
+		Todo: "There is nothing to do. A change may take a few minutes to reach all nodes.", Command: "quorate ctl nodes list",
 	}
 	versions := make(map[string][]string) // the nodes by digest
 	var example string
