@@ -150,8 +150,9 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 		a.annotated++
 	}
 	said, expected := q.annotationsOf(got.Result), q.annotationsOf(want.Result)
-	if !a.uncounted && got.samples < want.samples && hasJoin.MatchString(q.text) {
-		// A narrowed join has no annotations about the series that it did not read.
+	if !a.uncounted && (got.samples < want.samples || hasSubquery.MatchString(q.text)) && hasJoin.MatchString(q.text) {
+		// A narrowed join has no annotations about the series that it did not read. Within a
+		// subquery, the number of samples does not show that it was narrowed.
 		expected = slices.DeleteFunc(expected, func(s string) bool { return !slices.Contains(said, s) })
 	}
 	if !slices.Equal(said, expected) {
@@ -197,8 +198,10 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 
 var hasJoin = regexp.MustCompile(` on \(|\) (/|>|and) \(`)
 
+var hasSubquery = regexp.MustCompile(`\[\w+:\w*\]`)
+
 // hasSum matches expressions whose last bits depend on the order of additions.
-var hasSum = regexp.MustCompile(`\b(sum|avg|stddev)( |\(|_over_time)`)
+var hasSum = regexp.MustCompile(`\b(sum|avg|stddev|stdvar)( |\(|_over_time)`)
 
 // annotationsOf returns the warnings and infos of a result as a client reads them.
 func (q query) annotationsOf(r *upstream.Result) []string {
