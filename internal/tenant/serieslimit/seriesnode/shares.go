@@ -148,9 +148,18 @@ func (s *shares) sets(ctx context.Context, tenant quorate.TenantID) (sets []quor
 
 // current returns the sets of the bucket in which a tenant's current samples are.
 func (s *shares) current(ctx context.Context, tenant string) ([]quorate.ReplicaSetID, error) {
-	t, m, _, err := s.config.Meta.Client.TenantMap(ctx, tenant)
+	client := s.config.Meta.Client
+	t, m, found, err := client.TenantMap(ctx, tenant)
+	if err == nil && !found { // TenantName may know a tenant before the map does
+		if err = client.ConfirmMap(ctx); err == nil {
+			t, m, found, err = client.TenantMap(ctx, tenant)
+		}
+	}
 	if err != nil {
 		return nil, err
+	}
+	if !found {
+		return nil, quorate.Errorf(quorate.Unavailable, "tenant %q has just been renamed or purged", tenant)
 	}
 	now := s.config.Now().UnixMilli()
 	if bucket := m.Bucket(t.PolicyAt(now), now); bucket != nil {
