@@ -103,7 +103,7 @@ func TestWritesGoOnDuringAFlush(t *testing.T) {
 	l.with(func(l *ledger) { l.holdPersist = hold })
 	flushed := make(chan error, 1)
 	go func() { flushed <- g.Flush(context.WithoutCancel(t.Context())) }()
-	testwait.For(t, "the flush to begin", func() bool { return len(g.flushing) == 1 })
+	testwait.For(t, "the flush to begin", l.persistHeld.Load)
 	lines = append(lines, proposeAll(t, g, "b", 3)...)
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -125,10 +125,10 @@ func TestCloseEndsAFlushUnderWay(t *testing.T) {
 	l.with(func(l *ledger) { l.holdPersist = make(chan struct{}) })
 	flushed := make(chan error, 1)
 	go func() { flushed <- g.Flush(context.WithoutCancel(t.Context())) }()
-	testwait.For(t, "the flush to begin", func() bool { return len(g.flushing) == 1 })
+	testwait.For(t, "the flush to begin", l.persistHeld.Load)
 	closeGroup(t, g)
-	if err := <-flushed; err == nil {
-		t.Error("the flush was published by a closed replica")
+	if err := <-flushed; !errors.Is(err, ErrStopped) {
+		t.Errorf("the flush ended with %v, want ErrStopped", err)
 	}
 	if l.published != 0 {
 		t.Error("the state machine was told of a publication")

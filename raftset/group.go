@@ -204,7 +204,7 @@ func (g *Group) unknown(why string) error {
 // Flush freezes the state machine, persists it, publishes the manifest and
 // deletes the log before it. Without new entries it does nothing and returns
 // nil. One flush runs at a time, others wait. When ctx ends, Flush returns, but
-// the flush goes on.
+// the flush goes on. Close ends it with ErrStopped.
 func (g *Group) Flush(ctx context.Context) error {
 	select {
 	case g.flushing <- struct{}{}:
@@ -249,7 +249,7 @@ func (g *Group) flush() error {
 	case errors.Is(err, raft.ErrNothingNewToSnapshot):
 		flushes.WithLabelValues("empty").Inc()
 		return nil
-	case errors.Is(err, raft.ErrRaftShutdown):
+	case errors.Is(err, raft.ErrRaftShutdown), errors.Is(g.refusal(), ErrStopped): // Close cancels a running flush
 		return g.refusal()
 	default:
 		flushes.WithLabelValues("failed").Inc()

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -47,6 +48,7 @@ type ledger struct {
 	applyPanic                      any
 	// holdPersist, when set, makes Persist wait until it is closed or ctx ends.
 	holdPersist chan struct{}
+	persistHeld atomic.Bool
 	// restoreTakes is how long Restore takes.
 	restoreTakes time.Duration
 	published    int
@@ -151,6 +153,7 @@ type frozenLedger struct {
 
 func (f *frozenLedger) Persist(ctx context.Context, _ uint64) ([]byte, error) {
 	if f.hold != nil {
+		f.ledger.persistHeld.Store(true)
 		select {
 		case <-f.hold:
 		case <-ctx.Done():
