@@ -269,6 +269,9 @@ func (f *flusher) flushAll(ctx context.Context, logBytes int64) (FlushReport, er
 		group.Go(func() error {
 			before := c.memcacheBytes()
 			err := c.group.Flush(ctx)
+			if errors.Is(err, raftset.ErrStopped) && !f.hasTarget(c.Set) {
+				return nil // sealed or removed meanwhile, so it has no memcache any more
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -282,6 +285,11 @@ func (f *flusher) flushAll(ctx context.Context, logBytes int64) (FlushReport, er
 	_ = group.Wait() // the errors are in errs, all of them
 	report.Took = time.Since(start)
 	return report, errors.Join(errs...)
+}
+
+// hasTarget reports whether a set still runs on a log here.
+func (f *flusher) hasTarget(set setID) bool {
+	return slices.ContainsFunc(f.targets(), func(t flushTarget) bool { return t.group.Status().Set == set })
 }
 
 // flushForShutdown flushes the replicas that the next start would take long to replay.

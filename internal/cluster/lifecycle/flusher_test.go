@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate/raftset"
 )
 
@@ -229,4 +231,28 @@ func TestFlushAllSaysWhatItDid(t *testing.T) {
 	if got := fmt.Sprint(report.Sets, report.Bytes); got != fmt.Sprint(2, 5*mib) {
 		t.Errorf("reported sets and bytes %s, want 2 and 5 MiB", got)
 	}
+}
+
+func TestFlushAllPassesOverASetThatIsSealedMeanwhile(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t)
+		r.write(t, early)
+		seal := sync.OnceFunc(func() {
+			r.seal(t, r.set())
+			r.awaitSettled(t, r.set().ID)
+		})
+		report, err := newFlusher(FlushLimits{}, func() []flushTarget {
+			defer seal()
+			return r.manager.flusher.targets()
+		}, nil).flushAll(t.Context(), 0)
+		require.NoError(t, err)
+		require.Zero(t, report.Sets)
+	})
+}
+
+func TestFlushAllFailsForASetThatIsReopenedMeanwhile(t *testing.T) {
+	group := holding(mib, 1)
+	group.fails = raftset.ErrStopped
+	_, err := flusherOf(FlushLimits{}, group).flushAll(t.Context(), 0)
+	require.ErrorIs(t, err, raftset.ErrStopped)
 }
