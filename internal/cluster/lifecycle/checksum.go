@@ -3,7 +3,7 @@ package lifecycle
 import (
 	"context"
 
-	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -21,12 +21,16 @@ type Checksum struct {
 
 // Checksum returns the checksum of a set's replica. For an open replica, it reads all
 // samples.
-func (m *Manager) Checksum(ctx context.Context, set *metasvc.ReplicaSet) (Checksum, error) {
-	replica, err := m.cfg.Replicas.Get(set.ID)
+func (m *Manager) Checksum(ctx context.Context, id quorate.ReplicaSetID) (Checksum, error) {
+	replica, err := m.cfg.Replicas.Get(id)
 	if err != nil {
 		return Checksum{}, err
 	}
 	if sealed := replica.Sealed(); sealed != nil {
+		set := m.cfg.Client.Map().Set(id) // an earlier map may lack the seal
+		if set == nil || set.Sealed == nil {
+			return Checksum{}, errNotHere(id)
+		}
 		return Checksum{Index: set.Sealed.Index, Samples: sealed.File().Samples, Sum: set.Sealed.Checksum, Sealed: true}, nil
 	}
 	view, err := replica.Shard().View()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -85,6 +86,21 @@ func TestProtocol3ASealedSetIsServedFromItsFileAlsoAfterARestart(t *testing.T) {
 		r.start(t, nil)
 		r.awaitSettled(t, set.ID)
 		r.wantSealed(t, set, wroteAll)
+	})
+}
+
+func TestASetThatWasListedAsOpenHasTheChecksumOfItsSeal(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t)
+		r.write(t, early)
+		set := r.set()
+		open, err := r.manager.Checksum(t.Context(), set.ID)
+		require.NoError(t, err)
+		r.seal(t, set)
+		r.awaitSettled(t, set.ID)
+		sealed, err := r.manager.Checksum(t.Context(), set.ID)
+		require.NoError(t, err)
+		require.Equal(t, Checksum{Index: r.set().Sealed.Index, Samples: open.Samples, Sum: open.Sum, Sealed: true}, sealed)
 	})
 }
 

@@ -46,7 +46,7 @@ type Replicas interface {
 	// DiscardUnserved gives up the samples that are here although no query finds them.
 	DiscardUnserved(ctx context.Context) (lifecycle.Unserved, error)
 	// Checksum returns the checksum of the samples in a set's replica.
-	Checksum(ctx context.Context, set *metasvc.ReplicaSet) (lifecycle.Checksum, error)
+	Checksum(ctx context.Context, set quorate.ReplicaSetID) (lifecycle.Checksum, error)
 	// Remains reads what is left of a replica, which may be broken.
 	Remains(ctx context.Context, set *metasvc.ReplicaSet, id quorate.ReplicaID) (lifecycle.Remains, error)
 	// TransferLeadership transfers the leadership of a set from this node to another

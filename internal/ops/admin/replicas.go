@@ -264,7 +264,7 @@ func (a *setAPI) localChecksums(ctx context.Context, set quorate.ReplicaSetID) (
 			continue
 		}
 		c := Checksum{Set: s.Record.ID, Replica: s.Replica, Node: a.self.Name}
-		if held, err := a.local.Checksum(ctx, s.Record); err != nil {
+		if held, err := a.local.Checksum(ctx, s.Record.ID); err != nil {
 			c.Error = err.Error()
 		} else {
 			c.Applied, c.Samples, c.Checksum, c.Sealed = held.Index, held.Samples, hex.EncodeToString(held.Sum[:]), held.Sealed
