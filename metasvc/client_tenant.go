@@ -122,35 +122,62 @@ func (c *Client) createTenant(ctx context.Context, name string) error {
 	return err
 }
 
-// TenantName returns the name of a tenant, and whether a tenant with that ID
-// exists.
-func (c *Client) TenantName(id quorate.TenantID) (name string, found bool) {
-	if loaded := c.Map().LoadedState(); loaded != nil {
-		if t := loaded.Tenants[id]; t != nil {
-			return t.Name, true
+// TenantByID returns a tenant with the map of the same version, also while the tenant is
+// renamed. The error is of kind NotFound or Unavailable.
+func (c *Client) TenantByID(ctx context.Context, id quorate.TenantID) (t Tenant, m *Map, err error) {
+	for {
+		m = c.Map()
+		name, index := c.nameOf(m, id)
+		if name != "" {
+			if t, m, _, err = c.TenantMap(ctx, name); err != nil || t.ID == id {
+				return t, m, err
+			}
+		} else if index >= m.Version {
+			return Tenant{}, nil, quorate.Errorf(quorate.NotFound, "tenant %v does not exist", id)
 		}
-		return "", false
+		// The name and the map are of different versions. Either may be the older one.
+		if err = c.machine.Await(ctx, m.Version); err != nil {
+			return Tenant{}, nil, replication.Unavailable(err, "tenant %v", id)
+		}
+		if _, err = c.awaitVersion(ctx, index); err != nil {
+			return Tenant{}, nil, err
+		}
 	}
-	c.machine.Read(func(s *clusterstate.State) {
-		if t := s.Tenants[id]; t != nil {
-			name, found = t.Name, true
+}
+
+// TenantName returns the name of a tenant, and whether a tenant with that ID
+// exists. The map may not have that name yet; TenantByID waits for it.
+func (c *Client) TenantName(id quorate.TenantID) (name string, found bool) {
+	name, _ = c.nameOf(c.Map(), id)
+	return name, name != ""
+}
+
+// nameOf returns the name of a tenant, or "", and the index at which this is true.
+func (c *Client) nameOf(m *Map, id quorate.TenantID) (name string, index uint64) {
+	c.readTenants(m, func(s *clusterstate.State) {
+		if index = s.Index; s.Tenants[id] != nil {
+			name = s.Tenants[id].Name
 		}
 	})
-	return name, found
+	return name, index
+}
+
+// readTenants calls read with the state that has the tenants while m is served.
+func (c *Client) readTenants(m *Map, read func(*clusterstate.State)) {
+	if m.Loaded() {
+		read(m.LoadedState())
+	} else {
+		c.machine.Read(read)
+	}
 }
 
 // Tenants returns all tenants by ID, with deleted ones, for administration.
 func (c *Client) Tenants() (list []Tenant) {
-	add := func(s *clusterstate.State) {
+	c.readTenants(c.Map(), func(s *clusterstate.State) {
 		for _, t := range clusterstate.ByKey(s.Tenants) {
 			list = append(list, *t)
 		}
-	}
-	if loaded := c.Map().LoadedState(); loaded != nil {
-		add(loaded)
-		return list
-	}
-	c.machine.Read(add)
+	})
 	return list
 }
 

@@ -400,6 +400,12 @@ func TestProtocol7MapFileServesUntilTheStateMachineIsThere(t *testing.T) {
 		if _, found, err := c.Tenant(t.Context(), "globex"); found || err != nil {
 			t.Fatalf("the loaded map has a tenant it cannot have: %v", err)
 		}
+		if tenant, _, err := c.TenantByID(t.Context(), 1); err != nil || tenant.Name != "acme" {
+			t.Errorf("tenant 1 is %+v, %v", tenant, err)
+		}
+		if _, _, err := c.TenantByID(t.Context(), 9); quorate.KindOf(err) != quorate.NotFound {
+			t.Errorf("tenant 9: %v, want NotFound", err)
+		}
 		if name, _ := c.TenantName(1); name != "acme" || len(c.Tenants()) != 1 {
 			t.Error("the loaded map does not name its tenant")
 		}

@@ -44,15 +44,5 @@ var _ Meta = ClientMeta{}
 
 // TenantMap returns a tenant with the map of the same version.
 func (m ClientMeta) TenantMap(ctx context.Context, id quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error) {
-	name, found := m.TenantName(id)
-	if found {
-		t, current, found, err := m.Client.TenantMap(ctx, name)
-		if err != nil {
-			return metasvc.Tenant{}, nil, err
-		}
-		if found && t.ID == id { // else deleted, and perhaps created again since
-			return t, current, nil
-		}
-	}
-	return metasvc.Tenant{}, nil, quorate.Errorf(quorate.NotFound, "tenant %v does not exist", id)
+	return m.TenantByID(ctx, id)
 }

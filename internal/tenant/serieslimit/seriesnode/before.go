@@ -65,12 +65,10 @@ func positions(n int) []int {
 // bucketBefore returns the bucket that has a tenant's samples just before those of a set. It is
 // nil if there is none, or if the set's time is over: memory is reserved only for the next bucket.
 func (s *Memory) bucketBefore(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID) (*metasvc.Bucket, error) {
-	name, found := s.config.Meta.Client.TenantName(tenant)
-	if !found {
+	t, m, err := s.config.Meta.Client.TenantByID(ctx, tenant)
+	if quorate.KindOf(err) == quorate.NotFound {
 		return nil, nil // another node has just created it
-	}
-	t, m, found, err := s.config.Meta.Client.TenantMap(ctx, name)
-	if err != nil || !found {
+	} else if err != nil {
 		return nil, err
 	}
 	set := m.Set(id)

@@ -82,26 +82,8 @@ func versionMessage(v serieslimit.Version) *nodeproto.ShareVersion {
 
 // limits returns a tenant's limits of active series.
 func (s *shares) limits(ctx context.Context, tenant quorate.TenantID) (serieslimit.Limits, error) {
-	name, found := s.config.Meta.Client.TenantName(tenant)
-	if !found { // another node has just created it
-		if err := s.config.Meta.Client.ConfirmMap(ctx); err != nil {
-			return serieslimit.Limits{}, err
-		}
-		name, _ = s.config.Meta.Client.TenantName(tenant)
-	}
-	_, l, err := s.config.Limits(ctx, name)
-	if err != nil {
-		return serieslimit.Limits{}, err
-	}
-	of := serieslimit.Limits{Series: l.MaxSeries, PerMetric: l.MaxSeriesPerMetric}
-	if of.PerMetric > 0 {
-		sets, err := s.current(ctx, name)
-		if err != nil {
-			return serieslimit.Limits{}, err
-		}
-		of.Sets = len(sets)
-	}
-	return of, nil
+	limits, _, err := s.current(ctx, tenant)
+	return limits, err
 }
 
 // borrow asks the leader of the metadata for a larger share.
@@ -133,39 +115,34 @@ func (s *shares) lend(ctx context.Context, loan serieslimit.Loan) (serieslimit.S
 
 // sets returns the sets that share a tenant's limit, and the limit.
 func (s *shares) sets(ctx context.Context, tenant quorate.TenantID) (sets []quorate.ReplicaSetID, limit int, err error) {
-	limits, err := s.limits(ctx, tenant)
-	if err != nil {
-		return nil, 0, err
+	limits, sets, err := s.current(ctx, tenant)
+	if err == nil && limits.Series == 0 { // which the node that asks does not know yet
+		err = quorate.Errorf(quorate.Unavailable, "the limit of tenant %v has just been removed", tenant)
 	}
-	client := s.config.Meta.Client
-	name, _ := client.TenantName(tenant)
-	if limits.Series == 0 { // which the node that asks does not know yet
-		return nil, 0, quorate.Errorf(quorate.Unavailable, "the limit of tenant %q has just been removed", name)
-	}
-	sets, err = s.current(ctx, name)
 	return sets, limits.Series, err
 }
 
-// current returns the sets of the bucket in which a tenant's current samples are.
-func (s *shares) current(ctx context.Context, tenant string) ([]quorate.ReplicaSetID, error) {
+// current returns a tenant's limits, and the sets of the bucket in which its current samples are.
+func (s *shares) current(ctx context.Context, tenant quorate.TenantID) (of serieslimit.Limits, sets []quorate.ReplicaSetID, err error) {
 	client := s.config.Meta.Client
-	t, m, found, err := client.TenantMap(ctx, tenant)
-	if err == nil && !found { // TenantName may know a tenant before the map does
+	t, m, err := client.TenantByID(ctx, tenant)
+	if quorate.KindOf(err) == quorate.NotFound { // another node has just created it
 		if err = client.ConfirmMap(ctx); err == nil {
-			t, m, found, err = client.TenantMap(ctx, tenant)
+			t, m, err = client.TenantByID(ctx, tenant)
 		}
 	}
 	if err != nil {
-		return nil, err
+		return of, nil, err
 	}
-	if !found {
-		return nil, quorate.Errorf(quorate.Unavailable, "tenant %q has just been renamed or purged", tenant)
+	_, l, err := s.config.Limits(ctx, t.Name)
+	if err != nil {
+		return of, nil, err
 	}
 	now := s.config.Now().UnixMilli()
 	if bucket := m.Bucket(t.PolicyAt(now), now); bucket != nil {
-		return bucket.SetIDs, nil
+		sets = bucket.SetIDs
 	}
-	return nil, nil
+	return serieslimit.Limits{Series: l.MaxSeries, PerMetric: l.MaxSeriesPerMetric, Sets: len(sets)}, sets, nil
 }
 
 // takeBack asks the leader of a set for what it does not use.

@@ -1,6 +1,7 @@
 package seriesnode
 
 import (
+	"context"
 	"sync"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/metanode"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
@@ -20,13 +22,17 @@ func TestATenantThatTheMapLacksIsLookedUpInAConfirmedOne(t *testing.T) {
 	defer func() { require.NoError(t, client.Close()) }()
 	require.NoError(t, client.ConfirmMap(t.Context()))
 	s := &shares{config: Config{Meta: &metanode.Service{Client: client}, Now: time.Now}}
+	s.config.Limits = func(_ context.Context, name string) (string, *limits.Limits, error) {
+		return name, &limits.Limits{MaxSeries: map[string]int{"acme": 7}[name]}, nil
+	}
 
-	_, err = s.current(t.Context(), "acme")
-	require.Equal(t, quorate.Unavailable, quorate.KindOf(err), "no map has it, so the sender must try again")
+	_, err = s.limits(t.Context(), 1)
+	require.Equal(t, quorate.NotFound, quorate.KindOf(err))
 
 	leader.Set(func(l *metatest.Leader) {
 		l.OnConfirm = sync.OnceFunc(func() { leader.Must(t, metasvc.CreateTenant{Name: "acme", Policy: 1}) })
 	})
-	_, err = s.current(t.Context(), "acme")
+	found, err := s.limits(t.Context(), 1)
 	require.NoError(t, err)
+	require.Equal(t, 7, found.Series)
 }
