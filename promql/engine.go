@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/querylog"
 )
 
@@ -94,9 +95,20 @@ func (q listedQuery) Exec(ctx context.Context) *upstream.Result {
 		result = q.repeatedQuery.Exec(ctx)
 		return q.Stats().Samples.TotalSamples, result.Err
 	})
+	if r, ok := requestOf(ctx); ok && r.parameters.Get("stats") == "all" {
+		r.plan = q.Explain()
+	}
 	q.logSlow(listed, err)
 	result.Err = nameLimit(ctx, q.engine.config, err)
 	return result
+}
+
+// Explain returns the tree of the plan that Exec has run, or nil.
+func (q listedQuery) Explain() *plan.Part {
+	if q.source.tree == nil {
+		return nil
+	}
+	return q.source.tree.Explain()
 }
 
 // logSlow logs a query that took long.

@@ -87,9 +87,6 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 		s.TotalSamples, s.SamplesRead, s.PeakSamples = p.answer.Samples.Counted, p.answer.Samples.Read, p.answer.Peak
 	}
 	p.engine.metrics.evaluated(len(tree.Fallbacks()) == 0, tree.Fallbacks())
-	if r, ok := requestOf(ctx); ok && r.parameters.Get("stats") == "all" {
-		r.plan = tree.Explain()
-	}
 	if err != nil {
 		return err
 	}

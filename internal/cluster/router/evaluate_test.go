@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/promql"
 )
@@ -102,6 +103,15 @@ type query struct {
 type evaluated struct {
 	*upstream.Result
 	samples, read int64
+	narrowed      bool // one side of a join has read only the series that the other needs
+}
+
+func isNarrowed(query upstream.Query) bool {
+	var within func(*plan.Part) bool
+	within = func(p *plan.Part) bool {
+		return p != nil && (p.NarrowedBy != nil || slices.ContainsFunc(p.Inputs, within))
+	}
+	return within(query.(interface{ Explain() *plan.Part }).Explain())
 }
 
 func (q query) run(ctx context.Context, t *testing.T, r *rig, engine upstream.QueryEngine) evaluated {
@@ -120,7 +130,7 @@ func (q query) over(ctx context.Context, t *testing.T, source storage.Queryable,
 	}
 	result := query.Exec(ctx)
 	samples := query.Stats().Samples
-	return evaluated{result, samples.TotalSamples, samples.SamplesRead}
+	return evaluated{result, samples.TotalSamples, samples.SamplesRead, isNarrowed(query)}
 }
 
 // agreement counts what was compared.
@@ -150,9 +160,7 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 		a.annotated++
 	}
 	said, expected := q.annotationsOf(got.Result), q.annotationsOf(want.Result)
-	if !a.uncounted && (got.samples < want.samples || hasSubquery.MatchString(q.text)) && hasJoin.MatchString(q.text) {
-		// A narrowed join has no annotations about the series that it did not read. Within a
-		// subquery, the number of samples does not show that it was narrowed.
+	if got.narrowed { // it has no annotations about the series that it did not read
 		expected = slices.DeleteFunc(expected, func(s string) bool { return !slices.Contains(said, s) })
 	}
 	if !slices.Equal(said, expected) {
@@ -164,7 +172,7 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	// Kernels read samples twice that windows on both sides of a border share, and none
 	// for what the result cache knows. For some functions Prometheus' engine reads
 	// histograms without their buckets. One side of a join may narrow the other.
-	narrowed := got.samples <= want.samples && hasJoin.MatchString(q.text)
+	narrowed := got.narrowed && got.samples <= want.samples
 	if !a.uncounted && !narrowed && !strings.Contains(q.text, "histogram_count") && (got.samples != want.samples || got.read < want.read) {
 		t.Errorf("%s: took %d samples and read %d, want %d and %d", where, got.samples, got.read, want.samples, want.read)
 	}
@@ -196,12 +204,8 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	}
 }
 
-var hasJoin = regexp.MustCompile(` on \(|\) (/|>|and) \(`)
-
-var hasSubquery = regexp.MustCompile(`\[\w+:\w*\]`)
-
 // hasSum matches expressions whose last bits depend on the order of additions.
-var hasSum = regexp.MustCompile(`\b(sum|avg|stddev|stdvar)( |\(|_over_time)`)
+var hasSum = regexp.MustCompile(`\b((sum|avg|stddev|stdvar)[ (]|(sum|avg)_over_time)`)
 
 // annotationsOf returns the warnings and infos of a result as a client reads them.
 func (q query) annotationsOf(r *upstream.Result) []string {

@@ -95,7 +95,7 @@ func runBy(t *testing.T, engine upstream.QueryEngine, of suitestore.Query) evalu
 	if err != nil {
 		return evaluated{Result: &upstream.Result{Err: err}}
 	}
-	return evaluated{Result: q.Exec(t.Context())}
+	return evaluated{Result: q.Exec(t.Context()), narrowed: isNarrowed(q)}
 }
 
 // suiteWay says where a tenant's samples are when they are read.
