@@ -34,6 +34,9 @@ func (m *Manager) Checksum(ctx context.Context, id quorate.ReplicaSetID) (Checks
 		return Checksum{Index: set.Sealed.Index, Samples: sealed.File().Samples, Sum: set.Sealed.Checksum, Sealed: true}, nil
 	}
 	view, err := replica.Shard().View()
+	if now, _ := m.cfg.Replicas.Get(id); err != nil && now != replica {
+		return m.Checksum(ctx, id) // it was closed meanwhile
+	}
 	if err != nil {
 		return Checksum{}, err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -240,7 +241,7 @@ type FlushReport struct {
 	Took time.Duration
 }
 
-// FlushAll flushes every replica that has unflushed data, and waits for the result.
+// FlushAll flushes every open replica that has unflushed data, and waits for the result.
 func (m *Manager) FlushAll(ctx context.Context) (FlushReport, error) {
 	return m.flusher.flushAll(ctx, 0)
 }
@@ -270,7 +271,7 @@ func (f *flusher) flushAll(ctx context.Context, logBytes int64) (FlushReport, er
 			before := c.memcacheBytes()
 			err := c.group.Flush(ctx)
 			if errors.Is(err, raftset.ErrStopped) && !f.hasTarget(c.Set) {
-				return nil // sealed or removed meanwhile, so it has no memcache any more
+				return nil // sealed, removed or broken meanwhile, so it has no memcache any more
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -310,14 +311,16 @@ func (f *flusher) flushForShutdown(ctx context.Context) {
 }
 
 // Compact makes the shard of an open set rewrite its blocks without the deleted
-// samples, and waits for the result. It does nothing if the set does not run on a log
-// here.
+// samples, and waits for the result. A sealed file has no deleted samples from its log.
 func (m *Manager) Compact(ctx context.Context, set quorate.ReplicaSetID) error {
 	m.table.mu.Lock()
 	r := m.table.replicas[set]
 	if r == nil || r.group == nil {
-		m.table.mu.Unlock()
-		return nil
+		defer m.table.mu.Unlock()
+		if r != nil && r.sealed != nil {
+			return nil
+		}
+		return fmt.Errorf("set %v: %w", set, raftset.ErrStopped)
 	}
 	group, shard := r.group, r.shard
 	m.table.mu.Unlock()

@@ -250,7 +250,7 @@ func TestFlushAllPassesOverASetThatIsSealedMeanwhile(t *testing.T) {
 	})
 }
 
-func TestFlushAllFailsForASetThatIsReopenedMeanwhile(t *testing.T) {
+func TestFlushAllFailsForAStoppedSetThatIsOpenAgain(t *testing.T) {
 	group := holding(mib, 1)
 	group.fails = raftset.ErrStopped
 	_, err := flusherOf(FlushLimits{}, group).flushAll(t.Context(), 0)

@@ -49,6 +49,10 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 		if found, index, err = m.readRemains(ctx, set, id); err != nil {
 			return found, err
 		}
+		if now := m.cfg.Client.Map().Set(set.ID); set.Sealed == nil && now != nil && now.Sealed != nil {
+			set = now // its file may have replaced the log
+			continue
+		}
 		// A flush of an open replica deletes files, which looks like damage.
 		if now, err := m.cfg.Host.Remains(set.ID, id); found.Damage == "" || err != nil || now.Index == index {
 			break

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -89,7 +90,7 @@ func TestProtocol3ASealedSetIsServedFromItsFileAlsoAfterARestart(t *testing.T) {
 	})
 }
 
-func TestASetThatWasListedAsOpenHasTheChecksumOfItsSeal(t *testing.T) {
+func TestRequestsAboutAnOpenSetAreAnsweredAfterItsSeal(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newRig(t)
 		r.write(t, early)
@@ -101,6 +102,11 @@ func TestASetThatWasListedAsOpenHasTheChecksumOfItsSeal(t *testing.T) {
 		sealed, err := r.manager.Checksum(t.Context(), set.ID)
 		require.NoError(t, err)
 		require.Equal(t, Checksum{Index: r.set().Sealed.Index, Samples: open.Samples, Sum: open.Sum, Sealed: true}, sealed)
+		remains, err := r.manager.Remains(t.Context(), set, set.Members[0].Replica)
+		require.NoError(t, err)
+		require.Equal(t, Remains{File: true}, remains)
+		require.NoError(t, r.manager.Compact(t.Context(), set.ID))
+		require.ErrorIs(t, r.manager.Compact(t.Context(), 999), raftset.ErrStopped, "another replica must do it")
 	})
 }
 
