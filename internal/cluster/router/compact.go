@@ -16,11 +16,19 @@ import (
 // log entry, and only the leader can commit one. When the leader answers, its rewrite
 // is done. A follower refuses, but remembers the request and rewrites its samples at
 // the next flush, which that entry triggers. So compactSet waits for one success only.
-func (r *Router) compactSet(ctx context.Context, set *metasvc.ReplicaSet) error {
+func (r *Router) compactSet(ctx context.Context, id quorate.ReplicaSetID) error {
 	if r.peers == nil {
-		return r.compact(ctx, set.ID)
+		return r.compact(ctx, id)
 	}
 	return retry(ctx, func(ctx context.Context) error {
+		current, err := r.meta.AwaitMap(ctx, nil)
+		if err != nil {
+			return err
+		}
+		set := current.Set(id) // it may have moved
+		if set == nil || set.State == metasvc.ReplicaSetDropping || set.State == metasvc.ReplicaSetSealed {
+			return nil
+		}
 		errs := make([]error, len(set.Members))
 		var all sync.WaitGroup
 		for i, m := range set.Members {

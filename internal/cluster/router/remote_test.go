@@ -487,6 +487,22 @@ func TestTombstonesAreCleanedOnOtherNodes(t *testing.T) {
 	}
 }
 
+func TestCleaningTombstonesAsksNobodyForASetThatIsNoLongerOpen(t *testing.T) {
+	r := newRigOf(t, 2)
+	r.keep(t)
+	r.mustWrite(t, manySeries(5, at(-3600))...)
+	before := r.client.Map()
+	r.seal(t, at(-3600))
+	for _, h := range r.homes {
+		h.compact = func(context.Context, quorate.ReplicaSetID) error { return errors.New("it was asked") }
+	}
+	for _, set := range []*metasvc.ReplicaSet{before.Bucket(1, at(-3600)).Sets[0], {ID: 999, State: metasvc.ReplicaSetOpen}} {
+		if err := r.cleanShard(t.Context(), before, shardPlan{base: set}, r.tenant); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 func TestChunksOfOtherNodesHaveAnEncodingOfPrometheus(t *testing.T) {
 	r := newRigOf(t, 2)
 	r.mustWrite(t, manySeries(5, at(-10))...)

@@ -36,7 +36,7 @@ func (r *Router) cleanShard(ctx context.Context, m *metasvc.Map, shard shardPlan
 		if set == nil || set.State != metasvc.ReplicaSetOpen {
 			continue
 		}
-		if err := r.compactSet(ctx, set); err != nil {
+		if err := r.compactSet(ctx, set.ID); err != nil {
 			return err
 		}
 	}
