@@ -140,7 +140,7 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 		e.skip(g, errNoLease)
 		return // the next evaluation counts what was missed
 	}
-	if name, found := e.ruler.config.Metadata.TenantName(e.tenant); !found || !e.ruler.served(ctx, name) {
+	if !e.ruler.served(ctx, e.tenant) {
 		e.note(nil) // nobody wants its results
 		return
 	}
@@ -180,19 +180,16 @@ func (e *evaluation) current() rules.Rule {
 
 // query evaluates an expression of the group.
 func (e *evaluation) query(ctx context.Context, expression string, at time.Time) (upstream.Vector, error) {
-	tenant, found := e.ruler.config.Metadata.TenantName(e.tenant)
-	if !found {
-		return nil, quorate.Errorf(quorate.NotFound, "tenant %d does not exist", e.tenant)
+	tenant, _, err := e.ruler.config.Metadata.TenantByID(ctx, e.tenant)
+	if err != nil {
+		return nil, err
 	}
-	return e.ruler.config.Query(ctx, tenant, expression, at)
+	return e.ruler.config.Query(ctx, tenant.Name, expression, at)
 }
 
 // served reports whether a tenant's rules are evaluated: not while it is deleted, and not if
 // requests cannot name it.
-func (r *Ruler) served(ctx context.Context, name string) bool {
-	if r.config.Served != nil && !r.config.Served(name) {
-		return false
-	}
-	t, found, err := r.config.Metadata.Tenant(ctx, name)
-	return err == nil && found && t.Deleted == 0
+func (r *Ruler) served(ctx context.Context, tenant quorate.TenantID) bool {
+	t, _, err := r.config.Metadata.TenantByID(ctx, tenant)
+	return err == nil && t.Deleted == 0 && (r.config.Served == nil || r.config.Served(t.Name))
 }

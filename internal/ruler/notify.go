@@ -17,12 +17,12 @@ import (
 func (r *Ruler) Notifier() *notify.Notifier { return r.notifier }
 
 // notify sends the alerts of one of the group's rules.
-func (e *evaluation) notify(_ context.Context, expression string, alerts ...*rules.Alert) {
+func (e *evaluation) notify(ctx context.Context, expression string, alerts ...*rules.Alert) {
 	if len(alerts) == 0 || !e.mine() {
 		return
 	}
-	tenant, found := e.ruler.config.Metadata.TenantName(e.tenant)
-	if !found {
+	tenant, _, err := e.ruler.config.Metadata.TenantByID(ctx, e.tenant)
+	if err != nil {
 		return
 	}
 	link := ""
@@ -36,7 +36,7 @@ func (e *evaluation) notify(_ context.Context, expression string, alerts ...*rul
 			list[i].EndsAt = a.ResolvedAt
 		}
 	}
-	e.ruler.send(e.tenant, tenant, list)
+	e.ruler.send(e.tenant, tenant.Name, list)
 }
 
 // firedAt returns when an alert began to fire: at the group's first time after the alert

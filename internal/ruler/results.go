@@ -52,11 +52,10 @@ func (r *results) Commit() error {
 	if !r.of.mine() {
 		return quorate.Errorf(quorate.Unavailable, "this node has lost the rule group")
 	}
-	tenant, found := r.of.ruler.config.Metadata.TenantName(r.of.tenant)
-	if !found {
-		return quorate.Errorf(quorate.NotFound, "tenant %d does not exist", r.of.tenant)
+	tenant, _, err := r.of.ruler.config.Metadata.TenantByID(r.ctx, r.of.tenant)
+	if err == nil {
+		_, err = r.of.ruler.config.Write(r.ctx, tenant.Name, r.samples.Timeseries)
 	}
-	_, err := r.of.ruler.config.Write(r.ctx, tenant, r.samples.Timeseries)
 	return err
 }
 

@@ -31,7 +31,7 @@ type Metadata interface {
 	// MapCurrent reports whether the map lease is valid.
 	MapCurrent() bool
 	Tenant(ctx context.Context, name string) (t metasvc.Tenant, found bool, err error)
-	TenantName(id quorate.TenantID) (name string, found bool)
+	TenantByID(ctx context.Context, id quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error)
 	SetRules(ctx context.Context, command metasvc.SetRules) (changed int, err error)
 }
 

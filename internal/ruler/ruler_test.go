@@ -86,8 +86,11 @@ func (m oneMap) Map() *metasvc.Map {
 	return clusterstate.MapOf(s)
 }
 
-func (m oneMap) MapCurrent() bool                         { return !m.world.lost.Load() }
-func (oneMap) TenantName(quorate.TenantID) (string, bool) { return "acme", true }
+func (m oneMap) MapCurrent() bool { return !m.world.lost.Load() }
+
+func (m oneMap) TenantByID(context.Context, quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error) {
+	return metasvc.Tenant{ID: tenant, Name: "acme"}, m.Map(), nil
+}
 
 func (oneMap) Tenant(context.Context, string) (metasvc.Tenant, bool, error) {
 	return metasvc.Tenant{ID: tenant}, true, nil

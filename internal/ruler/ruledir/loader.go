@@ -137,9 +137,8 @@ func (l *Loader) plan(ctx context.Context) *plan {
 	deleted := make(map[quorate.TenantID]bool)
 	stored := slices.DeleteFunc(slices.Clone(l.config.Metadata.Map().RuleGroups()), func(g *metasvc.RuleGroup) bool {
 		if _, known := deleted[g.Tenant]; !known {
-			name, _ := l.config.Metadata.TenantName(g.Tenant)
-			_, err := l.tenant(ctx, name)
-			deleted[g.Tenant] = quorate.KindOf(err) == quorate.NotFound
+			t, _, err := l.config.Metadata.TenantByID(ctx, g.Tenant)
+			deleted[g.Tenant] = err == nil && t.Deleted != 0
 		}
 		return deleted[g.Tenant]
 	})
@@ -196,9 +195,12 @@ func (l *Loader) prepare(ctx context.Context, c *change) error {
 		}
 		c.tenant = tenant{id: id}
 	}
-	name, _ := l.config.Metadata.TenantName(c.tenant.id) // if it is gone, SetRules says so
+	t, _, err := l.config.Metadata.TenantByID(ctx, c.tenant.id)
+	if err != nil {
+		return err
+	}
 	for _, g := range c.groups {
-		if err := l.config.Permit.Group(ctx, name, g); err != nil {
+		if err := l.config.Permit.Group(ctx, t.Name, g); err != nil {
 			return err
 		}
 	}
