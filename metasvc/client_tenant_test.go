@@ -26,6 +26,7 @@ func TestATenantIsFoundByIDWhileMapAndStateMachineDiffer(t *testing.T) {
 					leader := metatest.NewCluster(t)
 					leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1}, CreateTenant{Name: "old", Policy: 1})
 					client := openClient(t, leader, nil)
+					synctest.Wait() // its first confirmation would publish the map again
 					// remember returns what sets the part that is behind to its present state.
 					remember := func() func() {
 						m, state := confirmed(t, client), metatest.Persist(t, leader.Machine)
