@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
@@ -74,7 +76,10 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	require.Contains(t, text, "The archive has others", status)
 
 	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qblock"})
-	n.client().Operate(t, http.MethodPost, "archive/take-back?accept_loss=true&timeout=2s", nil)
+	status, text = testserver.Retry(t, "the taking to begin within its timeout", func() (int, string) {
+		return n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/take-back?accept_loss=true&timeout=2s", nil)
+	})
+	require.Equal(t, http.StatusOK, status, text)
 	testwait.For(t, "a failing store not to count as a loss", func() bool { return strings.Contains(n.archive.taker.Status().Waits, "injected") })
 	s.store.Set(faultstore.Faults{})
 	awaitAllRight(t, n)
@@ -83,6 +88,47 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 		require.Equal(t, []string{"a"}, jobsOf(t, n, "later"))
 		require.Equal(t, []string{"b"}, jobsOf(t, n, "other"))
 	}
+}
+
+// interruptedStore calls a function once, within the next listing of points.
+type interruptedStore struct {
+	store.Store
+	by chan func()
+}
+
+func (s interruptedStore) List(ctx context.Context, folder string) ([]store.Object, error) {
+	if strings.Contains(folder, "/points") {
+		select {
+		case interrupt := <-s.by:
+			interrupt()
+		default:
+		}
+	}
+	return s.Store.List(ctx, folder)
+}
+
+func TestProtocol43APointInWhichAForkHasEndedHasItsSamples(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	interrupted := interruptedStore{s.sound, make(chan func(), 1)}
+	s.store = faultstore.New(interrupted, s.clock.Now, 1)
+	settings := s.settings(1)[0]
+	n := s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now(), "a")
+	backUp(t, n, "early")
+	older := snapshot(t, n)
+	n = s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now(), "b")
+	backUp(t, n, "late")
+	require.NoError(t, n.Close())
+
+	older.Archive.Every = time.Hour // no later round makes up for it
+	n = s.start(older)[0]
+	awaitArchive(t, n, "the fork", func(s admin.ArchiveStatus) bool { return s.Forks > 0 && isCurrent(s) && !s.Rounds.Surveying })
+	interrupted.by <- func() { takeBack(t, n, "") } // a round lists the points after its uploads
+	backUp(t, n, "whole")
+	awaitAllRight(t, n)
+	require.Equal(t, []string{"a", "b"}, jobsOf(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
 }
 
 func TestProtocol43TwoWritersNoticeEachOtherAndARestoreDoesNotChoose(t *testing.T) {

@@ -188,6 +188,7 @@ func (t *tenure) compose(ctx context.Context) (*archive.Point, *clusterstate.Sta
 	if err := t.cfg.Client.ConfirmMap(ctx); err != nil {
 		return nil, nil, err
 	}
+	forks := t.cfg.Client.Map().Cluster.History.Forks
 	tails, archived := c.uploads.gather(ctx, c.previous, start)
 	if err := t.noteFiles(ctx, c.marker, clusterstate.FileArchived, archived); err != nil {
 		return nil, nil, err
@@ -201,6 +202,9 @@ func (t *tenure) compose(ctx context.Context) (*archive.Point, *clusterstate.Sta
 	}
 	if state.Cluster.Archive.Marker != c.marker || !t.lasts() {
 		return nil, nil, errDeposed
+	}
+	if slices.ContainsFunc(forks, func(f clusterstate.Fork) bool { return !state.Cluster.History.Keeps(f) }) {
+		return t.compose(ctx) // the uploads may lack samples of a fork that has ended since
 	}
 	p, err := archive.Compose(state, tails, c.previous, start)
 	if err != nil && c.previous != nil { // it may be of a history that the metadata have abandoned
