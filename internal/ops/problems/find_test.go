@@ -192,8 +192,11 @@ func TestTenantsAtTheirLimits(t *testing.T) {
 		t.Errorf("%+v\nwant %+v", got, want)
 	}
 	one.Refused[0].Since = now.Add(-burst + time.Second)
-	if got := find(one); len(got) != 1 || got[0].ID != "excess/1/"+seriesLimit {
-		t.Errorf("new series that are refused for a moment are %+v", got)
+	for _, limit := range []string{seriesLimit, "max_global_series_per_metric"} {
+		one.Refused[0].Limit = limit
+		if got := find(one); len(got) != 1 || got[0].ID != "excess/1/"+limit {
+			t.Errorf("new series that are refused for a moment are %+v", got)
+		}
 	}
 	one.Refused[0].Limit = "ingestion_rate"
 	if got := find(one); len(got) != 1 || got[0].ID != "near/1" {

@@ -31,6 +31,8 @@ type Refused struct {
 	Since, Last time.Time
 }
 
+func (r Refused) ofSeries() bool { return strings.HasPrefix(r.Limit, "max_global_series_") }
+
 const (
 	// burst is how long samples may be refused before that is a problem. Senders try again.
 	burst = time.Minute
@@ -48,9 +50,9 @@ func (f *finder) tenants() {
 	for _, t := range f.Tenants {
 		full := false
 		for _, r := range t.Refused {
-			if r.Last.Sub(r.Since) >= burst || r.Limit == seriesLimit { // of new series, there are no bursts that end by themselves
+			if r.Last.Sub(r.Since) >= burst || r.ofSeries() { // of new series, there are no bursts that end by themselves
 				f.add(f.refused(t, r))
-				full = full || r.Limit == seriesLimit
+				full = full || r.ofSeries()
 			}
 		}
 		if p := almostFull(t); !full && t.MaxSeries > 0 && t.Series > 0 {
@@ -69,7 +71,7 @@ func (f *finder) refused(t Tenant, r Refused) Problem {
 		Todo: "Send less, or raise the limit, for example to twice its value.", Command: raise(t, r.Limit, r.Value),
 	}
 	unit, lost := " a second", "Senders that do not repeat them lose them."
-	if strings.Contains(r.Limit, "series") {
+	if r.ofSeries() {
 		p.What, unit, lost = "New series", "", "Known series go on."
 	}
 	if t.Name != quorate.AnonymousTenant {
