@@ -98,7 +98,7 @@ func TestAnImportFromTheArchiveUndoesAShortRetention(t *testing.T) {
 	output, code := runLine(t, "import --state= --url=http://%s --backup=good %s", m.HTTPAddr(), s.Archive.URL)
 	require.Equal(t, exitFailed, code, output)
 	require.Contains(t, output, "policies reopen")
-	m.succeeds(t, "policies reopen")
+	m.await(t, "policies reopen", 0, "") // the restart may have interrupted the drop
 	output, code = runLine(t, "import --state= --url=http://%s --backup=good %s", m.HTTPAddr(), s.Archive.URL)
 	require.Zero(t, code, output)
 	require.Equal(t, "[map[] 16]", samplesOf(t, server))

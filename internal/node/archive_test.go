@@ -209,6 +209,7 @@ func TestProtocol41AnOnlyCopyIsMendedFromTheArchive(t *testing.T) {
 		n.client().Request(t, http.MethodGet, n.exportPath(), nil, "X-Scope-OrgID", "acme") // it finds the damage
 		return !slices.ContainsFunc(blocks, func(path string) bool { content, _ := os.ReadFile(path); return string(content) != whole[path] })
 	})
+	testwait.For(t, "the replicas to give up the damaged files", func() bool { return len(n.replicas.Damaged()) == 0 })
 	require.Equal(t, want, exported(t, n, "acme"))
 }
 
@@ -373,9 +374,12 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testin
 		})
 	}
 	require.NoError(t, os.WriteFile(object, whole, 0o600))
+	coldDay := s.clock.Now().Add(-3 * day).UnixMilli()
 	s.clock.Move(10 * time.Minute)
 	awaitArchive(t, n, "the day to be cold again", func(admin.ArchiveStatus) bool {
-		set := n.meta.Client.Map().Bucket(1, s.clock.Now().Add(-3*day).UnixMilli()).Sets[0] // an empty yesterday may be cold too
+		// An attempt that has still read the damage starts the pause anew.
+		s.clock.Move(5 * time.Second)
+		set := n.meta.Client.Map().Bucket(1, coldDay).Sets[0] // an empty yesterday may be cold too
 		return set.Cold && set.Archived
 	})
 	require.Len(t, exported(t, n, "acme"), 4)

@@ -69,9 +69,7 @@ func TestAReplicaThatCouldNotBeOpenedIsTriedAgain(t *testing.T) {
 	if text := <-done; text != "" {
 		t.Errorf("the write that waited for the set got %s", text)
 	}
-	if broken := n.metric(t, brokenReplicas); broken != 0 {
-		t.Errorf("%v replicas count as broken after it was opened", broken)
-	}
+	testwait.For(t, "the replica not to count as broken", func() bool { return n.metric(t, brokenReplicas) == 0 })
 }
 
 func TestASetThatCannotApplyItsLogAnswersWithTheReasonAndTheOthersGoOn(t *testing.T) {

@@ -7,14 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -85,7 +88,7 @@ func (f *followerOf) take(t *testing.T, text []byte) {
 	}
 }
 
-// await waits until all samples came, and returns the position after that.
+// await waits until all samples came, and returns the last position. That may still be before them.
 func (f *followerOf) await(t *testing.T, what string, want []string) string {
 	t.Helper()
 	testwait.Until(t, what, func() error {
@@ -122,7 +125,14 @@ func TestProtocol23AFollowerGetsAllWritesPastRestartsFlushesAndSeals(t *testing.
 	live := n.follow(t, "now")
 	whole := n.follow(t, "start")
 	write(2, now.Add(time.Millisecond))
-	early := live.await(t, "a live sample", all[1:])
+	sets := n.replicas.Sets()
+	written := sets[slices.IndexFunc(sets, func(s lifecycle.SetStatus) bool { return s.Samples > 0 })]
+	var early string
+	testwait.For(t, "the position after the live sample", func() bool {
+		early = live.await(t, "a live sample", all[1:])
+		at, err := follow.ParsePosition(early)
+		return err == nil && slices.ContainsFunc(at.Sets, func(s follow.SetPosition) bool { return s.Set == written.Record.ID && s.Index >= written.AppliedIndex })
+	})
 	whole.await(t, "all samples", all)
 	live.close()
 	if live.samples[before] != 0 {

@@ -108,12 +108,13 @@ func TestLimitsActAtOnce(t *testing.T) {
 	if status != http.StatusBadRequest || !strings.Contains(text, `tenant "c" is over its limit max_global_series_per_metric of 1`) {
 		t.Errorf("100 series of a metric: %d %s", status, text)
 	}
-	c.Operate(t, http.MethodPost, "tenants/limits?all=true&limit=max_query_expression_size_bytes=1&limit=ingestion_rate=1&limit=ingestion_burst_size=1", nil)
+	c.Operate(t, http.MethodPost, "tenants/limits?all=true&limit=max_query_expression_size_bytes=1&limit=ingestion_rate=0.001&limit=ingestion_burst_size=1", nil)
 	if status, text := c.Request(t, http.MethodGet, "/api/v1/query?query=up", nil, "X-Scope-OrgID", "a"); status != http.StatusUnprocessableEntity || !strings.Contains(text, "max_query_expression_size_bytes") {
 		t.Errorf("a long query: %d %s", status, text)
 	}
 	write("a", "m1", http.StatusNoContent, "")
 	write("a", "m1", http.StatusTooManyRequests, "ingestion_rate")
+	clock.Move(10 * time.Second) // the use is cached for so long
 	if status, text := c.Request(t, http.MethodGet, "/api/v1/limits", nil, "X-Scope-OrgID", "a"); status != http.StatusOK || !strings.Contains(text, `{"name":"max_global_series_per_user","value":2,"used":2}`) {
 		t.Errorf("the limits are %d %s", status, text)
 	}
