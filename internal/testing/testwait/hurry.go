@@ -2,6 +2,7 @@ package testwait
 
 import (
 	"flag"
+	"net/http"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -14,11 +15,20 @@ import (
 // It also collects garbage less often, which would take a fifth of the time with so small a heap.
 func Hurry(perProcessor int) {
 	debug.SetGCPercent(400)
+	OwnConnections()
 	flag.Parse()
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
 	if !given {
 		_ = flag.Set("test.parallel", strconv.Itoa(perProcessor*runtime.GOMAXPROCS(0))) // a number is valid
+	}
+}
+
+// OwnConnections gives the default HTTP client its own transport. Closing an httptest.Server closes the idle
+// connections of the default one. That can fail a parallel test's request whose answer has no body.
+func OwnConnections() {
+	if shared, ok := http.DefaultTransport.(*http.Transport); ok {
+		http.DefaultClient.Transport = shared.Clone()
 	}
 }
 
