@@ -123,7 +123,7 @@ func (c RenameTenant) apply(s *State, _ uint64) any {
 	changed.Aliases = slices.DeleteFunc(slices.Collect(t.Names()), func(name string) bool { return name == c.Name })
 	slices.Sort(changed.Aliases)
 	if len(changed.Aliases) > MaxAliases {
-		return Refuse(ReasonLimit, "tenant %q was renamed %d times, the most there may be", t.Name, MaxAliases)
+		return Refuse(ReasonLimit, "tenant %q has %d earlier names, the most there may be; quorate ctl tenants unalias frees one", t.Name, MaxAliases)
 	}
 	s.putTenant(&changed)
 	return TenantResult{Index: s.Index, Tenant: t.ID}
