@@ -1,6 +1,6 @@
 // Package cluster groups what makes one store of several nodes: the port between them (peer),
 // the way to the metadata (metalink), one process for each node (lineage), the routing of
 // writes and reads to their sets (router), the replicas of a node from creation to drop
-// (lifecycle), its replica of the metadata (metanode), and what the nodes' files ask of the
-// cluster (declared).
+// (lifecycle), its replica of the metadata (metanode), what the nodes' files ask of the
+// cluster (declared), and whether a set has enough good replicas (health).
 package cluster

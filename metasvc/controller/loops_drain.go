@@ -32,7 +32,7 @@ func planDrain(cfg Config, v view) ([]Action, error) {
 				if !draining[member.Node] {
 					continue
 				}
-				if !m.able(set) {
+				if !m.v.health(set).CanCopy() {
 					m.lost = append(m.lost, set.ID)
 					break
 				}

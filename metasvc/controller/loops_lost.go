@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -108,7 +109,7 @@ func (m *moves) founder(set *clusterstate.ReplicaSet) (clusterstate.Member, bool
 	present := slices.DeleteFunc(slices.Clone(set.Members), func(member clusterstate.Member) bool {
 		return !m.v.heardOf(member.Node) || m.v.silence(member.Node) > clusterstate.MapLease || m.v.removed(member.Node)
 	})
-	if at := slices.IndexFunc(present, func(member clusterstate.Member) bool { return m.well(set, member) }); at >= 0 {
+	if at := slices.IndexFunc(present, func(member clusterstate.Member) bool { return m.v.condition(set, member) == health.Healthy }); at >= 0 {
 		return present[at], true
 	}
 	if to, _ := m.target(set, clusterstate.Member{}); to != (quorate.NodeID{}) && m.v.heardOf(to) && m.v.silence(to) <= clusterstate.MapLease {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -84,7 +85,7 @@ func (m *moves) patients() (patients []patient) {
 					p.sick, p.ill, p.why = overlay, on, m.whyLost(overlay, on)
 				}
 				if p.why != "" {
-					p.spare = m.spare(set)
+					p.spare = m.v.health(set).Spare()
 					patients = append(patients, p)
 				}
 			}
@@ -173,7 +174,7 @@ func (m *moves) followBases() (actions []Action) {
 		for shard, id := range b.OverlayIDs {
 			overlay, base := m.v.state.Sets[id], m.v.state.Sets[b.SetIDs[shard]]
 			if overlay == nil || base == nil || base.Intent != nil || b.State == clusterstate.BucketDropping || m.left <= 0 ||
-				!m.movable(overlay) || clusterstate.TogetherStill(base, overlay) || !m.able(overlay) {
+				!m.movable(overlay) || clusterstate.TogetherStill(base, overlay) || !m.v.health(overlay).CanCopy() {
 				continue
 			}
 			if a, ok := m.follow(base, overlay); ok {
@@ -195,7 +196,7 @@ func (m *moves) follow(base, overlay *clusterstate.ReplicaSet) (Action, bool) {
 	}
 	none := quorate.NodeID{}
 	if add != none && (m.v.absent(add) || m.joining[add] >= m.perNode || m.v.state.CheckJoins(overlay, add) != nil) ||
-		add == none && !m.standsWithout(overlay, remove) {
+		add == none && !m.v.health(overlay).CanRemove(remove) {
 		return Action{}, false
 	}
 	return m.begin(LoopRepair, fmt.Sprintf("have overlay %d follow its base %d", overlay.ID, base.ID), overlay, add, remove), true
@@ -217,7 +218,7 @@ func (m *moves) mend(p patient) (Action, bool) {
 	if !m.movable(p.sick) {
 		return Action{}, false
 	}
-	if !m.standsWithout(p.sick, p.ill.Replica) {
+	if !m.v.health(p.sick).CanRemove(p.ill.Replica) {
 		m.waiting = append(m.waiting, p.set.ID)
 		return Action{}, false
 	}
@@ -232,7 +233,7 @@ func (m *moves) restore(s *clusterstate.State, state clusterstate.ReplicaSetStat
 		want := s.Policies[b.Policy].Replicas
 		for _, id := range b.SetIDs {
 			set := s.Sets[id]
-			if set == nil || set.State != state || b.State == clusterstate.BucketDropping || len(set.Members) >= want || m.left <= 0 || !m.movable(set) || !m.able(set) {
+			if set == nil || set.State != state || b.State == clusterstate.BucketDropping || len(set.Members) >= want || m.left <= 0 || !m.movable(set) || !m.v.health(set).CanCopy() {
 				continue
 			}
 			to, possible := m.target(set, clusterstate.Member{})
@@ -285,5 +286,5 @@ func (m *moves) mayForm(set *clusterstate.ReplicaSet) bool {
 			hope++
 		}
 	}
-	return hope > len(set.Members)/2
+	return hope >= health.Majority(len(set.Members))
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -42,7 +43,7 @@ func newMoves(cfg Config, v view) *moves {
 		}
 	}
 	for _, set := range v.moving() {
-		if !m.able(set) {
+		if !v.health(set).CanCopy() {
 			continue // a change that cannot proceed must not block others
 		}
 		m.left--
@@ -56,48 +57,22 @@ func newMoves(cfg Config, v view) *moves {
 // movable reports whether a set's members may change now.
 func (m *moves) movable(set *clusterstate.ReplicaSet) bool { return m.v.state.CheckMovable(set) == nil }
 
-// well reports whether a member is healthy.
-func (m *moves) well(set *clusterstate.ReplicaSet, member clusterstate.Member) bool {
-	return set.HasFormed(member.Replica) && !m.v.absent(member.Node) && m.v.sick[member] == ""
+// condition returns what the heartbeats say about a member.
+func (v view) condition(set *clusterstate.ReplicaSet, member clusterstate.Member) health.Condition {
+	switch {
+	case v.removed(member.Node) || v.succeeded[member.Node]:
+		return health.Lost
+	case v.absent(member.Node):
+		return health.Silent
+	case v.sick[member] != "" || !set.HasFormed(member.Replica):
+		return health.Broken
+	}
+	return health.Healthy
 }
 
-// able reports whether a set can change its members. An open set needs a healthy
-// majority to agree, and a sealed one needs a healthy replica or an archive to copy.
-func (m *moves) able(set *clusterstate.ReplicaSet) bool { return m.spare(set) >= 0 }
-
-// spare returns how many more members a set may lose before its members can no
-// longer be changed. It is negative if they already cannot.
-func (m *moves) spare(set *clusterstate.ReplicaSet) int {
-	well := 0
-	for _, member := range set.Members {
-		if m.well(set, member) {
-			well++
-		}
-	}
-	if set.State == clusterstate.ReplicaSetSealed {
-		if set.InArchive() {
-			well++
-		}
-		return well - 1
-	}
-	return well - len(set.Members)/2 - 1
-}
-
-// standsWithout reports whether a set can continue if a member leaves without a
-// replacement. In an open set, the healthy members must be a majority of those that
-// remain. In a sealed set, one healthy member must be known to have the sealed
-// samples.
-func (m *moves) standsWithout(set *clusterstate.ReplicaSet, leaves quorate.ReplicaID) bool {
-	well := 0
-	for _, member := range set.Members {
-		if member.Replica != leaves && m.well(set, member) && (set.State != clusterstate.ReplicaSetSealed || set.Verified(member.Replica)) {
-			well++
-		}
-	}
-	if set.State == clusterstate.ReplicaSetSealed {
-		return well > 0
-	}
-	return well > (len(set.Members)-1)/2
+// health returns the health of a set by the heartbeats.
+func (v view) health(set *clusterstate.ReplicaSet) health.Set {
+	return health.Of(set, func(member clusterstate.Member) health.Condition { return v.condition(set, member) })
 }
 
 // candidates returns the nodes that may have replicas of a set's policy. The caller must not change
