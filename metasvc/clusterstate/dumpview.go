@@ -63,6 +63,7 @@ type policyView struct {
 	Name        string           `json:"name"`
 	Span        string           `json:"span"`
 	Shards      int              `json:"shards"`
+	AutoShards  bool             `json:"auto_shards,omitempty"`
 	Replicas    int              `json:"replicas"`
 	LateWindow  string           `json:"late_window"`
 	Retention   string           `json:"retention"`
@@ -299,7 +300,7 @@ func viewCluster(c *Cluster) clusterView {
 func viewPolicy(p *Policy) policyView {
 	v := policyView{
 		ID: p.ID, Name: p.Name, Span: p.Span.String(), Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow.String(),
-		Retention: p.Retention.String(), FutureBound: p.FutureBound.String(), Zones: p.Zones, Changed: p.ModIndex,
+		Retention: p.Retention.String(), FutureBound: p.FutureBound.String(), Zones: p.Zones, AutoShards: p.AutoShards, Changed: p.ModIndex,
 	}
 	if p.LocalFor != 0 {
 		v.LocalFor = p.LocalFor.String()

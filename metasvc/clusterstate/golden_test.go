@@ -30,9 +30,11 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 			command := v.value.(clusterstate.Command)
 			encoded := clusterstate.EncodeCommand(command)
 			add(fmt.Sprintf("command %s, %s", c.Type(), v.form), encoded)
-			if newer := clusterstate.AppendCommand(nil, command, clusterstate.ArchiveFormat.Versions().Metadata); len(newer) > len(encoded) {
-				encoded = newer
-				add(fmt.Sprintf("command %s in format 7, %s", c.Type(), v.form), encoded)
+			for _, format := range []quorate.Format{7, 10} { // those that added a field to a command
+				if newer := clusterstate.AppendCommand(nil, command, format.Versions().Metadata); len(newer) > len(encoded) {
+					encoded = newer
+					add(fmt.Sprintf("command %s in format %d, %s", c.Type(), format, v.form), encoded)
+				}
 			}
 			if decoded, err := clusterstate.DecodeCommand(encoded); err != nil || !reflect.DeepEqual(decoded, command) {
 				t.Errorf("%s, %s, decodes to %+v, %v", c.Type(), v.form, decoded, err)
@@ -75,6 +77,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 6", 6)
 	states("state of format 7", 7)
 	states("state of format 8", 8)
+	states("state of format 10", 10)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

@@ -32,7 +32,8 @@ type PolicySpec struct {
 	Name string
 	// Span is the length of a bucket. Buckets start at multiples of it in UTC.
 	Span time.Duration
-	// Shards is the number of ReplicaSets in a bucket, 1 to MaxShards.
+	// Shards is the number of ReplicaSets in a bucket, 1 to MaxShards. With AutoShards, it is
+	// the minimum.
 	Shards int
 	// Replicas is the number of members in a ReplicaSet, 1 to MaxReplicas.
 	Replicas int
@@ -47,13 +48,37 @@ type PolicySpec struct {
 	// LocalFor is how long after its end the nodes keep a bucket that the archive has. 0 means
 	// for ever.
 	LocalFor time.Duration `since:"10"`
+	// AutoShards gives a new bucket a shard for each data node; see ShardsAmong.
+	AutoShards bool `since:"13"`
 }
+
+// AutoShardsFormat is the first format that stores PolicySpec.AutoShards.
+const AutoShardsFormat quorate.Format = 10
+
+// ShardsAmong returns the number of shards of a new bucket in a cluster with these nodes. With
+// AutoShards, every node that may hold the policy's replicas can lead a shard. A silent node
+// counts too, so that a node that flaps changes no bucket.
+func (p PolicySpec) ShardsAmong(nodes []*Node) int {
+	if !p.AutoShards {
+		return p.Shards
+	}
+	holders := 0
+	for _, n := range nodes {
+		if n.State == NodeActive && n.Roles&RoleData != 0 && (len(p.Zones) == 0 || slices.Contains(p.Zones, n.Zone)) {
+			holders++
+		}
+	}
+	return min(max(p.Shards, holders), MaxShards)
+}
+
+// ShardsOf returns the number of shards of a bucket that a policy gets now.
+func (s *State) ShardsOf(p *Policy) int { return p.ShardsAmong(s.NodesByNumber()) }
 
 // Equal reports whether two policies have the same fields.
 func (p PolicySpec) Equal(q PolicySpec) bool {
 	return p.Name == q.Name && p.Span == q.Span && p.Shards == q.Shards && p.Replicas == q.Replicas &&
 		p.LateWindow == q.LateWindow && p.Retention == q.Retention && p.FutureBound == q.FutureBound &&
-		slices.Equal(p.Zones, q.Zones) && p.LocalFor == q.LocalFor
+		slices.Equal(p.Zones, q.Zones) && p.LocalFor == q.LocalFor && p.AutoShards == q.AutoShards
 }
 
 // SpanStart returns the start (ms) of the span that contains ts. It also works for

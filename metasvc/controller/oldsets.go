@@ -48,7 +48,7 @@ func (v view) oldSetBudget() int {
 	}
 	shards := 1
 	for _, p := range v.state.Policies {
-		shards = max(shards, p.Shards)
+		shards = max(shards, v.state.ShardsOf(p))
 	}
 	return max(budget, leastOldBuckets*shards)
 }

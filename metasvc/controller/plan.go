@@ -20,7 +20,9 @@ const (
 // planBucket returns the command that creates the bucket covering ts, with its
 // placement. It can be proposed without changes.
 func planBucket(s *clusterstate.State, p *clusterstate.Policy, ts int64, now time.Time, fit fitness) (clusterstate.PlanBucket, error) {
-	placement, err := place(s, p, fit)
+	sized := *p
+	sized.Shards = s.ShardsOf(p)
+	placement, err := place(s, &sized, fit)
 	if err != nil {
 		// The error contains no time, so its text stays the same while the problem
 		// lasts.
