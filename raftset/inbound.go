@@ -64,9 +64,9 @@ func (g *Group) admit(from quorate.NodeID, e envelope) (sender Member, err error
 	switch {
 	case ok && known.Node != from:
 		return Member{}, refuse(refusedSender)
-	case !ok && (e.kind == askVote || e.kind == askPreVote || e.kind == askElection):
-		// A leader may be one that this replica's log does not name yet; a
-		// candidate, or one that hands over, may not.
+	case !ok && e.kind == askElection:
+		// This replica's log may not name a leader or a candidate yet. But a leader
+		// hands over only to a replica that has its whole log.
 		return Member{}, refuse(refusedSender)
 	}
 	return Member{Node: from, Replica: e.from}, nil
@@ -238,20 +238,8 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 		}
 		r.RPCHeader = header
 		return b.heartbeat(r, b.transport.keepPromise(in.sender, r.Term))
-	case askVote:
-		r := in.vote()
-		r.RPCHeader = g.asVoter(header)
-		if !b.transport.mayVote(in.sender, r.Term, r.LeadershipTransfer) {
-			return reply(&raft.RequestVoteResponse{Term: g.raft.CurrentTerm()})
-		}
-		return b.feed(raft.RPC{Command: r})
-	case askPreVote:
-		r := in.preVote()
-		r.RPCHeader = g.asVoter(header)
-		if !b.transport.mayVote(in.sender, r.Term, false) {
-			return reply(&raft.RequestPreVoteResponse{Term: g.raft.CurrentTerm()})
-		}
-		return b.feed(raft.RPC{Command: r})
+	case askVote, askPreVote:
+		return b.answerCandidate(in, header)
 	case askElection:
 		if !g.mayRun(in.term) {
 			return nil, refuse(refusedStale)
@@ -264,19 +252,6 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 	case askPrepare, askTerms, askRollCall:
 	}
 	return nil, fmt.Errorf("%w: kind %d", errMalformed, in.kind)
-}
-
-// asVoter gives an admitted candidate's header the ID of some voter. This replica may have
-// missed the candidate's promotion, and the library rejects the ID of a learner. It uses the
-// ID for nothing else: the vote goes to the address.
-func (g *Group) asVoter(header raft.RPCHeader) raft.RPCHeader {
-	for _, s := range g.roster.latest().servers {
-		if s.suffrage == raft.Voter {
-			header.ID = []byte(s.serverID())
-			break
-		}
-	}
-	return header
 }
 
 // append has the library append entries. On an exhausted disk it gets only those

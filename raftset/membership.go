@@ -64,8 +64,8 @@ func (g *Group) AddLearner(ctx context.Context, m Member) error {
 
 // Promote makes a learner a voter. The learner must have answered lately and
 // lack almost nothing of the log: from then on the set may need it for every
-// commitment. It must have the latest configuration, because it will vote
-// only for members that it knows.
+// commitment. It must have the latest configuration, because a replica of an
+// older release votes only for members that it knows.
 func (g *Group) Promote(ctx context.Context, replica quorate.ReplicaID) error {
 	m, err := g.member(replica)
 	if err != nil {
@@ -97,8 +97,11 @@ func (g *Group) Promote(ctx context.Context, replica quorate.ReplicaID) error {
 
 // RemoveMember removes a voter or learner. It refuses to remove a voter if the
 // remaining voters that answer are no quorum. A leader that removes itself
-// leads until the change is committed, and then follows nobody. Transferring
-// leadership first saves the set an election.
+// leads until the change is committed, and then follows nobody. Transfer
+// leadership first: if such a leader loses its term before another member has
+// the change, it neither runs again nor votes for the others' shorter logs.
+//
+// The removed member is not told. Its owner has to close it.
 func (g *Group) RemoveMember(ctx context.Context, replica quorate.ReplicaID) error {
 	m, err := g.member(replica)
 	if quorate.KindOf(err) == quorate.NotFound {

@@ -159,6 +159,9 @@ func (t *peerTransport) to(id raft.ServerID, kind messageKind) envelope {
 // appendLetter encodes entries. As many are sent as one message may hold: the
 // library looks at the request after the call to see how many went.
 func (t *peerTransport) appendLetter(id raft.ServerID, args *raft.AppendEntriesRequest) (letter, error) {
+	if err := t.group.checkRemoval(id, args.Entries); err != nil {
+		return letter{}, err
+	}
 	bytes := 0
 	for i, l := range args.Entries {
 		bytes += len(l.Data)

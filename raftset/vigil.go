@@ -70,8 +70,8 @@ func (g *Group) missLeader(now time.Time) (again time.Duration) {
 		heard = g.opened
 	}
 	turn, votes := g.turnToRun()
-	if !votes {
-		return timeout
+	if !votes && g.leader().Replica == 0 {
+		return timeout // a learner only has to forget its leader, since it may be asked for its vote
 	}
 	wait := timeout + time.Duration(turn)*timeout/vigilTurn - now.Sub(heard)
 	if wait >= 0 {
