@@ -167,12 +167,6 @@ func clientOf(t *testing.T, leader *directLeader, now func() time.Time) *metasvc
 	return client
 }
 
-func emptyMap(t *testing.T) *metasvc.Map {
-	t.Helper()
-	client, _ := newMetadata(t, time.Now)
-	return client.Map()
-}
-
 // bareManager is a manager for what needs no rooms.
 func bareManager() *Manager {
 	return &Manager{space: new(space.Meter), metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), table: newTable()}

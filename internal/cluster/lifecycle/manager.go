@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -183,39 +182,6 @@ func (s signal) notify() {
 	}
 }
 
-// work is a kind of task.
-type work string
-
-const (
-	workOpen       work = "open"
-	workReopen     work = "reopen"
-	workSeal       work = "seal"
-	workSwap       work = "swap"
-	workClear      work = "clear"
-	workOpenSealed work = "open sealed"
-	workDrop       work = "drop"
-	workJoin       work = "join"
-	workFetch      work = "fetch"
-	workJoined     work = "report joined"
-	workLeave      work = "leave"
-	workMembers    work = "change members"
-	workBounds     work = "change bounds"
-	workHandOver   work = "hand over"
-	workMend       work = "mend"
-	workRefound    work = "refound"
-	workCool       work = "cool"
-	workDownload   work = "download"
-)
-
-// task is one task for one replica.
-type task struct {
-	what work
-	lane *lane
-	set  *metasvc.ReplicaSet
-	r    *replica
-	run  func(context.Context, *metasvc.ReplicaSet, *replica) error
-}
-
 // reconcile starts the due tasks for which there is room.
 func (m *Manager) reconcile(ctx context.Context, current *metasvc.Map) {
 	m.table.mu.Lock()
@@ -253,7 +219,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 	disputed := 0
 	for set, id := range current.LeftOn(m.cfg.Node) {
 		if r := m.table.leavingLocked(set, id); r != nil && !r.busy && r.retry.due(now) && !current.Loaded() {
-			due = append(due, task{what: workLeave, lane: m.openers, set: set, r: r, run: m.leave})
+			due = append(due, m.newTask(workLeave, set, r))
 		}
 	}
 	for set, id := range current.SetsOn(m.cfg.Node) {
@@ -263,23 +229,21 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 			m.findings.recall(r)
 			m.table.replicas[set.ID] = r
 		}
-		if set.Intent != nil && set.Intent.Kind == metasvc.IntentRefound {
-			if t, ok := m.refoundingLocked(set, r, now); ok && !current.Loaded() {
+		if !isRefounding(set) {
+			if r.id != id || m.table.isLeftLocked(set.ID) {
+				continue // an earlier replica of the set is here; it has to leave first
+			}
+			if set.State == metasvc.ReplicaSetDisputed {
+				disputed++
+			}
+		}
+		if r.busy {
+			continue
+		}
+		if what := m.nextLocked(current, set, r, now); what != workNone {
+			if t := m.newTask(what, set, r); t.harmless() || !current.Loaded() {
 				due = append(due, t)
 			}
-			continue
-		}
-		if r.id != id || m.table.isLeftLocked(set.ID) {
-			continue // an earlier replica of the set is here; it has to leave first
-		}
-		if set.State == metasvc.ReplicaSetDisputed {
-			disputed++
-		}
-		if r.busy || !r.retry.due(now) {
-			continue
-		}
-		if t, ok := m.nextLocked(current, set, r); ok && (t.harmless() || !current.Loaded()) {
-			due = append(due, t)
 		}
 	}
 	m.metrics.disputed.Set(float64(disputed))
@@ -288,147 +252,41 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 	return due
 }
 
-func byUrgency(a, b task) int {
+// nextLocked copies the state of a replica that is not busy, and lets nextWork decide. It runs for
+// thousands of sealed replicas each second, so it looks up only what can matter for the set.
+func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *replica, now time.Time) work {
+	var s replicaState
+	s.id, s.joins = r.id, joins(set, r)
+	s.paused, s.givenUp = !r.retry.due(now), r.retry.permanent
+	s.file.leftover, s.file.remote = r.leftover, r.remote
+	s.file.lacksFile, s.file.fetchFailed = r.lacksFile, r.fetchFailed
+	s.file.damaged, s.file.onlyCopy = r.damage.known(), r.damage.onlyCopy
+	s.drop.inUse, s.drop.done = r.users > 0, r.dropped
 	switch {
-	case a.rank() != b.rank():
-		return cmp.Compare(a.rank(), b.rank())
-	case a.what == workSeal:
-		return cmp.Compare(a.set.ID, b.set.ID)
-	}
-	return cmp.Compare(b.set.ID, a.set.ID)
-}
-
-// rank is lowest for the most urgent tasks. A backfill brings one seal after the other. Those that
-// have begun must end first, or they would keep their memory and logs until the backfill is over.
-func (t *task) rank() int {
-	switch {
-	case t.what == workSwap, t.what == workMend:
-		return 1
-	case t.what == workSeal:
-		return 2
-	case t.set.State == metasvc.ReplicaSetOpen || t.set.State == metasvc.ReplicaSetForming:
-		return 0
-	case t.what == workCool, t.what == workDownload && t.set.AtOrigin: // there may be years of them
-		return 4
-	}
-	return 3
-}
-
-// harmless reports whether a task may run with a map that is a copy from an earlier
-// run. Such a task only opens existing replicas. Nothing is created, sealed or given up
-// before the node has heard from the metadata group, because the copy may be old, or
-// from a history that was lost.
-func (t *task) harmless() bool {
-	switch t.what {
-	case workOpen, workReopen:
-		return !t.set.MayForm(t.r.id)
-	case workOpenSealed:
-		return true
-	case workSeal, workSwap, workClear, workDrop, workJoin, workFetch, workJoined, workLeave, workMembers, workBounds, workHandOver, workMend, workRefound, workCool, workDownload:
-	}
-	return false
-}
-
-// nextLocked returns the next task of a replica, if there is one. It follows from the
-// set's record and from what is open here.
-func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *replica) (task, bool) {
-	t := task{set: set, r: r, lane: m.openers}
-	sealed := set.State == metasvc.ReplicaSetSealed
-	if set.State == metasvc.ReplicaSetDropping {
-		if r.dropped || r.users > 0 {
-			return t, false
-		}
-		needed, awaited := m.neededLocked(current, set)
-		if !needed {
-			t.what, t.run = workDrop, m.drop
-			return t, true
-		}
-		if !awaited || set.Sealed == nil {
-			return t, false
-		}
-		sealed = true // until its overlay has a file of its own
-	}
-	switch {
-	case r.damageDueLocked() && (sealed && r.sealed != nil || set.State == metasvc.ReplicaSetOpen && r.group != nil && !hasFailed(r.group)):
-		t.what, t.run, t.lane = workMend, m.mend, m.workers
-	case sealed && r.sealed != nil:
-		return m.sealedLocked(t)
 	case r.group != nil && hasFailed(r.group):
-		t.what, t.run = workReopen, m.handleFailure
-	case sealed && r.lacksFile:
-		t.what, t.run, t.lane = workFetch, m.fetchSealed, m.fetchers
-	case sealed && r.group != nil:
-		t.what, t.run, t.lane = workSwap, m.swap, m.workers
-	case sealed:
-		t.what, t.run = workOpenSealed, m.openSealed
-		if r.fetchFailed {
-			t.lane = m.workers // it may have to build the file
+		s.serves = servesStoppedLog
+	case r.group != nil:
+		s.serves = servesLog
+		s.handoverDue = m.handoverDueLocked(set, r, now)
+		if set.Intent == nil {
+			break
 		}
-	case r.group == nil:
-		if r.retry.permanent {
-			return t, false
-		}
-		t.what, t.run = workOpen, m.open
-		if joins(set, r) {
-			t.what, t.run, t.lane = workJoin, m.join, m.fetchers
-		}
-	case r.remote:
-		t.what, t.run, t.lane = workDownload, m.downloadBlocks, m.fetchers
-	case set.State == metasvc.ReplicaSetOpen && r.sealDueLocked(set) && m.space.Level() < metasvc.SpaceFull:
-		t.what, t.run, t.lane = workSeal, m.seal, m.workers
-	default:
-		return m.leadLocked(set, t)
+		r.intent = max(r.intent, set.Intent.ID)
+		s.intent, s.sealIntent = r.intent, r.seal.intent
+		_, s.leads = r.group.Leadership()
+		s.diskFull = m.space.Level() >= metasvc.SpaceFull
+	case r.sealed != nil:
+		s.serves = servesFile
 	}
-	return t, true
-}
-
-// sealedLocked returns the task of a replica that is served from its set's file, if it has one.
-func (m *Manager) sealedLocked(t task) (task, bool) {
-	switch set, r := t.set, t.r; {
-	case r.leftover:
-		t.what, t.run = workClear, m.clear
-	case m.mayBeBackLocked(set, r):
-		t.what, t.run, t.lane = workMend, m.mendRemote, m.workers
-	case r.remote && !set.Cold && !set.Pending && set.State == metasvc.ReplicaSetSealed:
-		t.what, t.run, t.lane = workDownload, m.warm, m.fetchers
-		return t, m.cfg.Now().Sub(r.damage.lostAt) >= lostAgain
-	case joins(set, r) && r.remote:
-		t.what, t.run, t.lane = workJoined, m.joinCold, m.fetchers
-	case joins(set, r):
-		t.what, t.run = workJoined, m.reportJoined
-	case !r.remote && set.Cold && set.Archived && r.users == 0 && m.hasArchive(set.ID):
-		t.what, t.run, t.lane = workCool, m.cool, m.fetchers
-	default:
-		return t, false
+	if r.remote {
+		s.file.sinceLost = m.cfg.Now().Sub(r.damage.lostAt)
+	} else if set.Cold {
+		s.file.hasArchive = m.hasArchive(set.ID)
 	}
-	return t, true
-}
-
-// leadLocked returns the task that a replica has because it leads its set: to execute
-// the intent, or to transfer the leadership to the member that the map prefers.
-func (m *Manager) leadLocked(set *metasvc.ReplicaSet, t task) (task, bool) {
-	handover := m.handoverDueLocked(set, t.r, time.Now())
-	if set.State != metasvc.ReplicaSetOpen || t.r.group == nil {
-		return t, false
+	if set.State == metasvc.ReplicaSetDropping && !r.dropped {
+		s.drop.needed, s.drop.awaited = m.neededLocked(current, set)
 	}
-	if set.Intent == nil {
-		t.what, t.run = workHandOver, m.handOver
-		return t, handover
-	}
-	switch set.Intent.Kind {
-	case metasvc.IntentMembers:
-		t.what, t.run = workMembers, m.changeMembers
-	case metasvc.IntentBounds:
-		t.what, t.run = workBounds, m.changeBounds
-	case metasvc.IntentSeal, metasvc.IntentRefound:
-		return t, false // see sealDueLocked and refoundingLocked
-	}
-	if set.Intent.ID < t.r.intent { // PROTOCOL 4
-		return t, false
-	}
-	t.r.intent = set.Intent.ID
-	_, leads := t.r.group.Leadership()
-	return t, leads
+	return nextWork(set, &s)
 }
 
 // do runs a task and records its result.

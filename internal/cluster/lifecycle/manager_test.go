@@ -7,81 +7,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/datadir/space"
-	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
-
-// What is due follows from the record and from what is open: a table of both.
-func TestWhatIsDueForAReplica(t *testing.T) {
-	record := func(state metasvc.ReplicaSetState, change ...func(*metasvc.ReplicaSet)) *metasvc.ReplicaSet {
-		set := &metasvc.ReplicaSet{ID: 5, State: state, Members: []metasvc.Member{{Replica: 3}}}
-		if state == metasvc.ReplicaSetSealed {
-			set.Sealed = &metasvc.SealRecord{Index: 9}
-		}
-		for _, c := range change {
-			c(set)
-		}
-		return set
-	}
-	sealing := func(s *metasvc.ReplicaSet) { s.Intent = &metasvc.Intent{ID: 4, Kind: metasvc.IntentSeal} }
-	reported := func(s *metasvc.ReplicaSet) {
-		s.Reports = []metasvc.SealReport{{Replica: 3, Intent: 4, File: new(wire.SealedFile)}}
-	}
-	reportedByOther := func(s *metasvc.ReplicaSet) { s.Reports = []metasvc.SealReport{{Replica: 8, Intent: 4}} }
-	pending := func(s *metasvc.ReplicaSet) { s.Pending = true }
-
-	running := func(r *replica) { r.group = new(raftset.Group) }
-	fromFile := func(r *replica) { r.sealed = new(tsdbshard.Sealed) }
-	withLeftover := func(r *replica) { fromFile(r); r.leftover = true }
-	givenUp := func(r *replica) { r.retry.broken, r.retry.permanent = errDisk, true }
-	newerSeen := func(r *replica) { running(r); r.seal.intent = 5 }
-	inUse := func(r *replica) { fromFile(r); r.users = 1 }
-	dropped := func(r *replica) { r.dropped = true }
-	nothing := func(*replica) {}
-
-	for name, tc := range map[string]struct {
-		set  *metasvc.ReplicaSet
-		r    func(*replica)
-		want work
-	}{
-		"a new set is formed and opened":                        {record(metasvc.ReplicaSetForming), nothing, "open"},
-		"an open set is opened":                                 {record(metasvc.ReplicaSetOpen), nothing, "open"},
-		"an open replica of an open set is left alone":          {record(metasvc.ReplicaSetOpen), running, ""},
-		"a replica broken for good is left alone":               {record(metasvc.ReplicaSetOpen), givenUp, ""},
-		"an intent to seal is executed":                         {record(metasvc.ReplicaSetOpen, sealing), running, "seal"},
-		"one older than another that was seen is not":           {record(metasvc.ReplicaSetOpen, sealing), newerSeen, ""},
-		"a report that the map has is not made again":           {record(metasvc.ReplicaSetOpen, sealing, reported), running, ""},
-		"another's report is not this one's":                    {record(metasvc.ReplicaSetOpen, sealing, reportedByOther), running, "seal"},
-		"before it can be sealed a set is opened":               {record(metasvc.ReplicaSetOpen, sealing), nothing, "open"},
-		"a sealed set that runs on its log is swapped":          {record(metasvc.ReplicaSetSealed), running, "swap"},
-		"a sealed set that is not open is opened from its file": {record(metasvc.ReplicaSetSealed), nothing, "open sealed"},
-		"a sealed set's missing file is looked for again":       {record(metasvc.ReplicaSetSealed), givenUp, "open sealed"},
-		"a sealed set served from its file is left alone":       {record(metasvc.ReplicaSetSealed), fromFile, ""},
-		"what a swap has left is cleared":                       {record(metasvc.ReplicaSetSealed), withLeftover, "clear"},
-		"a replaced base is kept until every node knows":        {record(metasvc.ReplicaSetSealed, pending), fromFile, ""},
-		"a disputed set goes on as it is":                       {record(metasvc.ReplicaSetDisputed, sealing), running, ""},
-		"a disputed set is opened on its log":                   {record(metasvc.ReplicaSetDisputed, sealing), nothing, "open"},
-		"a dropped set is dropped":                              {record(metasvc.ReplicaSetDropping), running, "drop"},
-		"a sealed one too":                                      {record(metasvc.ReplicaSetDropping), fromFile, "drop"},
-		"a broken one too":                                      {record(metasvc.ReplicaSetDropping), givenUp, "drop"},
-		"one that was never opened too":                         {record(metasvc.ReplicaSetDropping), nothing, "drop"},
-		"a base that an overlay reads is dropped later":         {record(metasvc.ReplicaSetDropping), inUse, ""},
-		"a drop that was reported is over":                      {record(metasvc.ReplicaSetDropping), dropped, ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := &replica{set: 5, id: 3}
-			tc.r(r)
-			m := &Manager{table: newTable(), space: new(space.Meter), openers: newLane(1), workers: newLane(1)}
-			task, due := m.nextLocked(emptyMap(t), tc.set, r)
-			if due != (tc.want != "") || due && task.what != tc.want {
-				t.Errorf("due is %q (%v), want %q", task.what, due, tc.want)
-			}
-		})
-	}
-}
 
 func TestByACopyOfTheMapNothingIsBornSealedOrGivenUp(t *testing.T) {
 	members := []metasvc.Member{{Replica: 3}}

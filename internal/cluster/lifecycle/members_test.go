@@ -266,7 +266,7 @@ func TestProtocol4ALeaderCarriesOutNoIntentOlderThanOneItHasSeen(t *testing.T) {
 			{7, metasvc.IntentMembers, true},
 		} {
 			set.Intent = &metasvc.Intent{ID: step.intent, Kind: step.kind}
-			if _, due := m.nextLocked(m.cfg.Client.Map(), &set, own); due != step.due {
+			if due := m.nextLocked(m.cfg.Client.Map(), &set, own, time.Now()) != workNone; due != step.due {
 				t.Errorf("intent %d of kind %v is to be carried out: %v, want %v", step.intent, step.kind, due, step.due)
 			}
 		}

@@ -46,12 +46,6 @@ func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
 	return damaged
 }
 
-// damageDueLocked reports whether a replica's damage must still be examined. A set's
-// only replica is left as it is, because nothing else has its samples.
-func (r *replica) damageDueLocked() bool {
-	return r.damage.known() && !r.damage.onlyCopy && r.isOpenLocked()
-}
-
 // mend examines a damaged replica. A sealed one gets its file from another node or the archive. One
 // that runs on its log is quarantined, so that the repair loop replaces it. Nothing is
 // given up if no other replica can stand in.

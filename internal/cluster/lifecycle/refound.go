@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -29,17 +28,6 @@ const (
 )
 
 var errRefounding = errors.New("its set is being refounded")
-
-// refoundingLocked returns the next task of the node that refounds a set. r is the new
-// replica, or an old one that must stop first.
-func (m *Manager) refoundingLocked(set *metasvc.ReplicaSet, r *replica, now time.Time) (t task, due bool) {
-	t = task{what: workRefound, lane: m.workers, set: set, r: r, run: m.refound}
-	if r.id != set.Founder {
-		t.lane, t.run = m.openers, m.giveWay
-		return t, !r.busy && r.users == 0
-	}
-	return t, !r.busy && r.retry.due(now)
-}
 
 // giveWay stops the old replica of a set that is refounded here. Its files stay.
 func (m *Manager) giveWay(_ context.Context, set *metasvc.ReplicaSet, r *replica) error {

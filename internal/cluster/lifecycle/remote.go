@@ -304,15 +304,6 @@ func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (me
 	return true, err
 }
 
-// mayBeBackLocked reports whether the lost file of a replica that reads the archive is worth another look.
-func (m *Manager) mayBeBackLocked(set *metasvc.ReplicaSet, r *replica) bool {
-	if !r.remote || !r.damage.onlyCopy {
-		return false
-	}
-	waited := m.cfg.Now().Sub(r.damage.lostAt)
-	return set.Archived && waited >= reconcileEvery || set.Cold && waited >= lostAgain
-}
-
 // mendRemote examines a sealed replica that has read damage from the archive.
 func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	err := m.cfg.Archive.Check(ctx, r.set, tsdbshard.SealedFileInfo(set.Sealed.File))

@@ -31,27 +31,6 @@ func reportOf(set *metasvc.ReplicaSet, replica quorate.ReplicaID) *metasvc.SealR
 	return nil
 }
 
-// sealDueLocked reports whether a replica has a task for the seal of its set: to seal
-// the log, to compute the checksum of its own samples, to build the file, or to report.
-func (r *replica) sealDueLocked(set *metasvc.ReplicaSet) bool {
-	intent := set.Sealing()
-	if intent == nil || intent.ID < r.seal.intent { // PROTOCOL 4
-		return false
-	}
-	own := reportOf(set, r.id)
-	if own == nil || own.Intent != uint64(intent.ID) {
-		return true
-	}
-	// The leader has to build the file, even if another replica led before.
-	for _, report := range set.Reports {
-		if report.File != nil {
-			return false
-		}
-	}
-	_, leads := r.group.Leadership()
-	return leads
-}
-
 // seal executes the intent to seal (PROTOCOL 14). The leader writes the seal to the
 // set's log. Every replica computes the checksum of its own samples. The leader also
 // builds the canonical file. Then the replica reports to the map. Raft continues to

@@ -1,0 +1,134 @@
+package lifecycle
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+)
+
+func TestNextWork(t *testing.T) {
+	type record = metasvc.ReplicaSet
+	in := func(state metasvc.ReplicaSetState, changes ...func(*record)) *record {
+		set := &record{ID: 5, State: state, Members: []metasvc.Member{{Replica: 3}}}
+		if state == metasvc.ReplicaSetSealed {
+			set.Sealed = &metasvc.SealRecord{Index: 9}
+		}
+		for _, change := range changes {
+			change(set)
+		}
+		return set
+	}
+	const (
+		forming, open, sealed = metasvc.ReplicaSetForming, metasvc.ReplicaSetOpen, metasvc.ReplicaSetSealed
+		disputed, dropping    = metasvc.ReplicaSetDisputed, metasvc.ReplicaSetDropping
+	)
+	intends := func(kind metasvc.IntentKind) func(*record) {
+		return func(s *record) { s.Intent = &metasvc.Intent{ID: 4, Kind: kind} }
+	}
+	sealing, members, bounds := intends(metasvc.IntentSeal), intends(metasvc.IntentMembers), intends(metasvc.IntentBounds)
+	refoundedAs := func(founder replicaID) func(*record) {
+		return func(s *record) { intends(metasvc.IntentRefound)(s); s.Founder = founder }
+	}
+	reportedBy := func(id replicaID, file *wire.SealedFile) func(*record) {
+		return func(s *record) { s.Reports = append(s.Reports, metasvc.SealReport{Replica: id, Intent: 4, File: file}) }
+	}
+	built := new(wire.SealedFile)
+	replaced := func(s *record) { s.Pending = true }
+	withFile := func(s *record) { s.Sealed = &metasvc.SealRecord{Index: 9} }
+	archived := func(s *record) { s.Archived = true }
+	cold := func(s *record) { s.Archived, s.Cold = true, true }
+	coldAtOrigin := func(s *record) { s.AtOrigin, s.Cold = true, true }
+
+	type state = replicaState
+	closed, running, stopped := state{}, state{serves: servesLog}, state{serves: servesStoppedLog}
+	leader := state{serves: servesLog, leads: true}
+	onLog := func(f fileState) state { return state{serves: servesLog, file: f} }
+	onFile := func(f fileState) state { return state{serves: servesFile, file: f} }
+	sound := onFile(fileState{})
+	lostRemote := fileState{remote: true, damaged: true, onlyCopy: true}
+	lostRemoteJustNow, lostRemoteLongAgo := lostRemote, lostRemote
+	lostRemoteJustNow.sinceLost, lostRemoteLongAgo.sinceLost = reconcileEvery, lostAgain
+
+	for _, tc := range []struct {
+		name string
+		set  *record
+		is   state
+		want work
+	}{
+		{"a new set is formed and opened", in(forming), closed, workOpen},
+		{"an open set is opened", in(open), closed, workOpen},
+		{"nothing is tried during a pause", in(open), state{paused: true}, workNone},
+		{"a replica that is broken for good is left alone", in(open), state{givenUp: true}, workNone},
+		{"a new member copies another", in(open, members), state{joins: true}, workJoin},
+		{"a running replica is left alone", in(open), running, workNone},
+		{"a stopped log is opened again", in(open), stopped, workReopen},
+		{"a stopped log is opened again before its damage is examined", in(open), state{serves: servesStoppedLog, file: fileState{damaged: true}}, workReopen},
+		{"damage is examined before a seal", in(open, sealing), onLog(fileState{damaged: true}), workMend},
+		{"the only copy is not examined twice", in(open), onLog(fileState{damaged: true, onlyCopy: true}), workNone},
+		{"blocks in the archive are fetched before a seal", in(open, sealing), onLog(fileState{remote: true}), workDownload},
+
+		{"the leader changes the members", in(open, members), leader, workMembers},
+		{"the leader changes the bounds", in(open, bounds), leader, workBounds},
+		{"a follower changes nothing", in(open, bounds), running, workNone},
+		{"an intent is repeated until it is confirmed", in(open, bounds), state{serves: servesLog, leads: true, intent: 4}, workBounds},
+		{"an intent is ignored after a newer one", in(open, members), state{serves: servesLog, leads: true, intent: 5}, workNone},
+		{"leadership is handed over when that is due", in(open), state{serves: servesLog, handoverDue: true}, workHandOver},
+		{"an intent comes before a handover", in(open, bounds), state{serves: servesLog, leads: true, handoverDue: true}, workBounds},
+		{"a forming set is not handed over", in(forming), state{serves: servesLog, handoverDue: true}, workNone},
+
+		{"a set is opened before it is sealed", in(open, sealing), closed, workOpen},
+		{"every replica takes part in a seal", in(open, sealing), running, workSeal},
+		{"a seal is ignored after a newer one", in(open, sealing), state{serves: servesLog, sealIntent: 5}, workNone},
+		{"a seal waits for space", in(open, sealing), state{serves: servesLog, diskFull: true}, workNone},
+		{"the report of another replica does not count", in(open, sealing, reportedBy(8, built)), running, workSeal},
+		{"a follower reports once", in(open, sealing, reportedBy(3, nil)), running, workNone},
+		{"a new leader builds the missing file", in(open, sealing, reportedBy(3, nil)), leader, workSeal},
+		{"a new leader builds no second file", in(open, sealing, reportedBy(3, nil), reportedBy(8, built)), leader, workNone},
+		{"a disputed set is opened on its log", in(disputed, sealing), closed, workOpen},
+		{"a disputed set gives nothing up", in(disputed, sealing), onLog(fileState{damaged: true}), workNone},
+
+		{"a log is swapped for the file", in(sealed), running, workSwap},
+		{"a stopped log is closed before the swap", in(sealed), stopped, workReopen},
+		{"a missing file is fetched", in(sealed), onLog(fileState{lacksFile: true}), workFetch},
+		{"a sealed set is opened from its file", in(sealed), closed, workOpenSealed},
+		{"a file is opened even if the log is broken for good", in(sealed), state{givenUp: true}, workOpenSealed},
+		{"a file that nobody gave is built", in(sealed), state{file: fileState{fetchFailed: true}}, workRebuild},
+		{"a sound file is left alone", in(sealed), sound, workNone},
+		{"a replaced base stays until every node knows", in(sealed, replaced), sound, workNone},
+		{"what a swap has left is cleared", in(sealed), onFile(fileState{leftover: true}), workClear},
+		{"nothing is cleared beside a damaged file", in(sealed), onFile(fileState{leftover: true, damaged: true}), workMend},
+		{"a new member reports its file", in(sealed, members), state{serves: servesFile, joins: true}, workJoined},
+
+		{"a cold file is given up", in(sealed, cold), onFile(fileState{hasArchive: true}), workCool},
+		{"a node without the archive keeps a cold file", in(sealed, cold), sound, workNone},
+		{"a file that only the origin has is kept", in(sealed, coldAtOrigin), onFile(fileState{hasArchive: true}), workNone},
+		{"a cold file stays while an overlay reads it", in(sealed, cold), state{serves: servesFile, file: fileState{hasArchive: true}, drop: dropState{inUse: true}}, workNone},
+		{"a cold replica stays in the archive", in(sealed, cold), onFile(fileState{remote: true, sinceLost: lostAgain}), workNone},
+		{"a new cold member asks for the file of the old one", in(sealed, cold, members), state{serves: servesFile, joins: true, file: fileState{remote: true}}, workJoinCold},
+		{"a file that is not cold is fetched", in(sealed, archived), onFile(fileState{remote: true, sinceLost: lostAgain}), workWarm},
+		{"a replaced base is not fetched", in(sealed, archived, replaced), onFile(fileState{remote: true, sinceLost: lostAgain}), workNone},
+		{"a lost file is not fetched again at once", in(sealed), onFile(lostRemoteJustNow), workNone},
+		{"a lost file is checked once it is archived again", in(sealed, archived), onFile(lostRemoteJustNow), workCheckArchive},
+		{"a lost file at the origin is not checked at once", in(sealed, coldAtOrigin), onFile(lostRemoteJustNow), workNone},
+		{"a lost file at the origin is checked later", in(sealed, coldAtOrigin), onFile(lostRemoteLongAgo), workCheckArchive},
+
+		{"a running replica is dropped", in(dropping), running, workDrop},
+		{"a sealed replica is dropped", in(dropping, withFile), sound, workDrop},
+		{"a broken replica is dropped", in(dropping), state{givenUp: true}, workDrop},
+		{"a drop happens once", in(dropping), state{drop: dropState{done: true}}, workNone},
+		{"a base stays while an overlay reads it", in(dropping, withFile), state{serves: servesFile, drop: dropState{inUse: true}}, workNone},
+		{"a base stays closed while its overlay opens", in(dropping, withFile), state{drop: dropState{needed: true}}, workNone},
+		{"a base is opened for an overlay without a file", in(dropping, withFile), state{drop: dropState{needed: true, awaited: true}}, workOpenSealed},
+
+		{"an old replica gives way even during a pause", in(open, refoundedAs(7)), state{serves: servesLog, paused: true}, workGiveWay},
+		{"an old replica stays while an overlay reads it", in(open, refoundedAs(7)), state{drop: dropState{inUse: true}}, workNone},
+		{"the founder is created", in(open, refoundedAs(3)), closed, workRefound},
+		{"a refounding that has failed pauses", in(open, refoundedAs(3)), state{paused: true}, workNone},
+	} {
+		tc.is.id = 3
+		assert.Equal(t, tc.want, nextWork(tc.set, &tc.is), tc.name)
+	}
+}

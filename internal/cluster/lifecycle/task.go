@@ -1,0 +1,143 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/quorate/quorate/metasvc"
+)
+
+// work is a kind of task.
+type work string
+
+const (
+	workNone         work = ""
+	workOpen         work = "open"
+	workReopen       work = "reopen"
+	workSeal         work = "seal"
+	workSwap         work = "swap"
+	workClear        work = "clear"
+	workOpenSealed   work = "open sealed"
+	workRebuild      work = "rebuild"
+	workDrop         work = "drop"
+	workJoin         work = "join"
+	workFetch        work = "fetch"
+	workJoined       work = "report joined"
+	workJoinCold     work = "join cold"
+	workLeave        work = "leave"
+	workMembers      work = "change members"
+	workBounds       work = "change bounds"
+	workHandOver     work = "hand over"
+	workMend         work = "mend"
+	workCheckArchive work = "check archive"
+	workGiveWay      work = "give way"
+	workRefound      work = "refound"
+	workCool         work = "cool"
+	workWarm         work = "warm"
+	workDownload     work = "download"
+)
+
+// task is one task for one replica.
+type task struct {
+	what work
+	lane *lane
+	set  *metasvc.ReplicaSet
+	r    *replica
+	run  func(context.Context, *metasvc.ReplicaSet, *replica) error
+}
+
+// newTask returns the task of a kind, with its code and its lane.
+func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
+	t := task{what: what, set: set, r: r}
+	switch what {
+	case workNone:
+	case workOpen:
+		t.run, t.lane = m.open, m.openers
+	case workReopen:
+		t.run, t.lane = m.handleFailure, m.openers
+	case workSeal:
+		t.run, t.lane = m.seal, m.workers
+	case workSwap:
+		t.run, t.lane = m.swap, m.workers
+	case workClear:
+		t.run, t.lane = m.clear, m.openers
+	case workOpenSealed:
+		t.run, t.lane = m.openSealed, m.openers
+	case workRebuild: // the same, but it may have to build the file
+		t.run, t.lane = m.openSealed, m.workers
+	case workDrop:
+		t.run, t.lane = m.drop, m.openers
+	case workJoin:
+		t.run, t.lane = m.join, m.fetchers
+	case workFetch:
+		t.run, t.lane = m.fetchSealed, m.fetchers
+	case workJoined:
+		t.run, t.lane = m.reportJoined, m.openers
+	case workJoinCold:
+		t.run, t.lane = m.joinCold, m.fetchers
+	case workLeave:
+		t.run, t.lane = m.leave, m.openers
+	case workMembers:
+		t.run, t.lane = m.changeMembers, m.openers
+	case workBounds:
+		t.run, t.lane = m.changeBounds, m.openers
+	case workHandOver:
+		t.run, t.lane = m.handOver, m.openers
+	case workMend:
+		t.run, t.lane = m.mend, m.workers
+	case workCheckArchive:
+		t.run, t.lane = m.mendRemote, m.workers
+	case workGiveWay:
+		t.run, t.lane = m.giveWay, m.openers
+	case workRefound:
+		t.run, t.lane = m.refound, m.workers
+	case workCool:
+		t.run, t.lane = m.cool, m.fetchers
+	case workWarm:
+		t.run, t.lane = m.warm, m.fetchers
+	case workDownload:
+		t.run, t.lane = m.downloadBlocks, m.fetchers
+	}
+	return t
+}
+
+func byUrgency(a, b task) int {
+	switch {
+	case a.rank() != b.rank():
+		return cmp.Compare(a.rank(), b.rank())
+	case a.what == workSeal:
+		return cmp.Compare(a.set.ID, b.set.ID)
+	}
+	return cmp.Compare(b.set.ID, a.set.ID)
+}
+
+// rank is lowest for the most urgent tasks. A backfill brings one seal after the other. Those that
+// have begun must end first, or they would keep their memory and logs until the backfill is over.
+func (t *task) rank() int {
+	switch {
+	case t.what == workSwap, t.what == workMend, t.what == workCheckArchive:
+		return 1
+	case t.what == workSeal:
+		return 2
+	case t.set.State == metasvc.ReplicaSetOpen || t.set.State == metasvc.ReplicaSetForming:
+		return 0
+	case t.what == workCool, t.what == workWarm && t.set.AtOrigin: // there may be years of them
+		return 4
+	}
+	return 3
+}
+
+// harmless reports whether a task may run with a map that is a copy from an earlier
+// run. Such a task only opens existing replicas. Nothing is created, sealed or given up
+// before the node has heard from the metadata group, because the copy may be old, or
+// from a history that was lost.
+func (t *task) harmless() bool {
+	switch t.what {
+	case workOpen, workReopen:
+		return !t.set.MayForm(t.r.id)
+	case workOpenSealed, workRebuild:
+		return true
+	default:
+		return false
+	}
+}
