@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -42,7 +41,7 @@ var (
 // fetcher copies files of replicas from other nodes and from the archive.
 type fetcher struct {
 	peers   router.Peers
-	archive Archive // may be nil
+	archive Archive // nil if theArchive is never a source
 	space   *space.Meter
 	logger  *slog.Logger
 	metrics *metrics
@@ -59,7 +58,7 @@ func newFetcher(cfg Config, meter *space.Meter, metrics *metrics) *fetcher {
 	}
 }
 
-// fetchFile fetches one file of a set. It asks the given nodes in turn, and then the archive. If one
+// fetchFile fetches one file of a set. It asks the sources in turn. If one
 // fails, the received part is kept, and the next continues after it.
 func (f *fetcher) fetchFile(ctx context.Context, cfg tsdbshard.Config, file tsdbshard.FileInfo, sources []quorate.NodeID) error {
 	select {
@@ -70,9 +69,6 @@ func (f *fetcher) fetchFile(ctx context.Context, cfg tsdbshard.Config, file tsdb
 	}
 	if err := f.space.Admits(int64(file.Bytes)); err != nil {
 		return fmt.Errorf("fetch %s of set %v: %w", file.Name, cfg.Set, diskError{err})
-	}
-	if f.archive != nil && f.archive.MayHave(cfg.Set) {
-		sources = append(slices.Clip(sources), theArchive)
 	}
 	errs := []error{errNoSources}
 	for _, source := range sources {

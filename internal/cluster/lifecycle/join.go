@@ -55,7 +55,8 @@ func (m *Manager) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	}
 	var errs []error
 	for _, o := range offers {
-		err := m.fetcher.stage(ctx, m.shardConfig(r), o.info.Payload, append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...))
+		nodes := append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...)
+		err := m.fetcher.stage(ctx, m.shardConfig(r), o.info.Payload, m.orArchive(set.ID, nodes))
 		if err == nil {
 			return m.plantSeed(ctx, r, o)
 		}
@@ -93,19 +94,12 @@ func (m *Manager) reportJoined(ctx context.Context, _ *metasvc.ReplicaSet, r *re
 // damaged the file. If no node gives the file, the next task builds it from the
 // replica's own samples, if that is possible.
 func (m *Manager) fetchSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	err := m.fetcher.fetchFile(ctx, cfg, file, m.peers.others(set))
-	if err == nil {
-		err = tsdbshard.AdoptFile(cfg, file)
-	}
+	err := m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.sourcesOf(set))
 	if ctx.Err() != nil {
 		return err
 	}
 	m.table.mu.Lock()
 	r.lacksFile, r.fetchFailed = false, err != nil
-	if err == nil {
-		r.received, r.checked = set.Sealed.File.Hash, m.cfg.Now()
-	}
 	m.table.mu.Unlock()
 	return err
 }
@@ -130,7 +124,7 @@ func (m *Manager) FetchManifest(ctx context.Context, set quorate.ReplicaSetID, i
 	if record := m.cfg.Client.Map().Set(set); record != nil {
 		sources = append(sources, m.peers.others(record, from)...)
 	}
-	if err := m.fetcher.stage(ctx, m.shardConfig(r), payload, sources); err != nil {
+	if err := m.fetcher.stage(ctx, m.shardConfig(r), payload, m.orArchive(set, sources)); err != nil {
 		return fmt.Errorf("fetch a manifest of set %v: %w", set, err)
 	}
 	return m.cfg.moment(momentStaged)

@@ -15,9 +15,6 @@ import (
 	"github.com/quorate/quorate/tsdbshard"
 )
 
-// The points between the steps of a repair of a sealed replica.
-const momentAside moment = "the damaged file is set aside"
-
 // noteDamage records that a query, a scrub or a task has found damage in a file of a
 // replica. A task then examines the replica. Any reader may call it.
 func (m *Manager) noteDamage(r *replica, err error) {
@@ -135,39 +132,18 @@ func isNamed(files []tsdbshard.FileInfo, f tsdbshard.FileInfo) bool {
 // complete copy is here.
 func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica, damage error) error {
 	m.cfg.Replicas.Break(r.set, damage, false)
-	old := r.sealed
-	served := func(err error) error { // what is whole of it may be all that is reached
-		m.cfg.Replicas.Add(router.NewSealedReplica(r.set, old))
+	file := set.Sealed.File
+	err := m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(file), m.sourcesOf(set))
+	if err == nil {
+		err = m.switchFile(set, r, file)
+	}
+	if err != nil {
+		// What is whole of the damaged file may be all that queries can reach.
+		m.cfg.Replicas.Add(router.NewSealedReplica(r.set, r.sealed))
 		return err
 	}
-	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	if err := m.fetcher.fetchFile(ctx, cfg, file, m.peers.others(set)); err != nil {
-		return served(err)
-	}
-	if err := m.setAside(set, r, damage); err != nil {
-		return served(err)
-	}
-	if err := m.cfg.moment(momentAside); err != nil {
-		return served(err)
-	}
-	if err := tsdbshard.AdoptFile(cfg, file); err != nil {
-		return served(err)
-	}
-	sealed, err := m.openFile(set, r)
-	if err != nil {
-		return served(err)
-	}
-	m.table.mu.Lock()
-	r.damage.repaired()
-	r.received, r.checked = set.Sealed.File.Hash, m.cfg.Now()
-	leftover := r.leftover
-	m.table.mu.Unlock()
-	m.serveSealed(r, sealed, leftover)
-	if err := old.Close(); err != nil {
-		m.logger.Warn("closing a damaged file failed", "set", r.set, "err", err)
-	}
 	m.metrics.mended.Inc()
-	m.logger.Info("damaged file was replaced", "set", r.set, "replica", r.id, "file", file.Name)
+	m.logger.Info("damaged file was replaced", "set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(file))
 	return nil
 }
 

@@ -82,7 +82,7 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 // readRemains also returns the index of the manifest that it has read.
 func (m *Manager) readRemains(ctx context.Context, set *metasvc.ReplicaSet, id replicaID) (found Remains, index uint64, err error) {
 	if set.Sealed != nil {
-		if sealed, err := m.openFile(set, newReplica(set.ID, id)); err == nil {
+		if sealed, err := m.openFile(set, newReplica(set.ID, id), set.Sealed.File); err == nil {
 			return Remains{File: true}, 0, sealed.Close()
 		} else if !isPermanent(err) && !errors.Is(err, fs.ErrNotExist) {
 			return found, 0, err

@@ -150,7 +150,7 @@ func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		}
 		return err
 	}
-	return m.serveFetched(set, r)
+	return m.switchFile(set, r, set.Sealed.File)
 }
 
 // joinCold completes a new replica of a cold set. If the member that it replaces has not given up its
@@ -160,14 +160,18 @@ func (m *Manager) joinCold(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 	if leaves.Replica == 0 || leaves.Node == m.cfg.Node {
 		return m.reportJoined(ctx, set, r)
 	}
-	cfg, file := m.shardConfig(r), tsdbshard.SealedFileInfo(set.Sealed.File)
-	switch _, err := m.fetcher.fetchFrom(ctx, cfg, file, leaves.Node); {
-	case err == nil:
-		if err := tsdbshard.AdoptFile(cfg, file); err != nil {
+	file := tsdbshard.SealedFileInfo(set.Sealed.File)
+	if m.space.Admits(int64(file.Bytes)) != nil { //nolint:gosec // a file's size
+		// This node has no space for the file, so it reads the archive's copy now.
+		if err := m.cfg.Archive.Check(ctx, r.set, file); err != nil {
 			return err
 		}
-		return m.serveFetched(set, r)
-	case errors.As(err, new(diskError)) || ctx.Err() != nil:
+		return m.reportJoined(ctx, set, r)
+	}
+	switch err := m.ensureFile(ctx, r, file, []quorate.NodeID{leaves.Node}); {
+	case err == nil:
+		return m.switchFile(set, r, set.Sealed.File)
+	case isDisk(err) || ctx.Err() != nil:
 		return err
 	}
 	return m.reportJoined(ctx, set, r) // it has none, or is gone
@@ -186,32 +190,13 @@ func (m *Manager) openDamaged(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	return errors.Join(object.Close(), m.openRemote(set, r))
 }
 
-// serveFetched lets a replica that was read from the archive serve the file that it has fetched.
-func (m *Manager) serveFetched(set *metasvc.ReplicaSet, r *replica) error {
-	sealed, err := m.openFile(set, r)
-	if err != nil {
-		return err
-	}
-	remote := r.sealed
-	m.table.mu.Lock()
-	r.damage.repaired()
-	r.received, r.checked = set.Sealed.File.Hash, m.cfg.Now()
-	m.table.mu.Unlock()
-	m.serveSealed(r, sealed, false)
-	return remote.Close()
-}
-
 // download fetches a block that can be read from the archive meanwhile, and puts it in place. That
 // is not worth the space that writes need.
 func (m *Manager) download(ctx context.Context, set *metasvc.ReplicaSet, r *replica, f tsdbshard.FileInfo) error {
 	if m.space.Free()-int64(f.Bytes) < m.cfg.Space.Low { //nolint:gosec // a file's size
 		return quorate.Errorf(quorate.Unavailable, "set %v stays in the archive: its %d bytes would leave less than storage.low_space_bytes free", r.set, f.Bytes)
 	}
-	cfg := m.shardConfig(r)
-	if err := m.fetcher.fetchFile(ctx, cfg, f, m.peers.others(set)); err != nil {
-		return err
-	}
-	return tsdbshard.AdoptFile(cfg, f)
+	return m.ensureFile(ctx, r, f, m.sourcesOf(set))
 }
 
 // absentBlocks returns the blocks of an open replica that are not in its directory.
@@ -251,10 +236,7 @@ func (m *Manager) restoreBlocks(ctx context.Context, r *replica, files []tsdbsha
 		if err := tsdbshard.Scrub(ctx, cfg, f, nil); !errors.Is(err, tsdbshard.ErrDamaged) && !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if err := m.fetcher.fetchFile(ctx, cfg, f, nil); err != nil {
-			return false, err
-		}
-		if err := tsdbshard.AdoptFile(cfg, f); err != nil {
+		if err := m.ensureFile(ctx, r, f, []quorate.NodeID{theArchive}); err != nil {
 			return false, err
 		}
 		mended = true

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -44,7 +44,7 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.cfg.moment(momentVerified); err != nil {
 		return err
 	}
-	sealed, err := m.openFile(set, r)
+	sealed, err := m.openFile(set, r, set.Sealed.File)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	err := m.verify(ctx, set, r)
 	switch {
 	case errors.Is(err, tsdbshard.ErrDamaged):
-		if err := m.setAside(set, r, err); err != nil {
+		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
 			return err
 		}
 	case !errors.Is(err, fs.ErrNotExist):
@@ -148,17 +148,6 @@ func (m *Manager) verify(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 	return tsdbshard.VerifySealed(ctx, m.shardConfig(r), set.Sealed.File)
 }
 
-// setAside renames a damaged canonical file that can be rebuilt.
-func (m *Manager) setAside(set *metasvc.ReplicaSet, r *replica, reason error) error {
-	path := m.canonicalPath(set, r)
-	m.metrics.damaged.Inc()
-	m.table.mu.Lock()
-	r.received = [32]byte{}
-	m.table.mu.Unlock()
-	m.logger.Error("canonical file is damaged and set aside", "set", r.set, "replica", r.id, "path", path+damagedSuffix, "err", reason)
-	return durable.Rename(path, path+damagedSuffix)
-}
-
 func (m *Manager) canonicalPath(set *metasvc.ReplicaSet, r *replica) string {
 	return filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), tsdbshard.SealedFileName(set.Sealed.File))
 }
@@ -210,8 +199,8 @@ func (m *Manager) rebuildFromLog(ctx context.Context, set *metasvc.ReplicaSet, r
 	return m.rebuild(ctx, set, r, shard)
 }
 
-func (m *Manager) openFile(set *metasvc.ReplicaSet, r *replica) (*tsdbshard.Sealed, error) {
-	return tsdbshard.OpenSealed(m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+func (m *Manager) openFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) (*tsdbshard.Sealed, error) {
+	return tsdbshard.OpenSealed(m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, file)
 }
 
 // openSealed opens a sealed replica after a restart, or when its file has arrived. It
@@ -250,7 +239,7 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 	}
 	switch {
 	case errors.Is(err, tsdbshard.ErrDamaged) && there && (logged || m.hasSources(set)):
-		if err := m.setAside(set, r, err); err != nil {
+		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
 			return err
 		}
 		err = m.obtain(ctx, set, r, logged)
@@ -262,9 +251,9 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 	if err != nil {
 		return err
 	}
-	sealed, err := m.openFile(set, r)
+	sealed, err := m.openFile(set, r, set.Sealed.File)
 	if errors.Is(err, tsdbshard.ErrDamaged) && m.hasSources(set) {
-		if err := m.setAside(set, r, err); err != nil {
+		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
 			return err
 		}
 		return errNotYet // from another node, next
