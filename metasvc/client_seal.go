@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
 )
 
@@ -49,6 +50,13 @@ func (c *Client) ReportSeal(ctx context.Context, set quorate.ReplicaSetID, repli
 	report.Replica = replica
 	reported, err := replication.Propose[ReportSealResult](ctx, c.cfg.Leader, c.format(), ReportSeal{Set: set, Report: report})
 	return c.awaitProposal(ctx, reported.Index, err)
+}
+
+// ReplaceFile records another file with the same samples for a sealed set (PROTOCOL 14). It may be
+// repeated. It returns when this node's map has the change. The error has the kind of the refusal,
+// or is Unavailable.
+func (c *Client) ReplaceFile(ctx context.Context, replace clusterstate.ReplaceFile) error {
+	return c.changeSet(ctx, replace)
 }
 
 // ReportDropped tells metasvc that a replica on this node, whose set is dropped,

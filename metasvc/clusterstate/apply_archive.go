@@ -48,15 +48,20 @@ func (c NoteFiles) apply(s *State, _ uint64) any {
 	switch {
 	case c.Change < FileArchived || c.Change > FileDownloaded:
 		return Refuse(ReasonInvalid, "change %d of files is unknown", c.Change)
+	case len(c.Hashes) != 0 && len(c.Hashes) != len(c.Sets):
+		return Refuse(ReasonInvalid, "%d hashes are given for %d sets", len(c.Hashes), len(c.Sets))
 	case c.Marker != s.Cluster.Archive.Marker || c.Change == FileArchived && c.Marker == (ArchiveMarker{}):
 		return Refuse(ReasonOutdated, "the cluster has another archive now, or none")
 	}
 	if r := checkRising("set", c.Sets); r != nil {
 		return r
 	}
-	for _, id := range c.Sets {
+	for i, id := range c.Sets {
 		set := s.Sets[id]
 		if set == nil || !s.isServed(set) || c.Change == FileCool && s.Buckets[set.Bucket].OverlayIDs[set.Shard] != 0 {
+			continue
+		}
+		if len(c.Hashes) != 0 && c.Hashes[i] != set.Sealed.File.Hash {
 			continue
 		}
 		if after := set.after(c.Change); after != set {

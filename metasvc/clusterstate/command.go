@@ -74,6 +74,7 @@ const (
 	TypeAnnouncePoint      CommandType = 65
 	TypeKeepFork           CommandType = 66
 	TypeChangeFork         CommandType = 67
+	TypeReplaceFile        CommandType = 68
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

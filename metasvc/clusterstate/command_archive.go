@@ -68,6 +68,9 @@ type NoteFiles struct {
 	Change FileChange
 	// Sets are in rising order.
 	Sets []quorate.ReplicaSetID
+	// Hashes is empty, or has the hash of the file that is meant for each set. A set whose file was
+	// replaced meanwhile (ReplaceFile) is passed over.
+	Hashes [][32]byte `since:"13"`
 }
 
 // PlaceRestored gives all sets of a restored cluster their members. An open set begins with one,

@@ -83,6 +83,7 @@ var commandForms = [...]commandForm{
 	TypeAnnouncePoint:      {"announce_point", structcodec.For[AnnouncePoint]()},
 	TypeKeepFork:           {"keep_fork", structcodec.For[KeepFork]()},
 	TypeChangeFork:         {"change_fork", structcodec.For[ChangeFork]()},
+	TypeReplaceFile:        {"replace_file", structcodec.For[ReplaceFile]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -104,6 +105,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= TypeReplaceFile:
+		return replaceFileFormat
 	case t >= TypeAnnouncePoint:
 		return HistoryFormat
 	case t >= TypeBeginArchive:

@@ -333,7 +333,7 @@ func (s *ReplicaSet) checkSealed() error {
 	for _, r := range s.Reports {
 		if r.Index == sealed.Index && r.Checksum == sealed.Checksum {
 			votes++
-			built = built || r.File != nil && *r.File == sealed.File
+			built = built || r.File != nil && sameCounts(*r.File, sealed.File) // ReplaceFile may change the bytes
 		}
 	}
 	if votes <= sealed.Voters/2 || len(s.Reports) > sealed.Voters || !built {

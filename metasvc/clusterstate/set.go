@@ -142,7 +142,7 @@ func (s *ReplicaSet) InArchive() bool { return s.Archived || s.AtOrigin }
 const SummariesFormat quorate.Format = 6
 
 // FileFormat returns the format in which the set's canonical file is written, once its seal has
-// begun. A replica that builds the file again must get the same bytes.
+// begun. A replica that builds the file again uses the same format.
 func (s *ReplicaSet) FileFormat() quorate.Format { return max(s.SealFormat, quorate.OldestFormat) }
 
 // HasOlderFile reports whether a set is read from a file with samples whose version is older than
@@ -236,7 +236,8 @@ type SealRecord struct {
 	Index uint64
 	// Checksum is the logical checksum that a majority of the members reported.
 	Checksum [32]byte
-	// File is the canonical file. All replicas copy it.
+	// File is the canonical file. All replicas copy it. ReplaceFile may put another one with the
+	// same samples in its place.
 	File wire.SealedFile
 }
 

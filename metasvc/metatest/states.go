@@ -91,6 +91,7 @@ func EveryCommand() []clusterstate.Command {
 			Point: clusterstate.PointID{Number: 2, Hash: 3}, Cause: clusterstate.ForkShards, Shards: []clusterstate.BucketShard{{Bucket: 4, Shard: 1}},
 		}},
 		clusterstate.ChangeFork{Fork: clusterstate.Fork{Point: clusterstate.PointID{Number: 2, Hash: 3}, State: clusterstate.ForkTaking, Failure: "why"}},
+		clusterstate.ReplaceFile{Set: 1, Replica: 2, Before: [32]byte{3}, Checksum: [32]byte{4}, File: wire.SealedFile{Hash: [32]byte{5}, Bytes: 6}},
 	}
 }
 
