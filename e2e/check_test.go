@@ -41,6 +41,15 @@ func TestTheCheckerFindsEachKindOfViolation(t *testing.T) {
 	settle := func(c *checker) *checker { c.settle(); return c }
 	branch := func(c *checker) *checker { return settle(c).branch(second(30)) }
 	earlier := func(c *checker) *checker { return c.branch(second(15)) }
+	deleteLast := func(acknowledged bool) func(*checker) *checker {
+		return func(c *checker) *checker {
+			if acknowledge := c.beginDeletion(deletion{seriesID: seriesID{0, 1}, first: 0, last: 2}); acknowledged {
+				acknowledge()
+			}
+			return c
+		}
+	}
+	deleteAndRestore := func(c *checker) *checker { return deleteLast(true)(c).branch(second(30)) }
 
 	for name, c := range map[string]struct {
 		reads  []read
@@ -77,6 +86,13 @@ func TestTheCheckerFindsEachKindOfViolation(t *testing.T) {
 		"missed before the disaster":     {reads: []read{firstOnly}, losses: lossOf(15, 7200), want: readBack{lost: 1}},
 		"announced for another day":      {reads: []read{firstOnly}, losses: []loss{{period{second(15), second(25)}, 0, w.time(2), nil}}, want: readBack{lost: 1}},
 		"announced for one series":       {reads: []read{{}}, losses: []loss{{period{second(0), second(25)}, 0, w.time(3), isFirst}}, want: readBack{announced: 1, lost: 1}},
+
+		"deleted":                          {then: deleteLast(true), later: []read{firstOnly}, want: readBack{deletions: 1}},
+		"deleted, and still there":         {then: deleteLast(true), later: []read{all, all}, want: readBack{deletions: 1, revived: 1}},
+		"more is gone than was deleted":    {then: deleteLast(true), later: []read{{}}, want: readBack{deletions: 1, lost: 1}},
+		"lost before it was deleted":       {reads: []read{firstOnly}, then: deleteLast(true), later: []read{firstOnly}, want: readBack{deletions: 1, lost: 1}},
+		"a deletion without an answer":     {then: deleteLast(false), later: []read{all, firstOnly}},
+		"a restore from before a deletion": {then: deleteAndRestore, later: []read{all}},
 
 		"taken back":                   {reads: []read{firstOnly}, losses: lossOf(15, 25), then: narrow, later: []read{all}},
 		"not taken back":               {reads: []read{firstOnly}, losses: lossOf(15, 25), then: narrow, later: []read{firstOnly}, want: readBack{lost: 1}},
@@ -124,4 +140,34 @@ func TestTheCheckerFindsEachKindOfViolation(t *testing.T) {
 			t.Error("the gate does not go by the acknowledged samples")
 		}
 	})
+}
+
+func TestTheCheckerComparesHistogramsBucketByBucket(t *testing.T) {
+	l := newLoad("", 1, time.UnixMilli(1000), "pear")
+	w := l.writers[0]
+	w.width, w.histograms, w.ticks = 4, 1, []attempt{{outcome: unsent}, {outcome: acked}}
+	for name, c := range map[string]struct {
+		change   func(*prompb.TimeSeries)
+		invented int
+	}{
+		"as sent":        {func(*prompb.TimeSeries) {}, 0},
+		"a bucket moved": {func(s *prompb.TimeSeries) { s.Histograms[0].PositiveSpans[0].Offset++ }, 4},
+		"as a float": {func(s *prompb.TimeSeries) {
+			s.Samples, s.Histograms = []prompb.Sample{{Timestamp: w.time(1), Value: s.Histograms[0].Sum}}, nil
+		}, 4},
+	} {
+		var result prompb.QueryResult
+		for series := range w.width {
+			sent := w.timeSeries(sampleID{0, series, 1})
+			c.change(&sent)
+			result.Timeseries = append(result.Timeseries, &sent)
+		}
+		checked := newChecker(l)
+		if err := checked.begin("node", "pear", 0, math.MaxInt64).finish(remote.FromQueryResult(false, &result)); err != nil {
+			t.Fatal(err)
+		}
+		if got := checked.verdict(); got.invented != c.invented || got.lost != c.invented {
+			t.Errorf("%s: found %+v, want %d invented and lost", name, got, c.invented)
+		}
+	}
 }

@@ -23,7 +23,8 @@ import (
 //
 // A sample is promised once its write is acknowledged, or once a read has shown it. Every
 // read that begins later must have it. If one does not, the sample is stale when a later
-// read has it, and lost otherwise. A read must have nothing that was not sent.
+// read has it, and lost otherwise. A read must have nothing that was not sent, and
+// nothing whose deletion was acknowledged before it began.
 type checker struct {
 	load *load
 	// horizon is the time from which promises do not count, unless it is zero.
@@ -35,7 +36,10 @@ type checker struct {
 	missed  map[sampleID]*miss
 	strays  map[stray]bool
 	losses  []loss
-	found   readBack // what is counted as it comes
+	// deletions are all that were sent. revived are the samples that a read had after their deletion.
+	deletions map[seriesID][]*deletion
+	revived   map[sampleID]bool
+	found     readBack // what is counted as it comes
 }
 
 // miss is a promised sample that a read did not have.
@@ -76,14 +80,17 @@ func (l loss) covers(id sampleID, m *miss, ts int64) bool {
 // readBack is what a checker has found. A wrong sample counts once, however often it is read.
 type readBack struct {
 	reads, refused, samples int
+	deletions               int // that were acknowledged
 	announced               int // samples that are lost as announced
 	// The violations:
-	lost, stale, invented, misplaced int
-	broken                           int // expectations of the test, other than of samples
-	problems                         []string
+	lost, stale, invented, misplaced, revived int
+	broken                                    int // expectations of the test, other than of samples
+	problems                                  []string
 }
 
-func (r *readBack) violations() int { return r.lost + r.stale + r.invented + r.misplaced + r.broken }
+func (r *readBack) violations() int {
+	return r.lost + r.stale + r.invented + r.misplaced + r.revived + r.broken
+}
 
 // problem notes what is wrong, up to as much as a person wants to read.
 func (r *readBack) problem(format string, args ...any) {
@@ -116,6 +123,7 @@ func newChecker(l *load) *checker {
 	return &checker{
 		load: l, clients: map[[2]string]remote.ReadClient{},
 		shown: map[sampleID]period{}, missed: map[sampleID]*miss{}, strays: map[stray]bool{},
+		deletions: map[seriesID][]*deletion{}, revived: map[sampleID]bool{},
 	}
 }
 
@@ -241,6 +249,11 @@ func (c *checker) branch(horizon time.Time) *checker {
 	defer c.mu.Unlock()
 	b := newChecker(c.load)
 	b.horizon, b.shown = horizon, maps.Clone(c.shown)
+	for series, list := range c.deletions {
+		for _, d := range list {
+			b.deletions[series] = append(b.deletions[series], new(*d))
+		}
+	}
 	for id, m := range c.missed {
 		if m.settled {
 			b.missed[id] = new(*m)
@@ -342,15 +355,10 @@ func (r *reading) scan(set storage.SeriesSet) (samples int, err error) {
 		it = set.At().Iterator(it)
 		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
 			samples++
-			if kind != chunkenc.ValFloat {
-				r.stray(series, it.AtT(), false, fmt.Sprintf("a sample of type %v", kind))
-				continue
-			}
-			ts, value := it.At()
-			id, ok := sampleOf(value)
-			switch {
-			case !ok || id.writer >= len(r.load.writers) || !r.load.writers[id.writer].hasSent(id.series, id.tick):
-				r.stray(series, ts, false, fmt.Sprintf("the value %f, which was never sent", value))
+			ts := it.AtT()
+			switch id, err := r.load.identify(it, kind); {
+			case err != nil:
+				r.stray(series, ts, false, err.Error())
 			case w == nil || id.writer != w.number || id.series != number:
 				r.stray(series, ts, true, fmt.Sprintf("%+v, of another series", id))
 			case ts != w.time(id.tick):
@@ -408,6 +416,14 @@ func (r *reading) stray(series labels.Labels, ts int64, misplaced bool, what str
 
 // judgeLocked notes that a complete answer has a sample, or has not.
 func (r *reading) judgeLocked(id sampleID, sent attempt, has bool, ended time.Time) {
+	if e := r.erasureLocked(id, sent); e != kept {
+		if e == erased && has && !r.revived[id] {
+			r.revived[id] = true
+			r.found.revived++
+			r.found.problem("revived: %+v was deleted, and %s answered with it at %s", id, r.base, clockTime(ended))
+		}
+		return
+	}
 	m := r.missed[id]
 	if m != nil {
 		m.back = has

@@ -54,6 +54,8 @@ type shape struct {
 	step  int64 // from one tick to the next, in ms
 	width int   // the number of series in a tick
 	churn int   // after so many ticks, a new series replaces the oldest; 0 for never
+	// histograms makes one of so many series a native histogram; 0 for none.
+	histograms int
 }
 
 func (s shape) time(tick int) int64 { return s.start + int64(tick)*s.step }
@@ -262,11 +264,7 @@ func (w *writer) await(ctx context.Context, tick int) {
 func (w *writer) send(ctx context.Context, client *http.Client, tick int) (status int, text []byte, err error) {
 	message := prompb.WriteRequest{Timeseries: make([]prompb.TimeSeries, w.width)}
 	for i := range message.Timeseries {
-		id := sampleID{w.number, w.oldest(tick) + i, tick}
-		message.Timeseries[i] = prompb.TimeSeries{
-			Labels:  prompb.FromLabels(w.labels(id.series), nil),
-			Samples: []prompb.Sample{{Timestamp: w.time(tick), Value: id.value()}},
-		}
+		message.Timeseries[i] = w.timeSeries(sampleID{w.number, w.oldest(tick) + i, tick})
 	}
 	body, err := message.Marshal()
 	if err != nil {
