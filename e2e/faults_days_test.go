@@ -42,7 +42,7 @@ func dayFaults() []fault {
 func newPastWriter(number int) *writer {
 	start := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -pastDays-1)
 	return &writer{
-		shape:  shape{start: start.UnixMilli(), step: pastStep.Milliseconds(), width: 20},
+		shape:  shape{start: start.UnixMilli(), step: pastStep.Milliseconds(), width: 20, histograms: 5},
 		number: number, tenant: "pear", ticks: make([]attempt, pastDays*ticksPerDay),
 	}
 }

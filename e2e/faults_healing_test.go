@@ -111,22 +111,29 @@ type listedReplica struct {
 	Applied            uint64 `json:"applied_index"`
 }
 
-// voters returns the replicas of the open sets, if each has a leader and three sound voters,
-// and the metadata have a voter on each node.
-func (r *trial) voters() ([]listedReplica, error) {
-	var nodes []struct{ Name, State, Meta string }
-	var replicas []listedReplica
-	if err := errors.Join(r.nodes[0].adminData(r.t, "nodes", &nodes), r.nodes[0].adminData(r.t, "replicas", &replicas)); err != nil {
-		return nil, err
-	}
-	var keepers []string
+// metadataVoters returns the names of the nodes that vote in the metadata, as one node sees them.
+func (r *trial) metadataVoters(s *server) (voters []string, err error) {
+	var nodes []metaNode
+	err = s.adminData(r.t, "nodes", &nodes)
 	for _, n := range nodes {
 		if n.Meta == "leader" || n.Meta == "voter" {
-			keepers = append(keepers, n.Name)
+			voters = append(voters, n.Name)
 		}
 	}
-	if slices.Sort(keepers); strings.Join(keepers, ",") != names(r.nodes) {
-		return nil, fmt.Errorf("the nodes are %+v", nodes)
+	return voters, err
+}
+
+// voters returns the replicas of the open sets, if each has a leader and three sound voters,
+// and the metadata have three voters, or five if there are so many nodes.
+func (r *trial) voters() ([]listedReplica, error) {
+	var replicas []listedReplica
+	keepers, err := r.metadataVoters(r.nodes[0])
+	if err := errors.Join(err, r.nodes[0].adminData(r.t, "replicas", &replicas)); err != nil {
+		return nil, err
+	}
+	keeping := slices.DeleteFunc(slices.Clone(r.nodes), func(s *server) bool { return !slices.Contains(keepers, s.name()) })
+	if len(keeping) != len(keepers) || len(keeping) < 3 || len(r.nodes) >= 5 && len(keeping) < 5 {
+		return nil, fmt.Errorf("the metadata have the voters %v", keepers)
 	}
 	replicas = slices.DeleteFunc(replicas, func(l listedReplica) bool { return l.Role == "left" || l.Role == "copy" })
 	members, led := map[uint64]int{}, map[uint64]bool{}
@@ -151,6 +158,21 @@ type listedSet struct {
 	Shard      int
 	Start, End time.Time
 	Cold       bool
+	Members    []string // as "replica@node"
+	Leader     string
+}
+
+// nodes returns the names of the nodes with a replica.
+func (l listedSet) nodes() (names []string) {
+	for _, member := range l.Members {
+		names = append(names, nodeOf(member))
+	}
+	return names
+}
+
+func nodeOf(member string) string {
+	_, node, _ := strings.Cut(member, "@")
+	return node
 }
 
 // setsAt returns the sets for the samples of a time.

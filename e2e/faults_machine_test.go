@@ -27,11 +27,6 @@ func allFaults() []fault {
 		{"kill", "all nodes", func(r *trial) { r.outage(3, r.kill) }},
 		{"kill", "again while it starts", (*trial).killTwice},
 		{"pause", "one node", (*trial).pauseOne},
-		{"partition", "one node alone", func(r *trial) { r.partition(true, "ab", "ba", "ac", "ca") }},
-		{"partition", "one node cannot send", func(r *trial) { r.partition(true, "ab", "ac") }},
-		{"partition", "one node cannot receive", func(r *trial) { r.partition(true, "ba", "ca") }},
-		{"partition", "two nodes do not see each other", func(r *trial) { r.partition(false, "ab", "ba") }},
-		{"partition", "all nodes alone", func(r *trial) { r.partition(false, "ab", "ba", "ac", "ca", "bc", "cb") }},
 		{"power loss", "one node", func(r *trial) { r.outage(1, r.cutPower) }},
 		{"power loss", "two nodes", func(r *trial) { r.outage(2, r.cutPower) }},
 		{"power loss", "all nodes", func(r *trial) { r.outage(3, r.cutPower) }},
@@ -44,7 +39,7 @@ func allFaults() []fault {
 		{wrongClock, "behind", func(r *trial) { r.skewClock(-1, false) }},
 		{wrongClock, "ahead, with a restart", func(r *trial) { r.skewClock(+1, true) }},
 		{wrongClock, "behind, with a restart", func(r *trial) { r.skewClock(-1, true) }},
-	}, slices.Concat(operatorFaults(), disasters(), dayFaults(), archiveFaults(), objectFaults(), fiveNodeFaults())...)
+	}, slices.Concat(linkFaults(), operatorFaults(), disasters(), dayFaults(), deletionFaults(), archiveFaults(), objectFaults(), growthFaults())...)
 }
 
 func (r *trial) start(nodes ...*server) {
@@ -133,39 +128,13 @@ func (r *trial) pauseOne() {
 	r.resume(a)
 }
 
-// partition cuts links between the nodes a, b and c: "ab" drops what a sends to b. If b and c
-// are a majority, they go on.
-func (r *trial) partition(majority bool, links ...string) {
-	nodes := shuffled(r.random, r.nodes)
-	r.note("cut %v of %s", links, names(nodes))
-	for _, link := range links {
-		r.hosts.cut(r.t, r.host(nodes[link[0]-'a']), r.host(nodes[link[1]-'a']))
-	}
-	r.hold(2*time.Second, 4*time.Second)
-	if majority {
-		r.awaitWrites(nodes[1:]...)
-	}
-	r.reconnect()
-}
-
-func (r *trial) isolate(s *server) {
-	r.note("cut %s off", s.name())
-	for _, other := range r.nodes {
-		if other != s {
-			r.hosts.cut(r.t, r.host(s), r.host(other))
-			r.hosts.cut(r.t, r.host(other), r.host(s))
-		}
-	}
-}
-
-func (r *trial) reconnect() {
-	r.note("mend the network")
-	r.hosts.heal(r.t)
-}
-
 // cutPower ends nodes, and drops what they have not synced.
 func (r *trial) cutPower(nodes ...*server) {
 	r.kill(nodes...)
+	r.dropUnsynced(nodes...)
+}
+
+func (r *trial) dropUnsynced(nodes ...*server) {
 	for _, s := range nodes {
 		r.disks[s].fail(r.t)
 	}

@@ -111,6 +111,7 @@ func (r *trial) copiesOf(snapshots []snapshot) (copies []*server) {
 		s := beside.nodes[r.host(taken.of)-1]
 		s.args = append(s.args, "--archive.url="+r.archiveURL())
 		r.must(os.Rename(taken.dir, filepath.Join(s.dir, "data")))
+		r.setZone(s, r.zones[taken.of])
 		r.keepLogs(s, "beside-"+s.name())
 		copies = append(copies, s)
 	}

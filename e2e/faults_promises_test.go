@@ -137,7 +137,7 @@ func (r *trial) expectEveryDay(who string, s *server, promised time.Time) {
 		}
 		if found := c.verdict(); found.violations() > 0 {
 			r.expect(false, "the status was all right, but %s lacks %d samples and has %d wrong ones; %s",
-				who, found.lost, found.invented+found.misplaced, found.problems[0])
+				who, found.lost, found.invented+found.misplaced+found.revived, found.problems[0])
 		}
 		query := url.Values{"query": {"sum(count_over_time(load[30d]))"}, "time": {time.UnixMilli(until).Format(time.RFC3339Nano)}}
 		if _, text := s.within(r.t, time.Minute, http.MethodGet, "/api/v1/query?"+query.Encode(), nil); !strings.Contains(text, fmt.Sprintf(`"%d"]`, count)) {

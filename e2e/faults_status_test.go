@@ -24,6 +24,8 @@ const (
 // statusProblem is what `ctl status -o json` says of one.
 type statusProblem struct {
 	ID, Level, What, Todo, Command string
+	Nodes                          []string
+	Links                          []struct{ From, To string }
 }
 
 func (p statusProblem) String() string { return fmt.Sprintf("(%s: %s)", p.ID, p.What) }

@@ -49,10 +49,10 @@ func (b *table) add(kind string, r *trial, undergo func()) {
 	row.took, row.longest = row.took+took, max(row.longest, took)
 }
 
-func (b *table) format(acked int, found readBack) string {
+func (b *table) format(acked int, found readBack, gaps gapTable) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "Seed %d, %v: %d samples acknowledged, %d reads checked, %d reads refused or cut short.\n\n",
-		b.seed, time.Since(b.began).Round(time.Second), acked, found.reads, found.refused)
+	fmt.Fprintf(&text, "Seed %d, %v: %d samples and %d deletions acknowledged, %d reads checked, %d reads refused or cut short.\n\n",
+		b.seed, time.Since(b.began).Round(time.Second), acked, found.deletions, found.reads, found.refused)
 	text.WriteString("| fault | times | seconds with healing: mean | longest | samples acknowledged | reads checked | lost as announced |\n")
 	text.WriteString("|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, kind := range b.kinds {
@@ -60,9 +60,9 @@ func (b *table) format(acked int, found readBack) string {
 		fmt.Fprintf(&text, "| %s | %d | %.0f | %.0f | %d | %d | %d |\n",
 			kind, r.times, r.took.Seconds()/float64(max(r.times, 1)), r.longest.Seconds(), r.acked, r.reads, r.announced)
 	}
-	text.WriteString("\n| lost without announcement | invented | in a wrong series | stale | broken expectations |\n|--:|--:|--:|--:|--:|\n")
-	fmt.Fprintf(&text, "| %d | %d | %d | %d | %d |\n", found.lost, found.invented, found.misplaced, found.stale, found.broken)
-	return text.String()
+	text.WriteString("\n| lost without announcement | invented | in a wrong series | stale | back after a deletion | broken expectations |\n|--:|--:|--:|--:|--:|--:|\n")
+	fmt.Fprintf(&text, "| %d | %d | %d | %d | %d | %d |\n", found.lost, found.invented, found.misplaced, found.stale, found.revived, found.broken)
+	return text.String() + "\n" + gaps.format()
 }
 
 // violated begins the line by which a run tells that the server has failed, and not the test.
@@ -82,18 +82,18 @@ func (r *trial) conclude(b *table) {
 	found := r.checker.verdict()
 	acked, _, _ := r.checker.load.count()
 	if found.violations() > 0 {
-		r.note("%s %d lost, %d invented, %d in a wrong series, %d stale, %d broken expectations; %s",
-			violated, found.lost, found.invented, found.misplaced, found.stale, found.broken, found.problems[0])
+		r.note("%s %d lost, %d invented, %d in a wrong series, %d stale, %d back after a deletion, %d broken expectations; %s",
+			violated, found.lost, found.invented, found.misplaced, found.stale, found.revived, found.broken, found.problems[0])
 		found.report(r.t)
 	} else if err := found.tooLittle(acked, time.Since(b.began)); err != nil {
 		r.t.Error(err)
 	}
-	r.note("result:\n\n%s", b.format(acked, found))
+	r.note("result:\n\n%s", b.format(acked, found, r.gaps))
 	if !r.t.Failed() {
 		r.must(os.RemoveAll(r.folder))
 		return
 	}
-	r.t.Logf("seed %d; the schedule, the commands, the history, the archive, and the logs and data of the nodes are in %s", b.seed, r.folder)
+	r.t.Logf("seed %d; the schedule, the commands, the probes, the history, the archive, and the logs and data of the nodes are in %s", b.seed, r.folder)
 	r.must(os.WriteFile(filepath.Join(r.folder, "history.txt"), r.history(found), 0o600))
 	for _, s := range r.nodes {
 		s.kill(r.t)

@@ -33,7 +33,7 @@ peer: {allow_insecure: true}
 	// faultReplicas is also the usual number of nodes.
 	faultReplicas = 3
 	// The nodes have the hosts from 1, their copies those from copyHost, and restores the last.
-	copyHost, restoreHost = 6, 9
+	copyHost, restoreHost = 8, 11
 	// nextFault marks the start of a fault in the schedule.
 	nextFault = "==="
 	// patience is how long the cluster may take for one step, on a busy machine.
@@ -58,7 +58,10 @@ type trial struct {
 	folder      string // of logs and history
 	hosts       *hosts
 	disks       map[*server]*volume
-	spares      []*server // the fourth and the fifth node
+	zones       map[*server]string
+	spares      []*server // the fourth to the seventh node
+	undoLinks   []func()  // repair the links that are broken
+	gaps        gapTable
 	archive     *volume
 	load        *load   // of the present
 	past        *writer // of past days
@@ -171,23 +174,25 @@ func newTrial(t *testing.T, binary string, seed uint64) *trial {
 		t.Fatal(err)
 	}
 	r := &trial{t: t, random: rand.New(rand.NewPCG(seed, 1)), folder: folder, hosts: newHosts(t, restoreHost), disks: map[*server]*volume{}}
+	r.zones, r.gaps = map[*server]string{}, gapTable{}
 	r.cluster = newClusterOn(t, r.hosts, binary, faultSettings, 1, 2, 3)
 	r.archive = newVolume(t)
 	r.must(os.Mkdir(r.archiveDir(), 0o700))
-	for _, s := range r.nodes {
+	for i, s := range r.nodes {
 		r.equip(s)
+		r.setZone(s, fmt.Sprint("zone-", i+1))
 	}
 	r.start(r.nodes...)
 	r.awaitWhole(t)
 	r.awaitFormat(t, r.nodes[0].format(t).Newest)
 
 	// Each writer stays with its node, so that a node under a fault has clients too. Together
-	// they send 900 samples and 10 new series a second. A series lives for 18 s.
+	// they send 900 samples and 10 new series a second. A series lives for 18 s, and every fifth has histograms.
 	// Most are of one tenant: a wrong ref to another tenant's series is easier to notice.
 	r.load = newLiveLoad(r.writeURLs(), 2*len(r.nodes), "pear", "pear", "pear", "pear", "pear", "plum").retrying()
 	for _, w := range r.load.writers {
 		w.urls, w.at, w.patient = w.urls[w.at:w.at+1], 0, true
-		w.step, w.width, w.churn = 200, 30, 3
+		w.step, w.width, w.churn, w.histograms = 200, 30, 3, 5
 	}
 	r.past = newPastWriter(len(r.load.writers))
 	r.checker = newChecker(&load{writers: append(slices.Clone(r.load.writers), r.past)})
@@ -200,6 +205,12 @@ func (r *trial) equip(s *server) {
 	s.args = append(s.args, "--data.dir="+r.dataDir(s), "--archive.url="+r.archiveURL())
 	r.keepLogs(s, s.name())
 	r.must(os.WriteFile(filepath.Join(s.dir, hoursOffFile), []byte{0}, 0o600))
+}
+
+// setZone writes the settings of a node that does not run.
+func (r *trial) setZone(s *server, zone string) {
+	r.zones[s] = zone
+	r.must(os.WriteFile(filepath.Join(s.dir, "quorate.yml"), []byte(faultSettings+"cluster: {zone: "+zone+"}\n"), 0o600))
 }
 
 func (r *trial) dataDir(s *server) string { return filepath.Join(r.disks[s].dir, "data") }
@@ -223,6 +234,12 @@ func (r *trial) undergo(f fault) {
 }
 
 func (r *trial) startReaders() { r.stopReaders = r.checker.watch(r.t.Context(), r.nodes) }
+
+// restartReaders has the readers follow a change of the nodes.
+func (r *trial) restartReaders() {
+	r.stopReaders()
+	r.startReaders()
+}
 
 // lately is a time (ms) before the present samples that the last fault may have touched.
 func (r *trial) lately() int64 { return max(0, r.wholeAt.Add(-time.Minute).UnixMilli()) }
@@ -308,6 +325,16 @@ func (r *trial) host(s *server) int { return slices.Index(r.nodes, s) + 1 }
 // running returns the nodes whose processes have not ended.
 func (r *trial) running() []*server {
 	return slices.DeleteFunc(slices.Clone(r.nodes), func(s *server) bool { return s.hasExited() })
+}
+
+func (r *trial) named(name string) *server {
+	i := slices.IndexFunc(r.nodes, func(s *server) bool { return s.name() == name })
+	r.expect(i >= 0, "the cluster names %s, but has only %s", name, names(r.nodes))
+	return r.nodes[i]
+}
+
+func without(nodes []*server, these ...*server) []*server {
+	return slices.DeleteFunc(slices.Clone(nodes), func(s *server) bool { return slices.Contains(these, s) })
 }
 
 func names(nodes []*server) string {
