@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
@@ -17,17 +19,20 @@ const openBuckets = 4
 // clusterIdle measures a cluster of three nodes that does nothing, with more and
 // more Raft groups to do nothing about.
 type clusterIdle struct {
-	Groups []int         `default:"4,50,200" help:"Live groups beside that of the metadata, in multiples of 4; of two in a row the difference is what a group costs."`
+	Groups []int         `default:"4,50,200" help:"Live groups beside that of the metadata, in multiples of 4; of two in a row the difference is what a group costs. 0 keeps the default shards."`
 	Settle time.Duration `default:"10s" help:"For how long no node may have written to a log before anything is watched."`
 	Watch  time.Duration `default:"60s" help:"How long CPU time and messages are watched."`
 }
 
 func (c *clusterIdle) run(ctx context.Context, l *lab) error {
+	if l.baseline != "" {
+		return c.compare(ctx, l)
+	}
 	l.printf("3 nodes, 3 replicas of each group; figures are those of one node, the mean of three\n\n")
 	l.printf("| groups | idle CPU %% of one core | messages/s | frames/s | calls/s | goroutines | RSS MB | heap MB |\n|---|---|---|---|---|---|---|---|\n")
 	var before standing
 	for i, groups := range c.Groups {
-		now, err := c.stand(ctx, l, max(1, (groups+openBuckets/2)/openBuckets))
+		now, err := c.stand(ctx, l, groups)
 		if err != nil {
 			return err
 		}
@@ -43,6 +48,24 @@ func (c *clusterIdle) run(ctx context.Context, l *lab) error {
 	return nil
 }
 
+// compare watches a cluster of each build at the same time, so that the machine's speed affects both alike.
+func (c *clusterIdle) compare(ctx context.Context, l *lab) error {
+	base := l.ofBaseline()
+	defer base.killAll()
+	l.printf("| groups | of the baseline | idle CPU %% of one core, a node | of the baseline | ratio |\n|--:|--:|--:|--:|--:|\n")
+	for _, groups := range c.Groups {
+		var now, before standing
+		var g errgroup.Group
+		g.Go(func() (err error) { now, err = c.stand(ctx, l, groups); return err })
+		g.Go(func() (err error) { before, err = c.stand(ctx, base, groups); return err })
+		if err := g.Wait(); err != nil {
+			return err
+		}
+		l.printf("| %.0f | %.0f | %.2f | %.2f | %.2f |\n", now.groups, before.groups, 100*now.cpu, 100*before.cpu, now.cpu/before.cpu)
+	}
+	return nil
+}
+
 // standing is what one node takes that does nothing: the mean of a cluster's.
 // Memory is in bytes, cpu a share of one core, and traffic what the node sends, a
 // second.
@@ -51,8 +74,12 @@ type standing struct {
 }
 
 // stand measures a new cluster.
-func (c *clusterIdle) stand(ctx context.Context, l *lab, shards int) (standing, error) {
-	servers, err := l.startCluster(ctx, 3, "buckets:", fmt.Sprintf("  shards: %d", shards))
+func (c *clusterIdle) stand(ctx context.Context, l *lab, groups int) (standing, error) {
+	var settings []string
+	if groups > 0 {
+		settings = []string{fmt.Sprintf("buckets: {shards: %d}", max(1, (groups+openBuckets/2)/openBuckets))}
+	}
+	servers, err := l.startCluster(ctx, 3, settings...)
 	if err != nil {
 		return standing{}, err
 	}

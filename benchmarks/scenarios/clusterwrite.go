@@ -32,23 +32,35 @@ func (c *clusterWrite) run(ctx context.Context, l *lab) error {
 	}
 	l.printf("3 nodes, 3 replicas; %d series x %d rounds, %d connections, %s; CPU and memory are those of all three servers\n\n", c.Series, c.Rounds, c.Concurrency, rate)
 	l.printf("| protocol | to | phase | samples/s | server CPU s | samples/server CPU s | p50/p90/p99/max ms | peak RSS MB | log B/sample | samples/append | of all CPU, by node |\n|---|---|---|---|---|---|---|---|---|---|---|\n")
+	labs, ratios := []*lab{l}, ""
+	if l.baseline != "" {
+		labs = append(labs, l.ofBaseline())
+		defer labs[1].killAll()
+	}
 	for _, protocol := range c.Protocols {
 		for _, to := range c.To {
-			for range c.Repeat {
-				if err := c.load(ctx, l, benchmarks.Protocol(protocol), to); err != nil {
-					return err
-				}
+			cpu, err := turns{most: c.Repeat}.measure(len(labs), func(i int) (time.Duration, error) {
+				return c.load(ctx, labs[i], benchmarks.Protocol(protocol), to)
+			})
+			if err != nil {
+				return err
+			}
+			if len(labs) > 1 {
+				ratios += fmt.Sprintf("- %s to %s: %.2f s against %.2f s, a ratio of %.2f\n", protocol, to, cpu[0]/1e3, cpu[1]/1e3, cpu[0]/cpu[1])
 			}
 		}
+	}
+	if ratios != "" {
+		l.printf("\nEvery second load is the baseline's. The median CPU time of a load, against the baseline:\n\n%s", ratios)
 	}
 	return nil
 }
 
-// load runs one load on a new cluster.
-func (c *clusterWrite) load(ctx context.Context, l *lab, protocol benchmarks.Protocol, to string) error {
+// load runs one load on a new cluster, and returns the CPU time that it took the servers.
+func (c *clusterWrite) load(ctx context.Context, l *lab, protocol benchmarks.Protocol, to string) (cpu time.Duration, err error) {
 	servers, err := l.startCluster(ctx, 3, c.Settings...)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	load := benchmarks.WorkloadConfig{
 		Series: c.Series, Rounds: c.Rounds, Start: benchmarks.RecentStart(time.Now(), c.Rounds, 15*time.Second), Seed: 1,
@@ -72,21 +84,22 @@ func (c *clusterWrite) load(ctx context.Context, l *lab, protocol benchmarks.Pro
 	}
 	report, err := runLoad(ctx, cfg, load)
 	if err != nil {
-		return errors.Join(err, servers.explain())
+		return 0, errors.Join(err, servers.explain())
 	}
 	shares, err := shares(servers)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	appends, err := servers.total(ctx, "quorate_raft_log_store_seconds")
 	if err != nil {
-		return err
+		return 0, err
 	}
 	for _, phase := range []struct {
 		name string
 		*benchmarks.Phase
 	}{{"new", report.New}, {"steady", report.Steady}} {
 		if p := phase.Phase; p != nil {
+			cpu += time.Duration(p.ServerCPUSeconds * float64(time.Second))
 			m := p.LatencyMillis
 			l.printf("| %s | %s | %s | %.0f | %.2f | %.0f | %.1f/%.1f/%.1f/%.1f | %.0f | %.2f | %.0f | %s |\n",
 				protocol, to, phase.name, p.SamplesPerSecond, p.ServerCPUSeconds, p.SamplesPerCPUSecond,
@@ -94,9 +107,9 @@ func (c *clusterWrite) load(ctx context.Context, l *lab, protocol benchmarks.Pro
 		}
 	}
 	if report.Errors() > 0 {
-		return errors.Join(fmt.Errorf("%d requests failed: %q", report.Errors(), report.Failures), servers.explain())
+		return 0, errors.Join(fmt.Errorf("%d requests failed: %q", report.Errors(), report.Failures), servers.explain())
 	}
-	return servers.stop()
+	return cpu, servers.stop()
 }
 
 // shares tells how the CPU time of the servers' lives is spread over them.
