@@ -6,16 +6,17 @@
 // Everything here is test code. The binaries are built by the tests themselves,
 // unless the environment names them:
 //
-//	QUORATE_BINARY         the server; default: go build ../cmd/quorate
-//	QUORATE_NEXT_BINARY    the server that it is upgraded to, with a newer format; default: the same with -tags nextformat
-//	QUORATE_PROMETHEUS     the real Prometheus and
-//	QUORATE_PROMTOOL       its promtool; default: ../tools/prometheus/build.sh
-//	QUORATE_VMAGENT        the real vmagent; default: ../tools/vmagent/build.sh
-//	QUORATE_VMALERT        the real vmalert; default: ../tools/vmagent/build.sh
-//	QUORATE_ALERTMANAGER   the real Alertmanager; default: Debian's prometheus-alertmanager
-//	QUORATE_COLLECTOR      a real OpenTelemetry collector; default: ../tools/collector/build.sh
-//	QUORATE_MIMIRTOOL      the real mimirtool; default: ../tools/mimirtool/build.sh
-//	QUORATE_SOAK           1 runs the long form of each test: more rounds, longer loads; use -parallel 1
+//	QUORATE_BINARY           the server; default: go build ../cmd/quorate
+//	QUORATE_NEXT_BINARY      the server that it is upgraded to, with a newer format; default: the same with -tags nextformat
+//	QUORATE_RELEASED_BINARY  the last release, for `make upgrade`; default: built from the repository's history
+//	QUORATE_PROMETHEUS       the real Prometheus and
+//	QUORATE_PROMTOOL         its promtool; default: ../tools/prometheus/build.sh
+//	QUORATE_VMAGENT          the real vmagent; default: ../tools/vmagent/build.sh
+//	QUORATE_VMALERT          the real vmalert; default: ../tools/vmagent/build.sh
+//	QUORATE_ALERTMANAGER     the real Alertmanager; default: Debian's prometheus-alertmanager
+//	QUORATE_COLLECTOR        a real OpenTelemetry collector; default: ../tools/collector/build.sh
+//	QUORATE_MIMIRTOOL        the real mimirtool; default: ../tools/mimirtool/build.sh
+//	QUORATE_SOAK             1 runs the long form of each test: more rounds, longer loads; use -parallel 1
 //
 // No test skips itself. Those that need more than root have a build tag:
 //
@@ -26,12 +27,13 @@
 // The tests with the build tag kubernetes install the Helm chart under a real control plane. They need
 // its programs on the PATH, and QUORATE_MINIO; `make test-kubernetes` installs those and runs them.
 //
-// The tests with the build tag faults put a cluster under random faults; `make faults`
-// runs them (docs/reliability.md). They also read:
+// The tests with the build tag faults take too long for CI. `make growth`, `make upgrade` and
+// `make ha-pair` run one each. `make faults` puts a cluster under random faults
+// (docs/reliability.md), and also reads:
 //
 //	QUORATE_FAULTS_SEED      of the schedule; default: a random one
-//	QUORATE_FAULTS_DURATION  how long the run takes at least; default: 3m
-//	QUORATE_FAULTS_ROUNDS    how often it has each kind of fault at least; default: once in 3m
+//	QUORATE_FAULTS_DURATION  how long the run takes at least; default: 0s
+//	QUORATE_FAULTS_ROUNDS    how often it has each kind of fault at least; default: once
 //	QUORATE_FAULTS_ONLY      a regular expression that selects faults by "kind: form"
 //	QUORATE_FAULTS_LOGS      where a failed run leaves its folder; default: $TMPDIR
 package e2e
