@@ -3,11 +3,12 @@
 //
 // The questions differ on purpose, because each protects something else:
 //
-//	question    asked by                    damaged or behind   archive
-//	HasQuorum   status, recovery, repair    counts              -
-//	CanCopy     controller, status          does not count      counts
-//	CanLose     ok-to-stop, status          does not count      does not count
-//	CanRemove   controller, repair          does not count      does not count
+//	question       asked by                   damaged or behind   archive
+//	HasQuorum      status, recovery, repair   counts              does not count
+//	CanCopy        controller, status         does not count      counts
+//	HasAllWrites   status, recovery           does not count      counts
+//	CanLose        ok-to-stop, status         does not count      does not count
+//	CanRemove      controller, repair         does not count      does not count
 //
 // A damaged replica still votes, so it helps to elect a leader. But it may be quarantined at any
 // moment, so no plan relies on it. A new replica can be copied from the archive. But queries reach
@@ -16,5 +17,6 @@
 //
 // The callers also differ in what they know. The controller has only heartbeats, in which a damaged
 // replica shows once it is quarantined. Only a set's leader knows which replicas are behind. A recovery
-// counts silent nodes as voters, since the operator has named all that will not return.
+// counts silent nodes as voters, since the operator has named all that will not return. An operator's repair
+// needs only a quorum and one good copy, because it is the last resort before a recovery.
 package health

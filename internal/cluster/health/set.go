@@ -107,3 +107,12 @@ func (s Set) CanRemove(replica quorate.ReplicaID) bool {
 	left := s.count(func(r Replica) bool { return r.Condition == Healthy && !r.Unverified && r.Replica != replica })
 	return left >= s.needed(s.count(func(r Replica) bool { return r.Replica != replica }))
 }
+
+// HasAllWrites reports whether every acknowledged write survives if all but the healthy replicas are lost.
+// In an open set, every majority must include a healthy replica. A sealed set needs one, or the archive.
+func (s Set) HasAllWrites() bool {
+	if s.Sealed {
+		return s.CanCopy()
+	}
+	return s.Count(Healthy) > max(len(s.Replicas)-Majority(len(s.Replicas)), 0)
+}

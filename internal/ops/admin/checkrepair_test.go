@@ -1,9 +1,13 @@
 package admin
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -41,9 +45,25 @@ func TestWhichRepairsAreRefused(t *testing.T) {
 			}
 			replicas = append(replicas, r)
 		}
-		err := checkRepair(set, member(tc.old), replicas)
+		err := checkRepair(set, member(tc.old), healthOf(set, replicas))
 		if tc.refused == "" && err != nil || tc.refused != "" && (err == nil || !strings.Contains(err.Error(), tc.refused)) {
 			t.Errorf("%s: %v, want %q", name, err, tc.refused)
 		}
 	}
+}
+
+func TestARepairCopiesTheArchiveButNoDamagedFile(t *testing.T) {
+	set := &metasvc.ReplicaSet{ID: 7, State: metasvc.ReplicaSetSealed, Members: []metasvc.Member{{Replica: 1}, {Replica: 2}}, Joined: []quorate.ReplicaID{1, 2}}
+	replicas := []Replica{{ReplicaStatus: ReplicaStatus{Replica: 1, Serving: "file"}}, {ReplicaStatus: ReplicaStatus{Replica: 2, Serving: "file", Differs: true}}}
+	good, damaged := set.Members[0], set.Members[1]
+	require.ErrorContains(t, checkRepair(set, good, healthOf(set, replicas)), "last copy")
+	require.NoError(t, checkRepair(set, damaged, healthOf(set, replicas)))
+
+	var api memberAPI
+	found, err := api.toReplace(httptest.NewRequest(http.MethodPost, "/", nil), set, healthOf(set, replicas))
+	require.NoError(t, err)
+	require.Equal(t, damaged, found)
+
+	set.Archived = true
+	require.NoError(t, checkRepair(set, damaged, healthOf(set, nil)))
 }

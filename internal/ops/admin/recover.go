@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
@@ -175,10 +176,10 @@ func (a *recoveryAPI) readArchived(ctx context.Context, m *metasvc.Map) recovery
 }
 
 // forRecovery returns what a plan needs of the state of replicas.
-func forRecovery(known map[metasvc.Member]ReplicaStatus) map[metasvc.Member]recovery.Status {
-	status := make(map[metasvc.Member]recovery.Status, len(known))
+func forRecovery(known map[metasvc.Member]ReplicaStatus) map[metasvc.Member]health.Report {
+	status := make(map[metasvc.Member]health.Report, len(known))
 	for m, s := range known {
-		status[m] = recovery.Status{Serving: s.Serving, Leader: s.Leader, Remote: s.Remote, Differs: s.Differs}
+		status[m] = s.report()
 	}
 	return status
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -61,19 +63,30 @@ func (a *memberAPI) repair(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	replicas := a.cluster.gatherReplicas(ctx, set.ID, nil)
-	old, err := a.patient(r, set, replicas)
+	state := healthOf(set, a.cluster.gatherReplicas(ctx, set.ID, nil))
+	old, err := a.toReplace(r, set, state)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkRepair(set, old, replicas); err != nil {
+	if err := checkRepair(set, old, state); err != nil {
 		return nil, err
 	}
-	return a.remake(ctx, r.FormValue("node"), set, old)
+	return a.remake(ctx, r.FormValue("node"), set, old, state)
 }
 
-// patient returns the member to replace, or zero if the set only lacks one.
-func (a *memberAPI) patient(r *http.Request, set *metasvc.ReplicaSet, replicas []Replica) (old metasvc.Member, err error) {
+// healthOf returns the health of a set by what its nodes report. A node that does not answer reports nothing.
+func healthOf(set *metasvc.ReplicaSet, replicas []Replica) health.Set {
+	return health.Of(set, func(m metasvc.Member) health.Condition {
+		at := slices.IndexFunc(replicas, func(r Replica) bool { return r.Replica == m.Replica && r.Broken == "" })
+		if at < 0 {
+			return health.Broken
+		}
+		return replicas[at].report().Condition(set)
+	})
+}
+
+// toReplace returns the member to replace, or zero if the set only lacks one.
+func (a *memberAPI) toReplace(r *http.Request, set *metasvc.ReplicaSet, state health.Set) (old metasvc.Member, err error) {
 	if r.FormValue("replica") != "" {
 		id, err := parseNumber[quorate.ReplicaID](r, "replica")
 		if err != nil {
@@ -85,10 +98,9 @@ func (a *memberAPI) patient(r *http.Request, set *metasvc.ReplicaSet, replicas [
 		}
 		return set.Members[at], nil
 	}
-	for _, m := range set.Members {
-		if !isWell(set, replicas, m.Replica) {
-			return m, nil
-		}
+	if state.Count(health.Healthy) < len(state.Replicas) {
+		// A damaged replica still votes, so a broken one is replaced first.
+		return slices.MaxFunc(state.Replicas, func(a, b health.Replica) int { return cmp.Compare(a.Condition, b.Condition) }).Member, nil
 	}
 	m := a.client.Map()
 	for _, p := range m.Policies() {
@@ -100,42 +112,30 @@ func (a *memberAPI) patient(r *http.Request, set *metasvc.ReplicaSet, replicas [
 	return metasvc.Member{}, quorate.Errorf(quorate.Invalid, "all replicas of set %d are well, and there are as many as there are to be; say which one to rebuild", set.ID)
 }
 
-// isWell reports whether a replica works and can be copied from.
-func isWell(set *metasvc.ReplicaSet, replicas []Replica, id quorate.ReplicaID) bool {
-	return slices.ContainsFunc(replicas, func(r Replica) bool {
-		return r.Replica == id && r.Broken == "" && (r.Role == RoleVoter || r.Role == RoleCopy) &&
-			(r.Serving == "file" || r.Serving == "log" && !set.NeedsFile())
-	})
-}
-
-// checkRepair refuses a repair that cannot succeed, or that would remove the last copy
-// (PROTOCOL 16). For an open set, a majority must be able to agree to it. For a sealed
-// one, a member must have the file.
-func checkRepair(set *metasvc.ReplicaSet, old metasvc.Member, replicas []Replica) error {
-	well, others := 0, 0
-	for _, m := range set.Members {
-		if isWell(set, replicas, m.Replica) {
-			well++
-			if m != old {
-				others++
-			}
-		}
-	}
-	switch {
+// checkRepair rejects a repair that cannot succeed, or that would remove the last copy
+// (PROTOCOL 16). There must be a healthy replica or an archive to copy from. For an open set, a
+// majority must be able to agree to it.
+func checkRepair(set *metasvc.ReplicaSet, old metasvc.Member, state health.Set) error {
+	another := state.Archived || slices.ContainsFunc(state.Replicas, func(r health.Replica) bool { return r.Member != old && r.Condition == health.Healthy })
+	switch healthy := state.Count(health.Healthy); {
 	case set.State == metasvc.ReplicaSetForming || set.State == metasvc.ReplicaSetDropping:
 		return quorate.Errorf(quorate.Invalid, "set %d is %s", set.ID, set.State)
-	case others == 0 && len(set.Members) > 1:
-		return quorate.Errorf(quorate.Invalid, "set %d: no replica but %d could be copied from: it may be the last copy, and is not removed", set.ID, old.Replica)
-	case well == 0:
+	case !another && len(set.Members) > 1:
+		return errLastCopy(set, old)
+	case !another && healthy == 0:
 		return quorate.Errorf(quorate.Invalid, "set %d: its one replica %d is not well, so that there is nothing to copy", set.ID, old.Replica)
-	case set.State != metasvc.ReplicaSetSealed && well <= len(set.Members)/2:
-		return quorate.Errorf(quorate.Unavailable, "set %d: only %d of its %d replicas are well, and no majority can agree to change its members", set.ID, well, len(set.Members))
+	case !state.Sealed && !state.HasQuorum():
+		return quorate.Errorf(quorate.Unavailable, "set %d: only %d of its %d replicas are well, and no majority can agree to change its members", set.ID, healthy, len(set.Members))
 	}
 	return nil
 }
 
+func errLastCopy(set *metasvc.ReplicaSet, old metasvc.Member) error {
+	return quorate.Errorf(quorate.Invalid, "set %d: no replica but %d could be copied from: it may be the last copy, and is not removed", set.ID, old.Replica)
+}
+
 // remake replaces a replica.
-func (a *memberAPI) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, old metasvc.Member) (any, error) {
+func (a *memberAPI) remake(ctx context.Context, node string, set *metasvc.ReplicaSet, old metasvc.Member, state health.Set) (any, error) {
 	var to quorate.NodeID
 	var err error
 	switch {
@@ -153,6 +153,9 @@ func (a *memberAPI) remake(ctx context.Context, node string, set *metasvc.Replic
 	leaves := old.Replica
 	if to == old.Node {
 		// A node has at most one replica of a set, so the old one is removed first.
+		if state.Sealed && !state.CanRemove(leaves) {
+			return nil, errLastCopy(set, old)
+		}
 		if err := a.changeMembers(ctx, set.ID, quorate.NodeID{}, leaves); err != nil {
 			return nil, err
 		}

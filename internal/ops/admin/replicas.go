@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
@@ -58,6 +59,10 @@ func replicaStatusOf(s lifecycle.SetStatus) ReplicaStatus {
 		r.Broken = s.Broken.Error()
 	}
 	return r
+}
+
+func (s ReplicaStatus) report() health.Report {
+	return health.Report{Serving: s.Serving, Leader: s.Leader, Learner: s.Learner, Remote: s.Remote, Differs: s.Differs}
 }
 
 // replicaStatuses returns the state of this node's replicas of the requested sets.
@@ -175,7 +180,7 @@ func (r *Replica) learn(known map[metasvc.Member]ReplicaStatus, failed map[quora
 	if status.Learner {
 		r.Role = RoleLearner
 	}
-	if leads, ok := applied[r.Set]; ok && status.Serving == "log" {
+	if leads, ok := applied[r.Set]; ok && status.Serving == health.FromLog {
 		lag := leads - min(leads, status.Applied)
 		r.Lag = &lag
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -186,7 +187,7 @@ func (s *MeasuredSet) add(r *Replica) {
 		}
 		s.Lag[r.Replica] = *r.Lag
 	}
-	if r.Serving != "log" || s.Checksum != "" || s.Samples != nil && r.Applied < s.applied {
+	if r.Serving != health.FromLog || s.Checksum != "" || s.Samples != nil && r.Applied < s.applied {
 		return
 	}
 	s.applied = r.Applied

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
@@ -168,11 +169,12 @@ func (a *stopAPI) standing(ctx context.Context) standing {
 	full := a.local.Exhausted()
 	s := standing{Usable: make(map[quorate.ReplicaID]bool), Led: a.local.Followers(ctx), Meta: a.metadata.Controller() != nil && !full}
 	for _, r := range a.local.Sets() {
-		usable := r.Serving == "log" && !full
+		// The verdict can wait until a sealed set has its file. A full disk serves files, but stores no entries.
+		settled := r.Serving == health.FromLog && !full
 		if r.Record.State == metasvc.ReplicaSetSealed {
-			usable = r.Serving == "file"
+			settled = r.Serving == health.FromFile
 		}
-		if usable && !r.Differs {
+		if settled && replicaStatusOf(r).report().Condition(r.Record) == health.Healthy {
 			s.Usable[r.Replica] = true
 		}
 	}

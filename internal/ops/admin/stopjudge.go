@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -48,7 +49,7 @@ func groupsOf(m *metasvc.Map) []group {
 
 // stopJudge decides whether groups can do without a node.
 type stopJudge struct {
-	node      string // the text of its ID
+	node      quorate.NodeID
 	standings map[string]standing
 	// led has the report of each group's leader with the highest term.
 	led map[quorate.ReplicaSetID]lifecycle.Followers
@@ -56,7 +57,7 @@ type stopJudge struct {
 
 // judge returns the verdict about a node. standings lacks the nodes that did not answer.
 func judge(node quorate.NodeID, groups []group, standings map[string]standing) StopVerdict {
-	j := stopJudge{node: node.String(), standings: standings, led: make(map[quorate.ReplicaSetID]lifecycle.Followers)}
+	j := stopJudge{node: node, standings: standings, led: make(map[quorate.ReplicaSetID]lifecycle.Followers)}
 	for _, s := range standings {
 		for _, f := range s.Led {
 			if f.Term >= j.led[f.Set].Term {
@@ -92,20 +93,25 @@ func (j stopJudge) obstacle(g group) (why string, lasting bool) {
 			voters = append(voters, lifecycle.Voter{Node: m.Node.String(), Replica: m.Replica, CaughtUp: true})
 		}
 	}
-	if !slices.ContainsFunc(voters, func(v lifecycle.Voter) bool { return v.Node == j.node }) {
+	node := j.node.String()
+	if !slices.ContainsFunc(voters, func(v lifecycle.Voter) bool { return v.Node == node }) {
 		return "", false
 	}
+	state := health.Set{Sealed: g.sealed}
 	var missing []string
 	for _, v := range voters {
-		if why := j.unfit(g, v); v.Node != j.node && why != "" {
+		var r health.Replica
+		if v.Node == node {
+			r.Node = j.node
+		} else if r.Condition, why = j.condition(g, v); why != "" {
 			name, _, _ := strings.Cut(v.Node, "/")
 			missing = append(missing, name+" "+why)
 		}
+		state.Replicas = append(state.Replicas, r)
 	}
 	slices.Sort(missing)
-	left, most := len(voters)-1-len(missing), max(len(voters), g.wanted)
-	switch {
-	case g.sealed && left > 0, !g.sealed && hasLeader && 2*left > len(voters):
+	switch most := max(len(voters), g.wanted); {
+	case state.CanLose(j.node) && (g.sealed || hasLeader):
 		return "", false
 	case most == 1:
 		return "it has the only replica", true
@@ -118,13 +124,13 @@ func (j stopJudge) obstacle(g group) (why string, lasting bool) {
 	case g.sealed:
 		why = "no other copy can be read"
 	default:
-		why = fmt.Sprintf("%d of %d voters would be left", left, len(voters))
+		why = fmt.Sprintf("%d of %d voters would be left", len(voters)-1-len(missing), len(voters))
 	}
 	return strings.Join(append([]string{why}, missing...), "; "), false
 }
 
-// unfit says why a member does not count, or returns "".
-func (j stopJudge) unfit(g group, v lifecycle.Voter) string {
+// condition returns the condition of a member, and says why unless it is healthy.
+func (j stopJudge) condition(g group, v lifecycle.Voter) (c health.Condition, why string) {
 	s, answered := j.standings[v.Node]
 	usable := s.Usable[v.Replica]
 	if g.id == quorate.MetaReplicaSet {
@@ -132,13 +138,13 @@ func (j stopJudge) unfit(g group, v lifecycle.Voter) string {
 	}
 	switch {
 	case !answered:
-		return "does not answer (it is down, or its version lacks this check)"
+		return health.Silent, "does not answer (it is down, or its version lacks this check)"
 	case s.Stopping:
-		return "is about to stop"
+		return health.Silent, "is about to stop"
 	case !usable:
-		return "has no working replica"
+		return health.Broken, "has no working replica"
 	case !v.CaughtUp:
-		return "has not caught up"
+		return health.Behind, "has not caught up"
 	}
-	return ""
+	return health.Healthy, ""
 }

@@ -3,28 +3,11 @@ package problems
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc"
 )
-
-// copies sorts the replicas of a set by their state. Each list has the members' nodes.
-type copies struct {
-	whole []quorate.NodeID
-	// silent are on nodes that do not answer.
-	silent []quorate.NodeID
-	// damaged still run, but a file of theirs cannot be read. broken do not run.
-	damaged, broken []quorate.NodeID
-	// removed counts those on nodes that are lost for ever.
-	removed int
-}
-
-// running returns how many replicas can vote.
-func (c copies) running() int { return len(c.whole) + len(c.damaged) }
-
-// bad returns the nodes whose replicas have to be replaced.
-func (c copies) bad() []quorate.NodeID { return slices.Concat(c.broken, c.damaged) }
 
 // replicaOn names the replica of a set on a node.
 type replicaOn struct {
@@ -45,26 +28,36 @@ func (f *finder) brokenReplicas() map[replicaOn]string {
 	return broken
 }
 
-func (f *finder) copiesOf(set *metasvc.ReplicaSet) (c copies) {
-	c.whole = make([]quorate.NodeID, 0, len(set.Members))
-	for _, m := range set.Members {
-		_, silent := f.silent[m.Node]
-		_, broken := f.broken[replicaOn{set.ID, m.Node}]
-		_, damaged := f.Damaged[m.Node][set.ID]
-		switch {
-		case f.isRemoved(m.Node):
-			c.removed++
-		case silent:
-			c.silent = append(c.silent, m.Node)
-		case broken:
-			c.broken = append(c.broken, m.Node)
-		case damaged:
-			c.damaged = append(c.damaged, m.Node)
-		default:
-			c.whole = append(c.whole, m.Node)
-		}
+// nodeCondition returns the condition of a node's replicas if the node is away, and else Healthy.
+func (f *finder) nodeCondition(node quorate.NodeID) health.Condition {
+	if f.isRemoved(node) {
+		return health.Lost
 	}
-	return c
+	if _, silent := f.silent[node]; silent {
+		return health.Silent
+	}
+	return health.Healthy
+}
+
+// health returns the health of a set, by the heartbeats and the reports.
+func (f *finder) health(set *metasvc.ReplicaSet) health.Set {
+	return health.Of(set, func(m metasvc.Member) health.Condition {
+		if away := f.nodeCondition(m.Node); away != health.Healthy {
+			return away
+		}
+		if _, broken := f.broken[replicaOn{set.ID, m.Node}]; broken {
+			return health.Broken
+		}
+		if _, damaged := f.Damaged[m.Node][set.ID]; damaged {
+			return health.Damaged
+		}
+		return health.Healthy
+	})
+}
+
+// unusable returns the nodes that answer, but whose replicas have to be replaced.
+func unusable(state health.Set) []quorate.NodeID {
+	return append(state.Nodes(health.Broken), state.Nodes(health.Damaged)...)
 }
 
 // reason says why a replica is broken or damaged.
@@ -87,23 +80,19 @@ type damage struct {
 	unread bool
 }
 
-func (d *damage) note(set *metasvc.ReplicaSet, c copies) {
-	needed := len(set.Members)/2 + 1 // whole replicas, to replace another
-	if set.State == metasvc.ReplicaSetSealed {
-		needed = 1
-	}
-	switch bad := c.bad(); {
+func (d *damage) note(set *metasvc.ReplicaSet, state health.Set) {
+	switch bad, healthy := unusable(state), state.Count(health.Healthy); {
 	case len(bad) == 0 || set.State == metasvc.ReplicaSetForming: // it has no samples, and is planned again
-	case len(c.whole) >= needed:
+	case healthy > 0 && state.CanCopy(): // leaveToArchive judges the sets that only the archive can repair
 		if d.mending == nil {
 			d.mending = make(map[quorate.NodeID][]quorate.ReplicaSetID)
 		}
 		for _, node := range bad {
 			d.mending[node] = append(d.mending[node], set.ID)
 		}
-	case len(c.silent) > 0:
-		d.waiting, d.unread = append(d.waiting, set.ID), d.unread || len(c.whole) == 0
-	case len(c.whole) > 0:
+	case state.Count(health.Silent) > 0:
+		d.waiting, d.unread = append(d.waiting, set.ID), d.unread || healthy == 0
+	case healthy > 0:
 		d.stuck = append(d.stuck, set.ID)
 	default:
 		d.lost = append(d.lost, set.ID)
@@ -144,7 +133,7 @@ func (f *finder) damage(d damage) {
 	}
 	if lost := f.leaveToArchive(d.lost); len(lost) > 0 {
 		f.beyondRepair(lost, Problem{
-			ID: "damage/lost", Level: Broken, What: have(d.lost) + " no whole copy",
+			ID: "damage/lost", Level: Broken, What: have(lost) + " no whole copy",
 			Effect: "Queries that read the damaged samples fail.",
 			Todo: "Keep all files, and remove the cause that the node names. The file of a sealed set never changes: stop the node, " +
 				"put the file back from a backup, and check it with quorate verify. For an open set, or without a backup, " +
@@ -155,7 +144,7 @@ func (f *finder) damage(d damage) {
 
 // beyondRepair adds a problem with damage that the cluster cannot mend, and its cause in the first set.
 func (f *finder) beyondRepair(sets []quorate.ReplicaSetID, p Problem) {
-	bad := f.copiesOf(f.Map.Set(sets[0])).bad()
+	bad := unusable(f.health(f.Map.Set(sets[0])))
 	p.Sets, p.Nodes, p.Command = sets, namesOf(bad), recoverCommand(nil, sets)
 	p.Effect += " " + f.reason(sets[0], bad[0])
 	f.add(p)

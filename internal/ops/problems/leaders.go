@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -44,9 +45,9 @@ func Leaderless(p Picture) map[quorate.ReplicaSetID]time.Time {
 }
 
 // lacksLeader reports whether an open set has no leader, and will not have one in a moment.
-func (f *finder) lacksLeader(set *metasvc.ReplicaSet, c copies) bool {
+func (f *finder) lacksLeader(set *metasvc.ReplicaSet, state health.Set) bool {
 	since, leaderless := f.Leaderless[set.ID]
-	return 2*c.running() <= len(set.Members) || leaderless && f.Now.Sub(since) >= electionTakes
+	return !state.HasQuorum() || leaderless && f.Now.Sub(since) >= electionTakes
 }
 
 func (f *finder) leaderless(sets []quorate.ReplicaSetID) {

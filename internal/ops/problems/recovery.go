@@ -33,20 +33,10 @@ func (f *finder) isRemoved(node quorate.NodeID) bool {
 }
 
 // atRisk returns how many sets of a node may have acknowledged writes that no whole replica on
-// a node that answers has. An open set is safe if every majority includes such a replica.
+// a node that answers has.
 func (f *finder) atRisk(node quorate.NodeID) (sets int) {
 	for set := range f.Map.SetsOn(node) {
-		needed := len(set.Members) - len(set.Members)/2
-		switch set.State {
-		case metasvc.ReplicaSetSealed:
-			if needed = 1; set.InArchive() {
-				needed = 0
-			}
-		case metasvc.ReplicaSetForming, metasvc.ReplicaSetDropping:
-			needed = 0
-		default:
-		}
-		if len(f.copiesOf(set).whole) < needed {
+		if set.State != metasvc.ReplicaSetForming && set.State != metasvc.ReplicaSetDropping && !f.health(set).HasAllWrites() {
 			sets++
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -18,17 +19,17 @@ func (f *finder) sets() {
 		if bucket == nil || len(set.Members) == 0 {
 			continue
 		}
-		c := f.copiesOf(set)
+		state := f.health(set)
 		switch {
 		case set.State == metasvc.ReplicaSetDisputed:
 			disputed = append(disputed, set.ID)
-		case set.Writable() && f.lacksLeader(set, c):
+		case set.Writable() && f.lacksLeader(set, state):
 			stuck = append(stuck, set.ID)
-		case set.State == metasvc.ReplicaSetSealed && len(c.silent) > 0 && len(c.silent)+c.removed == len(set.Members):
+		case state.Sealed && state.Count(health.Silent) > 0 && state.Count(health.Silent)+state.Count(health.Lost) == len(set.Members):
 			gone = append(gone, set.ID)
 		}
-		damaged.note(set, c)
-		if bucket.Sets[set.Shard] == set && set.State != metasvc.ReplicaSetForming && len(c.whole) < max(len(set.Members), f.Map.Policy(bucket.Policy).Replicas) {
+		damaged.note(set, state)
+		if bucket.Sets[set.Shard] == set && set.State != metasvc.ReplicaSetForming && state.Count(health.Healthy) < max(len(set.Members), f.Map.Policy(bucket.Policy).Replicas) {
 			f.short++
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -30,24 +31,24 @@ type Survey struct {
 	Declared []quorate.NodeID
 	// Lost are these and the nodes that are removed already. Silent are all others that do not answer.
 	Lost, Silent map[quorate.NodeID]bool
-	Status       map[metasvc.Member]Status
+	Status       map[metasvc.Member]health.Report
 	Archive      Archive
 	// ReadRemains has a node read what is left of its replica. It is called concurrently.
 	ReadRemains func(context.Context, quorate.ReplicaSetID, metasvc.Member) (lifecycle.Remains, error)
 }
 
-// Status is what a node reports about a replica. The fields are those of lifecycle.SetStatus.
-type Status struct {
-	Serving                 string
-	Leader, Remote, Differs bool
-}
-
 // Server returns a member that leads the set or serves its sealed file, if possible one
 // without damage. A leader does not count if the lost nodes leave it no majority, because it may not have noticed yet.
 func (s *Survey) Server(set *metasvc.ReplicaSet) (server metasvc.Member, found bool) {
-	left := slices.DeleteFunc(slices.Clone(set.Members), func(m metasvc.Member) bool { return s.Lost[m.Node] })
-	for _, m := range left {
-		if r := s.Status[m]; r.Serving == "file" || r.Leader && len(left) > len(set.Members)/2 && set.State != metasvc.ReplicaSetSealed {
+	state := health.Of(set, func(m metasvc.Member) health.Condition {
+		if s.Lost[m.Node] {
+			return health.Lost
+		}
+		return health.Healthy // now, or when its node is back
+	})
+	canLead := !state.Sealed && state.HasQuorum()
+	for _, m := range set.Members {
+		if r := s.Status[m]; !s.Lost[m.Node] && (r.Serving == health.FromFile || r.Leader && canLead) {
 			if server, found = m, true; !r.Differs {
 				break
 			}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -33,9 +34,15 @@ func (pl *planner) hit(set *metasvc.ReplicaSet) bool {
 	return slices.ContainsFunc(set.Holders(), func(m metasvc.Member) bool { return pl.Lost[m.Node] })
 }
 
-// votes reports whether a replica takes part in elections, now or when its node is back.
-func (pl *planner) votes(m metasvc.Member) bool {
-	return !pl.Lost[m.Node] && pl.remains[m].Broken == "" && !pl.remains[m].Held
+// condition says whether a replica takes part in elections, now or when its node is back.
+func (pl *planner) condition(m metasvc.Member) health.Condition {
+	switch r := pl.remains[m]; {
+	case pl.Lost[m.Node]:
+		return health.Lost
+	case r.Broken != "" || r.Held:
+		return health.Broken
+	}
+	return health.Healthy
 }
 
 // hasMajority reports whether an open set can get a leader without a recovery. The
@@ -51,13 +58,16 @@ func (pl *planner) hasMajority(set *metasvc.ReplicaSet) bool {
 			voters = newest.Voters
 		}
 	}
-	able := 0
-	for _, m := range set.Holders() {
-		if slices.Contains(voters, m.Replica) && pl.votes(m) {
-			able++
+	var state health.Set
+	holders := set.Holders()
+	for _, id := range voters {
+		r := health.Replica{Condition: health.Lost} // unless the map knows where it is
+		if at := slices.IndexFunc(holders, func(m metasvc.Member) bool { return m.Replica == id }); at >= 0 {
+			r = health.Replica{Member: holders[at], Condition: pl.condition(holders[at])}
 		}
+		state.Replicas = append(state.Replicas, r)
 	}
-	return able > len(voters)/2
+	return state.HasQuorum()
 }
 
 // sources returns the replicas of a set of which something is left. Those that have diverged
@@ -94,19 +104,20 @@ func (pl *planner) hasAll(set *metasvc.ReplicaSet, source metasvc.Member) bool {
 	if set.Intent != nil && (set.Intent.Kind == metasvc.IntentMembers || set.Intent.Kind == metasvc.IntentRefound) {
 		return false
 	}
-	whole := 0
-	for _, m := range set.Members {
-		r := pl.remains[m]
-		if !r.Log || r.Damage != "" || r.Doubt != "" || r.Diverged {
-			continue
+	logs := health.Group(set.Members, func(m metasvc.Member) health.Condition {
+		if r := pl.remains[m]; !r.Log || r.Damage != "" || r.Doubt != "" || r.Diverged {
+			return health.Damaged
 		}
-		stranger := slices.ContainsFunc(r.Voters, func(id quorate.ReplicaID) bool { return !set.HasMember(id) })
-		if stranger || len(r.Voters) != len(set.Members) || pl.compareLogs(m, source) > 0 {
+		return health.Healthy // its log is whole, even if the replica does not run
+	})
+	for _, log := range logs.Replicas {
+		voters := pl.remains[log.Member].Voters
+		stranger := slices.ContainsFunc(voters, func(id quorate.ReplicaID) bool { return !set.HasMember(id) })
+		if log.Condition == health.Healthy && (stranger || len(voters) != len(set.Members) || pl.compareLogs(log.Member, source) > 0) {
 			return false
 		}
-		whole++
 	}
-	return whole >= len(set.Members)-len(set.Members)/2
+	return logs.HasAllWrites()
 }
 
 // plan returns what a recovery does with a set, or nil if the set needs none. The error
@@ -143,7 +154,7 @@ func (pl *planner) copyFile(p *Set, set *metasvc.ReplicaSet) bool {
 	damaged := ""
 	for _, m := range set.Members {
 		switch s := pl.Status[m]; {
-		case pl.Lost[m.Node] || !pl.remains[m].File && (s.Serving != "file" || s.Remote):
+		case pl.Lost[m.Node] || !pl.remains[m].File && (s.Serving != health.FromFile || s.Remote):
 		case s.Differs:
 			damaged = m.Node.Name
 		default:

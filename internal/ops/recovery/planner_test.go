@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -78,7 +79,7 @@ func TestProtocol37ANewerDamagedReplicaCountsAsALossSoThatItIsKept(t *testing.T)
 
 func TestADamagedSealedFileIsTheLastChoice(t *testing.T) {
 	set := &metasvc.ReplicaSet{State: metasvc.ReplicaSetSealed, Members: []metasvc.Member{{Replica: 1}, {Replica: 2}}}
-	pl := &Survey{Status: map[metasvc.Member]Status{set.Members[0]: {Serving: "file", Differs: true}, set.Members[1]: {Serving: "file"}}}
+	pl := &Survey{Status: map[metasvc.Member]health.Report{set.Members[0]: {Serving: "file", Differs: true}, set.Members[1]: {Serving: "file"}}}
 	server, _ := pl.Server(set)
 	require.Equal(t, set.Members[1], server)
 
