@@ -36,10 +36,15 @@ func (m *member) openLineage() (err error) {
 
 // seenNodes returns the nodes that this one has met, if it has no map. It asks them for
 // the metadata then.
-func (m *member) seenNodes() (nodes []metalink.MetaNode) {
+func (m *member) seenNodes() []metalink.MetaNode {
 	if _, err := os.Stat(filepath.Join(m.settings.DataDir, identity.MetaDir, metasvc.MapFile)); err == nil {
 		return nil
 	}
+	return m.metNodes()
+}
+
+// metNodes returns the nodes that this one has met, with their last addresses.
+func (m *member) metNodes() (nodes []metalink.MetaNode) {
 	for id, address := range m.lineage.Addresses() {
 		nodes = append(nodes, metalink.MetaNode{ID: id, Address: address})
 	}

@@ -259,7 +259,7 @@ func (m *member) openMeta(ctx context.Context, known []metalink.MetaNode) (*meta
 		Settings: m.settings, Live: m.live, Identity: &m.identity, Spec: m.spec(), Formats: m.formats, Host: m.host,
 		Link: metalink.Config{
 			Self: m.identity.Node, Port: m.port, Greeter: m.greeter, Addresses: m.joinAddresses(), Address: m.spec().Address,
-			Formats: quorate.SupportedFormats(), Lookup: lookup, Logger: m.logger, Registerer: m.options.Registry,
+			Formats: quorate.SupportedFormats(), Lookup: lookup, Met: m.metNodes, Logger: m.logger, Registerer: m.options.Registry,
 		},
 		Known: func() []metalink.MetaNode { return append(known, m.seenNodes()...) },
 		Holds: m.holdsMeta.Store, Fail: m.status.fail, Now: m.options.Now, Logger: m.logger, Registerer: m.options.Registry,

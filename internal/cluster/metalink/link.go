@@ -35,6 +35,9 @@ type Config struct {
 	// Addresses are those of cluster.join. If no known metadata node answers, the
 	// link asks there for others.
 	Addresses []string
+	// Met returns the nodes that this one has met, with their last addresses. The link
+	// asks them for the voters while its map is not confirmed. It may be nil.
+	Met func() []MetaNode
 	// Address is the address at which other nodes reach this one.
 	Address string
 	// Formats are the formats that this node supports. It reports them when it

@@ -46,8 +46,9 @@ type moved struct {
 	before string
 }
 
-// Introduce exchanges addresses with the nodes at the configured addresses and with
-// the metadata's voters. It repeats this while confirmed returns false. Each node
+// Introduce exchanges addresses with the nodes at the configured addresses, with
+// the metadata's voters and with some nodes that this one has met, which it also asks
+// for the voters. It repeats this while confirmed returns false. Each node
 // also passes on what others have reported. While confirmed returns true, this node
 // only sends its address to the configured addresses from time to time. Introduce
 // runs until ctx ends, and returns ctx's error.
@@ -55,11 +56,15 @@ func (l *Link) Introduce(ctx context.Context, confirmed func() bool) error {
 	backoff := waiting.Backoff{First: introduceFirst, Most: introduceMost}
 	var since time.Time // since when the map is confirmed; zero while it is not
 	told := time.Now()
-	for {
+	for round := 0; ; round++ {
 		switch {
 		case !confirmed():
 			since, told = time.Time{}, time.Now()
-			l.introduce(ctx, l.places(ctx, l.MetaNodes()), l.noteMoved)
+			met := l.nextMet(round)
+			var asked sync.WaitGroup
+			asked.Go(func() { l.askForVoters(ctx, met) })
+			l.introduce(ctx, l.places(ctx, append(l.MetaNodes(), met...)), l.noteMoved)
+			asked.Wait()
 		case since.IsZero():
 			since = time.Now()
 			backoff.Reset()
