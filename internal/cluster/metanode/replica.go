@@ -313,9 +313,25 @@ func (g metaGroup) AddLearner(ctx context.Context, m metasvc.Member) error {
 	return g.Group.AddLearner(ctx, raftset.Member(m))
 }
 
-// Remove removes a member.
+// Remove removes a member. A leader that is to be removed transfers the leadership instead,
+// and the next leader removes it. If it stored its own removal and then lost its term, it
+// could block every election (PROTOCOL 2).
 func (g metaGroup) Remove(ctx context.Context, replica quorate.ReplicaID) error {
-	return g.RemoveMember(ctx, replica)
+	if replica != g.Replica() {
+		return g.RemoveMember(ctx, replica)
+	}
+	var errs []error
+	for _, m := range g.Configuration().Voters {
+		if m.Replica == replica {
+			continue
+		}
+		err := g.TransferLeadership(ctx, m.Replica)
+		if err == nil {
+			return quorate.Errorf(quorate.Unavailable, "node %s leads now, and will remove replica %d", m.Node.Name, replica)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(quorate.Errorf(quorate.Unavailable, "no other voter has taken the leadership from replica %d", replica), errors.Join(errs...))
 }
 
 func membersOf(list []raftset.Member) []metasvc.Member {
