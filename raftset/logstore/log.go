@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -42,6 +43,8 @@ type Log struct {
 	snapshot func() uint64
 	recent   recent
 	trail    trail
+	// deleting is held while the store deletes, and while a failed read is repeated.
+	deleting sync.Mutex
 }
 
 // OpenLog opens the log of a replica and checks that it reaches the low-water
@@ -138,20 +141,25 @@ func (l *Log) LastIndex() (uint64, error) { return l.store.LastIndex() }
 // deletes the log before it installs a snapshot beyond the log's end.
 func (l *Log) IsMonotonic() bool { return true }
 
-// GetLog implements raft.LogStore.
+// GetLog implements raft.LogStore. A read that meets a deletion returns the entry or
+// raft.ErrLogNotFound.
 func (l *Log) GetLog(index uint64, entry *raft.Log) error {
-	if l.recent.get(index, entry) {
+	if l.recent.get(index, entry) || l.store.GetLog(index, entry) == nil {
 		return nil
 	}
-	err := l.store.GetLog(index, entry)
-	if !errors.Is(err, raft.ErrLogNotFound) {
+	// A deletion may have closed the entry's file under the read: raft-wal waits only for the
+	// readers of its latest list of segments (wal.go, acquireState and mutateStateLocked). So
+	// only a read beside which nothing is deleted says something about the disk. The first read
+	// takes no lock, because a deletion waits for fsyncs.
+	l.deleting.Lock()
+	defer l.deleting.Unlock()
+	// The bounds come first, since an append may still add the entry after the read.
+	first, last, err := l.Bounds()
+	if err != nil {
 		return err
 	}
-	first, last, boundsErr := l.Bounds()
-	if boundsErr != nil {
-		return boundsErr
-	}
-	if first <= index && index <= last {
+	err = l.store.GetLog(index, entry)
+	if errors.Is(err, raft.ErrLogNotFound) && first > 0 && first <= index && index <= last {
 		return record.Damaged("entry %d of the log [%d, %d] is missing", index, first, last)
 	}
 	return err
@@ -196,7 +204,10 @@ func (l *Log) DeleteRange(from, to uint64) error {
 		}
 	}
 	l.recent.forget()
-	if err := l.store.DeleteRange(from, to); err != nil {
+	l.deleting.Lock()
+	err = l.store.DeleteRange(from, to)
+	l.deleting.Unlock()
+	if err != nil {
 		return err
 	}
 	if to >= last {
