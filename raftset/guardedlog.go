@@ -3,6 +3,7 @@ package raftset
 import (
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 
 	"github.com/quorate/quorate/raftset/logstore"
 )
+
+// logStandIn is the type of an entry of which only index and term are known; see flushed.
+const logStandIn raft.LogType = math.MaxUint8
 
 // guardedLog is the raft.LogStore that Raft sees: a log whose first failure
 // stops the replica, and which the parts of the replica follow.
@@ -68,15 +72,17 @@ func (s *guardedLog) GetLog(index uint64, l *raft.Log) error {
 // right behind it. Who follows is asked for its term when the entry that comes
 // next is another leader's; the library does not look at its snapshot then and
 // refuses, and all that a leader can offer to one who refuses is its own
-// manifest, which may be older than this one. Nobody is sent it: a leader sends
-// an entry only with the one before, which is not here, and the first of all by
-// manifest.
+// manifest, which may be older than this one.
+//
+// A leader sends an entry only with the one before, which is not here. But the
+// deletion may come between these two reads. So the stand-in has a type that no
+// member accepts (checkReceived), and the leader's next attempt sends the manifest.
 func (s *guardedLog) flushed(index uint64, l *raft.Log, notFound error) error {
 	m := s.manifests.current()
 	if index != m.index || index == genesisIndex {
 		return notFound
 	}
-	*l = raft.Log{Index: m.index, Term: m.term, Type: raft.LogNoop}
+	*l = raft.Log{Index: m.index, Term: m.term, Type: logStandIn}
 	return nil
 }
 
@@ -149,7 +155,8 @@ func (s *guardedLog) leave(to, last uint64) (uint64, error) {
 	}
 	if to >= last {
 		var l raft.Log
-		if err := s.Log.GetLog(last, &l); err != nil {
+		// The entry is missing if the installation of a manifest has just deleted the log.
+		if err := s.Log.GetLog(last, &l); err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 			return 0, err
 		}
 		if last != m.index || l.Term != m.term {

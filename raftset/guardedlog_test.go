@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 )
@@ -76,4 +77,42 @@ func TestAFlushForgetsNoNewConfiguration(t *testing.T) {
 	if latest := g.Configuration(); latest.Index != next.Index || len(latest.Learners) != 1 {
 		t.Errorf("the latest configuration is %+v, want the one appended at %d", latest, next.Index)
 	}
+}
+
+// A leader reads the entry before those that it sends, and then each of them. A flush may
+// delete the log between two of these reads.
+func TestNoMemberStoresTheStandInForAFlushedEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, g, _ := start(t, HostConfig{Dir: t.TempDir(), LogStore: MemoryLogs()})
+		propose(t, g, "x")
+		var sent []*raft.Log
+		for index, last := uint64(genesisIndex+1), g.Status().LastIndex; index <= last; index++ {
+			if index == last {
+				must(t, g.Flush(t.Context()))
+			}
+			sent = append(sent, new(raft.Log))
+			must(t, g.log.GetLog(index, sent[len(sent)-1]))
+		}
+		if command := sent[len(sent)-1]; len(command.Data) > 0 {
+			t.Fatal("the command was not deleted; the test shows nothing")
+		}
+		n, leader := aloneInSet(t, MemoryLogs())
+		message, err := n.from(leader, askAppend).appendRequest(&raft.AppendEntriesRequest{
+			Term: 50, PrevLogEntry: genesisIndex, PrevLogTerm: genesisTerm, Entries: sent,
+		})
+		must(t, err)
+		wantVerdict(t, n, leader.Node, message, refusedMalformed)
+	})
+}
+
+// The installation of a manifest may delete the whole log just before a flush deletes its start.
+func TestADeletionThatMeetsAnotherStopsNoReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := aloneInSet(t, MemoryLogs())
+		s := n.group.Status()
+		if s.LastIndex != 0 {
+			t.Fatalf("the log is not empty: %+v", s)
+		}
+		must(t, n.group.log.DeleteRange(s.FirstIndex, s.ManifestIndex))
+	})
 }
