@@ -57,16 +57,40 @@ func (f *finder) leaderless(sets []quorate.ReplicaSetID) {
 		Self:   "A leader is elected within seconds when a majority of a set's replicas answers.",
 		Todo:   "Look at the network between their nodes, and whether their replicas are broken.",
 	}
-	if len(p.Nodes) > 0 {
-		p.Todo, p.Command = "Start "+and(p.Nodes)+"."+ifLost, recoverCommand(p.Nodes, sets)
-		if f.Beats == nil {
-			p.Todo, p.Command = "Start "+and(p.Nodes)+". If their disks are lost for ever, begin with the problem of the metadata.", ""
+	if len(p.Nodes) == 0 {
+		p.Since = f.Leaderless[sets[0]]
+	}
+	lost := slices.DeleteFunc(slices.Clone(sets), f.hasMajority)
+	switch silent := f.silentOf(lost); {
+	case len(lost) == 0: // a recovery would reject these sets, or leave them as they are
+		p.Todo, p.Command = "A majority of their replicas runs, so a recovery would not help. Look at the network between their nodes.", describe(sets)
+		if len(p.Nodes) > 0 {
+			p.Todo += " Start " + and(p.Nodes) + "."
 		}
-	} else {
+	case len(silent) == 0:
 		p.Todo += " If too many are broken or lost, the command prints a plan (docs/recovery.md)."
-		p.Since, p.Command = f.Leaderless[sets[0]], recoverCommand(nil, sets)
+		p.Command = recoverCommand(nil, lost)
+	case f.Beats == nil:
+		p.Todo = "Start " + and(silent) + ". If their disks are lost for ever, begin with the problem of the metadata."
+	default:
+		p.Todo, p.Command = "Start "+and(silent)+"."+ifLost, recoverCommand(silent, lost)
 	}
 	f.add(p)
+}
+
+// hasMajority reports whether a majority of a set's voters is known to run, and to vote. While
+// its members change, only the set's own log knows the voters.
+func (f *finder) hasMajority(id quorate.ReplicaSetID) bool {
+	set := f.Map.Set(id)
+	_, changing := set.Changing()
+	_, refounding := set.Refounding()
+	state := f.health(set)
+	for i, r := range state.Replicas {
+		if _, held := f.Reports[r.Member.Node].Held[id]; held {
+			state.Replicas[i].Condition = health.Broken
+		}
+	}
+	return !changing && !refounding && state.HasQuorum()
 }
 
 // withoutMetadata finds what can be known while the metadata group has no leader. There are no
