@@ -143,7 +143,60 @@ func (x Error_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Error_Kind.Descriptor instead.
 func (Error_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{6, 0}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{7, 0}
+}
+
+// TunnelData is a piece of a connection that passes through another node.
+type TunnelData struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	To            *NodeID                `protobuf:"bytes,1,opt,name=to,proto3" json:"to,omitempty"`
+	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TunnelData) Reset() {
+	*x = TunnelData{}
+	mi := &file_internal_nodeproto_node_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TunnelData) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TunnelData) ProtoMessage() {}
+
+func (x *TunnelData) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_node_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TunnelData.ProtoReflect.Descriptor instead.
+func (*TunnelData) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *TunnelData) GetTo() *NodeID {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *TunnelData) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
 }
 
 // NodeID names one life of a node: a machine that lost its disk is another node.
@@ -158,7 +211,7 @@ type NodeID struct {
 
 func (x *NodeID) Reset() {
 	*x = NodeID{}
-	mi := &file_internal_nodeproto_node_proto_msgTypes[0]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -170,7 +223,7 @@ func (x *NodeID) String() string {
 func (*NodeID) ProtoMessage() {}
 
 func (x *NodeID) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_node_proto_msgTypes[0]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -183,7 +236,7 @@ func (x *NodeID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeID.ProtoReflect.Descriptor instead.
 func (*NodeID) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{0}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *NodeID) GetName() string {
@@ -225,7 +278,7 @@ type Handshake struct {
 
 func (x *Handshake) Reset() {
 	*x = Handshake{}
-	mi := &file_internal_nodeproto_node_proto_msgTypes[1]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -237,7 +290,7 @@ func (x *Handshake) String() string {
 func (*Handshake) ProtoMessage() {}
 
 func (x *Handshake) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_node_proto_msgTypes[1]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -250,7 +303,7 @@ func (x *Handshake) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Handshake.ProtoReflect.Descriptor instead.
 func (*Handshake) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{1}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Handshake) GetProtocol() uint32 {
@@ -312,7 +365,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_internal_nodeproto_node_proto_msgTypes[2]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -324,7 +377,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_node_proto_msgTypes[2]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -337,7 +390,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{2}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Frame) GetMessages() []*Message {
@@ -360,7 +413,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_internal_nodeproto_node_proto_msgTypes[3]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -372,7 +425,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_node_proto_msgTypes[3]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -385,7 +438,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{3}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Message) GetNumber() uint64 {
@@ -414,7 +467,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_internal_nodeproto_node_proto_msgTypes[4]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -426,7 +479,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_node_proto_msgTypes[4]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -439,7 +492,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{4}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Request) GetMethod() string {
@@ -469,7 +522,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_internal_nodeproto_node_proto_msgTypes[5]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -481,7 +534,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_node_proto_msgTypes[5]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -494,7 +547,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{5}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Response) GetBody() []byte {
@@ -527,7 +580,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_internal_nodeproto_node_proto_msgTypes[6]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -539,7 +592,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_node_proto_msgTypes[6]
+	mi := &file_internal_nodeproto_node_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -552,7 +605,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{6}
+	return file_internal_nodeproto_node_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Error) GetKind() Error_Kind {
@@ -587,7 +640,11 @@ var File_internal_nodeproto_node_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_node_proto_rawDesc = "" +
 	"\n" +
-	"\x1dinternal/nodeproto/node.proto\x12\x0fquorate.node.v1\">\n" +
+	"\x1dinternal/nodeproto/node.proto\x12\x0fquorate.node.v1\"I\n" +
+	"\n" +
+	"TunnelData\x12'\n" +
+	"\x02to\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x02to\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\">\n" +
 	"\x06NodeID\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\"\x84\x02\n" +
@@ -627,11 +684,12 @@ const file_internal_nodeproto_node_proto_rawDesc = "" +
 	"\x04Lane\x12\v\n" +
 	"\aCONTROL\x10\x00\x12\b\n" +
 	"\x04DATA\x10\x01\x12\b\n" +
-	"\x04BULK\x10\x022\xc4\x01\n" +
+	"\x04BULK\x10\x022\x8c\x02\n" +
 	"\x04Node\x12>\n" +
 	"\bMessages\x12\x16.quorate.node.v1.Frame\x1a\x16.quorate.node.v1.Frame(\x010\x01\x12;\n" +
 	"\x04Call\x12\x18.quorate.node.v1.Request\x1a\x19.quorate.node.v1.Response\x12?\n" +
-	"\x06Stream\x12\x18.quorate.node.v1.Request\x1a\x19.quorate.node.v1.Response0\x01B/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
+	"\x06Stream\x12\x18.quorate.node.v1.Request\x1a\x19.quorate.node.v1.Response0\x01\x12F\n" +
+	"\x06Tunnel\x12\x1b.quorate.node.v1.TunnelData\x1a\x1b.quorate.node.v1.TunnelData(\x010\x01B/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
 var (
 	file_internal_nodeproto_node_proto_rawDescOnce sync.Once
@@ -646,36 +704,40 @@ func file_internal_nodeproto_node_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_nodeproto_node_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_internal_nodeproto_node_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_internal_nodeproto_node_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_internal_nodeproto_node_proto_goTypes = []any{
-	(Lane)(0),         // 0: quorate.node.v1.Lane
-	(Error_Kind)(0),   // 1: quorate.node.v1.Error.Kind
-	(*NodeID)(nil),    // 2: quorate.node.v1.NodeID
-	(*Handshake)(nil), // 3: quorate.node.v1.Handshake
-	(*Frame)(nil),     // 4: quorate.node.v1.Frame
-	(*Message)(nil),   // 5: quorate.node.v1.Message
-	(*Request)(nil),   // 6: quorate.node.v1.Request
-	(*Response)(nil),  // 7: quorate.node.v1.Response
-	(*Error)(nil),     // 8: quorate.node.v1.Error
+	(Lane)(0),          // 0: quorate.node.v1.Lane
+	(Error_Kind)(0),    // 1: quorate.node.v1.Error.Kind
+	(*TunnelData)(nil), // 2: quorate.node.v1.TunnelData
+	(*NodeID)(nil),     // 3: quorate.node.v1.NodeID
+	(*Handshake)(nil),  // 4: quorate.node.v1.Handshake
+	(*Frame)(nil),      // 5: quorate.node.v1.Frame
+	(*Message)(nil),    // 6: quorate.node.v1.Message
+	(*Request)(nil),    // 7: quorate.node.v1.Request
+	(*Response)(nil),   // 8: quorate.node.v1.Response
+	(*Error)(nil),      // 9: quorate.node.v1.Error
 }
 var file_internal_nodeproto_node_proto_depIdxs = []int32{
-	2, // 0: quorate.node.v1.Handshake.from:type_name -> quorate.node.v1.NodeID
-	2, // 1: quorate.node.v1.Handshake.to:type_name -> quorate.node.v1.NodeID
-	0, // 2: quorate.node.v1.Handshake.lane:type_name -> quorate.node.v1.Lane
-	5, // 3: quorate.node.v1.Frame.messages:type_name -> quorate.node.v1.Message
-	8, // 4: quorate.node.v1.Response.error:type_name -> quorate.node.v1.Error
-	1, // 5: quorate.node.v1.Error.kind:type_name -> quorate.node.v1.Error.Kind
-	4, // 6: quorate.node.v1.Node.Messages:input_type -> quorate.node.v1.Frame
-	6, // 7: quorate.node.v1.Node.Call:input_type -> quorate.node.v1.Request
-	6, // 8: quorate.node.v1.Node.Stream:input_type -> quorate.node.v1.Request
-	4, // 9: quorate.node.v1.Node.Messages:output_type -> quorate.node.v1.Frame
-	7, // 10: quorate.node.v1.Node.Call:output_type -> quorate.node.v1.Response
-	7, // 11: quorate.node.v1.Node.Stream:output_type -> quorate.node.v1.Response
-	9, // [9:12] is the sub-list for method output_type
-	6, // [6:9] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	3,  // 0: quorate.node.v1.TunnelData.to:type_name -> quorate.node.v1.NodeID
+	3,  // 1: quorate.node.v1.Handshake.from:type_name -> quorate.node.v1.NodeID
+	3,  // 2: quorate.node.v1.Handshake.to:type_name -> quorate.node.v1.NodeID
+	0,  // 3: quorate.node.v1.Handshake.lane:type_name -> quorate.node.v1.Lane
+	6,  // 4: quorate.node.v1.Frame.messages:type_name -> quorate.node.v1.Message
+	9,  // 5: quorate.node.v1.Response.error:type_name -> quorate.node.v1.Error
+	1,  // 6: quorate.node.v1.Error.kind:type_name -> quorate.node.v1.Error.Kind
+	5,  // 7: quorate.node.v1.Node.Messages:input_type -> quorate.node.v1.Frame
+	7,  // 8: quorate.node.v1.Node.Call:input_type -> quorate.node.v1.Request
+	7,  // 9: quorate.node.v1.Node.Stream:input_type -> quorate.node.v1.Request
+	2,  // 10: quorate.node.v1.Node.Tunnel:input_type -> quorate.node.v1.TunnelData
+	5,  // 11: quorate.node.v1.Node.Messages:output_type -> quorate.node.v1.Frame
+	8,  // 12: quorate.node.v1.Node.Call:output_type -> quorate.node.v1.Response
+	8,  // 13: quorate.node.v1.Node.Stream:output_type -> quorate.node.v1.Response
+	2,  // 14: quorate.node.v1.Node.Tunnel:output_type -> quorate.node.v1.TunnelData
+	11, // [11:15] is the sub-list for method output_type
+	7,  // [7:11] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_node_proto_init() }
@@ -689,7 +751,7 @@ func file_internal_nodeproto_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_node_proto_rawDesc), len(file_internal_nodeproto_node_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"time"
 
 	"google.golang.org/grpc"
@@ -35,7 +36,9 @@ func (p *Port) Call(ctx context.Context, to quorate.NodeID, method string, reque
 		p.metrics.calls.WithLabelValues(method, outcomeOf(err)).Inc()
 		return nil, callError(to.Name, method, err)
 	}
-	return p.callOn(ctx, client, to.Name, to, method, request)
+	answer, err := p.callOn(ctx, client, to.Name, to, method, request)
+	p.observe(ctx, to, err)
+	return answer, err
 }
 
 // CallAddress is like Call, for a node of which only the address is known. It uses
@@ -44,7 +47,7 @@ func (p *Port) CallAddress(ctx context.Context, address, method string, request 
 	if p.running.Err() != nil {
 		return nil, callError(address, method, notDone{ErrClosed})
 	}
-	client, err := p.dial(address, "")
+	client, err := p.dial("", func(ctx context.Context) (net.Conn, error) { return p.cfg.Dial(ctx, address) })
 	if err != nil {
 		return nil, callError(address, method, err)
 	}
@@ -133,6 +136,21 @@ func (p *Port) begin(ctx context.Context, client *grpc.ClientConn, to quorate.No
 	return stream, nil
 }
 
+// openDuplex opens a stream on which both sides send. Its error is marked notDone.
+func openDuplex(ctx context.Context, client *grpc.ClientConn, h hello, method string) (grpc.ClientStream, error) {
+	header, err := h.header()
+	if err != nil {
+		return nil, notDone{err}
+	}
+	stream, err := client.NewStream(metadata.NewOutgoingContext(ctx, header), &grpc.StreamDesc{
+		StreamName: method, ServerStreams: true, ClientStreams: true,
+	}, "/"+serviceName+"/"+method)
+	if err != nil {
+		return nil, notDone{transportError(ctx, err)}
+	}
+	return stream, nil
+}
+
 // Stream requests a stream from another node. recv returns its elements, which the
 // caller may keep, and io.EOF after the last one. Any other error is like those of
 // Call, and also ends the stream. Only one goroutine may call recv. The caller must
@@ -155,6 +173,7 @@ func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, req
 	ctx, cancel := context.WithCancel(ctx)
 	stream, err := p.begin(ctx, client, to, method, request)
 	if err != nil {
+		p.observe(ctx, to, err)
 		cancel()
 		return nil, err
 	}
@@ -172,6 +191,7 @@ func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, req
 			p.metrics.calls.WithLabelValues(method, outcomeOK).Inc()
 		} else {
 			p.metrics.calls.WithLabelValues(method, outcomeOf(err)).Inc()
+			p.observe(ctx, to, err)
 			ended = callError(to.Name, method, err)
 		}
 		cancel()

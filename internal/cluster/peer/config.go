@@ -18,9 +18,9 @@ import (
 const (
 	// DefaultMaxMessageBytes is a little more than the largest snapshot of the metadata.
 	DefaultMaxMessageBytes = 272 << 20
-	// DefaultMaxConnections is enough for three connections from each node of a
-	// cluster, and more.
-	DefaultMaxConnections = 512
+	// DefaultMaxConnections is enough for four connections from each node of a
+	// large cluster, and for their tunnels.
+	DefaultMaxConnections = 2048
 	// DefaultMaxQueueBytes is enough for several of Raft's largest batches.
 	DefaultMaxQueueBytes = 64 << 20
 	// DefaultHandshakeTimeout is more than a handshake takes, even between
@@ -43,6 +43,8 @@ type Config struct {
 	Resolve func(quorate.NodeID) (address string, ok bool)
 	// Gate says which process of each node may take part. Nil admits all.
 	Gate Gate
+	// Observer learns what the port notices about other nodes. It may be nil.
+	Observer Observer
 	// TLS is the node's own certificate, and the check of the other side's, on
 	// every connection. Nil means plaintext.
 	TLS *TLS
@@ -113,6 +115,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Gate == nil {
 		c.Gate = noGate{}
+	}
+	if c.Observer == nil {
+		c.Observer = noObserver{}
 	}
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c

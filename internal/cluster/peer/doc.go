@@ -24,6 +24,9 @@
 //  7. Requests go to and come from only the process of a node that the Gate has
 //     admitted, never a copy of it (PROTOCOL 32). Greetings and the calls by which a
 //     node looks for its cluster are the exceptions.
+//  8. A connection that passes through a third node (Reroute) is the same from end to
+//     end: handshake, certificates and lanes. The third node connects only to nodes
+//     of its cluster.
 //
 // internal/nodeproto/node.proto defines the service. docs/format/rpc.md describes
 // how connections are used.

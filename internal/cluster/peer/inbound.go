@@ -15,16 +15,8 @@ import (
 
 // serveMessages is the gRPC handler of one lane's messages from one node.
 func (p *Port) serveMessages(_ any, stream grpc.ServerStream) error {
-	ctx := stream.Context()
-	h, stranger, err := p.greet(ctx)
+	h, err := p.greetMember(stream.Context(), "messages")
 	if err != nil {
-		return err
-	}
-	if stranger {
-		p.metrics.refused.Inc()
-		return status.Error(codes.FailedPrecondition, "messages are not for nodes without a cluster")
-	}
-	if err := p.admit(h); err != nil {
 		return err
 	}
 	handle := p.messages.Load()

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -176,6 +175,7 @@ func (l *lane) expire() {
 	for _, m := range over {
 		if m.failure == ErrTimeout { //nolint:errorlint // as set by send
 			l.metrics.timeouts.Inc()
+			l.port.cfg.Observer.Suspect(l.to)
 			m.done(nil, fmt.Errorf("node %s, lane %s: %w: waited %v", l.to.Name, laneName(l.id), ErrTimeout, m.deadline.Sub(m.sent)))
 			continue
 		}
@@ -210,7 +210,11 @@ func (l *lane) answer(a numbered) {
 	l.mu.Unlock()
 	if m != nil {
 		l.metrics.answered.Inc()
-		l.metrics.roundTrip.Observe(time.Since(m.sent).Seconds())
+		took := time.Since(m.sent)
+		l.metrics.roundTrip.Observe(took.Seconds())
+		if took > slowMessage && l.id != laneBulk { // those wait for whole files
+			l.port.cfg.Observer.Suspect(l.to)
+		}
 		m.done(a.body, nil)
 	}
 }
@@ -268,6 +272,7 @@ func (l *lane) run() {
 		}
 		if err := l.connected(ctx); err != nil {
 			err = fmt.Errorf("node %s, lane %s: %w", l.to.Name, laneName(l.id), err)
+			l.port.observe(ctx, l.to, err)
 			l.fail(errors.As(err, new(notDone)), err)
 		}
 		// For messages that were queued in the meantime, the wake-up may be lost,
@@ -301,15 +306,9 @@ func (l *lane) connected(ctx context.Context) error {
 		return err
 	}
 	h.lane = l.id
-	header, err := h.header()
+	stream, err := openDuplex(ctx, client, h, methodMessages)
 	if err != nil {
-		return notDone{err}
-	}
-	stream, err := client.NewStream(metadata.NewOutgoingContext(ctx, header), &grpc.StreamDesc{
-		StreamName: methodMessages, ServerStreams: true, ClientStreams: true,
-	}, "/"+serviceName+"/"+methodMessages)
-	if err != nil {
-		return notDone{transportError(ctx, err)}
+		return err
 	}
 	var broken error
 	ended := make(chan struct{})

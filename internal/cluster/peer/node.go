@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -29,16 +30,17 @@ const (
 )
 
 // node contains the connections to another node, one for each lane's messages. The
-// last one also carries calls and streams. A connection is only opened when it is
-// used.
+// last one also carries calls and streams. Probes have a further one. A connection is only
+// opened when it is used.
 type node struct {
 	id    quorate.NodeID
 	conns [laneCount]*conn
 	lanes [laneCount]*lane
+	probe *conn // never passes through another node
 }
 
 func newNode(p *Port, id quorate.NodeID) *node {
-	n := &node{id: id}
+	n := &node{id: id, probe: &conn{port: p, to: id}}
 	for i := range n.conns {
 		n.conns[i] = &conn{port: p, to: id}
 		n.lanes[i] = newLane(p, n.conns[i], id, uint8(i))
@@ -51,7 +53,7 @@ func (n *node) bulk() *conn { return n.conns[laneBulk] }
 
 func (n *node) connected() int {
 	count := 0
-	for _, c := range n.conns {
+	for _, c := range append(n.conns[:], n.probe) {
 		if c.connected() {
 			count++
 		}
@@ -64,7 +66,7 @@ func (n *node) close() {
 	for _, l := range n.lanes {
 		l.close()
 	}
-	for _, c := range n.conns {
+	for _, c := range append(n.conns[:], n.probe) {
 		c.close()
 	}
 }
@@ -76,17 +78,19 @@ type conn struct {
 
 	mu      sync.Mutex // guards what follows
 	closed  bool
+	via     quorate.NodeID // the node that it passes through, or zero
 	address string
 	client  *grpc.ClientConn
+	socket  *atomic.Pointer[net.Conn] // the latest that client has opened
 }
 
 // get returns the connection. gRPC opens it when it is used. If the node's address
 // has changed in the map, everything in progress at the old address fails, because
 // the node is no longer there.
 func (c *conn) get() (*grpc.ClientConn, error) {
-	address, ok := c.port.cfg.Resolve(c.to)
-	if !ok {
-		return nil, notDone{fmt.Errorf("%w: the map has no address of node %s", ErrUnreachable, c.to)}
+	address, err := c.port.resolve(c.to)
+	if err != nil {
+		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,15 +100,32 @@ func (c *conn) get() (*grpc.ClientConn, error) {
 	if c.client != nil && c.address == address {
 		return c.client, nil
 	}
-	client, err := c.port.dial(address, c.to.Name)
+	via, socket := c.via, new(atomic.Pointer[net.Conn])
+	client, err := c.port.dial(c.to.Name, func(ctx context.Context) (opened net.Conn, err error) {
+		if via == (quorate.NodeID{}) {
+			opened, err = c.port.cfg.Dial(ctx, address)
+		} else {
+			opened, err = c.port.openTunnel(ctx, via, c.to)
+		}
+		if err == nil {
+			socket.Store(&opened)
+		}
+		return opened, err
+	})
 	if err != nil {
 		return nil, notDone{err}
 	}
-	if c.client != nil {
-		_ = c.client.Close() // Close fails only if the connection was closed before
-	}
-	c.client, c.address = client, address
+	c.abortLocked()
+	c.client, c.address, c.socket = client, address, socket
 	return client, nil
+}
+
+func (p *Port) resolve(node quorate.NodeID) (address string, err error) {
+	address, ok := p.cfg.Resolve(node)
+	if !ok {
+		return "", notDone{fmt.Errorf("%w: the map has no address of node %s", ErrUnreachable, node)}
+	}
+	return address, nil
 }
 
 func (c *conn) connected() bool {
@@ -113,22 +134,51 @@ func (c *conn) connected() bool {
 	return c.client != nil && c.client.GetState() == connectivity.Ready
 }
 
+// reroute fails everything in progress. The next request connects again, through a node, or
+// directly if that is zero.
+func (c *conn) reroute(via quorate.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.via = via
+	c.abortLocked()
+}
+
+func (c *conn) abort() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.abortLocked()
+}
+
+// abortLocked ends the connection at once. The socket is closed first, because gRPC would wait
+// seconds for room in it. Its unsent bytes are dropped, or they would go on filling a thin link.
+func (c *conn) abortLocked() {
+	if c.client == nil {
+		return
+	}
+	if socket := c.socket.Load(); socket != nil {
+		if tcp, ok := (*socket).(*net.TCPConn); ok {
+			_ = tcp.SetLinger(0) // fails only if the socket is closed
+		}
+		_ = (*socket).Close() // gRPC may have closed it
+	}
+	_ = c.client.Close() // Close fails only if the connection was closed before
+	c.client = nil
+}
+
 func (c *conn) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
-	if c.client != nil {
-		_ = c.client.Close() // Close fails only if the connection was closed before
-	}
+	c.abortLocked()
 }
 
-// dial returns a client for an address at which the node with the given name must
-// answer. If the name is empty, any node may answer. dial does not connect yet.
-func (p *Port) dial(address, name string) (*grpc.ClientConn, error) {
+// dial returns a client for the connections that open makes. The node with the given name must
+// answer on them. If the name is empty, any node may answer. dial does not connect yet.
+func (p *Port) dial(name string, open func(context.Context) (net.Conn, error)) (*grpc.ClientConn, error) {
 	pauses := backoff.Config{BaseDelay: shortestPause, Multiplier: 1.6, Jitter: 0.2, MaxDelay: longestPause}
-	// The target is not an address, so that only Dial uses the address.
+	// The target is not an address, so that only open uses the address.
 	client, err := grpc.NewClient("passthrough:///node",
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return p.cfg.Dial(ctx, address) }),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return open(ctx) }),
 		grpc.WithAuthority("quorate"),
 		grpc.WithTransportCredentials(clientCredentials(p.cfg.TLS, name, p.cfg.Cluster)),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: pauses, MinConnectTimeout: connectTimeout}),

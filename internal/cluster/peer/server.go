@@ -32,6 +32,7 @@ const (
 	methodMessages = "Messages"
 	methodCall     = "Call"
 	methodStream   = "Stream"
+	methodTunnel   = "Tunnel"
 )
 
 const (
@@ -83,6 +84,7 @@ func (p *Port) newServer() *grpc.Server {
 		Streams: []grpc.StreamDesc{
 			{StreamName: methodStream, Handler: p.serveStream, ServerStreams: true},
 			{StreamName: methodMessages, Handler: p.serveMessages, ServerStreams: true, ClientStreams: true},
+			{StreamName: methodTunnel, Handler: p.serveTunnel, ServerStreams: true, ClientStreams: true},
 		},
 	}, nil)
 	return s
@@ -164,6 +166,19 @@ func (p *Port) greet(ctx context.Context) (h hello, stranger bool, err error) {
 	return h, stranger, nil
 }
 
+// greetMember is greet for what only admitted processes of this cluster may open.
+func (p *Port) greetMember(ctx context.Context, what string) (hello, error) {
+	h, stranger, err := p.greet(ctx)
+	if err != nil {
+		return hello{}, err
+	}
+	if stranger {
+		p.metrics.refused.Inc()
+		return hello{}, status.Errorf(codes.FailedPrecondition, "%s are not for nodes without a cluster", what)
+	}
+	return h, p.admit(h)
+}
+
 // identify checks that the connection's certificate belongs to the node that the
 // request claims to come from.
 func (p *Port) identify(ctx context.Context, h hello) error {
@@ -202,6 +217,9 @@ func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ g
 	method, request, err := decodeRequest(in.b)
 	if err != nil {
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
+	}
+	if !stranger {
+		p.cfg.Observer.Heard(caller.from)
 	}
 	h, ok := p.handler(method)
 	// Whoever looks for a cluster knows only addresses, and has greeted nobody.
@@ -245,16 +263,8 @@ func (p *Port) recovered(method string, err *error) {
 
 // serveStream is the gRPC handler of calls that are answered with a stream.
 func (p *Port) serveStream(_ any, stream grpc.ServerStream) error {
-	ctx := stream.Context()
-	caller, stranger, err := p.greet(ctx)
+	caller, err := p.greetMember(stream.Context(), "streams")
 	if err != nil {
-		return err
-	}
-	if stranger {
-		p.metrics.refused.Inc()
-		return status.Error(codes.FailedPrecondition, "streams are not for nodes without a cluster")
-	}
-	if err := p.admit(caller); err != nil {
 		return err
 	}
 	var in incoming
