@@ -95,6 +95,12 @@ type HostConfig struct {
 	// fsynced. It must return soon after ctx ends. Default: a manifest needs no
 	// files.
 	Fetch func(ctx context.Context, set quorate.ReplicaSetID, replica quorate.ReplicaID, from quorate.NodeID, payload []byte) error
+	// MayLead reports whether the links of a voter's node allow it to lead. running are the
+	// nodes of the group's voters, without those whose replica is known not to run. quorum is how
+	// many voters commit an entry. A replica that may not lead steps down, and does not run for
+	// leader. MayLead is called for each group a few times a second. It must be fast, and must not
+	// keep the slice. Default: all may lead.
+	MayLead func(node quorate.NodeID, running []quorate.NodeID, quorum int) bool
 	// TrailingBytes of the log are kept after a flush, for members that lag, in
 	// sets with several members. Default: 64 MiB.
 	TrailingBytes int

@@ -32,6 +32,7 @@ type Group struct {
 	gate      *gate
 	pace      *pace
 	seen      sightings
+	yield     yield
 	opened    time.Time
 	openedIn  uint64 // the term that the replica was in then
 

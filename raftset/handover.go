@@ -52,6 +52,9 @@ func (g *Group) handOver(ctx context.Context, to quorate.ReplicaID) error {
 	if err := g.checkFit(target.Member); err != nil {
 		return err
 	}
+	if !g.MayLead(to) {
+		return quorate.Errorf(quorate.Unavailable, "set %d: %s may not lead, because its links to a majority are broken", g.set, target.Member)
+	}
 	release, err := g.proposer.hold(ctx)
 	if err != nil {
 		return err

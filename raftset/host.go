@@ -35,6 +35,8 @@ type Host struct {
 	closed bool
 	// groups has an entry for each open set; it is nil while the set opens.
 	groups map[quorate.ReplicaSetID]*Group
+	// running is the pulse's buffer for HostConfig.MayLead.
+	running []quorate.NodeID
 }
 
 // NewHost makes a host without replicas. It makes the directory if necessary.

@@ -241,6 +241,9 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 	case askVote, askPreVote:
 		return b.answerCandidate(in, header)
 	case askElection:
+		if g.yield.active.Load() {
+			return nil, errYields
+		}
 		if !g.mayRun(in.term) {
 			return nil, refuse(refusedStale)
 		}

@@ -33,6 +33,7 @@ type metrics struct {
 	rounds           prometheus.Counter
 	refusals         prometheus.Counter
 	installs         prometheus.Counter
+	yields           prometheus.Counter
 	transfers        *prometheus.CounterVec
 }
 
@@ -72,6 +73,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		rounds:    set.Counter("quorate_raft_quorum_rounds_total", "Messages sent to other nodes to confirm reads, each for all sets and reads that waited."),
 		refusals:  set.Counter("quorate_raft_refused_messages_total", "Messages that another member refused, or answered in a way that was not understood."),
 		installs:  set.Counter("quorate_raft_installed_manifests_total", "Manifests that this node's leaders installed on members that lagged behind the log."),
+		yields:    set.Counter("quorate_raft_yielded_leaderships_total", "Leaderships that this node gave up because its links to a majority of the set were broken."),
 		transfers: set.CounterVec("quorate_raft_leadership_transfers_total", "Leaderships that were to be handed over, by outcome: done, failed.", "outcome"),
 	}
 	instruments.StartAtZero(m.flushes, "published", "empty", "failed")

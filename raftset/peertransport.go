@@ -141,6 +141,7 @@ func (t *peerTransport) read(to Member, answer []byte, response any) error {
 	}
 	if err != nil {
 		t.group.host.metrics.refusals.Inc()
+		t.group.yield.noteRejection(to.Replica)
 		return fmt.Errorf("member %s: %w", to, err)
 	}
 	return nil
@@ -200,7 +201,8 @@ func (t *peerTransport) noteAppend(id raft.ServerID, args *raft.AppendEntriesReq
 // AppendEntries implements raft.Transport.
 func (t *peerTransport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	*resp = raft.AppendEntriesResponse{}
-	if err := t.group.gate.mayLead(); err != nil {
+	if err := t.group.mayAppend(); err != nil {
+		t.group.pace.wake() // the library's pause after a failure grows with its timeout
 		return err
 	}
 	if isHeartbeat(args) {
@@ -268,6 +270,9 @@ func (t *peerTransport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args
 	if !t.group.gate.mayElect(args.Term, position{term: args.LastLogTerm, index: args.LastLogIndex}) {
 		return refuse(refusedHeld)
 	}
+	if t.group.yield.active.Load() {
+		return errYields
+	}
 	if !args.LeadershipTransfer || !t.promise.isCalled(args.Term) {
 		if t.promise.forbids(t.group.local, time.Now()) {
 			return errPromised
@@ -291,7 +296,8 @@ func (t *peerTransport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, a
 	if t.promise.forbids(t.group.local, time.Now()) || !t.group.gate.mayElect(math.MaxUint64, last) {
 		return errNoPreVote
 	}
-	if err := t.call(id, t.control(t.to(id, askPreVote).preVoteRequest(args)), resp); err != nil {
+	// A replica that yields asks too, and so learns which members run. A pre-vote changes nothing there.
+	if err := t.call(id, t.control(t.to(id, askPreVote).preVoteRequest(args)), resp); err != nil || t.group.yield.active.Load() {
 		return errNoPreVote
 	}
 	return nil
@@ -318,7 +324,7 @@ func (t *peerTransport) control(message []byte) letter {
 // the library's own request go out, which takes as long as the state machine needs
 // to open what is on the follower's disk, and acknowledges that.
 func (t *peerTransport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	if err := t.group.gate.mayLead(); err != nil {
+	if err := t.group.mayAppend(); err != nil {
 		return err
 	}
 	payload, err := io.ReadAll(io.LimitReader(data, maxPayloadBytes+1))

@@ -88,7 +88,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if len(args.Entries) == 0 {
 		p.awaitWork()
 	}
-	if err := p.transport.group.gate.mayLead(); err != nil {
+	if err := p.transport.group.mayAppend(); err != nil {
 		return nil, err
 	}
 	if p.lag(args) > maxPipelinedLag {

@@ -26,7 +26,11 @@ func (h *Host) pulse() {
 	}
 	now, quiet := time.Now(), 0
 	for _, g := range h.groups {
-		if g != nil && g.pace.pulse(now) {
+		if g == nil {
+			continue
+		}
+		h.running = g.judgeLinks(now, h.running)
+		if g.pace.pulse(now) {
 			quiet++
 		}
 	}

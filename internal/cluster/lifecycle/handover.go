@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
 )
 
 const (
@@ -40,7 +41,7 @@ func (m *Manager) handoverDueLocked(set *metasvc.ReplicaSet, r *replica, now tim
 	preferred := set.Members[0].Replica
 	_, leads := r.group.Leadership()
 	space, known := m.guard.spaceOf(set.Members[0].Node, now)
-	if !leads || indexOf(r.group.Configuration().Voters, preferred) < 0 || !isCaughtUp(r.group, preferred, now) ||
+	if !leads || indexOf(r.group.Configuration().Voters, preferred) < 0 || !canLead(r.group, preferred, now) ||
 		known && space > metasvc.SpaceAmple {
 		r.prefer.since = time.Time{}
 		return false
@@ -49,6 +50,11 @@ func (m *Manager) handoverDueLocked(set *metasvc.ReplicaSet, r *replica, now tim
 		r.prefer.since = now
 	}
 	return r.prefer.ready(now)
+}
+
+// canLead reports whether a member could take over the leadership: it has caught up, and its links allow it.
+func canLead(g *raftset.Group, replica replicaID, now time.Time) bool {
+	return isCaughtUp(g, replica, now) && g.MayLead(replica)
 }
 
 func (p *preference) ready(now time.Time) bool {

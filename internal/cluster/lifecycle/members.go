@@ -241,7 +241,7 @@ func (m *Manager) remove(ctx context.Context, r *replica, old replicaID) error {
 func successor(g *raftset.Group, c raftset.Configuration, but replicaID) (to replicaID, ok bool) {
 	now := time.Now()
 	for _, v := range c.Voters {
-		if v.Replica != but && isCaughtUp(g, v.Replica, now) {
+		if v.Replica != but && canLead(g, v.Replica, now) {
 			return v.Replica, true
 		}
 	}

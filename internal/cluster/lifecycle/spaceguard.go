@@ -142,7 +142,7 @@ func (s *spaceGuard) better(g *raftset.Group, now time.Time) (to replicaID, ok b
 	most, own := metasvc.SpaceExhausted, s.space.Level()
 	for _, v := range g.Configuration().Voters {
 		level, known := s.spaceOf(v.Node, now)
-		if v.Node == s.peers.self || !known || level >= own || level >= most || level >= metasvc.SpaceFull || !isCaughtUp(g, v.Replica, now) {
+		if v.Node == s.peers.self || !known || level >= own || level >= most || level >= metasvc.SpaceFull || !canLead(g, v.Replica, now) {
 			continue
 		}
 		to, ok, most = v.Replica, true, level
