@@ -20,10 +20,6 @@ import (
 // It is meant for a node that hangs: a broken connection fails at once.
 const forwardTimeout = 5 * time.Second
 
-// lookEvery is how often a forwarded write checks whether another node leads now. A
-// node that hangs cannot say that it was replaced.
-const lookEvery = forwardTimeout / 20
-
 // write makes the leader of a set apply an encoded batch: the replica on this node, or
 // another node's after one forward.
 func (r *Router) write(ctx context.Context, set quorate.ReplicaSetID, batch []byte) (*wire.BatchResult, error) {
@@ -110,11 +106,11 @@ func (r *Router) forward(ctx context.Context, method string, req setRequest, loc
 	encoded := req.encode()
 	var errs []error
 	for node, ok := s.next(); ok; node, ok = s.next() {
-		answer, err := r.ask(ctx, node, method, encoded, func() quorate.NodeID {
-			if leader := r.leaderFromHere(req.Set); leader != node && leader != known {
+		answer, err := r.ask(ctx, node, method, encoded, func(ctx context.Context) quorate.NodeID {
+			if leader := r.leaderFromHere(req.Set); leader != (quorate.NodeID{}) && leader != node && leader != known {
 				return leader
 			}
-			return quorate.NodeID{}
+			return r.successor(ctx, node, req.Set)
 		})
 		r.metrics.forwarded.WithLabelValues(method, resultOf(err)).Inc()
 		if err == nil {
@@ -158,41 +154,19 @@ func (r *Router) newestRecord(ctx context.Context, id quorate.ReplicaSetID) (*me
 // calls successor, which returns the node that leads instead, or zero if it knows of
 // none. Once another node leads, ask stops waiting, because the old leader is not
 // expected to answer.
-func (r *Router) ask(ctx context.Context, node quorate.NodeID, method string, req []byte, successor func() quorate.NodeID) (*nodeproto.SetResponse, error) {
+func (r *Router) ask(ctx context.Context, node quorate.NodeID, method string, req []byte, successor func(context.Context) quorate.NodeID) (*nodeproto.SetResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	defer cancel()
 	ctx, replace := context.WithCancelCause(ctx)
-	looked := make(chan struct{})
-	first := time.AfterFunc(lookEvery, func() {
-		defer close(looked)
-		tick := time.NewTicker(lookEvery)
-		defer tick.Stop()
-		for ctx.Err() == nil {
-			if leader := successor(); leader != (quorate.NodeID{}) {
-				replace(&replacedError{leader})
-				return
-			}
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-			}
+	defer replace(nil)
+	defer whileWaiting(ctx, func(ctx context.Context) bool {
+		leader := successor(ctx)
+		if leader != (quorate.NodeID{}) {
+			replace(&replacedError{leader})
 		}
-	})
-	defer func() {
-		cancel()
-		if !first.Stop() {
-			<-looked
-		}
-		replace(nil)
-	}()
+		return leader != quorate.NodeID{}
+	})()
 	return r.askPatiently(ctx, node, method, req)
-}
-
-// replacedError says that a request stopped waiting for a node because another node
-// leads.
-type replacedError struct{ leader quorate.NodeID }
-
-func (e *replacedError) Error() string {
-	return fmt.Sprintf("it did not answer, and node %s leads meanwhile", e.leader.Name)
 }
 
 // askPatiently is ask without its timeout.

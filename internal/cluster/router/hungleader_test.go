@@ -7,7 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -64,6 +67,65 @@ func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
 				} else {
 					t.Logf("the write took %v", took)
 				}
+			})
+		})
+	}
+}
+
+// abandoning are Links that end the requests to a silent node.
+type abandoning struct {
+	soundLinks
+	abandon context.CancelFunc
+}
+
+func (a abandoning) Abandon(quorate.NodeID) { a.abandon() }
+
+// silence has a node stop as by SIGSTOP, at the first request of a method: it answers nothing, and no connection breaks.
+func (r *replicatedRig) silence(node quorate.NodeID, from string) {
+	connected, abandon := context.WithCancel(r.t.Context())
+	r.t.Cleanup(abandon)
+	r.links = abandoning{abandon: abandon}
+	r.network.setHarm(func(ctx context.Context, to quorate.NodeID, method string, _ int) error {
+		r.network.mu.Lock()
+		p := r.network.ports[node]
+		p.silent = p.silent || to == node && method == from
+		hangs := p.silent && to == node
+		r.network.mu.Unlock()
+		if !hangs {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
+		case <-connected.Done():
+			return errCut
+		}
+	})
+}
+
+// The rig's own router has no replica of the sets, so no election tells it anything. The time is virtual.
+func TestProtocol27ASilentLeaderCostsANodeWithoutTheSetThreeSecondsAtMost(t *testing.T) {
+	t.Parallel()
+	for _, method := range []string{methodWrite, methodPin, methodSelect} {
+		t.Run(method, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newReplicatedRig(t)
+				require.NoError(t, r.writeBy(r.Router, manySeries(20, r.start)...))
+				r.silence(r.leaderOf(r.sets[0]), method)
+				began, want := time.Now(), 20
+				if method == methodWrite {
+					require.NoError(t, r.writeBy(r.Router, manySeries(20, r.start+1)...))
+					want = 40
+				}
+				n, _, err := r.countBy(r.Router, quorate.ConsistencyDefault)
+				if method == methodSelect { // promql evaluates such a query again
+					require.True(t, queryctx.IsLostView(err), "%v", err)
+					n, _, err = r.countBy(r.Router, quorate.ConsistencyDefault)
+				}
+				require.NoError(t, err)
+				require.Equal(t, want, n)
+				require.Greater(t, time.Since(began), time.Second, "no leader was lost")
+				require.LessOrEqual(t, time.Since(began), 3*time.Second)
 			})
 		})
 	}

@@ -46,6 +46,8 @@ type port struct {
 	// Guarded by the network's mu. Up is closed when the node goes down.
 	up   chan struct{}
 	down bool
+	// silent cuts off only the messages of Raft. A test harms the requests itself.
+	silent bool
 }
 
 func (n *network) port(node quorate.NodeID) *port {

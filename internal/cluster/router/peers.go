@@ -36,6 +36,7 @@ const (
 	methodWrite     = "set.write"
 	methodDelete    = "set.delete"
 	methodCompact   = "set.compact"
+	methodLeads     = "set.leads"
 	methodLog       = "set.log"
 	methodPin       = "set.pin"
 	methodSelect    = "set.select"
@@ -190,11 +191,11 @@ func (r *Router) searchNearest(m *metasvc.Map, set *metasvc.ReplicaSet) *search 
 	return s
 }
 
-// suspectsLast moves nodes that do not answer at the moment to the end.
+// suspectsLast moves nodes to the end that do not answer at the moment, or have no sound route.
 func (r *Router) suspectsLast(s *search) {
 	var well, suspects []quorate.NodeID
 	for _, node := range s.waiting {
-		if node != r.self && r.peerNotes.isSuspect(node) {
+		if node != r.self && (r.peerNotes.isSuspect(node) || !r.links.Reaches(node)) {
 			suspects = append(suspects, node)
 		} else {
 			well = append(well, node)

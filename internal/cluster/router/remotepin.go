@@ -15,7 +15,7 @@ import (
 
 // pinTimeout bounds how long a query waits for one node's views. It is longer than that
 // node takes to refuse (confirmTimeout).
-const pinTimeout = 3 * time.Second
+const pinTimeout = confirmTimeout + time.Second/2
 
 // errNoAnswerInTime says that a query stopped waiting for a node.
 var errNoAnswerInTime = quorate.Errorf(quorate.Unavailable, "no answer in time")
@@ -26,12 +26,20 @@ var errNoAnswerInTime = quorate.Errorf(quorate.Unavailable, "no answer in time")
 // lost too.
 func (p *pinning) pinAt(ctx context.Context, node quorate.NodeID, wants []*want) {
 	life, cancel := context.WithCancelCause(p.life)
+	stop := p.watchLeader(life, cancel, node, wants)
 	views, err := p.askForViews(ctx, life, cancel, node, wants)
 	if views > 0 && err == nil {
-		p.result.addStream(func() { cancel(nil) })
+		p.result.addStream(func() {
+			cancel(nil)
+			stop()
+		})
 		return
 	}
+	if replaced := new(replacedError); err != nil && errors.As(context.Cause(life), &replaced) {
+		ctx = life
+	}
 	cancel(nil)
+	stop()
 	if err == nil {
 		return
 	}
@@ -41,6 +49,29 @@ func (p *pinning) pinAt(ctx context.Context, node quorate.NodeID, wants []*want)
 			w.fail(err)
 		}
 	}
+}
+
+// watchLeader ends the views on a node that has fallen silent and has been replaced as a leader. It ends the reads
+// of those views too, so that the query is evaluated again.
+func (p *pinning) watchLeader(life context.Context, cancel context.CancelCauseFunc, node quorate.NodeID, wants []*want) (stop func()) {
+	var sets []quorate.ReplicaSetID
+	for _, w := range wants {
+		if w.mode == pinConfirmed && len(w.set.Members) > 1 {
+			sets = append(sets, w.set.ID)
+		}
+	}
+	if len(sets) == 0 {
+		return func() {}
+	}
+	r := p.router
+	return whileWaiting(life, func(ctx context.Context) bool {
+		leader := r.successor(ctx, node, sets...)
+		if leader != (quorate.NodeID{}) {
+			cancel(&replacedError{leader})
+			r.links.Abandon(node)
+		}
+		return leader != quorate.NodeID{}
+	})
 }
 
 // askForViews opens the stream and processes the responses. It returns the number of

@@ -87,7 +87,7 @@ func (m *messenger) cut(to quorate.NodeID) bool {
 	n := m.port.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return m.port.down || n.ports[to] == nil || n.ports[to].down
+	return m.port.down || m.port.silent || n.ports[to] == nil || n.ports[to].down || n.ports[to].silent
 }
 
 // replicatedRig is a rig with a bucket of the hour before its others, whose two

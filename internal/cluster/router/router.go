@@ -25,6 +25,8 @@ type Config struct {
 	// means a single node.
 	Self  quorate.NodeID
 	Peers Peers
+	// Links knows which other nodes can be reached; nil means all.
+	Links Links
 	// Now is the clock for the check of future timestamps; nil means time.Now.
 	Now func() time.Time
 	// WriteTimeout bounds one write with all its retries. Zero means 25 s, which is a
@@ -64,6 +66,7 @@ type Router struct {
 	replicas     *Replicas
 	self         quorate.NodeID
 	peers        Peers // nil for a node alone
+	links        Links
 	peerNotes    acquaintances
 	served       *servedViews
 	remoteBytes  atomic.Int64 // Config.MaxRemoteBytes
@@ -103,7 +106,7 @@ const routeCacheSeries = 4 << 20
 func New(c Config) *Router {
 	r := &Router{
 		meta: c.Meta, replicas: c.Replicas, now: c.Now,
-		self: c.Self, peers: c.Peers,
+		self: c.Self, peers: c.Peers, links: cmp.Or[Links](c.Links, soundLinks{}),
 		writeTimeout: cmp.Or(c.WriteTimeout, 25*time.Second),
 		queryTimeout: cmp.Or(c.QueryTimeout, 10*time.Second),
 		compact:      c.Compact,

@@ -19,6 +19,7 @@ func (r *Router) Register(h Handlers) {
 	h.Handle(methodWrite, r.handleWrite)
 	h.Handle(methodDelete, r.handleDelete)
 	h.Handle(methodCompact, r.handleCompact)
+	h.Handle(methodLeads, r.handleLeads)
 	h.Handle(methodLog, r.handleLog)
 	h.HandleStream(methodPin, r.handlePin)
 	h.HandleStream(methodSelect, r.handleSelect)
