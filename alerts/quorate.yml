@@ -82,6 +82,16 @@ groups:
       description: "The cluster has not heard from {{ $labels.node }} for {{ $value | humanizeDuration }}."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodesilent
 
+  - alert: QuorateLinkBroken
+    # The links to a node that is down are broken too.
+    expr: quorate_peer_broken_links > 0 unless on (cluster) quorate_meta_node_silence_seconds > 10
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A link between nodes is broken.
+      description: "Nodes that {{ $labels.instance }} does not reach, or too slowly: {{ $value }}."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratelinkbroken
+
   - alert: QuorateReplicaBroken
     expr: quorate_node_broken_replicas > 0
     for: 1h

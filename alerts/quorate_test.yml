@@ -161,6 +161,23 @@ tests:
         summary: A node is gone.
         description: "The cluster has not heard from node-2 for 11m 0s."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodesilent
+# A firewall is in the way in one cluster. In the other one, a node is down.
+- name: QuorateLinkBroken
+  interval: 1m
+  input_series:
+  - {series: 'quorate_peer_broken_links{cluster="one", instance="a"}', values: '1x11'}
+  - {series: 'quorate_meta_node_silence_seconds{cluster="one", instance="a", node="node-2"}', values: '1x11'}
+  - {series: 'quorate_peer_broken_links{cluster="two", instance="b"}', values: '1x11'}
+  - {series: 'quorate_meta_node_silence_seconds{cluster="two", instance="b", node="node-2"}', values: '60+60x11'}
+  alert_rule_test:
+  - alertname: QuorateLinkBroken
+    eval_time: 11m
+    exp_alerts:
+    - exp_labels: {cluster: one, instance: a, severity: warning}
+      exp_annotations:
+        summary: A link between nodes is broken.
+        description: "Nodes that a does not reach, or too slowly: 1."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratelinkbroken
 # No other node can take the replicas.
 - name: QuorateReplicaBroken
   interval: 1m

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/cluster/lineage"
+	"github.com/quorate/quorate/internal/cluster/links"
 	"github.com/quorate/quorate/internal/cluster/metalink"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/peer"
@@ -58,6 +59,7 @@ type member struct {
 	peers     net.Listener                     // of port
 	port      *peer.Port
 	lineage   *lineage.Keeper
+	links     *links.Monitor
 	greeter   *metalink.Greeter
 	host      *raftset.Host
 }
@@ -98,13 +100,18 @@ func (m *member) openPort() (err error) {
 	if err != nil {
 		return err
 	}
+	m.links, err = links.New(links.Config{Self: m.identity.Node, Nodes: m.nodes, Logger: m.logger, Registerer: m.options.Registry})
+	if err != nil {
+		return err
+	}
 	m.port, err = peer.Open(peer.Config{
 		Cluster: m.cluster, Self: m.identity.Node, Listener: m.peers, Resolve: m.addressOf, Gate: m.lineage, TLS: tls,
-		Logger: m.logger, Registerer: m.options.Registry,
+		Observer: m.links, Logger: m.logger, Registerer: m.options.Registry,
 	})
 	if err != nil {
 		return err
 	}
+	m.links.Start(m.port)
 	greeter := metalink.GreeterConfig{
 		Self: m.identity.Node, State: !m.identity.Cluster.IsZero(), Cluster: m.cluster, Port: m.port,
 		Keep: func(promised quorate.NodeID) error { return keepPromise(m.settings.DataDir, promised) },
@@ -125,6 +132,7 @@ func (m *member) openHost() (err error) {
 		Disk:          durable.Disk{FS: m.disk.reclaimer},
 		Node:          m.identity.Node,
 		Messenger:     m.port,
+		MayLead:       m.links.MayLead,
 		Fetch:         m.disk.fetchManifest,
 		Logger:        m.logger,
 		Registerer:    m.options.Registry,
@@ -141,6 +149,12 @@ func (m *member) openHost() (err error) {
 	}
 	m.port.HandleMessages(m.host.Deliver)
 	return nil
+}
+
+// nodes returns the nodes of the cluster, or none before the map is open.
+func (m *member) nodes() []quorate.NodeID {
+	nodes, _ := m.Members()
+	return nodes
 }
 
 // cluster returns the cluster that the node belongs to, or zero before it has entered
@@ -296,6 +310,9 @@ func (m *member) formats() quorate.FormatRange {
 // close closes what is open. The metadata service and all replicas must be closed. The error
 // includes the node's failure, which is final once the keeper is closed.
 func (m *member) close() error {
+	if m.links != nil {
+		m.links.Close()
+	}
 	if m.lineage != nil {
 		m.lineage.Close()
 	}

@@ -250,7 +250,7 @@ func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error)
 // newAdmin returns the admin API, which answers other nodes at once. The context bounds its reports.
 func (n *Node) newAdmin(ctx context.Context) *admin.API {
 	own := &reporter{
-		settings: &n.settings, status: n.status, meta: n.meta, host: n.member.host, replicas: n.replicas, open: n.open, series: n.series,
+		settings: &n.settings, status: n.status, meta: n.meta, host: n.member.host, links: n.member.links, replicas: n.replicas, open: n.open, series: n.series,
 		archive: n.archive, rules: n.rules, forwarders: n.forwarders, pairs: n.pairs, vitals: n.vitals,
 		reloads: n.reloader.metrics, tokens: n.listeners.access.File(),
 	}
@@ -267,7 +267,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 func (n *Node) newRouter(pool *workers.Pool) *router.Router {
 	return router.New(router.Config{
 		Meta: router.ClientMeta{Client: n.meta.Client}, Replicas: n.open, Compact: n.replicas.Compact,
-		Self: n.member.identity.Node, Peers: n.member.port, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
+		Self: n.member.identity.Node, Peers: n.member.port, Links: n.member.links, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
 		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: pool,
 		RouteCacheBytes: serieslimit.RouteShare(memoryLimit(&n.settings)), ListBytes: memoryLimit(&n.settings) / listPart,
 		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
@@ -351,7 +351,7 @@ func (n *Node) serve() error {
 	if err := n.reloader.openGateway(g, n.listeners.access.File()); err != nil {
 		return err
 	}
-	n.status.started(n.replicas, n.meta.Link, n.options.Now)
+	n.status.started(n.replicas, n.meta, n.member.links, n.options.Now)
 	n.logger.Info("listening", "http", n.HTTPAddr(), "admin", n.AdminAddr(), "peer", n.member.port.Address())
 	if s := &n.settings; s.HTTP.EnableAdminAPI && s.HTTP.AllowedHosts == "" && !s.Access.Required && s.HTTP.WebConfigFile == "" {
 		n.logger.Warn("http.listen serves the admin API without credentials, under any host name; set http.allowed_hosts or access.required")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/links"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
@@ -34,6 +35,7 @@ type reporter struct {
 	status     *status
 	meta       *metanode.Service
 	host       *raftset.Host
+	links      *links.Monitor
 	replicas   *lifecycle.Manager
 	open       *router.Replicas
 	series     *seriesnode.Memory
@@ -58,6 +60,7 @@ func (p *reporter) report(ctx context.Context) problems.Report {
 		DiskFull: p.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: p.series.Report(), Rules: p.rules.failingRules(),
 		Archive: p.archive.report(), DiskHangs: len(p.host.Stalled()) > 0,
 	}
+	r.Links = p.links.Matrix().Links()
 	r.Pairs = p.pairWarnings()
 	r.RuleFiles = problems.RuleFiles(p.rules.files.Status())
 	r.Notifications = p.rules.notifications()

@@ -8,7 +8,8 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
-	"github.com/quorate/quorate/internal/cluster/metalink"
+	"github.com/quorate/quorate/internal/cluster/links"
+	"github.com/quorate/quorate/internal/cluster/metanode"
 )
 
 // errStopping is the response to requests that a stopping node does not serve any more.
@@ -40,11 +41,15 @@ func newStatus(ctx context.Context) *status {
 // startingWith records the current step of the start, for /-/ready.
 func (s *status) startingWith(step string) { s.starting.Store(&step) }
 
-// started ends the start. From now on, the replicas say whether the node is ready.
-func (s *status) started(replicas *lifecycle.Manager, link *metalink.Link, now func() time.Time) {
+// started ends the start. From now on, the links and the replicas say whether the node is ready.
+func (s *status) started(replicas *lifecycle.Manager, meta *metanode.Service, network *links.Monitor, now func() time.Time) {
 	s.writable = func() error {
-		err := replicas.Ready(now().UnixMilli())
-		if unreached := link.Unreached(); err != nil && unreached != nil {
+		at := now().UnixMilli()
+		err := network.Matrix().Ready(meta.Client.Map(), at)
+		if err == nil {
+			err = replicas.Ready(at)
+		}
+		if unreached := meta.Link.Unreached(); err != nil && unreached != nil {
 			return fmt.Errorf("the metadata leader is not reached: %w; %w", unreached, err)
 		}
 		return err

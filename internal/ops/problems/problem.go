@@ -59,6 +59,8 @@ type Problem struct {
 	// Nodes and Sets are those that it is about.
 	Nodes []string               `json:"nodes,omitempty"`
 	Sets  []quorate.ReplicaSetID `json:"sets,omitempty"`
+	// Links are the broken links that it is about.
+	Links []Link `json:"links,omitempty"`
 	// Tenant is the name of the one that it is about.
 	Tenant   string           `json:"tenant,omitempty"`
 	TenantID quorate.TenantID `json:"tenant_id,omitempty"`
@@ -119,6 +121,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f := finder{Picture: p, silent: make(map[quorate.NodeID]time.Time)}
 	if p.Leader == (quorate.NodeID{}) || p.Beats == nil {
 		f.withoutMetadata()
+		f.links()
 		return sorted(f.list), f.short
 	}
 	if origin := p.Map.Cluster.Origin; p.Map.Cluster.Placing() { // its sets have no members yet
@@ -130,6 +133,7 @@ func Find(p Picture) (list []Problem, short int) {
 	}
 	f.broken = f.brokenReplicas()
 	f.nodes()
+	f.links()
 	f.sets()
 	f.disagreements()
 	f.few()
