@@ -36,18 +36,23 @@ func (c PlanBucket) apply(s *State, _ uint64) any {
 		HashVersion: c.HashVersion,
 		OnDemand:    c.OnDemand,
 		Pending:     c.Pending,
-		SetIDs:      make([]quorate.ReplicaSetID, len(c.Placement)),
-		OverlayIDs:  make([]quorate.ReplicaSetID, len(c.Placement)),
 		Planned:     c.Now,
 		Announced:   s.Index,
 	}
-	for shard, nodes := range c.Placement {
-		set := s.mintSet(bucket.ID, shard, c.Range, nodes)
+	s.putWithNewSets(bucket, c.Placement)
+	return PlanBucketResult{Index: s.Index, Bucket: bucket.ID, Sets: bucket.SetIDs, Created: true}
+}
+
+// putWithNewSets stores a bucket with a new set for each list of nodes.
+func (s *State) putWithNewSets(bucket *BucketRecord, placement [][]quorate.NodeID) {
+	bucket.SetIDs = make([]quorate.ReplicaSetID, len(placement))
+	bucket.OverlayIDs = make([]quorate.ReplicaSetID, len(placement))
+	for shard, nodes := range placement {
+		set := s.mintSet(bucket.ID, shard, bucket.Range, nodes)
 		bucket.SetIDs[shard] = set.ID
 		s.putSet(set)
 	}
 	s.putBucket(bucket)
-	return PlanBucketResult{Index: s.Index, Bucket: bucket.ID, Sets: bucket.SetIDs, Created: true}
 }
 
 // checkPlacement checks the rules for any placement. Whether the placement is a
@@ -119,7 +124,7 @@ func (c EffectBucket) apply(s *State, _ uint64) any {
 	}
 	if bucket.Pending && bucket.State == BucketPlanned {
 		effective := *bucket
-		effective.Pending = false
+		effective.Pending, effective.ClosedIn = false, 0
 		bucket = &effective
 		s.putBucket(bucket)
 		bucket = s.openIfReady(bucket)

@@ -6,6 +6,9 @@ import "github.com/quorate/quorate"
 // overflow.
 const maxClock = 1 << 53
 
+// second is a second in ms.
+const second = 1000
+
 // A cut (PROTOCOL 13) moves a bucket's end: at once in the map, and by a bounds
 // entry in each set's own log. The time after the new end is planned like any gap,
 // as a pending bucket, so that nothing is written there before every node knows the
@@ -27,9 +30,7 @@ func (c CutBucket) apply(s *State, term uint64) any {
 	case c.Now < 0 || c.Now > maxClock:
 		return Refuse(ReasonInvalid, "policy %q: a clock at %s cannot cut", policy.Name, quorate.FormatTime(c.Now))
 	}
-	const second = 1000
-	at := max(policy.reach(c.Now), policy.Reach)
-	at += (second - at%second) % second
+	at := policy.CutTime(c.Now)
 	if b := s.CutBefore(c.Policy, at); b != nil { // this command was sent twice
 		return CutBucketResult{Index: s.Index, Bucket: b.ID, At: at}
 	}
@@ -85,6 +86,12 @@ func (s *State) beginBounds(set *ReplicaSet, term uint64) IntentResult {
 	return s.begin(&begun, IntentBounds, term, encodeBounds(bounds))
 }
 
+// CutTime returns the earliest end (ms) that a cut at now can give a bucket. It is a full second.
+func (p *Policy) CutTime(now int64) int64 {
+	at := max(p.reach(now), p.Reach)
+	return at + (second-at%second)%second
+}
+
 // reach returns a time (ms) after every sample that the policy can have accepted.
 // It includes what any node accepts while a map that is current now remains
 // current, provided that the node's clock is correct.
@@ -123,6 +130,7 @@ func (s *State) confirmBounds(set *ReplicaSet, logIndex uint64, newest int64) {
 	}
 	after.Done = &Confirmation{ID: set.Intent.ID, Kind: IntentBounds, LogIndex: logIndex}
 	s.putSet(&after)
+	s.keepIfWritten(s.Buckets[set.Bucket], newest)
 }
 
 // CutBefore returns the policy's bucket that was cut to end at ts, or nil if there

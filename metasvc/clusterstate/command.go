@@ -75,6 +75,9 @@ const (
 	TypeKeepFork           CommandType = 66
 	TypeChangeFork         CommandType = 67
 	TypeReplaceFile        CommandType = 68
+	TypePreferLeader       CommandType = 69
+	TypeCloseBucket        CommandType = 70
+	TypeReplanBucket       CommandType = 71
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

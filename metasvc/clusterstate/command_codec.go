@@ -84,6 +84,9 @@ var commandForms = [...]commandForm{
 	TypeKeepFork:           {"keep_fork", structcodec.For[KeepFork]()},
 	TypeChangeFork:         {"change_fork", structcodec.For[ChangeFork]()},
 	TypeReplaceFile:        {"replace_file", structcodec.For[ReplaceFile]()},
+	TypePreferLeader:       {"prefer_leader", structcodec.For[PreferLeader]()},
+	TypeCloseBucket:        {"close_bucket", structcodec.For[CloseBucket]()},
+	TypeReplanBucket:       {"replan_bucket", structcodec.For[ReplanBucket]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -105,6 +108,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= TypePreferLeader:
+		return PlacementFormat
 	case t >= TypeReplaceFile:
 		return replaceFileFormat
 	case t >= TypeAnnouncePoint:

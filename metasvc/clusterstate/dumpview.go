@@ -160,6 +160,7 @@ type bucketView struct {
 	Planned   string                 `json:"planned"`
 	Announced uint64                 `json:"announced"`
 	Changed   uint64                 `json:"changed"`
+	ClosedIn  uint64                 `json:"closed_in,omitempty"`
 }
 
 type intentView struct {
@@ -383,7 +384,7 @@ func viewBucket(b *BucketRecord) bucketView {
 	return bucketView{
 		ID: b.ID, Policy: b.Policy, Start: quorate.FormatTime(b.Range.Start), End: quorate.FormatTime(b.Range.End), State: b.State.String(),
 		Hash: b.HashVersion, OnDemand: b.OnDemand, Pending: b.Pending, Cut: b.Cut, Sets: b.SetIDs, Overlays: b.OverlayIDs,
-		Planned: quorate.FormatTime(b.Planned), Announced: b.Announced, Changed: b.ModIndex,
+		Planned: quorate.FormatTime(b.Planned), Announced: b.Announced, Changed: b.ModIndex, ClosedIn: b.ClosedIn,
 	}
 }
 

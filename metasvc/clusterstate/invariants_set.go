@@ -36,7 +36,7 @@ func (s *State) checkBuckets() error {
 			}
 		}
 		ready := !b.Pending && s.formed(b)
-		if b.State != BucketPlanned && b.State != BucketOpen || ready != (b.State == BucketOpen) {
+		if b.State != BucketPlanned && b.State != BucketOpen || ready != (b.State == BucketOpen) || b.ClosedIn != 0 && !b.Pending {
 			return fmt.Errorf("bucket %d is %s, pending %t", b.ID, b.State, b.Pending)
 		}
 	}
@@ -180,14 +180,21 @@ func (s *State) checkPlace(set *ReplicaSet) error {
 	if set.Reach != 0 && (!b.Cut || set.Reach <= b.Range.End) {
 		return fmt.Errorf("it has samples up to %s past its bounds %v, and its bucket was cut: %t", quorate.FormatTime(set.Reach), set.Bounds.Range, b.Cut)
 	}
-	if want, ok := set.Intent.Bounds(); ok && (want.Version != set.Bounds.Version+1 || !b.Cut ||
-		want.Range.Start != b.Range.Start || want.Range.End < b.Range.End || want.Range.End >= set.Bounds.Range.End) {
+	if want, ok := set.Intent.Bounds(); ok && !s.mayFollow(set.Bounds, want, b) {
 		return fmt.Errorf("it has bounds %+v, is to have %+v, and its bucket is %v", set.Bounds, want, b.Range)
 	}
 	if set.State == ReplicaSetDisputed && set.Intent == nil && b.State != BucketDropping {
 		return errors.New("it is in dispute over no intent")
 	}
 	return nil
+}
+
+// mayFollow reports whether a set of a bucket may change from some bounds to the next ones. A cut
+// lowers their end, and CloseBucket only raises their version.
+func (s *State) mayFollow(bounds, next quorate.Bounds, b *BucketRecord) bool {
+	cut := b.Cut && next.Range.Start == b.Range.Start && b.Range.End <= next.Range.End && next.Range.End < bounds.Range.End
+	closed := s.Format() >= PlacementFormat && next.Range == bounds.Range
+	return next.Version == bounds.Version+1 && (cut || closed)
 }
 
 // checkState checks the fields that depend on the set's state.

@@ -269,14 +269,17 @@ type BucketRecord struct {
 	SetIDs []quorate.ReplicaSetID
 	// OverlayIDs are the overlays over them by shard, or 0 where there is none.
 	OverlayIDs []quorate.ReplicaSetID
-	// Planned is the proposer's clock (ms) when it planned the bucket. If the
-	// bucket starts later, it was planned ahead, and not because a clock had just
+	// Planned is the proposer's clock (ms) when it planned or closed the bucket. If
+	// the bucket starts later, it was planned ahead, and not because a clock had just
 	// jumped.
 	Planned int64
 	// Announced is the index of the entry that planned the bucket or began to drop
 	// it.
 	Announced uint64
 	ModIndex  uint64
+	// ClosedIn is the metadata group's term in which CloseBucket began to replace the bucket's sets,
+	// or 0 if no replacement is under way.
+	ClosedIn uint64 `since:"13"`
 }
 
 // RecordKind identifies a table of the state.
