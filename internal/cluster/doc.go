@@ -2,5 +2,6 @@
 // the way to the metadata (metalink), one process for each node (lineage), the routing of
 // writes and reads to their sets (router), the replicas of a node from creation to drop
 // (lifecycle), its replica of the metadata (metanode), what the nodes' files ask of the
-// cluster (declared), and whether a set has enough good replicas (health).
+// cluster (declared), whether a set has enough good replicas (health), and where replicas
+// should be (placement).
 package cluster

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
 )
@@ -116,6 +117,8 @@ type Controller struct {
 	status []LoopStatus
 	// held is changed only by Run.
 	held tenure
+	// moves are those of the last pass.
+	moves []placement.Move
 }
 
 // NewController returns a controller. It does nothing until Run is called.
@@ -200,7 +203,7 @@ func (c *Controller) pass(ctx context.Context) error {
 	term, leading := c.cfg.Leadership()
 	if !leading {
 		c.mu.Lock()
-		c.held = tenure{}
+		c.held, c.moves = tenure{}, nil
 		c.mu.Unlock()
 		c.quiet.forget()
 		c.noteUndecided(nil)
@@ -234,7 +237,9 @@ func (c *Controller) pass(ctx context.Context) error {
 	}
 	var undecided []quorate.ReplicaSetID
 	var kept []string
+	var moves []placement.Move
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
+		moves = views(s).placement().Moves()
 		v := views(s).unsettled()
 		undecided = v.undecided()
 		kept = c.cfg.keptValues(s)
@@ -243,6 +248,9 @@ func (c *Controller) pass(ctx context.Context) error {
 		c.lapse = v.nextLapse()
 		c.mapLags = pending && c.cfg.MapVersion != nil && c.cfg.MapVersion() < s.Index
 	})
+	c.mu.Lock()
+	c.moves = moves
+	c.mu.Unlock()
 	c.noteUndecided(undecided)
 	c.noteKept(kept)
 	c.cfg.Removed(c.tenureNow().search.tenants())
@@ -260,8 +268,10 @@ func (c *Controller) observe(term uint64, now time.Time) {
 	}
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
 		c.soon = c.cfg.MetaGroup != nil && s.Cluster != nil && s.Cluster.MetaJoining != nil
-		held.observe(s, now)
-		held.search.observe(s, c.cfg.Heartbeats(), now)
+		changing := held.observe(s, now)
+		v := c.nodesView(s, now, held)
+		held.history = held.history.Observe(now, v.reports(), changing, c.cfg.ReplaceAfter)
+		held.search.observe(s, v.beats, now)
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -306,13 +316,19 @@ func (c *Controller) mayAct() error {
 
 // view returns the input for the decisions of a leader with the given tenure.
 func (c *Controller) view(s *clusterstate.State, now time.Time, held tenure) view {
-	v := view{
+	v := c.nodesView(s, now, held)
+	v.waiting = c.admissions.waiting(v)
+	return v
+}
+
+// nodesView is view without what depends on the sets.
+func (c *Controller) nodesView(s *clusterstate.State, now time.Time, held tenure) view {
+	return view{
 		state: s, now: now, self: c.cfg.Node.ID, beats: c.cfg.Heartbeats(),
 		term: held.term, leadingSince: held.since, seen: held.seen, begun: held.begun, search: held.search, quiet: c.quiet.since(), maxOldSets: c.cfg.MaxOldSets,
 		steady: held.clock.runs(now, c.cfg.DropAfterLeading), mapVersion: c.cfg.MapVersion, nodesDeclare: c.cfg.NodesDeclare,
+		replaceAfter: c.cfg.ReplaceAfter, history: held.history,
 	}.index()
-	v.waiting = c.admissions.waiting(v)
-	return v
 }
 
 // views returns a function that gives the views of one pass. It builds a new one only after an

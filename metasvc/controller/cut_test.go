@@ -70,7 +70,7 @@ func TestTheBucketAfterACutIsPendingByAnyClock(t *testing.T) {
 	w.bucket(metatest.Hours(0, 24), "n1 n2 n3")
 	at := w.Must(t, clusterstate.CutBucket{Policy: 1, Now: 10 * metatest.Hour}).(clusterstate.CutBucketResult).At
 	s := w.state()
-	plan, err := planBucket(s, s.Policies[1], at, time.UnixMilli(9*metatest.Hour), fitness{})
+	plan, err := PlanOnDemand(s, s.Policies[1], at, time.UnixMilli(9*metatest.Hour))
 	if err != nil || !plan.Pending || plan.Range.Start != at {
 		t.Errorf("the bucket is planned as %+v, %v", plan, err)
 	}

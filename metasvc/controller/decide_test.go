@@ -122,7 +122,7 @@ func TestAReplicaThatDoesNotCatchUpIsGivenUp(t *testing.T) {
 		held.observe(s, w.now)
 		v := w.view()
 		v.begun = held.begun
-		return v.giveUp(w.cfg)
+		return v.giveUp()
 	}
 	if actions := look(); len(actions) != 0 {
 		t.Errorf("at once %v is wanted", actions)

@@ -48,7 +48,7 @@ func TestOfFiveVotersADrainingNodeIsNotMissed(t *testing.T) {
 		t.Errorf("while the replicas move %s hold metadata", got)
 	}
 	w.settle(planDrain, planMeta)
-	if got := w.voters(); got != "n1 n3 n4 n5" {
+	if got := w.voters(); got != "n1 n3 n5" { // of four, zone a would have half
 		t.Errorf("when they have moved %s hold metadata", got)
 	}
 }

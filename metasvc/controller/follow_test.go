@@ -155,7 +155,10 @@ func FuzzDecodeBatch(f *testing.F) {
 				}
 			}
 		}
-		load(follower.Snapshot())
+		s := follower.Snapshot()
+		for _, p := range s.Policies {
+			_, _ = PlanOnDemand(s, p, 0, time.UnixMilli(0)) // it may fail, but not panic
+		}
 	})
 }
 

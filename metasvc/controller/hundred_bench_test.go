@@ -57,9 +57,16 @@ func BenchmarkHundredNodes(b *testing.B) {
 			})
 		})
 	}
+	b.Run("reconciler", func(b *testing.B) { // the loops share its result
+		testcpu.Loop(b, func() {
+			if moves := v.index().placement().Moves(); len(moves) > 0 {
+				b.Fatalf("%d moves", len(moves))
+			}
+		})
+	})
 	b.Run("plan a bucket", func(b *testing.B) {
 		testcpu.Loop(b, func() {
-			if _, err := place(s, s.Policies[1], v.fitness()); err != nil {
+			if _, err := v.index().placement().Place(s.Policies[1], quorate.TimeRange{}, s.Policies[1].Shards); err != nil {
 				b.Fatal(err)
 			}
 		})

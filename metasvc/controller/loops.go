@@ -35,7 +35,10 @@ const (
 	LoopRepair = "repair"
 	// LoopDrain moves replicas away from draining nodes.
 	LoopDrain = "drain"
-	// LoopMeta keeps the metadata group at its intended size.
+	// loopBalance moves replicas and leaders for zones, free space and load. It also cuts and
+	// replaces buckets for new nodes.
+	loopBalance = "balance"
+	// LoopMeta keeps the metadata group at its intended size, and spread over the zones.
 	LoopMeta = "meta"
 	// LoopFormat activates a newer format when every node supports it (PROTOCOL 22).
 	LoopFormat = "format"
@@ -86,6 +89,7 @@ func loops(cfg Config) []loop {
 		{LoopBounds, func(v view) ([]Action, error) { return planBounds(v), nil }},
 		{LoopRepair, func(v view) ([]Action, error) { return planRepair(cfg, v) }},
 		{LoopDrain, func(v view) ([]Action, error) { return planDrain(cfg, v) }},
+		{loopBalance, func(v view) ([]Action, error) { return planBalance(cfg, v) }},
 		{LoopMeta, func(v view) ([]Action, error) { return planMeta(cfg, v) }},
 		{LoopPurge, func(v view) ([]Action, error) { return planPurge(v), nil }},
 		{LoopRewrite, func(v view) ([]Action, error) { return planRewrite(v), nil }},
@@ -123,7 +127,7 @@ func planBuckets(v view) (actions []Action, err error) {
 		if !missing {
 			continue
 		}
-		command, err := planBucket(v.state, p, ts, v.now, v.fitness())
+		command, err := planBucket(v.state, p, ts, v.now, v.placement())
 		if err != nil {
 			failed = errors.Join(failed, err)
 			continue
@@ -148,7 +152,7 @@ func planEffect(v view) (actions []Action) {
 	}
 	for _, b := range clusterstate.ByKey(v.state.Buckets) {
 		switch {
-		case !b.Pending:
+		case !b.Pending || v.staysClosed(b):
 		case b.State == clusterstate.BucketDropping:
 			effect(fmt.Sprintf("drop the sets of bucket %d %v", b.ID, b.Range), b.Announced, clusterstate.EffectDrop{Bucket: b.ID})
 		default:

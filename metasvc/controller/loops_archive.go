@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -72,28 +73,29 @@ func planRestore(v view) ([]Action, error) {
 	for _, n := range s.NodesByNumber() {
 		c.Nodes = append(c.Nodes, n.ID)
 	}
+	cluster := placement.New(placement.Input{State: s, Now: v.now})
 	places := make(map[quorate.ReplicaSetID][]int)
 	for _, p := range clusterstate.ByKey(s.Policies) {
-		fitted, notes := fitPolicy(s, *p)
+		fitted, notes := fitPolicy(cluster, *p)
 		if len(notes) > 0 {
 			c.Policies, c.Notes = append(c.Policies, fitted.PolicySpec), append(c.Notes, notes...)
 		}
-		fitted.Shards = 0 // all shards of all buckets are spread together
+		shards := 0 // all shards of all buckets are spread together
 		for _, b := range s.BucketsOf[p.ID] {
-			fitted.Shards += len(b.SetIDs)
+			shards += len(b.SetIDs)
 		}
-		placement, err := place(s, &fitted, fitness{})
+		nodes, err := cluster.Place(&fitted, quorate.TimeRange{}, shards)
 		if err != nil {
 			return nil, err
 		}
 		for _, b := range s.BucketsOf[p.ID] {
 			for shard, id := range b.SetIDs {
-				for _, node := range placement[shard] {
+				for _, node := range nodes[shard] {
 					places[id] = append(places[id], slices.Index(c.Nodes, node))
 				}
 				places[b.OverlayIDs[shard]] = places[id]
 			}
-			placement = placement[len(b.SetIDs):]
+			nodes = nodes[len(b.SetIDs):]
 		}
 	}
 	for _, set := range clusterstate.ByKey(s.Sets) {
@@ -104,15 +106,15 @@ func planRestore(v view) ([]Action, error) {
 }
 
 // fitPolicy returns a policy for which the cluster has enough nodes, and says what it has changed.
-func fitPolicy(s *clusterstate.State, p clusterstate.Policy) (_ clusterstate.Policy, notes []string) {
+func fitPolicy(cluster *placement.Cluster, p clusterstate.Policy) (_ clusterstate.Policy, notes []string) {
 	anywhere := p
 	anywhere.Zones = nil
-	nodes := len(candidates(s, &anywhere, fitness{}))
+	nodes := cluster.Holders(&anywhere)
 	if p.Replicas > nodes && nodes > 0 {
 		notes = append(notes, fmt.Sprintf("policy %q has %d replicas instead of %d, since there are no more data nodes", p.Name, nodes, p.Replicas))
 		p.Replicas = nodes
 	}
-	if len(candidates(s, &p, fitness{})) < p.Replicas && len(p.Zones) > 0 {
+	if cluster.Holders(&p) < p.Replicas && len(p.Zones) > 0 {
 		notes = append(notes, fmt.Sprintf("policy %q is no longer limited to the zones %s, since they have too few nodes", p.Name, strings.Join(p.Zones, ", ")))
 		p.Zones = nil
 	}
@@ -125,7 +127,7 @@ func (v view) waits(loop string) bool {
 	switch loop {
 	case LoopCluster, LoopRestore, LoopMeta:
 		return false
-	case LoopPolicy, LoopRetention, LoopPurge, LoopRewrite, LoopCold, LoopRules, LoopForwarders:
+	case LoopPolicy, LoopRetention, LoopPurge, LoopRewrite, LoopCold, LoopRules, LoopForwarders, loopBalance:
 		return v.state.Cluster.OnHold()
 	}
 	return v.state.Cluster.Placing()

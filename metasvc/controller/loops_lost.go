@@ -15,14 +15,14 @@ import (
 const succeededAfter = clusterstate.MapLease + 5*time.Second
 
 // gone returns why a node's replicas must be replaced, or "" if the node may come back.
-func (v view) gone(cfg Config, node quorate.NodeID) string {
+func (v view) gone(node quorate.NodeID) string {
 	switch {
 	case v.removed(node):
 		return "its node was removed"
 	case v.succeeded[node]:
 		return "its node is silent, and a new node has its name"
-	case v.silence(node) > cfg.ReplaceAfter:
-		return fmt.Sprintf("its node has been silent for more than %v", cfg.ReplaceAfter)
+	case v.replaceAfter > 0 && v.silence(node) > v.replaceAfter:
+		return fmt.Sprintf("its node has been silent for more than %v", v.replaceAfter)
 	}
 	return ""
 }
@@ -58,7 +58,7 @@ func (v view) successions() map[quorate.NodeID]bool {
 // removed nodes.
 func (v view) forgetLost() (actions []Action) {
 	for _, n := range v.state.NodesByNumber() {
-		if _, votes := v.state.Cluster.Replica(n.ID); v.succeeded[n.ID] && !votes && !v.hasReplicas(n.ID) && !v.leaves(n.ID) {
+		if _, votes := v.state.Cluster.Replica(n.ID); v.succeeded[n.ID] && !votes && !v.placement().HasReplicas(n.ID) && !v.leaves(n.ID) {
 			actions = append(actions, action(LoopRepair, fmt.Sprintf("remove node %s: a new node has its name, and its replicas are replaced", n.ID),
 				clusterstate.RemoveNode{Node: n.ID}))
 		}
@@ -79,15 +79,14 @@ func (v view) leaves(node quorate.NodeID) bool {
 
 // refoundUnwritten refounds the sets that have lost their majority and are known to have
 // no samples (PROTOCOL 36). All others need an operator.
-func (m *moves) refoundUnwritten() (actions []Action) {
-	v := m.v
+func (v view) refoundUnwritten() (actions []Action) {
 	for _, set := range clusterstate.ByKey(v.unsettledState().Sets) {
 		if !set.KnownUnwritten(v.state.Index) || set.State != clusterstate.ReplicaSetOpen ||
-			v.state.Buckets[set.Bucket].State == clusterstate.BucketDropping || m.mayForm(set) || v.sawWrites(set.ID) {
+			v.state.Buckets[set.Bucket].State == clusterstate.BucketDropping || v.mayForm(set) || v.sawWrites(set.ID) {
 			continue
 		}
 		c := clusterstate.Refound{Set: set.ID, Version: set.Bounds.Version, IfUnwritten: true}
-		if founder, found := m.founder(set); found {
+		if founder, found := v.founder(set); found {
 			c.Node, c.Source = founder.Node, founder.Replica
 			actions = append(actions, action(LoopRepair, fmt.Sprintf("refound set %d on node %s: it has no majority and no samples", set.ID, c.Node), c))
 		}
@@ -105,14 +104,14 @@ func (v view) sawWrites(set quorate.ReplicaSetID) bool {
 
 // founder chooses where a set without samples goes on: with a healthy member, on another
 // node, or with a broken member. For another node, the replica is 0.
-func (m *moves) founder(set *clusterstate.ReplicaSet) (clusterstate.Member, bool) {
+func (v view) founder(set *clusterstate.ReplicaSet) (clusterstate.Member, bool) {
 	present := slices.DeleteFunc(slices.Clone(set.Members), func(member clusterstate.Member) bool {
-		return !m.v.heardOf(member.Node) || m.v.silence(member.Node) > clusterstate.MapLease || m.v.removed(member.Node)
+		return !v.heardOf(member.Node) || v.silence(member.Node) > clusterstate.MapLease || v.removed(member.Node)
 	})
-	if at := slices.IndexFunc(present, func(member clusterstate.Member) bool { return m.v.condition(set, member) == health.Healthy }); at >= 0 {
+	if at := slices.IndexFunc(present, func(member clusterstate.Member) bool { return v.condition(set, member) == health.Healthy }); at >= 0 {
 		return present[at], true
 	}
-	if to, _ := m.target(set, clusterstate.Member{}); to != (quorate.NodeID{}) && m.v.heardOf(to) && m.v.silence(to) <= clusterstate.MapLease {
+	if to, found := v.placement().Target(set, clusterstate.Member{}); found && v.heardOf(to) && v.silence(to) <= clusterstate.MapLease {
 		return clusterstate.Member{Node: to}, true
 	}
 	// A failing disk would break one new replica after the other.

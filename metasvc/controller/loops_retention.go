@@ -17,7 +17,7 @@ import (
 // A full disk cannot wait until the clock has run evenly for an hour. So while a node is short
 // of space, those buckets are dropped before that whose age the stored samples prove.
 func planRetention(v view) (actions []Action, err error) {
-	if !v.steady && len(v.fitness().space) == 0 {
+	if !v.steady && !v.shortOfSpace() {
 		return nil, nil
 	}
 	declared := Declared(v.state.NodesByNumber(), slices.Values(v.beats), v.leadingSince, v.now)

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -70,7 +71,9 @@ func TestTheMetadataGroupGrows(t *testing.T) {
 	}{
 		{[]string{"a"}, "n1"},
 		{[]string{"a", "a", "b", "a"}, "n1 n2 n3"},
-		{[]string{"a", "a", "a", "b", "c", "a"}, "n1 n2 n3 n4 n5"},
+		{[]string{"a", "a", "a", "b", "c", "b"}, "n1 n2 n4 n5 n6"},
+		{[]string{"a", "a", "a", "b", "c", "a"}, "n1 n4 n5"}, // of five, zone a would have three
+		{[]string{"a", "a", "a", "b", "b", "a"}, "n1 n2 n3 n4 n5"},
 	} {
 		w, group := newMetaWard(t, c.zones...)
 		w.settle(planMeta)
@@ -145,5 +148,25 @@ func TestTheRecordOfTheMetadataGroupFollowsItsConfiguration(t *testing.T) {
 	w.settle(planMeta)
 	if w.voters() != "n1 n2" {
 		t.Errorf("the record has %s", w.voters())
+	}
+}
+
+func TestVotersMoveToAZoneThatJoinsLater(t *testing.T) {
+	for _, c := range []struct{ zones, added, want string }{
+		{"aab", "c", "n1 n3 n4"},
+		{"aaab", "c", "n1 n4 n5"},
+		{"aaabb", "c", "n1 n2 n4 n5 n6"},
+		{"aaaaa", "bc", "n1 n6 n7"},
+		{"aaaaa", "b", "n1 n2 n3 n4 n5"}, // two zones cannot survive the loss of either
+	} {
+		w, _ := newMetaWard(t, strings.Split(c.zones, "")...)
+		w.settle(planMeta)
+		for i, zone := range c.added {
+			w.Must(t, clusterstate.AdmitNode{Node: metatest.NodeSpec(fmt.Sprint("n", len(c.zones)+i+1), string(zone))})
+		}
+		w.settle(planMeta)
+		if got := w.voters(); got != c.want {
+			t.Errorf("with the zones %s and then %s, the voters are %s, want %s", c.zones, c.added, got, c.want)
+		}
 	}
 }

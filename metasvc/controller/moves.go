@@ -1,61 +1,46 @@
 package controller
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/health"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// moves applies the limits for loops that change members: how many sets may change
-// at once, how many replicas may join on one node, and which nodes may take them.
-// It counts the changes in progress in the state, so two loops, or two leaders,
-// share one budget.
-type moves struct {
-	v    view
-	fit  fitness
-	left int // how many more sets may begin to change
-	// perNode is how many replicas may join on a node at once. joining is how many
-	// are joining now.
-	perNode int
-	joining map[quorate.NodeID]int
-	// load is the number of replicas on each node. It is nil until it is needed.
-	load map[quorate.NodeID]int
-	// holders are the candidates of the policies for which they were needed.
-	holders map[quorate.PolicyID][]*candidate
-	// gone says for each node whose replicas must be replaced why that is so.
-	gone map[quorate.NodeID]string
-	// waiting are the sets that need a replica which no node can take. lost are the
-	// sets whose members can no longer be changed.
-	waiting, lost []quorate.ReplicaSetID
+// The package placement decides where replicas, leaders and voters should be. The loops repair, drain
+// and balance each begin its moves of some reasons, so that an operator can pause them separately.
+var reasonsOf = map[string][]placement.Reason{
+	LoopRepair:  {placement.Repair, placement.Overlay, placement.Replicas},
+	LoopDrain:   {placement.Drain},
+	loopBalance: {placement.Zones, placement.FreeSpace, placement.Load},
 }
 
-func newMoves(cfg Config, v view) *moves {
-	m := &moves{v: v, fit: v.fitness(), left: cfg.MaxMoves, perNode: cfg.MaxMovesPerNode, joining: make(map[quorate.NodeID]int)}
-	m.gone = make(map[quorate.NodeID]string)
+// placement returns the cluster as the reconciler sees it. All loops share one for each view.
+func (v view) placement() *placement.Cluster {
+	if *v.cluster == nil {
+		*v.cluster = placement.New(placement.Input{
+			State: v.state, Now: v.now, Reports: v.reports(), History: v.history, Health: v.health, Broken: v.sick,
+		})
+	}
+	return *v.cluster
+}
+
+// reports returns what the heartbeats say about each node.
+func (v view) reports() map[quorate.NodeID]placement.Report {
+	reports := make(map[quorate.NodeID]placement.Report, len(v.state.Nodes))
 	for id := range v.state.Nodes {
-		if why := v.gone(cfg, id); why != "" {
-			m.gone[id] = why
+		beat, _ := v.beatOf(id)
+		reports[id] = placement.Report{
+			Up: v.heardOf(id) && v.silence(id) <= clusterstate.MapLease && !v.removed(id), Absent: v.absent(id), Lost: v.gone(id),
+			Space: placement.Space(beat.Space), Free: beat.Free,
 		}
 	}
-	for _, set := range v.moving() {
-		if !v.health(set).CanCopy() {
-			continue // a change that cannot proceed must not block others
-		}
-		m.left--
-		if add, _, _ := set.MemberChange(); add.Replica != 0 {
-			m.joining[add.Node]++
-		}
-	}
-	return m
+	return reports
 }
-
-// movable reports whether a set's members may change now.
-func (m *moves) movable(set *clusterstate.ReplicaSet) bool { return m.v.state.CheckMovable(set) == nil }
 
 // condition returns what the heartbeats say about a member.
 func (v view) condition(set *clusterstate.ReplicaSet, member clusterstate.Member) health.Condition {
@@ -75,103 +60,53 @@ func (v view) health(set *clusterstate.ReplicaSet) health.Set {
 	return health.Of(set, func(member clusterstate.Member) health.Condition { return v.condition(set, member) })
 }
 
-// candidates returns the nodes that may have replicas of a set's policy. The caller must not change
-// them. A lost node has thousands of sets, so they are listed once.
-func (m *moves) candidates(set *clusterstate.ReplicaSet) []*candidate {
-	policy := m.v.state.Buckets[set.Bucket].Policy
-	list, known := m.holders[policy]
-	if !known {
-		if m.holders == nil {
-			m.holders = make(map[quorate.PolicyID][]*candidate)
-		}
-		list = candidates(m.v.state, m.v.state.Policies[policy], m.fit)
-		m.holders[policy] = list
+// beginMoves returns the moves that a loop can begin now. The error names the sets that need a move
+// and cannot get it. Its text stays the same while the sets are the same.
+func (v view) beginMoves(cfg Config, loop string) (actions []Action, err error) {
+	schedule := v.placement().Schedule(placement.Limits{Moves: cfg.MaxMoves, MovesPerNode: cfg.MaxMovesPerNode}, reasonsOf[loop]...)
+	for _, m := range schedule.Begin {
+		actions = append(actions, action(loop, m.String(), v.complete(clusterstate.BeginMembers{Set: m.Set, Add: m.To, Remove: m.Replica})))
 	}
-	return list
+	if len(schedule.NoQuorum) > 0 {
+		err = fmt.Errorf("sets %s have lost too many replicas to be repaired", some(schedule.NoQuorum))
+	}
+	return actions, errors.Join(err, waitForNode(schedule.NoTarget))
 }
 
-// holds reports whether a node may have replicas of a set's policy.
-func (m *moves) holds(set *clusterstate.ReplicaSet, node quorate.NodeID) bool {
-	return slices.ContainsFunc(m.candidates(set), func(c *candidate) bool { return c.node.ID == node })
+func waitForNode(sets []quorate.ReplicaSetID) error {
+	if len(sets) == 0 {
+		return nil
+	}
+	return fmt.Errorf("sets %s wait for a node that can take a replica", some(sets))
 }
 
-// replace moves a member's replica to another node, if the budget allows it and a
-// node can take it.
-func (m *moves) replace(loop, why string, set *clusterstate.ReplicaSet, member clusterstate.Member) (Action, bool) {
-	if m.left <= 0 || !m.movable(set) {
-		return Action{}, false
+// unlessActing drops the error of a loop that has actions: what failed will fail again after them.
+func unlessActing(actions []Action, err error) ([]Action, error) {
+	if len(actions) > 0 {
+		return actions, nil
 	}
-	to, possible := m.target(set, member)
-	if !possible {
-		m.waiting = append(m.waiting, set.ID)
-	}
-	if to == (quorate.NodeID{}) {
-		return Action{}, false
-	}
-	return m.begin(loop, fmt.Sprintf("move replica %d of set %d from node %s to %s: %s", member.Replica, set.ID, member.Node, to, why), set, to, member.Replica), true
+	return nil, err
 }
 
-func (m *moves) begin(loop, why string, set *clusterstate.ReplicaSet, add quorate.NodeID, remove quorate.ReplicaID) Action {
-	m.left--
-	if add != (quorate.NodeID{}) {
-		m.joining[add]++
-		if m.load != nil {
-			m.load[add]++
-		}
-	}
-	return action(loop, why, clusterstate.BeginMembers{Set: set.ID, Term: m.v.term, Add: add, Remove: remove, Well: m.v.well(set)})
+// planDrain moves replicas away from draining nodes. The meta loop handles their votes.
+func planDrain(cfg Config, v view) ([]Action, error) {
+	return unlessActing(v.beginMoves(cfg, LoopDrain))
 }
 
-// target chooses the node for the replacement of a member. It uses the rules of
-// place, but never chooses a node that is short of space. It prefers the zones with
-// the fewest other members, and then the node with the fewest replicas for its free
-// space.
-//
-// If too many replicas are already joining on all nodes of the best zones, target
-// returns no node for now: a worse zone would be permanent. possible reports
-// whether there is any suitable node at all.
-func (m *moves) target(set *clusterstate.ReplicaSet, leaves clusterstate.Member) (to quorate.NodeID, possible bool) {
-	zones := make(map[string]int)
-	for _, member := range set.Members {
-		if node := m.v.state.Nodes[member.Node]; member != leaves && node != nil {
-			zones[node.Zone]++
+// Moves returns the moves that were wanted or under way after the last pass, the most urgent first.
+// It returns none if this node does not lead.
+func (c *Controller) Moves() []placement.Move {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	moves := slices.Clone(c.moves)
+	for _, loop := range c.status {
+		for i, m := range moves {
+			if loop.Paused && !m.Running && slices.Contains(reasonsOf[loop.Name], m.Reason) {
+				moves[i].Blocked = fmt.Sprintf("the loop %s is paused", loop.Name)
+			}
 		}
 	}
-	list := slices.DeleteFunc(slices.Clone(m.candidates(set)), func(c *candidate) bool {
-		return c.space > SpaceAmple || m.v.state.CheckJoins(set, c.node.ID) != nil
-	})
-	if len(list) == 0 {
-		return quorate.NodeID{}, false
-	}
-	if m.load == nil {
-		m.load, _ = load(m.v.state)
-	}
-	best := slices.MinFunc(list, func(a, b *candidate) int {
-		busy := func(c *candidate) int { return min(m.joining[c.node.ID]/m.perNode, 1) }
-		return cmp.Or(
-			cmp.Compare(zones[a.node.Zone], zones[b.node.Zone]),
-			cmp.Compare(busy(a), busy(b)),
-			cmp.Compare((m.load[a.node.ID]+1)*b.weight, (m.load[b.node.ID]+1)*a.weight),
-			cmp.Compare(a.node.Number, b.node.Number),
-		)
-	})
-	if m.joining[best.node.ID] >= m.perNode {
-		return quorate.NodeID{}, true
-	}
-	return best.node.ID, true
-}
-
-// failure returns an error about sets that could not be repaired. Its text stays
-// the same while the sets are the same.
-func (m *moves) failure() error {
-	var failed error
-	if len(m.lost) > 0 {
-		failed = errors.Join(failed, fmt.Errorf("sets %s have lost too many replicas to be repaired", some(m.lost)))
-	}
-	if len(m.waiting) > 0 {
-		failed = errors.Join(failed, fmt.Errorf("sets %s wait for a node that can take a replica", some(m.waiting)))
-	}
-	return failed
+	return moves
 }
 
 // some prints the first sets of a long list.

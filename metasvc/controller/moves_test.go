@@ -56,7 +56,7 @@ func newWard(t *testing.T, zones ...string) *ward {
 func (w *ward) state() *clusterstate.State { return w.Machine.Snapshot() }
 
 func (w *ward) view() view {
-	v := view{state: w.state(), now: w.now, self: w.cfg.Node.ID, term: 1, leadingSince: w.now.Add(-time.Hour)}
+	v := view{state: w.state(), now: w.now, self: w.cfg.Node.ID, term: 1, leadingSince: w.now.Add(-time.Hour), replaceAfter: w.cfg.ReplaceAfter}
 	for _, n := range v.state.NodesByNumber() {
 		if name := n.ID.Name; !w.silent[name] {
 			v.beats = append(v.beats, Heartbeat{Node: n.ID, Received: w.now.Add(-time.Second), Clock: w.now, Free: w.free[name], Space: w.space[name], Sets: w.sick[name], Formats: w.formats[name]})
@@ -208,7 +208,7 @@ func TestProtocol17ANewLeaderWaitsBeforeItReplaces(t *testing.T) {
 		t.Errorf("at once %v is wanted, %v", actions, err)
 	}
 	v.leadingSince = v.leadingSince.Add(-time.Millisecond)
-	if actions, err := planRepair(w.cfg, v); len(actions) != 1 || err != nil {
+	if actions, err := planRepair(w.cfg, v.index()); len(actions) != 1 || err != nil {
 		t.Errorf("after the time %v is wanted, %v", actions, err)
 	}
 }
@@ -464,7 +464,7 @@ func TestNewReplicasAvoidNodesThatLeave(t *testing.T) {
 	w.Must(t, clusterstate.DrainNode{Node: metatest.Node("n2", 1)})
 	w.silent["n3"] = true
 	v := w.view()
-	placement, err := place(v.state, v.state.Policies[1], v.fitness())
+	placement, err := v.placement().Place(v.state.Policies[1], metatest.Hours(0, 24), 2)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -491,7 +491,7 @@ func TestLeadersAreSpread(t *testing.T) {
 	p.Shards = 7
 	for i := range 5 {
 		v := w.view()
-		placement, err := place(v.state, &p, v.fitness())
+		placement, err := v.placement().Place(&p, metatest.Hours(0, 24), p.Shards)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -513,7 +513,7 @@ func TestEmptierNodesTakeMore(t *testing.T) {
 	p.Shards, p.Replicas = 40, 1
 	count := func() map[string]int {
 		v := w.view()
-		placement, err := place(v.state, &p, v.fitness())
+		placement, err := v.placement().Place(&p, metatest.Hours(0, 24), p.Shards)
 		if err != nil {
 			t.Fatal(err)
 		}

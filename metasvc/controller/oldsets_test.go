@@ -16,7 +16,7 @@ func TestRoomIsGivenOnce(t *testing.T) {
 	planned := func(i int) clusterstate.Command {
 		s := w.state()
 		p := s.Policies[1]
-		c, err := planBucket(s, p, w.now.Add(-time.Duration(4+i)*metatest.Day).UnixMilli(), w.now, fitness{})
+		c, err := PlanOnDemand(s, p, w.now.Add(-time.Duration(4+i)*metatest.Day).UnixMilli(), w.now)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -144,7 +144,15 @@ func reportPaper(b *testing.B, leader *metatest.Leader) {
 	mirror.Build()
 	b.ReportMetric(float64(time.Since(began).Microseconds())/1000, "ms/map")
 	b.ReportMetric(float64(len(clusterstate.AppendState(nil, s)))/1e6, "MB-state")
-	replicas, leaders := load(s)
+	replicas, leaders := make(map[quorate.NodeID]int), make(map[quorate.NodeID]int)
+	for _, set := range s.Sets {
+		for _, m := range set.Members {
+			replicas[m.Node]++
+		}
+		if set.Sealed == nil {
+			leaders[set.Members[0].Node]++
+		}
+	}
 	unevenness := func(load map[quorate.NodeID]int) float64 {
 		most, sum := 0, 0
 		for _, n := range load {

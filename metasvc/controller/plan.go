@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -19,17 +20,15 @@ const (
 
 // planBucket returns the command that creates the bucket covering ts, with its
 // placement. It can be proposed without changes.
-func planBucket(s *clusterstate.State, p *clusterstate.Policy, ts int64, now time.Time, fit fitness) (clusterstate.PlanBucket, error) {
-	sized := *p
-	sized.Shards = s.ShardsOf(p)
-	placement, err := place(s, &sized, fit)
+func planBucket(s *clusterstate.State, p *clusterstate.Policy, ts int64, now time.Time, cluster *placement.Cluster) (clusterstate.PlanBucket, error) {
+	r := s.BucketRange(p, ts)
+	nodes, err := cluster.Place(p, r, s.ShardsOf(p))
 	if err != nil {
 		// The error contains no time, so its text stays the same while the problem
 		// lasts.
 		return clusterstate.PlanBucket{}, fmt.Errorf("place a bucket: %w", err)
 	}
 	ms := now.UnixMilli()
-	r := s.BucketRange(p, ts)
 	// PROTOCOL 8: queries see time up to the future bound, and every node knows a
 	// new bucket only after a map lease.
 	visible := ms + (p.FutureBound + clusterstate.MapLease + clusterstate.ClockTolerance).Milliseconds()
@@ -40,7 +39,7 @@ func planBucket(s *clusterstate.State, p *clusterstate.Policy, ts int64, now tim
 		OnDemand:    r.End <= ms,
 		Pending:     r.Start < visible || s.CutBefore(p.ID, r.Start) != nil,
 		Now:         ms,
-		Placement:   placement,
+		Placement:   nodes,
 	}, nil
 }
 
@@ -48,7 +47,7 @@ func planBucket(s *clusterstate.State, p *clusterstate.Policy, ts int64, now tim
 // arrived. The caller knows no heartbeats, so the nodes are chosen by the state
 // alone.
 func PlanOnDemand(s *clusterstate.State, p *clusterstate.Policy, ts int64, now time.Time) (clusterstate.PlanBucket, error) {
-	return planBucket(s, p, ts, now, fitness{})
+	return planBucket(s, p, ts, now, placement.New(placement.Input{State: s, Now: now}))
 }
 
 // missing returns a time for which the policy needs a bucket at now and has none.

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -24,10 +23,8 @@ func Replacement(s *clusterstate.State, now time.Time, id quorate.ReplicaSetID, 
 		}
 		member = set.Members[at]
 	}
-	v := view{state: s, now: now, beats: beats}.index()
-	m := &moves{v: v, fit: v.fitness(), perNode: math.MaxInt, joining: make(map[quorate.NodeID]int)}
-	to, _ := m.target(set, member)
-	if to == (quorate.NodeID{}) {
+	to, found := view{state: s, now: now, beats: beats}.index().placement().Target(set, member)
+	if !found {
 		return to, quorate.Errorf(quorate.Unavailable, "no other node can take a replica of set %d", id)
 	}
 	return to, nil

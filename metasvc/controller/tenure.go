@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -22,10 +23,13 @@ type tenure struct {
 	clock steadyClock
 	// search is for the samples of deleted tenants.
 	search search
+	// history is what the reconciler remembers about the nodes.
+	history placement.History
 }
 
-// observe notes new nodes and changes of members in the state.
-func (t *tenure) observe(s *clusterstate.State, now time.Time) {
+// observe notes new nodes and changes of members in the state. It returns the sets of the
+// changes that are new.
+func (t *tenure) observe(s *clusterstate.State, now time.Time) (changing []*clusterstate.ReplicaSet) {
 	t.clock.observe(now)
 	for id := range s.Nodes {
 		if _, seen := t.seen[id]; !seen {
@@ -41,7 +45,10 @@ func (t *tenure) observe(s *clusterstate.State, now time.Time) {
 		begun[set.Intent.ID] = now
 		if before, known := t.begun[set.Intent.ID]; known {
 			begun[set.Intent.ID] = before
+		} else {
+			changing = append(changing, set)
 		}
 	}
 	t.begun = begun
+	return changing
 }

@@ -24,7 +24,7 @@ func TestLoopsNeedNoSettledBuckets(t *testing.T) {
 		h.Must(t, clusterstate.AlterPolicy{ID: 1, Policy: h.cfg.DefaultPolicy}, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
 		for step := range 100 {
 			v := h.leaderView()
-			whole := v
+			whole := v.index()
 			whole.unsettledState = func() *clusterstate.State { return v.state }
 			if got, want := outlookOf(v), outlookOf(whole); got != want {
 				t.Fatalf("history %d, step %d: the leader sees %s, want %s", seed, step, got, want)

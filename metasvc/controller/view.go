@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -51,11 +52,18 @@ type view struct {
 	steady bool
 	// nodesDeclare is Config.NodesDeclare.
 	nodesDeclare bool
+	// replaceAfter is Config.ReplaceAfter. With 0, silence makes no node lost.
+	replaceAfter time.Duration
+	// history is what this leader remembers about the failures of nodes.
+	history placement.History
+	// cluster holds the result of placement, once it was called. index resets it.
+	cluster **placement.Cluster
 }
 
 // index prepares the state and the heartbeats for lookups.
 func (v view) index() view {
 	s := v.state
+	v.cluster = new(*placement.Cluster)
 	v.unsettledState = sync.OnceValue(func() *clusterstate.State { return withoutSettled(s) })
 	v.beatAt = make(map[quorate.NodeID]int, len(v.beats))
 	v.sick = make(map[clusterstate.Member]string)
@@ -146,17 +154,12 @@ func (v view) lastContact(node quorate.NodeID) time.Time {
 	return contact
 }
 
-// fitness returns what the heartbeats say about the nodes, for the placement.
-func (v view) fitness() fitness {
-	f := fitness{absent: v.absent, free: make(map[quorate.NodeID]uint64), space: make(map[quorate.NodeID]Space)}
+// shortOfSpace reports whether any node is short of space.
+func (v view) shortOfSpace() bool {
 	for id := range v.state.Nodes {
-		b, ok := v.beatOf(id)
-		if ok && b.Free > 0 {
-			f.free[id] = b.Free
-		}
-		if ok && b.Space > SpaceAmple {
-			f.space[id] = b.Space
+		if beat, _ := v.beatOf(id); beat.Space > SpaceAmple {
+			return true
 		}
 	}
-	return f
+	return false
 }

@@ -1,17 +1,38 @@
-package controller
+package placement
 
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
+// reports are those of nodes by name.
+type reports map[string]Report
+
+func place(s *clusterstate.State, p *clusterstate.Policy, named reports) ([][]quorate.NodeID, error) {
+	in := Input{State: s, Now: time.UnixMilli(0), Reports: make(map[quorate.NodeID]Report)}
+	for name, r := range named {
+		in.Reports[metatest.Node(name, 1)] = r
+	}
+	return New(in).Place(p, metatest.Hours(-24, 0), p.Shards)
+}
+
+// all gives some nodes the same report.
+func all(r Report, names ...string) reports {
+	named := make(reports)
+	for _, name := range names {
+		named[name] = r
+	}
+	return named
+}
+
 func placed(t *testing.T, l *metatest.Leader, p clusterstate.PolicySpec) [][]quorate.NodeID {
 	t.Helper()
-	placement, err := place(l.Machine.Snapshot(), &clusterstate.Policy{PolicySpec: p}, fitness{})
+	placement, err := place(l.Machine.Snapshot(), &clusterstate.Policy{PolicySpec: p}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +95,7 @@ func TestOnlyFittingNodesAreTaken(t *testing.T) {
 		}
 	}
 	inB.Replicas = 2
-	if _, err := place(leader.Machine.Snapshot(), &clusterstate.Policy{PolicySpec: inB}, fitness{}); quorate.KindOf(err) != quorate.Unavailable {
+	if _, err := place(leader.Machine.Snapshot(), &clusterstate.Policy{PolicySpec: inB}, nil); quorate.KindOf(err) != quorate.Unavailable {
 		t.Errorf("two replicas on one fitting node were placed: %v", err)
 	}
 }
@@ -84,9 +105,7 @@ func TestOnlyFittingNodesAreTaken(t *testing.T) {
 func TestABucketIsPlacedWhileANodeIsAway(t *testing.T) {
 	leader := metatest.PaperState(t, "a", "b", "c")
 	p := &clusterstate.Policy{PolicySpec: metatest.Policy("p", func(p *clusterstate.PolicySpec) { p.Shards, p.Replicas = 4, 3 })}
-	away := func(names ...string) fitness {
-		return fitness{absent: func(n quorate.NodeID) bool { return slices.Contains(names, n.Name) }}
-	}
+	away := func(names ...string) reports { return all(Report{Absent: true}, names...) }
 	placement, err := place(leader.Machine.Snapshot(), p, away("n1"))
 	if err != nil {
 		t.Fatal(err)
@@ -114,15 +133,9 @@ func TestABucketIsPlacedWhileANodeIsAway(t *testing.T) {
 // and lead none that another can.
 func TestNodesShortOfSpaceAreTakenLast(t *testing.T) {
 	leader := metatest.PaperState(t, "a", "b", "c", "c")
-	short := func(space Space, names ...string) fitness {
-		f := fitness{space: make(map[quorate.NodeID]Space)}
-		for _, name := range names {
-			f.space[metatest.Node(name, 1)] = space
-		}
-		return f
-	}
+	short := func(space Space, names ...string) reports { return all(Report{Space: space}, names...) }
 	p := &clusterstate.Policy{PolicySpec: metatest.Policy("p", func(p *clusterstate.PolicySpec) { p.Shards, p.Replicas = 4, 3 })}
-	placement, err := place(leader.Machine.Snapshot(), p, short(SpaceLow, "n2"))
+	placement, err := place(leader.Machine.Snapshot(), p, short(Low, "n2"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +146,7 @@ func TestNodesShortOfSpaceAreTakenLast(t *testing.T) {
 			}
 		}
 	}
-	if placement, err = place(leader.Machine.Snapshot(), p, short(SpaceFull, "n1", "n2")); err != nil {
+	if placement, err = place(leader.Machine.Snapshot(), p, short(Full, "n1", "n2")); err != nil {
 		t.Fatal(err)
 	}
 	for shard, nodes := range placement {

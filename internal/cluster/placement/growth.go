@@ -1,0 +1,113 @@
+package placement
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// Moves give a new node a share of the sets that exist. They cannot give a bucket more shards, and
+// they are slow for large sets. So a current bucket is also cut, and a later one is replaced.
+
+const (
+	// cutAfter is how long a node must have lacked its share before a bucket is cut for it. Small sets
+	// have moved by then. With the default future bound, the next bucket begins 11 minutes later.
+	cutAfter = 2 * time.Minute
+	// minCutInterval is the shortest time from the start of a bucket that a cut has made to the next
+	// cut. The policy's late window counts if it is longer, since the series of the cut bucket stay in
+	// memory for that long.
+	minCutInterval = time.Hour
+	// minReplaceAhead is how long before its start a bucket may still be closed. It is open again within
+	// half of that.
+	minReplaceAhead = 2 * time.Minute
+	// maxReplaceVersion ends the attempts to replace a bucket, each of which raises the bounds version
+	// of its sets. A bucket that has samples would otherwise be closed again and again.
+	maxReplaceVersion = 2
+)
+
+// Cuts returns the current buckets that should end early, because a new bucket is the quickest way
+// to give some node its share.
+func (c *Cluster) Cuts() (cuts []*clusterstate.BucketRecord) {
+	for _, p := range clusterstate.ByKey(c.in.State.Policies) {
+		b := c.in.State.BucketAt(p.ID, c.in.Now.UnixMilli())
+		if b != nil && c.mayCut(p, b) && (c.lacksShards(b, cutAfter) || c.movesLag(b)) && c.safeToEnd(b) {
+			cuts = append(cuts, b)
+		}
+	}
+	return cuts
+}
+
+func (c *Cluster) mayCut(p *clusterstate.Policy, b *clusterstate.BucketRecord) bool {
+	if b.Cut || b.Range.End-p.CutTime(c.in.Now.UnixMilli()) < minTimeLeft.Milliseconds() {
+		return false
+	}
+	age := c.in.Now.Sub(time.UnixMilli(b.Range.Start))
+	return c.in.State.CutBefore(p.ID, b.Range.Start) == nil || age >= max(p.LateWindow, minCutInterval)
+}
+
+// lacksShards reports whether a bucket has too few shards for all nodes to lead one, while a new
+// bucket would have more. Only nodes count that have been fit for a time.
+func (c *Cluster) lacksShards(b *clusterstate.BucketRecord, fitFor time.Duration) bool {
+	p := c.in.State.Policies[b.Policy]
+	nodes := count(c.holdersOf(p), func(n *node) bool { return n.fitFor(fitFor) })
+	return len(b.SetIDs) < nodes && len(b.SetIDs) < c.in.State.ShardsOf(p)
+}
+
+// movesLag reports whether a node still waits for a move that gives it its first replica of a bucket.
+func (c *Cluster) movesLag(b *clusterstate.BucketRecord) bool {
+	return slices.ContainsFunc(c.Moves(), func(m Move) bool {
+		return m.Reason == Load && m.set.Bucket == b.ID && c.byID[m.To].fitFor(cutAfter) && !c.hasMember(c.periodOf(b.Range), c.byID[m.To])
+	})
+}
+
+func (c *Cluster) hasMember(p *period, n *node) bool {
+	for _, b := range p.buckets {
+		for _, id := range b.SetIDs {
+			if _, member := c.in.State.Sets[id].MemberOn(n.ID); member {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// safeToEnd reports whether all sets of a bucket can confirm new bounds, and the sets of the next
+// bucket can form. Otherwise writes could stop where they would have gone on.
+func (c *Cluster) safeToEnd(b *clusterstate.BucketRecord) bool {
+	p := c.in.State.Policies[b.Policy]
+	holders := c.holdersOf(p)
+	// Place takes a silent node for a restarting one, until it is absent.
+	undecided := slices.ContainsFunc(holders, func(n *node) bool { return !n.Up && !n.Absent })
+	if b.State != clusterstate.BucketOpen || undecided || count(holders, (*node).fit) < p.Replicas {
+		return false
+	}
+	return !slices.ContainsFunc(b.SetIDs, func(id quorate.ReplicaSetID) bool {
+		set := c.in.State.Sets[id]
+		return set.State != clusterstate.ReplicaSetOpen || set.Sealing() != nil || !c.in.Health(set).CanCopy()
+	})
+}
+
+// Replacements returns the buckets that have not begun, and should be replaced by ones with more
+// shards. It waits until no node has joined for a while, so that one replacement serves all.
+func (c *Cluster) Replacements() (buckets []*clusterstate.BucketRecord) {
+	for _, period := range c.livePeriods() {
+		for _, b := range period.buckets {
+			joining := func(n *node) bool { return n.fit() && n.steady < shareAfter }
+			changing := func(id quorate.ReplicaSetID) bool { return c.in.State.Sets[id].Intent != nil }
+			if c.replaceable(b) && !slices.ContainsFunc(c.nodes, joining) && !slices.ContainsFunc(b.SetIDs, changing) {
+				buckets = append(buckets, b)
+			}
+		}
+	}
+	return buckets
+}
+
+func (c *Cluster) replaceable(b *clusterstate.BucketRecord) bool {
+	if c.in.State.Format() < clusterstate.PlacementFormat || b.Cut || b.Range.Start < c.in.Now.Add(minReplaceAhead).UnixMilli() {
+		return false
+	}
+	tried := func(id quorate.ReplicaSetID) bool { return c.in.State.Sets[id].Bounds.Version > maxReplaceVersion }
+	return c.lacksShards(b, shareAfter) && !slices.ContainsFunc(b.SetIDs, tried) && c.safeToEnd(b)
+}

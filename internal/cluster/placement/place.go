@@ -1,0 +1,111 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// Place chooses the nodes for each shard of a new bucket. The first node of a shard is its preferred
+// leader. If the policy has a bucket with that range, Place assumes that it is replaced. The error is
+// of kind Unavailable if there are too few nodes.
+func (c *Cluster) Place(p *clusterstate.Policy, r quorate.TimeRange, shards int) ([][]quorate.NodeID, error) {
+	var others []*clusterstate.BucketRecord
+	if period := c.periodOf(r); period != nil {
+		others = slices.DeleteFunc(slices.Clone(period.buckets), func(b *clusterstate.BucketRecord) bool { return b.Policy == p.ID })
+	}
+	return c.place(p, shards, c.tallyOf(others))
+}
+
+// PlaceAgain chooses the nodes for a set that replaces one which cannot form.
+func (c *Cluster) PlaceAgain(set *clusterstate.ReplicaSet) ([]quorate.NodeID, error) {
+	shards, err := c.place(c.policyOf(set), 1, c.loadAround(set).clone())
+	if err != nil {
+		return nil, err
+	}
+	return shards[0], nil
+}
+
+// place adds shards to a load. It chooses all leaders first, because a node can only lead a set of
+// which it is a member.
+func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]quorate.NodeID, error) {
+	candidates, err := c.candidates(p)
+	if err != nil {
+		return nil, err
+	}
+	total := c.totals().clone()
+	sets := make([][]*node, shards)
+	for shard := range sets {
+		leader := slices.MinFunc(candidates, func(a, b *node) int {
+			byLeaders := cmp.Compare(load.leaders[a.index], load.leaders[b.index])
+			if p.Replicas == 1 {
+				byLeaders = 0 // the leader has all the samples, so free space decides
+			}
+			return cmp.Or(compareFitness(a, b), byLeaders, load.compareShare(a, b),
+				cmp.Compare(total.leaders[a.index], total.leaders[b.index]), total.compareShare(a, b))
+		})
+		sets[shard] = []*node{leader}
+		load.add(sets[shard], true)
+		total.add(sets[shard], true)
+	}
+	for shard, members := range sets {
+		for len(members) < p.Replicas {
+			follower := slices.MinFunc(candidates, func(a, b *node) int {
+				return cmp.Or(falseFirst(slices.Contains(members, a), slices.Contains(members, b)), compareFitness(a, b),
+					compareZones(members, a, b), load.compareShare(a, b), total.compareShare(a, b))
+			})
+			members = append(members, follower)
+			load.replicas[follower.index]++
+			total.replicas[follower.index]++
+		}
+		sets[shard] = members
+	}
+	for evenOut(sets, candidates, load) {
+	}
+	placement := make([][]quorate.NodeID, shards)
+	for shard, members := range sets {
+		for _, n := range members {
+			placement[shard] = append(placement[shard], n.ID)
+		}
+	}
+	return placement, nil
+}
+
+// evenOut makes the moves for load that new sets would get at once, and reports whether there were
+// any. With zones of different sizes, the best node for one shard can leave a later one no good choice.
+func evenOut(sets [][]*node, candidates []*node, load *tally) (moved bool) {
+	for _, members := range sets {
+		for i, from := range members {
+			at := slices.IndexFunc(candidates, func(to *node) bool {
+				return load.overloaded(from, to) && (i > 0 || load.leaders[from.index] > load.leaders[to.index]) &&
+					compareFitness(to, from) <= 0 && zoneGain(members, from, to.Zone) >= 0 && !slices.Contains(members, to)
+			})
+			if at >= 0 {
+				load.move(from, candidates[at], i == 0)
+				members[i], moved = candidates[at], true
+			}
+		}
+	}
+	return moved
+}
+
+// candidates returns the nodes for a new bucket. Absent nodes are among them only if the others are
+// too few, but a majority of a set: without a bucket there would be no writes at all.
+func (c *Cluster) candidates(p *clusterstate.Policy) ([]*node, error) {
+	all := filter(c.nodes, func(n *node) bool { return n.serves(p) })
+	list := filter(all, func(n *node) bool { return !n.Absent })
+	if len(list) < p.Replicas && len(list) > p.Replicas/2 {
+		list = all
+	}
+	if len(list) < p.Replicas {
+		return nil, quorate.Errorf(quorate.Unavailable, "policy %q wants %d replicas on distinct data nodes, and only %d fit", p.Name, p.Replicas, len(list))
+	}
+	return list, nil
+}
+
+// compareFitness puts nodes last that could not store the samples of a new set.
+func compareFitness(a, b *node) int {
+	return cmp.Or(falseFirst(a.Absent, b.Absent), cmp.Compare(a.Space, b.Space))
+}

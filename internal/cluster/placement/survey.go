@@ -1,0 +1,223 @@
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// survey finds the moves that each set needs by itself, which are all but those for load. It walks
+// over all sets in every pass of the controller, so it allocates nothing for one that is in place.
+type survey struct {
+	*Cluster
+
+	// policy is that of the current bucket. roomyZones have a node with room for it, and fitZones
+	// have such a node that is not held down.
+	policy               *clusterstate.Policy
+	roomyZones, fitZones []string
+	// members are the nodes of the current set.
+	members []*node
+	// relieved are the nodes from which a sealed set moves for space. One may be enough, so the
+	// next is chosen only after it.
+	relieved map[*node]bool
+	moves    []Move
+}
+
+func (s *survey) bucket(b *clusterstate.BucketRecord) {
+	if b.State == clusterstate.BucketDropping {
+		return
+	}
+	for shard, id := range b.SetIDs {
+		set := s.in.State.Sets[id]
+		if set.State == clusterstate.ReplicaSetForming {
+			continue
+		}
+		var overlay *clusterstate.ReplicaSet
+		if id := b.OverlayIDs[shard]; id != 0 && s.in.State.Sets[id].State != clusterstate.ReplicaSetForming {
+			overlay = s.in.State.Sets[id]
+		}
+		s.members = s.appendNodes(s.members[:0], set.Members)
+		before := len(s.moves)
+		s.required(set, overlay)
+		switch {
+		case overlay != nil:
+			s.follow(set, overlay)
+		case len(s.moves) == before && b.State == clusterstate.BucketOpen:
+			s.optional(set)
+		}
+		for i := before; i < len(s.moves); i++ {
+			m := &s.moves[i]
+			m.urgency, m.Blocked = s.urgencyOf(*m, b), s.blocker(*m)
+		}
+	}
+}
+
+// required notes the move that is under way, and those without which a set lacks replicas.
+func (s *survey) required(set, overlay *clusterstate.ReplicaSet) {
+	add, remove, running := set.MemberChange()
+	if running {
+		m := s.runningMove(set, overlay, remove)
+		m.To, m.Running = add.Node, true
+		s.moves = append(s.moves, m)
+	}
+	for i, member := range set.Members {
+		if member == remove {
+			continue
+		}
+		if m, must := s.eviction(set, overlay, member, s.members[i]); must {
+			s.moves = append(s.moves, m)
+		}
+	}
+	if len(set.Members) < s.policy.Replicas && !running {
+		s.moves = append(s.moves, s.addition(set))
+	}
+}
+
+func (s *survey) addition(set *clusterstate.ReplicaSet) Move {
+	return newMove(set, clusterstate.Member{}, Replicas, fmt.Sprintf("it has %d of %d", len(set.Members), s.policy.Replicas))
+}
+
+// eviction returns the move of a member that cannot stay. An overlay follows its base, so if the
+// overlay's replica on a node is lost, the base's replica moves too.
+func (s *survey) eviction(set, overlay *clusterstate.ReplicaSet, member clusterstate.Member, on *node) (_ Move, must bool) {
+	lostIn, why := set, s.whyLost(set, member, on)
+	if why == "" && overlay != nil {
+		if above, there := overlay.MemberOn(on.ID); there {
+			lostIn, why = overlay, s.whyLost(overlay, above, on)
+		}
+	}
+	switch {
+	case why != "":
+		m := newMove(set, member, Repair, why)
+		m.lostIn = lostIn
+		return m, true
+	case on.State == clusterstate.NodeDraining:
+		return newMove(set, member, Drain, "its node is draining"), true
+	}
+	return Move{}, false
+}
+
+// WhyLost returns why a member must be replaced, or "" if it need not be.
+func (c *Cluster) WhyLost(set *clusterstate.ReplicaSet, member clusterstate.Member) string {
+	return c.whyLost(set, member, c.nodeOf(member))
+}
+
+func (c *Cluster) whyLost(set *clusterstate.ReplicaSet, member clusterstate.Member, on *node) string {
+	if why := cmp.Or(on.Lost, c.in.Broken[member]); why != "" {
+		return why
+	}
+	if set.Moved && !set.HasFormed(member.Replica) {
+		return "it did not form before the set's members changed"
+	}
+	return ""
+}
+
+// The words for the optional reasons.
+const (
+	whyZones = "the set would not survive the loss of its zone"
+	whySpace = "its node is short of space"
+	whyLoad  = "its node has more than its share"
+)
+
+// runningMove returns the change of members that is under way. Intents record no reason, so it is
+// the most urgent one that fits.
+func (s *survey) runningMove(set, overlay *clusterstate.ReplicaSet, remove clusterstate.Member) Move {
+	if remove.Replica == 0 {
+		return s.addition(set)
+	}
+	from := s.nodeOf(remove)
+	if m, must := s.eviction(set, overlay, remove, from); must {
+		return m
+	}
+	add, _, _ := set.MemberChange()
+	switch {
+	case add.Replica == 0:
+		return newMove(set, remove, Repair, "it was given up")
+	case crowded(s.members, from) && zoneGain(s.members, from, s.nodeOf(add).Zone) > 0:
+		return newMove(set, remove, Zones, whyZones)
+	case from.Space > Ample || set.State == clusterstate.ReplicaSetSealed:
+		return newMove(set, remove, FreeSpace, whySpace)
+	}
+	return newMove(set, remove, Load, whyLoad)
+}
+
+// follow notes the next move that brings an overlay to the nodes of its base.
+func (s *survey) follow(base, overlay *clusterstate.ReplicaSet) {
+	add, remove, running := overlay.MemberChange()
+	if !running {
+		if base.Intent != nil || clusterstate.TogetherStill(base, overlay) {
+			return
+		}
+		add, remove = firstMissing(base, overlay), firstMissing(overlay, base)
+	}
+	if add.Replica != 0 || remove.Replica != 0 {
+		m := newMove(overlay, remove, Overlay, fmt.Sprintf("it is an overlay, and follows its base %d", base.ID))
+		m.To, m.Running = add.Node, running
+		s.moves = append(s.moves, m)
+	}
+}
+
+// firstMissing returns the first member of a set whose node has no member of another one.
+func firstMissing(set, from *clusterstate.ReplicaSet) clusterstate.Member {
+	for _, m := range set.Members {
+		if _, there := from.MemberOn(m.Node); !there {
+			return m
+		}
+	}
+	return clusterstate.Member{}
+}
+
+// optional notes a move for zones or for space, if there is a zone for the replica.
+func (s *survey) optional(set *clusterstate.ReplicaSet) {
+	reason, why, from := Zones, whyZones, s.bestLeaver(set, Zones)
+	if from == nil {
+		reason, why, from = FreeSpace, whySpace, s.bestLeaver(set, FreeSpace)
+	}
+	if from == nil || !s.settled(set) {
+		return
+	}
+	member, _ := set.MemberOn(from.ID)
+	m := newMove(set, member, reason, why)
+	m.early = !s.allowsAny(reason, set, from, s.fitZones)
+	if reason == FreeSpace && m.paced() {
+		if set.Cold || set.Sealed.File.Samples == 0 || !s.hasTarget(m) {
+			return
+		}
+		s.relieved[from] = true
+	}
+	s.moves = append(s.moves, m)
+}
+
+// bestLeaver returns the member of the current set that should leave for an optional reason, or nil.
+func (s *survey) bestLeaver(set *clusterstate.ReplicaSet, reason Reason) (best *node) {
+	for _, n := range s.members {
+		should := reason == Zones && crowded(s.members, n) ||
+			reason == FreeSpace && n.Space > Ample && (set.Sealed == nil || !s.relieved[n])
+		if !should || !s.allowsAny(reason, set, n, s.roomyZones) {
+			continue
+		}
+		if best == nil || cmp.Or(cmp.Compare(n.Space, best.Space), s.loadAround(set).compareShare(n, best)) >= 0 {
+			best = n
+		}
+	}
+	return best
+}
+
+func (s *survey) allowsAny(reason Reason, set *clusterstate.ReplicaSet, from *node, zones []string) bool {
+	return slices.ContainsFunc(zones, func(zone string) bool { return allows(reason, set, s.members, from, zone) })
+}
+
+// blocker returns the value of Move.Blocked.
+func (c *Cluster) blocker(m Move) string {
+	switch {
+	case !c.in.Health(m.set).CanCopy():
+		return blockedByQuorum
+	case m.Reason == Overlay || c.in.State.CheckMovable(m.set) != nil || c.hasTarget(m):
+	case m.Reason == Replicas && len(m.set.Left) > 0: // a node is about to make room
+	case m.Reason != Repair || !c.rebuildable(m):
+		return blockedByTarget
+	}
+	return ""
+}
