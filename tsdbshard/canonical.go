@@ -471,29 +471,44 @@ func sealedFileOf(s block.Summary) wire.SealedFile {
 // its decoded content with the stream that the logical checksum has hashed. want is the XXH64 of that
 // stream: it never leaves this process, and a second SHA-256 would take a sixth of the seal.
 func readBack(ctx context.Context, cfg Config, path string, header block.CanonicalHeader, file *wire.SealedFile, want uint64) error {
-	f, err := cfg.Disk.Open(path)
+	quick := xxhash.New()
+	found, err := decodeCanonical(ctx, cfg, path, header, quick)
 	if err != nil {
 		return err
 	}
+	if got := quick.Sum64(); got != want || found != *file {
+		return fmt.Errorf("%w: checksum %x of %+v, want %x of %+v", errReadBack, got, found, want, *file)
+	}
+	return nil
+}
+
+// decodeCanonical verifies a whole canonical block, and writes the stream of its logical checksum to
+// content. It returns what the file is.
+func decodeCanonical(ctx context.Context, cfg Config, path string, header block.CanonicalHeader, content io.Writer) (wire.SealedFile, error) {
+	f, err := cfg.Disk.Open(path)
+	if err != nil {
+		return wire.SealedFile{}, err
+	}
 	c, err := block.OpenCanonical(f, header)
 	if err != nil {
-		return errors.Join(blockError(err), f.Close())
+		return wire.SealedFile{}, errors.Join(blockError(err), f.Close())
 	}
 	defer c.Release() //nolint:errcheck // only read from
-	quick, job := xxhash.New(), cfg.Workers.Job()
-	h, yield := newLogicalStream(quick), func() error { return job.Yield(ctx) }
-	summary, err := block.VerifyDecoded(f, int64(file.Bytes), yield, func(s *block.SeriesCursor, columns *chunk.Columns, samples []sample) error {
+	info, err := f.Stat()
+	if err != nil {
+		return wire.SealedFile{}, err
+	}
+	job := cfg.Workers.Job()
+	h, yield := newLogicalStream(content), func() error { return job.Yield(ctx) }
+	summary, err := block.VerifyDecoded(f, info.Size(), yield, func(s *block.SeriesCursor, columns *chunk.Columns, samples []sample) error {
 		return h.series(&logicalSeries{tenant: s.Tenant(), labels: s.Labels(), columns: columns, samples: samples, exemplars: s.Exemplars()})
 	})
 	if err == nil {
 		err = c.MetadataAll(h.metadata)
 	}
 	if err != nil {
-		return blockError(err)
+		return wire.SealedFile{}, blockError(err)
 	}
 	h.end()
-	if got := quick.Sum64(); got != want || sealedFileOf(summary) != *file {
-		return fmt.Errorf("%w: checksum %x of %+v, want %x of %+v", errReadBack, got, sealedFileOf(summary), want, *file)
-	}
-	return nil
+	return sealedFileOf(summary), nil
 }

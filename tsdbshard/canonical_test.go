@@ -63,6 +63,10 @@ func (r *rig) canonical(base *Sealed) *Sealed {
 	sum, err := checksumOf(context.Background(), c)
 	require.NoError(r.t, err)
 	require.Equal(r.t, r.checksum(base), fmt.Sprintf("%x", sum))
+	found, again, err := ChecksumSealed(context.Background(), cfg, info.Index, src.View.Bounds().Range, SealedFileName(file))
+	require.NoError(r.t, err)
+	require.Equal(r.t, file, found)
+	require.Equal(r.t, sum, again)
 	return sealed
 }
 

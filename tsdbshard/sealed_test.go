@@ -224,3 +224,15 @@ func TestProtocol14TheCanonicalBlockIsTheSameOnAllReplicas(t *testing.T) {
 	require.NoError(t, one.Close())
 	require.NoError(t, other.Close())
 }
+
+func TestAFileHasNoChecksumUnderAnotherNameOrSeal(t *testing.T) {
+	r, sealed := sealedRig(t)
+	cfg, header, name := Config{Dir: r.dir, Set: testSet}, sealed.header, SealedFileName(sealed.File())
+	_, _, err := ChecksumSealed(t.Context(), cfg, header.SealIndex+1, header.Range, name)
+	require.ErrorIs(t, err, ErrDamaged)
+
+	other := SealedFileName(wire.SealedFile{Hash: [32]byte{1}})
+	require.NoError(t, os.Link(filepath.Join(r.dir, name), filepath.Join(r.dir, other)))
+	_, _, err = ChecksumSealed(t.Context(), cfg, header.SealIndex, header.Range, other)
+	require.ErrorIs(t, err, ErrDamaged)
+}
