@@ -115,7 +115,9 @@ type UploadResponse struct {
 	// Why its last upload for a set has failed.
 	Failures map[uint64]string `protobuf:"bytes,3,rep,name=failures,proto3" json:"failures,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The sealed sets among those of which it has no whole file.
-	Lacking       []uint64 `protobuf:"varint,4,rep,packed,name=lacking,proto3" json:"lacking,omitempty"`
+	Lacking []uint64 `protobuf:"varint,4,rep,packed,name=lacking,proto3" json:"lacking,omitempty"`
+	// The SHA-256 of the file of each set in archived. Nodes that do not support format 10 send none.
+	Hashes        map[uint64][]byte `protobuf:"bytes,5,rep,name=hashes,proto3" json:"hashes,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -174,6 +176,13 @@ func (x *UploadResponse) GetFailures() map[uint64]string {
 func (x *UploadResponse) GetLacking() []uint64 {
 	if x != nil {
 		return x.Lacking
+	}
+	return nil
+}
+
+func (x *UploadResponse) GetHashes() map[uint64][]byte {
+	if x != nil {
+		return x.Hashes
 	}
 	return nil
 }
@@ -365,15 +374,19 @@ const file_internal_nodeproto_archive_proto_rawDesc = "" +
 	"\x04Open\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x12\n" +
 	"\x04tail\x18\x02 \x01(\fR\x04tail\x12\x1b\n" +
-	"\tlost_tail\x18\x03 \x01(\fR\blostTail\"\xe4\x01\n" +
+	"\tlost_tail\x18\x03 \x01(\fR\blostTail\"\xe4\x02\n" +
 	"\x0eUploadResponse\x12\x14\n" +
 	"\x05tails\x18\x01 \x03(\fR\x05tails\x12\x1a\n" +
 	"\barchived\x18\x02 \x03(\x04R\barchived\x12I\n" +
 	"\bfailures\x18\x03 \x03(\v2-.quorate.node.v1.UploadResponse.FailuresEntryR\bfailures\x12\x18\n" +
-	"\alacking\x18\x04 \x03(\x04R\alacking\x1a;\n" +
+	"\alacking\x18\x04 \x03(\x04R\alacking\x12C\n" +
+	"\x06hashes\x18\x05 \x03(\v2+.quorate.node.v1.UploadResponse.HashesEntryR\x06hashes\x1a;\n" +
 	"\rFailuresEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"<\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vHashesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"<\n" +
 	"\rBackupRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\akeep_ms\x18\x02 \x01(\x04R\x06keepMs\"A\n" +
@@ -394,7 +407,7 @@ func file_internal_nodeproto_archive_proto_rawDescGZIP() []byte {
 	return file_internal_nodeproto_archive_proto_rawDescData
 }
 
-var file_internal_nodeproto_archive_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_internal_nodeproto_archive_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_internal_nodeproto_archive_proto_goTypes = []any{
 	(*UploadRequest)(nil),      // 0: quorate.node.v1.UploadRequest
 	(*UploadResponse)(nil),     // 1: quorate.node.v1.UploadResponse
@@ -402,15 +415,17 @@ var file_internal_nodeproto_archive_proto_goTypes = []any{
 	(*CheckRequest)(nil),       // 3: quorate.node.v1.CheckRequest
 	(*UploadRequest_Open)(nil), // 4: quorate.node.v1.UploadRequest.Open
 	nil,                        // 5: quorate.node.v1.UploadResponse.FailuresEntry
+	nil,                        // 6: quorate.node.v1.UploadResponse.HashesEntry
 }
 var file_internal_nodeproto_archive_proto_depIdxs = []int32{
 	4, // 0: quorate.node.v1.UploadRequest.open:type_name -> quorate.node.v1.UploadRequest.Open
 	5, // 1: quorate.node.v1.UploadResponse.failures:type_name -> quorate.node.v1.UploadResponse.FailuresEntry
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	6, // 2: quorate.node.v1.UploadResponse.hashes:type_name -> quorate.node.v1.UploadResponse.HashesEntry
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_archive_proto_init() }
@@ -424,7 +439,7 @@ func file_internal_nodeproto_archive_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_archive_proto_rawDesc), len(file_internal_nodeproto_archive_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -97,7 +97,7 @@ func (s *Service) read(ctx context.Context, folder *archive.Folder, newest *arch
 			chosen, report.Read = append(chosen, file), report.Read+file.Bytes
 		}
 	}
-	var back []setID
+	back := make(map[setID][32]byte)
 	var unnoted error
 	err = folder.CheckAll(ctx, chosen, func(file archive.File, loss error) {
 		switch noted := listing.IsDamaged(file.Name); {
@@ -107,10 +107,9 @@ func (s *Service) read(ctx context.Context, folder *archive.Folder, newest *arch
 			unnoted = cmp.Or(unnoted, folder.ForgetDamage(ctx, file))
 		}
 		if loss == nil && missed[file] != 0 {
-			back = append(back, missed[file])
+			back[missed[file]] = file.SHA256
 		}
 	})
-	slices.Sort(back)
 	return report, cmp.Or(err, unnoted, s.noteFiles(ctx, m.Cluster.Archive.Marker, clusterstate.FileArchived, back))
 }
 

@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/archive"
@@ -58,21 +60,25 @@ func (t *tenure) mend(ctx context.Context, p *archive.Point, state *clusterstate
 		t.cfg.Logger.Error("the archive has lost objects; what the nodes have is uploaded again", "objects", len(lost), "example", lost[0].Name)
 		t.doubt(len(lost))
 	}
-	var sealed []setID
+	sealed := make(map[setID][32]byte)
 	for _, set := range clusterstate.ByKey(state.Sets) {
 		if set.Archived && p.State.Sets[set.ID] != nil && !listing.Has(archive.SealedFile(set)) {
-			sealed = append(sealed, set.ID)
+			sealed[set.ID] = set.Sealed.File.Hash
 		}
 	}
 	return len(lost), t.noteFiles(ctx, c.marker, clusterstate.FileMissing, sealed)
 }
 
-// noteFiles records a change for some sealed sets, in rising order, if there are any.
-func (s *Service) noteFiles(ctx context.Context, marker clusterstate.ArchiveMarker, change clusterstate.FileChange, sets []setID) error {
-	if len(sets) == 0 {
+// noteFiles records a change for the files of some sealed sets, given by their hashes, if there are any.
+func (s *Service) noteFiles(ctx context.Context, marker clusterstate.ArchiveMarker, change clusterstate.FileChange, files map[setID][32]byte) error {
+	if len(files) == 0 {
 		return nil
 	}
-	return s.cfg.Client.ChangeArchive(ctx, clusterstate.NoteFiles{Marker: marker, Change: change, Sets: sets})
+	note := clusterstate.NoteFiles{Marker: marker, Change: change, Sets: slices.Sorted(maps.Keys(files))}
+	for _, set := range note.Sets {
+		note.Hashes = append(note.Hashes, files[set])
+	}
+	return s.cfg.Client.ChangeArchive(ctx, note)
 }
 
 // survey looks for the objects of all points, and returns their losses. With accept, it gives those up.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -18,13 +19,20 @@ type sealedQueue struct {
 	waiting []setID
 	running map[setID]bool
 	// ended has the results that are not reported yet.
-	ended map[setID]error
+	ended map[setID]uploaded
 	// idle is closed while nothing runs.
 	idle chan struct{}
 }
 
+// uploaded is the result of an upload. The hash names the file, because the metadata may record
+// another one for the set meanwhile (PROTOCOL 14).
+type uploaded struct {
+	hash [32]byte
+	err  error
+}
+
 func newSealedQueue(u *uploader, folder *archive.Folder) *sealedQueue {
-	q := &sealedQueue{u: u, folder: folder, running: make(map[setID]bool), ended: make(map[setID]error), idle: make(chan struct{})}
+	q := &sealedQueue{u: u, folder: folder, running: make(map[setID]bool), ended: make(map[setID]uploaded), idle: make(chan struct{})}
 	close(q.idle)
 	return q
 }
@@ -50,11 +58,11 @@ func (q *sealedQueue) fillLocked() {
 		id := q.waiting[0]
 		q.waiting, q.running[id] = q.waiting[1:], true
 		q.u.running.Go(func() {
-			err := q.upload(q.u.life, id)
+			result := q.uploadRecorded(q.u.life, id)
 			q.u.mu.Lock()
 			defer q.u.mu.Unlock()
 			delete(q.running, id)
-			q.ended[id] = err
+			q.ended[id] = result
 			if away, _ := q.u.cfg.Mount.Away(); away != nil {
 				q.waiting = nil // they would all fail
 			}
@@ -65,13 +73,18 @@ func (q *sealedQueue) fillLocked() {
 	}
 }
 
-// upload uploads a set's file, and reads it back.
-func (q *sealedQueue) upload(ctx context.Context, id setID) error {
+// uploadRecorded uploads the file that the map has for a set now.
+func (q *sealedQueue) uploadRecorded(ctx context.Context, id setID) uploaded {
 	set := q.u.cfg.Client.Map().Set(id)
 	if set == nil || set.Sealed == nil {
-		return fmt.Errorf("set %v is not sealed", id)
+		return uploaded{err: fmt.Errorf("set %v is not sealed", id)}
 	}
-	content, err := q.u.openBlock(ctx, id, tsdbshard.SealedFileInfo(set.Sealed.File))
+	return uploaded{hash: set.Sealed.File.Hash, err: q.upload(ctx, set)}
+}
+
+// upload uploads a set's file, and reads it back.
+func (q *sealedQueue) upload(ctx context.Context, set *metasvc.ReplicaSet) error {
+	content, err := q.u.openBlock(ctx, set.ID, tsdbshard.SealedFileInfo(set.Sealed.File))
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (u *uploader) start(folder *archive.Folder, marker clusterstate.ArchiveMark
 func (u *uploader) report() *nodeproto.UploadResponse {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	r := &nodeproto.UploadResponse{Failures: make(map[uint64]string)}
+	r := &nodeproto.UploadResponse{Failures: make(map[uint64]string), Hashes: make(map[uint64][]byte)}
 	for id, o := range u.open {
 		if o.tail != nil {
 			r.Tails = append(r.Tails, o.tail.Encode())
@@ -117,14 +117,14 @@ func (u *uploader) report() *nodeproto.UploadResponse {
 			r.Failures[uint64(id)] = nodeproto.Text(err.Error(), mostReason)
 		}
 	}
-	for id, err := range u.sealed.ended {
-		if archive.IsLost(err) {
+	for id, ended := range u.sealed.ended {
+		if archive.IsLost(ended.err) {
 			r.Lacking = append(r.Lacking, uint64(id))
 		}
-		if err != nil {
-			r.Failures[uint64(id)] = nodeproto.Text(err.Error(), mostReason)
+		if ended.err != nil {
+			r.Failures[uint64(id)] = nodeproto.Text(ended.err.Error(), mostReason)
 		} else {
-			r.Archived = append(r.Archived, uint64(id))
+			r.Archived, r.Hashes[uint64(id)] = append(r.Archived, uint64(id)), ended.hash[:]
 		}
 	}
 	clear(u.sealed.ended)

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -93,14 +94,15 @@ func (u *uploads) uploaderOf(set *metasvc.ReplicaSet) metasvc.Member {
 	return set.Members[(first+u.turns[set.ID])%len(set.Members)]
 }
 
-// gather asks all nodes for their uploads. It returns the tails, and the sealed sets whose files
-// have arrived, in rising order.
-func (u *uploads) gather(ctx context.Context, previous *archive.Point, start int64) (tails map[setID]*archive.Tail, archived []setID) {
+// gather asks all nodes for their uploads. It returns the tails, and the hashes of the sealed files
+// that have arrived.
+func (u *uploads) gather(ctx context.Context, previous *archive.Point, start int64) (tails map[setID]*archive.Tail, archived map[setID][32]byte) {
 	ctx, cancel := context.WithTimeout(ctx, roundWait+answerTakes)
 	defer cancel()
-	tails, u.failures = make(map[setID]*archive.Tail), nil
+	tails, archived, u.failures = make(map[setID]*archive.Tail), make(map[setID][32]byte), nil
 	var mu sync.Mutex // guards the results and u
 	var asked sync.WaitGroup
+	before := u.cfg.Client.Map()
 	for node, request := range u.requests(previous, start) {
 		asked.Go(func() {
 			answer, err := u.ask(ctx, node, request)
@@ -113,14 +115,17 @@ func (u *uploads) gather(ctx context.Context, previous *archive.Point, start int
 				}
 			}
 			for _, id := range answer.GetArchived() {
-				archived = append(archived, setID(id))
+				if hash := answer.GetHashes()[id]; len(hash) == sha256.Size {
+					archived[setID(id)] = [32]byte(hash)
+				} else if set := before.Set(setID(id)); set != nil && set.Sealed != nil {
+					archived[set.ID] = set.Sealed.File.Hash // no file is replaced while such old nodes run
+				}
 			}
 		})
 	}
 	asked.Wait()
 	slices.Sort(u.failures)
-	slices.Sort(archived)
-	return tails, slices.Compact(archived)
+	return tails, archived
 }
 
 func (u *uploads) ask(ctx context.Context, node quorate.NodeID, request *nodeproto.UploadRequest) (*nodeproto.UploadResponse, error) {
