@@ -168,6 +168,61 @@ func (x *ReadyResponse) GetReady() bool {
 	return false
 }
 
+// SealedFileResponse names the canonical block that the node's replica serves. It may have other
+// bytes than the one in the metadata, so the receiver checks its samples after the fetch.
+type SealedFileResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The SHA-256 of the file.
+	Hash          []byte `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	FileBytes     uint64 `protobuf:"varint,2,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SealedFileResponse) Reset() {
+	*x = SealedFileResponse{}
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SealedFileResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SealedFileResponse) ProtoMessage() {}
+
+func (x *SealedFileResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SealedFileResponse.ProtoReflect.Descriptor instead.
+func (*SealedFileResponse) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_replica_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *SealedFileResponse) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *SealedFileResponse) GetFileBytes() uint64 {
+	if x != nil {
+		return x.FileBytes
+	}
+	return 0
+}
+
 // SpaceResponse tells how much room the node has.
 type SpaceResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -178,7 +233,7 @@ type SpaceResponse struct {
 
 func (x *SpaceResponse) Reset() {
 	*x = SpaceResponse{}
-	mi := &file_internal_nodeproto_replica_proto_msgTypes[3]
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -190,7 +245,7 @@ func (x *SpaceResponse) String() string {
 func (*SpaceResponse) ProtoMessage() {}
 
 func (x *SpaceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_replica_proto_msgTypes[3]
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -203,7 +258,7 @@ func (x *SpaceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceResponse.ProtoReflect.Descriptor instead.
 func (*SpaceResponse) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_replica_proto_rawDescGZIP(), []int{3}
+	return file_internal_nodeproto_replica_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SpaceResponse) GetSpace() Space {
@@ -218,8 +273,8 @@ func (x *SpaceResponse) GetSpace() Space {
 type FileRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Set   uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
-	// That of a delta block which the manifest of the node's replica names now, or of the
-	// set's canonical block: at most 128 bytes.
+	// That of a delta block which the manifest of the node's replica names now, or of a
+	// canonical block that is recorded for the set or served there: at most 128 bytes.
 	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Offset        uint64 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -228,7 +283,7 @@ type FileRequest struct {
 
 func (x *FileRequest) Reset() {
 	*x = FileRequest{}
-	mi := &file_internal_nodeproto_replica_proto_msgTypes[4]
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -240,7 +295,7 @@ func (x *FileRequest) String() string {
 func (*FileRequest) ProtoMessage() {}
 
 func (x *FileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_replica_proto_msgTypes[4]
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -253,7 +308,7 @@ func (x *FileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileRequest.ProtoReflect.Descriptor instead.
 func (*FileRequest) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_replica_proto_rawDescGZIP(), []int{4}
+	return file_internal_nodeproto_replica_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *FileRequest) GetSet() uint64 {
@@ -291,7 +346,7 @@ type FilePiece struct {
 
 func (x *FilePiece) Reset() {
 	*x = FilePiece{}
-	mi := &file_internal_nodeproto_replica_proto_msgTypes[5]
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -303,7 +358,7 @@ func (x *FilePiece) String() string {
 func (*FilePiece) ProtoMessage() {}
 
 func (x *FilePiece) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_replica_proto_msgTypes[5]
+	mi := &file_internal_nodeproto_replica_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -316,7 +371,7 @@ func (x *FilePiece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePiece.ProtoReflect.Descriptor instead.
 func (*FilePiece) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_replica_proto_rawDescGZIP(), []int{5}
+	return file_internal_nodeproto_replica_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *FilePiece) GetFileBytes() uint64 {
@@ -344,7 +399,11 @@ const file_internal_nodeproto_replica_proto_rawDesc = "" +
 	"\fSeedResponse\x12\x12\n" +
 	"\x04seed\x18\x01 \x01(\fR\x04seed\"%\n" +
 	"\rReadyResponse\x12\x14\n" +
-	"\x05ready\x18\x01 \x01(\bR\x05ready\"=\n" +
+	"\x05ready\x18\x01 \x01(\bR\x05ready\"G\n" +
+	"\x12SealedFileResponse\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x1d\n" +
+	"\n" +
+	"file_bytes\x18\x02 \x01(\x04R\tfileBytes\"=\n" +
 	"\rSpaceResponse\x12,\n" +
 	"\x05space\x18\x01 \x01(\x0e2\x16.quorate.node.v1.SpaceR\x05space\"K\n" +
 	"\vFileRequest\x12\x10\n" +
@@ -368,18 +427,19 @@ func file_internal_nodeproto_replica_proto_rawDescGZIP() []byte {
 	return file_internal_nodeproto_replica_proto_rawDescData
 }
 
-var file_internal_nodeproto_replica_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_internal_nodeproto_replica_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_internal_nodeproto_replica_proto_goTypes = []any{
-	(*ReplicaRequest)(nil), // 0: quorate.node.v1.ReplicaRequest
-	(*SeedResponse)(nil),   // 1: quorate.node.v1.SeedResponse
-	(*ReadyResponse)(nil),  // 2: quorate.node.v1.ReadyResponse
-	(*SpaceResponse)(nil),  // 3: quorate.node.v1.SpaceResponse
-	(*FileRequest)(nil),    // 4: quorate.node.v1.FileRequest
-	(*FilePiece)(nil),      // 5: quorate.node.v1.FilePiece
-	(Space)(0),             // 6: quorate.node.v1.Space
+	(*ReplicaRequest)(nil),     // 0: quorate.node.v1.ReplicaRequest
+	(*SeedResponse)(nil),       // 1: quorate.node.v1.SeedResponse
+	(*ReadyResponse)(nil),      // 2: quorate.node.v1.ReadyResponse
+	(*SealedFileResponse)(nil), // 3: quorate.node.v1.SealedFileResponse
+	(*SpaceResponse)(nil),      // 4: quorate.node.v1.SpaceResponse
+	(*FileRequest)(nil),        // 5: quorate.node.v1.FileRequest
+	(*FilePiece)(nil),          // 6: quorate.node.v1.FilePiece
+	(Space)(0),                 // 7: quorate.node.v1.Space
 }
 var file_internal_nodeproto_replica_proto_depIdxs = []int32{
-	6, // 0: quorate.node.v1.SpaceResponse.space:type_name -> quorate.node.v1.Space
+	7, // 0: quorate.node.v1.SpaceResponse.space:type_name -> quorate.node.v1.Space
 	1, // [1:1] is the sub-list for method output_type
 	1, // [1:1] is the sub-list for method input_type
 	1, // [1:1] is the sub-list for extension type_name
@@ -399,7 +459,7 @@ func file_internal_nodeproto_replica_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_replica_proto_rawDesc), len(file_internal_nodeproto_replica_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -24,10 +24,10 @@ type cluster struct {
 func newCluster(t *testing.T, nodes int) *cluster {
 	t.Helper()
 	c := &cluster{network: newNetwork(t)}
-	first, leader := newMetadata(t, (&clockAt{clock}).now)
+	first, leader := newMetadata(t, (&clockAt{at: clock}).now)
 	for i := range nodes {
 		r := &rig{
-			dir: t.TempDir(), now: &clockAt{clock}, leader: leader,
+			dir: t.TempDir(), now: &clockAt{at: clock}, leader: leader,
 			node: quorate.NodeID{Name: fmt.Sprintf("n%d", i+1), Incarnation: quorate.NewIncarnation()},
 		}
 		r.client = first

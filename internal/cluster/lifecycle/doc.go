@@ -34,15 +34,16 @@
 //     newer one (PROTOCOL 4). The remaining steps follow from the set's own log,
 //     so that the next leader can continue.
 //  3. A replica gives up its log and its own blocks only when the map has the set
-//     as sealed and the canonical file is here. This process must have built the
+//     as sealed and the recorded file is here. This process must have built the
 //     file or verified its hash, wherever it came from (PROTOCOL 14). For a set in
-//     dispute, nothing is given up, and its log still serves reads.
+//     dispute, nothing is given up, and its log still serves reads. Any other file is
+//     served only if this process has found the recorded logical checksum in it (substitute.go).
 //  4. Only files in the trash are deleted. Only files that the map records as
 //     sealed (all but the canonical file), cold, dropped or removed are moved to the
 //     trash (PROTOCOL 16). Unknown files are never deleted, not even in the trash.
 //     Files that may have the only copy of a sample go there only at an operator's
 //     command (PROTOCOL 37).
-//  5. A base is removed only when the set that replaces it is open here.
+//  5. A base is removed only when the set that replaces it is open here, on its recorded file.
 //  6. Readers never find an incomplete replica. A sealed replica replaces the open
 //     one in router.Replicas in one step. A replica is hidden before it is closed.
 //     One that joins is served when all its files are here.

@@ -106,7 +106,7 @@ func exists(path string) (bool, error) {
 }
 
 // neededLocked reports whether a set that is to be dropped is still needed as a base.
-// It is needed if a set over it is not open here on its own file, which has the base's
+// It is needed if a set over it is not open here on its recorded file, which has the base's
 // samples too. awaited means that such a set has failed to get its file, or runs on its
 // log. A set that is only not open yet, for example during a start, usually finds its
 // file, and the base may be in the trash by then.
@@ -115,7 +115,7 @@ func (m *Manager) neededLocked(current *metasvc.Map, base *metasvc.ReplicaSet) (
 		if set.Base != base.ID || set.State == metasvc.ReplicaSetDropping {
 			continue
 		}
-		if r := m.table.replicas[set.ID]; r == nil || r.sealed == nil {
+		if r := m.table.replicas[set.ID]; r == nil || r.sealed == nil || r.servesSubstituteLocked(set) {
 			needed = true
 			awaited = awaited || r != nil && (r.group != nil || !r.retry.again.IsZero())
 		}

@@ -113,7 +113,7 @@ func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{
 		dir: t.TempDir(), node: quorate.NodeID{Name: "n1", Incarnation: quorate.NewIncarnation()},
-		now:  &clockAt{clock},
+		now:  &clockAt{at: clock},
 		live: func(set *metasvc.ReplicaSet) []quorate.ReplicaID { return []quorate.ReplicaID{set.Members[0].Replica} },
 	}
 	r.client, r.leader = newMetadata(t, r.now.now)
@@ -461,6 +461,15 @@ func emptyClient(t *testing.T) *metasvc.Client {
 func noReplicas() *router.Replicas { return new(router.Replicas) }
 
 // clockAt is a wall clock that tests move.
-type clockAt struct{ at time.Time }
+type clockAt struct {
+	at time.Time
+	// started is when the clock began to run. It is zero if the clock stands.
+	started time.Time
+}
 
-func (c *clockAt) now() time.Time { return c.at }
+func (c *clockAt) now() time.Time {
+	if c.started.IsZero() {
+		return c.at
+	}
+	return c.at.Add(time.Since(c.started))
+}

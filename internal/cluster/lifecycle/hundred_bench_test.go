@@ -19,7 +19,7 @@ func BenchmarkHundredNodes(b *testing.B) {
 	for set, id := range current.SetsOn(m.cfg.Node) {
 		r := newReplica(set.ID, id)
 		if r.busy = set.Sealed == nil; !r.busy {
-			r.sealed = new(tsdbshard.Sealed)
+			r.sealed, r.file = new(tsdbshard.Sealed), set.Sealed.File.Hash
 		}
 		m.table.replicas[set.ID] = r
 	}

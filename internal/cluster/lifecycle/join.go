@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
-	"github.com/quorate/quorate/tsdbshard"
 )
 
 // The points between the steps of a join.
@@ -94,7 +93,7 @@ func (m *Manager) reportJoined(ctx context.Context, _ *metasvc.ReplicaSet, r *re
 // damaged the file. If no node gives the file, the next task builds it from the
 // replica's own samples, if that is possible.
 func (m *Manager) fetchSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	err := m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.sourcesOf(set))
+	_, err := m.fetchEqual(ctx, set, r)
 	if ctx.Err() != nil {
 		return err
 	}

@@ -61,10 +61,32 @@ func (m *Manager) mayBeUnique(ctx context.Context, set *metasvc.ReplicaSet, r *r
 		if err != nil {
 			return false, err
 		}
-		apart = apart || doubted || files.WasSealedOtherwise(tsdbshard.SealedFileName(set.Sealed.File))
+		otherwise, err := m.wasSealedOtherwise(ctx, set, r, files)
+		if err != nil {
+			return false, err
+		}
+		apart = apart || doubted || otherwise
 	}
 	refounded := r.id < set.Founder && set.LostUntil != 0
 	return (apart || refounded || files.IsOutvoted() || files.IsSealedSince(set)) && !files.IsEmpty(ctx), nil
+}
+
+// wasSealedOtherwise reports whether a replica has given up its log for a file that is neither the
+// recorded one nor a substitute.
+func (m *Manager) wasSealedOtherwise(ctx context.Context, set *metasvc.ReplicaSet, r *replica, files salvage.Replica) (bool, error) {
+	equal := []string{tsdbshard.SealedFileName(set.Sealed.File)}
+	if !files.WasSealedOtherwise(equal...) {
+		return false, nil
+	}
+	if _, err := m.substitutes(ctx, set, r); err != nil {
+		return false, err
+	}
+	for name, c := range r.contents { // this also has those that were set aside since
+		if c.isSealedAs(set.Sealed) {
+			equal = append(equal, name)
+		}
+	}
+	return files.WasSealedOtherwise(equal...), nil
 }
 
 // moveBesideFile moves everything but the canonical file from a sealed replica's directory to an entry.

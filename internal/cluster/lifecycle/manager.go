@@ -276,7 +276,7 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 		_, s.leads = r.group.Leadership()
 		s.diskFull = m.space.Level() >= metasvc.SpaceFull
 	case r.sealed != nil:
-		s.serves = servesFile
+		s.serves, s.file.substitute = servesFile, r.servesSubstituteLocked(set)
 	}
 	if r.remote {
 		s.file.sinceLost = m.cfg.Now().Sub(r.damage.lostAt)
@@ -307,7 +307,7 @@ func (m *Manager) do(ctx context.Context, t task) {
 		m.logger.Debug("replica work waits", "work", t.what, "set", t.set.ID, "replica", t.r.id, "err", err)
 	default:
 		t.r.retry.taskFailed()
-		if errors.Is(err, errAway) {
+		if errors.Is(err, errAway) || errors.Is(err, errUnrecorded) {
 			return
 		}
 		m.metrics.failures.Inc()

@@ -81,6 +81,9 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			return err
 		}
 	}
+	if rebuilds, err := m.giveUpSubstitute(set, r, found); rebuilds || err != nil {
+		return err
+	}
 	if !m.hasSources(set) {
 		m.table.mu.Lock()
 		r.damage.markOnlyCopy()
@@ -132,8 +135,8 @@ func isNamed(files []tsdbshard.FileInfo, f tsdbshard.FileInfo) bool {
 // complete copy is here.
 func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica, damage error) error {
 	m.cfg.Replicas.Break(r.set, damage, false)
-	file := set.Sealed.File
-	err := m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(file), m.sourcesOf(set))
+	damaged := r.sealed.File()
+	file, err := m.fetchEqual(ctx, set, r)
 	if err == nil {
 		err = m.switchFile(set, r, file)
 	}
@@ -144,6 +147,9 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	}
 	m.metrics.mended.Inc()
 	m.logger.Info("damaged file was replaced", "set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(file))
+	if file != damaged { // so the new file has not taken its name
+		return m.setAside(r, tsdbshard.SealedFileName(damaged), damage)
+	}
 	return nil
 }
 

@@ -167,3 +167,23 @@ func TestTheOnlyReplicaStaysWhereItIsDamaged(t *testing.T) {
 		}
 	})
 }
+
+func TestASealedFileThatVanishesIsFetchedAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set()
+		c.write(t, early)
+		c.one().seal(t, set)
+		c.awaitSettled(t, set.ID, c.nodes...)
+		r := c.nodes[1]
+		member, _ := set.MemberOn(r.node)
+		if err := os.Remove(filepath.Join(setDir(r.dir, set.ID, member.Replica), tsdbshard.SealedFileName(c.set().Sealed.File))); err != nil {
+			t.Fatal(err)
+		}
+		r.manager.scrubPass(t.Context(), newThrottle(1<<30))
+		testwait.For(t, "the file to be replaced", func() bool { return testutil.ToFloat64(r.manager.metrics.mended) == 1 })
+		c.wantFile(t, r, set, wroteEarly)
+	})
+}

@@ -13,6 +13,7 @@ const (
 	methodSeed    = "set.seed"
 	methodFile    = "set.file"
 	methodReady   = "set.ready"
+	methodSealed  = "set.sealed"
 	methodCompare = "set.compare"
 	methodVerdict = "set.verdict"
 	methodSpace   = "node.space"
@@ -22,6 +23,7 @@ const (
 func (m *Manager) Register(h router.Handlers) {
 	h.Handle(methodSeed, nodeproto.Answer(m.server.handleSeed))
 	h.Handle(methodReady, nodeproto.Answer(m.server.handleReady))
+	h.Handle(methodSealed, nodeproto.Answer(m.server.handleSealed))
 	h.Handle(methodSpace, nodeproto.Answer(m.guard.handleSpace))
 	h.Handle(methodVerdict, nodeproto.Answer(m.comparer.handleVerdict))
 	h.HandleStream(methodFile, m.server.handleFile)

@@ -46,6 +46,8 @@ type fileState struct {
 	leftover, remote       bool
 	lacksFile, fetchFailed bool
 	damaged, onlyCopy      bool
+	// substitute means that the served file is not the one in the set's record.
+	substitute bool
 	// sinceLost is the time since no source had a whole file. It is set only for a remote replica.
 	sinceLost time.Duration
 	// hasArchive means that this node can read the set's archive. It is set only for a cold set.
@@ -126,9 +128,16 @@ func sealedWork(set *metasvc.ReplicaSet, s *replicaState) work {
 // fileWork is nextWork for a replica that is served from its set's file.
 func fileWork(set *metasvc.ReplicaSet, s *replicaState) work {
 	switch f := &s.file; {
+	case f.substitute && f.remote:
+		return workUnify
 	case f.mendDue():
 		return workMend
-	case f.leftover:
+	case f.substitute && !s.joins:
+		if set.State != metasvc.ReplicaSetSealed || set.Pending || s.drop.inUse {
+			return workNone
+		}
+		return workUnify
+	case f.leftover && !f.substitute:
 		return workClear
 	case f.mayBeBack(set):
 		return workCheckArchive

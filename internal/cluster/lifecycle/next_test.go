@@ -102,6 +102,14 @@ func TestNextWork(t *testing.T) {
 		{"nothing is cleared beside a damaged file", in(sealed), onFile(fileState{leftover: true, damaged: true}), workMend},
 		{"a new member reports its file", in(sealed, members), state{serves: servesFile, joins: true}, workJoined},
 
+		{"the log stays beside a substitute", in(sealed), onFile(fileState{substitute: true, leftover: true}), workUnify},
+		{"a damaged substitute is never recorded", in(sealed), onFile(fileState{substitute: true, damaged: true}), workMend},
+		{"a substitute is not given up for the archive", in(sealed, cold), onFile(fileState{substitute: true, hasArchive: true}), workUnify},
+		{"a substitute stays while an overlay reads it", in(sealed), state{serves: servesFile, file: fileState{substitute: true}, drop: dropState{inUse: true}}, workNone},
+		{"the substitute of a replaced base stays", in(sealed, replaced), onFile(fileState{substitute: true, leftover: true}), workNone},
+		{"a new member reports a substitute", in(sealed, members), state{serves: servesFile, joins: true, file: fileState{substitute: true, leftover: true}}, workJoined},
+		{"a replaced file is no longer read from the archive", in(sealed, cold), onFile(fileState{substitute: true, remote: true, damaged: true}), workUnify},
+
 		{"a cold file is given up", in(sealed, cold), onFile(fileState{hasArchive: true}), workCool},
 		{"a node without the archive keeps a cold file", in(sealed, cold), sound, workNone},
 		{"a file that only the origin has is kept", in(sealed, coldAtOrigin), onFile(fileState{hasArchive: true}), workNone},

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,8 +13,10 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
 )
 
 // peers asks the managers of other nodes.
@@ -59,6 +62,18 @@ func (p *peers) isReady(ctx context.Context, set setID, newcomer raftset.Member)
 	var answer nodeproto.ReadyResponse
 	err := p.ask(ctx, newcomer.Node, methodReady, &nodeproto.ReplicaRequest{Set: uint64(set), Replica: uint64(newcomer.Replica)}, &answer)
 	return answer.GetReady(), err
+}
+
+// askSealedFile asks a node which file it serves for a sealed set. Nodes that do not support format 10
+// do not answer.
+func (p *peers) askSealedFile(ctx context.Context, set setID, node quorate.NodeID) (_ tsdbshard.FileInfo, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	var answer nodeproto.SealedFileResponse
+	if p.port == nil || p.ask(ctx, node, methodSealed, &nodeproto.ReplicaRequest{Set: uint64(set)}, &answer) != nil || len(answer.GetHash()) != sha256.Size {
+		return tsdbshard.FileInfo{}, false
+	}
+	return tsdbshard.SealedFileInfo(wire.SealedFile{Hash: [sha256.Size]byte(answer.GetHash()), Bytes: answer.GetFileBytes()}), true
 }
 
 // offer is a seed from a member: its manifest for a new member.

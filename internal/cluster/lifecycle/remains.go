@@ -87,6 +87,9 @@ func (m *Manager) readRemains(ctx context.Context, set *metasvc.ReplicaSet, id r
 		} else if !isPermanent(err) && !errors.Is(err, fs.ErrNotExist) {
 			return found, 0, err
 		}
+		if equal, err := m.substitutes(ctx, set, newReplica(set.ID, id)); len(equal) > 0 || err != nil {
+			return Remains{File: err == nil}, 0, err
+		}
 	}
 	remains, survey, err := m.survey(ctx, set.ID, id)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -114,7 +114,7 @@ func (m *Manager) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.cfg.Client.ConfirmMap(ctx); err != nil {
 		return errors.Join(errNotYet, err)
 	}
-	if now := m.cfg.Client.Map().Set(r.set); now == nil || !now.Cold || !now.Archived {
+	if now := m.cfg.Client.Map().Set(r.set); now == nil || !now.Cold || !now.Archived || now.Sealed.File != set.Sealed.File {
 		return nil
 	}
 	local := r.sealed

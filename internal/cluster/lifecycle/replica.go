@@ -28,6 +28,8 @@ type replica struct {
 	group  *raftset.Group
 	shard  *tsdbshard.Shard
 	sealed *tsdbshard.Sealed
+	// file is the hash of sealed. If the set's record has another one, the file is a substitute.
+	file [32]byte
 	// leftover means that the replica is sealed and its earlier files are not in the
 	// trash yet.
 	leftover bool
@@ -52,6 +54,10 @@ type replica struct {
 	checked time.Time
 	// received is the hash of the canonical file that this process has fetched.
 	received [32]byte
+	// contents says, by name, what the canonical files have that this process has built or decoded.
+	// It and missed belong to the replica's task, and need no lock.
+	contents map[string]content
+	missed   missedFile
 	// intent is the newest intent that this replica has seen (PROTOCOL 4).
 	intent metasvc.IntentID
 	// caughtUp is how many checks in a row have found the new member caught up. The
@@ -89,6 +95,11 @@ type sealing struct {
 }
 
 func (r *replica) isOpenLocked() bool { return r.group != nil || r.sealed != nil }
+
+// servesSubstituteLocked reports whether a replica serves another file than its set's record names.
+func (r *replica) servesSubstituteLocked(set *metasvc.ReplicaSet) bool {
+	return r.sealed != nil && set.Sealed != nil && r.file != set.Sealed.File.Hash
+}
 
 // isReplayedLocked reports whether an open replica has replayed its own log.
 func (r *replica) isReplayedLocked() bool {
@@ -162,7 +173,7 @@ func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover boo
 	m.table.mu.Lock()
 	defer m.table.mu.Unlock()
 	group := r.group
-	r.group, r.shard, r.sealed = nil, nil, sealed
+	r.group, r.shard, r.sealed, r.file = nil, nil, sealed, sealed.File().Hash
 	r.retry.recovered()
 	r.leftover, r.lacksFile, r.fetchFailed = leftover, false, false
 	if r.remote = sealed.IsRemote(); r.remote {

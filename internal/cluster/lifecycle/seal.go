@@ -146,6 +146,9 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if err != nil {
 		return err
 	}
+	if build {
+		r.noteContent(tsdbshard.SealedFileName(*built), content{file: *built, index: info.Index, checksum: checksum})
+	}
 	m.table.mu.Lock()
 	r.seal.checksum, r.seal.known, r.seal.built = checksum, true, built
 	m.table.mu.Unlock()

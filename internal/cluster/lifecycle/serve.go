@@ -65,6 +65,17 @@ func (s *server) handleReady(_ context.Context, from quorate.NodeID, r *nodeprot
 	return &nodeproto.ReadyResponse{Ready: open}, nil
 }
 
+// handleSealed names the sound file that a sealed replica serves from this node's disk.
+func (s *server) handleSealed(_ context.Context, _ quorate.NodeID, r *nodeproto.ReplicaRequest) (*nodeproto.SealedFileResponse, error) {
+	set := setID(r.GetSet())
+	h, ok := s.table.holds(set)
+	if !ok || h.sealed == nil || h.sealed.IsRemote() || h.damaged {
+		return nil, errNotHere(set)
+	}
+	file := h.sealed.File()
+	return &nodeproto.SealedFileResponse{Hash: file.Hash[:], FileBytes: file.Bytes}, nil
+}
+
 // handleFile sends a file of a set. The open descriptor is enough to keep the data: if
 // the file is removed meanwhile, it is only unlinked, and its bytes stay until they are
 // sent (PROTOCOL 23).
@@ -126,8 +137,8 @@ func (s *server) sendPieces(ctx context.Context, from io.Reader, send func([]byt
 }
 
 // servedPath returns the path of a file that other nodes may fetch: one that the
-// replica's manifest names now, or the canonical file. The name is compared with those
-// before it becomes part of a path.
+// replica's manifest names now, the canonical file, or its substitute. The name is compared with
+// those before it becomes part of a path.
 func (s *server) servedPath(set setID, name string) (string, error) {
 	h, ok := s.table.holds(set)
 	if !ok {
@@ -136,6 +147,11 @@ func (s *server) servedPath(set setID, name string) (string, error) {
 	dir := setDir(s.dataDir, set, h.replica)
 	if record := s.client.Map().Set(set); record != nil && record.Sealed != nil {
 		if own := tsdbshard.SealedFileName(record.Sealed.File); name == own {
+			return filepath.Join(dir, own), nil
+		}
+	}
+	if h.sealed != nil {
+		if own := tsdbshard.SealedFileName(h.sealed.File()); name == own {
 			return filepath.Join(dir, own), nil
 		}
 	}

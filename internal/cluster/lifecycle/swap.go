@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,8 @@ var errNoFile = errors.New("the canonical file is not here")
 // swap replaces log and blocks with the canonical file (PROTOCOL 14, (e)). It is for a
 // replica that still runs on its log although the map has the set as sealed.
 func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	if err := m.prepare(ctx, set, r); err != nil {
+	file, err := m.prepare(ctx, set, r)
+	if err != nil {
 		if errors.Is(err, errNoFile) {
 			// Its own samples are not the agreed ones. Serving none is better than
 			// serving those.
@@ -44,7 +46,7 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.cfg.moment(momentVerified); err != nil {
 		return err
 	}
-	sealed, err := m.openFile(set, r, set.Sealed.File)
+	sealed, err := m.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
@@ -56,42 +58,48 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a sealed replica's log failed", "set", r.set, "err", err)
 	}
-	if err := m.cfg.moment(momentStopped); err != nil {
-		return err
+	if err := m.cfg.moment(momentStopped); err != nil || file != set.Sealed.File {
+		return err // beside a substitute, the log stays; see unify
 	}
 	return m.clear(ctx, set, r)
 }
 
-// prepare makes sure that the canonical file is here and matches the map, or returns an
-// error. The error wraps errNoFile if the replica cannot produce the file from what is
-// open here.
-func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+// prepare returns the recorded file or a substitute, once it is here and verified. The error wraps
+// errNoFile if the replica cannot produce either from what is open here.
+func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (none wire.SealedFile, _ error) {
 	differs := m.differs(set, r)
 	err := m.verify(ctx, set, r)
 	switch {
 	case errors.Is(err, tsdbshard.ErrDamaged):
 		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
-			return err
+			return none, err
 		}
 	case !errors.Is(err, fs.ErrNotExist):
-		return err
+		return set.Sealed.File, err
 	}
-	if differs {
-		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
-	}
-	if m.wantsFetch(set, r) {
-		return errNotYet
+	switch equal, err := m.substitutes(ctx, set, r); {
+	case err != nil:
+		return none, err
+	case len(equal) > 0:
+		return equal[0], nil
+	case differs:
+		return none, fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
+	case m.wantsFetch(set, r):
+		return none, errNotYet
 	}
 	select {
 	case <-r.group.Replayed():
 	default:
 		if r.group.Status().Leader.Replica == 0 && len(r.group.Configuration().Voters) > 1 {
 			// The others may be lost. A closed replica replays its log without them.
-			return fmt.Errorf("set %v: %w, and its log has no leader", r.set, errNoFile)
+			return none, fmt.Errorf("set %v: %w, and its log has no leader", r.set, errNoFile)
 		}
-		return errNotYet // the shard may not have its own seal again yet
+		return none, errNotYet // the shard may not have its own seal again yet
 	}
-	return m.rebuild(ctx, set, r, r.shard)
+	if err := m.rebuild(ctx, set, r, r.shard); err != nil {
+		return none, err
+	}
+	return *r.seal.built, nil
 }
 
 // wantsFetch requests that a sealed set's file is fetched next, if another node may
@@ -152,9 +160,8 @@ func (m *Manager) canonicalPath(set *metasvc.ReplicaSet, r *replica) string {
 	return filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), tsdbshard.SealedFileName(set.Sealed.File))
 }
 
-// rebuild builds the canonical file from the replica's own samples. The result must be
-// identical to the sealed file. If it is not, although the samples are the same, an
-// open replica is still served from its samples.
+// rebuild builds the canonical file from the replica's own samples. After it, r.seal.built is the
+// recorded file or a substitute.
 func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *replica, shard *tsdbshard.Shard) error {
 	info, sealed := shard.Sealed()
 	if !sealed || info.Index != set.Sealed.Index {
@@ -167,8 +174,9 @@ func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		return m.examine(ctx, set, r, shard, info, true)
 	}
 	err := build(false)
-	if err == nil && set.FileFormat() == block.PackedHistogramsFormat && r.seal.checksum == set.Sealed.Checksum && r.seal.built.Hash != set.Sealed.File.Hash {
-		// One of the format's first writers may have built it.
+	substitute := err == nil && r.seal.checksum == set.Sealed.Checksum && r.seal.built.Hash != set.Sealed.File.Hash
+	if substitute && set.FileFormat() == block.PackedHistogramsFormat && !m.mayReplaceFiles() {
+		// The substitute cannot be recorded, and one of the format's first writers may have built the file.
 		if err = os.Remove(filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), tsdbshard.SealedFileName(*r.seal.built))); err == nil {
 			err = build(true)
 		}
@@ -176,13 +184,10 @@ func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if err != nil {
 		return fmt.Errorf("build the canonical file of set %v again: %w", r.set, err)
 	}
-	switch {
-	case r.seal.checksum != set.Sealed.Checksum:
+	if r.seal.checksum != set.Sealed.Checksum {
 		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
-	case r.seal.built.Hash != set.Sealed.File.Hash:
-		return fmt.Errorf("set %v: its canonical file comes out as %x, not as %x", r.set, r.seal.built.Hash[:8], set.Sealed.File.Hash[:8])
 	}
-	m.logger.Warn("canonical file was built again", "set", r.set, "replica", r.id)
+	m.logger.Warn("canonical file was built again", "set", r.set, "replica", r.id, "same_bytes", *r.seal.built == set.Sealed.File)
 	return nil
 }
 
@@ -218,56 +223,74 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 	if err != nil {
 		return err
 	}
+	there, err := exists(m.canonicalPath(set, r))
+	if err != nil {
+		return err
+	}
+	if !there {
+		return m.openWithoutFile(ctx, set, r, logged)
+	}
 	beside, err := m.besideFile(set, r)
 	if err != nil {
 		return err
 	}
-	there, err := exists(m.canonicalPath(set, r))
 	leftover := logged || len(beside) > 0
-	switch {
-	case err != nil:
-		return err
-	case !there && !logged && set.InArchive() && m.hasArchive(set.ID):
-		return m.openRemote(set, r)
-	case !there:
-		if err = m.obtain(ctx, set, r, logged); errors.Is(err, errNoFile) && !logged {
-			return m.openDamaged(ctx, set, r, err)
-		}
-	case leftover:
+	if leftover {
 		// The file will replace the log, so verify all of it first.
 		err = m.verify(ctx, set, r)
 	}
+	name := tsdbshard.SealedFileName(set.Sealed.File)
 	switch {
-	case errors.Is(err, tsdbshard.ErrDamaged) && there && (logged || m.hasSources(set)):
-		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
+	case errors.Is(err, tsdbshard.ErrDamaged) && (logged || m.hasSources(set)):
+		if err := m.setAside(r, name, err); err != nil {
 			return err
 		}
-		err = m.obtain(ctx, set, r, logged)
-	case errors.Is(err, tsdbshard.ErrDamaged) && there:
+		return m.obtain(ctx, set, r, logged)
+	case errors.Is(err, tsdbshard.ErrDamaged):
 		// There is no other copy, so serve what can be read, and touch nothing else.
 		m.noteDamage(r, err)
-		leftover, err = false, nil
-	}
-	if err != nil {
+		leftover = false
+	case err != nil:
 		return err
 	}
-	sealed, err := m.openFile(set, r, set.Sealed.File)
+	err = m.serveFile(set, r, set.Sealed.File, leftover)
 	if errors.Is(err, tsdbshard.ErrDamaged) && m.hasSources(set) {
-		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
-			return err
-		}
-		return errNotYet // from another node, next
+		return cmp.Or(m.setAside(r, name, err), errNotYet) // from another node, next
 	}
+	return err
+}
+
+// openWithoutFile opens a sealed replica that does not have the recorded file.
+func (m *Manager) openWithoutFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
+	switch equal, err := m.substitutes(ctx, set, r); {
+	case err != nil:
+		return err
+	case len(equal) > 0:
+		m.noteChecked(r)
+		return m.serveFile(set, r, equal[0], true)
+	case !logged && set.InArchive() && m.hasArchive(set.ID):
+		return m.openRemote(set, r)
+	}
+	err := m.obtain(ctx, set, r, logged)
+	if errors.Is(err, errNoFile) && !logged {
+		return m.openDamaged(ctx, set, r, err)
+	}
+	return err
+}
+
+// serveFile serves a closed replica from a file. If leftover is true, its other files are cleared next.
+func (m *Manager) serveFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile, leftover bool) error {
+	sealed, err := m.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
-	m.serveSealed(r, sealed, leftover) // what is left over is cleared next
-	m.logger.Debug("sealed replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "samples", set.Sealed.File.Samples)
+	m.serveSealed(r, sealed, leftover)
+	m.logger.Debug("sealed replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "samples", file.Samples)
 	return nil
 }
 
-// obtain gets the canonical file of a replica that is not open. It prefers another
-// node, which is a separate task. Otherwise, it uses the replica's own log.
+// obtain gets a file for a replica that is not open. It prefers another node, which is a separate
+// task. Otherwise, it builds the file from the replica's own log, and serves it.
 func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
 	m.differs(set, r) // counts, however it is mended
 	switch {
@@ -276,7 +299,10 @@ func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 	case !logged:
 		return fmt.Errorf("set %v: %w, and its log is gone", r.set, errNoFile)
 	}
-	return m.rebuildFromLog(ctx, set, r)
+	if err := m.rebuildFromLog(ctx, set, r); err != nil {
+		return err
+	}
+	return m.serveFile(set, r, *r.seal.built, true)
 }
 
 // besideFile lists the other files in the directory of a sealed replica's file.

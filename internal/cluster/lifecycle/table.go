@@ -28,7 +28,8 @@ func newTable() *table {
 // present is what this node has of a set at one moment.
 type present struct {
 	replica quorate.ReplicaID
-	group   *raftset.Group // nil unless the replica runs on its log
+	group   *raftset.Group    // nil unless the replica runs on its log
+	sealed  *tsdbshard.Sealed // nil unless it is served from a canonical file
 	// damaged includes outvoted.
 	damaged, outvoted bool
 }
@@ -40,7 +41,7 @@ func (t *table) holds(set setID) (h present, ok bool) {
 	if r == nil {
 		return h, false
 	}
-	return present{replica: r.id, group: r.group, damaged: r.damage.known(), outvoted: r.damage.outvoted()}, true
+	return present{replica: r.id, group: r.group, sealed: r.sealed, damaged: r.damage.known(), outvoted: r.damage.outvoted()}, true
 }
 
 // running returns a replica that runs on its log.

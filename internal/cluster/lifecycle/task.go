@@ -19,6 +19,7 @@ const (
 	workClear        work = "clear"
 	workOpenSealed   work = "open sealed"
 	workRebuild      work = "rebuild"
+	workUnify        work = "unify"
 	workDrop         work = "drop"
 	workJoin         work = "join"
 	workFetch        work = "fetch"
@@ -65,6 +66,8 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 		t.run, t.lane = m.openSealed, m.openers
 	case workRebuild: // the same, but it may have to build the file
 		t.run, t.lane = m.openSealed, m.workers
+	case workUnify:
+		t.run, t.lane = m.unify, m.fetchers
 	case workDrop:
 		t.run, t.lane = m.drop, m.openers
 	case workJoin:

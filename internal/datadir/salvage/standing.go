@@ -57,11 +57,11 @@ func (r Replica) IsSealedSince(set *metasvc.ReplicaSet) bool {
 	return set.Sealed == nil && r.Log == "" && slices.ContainsFunc(namesIn(r.Blocks), isSealedName)
 }
 
-// WasSealedOtherwise reports whether a replica has given up its log for another file than the one
-// that its set is sealed as. That happens when older disks seal the set again.
-func (r Replica) WasSealedOtherwise(canonical string) bool {
+// WasSealedOtherwise reports whether a replica has given up its log for another file than those that
+// are known to have the samples of its set. That happens when older disks seal the set again.
+func (r Replica) WasSealedOtherwise(known ...string) bool {
 	return r.Log == "" && slices.ContainsFunc(namesIn(r.Blocks), func(name string) bool {
-		return isSealedName(name) && !strings.HasPrefix(name, canonical)
+		return isSealedName(name) && !slices.Contains(known, strings.TrimSuffix(name, damagedSuffix))
 	})
 }
 

@@ -106,7 +106,9 @@ func (c *check) sealed(ctx context.Context, dir string, f found, names []string,
 		path := filepath.Join(dir, name)
 		hash := strings.TrimSuffix(strings.TrimPrefix(name, sealedPrefix), sealedSuffix)
 		if set := c.records.sets[f.key.set]; set != nil && set.Sealed != nil && hash != hex.EncodeToString(set.Sealed.File.Hash[:]) {
-			c.note(Finding{File: path, Offset: -1, What: fmt.Sprintf("the set was sealed with the file %x, not with this one", set.Sealed.File.Hash)})
+			if err := c.unrecorded(ctx, path, f, set, r); err != nil {
+				return false, err
+			}
 			continue
 		}
 		c.canonical[f.key] = true
@@ -125,6 +127,24 @@ func (c *check) sealed(ctx context.Context, dir string, f found, names []string,
 		r.State, r.Files, r.Series, r.Samples, r.Bytes = StateSealed, 1, uint64(summary.Series), summary.Samples, summary.Bytes
 	}
 	return good, nil
+}
+
+// unrecorded checks a canonical block that the set's record does not name. If it has the recorded
+// samples, the server reads it in place of a missing recorded one (PROTOCOL 14).
+func (c *check) unrecorded(ctx context.Context, path string, f found, set *metasvc.ReplicaSet, r *Replica) error {
+	cfg := tsdbshard.Config{Dir: filepath.Join(c.cfg.Dir, filepath.Dir(path)), Set: set.ID}
+	file, checksum, err := tsdbshard.ChecksumSealed(ctx, cfg, set.Sealed.Index, set.Bounds.Range, filepath.Base(path))
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	what := fmt.Sprintf("the set was sealed with the file %x, not with this one", set.Sealed.File.Hash)
+	if err == nil && checksum == set.Sealed.Checksum {
+		what = fmt.Sprintf("the set is recorded with the file %x, and this one has the same samples", set.Sealed.File.Hash)
+		c.canonical[f.key] = true
+		r.State, r.Files, r.Series, r.Samples, r.Bytes = StateSealed, 1, file.Series, file.Samples, file.Bytes
+	}
+	c.note(Finding{File: path, Offset: -1, What: what})
+	return nil
 }
 
 // verifyFile reads and checks a whole block.

@@ -1,0 +1,230 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// Replicas with the same samples may build files with different bytes, because the packing of histograms
+// depends on when each one has flushed. A substitute is a file that is not the recorded one, but whose
+// content has the recorded logical checksum (PROTOCOL 14). A replica serves a substitute, and gives it
+// to other nodes, until it gets the recorded file or the metadata record the substitute. Meanwhile it
+// keeps its log and its base.
+
+// The points between the steps that end the use of a substitute.
+const (
+	momentSubstituted moment = "the recorded file is served, and the substitute is still here"
+	momentRecorded    moment = "the map has the substitute as the set's file"
+)
+
+// recordAfter is how long a replica without a log asks for the recorded file before it proposes its
+// substitute. Otherwise two members that cannot reach each other would replace their files in turn.
+const recordAfter = 5 * time.Minute
+
+// errUnrecorded ends a task of a replica that has to go on with its substitute. No sample is missing,
+// so the task is repeated with growing pauses, and is not reported as a failure.
+var errUnrecorded = errors.New("the recorded file cannot be had or replaced yet")
+
+// content is what this process has found in a canonical file, by building or by reading it.
+type content struct {
+	file wire.SealedFile
+	// index is that of the seal. The other fields are zero if the file is damaged, or of another seal.
+	index    uint64
+	checksum [32]byte
+}
+
+func (c content) isSealedAs(record *metasvc.SealRecord) bool {
+	return c.file.Bytes > 0 && c.index == record.Index && c.checksum == record.Checksum
+}
+
+// noteContent remembers what a file has. Only the replica's task uses that, so it needs no lock.
+func (r *replica) noteContent(name string, c content) {
+	if r.contents == nil {
+		r.contents = make(map[string]content)
+	}
+	r.contents[name] = c
+}
+
+// hasSealedSamples reports whether a canonical file in a replica's directory has the samples that its
+// set was sealed with. It decodes all of the file, once in each process.
+func (m *Manager) hasSealedSamples(ctx context.Context, set *metasvc.ReplicaSet, r *replica, name string) (wire.SealedFile, bool, error) {
+	c, known := r.contents[name]
+	if !known || c.index != set.Sealed.Index {
+		file, checksum, err := tsdbshard.ChecksumSealed(ctx, m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, name)
+		if err != nil && !errors.Is(err, tsdbshard.ErrDamaged) {
+			return file, false, err
+		}
+		c = content{file: file, index: set.Sealed.Index, checksum: checksum}
+		r.noteContent(name, c)
+	}
+	return c.file, c.isSealedAs(set.Sealed), nil
+}
+
+// substitutes returns the substitutes in a replica's directory. A file that cannot be read is none.
+func (m *Manager) substitutes(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (files []wire.SealedFile, err error) {
+	names, err := m.besideFile(set, r)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if !isSealedName(name) {
+			continue
+		}
+		switch file, equal, err := m.hasSealedSamples(ctx, set, r, name); {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case err != nil:
+			m.logger.Warn("a canonical file cannot be read", "set", r.set, "replica", r.id, "err", err)
+		case equal:
+			files = append(files, file)
+		}
+	}
+	return files, nil
+}
+
+// fetchEqual fetches the recorded file of a sealed set or, if no source has it, the substitute of
+// another member. So a set can be repaired and moved before its metadata can record a new file.
+func (m *Manager) fetchEqual(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (wire.SealedFile, error) {
+	missing := m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.sourcesOf(set))
+	if missing == nil || isDisk(missing) {
+		return set.Sealed.File, missing
+	}
+	for _, node := range m.peers.others(set) {
+		offered, ok := m.peers.askSealedFile(ctx, set.ID, node)
+		if !ok || offered.SHA256 == set.Sealed.File.Hash {
+			continue
+		}
+		file, err := m.fetchSubstitute(ctx, set, r, offered, node)
+		if err == nil {
+			return file, nil
+		}
+		missing = errors.Join(missing, err)
+	}
+	return wire.SealedFile{}, missing
+}
+
+// fetchSubstitute fetches the file that a node serves, and keeps it only if it is a substitute.
+func (m *Manager) fetchSubstitute(ctx context.Context, set *metasvc.ReplicaSet, r *replica, offered tsdbshard.FileInfo, node quorate.NodeID) (wire.SealedFile, error) {
+	path := filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), offered.Name)
+	own, err := exists(path)
+	if err == nil {
+		err = m.ensureFile(ctx, r, offered, []quorate.NodeID{node})
+	}
+	if err != nil {
+		return wire.SealedFile{}, err
+	}
+	delete(r.contents, offered.Name)
+	file, equal, err := m.hasSealedSamples(ctx, set, r, offered.Name)
+	if err != nil || equal {
+		return file, err
+	}
+	if !own { // its own file may have to be kept for salvage
+		err = os.Remove(path)
+	}
+	return file, errors.Join(fmt.Errorf("the file of node %v has other samples than set %v was sealed with", node, r.set), err)
+}
+
+// unify ends the use of a substitute. The replica takes the recorded file if a source has it. Otherwise
+// the metadata record the substitute, and the other members take that. Only then is anything cleared.
+func (m *Manager) unify(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	own, equal, err := r.sealed.File(), false, error(nil)
+	if !r.remote {
+		// The file may have been opened by an earlier record, of another history.
+		_, equal, err = m.hasSealedSamples(ctx, set, r, tsdbshard.SealedFileName(own))
+	}
+	if err != nil {
+		return err
+	}
+	if !equal {
+		return m.closeFile(r, fmt.Errorf("set %v: %w", r.set, errNoFile))
+	}
+	m.table.mu.Lock()
+	r.leftover = true // the substitute, or the part of a fetch
+	m.table.mu.Unlock()
+	if err = m.verify(ctx, set, r); err != nil {
+		err = m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.sourcesOf(set))
+	}
+	switch {
+	case err == nil:
+		if err := m.switchFile(set, r, set.Sealed.File); err != nil {
+			return err
+		}
+		return m.cfg.moment(momentSubstituted)
+	case isDisk(err) || ctx.Err() != nil:
+		return err
+	}
+	return m.recordSubstitute(ctx, set, r, own)
+}
+
+// recordSubstitute proposes a replica's substitute as the file of its set, if it is time for that.
+func (m *Manager) recordSubstitute(ctx context.Context, set *metasvc.ReplicaSet, r *replica, own wire.SealedFile) error {
+	if r.missed.hash != set.Sealed.File.Hash {
+		r.missed = missedFile{hash: set.Sealed.File.Hash, since: m.cfg.Now()}
+		m.logger.Warn("no source has the recorded file of a set; a file with the same samples is served",
+			"set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(own))
+	}
+	logged, err := m.cfg.Host.Exists(r.set, r.id)
+	if err != nil {
+		return err
+	}
+	if !m.mayReplaceFiles() || set.InArchive() || !logged && m.cfg.Now().Sub(r.missed.since) < recordAfter {
+		return errUnrecorded
+	}
+	// The logs are given up for this file, and it may have waited for days.
+	if err := tsdbshard.VerifySealed(ctx, m.shardConfig(r), own); err != nil {
+		if errors.Is(err, tsdbshard.ErrDamaged) {
+			m.noteDamage(r, err)
+		}
+		return err
+	}
+	replace := clusterstate.ReplaceFile{Set: r.set, Replica: r.id, Before: set.Sealed.File.Hash, Checksum: set.Sealed.Checksum, File: own}
+	if err := m.cfg.Client.ReplaceFile(ctx, replace); err != nil {
+		return errors.Join(errUnrecorded, err) // usually another member was faster
+	}
+	r.missed = missedFile{}
+	m.logger.Warn("a file with the same samples is recorded for a set", "set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(own))
+	return m.cfg.moment(momentRecorded)
+}
+
+// missedFile is a recorded file that no source has given since some time.
+type missedFile struct {
+	hash  [32]byte
+	since time.Time
+}
+
+func (m *Manager) mayReplaceFiles() bool {
+	return m.cfg.Client.Map().Format() >= clusterstate.TypeReplaceFile.Since()
+}
+
+// giveUpSubstitute sets a damaged substitute aside, if the replica has a log from which it can build
+// another one. It reports whether it did.
+func (m *Manager) giveUpSubstitute(set *metasvc.ReplicaSet, r *replica, damage error) (bool, error) {
+	if !r.servesSubstituteLocked(set) { // the running task may read that without the lock
+		return false, nil
+	}
+	if logged, err := m.cfg.Host.Exists(r.set, r.id); !logged || err != nil {
+		return false, err
+	}
+	name := tsdbshard.SealedFileName(r.sealed.File())
+	return true, errors.Join(m.closeFile(r, damage), m.setAside(r, name, damage))
+}
+
+// closeFile stops serving a sealed replica's file, for a reason. The next task looks for a file anew.
+func (m *Manager) closeFile(r *replica, reason error) error {
+	sealed := r.sealed
+	m.markBroken(r, reason, false)
+	m.table.mu.Lock()
+	r.damage.repaired()
+	m.table.mu.Unlock()
+	return sealed.Close()
+}
