@@ -33,6 +33,8 @@
 //     the others have deleted the log that they lack. Others restart in order.
 //   - Disks that are slow, or hang until the process ends.
 //   - Transfers of leadership, flushes, and replaced nodes.
+//   - A member that is down for a whole replacement. When it returns, the other old
+//     member stays down until every set has a leader again.
 //
 // In every second run, leaders read by leases (raftset.HostConfig.ReadLease). In
 // every second one of these, some nodes take four times as long as others to notice

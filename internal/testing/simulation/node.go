@@ -32,6 +32,8 @@ type node struct {
 	dir     string // of the files that the next process finds
 	lives   int
 	retired bool
+	// off keeps the node down until the surgeon switches it on, whatever faults end meanwhile.
+	off bool
 
 	mu  sync.Mutex
 	now *process // nil while nothing runs
@@ -104,11 +106,11 @@ func (n *node) mark(p *process, set *replicaSet) {
 }
 
 // start starts a process with the node's replicas, unless one runs or the node is
-// retired.
+// retired or switched off.
 func (n *node) start(ctx context.Context) error {
 	n.take()
 	defer n.yield()
-	if n.retired || n.process() != nil {
+	if n.retired || n.off || n.process() != nil {
 		return nil
 	}
 	p, err := n.boot()
@@ -249,6 +251,21 @@ func (n *node) die(p *process) error {
 		n.sim.must(os.RemoveAll(p.dir))
 	})
 	return err
+}
+
+// switchOff kills the node's process, and lets no other start until switchOn.
+func (n *node) switchOff(why string) {
+	n.take()
+	n.off = true
+	n.yield()
+	n.sim.kill(why, n)
+}
+
+func (n *node) switchOn(ctx context.Context) error {
+	n.take()
+	n.off = false
+	n.yield()
+	return n.start(ctx)
 }
 
 // retire ends a node permanently. It is marked as retired before it is killed, so that

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -15,6 +16,8 @@ const (
 	mostReplacePause  = 150 * time.Second
 	// surgery is how long a replacement may take once all faults are healed.
 	surgery = 2 * time.Minute
+	// missedShare is the share of replacements that one member misses altogether.
+	missedShare = 0.25
 	// linger is the longest time that a removed member continues to run.
 	linger = 20 * time.Second
 	// changeTimeout bounds one step of a replacement.
@@ -60,31 +63,27 @@ func (g *surgeon) replace(ctx context.Context, over <-chan struct{}) error {
 	if err := newcomer.start(ctx); err != nil {
 		return err
 	}
+	staying := slices.DeleteFunc(s.members(), func(n *node) bool { return n == victim })
+	var absent *node
+	if s.cfg.mutant == noMutant && g.chance.happens(missedShare) {
+		absent = pick(g.chance, staying)
+		absent.switchOff("it will miss a replacement")
+	}
 	sets := s.admit(newcomer, victim)
 	s.trace.add("%s is to be replaced by %s in %d sets", victim, newcomer, len(sets))
-	var healed time.Time
-	for len(sets) > 0 {
-		err := g.advance(ctx, sets[0], newcomer, victim)
-		if err == nil {
-			s.trace.add("%s has been replaced by %s in set %d", victim, newcomer, sets[0].id)
-			sets = sets[1:]
-			continue
+	for _, set := range sets {
+		if err := retry(ctx, over, func() error { return g.advance(ctx, set, newcomer, victim) }); err != nil {
+			return fmt.Errorf("%s was not replaced by %s: %w", victim, newcomer, err)
 		}
-		select {
-		case <-over:
-			if healed.IsZero() {
-				healed = time.Now()
-			}
-			if time.Since(healed) > surgery {
-				return fmt.Errorf("%s was not replaced by %s, %v after everything healed: %w", victim, newcomer, surgery, err)
-			}
-		default:
-		}
-		if waiting.For(ctx, 500*time.Millisecond) != nil {
-			return ctx.Err()
-		}
+		s.trace.add("%s has been replaced by %s in set %d", victim, newcomer, set.id)
 	}
 	s.count("members replaced", 1)
+	if absent != nil {
+		other := slices.DeleteFunc(staying, func(n *node) bool { return n == absent })[0]
+		if err := g.electWithout(ctx, over, other, absent); err != nil {
+			return err
+		}
+	}
 	// A removed member continues to run for a while, and clients still send requests to
 	// it.
 	timer := time.NewTimer(g.chance.between(0, linger))
@@ -95,6 +94,57 @@ func (g *surgeon) replace(ctx context.Context, over <-chan struct{}) error {
 	}
 	s.drop(victim)
 	return victim.retire()
+}
+
+// retry repeats a step until it succeeds. It gives up only long after all faults are healed.
+func retry(ctx context.Context, over <-chan struct{}, step func() error) error {
+	var healed time.Time
+	for {
+		err := step()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-over:
+			if healed.IsZero() {
+				healed = time.Now()
+			}
+			if time.Since(healed) > surgery {
+				return fmt.Errorf("%v after everything healed: %w", surgery, err)
+			}
+		default:
+		}
+		if waiting.For(ctx, 500*time.Millisecond) != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+// electWithout kills the last old member that knows the newcomer, and starts the one that has
+// missed the replacement. That one and the newcomer must elect a leader in every set.
+func (g *surgeon) electWithout(ctx context.Context, over <-chan struct{}, other, absent *node) error {
+	s := g.sim
+	other.switchOff("the others have to elect without it")
+	if err := absent.switchOn(ctx); err != nil {
+		return err
+	}
+	for _, set := range s.allSets() {
+		err := retry(ctx, over, func() error {
+			leader := s.leading(set)
+			if leader == nil {
+				return errors.New("nobody leads")
+			}
+			calling, cancel := context.WithTimeout(ctx, callTimeout)
+			defer cancel()
+			_, err := leader.group.ConfirmRead(calling)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("set %d has no leader, since %s has missed a replacement: %w", set.id, absent, err)
+		}
+	}
+	s.count("replacements missed", 1)
+	return other.switchOn(ctx)
 }
 
 // advance takes the next steps of a replacement in one set, as far as possible. It
