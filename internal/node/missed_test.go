@@ -71,3 +71,24 @@ func TestProtocol2AFounderThatKnowsOnlyReplacedNodesMakesAMajority(t *testing.T)
 		}
 	}
 }
+
+// A gateway is down while the only voter, which its cluster.join names, is replaced.
+func TestAGatewayThatKnowsOnlyAReplacedVoterFindsTheCluster(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	settings := testserver.Founders(t, 3)
+	for i := range settings {
+		settings[i].Cluster.Join, settings[i].Cluster.Expect, settings[i].Buckets.Replicas = settings[0].Peer.Listen, 0, 1
+		settings[i].MultiTenancy.Enabled = true
+	}
+	settings[0].Cluster.Expect, settings[1].Cluster.Roles = 1, "gateway"
+	founder := startNodes(t, settings[0])[0]
+	closeAll(t, startNodes(t, settings[1]))
+	successor := startNodes(t, settings[2])[0]
+	successor.awaitMetaVoters(t, 2)
+	successor.client().Operate(t, http.MethodPost, "nodes/drain?node="+founder.settings.NodeName, nil)
+	testwait.For(t, "the drain", func() bool { return len(founder.replicas.Sets()) == 0 && founder.meta.Group() == nil })
+	closeAll(t, []*Node{founder})
+
+	write(t, startNodes(t, settings[1])[0], "a-new-tenant", testserver.Now(), "a") // it needs a current map
+}
