@@ -56,7 +56,7 @@ func (h History) Observe(now time.Time, reports map[quorate.NodeID]Report, begun
 	for _, set := range begun {
 		add, _, _ := set.MemberChange()
 		n, known := nodes[add.Node]
-		if until := now.Add(time.Duration(bytesOf(set)/sealedBytesPerSecond) * time.Second); known && until.After(n.restUntil) { //nolint:gosec // a file's size
+		if until := now.Add(time.Duration(bytesOf(set)/sealedBytesPerSecond) * time.Second); known && until.After(n.restUntil) {
 			n.restUntil = until
 			nodes[add.Node] = n
 		}
