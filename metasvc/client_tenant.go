@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
 )
@@ -108,9 +109,11 @@ func (c *Client) createTenant(ctx context.Context, name string) error {
 	if tenants >= c.cfg.MaxTenants {
 		return quorate.Errorf(quorate.Unavailable, "tenant %q would be one more than the %d there may be", name, c.cfg.MaxTenants)
 	}
-	created, err := replication.Propose[TenantResult](ctx, c.cfg.Leader, c.format(), CreateTenant{
-		Name: name, Policy: policy.ID, Created: c.cfg.Now().UnixMilli(),
-	})
+	command := CreateTenant{Name: name, Policy: policy.ID, Created: c.cfg.Now().UnixMilli()}
+	created, err := replication.Propose[TenantResult](ctx, c.cfg.Leader, c.format(), command)
+	if err != nil && !errors.As(err, new(*Refusal)) && c.awaitLeader(ctx) {
+		created, err = replication.Propose[TenantResult](ctx, c.cfg.Leader, c.format(), command)
+	}
 	if err != nil {
 		return err
 	}
@@ -120,6 +123,20 @@ func (c *Client) createTenant(ctx context.Context, name string) error {
 	}
 	_, err = c.awaitVersion(ctx, created.Index)
 	return err
+}
+
+// awaitLeader waits for the election of a metadata leader, and reports whether there is one. It waits
+// only while the map lease holds, so requests fail at once during a longer outage.
+func (c *Client) awaitLeader(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, MapLease)
+	defer cancel()
+	backoff := waiting.Backoff{First: 100 * time.Millisecond, Most: 500 * time.Millisecond}
+	for c.MapCurrent() && backoff.Wait(ctx) == nil {
+		if c.ConfirmMap(ctx) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // TenantByID returns a tenant with the map of the same version, also while the tenant is

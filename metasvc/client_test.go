@@ -131,34 +131,55 @@ func TestEnsureTenantCreatesOnce(t *testing.T) {
 }
 
 func TestEnsureTenantFails(t *testing.T) {
-	leader := metatest.NewCluster(t)
-	c := openClient(t, leader, func(cfg *ClientConfig) { cfg.MaxTenants = 1 })
-	confirmed(t, c)
-	for _, name := range []string{"", "a/b", ".x", "__x", strings.Repeat("x", 151)} {
-		if _, err := c.EnsureTenant(t.Context(), name); quorate.KindOf(err) != quorate.Invalid {
-			t.Errorf("tenant %q was answered %v, want Invalid", name, err)
+	synctest.Test(t, func(t *testing.T) {
+		leader := metatest.NewCluster(t)
+		c := openClient(t, leader, func(cfg *ClientConfig) { cfg.MaxTenants = 1 })
+		confirmed(t, c)
+		for _, name := range []string{"", "a/b", ".x", "__x", strings.Repeat("x", 151)} {
+			if _, err := c.EnsureTenant(t.Context(), name); quorate.KindOf(err) != quorate.Invalid {
+				t.Errorf("tenant %q was answered %v, want Invalid", name, err)
+			}
 		}
-	}
-	leader.Set(func(l *metatest.Leader) { l.Err = errDisk })
-	if _, err := c.EnsureTenant(t.Context(), "acme"); quorate.KindOf(err) != quorate.Unavailable || !errors.Is(err, errDisk) {
-		t.Errorf("a failing leader was answered with %v", err)
-	}
-	leader.Set(func(l *metatest.Leader) { l.Err = nil; l.AfterApply = metatest.ErrNoLeader })
-	if _, err := c.EnsureTenant(t.Context(), "acme"); quorate.KindOf(err) != quorate.Unavailable {
-		t.Errorf("an unknown outcome was answered with %v", err)
-	}
-	leader.Set(func(l *metatest.Leader) { l.AfterApply = nil })
-	if tenant, err := c.EnsureTenant(t.Context(), "acme"); err != nil || tenant.ID != 1 {
-		t.Errorf("after an unknown outcome the tenant is %d, %v", tenant.ID, err)
-	}
-	if _, err := c.EnsureTenant(t.Context(), "globex"); quorate.KindOf(err) != quorate.Unavailable {
-		t.Errorf("a tenant over the limit was answered with %v", err)
-	}
-	other := openClient(t, leader, func(cfg *ClientConfig) { cfg.DefaultPolicy = "gold" })
-	confirmed(t, other)
-	if _, err := other.EnsureTenant(t.Context(), "globex"); quorate.KindOf(err) != quorate.Unavailable {
-		t.Errorf("a tenant under a policy that is not there yet was answered with %v", err)
-	}
+		leader.Set(func(l *metatest.Leader) { l.Err = errDisk })
+		if _, err := c.EnsureTenant(t.Context(), "acme"); quorate.KindOf(err) != quorate.Unavailable || !errors.Is(err, errDisk) {
+			t.Errorf("a failing leader was answered with %v", err)
+		}
+		leader.Set(func(l *metatest.Leader) { l.Err = nil; l.AfterApply = metatest.ErrNoLeader })
+		if _, err := c.EnsureTenant(t.Context(), "acme"); quorate.KindOf(err) != quorate.Unavailable {
+			t.Errorf("an unknown outcome was answered with %v", err)
+		}
+		leader.Set(func(l *metatest.Leader) { l.AfterApply = nil })
+		if tenant, err := c.EnsureTenant(t.Context(), "acme"); err != nil || tenant.ID != 1 {
+			t.Errorf("after an unknown outcome the tenant is %d, %v", tenant.ID, err)
+		}
+		if _, err := c.EnsureTenant(t.Context(), "globex"); quorate.KindOf(err) != quorate.Unavailable {
+			t.Errorf("a tenant over the limit was answered with %v", err)
+		}
+		other := openClient(t, leader, func(cfg *ClientConfig) { cfg.DefaultPolicy = "gold" })
+		confirmed(t, other)
+		if _, err := other.EnsureTenant(t.Context(), "globex"); quorate.KindOf(err) != quorate.Unavailable {
+			t.Errorf("a tenant under a policy that is not there yet was answered with %v", err)
+		}
+	})
+}
+
+func TestANewTenantWaitsForAnElectionButNotForAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := metatest.NewCluster(t)
+		c := openClient(t, leader, nil)
+		confirmed(t, c)
+		leader.Set(func(l *metatest.Leader) { l.Leading = false })
+		time.AfterFunc(2*time.Second, func() { leader.Set(func(l *metatest.Leader) { l.Leading = true }) })
+		if _, err := c.EnsureTenant(t.Context(), "acme"); err != nil {
+			t.Errorf("during an election: %v", err)
+		}
+		leader.Set(func(l *metatest.Leader) { l.Leading = false })
+		pass(MapLease)
+		began := time.Now()
+		if _, err := c.EnsureTenant(t.Context(), "globex"); quorate.KindOf(err) != quorate.Unavailable || time.Since(began) > 0 {
+			t.Errorf("during an outage: %v after %v", err, time.Since(began))
+		}
+	})
 }
 
 // TestProtocol7TenantsOfOneVersionOnly changes tenants while readers look them up, and
