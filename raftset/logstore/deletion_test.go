@@ -2,6 +2,8 @@ package logstore
 
 import (
 	"errors"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -112,5 +114,35 @@ func TestAReadThatMeetsAnAppendFindsNoDamage(t *testing.T) {
 		if err := l.Close(true); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// The status of a replica is read at any time, also while it closes. There are more readers than
+// processors, so that some are interrupted in the middle of a call.
+func TestAReadThatMeetsTheCloseGetsErrClosed(t *testing.T) {
+	for range 5 {
+		l, err := newFiles(t).openLog(t, WAL(), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var reading, done sync.WaitGroup
+		for range 4 * runtime.GOMAXPROCS(0) {
+			reading.Add(1)
+			done.Go(func() {
+				reading.Done()
+				var err error
+				for err == nil {
+					_, _, err = l.Bounds()
+				}
+				if !errors.Is(err, ErrClosed) {
+					t.Errorf("a read gives %v, want %v", err, ErrClosed)
+				}
+			})
+		}
+		reading.Wait()
+		if err := l.Close(true); err != nil {
+			t.Error(err)
+		}
+		done.Wait()
 	}
 }

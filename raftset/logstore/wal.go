@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 
 	"github.com/hashicorp/raft"
@@ -55,11 +56,38 @@ type placedLog struct {
 	dir   string
 	place fs.FileInfo
 	spare *spareSegment
+
+	// open is held for reading by reads, and for writing by Close. raft-wal checks that it is
+	// open and then takes its state, and panics if it was closed in between.
+	open sync.RWMutex
+}
+
+// FirstIndex implements Store.
+func (l *placedLog) FirstIndex() (uint64, error) {
+	l.open.RLock()
+	defer l.open.RUnlock()
+	return l.WAL.FirstIndex()
+}
+
+// LastIndex implements Store.
+func (l *placedLog) LastIndex() (uint64, error) {
+	l.open.RLock()
+	defer l.open.RUnlock()
+	return l.WAL.LastIndex()
+}
+
+// GetLog implements Store.
+func (l *placedLog) GetLog(index uint64, log *raft.Log) error {
+	l.open.RLock()
+	defer l.open.RUnlock()
+	return l.WAL.GetLog(index, log)
 }
 
 // Close implements Store.
 func (l *placedLog) Close() error {
 	defer l.spare.close()
+	l.open.Lock()
+	defer l.open.Unlock()
 	return l.WAL.Close()
 }
 
