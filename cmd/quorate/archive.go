@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/base/sizetext"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
@@ -142,7 +143,7 @@ func (c *archiveVerify) run(ctx context.Context, p process) error {
 	}
 	if v.Point != nil {
 		fmt.Fprintf(&text, "point %d of %s: read %d objects of %v; looked for the objects of %d points and backups\n",
-			v.Point.Ref.Number, quorate.FormatTime(v.Point.Ref.End), v.Objects, roundBytes(v.Bytes), v.Points)
+			v.Point.Ref.Number, quorate.FormatTime(v.Point.Ref.End), v.Objects, sizetext.Round(v.Bytes), v.Points)
 	}
 	if _, err := io.WriteString(p.stdout, text.String()); err != nil || len(v.Problems) == 0 {
 		return err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/sizetext"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
@@ -47,7 +48,7 @@ func (f *facts) add(name, format string, values ...any) {
 	fmt.Fprintf(&f.Builder, "%s\t%s\n", name, strings.Join(strings.Fields(fmt.Sprintf(format, values...)), " "))
 }
 
-func amount(a archive.Amount) string { return fmt.Sprintf("%d (%s)", a.Sets, roundBytes(a.Bytes)) }
+func amount(a archive.Amount) string { return fmt.Sprintf("%d (%s)", a.Sets, sizetext.Round(a.Bytes)) }
 
 func describeArchive(s admin.ArchiveStatus) string {
 	var f facts
@@ -87,7 +88,7 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 	if r.Point == 0 {
 		f.add("newest point", "none is known")
 	} else {
-		f.add("newest point", "%d, written %s, needs %s", r.Point, ago(r.Written), roundBytes(r.Bytes))
+		f.add("newest point", "%d, written %s, needs %s", r.Point, ago(r.Written), sizetext.Round(r.Bytes))
 		switch {
 		case !r.Through.IsZero():
 			f.add("complete until", "%s", ago(r.Through))
@@ -112,7 +113,7 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 		}
 	}
 	if c := r.Collection; !r.Collected.IsZero() {
-		f.add("collected", "%s: %d points need %s; %d objects deleted, %d missing", ago(r.Collected), c.Points, roundBytes(c.Bytes), c.Deleted, c.Missing)
+		f.add("collected", "%s: %d points need %s; %d objects deleted, %d missing", ago(r.Collected), c.Points, sizetext.Round(c.Bytes), c.Deleted, c.Missing)
 	}
 }
 

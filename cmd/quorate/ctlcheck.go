@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/sizetext"
 )
 
 type ctlArchiveCheck struct {
@@ -40,7 +41,7 @@ func (c *ctlArchiveCheck) run(ctx context.Context, p process) error {
 }
 
 func describeCheck(r archive.CheckReport) string {
-	lines := []string{fmt.Sprintf("Looked for the objects of all points, and read %s of their %s.", roundBytes(r.Read), roundBytes(r.Bytes))}
+	lines := []string{fmt.Sprintf("Looked for the objects of all points, and read %s of their %s.", sizetext.Round(r.Read), sizetext.Round(r.Bytes))}
 	if r.Read < r.Bytes {
 		lines[0] += " --all reads the rest."
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/quorate/quorate/internal/base/sizetext"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
@@ -86,7 +87,7 @@ func describeForks(forks []admin.Fork) string {
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(table, "POINT\tWRITTEN\tSETS\tSIZE\tFROM\tTO\tWHY")
 	for _, f := range forks {
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", f.Point, cmp.Or(f.Written, "-"), f.Sets, roundBytes(f.Bytes), cmp.Or(f.From, "-"), cmp.Or(f.To, "-"), f.Why)
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", f.Point, cmp.Or(f.Written, "-"), f.Sets, sizetext.Round(f.Bytes), cmp.Or(f.From, "-"), cmp.Or(f.To, "-"), f.Why)
 		if f.Loss != "" {
 			fmt.Fprintf(&losses, "Point %s: %s\n", f.Point, strings.Join(strings.Fields(f.Loss), " "))
 		}

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/sizetext"
 )
 
 // formatNumber formats the number in a field for a table. The result has no space, so that scripts
@@ -13,7 +15,7 @@ import (
 func formatNumber(field string, number json.Number) string {
 	text := number.String()
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil && (field == "bytes" || strings.HasSuffix(field, "_bytes")) {
-		return strings.ReplaceAll(roundBytes(n), " ", "")
+		return strings.ReplaceAll(sizetext.Round(n), " ", "")
 	}
 	switch value, err := number.Float64(); {
 	case err != nil || field == "value" || field == "step": // limits and steps are given, not measured
@@ -39,14 +41,4 @@ func roundFraction(value float64) string {
 		return "<0.0001"
 	}
 	return strconv.FormatFloat(rounded, 'f', -1, 64)
-}
-
-// roundBytes writes a size for people.
-func roundBytes(n uint64) string {
-	for i, unit := range []string{"TiB", "GiB", "MiB", "KiB"} {
-		if value := float64(n) / float64(uint64(1)<<(40-10*i)); value >= 1 {
-			return fmt.Sprintf("%.1f %s", value, unit)
-		}
-	}
-	return fmt.Sprintf("%d B", n)
 }
