@@ -196,3 +196,20 @@ func TestTheOnlyCopyIsDamagedAndRestored(t *testing.T) {
 		t.Errorf("the restored files have %v", got)
 	}
 }
+
+// The status does not wait for a node's heartbeats to get old before it stops saying that all is right.
+func TestNothingIsAllRightJustAfterANodeHasGone(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	servers := startNodes(t, testserver.Now, testserver.Founders(t, 3)...)
+	leader := awaitVoters(t, servers, 3)
+	witness, gone := servers[leader], servers[(leader+1)%3]
+	awaitNoProblems(t, witness)
+	if err := gone.Close(); err != nil {
+		t.Fatal(err)
+	}
+	post[any](t, witness, "flush") // after a command, the next request gets a new look
+	if list := get[[]problems.Problem](t, witness, "problems"); len(list) == 0 {
+		t.Errorf("all is right without %s", gone.name)
+	}
+}

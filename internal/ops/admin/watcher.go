@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"net/http"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -67,6 +66,8 @@ type watcher struct {
 	found  []problems.Problem
 	// leaderless has since when sets have had no leader.
 	leaderless map[quorate.ReplicaSetID]time.Time
+	// unopened has since when policies have had no bucket for the present.
+	unopened map[quorate.PolicyID]time.Time
 	// damaged has the damaged files of each node, as of its last report.
 	damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
 }
@@ -252,7 +253,7 @@ func (w *watcher) look(ctx context.Context) {
 		w.askCosts(ctx)
 	}
 	began := w.now()
-	p := problems.Picture{Self: w.self, ReplaceAfter: w.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows, Leaderless: w.leaderless}
+	p := problems.Picture{Self: w.self, ReplaceAfter: w.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows, Leaderless: w.leaderless, Unopened: w.unopened}
 	led := w.awaitLeader(ctx, &p)
 	p.Now, p.Map = w.now(), w.client.Map()
 	if led {
@@ -267,33 +268,16 @@ func (w *watcher) look(ctx context.Context) {
 	for node, report := range p.Reports {
 		w.damaged[node] = report.Damaged
 	}
-	p.Damaged, p.Leaderless = w.damaged, problems.Leaderless(p)
+	p.Damaged, p.Leaderless, p.Unopened = w.damaged, problems.Leaderless(p), problems.Unopened(p)
 	found, short := problems.Find(p)
+	unsure := w.unsure(ctx, p, found)
 	if ctx.Err() != nil {
 		return // this node stops, so that no answer means anything
 	}
 	w.short.Store(int64(short))
-	w.leaderless = p.Leaderless
+	w.leaderless, w.unopened = p.Leaderless, p.Unopened
 	w.found, w.looked = append([]problems.Problem{}, w.memory.Note(p.Now, found, p.Unheard()...)...), time.Now()
-	if len(w.found) == 0 {
-		w.found = append(w.found, w.unknown(ctx, p)...)
-	}
-}
-
-// unknown returns a problem for each node that a new metadata leader has not heard yet, and that does
-// not answer either. It may have been gone for long, so nobody knows that all is right.
-func (w *watcher) unknown(ctx context.Context, p problems.Picture) (list []problems.Problem) {
-	unheard := slices.DeleteFunc(w.cluster.others(), func(node quorate.NodeID) bool { _, heard := p.Beats[node]; return heard })
-	if len(unheard) == 0 {
-		return nil
-	}
-	reports := w.cluster.reports(ctx, unheard)
-	for _, node := range unheard {
-		if _, answers := reports[node]; !answers {
-			list = append(list, problems.Unheard(node, p.LeadingSince))
-		}
-	}
-	return list
+	w.found = append(w.found, unsure...) // these cause no events
 }
 
 func (w *watcher) shortSets() float64 {

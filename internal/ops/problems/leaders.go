@@ -23,14 +23,7 @@ func Leaderless(p Picture) map[quorate.ReplicaSetID]time.Time {
 	if !heardAll && !p.knows(WithoutLeader) {
 		return nil
 	}
-	leads := make(map[quorate.ReplicaSetID]bool)
-	for _, beat := range p.Beats {
-		for _, s := range beat.Sets {
-			if s.Leads && p.Now.Sub(beat.Received) < silentAfter {
-				leads[s.Set] = true
-			}
-		}
-	}
+	leads := p.ledSets()
 	since := make(map[quorate.ReplicaSetID]time.Time)
 	for _, set := range p.Map.Sets() {
 		switch at, known := p.Leaderless[set.ID]; {
@@ -42,6 +35,19 @@ func Leaderless(p Picture) map[quorate.ReplicaSetID]time.Time {
 		}
 	}
 	return since
+}
+
+// ledSets returns the sets of which a fresh heartbeat names a leader.
+func (p Picture) ledSets() map[quorate.ReplicaSetID]bool {
+	leads := make(map[quorate.ReplicaSetID]bool)
+	for _, beat := range p.Beats {
+		for _, s := range beat.Sets {
+			if s.Leads && p.Now.Sub(beat.Received) < silentAfter {
+				leads[s.Set] = true
+			}
+		}
+	}
+	return leads
 }
 
 // lacksLeader reports whether an open set has no leader, and will not have one in a moment.
@@ -122,12 +128,4 @@ func (f *finder) withoutMetadata() {
 			"Then run quorate ctl recover --lost=" + cmp.Or(strings.Join(slices.Compact(slices.Sorted(slices.Values(f.Unheard()))), ","), "NODES") + " (docs/recovery.md).",
 		Command: "quorate ctl meta restore --data.dir=" + shellWord(cmp.Or(f.Reports[newest].DataDir, "DIR")) + " --cluster=" + f.Map.Cluster.ID.String(),
 	})
-}
-
-// Unheard describes a node that does not answer in the first seconds of a metadata leader.
-func Unheard(node quorate.NodeID, since time.Time) Problem {
-	return Problem{
-		ID: "unheard/" + node.String(), Level: Mending, Nodes: []string{node.Name}, Since: since,
-		What: "The metadata leader has not heard from " + node.Name + " yet", Effect: "It is not known yet whether its sets work.", Todo: "Ask again in a few seconds.",
-	}
 }

@@ -88,6 +88,8 @@ type Picture struct {
 	Damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
 	// Leaderless has since when open sets have had no leader. The function Leaderless computes it.
 	Leaderless map[quorate.ReplicaSetID]time.Time
+	// Unopened has since when policies have had no bucket for the present. The function Unopened computes it.
+	Unopened map[quorate.PolicyID]time.Time
 	// Tenants are those that have limits.
 	Tenants []Tenant
 	// Knows reports whether a problem existed a moment ago. Nil means that none did.
@@ -137,6 +139,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.sets()
 	f.disagreements()
 	f.few()
+	f.unopened()
 	f.seals()
 	f.settings()
 	f.capacity()
