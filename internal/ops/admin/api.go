@@ -159,6 +159,8 @@ func (a *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.meta.serveDump)
 	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.watcher.problems,
+		"GET /api/v1/admin/notes":               a.meta.notes,
+		"GET /api/v1/admin/moves":               a.meta.moves,
 		"GET /api/v1/admin/events":              a.watcher.events,
 		"GET /api/v1/admin/vitals":              a.vitals.show,
 		"POST /api/v1/admin/flush":              a.sets.flush,

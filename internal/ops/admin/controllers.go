@@ -27,7 +27,7 @@ type Loop struct {
 	Error   string `json:"error,omitempty"`
 }
 
-// controlRequest is a request to a node's controller. What is list, plan, tenure, pause
+// controlRequest is a request to a node's controller. What is list, plan, moves, tenure, pause
 // or resume.
 type controlRequest struct{ What, Loop string }
 
@@ -42,6 +42,8 @@ func (in *inspector) control(r controlRequest) (any, error) {
 		return listLoops(c), nil
 	case "plan":
 		return planLoops(c)
+	case "moves":
+		return listMoves(c), nil
 	case "tenure":
 		since, leads := c.Leading()
 		if !leads {

@@ -213,3 +213,34 @@ func TestNothingIsAllRightJustAfterANodeHasGone(t *testing.T) {
 		t.Errorf("all is right without %s", gone.name)
 	}
 }
+
+func TestThreeNodesWithOneReplicaAreToldAndMended(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	settings := testserver.Founders(t, 3)
+	for i := range settings {
+		settings[i].Buckets.Replicas = 1
+	}
+	servers := startNodes(t, testserver.Now, settings...)
+	other := servers[(awaitVoters(t, servers, 3)+1)%3]
+	if p := awaitProblem(t, other, "redundancy/replicas/default"); p.Level != problems.Attention {
+		t.Errorf("the problem is %+v", p)
+	}
+
+	pauseRepairs(t, other)
+	post[any](t, other, "policies/alter?policy=default&replicas=3")
+	testwait.Until(t, "the moves to wait for their loop", func() error {
+		moves, notes := get[[]problems.Move](t, other, "moves"), get[[]problems.Problem](t, other, "notes")
+		if len(moves) == 0 || moves[0].Reason != "replicas" || !strings.Contains(moves[0].Blocked, "paused") || len(notes) != 1 || !strings.Contains(notes[0].Self, "paused") {
+			return fmt.Errorf("the moves are %+v, and the notes %+v", moves, notes)
+		}
+		return nil
+	})
+	post[any](t, other, "controllers/resume?loop=repair")
+	testwait.Until(t, "the moves to end", func() error {
+		if notes := get[[]problems.Problem](t, other, "notes"); len(notes) > 0 {
+			return fmt.Errorf("the notes are %+v", notes)
+		}
+		return nil
+	})
+}

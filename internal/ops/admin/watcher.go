@@ -258,6 +258,7 @@ func (w *watcher) look(ctx context.Context) {
 	p.Now, p.Map = w.now(), w.client.Map()
 	if led {
 		p.Reports = w.cluster.reports(ctx, w.cluster.heardLately(p.Beats))
+		p.Moves = sync.OnceValue(func() []problems.Move { return w.cluster.knownMoves(ctx) })
 		w.memory.See(p.Now, p.Map, p.Leader)
 	} else {
 		p.Reports, p.LostSince = w.cluster.reports(ctx, w.cluster.others()), began

@@ -56,12 +56,22 @@ func (f *finder) few() {
 	room, alone := false, 0
 	for _, set := range f.Map.Sets() {
 		bucket := f.Map.BucketOf(set)
-		if bucket == nil || bucket.State == metasvc.BucketDropping || set.State == metasvc.ReplicaSetForming || bucket.Sets[set.Shard] != set || len(set.Members) >= f.Map.Policy(bucket.Policy).Replicas {
+		if bucket == nil || bucket.State == metasvc.BucketDropping || set.State == metasvc.ReplicaSetForming || bucket.Sets[set.Shard] != set {
+			continue
+		}
+		// A lost node is removed before its replicas are replaced.
+		members := 0
+		for _, m := range set.Members {
+			if !f.isRemoved(m.Node) {
+				members++
+			}
+		}
+		if members >= f.Map.Policy(bucket.Policy).Replicas {
 			continue
 		}
 		few = append(few, set.ID)
 		room = room || f.hasRoomFor(set)
-		if len(set.Members) == 1 {
+		if members == 1 {
 			alone++
 		}
 	}
@@ -71,7 +81,13 @@ func (f *finder) few() {
 	p := Problem{
 		ID: "few", Level: Mending, What: have(few) + " fewer replicas than the policy wants", Sets: few,
 		Effect: "Writes and queries work. The loss of another node may stop them.",
-		Self:   "Other nodes get copies, a few at a time.", Todo: "There is nothing to do.", Command: "quorate ctl controllers plan",
+		Self:   "Other nodes get copies, a few at a time.", Todo: "There is nothing to do.", Command: listMoves,
+	}
+	if moves := f.movesOf(func(m Move) bool { _, found := slices.BinarySearch(few, m.Set); return found }); len(moves) > 0 {
+		p.Self += " " + moves.progress()
+		if !moves.proceed() {
+			p.Level, p.Todo = Attention, "Remove what blocks the moves."
+		}
 	}
 	if alone > 0 {
 		p.Effect = fmt.Sprintf("Writes and queries work, but there is a single copy of %d of these sets. Their samples are lost with that disk.", alone)

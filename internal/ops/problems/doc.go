@@ -2,5 +2,5 @@
 // notice, what mends itself, and what people have to do.
 //
 // Find judges a picture of the cluster. Watch remembers since when each problem exists, and
-// what has begun and ended.
+// what has begun and ended. Notes returns what is worth knowing although nothing is wrong.
 package problems

@@ -36,9 +36,9 @@ func pictureOf(m *metasvc.Map, now time.Time) Picture {
 	return p
 }
 
-// inAll are the problems that all of these clusters have: a set is disputed, and buckets of 1970
-// are not sealed.
-var inAll = []string{"disputed", "unsealed"}
+// inAll are the problems that all of these clusters have: a set is disputed, buckets of 1970
+// are not sealed, the default policy has one replica, and the metadata have one voter.
+var inAll = []string{"disputed", "unsealed", "redundancy/replicas/default", "redundancy/metadata"}
 
 func TestFind(t *testing.T) {
 	n1, n2 := metatest.Node("n1", 1), metatest.Node("n2", 1)

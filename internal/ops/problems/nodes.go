@@ -12,33 +12,36 @@ import (
 )
 
 // and joins names as in a sentence.
-func and(names []string) string {
+func and(names []string) string { return joined(names, "and") }
+
+// or joins alternatives as in a sentence.
+func or(names []string) string { return joined(names, "or") }
+
+func joined(names []string, conjunction string) string {
 	if len(names) < 2 {
 		return strings.Join(names, "")
 	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+	return strings.Join(names[:len(names)-1], ", ") + " " + conjunction + " " + names[len(names)-1]
+}
+
+// counted returns a number with the words for one thing or for several.
+func counted(n int, one, several string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, several)
 }
 
 // setsHave is the beginning of a sentence about a number of sets.
-func setsHave(n int) string {
-	if n == 1 {
-		return "1 set has"
-	}
-	return fmt.Sprintf("%d sets have", n)
-}
+func setsHave(n int) string { return counted(n, "set has", "sets have") }
 
 func (f *finder) nodes() {
+	// The advice about one node depends on which of the others answer.
+	answering := slices.DeleteFunc(slices.Clone(f.Map.Nodes()), func(n *metasvc.Node) bool { return n.State == metasvc.NodeRemoved || f.silence(n) })
 	clocks := f.clocks()
-	for _, n := range f.Map.Nodes() {
-		if n.State == metasvc.NodeRemoved {
-			continue
-		}
-		if f.silence(n) {
-			continue
-		}
+	for _, n := range answering {
 		f.draining(n)
-		beat := f.Beats[n.ID]
-		f.space(n, beat)
+		f.space(n)
 		f.clock(n, clocks)
 	}
 }
@@ -136,15 +139,19 @@ func (f *finder) hasRoomFor(set *metasvc.ReplicaSet) bool {
 	})
 }
 
+func (f *finder) replicasOn(node quorate.NodeID) (replicas int) {
+	for range f.Map.SetsOn(node) {
+		replicas++
+	}
+	return replicas
+}
+
 // draining adds a node that is to be emptied and cannot be.
 func (f *finder) draining(n *metasvc.Node) {
 	if n.State != metasvc.NodeDraining {
 		return
 	}
-	replicas := 0
-	for range f.Map.SetsOn(n.ID) {
-		replicas++
-	}
+	replicas := f.replicasOn(n.ID)
 	if replicas == 0 || f.hasRoom(n) {
 		return
 	}
@@ -153,31 +160,6 @@ func (f *finder) draining(n *metasvc.Node) {
 		Effect: "Nobody notices it. " + setsHave(replicas) + " a replica that no other node can take.",
 		Todo:   "Add a node. Or let it stay: the command ends the draining.", Command: "quorate ctl nodes undrain " + n.ID.Name,
 	})
-}
-
-func (f *finder) space(n *metasvc.Node, beat metasvc.Heartbeat) {
-	p := Problem{
-		ID: "space/" + n.ID.String(), Nodes: []string{n.ID.Name},
-		Todo: "Free space or add a node. Or delete the oldest days: lower the retention in the files of all nodes, and with quorate ctl policies alter.",
-	}
-	if len(f.Map.Nodes()) == 1 {
-		p.Todo = "Free space. Or delete the oldest days: restart the node with a shorter buckets.retention."
-	}
-	if beat.Space == metasvc.SpaceExhausted {
-		p.Todo += " That needs a quarter of storage.reserve_space_bytes free."
-	}
-	switch {
-	case beat.Space >= metasvc.SpaceFull:
-		p.Level, p.What = Broken, "The disk of "+n.ID.Name+" is full"
-		p.Effect = "Its sets take writes only where another node can lead them."
-	case beat.Space == metasvc.SpaceLow:
-		p.Level, p.What = Attention, "The disk of "+n.ID.Name+" is almost full"
-		p.Effect = "Nobody notices it yet. The node gets no new replicas where another one can take them."
-	default:
-		return
-	}
-	p.Command = f.describeNode(n)
-	f.add(p)
 }
 
 // clockOff is how much a clock may differ from the others.

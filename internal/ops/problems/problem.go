@@ -22,6 +22,8 @@ const (
 	Attention Level = "attention"
 	// Mending means that the cluster mends it without help.
 	Mending Level = "mending"
+	// Note means that nothing is wrong. Only [Notes] has this level.
+	Note Level = "note"
 )
 
 // The IDs of the problems that name nodes because these do not answer.
@@ -90,6 +92,9 @@ type Picture struct {
 	Leaderless map[quorate.ReplicaSetID]time.Time
 	// Unopened has since when policies have had no bucket for the present. The function Unopened computes it.
 	Unopened map[quorate.PolicyID]time.Time
+	// Moves returns the moves that the metadata leader still has to make. It is called only if they
+	// explain a problem. Nil means that there are none.
+	Moves func() []Move
 	// Tenants are those that have limits.
 	Tenants []Tenant
 	// Knows reports whether a problem existed a moment ago. Nil means that none did.
@@ -139,6 +144,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.sets()
 	f.disagreements()
 	f.few()
+	f.redundancy()
 	f.unopened()
 	f.seals()
 	f.settings()

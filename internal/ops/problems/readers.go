@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -91,9 +90,4 @@ func abridge(list []Problem, prefix string, rest func(tenants int) Problem) []Pr
 	return sorted(append(kept, p))
 }
 
-func moreTenants(n int) string {
-	if n == 1 {
-		return "1 more tenant"
-	}
-	return fmt.Sprintf("%d more tenants", n)
-}
+func moreTenants(n int) string { return counted(n, "more tenant", "more tenants") }

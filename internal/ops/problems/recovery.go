@@ -56,6 +56,8 @@ func (f *finder) weighSilence() {
 			f.list[at].Effect = setsHave(sets) + " too few other whole replicas that answer. Acknowledged samples may be lost if its disk is."
 		case f.Beats == nil: // without heartbeats, broken replicas are unknown
 			f.list[at].Effect = strings.TrimPrefix(f.list[at].Effect, nothingLost)
+		default:
+			f.list[at].Effect += f.nextLoss(node)
 		}
 	}
 }

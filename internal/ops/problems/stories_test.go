@@ -24,21 +24,8 @@ type story struct {
 func node(name string) quorate.NodeID { return metatest.Node(name, 1) }
 
 func newStory(t *testing.T) *story {
-	leader := metatest.NewCluster(t)
-	leader.Must(t, clusterstate.AdmitNode{Node: metatest.NodeSpec("n2", "b")}, clusterstate.AdmitNode{Node: metatest.NodeSpec("n3", "c")},
-		metatest.PlanOn(metatest.Hours(0, 24), "n1", "n2", "n3"), metatest.PlanOn(metatest.Hours(24, 48), "n1", "n2", "n3"))
-	var sealed []quorate.ReplicaID
-	for _, set := range clusterstate.MapOf(leader.Machine.Snapshot()).Sets() {
-		for _, m := range set.Members {
-			leader.Must(t, clusterstate.ReportFormed{Set: set.ID, Replica: m.Replica})
-			if set.ID == 1 {
-				sealed = append(sealed, m.Replica)
-			}
-		}
-	}
-	leader.Must(t, metatest.SealedAs(1, 1, metatest.SealOf(), sealed...)...)
 	s := &story{t: t, down: make(map[string]bool)}
-	s.Picture = pictureOf(clusterstate.MapOf(leader.Machine.Snapshot()), time.UnixMilli(30*metatest.Hour))
+	s.Picture = pictureAt30(layout{zones: "abc", replicas: 3, voters: "123", sealed: "123", open: "123"}.build(t))
 	s.Self, s.Knows = node("n1"), s.watch.Knows
 	s.Reports = map[quorate.NodeID]Report{node("n1"): {}, node("n2"): {}, node("n3"): {}}
 	s.says()

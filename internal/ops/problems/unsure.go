@@ -23,7 +23,7 @@ func Unheard(node quorate.NodeID, since time.Time) Problem {
 
 // Explains reports whether a problem says why a node does not answer.
 func (p Problem) Explains(node quorate.NodeID) bool {
-	return p.ID == silentPrefix+node.String()
+	return p.ID == silentPrefix+node.String() || slices.ContainsFunc(p.Links, func(l Link) bool { return l.To == node.Name })
 }
 
 // Unled returns the sets that may be written now, and of which no heartbeat names a leader.

@@ -1,0 +1,85 @@
+package problems
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/metasvc"
+)
+
+// space adds a node whose disk is full or almost full.
+func (f *finder) space(n *metasvc.Node) {
+	p := Problem{ID: "space/" + n.ID.String(), Nodes: []string{n.ID.Name}, Command: f.describeNode(n)}
+	level := f.Beats[n.ID].Space
+	switch {
+	case level >= metasvc.SpaceFull:
+		p.Level, p.What = Broken, "The disk of "+n.ID.Name+" is full"
+		p.Effect = "Its sets take writes only where another node can lead them."
+	case level == metasvc.SpaceLow:
+		p.Level, p.What = Attention, "The disk of "+n.ID.Name+" is almost full"
+		p.Effect = "Nobody notices it yet. The node gets no new replicas where another one can take them."
+	default:
+		return
+	}
+	deleteDays := "Or delete the oldest days: lower the retention in the files of all nodes, and with quorate ctl policies alter."
+	if len(f.Map.Nodes()) == 1 {
+		deleteDays = "Or delete the oldest days: restart the node with a shorter buckets.retention."
+	}
+	if level == metasvc.SpaceExhausted {
+		deleteDays += " That needs a quarter of storage.reserve_space_bytes free."
+	}
+	takers := f.takersFor(n)
+	moves := f.movesOf(func(m Move) bool { return m.From == n.ID.Name })
+	switch {
+	case f.replicasOn(n.ID) == 0 && len(f.withSpace(f.activeNodes(metasvc.RoleData))) > 0:
+		p.Level, p.Effect = Attention, "Nobody notices it. The node has no replicas, and gets none that another node can take."
+		p.Todo = "Find what else fills the disk, and free that space. Or take the node out of the cluster (docs/cluster.md)."
+	case moves.proceed():
+		p.Self = "Its replicas move to nodes with free space, first those that take writes. " + moves.progress()
+		p.Todo, p.Command = "Wait for the moves. If something else fills the disk, free that space.", listMoves
+	case len(f.Map.Nodes()) == 1:
+		p.Todo = "Free space. " + deleteDays
+	case len(takers) == 0:
+		p.Self = "No other node can take its replicas."
+		p.Todo = "Free space, or add a node: replicas then move there by themselves. " + deleteDays
+	case len(moves) > 0:
+		p.Self, p.Todo, p.Command = moves.progress(), "Remove what blocks the moves, or free space. "+deleteDays, listMoves
+	default:
+		p.Self = "There is free space on " + some(takers) + ", but no replica can move there now. " + movesWait
+		p.Todo = "Free space. " + deleteDays
+		if !slices.ContainsFunc(takers, func(taker *metasvc.Node) bool { return taker.Zone == n.Zone }) {
+			p.Self += " A move must not crowd a set into one zone."
+			p.Todo = "Free space, or start a node with free space in " + zoneName(n.Zone) + ". " + deleteDays
+		}
+	}
+	f.add(p)
+}
+
+// withSpace returns those of the nodes that answer and have ample space.
+func (f *finder) withSpace(nodes []*metasvc.Node) []*metasvc.Node {
+	return slices.DeleteFunc(f.answering(nodes), func(n *metasvc.Node) bool { return f.Beats[n.ID].Space != metasvc.SpaceAmple })
+}
+
+// takersFor returns the nodes that have space for a replica of a node, and no replica of the same set.
+func (f *finder) takersFor(from *metasvc.Node) []*metasvc.Node {
+	return slices.DeleteFunc(f.withSpace(f.activeNodes(metasvc.RoleData)), func(n *metasvc.Node) bool {
+		for set := range f.Map.SetsOn(from.ID) {
+			if _, member := set.MemberOn(n.ID); !member {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// some names a few nodes, and counts the others.
+func some(nodes []*metasvc.Node) string {
+	const maxNames = 3
+	var names []string
+	for _, n := range nodes[:min(len(nodes), maxNames)] {
+		names = append(names, n.ID.Name)
+	}
+	if more := len(nodes) - len(names); more > 0 {
+		names = append(names, counted(more, "more node", "more nodes"))
+	}
+	return and(names)
+}
