@@ -35,7 +35,7 @@ type ctlCommand struct {
 	Policies    ctlPolicies    `cmd:"" help:"Policies: list, describe, create, alter, reopen."`
 	Pairs       ctlPairs       `cmd:"" help:"HA clusters of Prometheus servers: list."`
 	Buckets     ctlBuckets     `cmd:"" help:"Time buckets: list, describe, cut, seal."`
-	Sets        ctlSets        `cmd:"" help:"Sets: list, describe, transfer, add, remove, move, checksum, repair."`
+	Sets        ctlSets        `cmd:"" help:"Sets: list, describe, transfer, add, remove, move, moves, checksum, repair."`
 	Replicas    ctlReplicas    `cmd:"" help:"Replicas of the sets: list."`
 	Meta        ctlMeta        `cmd:"" help:"Metadata: show, dump, restore."`
 	Salvage     ctlSalvage     `cmd:"" help:"Samples that a node has and does not serve: discard."`

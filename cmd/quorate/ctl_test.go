@@ -36,8 +36,11 @@ func TestCtlAsksAndPrints(t *testing.T) {
 			`{"status":"success","data":{"name":"default","retention":"90d"}}`, "POST /api/v1/admin/policies/alter?late_window=1h&policy=default&retention=90d", "90d",
 		},
 		"sets list --bucket=7": {`{"status":"success","data":[{"set":18446744073709551615}]}`, "GET /api/v1/admin/cluster/sets?bucket=7", "18446744073709551615"},
-		"sets transfer 4 9":    {`{"status":"success"}`, "POST /api/v1/admin/sets/transfer?replica=9&set=4", ""},
-		"sets move 4 9 c":      {`{"status":"success"}`, "POST /api/v1/admin/sets/members?add=c&remove=9&set=4", ""},
+		"sets moves": {
+			`{"status":"success","data":[{"set":4,"reason":"zones","from":"a","to":"c","bytes":2048,"running":true}]}`, "GET /api/v1/admin/moves", "4    zones   a     c   2.0KiB  true     -",
+		},
+		"sets transfer 4 9": {`{"status":"success"}`, "POST /api/v1/admin/sets/transfer?replica=9&set=4", ""},
+		"sets move 4 9 c":   {`{"status":"success"}`, "POST /api/v1/admin/sets/members?add=c&remove=9&set=4", ""},
 		"sets describe 4": {
 			`{"status":"success","data":{"set":4,"intent":{"id":7,"kind":"seal"},"replicas":[{"replica":9,"leader":true},{"replica":10,"broken":"disk"}]}}`,
 			"GET /api/v1/admin/describe/set?set=4", "set     4\nintent  id=7 kind=seal\n\nreplicas:\nREPLICA  BROKEN  LEADER\n9        -       true\n10       disk    -\n",

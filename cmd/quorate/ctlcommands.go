@@ -65,7 +65,7 @@ func drains(n admin.ChangedNode) string {
 		text += fmt.Sprintf("; %d of them wait for a suitable node", n.Waiting)
 	}
 	if n.Replicas > 0 {
-		text += `; "quorate ctl nodes list" and "controllers list" show the progress`
+		text += `; "quorate ctl nodes list" and "sets moves" show the progress`
 	}
 	return text
 }
@@ -177,6 +177,7 @@ type ctlSets struct {
 	Add      ctlSetsAdd      `cmd:"" help:"Add a replica of a set on a node."`
 	Remove   ctlSetsRemove   `cmd:"" help:"Remove a replica of a set."`
 	Move     ctlSetsMove     `cmd:"" help:"Move a replica of a set to another node."`
+	Moves    ctlSetsMoves    `cmd:"" help:"List the replicas that the cluster still has to move or add, and why."`
 	Checksum ctlSetsChecksum `cmd:"" help:"Compare the samples of a set's replicas."`
 	Repair   ctlSetsRepair   `cmd:"" help:"Rebuild a replica of a set from the others."`
 }
@@ -191,6 +192,13 @@ func (c *ctlSetsList) run(ctx context.Context, p process) error {
 	return c.list(ctx, p, "cluster/sets", given(map[string]string{"bucket": c.Bucket, "node": c.Node}), column{"set", "set"}, column{"bucket", "bucket"}, column{"shard", "shard"},
 		column{"start", "start"}, column{"end", "end"}, column{"state", "state"}, column{"replicas", "members"}, column{"leader", "leader"},
 		column{"change", "change"}, column{"broken", "broken"})
+}
+
+type ctlSetsMoves struct{ adminFlags }
+
+func (c *ctlSetsMoves) run(ctx context.Context, p process) error {
+	return c.list(ctx, p, "moves", nil, column{"set", "set"}, column{"reason", "reason"}, column{"from", "from"}, column{"to", "to"},
+		column{"size", "bytes"}, column{"running", "running"}, column{"blocked", "blocked"})
 }
 
 // setArgument is the argument for a set.

@@ -1,6 +1,11 @@
 package main
 
 import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -22,5 +27,29 @@ func TestCtlStatus(t *testing.T) {
 	}
 	if _, _, err = ctl(t, `{"status":"success","data":[{"level":"broken","what":"Set 3 has no leader"}]}`, "status"); err == nil || exitCode(err) != 1 {
 		t.Errorf("a broken cluster: %v", err)
+	}
+}
+
+func TestCtlStatusPrintsNotesLast(t *testing.T) {
+	const note = `{"status":"success","data":[{"level":"note","what":"Still to move: 3 sets","effect":"None.","todo":"Nothing."}]}`
+	for code, want := range map[int]string{
+		http.StatusOK:        "Everything is all right.\n\nNOTE: Still to move: 3 sets\n  None.\n  Nothing.\n\n",
+		http.StatusNotFound:  "Everything is all right.\n", // an earlier release
+		http.StatusForbidden: "Everything is all right.\n", // the token of a tenant
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/api/v1/admin/notes" {
+				fmt.Fprint(w, `{"status":"success","data":[]}`)
+				return
+			}
+			w.WriteHeader(code)
+			fmt.Fprint(w, note)
+		}))
+		var stdout bytes.Buffer
+		err := run(t.Context(), []string{"ctl", "status", "--url=" + server.URL}, &stdout, io.Discard, exitInTest)
+		server.Close()
+		if stdout.String() != want || err != nil {
+			t.Errorf("with %d for the notes: printed %q, %v", code, &stdout, err)
+		}
 	}
 }
