@@ -240,6 +240,23 @@ test('a part of a graph is chosen, and Back returns', () => visit(full.base + ma
   assert.match(page.url(), /range_input=1h$/);
 }));
 
+test('broken links, notes and moves are shown', () => visit(full.base, async page => {
+  const words = { effect: 'An effect.', todo: 'A remedy.', since: new Date() };
+  const answers = {
+    problems: [{ ...words, id: 'link/n1/n2', level: 'attention', what: 'n1 cannot connect to n2', links: [{ from: 'n1', to: 'n2', fault: 'refused', bypassed: true }] }],
+    notes: [{ ...words, id: 'moves', level: 'note', what: 'Still to move: 1 set' }],
+    moves: [{ set: 1, reason: 'zones', from: 'n1', running: false, blocked: 'no node can take the replica' }],
+  };
+  for (const [path, data] of Object.entries(answers)) await page.route(`**/admin/${path}`, route => route.fulfill({ json: { status: 'success', data } }));
+  await page.reload();
+  await page.getByRole('heading', { name: 'Samples are written and read. 1 thing needs you.' }).waitFor();
+  await page.getByRole('list', { name: 'Broken links' }).getByText('n1 → n2: refused (bypassed)').waitFor();
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, 'links.png') });
+  await page.getByRole('link', { name: 'Show the moves' }).click();
+  await page.getByRole('cell', { name: 'blocked: no node can take the replica' }).waitFor();
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, 'moves.png'), fullPage: true });
+}));
+
 test('a graph says when a problem of the cluster began', () => visit(full.base, async page => {
   const event = { at: new Date(Date.now() - 20 * 60_000), kind: 'begun', text: 'node-4 does not answer', problem: 'silent/node-4' };
   await page.route('**/admin/events?*', route => route.fulfill({ json: { status: 'success', data: [{ ...event, kind: 'ended' }, event] } }));

@@ -3,7 +3,8 @@ import { many } from '../format';
 
 export interface Problem {
   id: string;
-  level: 'broken' | 'attention' | 'mending';
+  /** Only admin/notes has the level note. */
+  level: 'broken' | 'attention' | 'mending' | 'note';
   what: string;
   effect: string;
   self?: string;
@@ -13,6 +14,29 @@ export interface Problem {
   nodes?: string[];
   sets?: number[];
   tenant?: string;
+  /** links are the broken links that it is about. */
+  links?: Link[];
+}
+
+/** Link is the connections that one node opens to another. bypassed means that a third node carries their traffic. */
+export interface Link {
+  from: string;
+  to: string;
+  fault: string;
+  bypassed?: boolean;
+}
+
+/** Move is a replica that the cluster still has to move or add. */
+export interface Move {
+  set: number;
+  reason: string;
+  from?: string;
+  to?: string;
+  /** bytes is missing for an open set. */
+  bytes?: number;
+  running: boolean;
+  /** blocked says why it cannot go on. */
+  blocked?: string;
 }
 
 export interface ClusterEvent {

@@ -6,6 +6,7 @@ import { ArchiveState } from '../cluster/archivestate';
 import { SetCard } from '../cluster/card';
 import { type Layout, layout, sizesOf, type Troubles, troublesOf, urgencyOf, type View } from '../cluster/cells';
 import { has, SetGrid } from '../cluster/grid';
+import { Moves } from '../cluster/moves';
 import { NodeTable } from '../cluster/nodes';
 import { numbersOf } from '../cluster/numbers';
 import { bytes, many } from '../format';
@@ -89,6 +90,7 @@ export function Cluster() {
           <SetCard key={chosen} id={chosen} nodes={nodes.data} others={cell ? [cell.set, ...cell.others].filter(s => s.set !== chosen) : []} choose={choose} changed={sets.again} />
         </section>
       )}
+      <Moves />
       <ArchiveState />
     </>
   );

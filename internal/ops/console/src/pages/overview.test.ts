@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { answering, isEmpty, type Node, type Problem, silent } from '../cluster/answers';
 import { known, lastOf, line } from '../parts/signals';
 import { sender } from '../tenant';
-import { linkOf, verdict } from './overview';
+import { describeLink, linkOf, verdict } from './overview';
 
 const problem = (level: Problem['level'], id = level as string): Problem => ({ id, level, what: '', effect: '', todo: '', since: '', nodes: ['n1'] });
 
@@ -15,6 +15,18 @@ test('the first sentence is about what is most urgent', () => {
     [['broken', 'attention'], '1 thing does not work.'],
   ];
   for (const [levels, text] of want) assert.equal(verdict(levels.map(l => problem(l))).text, text);
+});
+
+test('nothing is promised while the status does not know', () => {
+  for (const id of ['unheard/n1/0', 'electing', 'unopened/default']) {
+    assert.equal(verdict([problem('attention'), problem('mending', id)]).text, 'It is not known yet whether everything works.');
+  }
+  assert.equal(verdict([problem('broken'), problem('mending', 'electing')]).kind, 'bad');
+});
+
+test('a broken link has a direction', () => {
+  assert.equal(describeLink({ from: 'n1', to: 'n2', fault: 'large_requests_lost', bypassed: true }), 'n1 → n2: large requests lost (bypassed)');
+  assert.equal(describeLink({ from: 'n2', to: 'n1', fault: 'no_answer' }), 'n2 → n1: no answer');
 });
 
 test('a tenant near its limit is not mended', () => {

@@ -1,6 +1,6 @@
 // Overview: is everything all right? If not, what, since when, and what is to do?
 import { to } from '../address';
-import type { Bucket, ClusterEvent, Node, Problem, Vitals } from '../cluster/answers';
+import type { Bucket, ClusterEvent, Link, Node, Problem, Vitals } from '../cluster/answers';
 import { answering, isEmpty, silent } from '../cluster/answers';
 import { type ArchiveStatus, summarize } from '../cluster/archive';
 import { ago, HOUR, many, moment, short, when } from '../format';
@@ -12,11 +12,12 @@ import { Signals } from '../parts/signals';
 import { mayChange, seesCluster, sender } from '../tenant';
 import { Welcome } from './welcome';
 
-const icons: Record<Problem['level'], Kind> = { broken: 'bad', attention: 'warn', mending: 'work' };
+const icons: Record<Problem['level'], Kind> = { broken: 'bad', attention: 'warn', mending: 'work', note: 'note' };
 
 export function Overview() {
   const ofCluster = (path: string) => (seesCluster() ? path : '');
   const problems = useLive<Problem[]>('admin/problems', {}, POLL / 2);
+  const notes = useLive<Problem[]>(ofCluster('admin/notes'));
   const nodes = useLive<Node[]>(ofCluster('admin/nodes'));
   const buckets = useLive<Bucket[]>(ofCluster('admin/buckets'));
   const archive = useLive<ArchiveStatus>(ofCluster('admin/archive'));
@@ -27,11 +28,12 @@ export function Overview() {
   if (!problems.data) return <Opening name="Overview" of={problems} what="the state of the cluster"><Copy text="quorate ctl status" /></Opening>;
   const answers = nodes.data ? answering(nodes.data, silent(problems.fresh, nodes.data)) : '';
   if (buckets.data && isEmpty(buckets.data) && !problems.data.length) return <Welcome nodes={answers} />;
+  const listed = [...problems.data, ...notes.fresh ?? []];
   return (
     <>
       <Age of={problems} />
       <Verdict problems={problems.fresh} nodes={answers} buckets={buckets.data} archive={archive.fresh} />
-      {problems.data.length > 0 && <div class="problems">{problems.data.map(p => <Trouble key={p.id} problem={p} />)}</div>}
+      {listed.length > 0 && <div class="problems">{listed.map(p => <Trouble key={p.id} problem={p} />)}</div>}
       <div class={vitals.data ? 'two' : ''}>
         {vitals.data && <Signals vitals={vitals.data} before={before.data} marks={problems.data.map(p => Date.parse(p.since))} />}
         {events.data && <Changes events={events.data} />}
@@ -49,6 +51,7 @@ export function verdict(problems: Problem[], cluster = true): { kind: Kind; text
   if (stuck) return { kind: 'bad', text: `${stuck.what}: writes and queries fail there.` };
   if (broken) return { kind: 'bad', text: `${many(broken, 'thing does', 'things do')} not work.` };
   if (!cluster && !problems.length) return { kind: 'good', text: 'The cluster works, and you are within your limits.' };
+  if (problems.some(p => /^(unheard\/|unopened\/|electing$)/.test(p.id))) return { kind: 'warn', text: 'It is not known yet whether everything works.' };
   if (attention) return { kind: 'warn', text: `${cluster ? 'Samples are written and read. ' : ''}${many(attention, 'thing needs', 'things need')} you.` };
   const near = problems.filter(p => p.id.startsWith('near/')).length; // a limit, which does not mend itself
   if (near && near === problems.length) return { kind: 'good', text: `Everything works. ${near > 1 ? 'Some tenants are' : 'A tenant is'} near a limit.` };
@@ -82,8 +85,14 @@ function Verdict({ problems, nodes, buckets, archive }: { problems?: Problem[]; 
 export function linkOf({ id, sets = [], nodes = [], tenant }: Problem): { text: string; address: string } | undefined {
   if (tenant && /^(excess|near)/.test(id) && mayChange()) return { text: 'Change the limit', address: to('tenants', { limits: tenant }) };
   if (tenant && sender.value?.may.includes('query')) return { text: 'See its metrics', address: to('metrics', sender.value.header ? { tenant } : {}) };
+  if (id === 'moves') return { text: 'Show the moves', address: to('cluster', {}) };
   if (sets.length) return { text: sets.length > 1 ? 'Show the first set' : 'Show the set', address: to('cluster', { set: String(sets[0]) }) };
   return nodes.length === 1 ? { text: 'Show its sets', address: to('cluster', { node: nodes[0]! }) } : undefined;
+}
+
+/** describeLink names a broken link, its direction and its fault. */
+export function describeLink({ from, to, fault, bypassed }: Link): string {
+  return `${from} → ${to}: ${fault.replaceAll('_', ' ')}${bypassed ? ' (bypassed)' : ''}`;
 }
 
 function Trouble({ problem }: { problem: Problem }) {
@@ -95,11 +104,14 @@ function Trouble({ problem }: { problem: Problem }) {
       <div>
         <h2>{problem.what}</h2>
         <p>{problem.effect}</p>
+        {problem.links && <ul aria-label="Broken links">{problem.links.map(l => <li key={l.from + ' ' + l.to}>{describeLink(l)}</li>)}</ul>}
         {problem.self && <p class="quiet">{problem.self}</p>}
       </div>
       <dl class="since">
-        <dt>Since</dt>
-        <dd><b title={moment(since) + ' UTC'}>{when(since)}</b> <span class="quiet small">{ago(since)}</span></dd>
+        {problem.level !== 'note' && <>
+          <dt>Since</dt>
+          <dd><b title={moment(since) + ' UTC'}>{when(since)}</b> <span class="quiet small">{ago(since)}</span></dd>
+        </>}
       </dl>
       <dl>
         <dt>To do</dt>
