@@ -44,6 +44,10 @@ func TestALostNodeIsReplacedWithoutACommand(t *testing.T) {
 	l := clusterLoad(c)
 	l.during(t, func() { let(t, 2*time.Second) })
 	lost := c.nodes[2]
+	var had []replicaChecksum
+	if err := lost.adminData(t, "checksums", &had); err != nil || len(had) == 0 {
+		t.Fatalf("the node has the replicas %v: %v", had, err)
+	}
 	var took time.Duration
 	l.during(t, func() {
 		lost.kill(t)
@@ -80,8 +84,10 @@ func TestALostNodeIsReplacedWithoutACommand(t *testing.T) {
 		if err := lost.adminData(t, "checksums", &list); err != nil {
 			return err
 		}
-		if len(list) > 0 {
-			return fmt.Errorf("it has %d replicas", len(list))
+		for _, r := range list { // it may get new replicas, for the balance
+			if slices.ContainsFunc(had, func(old replicaChecksum) bool { return old.Replica == r.Replica }) {
+				return fmt.Errorf("it has replica %d", r.Replica)
+			}
 		}
 		return nil
 	}))
@@ -89,7 +95,7 @@ func TestALostNodeIsReplacedWithoutACommand(t *testing.T) {
 }
 
 // Two nodes join a loaded cluster: from the next cut on they hold and lead their
-// share of what is written, and no old data moves to them.
+// share of what is written, and no sealed day moves to them.
 func TestNewNodesTakeTheirShareFromACutOn(t *testing.T) {
 	const shards, replicas = 5, 3
 	bound, whole := 5*time.Second, soaking()
@@ -99,12 +105,17 @@ func TestNewNodesTakeTheirShareFromACutOn(t *testing.T) {
 	settings := killSettings + fmt.Sprintf("buckets: {future_bound: %v, shards: %d}\n", bound, shards)
 	c := startCluster(t, 3, settings)
 	l, live := clusterLoad(c), newLiveLoad(c.writeURLs(), clusterWriters, "fig").retrying()
+	day := midnight().AddDate(0, 0, -3)
+	past := newLoadOn(c.writeURLs(), 1, day, "quince").retrying()
+	past.during(t, func() { past.awaitRound(t) })
+	mustRun(t, "", c.nodes[0].binary, "ctl", "--url=http://"+c.nodes[0].admin, "buckets", "seal", day.Format(time.DateOnly))
 	before := c.nodes[0].clusterSets(t)
 	var cut time.Time
 	l.during(t, func() {
 		live.during(t, func() {
 			let(t, time.Second)
-			newcomers := []*server{c.add(t, settings), c.add(t, settings)}
+			c.add(t, settings)
+			c.add(t, settings)
 			began := time.Now()
 			if status, body := post(t, "http://"+c.nodes[0].admin+"/api/v1/admin/cut"); status != http.StatusOK {
 				t.Fatalf("cut: %d %s", status, body)
@@ -130,19 +141,18 @@ func TestNewNodesTakeTheirShareFromACutOn(t *testing.T) {
 			if whole { // it takes some minutes
 				let(t, time.Until(cut.Add(3*time.Second)))
 			}
-			for _, s := range newcomers {
-				if n, err := s.metric(t, "quorate_node_fetched_bytes_total"); err != nil || n != 0 {
-					t.Errorf("a new node fetched %v bytes of old data: %v", n, err)
-				}
-			}
 		})
 	})
-	after := c.nodes[0].clusterSets(t)
-	for _, old := range before {
-		i := slices.IndexFunc(after, func(s clusterSet) bool { return s.Set == old.Set })
-		if i >= 0 && !slices.Equal(after[i].Members, old.Members) {
-			t.Errorf("set %d was on %v before the nodes joined, and is on %v", old.Set, old.Members, after[i].Members)
+	ofTheDay := func(sets []clusterSet) (members [][]string) {
+		for _, set := range sets {
+			if set.Start == day.Format(time.RFC3339) {
+				members = append(members, set.Members)
+			}
 		}
+		return members
+	}
+	if was, is := ofTheDay(before), ofTheDay(c.nodes[0].clusterSets(t)); len(was) == 0 || !slices.EqualFunc(was, is, slices.Equal) {
+		t.Errorf("the sealed day was on %v before the nodes joined, and is on %v", was, is)
 	}
 	for _, w := range live.writers {
 		if last := time.UnixMilli(w.time(len(w.ticks) - 1)); whole && last.Before(cut) {
@@ -151,6 +161,7 @@ func TestNewNodesTakeTheirShareFromACutOn(t *testing.T) {
 	}
 	c.check(t, l)
 	c.check(t, live)
+	c.check(t, past)
 }
 
 // share is what a node has of a bucket.
