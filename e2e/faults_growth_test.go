@@ -36,8 +36,7 @@ func growthFaults() []fault {
 		}),
 		grown(five, "two disks are lost", 2, func(r *trial) { r.lose(r.archivedUntil(), shuffled(r.random, r.nodes)[:2]...) }),
 		grown(five, "three disks are lost", 2, func(r *trial) { r.lose(r.archivedUntil(), shuffled(r.random, r.nodes)[:3]...) }),
-		grown(seven, "a zone loses power, then random links", 4, func(r *trial) { r.loseZone(true) }),
-		grown(seven, "a zone is cut off, then random links", 4, func(r *trial) { r.loseZone(false) }),
+		grown(seven, "a zone loses power, one is cut off, then random links", 4, (*trial).loseZones),
 		{replacement, "a member misses it while it is down, and the leader dies", func(r *trial) { r.missReplacement(true) }},
 		{replacement, "a member misses it while it is cut off, and the leader dies", func(r *trial) { r.missReplacement(false) }},
 		{"members change under a fault", "a node is replaced", (*trial).replaceUnderAFault},
@@ -146,19 +145,22 @@ func (r *trial) cutOutsiderFromLeader() {
 	r.endureLinks("a node without the set loses its link to the leader", linksBetween(outsiders, []*server{r.named(nodeOf(set.Leader))}, r.aBreakage()))
 }
 
-// loseZone takes the zone of a leader away. When it is back, random links fail.
-func (r *trial) loseZone(power bool) {
-	lost := r.zones[r.aLeader()]
-	zone := slices.DeleteFunc(slices.Clone(r.nodes), func(s *server) bool { return r.zones[s] != lost })
-	if power {
-		r.endure(incident{name: "seven nodes, and one of three zones loses power", down: zone, stop: r.kill})
-		r.dropUnsynced(zone...)
-		r.start(zone...)
-		r.awaitRedundancy(newOperator(r))
-	} else {
-		r.endureLinks("seven nodes, and one of three zones is cut off", linksBetween(zone, without(r.nodes, zone...), allPacketsLost))
-	}
+// loseZones takes the zone of a leader away in two ways. Then random links fail.
+func (r *trial) loseZones() {
+	zone := r.zoneOf(r.aLeader())
+	r.endure(incident{name: "seven nodes, and one of three zones loses power", down: zone, stop: r.kill})
+	r.dropUnsynced(zone...)
+	r.start(zone...)
+	r.awaitRedundancy(newOperator(r))
+
+	zone = r.zoneOf(r.aLeader())
+	r.endureLinks("seven nodes, and one of three zones is cut off", linksBetween(zone, without(r.nodes, zone...), allPacketsLost))
 	r.endureLinks("random links, seven nodes", r.randomLinks(10))
+}
+
+// zoneOf returns all nodes in the zone of one.
+func (r *trial) zoneOf(one *server) []*server {
+	return slices.DeleteFunc(slices.Clone(r.nodes), func(s *server) bool { return r.zones[s] != r.zones[one] })
 }
 
 // missReplacement replaces b by a new node while c is away. Then a dies, and c returns. So c and the

@@ -81,7 +81,7 @@ func (r *trial) randomLinks(oneOf int) (links []brokenLink) {
 
 func (r *trial) aBreakage() breakage { return shuffled(r.random, breakages())[0] }
 
-// aLedSet returns a set of the current bucket that has a leader.
+// aLedSet returns a set of the current bucket that has a leader, and no replica that moves.
 func (r *trial) aLedSet() (set listedSet) {
 	shard := r.random.IntN(faultShards)
 	r.await("a leader", func() error {
@@ -89,7 +89,7 @@ func (r *trial) aLedSet() (set listedSet) {
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(sets, func(l listedSet) bool { return l.Shard == shard && l.Leader != "" })
+		i := slices.IndexFunc(sets, func(l listedSet) bool { return l.Shard == shard && l.Leader != "" && len(l.Members) == faultReplicas })
 		if i < 0 {
 			return fmt.Errorf("the sets are %+v", sets)
 		}

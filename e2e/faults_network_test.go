@@ -57,9 +57,11 @@ func linksBetween(some, others []*server, how breakage) []brokenLink {
 // breakLinks breaks links until reconnect is called. The receiver drops the packets, so that the
 // sender's kernel reports no error.
 func (r *trial) breakLinks(links []brokenLink) {
+	if len(links) > 0 {
+		r.note("break %q", links)
+	}
 	rules := map[*server][]string{}
 	for _, l := range links {
-		r.note("break %v", l)
 		_, port, err := net.SplitHostPort(l.to.peer)
 		r.must(err)
 		rule := "ip saddr " + r.hosts.address(r.host(l.from))

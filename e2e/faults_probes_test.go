@@ -26,7 +26,7 @@ const (
 	// probeTimeout is when a probe counts as failed.
 	probeTimeout = 5 * time.Second
 	// probePause follows a probe that was served, and retryPause any other.
-	probePause, retryPause = 500 * time.Millisecond, 100 * time.Millisecond
+	probePause, retryPause = time.Second, 100 * time.Millisecond
 )
 
 // observation is what clients have seen of the nodes during a fault.
