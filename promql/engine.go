@@ -42,7 +42,7 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 
 // NewRangeQuery prepares a query at each step of a range.
 func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts upstream.QueryOpts, expression string, start, end time.Time, step time.Duration) (upstream.Query, error) {
-	if err := errors.Join(checkText(ctx, expression), checkRange(ctx, end.Sub(start))); err != nil {
+	if err := errors.Join(checkText(ctx, expression), checkRange(ctx, end.Sub(start)), checkSteps(start, end, step)); err != nil {
 		return nil, err
 	}
 	return e.prepare(ctx, q, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {

@@ -90,3 +90,16 @@ func TestLimitsAreSet(t *testing.T) {
 		}
 	}
 }
+
+func TestStepsAreCountedInRangesOfAnyLength(t *testing.T) {
+	s := serve(t)
+	for parameters, text := range map[string]string{
+		"query=1&start=0&end=9000000000000000&step=840000":                       "11,000 points",
+		"query=1&start=0&end=9223372036854775&step=840000":                       "seconds of 1970",
+		"query=1&start=0&end=1&step=0.0001":                                      "shorter than a millisecond",
+		"query=max_over_time(vector(1)[1s:0.0001])&start=0&end=1&step=1":         "shorter than a millisecond",
+		"query=max_over_time(vector(1)[1h:1h])&start=0&end=90000000000&step=10y": "too many steps",
+	} {
+		s.get(t, "/api/v1/query_range?"+parameters).refuses(t, http.StatusBadRequest, "bad_data", text)
+	}
+}

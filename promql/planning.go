@@ -45,7 +45,7 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 	if err != nil {
 		return nil, err
 	}
-	steps := int(p.statement.End.Sub(p.statement.Start)/max(p.statement.Interval, 1)) + 1
+	steps := int(millisBetween(p.statement.Start, p.statement.End)/max(millis(p.statement.Interval), 1)) + 1
 	counted := countedQuerier{q, p.share, steps}
 	if err = p.run(p.ctx, counted); errors.Is(err, plan.ErrLeftToEngine) {
 		p.share.again()

@@ -39,9 +39,9 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET POST", "/series", a.serveSeries},
 		{"GET POST", "/labels", lists(timed("/labels"))},
 		{"GET POST", "/label/{name}/values", withLabelName(lists(timed("/label/:name/values")))}, // Grafana uses POST
-		{"GET POST", "/search/metric_names", lists(a.described(timed("/search/metric_names")))},
-		{"GET POST", "/search/label_names", lists(timed("/search/label_names"))},
-		{"GET POST", "/search/label_values", lists(timed("/search/label_values"))},
+		{"GET POST", "/search/metric_names", withBoundedBatches(lists(a.described(timed("/search/metric_names"))))},
+		{"GET POST", "/search/label_names", withBoundedBatches(lists(timed("/search/label_names")))},
+		{"GET POST", "/search/label_values", withBoundedBatches(lists(timed("/search/label_values")))},
 		{"GET HEAD", "/metadata", a.serveMetadata},
 
 		{"GET HEAD POST", "/status/tsdb", withBareMatch(a.serveTSDBStatus)}, // a selector may be too long for an address

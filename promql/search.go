@@ -14,6 +14,23 @@ import (
 	"github.com/quorate/quorate"
 )
 
+// maxSearchBatch is the maximum number of results in one line of a search's response.
+const maxSearchBatch = 1000
+
+// withBoundedBatches lowers batch_size= to maxSearchBatch, since upstream allocates a whole batch
+// before it has any result. The client gets the same results in more lines. Texts that are no
+// number are left for upstream to reject.
+func withBoundedBatches(search http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		parameters := parametersIn(r.Context())
+		if size, err := strconv.Atoi(parameters.Get("batch_size")); err == nil && size > maxSearchBatch {
+			parameters.Set("batch_size", strconv.Itoa(maxSearchBatch))
+			r.Form = parameters
+		}
+		search(w, r)
+	}
+}
+
 // described adds to upstream's search for metrics what the tenant's metadata says, if
 // include_metadata= asks for it. Upstream takes metadata from scrape targets, which this
 // server does not have. search_help= also finds metrics by the words of their help.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate"
 )
 
 // work is the cost of a query's subqueries. It is known before the query runs, because
@@ -21,7 +23,7 @@ type work struct {
 	defaultStep time.Duration
 
 	steps float64 // of all subqueries
-	err   error   // of the first function that reads too many samples
+	err   error   // of the first invalid step, or function that reads too many samples
 }
 
 // evaluation describes the steps of an expression: one every step ms within span ms,
@@ -30,6 +32,35 @@ type evaluation struct{ span, step float64 }
 
 func (e evaluation) steps() float64 { return math.Floor(e.span/e.step) + 1 }
 
+const (
+	// maxSteps is Prometheus' limit for the steps of a range query after the first.
+	maxSteps = 11_000
+	// maxTime (ms) keeps the sums of times and durations in a long range far from overflow.
+	maxTime = 1 << 53
+)
+
+// checkSteps rejects the range queries that slip through upstream's own check. Upstream divides
+// a time.Duration, which ends at 292 years, so a longer range could have any number of steps.
+func checkSteps(start, end time.Time, step time.Duration) error {
+	switch {
+	case end.Sub(start) < math.MaxInt64: // upstream has counted the steps
+	case start.Before(time.UnixMilli(-maxTime)) || end.After(time.UnixMilli(maxTime)):
+		return quorate.Errorf(quorate.Invalid, "start and end must be within %d seconds of 1970", maxTime/1000)
+	case math.Floor(millisBetween(start, end)/millis(step)) > maxSteps:
+		return quorate.Errorf(quorate.Invalid, "exceeded maximum resolution of 11,000 points per timeseries: raise the step, or shorten the range")
+	}
+	return checkStep(step)
+}
+
+// checkStep rejects a step by which Prometheus' engine would divide as 0 ms. 0 itself stands for
+// an instant query, or for a subquery's default.
+func checkStep(step time.Duration) error {
+	if step > 0 && step < time.Millisecond {
+		return quorate.Errorf(quorate.Invalid, "the step %v is shorter than a millisecond", step)
+	}
+	return nil
+}
+
 // checkWork returns an error if the subqueries of a statement exceed a limit.
 func (l Limits) checkWork(statement parser.Statement, defaultStep time.Duration) error {
 	s, ok := statement.(*parser.EvalStmt)
@@ -37,7 +68,7 @@ func (l Limits) checkWork(statement parser.Statement, defaultStep time.Duration)
 		return nil
 	}
 	w := &work{limits: l, defaultStep: defaultStep}
-	w.add(s.Expr, evaluation{span: millis(s.End.Sub(s.Start)), step: max(millis(s.Interval), 1)})
+	w.add(s.Expr, evaluation{span: millisBetween(s.Start, s.End), step: max(millis(s.Interval), 1)})
 	if w.steps > float64(l.MaxSubquerySteps) {
 		return exceeded("the subqueries have too many steps", w.steps, l.MaxSubquerySteps, "query.max_subquery_steps")
 	}
@@ -49,6 +80,7 @@ func (w *work) add(node parser.Node, at evaluation) {
 	case *parser.StepInvariantExpr:
 		at.span = 0
 	case *parser.SubqueryExpr:
+		w.err = cmp.Or(w.err, checkStep(n.Step))
 		at = w.inside(n, at)
 		w.steps += at.steps()
 	case *parser.Call:
@@ -91,3 +123,8 @@ func (w *work) call(function string, s *parser.SubqueryExpr, at evaluation) {
 }
 
 func millis(d time.Duration) float64 { return float64(d.Milliseconds()) }
+
+// millisBetween is also right for times that are more than a time.Duration apart.
+func millisBetween(start, end time.Time) float64 {
+	return float64(end.UnixMilli()) - float64(start.UnixMilli())
+}
