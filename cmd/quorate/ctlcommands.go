@@ -124,7 +124,8 @@ type ctlPoliciesList struct{ adminFlags }
 func (c *ctlPoliciesList) run(ctx context.Context, p process) error {
 	return c.list(ctx, p, "policies", nil, column{"policy", "name"}, column{"span", "span"}, column{"shards", "shards"},
 		column{"replicas", "replicas"}, column{"late window", "late_window"}, column{"retention", "retention"},
-		column{"future bound", "future_bound"}, column{"zones", "zones"}, column{"local for", "local_for"})
+		column{"future bound", "future_bound"}, column{"zones", "zones"}, column{"local for", "local_for"},
+		column{"auto shards", "auto_shards"})
 }
 
 type ctlBuckets struct {

@@ -170,7 +170,7 @@ type Query struct {
 // Buckets is the policy that divides time into ReplicaSets.
 type Buckets struct {
 	Span        time.Duration
-	Shards      int
+	Shards      int // 0 means Auto
 	Replicas    int
 	LateWindow  time.Duration
 	Retention   time.Duration
@@ -258,7 +258,6 @@ func Default() Config {
 		OTLP: OTLP{TranslationStrategy: "UnderscoreEscapingWithSuffixes"},
 		Buckets: Buckets{
 			Span:        day,
-			Shards:      2,
 			Replicas:    1,
 			LateWindow:  2 * time.Hour,
 			Retention:   30 * day,

@@ -225,9 +225,9 @@ func bucketSettings(b *Buckets) []setting {
 	return []setting{
 		{"buckets.span", "The length of a bucket. Buckets start at its multiples (UTC). Spans below an hour are for tests.",
 			durationValue{&b.Span, minute, year}},
-		{"buckets.shards", "The number of sets in a new bucket.",
-			countValue{&b.Shards, 1, 1024}},
-		{"buckets.replicas", "The replication factor. With fewer data nodes, a cluster takes no writes. An even number survives no more failures than the odd one below it. Existing sets follow a higher number, but not a lower one.",
+		{"buckets.shards", "The number of sets in a new bucket. `auto` is the number of data nodes, and at least 2. If absent, a cluster keeps its stored number.",
+			autoCountValue{countValue{&b.Shards, 1, 1024}}},
+		{"buckets.replicas", "The replication factor. If absent, a cluster that is [founded by three or more nodes](cluster.md#on-several-machines) gets 3. With fewer data nodes, a cluster takes no writes. An even number survives no more failures than the odd one below it. Existing sets follow a higher number, but not a lower one.",
 			countValue{&b.Replicas, 1, 9}},
 		{"buckets.late_window", "How long a bucket waits after its end before it is sealed; up to twice as long while [late samples](remote-write.md#out-of-order-and-duplicate-samples) arrive. At most `buckets.span`.",
 			durationValue{&b.LateWindow, time.Second, year}},

@@ -66,6 +66,32 @@ func (countValue) kind() string     { return "whole number" }
 func (v countValue) rule() string   { return fmt.Sprintf("%d to %d", v.min, v.max) }
 func (v countValue) target() any    { return v.field }
 
+// Auto is the value of a setting whose number the cluster chooses. Its field is 0.
+const Auto = "auto"
+
+// autoCountValue is a count that may also be Auto.
+type autoCountValue struct{ countValue }
+
+func (v autoCountValue) set(text string) error {
+	if strings.EqualFold(strings.TrimSpace(text), Auto) {
+		*v.field = 0
+		return nil
+	}
+	if err := v.countValue.set(text); err != nil {
+		return fmt.Errorf("%w, or write %s", err, Auto)
+	}
+	return nil
+}
+
+func (v autoCountValue) String() string {
+	if *v.field == 0 {
+		return Auto
+	}
+	return v.countValue.String()
+}
+
+func (v autoCountValue) rule() string { return v.countValue.rule() + ", or `" + Auto + "`" }
+
 type bytesValue struct {
 	field    *Bytes
 	min, max Bytes

@@ -69,3 +69,32 @@ func TestAClusterFollowsItsSettingsUntilACommandOverridesThem(t *testing.T) {
 		return list[0].Version == "test" && list[2].Version == "test"
 	})
 }
+
+func TestThreeFoundersGetThreeReplicasAndAShardEach(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	settings := testserver.Founders(t, 3)
+	for i, founder := range settings { // without buckets.*
+		settings[i] = testserver.Settings(founder.DataDir)
+		settings[i].NodeName, settings[i].Peer, settings[i].Cluster = founder.NodeName, founder.Peer, founder.Cluster
+	}
+	n := startNodes(t, settings...)[0]
+	for _, b := range n.meta.Client.Map().Buckets(1) {
+		require.Len(t, b.Sets, 3)
+		for _, set := range b.Sets {
+			require.Len(t, set.Members, 3)
+		}
+	}
+	require.Empty(t, n.meta.Declared.Report().Buckets, "no setting differs from the policy")
+
+	for _, tc := range []struct {
+		change string
+		shards int
+		auto   bool
+	}{{"retention=40d", 3, true}, {"shards=2", 2, false}, {"shards=auto", 3, true}} {
+		var policy admin.Policy
+		n.client().Operate(t, http.MethodPost, "policies/alter?policy=default&"+tc.change, &policy)
+		require.Equal(t, tc.shards, policy.Shards, tc.change)
+		require.Equal(t, tc.auto, policy.AutoShards, tc.change)
+	}
+}

@@ -29,7 +29,7 @@ func BenchmarkIdleNode(b *testing.B) {
 	for b.Loop() {
 		s := testserver.Settings(b.TempDir())
 		s.Buckets.Span, s.Buckets.LateWindow, s.Buckets.Retention = time.Hour, time.Second, 1000*time.Hour
-		s.MultiTenancy.Enabled = true
+		s.Buckets.Shards, s.MultiTenancy.Enabled = 2, true
 		var clock testserver.Clock
 		n := startNodeAt(b, s, clock.Now)
 		idle(b) // the work of the start

@@ -21,7 +21,7 @@ func TestARestartWithoutTheRetentionKeepsIt(t *testing.T) {
 
 	// The other change shows when the settings have been applied.
 	s.Buckets = config.Default().Buckets
-	s.Buckets.Shards++
+	s.Buckets.Shards = 3
 	n := startNode(t, s)
 	policy := func() *metasvc.Policy { return n.meta.Client.Map().PolicyNamed(metasvc.DefaultPolicyName) }
 	testwait.For(t, "the settings to be applied", func() bool { return policy().Shards == s.Buckets.Shards })

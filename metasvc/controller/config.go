@@ -41,6 +41,12 @@ type Config struct {
 	// RetentionAbsent, ReplicasAbsent and LocalForAbsent mean that nobody has configured this value of
 	// DefaultPolicy. It then does not lower the stored one.
 	RetentionAbsent, ReplicasAbsent, LocalForAbsent bool
+	// ShardsAbsent means that nobody has configured the shards of DefaultPolicy. A stored policy
+	// then keeps the default number that it has, instead of getting AutoShards.
+	ShardsAbsent bool
+	// Founders is the number of nodes that found a cluster together. The default policy waits a
+	// moment for all of them. With ReplicasAbsent, three or more give it three replicas.
+	Founders int
 	// NodesDeclare means that heartbeats have declarations. No bucket is then dropped that a
 	// node's files may ask to keep (PROTOCOL 11).
 	NodesDeclare bool

@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/prometheus/common/model"
 
@@ -19,15 +20,53 @@ func planPolicy(cfg Config, v view) []Action {
 	switch {
 	case v.state.Cluster == nil:
 		return nil
-	case p == nil && want.LocalFor != cfg.DefaultPolicy.LocalFor && v.mayActivate(clusterstate.ArchiveFormat, cfg.Formats()):
-		return nil // a new cluster begins with the oldest format, which would leave the value out
 	case p == nil:
-		return []Action{action(LoopPolicy, fmt.Sprintf("create policy %q", want.Name), clusterstate.CreatePolicy{Policy: want})}
+		return planFirstPolicy(cfg, v, want)
 	case !p.PolicySpec.Equal(want) && nodesInCluster(v.state) == 1:
 		return []Action{action(LoopPolicy, fmt.Sprintf("alter policy %q to what is configured", want.Name),
 			clusterstate.AlterPolicy{ID: p.ID, Policy: want, Term: v.term, Now: v.now.UnixMilli()})}
 	}
 	return nil
+}
+
+const (
+	// foundingReplicas is the default number of replicas in a cluster that is founded by at least
+	// as many nodes.
+	foundingReplicas = 3
+	// foundingTimeout is how long a new cluster waits for its nodes before it creates the default
+	// policy. Its first buckets follow at once, and can use only the nodes that have joined.
+	foundingTimeout = 10 * time.Second
+)
+
+// planFirstPolicy creates the default policy of a new cluster.
+func planFirstPolicy(cfg Config, v view, want clusterstate.PolicySpec) []Action {
+	// A new cluster begins with the oldest format, which would leave these values out.
+	if want.LocalFor != cfg.DefaultPolicy.LocalFor && v.mayActivate(clusterstate.ArchiveFormat, cfg.Formats()) ||
+		want.AutoShards != cfg.DefaultPolicy.AutoShards && v.mayActivate(clusterstate.AutoShardsFormat, cfg.Formats()) {
+		return nil
+	}
+	data, missing := dataNodes(v.state), max(cfg.Founders-nodesInCluster(v.state), 0)
+	replicated := cfg.ReplicasAbsent && cfg.Founders >= foundingReplicas
+	young := v.now.Sub(time.UnixMilli(v.state.Cluster.Created)).Abs() < foundingTimeout
+	if young && (missing > 0 || replicated && data < foundingReplicas) {
+		return nil
+	}
+	// With one or two data nodes, three replicas would stop all writes. Founders that hold only
+	// metadata still expect their data nodes.
+	if replicated && (data == 0 || data+missing >= foundingReplicas) {
+		want.Replicas = foundingReplicas
+	}
+	return []Action{action(LoopPolicy, fmt.Sprintf("create policy %q", want.Name), clusterstate.CreatePolicy{Policy: want})}
+}
+
+// dataNodes returns the number of nodes that take replicas of sets.
+func dataNodes(s *clusterstate.State) (n int) {
+	for _, node := range s.Nodes {
+		if node.State == clusterstate.NodeActive && node.Roles&clusterstate.RoleData != 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // wantedPolicy returns the configured default policy, with the stored values that an
@@ -38,9 +77,13 @@ func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
 	if s.Format() < clusterstate.ArchiveFormat {
 		want.LocalFor = 0 // the record has no field for it
 	}
+	want.AutoShards = want.AutoShards && s.Format() >= clusterstate.AutoShardsFormat
 	stored := s.PolicyNamed(want.Name)
 	if stored == nil {
 		return want
+	}
+	if cfg.ShardsAbsent && stored.Shards == want.Shards { // an upgrade changes no policy
+		want.AutoShards = stored.AutoShards
 	}
 	if cfg.LocalForAbsent { // the cold days may not fit on the disk
 		want.LocalFor = stored.LocalFor
@@ -50,8 +93,8 @@ func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
 		want.Retention = max(want.Retention, stored.Retention)
 	}
 	// A node that was always alone has no replicas to lose, and takes no writes until
-	// the number is 1.
-	if cfg.ReplicasAbsent && len(s.Nodes) > 1 {
+	// the number is 1. A founder is alone only until the others have joined.
+	if cfg.ReplicasAbsent && max(len(s.Nodes), cfg.Founders) > 1 {
 		want.Replicas = max(want.Replicas, stored.Replicas)
 	}
 	return want

@@ -64,6 +64,21 @@ func agree(before, settings, policy map[string]string) map[string]string {
 	return after
 }
 
+// otherDefaults are the values that a policy gets without a setting, besides the setting's own
+// default: three replicas if three nodes found the cluster, and two shards before format 10.
+var otherDefaults = map[string]string{"replicas": "3", "shards": "2"}
+
+// agreeOnDefaults adds the agreed values of absent settings whose other default is in force. A
+// setting that is given later can then replace the value. Recorded values stay, because they may
+// show that a command has set the value.
+func agreeOnDefaults(agreed, given, policy map[string]string) {
+	for name, value := range otherDefaults {
+		if _, known := agreed[name]; !known && given[name] == "" && policy[name] == value {
+			agreed[name] = value
+		}
+	}
+}
+
 // edits returns the values of the policy that all nodes have changed in their settings.
 func edits(all metasvc.Declarations, policy map[string]string) map[string]string {
 	if len(all.Unknown()) > 0 {

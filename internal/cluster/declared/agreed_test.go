@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -89,4 +90,18 @@ func FuzzAgreedFile(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, first, second)
 	})
+}
+
+func TestProtocol11SettingsReplaceADefaultThatTheClusterChose(t *testing.T) {
+	defaults := config.Default().Buckets.Values()
+	policy := map[string]string{"replicas": "3", "shards": "2"}
+	edited := func(before, given map[string]string) map[string]string {
+		agreed := agree(before, defaults, policy)
+		agreeOnDefaults(agreed, nil, policy)
+		return edits(metasvc.Declarations{{Name: "a"}: {Buckets: given, Agreed: agreed}}, policy)
+	}
+	given := map[string]string{"replicas": "5", "shards": "auto"}
+	require.Empty(t, edited(nil, nil), "absent settings alter nothing")
+	require.Equal(t, given, edited(nil, given))
+	require.Empty(t, edited(map[string]string{"replicas": "1", "shards": "auto"}, given), "a command has set both values")
 }

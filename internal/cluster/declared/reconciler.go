@@ -142,6 +142,7 @@ func (r *Reconciler) observe() bool {
 	}
 	r.policy, r.values = p, registry.BucketsOf(p.PolicySpec).Values()
 	r.agreed = agree(r.agreed, r.cfg.Settings.Current().Buckets.Values(), r.values)
+	agreeOnDefaults(r.agreed, r.given, r.values)
 	d := *r.Declaration()
 	d.Agreed = r.agreed
 	r.declaration.Store(&d)

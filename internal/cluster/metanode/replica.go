@@ -153,6 +153,8 @@ func (s *Service) newController(group *raftset.Group, machine *metasvc.StateMach
 
 		RetentionAbsent: s.config.Settings.RetentionAbsent(),
 		ReplicasAbsent:  s.config.Settings.ReplicasAbsent(),
+		ShardsAbsent:    s.config.Settings.ShardsAbsent(),
+		Founders:        s.config.Settings.Cluster.Expect,
 		LocalForAbsent:  s.config.Settings.LocalForAbsent(),
 	})
 }

@@ -26,6 +26,8 @@ type Policy struct {
 	Retention   string           `json:"retention"`
 	FutureBound string           `json:"future_bound"`
 	Zones       []string         `json:"zones"`
+	// AutoShards means that Shards, the number for a new bucket, follows the data nodes.
+	AutoShards bool `json:"auto_shards"`
 	// LocalFor is empty if the nodes keep all buckets.
 	LocalFor string `json:"local_for,omitempty"`
 	// Warning says why tenants under the policy cannot write.
@@ -43,7 +45,8 @@ type policyAPI struct {
 
 func (a *policyAPI) listPolicy(p *metasvc.Policy) Policy {
 	listed := Policy{
-		ID: p.ID, Name: p.Name, Span: model.Duration(p.Span).String(), Shards: p.Shards, Replicas: p.Replicas,
+		ID: p.ID, Name: p.Name, Span: model.Duration(p.Span).String(), Replicas: p.Replicas,
+		Shards: p.ShardsAmong(a.client.Map().Nodes()), AutoShards: p.AutoShards,
 		LateWindow: model.Duration(p.LateWindow).String(), Retention: model.Duration(p.Retention).String(),
 		FutureBound: model.Duration(p.FutureBound).String(), Zones: p.Zones,
 		Warning: a.tenancy.ReplicasWarning(p.PolicySpec),

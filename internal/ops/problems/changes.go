@@ -47,6 +47,7 @@ func policyChanges(from, to metasvc.PolicySpec) string {
 	note("retention", model.Duration(from.Retention), model.Duration(to.Retention))
 	note("replicas", from.Replicas, to.Replicas)
 	note("shards", from.Shards, to.Shards)
+	note("auto shards", from.AutoShards, to.AutoShards)
 	note("span", model.Duration(from.Span), model.Duration(to.Span))
 	note("late window", model.Duration(from.LateWindow), model.Duration(to.LateWindow))
 	note("future bound", model.Duration(from.FutureBound), model.Duration(to.FutureBound))

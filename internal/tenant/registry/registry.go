@@ -112,7 +112,7 @@ func (r Registry) CreatePolicy(ctx context.Context, name string, values map[stri
 		return quorate.Errorf(quorate.Invalid, "policy %q: %w", name, err)
 	}
 	spec.Name = name
-	if err := r.checkLocalFor(spec); err != nil {
+	if err := r.checkFormat(spec); err != nil {
 		return err
 	}
 	if r.Client.Map().PolicyNamed(name) != nil {
@@ -159,16 +159,19 @@ func (r Registry) AlterPolicy(ctx context.Context, name string, values map[strin
 	if err != nil {
 		return quorate.Errorf(quorate.Invalid, "policy %q: %w", name, err)
 	}
-	if err := r.checkLocalFor(spec); err != nil {
+	if err := r.checkFormat(spec); err != nil {
 		return err
 	}
 	return r.Client.AlterPolicy(ctx, p.ID, spec)
 }
 
-// checkLocalFor refuses a value that the cluster's format would leave out.
-func (r Registry) checkLocalFor(p metasvc.PolicySpec) error {
-	if format := r.Client.Map().Format(); p.LocalFor > 0 && format < clusterstate.ArchiveFormat {
+// checkFormat rejects a value that the cluster's format would leave out.
+func (r Registry) checkFormat(p metasvc.PolicySpec) error {
+	switch format := r.Client.Map().Format(); {
+	case p.LocalFor > 0 && format < clusterstate.ArchiveFormat:
 		return quorate.Errorf(quorate.Invalid, "policy %q: local_for needs format %d, and the cluster uses format %d", p.Name, clusterstate.ArchiveFormat, format)
+	case p.AutoShards && format < clusterstate.AutoShardsFormat:
+		return quorate.Errorf(quorate.Invalid, "policy %q: shards=auto needs format %d, and the cluster uses format %d", p.Name, clusterstate.AutoShardsFormat, format)
 	}
 	return nil
 }
@@ -196,6 +199,9 @@ func altered(p metasvc.PolicySpec, values map[string]string) (metasvc.PolicySpec
 
 // BucketsOf returns the settings with the values of a policy.
 func BucketsOf(p metasvc.PolicySpec) config.Buckets {
+	if p.AutoShards {
+		p.Shards = 0
+	}
 	return config.Buckets{
 		Span: p.Span, Shards: p.Shards, Replicas: p.Replicas, LateWindow: p.LateWindow, Retention: p.Retention, FutureBound: p.FutureBound, LocalFor: p.LocalFor,
 	}
@@ -203,7 +209,8 @@ func BucketsOf(p metasvc.PolicySpec) config.Buckets {
 
 // PolicyOf returns a policy with the values of the settings.
 func PolicyOf(p metasvc.PolicySpec, b config.Buckets) metasvc.PolicySpec {
-	p.Span, p.Shards, p.Replicas = b.Span, b.Shards, b.Replicas
+	p.Span, p.Replicas = b.Span, b.Replicas
+	p.Shards, p.AutoShards = cmp.Or(b.Shards, metasvc.DefaultPolicy().Shards), b.Shards == 0
 	p.LateWindow, p.Retention, p.FutureBound, p.LocalFor = b.LateWindow, b.Retention, b.FutureBound, b.LocalFor
 	return p
 }

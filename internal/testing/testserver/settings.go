@@ -11,8 +11,9 @@ import (
 )
 
 // Settings returns the settings of a server on free loopback ports.
-func Settings(dir string) config.Config {
-	s := config.Default()
+func Settings(dir string) config.Config { return onLoopback(config.Default(), dir) }
+
+func onLoopback(s config.Config, dir string) config.Config {
 	s.DataDir = dir
 	s.HTTP.Listen, s.Admin.Listen, s.Peer.Listen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	return s
@@ -34,8 +35,13 @@ func Founders(t *testing.T, size int) []config.Config {
 	for i := range list {
 		peers[i] = testport.FreeAddress(t)
 	}
+	// A test may lower the replicas to 1, the default. They must still count as given then.
+	given, err := config.Load("", config.Override{Origin: "test", Setting: "buckets.replicas", Value: "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i := range list {
-		s := Settings(t.TempDir())
+		s := onLoopback(given, t.TempDir())
 		s.NodeName, s.Peer.Listen = fmt.Sprintf("node-%d", i+1), peers[i]
 		s.Cluster.Join, s.Cluster.Expect = strings.Join(peers, ","), size
 		s.Buckets.Replicas, s.Buckets.Shards = 3, 2
