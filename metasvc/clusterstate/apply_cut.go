@@ -16,8 +16,8 @@ const second = 1000
 //
 // A set in the middle of another change gets its new bounds after that change. A
 // set without a quorum gets them when its quorum is back: from the intent that
-// waits for its leader, or, if it has a new leader, from the version that
-// ConfirmBounds returns (PROTOCOL 6).
+// waits for its leader. A new leader that reaches the metadata takes no write
+// before that (PROTOCOL 6).
 
 func (c CutBucket) apply(s *State, term uint64) any {
 	policy := s.Policies[c.Policy]

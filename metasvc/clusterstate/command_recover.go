@@ -37,7 +37,8 @@ type Refound struct {
 	Point string `since:"10"`
 }
 
-// MarkWritten records that a set's leader is about to propose the set's first write.
+// MarkWritten records that a set's leader is about to propose the set's first write, or may
+// do so without the metadata.
 // Its result is IntentResult, without an intent.
 type MarkWritten struct{ Set quorate.ReplicaSetID }
 

@@ -56,3 +56,15 @@ func (s *ReplicaSet) Holders() []Member {
 func (s *ReplicaSet) KnownUnwritten(index uint64) bool {
 	return s.Unwritten && uint64(s.ID)>>counterShift == Epoch(index)
 }
+
+// unconfirmedWritesFormat is the first format in which a leader without a map lease takes writes
+// without confirming its bounds. In earlier ones, the metadata leader may refound a silent set.
+const unconfirmedWritesFormat quorate.Format = 10
+
+// TakesUnconfirmedWrites reports whether the set's leader may take writes while it cannot reach the
+// metadata (PROTOCOL 6). The metadata leader must then not count on Unwritten for a majority that
+// is only silent. A set for old samples, which nobody has planned ahead, must first be marked as
+// written.
+func (s *ReplicaSet) TakesUnconfirmedWrites(bucket *BucketRecord, format quorate.Format) bool {
+	return format >= unconfirmedWritesFormat && (!s.Unwritten || s.Base == 0 && !bucket.OnDemand)
+}

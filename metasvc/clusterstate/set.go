@@ -117,7 +117,7 @@ type ReplicaSet struct {
 	// or 0 if none are. Queries that begin earlier get a warning.
 	LostUntil int64 `since:"8"`
 	// Unwritten is true from the opening of the set until its leader announces the first
-	// write; see KnownUnwritten.
+	// write, or may have taken one unannounced; see KnownUnwritten and TakesUnconfirmedWrites.
 	Unwritten bool `since:"8"`
 	// SealFormat is the cluster's format when the seal began; see FileFormat. It is 0 before
 	// SummariesFormat.

@@ -28,7 +28,8 @@ const (
 	// LoopJudge judges the replicas' reports of their sets' seals.
 	LoopJudge = "judge"
 	// LoopBounds gives sets the new bounds of their cut bucket, if that was not
-	// possible at the time of the cut (PROTOCOL 13).
+	// possible at the time of the cut (PROTOCOL 13). It also marks sets as written
+	// when their time begins (PROTOCOL 36).
 	LoopBounds = "bounds"
 	// LoopRepair replaces lost replicas, and moves overlays to the nodes of their
 	// bases.
@@ -86,7 +87,7 @@ func loops(cfg Config) []loop {
 		{LoopRetention, planRetention},
 		{LoopSeal, func(v view) ([]Action, error) { return planSeal(v.unsettled()) }},
 		{LoopJudge, func(v view) ([]Action, error) { return planJudge(v.unsettled()), nil }},
-		{LoopBounds, func(v view) ([]Action, error) { return planBounds(v), nil }},
+		{LoopBounds, func(v view) ([]Action, error) { return append(planBounds(v), planWritten(v.unsettled())...), nil }},
 		{LoopRepair, func(v view) ([]Action, error) { return planRepair(cfg, v) }},
 		{LoopDrain, func(v view) ([]Action, error) { return planDrain(cfg, v) }},
 		{loopBalance, func(v view) ([]Action, error) { return planBalance(cfg, v) }},

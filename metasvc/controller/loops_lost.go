@@ -82,7 +82,7 @@ func (v view) leaves(node quorate.NodeID) bool {
 func (v view) refoundUnwritten() (actions []Action) {
 	for _, set := range clusterstate.ByKey(v.unsettledState().Sets) {
 		if !set.KnownUnwritten(v.state.Index) || set.State != clusterstate.ReplicaSetOpen ||
-			v.state.Buckets[set.Bucket].State == clusterstate.BucketDropping || v.mayForm(set) || v.sawWrites(set.ID) {
+			v.state.Buckets[set.Bucket].State == clusterstate.BucketDropping || v.mayForm(set) || v.sawWrites(set.ID) || v.mayWriteUnseen(set) {
 			continue
 		}
 		c := clusterstate.Refound{Set: set.ID, Version: set.Bounds.Version, IfUnwritten: true}

@@ -5,11 +5,14 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // askedMeta is a Meta that notes which sets' bounds were asked for, and may know
@@ -97,6 +100,60 @@ func TestProtocol6ALeaderConfirmsItsBoundsOnceATermBeforeItWrites(t *testing.T) 
 		if err := r.writeBy(r.Router, late.metrics...); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// cutOffMeta is a Meta that has lost its map lease for as long as it is silent.
+type cutOffMeta struct{ *askedMeta }
+
+func (m cutOffMeta) MapCurrent() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.silent
+}
+
+func TestProtocol6WithoutAMapLeaseALeaderGoesByItsOwnMap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplicatedRig(t)
+		r.writeTimeout = partTimeout
+		meta := cutOffMeta{&askedMeta{Meta: r.meta, asked: map[quorate.ReplicaSetID]int{}, silent: true}}
+		for _, replica := range r.allReplicas() {
+			replica.meta = meta
+		}
+		openedAt := func(at time.Time) {
+			synctest.Wait()
+			for _, replica := range r.allReplicas() {
+				replica.opened = at
+			}
+		}
+		write := func(at int64) error { return r.writeBy(r.Router, manySeries(20, at)...) }
+
+		openedAt(time.Now().Add(-metasvc.MapLease))
+		require.Error(t, write(r.start), "an older metadata leader may have refounded the sets")
+		r.leader.do(t, metasvc.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+		require.NoError(t, r.client.ConfirmMap(t.Context()))
+		require.NoError(t, write(r.start))
+		r.handOver(r.sets[0])
+		require.NoError(t, write(r.start+1), "under a new leader")
+
+		openedAt(time.Now().Add(time.Hour))
+		require.Error(t, write(r.start+2), "a node that has just started may yet reach the metadata")
+		openedAt(time.Now().Add(-metasvc.MapLease))
+
+		asked := meta.times(r.sets[0])
+		meta.setSilent(false)
+		require.NoError(t, write(r.start+2))
+		require.Equal(t, asked+1, meta.times(r.sets[0]), "the leader confirms when the metadata are back")
+
+		// The map knows that these replicas were given up.
+		meta.setSilent(true)
+		r.handOver(r.sets[0])
+		set := r.client.Map().Set(r.sets[0])
+		r.leader.do(t, metasvc.Refound{Set: set.ID, Version: set.Bounds.Version, Node: r.node})
+		require.NoError(t, r.client.ConfirmMap(t.Context()))
+		leader, err := r.homes[r.leaderOf(set.ID)].replicas.Get(set.ID)
+		require.NoError(t, err)
+		require.ErrorContains(t, leader.fence(t.Context()), "is behind")
 	})
 }
 

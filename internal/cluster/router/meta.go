@@ -14,6 +14,8 @@ type Meta interface {
 	// The error is NotFound for an ID that was never assigned or whose tenant was
 	// deleted.
 	TenantMap(ctx context.Context, id quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error)
+	// Map returns the newest map, which may not be current.
+	Map() *metasvc.Map
 	// ConfirmMap updates the map, so that it has everything committed before the call.
 	ConfirmMap(ctx context.Context) error
 	// MapCurrent reports whether the map lease is valid (PROTOCOL 7).

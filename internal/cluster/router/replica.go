@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -37,6 +38,7 @@ type Replica struct {
 	// fenced is the term in which this replica, as leader, has confirmed its bounds
 	// with the metadata service (PROTOCOL 6).
 	fenced atomic.Uint64
+	opened time.Time
 }
 
 // View is a pinned state of one set, from which queries read. It holds files and memory
@@ -59,7 +61,7 @@ var (
 
 // NewReplica returns an open replica, made of a group and its shard.
 func NewReplica(set quorate.ReplicaSetID, group *raftset.Group, shard *tsdbshard.Shard, meta Meta) *Replica {
-	return &Replica{set: set, group: group, shard: shard, meta: meta, capacity: capacity{limit: tsdbshard.Capacity()}}
+	return &Replica{set: set, group: group, shard: shard, meta: meta, opened: time.Now(), capacity: capacity{limit: tsdbshard.Capacity()}}
 }
 
 // AdmitBy sets a function that can refuse writes and deletions before they are
@@ -179,21 +181,52 @@ func propose[A any](ctx context.Context, r *Replica, kind wire.Kind, command []b
 }
 
 // fence makes a leader confirm its bounds version with the metadata service once per
-// term, before its first write. Without it, a leader that was offline while its bucket
-// was cut could accept samples beyond the cut (PROTOCOL 6).
+// term, before its first write. So it takes no samples beyond a cut that it has missed,
+// and none at all if its set was refounded. A leader that cannot reach the metadata goes
+// by its own map, and confirms when they are back (PROTOCOL 6).
 func (r *Replica) fence(ctx context.Context) error {
 	term, leads := r.group.Leadership()
 	if !leads || r.fenced.Load() == term {
 		return nil // Propose says what is wrong where this replica does not lead
 	}
+	if known, ok := r.unconfirmedBounds(); ok {
+		return r.checkBounds(known)
+	}
 	confirmed, err := r.meta.ConfirmBounds(ctx, r.set)
 	if err != nil {
 		return retriable(quorate.Errorf(quorate.Unavailable, "set %v: confirm bounds for term %d: %w", r.set, term, err))
 	}
-	if own := r.shard.Bounds().Version; own < confirmed {
-		return retriable(quorate.Errorf(quorate.Unavailable, "set %v: bounds version %d is behind the confirmed version %d", r.set, own, confirmed))
+	if err := r.checkBounds(confirmed); err != nil {
+		return err
 	}
 	r.fenced.Store(term)
+	return nil
+}
+
+// unconfirmedBounds returns the set's bounds version in this node's map, if the metadata
+// are out of reach and the set may do without them. A node starts without a map lease, so
+// it first gets the time of one to learn what has happened while it was down.
+func (r *Replica) unconfirmedBounds() (version quorate.BoundsVersion, ok bool) {
+	if r.meta.MapCurrent() || time.Since(r.opened) < metasvc.MapLease {
+		return 0, false
+	}
+	m := r.meta.Map()
+	set := m.Set(r.set)
+	if set == nil {
+		return 0, false
+	}
+	bucket := m.BucketOf(set)
+	if bucket == nil || !set.TakesUnconfirmedWrites(&bucket.BucketRecord, m.Format()) {
+		return 0, false
+	}
+	return set.IntendedBounds(bucket.Range), true
+}
+
+// checkBounds returns an error while the set's log lacks a bounds version.
+func (r *Replica) checkBounds(intended quorate.BoundsVersion) error {
+	if own := r.shard.Bounds().Version; own < intended {
+		return retriable(quorate.Errorf(quorate.Unavailable, "set %v: bounds version %d is behind version %d in the metadata", r.set, own, intended))
+	}
 	return nil
 }
 

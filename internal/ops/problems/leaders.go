@@ -121,7 +121,7 @@ func (f *finder) withoutMetadata() {
 	}
 	f.add(Problem{
 		ID: WithoutMetadata, Level: Broken, What: "The metadata have no leader that answers", Since: since, Nodes: members,
-		Effect: "New tenants, new buckets and all changes have to wait. A set that loses its leader takes no writes.",
+		Effect: "New tenants, new buckets and all changes have to wait. Writes stop when the planned buckets end.",
 		Self:   "A new leader is elected within seconds if a majority of " + and(members) + " runs.",
 		Todo: "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. " +
 			"If a majority is lost for ever, stop " + newest.Name + ", run the command on its machine with --yes, and start it. " +

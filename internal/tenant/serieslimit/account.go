@@ -52,8 +52,9 @@ type account struct {
 	// borrowing means that the share is being raised. active is exact meanwhile.
 	borrowing bool
 	share     Share
-	// active is the last count and all series admitted since.
-	active int
+	// active is the last count and all series admitted since. It is unknown until counted.
+	active  int
+	counted bool
 	// fullUntil is the time until which the answer that nothing is left counts.
 	fullUntil time.Time
 }
@@ -106,7 +107,7 @@ func (a *account) close(ctx context.Context) error {
 	a.mu.Unlock()
 	n := a.count()
 	a.mu.Lock()
-	a.active = n
+	a.active, a.counted = n, true
 	return nil
 }
 
@@ -116,22 +117,22 @@ func (a *account) open() {
 	a.notify()
 }
 
-// admit admits new series as far as the share allows, and borrows if it does not. If all
-// are admitted, the caller must call done when they are written.
-func (a *account) admit(ctx context.Context, wanted int, now time.Time, borrow func(ctx context.Context, active, wanted int) (Share, error)) (admitted int, done func(), err error) {
+// admit admits new series as far as the share allows, and borrows if it does not. Up to unlent
+// series need no share. If all are admitted, the caller must call done when they are written.
+func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, borrow func(ctx context.Context, active, wanted int) (Share, error)) (admitted int, done func(), err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.await(ctx, func() bool { return !a.closed }); err != nil {
 		return 0, nil, err
 	}
-	if a.active+wanted > a.share.Series {
+	if !a.fits(wanted, unlent) {
 		if now.Before(a.fullUntil) {
 			return max(a.share.Series-a.active, 0), nil, nil
 		}
-		if err := a.raise(ctx, wanted, borrow); err != nil {
+		if err := a.raise(ctx, wanted, unlent, borrow); err != nil {
 			return 0, nil, err
 		}
-		if a.active+wanted > a.share.Series {
+		if !a.fits(wanted, unlent) {
 			a.fullUntil = now.Add(fullFor)
 			return max(a.share.Series-a.active, 0), nil, nil
 		}
@@ -139,6 +140,11 @@ func (a *account) admit(ctx context.Context, wanted int, now time.Time, borrow f
 	a.active += wanted
 	a.writing++
 	return wanted, a.written, nil
+}
+
+// fits reports whether more series need no loan. The caller holds mu.
+func (a *account) fits(wanted, unlent int) bool {
+	return a.counted && a.active+wanted <= max(a.share.Series, unlent)
 }
 
 func (a *account) written() {
@@ -149,12 +155,12 @@ func (a *account) written() {
 }
 
 // raise counts the active series and, if there is still no room, borrows a larger share.
-func (a *account) raise(ctx context.Context, wanted int, borrow func(ctx context.Context, active, wanted int) (Share, error)) error {
+func (a *account) raise(ctx context.Context, wanted, unlent int, borrow func(ctx context.Context, active, wanted int) (Share, error)) error {
 	if err := a.close(ctx); err != nil {
 		return err
 	}
 	defer a.open()
-	for a.active+wanted > a.share.Series {
+	for !a.fits(wanted, unlent) {
 		a.borrowing = true
 		a.notify()
 		active := a.active

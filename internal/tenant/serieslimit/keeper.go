@@ -18,6 +18,9 @@ type Keeper struct {
 	Limits func(ctx context.Context, tenant quorate.TenantID) (Limits, error)
 	// Borrow asks the leader of the metadata for a larger share of a set.
 	Borrow func(ctx context.Context, loan Loan) (Share, error)
+	// CutOff reports whether the node has lost its map lease, so that it cannot borrow. Nil means
+	// never.
+	CutOff func() bool
 	// Now is the clock.
 	Now func() time.Time
 	// Memory keeps the series of all tenants within the memory of the nodes. It may be nil.
@@ -138,7 +141,7 @@ func (k *Keeper) admitToTenant(ctx context.Context, key accountKey, shard Shard,
 		}
 	}
 	if limits.Series > 0 {
-		admission, err = k.admitAll(ctx, key, shard, limits.Series, definitions, unknown)
+		admission, err = k.admitAll(ctx, key, shard, limits, definitions, unknown)
 	}
 	if counted != nil && (err != nil || admission.Excess != nil) {
 		counted(false)
@@ -149,9 +152,9 @@ func (k *Keeper) admitToTenant(ctx context.Context, key accountKey, shard Shard,
 }
 
 // admitAll admits new series as far as the tenant's limit of all series allows.
-func (k *Keeper) admitAll(ctx context.Context, key accountKey, shard Shard, limit int, definitions [][]byte, unknown []int) (Admission, error) {
+func (k *Keeper) admitAll(ctx context.Context, key accountKey, shard Shard, limits Limits, definitions [][]byte, unknown []int) (Admission, error) {
 	for len(unknown) > 0 {
-		admitted, done, err := k.admit(ctx, key, shard, limit, len(unknown))
+		admitted, done, err := k.admit(ctx, key, shard, limits, len(unknown))
 		if err != nil {
 			return Admission{}, quorate.Errorf(quorate.Unavailable, "the limit of active series cannot be checked: %w", err)
 		}
@@ -161,7 +164,7 @@ func (k *Keeper) admitAll(ctx context.Context, key accountKey, shard Shard, limi
 		// Another sender may have brought the same series meanwhile.
 		still := distinct(definitions, shard.Unknown(key.tenant, definitions))
 		if len(still) == len(unknown) {
-			return Admission{Excess: withRepeats(definitions, unknown[admitted:]), Limit: limit}, nil
+			return Admission{Excess: withRepeats(definitions, unknown[admitted:]), Limit: limits.Series}, nil
 		}
 		unknown = still
 	}
@@ -169,16 +172,22 @@ func (k *Keeper) admitAll(ctx context.Context, key accountKey, shard Shard, limi
 }
 
 // admit returns how many of the wanted series a set may add.
-func (k *Keeper) admit(ctx context.Context, key accountKey, shard Shard, limit, wanted int) (admitted int, done func(), err error) {
+func (k *Keeper) admit(ctx context.Context, key accountKey, shard Shard, limits Limits, wanted int) (admitted int, done func(), err error) {
 	err = ErrUnshared
 	if shard.Bounds().Range.Contains(k.Now().UnixMilli()) {
-		admitted, done, err = k.account(key, shard).admit(ctx, wanted, k.Now(), func(ctx context.Context, active, wanted int) (Share, error) {
+		// A new bucket or leader has no share. Without the metadata, a set may use an equal part of
+		// the limit instead, or else the tenant could not write (PROTOCOL 29).
+		unlent := 0
+		if k.CutOff != nil && k.CutOff() {
+			unlent = limits.Series / max(limits.Sets, 1)
+		}
+		admitted, done, err = k.account(key, shard).admit(ctx, wanted, unlent, k.Now(), func(ctx context.Context, active, wanted int) (Share, error) {
 			return k.Borrow(ctx, Loan{key.set, key.term, key.tenant, active, wanted})
 		})
 	}
 	if errors.Is(err, ErrUnshared) {
 		// A set of another time has no active series, but it must not grow without a bound.
-		return min(wanted, max(limit-shard.SeriesOf(key.tenant), 0)), nil, nil
+		return min(wanted, max(limits.Series-shard.SeriesOf(key.tenant), 0)), nil, nil
 	}
 	return admitted, done, err
 }

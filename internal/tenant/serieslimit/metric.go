@@ -17,7 +17,7 @@ type Limits struct {
 	Series int
 	// PerMetric is the maximum of series with the same metric name in the whole cluster.
 	PerMetric int
-	// Sets is the number of sets that share PerMetric.
+	// Sets is the number of sets that share the limits.
 	Sets int
 }
 

@@ -285,6 +285,29 @@ func TestProtocol29WithoutTheMetadataNothingIsRefusedForGood(t *testing.T) {
 	}
 }
 
+func TestProtocol29WithoutAMapLeaseASetMayUseAnEqualPart(t *testing.T) {
+	c := newPaperCluster(2, 6)
+	if refused, err := c.write(t.Context(), 0, "a"); err != nil || refused != 0 {
+		t.Fatalf("with the metadata: %d refused, %v", refused, err)
+	}
+	c.down = true
+	c.keepers[0] = c.keeper() // a new leader, which has no share
+	c.keepers[0].CutOff = func() bool { return c.down }
+	c.keepers[0].Limits = func(context.Context, quorate.TenantID) (Limits, error) { return Limits{Series: 6, Sets: 2}, nil }
+	for _, series := range []string{"b", "c"} {
+		if refused, err := c.write(t.Context(), 0, series); err != nil || refused != 0 {
+			t.Errorf("series %s, within the set's part: %d refused, %v", series, refused, err)
+		}
+	}
+	if _, err := c.write(t.Context(), 0, "d"); err == nil || quorate.KindOf(err) != quorate.Unavailable {
+		t.Errorf("beyond the set's part: %v, want Unavailable", err)
+	}
+	c.down = false
+	if refused, err := c.write(t.Context(), 0, "d"); err != nil || refused != 0 {
+		t.Errorf("when the metadata are back: %d refused, %v", refused, err)
+	}
+}
+
 // metricCluster limits only the series of each metric.
 func metricCluster(sets, limit int) (*paperCluster, *Keeper) {
 	c := newPaperCluster(sets, 0)

@@ -58,6 +58,7 @@ func New(c Config) (*serieslimit.Keeper, *Memory) {
 	memory.gate = serieslimit.NewMemory(c.Self, memory)
 	s := &shares{config: c}
 	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: c.Now, Memory: memory.gate}
+	s.keeper.CutOff = func() bool { return !c.Meta.Client.MapCurrent() }
 	s.lender = &serieslimit.Lender{Sets: s.sets, Return: s.takeBack, Now: c.Now}
 	c.Port.Handle(methodBorrow, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
 		share, err := s.lend(ctx, serieslimit.Loan{
