@@ -59,10 +59,9 @@ func (f *finder) few() {
 		if bucket == nil || bucket.State == metasvc.BucketDropping || set.State == metasvc.ReplicaSetForming || bucket.Sets[set.Shard] != set {
 			continue
 		}
-		// A lost node is removed before its replicas are replaced.
 		members := 0
 		for _, m := range set.Members {
-			if !f.isRemoved(m.Node) {
+			if !f.removed[m.Node] {
 				members++
 			}
 		}

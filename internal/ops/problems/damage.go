@@ -30,7 +30,7 @@ func (f *finder) brokenReplicas() map[replicaOn]string {
 
 // nodeCondition returns the condition of a node's replicas if the node is away, and else Healthy.
 func (f *finder) nodeCondition(node quorate.NodeID) health.Condition {
-	if f.isRemoved(node) {
+	if f.removed[node] {
 		return health.Lost
 	}
 	if _, silent := f.silent[node]; silent {

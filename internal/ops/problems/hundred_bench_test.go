@@ -15,7 +15,8 @@ func BenchmarkHundredNodes(b *testing.B) {
 	p.Leader = metatest.OneOfHundred(0).ID
 	testcpu.Loop(b, func() {
 		p.Leaderless = Leaderless(p)
-		if found, short := Find(p); len(found) > 0 || short > 0 {
+		// The cluster has one metadata voter, and a few sets of each day have two replicas in one zone.
+		if found, short := Find(p); len(found) != 2 || !has(found, "redundancy/metadata") || !has(found, "redundancy/zones") || short > 0 {
 			b.Fatalf("%d sets lack a replica, and the problems are %+v", short, found)
 		}
 	})

@@ -125,7 +125,12 @@ func Find(p Picture) (list []Problem, short int) {
 	if p.Map.Cluster == nil {
 		return []Problem{Starting(p.Self, "it has no metadata yet")}, -1
 	}
-	f := finder{Picture: p, silent: make(map[quorate.NodeID]time.Time)}
+	f := finder{Picture: p, silent: make(map[quorate.NodeID]time.Time), removed: make(map[quorate.NodeID]bool)}
+	for _, n := range p.Map.Nodes() {
+		if n.State == metasvc.NodeRemoved {
+			f.removed[n.ID] = true
+		}
+	}
 	if p.Leader == (quorate.NodeID{}) || p.Beats == nil {
 		f.withoutMetadata()
 		f.links()
@@ -179,6 +184,8 @@ type finder struct {
 	list []Problem
 	// silent are the nodes that do not answer, with the time of their last heartbeat.
 	silent map[quorate.NodeID]time.Time
+	// removed are the nodes that were removed. A lost node is removed before its replicas are replaced.
+	removed map[quorate.NodeID]bool
 	// broken has why replicas do not run.
 	broken map[replicaOn]string
 	// short is the number of sets that lack a usable replica.

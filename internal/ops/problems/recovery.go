@@ -25,13 +25,6 @@ func recoverCommand(nodes []string, sets []quorate.ReplicaSetID) string {
 	return "quorate ctl recover --set=" + strings.Join(numbers, ",")
 }
 
-// isRemoved reports whether a node was removed. A lost node is removed before its replicas
-// are replaced.
-func (f *finder) isRemoved(node quorate.NodeID) bool {
-	n := f.Map.Node(node)
-	return n != nil && n.State == metasvc.NodeRemoved
-}
-
 // atRisk returns how many sets of a node may have acknowledged writes that no whole replica on
 // a node that answers has.
 func (f *finder) atRisk(node quorate.NodeID) (sets int) {

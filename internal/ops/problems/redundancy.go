@@ -70,6 +70,19 @@ func (p Picture) vitalZone(state health.Set) (zone string, found bool) {
 	return "", false
 }
 
+// shareAZone reports whether any two members are in one zone. It spares most sets a closer look.
+func (p Picture) shareAZone(members []metasvc.Member) bool {
+	zones := make([]string, 0, 8)
+	for _, m := range members {
+		zone := p.zoneOf(m.Node)
+		if slices.Contains(zones, zone) {
+			return true
+		}
+		zones = append(zones, zone)
+	}
+	return false
+}
+
 func (p Picture) zoneOf(node quorate.NodeID) string {
 	if n := p.Map.Node(node); n != nil {
 		return n.Zone
@@ -135,7 +148,7 @@ func (f *finder) setsInOneZone() {
 		}
 		for _, bucket := range f.Map.Buckets(policy.ID) {
 			for _, set := range bucket.Sets { // overlays follow their bases
-				if set == nil || bucket.State == metasvc.BucketDropping {
+				if set == nil || bucket.State == metasvc.BucketDropping || !f.shareAZone(set.Members) {
 					continue
 				}
 				state := health.Of(set, assumeHealthy)
