@@ -29,8 +29,9 @@ type link struct {
 	via   quorate.NodeID // the relay in use, or zero
 
 	// suspected means that rounds run until there is a verdict. failing is when the first of them began that
-	// has failed, or zero.
+	// has failed, or zero. doubted means that some probe has failed since the last verdict.
 	suspected bool
+	doubted   bool
 	failing   time.Time
 	passed    time.Time     // when a whole round last passed
 	usual     time.Duration // the time of a routine probe
@@ -85,7 +86,7 @@ func (l *link) suspect(now time.Time) {
 func (l *link) noteRoutine(took time.Duration, passed bool, now time.Time) {
 	switch {
 	case !passed:
-		l.suspected = true
+		l.suspected, l.doubted = true, true
 	case took <= 2*l.usual+slowRoutine:
 		l.usual = min(l.usual, took)
 	default:
@@ -99,11 +100,11 @@ func (l *link) noteRoutine(took time.Duration, passed bool, now time.Time) {
 func (l *link) judge(fault Fault, began, now time.Time) {
 	switch {
 	case fault == Sound:
-		l.fault, l.suspected, l.failing, l.passed = Sound, false, time.Time{}, now
+		l.fault, l.suspected, l.doubted, l.failing, l.passed = Sound, false, false, time.Time{}, now
 		return
 	case l.fault != Sound:
 	case l.failing.IsZero():
-		l.failing = began
+		l.failing, l.doubted = began, true
 		return
 	case now.Sub(l.failing) < brokenAfter:
 		return
@@ -112,7 +113,7 @@ func (l *link) judge(fault Fault, began, now time.Time) {
 	default:
 		l.pause = 0
 	}
-	l.fault, l.suspected = fault, false
+	l.fault, l.suspected, l.doubted = fault, false, false
 	if fault.isSlow() {
 		l.pause = max(l.pause, minRemeasure)
 		l.remeasure = now.Add(l.pause)

@@ -99,6 +99,18 @@ func (m *Monitor) MayLead(node quorate.NodeID, running []quorate.NodeID, quorum 
 // Reaches is Matrix.Reaches of the present matrix.
 func (m *Monitor) Reaches(node quorate.NodeID) bool { return m.Matrix().Reaches(node) }
 
+// Doubted returns the nodes to which a probe has failed, while there is no verdict yet.
+func (m *Monitor) Doubted() (nodes []quorate.NodeID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for node, l := range m.links {
+		if l.doubted {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
 // Heard notes that a call of a node has arrived. If the node is back after a silence, it is probed at once.
 func (m *Monitor) Heard(from quorate.NodeID) {
 	m.with(from, func(l *link, now time.Time) {

@@ -71,6 +71,21 @@ func TestProtocol45ANodeThatNobodyCanCallLearnsOfIt(t *testing.T) {
 	}
 }
 
+func TestALinkIsInDoubtFromItsFirstFailedProbeUntilTheVerdict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t, "abc")
+		a := n.monitors[node('a')]
+		n.set(wire{drops: true}, "ab")
+		a.Suspect(node('b'))
+		require.Empty(t, a.Doubted())
+		n.pass(probeTimeout + time.Second/2)
+		require.Equal(t, nodes("b"), a.Doubted())
+		require.Nil(t, a.Matrix())
+		n.pass(noticedWithin)
+		require.Empty(t, a.Doubted())
+	})
+}
+
 func TestARelayIsReplacedWhenItsOwnLinkBreaks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "abcd")

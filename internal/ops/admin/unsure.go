@@ -16,7 +16,7 @@ func (w *watcher) unsure(ctx context.Context, p problems.Picture, found []proble
 	if problems.IsBroken(found) {
 		return nil
 	}
-	return slices.Concat(w.unheard(ctx, p, found), w.electing(ctx, p), problems.Opening(p))
+	return slices.Concat(w.unheard(ctx, p, found), w.electing(ctx, p), problems.Opening(p), problems.Doubted(p, found))
 }
 
 // unheard returns a problem for each node that has not reported, unless a problem names it already.

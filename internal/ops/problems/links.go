@@ -143,3 +143,21 @@ func (f *finder) linkAdvice(l links.Link) string {
 		return "Check the firewalls and routes of the path " + path + "."
 	}
 }
+
+// Doubted returns a problem for each link that is being tested after a failed probe, unless a problem names its far end
+// already. Requests over it may be failing.
+func Doubted(p Picture, found []Problem) (list []Problem) {
+	for _, from := range p.Map.Nodes() {
+		for _, to := range p.Map.Nodes() {
+			if !slices.Contains(p.Reports[from.ID].Doubted, to.ID) || slices.ContainsFunc(found, func(known Problem) bool { return known.Explains(to.ID) }) {
+				continue
+			}
+			list = append(list, Problem{
+				ID: "doubted/" + from.ID.Name + "/" + to.ID.Name, Level: Mending, Nodes: []string{from.ID.Name, to.ID.Name}, Since: p.Now,
+				What: "A probe from " + from.ID.Name + " to " + to.ID.Name + " has failed", Effect: "Requests between them may wait for some seconds.",
+				Self: "The link is being tested, and is bypassed if it is broken.", Todo: "Ask again in a few seconds.",
+			})
+		}
+	}
+	return list
+}

@@ -61,3 +61,14 @@ func TestProtocol45TheStatusNamesBrokenLinksBetweenNodesThatRun(t *testing.T) {
 		})
 	}
 }
+
+func TestALinkInDoubtIsShownUnlessItsNodeIsKnownToBeSilent(t *testing.T) {
+	p, n2 := picture(t), metatest.Node("n2", 1)
+	p.Reports = map[quorate.NodeID]Report{metatest.Node("n1", 1): {Doubted: []quorate.NodeID{n2}}}
+	doubts := Doubted(p, nil)
+	require.Len(t, doubts, 1)
+	require.Equal(t, "A probe from n1 to n2 has failed", doubts[0].What)
+	delete(p.Beats, n2)
+	found, _ := Find(p)
+	require.Empty(t, Doubted(p, found))
+}

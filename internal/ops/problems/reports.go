@@ -20,6 +20,8 @@ type Report struct {
 	Starting string `json:"starting,omitempty"`
 	// Links are the broken links that it knows of.
 	Links []links.Link `json:"links,omitempty"`
+	// Doubted are the nodes to which one of its probes has failed, while the link does not count as broken yet.
+	Doubted []quorate.NodeID `json:"doubted,omitempty"`
 	// Forwarders are those of the node that send nothing, and why.
 	Forwarders map[metasvc.ForwarderID]string `json:"forwarders,omitempty"`
 	// Dropped is what forwarders of the node have given up lately.
