@@ -17,6 +17,10 @@ import (
 // BenchmarkHundredNodes measures what the cluster of benchmarks/README.md costs the metadata leader.
 func BenchmarkHundredNodes(b *testing.B) {
 	leader, now := metatest.HundredNodes(b)
+	// The last node shares sets and its zone with the first. In a zone of its own, it needs no moves.
+	last := metatest.OneOfHundred(99)
+	last.Zone = "zone-3"
+	leader.Must(b, clusterstate.AdmitNode{Node: last})
 	beats := &Heartbeats{Now: func() time.Time { return now }}
 	m := clusterstate.MapOf(leader.Machine.Snapshot())
 	all := make([]Heartbeat, len(m.Nodes()))

@@ -58,6 +58,8 @@ type Cluster struct {
 	// nodes are in the order of their admission. The last one stands for all that have no record.
 	nodes []*node
 	byID  map[quorate.NodeID]*node
+	// byName has the newest node of each name. A string is hashed much faster than a NodeID.
+	byName map[string]*node
 
 	// These are filled when they are first needed.
 	holders map[quorate.PolicyID][]*node
@@ -89,6 +91,7 @@ type node struct {
 // New returns the cluster that an input describes.
 func New(in Input) *Cluster {
 	c := &Cluster{in: in, byID: make(map[quorate.NodeID]*node, len(in.State.Nodes)), holders: make(map[quorate.PolicyID][]*node)}
+	c.byName = make(map[string]*node, len(in.State.Nodes))
 	var maxFree uint64
 	for i, record := range in.State.NodesByNumber() {
 		n := &node{Node: record, Report: in.Reports[record.ID], index: i, weight: maxWeight}
@@ -97,7 +100,7 @@ func New(in Input) *Cluster {
 		if n.stores() && !n.Absent {
 			maxFree = max(maxFree, n.Free)
 		}
-		c.nodes, c.byID[n.ID] = append(c.nodes, n), n
+		c.nodes, c.byID[n.ID], c.byName[n.ID.Name] = append(c.nodes, n), n, n
 	}
 	for _, n := range c.nodes {
 		if n.Free > 0 && n.Free < maxFree {
@@ -111,6 +114,9 @@ func New(in Input) *Cluster {
 // nodeOf returns a member's node. The state of a node that follows another one is not checked as a
 // whole, so the record may be missing.
 func (c *Cluster) nodeOf(m clusterstate.Member) *node {
+	if n := c.byName[m.Node.Name]; n != nil && n.ID.Incarnation == m.Node.Incarnation {
+		return n
+	}
 	return cmp.Or(c.byID[m.Node], c.nodes[len(c.nodes)-1])
 }
 

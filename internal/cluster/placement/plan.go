@@ -26,7 +26,7 @@ func (c *Cluster) plan() *plan {
 	if c.wanted != nil {
 		return c.wanted
 	}
-	s := survey{Cluster: c, relieved: make(map[*node]bool)}
+	s := survey{Cluster: c, relieved: make(map[*node]bool), oneZone: len(zonesOf(c.nodes[:len(c.nodes)-1])) == 1}
 	for _, policy := range clusterstate.ByKey(c.in.State.Policies) {
 		withRoom := filter(c.holdersOf(policy), (*node).hasRoom)
 		s.policy, s.roomyZones, s.fitZones = policy, zonesOf(withRoom), zonesOf(filter(withRoom, (*node).fit))

@@ -17,6 +17,8 @@ type survey struct {
 	// have such a node that is not held down.
 	policy               *clusterstate.Policy
 	roomyZones, fitZones []string
+	// oneZone means that all nodes are in the same zone.
+	oneZone bool
 	// members are the nodes of the current set.
 	members []*node
 	// relieved are the nodes from which a sealed set moves for space. One may be enough, so the
@@ -39,6 +41,9 @@ func (s *survey) bucket(b *clusterstate.BucketRecord) {
 			overlay = s.in.State.Sets[id]
 		}
 		s.members = s.appendNodes(s.members[:0], set.Members)
+		if overlay == nil && s.inPlace(set) {
+			continue
+		}
 		before := len(s.moves)
 		s.required(set, overlay)
 		switch {
@@ -52,6 +57,24 @@ func (s *survey) bucket(b *clusterstate.BucketRecord) {
 			m.urgency, m.Blocked = s.urgencyOf(*m, b), s.blocker(*m)
 		}
 	}
+}
+
+// inPlace is a shortcut for nearly all sets. If it reports true, the current set needs no move.
+func (s *survey) inPlace(set *clusterstate.ReplicaSet) bool {
+	if set.Intent != nil || len(set.Members) < s.policy.Replicas || len(set.Formed) < len(set.Members) || len(s.in.Broken) > 0 {
+		return false
+	}
+	for i, n := range s.members {
+		if n.Lost != "" || n.State != clusterstate.NodeActive || n.Space > Ample {
+			return false
+		}
+		for _, other := range s.members[:i] {
+			if other.Zone == n.Zone && !s.oneZone {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // required notes the move that is under way, and those without which a set lacks replicas.
@@ -198,11 +221,21 @@ func (s *survey) bestLeaver(set *clusterstate.ReplicaSet, reason Reason) (best *
 		if !should || !s.allowsAny(reason, set, n, s.roomyZones) {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(n.Space, best.Space), s.loadAround(set).compareShare(n, best)) >= 0 {
+		if best == nil || s.compareLeavers(set, n, best) >= 0 {
 			best = n
 		}
 	}
 	return best
+}
+
+// compareLeavers puts the node last that gains most if its replica of a set leaves. For a bucket that
+// has ended, free space decides, which spares a second walk over all sets.
+func (s *survey) compareLeavers(set *clusterstate.ReplicaSet, a, b *node) int {
+	byLoad := cmp.Compare(b.Free, a.Free)
+	if p := s.periodOf(s.in.State.Buckets[set.Bucket].Range); p != nil {
+		byLoad = p.load.compareShare(a, b)
+	}
+	return cmp.Or(cmp.Compare(a.Space, b.Space), byLoad)
 }
 
 func (s *survey) allowsAny(reason Reason, set *clusterstate.ReplicaSet, from *node, zones []string) bool {
