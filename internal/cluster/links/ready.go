@@ -45,7 +45,9 @@ func (m *Matrix) unreachedLeader(cluster *metasvc.Map, members []metasvc.Member)
 		node = members[0].Node
 		return node, !m.Reaches(node) && m.hears(node) && m.isReachedByOthers(node)
 	}
-	voters := m.running(cluster, members)
+	// A node of an earlier version answers, but tells nothing of its links. Those must not count as sound, or any
+	// node that is down during an upgrade would seem to lead with its help.
+	voters := slices.DeleteFunc(m.running(cluster, members), func(node quorate.NodeID) bool { return m.sound(m.self, node) && !m.hears(node) })
 	for _, node := range voters {
 		if !m.Reaches(node) && m.inQuorum(node, voters, len(members)/2+1) {
 			return node, true
