@@ -81,18 +81,16 @@ func (l *link) suspect(now time.Time) {
 	l.suspected = l.suspected || l.fault == Sound && now.Sub(l.passed) > trustFor
 }
 
-// noteRoutine takes the result of a routine probe. A slow one that leads to a round becomes the usual, so that
+// noteRoutine takes the result of a routine probe. A slow one leads to a round, and becomes the usual, so that
 // a distant node is not measured again and again.
-func (l *link) noteRoutine(took time.Duration, passed bool, now time.Time) {
+func (l *link) noteRoutine(took time.Duration, passed bool) {
 	switch {
 	case !passed:
 		l.suspected, l.doubted = true, true
 	case took <= 2*l.usual+slowRoutine:
 		l.usual = min(l.usual, took)
 	default:
-		if l.suspect(now); l.suspected {
-			l.usual = took
-		}
+		l.suspected, l.usual = true, took
 	}
 }
 

@@ -240,7 +240,7 @@ func (m *Monitor) visit(ctx context.Context, node quorate.NodeID, l *link) (agai
 		took, passed := m.routine(ctx, node)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		l.noteRoutine(took, passed, time.Now())
+		l.noteRoutine(took, passed)
 		return l.suspected || l.told != m.version
 	}
 	fault, valid := m.round(ctx, node, plan)

@@ -59,6 +59,8 @@ func TestProtocol45ANodeThatNobodyCanCallLearnsOfIt(t *testing.T) {
 		t.Run(fault.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork(t, "abc")
+				n.monitors[node('b')].Suspect(node('a')) // a round that has just passed must not delay the next
+				n.pass(time.Second / 10)
 				n.set(w, "ba", "ca")
 				n.pass(noticedWithin)
 				for _, name := range "abc" {
