@@ -296,8 +296,12 @@ func (t *peerTransport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, a
 	if t.promise.forbids(t.group.local, time.Now()) || !t.group.gate.mayElect(math.MaxUint64, last) {
 		return errNoPreVote
 	}
-	// A replica that yields asks too, and so learns which members run. A pre-vote changes nothing there.
-	if err := t.call(id, t.control(t.to(id, askPreVote).preVoteRequest(args)), resp); err != nil || t.group.yield.active.Load() {
+	if err := t.call(id, t.control(t.to(id, askPreVote).preVoteRequest(args)), resp); err != nil {
+		return errNoPreVote
+	}
+	// A replica that yields asks too, and so learns whether the others can do without it. A pre-vote changes nothing there.
+	if y := &t.group.yield; y.active.Load() {
+		y.notePreVote(id, resp.Granted)
 		return errNoPreVote
 	}
 	return nil

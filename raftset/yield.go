@@ -11,9 +11,14 @@ import (
 	"github.com/quorate/quorate"
 )
 
-// rejectionTimeouts is for how many heartbeat timeouts a member counts as not running after it has
-// rejected a message. A candidate asks again within two.
-const rejectionTimeouts = 3
+const (
+	// rejectionTimeouts is for how many heartbeat timeouts a member counts as not running after it has
+	// rejected a message. A candidate asks again within two.
+	rejectionTimeouts = 3
+	// maxGrants is how many pre-votes in a row a member may grant to a replica that yields, before it counts as
+	// not running. It has had no leader for as many election timeouts then.
+	maxGrants = 5
+)
 
 var errYields = errors.New("this replica leaves the lead to voters with better links")
 
@@ -30,6 +35,8 @@ type yield struct {
 	// rejected is when each member has last rejected a message. Its node runs, but its replica cannot help
 	// to elect anybody, so yielding to it would leave the set without a leader.
 	rejected map[quorate.ReplicaID]time.Time
+	// grants counts the pre-votes that each member has granted in a row, while this replica yields.
+	grants map[raft.ServerID]int
 }
 
 // noteRejection notes that a member's node has answered, and its replica has not taken the message.
@@ -40,6 +47,26 @@ func (y *yield) noteRejection(replica quorate.ReplicaID) {
 		y.rejected = make(map[quorate.ReplicaID]time.Time)
 	}
 	y.rejected[replica] = time.Now()
+}
+
+// notePreVote notes a member's answer while this replica yields. A member grants a pre-vote only if it has no
+// leader. If it goes on doing so, the others cannot elect one, for example because one is held (PROTOCOL 33).
+func (y *yield) notePreVote(id raft.ServerID, granted bool) {
+	y.mu.Lock()
+	if y.grants == nil {
+		y.grants = make(map[raft.ServerID]int)
+	}
+	if y.grants[id]++; !granted {
+		delete(y.grants, id)
+	}
+	stuck := y.grants[id] >= maxGrants
+	if stuck {
+		delete(y.grants, id)
+	}
+	y.mu.Unlock()
+	if m, err := ParseMember(string(id)); err == nil && stuck {
+		y.noteRejection(m.Replica)
+	}
 }
 
 // MayLead reports whether the links of a voter's node allow it to lead, as far as this node knows.

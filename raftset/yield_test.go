@@ -119,3 +119,27 @@ func TestProtocol45NobodyYieldsToAReplicaThatDoesNotRun(t *testing.T) {
 		require.Equal(t, term, now)
 	})
 }
+
+func TestProtocol45AReplicaRunsAgainIfTheOthersElectNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var bad badLinks
+		c := newCluster(t, bad.adjust)
+		old := c.leader(t)
+		c.network.with(func() { // which the links do not show
+			c.network.drop = func(from, to quorate.NodeID, _ []byte) bool { return from != old.member.Node && to != old.member.Node }
+		})
+		c.network.isolate(old.member.Node)
+		_, err := old.group.Propose(t.Context(), testKind, []byte("only here")) // so that it votes for nobody else
+		require.Error(t, err)
+		bad.Store(&old.member.Node)
+		pass(t, time.Second)
+		c.network.heal(old.member.Node)
+		for range 100 {
+			if _, leads := old.group.Leadership(); leads {
+				return
+			}
+			pass(t, time.Second/4)
+		}
+		t.Error("the set stays without a leader")
+	})
+}
