@@ -12,9 +12,14 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 )
 
-// lookEvery is how often a request that waits for a node checks whether another node leads now, and how
-// long each question may take. A node that hangs cannot say that it was replaced.
-const lookEvery = 300 * time.Millisecond
+const (
+	// lookEvery is how often a request that waits for a node checks whether another node leads now, and how
+	// long each question may take. A node that hangs cannot say that it was replaced.
+	lookEvery = 300 * time.Millisecond
+	// silentAfter is how long a node must leave a question unanswered before it counts as silent. No election
+	// begins earlier, and a busy node is not mistaken for a silent one.
+	silentAfter = time.Second
+)
 
 // Links says which nodes this one can reach. *links.Monitor implements it.
 type Links interface {
@@ -62,12 +67,31 @@ func whileWaiting(ctx context.Context, look func(context.Context) (done bool)) (
 	})
 }
 
-// successor returns the node that leads one of the sets in place of a node that has fallen silent. It returns zero
-// if that node still answers, or if no other leads yet. The members are asked, because this node may have no replica.
-func (r *Router) successor(ctx context.Context, silent quorate.NodeID, sets ...quorate.ReplicaSetID) (leader quorate.NodeID) {
-	if _, answers := r.askLeads(ctx, silent, sets[0]); answers {
+// succession finds out whether a node has fallen silent, and another one leads in its place. It is for one goroutine.
+type succession struct {
+	router *Router
+	node   quorate.NodeID
+	sets   []quorate.ReplicaSetID
+	silent bool
+}
+
+// successor returns the node that leads one of the sets instead. It returns zero if the old one still answers, or if
+// no other leads yet.
+func (s *succession) successor(ctx context.Context) (leader quorate.NodeID) {
+	timeout := silentAfter
+	if s.silent {
+		timeout = lookEvery
+	}
+	_, answers := s.router.askLeads(ctx, s.node, s.sets[0], timeout)
+	if s.silent = !answers; answers {
 		return leader
 	}
+	return s.router.otherLeader(ctx, s.node, s.sets)
+}
+
+// otherLeader asks the members of some sets, except a silent one, and returns one that leads, or zero. This node may
+// have no replica, and then learns of no election by itself.
+func (r *Router) otherLeader(ctx context.Context, silent quorate.NodeID, sets []quorate.ReplicaSetID) (leader quorate.NodeID) {
 	ctx, cancel := context.WithCancel(ctx)
 	found, asked := make(chan quorate.NodeID), 0
 	for _, id := range sets {
@@ -79,7 +103,7 @@ func (r *Router) successor(ctx context.Context, silent quorate.NodeID, sets ...q
 			if node := member.Node; node != silent {
 				asked++
 				go func() { // each is awaited below
-					if leads, _ := r.askLeads(ctx, node, id); !leads {
+					if leads, _ := r.askLeads(ctx, node, id, lookEvery); !leads {
 						node = quorate.NodeID{}
 					}
 					found <- node
@@ -98,11 +122,11 @@ func (r *Router) successor(ctx context.Context, silent quorate.NodeID, sets ...q
 }
 
 // askLeads asks a node whether it leads a set. A node of an earlier version answers that it does not know the question.
-func (r *Router) askLeads(ctx context.Context, node quorate.NodeID, set quorate.ReplicaSetID) (leads, answers bool) {
+func (r *Router) askLeads(ctx context.Context, node quorate.NodeID, set quorate.ReplicaSetID, timeout time.Duration) (leads, answers bool) {
 	if node == r.self {
 		return r.leaderFromHere(set) == r.self, true
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookEvery)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	b, err := r.peers.Call(ctx, node, methodLeads, setRequest{Set: set}.encode())
 	var answer nodeproto.SetResponse

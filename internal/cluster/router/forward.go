@@ -106,11 +106,12 @@ func (r *Router) forward(ctx context.Context, method string, req setRequest, loc
 	encoded := req.encode()
 	var errs []error
 	for node, ok := s.next(); ok; node, ok = s.next() {
+		asking := succession{router: r, node: node, sets: []quorate.ReplicaSetID{req.Set}}
 		answer, err := r.ask(ctx, node, method, encoded, func(ctx context.Context) quorate.NodeID {
 			if leader := r.leaderFromHere(req.Set); leader != (quorate.NodeID{}) && leader != node && leader != known {
 				return leader
 			}
-			return r.successor(ctx, node, req.Set)
+			return asking.successor(ctx)
 		})
 		r.metrics.forwarded.WithLabelValues(method, resultOf(err)).Inc()
 		if err == nil {

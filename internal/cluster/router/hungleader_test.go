@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -10,8 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // A leader that takes a write and hangs is waited for only until another leads, be
@@ -129,4 +132,28 @@ func TestProtocol27ASilentLeaderCostsANodeWithoutTheSetThreeSecondsAtMost(t *tes
 			})
 		})
 	}
+}
+
+func TestABusyNodeKeepsItsViewsWhenAnotherTakesOver(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplicatedRig(t)
+		require.NoError(t, r.writeBy(r.Router, manySeries(20, r.start)...))
+		r.links = abandoning{abandon: func() { t.Error("a node that answers was abandoned") }}
+		q, err := r.Querier(t.Context(), r.tenant, r.start, r.start+hour-1)
+		require.NoError(t, err)
+		defer q.Close()
+		busy := r.leaderOf(r.sets[0])
+		r.network.setHarm(func(ctx context.Context, to quorate.NodeID, _ string, n int) error {
+			if to != busy || n != 0 {
+				return nil
+			}
+			return waiting.For(ctx, silentAfter*3/4)
+		})
+		members := r.client.Map().Set(r.sets[0]).Members
+		next := members[slices.IndexFunc(members, func(m metasvc.Member) bool { return m.Node != busy })]
+		testwait.Until(t, "the lead to be handed over", func() error { return r.groups[busy][r.sets[0]].TransferLeadership(t.Context(), next.Replica) })
+		require.NoError(t, waiting.For(t.Context(), 10*time.Second))
+		require.Positive(t, r.network.called(methodLeads))
+	})
 }

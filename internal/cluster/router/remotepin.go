@@ -26,9 +26,12 @@ var errNoAnswerInTime = quorate.Errorf(quorate.Unavailable, "no answer in time")
 // lost too.
 func (p *pinning) pinAt(ctx context.Context, node quorate.NodeID, wants []*want) {
 	life, cancel := context.WithCancelCause(p.life)
-	stop := p.watchLeader(life, cancel, node, wants)
+	stop := p.watchLeader(life, node, wants, func(leader quorate.NodeID) { cancel(&replacedError{leader}) })
 	views, err := p.askForViews(ctx, life, cancel, node, wants)
+	stop()
 	if views > 0 && err == nil {
+		// Reads of the views have their own streams. Once these fail, the query is evaluated again.
+		stop := p.watchLeader(life, node, wants, func(quorate.NodeID) { p.router.links.Abandon(node) })
 		p.result.addStream(func() {
 			cancel(nil)
 			stop()
@@ -39,7 +42,6 @@ func (p *pinning) pinAt(ctx context.Context, node quorate.NodeID, wants []*want)
 		ctx = life
 	}
 	cancel(nil)
-	stop()
 	if err == nil {
 		return
 	}
@@ -51,24 +53,21 @@ func (p *pinning) pinAt(ctx context.Context, node quorate.NodeID, wants []*want)
 	}
 }
 
-// watchLeader ends the views on a node that has fallen silent and has been replaced as a leader. It ends the reads
-// of those views too, so that the query is evaluated again.
-func (p *pinning) watchLeader(life context.Context, cancel context.CancelCauseFunc, node quorate.NodeID, wants []*want) (stop func()) {
-	var sets []quorate.ReplicaSetID
+// watchLeader calls replaced if a node falls silent, and another one leads a set that it has not rejected.
+func (p *pinning) watchLeader(life context.Context, node quorate.NodeID, wants []*want, replaced func(leader quorate.NodeID)) (stop func()) {
+	s := succession{router: p.router, node: node}
 	for _, w := range wants {
-		if w.mode == pinConfirmed && len(w.set.Members) > 1 {
-			sets = append(sets, w.set.ID)
+		if w.mode == pinConfirmed && len(w.set.Members) > 1 && (w.layer != nil || !w.answered) {
+			s.sets = append(s.sets, w.set.ID)
 		}
 	}
-	if len(sets) == 0 {
+	if len(s.sets) == 0 {
 		return func() {}
 	}
-	r := p.router
 	return whileWaiting(life, func(ctx context.Context) bool {
-		leader := r.successor(ctx, node, sets...)
+		leader := s.successor(ctx)
 		if leader != (quorate.NodeID{}) {
-			cancel(&replacedError{leader})
-			r.links.Abandon(node)
+			replaced(leader)
 		}
 		return leader != quorate.NodeID{}
 	})
