@@ -60,7 +60,7 @@ func (p *reporter) report(ctx context.Context) problems.Report {
 		DiskFull: p.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: p.series.Report(), Rules: p.rules.failingRules(),
 		Archive: p.archive.report(), DiskHangs: len(p.host.Stalled()) > 0,
 	}
-	r.Doubted, r.Links = p.links.Doubted(), p.links.Matrix().Links() // in this order, so that no verdict falls between them
+	r.Links = problems.ReportLinks(p.links.Doubted(), p.links.Matrix().Links()) // in this order, so that no verdict falls between them
 	r.Pairs = p.pairWarnings()
 	r.RuleFiles = problems.RuleFiles(p.rules.files.Status())
 	r.Notifications = p.rules.notifications()

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -199,7 +200,8 @@ func (in *inspector) heardLately(beats map[quorate.NodeID]metasvc.Heartbeat) []q
 func (in *inspector) reports(ctx context.Context, nodes []quorate.NodeID) map[quorate.NodeID]problems.Report {
 	own := in.report()
 	all, failed := askEach(ctx, nodes, func(ctx context.Context, node quorate.NodeID) (of problems.Report, err error) {
-		if err = in.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of); err != nil { // a node of an earlier version only knows this
+		err = in.askShown(ctx, node, methodReport, &emptypb.Empty{}, &of)
+		if errors.As(err, new(interface{ NoHandler() bool })) { // a node of an earlier version only knows this
 			err = in.askShown(ctx, node, methodForwards, &emptypb.Empty{}, &of.Forwarders)
 		}
 		return of, err

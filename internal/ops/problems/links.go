@@ -21,6 +21,40 @@ type Link struct {
 	Bypassed bool `json:"bypassed"`
 }
 
+// LinkReport is what a node knows about links. It names nodes by the text of their IDs.
+type LinkReport struct {
+	Broken []reportedLink `json:"broken,omitempty"`
+	// Doubted are the nodes to which one of its probes has failed, while the link does not count as broken yet.
+	Doubted []string `json:"doubted,omitempty"`
+}
+
+type reportedLink struct {
+	From     string      `json:"from"`
+	To       string      `json:"to"`
+	Fault    links.Fault `json:"fault"`
+	Bypassed bool        `json:"bypassed"`
+}
+
+// ReportLinks returns the report of a node with these doubted and broken links.
+func ReportLinks(doubted []quorate.NodeID, broken []links.Link) (r LinkReport) {
+	for _, node := range doubted {
+		r.Doubted = append(r.Doubted, node.String())
+	}
+	for _, l := range broken {
+		r.Broken = append(r.Broken, reportedLink{From: l.From.String(), To: l.To.String(), Fault: l.Fault, Bypassed: l.Bypassed})
+	}
+	return r
+}
+
+// nodesByText returns the IDs of the map's nodes by their text.
+func (p Picture) nodesByText() map[string]quorate.NodeID {
+	nodes := make(map[string]quorate.NodeID)
+	for _, n := range p.Map.Nodes() {
+		nodes[n.ID.String()] = n.ID
+	}
+	return nodes
+}
+
 // runsWithin is how old the heartbeat of a node may be whose links are named. A link to a node that has
 // died counts as broken only after as long.
 const runsWithin = 3 * time.Second
@@ -48,8 +82,10 @@ func (f *finder) links() {
 // reports of others have what it has told them.
 func (f *finder) brokenLinks() []links.Link {
 	found := make(map[[2]quorate.NodeID]links.Link)
+	nodes := f.nodesByText()
 	for by, report := range f.Reports {
-		for _, l := range report.Links {
+		for _, r := range report.Links.Broken {
+			l := links.Link{From: nodes[r.From], To: nodes[r.To], Fault: r.Fault, Bypassed: r.Bypassed}
 			if _, reports := f.Reports[l.From]; (by == l.From || !reports) && f.runs(l.From) && f.runs(l.To) {
 				found[[2]quorate.NodeID{l.From, l.To}] = l
 			}
@@ -147,14 +183,16 @@ func (f *finder) linkAdvice(l links.Link) string {
 // Doubted returns a problem for each link that is being tested after a failed probe, unless a problem names its far end
 // already. Requests over it may be failing.
 func Doubted(p Picture, found []Problem) (list []Problem) {
+	nodes := p.nodesByText()
 	for _, from := range p.Map.Nodes() {
-		for _, to := range p.Map.Nodes() {
-			if !slices.Contains(p.Reports[from.ID].Doubted, to.ID) || slices.ContainsFunc(found, func(known Problem) bool { return known.Explains(to.ID) }) {
+		for _, text := range slices.Sorted(slices.Values(p.Reports[from.ID].Links.Doubted)) {
+			to, known := nodes[text]
+			if !known || slices.ContainsFunc(found, func(problem Problem) bool { return problem.Explains(to) }) {
 				continue
 			}
 			list = append(list, Problem{
-				ID: "doubted/" + from.ID.Name + "/" + to.ID.Name, Level: Mending, Nodes: []string{from.ID.Name, to.ID.Name}, Since: p.Now,
-				What: "A probe from " + from.ID.Name + " to " + to.ID.Name + " has failed", Effect: "Requests between them may wait for some seconds.",
+				ID: "doubted/" + from.ID.Name + "/" + to.Name, Level: Mending, Nodes: []string{from.ID.Name, to.Name}, Since: p.Now,
+				What: "A probe from " + from.ID.Name + " to " + to.Name + " has failed", Effect: "Requests between them may wait for some seconds.",
 				Self: "The link is being tested, and is bypassed if it is broken.", Todo: "Ask again in a few seconds.",
 			})
 		}

@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -12,9 +13,18 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
+// overWire returns a report as another node receives it.
+func overWire(t *testing.T, sent Report) (received Report) {
+	t.Helper()
+	b, err := json.Marshal(sent)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(b, &received))
+	return received
+}
+
 func TestProtocol45TheStatusNamesBrokenLinksBetweenNodesThatRun(t *testing.T) {
 	n1, n2, n3 := metatest.Node("n1", 1), metatest.Node("n2", 1), metatest.Node("n3", 1)
-	of := func(list ...links.Link) Report { return Report{Links: list} }
+	of := func(list ...links.Link) Report { return overWire(t, Report{Links: ReportLinks(nil, list)}) }
 	link := func(from, to quorate.NodeID, fault links.Fault) links.Link {
 		return links.Link{From: from, To: to, Fault: fault}
 	}
@@ -64,7 +74,7 @@ func TestProtocol45TheStatusNamesBrokenLinksBetweenNodesThatRun(t *testing.T) {
 
 func TestALinkInDoubtIsShownUnlessItsNodeIsKnownToBeSilent(t *testing.T) {
 	p, n2 := picture(t), metatest.Node("n2", 1)
-	p.Reports = map[quorate.NodeID]Report{metatest.Node("n1", 1): {Doubted: []quorate.NodeID{n2}}}
+	p.Reports = map[quorate.NodeID]Report{metatest.Node("n1", 1): overWire(t, Report{Links: ReportLinks([]quorate.NodeID{n2}, nil)})}
 	doubts := Doubted(p, nil)
 	require.Len(t, doubts, 1)
 	require.Equal(t, "A probe from n1 to n2 has failed", doubts[0].What)

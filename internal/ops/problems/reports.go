@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/links"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -18,10 +17,8 @@ type Report struct {
 	MapVersion uint64 `json:"map_version,omitempty"`
 	// Starting says what the node waits for before it takes requests.
 	Starting string `json:"starting,omitempty"`
-	// Links are the broken links that it knows of.
-	Links []links.Link `json:"links,omitempty"`
-	// Doubted are the nodes to which one of its probes has failed, while the link does not count as broken yet.
-	Doubted []quorate.NodeID `json:"doubted,omitempty"`
+	// Links is what it knows about links between nodes.
+	Links LinkReport `json:"links,omitzero"`
 	// Forwarders are those of the node that send nothing, and why.
 	Forwarders map[metasvc.ForwarderID]string `json:"forwarders,omitempty"`
 	// Dropped is what forwarders of the node have given up lately.
