@@ -102,7 +102,8 @@ func (c *Client) ReportFormed(ctx context.Context, set quorate.ReplicaSetID, rep
 }
 
 // ConfirmBounds returns the newest bounds version that the metadata leader intends
-// for a set. It includes a cut that is not in the set's log yet. A new leader of
+// for a set. It includes a cut that is not in the set's log yet, unless the cut waits
+// for another change of the set. A new leader of
 // the set calls it before its first write (PROTOCOL 6), and must then wait for that
 // version in its own log. From this call on, the set counts as one that may have
 // samples. The error is of kind NotFound for an unknown set, and
@@ -116,15 +117,11 @@ func (c *Client) ConfirmBounds(ctx context.Context, set quorate.ReplicaSetID) (q
 			return 0, err
 		}
 	}
-	m := c.Map()
-	s := m.Set(set)
+	s := c.Map().Set(set)
 	if s == nil {
 		return 0, quorate.Errorf(quorate.NotFound, "set %d does not exist", set)
 	}
-	if bucket := m.BucketOf(s); bucket != nil {
-		return s.IntendedBounds(bucket.Range), nil
-	}
-	return s.Bounds.Version, nil
+	return s.RequiredBounds(), nil
 }
 
 // CutBucket ends a policy's current bucket early and returns its new end (ms). By

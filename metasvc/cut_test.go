@@ -73,6 +73,32 @@ func TestProtocol13ACutMakesRoomForANewBucket(t *testing.T) {
 	})
 }
 
+func TestProtocol6ACutThatWaitsForAMoveStopsNoNewLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := metatest.NewCluster(t)
+		c := openClient(t, leader, nil)
+		n2 := metatest.NodeSpec("n2", "b")
+		leader.Must(t, AdmitNode{Node: n2}, metatest.PlanOn(metatest.Hours(0, 24), "n1"), ReportFormed{Set: 1, Replica: 2})
+		intent, err := c.BeginMembers(t.Context(), 1, n2.ID, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range []struct {
+			command clusterstate.Command
+			want    quorate.BoundsVersion
+		}{
+			{clusterstate.CutBucket{Policy: 1, Now: 10 * metatest.Hour}, 1},
+			{clusterstate.ConfirmIntent{Set: 1, Intent: intent, LogIndex: 5}, 1},
+			{clusterstate.BeginBounds{Set: 1, Term: 1}, 2},
+		} {
+			leader.Must(t, step.command)
+			if v, err := c.ConfirmBounds(t.Context(), 1); v != step.want || err != nil {
+				t.Errorf("after %T a new leader needs bounds version %d, %v; want %d", step.command, v, err, step.want)
+			}
+		}
+	})
+}
+
 func TestNodesJoinAndLeaveThroughTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := metatest.NewCluster(t)

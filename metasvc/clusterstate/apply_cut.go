@@ -16,8 +16,8 @@ const second = 1000
 //
 // A set in the middle of another change gets its new bounds after that change. A
 // set without a quorum gets them when its quorum is back: from the intent that
-// waits for its leader. A new leader that reaches the metadata takes no write
-// before that (PROTOCOL 6).
+// waits for its leader. A new leader takes no write while such an intent is not in
+// its log, but it does not wait for another change to end (PROTOCOL 6).
 
 func (c CutBucket) apply(s *State, term uint64) any {
 	policy := s.Policies[c.Policy]
@@ -116,6 +116,16 @@ func (s *ReplicaSet) IntendedBounds(bucket quorate.TimeRange) quorate.BoundsVers
 		intended.Version++
 	}
 	return intended.Version
+}
+
+// RequiredBounds returns the bounds version that a new leader must have in its log before it
+// writes (PROTOCOL 6). A cut counts only once it is the set's intent, since until then the leader
+// cannot carry it out. Meanwhile, reads consult the set up to its old end (PROTOCOL 13).
+func (s *ReplicaSet) RequiredBounds() quorate.BoundsVersion {
+	if b, ok := s.Intent.Bounds(); ok {
+		return b.Version
+	}
+	return s.Bounds.Version
 }
 
 // confirmBounds gives the set the bounds of its current intent. Samples past the

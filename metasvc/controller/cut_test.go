@@ -11,8 +11,7 @@ import (
 	"github.com/quorate/quorate/metasvc/replication"
 )
 
-// TestASetThatIsBusyIsToldOfItsCutAfterwards, and until then a new leader of it is
-// told of what is to come.
+// TestASetThatIsBusyIsToldOfItsCutAfterwards.
 func TestASetThatIsBusyIsToldOfItsCutAfterwards(t *testing.T) {
 	w := newWard(t, "a", "b", "c", "d")
 	id := w.bucket(metatest.Hours(0, 24), "n1 n2 n3")[0]

@@ -219,7 +219,7 @@ func (r *Replica) unconfirmedBounds() (version quorate.BoundsVersion, ok bool) {
 	if bucket == nil || !set.TakesUnconfirmedWrites(&bucket.BucketRecord, m.Format()) {
 		return 0, false
 	}
-	return set.IntendedBounds(bucket.Range), true
+	return set.RequiredBounds(), true
 }
 
 // checkBounds returns an error while the set's log lacks a bounds version.
