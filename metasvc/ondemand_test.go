@@ -1,6 +1,7 @@
 package metasvc
 
 import (
+	"context"
 	"strings"
 	"sync"
 	"testing"
@@ -138,7 +139,9 @@ func TestProtocol8PendingBucketsWaitForTheNodes(t *testing.T) {
 		old := p.leader.Machine.AppliedIndex()
 		beat(old, old)
 		ts := ago(6 * metatest.Day)
-		if _, err := p.client.EnsureBucket(t.Context(), 1, ts); quorate.KindOf(err) != quorate.Unavailable {
+		ctx, cancel := context.WithTimeout(t.Context(), MapLease/2) // the old leases must still hold
+		defer cancel()
+		if _, err := p.client.EnsureBucket(ctx, 1, ts); quorate.KindOf(err) != quorate.Unavailable {
 			t.Fatalf("a bucket opened that two nodes with leases do not know of: %v", err)
 		}
 		b := p.client.Map().Bucket(1, ts)
@@ -146,12 +149,12 @@ func TestProtocol8PendingBucketsWaitForTheNodes(t *testing.T) {
 			t.Fatalf("the bucket is %+v, want it formed and pending", b)
 		}
 		beat(b.Announced, old)
-		pass(passEvery)
+		pass(MapLease / 5)
 		if b := p.client.Map().Bucket(1, ts); !b.Pending {
 			t.Fatal("the bucket opened before node n3 knew of it")
 		}
 		beat(b.Announced, b.Announced)
-		pass(passEvery)
+		pass(MapLease / 5)
 		if b := p.client.Map().Bucket(1, ts); b.State != BucketOpen {
 			t.Fatalf("all nodes know of the bucket, and it is %s", b.State)
 		}

@@ -1,6 +1,7 @@
 package metasvc
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"testing"
@@ -77,7 +78,9 @@ func TestProtocol8OverlaysWaitForTheNodes(t *testing.T) {
 		}
 		beat(0)
 		base := p.setsAt(t, ts)[0].ID
-		if _, err := p.client.EnsureOverlay(t.Context(), base); quorate.KindOf(err) != quorate.Unavailable {
+		ctx, cancel := context.WithTimeout(t.Context(), MapLease/2) // the old lease must still hold
+		defer cancel()
+		if _, err := p.client.EnsureOverlay(ctx, base); quorate.KindOf(err) != quorate.Unavailable {
 			t.Fatalf("an overlay takes writes that a node with a lease does not know of: %v", err)
 		}
 		b := p.client.Map().Bucket(1, ts)
@@ -89,12 +92,12 @@ func TestProtocol8OverlaysWaitForTheNodes(t *testing.T) {
 			t.Error("this node does not read an overlay that the others may write to because it knows of it")
 		}
 		beat(overlay.Announced - 1)
-		pass(passEvery)
+		pass(MapLease / 5)
 		if !p.client.Map().Set(overlay.ID).Pending {
 			t.Fatal("the overlay is effective before node n2 knows of it")
 		}
 		beat(overlay.Announced)
-		pass(passEvery)
+		pass(MapLease / 5)
 		if set, err := p.client.EnsureOverlay(t.Context(), base); err != nil || set.ID != overlay.ID {
 			t.Fatalf("all nodes know of the overlay, and it is %+v, %v", set, err)
 		}

@@ -269,6 +269,7 @@ func (c *Controller) observe(term uint64, now time.Time) {
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
 		c.soon = c.cfg.MetaGroup != nil && s.Cluster != nil && s.Cluster.MetaJoining != nil
 		changing := held.observe(s, now)
+		held.floor = held.floor.observe(s.Index, c.cfg.Now()) // the state may be newer than now
 		v := c.nodesView(s, now, held)
 		held.history = held.history.Observe(now, v.reports(), changing, c.cfg.ReplaceAfter)
 		held.search.observe(s, v.beats, now)
@@ -327,7 +328,7 @@ func (c *Controller) nodesView(s *clusterstate.State, now time.Time, held tenure
 		state: s, now: now, self: c.cfg.Node.ID, beats: c.cfg.Heartbeats(),
 		term: held.term, leadingSince: held.since, seen: held.seen, begun: held.begun, search: held.search, quiet: c.quiet.since(), maxOldSets: c.cfg.MaxOldSets,
 		steady: held.clock.runs(now, c.cfg.DropAfterLeading), mapVersion: c.cfg.MapVersion, nodesDeclare: c.cfg.NodesDeclare,
-		replaceAfter: c.cfg.ReplaceAfter, history: held.history,
+		replaceAfter: c.cfg.ReplaceAfter, history: held.history, leased: held.floor.at(now),
 	}.index()
 }
 

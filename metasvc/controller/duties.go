@@ -72,7 +72,7 @@ func (v view) planDuties(all []duty) (why string, changes []duty) {
 // have a map lease, as far as is known, and stay in the cluster.
 func (v view) workers() (nodes []quorate.NodeID) {
 	for _, n := range v.state.NodesByNumber() {
-		if n.State == clusterstate.NodeActive && v.silence(n.ID) <= clusterstate.MapLease {
+		if n.State == clusterstate.NodeActive && v.silence(n.ID) <= clusterstate.MapLease && !v.stale(n.ID) {
 			nodes = append(nodes, n.ID)
 		}
 	}

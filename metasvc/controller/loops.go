@@ -156,6 +156,9 @@ func planEffect(v view) (actions []Action) {
 		case !b.Pending || v.staysClosed(b):
 		case b.State == clusterstate.BucketDropping:
 			effect(fmt.Sprintf("drop the sets of bucket %d %v", b.ID, b.Range), b.Announced, clusterstate.EffectDrop{Bucket: b.ID})
+		case v.wasClosed(b):
+			// Every map has these sets, so no node needs to learn anything first.
+			effect(fmt.Sprintf("open bucket %d %v again", b.ID, b.Range), 0, clusterstate.EffectBucket{Bucket: b.ID})
 		default:
 			effect(fmt.Sprintf("make bucket %d %v effective", b.ID, b.Range), b.Announced, clusterstate.EffectBucket{Bucket: b.ID})
 		}

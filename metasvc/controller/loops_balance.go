@@ -3,8 +3,10 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -58,4 +60,13 @@ func (v view) replanClosed() ([]Action, error) {
 // effect loop opens all others.
 func (v view) staysClosed(b *clusterstate.BucketRecord) bool {
 	return b.ClosedIn != 0 && b.ClosedIn == v.term && v.now.Sub(time.UnixMilli(b.Planned)).Abs() < closeTimeout
+}
+
+// wasClosed reports whether a pending bucket still has the sets with which it was open. A set that
+// confirms a sample resets ClosedIn, but only the closing gives new bounds to a planned bucket's sets.
+func (v view) wasClosed(b *clusterstate.BucketRecord) bool {
+	return b.ClosedIn != 0 || slices.ContainsFunc(b.SetIDs, func(id quorate.ReplicaSetID) bool {
+		done := v.state.Sets[id].Done
+		return done != nil && done.Kind == clusterstate.IntentBounds
+	})
 }

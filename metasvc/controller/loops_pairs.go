@@ -45,8 +45,8 @@ func (v view) elect(c clusterstate.Elect) (clusterstate.Elect, *clusterstate.Ref
 }
 
 // effectiveTurns returns the pending elections that take effect: every node has reported
-// under a map that contains them, or has lost its map lease. The reports are needed, so
-// this node's own map does not count as one.
+// under a map that contains them, or can hold no lease with an older one. The reports are
+// needed, so this node's own map does not count as one.
 func (v view) effectiveTurns() (turns []clusterstate.EffectiveTurn) {
 	v.mapVersion = nil
 	reported := v.knownEverywhere()
@@ -62,7 +62,7 @@ func (v view) effectiveTurns() (turns []clusterstate.EffectiveTurn) {
 // everything that nodes have stored of the replica before. Since nodes store nothing more
 // of it once they know of the election, their reports are complete. Two kinds of nodes may
 // have stored samples that nobody reports: one that has restarted, until its start, and
-// one that was lost, until the end of its map lease.
+// one that has not reported, until the end of its lease with a map that lacks the election.
 func (v view) turnStart(e *clusterstate.Election) int64 {
 	from := e.Current().From
 	last, heard := LastHeard(slices.Values(v.beats), e.ID, e.Round-1, v.now)
@@ -74,6 +74,9 @@ func (v view) turnStart(e *clusterstate.Election) int64 {
 	}
 	for id := range v.state.Nodes {
 		unreported := v.lastContact(id).Add(clusterstate.MapLease + leaseNoticed)
+		if e.Announced <= v.leased && unreported.After(v.now) {
+			unreported = v.now
+		}
 		if beat, ok := v.beatOf(id); ok && beat.MapVersion >= e.Announced {
 			unreported = beat.Received.Add(-beat.Watched)
 		}

@@ -36,7 +36,7 @@ func (v view) reports() map[quorate.NodeID]placement.Report {
 		beat, _ := v.beatOf(id)
 		reports[id] = placement.Report{
 			Up: v.heardOf(id) && v.silence(id) <= clusterstate.MapLease && !v.removed(id), Absent: v.absent(id), Lost: v.gone(id),
-			Space: placement.Space(beat.Space), Free: beat.Free,
+			Stale: v.stale(id), Space: placement.Space(beat.Space), Free: beat.Free,
 		}
 	}
 	return reports

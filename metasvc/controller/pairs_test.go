@@ -190,3 +190,20 @@ func TestSpansOfNodesAreJoined(t *testing.T) {
 		}
 	}
 }
+
+func TestProtocol28ATurnDoesNotWaitForAFrozenMap(t *testing.T) {
+	w := newPairs(t)
+	w.Must(t, clusterstate.Elect{Tenant: 1, Group: "eu", Replica: "b", Round: 1, Term: 1, From: w.now.Add(-time.Hour).UnixMilli()})
+	v := w.view()
+	for i := range v.beats {
+		v.beats[i].MapVersion, v.beats[i].Watched = v.state.Index, time.Hour
+	}
+	v.beats[2].MapVersion = 1
+	if turns := v.effectiveTurns(); len(turns) != 0 {
+		t.Errorf("a node may hold a lease without the election, and %+v take effect", turns)
+	}
+	v.leased = v.state.Index
+	if turns := v.effectiveTurns(); len(turns) != 1 || turns[0].From != w.now.UnixMilli()+1 {
+		t.Errorf("%+v take effect, want one that begins after what the node may have stored by now", turns)
+	}
+}

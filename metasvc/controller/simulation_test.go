@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -39,6 +40,8 @@ type simulation struct {
 	down    map[string]bool
 	space   map[string]Space
 	formats quorate.FormatRange
+	// frozen are the versions at which the maps of some nodes have stopped.
+	frozen map[string]uint64
 	// written are future sets that have a sample.
 	written map[quorate.ReplicaSetID]bool
 	// bytesPerDay is what the cluster stores before replication.
@@ -164,7 +167,8 @@ func (s *simulation) beat() {
 	})
 	for _, n := range s.nodes {
 		if name := n.ID.Name; !s.down[name] {
-			s.beats.Record(Heartbeat{Node: n.ID, Clock: s.now, MapVersion: s.Machine.AppliedIndex(), Formats: s.formats, Free: simDisk - used[name], Space: s.space[name]})
+			s.beats.Record(Heartbeat{Node: n.ID, Clock: s.now, MapVersion: cmp.Or(s.frozen[name], s.Machine.AppliedIndex()),
+				Formats: s.formats, Free: simDisk - used[name], Space: s.space[name]})
 		}
 	}
 }

@@ -21,6 +21,7 @@ type tenure struct {
 	seen  map[quorate.NodeID]time.Time
 	begun map[clusterstate.IntentID]time.Time
 	clock steadyClock
+	floor leaseFloor
 	// search is for the samples of deleted tenants.
 	search search
 	// history is what the reconciler remembers about the nodes.

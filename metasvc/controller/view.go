@@ -35,6 +35,8 @@ type view struct {
 	// mapVersion returns the version of this node's map. If it is nil, the
 	// heartbeats tell the version.
 	mapVersion func() uint64
+	// leased is a version that every node with a map lease has, whatever its heartbeats say.
+	leased uint64
 	// begun is when this leader first saw each current change of members.
 	begun map[clusterstate.IntentID]time.Time
 	// quiet is since when sets that report their progress have made none.
@@ -121,7 +123,14 @@ func (v view) absent(node quorate.NodeID) bool {
 	return v.silence(node) > absentAfter || v.succeeded[node] || v.removed(node)
 }
 
-// knownEverywhere returns the lowest map version among all nodes that may hold a
+// stale reports whether a node's last heartbeat shows a map that is too old for a lease. That lasts if
+// the node cannot be called, and so its replica of the metadata gets no entries.
+func (v view) stale(node quorate.NodeID) bool {
+	beat, heard := v.beatOf(node)
+	return heard && node != v.self && beat.MapVersion < v.leased
+}
+
+// knownEverywhere returns a map version that all nodes have which may hold a
 // map lease (PROTOCOL 8). A node that has not sent a heartbeat since this node
 // began to lead may hold a lease from just before. So may a node that was removed.
 // This node counts like any other: it serves requests from its own map, which may
@@ -142,7 +151,7 @@ func (v view) knownEverywhere() uint64 {
 		}
 		known = min(known, version)
 	}
-	return known
+	return max(known, v.leased)
 }
 
 // lastContact returns when a node may last have got a map lease.

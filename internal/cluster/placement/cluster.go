@@ -29,6 +29,8 @@ const (
 type Report struct {
 	// Up means that the node has sent a heartbeat in the last seconds.
 	Up bool
+	// Stale means that the map in its last heartbeat is too old for a lease.
+	Stale bool
 	// Absent means that it has been silent for longer than a restart takes. It gets no replica that
 	// another node can take.
 	Absent bool

@@ -80,7 +80,9 @@ func (c *Cluster) safeToEnd(b *clusterstate.BucketRecord) bool {
 	holders := c.holdersOf(p)
 	// Place takes a silent node for a restarting one, until it is absent.
 	undecided := slices.ContainsFunc(holders, func(n *node) bool { return !n.Up && !n.Absent })
-	if b.State != clusterstate.BucketOpen || undecided || count(holders, (*node).fit) < p.Replicas {
+	// A node with a stale map would not learn of the change, and go on using the old sets.
+	stale := slices.ContainsFunc(c.nodes, func(n *node) bool { return n.Up && n.Stale })
+	if b.State != clusterstate.BucketOpen || undecided || stale || count(holders, (*node).fit) < p.Replicas {
 		return false
 	}
 	return !slices.ContainsFunc(b.SetIDs, func(id quorate.ReplicaSetID) bool {
