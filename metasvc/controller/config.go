@@ -54,6 +54,9 @@ type Config struct {
 	// them. This node's own describes the state of its replicas. Nil means that
 	// there are none.
 	Heartbeats func() []Heartbeat
+	// Reaches reports whether this node can call another, directly or through a third. Nil means
+	// that it can call all.
+	Reaches func(quorate.NodeID) bool
 	// Removed is told the deleted tenants whose samples are being removed. Nodes then say in
 	// their heartbeats which sealed sets have none. It may be nil.
 	Removed func([]quorate.TenantID)

@@ -40,6 +40,8 @@ type simulation struct {
 	down    map[string]bool
 	space   map[string]Space
 	formats quorate.FormatRange
+	// firewalled are the nodes that send heartbeats, but cannot be called.
+	firewalled map[string]bool
 	// frozen are the versions at which the maps of some nodes have stopped.
 	frozen map[string]uint64
 	// written are future sets that have a sample.
@@ -88,6 +90,7 @@ func newSimulation(t *testing.T, zones string, change func(*clusterstate.PolicyS
 	var err error
 	s.controller, err = NewController(Config{
 		StateMachine: s.Machine, Leader: s.Leader, Leadership: s.Leadership, Cluster: metatest.Cluster, Node: s.nodes[0], DefaultPolicy: policy,
+		Reaches:    func(n quorate.NodeID) bool { return !s.down[n.Name] && !s.firewalled[n.Name] },
 		Heartbeats: s.beats.List, Progress: s.progress, Now: now, MetaGroup: s.group, Formats: func() quorate.FormatRange { return s.formats },
 	})
 	require.NoError(t, err)
@@ -225,7 +228,7 @@ func (s *simulation) reportsOf(set *clusterstate.ReplicaSet, b *clusterstate.Buc
 	}
 	confirm := clusterstate.ConfirmIntent{Set: set.ID, Intent: set.Intent.ID, LogIndex: 9, Newest: math.MinInt64}
 	switch add, _, moving := set.MemberChange(); {
-	case moving && (s.down[add.Node.Name] || !s.copied(set, b)):
+	case moving && (s.down[add.Node.Name] || s.firewalled[add.Node.Name] || !s.copied(set, b)):
 		return reports
 	case moving && set.Sealed != nil:
 		return append(reports, clusterstate.ReportJoined{Set: set.ID, Replica: add.Replica})

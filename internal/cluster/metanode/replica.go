@@ -139,6 +139,7 @@ func (s *Service) newController(group *raftset.Group, machine *metasvc.StateMach
 		MetaReplica:       identity.FirstMetaReplica,
 		MetaGroup:         metaGroup{group},
 		DefaultPolicy:     registry.PolicyOf(metasvc.DefaultPolicy(), s.config.Settings.Buckets),
+		Reaches:           s.config.Reaches,
 		NodesDeclare:      true,
 		Heartbeats:        s.beats.List,
 		Removed:           s.beats.SetRemoved,

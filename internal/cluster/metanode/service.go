@@ -47,6 +47,8 @@ type Config struct {
 	// calling Known, once an abandoned map is gone.
 	Link  metalink.Config
 	Known func() []metalink.MetaNode
+	// Reaches reports whether this node can call another. It may be nil.
+	Reaches func(quorate.NodeID) bool
 	// Holds is told whether a replica runs here, and Fail why the node cannot continue.
 	Holds func(bool)
 	Fail  func(reason error)

@@ -29,6 +29,8 @@ const (
 type Report struct {
 	// Up means that the node has sent a heartbeat in the last seconds.
 	Up bool
+	// Unreachable means that the metadata leader cannot call it.
+	Unreachable bool
 	// Stale means that the map in its last heartbeat is too old for a lease.
 	Stale bool
 	// Absent means that it has been silent for longer than a restart takes. It gets no replica that
@@ -40,6 +42,13 @@ type Report struct {
 	// Free is its free space in bytes. 0 means unknown.
 	Free uint64
 }
+
+// cutOff reports whether a node sends heartbeats, but could not get a new replica. The replicas
+// that it has are not lost for that.
+func (r Report) cutOff() bool { return r.Up && (r.Unreachable || r.Stale) }
+
+// answers reports whether a node is up, and not cut off.
+func (r Report) answers() bool { return r.Up && !r.cutOff() }
 
 // Input is everything that decisions depend on. [Cluster.Place] needs only State and Now.
 type Input struct {
@@ -133,7 +142,7 @@ func (n *node) serves(p *clusterstate.Policy) bool {
 }
 
 // hasRoom reports whether the node could store more replicas now.
-func (n *node) hasRoom() bool { return n.stores() && n.Up && n.Space == Ample }
+func (n *node) hasRoom() bool { return n.stores() && n.answers() && n.Space == Ample }
 
 // fit reports whether the node may be the target of an optional move.
 func (n *node) fit() bool { return n.hasRoom() && !n.held }
@@ -168,11 +177,11 @@ func (c *Cluster) appendNodes(nodes []*node, members []clusterstate.Member) []*n
 	return nodes
 }
 
-// sound reports whether all members of a set are healthy, and their nodes up. An optional change of
+// sound reports whether all members of a set are healthy, and their nodes answer. An optional change of
 // any other set would risk its quorum, or shut out a member that has yet to form (PROTOCOL 2).
 func (c *Cluster) sound(set *clusterstate.ReplicaSet) bool {
 	return c.in.Health(set).Count(health.Healthy) == len(set.Members) &&
-		!slices.ContainsFunc(set.Members, func(m clusterstate.Member) bool { return !c.nodeOf(m).Up })
+		!slices.ContainsFunc(set.Members, func(m clusterstate.Member) bool { return !c.nodeOf(m).answers() })
 }
 
 // settled reports whether a set is sound, and free to change.

@@ -107,5 +107,5 @@ func (c *Cluster) candidates(p *clusterstate.Policy) ([]*node, error) {
 
 // compareFitness puts nodes last that could not store the samples of a new set.
 func compareFitness(a, b *node) int {
-	return cmp.Or(falseFirst(a.Absent, b.Absent), cmp.Compare(a.Space, b.Space))
+	return cmp.Or(falseFirst(a.Absent, b.Absent), falseFirst(a.cutOff(), b.cutOff()), cmp.Compare(a.Space, b.Space))
 }

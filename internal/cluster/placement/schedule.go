@@ -105,7 +105,7 @@ func (s *scheduler) busy(m Move, n *node) bool {
 func (s *scheduler) beginAsPlanned(m Move) {
 	to := s.byID[m.To]
 	if to == nil && s.in.Health(m.set).CanRemove(m.Replica) ||
-		to != nil && !to.Absent && !s.busy(m, to) && s.in.State.CheckJoins(m.set, to.ID) == nil {
+		to != nil && !to.Absent && !to.cutOff() && !s.busy(m, to) && s.in.State.CheckJoins(m.set, to.ID) == nil {
 		s.begin(m)
 	}
 }

@@ -40,7 +40,7 @@ func (c *Cluster) hasTarget(m Move) bool {
 
 // takes reports whether a node could take the new replica of a move. members are the set's nodes.
 func (c *Cluster) takes(n *node, m Move, members []*node) bool {
-	if n.Absent || n.Lost != "" || n.Space > Ample || slices.Contains(members, n) {
+	if n.Absent || n.cutOff() || n.Lost != "" || n.Space > Ample || slices.Contains(members, n) {
 		return false
 	}
 	// A file must not fill its new node, or it would have to move again.
@@ -64,5 +64,5 @@ func allows(reason Reason, set *clusterstate.ReplicaSet, members []*node, from *
 func (c *Cluster) rebuildable(m Move) bool {
 	on := c.byID[m.From]
 	lost, _ := m.lostIn.MemberOn(on.ID)
-	return !on.Absent && on.Lost == "" && on.Space == Ample && on.serves(c.policyOf(m.set)) && c.in.Health(m.lostIn).CanRemove(lost.Replica)
+	return !on.Absent && !on.cutOff() && on.Lost == "" && on.Space == Ample && on.serves(c.policyOf(m.set)) && c.in.Health(m.lostIn).CanRemove(lost.Replica)
 }

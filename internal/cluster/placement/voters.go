@@ -39,7 +39,7 @@ func (c *Cluster) NextVoterChange(leader quorate.NodeID) (VoterChange, error) {
 	if leaving := slices.Concat(g.leaving, g.draining[:replaced]); len(leaving) > 0 {
 		return g.leave(slices.MinFunc(leaving, g.unhealthyFirst), "it is broken, or its node leaves or is silent")
 	}
-	if len(g.draining) > 0 || slices.ContainsFunc(g.active, func(n *node) bool { return !n.Up }) {
+	if len(g.draining) > 0 || slices.ContainsFunc(g.active, func(n *node) bool { return !n.answers() }) {
 		return VoterChange{}, nil
 	}
 	surplus := slices.MaxFunc(g.active, func(a, b *node) int {
@@ -67,7 +67,7 @@ type metaGroup struct {
 func (c *Cluster) metaGroup() metaGroup {
 	g := metaGroup{record: c.in.State.Cluster}
 	g.health = health.Group(g.record.Meta, func(m clusterstate.Member) health.Condition {
-		if c.nodeOf(m).Absent {
+		if n := c.nodeOf(m); n.Absent || n.cutOff() {
 			return health.Silent
 		}
 		if c.in.Broken[m] != "" {
@@ -92,7 +92,7 @@ func (c *Cluster) metaGroup() metaGroup {
 		_, votes := g.record.Replica(n.ID)
 		// The metadata need little space, so a node that is held down for lack of it may join.
 		reliable := !n.held || n.Space > Ample || len(g.active) < minVoters
-		return !votes && n.State == clusterstate.NodeActive && n.Roles&clusterstate.RoleMeta != 0 && n.Up && reliable
+		return !votes && n.State == clusterstate.NodeActive && n.Roles&clusterstate.RoleMeta != 0 && n.answers() && reliable
 	})
 	return g
 }
