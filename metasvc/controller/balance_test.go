@@ -2,6 +2,7 @@ package controller
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -195,6 +196,21 @@ func TestFullNodesGiveTheirSetsToEmptyOnes(t *testing.T) {
 			}
 			require.Equal(t, wantOnFull, onFull, added)
 		}
+	}
+}
+
+func TestSetsThatRejectWritesLeaveFullNodesFirst(t *testing.T) {
+	s := newSimulation(t, "abc", shards(3)).start()
+	s.bytesPerDay = 100 * gib
+	s.space = map[string]Space{"n1": SpaceFull, "n2": SpaceFull, "n3": SpaceFull}
+	s.add("abc")
+	for s.spent.moves < 7 {
+		require.Less(t, s.now.Hour(), 7, "the sets do not move")
+		s.run(10*time.Second, 10*time.Second)
+	}
+	for _, set := range s.setsAt(s.now) {
+		withRoom := slices.DeleteFunc(slices.Clone(set.Members), func(m clusterstate.Member) bool { return s.space[m.Node.Name] == SpaceFull })
+		require.Len(t, withRoom, 2, "set %d after six moves", set.ID)
 	}
 }
 

@@ -63,9 +63,11 @@ func planMeta(cfg Config, v view) ([]Action, error) {
 // joinMeta takes the next step for the replica that is joining.
 func (v view) joinMeta(cfg Config, joining clusterstate.Member, learns bool) []Action {
 	group := cfg.MetaGroup
-	if node := v.state.Nodes[joining.Node]; node.State != clusterstate.NodeActive || v.gone(joining.Node) != "" {
+	// One replica joins at a time, so one that cannot would keep a lost voter from being replaced.
+	failed := v.gone(joining.Node) != "" || v.absent(joining.Node) || v.placement().StaysCutOff(joining.Node)
+	if node := v.state.Nodes[joining.Node]; node.State != clusterstate.NodeActive || failed {
 		if learns {
-			return one(onGroup(fmt.Sprintf("remove replica %d from the metadata group: its node %s is %s or silent", joining.Replica, joining.Node, node.State),
+			return one(onGroup(fmt.Sprintf("remove replica %d from the metadata group: its node %s is %s, silent or cannot be called", joining.Replica, joining.Node, node.State),
 				func(ctx context.Context) error { return group.Remove(ctx, joining.Replica) }))
 		}
 		return one(action(LoopMeta, fmt.Sprintf("give up replica %d of the metadata group", joining.Replica), clusterstate.GiveUpMeta{Replica: joining.Replica, Term: v.term}))

@@ -36,8 +36,13 @@ func planRepair(cfg Config, v view) ([]Action, error) {
 // others, and the set gets another replica.
 const joinWithin = 2 * time.Hour
 
-// giveUp cancels changes whose new replica cannot join. Its node is lost or no
-// longer takes replicas, or the replica is broken or does not catch up.
+// optionalJoinWithin is how long an optional move may go on whatever happens to other nodes. A small
+// set has moved by then, which is quicker than to undo the move.
+const optionalJoinWithin = 30 * time.Second
+
+// giveUp cancels changes whose new replica cannot join. Its node is lost, cut off or no
+// longer takes replicas, or the replica is broken or does not catch up. It also cancels
+// optional moves that stand in the way of a repair.
 func (v view) giveUp() (actions []Action) {
 	for _, set := range v.moving() {
 		add, _, _ := set.MemberChange()
@@ -51,8 +56,12 @@ func (v view) giveUp() (actions []Action) {
 			why = "its node is " + node.State.String()
 		case v.joiningFor(set.Intent.ID) > joinWithin:
 			why = fmt.Sprintf("it has not caught up within %v", joinWithin)
-		default:
+		case v.sick[add] != "":
 			why = v.sick[add]
+		case v.placement().StaysCutOff(add.Node):
+			why = "its node cannot be called"
+		case v.joiningFor(set.Intent.ID) > optionalJoinWithin:
+			why = v.placement().WhyGiveUp(set)
 		}
 		if why != "" {
 			actions = append(actions, action(LoopRepair, fmt.Sprintf("give up replica %d, which joins set %d on node %s: %s", add.Replica, set.ID, add.Node, why),

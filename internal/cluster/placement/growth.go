@@ -12,9 +12,11 @@ import (
 // they are slow for large sets. So a current bucket is also cut, and a later one is replaced.
 
 const (
-	// cutAfter is how long a node must have lacked its share before a bucket is cut for it. Small sets
-	// have moved by then. With the default future bound, the next bucket begins 11 minutes later.
+	// cutAfter is how long a node must have lacked its share before a bucket is cut for it. With the
+	// default future bound, the next bucket begins 11 minutes later.
 	cutAfter = 2 * time.Minute
+	// lagAfter is the same for a share that moves can give. Small sets have moved by then.
+	lagAfter = 3 * time.Minute
 	// minCutInterval is the shortest time from the start of a bucket that a cut has made to the next
 	// cut. The policy's late window counts if it is longer, since the series of the cut bucket stay in
 	// memory for that long.
@@ -58,7 +60,7 @@ func (c *Cluster) lacksShards(b *clusterstate.BucketRecord, fitFor time.Duration
 // movesLag reports whether a node still waits for a move that gives it its first replica of a bucket.
 func (c *Cluster) movesLag(b *clusterstate.BucketRecord) bool {
 	return slices.ContainsFunc(c.Moves(), func(m Move) bool {
-		return m.Reason == Load && m.set.Bucket == b.ID && c.byID[m.To].fitFor(cutAfter) && !c.hasMember(c.periodOf(b.Range), c.byID[m.To])
+		return m.Reason == Load && m.set.Bucket == b.ID && c.byID[m.To].fitFor(lagAfter) && !c.hasMember(c.periodOf(b.Range), c.byID[m.To])
 	})
 }
 

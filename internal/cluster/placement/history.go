@@ -11,6 +11,9 @@ const (
 	// maxHoldDown limits the hold-down of a node. After as long without a failure, earlier failures
 	// are forgotten.
 	maxHoldDown = 24 * time.Hour
+	// cutOffAfter is how long a node must be cut off before that counts as a failure. A node that has
+	// just started has an old map for a moment.
+	cutOffAfter = 30 * time.Second
 	// sealedBytesPerSecond is the highest average rate at which optional moves send sealed files to
 	// one node. It is a quarter of a gigabit link.
 	sealedBytesPerSecond = 32 << 20
@@ -19,8 +22,8 @@ const (
 // History is what a metadata leader remembers about the nodes. It is immutable, and the zero value
 // remembers nothing.
 //
-// A node that was silent or short of space is held down: it is no target of optional moves until it
-// has been well for the hold-down time. That time doubles with each failure that moves replicas
+// A node that was silent, cut off or short of space is held down: it is no target of optional moves
+// until it has been well for the hold-down time. That time doubles with each failure that moves replicas
 // away. So a flapping node attracts nothing, and one that fails slowly attracts less and less.
 type History struct {
 	nodes map[quorate.NodeID]nodeHistory
@@ -33,11 +36,17 @@ type nodeHistory struct {
 	// means that the last one has not ended: the node is still lost or short of space.
 	holdDown time.Duration
 	evicting bool
+	// cutOffSince is since when the node has been cut off, or zero if it is not.
+	cutOffSince time.Time
 	// restUntil is when the last sealed file that it was sent would have arrived at the limited rate.
 	restUntil time.Time
 }
 
 func (h nodeHistory) held(now time.Time) bool { return now.Before(h.steadyFrom) }
+
+func (h nodeHistory) staysCutOff(now time.Time) bool {
+	return !h.cutOffSince.IsZero() && now.Sub(h.cutOffSince) >= cutOffAfter
+}
 
 func (h nodeHistory) steady(now time.Time) time.Duration {
 	if h.steadyFrom.IsZero() || h.held(now) {
@@ -73,11 +82,16 @@ func (h nodeHistory) observe(now time.Time, r Report, holdDown time.Duration) no
 		h.holdDown = max(holdDown, min(2*h.holdDown, maxHoldDown))
 	}
 	h.evicting = evicting || h.evicting && !r.Up
+	if !r.cutOff() {
+		h.cutOffSince = time.Time{}
+	} else if h.cutOffSince.IsZero() {
+		h.cutOffSince = now
+	}
 
 	// A node that has never been up may still be starting.
 	known := !h.steadyFrom.IsZero()
 	switch {
-	case evicting || r.Absent || known && !r.Up:
+	case evicting || r.Absent || known && !r.Up || h.staysCutOff(now):
 		h.steadyFrom = now.Add(max(holdDown, h.holdDown))
 	case r.Up && !known:
 		h.steadyFrom = now

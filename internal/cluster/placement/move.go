@@ -64,7 +64,8 @@ type Move struct {
 	// lostIn is the set whose replica on From a repair is about: set, or the overlay over it.
 	lostIn *clusterstate.ReplicaSet
 	// urgency orders the moves of one reason, the lowest first. rank then orders those for load, so
-	// that each node gets its first replica before any gets a second.
+	// that each node gets its first replica before any gets a second. For space, it puts the sets
+	// with the most full nodes first, so that all take writes again before any is finished.
 	urgency, rank int
 	// early means that all nodes which could take the replica are still held down.
 	early bool

@@ -45,9 +45,10 @@ func (c *Cluster) plan() *plan {
 }
 
 // urgencyOf orders repairs by how many more replicas their sets can lose. Other moves begin with the
-// sets that take writes now, and end with the sealed ones.
+// sets that take writes now, and end with the sealed ones. But for load, later sets come first: they
+// are empty, and should not wait for long copies.
 func (c *Cluster) urgencyOf(m Move, b *clusterstate.BucketRecord) int {
-	const current, later, past, sealed = 0, 1, 2, 3
+	const empty, current, later, past, sealed = 0, 1, 2, 3, 4
 	switch {
 	case m.Reason == Repair:
 		return c.in.Health(m.set).Spare()
@@ -57,6 +58,8 @@ func (c *Cluster) urgencyOf(m Move, b *clusterstate.BucketRecord) int {
 		return past
 	case c.begun(b.Range):
 		return current
+	case m.Reason == Load:
+		return empty
 	}
 	return later
 }

@@ -9,8 +9,8 @@ import (
 
 // Limits bound the moves that run at the same time.
 type Limits struct {
-	// Moves is the number of sets whose members may change. Optional moves of sealed sets take at
-	// most half of it.
+	// Moves is the number of sets whose members may change. Optional moves take at most half of
+	// it, so that a repair need not wait for them.
 	Moves int
 	// MovesPerNode is the number of replicas that may join on one node.
 	MovesPerNode int
@@ -29,9 +29,12 @@ type Schedule struct {
 // under way count, whatever their reasons. So all callers, and successive leaders, share one budget.
 func (c *Cluster) Schedule(limits Limits, reasons ...Reason) Schedule {
 	s := c.newScheduler(limits)
-	for _, m := range c.Moves() {
-		if slices.Contains(reasons, m.Reason) {
-			s.consider(m)
+	// Paced moves come last. There may be thousands, and sets that take writes must not wait for all.
+	for _, paced := range []bool{false, true} {
+		for _, m := range c.Moves() {
+			if m.paced() == paced && slices.Contains(reasons, m.Reason) {
+				s.consider(m)
+			}
 		}
 	}
 	return s.Schedule
@@ -43,8 +46,8 @@ type scheduler struct {
 	Schedule
 
 	limits Limits
-	// left is how many more moves may begin, and pacedLeft how many of those may be paced ones.
-	left, pacedLeft int
+	// left is how many more moves may begin, and optionalLeft how many of those may be optional ones.
+	left, optionalLeft int
 	// joining is the number of replicas that join each node, by its index.
 	joining []int
 	// loads are copies of the cluster's tallies, with the moves of Begin.
@@ -53,7 +56,7 @@ type scheduler struct {
 
 func (c *Cluster) newScheduler(limits Limits) *scheduler {
 	s := &scheduler{
-		Cluster: c, limits: limits, left: limits.Moves, pacedLeft: max(limits.Moves/2, 1),
+		Cluster: c, limits: limits, left: limits.Moves, optionalLeft: max(limits.Moves/2, 1),
 		joining: make([]int, len(c.nodes)), loads: make(map[*tally]*tally),
 	}
 	for _, m := range c.Moves() {
@@ -66,8 +69,8 @@ func (c *Cluster) newScheduler(limits Limits) *scheduler {
 
 func (s *scheduler) charge(m Move) {
 	s.left--
-	if m.paced() {
-		s.pacedLeft--
+	if m.Reason.optional() {
+		s.optionalLeft--
 	}
 	if to := s.byID[m.To]; to != nil {
 		s.joining[to.index]++
@@ -81,7 +84,7 @@ func (s *scheduler) consider(m Move) {
 	case m.Blocked == blockedByTarget && !m.Reason.optional():
 		s.NoTarget = append(s.NoTarget, m.Set)
 	case m.Blocked != "" || m.Running || m.early:
-	case s.left <= 0 || m.paced() && s.pacedLeft <= 0 || !s.movable(m.set):
+	case s.left <= 0 || m.Reason.optional() && s.optionalLeft <= 0 || !s.movable(m.set):
 	case m.Reason == Overlay || m.Reason == Load:
 		s.beginAsPlanned(m)
 	default:
@@ -125,7 +128,7 @@ func (s *scheduler) beginOnBest(m Move) {
 		load.replicas[to.index]++
 		s.begin(m)
 	case m.paced():
-		s.pacedLeft = 0 // thousands of others may wait for the same nodes
+		s.optionalLeft = 0 // thousands of others may wait for the same nodes
 	}
 }
 

@@ -203,6 +203,7 @@ func (s *survey) optional(set *clusterstate.ReplicaSet) {
 	}
 	member, _ := set.MemberOn(from.ID)
 	m := newMove(set, member, reason, why)
+	m.rank = -count(s.members, func(n *node) bool { return n.Space >= Full })
 	m.early = !s.allowsAny(reason, set, from, s.fitZones)
 	if reason == FreeSpace && m.paced() {
 		if set.Cold || set.Sealed.File.Samples == 0 || !s.hasTarget(m) {
