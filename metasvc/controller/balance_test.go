@@ -75,8 +75,8 @@ func TestNodesThatJoinOneAfterTheOtherShareOneCut(t *testing.T) {
 		s.add(zone)
 	}
 	s.run(7*time.Minute, 10*time.Second)
-	_, leaders := s.loadAt(s.now)
-	require.Equal(t, []int{1, 1, 1, 1, 1, 1}, leaders)
+	s.requireShared()
+	require.Len(t, s.setsAt(s.now), 4, "the bucket after the cut began too soon to be replaced")
 	require.Equal(t, 1, s.takeCost().cuts)
 
 	s.add("a")
@@ -126,6 +126,36 @@ func TestProtocol10ABucketWithASampleKeepsItsSets(t *testing.T) {
 	require.Len(t, s.setsAt(tomorrow.AddDate(0, 0, 1)), 6)
 	s.requireShared()
 	s.requireRest(time.Hour)
+}
+
+func TestProtocol10BucketsAreClosedOneAtATimeFromTheFarthest(t *testing.T) {
+	s := newSimulation(t, "abc", nil).start()
+	want := []quorate.BucketID{s.setsAt(s.now.AddDate(0, 0, 2))[0].Bucket, s.setsAt(s.now.AddDate(0, 0, 1))[0].Bucket}
+	s.add("abc")
+	s.run(90*time.Second, 10*time.Second)
+	var closed []quorate.BucketID
+	open := true
+	for _, c := range s.Commands()[s.commands:] {
+		switch c := c.(type) {
+		case clusterstate.CloseBucket:
+			require.True(t, open, "bucket %d is closed before %v is open again", c.Bucket, closed)
+			closed, open = append(closed, c.Bucket), false
+		case clusterstate.EffectBucket:
+			open = true
+		}
+	}
+	require.Equal(t, want, closed)
+}
+
+func TestProtocol10ABucketThatBeginsSoonIsNotClosed(t *testing.T) {
+	s := newSimulation(t, "abc", nil).start()
+	midnight := s.now.Truncate(metatest.Day).Add(metatest.Day)
+	s.run(midnight.Sub(s.now)-10*time.Minute, 5*time.Minute)
+	bucket := s.setsAt(midnight)[0].Bucket
+	s.add("abc")
+	s.run(5*time.Minute, 20*time.Second)
+	require.Len(t, s.Machine.Snapshot().Buckets[bucket].SetIDs, 3)
+	require.Len(t, s.setsAt(midnight.Add(metatest.Day)), 6)
 }
 
 func TestAClosedBucketThatIsNotReplacedOpensAgain(t *testing.T) {

@@ -23,7 +23,7 @@ var reasonsOf = map[string][]placement.Reason{
 func (v view) placement() *placement.Cluster {
 	if *v.cluster == nil {
 		*v.cluster = placement.New(placement.Input{
-			State: v.state, Now: v.now, Reports: v.reports(), History: v.history, Health: v.health, Broken: v.sick,
+			State: v.state, Now: v.now, Reports: v.reports(), History: v.history, Health: v.health, Broken: v.sick, ReplaceAfter: v.replaceAfter,
 		})
 	}
 	return *v.cluster

@@ -56,6 +56,8 @@ type Input struct {
 	Now     time.Time
 	Reports map[quorate.NodeID]Report
 	History History
+	// ReplaceAfter is how long a node must be silent before it is lost.
+	ReplaceAfter time.Duration
 	// Health returns the condition of a set's members.
 	Health func(*clusterstate.ReplicaSet) health.Set
 	// Broken says what is wrong with the replicas that their nodes have given up.

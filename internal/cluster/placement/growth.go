@@ -21,9 +21,8 @@ const (
 	// cut. The policy's late window counts if it is longer, since the series of the cut bucket stay in
 	// memory for that long.
 	minCutInterval = time.Hour
-	// minReplaceAhead is how long before its start a bucket may still be closed. It is open again within
-	// half of that.
-	minReplaceAhead = 2 * time.Minute
+	// replaceMargin is the time for a bucket to be closed, and for its new sets to form twice.
+	replaceMargin = 2 * time.Minute
 	// maxReplaceVersion ends the attempts to replace a bucket, each of which raises the bounds version
 	// of its sets. A bucket that has samples would otherwise be closed again and again.
 	maxReplaceVersion = 2
@@ -93,23 +92,42 @@ func (c *Cluster) safeToEnd(b *clusterstate.BucketRecord) bool {
 	})
 }
 
-// Replacements returns the buckets that have not begun, and should be replaced by ones with more
-// shards. It waits until no node has joined for a while, so that one replacement serves all.
+// Replacements returns buckets that have not begun, and should be replaced by ones with more shards.
+// It waits until no node has joined for a while, so that one replacement serves all.
+//
+// A closed bucket takes no writes if the metadata fail before it is open again. So a policy has only
+// one such bucket at a time, and the farthest comes first.
 func (c *Cluster) Replacements() (buckets []*clusterstate.BucketRecord) {
-	for _, period := range c.livePeriods() {
-		for _, b := range period.buckets {
-			joining := func(n *node) bool { return n.fit() && n.steady < shareAfter }
-			changing := func(id quorate.ReplicaSetID) bool { return c.in.State.Sets[id].Intent != nil }
-			if c.replaceable(b) && !slices.ContainsFunc(c.nodes, joining) && !slices.ContainsFunc(b.SetIDs, changing) {
-				buckets = append(buckets, b)
-			}
+	if slices.ContainsFunc(c.nodes, func(n *node) bool { return n.fit() && n.steady < shareAfter }) {
+		return nil
+	}
+	for _, p := range clusterstate.ByKey(c.in.State.Policies) {
+		if b := c.nextReplacement(p); b != nil {
+			buckets = append(buckets, b)
 		}
 	}
 	return buckets
 }
 
+func (c *Cluster) nextReplacement(p *clusterstate.Policy) (next *clusterstate.BucketRecord) {
+	changing := func(id quorate.ReplicaSetID) bool { return c.in.State.Sets[id].Intent != nil }
+	for _, b := range slices.Backward(c.in.State.BucketsOf[p.ID]) {
+		switch {
+		case c.ended(b.Range):
+			return next
+		case b.State == clusterstate.BucketPlanned:
+			return nil
+		case next == nil && c.replaceable(b) && !slices.ContainsFunc(b.SetIDs, changing):
+			next = b
+		}
+	}
+	return next
+}
+
 func (c *Cluster) replaceable(b *clusterstate.BucketRecord) bool {
-	if c.in.State.Format() < clusterstate.PlacementFormat || b.Cut || b.Range.Start < c.in.Now.Add(minReplaceAhead).UnixMilli() {
+	// New sets whose nodes fail must be placed again before the bucket begins.
+	ready := c.in.Now.Add(c.in.ReplaceAfter + replaceMargin)
+	if c.in.State.Format() < clusterstate.PlacementFormat || b.Cut || b.Range.Start < ready.UnixMilli() {
 		return false
 	}
 	tried := func(id quorate.ReplicaSetID) bool { return c.in.State.Sets[id].Bounds.Version > maxReplaceVersion }
