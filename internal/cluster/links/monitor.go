@@ -53,6 +53,7 @@ type Monitor struct {
 	process uint64
 	padding []byte
 	matrix  atomic.Pointer[Matrix]
+	stalls  stalls
 
 	running context.Context // of the visits, which begin at any time
 	stop    context.CancelFunc
@@ -82,7 +83,8 @@ func (m *Monitor) Start(port Port) {
 	m.visits.Go(func() {
 		second := waiting.NewTicker(time.Second)
 		defer second.Stop()
-		for n := 0; waiting.On(m.running, second.C) == nil; n++ {
+		for n, last := 0, time.Now(); waiting.On(m.running, second.C) == nil; n, last = n+1, time.Now() {
+			m.stalls.note(last.Add(time.Second), time.Now())
 			m.tick(n, m.cfg.Nodes())
 		}
 	})

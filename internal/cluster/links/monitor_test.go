@@ -120,6 +120,20 @@ func TestShortFaultsAndDistanceBreakNoLink(t *testing.T) {
 	})
 }
 
+func TestAStarvedProcessBlamesNoLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t, "abc")
+		n.set(wire{drops: true}, "ab", "ac") // so it seems from there
+		for range 20 {
+			n.monitors[node('a')].stalls.note(time.Now().Add(-time.Second), time.Now())
+			n.pass(3 * time.Second)
+		}
+		require.Nil(t, n.matrix('a'))
+		n.pass(noticedWithin)
+		require.Len(t, n.matrix('a').Broken(), 2)
+	})
+}
+
 func TestALargeClusterSendsFewProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, seconds = 40, 4

@@ -40,8 +40,8 @@ func steps() []step {
 // sender is Port.Probe or Port.Call.
 type sender func(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
 
-// round sends probes until one fails, and returns its fault. valid is false if this process stood still meanwhile,
-// which says nothing about the link.
+// round sends probes until one fails, and returns its fault. valid is false if this process has lacked CPU time
+// lately, so that a timeout says nothing about the link.
 func (m *Monitor) round(ctx context.Context, to quorate.NodeID, steps []step) (fault Fault, valid bool) {
 	for _, s := range steps {
 		began := time.Now()
@@ -50,7 +50,8 @@ func (m *Monitor) round(ctx context.Context, to quorate.NodeID, steps []step) (f
 		case hasMark[interface{ Gone() bool }](err):
 			return Gone, true
 		default:
-			return s.fault, time.Since(began) < probeTimeout+probeTimeout/4
+			m.stalls.note(began.Add(probeTimeout), time.Now())
+			return s.fault, !m.stalls.since(began.Add(-probeTimeout))
 		}
 	}
 	return Sound, true
