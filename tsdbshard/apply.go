@@ -416,7 +416,7 @@ func (w *batchWriter) histograms() error {
 		}
 		decoded.T, decoded.ST = s.time, s.start
 		newest := w.st.table.newestOf(ref)
-		if newest.kind == kindHistogram && s.time == newest.time && s.bits != newest.bits && wire.HasIdentityButForHint(encoded, newest.bits) {
+		if newest.kind == kindHistogram && s.time == newest.time && s.bits != newest.bits && isCopyOf(newest.bits, encoded, &decoded) {
 			s.bits = newest.bits
 		}
 		var err error
@@ -436,6 +436,27 @@ func (w *batchWriter) histograms() error {
 		w.result.Histograms++
 	}
 	return nil
+}
+
+// isCopyOf reports whether a histogram is the one with an identity, as an export or a backup gives it back. Reading
+// from a chunk may change the counter reset hint, and adds empty buckets. Only the identity of the original is at hand, so
+// this tries the layouts that senders use: Prometheus keeps no empty buckets, and its OTLP translator up to two in a row.
+func isCopyOf(identity uint64, encoded []byte, decoded *sample) bool {
+	if wire.HasIdentityButForHint(encoded, identity) {
+		return true
+	}
+	for _, maxEmpty := range []int{0, 2} {
+		var compact []byte
+		if decoded.H != nil {
+			compact = wire.AppendHistogram(nil, decoded.H.Copy().Compact(maxEmpty))
+		} else {
+			compact = wire.AppendFloatHistogram(nil, decoded.FH.Copy().Compact(maxEmpty))
+		}
+		if wire.HistogramIdentity(compact) == identity || wire.HasIdentityButForHint(compact, identity) {
+			return true
+		}
+	}
+	return false
 }
 
 // decodeHistograms decodes the histograms of batches, in order. Invalid bytes result in

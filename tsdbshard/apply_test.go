@@ -37,6 +37,14 @@ func TestSamplesAreJudgedByTheNewestOfTheirSeries(t *testing.T) {
 		other.CounterResetHint = hint
 		return batchOf(1, 1).histogram(metricA(), 10, 0, other, nil)
 	}
+	gauge := h.Copy()
+	gauge.CounterResetHint = histogram.GaugeType
+	gapless := h.Copy().Compact(2)
+	padded := func(of *histogram.Histogram) *histogram.Histogram { // as a chunk with wider histograms gives it back
+		wide := of.Copy()
+		wide.PositiveSpans, wide.PositiveBuckets = []histogram.Span{{Offset: -1, Length: 6}}, []int64{0, 1, 1, -2, 3, -3}
+		return wide
+	}
 	conflict := func(row int) *wire.BatchResult {
 		return &wire.BatchResult{Refused: 1, First: wire.RefusedRow{Section: wire.SectionFloats, Row: row, Reason: wire.RowConflict}}
 	}
@@ -97,6 +105,16 @@ func TestSamplesAreJudgedByTheNewestOfTheirSeries(t *testing.T) {
 			says:  "a histogram that lost its counter reset hint is a duplicate",
 			first: hinted(histogram.CounterReset), then: hinted(histogram.UnknownCounterReset),
 			want: &wire.BatchResult{Histograms: 1, Duplicates: 1}, kept: map[int64]string{10: describe(sample{H: h})},
+		},
+		{
+			says:  "a gauge histogram that gained empty buckets is a duplicate",
+			first: batchOf(1, 1).histogram(metricA(), 10, 0, gauge, nil), then: batchOf(1, 1).histogram(metricA(), 10, 0, padded(gauge), nil),
+			want: &wire.BatchResult{Histograms: 1, Duplicates: 1}, kept: map[int64]string{10: describe(sample{H: gauge})},
+		},
+		{
+			says:  "a float histogram with an empty bucket that gained more is a duplicate",
+			first: batchOf(1, 1).histogram(metricA(), 10, 0, nil, gapless.ToFloat(nil)), then: batchOf(1, 1).histogram(metricA(), 10, 0, nil, padded(h).ToFloat(nil)),
+			want: &wire.BatchResult{Histograms: 1, Duplicates: 1}, kept: map[int64]string{10: describe(sample{FH: gapless.ToFloat(nil)})},
 		},
 		{
 			says:  "the gauge histogram of the same counts is another sample",
