@@ -178,11 +178,11 @@ func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, req
 		return nil, err
 	}
 	var ended error
-	return func() ([]byte, error) { //nolint:contextcheck // the stream has the context
+	return func() ([]byte, error) {
 		if ended != nil {
 			return nil, ended
 		}
-		element, err := p.element(stream, to.Name)
+		element, err := p.element(stream, to.Name) //nolint:contextcheck // the stream has the context
 		if err == nil {
 			return element, nil
 		}

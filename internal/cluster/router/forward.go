@@ -196,7 +196,7 @@ func (r *Router) askPatiently(ctx context.Context, node quorate.NodeID, method s
 func (r *Router) noAnswer(ctx context.Context, node quorate.NodeID, err error) error {
 	var replaced *replacedError
 	switch {
-	case errors.As(context.Cause(ctx), &replaced):
+	case errors.As(context.Cause(ctx), &replaced), errors.As(err, &replaced):
 		r.peerNotes.answered(node, false)
 		return retriable(quorate.Errorf(quorate.Unavailable, "node %s: %w", node.Name, replaced))
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):

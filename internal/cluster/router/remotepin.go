@@ -38,9 +38,6 @@ func (p *pinning) pinAt(ctx context.Context, node quorate.NodeID, wants []*want)
 		})
 		return
 	}
-	if replaced := new(replacedError); err != nil && errors.As(context.Cause(life), &replaced) {
-		ctx = life
-	}
 	cancel(nil)
 	if err == nil {
 		return
