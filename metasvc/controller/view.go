@@ -126,10 +126,11 @@ func (v view) absent(node quorate.NodeID) bool {
 }
 
 // stale reports whether a node's last heartbeat shows a map that is too old for a lease. That lasts if
-// the node cannot be called, and so its replica of the metadata gets no entries.
+// the node cannot be called, and so its replica of the metadata gets no entries. The first heartbeats of a new node
+// leave before it has a map, so they do not count.
 func (v view) stale(node quorate.NodeID) bool {
 	beat, heard := v.beatOf(node)
-	return heard && node != v.self && beat.MapVersion < v.leased
+	return heard && node != v.self && beat.MapVersion < v.leased && v.now.Sub(v.seen[node]) > clusterstate.MapLease
 }
 
 // knownEverywhere returns a map version that all nodes have which may hold a
