@@ -147,7 +147,7 @@ func TestProtocol42ADestroyedClusterIsRestoredIntoOneNodeAndIntoFive(t *testing.
 		checkRestored(t, s, past, live, destroyed)
 		s.mustCtl(t, "restore", "finish")
 		s.awaitCtl(t, "no longer needs that folder", "archive", "status")
-		if got := sealedHashes(t, nodes); len(sealed) != 2 || !maps.Equal(got, sealed) {
+		if got := sealedHashes(t, nodes); len(sealed) != 3 || !maps.Equal(got, sealed) {
 			t.Errorf("%d nodes have the sealed files %v, want %v", size, got, sealed)
 		}
 		(&cluster{nodes: nodes}).awaitEqualReplicas(t, min(size, 3))

@@ -68,7 +68,7 @@ func (r *trial) endure(in incident) {
 	}
 	placed := r.layout(in.before[0])
 	for _, s := range in.before {
-		r.await(s.name()+" to take a probe", func() error { return prober{name: s.name(), base: s.url("")}.write(r.t.Context()) })
+		r.await(s.name()+" to take a probe", func() error { return probeClient{name: s.name(), base: s.url("")}.write(r.t.Context()) })
 	}
 	up := without(r.nodes, in.down...)
 	r.breakLinks(in.links)

@@ -47,7 +47,7 @@ func observe(ctx context.Context, nodes []*server, written *server, began time.T
 	going, cancel := context.WithCancel(ctx)
 	var probing sync.WaitGroup
 	for _, s := range nodes {
-		n, p := &observedNode{}, prober{s.name(), s.url(""), written.name()}
+		n, p := &observedNode{}, probeClient{s.name(), s.url(""), written.name()}
 		o.nodes[s.name()] = n
 		probing.Go(func() { n.writes = p.repeat(ctx, going, began, p.write) })
 		probing.Go(func() { n.queries = p.repeat(ctx, going, began, p.query) })
@@ -66,14 +66,14 @@ func observe(ctx context.Context, nodes []*server, written *server, began time.T
 	}
 }
 
-// prober is a client of one node.
-type prober struct {
+// probeClient is a client of one node.
+type probeClient struct {
 	name, base string
 	queried    string // the node whose series it asks for
 }
 
 // repeat probes the node as long as going lasts. The first probe counts from the fault's start.
-func (p prober) repeat(ctx, going context.Context, from time.Time, send func(context.Context) error) (l timeline) {
+func (p probeClient) repeat(ctx, going context.Context, from time.Time, send func(context.Context) error) (l timeline) {
 	for ; going.Err() == nil; from = time.Now() {
 		result, err := p.try(ctx, send)
 		l = append(l, probed{period{from, time.Now()}, result, fmt.Sprint(err)})
@@ -86,7 +86,7 @@ func (p prober) repeat(ctx, going context.Context, from time.Time, send func(con
 	return l
 }
 
-func (p prober) try(ctx context.Context, send func(context.Context) error) (probeResult, error) {
+func (p probeClient) try(ctx context.Context, send func(context.Context) error) (probeResult, error) {
 	if err := p.ready(ctx); err != nil {
 		return unready, err
 	}
@@ -101,7 +101,7 @@ func (p prober) try(ctx context.Context, send func(context.Context) error) (prob
 }
 
 // call returns the answer to a request, or an error unless that is a 2xx in time.
-func (p prober) call(ctx context.Context, method, path string, body []byte) (string, error) {
+func (p probeClient) call(ctx context.Context, method, path string, body []byte) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	status, text := sendAs(ctx, method, p.base+path, probeTenant, body)
@@ -111,13 +111,13 @@ func (p prober) call(ctx context.Context, method, path string, body []byte) (str
 	return text, nil
 }
 
-func (p prober) ready(ctx context.Context) error {
+func (p probeClient) ready(ctx context.Context) error {
 	_, err := p.call(ctx, http.MethodGet, "/-/ready", nil)
 	return err
 }
 
 // write sends a sample of each of the node's own series. Random values keep the request large.
-func (p prober) write(ctx context.Context) error {
+func (p probeClient) write(ctx context.Context) error {
 	message, now := prompb.WriteRequest{Timeseries: make([]prompb.TimeSeries, probeSeries)}, time.Now()
 	random := rand.New(rand.NewPCG(uint64(now.UnixNano()), 0))
 	for i := range message.Timeseries {
@@ -132,7 +132,7 @@ func (p prober) write(ctx context.Context) error {
 }
 
 // query asks for the series of one node, which were written before the fault.
-func (p prober) query(ctx context.Context) error {
+func (p probeClient) query(ctx context.Context) error {
 	text, err := p.call(ctx, http.MethodGet, "/api/v1/query?query="+url.QueryEscape(fmt.Sprintf("probe{through=%q}", p.queried)), nil)
 	if found := strings.Count(text, `"__name__"`); err == nil && found != probeSeries {
 		err = fmt.Errorf("the answer has %d series, want %d", found, probeSeries)
@@ -141,7 +141,7 @@ func (p prober) query(ctx context.Context) error {
 }
 
 // saysAllRight asks what `ctl status` asks, without the cost of a process.
-func (p prober) saysAllRight(ctx context.Context) bool {
+func (p probeClient) saysAllRight(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	status, text := sendAs(ctx, http.MethodGet, p.base+"/api/v1/admin/problems", "", nil)
