@@ -22,6 +22,9 @@ const (
 	// leave in one second. In a large cluster, the pause grows.
 	routineTicks = 3
 	maxRoutine   = 10
+	// calmFor is how long slowness begins no round on any link, after a round has passed or the process has stalled.
+	// On an overloaded machine everything is slow, and rounds over all links would add to the load.
+	calmFor = 3 * time.Second
 )
 
 // Port is what a Monitor needs of the port between nodes. *peer.Port implements it.
@@ -62,7 +65,8 @@ type Monitor struct {
 	mu      sync.Mutex // guards what follows, and the links
 	links   map[quorate.NodeID]*link
 	own     Row
-	version uint64 // of own
+	version uint64    // of own
+	passed  time.Time // when a round last passed on a link that was sound
 }
 
 // New returns a monitor that does not probe yet. The port can report to it at once.
@@ -126,11 +130,18 @@ func (m *Monitor) Heard(from quorate.NodeID) {
 // Suspect notes that a request to a node got no answer, or a late one.
 func (m *Monitor) Suspect(to quorate.NodeID) {
 	m.with(to, func(l *link, now time.Time) {
-		was := l.suspected
-		if l.suspect(now); l.suspected && !was {
+		if l.suspected || m.isCalmLocked(now) {
+			return
+		}
+		if l.suspect(now); l.suspected {
 			m.visitLocked(to, l)
 		}
 	})
+}
+
+// isCalmLocked reports whether slowness is ignored at the moment. A probe that fails still begins a round.
+func (m *Monitor) isCalmLocked(now time.Time) bool {
+	return now.Sub(m.passed) < calmFor || m.stalls.since(now.Add(-calmFor))
 }
 
 // Abandon ends all requests to a node that has fallen silent, without waiting for a verdict.
@@ -242,7 +253,9 @@ func (m *Monitor) visit(ctx context.Context, node quorate.NodeID, l *link) (agai
 		took, passed := m.routine(ctx, node)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		l.noteRoutine(took, passed)
+		if !passed || !m.isCalmLocked(time.Now()) {
+			l.noteRoutine(took, passed)
+		}
 		return l.suspected || l.told != m.version
 	}
 	fault, valid := m.round(ctx, node, plan)
@@ -253,6 +266,9 @@ func (m *Monitor) visit(ctx context.Context, node quorate.NodeID, l *link) (agai
 	was, via, now := l.fault, l.via, time.Now()
 	if valid && (fault != Sound || len(plan) == len(steps())) {
 		l.judge(fault, began, now)
+	}
+	if was == Sound && fault == Sound {
+		m.passed = now
 	}
 	if l.fault != was {
 		m.publishLocked(now)

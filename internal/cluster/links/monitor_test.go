@@ -134,6 +134,19 @@ func TestAStarvedProcessBlamesNoLink(t *testing.T) {
 	})
 }
 
+func TestLateAnswersOfManyNodesBeginFewRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t, "abcdef")
+		n.sent()
+		for _, other := range nodes("bcdef") {
+			n.monitors[node('a')].Suspect(other)
+			n.pass(time.Second / 10)
+		}
+		_, bytes, _ := n.sent()
+		require.InDelta(t, 1.4*bulkBytes, bytes, 0.4*bulkBytes, "one round, and some routine probes")
+	})
+}
+
 func TestALargeClusterSendsFewProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, seconds = 40, 4
