@@ -47,8 +47,14 @@ func (in *inspector) knownMoves(ctx context.Context) []problems.Move {
 	return moves
 }
 
-// moves lists the replicas that the cluster still has to move or add.
-func (a *metaAPI) moves(r *http.Request) (any, error) { return a.cluster.pendingMoves(r.Context()) }
+// moves lists the replicas that the cluster still has to move or add. The console asks with if_known, since its
+// pages must work without a metadata leader, and tell of that problem elsewhere.
+func (a *metaAPI) moves(r *http.Request) (any, error) {
+	if r.FormValue("if_known") == "true" {
+		return append([]problems.Move{}, a.cluster.knownMoves(r.Context())...), nil
+	}
+	return a.cluster.pendingMoves(r.Context())
+}
 
 // notes lists what is worth knowing although nothing is wrong.
 func (a *metaAPI) notes(r *http.Request) (any, error) {

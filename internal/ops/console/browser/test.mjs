@@ -247,7 +247,7 @@ test('broken links, notes and moves are shown', () => visit(full.base, async pag
     notes: [{ ...words, id: 'moves', level: 'note', what: 'Still to move: 1 set' }],
     moves: [{ set: 1, reason: 'zones', from: 'n1', running: false, blocked: 'no node can take the replica' }],
   };
-  for (const [path, data] of Object.entries(answers)) await page.route(`**/admin/${path}`, route => route.fulfill({ json: { status: 'success', data } }));
+  for (const [path, data] of Object.entries(answers)) await page.route(`**/admin/${path}*`, route => route.fulfill({ json: { status: 'success', data } }));
   await page.reload();
   await page.getByRole('heading', { name: 'Samples are written and read. 1 thing needs you.' }).waitFor();
   await page.getByRole('list', { name: 'Broken links' }).getByText('n1 → n2: refused (bypassed)').waitFor();

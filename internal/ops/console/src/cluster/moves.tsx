@@ -28,7 +28,7 @@ const columns: Column<Move>[] = [
 
 /** Moves lists the replicas that the cluster still has to move, if there are any. */
 export function Moves() {
-  const live = useLive<Move[]>('admin/moves');
+  const live = useLive<Move[]>('admin/moves', { if_known: 'true' });
   if (!live.data?.length) return null;
   return (
     <section>
