@@ -26,12 +26,12 @@ var errNoAnswerInTime = quorate.Errorf(quorate.Unavailable, "no answer in time")
 // lost too.
 func (p *pinning) pinAt(ctx context.Context, node quorate.NodeID, wants []*want) {
 	life, cancel := context.WithCancelCause(p.life)
-	stop := p.watchLeader(life, node, wants, func(leader quorate.NodeID) { cancel(&replacedError{leader}) })
+	stop := p.watchLeader(life, node, wants, func(leader quorate.NodeID) { cancel(&replacedError{leader}) }) //nolint:contextcheck // the views live as long as the query
 	views, err := p.askForViews(ctx, life, cancel, node, wants)
 	stop()
 	if views > 0 && err == nil {
 		// Reads of the views have their own streams. Once these fail, the query is evaluated again.
-		stop := p.watchLeader(life, node, wants, func(quorate.NodeID) { p.router.links.Abandon(node) })
+		stop := p.watchLeader(life, node, wants, func(quorate.NodeID) { p.router.links.Abandon(node) }) //nolint:contextcheck // as above
 		p.result.addStream(func() {
 			cancel(nil)
 			stop()
