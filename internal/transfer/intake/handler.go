@@ -63,7 +63,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	s := &stream{config: &h.config, request: r, longest: maxLine}
+	s := &stream{config: &h.config, request: r}
 	if s.labels.extra, err = readExtraLabels(query); err != nil {
 		return err
 	}

@@ -18,7 +18,6 @@ import (
 // has samples of one series.
 func JSONLines(config Config) http.Handler {
 	h := newHandler(config, func(s *stream, _ url.Values) (func(), error) {
-		s.longest = maxJSONLine
 		t := &jsonLines{stream: s, json: jsoniter.NewIterator(jsoniter.ConfigDefault)}
 		return t.translate, nil
 	})
@@ -33,36 +32,57 @@ type jsonLines struct {
 	*stream
 
 	json *jsoniter.Iterator
-	// name and samples are those of the current line. It has so many values and times.
+	// name is that of the current line. The line has so many values and times.
 	name          []byte
-	samples       []sample
 	values, times int
+	// blocks hold its samples. All values come before the first time, so no sample is complete
+	// until most of the line is read. Unlike one slice, blocks grow without a copy.
+	blocks   [][]sample
+	capacity int // of all blocks, in samples
 }
 
-// sampleBytes is the memory for a sample while their buffer grows.
-const sampleBytes = 48
+const (
+	blockSamples = 8 << 10
+	sampleBytes  = 16
+	// maxLineSamples bounds the blocks to 256 MiB. That is nearly eight years at 15 s.
+	maxLineSamples = 16 << 20
+)
+
+var (
+	errJSONArray  = errors.New(`the line begins a JSON array; send one object in each line, as jq -c '.[]' writes them`)
+	errOpenObject = errors.New("the line ends within its JSON object; each object must be in one line, as jq -c writes it")
+)
 
 func (t *jsonLines) translate() {
+	t.plain.inParts = true
 	for line, more := t.next(); more; line, more = t.next() {
-		line = bytes.TrimSpace(line)
-		if len(line) == 0 {
-			continue
+		var err error
+		if t.plain.unfinished {
+			err = t.parseLong(line)
+		} else {
+			if line = bytes.TrimSpace(line); len(line) == 0 {
+				continue
+			}
+			t.json.ResetBytes(line)
+			err = t.parse(func(content error) error { return jsonCause(line, content) })
 		}
-		if !t.reserve(sampleBytes * bytes.Count(line, []byte{','})) {
+		if t.failure != nil {
 			return
 		}
-		if err := t.parse(line); err != nil {
+		if err != nil {
 			t.refuse(err)
 			continue
 		}
-		t.add(t.name, t.samples...)
+		for i := 0; i < t.values && t.failure == nil; i += blockSamples {
+			t.add(t.name, t.blocks[i/blockSamples][:min(blockSamples, t.values-i)]...)
+		}
 	}
 }
 
-// parse reads the series and the samples of a line.
-func (t *jsonLines) parse(line []byte) (err error) {
-	t.name, t.samples, t.values, t.times = nil, t.samples[:0], 0, 0
-	t.json.ResetBytes(line)
+// parse reads the series and the samples of a line from t.json. If it cannot read the whole
+// object, cause says why. That gets the error in the content, or nil.
+func (t *jsonLines) parse(cause func(content error) error) (err error) {
+	t.name, t.values, t.times = nil, 0, 0
 	t.json.Error = nil
 	var metric, values, times bool
 	once := func(seen *bool, key string, read func() error) error {
@@ -72,7 +92,7 @@ func (t *jsonLines) parse(line []byte) (err error) {
 		*seen = true
 		return read()
 	}
-	whole := line[0] == '{' && t.json.ReadObjectCB(func(_ *jsoniter.Iterator, key string) bool {
+	whole := t.json.WhatIsNext() == jsoniter.ObjectValue && t.json.ReadObjectCB(func(_ *jsoniter.Iterator, key string) bool {
 		switch key {
 		case "metric":
 			err = once(&metric, key, t.readLabels)
@@ -87,7 +107,7 @@ func (t *jsonLines) parse(line []byte) (err error) {
 	})
 	switch {
 	case err != nil, t.json.Error != nil, !whole:
-		return jsonCause(line, err)
+		return cause(err)
 	case t.json.WhatIsNext() != jsoniter.InvalidValue || !errors.Is(t.json.Error, io.EOF):
 		return errors.New("there is text after the JSON object; each line has one object, without a comma after it")
 	case !metric:
@@ -107,7 +127,7 @@ func (t *jsonLines) parse(line []byte) (err error) {
 // asked.
 func jsonCause(line []byte, content error) error {
 	if line[0] == '[' {
-		return errors.New(`the line begins a JSON array; send one object in each line, as jq -c '.[]' writes them`)
+		return errJSONArray
 	}
 	err := json.NewDecoder(bytes.NewReader(line)).Decode(new(json.RawMessage))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -115,7 +135,7 @@ func jsonCause(line []byte, content error) error {
 	}
 	switch {
 	case err != nil:
-		return errors.New("the line ends within its JSON object; each object must be in one line, as jq -c writes it")
+		return errOpenObject
 	case content != nil:
 		return content
 	}
@@ -124,6 +144,11 @@ func jsonCause(line []byte, content error) error {
 
 func (t *jsonLines) readTimes() (err error) {
 	t.json.ReadArrayCB(func(*jsoniter.Iterator) bool {
+		if t.times == t.capacity {
+			if err = t.grow(); err != nil {
+				return false
+			}
+		}
 		s := t.at(t.times)
 		t.times++
 		if s.at = t.json.ReadInt64(); t.json.Error == nil {
@@ -137,12 +162,25 @@ func (t *jsonLines) readTimes() (err error) {
 	return err
 }
 
-// at returns the sample at an index, up to the first one that does not exist yet.
-func (t *jsonLines) at(i int) *sample {
-	if i == len(t.samples) {
-		t.samples = append(t.samples, sample{})
+// at returns the sample at an index below t.capacity.
+func (t *jsonLines) at(i int) *sample { return &t.blocks[uint(i)/blockSamples][uint(i)%blockSamples] }
+
+// grow raises t.capacity. It ends the stream if there is no memory.
+func (t *jsonLines) grow() error {
+	switch {
+	case t.capacity == 0: // most lines are short
+		t.blocks, t.capacity = [][]sample{make([]sample, 1)}, 1
+	case t.capacity < blockSamples:
+		t.blocks[0] = append(t.blocks[0], make([]sample, t.capacity)...)
+		t.capacity *= 2
+	case t.capacity == maxLineSamples:
+		return fmt.Errorf("the line has more than %d samples; export with max_rows_per_line=1000000", maxLineSamples)
+	default:
+		t.blocks = append(t.blocks, make([]sample, blockSamples))
+		t.capacity += blockSamples
 	}
-	return &t.samples[i]
+	t.reserve(t.capacity * sampleBytes)
+	return t.failure
 }
 
 func (t *jsonLines) readLabels() (err error) {
@@ -170,6 +208,11 @@ func (t *jsonLines) readLabels() (err error) {
 
 func (t *jsonLines) readValues() (err error) {
 	t.json.ReadArrayCB(func(*jsoniter.Iterator) bool {
+		if t.values == t.capacity {
+			if err = t.grow(); err != nil {
+				return false
+			}
+		}
 		s := t.at(t.values)
 		switch t.json.WhatIsNext() {
 		case jsoniter.NilValue:

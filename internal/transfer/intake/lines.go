@@ -8,10 +8,8 @@ import (
 )
 
 const (
-	// maxLine is the maximum length of a line, and maxJSONLine that of one in JSON, which may
-	// have many samples.
-	maxLine     = 1 << 20
-	maxJSONLine = 16 << 20
+	// maxLine is the maximum length of a line that is held in memory.
+	maxLine = 1 << 20
 	// lineBuffer is the length up to which lines are not copied.
 	lineBuffer = 64 << 10
 )
@@ -21,8 +19,9 @@ var errLongLine = errors.New("the line is too long")
 // lines splits a text into lines. All slices are valid until the next call.
 type lines struct {
 	in *bufio.Reader
-	// most is the maximum length of a line.
-	most int
+	// inParts makes next return the start of a long line instead of errLongLine. It sets
+	// unfinished then, and the caller must call nextPart until that is false.
+	inParts, unfinished bool
 	// take is called before memory for long lines is allocated.
 	take func(int64) error
 	// number is the number of the latest line, from 1.
@@ -31,8 +30,8 @@ type lines struct {
 	long []byte // the latest line, if it did not fit into in
 }
 
-// next returns the next line without its end. After errLongLine there may be more. An
-// unfinished line is only returned at the end of the text, and not if an error has ended it.
+// next returns the next line without its end. After errLongLine there may be more. A line
+// without an end is only returned at the end of the text, and not if an error has ended it.
 func (l *lines) next() ([]byte, error) {
 	line, err := l.in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
@@ -60,9 +59,9 @@ func (l *lines) nextLong(start []byte) ([]byte, error) {
 	length := len(start)
 	for {
 		part, err := l.in.ReadSlice('\n')
-		if length += len(part); length <= l.most {
+		if length += len(part); length <= maxLine {
 			if length > cap(l.long) {
-				size := min(2*length, l.most)
+				size := min(2*length, maxLine)
 				if err := l.take(int64(size)); err != nil {
 					return nil, err
 				}
@@ -72,10 +71,24 @@ func (l *lines) nextLong(start []byte) ([]byte, error) {
 		}
 		switch {
 		case errors.Is(err, bufio.ErrBufferFull):
-		case length > l.most && (err == nil || errors.Is(err, io.EOF)):
+			if l.inParts && length+lineBuffer > maxLine {
+				l.unfinished = true
+				return l.long, nil
+			}
+		case length > maxLine && (err == nil || errors.Is(err, io.EOF)):
 			return nil, errLongLine
 		default:
 			return l.long, err
 		}
 	}
+}
+
+// nextPart returns more of an unfinished line.
+func (l *lines) nextPart() ([]byte, error) {
+	part, err := l.in.ReadSlice('\n')
+	l.unfinished = errors.Is(err, bufio.ErrBufferFull)
+	if err != nil && !l.unfinished && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return part, nil
 }

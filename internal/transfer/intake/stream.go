@@ -70,7 +70,6 @@ type stream struct {
 	arrived int64
 	// exemplars are those of the series that is added next, encoded.
 	exemplars []byte
-	longest   int  // the maximum length of a line
 	large     bool // whether partBytes are taken
 	// reserved is the memory for what the largest line was translated into.
 	reserved int
@@ -97,7 +96,7 @@ func (s *stream) open(w http.ResponseWriter) error {
 		return err
 	}
 	s.lines.Reset(text)
-	s.plain = &lines{in: s.lines, most: s.longest, take: s.write.Reserve}
+	s.plain = &lines{in: s.lines, take: s.write.Reserve}
 	s.read = func() ([]byte, int, error) {
 		line, err := s.plain.next()
 		return line, s.plain.number, err
@@ -118,7 +117,7 @@ func (s *stream) reserve(bytes int) bool {
 	if more := bytes - s.reserved; more > 0 && bytes > lineBuffer {
 		if err := s.write.Reserve(int64(more)); err != nil {
 			s.settle()
-			s.fail(err)
+			s.failInLine(err)
 			return false
 		}
 		s.reserved = bytes
@@ -146,7 +145,7 @@ func (s *stream) next() ([]byte, bool) {
 			return line, true
 		case errors.Is(err, errLongLine):
 			s.line = number
-			s.refuse(fmt.Errorf("the line is over the limit of %d MiB", s.longest>>20))
+			s.refuse(fmt.Errorf("the line is over the limit of %d MiB", maxLine>>20))
 		case errors.Is(err, io.EOF):
 			return nil, false
 		default:
@@ -213,7 +212,7 @@ func (s *stream) put(field byte, content []byte) {
 	if size > smallPart && !s.large {
 		if err := s.write.Reserve(partBytes); err != nil {
 			s.store()
-			s.fail(err)
+			s.failInLine(err)
 			return
 		}
 		s.large = true
@@ -303,6 +302,12 @@ func (s *stream) fail(err error) {
 		err = fmt.Errorf("%w; everything before line %d is stored", err, first)
 	}
 	s.failure = err
+}
+
+// failInLine is fail for an error that also keeps the current line from being stored.
+func (s *stream) failInLine(err error) {
+	s.line--
+	s.fail(err)
 }
 
 // end stores the rest and returns what to tell the sender.
