@@ -88,7 +88,16 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer context.AfterFunc(h.config.Stopping, s.body.stop)() //nolint:contextcheck // the end of the server stops the reading
 	translate()
-	return s.end() //nolint:contextcheck // as for open
+	err = s.end() //nolint:contextcheck // as for open
+	setWarning(w, s.warning)
+	return err
+}
+
+// setWarning passes a warning of the write path on, as remote write does.
+func setWarning(w http.ResponseWriter, text string) {
+	if text != "" {
+		w.Header().Set("X-Quorate-Warning", text)
+	}
 }
 
 // parametersOf returns the parameters in a request's URL. Unlike URL.Query, it drops none.

@@ -29,10 +29,12 @@ type otlpOutcome struct {
 	stored bool
 	// text says why points were refused. If none were, it may have a warning.
 	text string
+	// warning is that of the write path.
+	warning string
 }
 
 func newOTLPOutcome(s *otlpScreen, m *otlpMessages, warning string) otlpOutcome {
-	o := otlpOutcome{refused: s.refused + m.tally.rejectedPoints(), stored: m.tally.stored > 0}
+	o := otlpOutcome{refused: s.refused + m.tally.rejectedPoints(), stored: m.tally.stored > 0, warning: m.warning}
 	reasons := []string{s.first, m.tally.refusal}
 	if o.refused == 0 && m.tally.refusal == "" {
 		reasons = []string{s.warning, warning, m.warning}
@@ -56,6 +58,7 @@ func (o otlpOutcome) failure() error {
 
 // write writes the response for a request of which points are stored.
 func (o otlpOutcome) write(w http.ResponseWriter, r *http.Request) {
+	setWarning(w, o.warning)
 	response := pmetricotlp.NewExportResponse()
 	if o.text != "" {
 		response.PartialSuccess().SetRejectedDataPoints(int64(o.refused))

@@ -2,6 +2,7 @@ package intake
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -63,6 +64,8 @@ type stream struct {
 	// pending translates the lines that a translator has collected. It is nil for those
 	// that collect none.
 	pending func()
+
+	warning string // the first of the write path
 
 	line  int // the number of the current line
 	first int // the number of the first line in the message
@@ -247,6 +250,7 @@ func (s *stream) store() {
 	if err != nil {
 		s.refuseStored(result, err)
 	}
+	s.warning = cmp.Or(s.warning, result.Warning)
 	s.message, s.numbers = s.message[:0], s.numbers[:0]
 }
 
