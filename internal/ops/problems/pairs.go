@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate"
 )
@@ -20,24 +21,31 @@ const (
 	pairsTodo   = "Change the senders as the warning says. Their answers have it in the header X-Quorate-Warning."
 )
 
+// maxPairWarnings limits the warnings in one problem. Nodes get different senders, so theirs may differ.
+const maxPairWarnings = 3
+
 // pairs adds one problem for each tenant whose senders got a warning from any node.
 func (f *finder) pairs() {
-	added := make(map[quorate.TenantID]bool)
+	byTenant := make(map[quorate.TenantID][]PairWarning)
 	for _, n := range f.Map.Nodes() {
 		for id, w := range f.Reports[n.ID].Pairs {
-			if added[id] {
-				continue
+			if known := byTenant[id]; len(known) < maxPairWarnings && !slices.Contains(known, w) {
+				byTenant[id] = append(known, w)
 			}
-			added[id] = true
-			p := Problem{
-				ID: fmt.Sprintf("%s%d", pairsPrefix, id), Level: Attention, Tenant: w.Tenant, TenantID: id,
-				What: "HA deduplication cannot match some series", Effect: pairsEffect + " The warning is: " + w.Why,
-				Self: "This is over 5 minutes after the last such request.", Todo: pairsTodo, Command: "quorate ctl pairs list",
-			}
-			if w.Tenant != quorate.AnonymousTenant {
-				p.What += " of tenant " + w.Tenant
-			}
-			f.add(p)
 		}
+	}
+	for id, warnings := range byTenant {
+		p := Problem{
+			ID: fmt.Sprintf("%s%d", pairsPrefix, id), Level: Attention, Tenant: warnings[0].Tenant, TenantID: id,
+			What: "HA deduplication cannot match some series", Effect: pairsEffect + " The warning is: " + warnings[0].Why,
+			Self: "This is over 5 minutes after the last such request.", Todo: pairsTodo, Command: "quorate ctl pairs list",
+		}
+		for _, w := range warnings[1:] {
+			p.Effect += ". Another node warns: " + w.Why
+		}
+		if p.Tenant != quorate.AnonymousTenant {
+			p.What += " of tenant " + p.Tenant
+		}
+		f.add(p)
 	}
 }
