@@ -2,6 +2,7 @@ package remote
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -20,7 +21,7 @@ type claims struct {
 }
 
 const (
-	unclaimed      = -1
+	unclaimed      = haclaim.Unclaimed
 	relabelledAway = -2
 	// lookupBytes limits the labels of one lookup.
 	lookupBytes = 1 << 20
@@ -29,7 +30,8 @@ const (
 func (c *claims) reset() {
 	clear(c.Claims)
 	dropOutsized(&c.Claims, maxServers)
-	*c = claims{Request: haclaim.Request{Claims: c.Claims[:0]}, of: c.of[:0]}
+	dropOutsized(&c.Examples, keepExamples)
+	*c = claims{Request: haclaim.Request{Claims: c.Claims[:0], Examples: c.Examples[:0]}, of: c.of[:0]}
 }
 
 // stored tells the judge that samples of the part are stored.
@@ -59,9 +61,9 @@ func (q *request) eachTime(i int, visit func(int64)) {
 func (s *screen) deduplicate(now time.Time) {
 	c, config := &s.claims, &s.handler.config
 	c.Tenant, c.Options, c.Import = s.tenant, s.options.Pairs, s.imported
+	c.Forwarded, c.Connection, c.Labels = s.Forwarded, haclaim.ConnectionOf(s.ctx), labelsOnDemand{s.request}
 	s.gather(now.Add(time.Duration(c.Options.Failover)).UnixMilli())
 	switch {
-	case len(c.Claims) == 0:
 	case config.Deduplicator != nil:
 		config.Deduplicator.Decide(s.ctx, &c.Request)
 		s.resolveDoubts()
@@ -73,34 +75,45 @@ func (s *screen) deduplicate(now time.Time) {
 	}
 }
 
-// gather groups the series into claims. Samples after the horizon (ms) are early.
+// gather groups the series into claims, and picks the examples. Samples after the horizon (ms) are early.
 func (s *screen) gather(horizon int64) {
 	c, positions := &s.claims, make(map[server]int32)
 	var last *server
 	var at int32
+	mask, info := exampleMask(len(s.Series)), -1
 	for i := range s.Series {
 		f := s.handler.facts.of(s.request, i, s.rules)
+		isExample := f.traits.Up || s.Series[i].Key.Lo&mask == 0
 		switch {
 		case f.dropped:
 			c.of = append(c.of, relabelledAway)
 			continue
 		case f.server == nil:
 			c.of = append(c.of, unclaimed)
+			if isExample {
+				s.addExample(haclaim.Example{Series: i, Traits: f.traits})
+			}
 			continue
 		case f.server != last:
 			var known bool
 			if at, known = positions[*f.server]; !known {
 				at = int32(len(c.Claims))
 				positions[*f.server] = at
-				c.Claims = append(c.Claims, haclaim.Claim{Cluster: f.server.pair, Replica: f.server.replica, Newest: haclaim.None, Early: haclaim.None})
+				c.Claims = append(c.Claims, haclaim.Claim{Cluster: f.server.pair, Replica: f.server.replica, Oldest: math.MaxInt64, Newest: haclaim.None, Early: haclaim.None})
 			}
 			last = f.server
 		}
 		c.of = append(c.of, at)
 		claim := &c.Claims[at]
 		claim.Series++
-		claim.Up = claim.Up || f.up
+		claim.Up = claim.Up || f.traits.Up
+		if f.info {
+			info = i
+		} else if isExample {
+			s.addExample(haclaim.Example{Series: i, Traits: f.traits})
+		}
 		s.eachTime(i, func(t int64) {
+			claim.Oldest = min(claim.Oldest, t)
 			switch {
 			case s.outOfBounds(t):
 			case t > horizon:
@@ -109,6 +122,9 @@ func (s *screen) gather(horizon int64) {
 				claim.Newest = max(claim.Newest, t)
 			}
 		})
+	}
+	if info >= 0 {
+		s.checkResource(info)
 	}
 }
 

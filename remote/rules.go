@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/relabel"
 
+	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -16,8 +17,9 @@ import (
 type fact struct {
 	// dropped means that relabelling drops the series.
 	dropped bool
-	// up means that a server of a pair sends the series, and that its metric is up.
-	up bool
+	// traits and info are set with HA deduplication. info means that the metric is target_info.
+	traits haclaim.Traits
+	info   bool
 	// server is the server of a pair that sends the series, or nil.
 	server *server
 }
@@ -57,7 +59,13 @@ func (f *seriesFacts) of(q *request, i int, rules uint64) fact {
 		return fact{} // the series is refused for its labels later
 	}
 	var found fact
-	if from, isPair := serverOf(pairs, &q.options.Pairs); isPair {
+	from, isPair := serverOf(pairs, &q.options.Pairs)
+	if q.options.Pairs.Enabled {
+		name := labelValue(pairs, metricName)
+		found.traits = haclaim.Traits{Up: string(name) == "up", HasCluster: from.pair != "", HasReplica: from.replica != ""}
+		found.info = string(name) == "target_info"
+	}
+	if isPair {
 		if max(len(from.pair), len(from.replica)) > q.limits.MaxValueBytes {
 			return fact{} // likewise
 		}
@@ -66,7 +74,6 @@ func (f *seriesFacts) of(q *request, i int, rules uint64) fact {
 			f.forget()
 		}
 		found.server = known
-		found.up = slices.ContainsFunc(pairs, func(p labelPair) bool { return string(p.name) == metricName && string(p.value) == "up" })
 	}
 	_, keep := q.changeLabels(pairs)
 	found.dropped = !keep
@@ -143,6 +150,16 @@ func serverOf(pairs []labelPair, options *limits.Pairs) (s server, ok bool) {
 		}
 	}
 	return s, s.pair != "" && s.replica != ""
+}
+
+// labelValue returns the value of a label, or nil.
+func labelValue(pairs []labelPair, name string) []byte {
+	for _, p := range pairs {
+		if string(p.name) == name {
+			return p.value
+		}
+	}
+	return nil
 }
 
 // tenantLabel has the tenant's name during relabelling, as in Mimir.

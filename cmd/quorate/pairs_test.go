@@ -86,3 +86,48 @@ func TestSeriesWithTheirOwnReplicaLabelAreReported(t *testing.T) {
 	s.push(t, scraped("lag", "east", s.clock.Now(), 1)+scraped("up", "a", s.clock.Now(), 1))
 	s.awaitStatus(t, `replica="east"`, true)
 }
+
+// warningFor posts a body, and returns the warning in the header of its successful answer.
+func (s *site) warningFor(t *testing.T, path, contentType, body string) string {
+	t.Helper()
+	answer, err := http.Post("http://"+s.HTTP+path, contentType, strings.NewReader(body))
+	require.NoError(t, err)
+	defer answer.Body.Close()
+	require.Less(t, answer.StatusCode, http.StatusMultipleChoices)
+	return answer.Header.Get("X-Quorate-Warning")
+}
+
+func TestHALabelsThatMissSomeSeriesAreReported(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, false)
+	s.ctl(t, "tenants", "limits", "--all", "accept_ha_samples=true")
+	const path = "/api/v1/import/prometheus"
+	require.Empty(t, s.warningFor(t, path, "text/plain", "up{cluster=\"eu\"} 1\nup 1\n"))
+	require.Contains(t, s.warningFor(t, path, "text/plain", `up{__replica__="a"} 1`), "lacks the label cluster")
+
+	otlp := fmt.Sprintf(`{"resourceMetrics": [{"resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "shop"}},
+		{"key": "cluster", "value": {"stringValue": "eu"}}, {"key": "__replica__", "value": {"stringValue": "a"}}]},
+		"scopeMetrics": [{"metrics": [{"name": "orders", "gauge": {"dataPoints": [{"asInt": "1", "timeUnixNano": "%d"}]}}]}]}]}`, s.clock.Now().UnixNano())
+	require.Contains(t, s.warningFor(t, "/otlp/v1/metrics", "application/json", otlp), "only its target_info has the labels cluster and __replica__")
+	s.awaitStatus(t, "target_info", true)
+
+	start := s.clock.Now().Add(-5 * time.Minute).UnixMilli()
+	for i := range int64(4) {
+		s.push(t, fmt.Sprintf("up{prometheus_replica=\"a\"} 1 %d\nup{prometheus_replica=\"b\"} 1 %[1]d\n", start+i*30_000))
+	}
+	s.awaitStatus(t, "prometheus_replica", true)
+}
+
+func TestAStandbyOnTheElectedServersConnectionDoesNotWait(t *testing.T) {
+	t.Parallel()
+	s := newPairSite(t)
+	relay := &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1}}
+	defer relay.CloseIdleConnections()
+	now := s.clock.Now()
+	for _, lines := range []string{scraped("m", "a", now, 1), scraped("m", "b", now.Add(25*time.Second), 1)} {
+		answer, err := relay.Post("http://"+s.HTTP+"/api/v1/import/prometheus", "text/plain", strings.NewReader(lines))
+		require.NoError(t, err)
+		require.NoError(t, answer.Body.Close())
+		require.Equal(t, http.StatusNoContent, answer.StatusCode)
+	}
+}

@@ -25,7 +25,13 @@ type Request struct {
 	Options limits.Pairs
 	// Import means that the sender wants all samples stored.
 	Import bool
-	Claims []Claim
+	// Forwarded means that the sender is a forwarder, which has one queue for all servers.
+	Forwarded  bool
+	Connection Connection
+	Claims     []Claim
+	// Examples are some of the series, with and without a claim. Labels has their labels.
+	Examples []Example
+	Labels   LabelSource
 	// Warning is set by the Judge if the result may not be what the sender wants.
 	Warning string
 }
@@ -43,8 +49,42 @@ type Claim struct {
 	// Newest and Early are times (ms) of newest samples, or None. Early is for the samples that are
 	// more than the failover time ahead of the node's clock, and Newest for the others.
 	Newest, Early int64
+	// Oldest is the time (ms) of the oldest sample, if there is one.
+	Oldest int64
 
 	Verdict Verdict
+}
+
+// Unclaimed is the Claim of an Example that lacks the cluster label, the replica label or both.
+const Unclaimed = -1
+
+// Example is a series by which the Judge checks the configuration of its sender.
+type Example struct {
+	Traits
+
+	// InfoClaimed means that the series has no claim, but the target_info of its resource has one.
+	InfoClaimed bool
+	// Series is its position in the request. Claim is that of its claim, or Unclaimed.
+	Series, Claim int
+	// Key identifies the series, with the replica label, across requests.
+	Key uint64
+	// Time is that of its newest sample, in ms.
+	Time int64
+}
+
+// Traits are what the labels of a series say, as they were sent.
+type Traits struct {
+	// Up means that its metric is up.
+	Up bool
+	// HasCluster and HasReplica say which of the two HA labels it has.
+	HasCluster, HasReplica bool
+}
+
+// LabelSource parses labels on demand. It is valid during Judge.Decide.
+type LabelSource interface {
+	// Stored returns a copy of the canonical labels under which the series at a position is stored,
+	// or nil if they are invalid.
+	Stored(series int) []byte
 }
 
 // ErrStandby is in a Verdict's error if its sender only waits for the elected replica's next

@@ -44,7 +44,7 @@ func newCluster(t *testing.T, seed uint64, nodes int) *cluster {
 	t.Helper()
 	c := &cluster{t: t, leader: metatest.NewCluster(t), random: rand.New(rand.NewPCG(seed, 1)), stopController: func() {}}
 	c.leader.Must(t, metasvc.ActivateFormat{Format: quorate.NewestFormat, Term: 1}, metasvc.CreateTenant{Name: "acme", Policy: 1})
-	c.store = &store{t: t, at: make(map[int64]string), filled: make(map[int64]bool)}
+	c.store = &store{t: t, at: make(map[int64]string), filled: make(map[int64]bool), others: make(map[string][]int64)}
 	c.changeLeader()
 	for i := range nodes {
 		name := string(rune('1' + i))
@@ -136,8 +136,9 @@ func (n *node) start() {
 	if n.elections, err = hatracker.New(hatracker.Config{Metadata: n.client, Querier: n.store.querier}); err != nil {
 		n.t.Fatal(err)
 	}
-	follow, beat := n.run(n.follow), n.run(n.beat)
+	follow, beat, audit := n.run(n.follow), n.run(n.beat), n.run(n.elections.Run)
 	n.stop = func() {
+		audit()
 		follow()
 		beat()
 		if err := n.client.Close(); err != nil {
@@ -223,6 +224,8 @@ type store struct {
 	at map[int64]string
 	// filled are the samples that a lookup let in. The owner of their period may still send its own.
 	filled map[int64]bool
+	// others has the sample times of further series, by their canonical labels.
+	others map[string][]int64
 	// read is the total length of the ranges of all queriers.
 	read time.Duration
 }
@@ -236,7 +239,7 @@ func (s *store) add(t int64, replica string, fills bool) {
 	s.at[t], s.filled[t] = replica, fills
 }
 
-// querier serves the samples as the series up.
+// querier serves the samples as the series up, and the others. It ignores matchers.
 func (s *store) querier(_ context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -247,8 +250,21 @@ func (s *store) querier(_ context.Context, _ quorate.TenantID, mint, maxt int64)
 			series.Samples = append(series.Samples, prompb.Sample{Timestamp: t})
 		}
 	}
+	all := []*prompb.TimeSeries{series}
+	for canonical, times := range s.others {
+		other := new(prompb.TimeSeries)
+		for it := wire.IterLabels([]byte(canonical)); it.Next(); {
+			other.Labels = append(other.Labels, prompb.Label{Name: string(it.Name()), Value: string(it.Value())})
+		}
+		for _, t := range slices.Compact(slices.Sorted(slices.Values(times))) {
+			if mint <= t && t <= maxt {
+				other.Samples = append(other.Samples, prompb.Sample{Timestamp: t})
+			}
+		}
+		all = append(all, other)
+	}
 	return &storage.MockQuerier{SelectMockFunction: func(bool, *storage.SelectHints, ...*labels.Matcher) storage.SeriesSet {
-		return remote.FromQueryResult(false, &prompb.QueryResult{Timeseries: []*prompb.TimeSeries{series}})
+		return remote.FromQueryResult(false, &prompb.QueryResult{Timeseries: all})
 	}}, nil
 }
 
@@ -363,7 +379,7 @@ func (p *prometheus) send(ctx context.Context, c *cluster, s *store, queue []int
 
 // claim is what the write handler makes of one series.
 func claim(cluster, replica string, times ...int64) haclaim.Claim {
-	c := haclaim.Claim{Cluster: cluster, Replica: replica, Series: 1, Newest: haclaim.None, Early: haclaim.None}
+	c := haclaim.Claim{Cluster: cluster, Replica: replica, Series: 1, Oldest: slices.Min(times), Newest: haclaim.None, Early: haclaim.None}
 	for _, t := range times {
 		if t > time.Now().Add(failover).UnixMilli() {
 			c.Early = max(c.Early, t)

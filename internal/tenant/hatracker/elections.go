@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,17 +60,27 @@ type replica struct {
 	timing timing
 	// maxGroups is the maximum number of groups of the tenant. 0 means no limit.
 	maxGroups int
-	// newest and early are as in haclaim.Claim.
-	newest, early int64
+	// oldest, newest and early are as in haclaim.Claim.
+	oldest, newest, early int64
+	// connection and forwarded are as in haclaim.Request.
+	connection haclaim.Connection
+	forwarded  bool
+
+	// companion is the newest sample of the elected replica in the same request, or None. relayed means
+	// that the replicas share a queue. Elections.judge sets both.
+	companion int64
+	relayed   bool
 }
 
 // last returns the sample time that the sender has reached. Early samples count only if there
 // are no others: beside others, they come from a target's clock and not from the sender's.
-func (r *replica) last() int64 {
-	if r.newest == haclaim.None {
-		return r.early
+func (r *replica) last() int64 { return lastOf(r.newest, r.early) }
+
+func lastOf(newest, early int64) int64 {
+	if newest == haclaim.None {
+		return early
 	}
-	return r.newest
+	return newest
 }
 
 // Elections tells whose samples are stored. It is safe for concurrent use.
@@ -84,16 +95,23 @@ type Elections struct {
 
 	// sights has a *sight for each round that matters. Report removes the others.
 	sights sync.Map
+	// relays has a *relay for each ElectionID.
+	relays sync.Map
 	// homes have sent the metric up, and mixed have shared a request with another home. guests
-	// have followed a home. filling have had samples stored outside their own periods.
-	homes, mixed, guests, filling recent
+	// have followed a home. filling have had samples stored outside their own periods. strangers
+	// have shared a request with another replica, without being a home.
+	homes, mixed, guests, filling, strangers recent
+	// watchlists has a *watchlist for each watchKey. audits are those that wait for Run.
+	watchlists     sync.Map
+	watchlistCount atomic.Int64
+	audits         chan *audit
 	// warnings has a warning for each TenantID.
 	warnings sync.Map
 }
 
 // New returns Elections that have seen no samples yet.
 func New(cfg Config) (*Elections, error) {
-	e := &Elections{meta: cfg.Metadata, querier: cfg.Querier, now: cfg.Now, logger: cfg.Logger}
+	e := &Elections{meta: cfg.Metadata, querier: cfg.Querier, now: cfg.Now, logger: cfg.Logger, audits: make(chan *audit, maxAudits)}
 	if e.now == nil {
 		e.now = time.Now
 	}
@@ -109,8 +127,9 @@ func New(cfg Config) (*Elections, error) {
 // clock returns the time since a day before the start.
 func (e *Elections) clock(now time.Time) time.Duration { return now.Sub(e.started) + longAgo }
 
-// judge returns the verdict on a replica's samples in one request.
-func (e *Elections) judge(ctx context.Context, r *replica) haclaim.Verdict {
+// judge returns the verdict on a replica's samples in one request. If the request has several
+// replicas, all has their claims.
+func (e *Elections) judge(ctx context.Context, r *replica, all map[sender]*haclaim.Claim) haclaim.Verdict {
 	for {
 		m, now := e.meta.Map(), e.now()
 		if err := checkClock(m, r, now); err != nil {
@@ -125,6 +144,11 @@ func (e *Elections) judge(ctx context.Context, r *replica) haclaim.Verdict {
 		}
 		current, s := election.Current(), e.sightOf(election, e.clock(now))
 		elected := current.Replica == r.name
+		r.companion = haclaim.None
+		if c := all[sender{r.tenant, r.group, current.Replica}]; c != nil && !elected {
+			r.companion = lastOf(c.Newest, c.Early)
+		}
+		r.relayed = s.relay.observe(e.clock(now), r)
 		if elected {
 			s.receive(e.clock(now), r)
 			// The order matters (PROTOCOL 28). If the map has no later election after the
@@ -193,7 +217,8 @@ func (e *Elections) sightOf(election *metasvc.Election, now time.Duration) *sigh
 	if s, ok := e.sights.Load(key); ok {
 		return s.(*sight)
 	}
-	s, _ := e.sights.LoadOrStore(key, newSight(election, now))
+	q, _ := e.relays.LoadOrStore(election.ID, &relay{tenant: election.Tenant, group: election.Group})
+	s, _ := e.sights.LoadOrStore(key, newSight(election, q.(*relay), e.started, now))
 	return s.(*sight)
 }
 
@@ -209,7 +234,7 @@ func (e *Elections) begin(ctx context.Context, r *replica) error {
 // standBy returns from which time on the samples of a replica that is not elected can be dropped.
 // It returns an error if they may be needed, and proposes the replica when that is due.
 func (e *Elections) standBy(ctx context.Context, r *replica, election *metasvc.Election, s standing) (int64, error) {
-	if s.covered {
+	if s.accepted {
 		return s.start, nil
 	}
 	if s.propose {
@@ -249,7 +274,7 @@ func (e *Elections) elect(ctx context.Context, command metasvc.Elect) error {
 func (e *Elections) Report(beat metasvc.Heartbeat) metasvc.Heartbeat {
 	now := e.clock(e.now())
 	beat.Watched = now - longAgo
-	for _, r := range []*recent{&e.homes, &e.mixed, &e.guests, &e.filling} {
+	for _, r := range []*recent{&e.homes, &e.mixed, &e.guests, &e.filling, &e.strangers} {
 		r.expire(e.now())
 	}
 	e.sights.Range(func(k, v any) bool {

@@ -25,26 +25,31 @@ type recent struct {
 }
 
 type note struct {
-	at time.Time
+	// first and at are when the sender was first and last noted.
+	first, at time.Time
 	// home is that of a guest. It is empty if the guest has had several.
 	home string
 }
 
-func (r *recent) note(s sender, now time.Time) { r.noteHome(s, "", now) }
+// note adds a sender, and returns how long it has been a member.
+func (r *recent) note(s sender, now time.Time) time.Duration { return r.noteHome(s, "", now) }
 
-func (r *recent) noteHome(s sender, home string, now time.Time) {
+func (r *recent) noteHome(s sender, home string, now time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.noted == nil {
 		r.noted = make(map[sender]note)
 	}
 	before, known := r.noted[s]
-	if known && before.home != home {
+	if !known {
+		before.first = now
+	} else if before.home != home {
 		home = ""
 	}
 	if known || len(r.noted) < maxRecent && max(len(s.group), len(s.name)) <= metasvc.MaxPairNameBytes {
-		r.noted[s] = note{now, home}
+		r.noted[s] = note{before.first, now, home}
 	}
+	return now.Sub(before.first)
 }
 
 func (r *recent) has(s sender) bool {
@@ -69,12 +74,22 @@ func (r *recent) expire(now time.Time) {
 type warning struct {
 	text string
 	at   time.Time
+	// lost means that series are lost for as long as the configuration stays.
+	lost bool
 }
 
 // warn tells the sender of a request, and the operator, that its result may be wrong.
 func (e *Elections) warn(r *haclaim.Request, format string, args ...any) {
 	r.Warning = fmt.Sprintf(format, args...)
-	e.warnings.Store(r.Tenant, warning{r.Warning, e.now()})
+	e.tellOperator(r.Tenant, r.Warning, false)
+}
+
+// tellOperator replaces the warning of a tenant, unless that would hide a loss.
+func (e *Elections) tellOperator(tenant quorate.TenantID, text string, lost bool) {
+	value, _ := e.warnings.Load(tenant)
+	if last, _ := value.(warning); lost || !last.lost || e.now().Sub(last.at) > remember {
+		e.warnings.Store(tenant, warning{text, e.now(), lost})
+	}
 }
 
 // Warnings returns the last warning of each tenant that got one in the last five minutes.

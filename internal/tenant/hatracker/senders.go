@@ -5,10 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
@@ -36,11 +33,25 @@ func senderOf(r *haclaim.Request, c *haclaim.Claim) sender {
 func timingOf(r *haclaim.Request) timing { return timing(max(r.Options.Failover, limits.MinFailover)) }
 
 func replicaOf(r *haclaim.Request, c *haclaim.Claim) replica {
-	return replica{sender: senderOf(r, c), timing: timingOf(r), maxGroups: r.Options.Max, newest: c.Newest, early: c.Early}
+	return replica{
+		sender: senderOf(r, c), timing: timingOf(r), maxGroups: r.Options.Max,
+		oldest: c.Oldest, newest: c.Newest, early: c.Early, connection: r.Connection, forwarded: r.Forwarded,
+	}
 }
 
 // Decide implements haclaim.Judge.
 func (e *Elections) Decide(ctx context.Context, r *haclaim.Request) {
+	if len(r.Claims) > 0 {
+		e.decideClaims(ctx, r)
+	}
+	if !r.Import {
+		e.checkMissingLabels(r)
+		e.watch(r)
+	}
+}
+
+// decideClaims finds the group of each claim, and sets its verdict.
+func (e *Elections) decideClaims(ctx context.Context, r *haclaim.Request) {
 	m := e.meta.Map()
 	isGroup := func(c *haclaim.Claim) bool { return c.Up || m.Election(r.Tenant, c.Cluster) != nil }
 	if len(r.Claims) == 1 && (isGroup(&r.Claims[0]) || !e.guests.has(senderOf(r, &r.Claims[0]))) {
@@ -67,10 +78,13 @@ func (e *Elections) Decide(ctx context.Context, r *haclaim.Request) {
 	if r.Import {
 		return
 	}
+	if slices.ContainsFunc(claims, func(c *haclaim.Claim) bool { return c.Replica != claims[0].Replica }) {
+		e.decideProxied(ctx, r, claims)
+		return
+	}
 	var groups, guests []*haclaim.Claim
-	proxied := slices.ContainsFunc(claims, func(c *haclaim.Claim) bool { return c.Replica != claims[0].Replica })
 	for _, c := range claims {
-		if proxied || isGroup(c) {
+		if isGroup(c) {
 			groups = append(groups, c)
 		} else {
 			guests = append(guests, c)
@@ -94,13 +108,27 @@ func (e *Elections) Decide(ctx context.Context, r *haclaim.Request) {
 	}
 }
 
+// decideProxied judges a request with several replicas. It has no guests, since their home is unclear.
+func (e *Elections) decideProxied(ctx context.Context, r *haclaim.Request, claims []*haclaim.Claim) {
+	e.homeAmong(r, claims) // notes that the homes share requests
+	all := make(map[sender]*haclaim.Claim, len(claims))
+	for _, c := range claims {
+		all[senderOf(r, c)] = c
+	}
+	for _, c := range claims {
+		from := replicaOf(r, c)
+		c.Verdict = e.judge(ctx, &from, all)
+		e.noteHome(r, c)
+	}
+}
+
 // decide sets the verdict of a claim and its guests, by the election of the claim's group.
 func (e *Elections) decide(ctx context.Context, r *haclaim.Request, c *haclaim.Claim, guests []*haclaim.Claim) {
 	from := replicaOf(r, c)
 	for _, guest := range guests {
 		from.newest, from.early = max(from.newest, guest.Newest), max(from.early, guest.Early)
 	}
-	c.Verdict = e.judge(ctx, &from)
+	c.Verdict = e.judge(ctx, &from, nil)
 	for _, guest := range guests {
 		guest.Verdict = c.Verdict
 		e.guests.noteHome(senderOf(r, guest), c.Cluster, e.now())
@@ -108,8 +136,13 @@ func (e *Elections) decide(ctx context.Context, r *haclaim.Request, c *haclaim.C
 	if len(guests) > 0 && c.Verdict.Stored == nil && r.Warning == "" { // only the sender knows whether this is right
 		r.Warning = fmt.Sprintf("series with %s=%q come without the metric up, so they count as series of HA cluster %q", r.Options.ClusterLabel, guests[0].Cluster, c.Cluster)
 	}
+	e.noteHome(r, c)
+}
+
+// noteHome notes the sender of a claim as a home, if it is one.
+func (e *Elections) noteHome(r *haclaim.Request, c *haclaim.Claim) {
 	if c.Up && e.meta.Map().Election(r.Tenant, c.Cluster) != nil {
-		e.homes.note(from.sender, e.now())
+		e.homes.note(senderOf(r, c), e.now())
 	}
 }
 
@@ -170,23 +203,5 @@ func (e *Elections) decideHomeless(ctx context.Context, r *haclaim.Request, gues
 			return
 		}
 		e.decide(ctx, r, c, nil)
-	}
-}
-
-// checkReplicaLabel warns if a request names several replicas of one group by a label that
-// exporters may use too. Such series do not say which server has sent them.
-func (e *Elections) checkReplicaLabel(r *haclaim.Request, claims []*haclaim.Claim) {
-	label := r.Options.ReplicaLabel
-	if strings.HasPrefix(label, model.ReservedLabelPrefix) {
-		return
-	}
-	first := make(map[string]string)
-	for _, c := range claims {
-		if other, again := first[c.Cluster]; again {
-			e.warn(r, "one request of HA cluster %q has %s=%q and %s=%q: series with a label %[2]s of their own are taken for copies, and lost; set ha_replica_label to a label that no series has, such as __replica__",
-				c.Cluster, label, other, label, c.Replica)
-			return
-		}
-		first[c.Cluster] = c.Replica
 	}
 }

@@ -31,6 +31,12 @@ func (t timing) interval() time.Duration { return time.Duration(t) * 2 }
 // gap is the longest silence of a healthy replica: an interval, and the delay of a batch.
 func (t timing) gap() time.Duration { return time.Duration(t) * 5 / 2 }
 
+// memory is how long a relay or a watched series is remembered without a new sign of it.
+func (t timing) memory() time.Duration { return time.Duration(t) * 30 }
+
+// auditEvery is the shortest pause between two audits of a watchlist.
+func (t timing) auditEvery() time.Duration { return time.Duration(t) / 10 }
+
 // sight is what this node knows about the replica that was elected in one round. Times of type
 // Duration are readings of Elections.clock, and 0 stands for never. Sample times are in ms.
 type sight struct {
@@ -38,6 +44,11 @@ type sight struct {
 	group  string
 	// since is when the node first needed to know.
 	since time.Duration
+	// failedOver is the time (ms) of the failover that began the round, or None. restarted means that
+	// the round is older than this process.
+	failedOver int64
+	restarted  bool
+	relay      *relay
 
 	mu     sync.Mutex // guards what follows
 	timing timing
@@ -55,6 +66,8 @@ type sight struct {
 	lag int64
 	// dropped is the newest sample of theirs that this node has dropped.
 	dropped int64
+	// deferred is the first request of theirs that the elected replica has not reached yet.
+	deferred deferral
 }
 
 // progress is what is stored of a replica.
@@ -71,8 +84,15 @@ func (p *progress) add(stored, early metasvc.SampleSpan, gap time.Duration) bool
 	return grows
 }
 
-func newSight(e *metasvc.Election, now time.Duration) *sight {
-	return &sight{tenant: e.Tenant, group: e.Group, since: now, newest: haclaim.None, dropped: haclaim.None, lag: math.MaxInt64}
+func newSight(e *metasvc.Election, q *relay, started time.Time, now time.Duration) *sight {
+	s := &sight{
+		tenant: e.Tenant, group: e.Group, since: now, failedOver: haclaim.None, restarted: e.Seen < started.UnixMilli(), relay: q,
+		newest: haclaim.None, dropped: haclaim.None, lag: math.MaxInt64,
+	}
+	if e.Round > 1 {
+		s.failedOver = e.Seen
+	}
+	return s
 }
 
 // receive notes samples of the elected replica that are about to be stored.
@@ -131,52 +151,9 @@ func (s *sight) report(now time.Duration, key round) (p metasvc.PairBeat, has, w
 	}, s.own.at != 0, s.wanted != 0 && now-s.wanted < remember
 }
 
-// standing is how a request of another replica relates to what is stored of the elected one.
-type standing struct {
-	// covered means that the request's samples from start on can be dropped.
-	covered bool
-	start   int64
-	// propose means that its sender should be elected, from the sample time from. The leader has to
-	// confirm that the elected replica was silent for as long as silence.
-	propose bool
-	from    int64
-	silence time.Duration
-}
-
-// compare judges a request of a replica that is not elected. wall is the node's clock in ms.
-func (s *sight) compare(now time.Duration, wall int64, r *replica) standing {
+// stored returns the last span that any node has stored.
+func (s *sight) stored() metasvc.SampleSpan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	last, failover := r.last(), time.Duration(r.timing)
-	s.timing, s.wanted, s.lag = r.timing, now, min(s.lag, wall-max(0, last))
-
-	// Early samples are copies only for a replica whose clock is ahead as well.
-	span := s.all.stored
-	if s.all.early.Last() <= wall-min(0, s.lag)+failover.Milliseconds() {
-		span = span.Join(s.all.early, r.timing.gap())
-	}
-	if !span.Empty() && last <= span.Last()+r.timing.lead().Milliseconds() {
-		s.dropped = max(s.dropped, last)
-		return standing{covered: true, start: span.Start}
-	}
-
-	// Only a whole interval without a pause shows that silence is unusual for the replica.
-	patience, heard := r.timing.gap(), s.all.at
-	if heard == 0 {
-		heard = s.since
-	} else if heard-s.resumed >= r.timing.interval() {
-		patience = failover
-	}
-	result := standing{from: s.dropped + 1}
-	switch {
-	case now-s.proposed < proposeEvery:
-	case now-heard >= patience:
-		result.propose, result.silence = true, patience
-	case now-s.since >= r.timing.gap(): // a newly elected replica first sends its backlog
-		result.propose = span.Last() < wall-max(0, s.lag)-(patience+failover).Milliseconds()
-	}
-	if result.propose {
-		s.proposed = now
-	}
-	return result
+	return s.all.stored.Join(s.all.early, s.timing.gap())
 }

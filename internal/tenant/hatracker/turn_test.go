@@ -194,6 +194,7 @@ func BenchmarkTurn(b *testing.B) {
 			b.ReportAllocs()
 			b.RunParallel(func(pb *testing.PB) {
 				r := request(claim("cluster-500", name, 2000))
+				r.Claims[0].Up, r.Examples = true, []haclaim.Example{{Traits: haclaim.Traits{Up: true}, Time: 2000}}
 				for pb.Next() {
 					elections.Decide(b.Context(), r)
 					v := r.Claims[0].Verdict
