@@ -121,6 +121,9 @@ func parse(line *commandLine, args []string, options ...kong.Option) (*kong.Cont
 	if err != nil {
 		return nil, usageError{fmt.Errorf("%w (quorate --help lists commands and flags)", err)}
 	}
+	if err := rejectEmpty(chosen); err != nil {
+		return nil, err
+	}
 	if c := chosen.Selected(); c != nil {
 		if below, ok := c.Target.Addr().Interface().(inheritor); ok {
 			return chosen, below.inherit(line.Ctl.ctlFlags)
@@ -165,7 +168,7 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 
 // serveCommand runs a server. A flag that was not given is nil and overrides nothing.
 type serveCommand struct {
-	ConfigFile string `name:"config.file" placeholder:"FILE" help:"YAML file with the settings."`
+	ConfigFile string `name:"config.file" nonempty:"" placeholder:"FILE" help:"YAML file with the settings."`
 	expansion
 	DataDir    *string `name:"data.dir" placeholder:"DIR" help:"Data directory (default ./data)."`
 	HTTPListen *string `name:"http.listen" placeholder:"HOST:PORT" help:"Address for writes, queries, health and metrics (default 127.0.0.1:9240)."`

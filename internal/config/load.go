@@ -41,7 +41,7 @@ func LoadExpanded(path string, env Environment, overrides ...Override) (Config, 
 		}
 	}
 	for _, o := range overrides {
-		l.set(o.Origin, o.Setting, o.Value)
+		l.override(o)
 	}
 	l.noteSpelled()
 	l.defaultAccess()
@@ -165,6 +165,17 @@ func scalars(node *yaml.Node) (elements []string, ok bool) {
 		elements = append(elements, element.Value)
 	}
 	return elements, node.Kind == yaml.SequenceNode
+}
+
+// override applies a flag. An empty flag may be an empty variable, so it must not clear a value of
+// the file, such as the archive. The zone is exempt: a pod gets an empty one on a machine without zones.
+func (l *loader) override(o Override) {
+	from, inFile := l.origins[o.Setting]
+	if inFile && strings.TrimSpace(o.Value) == "" && l.find(o.Setting).value.String() != "" && o.Setting != "cluster.zone" {
+		l.fail(o.Origin, o.Setting, fmt.Errorf("is empty, but %s has a value; remove the flag or that line", from))
+		return
+	}
+	l.set(o.Origin, o.Setting, o.Value)
 }
 
 func (l *loader) set(from, path, text string) {

@@ -66,10 +66,12 @@ func (env Environment) valueOf(written string) (string, error) {
 	value, set := env(name)
 	value = strings.TrimRight(value, "\r\n") // a Secret often has the line end of its file
 	switch {
-	case value == "" && fallback != "":
+	case strings.TrimSpace(value) != "":
+		return value, nil
+	case fallback != "":
 		return strings.TrimPrefix(fallback[1:], "-"), nil
-	case !set:
-		return "", fmt.Errorf("the variable %s is not set; set it, or write ${%[1]s:-default}", name)
+	case set: // Compose and Helm pass an unknown variable as empty, and an empty setting may turn authentication off
+		return "", fmt.Errorf("the variable %s is empty; give it a value, or write ${%[1]s:-} if it may be empty", name)
 	}
-	return value, nil
+	return "", fmt.Errorf("the variable %s is not set; set it, or write ${%[1]s:-default}", name)
 }

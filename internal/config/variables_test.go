@@ -1,13 +1,14 @@
 package config
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
 func testEnvironment(name string) (string, bool) {
-	value, set := map[string]string{"POD": "q-0", "EMPTY": "", "YES": "true", "LINE": "a\n", "ODD": "*a: b # ${POD}", "NULL": "null", "PIN": "0123"}[name]
+	value, set := map[string]string{"POD": "q-0", "EMPTY": "", "BLANK": " \n", "YES": "true", "LINE": "a\n", "ODD": "*a: b # ${POD}", "NULL": "null", "PIN": "0123"}[name]
 	return value, set
 }
 
@@ -16,7 +17,7 @@ func TestVariablesAreExpanded(t *testing.T) {
 		"/${POD}/${POD} # ${UNSET}": "/q-0/q-0",
 		"'${POD:-x}'":               "q-0",
 		"${UNSET:-a:1}${EMPTY:b}":   "a:1b",
-		"${EMPTY}${UNSET:-}":        "",
+		"${EMPTY:-}${UNSET:-}":      "",
 		"${LINE}":                   "a",
 		"${ODD}":                    "*a: b # ${POD}",
 		"${NULL}":                   "null",
@@ -51,7 +52,7 @@ func TestNoVariableIsMisread(t *testing.T) {
 	for content, want := range map[string]string{
 		"data_dir: /${UNSET}":                 ":1: data_dir: the variable UNSET is not set",
 		"cluster:\n join:\n - a:1\n - ${B}:1": ":4: cluster.join: the variable B is not set",
-		"buckets:\n retention: ${EMPTY}":      `:2: buckets.retention: "" is not a duration`,
+		"buckets:\n retention: ${EMPTY}":      ":2: buckets.retention: the variable EMPTY is empty",
 		"cluster: {zone: ${POD}}":             ":1: has a variable between braces",
 		"data_dir: /$POD":                     "invalid variable",
 		"data_dir: /${POD":                    "invalid variable",
@@ -61,5 +62,29 @@ func TestNoVariableIsMisread(t *testing.T) {
 	} {
 		_, err := LoadExpanded(write(t, content), testEnvironment)
 		require.ErrorContains(t, err, want, content)
+	}
+}
+
+func TestAnEmptyVariableIsAMissingValueOfEverySetting(t *testing.T) {
+	for _, s := range settings(new(Config)) {
+		for _, written := range []string{"${EMPTY}", `"${EMPTY}"`, "${BLANK}", "${EMPTY}:9240", "['${EMPTY}']", "{password: '${EMPTY}'}"} {
+			l := newLoader()
+			l.env = testEnvironment
+			require.NoError(t, l.readFile("quorate.yml", []byte(strings.Replace(s.path, ".", ":\n ", 1)+": "+written)))
+			require.Len(t, l.errs, 1, "%s: %s", s.path, written)
+			require.Regexp(t, s.path+`: the variable \w+ is empty`, l.errs[0].Error())
+		}
+	}
+}
+
+func TestAnEmptyFlagClearsNoValueOfTheFile(t *testing.T) {
+	file := write(t, "archive: {url: 'file:///archive'}\ncluster: {join: 'a:1', zone: a}\nrestore: {from: ''}")
+	for _, setting := range []string{"archive.url", "cluster.join"} {
+		_, err := Load(file, Override{Origin: "--" + setting, Setting: setting})
+		require.ErrorContains(t, err, "--"+setting+": is empty, but "+file)
+	}
+	for _, setting := range []string{"cluster.zone", "restore.from", "restore.before"} {
+		_, err := Load(file, Override{Origin: "--" + setting, Setting: setting})
+		require.NoError(t, err)
 	}
 }

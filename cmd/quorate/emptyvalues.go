@@ -1,0 +1,23 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/alecthomas/kong"
+)
+
+// rejectEmpty rejects an empty value for a flag or argument with the tag nonempty. The tag marks
+// those whose absence opens or deletes more: --config.file=$FILE must not start a server without
+// authentication because the variable is empty.
+func rejectEmpty(parsed *kong.Context) error {
+	for _, element := range parsed.Path {
+		value := element.Positional
+		if element.Flag != nil {
+			value = element.Flag.Value
+		}
+		if value != nil && value.Tag.Has("nonempty") && value.Target.IsZero() {
+			return usageError{fmt.Errorf("%s is empty; give it a value, or leave it out", value.ShortSummary())}
+		}
+	}
+	return nil
+}
