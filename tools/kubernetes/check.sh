@@ -25,6 +25,11 @@ rejects retension=1y retension
 rejects retention=12 retention
 rejects retention=6m retention # minutes, not months
 rejects tenantsFile.tenants.acme.retention=6m 'not months'
+rejects tenantsFile.policies.long.retention=1y6m 'not months'
+rejects tenantsFile.overrides.acme.compactor_blocks_retention_period=90s 'not days'
+for confirmed in 0h6m 360s 1440m 2160h0m0s 0s 90d; do
+	helm template quorate "$chart" --set=tenantsFile.tenants.acme.retention=$confirmed >/dev/null
+done
 rejects storage.size=50GB size
 rejects replicas=1 'set replicationFactor: 1'
 rejects config.buckets.retention=1y 'the value retention'
@@ -32,6 +37,15 @@ rejects config.data_dir=/tmp config.data_dir
 rejects ingress.host=example.com tokens.secret
 rejects config.multi_tenancy.enabled=true,grafana.dataSource=true 'names the tenant'
 rejects 'config.multi_tenancy.enabled=true,rules.configMaps[0].name=team' 'team needs a tenant'
+
+# Without a cluster, lookup finds nothing. So this copy of the chart gets an installation with all Secrets from a file.
+helm template quorate "$chart" --set=tokens.secret=a,tls.peerSecret=b,tls.httpSecret=c --show-only=templates/statefulset.yaml >"$tmp/installed.yaml"
+mv "$tmp/installed.yaml" "$chart/"
+sed 's/lookup .* | toJson/.Files.Get "installed.yaml" | fromYaml | toJson/' packaging/helm/quorate/templates/_size.tpl >"$chart/templates/_size.tpl"
+rejects tokens.secret=,tls.peerSecret=b,tls.httpSecret=c 'tokens.secret is empty'
+rejects tokens.secret=a,tls.peerSecret=,tls.httpSecret=c 'tls.peerSecret is empty'
+rejects tokens.secret=a,tls.peerSecret=b,tls.httpSecret= 'tls.httpSecret is empty'
+helm template quorate "$chart" --set=config.access.required=false,config.peer.allow_insecure=true,config.http.allow_insecure=true >/dev/null
 
 for dashboard in dashboards/*.json; do
 	[ -e "$chart/files/${dashboard##*/}" ] || fail "packaging/helm/quorate/files lacks a link to $dashboard"

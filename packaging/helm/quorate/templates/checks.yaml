@@ -57,8 +57,32 @@
   {{- end }}
 {{- end }}
 
-{{- with toYaml .Values.tenantsFile | regexFind "retention(_period)?: [1-9][0-9]*m\\b" }}
-  {{- fail (printf "tenantsFile has %q, which is minutes, not months; write days, hours or seconds" .) }}
+{{- /* The rule of DoubtRetention in internal/config. The schema admits no such value for retention. */}}
+{{- range toYaml .Values.tenantsFile | splitList "\n" }}
+  {{- $line := regexReplaceAll "[ \"']" . "" }}
+  {{- if regexMatch "^(compactor_blocks_)?retention(_period)?:[0-9.ywdms]+$" $line }}
+    {{- $minutes := regexFind "[0-9.]+m" (replace "ms" "" $line) | trimSuffix "m" | float64 }}
+    {{- if and (gt $minutes 0.0) (lt $minutes 1440.0) }}
+      {{- fail (printf "tenantsFile has %q, which counts minutes, not months; write days, or confirm it by writing its hours too, as in 0h6m" (trim .)) }}
+    {{- end }}
+    {{- $seconds := regexFind ":[0-9]+s$" $line | trimAll ":s" | atoi }}
+    {{- if and (lt $seconds 3600) (mod $seconds 60) }}
+      {{- fail (printf "tenantsFile has %q, which counts seconds, not days; write days, or confirm it by writing its hours too, as in 0h90s" (trim .)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* An empty variable in --set, or a forgotten values file, must not open a running cluster. */}}
+{{- range dig "spec" "template" "spec" "volumes" list $installed }}
+  {{- if and (eq .name "tokens") (not $.Values.tokens.secret) (not (kindIs "bool" (dig "access" "required" "" $.Values.config))) }}
+    {{- fail "tokens.secret is empty, but the cluster requires tokens; to open it to everyone, set config.access.required: false" }}
+  {{- end }}
+  {{- if and (eq .name "peer-tls") (not $.Values.tls.peerSecret) (not (dig "peer" "allow_insecure" false $.Values.config)) }}
+    {{- fail "tls.peerSecret is empty, but the nodes use TLS; to turn it off, set config.peer.allow_insecure: true" }}
+  {{- end }}
+  {{- if and (eq .name "http-tls") (not $.Values.tls.httpSecret) (not (dig "http" "allow_insecure" false $.Values.config)) }}
+    {{- fail "tls.httpSecret is empty, but clients use TLS; to turn it off, set config.http.allow_insecure: true" }}
+  {{- end }}
 {{- end }}
 
 {{- $authenticates := dig "access" "required" .Values.tokens.secret .Values.config }}
