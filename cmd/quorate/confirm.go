@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,33 +58,35 @@ func personAt(in *os.File, out io.Writer) io.Reader {
 	return in
 }
 
-// confirmRetention asks for confirmation if another retention of a policy or tenant would
-// delete samples. An empty one, and 0s, stand for none.
-func (c *confirmation) confirmRetention(ctx context.Context, p process, from *adminFlags, kind, name, retention string) error {
-	if retention == "" || c.Yes || p.answers == nil {
-		return nil
+// confirmRetention asks for confirmation if another retention of a policy or tenant is doubtful or
+// would delete samples. An empty one, and 0s, stand for none. It returns the retention to send. The
+// server rejects a doubtful one that nobody has confirmed, as in a script without --yes.
+func (c *confirmation) confirmRetention(ctx context.Context, p process, from *adminFlags, kind, name, retention string) (string, error) {
+	after, _ := config.ParseDuration(retention) // the server reports an invalid one
+	if after <= 0 || !c.Yes && p.answers == nil {
+		return retention, nil
 	}
-	after, err := config.ParseDuration(retention)
-	if err != nil {
-		return usageError{fmt.Errorf("retention: %w", err)}
+	confirmed, doubt := retention, config.DoubtRetention(retention)
+	if doubt != nil {
+		confirmed = config.ConfirmedRetention(after)
+		if _, err := fmt.Fprintf(p.stderr, "warning: the retention %v\n", doubt); err != nil {
+			return "", err
+		}
 	}
-	if after == 0 {
-		return nil
+	if c.Yes {
+		return confirmed, nil
 	}
-	var now struct{ Retention string }
-	if _, err := from.read(ctx, p, "describe/"+kind, url.Values{kind: {name}}, &now); err != nil {
-		return err
+	var now struct{ Retention, Shortening string }
+	if _, err := from.read(ctx, p, "describe/"+kind, url.Values{kind: {name}, "retention": {retention}}, &now); err != nil {
+		return "", err
 	}
 	question := fmt.Sprintf("Limit the age of the samples of %s %s to %s?", kind, name, retention)
-	if now.Retention != "" {
-		before, err := config.ParseDuration(now.Retention)
-		if err != nil {
-			return fmt.Errorf("read the retention from %s: %w", from.URL.Host, err)
-		}
-		if after >= before {
-			return nil
-		}
+	switch before, _ := config.ParseDuration(now.Retention); { // 0 for a tenant without its own
+	case after < before:
 		question = fmt.Sprintf("Lower the retention of %s %s from %s to %s?", kind, name, now.Retention, retention)
+	case before != 0 && doubt == nil:
+		return confirmed, nil
 	}
-	return c.confirm(ctx, p, question+" Older samples are deleted.")
+	effect := cmp.Or(now.Shortening, "older samples are deleted") // an older server does not count them
+	return confirmed, c.confirm(ctx, p, "warning: "+effect+"\n"+question)
 }

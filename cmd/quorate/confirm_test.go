@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // atTerminal runs a ctl command for a user who types an answer. It returns the question
@@ -19,7 +21,7 @@ func atTerminal(t *testing.T, typed string, args ...string) (question string, ch
 		if r.Method == http.MethodPost {
 			changes = append(changes, r.URL.String())
 		}
-		fmt.Fprint(w, `{"status":"success","data":{"retention":"90d"}}`)
+		fmt.Fprintf(w, `{"status":"success","data":{"retention":"90d","shortening":"%s deletes 3 days"}}`, r.FormValue("retention"))
 	}))
 	defer server.Close()
 	var line commandLine
@@ -39,6 +41,8 @@ func TestACommandThatDestroysAsksAPerson(t *testing.T) {
 		"policies alter default --retention=30d":  "Lower the retention of policy default from 90d to 30d?",
 		"policies alter default --retention=720h": "from 90d to 720h?",
 		"tenants retention team-a 7m":             "Lower the retention of tenant team-a from 90d to 7m?",
+		"tenants retention team-a 7d":             "7d deletes 3 days",
+		"policies alter default --retention=1y6m": "minutes, not months",
 		"tenants delete team-a":                   "Delete tenant team-a?",
 	} {
 		args := strings.Fields(command)
@@ -50,7 +54,7 @@ func TestACommandThatDestroysAsksAPerson(t *testing.T) {
 		if question, changes, err := atTerminal(t, "Yes\n", args...); question == "" || err != nil || len(changes) != 1 {
 			t.Errorf("%s, confirmed: asked %q, did %q, %v", command, question, changes, err)
 		}
-		if question, changes, err := atTerminal(t, "", append(args, "--yes")...); question != "" || err != nil || len(changes) != 1 {
+		if question, changes, err := atTerminal(t, "", append(args, "--yes")...); strings.Contains(question, "?") || err != nil || len(changes) != 1 {
 			t.Errorf("%s --yes: asked %q, did %q, %v", command, question, changes, err)
 		}
 	}
@@ -64,5 +68,21 @@ func TestACommandThatDestroysAsksAPerson(t *testing.T) {
 func TestAScriptIsNeverAsked(t *testing.T) {
 	if asked, _, err := ctl(t, `{"status":"success"}`, "sets", "remove", "4", "9"); err != nil || asked != "POST /api/v1/admin/sets/members?remove=9&set=4" {
 		t.Errorf("it asked for %q, %v", asked, err)
+	}
+}
+
+func TestOnlyAYesConfirmsADoubtfulRetention(t *testing.T) {
+	_, changes, err := atTerminal(t, "y\n", "tenants", "retention", "a", "6m")
+	require.NoError(t, err)
+	require.Equal(t, []string{"/api/v1/admin/tenants/retention?retention=0h6m&tenant=a"}, changes)
+	for command, sends := range map[string]string{
+		"tenants retention a 6m":                  "retention=6m",
+		"tenants retention a 6m --yes":            "retention=0h6m",
+		"policies alter a --retention=1y6m":       "retention=1y6m",
+		"policies alter a --retention=1y6m --yes": "retention=8760h6m",
+	} {
+		asked, _, err := ctl(t, `{"status":"success"}`, strings.Fields(command)...)
+		require.NoError(t, err)
+		require.Contains(t, asked, sends, command)
 	}
 }

@@ -44,8 +44,8 @@ type ctlPoliciesAlter struct {
 	Policy string `arg:"" placeholder:"NAME" help:"The policy's name."`
 }
 
-func (c *ctlPoliciesAlter) run(ctx context.Context, p process) error {
-	if err := c.confirmRetention(ctx, p, &c.adminFlags, "policy", c.Policy, c.Retention); err != nil {
+func (c *ctlPoliciesAlter) run(ctx context.Context, p process) (err error) {
+	if c.Retention, err = c.confirmRetention(ctx, p, &c.adminFlags, "policy", c.Policy, c.Retention); err != nil {
 		return err
 	}
 	return c.change(ctx, p, "policies/alter", c.parameters(c.Policy))

@@ -113,8 +113,8 @@ type ctlTenantsRetention struct {
 	Retention string `arg:"" placeholder:"DURATION" help:"Maximum age of its samples; 0s for that of its policy."`
 }
 
-func (c *ctlTenantsRetention) run(ctx context.Context, p process) error {
-	if err := c.confirmRetention(ctx, p, &c.adminFlags, "tenant", c.Tenant, c.Retention); err != nil {
+func (c *ctlTenantsRetention) run(ctx context.Context, p process) (err error) {
+	if c.Retention, err = c.confirmRetention(ctx, p, &c.adminFlags, "tenant", c.Tenant, c.Retention); err != nil {
 		return err
 	}
 	return c.change(ctx, p, "tenants/retention", url.Values{"tenant": {c.Tenant}, "retention": {c.Retention}})

@@ -30,6 +30,9 @@ func (b Buckets) Altered(changes map[string]string) (Buckets, error) {
 			return Buckets{}, fmt.Errorf("%s: %w", name, err)
 		}
 	}
+	if err := DoubtRetention(changes["retention"]); err != nil && b.Span > b.Retention {
+		return Buckets{}, fmt.Errorf("buckets.span is more than buckets.retention: %w", err)
+	}
 	for _, rule := range bucketRules(&b) {
 		if !rule.holds {
 			return Buckets{}, fmt.Errorf("%s is more than %s", rule.lower, rule.upper)

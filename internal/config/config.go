@@ -13,6 +13,8 @@ type Config struct {
 	borrowable borrowable
 	// doubts has a line for each of Doubts.
 	doubts string
+	// retentionDoubt is the result of RetentionDoubt.
+	retentionDoubt string
 	// spelled is set by Load.
 	spelled      spelled
 	HTTP         HTTP

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Doubts lists the valid values of the file that are hardly meant as they are read, each with its
-// line. They are no errors, because a server that has run with them must start again.
+// Doubts lists the valid values that are hardly meant as they are read, each with its
+// line or flag. They are no errors, because a server that has run with them must start again.
 func (c *Config) Doubts() []string {
 	return strings.FieldsFunc(c.doubts, func(r rune) bool { return r == '\n' })
 }
@@ -17,14 +17,18 @@ func (c *Config) Doubts() []string {
 // noteDoubts looks at all values below the node of a setting that has been read.
 func (l *loader) noteDoubts(file string, s *setting, node *yaml.Node) {
 	if err := l.doubt(s, node); err != nil {
-		doubt := &Error{Origin: origin(file, node), Setting: s.path, Err: err}
-		l.config.doubts += doubt.Error() + "\n"
+		l.noteDoubt(origin(file, node), s.path, err)
 	}
 	for i, child := range node.Content {
 		if node.Kind != yaml.MappingNode || i%2 == 0 || !hasGroups(node.Content[i-1].Value) {
 			l.noteDoubts(file, s, child)
 		}
 	}
+}
+
+func (l *loader) noteDoubt(from, path string, err error) {
+	doubt := &Error{Origin: from, Setting: path, Err: err}
+	l.config.doubts += doubt.Error() + "\n"
 }
 
 // hasGroups reports whether ${name} in a field of a relabelling rule is a group of its regular expression.

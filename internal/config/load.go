@@ -45,6 +45,7 @@ func LoadExpanded(path string, env Environment, overrides ...Override) (Config, 
 	}
 	l.noteSpelled()
 	l.defaultAccess()
+	l.checkRetentions()
 	l.checkTogether()
 	if len(l.errs) > 0 {
 		for _, doubt := range l.config.Doubts() { // it may be the cause
@@ -60,13 +61,14 @@ type loader struct {
 	config  *Config
 	known   []setting         // bound to config
 	origins map[string]string // by path, only for settings that were set
+	written map[string]string // the texts of those settings
 	env     Environment
 	errs    []error
 }
 
 func newLoader() *loader {
 	c := Default()
-	return &loader{config: &c, known: settings(&c), origins: map[string]string{}}
+	return &loader{config: &c, known: settings(&c), origins: map[string]string{}, written: map[string]string{}}
 }
 
 func (l *loader) readFile(name string, content []byte) error {
@@ -188,7 +190,7 @@ func (l *loader) set(from, path, text string) {
 		l.fail(from, path, err)
 		return
 	}
-	l.origins[path] = from
+	l.origins[path], l.written[path] = from, text
 }
 
 // checkTogether checks the rules between two settings. Each error is reported where the

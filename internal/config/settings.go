@@ -231,7 +231,7 @@ func bucketSettings(b *Buckets) []setting {
 			countValue{&b.Replicas, 1, 9}},
 		{"buckets.late_window", "How long a bucket waits after its end before it is sealed; up to twice as long while [late samples](remote-write.md#out-of-order-and-duplicate-samples) arrive. At most `buckets.span`.",
 			durationValue{&b.LateWindow, time.Second, year}},
-		{"buckets.retention", "Limits the age of samples (400). A bucket is dropped when all of it is older. At least `buckets.span`. If absent, a longer stored retention stays.",
+		{"buckets.retention", "Limits the age of samples (400). A bucket is dropped when all of it is older. At least `buckets.span`. If absent or [doubtful](cluster.md#doubtful-retentions), a longer stored retention stays.",
 			durationValue{&b.Retention, minute, 100 * year}},
 		{"buckets.future_bound", "Limits how far a sample may be ahead of the clock (400). At most `buckets.span`.",
 			durationValue{&b.FutureBound, time.Second, day}},

@@ -150,7 +150,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		return d, nil
 	}
 	if _, err := strconv.ParseFloat(packed, 64); err == nil {
-		return 0, fmt.Errorf("%q is not a duration: it has no unit; write %ss for seconds", text, packed)
+		return 0, fmt.Errorf("%q is not a duration: it has no unit; write %ss for seconds, or %[2]sd for days", text, packed)
 	}
 	return 0, fmt.Errorf("%q is not a duration such as 30s, 5m, 24h or 1d12h, the largest unit first", text)
 }

@@ -104,6 +104,7 @@ func (n *Node) followTenantsFile(ctx context.Context) {
 		Path:     n.reloader.tenantsFile,
 		Leads:    func() bool { _, leads := n.meta.LeadingSince(); return leads },
 		Applied:  func(err error) { n.reloader.metrics.note(tenantsFileName, err, n.options.Now()) },
+		Now:      n.options.Now,
 		Logger:   n.logger,
 	}
 	follower.Run(ctx)

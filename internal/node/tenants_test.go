@@ -312,7 +312,7 @@ func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
 	var log logBuffer
 	follower := registry.Follower{
 		Registry: registry.Registry{Client: n.meta.Client}, Path: func() string { return s.MultiTenancy.TenantsFile },
-		Leads: func() bool { return true }, Applied: func(error) {}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		Leads: func() bool { return true }, Applied: func(error) {}, Now: testserver.Now, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -11,6 +11,7 @@
 //
 //   - Settings replace only a value that they once had. So neither an upgrade nor a restart undoes
 //     a command.
+//   - A doubtful retention shortens no policy.
 //   - A node that has lost its agreed values causes no change.
 //   - Reading the files again changes no setting. It can only keep buckets from being dropped.
 package declared

@@ -52,7 +52,11 @@ func (f *files) read(live *config.Live, tenants registry.Registry) reading {
 	} else if path != "" || r.running.Cluster.HasRole("meta") {
 		r.report.Shared[problems.TenantsFile] = digest(fmt.Sprint(f.tenants.Limits, f.tenants.Policies, f.tenants.Tenants))
 	}
-	r.report.Doubts = append(f.tenants.Doubts(), f.settings.Doubts()...)
+	safe, withheld := tenants.Withhold(f.tenants) // the metadata leader reports those as errors of the file
+	r.report.Doubts = append(safe.Doubts(), f.settings.Doubts()...)
+	// A withheld retention may be meant as any other. So it stops drops and edits as an invalid file does.
+	policy := tenants.Client.Map().PolicyNamed(metasvc.DefaultPolicyName)
+	r.invalid = r.invalid || len(withheld) > 0 || isWithheld(r.running, policy) || isWithheld(&f.settings, policy)
 	r.retentions = tenants.Retentions(f.tenants)
 	asking := &f.settings
 	if asking.RetentionAbsent() { // an absent setting deletes nothing
@@ -62,6 +66,12 @@ func (f *files) read(live *config.Live, tenants registry.Registry) reading {
 		r.retentions[metasvc.DefaultPolicyName] = max(r.retentions[metasvc.DefaultPolicyName], asking.Buckets.Retention)
 	}
 	return r
+}
+
+// isWithheld reports whether settings have a doubtful retention that may shorten the default
+// policy's. The policy is nil while the node does not know it.
+func isWithheld(settings *config.Config, policy *metasvc.Policy) bool {
+	return settings.RetentionDoubt() != "" && (policy == nil || settings.Buckets.Retention < policy.Retention)
 }
 
 // reject notes why a file cannot be read. A missing one asks for nothing new.

@@ -34,7 +34,7 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.CreateTenant(t.Context(), "old", 1))
-	r := New(Config{Settings: live, Client: client, Logger: slog.New(slog.DiscardHandler)})
+	r := New(Config{Settings: live, Client: client, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
 	asks := func(policy string, days time.Duration, invalid bool) {
 		t.Helper()
 		r.read()
@@ -56,9 +56,22 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	asks("default", 365, false) // it may be half written
 	asks("default", 40, false)
 
+	save(settings, "buckets: {retention: 7d}")
+	asks("default", 40, false)
+	require.Contains(t, r.Report().Shortening, "from 30d to 1w deletes 0 days")
+	save(settings, "buckets: {retention: 2d6m}")
+	asks("default", 7, true)
+	require.Empty(t, r.Report().Shortening)
+	save(settings, "")
+	asks("default", 40, true)
+	asks("default", 40, false)
+
 	empty := r.Report().Shared[problems.TenantsFile]
 	require.Empty(t, r.Report().Doubts)
 	save(tenants, "tenants: {old: {retention: 6m}}")
+	asks("default", 40, true)                                                    // it is withheld, and may mean any retention
+	require.NoError(t, client.SetTenantRetention(t.Context(), 1, 6*time.Minute)) // as an older version did
+	r.read()
 	asks("default", 40, false)
 	require.Len(t, r.Report().Doubts, 1)
 	require.Contains(t, r.Report().Doubts[0], "not months")

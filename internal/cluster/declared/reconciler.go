@@ -44,8 +44,9 @@ type Reconciler struct {
 	// These belong to Run.
 
 	files         files
-	policy        *metasvc.Policy   // the default policy, as it was last seen
-	values        map[string]string // of policy
+	policy        *metasvc.Policy          // the default policy, as it was last seen
+	values        map[string]string        // of policy
+	retentions    map[string]time.Duration // of all policies by name, as they were last seen
 	agreed, saved map[string]string
 	failure       string // the last one that was logged
 }
@@ -62,6 +63,9 @@ func New(cfg Config) *Reconciler {
 		cfg.Logger.Warn("the agreed settings cannot be read, and are recorded again", "path", r.path, "err", err)
 	}
 	r.agreed = r.saved
+	// A single node may alter its policy before Run sees the earlier retention.
+	before, _ := config.ParseDuration(r.saved["retention"]) // 0 if none is recorded
+	r.retentions = map[string]time.Duration{metasvc.DefaultPolicyName: before}
 	r.read()
 	return r
 }
@@ -78,6 +82,9 @@ func (r *Reconciler) Report() problems.Settings {
 	}
 	if p := r.cfg.Client.Map().PolicyNamed(metasvc.DefaultPolicyName); p != nil {
 		report.Buckets = r.unmet(registry.BucketsOf(p.PolicySpec).Values())
+		if isWithheld(last.running, p) {
+			report.Withheld = last.running.RetentionDoubt()
+		}
 	}
 	return report
 }
@@ -121,6 +128,7 @@ func (r *Reconciler) Run(ctx context.Context) {
 // see a file that is half written.
 func (r *Reconciler) read() {
 	now := r.files.read(r.cfg.Settings, r.registry)
+	now.report.Shortening = r.pendingShortening().String()
 	d := &metasvc.Declaration{Retentions: maps.Clone(now.retentions), Invalid: now.invalid, Buckets: r.given, Agreed: r.agreed}
 	if before := r.last.Swap(&now); before != nil {
 		d.Invalid = d.Invalid || before.invalid
@@ -136,6 +144,7 @@ func (r *Reconciler) observe() bool {
 	if !r.cfg.Client.MapCurrent() {
 		return false
 	}
+	r.warnOfShortenings()
 	p := r.cfg.Client.Map().PolicyNamed(metasvc.DefaultPolicyName)
 	if p == nil || r.policy != nil && p.Equal(r.policy.PolicySpec) {
 		return p != nil

@@ -152,7 +152,7 @@ func (s *Service) newController(group *raftset.Group, machine *metasvc.StateMach
 		Logger:            s.config.Logger,
 		Registerer:        metrics,
 
-		RetentionAbsent: s.config.Settings.RetentionAbsent(),
+		RetentionAbsent: s.config.Settings.RetentionAbsent() || s.config.Settings.RetentionDoubt() != "", // neither may shorten it
 		ReplicasAbsent:  s.config.Settings.ReplicasAbsent(),
 		ShardsAbsent:    s.config.Settings.ShardsAbsent(),
 		Founders:        s.config.Settings.Cluster.Expect,

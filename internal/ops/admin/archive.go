@@ -230,6 +230,9 @@ func (a *archiveAPI) createBackup(r *http.Request) (any, error) {
 		if keep, err = config.ParseDuration(text); err != nil || keep < 0 {
 			return nil, quorate.Errorf(quorate.Invalid, "keep %q is not a duration such as 90d", text)
 		}
+		if err := config.DoubtRetention(text); err != nil {
+			return nil, quorate.Errorf(quorate.Invalid, "keep %w", err)
+		}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()

@@ -73,6 +73,8 @@ type PolicyDetails struct {
 	Horizon string   `json:"horizon,omitempty"`
 	Tenants int      `json:"tenants"`
 	Buckets []Bucket `json:"buckets"`
+	// Shortening says what the parameter retention would delete, if it is shorter.
+	Shortening string `json:"shortening,omitempty"`
 }
 
 func (a *policyAPI) describePolicy(r *http.Request) (any, error) {
@@ -80,7 +82,12 @@ func (a *policyAPI) describePolicy(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	retention, err := parseRetention(r)
+	if err != nil {
+		return nil, err
+	}
 	d := PolicyDetails{Policy: a.listPolicy(p), Buckets: []Bucket{}}
+	d.Shortening = a.tenancy.PolicyShortening(p.ID, p.Retention, retention, a.now()).String()
 	if p.Horizon != metasvc.NoHorizon {
 		d.Horizon = quorate.FormatTime(p.Horizon)
 	}
@@ -115,10 +122,27 @@ func policyValues(r *http.Request) map[string]string {
 // as the settings.
 func (a *policyAPI) alterPolicy(r *http.Request) (any, error) {
 	name := r.FormValue("policy")
+	retention, err := parseRetention(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return nil, err
+	}
+	var shortening registry.Shortening
+	if before := a.client.Map().PolicyNamed(name); before != nil { // AlterPolicy reports a missing one
+		if err := rejectDoubtful(r, retention, before.Retention); err != nil {
+			return nil, fmt.Errorf("policy %q: %w", name, err)
+		}
+		shortening = a.tenancy.PolicyShortening(before.ID, before.Retention, retention, a.now())
+	}
 	if err := a.tenancy.AlterPolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
 	}
 	m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Policies[name] != nil })
+	if effect := shortening.String(); effect != "" {
+		warnings = append(warnings, effect)
+	}
 	policy := m.PolicyNamed(name)
 	declared := metasvc.Declared(m.Nodes(), slices.Values(a.cluster.beatList(r.Context())), time.Time{}, a.now())
 	if longest, nodes := declared.Longest(policy); len(nodes) > 0 {
@@ -132,6 +156,13 @@ func (a *policyAPI) alterPolicy(r *http.Request) (any, error) {
 // of the default policy.
 func (a *policyAPI) createPolicy(r *http.Request) (any, error) {
 	name := r.FormValue("policy")
+	base, err := a.tenancy.Policy("")
+	if err != nil {
+		return nil, err
+	}
+	if err := registry.DoubtNewPolicy(base.PolicySpec, policyValues(r)); err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "policy %q: the retention %w", name, err)
+	}
 	if err := a.tenancy.CreatePolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
 	}

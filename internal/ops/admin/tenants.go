@@ -140,6 +140,8 @@ type TenantDetails struct {
 
 	Placements []Placement `json:"placements"`
 	Limits     []Limit     `json:"limits"`
+	// Shortening says what the parameter retention would delete, if it is shorter.
+	Shortening string `json:"shortening,omitempty"`
 }
 
 // Placement is the policy that applies to a tenant's samples from a time on.
@@ -153,8 +155,13 @@ func (a *tenantAPI) describeTenant(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	retention, err := parseRetention(r)
+	if err != nil {
+		return nil, err
+	}
 	m := a.client.Map()
 	d := TenantDetails{Tenant: a.listTenant(m, t), Limits: listLimits(m, t.Overrides)}
+	d.Shortening = a.tenancy.TenantShortening(t, retention, a.now()).String()
 	for _, p := range t.Placements {
 		placement := Placement{From: placedFrom(p.From)}
 		if policy := m.Policy(p.Policy); policy != nil {
@@ -172,25 +179,33 @@ func (a *tenantAPI) setRetention(r *http.Request) (any, error) {
 	if name == "" || text == "" {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameters tenant and retention are both needed, as in tenant=team-a&retention=7d")
 	}
-	retention, err := model.ParseDuration(text)
+	retention, err := parseRetention(r)
 	if err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "retention %q is not a duration such as 12h or 7d: %w", text, err)
+		return nil, err
+	}
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return nil, err
 	}
 	tenant, err := a.tenancy.Find(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.client.SetTenantRetention(r.Context(), tenant.ID, time.Duration(retention)); err != nil {
+	if err := rejectDoubtful(r, retention, tenant.Retention); err != nil {
 		return nil, err
 	}
-	if tenant, err = a.tenancy.Find(r.Context(), name); err != nil {
+	warnings := a.tenantsFile.keptOf(tenant, func(t registry.Tenant) bool { return t.Retention != "" })
+	if effect := a.tenancy.TenantShortening(tenant, retention, a.now()).String(); effect != "" {
+		warnings = append(warnings, effect)
+	}
+	if err := a.client.SetTenantRetention(r.Context(), tenant.ID, retention); err != nil {
 		return nil, err
 	}
+	tenant.Retention = retention
 	return warned{struct {
 		Tenant    string `json:"tenant"`
 		Retention string `json:"retention"`
 		Warning   string `json:"warning,omitempty"`
-	}{name, retention.String(), a.tenancy.RetentionWarning(tenant)}, a.tenantsFile.keptOf(tenant, func(t registry.Tenant) bool { return t.Retention != "" })}, nil
+	}{name, model.Duration(retention).String(), a.tenancy.RetentionWarning(tenant)}, warnings}, nil
 }
 
 // Pair is one HA cluster of Prometheus servers in the response of GET /api/v1/admin/pairs.

@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,6 +29,10 @@ type Settings struct {
 	Doubts []string `json:"doubts,omitempty"`
 	// Buckets are the settings buckets.* that differ from the default policy.
 	Buckets map[string]Unmet `json:"buckets,omitempty"`
+	// Withheld is the doubt that keeps the running buckets.retention from shortening the default policy.
+	Withheld string `json:"withheld,omitempty"`
+	// Shortening says what the saved buckets.retention deletes when it comes into force.
+	Shortening string `json:"shortening,omitempty"`
 	// Shared has digests of the settings and files that must be equal on all nodes that report them.
 	Shared map[string]string `json:"shared,omitempty"`
 	// NoGateway means that cluster.roles lacks gateway.
@@ -112,6 +117,9 @@ func (f *finder) pendingSettings(n *metasvc.Node, s Settings) {
 	if len(s.Restart) > 0 {
 		p.Todo, p.Command = "Restart the node.", "quorate ctl nodes ok-to-stop "+n.ID.Name
 	}
+	if s.Shortening != "" && slices.Contains(s.Restart, "buckets.retention") {
+		p.Todo = "Check buckets.retention: " + s.Shortening + ". Then restart the node."
+	}
 	f.add(p)
 }
 
@@ -168,7 +176,26 @@ func (f *finder) unmetBuckets(buckets nodeGroups, inForce map[string]string) {
 		if len(asked) == 1 && name != "retention" { // offer no command that deletes samples
 			p.Command = fmt.Sprintf("quorate ctl policies alter default --%s=%s", strings.ReplaceAll(name, "_", "-"), asked[0])
 		}
+		if name == "retention" {
+			f.explainRetention(&p)
+		}
 		f.add(p)
+	}
+}
+
+// explainRetention adds to the problem of an unmet buckets.retention why it is withheld, or else what it will delete.
+func (f *finder) explainRetention(p *Problem) {
+	var withheld, shortening string
+	for _, n := range f.Map.Nodes() {
+		s := f.Reports[n.ID].Settings
+		withheld, shortening = cmp.Or(withheld, s.Withheld), cmp.Or(shortening, s.Shortening)
+	}
+	switch {
+	case withheld != "":
+		p.Self = "It applies no doubtful retention, and drops no day until the value is corrected."
+		p.Todo = "Correct the value, and restart: " + withheld + "."
+	case shortening != "":
+		p.Todo = "Check the value: " + shortening + ". " + p.Todo
 	}
 }
 
@@ -205,7 +232,7 @@ func (f *finder) retentions() (ofDefault bool) {
 		f.add(Problem{
 			ID: "retention/unknown", Level: Attention, Nodes: nodes, What: "Days past their retention are not dropped",
 			Effect: "The disks fill further.", Self: "It waits to learn which retention the files of " + and(nodes) + " ask for.",
-			Todo: "Start or upgrade such a node, or correct its invalid file. Drain a node that stays down.", Command: "quorate ctl nodes list",
+			Todo: "Start or upgrade such a node, or correct its invalid file or doubtful retention. Drain a node that stays down.", Command: "quorate ctl nodes list",
 		})
 	}
 	return ofDefault

@@ -28,6 +28,9 @@ func TestWhatAFileSaysIsInForceOrAProblem(t *testing.T) {
 		"gateway has no effect on n2 and n3":         {NoGateway: true},
 		"ctl policies alter default --local-for=2d":  {Buckets: map[string]Unmet{"local_for": {"2d", "0s"}}},
 		"ctl policies describe default":              {Buckets: map[string]Unmet{"retention": {"1w", "30d"}}},
+		"restart: 6m counts minutes":                 {Buckets: map[string]Unmet{"retention": {"6m", "30d"}}, Withheld: "6m counts minutes"},
+		"it deletes 3 days. To keep 30d":             {Buckets: map[string]Unmet{"retention": {"1w", "30d"}}, Shortening: "it deletes 3 days"},
+		"it deletes 3 days. Then restart":            {Restart: []string{"buckets.retention"}, Shortening: "it deletes 3 days"},
 	} {
 		s := newStory(t)
 		s.Reports[node("n1")] = Report{Settings: Settings{Shared: map[string]string{"alerting": "1"}}}

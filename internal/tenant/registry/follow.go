@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/metasvc"
 )
 
 const (
@@ -30,6 +31,7 @@ type Follower struct {
 	// Applied is told after each comparison why the cluster does not have the state of the file, or nil.
 	// That is also so while there is no file, or another node leads.
 	Applied func(error)
+	Now     func() time.Time
 	Logger  *slog.Logger
 
 	// lastError is the error of the last pass. An error is logged when it lasts for more
@@ -68,9 +70,13 @@ func (f *Follower) pass(ctx context.Context) error {
 	refused := err != nil
 	if !refused {
 		var changed []string
+		before := f.Registry.tenantsOf(file)
 		changed, refused, err = f.Registry.Reconcile(ctx, file)
 		for _, what := range changed {
 			f.Logger.Info("tenants file applied", "path", path, "change", what)
+		}
+		if len(changed) > 0 {
+			f.warnOfShortenings(before, f.Registry.tenantsOf(file))
 		}
 	}
 	if err == nil {
@@ -88,6 +94,15 @@ func (f *Follower) pass(ctx context.Context) error {
 	}
 	f.lastError, f.logged = err.Error(), lasts
 	return err
+}
+
+// warnOfShortenings logs what the new retentions of tenants delete.
+func (f *Follower) warnOfShortenings(before, after map[string]metasvc.Tenant) {
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if effect := f.Registry.TenantShortening(before[name], after[name].Retention, f.Now()).String(); effect != "" {
+			f.Logger.Warn("retention shortened", "tenant", name, "effect", effect)
+		}
+	}
 }
 
 // warn logs what has no effect in an applied file, once.

@@ -15,12 +15,17 @@ import (
 
 // Reconcile brings the cluster into the state of a file. It returns what it has changed.
 // A file that contradicts the cluster is rejected and changes nothing. After another error it goes on
-// with the rest, and the error joins all of them.
+// with the rest, and the error joins all of them. A withheld retention is such an error.
 func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, rejected bool, err error) {
 	if err := r.check(ctx, f); err != nil {
 		return nil, true, err
 	}
-	var failed []error
+	if f.hasDoubtfulPolicy() { // an old map may lack the policy, which Withhold would take for a new one
+		if err := r.Client.ConfirmMap(ctx); err != nil {
+			return nil, false, err
+		}
+	}
+	f, failed := r.Withhold(f)
 	r.compare(ctx, f, func(what string, change func() error) {
 		if err := change(); err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", what, err))
@@ -35,6 +40,7 @@ func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, reje
 // cluster has none.
 func (r Registry) Awaits(ctx context.Context, f File) (missing bool) {
 	if r.check(ctx, f) == nil {
+		f, _ = r.Withhold(f)
 		r.compare(ctx, f, func(string, func() error) { missing = true })
 	}
 	return missing

@@ -1,13 +1,10 @@
 package registry
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // Retentions returns the longest retention that a file asks of each policy, by its name. A tenant's
@@ -24,36 +21,30 @@ func (r Registry) Retentions(f File) map[string]time.Duration {
 	for name, values := range f.Policies {
 		ask(name, values["retention"])
 	}
-	if len(f.Tenants) == 0 {
-		return longest
-	}
-	policies := r.policiesOfTenants()
+	stored := r.tenantsOf(f)
 	for name, t := range f.Tenants {
-		ask(cmp.Or(t.Policy, policies[name]), t.Retention)
+		if placements := stored[name].Placements; t.Policy == "" && len(placements) > 0 {
+			if p := r.Client.Map().Policy(placements[len(placements)-1].Policy); p != nil {
+				t.Policy = p.Name
+			}
+		}
+		ask(t.Policy, t.Retention)
 	}
 	return longest
 }
 
-// Doubts lists the retentions of tenants that are probably meant as months. Such a slip deletes samples.
-func (f File) Doubts() (doubts []string) {
-	for name, t := range f.Tenants {
-		if retention, _ := config.ParseDuration(t.Retention); retention > 0 && retention < time.Hour && strings.HasSuffix(t.Retention, "m") {
-			doubts = append(doubts, fmt.Sprintf("tenants.%s: the retention %s is in minutes, not months; write days, or %.0fs if you mean that", name, t.Retention, retention.Seconds()))
-		}
+// tenantsOf returns the stored tenants that have a retention in a file, by their names there.
+func (r Registry) tenantsOf(f File) map[string]metasvc.Tenant {
+	if len(f.Tenants) == 0 {
+		return nil
 	}
-	slices.Sort(doubts)
-	return doubts
-}
-
-// policiesOfTenants returns the name of each tenant's latest policy, by its names.
-func (r Registry) policiesOfTenants() map[string]string {
-	policies := make(map[string]string)
+	stored := make(map[string]metasvc.Tenant)
 	for _, t := range r.Client.Tenants() {
-		if p := r.Client.Map().Policy(t.Placements[len(t.Placements)-1].Policy); p != nil {
-			for name := range t.Names() {
-				policies[name] = p.Name
+		for name := range t.Names() {
+			if f.Tenants[name].Retention != "" {
+				stored[name] = t
 			}
 		}
 	}
-	return policies
+	return stored
 }

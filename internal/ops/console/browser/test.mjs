@@ -492,6 +492,8 @@ test('a retention is shortened in a dialog, which warns of one that is too long'
   await page.getByText('quorate ctl tenants retention globex 9d').waitFor();
   assert.deepEqual(await violations(page), []);
   await page.keyboard.press('Enter');
+  await page.getByRole('dialog').getByRole('status').filter({ hasText: /It is changed.*to 9d deletes/ }).waitFor();
+  await page.keyboard.press('Escape');
   await page.getByRole('row', { name: /globex.* 9d / }).waitFor();
 }));
 

@@ -1,0 +1,41 @@
+package admin_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/testing/testserver"
+)
+
+func TestARetentionIsRejectedIfDoubtfulAndSaysWhatItDeletes(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	n.WriteJobs(t, testserver.Now().Add(-10*24*time.Hour), 1)
+	const oneDay = "from 30d to 5d deletes the samples of up to 1 stored day"
+	for _, step := range []struct {
+		request string
+		status  int
+		says    string
+	}{
+		{"POST tenants/retention?tenant=anonymous&retention=6m", http.StatusBadRequest, "by writing 0h6m"},
+		{"GET describe/tenant?tenant=anonymous&retention=5d", http.StatusOK, oneDay},
+		{"GET describe/policy?retention=5d", http.StatusOK, oneDay},
+		{"POST tenants/retention?tenant=anonymous&retention=5d", http.StatusOK, oneDay},
+		{"POST tenants/retention?tenant=anonymous&retention=0h6m", http.StatusOK, `"retention":"6m"`},
+		{"POST tenants/retention?tenant=anonymous&retention=6m", http.StatusOK, `"retention":"6m"`},
+		{"POST policies/create?policy=p&retention=1y6m", http.StatusBadRequest, "not months"},
+		{"POST policies/create?policy=p&retention=50m&span=30m&late_window=1m&shards=1", http.StatusOK, `"retention":"50m"`},
+		{"POST policies/alter?policy=p&retention=40m", http.StatusBadRequest, "not months"},
+		{"POST policies/alter?policy=p&retention=0h40m", http.StatusOK, "from 50m to 40m deletes"},
+		{"POST backups/create?name=b&keep=6m", http.StatusBadRequest, "not months"},
+	} {
+		method, path, _ := strings.Cut(step.request, " ")
+		status, text := n.RequestAdmin(t, method, "/api/v1/admin/"+path, nil)
+		require.Equal(t, step.status, status, "%s: %s", step.request, text)
+		require.Contains(t, text, step.says, step.request)
+	}
+}

@@ -1,0 +1,79 @@
+package registry
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Doubts lists the retentions of a file that probably have the wrong unit.
+func (f File) Doubts() (doubts []string) {
+	for name, values := range f.Policies {
+		if err := DoubtNewPolicy(metasvc.DefaultPolicy(), values); err != nil {
+			doubts = append(doubts, fmt.Sprintf("policies.%s: the retention %v", name, err))
+		}
+	}
+	for name, t := range f.Tenants {
+		if err := config.DoubtRetention(t.Retention); err != nil {
+			doubts = append(doubts, fmt.Sprintf("tenants.%s: the retention %v", name, err))
+		}
+	}
+	slices.Sort(doubts)
+	return doubts
+}
+
+func (f File) hasDoubtfulPolicy() bool {
+	for _, values := range f.Policies {
+		if config.DoubtRetention(values["retention"]) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// DoubtNewPolicy is config.DoubtRetention for a policy that is created from a base and some other values.
+func DoubtNewPolicy(base metasvc.PolicySpec, values map[string]string) error {
+	if b, err := BucketsOf(base).Altered(values); err == nil && b.ForTests() {
+		return nil
+	}
+	return config.DoubtRetention(values["retention"])
+}
+
+// Withhold returns a file without the doubtful retentions that would shorten one in force, and an
+// error for each of them. The others stay: to leave out 1y6m in favour of 30d would delete more.
+func (r Registry) Withhold(f File) (safe File, withheld []error) {
+	withholds := func(at, text string, inForce time.Duration) bool {
+		doubt := config.DoubtRetention(text)
+		if retention, _ := config.ParseDuration(text); doubt == nil || inForce != 0 && retention >= inForce {
+			return false
+		}
+		stays := "that of its policy"
+		if inForce != 0 {
+			stays = model.Duration(inForce).String()
+		}
+		withheld = append(withheld, quorate.Errorf(quorate.Invalid, "%s: the retention is not applied, and %s stays in force: %w", at, stays, doubt))
+		return true
+	}
+	f.Policies, f.Tenants = maps.Clone(f.Policies), maps.Clone(f.Tenants)
+	for _, name := range slices.Sorted(maps.Keys(f.Policies)) {
+		if p := r.Client.Map().PolicyNamed(name); p != nil && withholds("policies."+name, f.Policies[name]["retention"], p.Retention) {
+			f.Policies[name] = maps.Clone(f.Policies[name])
+			delete(f.Policies[name], "retention")
+		}
+	}
+	stored := r.tenantsOf(f)
+	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
+		if t := f.Tenants[name]; t.Retention != "" && withholds("tenants."+name, t.Retention, stored[name].Retention) {
+			t.Retention = ""
+			f.Tenants[name] = t
+		}
+	}
+	return f, withheld
+}
