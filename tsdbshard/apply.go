@@ -117,7 +117,7 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 			return nil, fmt.Errorf("command %d: %w", k, err)
 		}
 		counts.addResult(&w.result)
-		counts.outOfOrder += w.outOfOrder
+		counts.outOfOrder += len(w.result.Late)
 		if whole := w.result.Status != wire.BatchApplied; whole || w.result.Refused > 0 {
 			s.st.refusals.note(refusedPart{index: index, command: k, whole: whole, rows: w.refused})
 		}
@@ -147,7 +147,6 @@ type batchWriter struct {
 	result  wire.BatchResult
 	refused []refusedRow
 
-	outOfOrder int
 	mint, maxt int64 // of the samples stored; mint > maxt while there are none
 }
 
@@ -264,10 +263,11 @@ func (w *batchWriter) judgeSample(section wire.Section, row int, newest, s *newe
 		return inOrder
 	case s.time < newest.time:
 		w.stored(s.time)
-		w.outOfOrder++
+		w.result.Late = append(w.result.Late, w.batch.NumberOf(section, row))
 		return late
 	case s.bits == newest.bits && s.start == newest.start && s.kind == newest.kind:
 		w.result.Duplicates++
+		w.result.Skipped = append(w.result.Skipped, w.batch.NumberOf(section, row))
 		return duplicate
 	}
 	w.refuse(section, row, wire.RowConflict)
@@ -289,6 +289,9 @@ func (w *batchWriter) refuse(section wire.Section, row int, reason wire.RowReaso
 	}
 	w.result.Refused++
 	w.refused = append(w.refused, refusedRowOf(section, row))
+	if section != wire.SectionExemplars {
+		w.result.Skipped = append(w.result.Skipped, w.batch.NumberOf(section, row))
+	}
 }
 
 func (w *batchWriter) stored(t int64) {

@@ -113,6 +113,9 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 			res.First = wire.RefusedRow{Section: section, Row: row, Reason: why}
 		}
 		res.Refused++
+		if section != wire.SectionExemplars {
+			res.Skipped = append(res.Skipped, b.NumberOf(section, row))
+		}
 		if why == wire.RowOutOfBounds {
 			res.OutOfBounds++
 		}
@@ -127,11 +130,13 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 			s.keep(ts, text)
 		case ts == s.newest && identity == s.identity:
 			res.Duplicates++
+			res.Skipped = append(res.Skipped, b.NumberOf(section, i))
 		case ts == s.newest:
 			refuse(section, i, wire.RowConflict)
 			return
 		default:
 			s.keep(ts, text)
+			res.Late = append(res.Late, b.NumberOf(section, i))
 		}
 		*stored++
 	}

@@ -403,15 +403,13 @@ func (m *memcache) appendHistogram(ref uint32, s sample, bits uint64) error {
 	return nil
 }
 
-// addOutOfOrder stages a sample that is older than its series' newest. If a staged
-// sample has the same timestamp, nothing changes, since the first one wins. Timestamps
-// in older runs are not checked here: reads resolve them by age.
+// addOutOfOrder stages a sample that is older than its series' newest. If a staged sample has the same
+// timestamp, the new one begins the next run: reads resolve that by age, and FindRepeats needs both.
 func (m *memcache) addOutOfOrder(ref uint32, s outOfOrderSample) error {
-	row := m.row(ref)
-	x := m.extraOf(row)
-	for i := range x.outOfOrder {
-		if x.outOfOrder[i].t == s.t {
-			return nil
+	x := m.extraOf(m.row(ref))
+	if slices.ContainsFunc(x.outOfOrder, func(staged outOfOrderSample) bool { return staged.t == s.t }) {
+		if err := m.closeRun(x); err != nil {
+			return err
 		}
 	}
 	if s.histogram != nil {
@@ -423,6 +421,11 @@ func (m *memcache) addOutOfOrder(ref uint32, s outOfOrderSample) error {
 	if len(x.outOfOrder) < outOfOrderRows {
 		return nil
 	}
+	return m.closeRun(x)
+}
+
+// closeRun compresses the staged samples of a row.
+func (m *memcache) closeRun(x *rowExtra) error {
 	run, err := encodeOutOfOrder(&m.enc.chunk, x.outOfOrder)
 	if err != nil {
 		return err

@@ -522,7 +522,14 @@ type BatchResult struct {
 	// Unless it is empty, they exceed no limit, and it says which node has no memory for them.
 	NoMemory string `protobuf:"bytes,20,opt,name=no_memory,json=noMemory,proto3" json:"no_memory,omitempty"`
 	// Sets are being sealed, and that will make room for them.
-	MemoryComes   bool `protobuf:"varint,21,opt,name=memory_comes,json=memoryComes,proto3" json:"memory_comes,omitempty"`
+	MemoryComes bool `protobuf:"varint,21,opt,name=memory_comes,json=memoryComes,proto3" json:"memory_comes,omitempty"`
+	// Samples that count as stored and as no duplicates, although their series had that time: with the same
+	// value, and with another one. late_conflict is one of the latter; floats are numbered before histograms.
+	LateCopies    uint32 `protobuf:"varint,30,opt,name=late_copies,json=lateCopies,proto3" json:"late_copies,omitempty"`
+	LateConflicts uint32 `protobuf:"varint,31,opt,name=late_conflicts,json=lateConflicts,proto3" json:"late_conflicts,omitempty"`
+	LateConflict  uint32 `protobuf:"varint,32,opt,name=late_conflict,json=lateConflict,proto3" json:"late_conflict,omitempty"`
+	// Samples of which the leader has not looked that up.
+	Unchecked     uint32 `protobuf:"varint,33,opt,name=unchecked,proto3" json:"unchecked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,6 +667,34 @@ func (x *BatchResult) GetMemoryComes() bool {
 		return x.MemoryComes
 	}
 	return false
+}
+
+func (x *BatchResult) GetLateCopies() uint32 {
+	if x != nil {
+		return x.LateCopies
+	}
+	return 0
+}
+
+func (x *BatchResult) GetLateConflicts() uint32 {
+	if x != nil {
+		return x.LateConflicts
+	}
+	return 0
+}
+
+func (x *BatchResult) GetLateConflict() uint32 {
+	if x != nil {
+		return x.LateConflict
+	}
+	return 0
+}
+
+func (x *BatchResult) GetUnchecked() uint32 {
+	if x != nil {
+		return x.Unchecked
+	}
+	return 0
 }
 
 // RefusedRow names a row of a batch.
@@ -810,7 +845,7 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\aRefusal\x12,\n" +
 	"\x05error\x18\x01 \x01(\v2\x16.quorate.node.v1.ErrorR\x05error\x12\x1c\n" +
 	"\tretriable\x18\x02 \x01(\bR\tretriable\x12/\n" +
-	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\xfc\x04\n" +
+	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\x87\x06\n" +
 	"\vBatchResult\x12;\n" +
 	"\x06status\x18\x01 \x01(\x0e2#.quorate.node.v1.BatchResult.StatusR\x06status\x12%\n" +
 	"\x0ebounds_version\x18\x02 \x01(\x04R\rboundsVersion\x12\x16\n" +
@@ -832,7 +867,12 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\n" +
 	"per_metric\x18\r \x01(\bR\tperMetric\x12\x1b\n" +
 	"\tno_memory\x18\x14 \x01(\tR\bnoMemory\x12!\n" +
-	"\fmemory_comes\x18\x15 \x01(\bR\vmemoryComes\"e\n" +
+	"\fmemory_comes\x18\x15 \x01(\bR\vmemoryComes\x12\x1f\n" +
+	"\vlate_copies\x18\x1e \x01(\rR\n" +
+	"lateCopies\x12%\n" +
+	"\x0elate_conflicts\x18\x1f \x01(\rR\rlateConflicts\x12#\n" +
+	"\rlate_conflict\x18  \x01(\rR\flateConflict\x12\x1c\n" +
+	"\tunchecked\x18! \x01(\rR\tunchecked\"e\n" +
 	"\x06Status\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\v\n" +
 	"\aAPPLIED\x10\x01\x12\x0f\n" +

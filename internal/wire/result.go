@@ -94,6 +94,13 @@ type BatchResult struct {
 	// is meaningful only if Refused > 0.
 	Refused, OutOfBounds int
 	First                RefusedRow
+	// Late has the samples that were older than the newest of their series, and Skipped the duplicates and
+	// the rejected samples. Both ascend, and do not leave the node.
+	Late, Skipped []SampleNumber
+	// Repeats is what the leader has found out after Apply.
+	Repeats Repeats
+	// Resent means that the router has sent the batch to another node before, which may have applied it.
+	Resent bool
 	// Defined has the refs of the batch's definitions, in order.
 	Defined []SeriesRef
 	// Excess has the positions of the definitions for which BatchTooManySeries has no

@@ -1,0 +1,221 @@
+package tsdbshard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb"
+	"github.com/prometheus/prometheus/tsdb/chunks"
+
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// FindRepeats looks up which samples of a batch that was just applied have a time that their series already
+// had. Apply cannot know that for late samples, nor for any sample of an overlay. base is the sealed set below
+// an overlay, or nil. The lookup ends when proceed returns false, or with an error; the remaining samples
+// count as unchecked then. It changes nothing, and only the counts of tenants depend on it.
+func (s *Shard) FindRepeats(batch []byte, applied *wire.BatchResult, base *SealedView, proceed func() bool) (wire.Repeats, error) {
+	f := repeatFinder{found: wire.Repeats{Unchecked: applied.MayRepeat(base != nil)}}
+	var err error
+	if f.view, err = s.View(); err != nil {
+		return f.found, err
+	}
+	defer f.view.Close()
+	if len(afterRemote(f.view.files)) < len(f.view.files) { // a write must not wait for an archive
+		return f.found, nil
+	}
+	if err := f.batch.Decode(batch); err != nil {
+		return f.found, err
+	}
+	if base != nil {
+		if f.base, err = newBaseReader(base.Tenant(f.batch.Tenant)); err != nil {
+			return f.found, err
+		}
+	}
+	for rows := f.candidates(applied); len(rows) > 0 && proceed(); {
+		n := sort.Search(len(rows), func(i int) bool { return rows[i].ref > rows[0].ref })
+		if err := f.read(rows[0].ref, rows[0].time, rows[n-1].time); err != nil {
+			return f.found, err
+		}
+		f.compare(rows[:n])
+		f.found.Unchecked, rows = f.found.Unchecked-n, rows[n:]
+	}
+	return f.found, nil
+}
+
+// repeatFinder is the work of FindRepeats. It relies on a memcache keeping every late sample until its flush:
+// a time is repeated if the parts of its series have it more than once.
+type repeatFinder struct {
+	view  *View
+	base  *baseReader // nil unless the set is an overlay
+	batch wire.Batch
+	found wire.Repeats
+
+	// For the current series. stored is ordered by time, and equal times by the log.
+	gatherer gatherer
+	parts    []part
+	stored   []sample
+}
+
+// candidate is a sample of the batch that may be a repeat.
+type candidate struct {
+	time   int64
+	ref    uint32
+	number wire.SampleNumber
+}
+
+// candidates returns the samples to look up, by series, then by time, then in the order of Apply.
+func (f *repeatFinder) candidates(applied *wire.BatchResult) []candidate {
+	b, numbers := &f.batch, applied.Late
+	if f.base != nil {
+		numbers = make([]wire.SampleNumber, 0, f.found.Unchecked)
+		for n := range wire.SampleNumber(len(b.Series) + len(b.HistogramSeries)) {
+			if _, skipped := slices.BinarySearch(applied.Skipped, n); !skipped {
+				numbers = append(numbers, n)
+			}
+		}
+	}
+	rows := make([]candidate, len(numbers))
+	for i, n := range numbers {
+		series, times := b.Series, b.Timestamps
+		section, row := b.RowOf(n)
+		if section == wire.SectionHistograms {
+			series, times = b.HistogramSeries, b.HistogramTimestamps
+		}
+		ref := series[row].Ref()
+		if at, defined := series[row].Definition(); defined {
+			ref = applied.Defined[at]
+		}
+		rows[i] = candidate{time: times[row], ref: uint32(ref), number: n}
+	}
+	slices.SortFunc(rows, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.ref, b.ref), cmp.Compare(a.time, b.time), cmp.Compare(a.number, b.number))
+	})
+	return rows
+}
+
+// read sets stored to the samples of a series from mint to maxt. It is empty if no time can occur twice.
+func (f *repeatFinder) read(ref uint32, mint, maxt int64) (err error) {
+	g := &f.gatherer
+	g.mint, g.maxt, f.parts, f.stored = mint, maxt, f.parts[:0], f.stored[:0]
+	if f.base != nil {
+		if f.parts, err = f.base.appendParts(g, f.parts, f.view.appendCanonical(nil, ref)); err != nil {
+			return err
+		}
+	}
+	if f.parts, err = f.view.appendParts(g, f.parts, ref, &f.view.liveImages(nil, []uint32{ref})[0]); err != nil || !overlapping(f.parts) {
+		return err
+	}
+	for i := range f.parts {
+		if f.stored, err = g.decode(f.stored, &f.parts[i]); err != nil {
+			return err
+		}
+	}
+	f.stored = slices.DeleteFunc(f.stored, func(s sample) bool { return !g.wants(s.T, s.T) })
+	slices.SortStableFunc(f.stored, func(a, b sample) int { return cmp.Compare(a.T, b.T) })
+	return nil
+}
+
+// compare counts the repeats among the candidates of the series that was read. They are the last of the stored
+// samples with their time, so it goes backwards, and takes one stored sample away for each.
+func (f *repeatFinder) compare(rows []candidate) {
+	stored := f.stored
+	for _, row := range slices.Backward(rows) {
+		for len(stored) > 0 && stored[len(stored)-1].T > row.time {
+			stored = stored[:len(stored)-1]
+		}
+		if len(stored) < 2 || stored[len(stored)-2].T != row.time {
+			continue
+		}
+		stored = stored[:len(stored)-1]
+		first := sort.Search(len(stored), func(i int) bool { return stored[i].T >= row.time })
+		if f.hasValue(row.number, &stored[first]) {
+			f.found.Copies++
+		} else {
+			f.found.Conflicts, f.found.Conflict = f.found.Conflicts+1, row.number
+		}
+	}
+}
+
+// hasValue reports whether a sample of the batch has the value of a stored one.
+func (f *repeatFinder) hasValue(n wire.SampleNumber, stored *sample) bool {
+	section, row := f.batch.RowOf(n)
+	isFloat := stored.H == nil && stored.FH == nil
+	if section == wire.SectionFloats {
+		return isFloat && math.Float64bits(stored.V) == math.Float64bits(f.batch.Values[row])
+	}
+	sent, err := decodeHistogram(f.batch.Histograms[row])
+	return err == nil && !isFloat && withoutEmptyBuckets(&sent).Equals(withoutEmptyBuckets(stored))
+}
+
+// withoutEmptyBuckets returns a histogram in a form that does not depend on the others in its chunk.
+func withoutEmptyBuckets(s *sample) *histogram.FloatHistogram {
+	if s.H != nil {
+		return s.H.ToFloat(nil).Compact(0)
+	}
+	return s.FH.Copy().Compact(0)
+}
+
+// baseReader finds series of a tenant in a sealed set by their labels.
+type baseReader struct {
+	meta    tsdb.BlockMeta
+	index   tsdb.IndexReader
+	chunks  tsdb.ChunkReader
+	builder labels.ScratchBuilder
+	metas   []chunks.Meta
+}
+
+func newBaseReader(t TenantReader) (r *baseReader, err error) {
+	r = &baseReader{meta: t.Meta()}
+	if r.index, err = t.Index(); err != nil {
+		return nil, err
+	}
+	r.chunks, err = t.Chunks()
+	return r, err
+}
+
+// appendParts appends the parts of a series that a gatherer wants, without deleted samples.
+func (r *baseReader) appendParts(g *gatherer, dst []part, canonical []byte) ([]part, error) {
+	if !g.wants(r.meta.MinTime, r.meta.MaxTime-1) {
+		return dst, nil
+	}
+	ref, found, err := r.find(labelsOf(canonical))
+	if !found || err != nil {
+		return dst, err
+	}
+	if err := r.index.Series(ref, &r.builder, &r.metas); err != nil {
+		return dst, err
+	}
+	for _, meta := range r.metas {
+		if !g.wants(meta.MinTime, meta.MaxTime) {
+			continue
+		}
+		_, samples, err := r.chunks.ChunkOrIterable(meta)
+		switch c := samples.(type) {
+		case *chunk.Chunk:
+			dst = append(dst, part{Chunk: *c})
+		case *span:
+			dst = append(dst, c.parts...)
+		default:
+			return dst, cmp.Or(err, errForeignChunk)
+		}
+	}
+	return dst, nil
+}
+
+// find is a binary search: a sealed set numbers a tenant's series from 1, in the order of their labels.
+func (r *baseReader) find(wanted labels.Labels) (ref storage.SeriesRef, found bool, err error) {
+	var met labels.Labels
+	at, found := sort.Find(int(r.meta.Stats.NumSeries), func(i int) int {
+		err = cmp.Or(err, r.index.Series(storage.SeriesRef(i+1), &r.builder, nil))
+		r.builder.Overwrite(&met)
+		return labels.Compare(wanted, met)
+	})
+	return storage.SeriesRef(at + 1), found, err
+}
