@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
@@ -40,6 +41,8 @@ type Config struct {
 	// Refused is told how many samples of a tenant were refused, and over which of its limits.
 	// The limit's name is empty if the samples were invalid. It may be nil.
 	Refused func(ctx context.Context, tenant string, samples int, limit string)
+	// Ledger is told what became of all samples of a request. The tally is valid during the call. It may be nil.
+	Ledger func(ctx context.Context, tenant string, tally ledger.Tally)
 	// MaxWireBytes is the maximum size of a request's body as sent; 0 means 32 MiB.
 	// Larger bodies get a 413.
 	MaxWireBytes int64

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
-	"github.com/quorate/quorate/internal/wire"
 )
 
 // unread is a body that must not be read.
@@ -59,7 +59,7 @@ func TestARequestThatIsSurelyOverTheRateIsRefusedUnread(t *testing.T) {
 func TestRefusedSamplesAreCountedByLimit(t *testing.T) {
 	refused := make(map[string]int)
 	config := Config{Refused: func(_ context.Context, _ string, samples int, limit string) { refused[limit] += samples }}
-	h := newTestHandler(t, config, &recorder{refused: 5, omitted: wire.WriteResult{Excess: 3, ExcessOf: "max_global_series_per_user"}})
+	h := newTestHandler(t, config, &recorder{refused: 5, tally: ledger.Tally{{Reason: ledger.SeriesPerTenant, Samples: 3}, {Reason: ledger.Conflict, Samples: 2}}})
 	post(h, typeV1, pack(t, v1Request(v1Series(oneSample, "__name__", "a"), v1Series(oneSample))))
 	require.Equal(t, map[string]int{"max_global_series_per_user": 3, "": 3}, refused, "5 and one without labels")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -29,6 +30,7 @@ type recorder struct {
 	err     error
 	refused int              // added to the result
 	omitted wire.WriteResult // what every result begins with
+	tally   ledger.Tally     // added to that of every request
 	hold    chan struct{}    // when set, Append waits for it or its context
 	entered chan struct{}    // when set, gets one value for each Append
 }
@@ -49,6 +51,7 @@ func (a *recorder) Append(ctx context.Context, tenant quorate.TenantID, req *wir
 	a.tenants = append(a.tenants, tenant)
 	result, err := a.omitted, a.err
 	result.Refused = a.refused
+	*req.Tally = append(*req.Tally, a.tally...)
 	var start wire.RequestSeries
 	for i, s := range req.Series {
 		labels, labelErr := req.Labels.CanonicalLabels(nil, i)
@@ -56,6 +59,7 @@ func (a *recorder) Append(ctx context.Context, tenant quorate.TenantID, req *wir
 		start = s
 		if labelErr != nil {
 			result.Refused += len(rows)
+			req.Tally.Add(ledger.Labels, len(rows), labelErr.Error)
 			if err == nil {
 				err, result.FirstRefused = labelErr, i+1
 			}
@@ -73,6 +77,7 @@ func (a *recorder) Append(ctx context.Context, tenant quorate.TenantID, req *wir
 		}
 		a.rows = append(a.rows, rows...)
 	}
+	req.Tally.Add(ledger.New, result.Floats+result.Histograms, nil)
 	a.metadata = append(a.metadata, req.Metadata...)
 	return result, err
 }

@@ -164,13 +164,17 @@ func (h *Handler) finish(ctx context.Context, address string, o outcome, start t
 
 // serve processes a request up to its outcome.
 func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
-	v, err := negotiate(r.Header)
-	if err != nil {
-		return outcome{version: v, err: err}
-	}
+	v, unsupported := negotiate(r.Header)
 	name, err := h.config.Tenancy.FromRequest(r)
 	if err != nil {
+		return outcome{version: v, err: cmp.Or(unsupported, err)}
+	}
+	unread := func(samples int, err error) outcome {
+		h.bookUnread(r.Context(), name, samples, err)
 		return outcome{version: v, err: err}
+	}
+	if unsupported != nil {
+		return unread(1, unsupported)
 	}
 	name, options, err := h.optionsOf(r.Context(), name)
 	if err != nil {
@@ -178,8 +182,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	}
 	if options != nil && !options.ConcernSamples() { // which may leave everything out
 		if samples, err := h.rates.Early(name, options, r.ContentLength); err != nil {
-			h.refused(r.Context(), name, samples, limitOf(err))
-			return outcome{version: v, err: err}
+			return unread(samples, err)
 		}
 	}
 	held, slot := h.leaseFor(r.Context()), lease{budget: &h.requests}
@@ -192,7 +195,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	buf := h.buffers.Get().(*buffers)
 	defer h.putBuffers(buf)
 	if err := h.receive(w, r, buf, &held); err != nil {
-		return outcome{version: v, err: err}
+		return unread(1, err)
 	}
 	if !slot.takeWithin(1) {
 		return outcome{version: v, err: h.errNoSlot()}
@@ -208,7 +211,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 		options = withoutPairs(options)
 	}
 	if err := h.open(r.Context(), name, options, buf, q); err != nil {
-		return outcome{version: v, err: err}
+		return unread(1, err)
 	}
 	return h.conclude(r.Context(), name, q)
 }
@@ -221,33 +224,12 @@ func (h *Handler) errNoSlot() error {
 func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome {
 	result, err := h.store(ctx, name, q)
 	h.metrics.appended(result, &q.refusals)
-	if q.overRate {
-		h.refused(ctx, name, q.samples-q.leftOut, limitOf(err))
-	} else {
-		h.refused(ctx, name, result.Excess, result.ExcessOf)
-		h.refused(ctx, name, q.refusals.count(result)-result.Excess, "")
-	}
+	h.bookRequest(ctx, name, q, err)
 	refused := q.refusals.stored
 	if q.refusals.refused.rows > 0 {
 		refused = q.refusals.refused.at
 	}
-	return outcome{version: q.version, result: result, err: judge(result, err, &q.refusals), refused: refused, warning: cmp.Or(q.warning, warn(result, &q.refusals))}
-}
-
-// refused reports refused samples of a tenant. limit names the limit that they are over.
-func (h *Handler) refused(ctx context.Context, tenant string, samples int, limit string) {
-	if samples > 0 && h.config.Refused != nil {
-		h.config.Refused(ctx, tenant, samples, limit)
-	}
-}
-
-// limitOf returns the name of the limit in an error about a rate.
-func limitOf(err error) string {
-	var over *limits.Exceeded
-	if errors.As(err, &over) {
-		return over.Limit
-	}
-	return ""
+	return outcome{version: q.version, result: result, err: judge(result, err, &q.refusals), refused: refused, warning: cmp.Or(q.warning, warnOfConflicts(&q.tally), warn(result, &q.refusals))}
 }
 
 // receive reads a request's body into buf.packed.

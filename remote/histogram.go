@@ -88,6 +88,6 @@ func validate(h interface {
 
 func (q *request) refuseHistogram(m span, refusedRows *int, timestamp int64, err error) error {
 	*refusedRows++
-	q.refuseSeries(refusedHistogram, m, 1, "histogram at %d: %v", timestamp, err)
+	q.refuseSeries(refusedHistogram, m, rows{histograms: 1}, "histogram at %d: %v", timestamp, err)
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -63,6 +64,16 @@ func warn(result wire.WriteResult, r *refusals) string {
 		return ""
 	}
 	return fmt.Sprintf("%s (first of %d left out; no samples were lost)", first, r.omitted.rows+result.RefusedExemplars)
+}
+
+// warnOfConflicts names the late samples whose time already has another value. They are no error, because the
+// sets do not always look for them.
+func warnOfConflicts(tally *ledger.Tally) string {
+	lost := tally.Of(ledger.LateConflict)
+	if lost.Samples == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s (one of %d samples that are not stored)", lost.Example, lost.Samples)
 }
 
 // stronger returns the error on which the sender must act, which is the one with the

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -60,6 +61,9 @@ type request struct {
 	// samples is the number of samples in the whole body. charged reports that they were
 	// taken from the tenant's rates.
 	samples int
+	// offered also counts the samples that the parser rejects. tally says what became of all of them.
+	offered int
+	tally   ledger.Tally
 	size    int64 // of the body as sent, or -1
 	charged bool
 	// admitted means that the body continues a request which the rates have admitted.
@@ -124,6 +128,7 @@ var errTooManyRows = errors.New("too many rows")
 func (q *request) reset(v version, body []byte, maxRows int) {
 	q.version, q.body, q.maxRows, q.next = v, body, maxRows, 0
 	q.Newest, q.samples, q.leftOut, q.charged, q.overRate = 0, 0, 0, false, false
+	q.tally, q.Tally = q.tally[:0], &q.tally
 	q.labelBytes.Store(0)
 	q.symbols = q.symbols[:0]
 	q.refusals.reset()
@@ -321,9 +326,13 @@ func (q *request) listRejected() {
 	q.Refused = func(series int) { q.refusals.list(q.messages[series]) }
 }
 
-// refuseSeries records that a series with n rows was refused.
-func (q *request) refuseSeries(reason refusalReason, m span, n int, format string, args ...any) {
-	q.refusals.refuse(reason, m, max(n, 1), func() string {
-		return "series " + q.describe(m) + ": " + fmt.Sprintf(format, args...)
-	})
+// refuseSeries records that the parser has refused some rows of a series.
+func (q *request) refuseSeries(reason refusalReason, m span, n rows, format string, args ...any) {
+	describe := func() string { return "series " + q.describe(m) + ": " + fmt.Sprintf(format, args...) }
+	q.refusals.refuse(reason, m, max(n.floats+n.histograms+n.exemplars, 1), describe)
+	booked := ledger.Labels
+	if reason == refusedHistogram {
+		booked = ledger.InvalidHistogram
+	}
+	q.tally.Add(booked, n.floats+n.histograms, describe)
 }

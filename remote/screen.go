@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -94,7 +95,7 @@ func (s *screen) run() {
 		for r := before.HistogramEnd; r < whole.HistogramEnd; r++ {
 			f := s.fateOf(s.Histograms[r].Timestamp)
 			if f == stays && s.options.NoHistograms {
-				f = leftOut
+				f = s.leaveOut(ledger.NoHistograms)
 			}
 			if f != stays {
 				s.removed[f].histograms++
@@ -104,8 +105,7 @@ func (s *screen) run() {
 			kept.histograms++
 		}
 		for r := before.ExemplarEnd; r < whole.ExemplarEnd; r++ {
-			// An exemplar outside of the bounds is no reason to refuse its request.
-			if s.options.NoExemplars || s.outOfBounds(s.Exemplars[r].Timestamp) || s.fateOf(s.Exemplars[r].Timestamp) != stays {
+			if s.options.NoExemplars || !s.keepsExemplar(s.Exemplars[r].Timestamp) {
 				s.removed[leftOut].exemplars++
 				continue
 			}
@@ -140,35 +140,55 @@ func (s *screen) begin(i int) {
 	}
 }
 
-// fateOf judges a sample of the current series at a time.
+// fateOf judges a sample of the current series at a time, and counts it if it ends here.
 func (s *screen) fateOf(t int64) fate {
 	if s.dropped {
-		return leftOut
+		return s.leaveOut(ledger.Relabelled)
 	}
 	if s.outOfBounds(t) {
-		s.refusals.refuse(refusedTime, s.messages[s.at], 1, func() string {
+		reason := ledger.FutureBound
+		if t < s.oldest && s.oldest != 0 {
+			reason = ledger.PastBound
+		}
+		return s.reject(refusedTime, reason, func() string {
 			return "series " + s.describe(s.messages[s.at]) + ": " + s.boundOf(t)
 		})
-		return refused
 	}
 	if s.verdict == nil {
 		return stays
 	}
 	switch err := s.verdict.Err; {
 	case err != nil && quorate.KindOf(err) == quorate.Invalid:
-		s.refusals.refuse(refusedPair, s.messages[s.at], 1, func() string {
+		return s.reject(refusedPair, ledger.InvalidPair, func() string {
 			return fmt.Sprintf("series %s of tenant %q: %v", s.describe(s.messages[s.at]), s.tenantName, err)
 		})
-		return refused
 	case err != nil:
 		if s.withholder != s.verdict {
 			s.err, s.withholder = stronger(s.err, err), s.verdict
 		}
 		return withheld
 	case !s.keeps(t):
-		return leftOut
+		return s.leaveOut(ledger.Standby)
 	}
 	return stays
+}
+
+// keepsExemplar reports whether an exemplar of the current series stays. It never causes an error.
+func (s *screen) keepsExemplar(t int64) bool {
+	return !s.dropped && !s.outOfBounds(t) && (s.verdict == nil || s.verdict.Err == nil && s.keeps(t))
+}
+
+// leaveOut drops a sample of the current series on purpose.
+func (s *screen) leaveOut(reason ledger.Reason) fate {
+	s.tally.Add(reason, 1, func() string { return "series " + s.describe(s.messages[s.at]) })
+	return leftOut
+}
+
+// reject drops a sample of the current series with an error.
+func (s *screen) reject(metric refusalReason, reason ledger.Reason, describe func() string) fate {
+	s.refusals.refuse(metric, s.messages[s.at], 1, describe)
+	s.tally.Add(reason, 1, describe)
+	return refused
 }
 
 func (s *screen) outOfBounds(t int64) bool {

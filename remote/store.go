@@ -12,6 +12,7 @@ import (
 func (q *request) begin() error {
 	err := q.parse()
 	q.samples = len(q.Timestamps) + len(q.Histograms)
+	q.offered = q.samples + q.tally.Sum()
 	if err != nil || q.parsed() {
 		return err
 	}
@@ -24,6 +25,7 @@ func (q *request) begin() error {
 		q.samples += len(q.Timestamps) + len(q.Histograms)
 	}
 	samples := q.samples
+	q.offered = samples + q.tally.Sum()
 	q.reset(q.version, q.body, q.maxRows)
 	q.Newest, q.samples = newest, samples
 	return q.parse()

@@ -219,7 +219,7 @@ func (s *seriesV2) addPairs(q *request, b []byte) []byte {
 // endSeriesV2 validates a series after its whole message was parsed.
 func (q *request) endSeriesV2(s *seriesV2, m span, since rows, refusedRows int) error {
 	now := q.rows()
-	n := now.floats - since.floats + now.histograms - since.histograms + now.exemplars - since.exemplars
+	n := rows{now.floats - since.floats, now.histograms - since.histograms, now.exemplars - since.exemplars}
 	refuse := func(format string, args ...any) {
 		q.dropRows(since)
 		q.refuseSeries(refusedReference, m, n, format, args...)
@@ -233,7 +233,7 @@ func (q *request) endSeriesV2(s *seriesV2, m span, since rows, refusedRows int) 
 		refuse("metadata help_ref is %d, outside the symbol table of %d", s.metadata.help, symbols)
 	case s.metadata.unit > 0 && int64(s.metadata.unit) >= int64(symbols):
 		refuse("metadata unit_ref is %d, outside the symbol table of %d", s.metadata.unit, symbols)
-	case n > 0:
+	case now != since:
 		q.endSeries(s.key, m)
 		q.addMetadataV2(s)
 	case refusedRows > 0:
@@ -246,7 +246,7 @@ func (q *request) endSeriesV2(s *seriesV2, m span, since rows, refusedRows int) 
 			q.refusals.omit(refusedMetadata, func() string { return "metadata of series " + q.describe(m) + ": " + err.Error() })
 		}
 	default:
-		q.refuseSeries(refusedEmptySeries, m, 0, "no sample, histogram, exemplar or metadata")
+		q.refuseSeries(refusedEmptySeries, m, n, "no sample, histogram, exemplar or metadata")
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
@@ -121,6 +122,14 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	}
 	s.bytes += int64(len(m.Body))
 	return o, q.refusals.series
+}
+
+// Reject implements writepath.Request.
+func (s *sending) Reject(ctx context.Context, tally ledger.Tally) {
+	if tally.Sum() > tally.Of(ledger.UnreadableRequest).Samples {
+		s.handler.ensureLedger(ctx, s.from.Tenant)
+	}
+	s.handler.book(ctx, s.from.Tenant, tally)
 }
 
 // Close implements writepath.Request.

@@ -11,6 +11,7 @@ import (
 type ctlTenants struct {
 	List      ctlTenantsList      `cmd:"" help:"List the tenants."`
 	Top       ctlTenantsTop       `cmd:"" help:"Show what each tenant costs, the most expensive first."`
+	Ledger    ctlTenantsLedger    `cmd:"" help:"Show what became of the samples of tenants: stored, dropped or rejected, and why."`
 	Describe  ctlTenantsDescribe  `cmd:"" help:"Show a tenant with its limits and the policies of its samples."`
 	Create    ctlTenantsCreate    `cmd:"" help:"Create a tenant."`
 	Limits    ctlTenantsLimits    `cmd:"" help:"Show or change the limits of a tenant, or of all tenants."`

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/querylog"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
@@ -133,11 +134,9 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		Tenancy:      tenancyOf(s),
 		TenantLimits: g.limits.of,
 		Rates:        g.limits.rates,
-		Wrote: func(tenant quorate.TenantID, samples int) {
-			g.meter.Wrote(tenant, samples)
-			g.vitals.Wrote(samples)
-		},
-		Refused: g.noteRefused,
+		Wrote:        func(_ quorate.TenantID, samples int) { g.vitals.Wrote(samples) },
+		Refused:      func(_ context.Context, _ string, samples int, _ string) { g.vitals.Refused(samples) },
+		Ledger:       g.book,
 		Limits: remote.LabelLimits{
 			MaxLabels:     s.Write.MaxLabelNames,
 			MaxNameBytes:  int(s.Write.MaxLabelNameBytes),
@@ -155,20 +154,18 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 	}
 }
 
-// noteRefused counts refused samples of a tenant, and remembers the limit that it is over.
-func (g *gateway) noteRefused(ctx context.Context, name string, samples int, limit string) {
-	g.vitals.Refused(samples)
+// book adds the samples of a request to the ledger of a tenant, if that exists.
+func (g *gateway) book(ctx context.Context, name string, tally ledger.Tally) {
 	tenant, found, err := g.client.Tenant(ctx, name)
 	if !found || err != nil {
 		return
 	}
-	g.meter.Refused(tenant.ID, samples)
-	if limit == "" {
-		return
-	}
-	if _, l, err := g.limits.of(ctx, name); err == nil {
-		g.meter.Exceeded(tenant.ID, samples, limit, l.Number(limit))
-	}
+	g.meter.Book(tenant.ID, tally, func(limit string) float64 {
+		if _, l, err := g.limits.of(ctx, name); err == nil {
+			return l.Number(limit)
+		}
+		return 0
+	})
 }
 
 // newOTLP returns the endpoint for OpenTelemetry metrics over the write handler.

@@ -219,7 +219,7 @@ func (t *routeTable) watchRoutes() (routes []route) {
 		return routes // the rest is among all others
 	}
 	for _, path := range []string{
-		"vitals", "nodes", "buckets", "cluster/sets", "replicas", "tenants", "tenants/top", "policies", "archive", "notes", "moves",
+		"vitals", "nodes", "buckets", "cluster/sets", "replicas", "tenants", "tenants/top", "tenants/ledger", "policies", "archive", "notes", "moves",
 		"describe/node", "describe/tenant", "describe/policy", "describe/bucket", "describe/set",
 	} {
 		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.AdminCluster, handler: t.status.interruptible(t.signed(own))})

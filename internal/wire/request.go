@@ -1,5 +1,7 @@
 package wire
 
+import "github.com/quorate/quorate/internal/tenant/ledger"
+
 // SeriesKey is a keyed 128-bit hash of the bytes in which a sender encodes a series'
 // labels. It is the key of the router's route cache. It is valid only in one process
 // and never leaves it.
@@ -39,6 +41,8 @@ type WriteRequest struct {
 	// samples, once or more. Of the samples that a set refuses in a batch, it learns of the
 	// first only.
 	Refused func(series int)
+	// Tally, unless it is nil, counts each sample whose outcome is known.
+	Tally *ledger.Tally
 }
 
 // RequestSeries is one series of a request: its key and the end of its rows in the
@@ -84,10 +88,6 @@ type WriteResult struct {
 	// Refused counts the rows that were not stored and must not be sent again, except
 	// exemplars.
 	Refused int
-	// Excess counts the rows among them that are over a limit of series, and ExcessOf is
-	// the name of that limit. If there are several, it is the first.
-	Excess   int
-	ExcessOf string
 	// FirstRefused is the number of the series, from 1, that the error about rejected rows
 	// names. It is 0 if none are refused, or if the error names no series. Add ignores it,
 	// since each part numbers its own series.
@@ -106,10 +106,6 @@ func (r *WriteResult) Add(other WriteResult) {
 	r.Exemplars += other.Exemplars
 	r.Duplicates += other.Duplicates
 	r.Refused += other.Refused
-	r.Excess += other.Excess
-	if r.ExcessOf == "" {
-		r.ExcessOf = other.ExcessOf
-	}
 	r.RefusedExemplars += other.RefusedExemplars
 	if r.FirstExemplar == "" {
 		r.FirstExemplar = other.FirstExemplar

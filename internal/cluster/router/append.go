@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -178,6 +178,9 @@ func (p *part) check() error {
 	if p.result.Status == wire.BatchTooManySeries && len(p.result.Excess) == 0 && p.result.NoMemory == "" {
 		return fmt.Errorf("set %v refuses series and names none", p.set)
 	}
+	if r := p.result.Repeats; r.Conflicts > 0 && int(r.Conflict) >= len(p.batch.Series)+len(p.batch.HistogramSeries) {
+		return fmt.Errorf("set %v names sample %d, which it was not sent", p.set, r.Conflict)
+	}
 	if p.result.Refused == 0 {
 		return nil
 	}
@@ -234,6 +237,7 @@ func (q *request) collectPart(b *bucketParts, p *part) {
 // returns when the rows may be retried.
 func (q *request) collectRefusal(p *part) when {
 	if p.result == nil {
+		q.resent = true
 		return afterPause
 	}
 	switch p.result.Status {
@@ -258,9 +262,9 @@ func (q *request) refuseExcess(p *part) {
 	for _, i := range p.result.Excess {
 		excess[p.defined[i]] = true
 	}
-	limit, counted := "max_global_series_per_user", "active series"
+	limit, counted := ledger.SeriesPerTenant, "active series"
 	if p.result.PerMetric {
-		limit, counted = "max_global_series_per_metric", "active series of a metric"
+		limit, counted = ledger.SeriesPerMetric, "active series of a metric"
 	}
 	for _, rows := range p.rows {
 		for _, r := range rows {
@@ -269,15 +273,12 @@ func (q *request) refuseExcess(p *part) {
 				continue
 			}
 			if p.result.NoMemory != "" {
-				q.refuseRow(r, reasonNoMemory, func() error { return errors.New(p.result.NoMemory) })
+				q.refuseRow(r, ledger.NoMemory, func() error { return errors.New(p.result.NoMemory) })
 				continue
 			}
-			before := q.result.Refused
-			q.refuseRow(r, "series_limit", func() error {
+			q.refuseRow(r, limit, func() error {
 				return fmt.Errorf("tenant %q is over its limit %s of %d %s", q.tenant.Name, limit, p.result.SeriesLimit, counted)
 			})
-			q.result.Excess += q.result.Refused - before // exemplars do not count
-			q.result.ExcessOf = cmp.Or(q.result.ExcessOf, limit)
 		}
 	}
 }
@@ -287,6 +288,7 @@ func (q *request) account(p *part) {
 	q.result.Histograms += p.result.Histograms
 	q.result.Exemplars += p.result.Exemplars
 	q.result.Duplicates += p.result.Duplicates
+	q.tallyAccepted(p)
 	if p.result.Refused == 0 {
 		return
 	}
@@ -311,6 +313,24 @@ func (q *request) account(p *part) {
 	q.router.metrics.refused.WithLabelValues("conflict").Add(float64(refused - outOfBounds))
 	q.refused.add(row.series, refused, func() error { return errors.New(why()) })
 	q.result.Refused += refused
+	q.in.Tally.Add(ledger.OutOfBounds, outOfBounds, why)
+	q.in.Tally.Add(ledger.Conflict, refused-outOfBounds, why)
+}
+
+// tallyAccepted counts the samples of a part that its set has not rejected.
+func (q *request) tallyAccepted(p *part) {
+	tally, repeats, copies := q.in.Tally, p.result.Repeats, ledger.Duplicate
+	if q.resent || p.result.Resent { // they may be copies of this request's own first attempt
+		copies = ledger.Unchecked
+	}
+	tally.Add(ledger.New, p.result.Added()-repeats.Copies-repeats.Conflicts-repeats.Unchecked, nil)
+	tally.Add(ledger.Unchecked, repeats.Unchecked, nil)
+	tally.Add(copies, p.result.Duplicates+repeats.Copies, nil)
+	tally.Add(ledger.LateConflict, repeats.Conflicts, func() string {
+		section, at := p.batch.RowOf(repeats.Conflict)
+		r := p.rows[section-wire.SectionFloats][at]
+		return fmt.Sprintf("series %s has another value at %s, which stays", q.describe(r.series), quorate.FormatTime(q.timestamp(r)))
+	})
 }
 
 // learn stores the refs of a part's new series in the route cache.

@@ -26,18 +26,22 @@ func (r *Router) write(ctx context.Context, set quorate.ReplicaSetID, batch []by
 	replica, err := r.replicas.Get(set)
 	if err == nil {
 		var result *wire.BatchResult
-		if result, err = replica.Write(ctx, batch); err == nil {
+		if result, err = r.writeHere(ctx, replica, batch); err == nil {
 			return result, nil
 		}
 	}
 	if !r.mayForward(err) {
 		return nil, err
 	}
-	answer, err := r.forward(ctx, methodWrite, setRequest{set, batch}, err)
+	answer, resent, err := r.forward(ctx, methodWrite, setRequest{set, batch}, err)
 	if err != nil {
 		return nil, err
 	}
-	return readBatchResult(answer.GetWritten())
+	result, err := readBatchResult(answer.GetWritten())
+	if err == nil {
+		result.Resent = resent
+	}
+	return result, err
 }
 
 // delete makes the leader of a set apply an encoded wire.Deletion, in the same way as
@@ -53,7 +57,7 @@ func (r *Router) delete(ctx context.Context, set quorate.ReplicaSetID, deletion 
 	if !r.mayForward(err) {
 		return nil, err
 	}
-	answer, err := r.forward(ctx, methodDelete, setRequest{set, deletion}, err)
+	answer, _, err := r.forward(ctx, methodDelete, setRequest{set, deletion}, err)
 	if err != nil {
 		return nil, err
 	}
@@ -94,11 +98,11 @@ func leaderIn(err error) quorate.NodeID {
 // that does not lead names the leader, which is asked next. If a member does not
 // answer, another one is asked. A request with an unknown outcome is sent again too,
 // because applying it twice changes nothing. Local is the error that says why this node
-// cannot execute the request itself.
-func (r *Router) forward(ctx context.Context, method string, req setRequest, local error) (*nodeproto.SetResponse, error) {
+// cannot execute the request itself. resent means that an earlier attempt may have been executed too.
+func (r *Router) forward(ctx context.Context, method string, req setRequest, local error) (_ *nodeproto.SetResponse, resent bool, _ error) {
 	set, err := r.newestRecord(ctx, req.Set)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	known := leaderIn(local)
 	s := r.searchLeader(set, known)
@@ -116,10 +120,10 @@ func (r *Router) forward(ctx context.Context, method string, req setRequest, loc
 		r.metrics.forwarded.WithLabelValues(method, resultOf(err)).Inc()
 		if err == nil {
 			r.peerNotes.leads(node, req.Set)
-			return answer, nil
+			return answer, len(errs) > 0, nil
 		}
 		if !isRetriable(err) {
-			return nil, fmt.Errorf("set %v: %w", req.Set, err)
+			return nil, false, fmt.Errorf("set %v: %w", req.Set, err)
 		}
 		errs = append(errs, err)
 		r.peerNotes.leadsNot(node, req.Set)
@@ -132,9 +136,9 @@ func (r *Router) forward(ctx context.Context, method string, req setRequest, loc
 		}
 	}
 	if len(errs) == 0 {
-		return nil, local // there is nobody else to ask
+		return nil, false, local // there is nobody else to ask
 	}
-	return nil, retriable(quorate.Errorf(quorate.Unavailable, "no node was found that leads set %v: %w", req.Set, errors.Join(append(errs, local)...)))
+	return nil, false, retriable(quorate.Errorf(quorate.Unavailable, "no node was found that leads set %v: %w", req.Set, errors.Join(append(errs, local)...)))
 }
 
 // newestRecord returns a set's record in the newest map.

@@ -108,6 +108,8 @@ func batchResultMessage(r *wire.BatchResult) *nodeproto.BatchResult {
 		Status: nodeproto.BatchResult_Status(r.Status), BoundsVersion: uint64(r.Version),
 		Floats: uint32(r.Floats), Histograms: uint32(r.Histograms), Exemplars: uint32(r.Exemplars),
 		Duplicates: uint32(r.Duplicates), Refused: uint32(r.Refused), OutOfBounds: uint32(r.OutOfBounds),
+		LateCopies: uint32(r.Repeats.Copies), LateConflicts: uint32(r.Repeats.Conflicts), LateConflict: uint32(r.Repeats.Conflict),
+		Unchecked: uint32(r.Repeats.Unchecked),
 	}
 	if r.Refused > 0 {
 		m.FirstRefused = &nodeproto.RefusedRow{
@@ -141,6 +143,10 @@ func readBatchResult(m *nodeproto.BatchResult) (*wire.BatchResult, error) {
 		Status: wire.BatchStatus(m.GetStatus()), Version: quorate.BoundsVersion(m.GetBoundsVersion()),
 		Floats: int(m.GetFloats()), Histograms: int(m.GetHistograms()), Exemplars: int(m.GetExemplars()),
 		Duplicates: int(m.GetDuplicates()), Refused: int(m.GetRefused()), OutOfBounds: int(m.GetOutOfBounds()),
+		Repeats: wire.Repeats{
+			Copies: int(m.GetLateCopies()), Conflicts: int(m.GetLateConflicts()), Conflict: wire.SampleNumber(m.GetLateConflict()),
+			Unchecked: int(m.GetUnchecked()),
+		},
 	}
 	if r.Refused > 0 {
 		first := m.GetFirstRefused()

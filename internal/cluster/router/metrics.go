@@ -61,7 +61,7 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 		deletions: set.CounterVec("quorate_router_deletions_total", "Requests to delete series, by result; one that failed may have deleted some samples.", "result"),
 	}
 	instruments.StartAtZero(m.deletions, resultOK, resultError)
-	instruments.StartAtZero(m.refused, "labels", "future", "retention", "no_bucket", "no_room", reasonNoMemory, "sealing", "disputed", "out_of_bounds", "conflict")
+	instruments.StartAtZero(m.refused, "labels", "future", "retention", "no_bucket", "no_room", "no_memory", "sealing", "disputed", "out_of_bounds", "conflict")
 	instruments.StartAtZero(m.refusedExemplars, "future", "retention", "no_bucket", "sealing", "out_of_bounds")
 	if reg != nil {
 		reg.MustRegister(*set...)

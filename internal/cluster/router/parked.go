@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -133,7 +134,7 @@ func (q *request) collectParked() {
 		switch {
 		case errors.Is(p.err, errMoreToOpen):
 		case !p.opens:
-			q.refuseParked(p, "no_bucket", errExemplars)
+			q.refuseParked(p, ledger.NoBucket, errExemplars)
 		case p.err == nil:
 			q.pending.add(atOnce, errJustOpened, p.rows...)
 		case isRetriable(p.err):
@@ -155,19 +156,19 @@ func (q *request) giveUpParked(p *parkedRows) {
 			q.fail(p.err)
 			return
 		}
-		q.refuseParked(p, "no_room", fmt.Errorf("%w; send old data with `quorate import`, which waits for room", p.err))
+		q.refuseParked(p, ledger.NoRoom, fmt.Errorf("%w; send old data with `quorate import`, which waits for room", p.err))
 	case overFixedLimit(p.err) && !q.in.Backfill: // an import waits: it may bring the only copy, from a fork
-		q.refuseParked(p, "no_room", p.err)
+		q.refuseParked(p, ledger.NoRoom, p.err)
 	case errors.Is(p.err, errDisputed):
-		q.refuseParked(p, "disputed", p.err)
+		q.refuseParked(p, ledger.Disputed, p.err)
 	case quorate.KindOf(p.err) == quorate.Invalid && !refusedByMetadata(p.err):
-		q.refuseParked(p, "no_bucket", p.err)
+		q.refuseParked(p, ledger.NoBucket, p.err)
 	default:
 		q.fail(p.err)
 	}
 }
 
-func (q *request) refuseParked(p *parkedRows, reason string, why error) {
+func (q *request) refuseParked(p *parkedRows, reason ledger.Reason, why error) {
 	for _, r := range p.rows {
 		q.refuseTime(r, reason, why)
 	}

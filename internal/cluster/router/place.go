@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -218,9 +219,9 @@ func (q *request) bucketAt(r row, t int64) *bucketParts {
 	}
 	oldest := q.now - policy.RetentionOf(&q.tenant).Milliseconds()
 	if err := q.checkTime(policy, t, oldest); err != nil {
-		reason := "retention"
+		reason := ledger.Retention
 		if t > q.now {
-			reason = "future"
+			reason = ledger.Future
 		}
 		q.refuseTime(r, reason, err)
 		return nil
@@ -290,30 +291,35 @@ func (q *request) giveUp(of quorate.TimeRange, why error) {
 }
 
 // refuseTime refuses a row because of its timestamp.
-func (q *request) refuseTime(r row, reason string, why error) {
+func (q *request) refuseTime(r row, reason ledger.Reason, why error) {
 	q.refuseRow(r, reason, func() error { return why })
 }
 
-// reasonNoMemory is the reason of rows whose series a node has no memory for.
-const reasonNoMemory = "no_memory"
-
-// refuseRow refuses a row. It calls why only for the first one.
-func (q *request) refuseRow(r row, reason string, why func() error) {
+// refuseRow refuses a row. It calls why only for the first one of a reason.
+func (q *request) refuseRow(r row, reason ledger.Reason, why func() error) {
+	label := string(reason)
+	if reason.Limit() != "" {
+		label = "series_limit"
+	}
 	if r.section == wire.SectionExemplars {
-		q.refuseExemplars(1, reason, func() string { return fmt.Sprintf("exemplar of series %s: %v", q.describe(r.series), why()) })
+		q.refuseExemplars(1, label, func() string { return fmt.Sprintf("exemplar of series %s: %v", q.describe(r.series), why()) })
 		return
 	}
-	q.router.metrics.refused.WithLabelValues(reason).Inc()
-	q.result.Refused++
-	q.refused.add(r.series, 1, func() error {
+	explain := func() error {
 		if r.series < 0 {
 			return fmt.Errorf("metadata of %q: %w", q.in.Metadata[r.at/2].Family, why())
 		}
-		if reason == reasonNoMemory { // the cause comes first: such series have long labels, and errors are cut
+		if reason == ledger.NoMemory { // the cause comes first: such series have long labels, and errors are cut
 			return fmt.Errorf("%w; rejected series %s", why(), q.describe(r.series))
 		}
 		return fmt.Errorf("series %s: %w", q.describe(r.series), why())
-	})
+	}
+	q.router.metrics.refused.WithLabelValues(label).Inc()
+	q.result.Refused++
+	q.refused.add(r.series, 1, explain)
+	if r.section != wire.SectionMetadata {
+		q.in.Tally.Add(reason, 1, func() string { return explain().Error() })
+	}
 }
 
 // placement is the part of a tenant's placement history that applies at a time.

@@ -78,7 +78,7 @@ func (r *Router) readLogOnce(ctx context.Context, tenant quorate.TenantID, set q
 			return nil, failed
 		}
 		var answer *nodeproto.SetResponse
-		answer, err = r.forward(ctx, methodLog, setRequest{set, command}, err)
+		answer, _, err = r.forward(ctx, methodLog, setRequest{set, command}, err)
 		part = answer.GetLog()
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -30,6 +31,8 @@ type request struct {
 	upToDate bool
 	// crowded means that a set had no room for some new series.
 	crowded bool
+	// resent means that rows with an unknown outcome were sent again.
+	resent bool
 
 	turn   turn // under way
 	rounds int  // that it has begun
@@ -99,7 +102,7 @@ func (q *request) begin(r *Router, tenant quorate.TenantID, in *wire.WriteReques
 	q.router, q.id, q.in = r, tenant, in
 	q.cache, q.rounds = r.routesOf(tenant), 0
 	q.now = r.now().UnixMilli()
-	q.upToDate, q.crowded = q.isUpToDate(), false
+	q.upToDate, q.crowded, q.resent = q.isUpToDate(), false, false
 	n := len(in.Series)
 	if cap(q.routes) < n {
 		q.routes = make([]cachedRoute, n)
@@ -222,7 +225,9 @@ func (q *request) refuseSeries(series int32, err error) {
 	if series > 0 {
 		before = q.in.Series[series-1]
 	}
-	rows := int(s.FloatEnd - before.FloatEnd + s.HistogramEnd - before.HistogramEnd + s.ExemplarEnd - before.ExemplarEnd)
+	samples := int(s.FloatEnd - before.FloatEnd + s.HistogramEnd - before.HistogramEnd)
+	rows := samples + int(s.ExemplarEnd-before.ExemplarEnd)
+	q.in.Tally.Add(ledger.Labels, samples, err.Error)
 	q.refused.add(series, rows, func() error { return err })
 	q.result.Refused += rows
 	q.router.metrics.refused.WithLabelValues("labels").Add(float64(rows))

@@ -79,6 +79,7 @@ type Router struct {
 	metrics      *Metrics
 	warmup       *warmup
 	seals        sealWaits
+	lookups      lookupBudget
 	numbers      setNumbers
 	workers      *workers.Pool
 	results      *resultcache.Cache

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 )
 
 // From the moment when a set's log has the seal, until the sealed set has an overlay,
@@ -76,7 +77,7 @@ func (q *request) giveUpSealing(p *part) {
 	}
 	for _, rows := range p.rows {
 		for _, r := range rows {
-			q.refuseTime(r, "sealing", fmt.Errorf("the bucket of %s is %w; `quorate import` waits for that", quorate.FormatTime(q.timestamp(r)), errSealing))
+			q.refuseTime(r, ledger.Sealing, fmt.Errorf("the bucket of %s is %w; `quorate import` waits for that", quorate.FormatTime(q.timestamp(r)), errSealing))
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (r *Router) Register(h Handlers) {
 func (r *Router) handleWrite(ctx context.Context, _ quorate.NodeID, req []byte) ([]byte, error) {
 	r.workers.NoteWrite()
 	return r.carryOut(req, func(replica *Replica, command []byte) (*nodeproto.SetResponse, error) {
-		result, err := replica.Write(ctx, command)
+		result, err := r.writeHere(ctx, replica, command)
 		if err != nil {
 			return nil, err
 		}

@@ -175,6 +175,7 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/nodes/ok-to-stop":   a.stops.okToStop,
 		"GET /api/v1/admin/tenants":             a.tenants.list,
 		"GET /api/v1/admin/tenants/top":         a.costs.topTenants,
+		"GET /api/v1/admin/tenants/ledger":      a.tenants.ledger,
 		"GET /api/v1/admin/describe/tenant":     a.tenants.describeTenant,
 		"POST /api/v1/admin/tenants/retention":  a.tenants.setRetention,
 		"POST /api/v1/admin/tenants/create":     a.tenants.createTenant,

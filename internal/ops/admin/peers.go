@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
@@ -30,6 +31,7 @@ const (
 	methodRemains     = "node.remains"
 	methodControl     = "node.control"
 	methodCosts       = "node.costs"
+	methodLedgers     = "node.ledgers"
 	methodVitals      = "node.vitals"
 	methodForwards    = "node.forwarders"
 	methodReport      = "node.report"
@@ -55,6 +57,9 @@ func (a *API) handlePeers(peers Peers) {
 	show(methodForwards, func() any { return a.cluster.report().Forwarders })
 	show(methodReport, func() any { return a.cluster.report() })
 	show(methodMemory, func() any { return a.watcher.memory.Memory() })
+	peers.Handle(methodLedgers, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, tenant *wrapperspb.UInt64Value) (*nodeproto.AdminResponse, error) {
+		return shown(a.costs.localLedgers(quorate.TenantID(tenant.GetValue())), nil)
+	}))
 	peers.Handle(methodBeats, nodeproto.Answer(a.cluster.answerBeats))
 	peers.Handle(methodTransfer, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.TransferRequest) (*emptypb.Empty, error) {
 		return &emptypb.Empty{}, a.membership.handOver(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.ReplicaID(r.GetReplica()))

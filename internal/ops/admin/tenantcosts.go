@@ -40,6 +40,8 @@ type TenantCost struct {
 	SeriesBefore *int `json:"active_series_before,omitempty"`
 	// Exceeded are the limits over which samples are refused.
 	Exceeded []usage.Excess `json:"exceeded,omitempty"`
+	// Losses are the other reasons for which samples were rejected in the last minutes.
+	Losses []usage.Line `json:"losses,omitempty"`
 }
 
 func (c *TenantCost) add(o TenantCost) {
@@ -52,6 +54,7 @@ func (c *TenantCost) add(o TenantCost) {
 	c.QueryLoad += o.QueryLoad
 	c.ReadPerSecond += o.ReadPerSecond
 	c.Exceeded = usage.JoinExcesses(c.Exceeded, o.Exceeded)
+	c.Losses = usage.JoinLines(c.Losses, o.Losses)
 	if c.SeriesBefore == nil { // each node knows it of the whole cluster, or not at all
 		c.SeriesBefore = o.SeriesBefore
 	}
@@ -83,19 +86,16 @@ type tenantCosts struct {
 func (tc *tenantCosts) localCosts() map[quorate.TenantID]TenantCost {
 	costs := make(map[quorate.TenantID]TenantCost)
 	for id, w := range tc.usage.Meter.Work() {
+		exceeded, losses := w.Rejections(tc.now())
 		costs[id] = TenantCost{
-			SamplesPerSecond: readable(w.Samples.PerSecond), RefusedPerSecond: readable(w.Refused.PerSecond), QueriesPerSecond: readable(w.Queries.PerSecond),
+			Exceeded: exceeded, Losses: losses,
+			SamplesPerSecond: readable(w.Written().PerSecond), RefusedPerSecond: readable(w.Rejected().PerSecond), QueriesPerSecond: readable(w.Queries.PerSecond),
 			QueryLoad: math.Round(1e6*w.QueryTime.PerSecond) / 1e6, ReadPerSecond: readable(w.Read.PerSecond),
 		}
 	}
 	for id, u := range tc.usage.Used() {
 		c := costs[id]
 		c.ActiveSeries, c.MemoryBytes, c.DiskBytes = u.ActiveSeries, int64(u.MemoryBytes), int64(u.DiskBytes)
-		costs[id] = c
-	}
-	for id, exceeded := range tc.usage.Meter.Excesses() {
-		c := costs[id]
-		c.Exceeded = exceeded
 		costs[id] = c
 	}
 	before := tc.past.DayBefore(tc.now())
@@ -193,7 +193,7 @@ func (tc *tenantCosts) noteCosts(total map[quorate.TenantID]TenantCost, complete
 	tc.past.Note(now, series)
 }
 
-// limited returns the tenants that have limits, and what they use of them.
+// limited returns the tenants that have limits or lose samples.
 func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]TenantCost) (list []problems.Tenant) {
 	for _, t := range tc.client.Tenants() {
 		c, uses := total[t.ID]
@@ -208,7 +208,12 @@ func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]T
 		for _, e := range tc.stillExceeded(c, l) {
 			limited.Refused = append(limited.Refused, problems.Refused{Limit: e.Limit, Value: e.Value, PerSecond: e.PerSecond, Since: e.Since, Last: e.Last})
 		}
-		if limited.MaxSeries > 0 || len(limited.Refused) > 0 {
+		for _, loss := range c.Losses {
+			limited.Losses = append(limited.Losses, problems.Loss{
+				Reason: loss.Reason, PerSecond: loss.PerSecond, Since: loss.Since, Last: loss.Last, Bursts: loss.Bursts, Example: loss.Example,
+			})
+		}
+		if limited.MaxSeries > 0 || len(limited.Refused)+len(limited.Losses) > 0 {
 			list = append(list, limited)
 		}
 	}
@@ -220,7 +225,7 @@ func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]T
 func (tc *tenantCosts) stillExceeded(c TenantCost, l *limits.Limits) (list []usage.Excess) {
 	for _, e := range c.Exceeded {
 		limit := l.Number(e.Limit)
-		if raised := limit == 0 || limit > e.Value; !raised && tc.now().Sub(e.Last) <= usage.KeepExcess {
+		if raised := limit == 0 || limit > e.Value; !raised && tc.now().Sub(e.Last) <= usage.MaxPause {
 			e.Value = limit
 			list = append(list, e)
 		}

@@ -91,6 +91,8 @@ type TenantUse struct {
 	RefusedPerSecond float64 `json:"refused_per_second"`
 	// Exceeded are the limits over which samples are refused, or were in the last minutes.
 	Exceeded []usage.Excess `json:"exceeded,omitempty"`
+	// Losses are the other reasons for which samples were rejected in the last minutes.
+	Losses []usage.Line `json:"losses,omitempty"`
 	// Bytes are those of all replicas on the disks.
 	Bytes  int64     `json:"bytes"`
 	Limits UseLimits `json:"limits"`
@@ -115,7 +117,7 @@ func (a *tenantAPI) tenantsInDetail(ctx context.Context) (any, error) {
 		list = append(list, TenantUse{
 			Tenant: a.listTenant(m, t), KeptFor: keptFor(m, t), Series: c.ActiveSeries, SeriesBefore: c.SeriesBefore,
 			SamplesPerSecond: c.SamplesPerSecond, RefusedPerSecond: c.RefusedPerSecond, Exceeded: a.costs.stillExceeded(c, l), Bytes: c.DiskBytes,
-			Limits: UseLimits{l.MaxSeries, l.IngestionRate},
+			Losses: c.Losses, Limits: UseLimits{l.MaxSeries, l.IngestionRate},
 		})
 	}
 	var warnings []string

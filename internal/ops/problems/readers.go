@@ -21,6 +21,12 @@ func ForOperators(found []Problem) []Problem {
 			Todo: "Find out why they send so much, or raise their limits.", Command: "quorate ctl tenants top --by refused",
 		}
 	})
+	list = abridge(list, lossPrefix, func(left int) Problem {
+		return Problem{
+			What: "Other samples of " + counted(left, "tenant", "tenants") + " are rejected", Effect: "They are lost.",
+			Todo: "Look at the reasons, and correct the senders.", Command: "quorate ctl tenants ledger",
+		}
+	})
 	list = abridge(list, rulesPrefix, func(left int) Problem {
 		return Problem{What: "Rules of " + moreTenants(left) + " fail", Effect: rulesEffect, Todo: rulesTodo}
 	})
@@ -49,7 +55,9 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 	}
 	own = ForOperators(own)
 	for i := range own {
-		if !strings.HasPrefix(own[i].ID, rulesPrefix) && !strings.HasPrefix(own[i].ID, pairsPrefix) {
+		if strings.HasPrefix(own[i].ID, lossPrefix) {
+			own[i].Command = ""
+		} else if !strings.HasPrefix(own[i].ID, rulesPrefix) && !strings.HasPrefix(own[i].ID, pairsPrefix) {
 			own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""
 		}
 	}

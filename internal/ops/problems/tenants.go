@@ -18,6 +18,7 @@ type Tenant struct {
 	Series, MaxSeries int
 	// Refused are samples over limits that still apply.
 	Refused []Refused
+	Losses  []Loss
 }
 
 // Refused are samples that are refused because they are over a limit.
@@ -45,9 +46,10 @@ const (
 	seriesLimit = "max_global_series_per_user"
 )
 
-// tenants adds those whose samples are refused because of a limit, and those near one.
+// tenants adds those whose samples are rejected, and those near a limit.
 func (f *finder) tenants() {
 	for _, t := range f.Tenants {
+		f.losses(t)
 		full := false
 		for _, r := range t.Refused {
 			if r.Last.Sub(r.Since) >= burst || r.ofSeries() { // of new series, there are no bursts that end by themselves
@@ -74,10 +76,7 @@ func (f *finder) refused(t Tenant, r Refused) Problem {
 	if r.ofSeries() {
 		p.What, unit, lost = "New series", "", "Known series go on."
 	}
-	if t.Name != quorate.AnonymousTenant {
-		p.What += " of tenant " + t.Name
-	}
-	p.What += " are rejected"
+	p.What += ofTenant(t) + " are rejected"
 	p.Effect = fmt.Sprintf("They are over the limit %s of %s%s. ", r.Limit, number(r.Value), unit)
 	if r.PerSecond > 0 {
 		p.Effect += fmt.Sprintf("%s samples a second are rejected. %s", number(r.PerSecond), lost)
@@ -103,11 +102,7 @@ func almostFull(t Tenant) Problem {
 
 // raise returns the command that doubles a limit.
 func raise(t Tenant, limit string, value float64) string {
-	name := shellWord(t.Name)
-	if t.Name[0] == '-' {
-		name = "-- " + name
-	}
-	return fmt.Sprintf("quorate ctl tenants limits %s %s=%s", name, limit, number(2*value))
+	return fmt.Sprintf("quorate ctl tenants limits %s %s=%s", argumentOf(t), limit, number(2*value))
 }
 
 // number writes a number with one decimal at most.

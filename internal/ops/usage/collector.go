@@ -32,6 +32,7 @@ var (
 	labels       = []string{"tenant"}
 	samples      = prometheus.NewDesc("quorate_tenant_written_samples_total", "Samples that a tenant wrote through this node. The series without a tenant is the sum of all others.", labels, nil)
 	refused      = prometheus.NewDesc("quorate_tenant_refused_samples_total", "Samples of a tenant that this node rejected, because they were over a limit or invalid.", labels, nil)
+	offered      = prometheus.NewDesc("quorate_tenant_offered_samples_total", "Samples that a tenant sent to this node, by what became of them.", []string{"tenant", "outcome", "reason"}, nil)
 	queries      = prometheus.NewDesc("quorate_tenant_queries_total", "PromQL queries of a tenant that this node evaluated.", labels, nil)
 	queryTime    = prometheus.NewDesc("quorate_tenant_query_seconds_total", "Time for which PromQL queries of a tenant ran on this node.", labels, nil)
 	read         = prometheus.NewDesc("quorate_tenant_query_samples_total", "Samples that PromQL queries of a tenant read.", labels, nil)
@@ -42,7 +43,7 @@ var (
 
 // Describe sends the metrics' descriptions.
 func (c *Collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{samples, refused, queries, queryTime, read, activeSeries, memoryBytes, diskBytes} {
+	for _, d := range []*prometheus.Desc{samples, refused, offered, queries, queryTime, read, activeSeries, memoryBytes, diskBytes} {
 		to <- d
 	}
 }
@@ -66,8 +67,7 @@ func (c *Collector) Collect(to chan<- prometheus.Metric) {
 	}
 	for id, w := range work {
 		s := of(id)
-		s.work.Samples.Total += w.Samples.Total
-		s.work.Refused.Total += w.Refused.Total
+		s.work.Ledger = JoinLines(s.work.Ledger, w.Ledger)
 		s.work.Queries.Total += w.Queries.Total
 		s.work.QueryTime.Total += w.QueryTime.Total
 		s.work.Read.Total += w.Read.Total
@@ -82,8 +82,11 @@ func (c *Collector) Collect(to chan<- prometheus.Metric) {
 		send := func(d *prometheus.Desc, kind prometheus.ValueType, value float64) {
 			to <- instruments.Constant(d, kind, value, name)
 		}
-		send(samples, prometheus.CounterValue, s.work.Samples.Total)
-		send(refused, prometheus.CounterValue, s.work.Refused.Total)
+		send(samples, prometheus.CounterValue, s.work.Written().Total)
+		send(refused, prometheus.CounterValue, s.work.Rejected().Total)
+		for _, l := range s.work.Ledger {
+			to <- instruments.Constant(offered, prometheus.CounterValue, float64(l.Samples), name, string(l.Outcome), string(l.Reason))
+		}
 		send(queries, prometheus.CounterValue, s.work.Queries.Total)
 		send(queryTime, prometheus.CounterValue, s.work.QueryTime.Total)
 		send(read, prometheus.CounterValue, s.work.Read.Total)

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/tenant/ledger"
 )
 
 func TestAnExcessLastsUntilFiveMinutesWithoutIt(t *testing.T) {
@@ -11,24 +13,27 @@ func TestAnExcessLastsUntilFiveMinutesWithoutIt(t *testing.T) {
 	now := start
 	m := NewMeter(func() time.Time { return now })
 	const limit = "ingestion_rate"
-	m.Exceeded(1, 60, limit, 10)
+	exceed := func(samples int, value float64) {
+		m.Book(1, ledger.Tally{{Reason: limit, Samples: samples}}, func(string) float64 { return value })
+	}
+	exceed(60, 10)
 	for _, step := range []struct {
 		after   time.Duration
 		samples int
 		want    []Excess
 	}{
-		{0, 0, []Excess{{limit, 10, 0, start, start}}},
+		{0, 0, []Excess{{limit, 10, 1, start, start}}},
 		{time.Minute, 120, []Excess{{limit, 20, 1, start, start.Add(time.Minute)}}},
-		{time.Minute, 0, []Excess{{limit, 20, 2, start, start.Add(time.Minute)}}},
+		{time.Minute, 0, []Excess{{limit, 20, 1.5, start, start.Add(time.Minute)}}},
 		{4 * time.Minute, 0, []Excess{{limit, 20, 0, start, start.Add(time.Minute)}}},
 		{time.Second, 0, nil},
-		{time.Hour, 6, []Excess{{limit, 20, 0, start.Add(time.Hour + 6*time.Minute + time.Second), start.Add(time.Hour + 6*time.Minute + time.Second)}}},
+		{time.Hour, 6, []Excess{{limit, 20, 0.1, start.Add(time.Hour + 6*time.Minute + time.Second), start.Add(time.Hour + 6*time.Minute + time.Second)}}},
 	} {
 		now = now.Add(step.after)
 		if step.samples > 0 {
-			m.Exceeded(1, step.samples, limit, 20)
+			exceed(step.samples, 20)
 		}
-		if got := m.Excesses()[1]; !reflect.DeepEqual(got, step.want) {
+		if got, _ := m.Work()[1].Rejections(now); !reflect.DeepEqual(got, step.want) {
 			t.Errorf("at %v: %+v, want %+v", now.Sub(start), got, step.want)
 		}
 	}

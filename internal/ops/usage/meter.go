@@ -2,21 +2,45 @@
 package usage
 
 import (
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 )
 
 // Work is what a node has done for a tenant.
 type Work struct {
-	// Samples were written, and Refused were not.
-	Samples, Refused Amount
-	Queries          Amount
+	// Ledger says what became of the samples that the tenant sent to this node.
+	Ledger  []Line
+	Queries Amount
 	// QueryTime is the time for which the queries ran, in seconds.
 	QueryTime Amount
 	// Read is the number of samples that the queries read.
 	Read Amount
+}
+
+// Written returns the samples that were stored, or had been before.
+func (w Work) Written() Amount { return w.samples(ledger.Stored, ledger.Copy) }
+
+// Rejected returns the samples that were rejected.
+func (w Work) Rejected() Amount { return w.samples(ledger.Rejected) }
+
+func (w Work) samples(outcomes ...ledger.Outcome) (sum Amount) {
+	for _, l := range w.Ledger {
+		if slices.Contains(outcomes, l.Outcome) {
+			sum.Total += float64(l.Samples)
+			sum.PerSecond += l.PerSecond
+		}
+	}
+	return sum
+}
+
+// account is Work that is being counted.
+type account struct {
+	lines                    []*line
+	queries, queryTime, read counter
 }
 
 // Meter measures the work for tenants. It is safe for concurrent use.
@@ -24,10 +48,8 @@ type Meter struct {
 	now func() time.Time
 
 	mu      sync.Mutex
-	tenants map[quorate.TenantID]*Work
+	tenants map[quorate.TenantID]*account
 	named   []quorate.TenantID // the first maxNamed tenants
-
-	over excesses
 }
 
 // maxNamed is the number of tenants that have metrics of their own. These are the first to
@@ -36,21 +58,7 @@ const maxNamed = 200
 
 // NewMeter returns a meter with a clock.
 func NewMeter(now func() time.Time) *Meter {
-	return &Meter{now: now, tenants: make(map[quorate.TenantID]*Work)}
-}
-
-// Wrote counts written samples.
-func (m *Meter) Wrote(tenant quorate.TenantID, samples int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.of(tenant).Samples.add(m.now(), float64(samples))
-}
-
-// Refused counts refused samples.
-func (m *Meter) Refused(tenant quorate.TenantID, samples int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.of(tenant).Refused.add(m.now(), float64(samples))
+	return &Meter{now: now, tenants: make(map[quorate.TenantID]*account)}
 }
 
 // Queried counts a query.
@@ -58,15 +66,15 @@ func (m *Meter) Queried(tenant quorate.TenantID, took time.Duration, samples int
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now, w := m.now(), m.of(tenant)
-	w.Queries.add(now, 1)
-	w.QueryTime.add(now, took.Seconds())
-	w.Read.add(now, float64(samples))
+	w.queries.add(now, 1)
+	w.queryTime.add(now, took.Seconds())
+	w.read.add(now, float64(samples))
 }
 
-func (m *Meter) of(tenant quorate.TenantID) *Work {
+func (m *Meter) of(tenant quorate.TenantID) *account {
 	w := m.tenants[tenant]
 	if w == nil {
-		w = new(Work)
+		w = new(account)
 		m.tenants[tenant] = w
 		if len(m.named) < maxNamed {
 			m.named = append(m.named, tenant)
@@ -80,45 +88,12 @@ func (m *Meter) Work() map[quorate.TenantID]Work {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now, all := m.now(), make(map[quorate.TenantID]Work, len(m.tenants))
-	for id, w := range m.tenants {
-		for _, a := range []*Amount{&w.Samples, &w.Refused, &w.Queries, &w.QueryTime, &w.Read} {
-			a.turn(now, period)
+	for id, a := range m.tenants {
+		w := Work{Queries: a.queries.read(now), QueryTime: a.queryTime.read(now), Read: a.read.read(now)}
+		for _, l := range a.lines {
+			w.Ledger = append(w.Ledger, l.read(now))
 		}
-		all[id] = *w
+		all[id] = w
 	}
 	return all
-}
-
-// period is the time over which most rates are measured.
-const period = 10 * time.Second
-
-// Amount is a total and its rate.
-type Amount struct {
-	Total float64
-	// PerSecond is the rate in the last whole period.
-	PerSecond float64
-
-	since time.Time // start of the current period
-	n     float64   // in the current period
-}
-
-func (a *Amount) add(now time.Time, n float64) { a.addWithin(period, now, n) }
-
-func (a *Amount) addWithin(period time.Duration, now time.Time, n float64) {
-	a.turn(now, period)
-	a.Total += n
-	a.n += n
-}
-
-// turn begins a new period if the current one is over.
-func (a *Amount) turn(now time.Time, period time.Duration) {
-	switch passed := now.Sub(a.since); {
-	case passed < period:
-		return
-	case passed < 2*period:
-		a.PerSecond = a.n / passed.Seconds()
-	default:
-		a.PerSecond = 0
-	}
-	a.since, a.n = now, 0
 }

@@ -10,32 +10,14 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 )
-
-func TestARateIsThatOfTheLastWholePeriod(t *testing.T) {
-	now := time.Unix(1_700_000_000, 0)
-	m := NewMeter(func() time.Time { return now })
-	for _, step := range []struct {
-		after   time.Duration
-		samples int
-		want    float64
-	}{{0, 100, 0}, {9 * time.Second, 100, 0}, {time.Second, 50, 20}, {10 * time.Second, 0, 5}, {20 * time.Second, 0, 0}} {
-		now = now.Add(step.after)
-		m.Wrote(1, step.samples)
-		if got := m.Work()[1].Samples.PerSecond; got != step.want {
-			t.Errorf("after %v: %v samples/s, want %v", step.after, got, step.want)
-		}
-	}
-	if total := m.Work()[1].Samples.Total; total != 250 {
-		t.Errorf("%v samples in total, want 250", total)
-	}
-}
 
 func TestMetricsNameABoundedNumberOfTenants(t *testing.T) {
 	const tenants = maxNamed + 50
 	m := NewMeter(time.Now)
 	for id := range quorate.TenantID(tenants) {
-		m.Wrote(id+1, 10)
+		m.Book(id+1, ledger.Tally{{Reason: ledger.New, Samples: 7}, {Reason: ledger.Duplicate, Samples: 3}, {Reason: ledger.Labels, Samples: 2}}, nil)
 	}
 	c := &Collector{
 		Meter: m,
@@ -61,6 +43,7 @@ func TestMetricsNameABoundedNumberOfTenants(t *testing.T) {
 	}
 	for name, want := range map[string]float64{
 		"quorate_tenant_written_samples_total/t1": 10, "quorate_tenant_written_samples_total/": 500,
+		"quorate_tenant_refused_samples_total/t1": 2, "quorate_tenant_refused_samples_total/": 100,
 		"quorate_tenant_active_series/t1": 7, "quorate_tenant_active_series/": 5, "quorate_tenant_disk_bytes/t1": 1000,
 	} {
 		if values[name] != want {

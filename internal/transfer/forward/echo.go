@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/lookup"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -52,6 +53,7 @@ func (f EchoFilter) Append(ctx context.Context, tenant quorate.TenantID, in *wir
 	result, err := f.Store.Append(ctx, tenant, out)
 	floats, histograms := len(in.Timestamps)-len(out.Timestamps), len(in.Histograms)-len(out.Histograms)
 	result.Add(wire.WriteResult{Floats: floats, Histograms: histograms, Exemplars: len(in.Exemplars) - len(out.Exemplars), Duplicates: floats + histograms})
+	in.Tally.Add(ledger.Duplicate, floats+histograms, nil)
 	return result, err
 }
 

@@ -1,6 +1,10 @@
 package writepath
 
-import "context"
+import (
+	"context"
+
+	"github.com/quorate/quorate/internal/tenant/ledger"
+)
 
 // Path is the write path. It is safe for concurrent use.
 type Path interface {
@@ -40,6 +44,8 @@ type Request interface {
 	// of kind Invalid, all is stored that the result does not count as rejected, and the
 	// request may go on. After any other error, it is safe to send the message again.
 	Store(ctx context.Context, m Message) (Result, error)
+	// Reject adds to the tenant's ledger what the caller has rejected itself, and put into no message.
+	Reject(ctx context.Context, tally ledger.Tally)
 	// Close releases the request's memory.
 	Close()
 }
@@ -63,6 +69,6 @@ type Result struct {
 	// Named is the one of Rejected that the error describes. It is -1 if the error describes
 	// none.
 	Named int
-	// Warning names exemplars or metadata that are not stored, if any.
+	// Warning is what the sender should know although it is no error, such as exemplars that are not stored.
 	Warning string
 }

@@ -9,6 +9,7 @@ import { Age, Blank, Notice, Opening } from '../parts/notice';
 import { type Column, Table } from '../parts/table';
 import { mayChange, sender } from '../tenant';
 import { LimitsDialog } from '../tenants/dialog';
+import { Ledger } from '../tenants/ledger';
 import { RetentionDialog } from '../tenants/retention';
 import { growth, near, nearestFirst, reasonOf, sentence, type TenantUse, used } from '../tenants/use';
 
@@ -16,6 +17,11 @@ import { growth, near, nearestFirst, reasonOf, sentence, type TenantUse, used } 
 const few = 20;
 
 export function Tenants() {
+  const tenant = place.value.query.get('ledger');
+  return tenant ? <Ledger key={tenant} tenant={tenant} /> : <List />;
+}
+
+function List() {
   const live = useLive<TenantUse[]>('admin/tenants', { detail: '1' });
   const sorted = useMemo(() => nearestFirst(live.data ?? []), [live.data]);
   const { query } = place.value;
@@ -107,7 +113,7 @@ function Refused({ of: t }: { of: TenantUse }) {
     const rate = t.exceeded.reduce((sum, e) => sum + e.samples_per_second, 0);
     return <><b class="warn-ink">{rate ? short(rate) + '/s' : 'lately'}</b><br /><span class="quiet small">{t.exceeded.map(e => reasonOf(e.limit)).join(', ')}</span></>;
   }
-  if (t.refused_per_second) return <>{short(t.refused_per_second)}/s<br /><span class="quiet small">invalid</span></>;
+  if (t.refused_per_second) return <>{short(t.refused_per_second)}/s<br /><span class="quiet small">{t.losses?.map(l => l.reason).join(', ') ?? 'invalid'}</span></>;
   return <span class="quiet">none</span>;
 }
 
@@ -117,6 +123,7 @@ function Acts({ of: t, open }: { of: TenantUse; open: Open }) {
   return (
     <span class="acts">
       {sender.value?.may.includes('query') && <a class="button low" href={to('metrics', sender.value.header ? { tenant: t.name } : {})}>Metrics{of}</a>}
+      <a class="button low" href={to('tenants', { ledger: t.name })}>Ledger{of}</a>
       {mayChange() && <button type="button" class="button low" onClick={() => open('limits', t.name)}>Limits …{of}</button>}
       {mayChange() && <button type="button" class="button low" onClick={() => open('retention', t.name)}>Retention …{of}</button>}
     </span>

@@ -3,6 +3,9 @@
 /** Exceeded is a limit over which samples are refused, or were in the last minutes. */
 export interface Exceeded { limit: string; value: number; samples_per_second: number; since: string }
 
+/** LedgerLine counts the samples of a tenant that have one reason. */
+export interface LedgerLine { outcome: string; reason: string; samples: number; samples_per_second: number; last: string; example?: string }
+
 export interface TenantUse {
   id: number;
   name: string;
@@ -17,6 +20,8 @@ export interface TenantUse {
   samples_per_second: number;
   refused_per_second: number;
   exceeded?: Exceeded[];
+  /** losses are the other reasons for which samples were rejected in the last minutes. */
+  losses?: LedgerLine[];
   /** bytes are those of all replicas. */
   bytes: number;
   limits: { series?: number; samples_per_second?: number };
@@ -32,7 +37,7 @@ export function used({ series, samples_per_second: rate, limits }: TenantUse): n
 
 /** nearestFirst orders tenants: those that are refused samples, then by what they use of a limit. Deleted ones are last. */
 export function nearestFirst(list: TenantUse[]): TenantUse[] {
-  const key = (t: TenantUse) => (t.state !== 'active' ? -1 : used(t) + (t.exceeded ? 1000 : 0));
+  const key = (t: TenantUse) => (t.state !== 'active' ? -1 : used(t) + (t.exceeded || t.losses ? 1000 : 0));
   return list.map(t => ({ t, key: key(t) })).sort((a, b) => b.key - a.key || b.t.series - a.t.series).map(x => x.t);
 }
 
@@ -68,4 +73,17 @@ const reasons: Record<string, string> = {
 /** reasonOf says in a few words which limit it is. */
 export function reasonOf(limit: string): string {
   return reasons[limit] ?? limit;
+}
+
+const outcomes: Record<string, string> = { dropped_by_rule: 'dropped by a rule', dropped_for_ha: 'dropped for an HA pair', retry: 'to be sent again' };
+
+/** outcomeOf says in a few words what became of samples. */
+export function outcomeOf({ outcome }: LedgerLine): string {
+  return outcomes[outcome] ?? outcome;
+}
+
+/** balanceOf sums up a ledger. */
+export function balanceOf(lines: LedgerLine[]): string {
+  const sum = (outcome?: string) => lines.reduce((n, l) => n + (!outcome || l.outcome === outcome ? l.samples : 0), 0).toLocaleString('en-US');
+  return `Samples: ${sum()} offered, ${sum('stored')} stored, ${sum('rejected')} rejected.`;
 }

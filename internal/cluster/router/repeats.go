@@ -1,0 +1,77 @@
+package router
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// Looking up a late sample costs several times as much as storing it, and only the tenant's ledger gains by
+// it. So a node spends a twentieth of one core on lookups, of which it can save up lookupBurst.
+const (
+	lookupShare = 20
+	lookupBurst = 2 * time.Second
+	// lookupPerBatch bounds how long the answer to one batch waits.
+	lookupPerBatch = 250 * time.Millisecond
+)
+
+// lookupBudget is the time that is left for lookups. The zero value is full.
+type lookupBudget struct {
+	mu    sync.Mutex
+	spent time.Duration
+	at    time.Time
+}
+
+// spend takes time from the budget, and returns what is left.
+func (b *lookupBudget) spend(now time.Time, took time.Duration) (left time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.spent, b.at = max(b.spent-now.Sub(b.at)/lookupShare, 0)+took, now
+	return lookupBurst - b.spent
+}
+
+// writeHere writes a batch to a replica on this node, and adds to the result which samples were repeats.
+func (r *Router) writeHere(ctx context.Context, replica *Replica, batch []byte) (*wire.BatchResult, error) {
+	result, err := replica.Write(ctx, batch)
+	if err != nil {
+		return nil, err
+	}
+	m := r.meta.Map()
+	var base *metasvc.ReplicaSet
+	if set := m.Set(replica.set); set != nil && set.Base != 0 {
+		base = m.Set(set.Base)
+	}
+	if result.Repeats.Unchecked = result.MayRepeat(base != nil); result.Repeats.Unchecked > 0 {
+		if err := r.findRepeats(replica, base, batch, result); err != nil { // the batch is stored all the same
+			r.logger.Debug("late samples cannot be looked up", "set", replica.set, "err", err)
+		}
+	}
+	return result, nil
+}
+
+// findRepeats sets result.Repeats, as far as the budget and the files on this node allow.
+func (r *Router) findRepeats(replica *Replica, base *metasvc.ReplicaSet, batch []byte, result *wire.BatchResult) (err error) {
+	began := time.Now()
+	allowed := min(r.lookups.spend(began, 0), lookupPerBatch)
+	if allowed <= 0 {
+		return nil
+	}
+	defer func() { r.lookups.spend(time.Now(), time.Since(began)) }()
+	var below *tsdbshard.SealedView
+	if base != nil {
+		file, err := r.replicas.Get(base.ID)
+		if err != nil || file.sealed == nil || file.sealed.IsRemote() {
+			return err
+		}
+		if below, err = file.sealed.View(r.meta.Map().DeletionsOf(base.ID)); err != nil {
+			return err
+		}
+		defer below.Close()
+	}
+	result.Repeats, err = replica.shard.FindRepeats(batch, result, below, func() bool { return time.Since(began) < allowed })
+	return err
+}

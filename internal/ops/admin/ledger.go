@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/usage"
+)
+
+// LedgerLine counts the samples of a tenant that have one reason, over all nodes.
+type LedgerLine struct {
+	Tenant string `json:"tenant"`
+	usage.Line
+}
+
+// ledgers has the ledger of each tenant on one node.
+type ledgers = map[quorate.TenantID][]usage.Line
+
+// localLedgers returns this node's ledger of a tenant, or those of all if the ID is 0.
+func (tc *tenantCosts) localLedgers(only quorate.TenantID) ledgers {
+	all := make(ledgers)
+	for id, w := range tc.usage.Meter.Work() {
+		if only == 0 || id == only {
+			all[id] = w.Ledger
+		}
+	}
+	return all
+}
+
+// ledger lists what became of the samples of the tenant in the parameter, or of all tenants.
+func (a *tenantAPI) ledger(r *http.Request) (any, error) {
+	var only quorate.TenantID
+	if name := r.FormValue("tenant"); name != "" {
+		t, err := a.tenancy.Find(r.Context(), name)
+		if err != nil {
+			return nil, err
+		}
+		only = t.ID
+	}
+	answers, missing := askNodes[ledgers](r.Context(), a.cluster, a.cluster.others(), methodLedgers, wrapperspb.UInt64(uint64(only)))
+	answers = append(answers, a.costs.localLedgers(only))
+	list := []LedgerLine{}
+	for _, t := range a.client.Tenants() {
+		var lines []usage.Line
+		for _, ofNode := range answers {
+			lines = usage.JoinLines(lines, ofNode[t.ID])
+		}
+		for _, l := range lines {
+			l.PerSecond, l.Since, l.Last = readable(l.PerSecond), l.Since.UTC().Truncate(time.Second), l.Last.UTC().Truncate(time.Second)
+			list = append(list, LedgerLine{t.Name, l})
+		}
+	}
+	var warnings []string
+	for _, node := range slices.Compact(namesOf(missing)) {
+		warnings = append(warnings, fmt.Sprintf("%s does not answer, or has an earlier version: the samples that it received are missing here", node))
+	}
+	return warned{list, warnings}, nil
+}

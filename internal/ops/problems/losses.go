@@ -1,0 +1,81 @@
+package problems
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+)
+
+// Loss describes the samples of a tenant that are being rejected for one reason, other than a limit of rate or series.
+type Loss struct {
+	Reason    ledger.Reason
+	PerSecond float64
+	// Bursts is how often samples were rejected from Since to Last.
+	Since, Last time.Time
+	Bursts      int
+	Example     string
+}
+
+const (
+	lossPrefix = "loss/"
+	// A loss lasts if it has recurred this often, over this time. One bad file or request is its sender's matter.
+	lastingBursts, lastingFor = 3, 30 * time.Second
+)
+
+// losses adds the lasting losses of a tenant.
+func (f *finder) losses(t Tenant) {
+	for _, l := range t.Losses {
+		if l.Bursts < lastingBursts || l.Last.Sub(l.Since) < lastingFor || l.PerSecond == 0 {
+			continue
+		}
+		f.add(Problem{
+			ID: fmt.Sprintf("%s%d/%s", lossPrefix, t.ID, l.Reason), Level: Attention, Tenant: t.Name, TenantID: t.ID, Since: l.Since,
+			What:   fmt.Sprintf("Samples%s are rejected (%s)", ofTenant(t), l.Reason),
+			Effect: fmt.Sprintf("About %s a minute are lost. The newest: %s", number(60*l.PerSecond), l.Example),
+			Todo:   remedyOf(l.Reason), Command: "quorate ctl tenants ledger " + argumentOf(t),
+		})
+	}
+}
+
+// remedyOf says what to do about samples that are rejected.
+func remedyOf(reason ledger.Reason) string {
+	switch reason { //nolint:exhaustive // the others are no losses, or their example says all
+	case ledger.UnreadableRequest:
+		return "Each of them is a whole request. Correct the sender's URL, format or size of requests."
+	case ledger.Labels:
+		return "Correct or drop these labels in the sender, or raise the limit that the example names."
+	case ledger.Future, ledger.FutureBound:
+		return "Correct the clock of the sender, or the unit of its timestamps."
+	case ledger.Retention, ledger.PastBound:
+		return "Correct the clock of the sender, or the unit of its timestamps. If the times are right, extend the bound that the example names."
+	case ledger.Conflict, ledger.LateConflict:
+		return "Two sources write the same series. Give them a label that tells them apart, or turn on HA deduplication if they are a pair."
+	case ledger.InvalidPair:
+		return "Correct the labels of the HA pair, or raise the limit that the example names."
+	case ledger.NoRoom, ledger.NoBucket, ledger.Sealing:
+		return "Send old samples apart from current ones, for example with quorate import. They then wait for their day instead."
+	case ledger.NoMemory:
+		return "Send fewer series, or give the cluster more memory or nodes."
+	case ledger.Disputed:
+		return "Repair the disputed set, and then send these samples again."
+	}
+	return "Correct the sender as the example says."
+}
+
+// ofTenant returns the words that name a tenant after a noun. Without multi-tenancy, there are none.
+func ofTenant(t Tenant) string {
+	if t.Name == quorate.AnonymousTenant {
+		return ""
+	}
+	return " of tenant " + t.Name
+}
+
+// argumentOf returns a tenant's name as the first argument of a command.
+func argumentOf(t Tenant) string {
+	if t.Name[0] == '-' {
+		return "-- " + shellWord(t.Name)
+	}
+	return shellWord(t.Name)
+}

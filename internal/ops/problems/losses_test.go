@@ -1,0 +1,32 @@
+package problems
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+)
+
+func TestOnlyALossThatLastsIsAProblem(t *testing.T) {
+	find := func(bursts int, lasted time.Duration, rate float64) []Problem {
+		since := time.Unix(1_700_000_000, 0)
+		var f finder
+		f.losses(Tenant{ID: 3, Name: "shop", Losses: []Loss{{ledger.Future, rate, since, since.Add(lasted), bursts, "series up is ahead"}}})
+		return f.list
+	}
+	for name, list := range map[string][]Problem{"two requests": find(2, time.Minute, 1), "one file": find(4, 20*time.Second, 1), "over": find(9, time.Minute, 0)} {
+		if len(list) > 0 {
+			t.Errorf("%s: %+v", name, list)
+		}
+	}
+	list := find(3, 30*time.Second, 2)
+	if p := list[0]; p.What != "Samples of tenant shop are rejected (future)" || p.Command != "quorate ctl tenants ledger shop" ||
+		p.Effect != "About 120 a minute are lost. The newest: series up is ahead" {
+		t.Errorf("%+v", p)
+	}
+	if p := ForTenants(list, func(...quorate.TenantID) bool { return true })[0]; p.Command != "" || !strings.Contains(p.Todo, "clock") {
+		t.Errorf("the tenant reads %+v", p)
+	}
+}

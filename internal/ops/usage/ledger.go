@@ -1,0 +1,104 @@
+package usage
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+)
+
+// MaxPause is the longest pause within a run of samples with one reason. Senders try again after pauses, and
+// most bursts are not the last.
+const MaxPause = 5 * time.Minute
+
+// Line is a line of a tenant's ledger: the samples with one reason.
+type Line struct {
+	Outcome ledger.Outcome `json:"outcome"`
+	Reason  ledger.Reason  `json:"reason"`
+	// Samples counts from the start of the process.
+	Samples   int64   `json:"samples"`
+	PerSecond float64 `json:"samples_per_second"`
+	// Since and Last are the ends of the newest run, and Bursts is how often samples came in it.
+	Since  time.Time `json:"since"`
+	Last   time.Time `json:"last"`
+	Bursts int       `json:"bursts"`
+	// Limit is the value that the last samples were over, if the reason is a limit.
+	Limit float64 `json:"limit,omitempty"`
+	// Example describes the newest of them.
+	Example string `json:"example,omitempty"`
+}
+
+// line is a Line that is being counted.
+type line struct {
+	Line
+	samples counter
+}
+
+// Book adds the samples of a request to a tenant's ledger. limit returns the value of one of the tenant's limits.
+func (m *Meter) Book(tenant quorate.TenantID, tally ledger.Tally, limit func(name string) float64) {
+	for _, e := range tally {
+		var value float64
+		if name := e.Reason.Limit(); name != "" {
+			value = limit(name)
+		}
+		m.book(tenant, e, value)
+	}
+}
+
+func (m *Meter) book(tenant quorate.TenantID, e ledger.Entry, limit float64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now, a := m.now(), m.of(tenant)
+	at := slices.IndexFunc(a.lines, func(l *line) bool { return l.Reason == e.Reason })
+	if at < 0 {
+		at, a.lines = len(a.lines), append(a.lines, &line{Line: Line{Outcome: e.Reason.Outcome(), Reason: e.Reason}})
+	}
+	l := a.lines[at]
+	if now.Sub(l.Last) > max(MaxPause, l.samples.maxSilence()) {
+		l.Since, l.Bursts = now, 0
+	}
+	if l.samples.add(now, float64(e.Samples)) {
+		l.Bursts++
+	}
+	l.Last, l.Limit, l.Example = now, limit, e.Example
+}
+
+func (l *line) read(now time.Time) Line {
+	read, amount := l.Line, l.samples.read(now)
+	read.Samples, read.PerSecond = int64(amount.Total), amount.PerSecond
+	return read
+}
+
+// JoinLines returns what two nodes say about the same tenant as one ledger, ordered by outcome and reason.
+func JoinLines(a, b []Line) []Line {
+	all := slices.Clone(a)
+	for _, l := range b {
+		if at := slices.IndexFunc(all, func(known Line) bool { return known.Reason == l.Reason }); at >= 0 {
+			all[at] = join(all[at], l)
+		} else {
+			all = append(all, l)
+		}
+	}
+	order := ledger.Outcomes()
+	slices.SortFunc(all, func(a, b Line) int {
+		return cmp.Or(slices.Index(order, a.Outcome)-slices.Index(order, b.Outcome), cmp.Compare(a.Reason, b.Reason))
+	})
+	return all
+}
+
+func join(newer, older Line) Line {
+	if older.Last.After(newer.Last) {
+		newer, older = older, newer
+	}
+	newer.Samples += older.Samples
+	newer.PerSecond += older.PerSecond
+	if newer.Since.Sub(older.Last) <= MaxPause { // it is one run
+		newer.Bursts += older.Bursts
+		if older.Since.Before(newer.Since) {
+			newer.Since = older.Since
+		}
+	}
+	return newer
+}

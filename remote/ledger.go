@@ -1,0 +1,66 @@
+package remote
+
+import (
+	"context"
+	"errors"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/tenant/limits"
+)
+
+// book reports what became of a tenant's samples.
+func (h *Handler) book(ctx context.Context, tenant string, tally ledger.Tally) {
+	if h.config.Ledger != nil && len(tally) > 0 {
+		h.config.Ledger(ctx, tenant, tally)
+	}
+	for _, e := range tally {
+		if h.config.Refused != nil && e.Reason.Outcome() == ledger.Rejected {
+			h.config.Refused(ctx, tenant, e.Samples, e.Reason.Limit())
+		}
+	}
+}
+
+// bookRequest books a parsed request. The samples that no stage has counted were stopped by its error.
+func (h *Handler) bookRequest(ctx context.Context, tenant string, q *request, err error) {
+	if err != nil {
+		q.tally.Add(reasonOf(err), q.offered-q.tally.Sum(), err.Error)
+	}
+	if q.samples == 0 && q.offered > 0 {
+		h.ensureLedger(ctx, tenant)
+	}
+	h.book(ctx, tenant, q.tally)
+}
+
+// bookUnread books a request that failed before its samples were counted, unless its sender will repeat it
+// anyway. samples is an estimate.
+func (h *Handler) bookUnread(ctx context.Context, tenant string, samples int, err error) {
+	if reason := reasonOf(err); reason != ledger.Unavailable {
+		var tally ledger.Tally
+		tally.Add(reason, samples, err.Error)
+		h.book(ctx, tenant, tally)
+	}
+}
+
+// ensureLedger creates a tenant whose first samples are all rejected, as valid ones would. Otherwise nobody
+// would see that loss.
+func (h *Handler) ensureLedger(ctx context.Context, tenant string) {
+	ctx, cancel := context.WithTimeout(ctx, h.config.AppendTimeout)
+	defer cancel()
+	_, _ = h.tenants.EnsureTenant(ctx, tenant) // the sender is told about its samples instead
+}
+
+// reasonOf returns the reason of samples that an error of their whole request has stopped.
+func reasonOf(err error) ledger.Reason {
+	if over, ok := errors.AsType[*limits.Exceeded](err); ok {
+		return ledger.Reason(over.Limit)
+	}
+	switch kindOf(err) {
+	case quorate.Unavailable, quorate.Internal, quorate.Limited:
+		return ledger.Unavailable
+	case quorate.NotFound:
+		return ledger.TenantDeleted
+	case quorate.Invalid, quorate.TooLarge, quorate.Unsupported, quorate.Unauthenticated, quorate.Forbidden:
+	}
+	return ledger.UnreadableRequest
+}
