@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -29,8 +30,7 @@ type outcome struct {
 	warning string
 }
 
-// headerWarning reports problems that do not fail the request. Query responses have it, too.
-const headerWarning = "X-Quorate-Warning"
+const headerWarning = writepath.WarningHeader
 
 // The headers with the written counts in RW 2.0.
 const (

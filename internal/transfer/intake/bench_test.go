@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -18,6 +19,7 @@ import (
 type swallower struct{}
 
 func (s swallower) Begin(context.Context, writepath.Sender) (writepath.Request, error) { return s, nil }
+func (swallower) Reject(context.Context, ledger.Tally)                                 {}
 func (swallower) Reserve(int64) error                                                  { return nil }
 func (swallower) Close()                                                               {}
 

@@ -257,7 +257,7 @@ func (h *csvHead) skip(doubt bool) {
 // beginData notes a row of data. No header has explained the doubted rows before it.
 func (h *csvHead) beginData() {
 	if h.data = true; h.doubted.line > 0 {
-		h.refuseLines(h.doubted.line, h.doubted.line, h.doubted.why)
+		h.refuseUnreadable(h.doubted.line, h.doubted.why)
 		h.doubted = skippedRow{}
 	}
 }
@@ -269,6 +269,6 @@ func (h *csvHead) end() {
 	case h.doubted.line > 0:
 		h.beginData()
 	case h.skipped.line > 0 && (h.header == nil || !h.header.named):
-		h.refuseLines(h.skipped.line, h.skipped.line, fmt.Errorf("%w; no row fits the format: the file has only a header, or other columns", h.skipped.why))
+		h.refuseUnreadable(h.skipped.line, fmt.Errorf("%w; no row fits the format: the file has only a header, or other columns", h.skipped.why))
 	}
 }

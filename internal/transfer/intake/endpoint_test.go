@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -24,6 +25,8 @@ var arrival = time.UnixMilli(1767225600000)
 
 // path is the part of a write path that counts the reserved memory.
 type path struct{ taken int64 }
+
+func (*path) Reject(context.Context, ledger.Tally) {}
 
 func (p *path) Reserve(n int64) error { p.taken += n; return nil }
 func (*path) Close()                  {}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -58,12 +59,22 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
+// serve stores a request, and returns the error for its sender.
 func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
+	s := &stream{config: &h.config, request: r}
+	err := h.read(w, r, s)
+	setWarning(w, s.warning)
+	if err != nil && (s.refusals == 0 || s.failure != nil) { // else the error is only about lines, which are counted
+		bookUnread(h.config.Write, h.config.Tenancy, r, err)
+	}
+	return err
+}
+
+func (h *handler) read(w http.ResponseWriter, r *http.Request, s *stream) error {
 	query, err := parametersOf(r)
 	if err != nil {
 		return err
 	}
-	s := &stream{config: &h.config, request: r}
 	if s.labels.extra, err = readExtraLabels(query); err != nil {
 		return err
 	}
@@ -88,15 +99,13 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer context.AfterFunc(h.config.Stopping, s.body.stop)() //nolint:contextcheck // the end of the server stops the reading
 	translate()
-	err = s.end() //nolint:contextcheck // as for open
-	setWarning(w, s.warning)
-	return err
+	return s.end() //nolint:contextcheck // as for open
 }
 
 // setWarning passes a warning of the write path on, as remote write does.
 func setWarning(w http.ResponseWriter, text string) {
 	if text != "" {
-		w.Header().Set("X-Quorate-Warning", text)
+		w.Header().Set(writepath.WarningHeader, text)
 	}
 }
 
@@ -114,6 +123,20 @@ func senderOf(r *http.Request, tenants tenancy.Config) (writepath.Sender, error)
 	tenant, err := tenants.FromRequest(r)
 	imported := r.Header.Get(quorate.ImportHeader) != ""
 	return writepath.Sender{Tenant: tenant, Address: r.RemoteAddr, Backfill: imported, Import: imported}, err
+}
+
+// bookUnread adds a request to its tenant's ledger if its error means that it cannot be read, or not to its end.
+func bookUnread(path writepath.Path, tenants tenancy.Config, r *http.Request, why error) {
+	from, err := senderOf(r, tenants)
+	if kind := quorate.KindOf(why); err != nil || kind != quorate.Invalid && kind != quorate.TooLarge && kind != quorate.Unsupported {
+		return
+	}
+	if write, err := path.Begin(r.Context(), from); err == nil {
+		defer write.Close()
+		var tally ledger.Tally
+		tally.Add(ledger.UnreadableRequest, 1, func() string { return r.URL.Path + ": " + why.Error() })
+		write.Reject(r.Context(), tally)
+	}
 }
 
 // Refuse writes an error as text.

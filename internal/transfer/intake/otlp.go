@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -84,6 +85,8 @@ func (o *OTLP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	outcome, err := o.serve(w, r)
 	if err == nil {
 		err = outcome.failure()
+	} else {
+		bookUnread(o.write, o.config.Tenancy, r, err)
 	}
 	if err != nil {
 		RefuseOTLP(w, r, err)
@@ -124,6 +127,9 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 func (o *OTLP) store(ctx context.Context, write writepath.Request, metrics pmetric.Metrics, extra []label) (otlpOutcome, error) {
 	screen := newOTLPScreen(o.settings)
 	screen.run(metrics)
+	var invalid ledger.Tally
+	invalid.Add(ledger.InvalidPoint, screen.refused, func() string { return screen.first })
+	write.Reject(ctx, invalid)
 	messages := o.messages.Get().(*otlpMessages)
 	defer messages.giveBack(&o.messages)
 	messages.begin(extra, func(m writepath.Message) (writepath.Result, error) { return write.Store(ctx, m) })

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
@@ -29,6 +30,8 @@ const (
 	partBytes = 3 * maxPart
 	// maxErrorText is the length up to which an error repeats a line.
 	maxErrorText = 400
+	// maxUnbooked is after how many unreadable lines the ledger is told, if a stream never pauses.
+	maxUnbooked = 1000
 )
 
 // buffers are the memory of a stream that the next one can use.
@@ -65,8 +68,6 @@ type stream struct {
 	// that collect none.
 	pending func()
 
-	warning string // the first of the write path
-
 	line  int // the number of the current line
 	first int // the number of the first line in the message
 	// arrived is the time (ms) at which the current line has arrived.
@@ -81,6 +82,9 @@ type stream struct {
 	refused  int    // the first line with an error
 	refusal  string // its number and error
 	failure  error  // nothing is stored after it
+	warning  string // the first of the write path
+	// unreadable counts the lines that the tenant's ledger has not been told of yet.
+	unreadable ledger.Tally
 }
 
 // open begins to read the request. Call close in any case.
@@ -235,6 +239,7 @@ func (s *stream) settle() {
 		s.pending()
 	}
 	s.store()
+	s.bookUnreadable()
 }
 
 // store stores the message.
@@ -259,7 +264,23 @@ func (s *stream) refuse(err error) {
 	if wrong := (misquoted{}); errors.As(err, &wrong) {
 		s.records.separate()
 	}
-	s.refuseLines(s.line, s.line, err)
+	s.refuseUnreadable(s.line, err)
+}
+
+// refuseUnreadable records a line that never reaches the write path, which counts all others.
+func (s *stream) refuseUnreadable(line int, err error) {
+	s.refuseLines(line, line, err)
+	s.unreadable.Add(ledger.UnreadableLine, 1, func() string { return fmt.Sprintf("%s, line %d: %v", s.request.URL.Path, line, err) })
+	if s.unreadable.Sum() == maxUnbooked {
+		s.bookUnreadable()
+	}
+}
+
+func (s *stream) bookUnreadable() {
+	if len(s.unreadable) > 0 {
+		s.write.Reject(s.request.Context(), s.unreadable)
+		s.unreadable = s.unreadable[:0]
+	}
 }
 
 // refuseStored records the error about the rejected series of the message. If it names none, it

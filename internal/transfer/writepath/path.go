@@ -16,6 +16,9 @@ type Path interface {
 // keep the label that HA deduplication would remove, since it may be all that tells them apart.
 const StoredImport = "stored"
 
+// WarningHeader reports what does not fail a request. Query responses have it, too.
+const WarningHeader = "X-Quorate-Warning"
+
 // Sender says whose samples a request has, and how they come.
 type Sender struct {
 	// Tenant is the valid name of a tenant, which need not exist yet.
