@@ -78,6 +78,9 @@ func TestAVmagentWithDefaultSettingsLosesNothing(t *testing.T) {
 	if problem := compare(t, q, "http://"+prometheus, s.url("")); problem != "" {
 		t.Errorf("what vmagent wrote is not what Prometheus has: %s", problem)
 	}
+	if _, text := get(t, "http://"+vmagent, "/metrics", nil); strings.Contains(string(text), `status_code="4`) {
+		t.Error("vmagent got a 4xx, after which it gives up zstd")
+	}
 	t.Logf("%d samples of %v scrapes arrived, of each as many as Prometheus counts: %v", arrived, scrapes, counted)
 }
 

@@ -73,22 +73,28 @@ func errWireSize(limit int64) error {
 	return quorate.Errorf(quorate.TooLarge, "body is over the limit of %d bytes", limit)
 }
 
-// decodeBody decompresses a snappy block into dst, which it reuses if it is large
-// enough. It checks the size that the block declares before it allocates. The lease is
-// charged for that size; for half of it again, because the heap grows by as much before
-// bodies of earlier requests are collected; and for the columns of one part, which take
-// about as much as the part.
+func errDeclaredSize(n uint64, limit int64) error {
+	return quorate.Errorf(quorate.TooLarge, "body declares a decompressed size of %d bytes, over the limit of %d", n, limit)
+}
+
+// decodedCost is what a lease is charged for a decompressed body: its size; half of it again, because the heap
+// grows by as much before bodies of earlier requests are collected; and the columns of one part, which take about
+// as much as the part.
+func decodedCost(size int64) int64 { return size + size/2 + min(size, partBytes) }
+
+// decodeBody decompresses a snappy block into dst, which it reuses if it is large enough. It checks the size that
+// the block declares, and charges the lease for it, before it allocates.
 func decodeBody(dst, packed []byte, limit int64, held *lease) ([]byte, error) {
 	n, size := binary.Uvarint(packed)
 	switch {
 	case size <= 0:
 		return dst, quorate.Errorf(quorate.Invalid, "body of %d bytes is not a snappy block: invalid length", len(packed))
 	case n > uint64(limit):
-		return dst, quorate.Errorf(quorate.TooLarge, "body declares a decompressed size of %d bytes, over the limit of %d", n, limit)
+		return dst, errDeclaredSize(n, limit)
 	case n > uint64(len(packed))*maxSnappyRatio:
 		return dst, quorate.Errorf(quorate.Invalid, "body of %d bytes declares a decompressed size of %d, which snappy cannot reach", len(packed), n)
 	}
-	if !held.take(int64(n) + int64(n)/2 + min(int64(n), partBytes)) {
+	if !held.take(decodedCost(int64(n))) {
 		return dst, errNoBudget
 	}
 	body, err := s2.Decode(dst[:cap(dst)], packed)

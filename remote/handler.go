@@ -63,6 +63,7 @@ type Handler struct {
 
 	buffers sync.Pool // of *buffers
 	parsed  sync.Pool // of *request
+	zstd    zstdDecoders
 
 	// nextLog is the time, in Unix nanoseconds, from which the next refusal may be
 	// logged.
@@ -139,6 +140,10 @@ func (h *Handler) InflightBytes() int64 { return h.bytes.used.Load() }
 // other than POST get its 405.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	start := h.config.Now()
+	if asksForZstd(r) {
+		_, _ = w.Write([]byte("1")) // fails only if the client is gone
+		return
+	}
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
 		http.Error(w, "remote write: method must be POST", http.StatusMethodNotAllowed)
@@ -152,7 +157,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // finish counts and logs the outcome of a request that began at start.
 func (h *Handler) finish(ctx context.Context, address string, o outcome, start time.Time) {
-	code := status(o.err)
+	code := status(o.err) // the alerts know rejected samples by 400, also if vmagent gets a 409
 	h.metrics.answered(o.version, code, h.config.Now().Sub(start))
 	if errors.Is(o.err, haclaim.ErrStandby) {
 		h.metrics.standby.Inc()
@@ -213,7 +218,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if err := h.open(r.Context(), name, options, buf, q); err != nil {
 		return unread(1, err)
 	}
-	return h.conclude(r.Context(), name, q)
+	o := h.conclude(r.Context(), name, q)
+	o.vmagent = r.Header.Get(vmagentHeader) != ""
+	return o
 }
 
 func (h *Handler) errNoSlot() error {
@@ -259,7 +266,11 @@ func (h *Handler) open(ctx context.Context, name string, options *limits.Limits,
 	}
 	defer turn.End()
 	packed := q.held.held.Load()
-	if buf.body, err = decodeBody(buf.body, buf.packed, h.config.MaxDecodedBytes, q.held); err != nil {
+	decode := decodeBody
+	if isZstd(buf.packed) {
+		decode = h.zstd.decode
+	}
+	if buf.body, err = decode(buf.body, buf.packed, h.config.MaxDecodedBytes, q.held); err != nil {
 		return err
 	}
 	dropOutsized(&buf.packed, keepBuffer)

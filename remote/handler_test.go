@@ -105,7 +105,7 @@ func TestHeadersAreJudgedBeforeTheBody(t *testing.T) {
 		"an unknown message":               {protobufType + ";proto=io.prometheus.write.v3.Request", "snappy", 415, "v3"},
 		"a content type that is none":      {"application/x-protobuf; proto", "snappy", 415, "Content-Type"},
 		"gzip":                             {typeV1, "gzip", 415, "gzip"},
-		"zstd":                             {typeV2, "zstd", 415, "zstd"},
+		"brotli":                           {typeV2, "br", 415, "only snappy and zstd"},
 		"identity":                         {typeV1, "identity", 415, "identity"},
 		"snappy twice":                     {typeV1, "snappy, snappy", 415, "snappy"},
 		"1.0 with a corrupt body":          {typeV1, "snappy", 400, "snappy"},

@@ -20,9 +20,9 @@ func negotiate(header http.Header) (version, error) {
 	}
 	switch encodings := header.Values("Content-Encoding"); {
 	case len(encodings) == 0 || len(encodings) == 1 && encodings[0] == "":
-	case len(encodings) == 1 && strings.EqualFold(encodings[0], "snappy"):
+	case len(encodings) == 1 && (strings.EqualFold(encodings[0], "snappy") || strings.EqualFold(encodings[0], "zstd")):
 	default:
-		return versionNone, quorate.Errorf(quorate.Unsupported, "Content-Encoding is %s; only snappy is supported", quoteShort([]byte(strings.Join(encodings, ", "))))
+		return versionNone, quorate.Errorf(quorate.Unsupported, "Content-Encoding is %s; only snappy and zstd are supported", quoteShort([]byte(strings.Join(encodings, ", "))))
 	}
 	return v, nil
 }

@@ -28,6 +28,8 @@ type outcome struct {
 	refused int
 	// warning names data that was left out without an error, if any.
 	warning string
+	// vmagent means that a request of vmagent's own protocol was read.
+	vmagent bool
 }
 
 const headerWarning = writepath.WarningHeader
@@ -119,6 +121,10 @@ func (o outcome) write(w http.ResponseWriter, retryAfter time.Duration) {
 	if o.err == nil {
 		w.WriteHeader(code)
 		return
+	}
+	if o.vmagent && code == http.StatusBadRequest {
+		// vmagent takes a 400 for a server without zstd: it repeats the request with snappy, and keeps to that.
+		code = http.StatusConflict
 	}
 	httperror.SetRetryAfter(header, kindOf(o.err), o.err, retryAfter)
 	http.Error(w, fmt.Sprintf("remote write: %v", o.err), code)
