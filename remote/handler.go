@@ -178,8 +178,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 		h.bookUnread(r.Context(), name, samples, err)
 		return outcome{version: v, err: err}
 	}
-	if unsupported != nil {
-		return unread(1, unsupported)
+	extra, err := h.hasher.extraLabelsOf(r.URL.RawQuery)
+	if err := cmp.Or(unsupported, err); err != nil {
+		return unread(1, err)
 	}
 	name, options, err := h.optionsOf(r.Context(), name)
 	if err != nil {
@@ -208,7 +209,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	defer slot.release()
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
-	q.version, q.held, q.size = v, &held, r.ContentLength
+	q.version, q.held, q.size, q.extra = v, &held, r.ContentLength, extra
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
 	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
 	q.imported = q.Backfill && !q.Forwarded // a forwarder may pass on both servers of a pair

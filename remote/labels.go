@@ -72,13 +72,13 @@ func (q *request) labelPairs(pairs []labelPair, m span) ([]labelPair, error) {
 		if !ok || rule != "" { // the parser refuses such series before anyone can ask
 			return pairs, fmt.Errorf("invalid labels %s", rule)
 		}
-		return pairs, nil
+		return q.extra.setIn(pairs), nil
 	}
 	pairs, ok := pairsV1(pairs, q.message(m))
 	if !ok {
 		return pairs, errMalformedLabels
 	}
-	return pairs, nil
+	return q.extra.setIn(pairs), nil
 }
 
 // sortPairs sorts labels by name.
@@ -185,12 +185,7 @@ const (
 // describe returns a readable description of a series, as far as its message can be
 // parsed, as {__name__="up", job="node"}. It is escaped and of limited length.
 func (q *request) describe(m span) string {
-	var pairs []labelPair
-	if q.version == version2 {
-		pairs, _, _ = q.pairsV2(nil, q.message(m))
-	} else {
-		pairs, _ = pairsV1(nil, q.message(m))
-	}
+	pairs, _ := q.labelPairs(nil, m)
 	out := []byte{'{'}
 	for i, p := range pairs {
 		if i > 0 {

@@ -54,6 +54,7 @@ type request struct {
 	body    []byte // the decoded protobuf message
 	hasher  *hasher
 	limits  LabelLimits
+	extra   extraLabels
 	// options are the tenant's; see adopt.
 	options *limits.Limits
 	// tenantName is for errors and relabelling. It is empty until the request is stored.
@@ -165,7 +166,7 @@ func (q *request) release() {
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
 	q.paidRows, q.paidSymbols, q.Forwarded = 0, 0, false
-	q.imported, q.warning = false, ""
+	q.imported, q.warning, q.extra = false, "", extraLabels{}
 	q.claims.reset()
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
@@ -274,6 +275,7 @@ func (q *request) dropRows(since rows) {
 // endSeries ends the series whose rows were added since, and sets its key.
 func (q *request) endSeries(key wire.SeriesKey, message span) {
 	now := q.rows()
+	key.Hi, key.Lo = key.Hi^q.extra.key.Hi, key.Lo^q.extra.key.Lo
 	q.Series = append(q.Series, wire.RequestSeries{
 		Key: key, FloatEnd: uint32(now.floats), HistogramEnd: uint32(now.histograms), ExemplarEnd: uint32(now.exemplars),
 	})

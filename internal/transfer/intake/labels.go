@@ -5,17 +5,13 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 
-	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
 const (
 	metricName = "__name__"
-	// maxExtraLabels and maxExtraBytes limit the extra_label parameters of a request.
-	maxExtraLabels = 64
-	maxExtraBytes  = 16 << 10
 	// maxLabels is more than any tenant may have in a series. It bounds the memory for those
 	// of a line.
 	maxLabels = 10_000
@@ -39,22 +35,13 @@ type labelSet struct {
 	encoded       bool
 }
 
-// readExtraLabels reads the extra_label parameters, each name=value.
-// Of several with the same name, the last one counts.
-func readExtraLabels(query url.Values) (extra []label, err error) {
-	size := 0
-	for _, text := range query["extra_label"] {
-		name, value, found := strings.Cut(text, "=")
-		if !found || name == "" || name == metricName {
-			return nil, quorate.Errorf(quorate.Invalid, "extra_label is %q, must be name=value with the name of a label", text)
-		}
-		if size += len(text); size > maxExtraBytes || len(extra) == maxExtraLabels {
-			return nil, quorate.Errorf(quorate.Invalid, "extra_label is given for more than %d labels or %d bytes", maxExtraLabels, maxExtraBytes)
-		}
-		extra = slices.DeleteFunc(extra, func(l label) bool { return string(l.name) == name })
-		extra = append(extra, label{[]byte(name), []byte(value)})
+// readExtraLabels reads the extra_label parameters.
+func readExtraLabels(query url.Values) (extra []label, _ error) {
+	given, err := writepath.ExtraLabels(query)
+	for _, l := range given {
+		extra = append(extra, label{[]byte(l.Name), []byte(l.Value)})
 	}
-	return extra, nil
+	return extra, err
 }
 
 // reset begins the next line.

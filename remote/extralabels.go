@@ -1,0 +1,47 @@
+package remote
+
+import (
+	"bytes"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// extraLabels are the labels that a request's URL sets in all its series. They come before the tenant's rules, as
+// if the sender had written them.
+type extraLabels struct {
+	pairs []labelPair
+	// key changes the key of each series, whose bytes do not have these labels. It is zero without them.
+	key wire.SeriesKey
+}
+
+// extraLabelsOf reads the query of a URL. Other parameters are ignored, even malformed ones.
+func (h *hasher) extraLabelsOf(rawQuery string) (e extraLabels, _ error) {
+	if rawQuery == "" {
+		return e, nil
+	}
+	query, err := url.ParseQuery(rawQuery)
+	if err != nil && strings.Contains(rawQuery, "extra_label") {
+		return e, quorate.Errorf(quorate.Invalid, "the URL has extra_label, and its parameters cannot be read: %w", err)
+	}
+	extra, err := writepath.ExtraLabels(query)
+	for _, l := range extra {
+		p := labelPair{[]byte(l.Name), []byte(l.Value)}
+		e.pairs, e.key = append(e.pairs, p), h.mix(e.key, h.symbol(p.name), h.symbol(p.value))
+	}
+	return e, err
+}
+
+// setIn sets the labels among those of a series. Sorted labels stay sorted.
+func (e *extraLabels) setIn(pairs []labelPair) []labelPair {
+	for _, extra := range e.pairs {
+		pairs = slices.DeleteFunc(pairs, func(p labelPair) bool { return bytes.Equal(p.name, extra.name) })
+		at, _ := slices.BinarySearchFunc(pairs, extra, func(a, b labelPair) int { return bytes.Compare(a.name, b.name) })
+		pairs = slices.Insert(pairs, at, extra)
+	}
+	return pairs
+}

@@ -1,0 +1,62 @@
+package remote
+
+import (
+	"context"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// withQuery serves requests as if their URL had a query.
+func withQuery(h http.Handler, query string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.URL.RawQuery = query
+		h.ServeHTTP(w, r)
+	})
+}
+
+// cachingAppender asks for the labels of each key once, as the router does. last are those of the last series.
+type cachingAppender struct {
+	known map[wire.SeriesKey][]byte
+	last  string
+}
+
+func (a *cachingAppender) Append(_ context.Context, _ quorate.TenantID, req *wire.WriteRequest) (result wire.WriteResult, err error) {
+	for i, s := range req.Series {
+		if a.known[s.Key] == nil {
+			a.known[s.Key], err = req.Labels.CanonicalLabels(nil, i)
+		}
+		a.last = string(a.known[s.Key])
+	}
+	return result, err
+}
+
+func TestExtraLabelsAreSetInEverySeriesOrRejected(t *testing.T) {
+	a := &cachingAppender{known: map[wire.SeriesKey][]byte{}}
+	h := newTestHandler(t, Config{}, a)
+	for contentType, body := range map[string][]byte{
+		typeV1: pack(t, v1Request(v1Series(oneSample, "__name__", "m", "site", "own"))),
+		typeV2: pack(t, newV2().add(nil, "__name__", "m", "site", "own").request()),
+	} {
+		for query, want := range map[string]string{
+			"":                                    canonical("__name__", "m", "site", "own"),
+			"other=%zz":                           canonical("__name__", "m", "site", "own"),
+			"extra_label=site=north":              canonical("__name__", "m", "site", "north"),
+			"extra_label=site%3Ds%C3%BCd":         canonical("__name__", "m", "site", "süd"),
+			"extra_label=site=":                   canonical("__name__", "m"),
+			"extra_label=z=a=b&extra_label=Env=c": canonical("Env", "c", "__name__", "m", "site", "own", "z", "a=b"),
+		} {
+			require.Equal(t, http.StatusNoContent, post(withQuery(h, query), contentType, body).Code, query)
+			require.Equal(t, want, a.last, query)
+		}
+		for _, query := range []string{"extra_label=site", "extra_label=", "extra_label=__name__=x", "extra_label=a=b;c", "extra_labels=a=b", "extra_label[]=a=b"} {
+			w := post(withQuery(h, query), contentType, body)
+			require.Equal(t, http.StatusBadRequest, w.Code, query)
+			require.Contains(t, w.Body.String(), "extra_label")
+		}
+	}
+}
