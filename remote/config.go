@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/merges"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
 
@@ -43,6 +44,8 @@ type Config struct {
 	Refused func(ctx context.Context, tenant string, samples int, limit string)
 	// Ledger is told what became of all samples of a request. The tally is valid during the call. It may be nil.
 	Ledger func(ctx context.Context, tenant string, tally ledger.Tally)
+	// Merges notices series that a tenant's rules for labels merge. It may be nil.
+	Merges *merges.Detector
 	// MaxWireBytes is the maximum size of a request's body as sent; 0 means 32 MiB.
 	// Larger bodies get a 413.
 	MaxWireBytes int64

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"runtime"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
@@ -237,7 +239,12 @@ func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome
 	if q.refusals.refused.rows > 0 {
 		refused = q.refusals.refused.at
 	}
-	return outcome{version: q.version, result: result, err: judge(result, err, &q.refusals), refused: refused, warning: cmp.Or(q.warning, warnOfConflicts(&q.tally), warn(result, &q.refusals))}
+	merged := q.merges.warning()
+	if err = judge(result, err, &q.refusals); merged != "" && q.tally.Of(ledger.Conflict).Samples > 0 {
+		err = fmt.Errorf("%w; %s", err, merged) // senders log errors, and no headers
+	}
+	warning := cmp.Or(q.warning, merged, warnOfConflicts(&q.tally), warn(result, &q.refusals))
+	return outcome{version: q.version, result: result, err: err, refused: refused, warning: warning}
 }
 
 // receive reads a request's body into buf.packed.

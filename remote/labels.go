@@ -25,6 +25,9 @@ func (q *request) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 	if !q.takeLabels(int64(len(out) - len(dst))) {
 		return dst, errNoBudget
 	}
+	if q.merges != nil {
+		q.merges.see(q, i, out[len(dst):])
+	}
 	return out, nil
 }
 
@@ -186,6 +189,10 @@ const (
 // parsed, as {__name__="up", job="node"}. It is escaped and of limited length.
 func (q *request) describe(m span) string {
 	pairs, _ := q.labelPairs(nil, m)
+	return describePairs(pairs)
+}
+
+func describePairs(pairs []labelPair) string {
 	out := []byte{'{'}
 	for i, p := range pairs {
 		if i > 0 {

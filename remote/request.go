@@ -77,6 +77,7 @@ type request struct {
 	imported bool
 	warning  string
 	claims   claims
+	merges   *mergeWatch // nil unless the tenant's rules can merge series
 	// maxHistogramBytes is the maximum size of a histogram's message.
 	maxHistogramBytes int
 	// maxRows is Config.MaxRows. rowsLeft counts down from it in each part.
@@ -166,7 +167,7 @@ func (q *request) release() {
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
 	q.paidRows, q.paidSymbols, q.Forwarded = 0, 0, false
-	q.imported, q.warning, q.extra = false, "", extraLabels{}
+	q.imported, q.warning, q.extra, q.merges = false, "", extraLabels{}, nil
 	q.claims.reset()
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}

@@ -92,6 +92,7 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 	if len(q.Series) == 0 && len(q.Metadata) == 0 {
 		return dropped, held
 	}
+	h.watchMerges(tenant, q)
 	result, err := h.appender.Append(ctx, tenant, &q.WriteRequest)
 	if first := result.FirstRefused; first > 0 && q.refusals.stored == 0 {
 		q.refusals.stored = int(q.messages[first-1].start)

@@ -137,6 +137,7 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		Wrote:        func(_ quorate.TenantID, samples int) { g.vitals.Wrote(samples) },
 		Refused:      func(_ context.Context, _ string, samples int, _ string) { g.vitals.Refused(samples) },
 		Ledger:       g.book,
+		Merges:       &g.meter.Merges,
 		Limits: remote.LabelLimits{
 			MaxLabels:     s.Write.MaxLabelNames,
 			MaxNameBytes:  int(s.Write.MaxLabelNameBytes),

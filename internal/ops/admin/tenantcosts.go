@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/merges"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -42,6 +43,8 @@ type TenantCost struct {
 	Exceeded []usage.Excess `json:"exceeded,omitempty"`
 	// Losses are the other reasons for which samples were rejected in the last minutes.
 	Losses []usage.Line `json:"losses,omitempty"`
+	// Merges travels only between nodes.
+	Merges merges.Report `json:"merges,omitzero"`
 }
 
 func (c *TenantCost) add(o TenantCost) {
@@ -55,6 +58,7 @@ func (c *TenantCost) add(o TenantCost) {
 	c.ReadPerSecond += o.ReadPerSecond
 	c.Exceeded = usage.JoinExcesses(c.Exceeded, o.Exceeded)
 	c.Losses = usage.JoinLines(c.Losses, o.Losses)
+	c.Merges = c.Merges.Join(o.Merges)
 	if c.SeriesBefore == nil { // each node knows it of the whole cluster, or not at all
 		c.SeriesBefore = o.SeriesBefore
 	}
@@ -98,6 +102,11 @@ func (tc *tenantCosts) localCosts() map[quorate.TenantID]TenantCost {
 		c.ActiveSeries, c.MemoryBytes, c.DiskBytes = u.ActiveSeries, int64(u.MemoryBytes), int64(u.DiskBytes)
 		costs[id] = c
 	}
+	for id, report := range tc.usage.Meter.Merges.Reports(tc.now()) {
+		c := costs[id]
+		c.Merges = report
+		costs[id] = c
+	}
 	before := tc.past.DayBefore(tc.now())
 	for id, c := range costs {
 		if series, known := before(id); known {
@@ -128,7 +137,7 @@ func (tc *tenantCosts) topTenants(r *http.Request) (any, error) {
 	list := make([]TenantCost, 0, len(total))
 	for id, c := range total {
 		if name, found := tc.client.TenantName(id); found {
-			c.Tenant = name
+			c.Tenant, c.Merges = name, merges.Report{}
 			list = append(list, c)
 		}
 	}
@@ -193,7 +202,7 @@ func (tc *tenantCosts) noteCosts(total map[quorate.TenantID]TenantCost, complete
 	tc.past.Note(now, series)
 }
 
-// limited returns the tenants that have limits or lose samples.
+// limited returns the tenants that have limits, lose samples, or whose series are merged.
 func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]TenantCost) (list []problems.Tenant) {
 	for _, t := range tc.client.Tenants() {
 		c, uses := total[t.ID]
@@ -213,7 +222,10 @@ func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]T
 				Reason: loss.Reason, PerSecond: loss.PerSecond, Since: loss.Since, Last: loss.Last, Bursts: loss.Bursts, Example: loss.Example,
 			})
 		}
-		if limited.MaxSeries > 0 || len(limited.Refused)+len(limited.Losses) > 0 {
+		if m, found := c.Merges.Under(l.LabelRules); found {
+			limited.Merge = m.String()
+		}
+		if limited.MaxSeries > 0 || limited.Merge != "" || len(limited.Refused)+len(limited.Losses) > 0 {
 			list = append(list, limited)
 		}
 	}

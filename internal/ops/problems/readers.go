@@ -27,6 +27,9 @@ func ForOperators(found []Problem) []Problem {
 			Todo: "Look at the reasons, and correct the senders.", Command: "quorate ctl tenants ledger",
 		}
 	})
+	list = abridge(list, mergePrefix, func(left int) Problem {
+		return Problem{What: "The label rules of " + moreTenants(left) + " merge different series", Effect: mergeEffect, Todo: mergeTodo}
+	})
 	list = abridge(list, rulesPrefix, func(left int) Problem {
 		return Problem{What: "Rules of " + moreTenants(left) + " fail", Effect: rulesEffect, Todo: rulesTodo}
 	})
@@ -55,7 +58,7 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 	}
 	own = ForOperators(own)
 	for i := range own {
-		if strings.HasPrefix(own[i].ID, lossPrefix) {
+		if strings.HasPrefix(own[i].ID, lossPrefix) || strings.HasPrefix(own[i].ID, mergePrefix) {
 			own[i].Command = ""
 		} else if !strings.HasPrefix(own[i].ID, rulesPrefix) && !strings.HasPrefix(own[i].ID, pairsPrefix) {
 			own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""

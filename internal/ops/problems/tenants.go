@@ -19,6 +19,8 @@ type Tenant struct {
 	// Refused are samples over limits that still apply.
 	Refused []Refused
 	Losses  []Loss
+	// Merge names series that its rules for labels merge, if any.
+	Merge string
 }
 
 // Refused are samples that are refused because they are over a limit.
@@ -50,6 +52,7 @@ const (
 func (f *finder) tenants() {
 	for _, t := range f.Tenants {
 		f.losses(t)
+		f.merges(t)
 		full := false
 		for _, r := range t.Refused {
 			if r.Last.Sub(r.Since) >= burst || r.ofSeries() { // of new series, there are no bursts that end by themselves

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/tenant/merges"
 )
 
 // Work is what a node has done for a tenant.
@@ -45,6 +46,9 @@ type account struct {
 
 // Meter measures the work for tenants. It is safe for concurrent use.
 type Meter struct {
+	// Merges is fed by the write path too, and reported with the work.
+	Merges merges.Detector
+
 	now func() time.Time
 
 	mu      sync.Mutex

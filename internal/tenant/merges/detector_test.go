@@ -1,0 +1,99 @@
+package merges
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// node shows a Detector what the write path would: new sources, and those that it wants.
+type node struct {
+	Detector
+	known map[uint64]bool
+}
+
+func newNode() *node { return &node{known: map[uint64]bool{}} }
+
+func (n *node) send(target, source uint64, second int64, changed bool) (merged bool) {
+	if key := target ^ source; !n.known[key] || n.Wants(key) {
+		n.known[key] = true
+		_, merged = n.See(time.Unix(second, 0), Sighting{target, source, key, 1000 * second, 1000 * second}, changed, func() Origin {
+			return Origin{Tenant: 1, Rules: 7, Source: string(rune(source)), Target: "t"}
+		})
+	}
+	return merged
+}
+
+func TestSourcesAreMergedIfTheyOverlapInTime(t *testing.T) {
+	// A sample is its source and its second. The result is whether the last one shows a merge.
+	for samples, want := range map[string]bool{
+		"a0 b0":                       true,
+		"a0 b5 a15":                   true,
+		"a0 b100 a300":                true,
+		"a0 b9000 a9005 b9015":        true,
+		"a0 b1 c2 d3":                 true,
+		"a0 a0 a15 a5":                false,
+		"a0 a15 b30 b45":              false,
+		"a0 b60 c120 d180 e240":       false,
+		"a0 b5 a15 b20 b35":           false,
+		"a0 b15 b300 b600 a615 a630":  false,
+		"a1000 a1015 b100 b115 a1030": false,
+	} {
+		for _, sampled := range []bool{false, true} {
+			n, got := newNode(), false
+			for _, sample := range strings.Fields(samples) {
+				var second int64
+				_, err := fmt.Sscan(sample[1:], &second)
+				require.NoError(t, err)
+				got = n.send(1<<40, uint64(sample[0]), second, sampled)
+			}
+			require.Equal(t, want, got, samples)
+		}
+	}
+}
+
+func TestOneMergeIsFollowedAmongManySeriesWithChurn(t *testing.T) {
+	n, random, targets := newNode(), rand.New(rand.NewPCG(1, 2)), make([]uint64, 5000)
+	for i := range targets {
+		targets[i] = random.Uint64()
+	}
+	for minute := range int64(40) {
+		n.send(1<<63, 'a', 60*minute, true)
+		require.Equal(t, minute > 0, n.send(1<<63, 'b', 60*minute+5, true), "minute %d", minute)
+		for _, target := range targets {
+			if n.send(target, uint64(minute/2), 60*minute, true) {
+				t.Fatal("a series that replaces another one counts as a merge")
+			}
+		}
+	}
+	m, _ := n.Reports(time.Unix(40*60, 0))[1].Under(7)
+	require.Equal(t, "b and a both become t", m.String())
+	_, found := n.Reports(time.Unix(40*60, 0))[1].Under(8)
+	require.False(t, found, "under other rules")
+	require.Empty(t, n.Reports(time.Unix(46*60, 0)))
+}
+
+func TestSourcesThatWriteToDifferentNodesAreFound(t *testing.T) {
+	for second, want := range map[uint64]bool{'a': false, 'b': true} {
+		one, two := newNode(), newNode()
+		for scrape := range int64(2) {
+			for target := range uint64(1000) {
+				one.send((1+target)*7919, 'a', 15*scrape, true)
+				two.send((1000-target)*7919, second, 15*scrape+5, true)
+			}
+		}
+		_, found := one.Reports(time.Unix(30, 0))[1].Join(two.Reports(time.Unix(30, 0))[1]).Under(7)
+		require.Equal(t, want, found)
+	}
+}
+
+func BenchmarkSeeANewSource(b *testing.B) {
+	d, now := new(Detector), time.Now()
+	for b.Loop() {
+		d.See(now, Sighting{Target: rand.Uint64(), Key: rand.Uint64()}, true, func() Origin { return Origin{Tenant: 1} })
+	}
+}
