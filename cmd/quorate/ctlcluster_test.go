@@ -184,7 +184,7 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 		"ready", "status", "format", "pairs list", "queries list", "queries top", "meta show", "meta dump DIR/dump",
 		"sets moves", "controllers list", "controllers plan", "controllers pause repair", "controllers resume repair",
 		"policies list", "policies describe", "policies create week --retention=7d", "policies alter week --retention=8d",
-		"tenants create acme", "tenants list", "tenants top", "tenants describe acme", "tenants limits acme ingestion_rate=1000",
+		"tenants create acme", "tenants list", "tenants top", "tenants ledger", "tenants ledger acme", "tenants describe acme", "tenants limits acme ingestion_rate=1000",
 		"tenants retention acme 5d --yes", "tenants move acme week", "tenants rename acme globex", "tenants unalias acme",
 		"tokens create reader --scopes=read --tenant=globex", "tokens list", "tokens revoke reader",
 		"forwarders set mirror DIR/mirror.yml --tenant=globex", "forwarders list", "forwarders remove mirror --tenant=globex",

@@ -483,6 +483,15 @@ test('a limit is set in a dialog, and the tenant comes first', () => visit(tenan
   assert.equal(await page.getByLabel('Tenant').inputValue(), 'globex');
 }));
 
+test('the ledger of a tenant shows what was rejected, as text', () => visit(tenants.base + 'ui/tenants', async page => {
+  const answer = await fetch(tenants.base + 'api/v1/import/prometheus', { method: 'POST', headers: { 'X-Scope-OrgID': 'globex' }, body: 'm{a="<i>x</i>"} 1 1000000000000\n' });
+  assert.equal(answer.status, 400);
+  await page.getByRole('link', { name: /Ledger.*globex/ }).click();
+  await page.getByRole('row', { name: /stored new/ }).waitFor();
+  await page.getByRole('row', { name: /rejected retention 1 .*<i>x<\/i>/ }).waitFor();
+  assert.deepEqual(await violations(page), []);
+}));
+
 test('a retention is shortened in a dialog, which warns of one that is too long', () => visit(tenants.base + 'ui/tenants', async page => {
   await page.getByRole('button', { name: /Retention .*globex/ }).click();
   await page.getByLabel('Keep samples for').fill('90d');
