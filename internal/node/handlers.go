@@ -177,7 +177,6 @@ func (g *gateway) newOTLP(s *config.Config, writes *remote.Handler) *intake.OTLP
 		MaxDecodedBytes: int64(s.Write.MaxDecodedBytes),
 		Lookback:        s.Query.Lookback,
 		Translation:     translationOf(&s.OTLP),
-		Now:             g.options.Now,
 	}, writes)
 }
 

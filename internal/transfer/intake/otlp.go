@@ -31,8 +31,6 @@ type OTLPConfig struct {
 	Lookback time.Duration
 	// Translation says how metrics become series.
 	Translation config.OTLPConfig
-	// Now is the clock.
-	Now func() time.Time
 }
 
 const (

@@ -127,7 +127,7 @@ func (e *endpointV2) Store(_ context.Context, m writepath.Message) (writepath.Re
 
 // newOTLP returns a handler with small limits.
 func newOTLP(e *endpointV2) http.Handler {
-	return intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 16 << 20, MaxDecodedBytes: 32 << 20, Lookback: 5 * time.Minute, Translation: config.DefaultOTLPConfig, Now: time.Now}, e)
+	return intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 16 << 20, MaxDecodedBytes: 32 << 20, Lookback: 5 * time.Minute, Translation: config.DefaultOTLPConfig}, e)
 }
 
 const testTime = 1_700_000_000_000 // ms

@@ -59,7 +59,7 @@ func BenchmarkOTLP(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	h := intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 32 << 20, MaxDecodedBytes: 64 << 20, Lookback: 5 * time.Minute, Translation: config.DefaultOTLPConfig, Now: time.Now}, swallower{})
+	h := intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 32 << 20, MaxDecodedBytes: 64 << 20, Lookback: 5 * time.Minute, Translation: config.DefaultOTLPConfig}, swallower{})
 	for media, body := range map[string][]byte{"application/x-protobuf": protobuf, "application/json": json} {
 		b.Run(media, func(b *testing.B) {
 			b.SetBytes(int64(len(body)))

@@ -28,7 +28,7 @@ func (o *OTLP) receive(w http.ResponseWriter, r *http.Request, take func(int64) 
 	r.Body = http.MaxBytesReader(w, r.Body, o.config.MaxWireBytes)
 	control := http.NewResponseController(w)
 	// Only writers of tests cannot set deadlines.
-	_ = control.SetReadDeadline(o.config.Now().Add(otlpBodyTimeout))
+	_ = control.SetReadDeadline(time.Now().Add(otlpBodyTimeout))
 	buffer := o.bodies.Get().(*[]byte)
 	defer func() {
 		if cap(*buffer) <= otlpPartBytes {
