@@ -40,7 +40,7 @@ type SeriesRuns struct {
 	byPart  map[histogramPart]*Run
 	rows    int // of all parts
 	builder labels.Builder
-	scratch *histogram.FloatHistogram
+	scratch histogram.FloatHistogram
 }
 
 // histogramPart identifies a series that a native histogram becomes.
@@ -87,15 +87,14 @@ func (r *SeriesRuns) Take() iter.Seq[*Run] {
 // AddFloat adds a float.
 func (r *SeriesRuns) AddFloat(at int64, v float64) { r.plain.Add(at, v) }
 
-// Scratch returns the last histogram, whose memory may be used for the next one.
-func (r *SeriesRuns) Scratch() *histogram.FloatHistogram { return r.scratch }
+// Scratch returns memory into which the next histogram may be decoded.
+func (r *SeriesRuns) Scratch() *histogram.FloatHistogram { return &r.scratch }
 
 // Series returns the labels of the current series.
 func (r *SeriesRuns) Series() labels.Labels { return r.plain.Series }
 
-// AddHistogram adds a histogram. It keeps h for reuse.
+// AddHistogram adds a histogram.
 func (r *SeriesRuns) AddHistogram(at int64, h *histogram.FloatHistogram) {
-	r.scratch = h
 	if value.IsStaleNaN(h.Sum) {
 		r.part(histogramPart{suffix: "_count"})
 		r.part(histogramPart{suffix: "_sum"})
