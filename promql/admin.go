@@ -10,6 +10,7 @@ import (
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 // Admin deletes a tenant's data. It is safe for concurrent use, and its errors carry a
@@ -49,7 +50,7 @@ func (a *API) QueriesHandler(path string) http.Handler {
 func (a *API) adminRoutes(enabled bool) (routes []route) {
 	for path, h := range map[string]http.HandlerFunc{
 		adminPath + "/delete_series":    a.serveDeleteSeries,
-		adminPath + "/clean_tombstones": a.serveCleanTombstones,
+		adminPath + "/clean_tombstones": seriesfilter.RejectPolicy(a.serveCleanTombstones),
 		adminPath + "/snapshot":         a.serveSnapshot,
 	} {
 		if !enabled {

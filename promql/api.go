@@ -141,7 +141,7 @@ func (a *API) Evaluate(ctx context.Context, tenant, expression string, at time.T
 	if r.source, err = a.sourceAt(quorate.ConsistencyDefault); err != nil {
 		return nil, err
 	}
-	if err := a.find(ctx, r, []string{tenant}, quorate.ConsistencyDefault); err != nil {
+	if err := a.find(ctx, r, []string{tenant}, nil); err != nil {
 		return nil, err
 	}
 	return rules.EngineQueryFunc(a.engine, a.source)(withRequest(ctx, r), expression, at)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 // SeriesCounter is a Queryable that counts series by their labels.
@@ -89,7 +90,7 @@ func (a *API) parseCount(r *http.Request, limit int) (q cardinality.Question, er
 	}
 	narrowed := filterOf(r.Context()).Narrow(q.Matchers)
 	if len(narrowed) > 1 {
-		return q, quorate.Errorf(quorate.Invalid, "status/tsdb takes one extra_filters[], not %d", len(narrowed))
+		return q, quorate.Errorf(quorate.Invalid, "status/tsdb takes one extra_filters[] and one selector in %s, not %d alternatives", seriesfilter.PolicyHeader, len(narrowed))
 	}
 	q.Matchers = narrowed[0]
 	return q, nil

@@ -110,7 +110,7 @@ func (a *API) serveFeatures(registry features.Collector) http.HandlerFunc {
 // that a tenant may not use.
 func (a *API) CheckFunctions(ctx context.Context, tenant, expression string) error {
 	r := new(request)
-	if err := a.find(ctx, r, []string{tenant}, quorate.ConsistencyDefault); err != nil {
+	if err := a.find(ctx, r, []string{tenant}, nil); err != nil {
 		return err
 	}
 	if err := a.engine.experiments.check(withRequest(ctx, r), expression); err != nil {

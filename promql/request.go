@@ -193,19 +193,25 @@ func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *req
 			return nil, nil, err
 		}
 	}
+	policy, err := seriesfilter.PolicyOf(r, names...)
+	if err != nil {
+		return nil, nil, err
+	}
 	if req.source, err = a.sourceAt(consistency); err != nil {
 		return nil, nil, err
 	}
-	return withRequest(ctx, req), req, a.find(ctx, req, names, consistency)
+	return withRequest(ctx, req), req, a.find(ctx, req, names, policy)
 }
 
-// find sets the request's tenants and limits. Several tenants are read as one. A tenant may
-// be named several times, by earlier names, too.
-func (a *API) find(ctx context.Context, req *request, names []string, consistency quorate.Consistency) error {
+// find sets the request's tenants and limits, and narrows its filter by their policy, which may be
+// nil. Several tenants are read as one. A tenant may be named several times, by earlier names, too.
+func (a *API) find(ctx context.Context, req *request, names []string, policy seriesfilter.Policy) (err error) {
 	all := &federation{source: req.source}
 	var known []string
+	var allowed seriesfilter.Filter
 	for _, name := range names {
-		t, err := a.config.Tenants.Tenant(ctx, name, consistency)
+		own := policy[name] // before name becomes the tenant's current one
+		t, err := a.config.Tenants.Tenant(ctx, name, req.consistency)
 		if err != nil {
 			return err
 		}
@@ -217,6 +223,10 @@ func (a *API) find(ctx context.Context, req *request, names []string, consistenc
 			req.limits = limits.ForQuery(req.limits, l)
 			req.functions = append(req.functions, cmp.Or(l, unlimited).Functions)
 		}
+		if len(names) > 1 {
+			own = shownFilter(own, name)
+		}
+		allowed = append(allowed, own...)
 		if slices.Contains(known, name) {
 			continue
 		}
@@ -234,7 +244,8 @@ func (a *API) find(ctx context.Context, req *request, names []string, consistenc
 		req.source, req.several = all, true
 		req.tenant = Tenant{Found: len(all.tenants) > 0}
 	}
-	return nil
+	req.filter, err = req.filter.Within(allowed)
+	return err
 }
 
 // setRetryAfter sets Retry-After if err is temporary. A query that exceeded its own

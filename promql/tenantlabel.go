@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 // TenantLabel is the label that tells whose series it is in a query over several tenants.
@@ -46,6 +48,21 @@ func shownLabels(stored labels.Labels, tenant string) labels.Labels {
 	b.Add(TenantLabel, tenant)
 	b.Sort()
 	return b.Labels()
+}
+
+// shownFilter returns a filter of a tenant's stored series for a query over several tenants. Its
+// selectors match no series of the others.
+func shownFilter(stored seriesfilter.Filter, tenant string) (shown seriesfilter.Filter) {
+	for _, matchers := range stored {
+		selector := []*labels.Matcher{{Type: labels.MatchEqual, Name: TenantLabel, Value: tenant}}
+		for _, m := range matchers {
+			renamed := *m
+			renamed.Name = shownName(m.Name)
+			selector = append(selector, &renamed)
+		}
+		shown = append(shown, selector)
+	}
+	return shown
 }
 
 // changesOrder reports whether shownLabels may change the order of series if one has a label with

@@ -75,3 +75,13 @@ func TestEveryRouteOfUpstreamIsReviewed(t *testing.T) {
 		t.Errorf("upstream does not serve %q any more", reviewed)
 	}
 }
+
+// Methods returns the first method of each route by its path, for the tests outside the package.
+func (a *API) Methods() map[string]string {
+	a.theirs.UnregisterAll() // routes registers them again
+	methods := make(map[string]string)
+	for _, r := range a.routes(func(string) http.HandlerFunc { return nil }, features.NewRegistry()) {
+		methods[r.path] = strings.Fields(r.methods)[0]
+	}
+	return methods
+}

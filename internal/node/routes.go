@@ -63,9 +63,10 @@ func (t *routeTable) mount() {
 // publicRoutes returns everything that the listener for clients serves.
 func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 	registry := t.options.Registry
+	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{Registry: registry, EnableOpenMetrics: true})
 	routes := []route{
 		{pattern: "/", need: access.Anyone, handler: http.NotFoundHandler()},
-		{pattern: "GET /metrics", need: access.Observe, handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{Registry: registry, EnableOpenMetrics: true})},
+		{pattern: "GET /metrics", need: access.Observe, handler: seriesfilter.RejectPolicy(metrics.ServeHTTP)},
 	}
 	routes = append(routes, t.consoleRoutes()...)
 	// A browser lets every page send a request without a content type, and writes may
@@ -94,7 +95,7 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 		routes = append(routes,
 			route{pattern: prefix, need: access.Read, handler: answers},
 			route{pattern: prefix + "/", need: access.Read, handler: answers},
-			route{pattern: "GET " + prefix + "/limits", need: access.Read, handler: query(http.HandlerFunc(t.serveLimits))},
+			route{pattern: "GET " + prefix + "/limits", need: access.Read, handler: query(seriesfilter.RejectPolicy(t.serveLimits))},
 			route{pattern: "GET " + prefix + "/status/self_metrics", need: access.Observe, handler: answers})
 	}
 	for _, path := range promql.FederatePaths() {
@@ -118,7 +119,7 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 	return routes
 }
 
-// unfiltered makes routes reject the parameters that confine a request to some series.
+// unfiltered makes routes reject the parameters and the header that confine a request to some series.
 func unfiltered(routes []route) []route {
 	for i := range routes {
 		routes[i].handler = seriesfilter.Reject(routes[i].handler.ServeHTTP)

@@ -1,5 +1,6 @@
 // Package seriesfilter reads the parameters extra_label and extra_filters[]. Proxies and data sources
-// that were made for VictoriaMetrics add them to confine a request to some series.
+// that were made for VictoriaMetrics add them to confine a request to some series. Gateways that were
+// made for Mimir set PolicyHeader instead.
 //
 // An endpoint either obeys them or rejects them. It never ignores them.
 package seriesfilter
@@ -24,7 +25,7 @@ const mostGiven = 64
 // Filter admits the series that match at least one of its selectors. An empty Filter admits all.
 type Filter [][]*labels.Matcher
 
-// Of returns the filter of a request. The caller has parsed the form in its body, if there is one.
+// Of returns the filter in a request's parameters. The caller has parsed the body's form, if any.
 // A series must pass the URL's filter and the body's, so a client cannot widen what a proxy has
 // added. Errors are of kind Invalid.
 func Of(r *http.Request) (Filter, error) {
@@ -127,7 +128,7 @@ func (f Filter) Admits(series labels.Labels) bool {
 
 // Reject guards an endpoint that cannot be confined to some series. It does not read the body.
 func Reject(next http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+	return RejectPolicy(func(w http.ResponseWriter, r *http.Request) {
 		f, err := Of(r)
 		if len(f) > 0 {
 			err = quorate.Errorf(quorate.Invalid, "%s cannot be narrowed by extra_label or extra_filters[]", r.URL.Path)
@@ -137,5 +138,5 @@ func Reject(next http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		next(w, r)
-	}
+	})
 }

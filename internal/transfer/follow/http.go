@@ -55,7 +55,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "this node already serves %d streams, try another one", maxStreams))
 		return
 	}
-	filter, err := filterOf(r)
+	filter, err := h.filterOf(r)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
@@ -88,9 +88,20 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // filterOf returns the series that a request follows.
-func filterOf(r *http.Request) (seriesfilter.Filter, error) {
+func (h *Handler) filterOf(r *http.Request) (seriesfilter.Filter, error) {
 	extra, err := seriesfilter.Of(r)
 	if err != nil {
+		return nil, err
+	}
+	tenant, err := h.Tenancy.FromRequest(r)
+	if err != nil {
+		return nil, err
+	}
+	policy, err := seriesfilter.PolicyOf(r, tenant)
+	if err != nil {
+		return nil, err
+	}
+	if extra, err = extra.Within(policy[tenant]); err != nil {
 		return nil, err
 	}
 	query := r.URL.Query()
