@@ -143,15 +143,23 @@ func (p *position) after(series labels.Labels) (after int64, some bool) {
 	return math.MinInt64, order > 0
 }
 
-// run sends everything, one span of time after the other.
+// run sends everything, one span of time after the other. It skips the spans without buckets,
+// except the first: an empty export needs the warnings of a read too.
 func (e *export) run(ctx context.Context) error {
 	e.text = append(e.text, e.shape.head()...)
+	stored := storedTimes(ctx, e.mint, e.maxt)
 	for start := e.mint; start <= e.maxt; {
 		next := start - start%exportSpan + exportSpan
 		if err := e.sendSpan(ctx, start, min(next-1, e.maxt)); err != nil {
 			return err
 		}
-		start = next
+		for len(stored) > 0 && stored[0].End <= next {
+			stored = stored[1:]
+		}
+		if len(stored) == 0 {
+			break
+		}
+		start = max(next, stored[0].Start)
 	}
 	if err := e.flush(ctx); err != nil {
 		return err
