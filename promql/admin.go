@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -67,7 +68,7 @@ func (a *API) adminRoutes(enabled bool) (routes []route) {
 func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
 	request, err := a.parseSelection(r)
 	if err == nil {
-		err = checkBodyIsForm(r)
+		err = cmp.Or(checkBodyIsForm(r), checkEndIsClear(r))
 	}
 	if err != nil {
 		a.refuse(w, err)

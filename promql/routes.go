@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/util/features"
 	"github.com/prometheus/prometheus/util/httputil"
 
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
@@ -25,18 +26,20 @@ type route struct {
 // routes returns all endpoints below the Prefixes. theirs returns upstream's handler.
 func (a *API) routes(theirs func(path string) http.HandlerFunc, registry features.Collector) []route {
 	timed := func(path string) http.HandlerFunc { return a.withTimes(theirs(path)) }
-	lists := func(next http.HandlerFunc) http.HandlerFunc { return withBareMatch(a.withLabelLists(next)) }
+	lists := func(next http.HandlerFunc) http.HandlerFunc {
+		return withOpenEnd(timetext.MayBeOpenEnd, withBareMatch(a.withLabelLists(next)))
+	}
 	routes := []route{
 		{"GET POST", "/query", a.withDefaultRollup(timed("/query"))},
-		{"GET POST", "/query_range", timed("/query_range")},
-		{"GET POST", "/query_exemplars", a.withFunctionsChecked(timed("/query_exemplars"))},
+		{"GET POST", "/query_range", withOpenEnd(timetext.IsOpenEnd, timed("/query_range"))},
+		{"GET POST", "/query_exemplars", withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(timed("/query_exemplars")))},
 		{"GET POST", "/format_query", a.withFunctionsChecked(theirs("/format_query"))},
 		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs("/parse_query"))},
 		{"POST", "/read", a.read(a.upstreamRead())},
-		{"GET POST", "/export", a.serveExport(jsonLinesOf)},
-		{"GET POST", "/export/csv", a.serveExport(csvRowsOf)},
+		{"GET POST", "/export", withOpenEnd(timetext.IsOpenEnd, a.serveExport(jsonLinesOf))},
+		{"GET POST", "/export/csv", withOpenEnd(timetext.IsOpenEnd, a.serveExport(csvRowsOf))},
 
-		{"GET POST", "/series", a.serveSeries},
+		{"GET POST", "/series", withOpenEnd(timetext.MayBeOpenEnd, a.serveSeries)},
 		{"GET POST", "/labels", lists(timed("/labels"))},
 		{"GET POST", "/label/{name}/values", withLabelName(lists(timed("/label/:name/values")))}, // Grafana uses POST
 		{"GET POST", "/search/metric_names", withBoundedBatches(lists(a.described(timed("/search/metric_names"))))},

@@ -39,6 +39,25 @@ func invalidTime(name string, err error) error {
 	return quorate.Errorf(quorate.Invalid, "invalid parameter %q: invalid time value for '%s': %w", name, name, err)
 }
 
+// withOpenEnd replaces an end that stands for the far future by one that all handlers read so.
+func withOpenEnd(isOpen func(start, end string) bool, next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if parameters := parametersIn(r.Context()); parameters.Has("end") && isOpen(parameters.Get("start"), parameters.Get("end")) {
+			parameters.Set("end", "9999-12-31T00:00:00Z")
+			r.Form = parameters
+		}
+		next(w, r)
+	}
+}
+
+// checkEndIsClear rejects the end of a deletion that may mean all samples as well as none.
+func checkEndIsClear(r *http.Request) error {
+	if end := r.FormValue("end"); timetext.IsOpenEnd(r.FormValue("start"), end) {
+		return invalidTime("end", fmt.Errorf("%q may be the far future in seconds, or a time in a smaller unit; give a date, or no end", end))
+	}
+	return nil
+}
+
 // withTimes gives a handler of upstream its times in seconds. It would read milliseconds as the far
 // future. Texts that are no time are left for it to judge.
 func (a *API) withTimes(next http.HandlerFunc) http.HandlerFunc {

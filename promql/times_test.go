@@ -28,3 +28,33 @@ func TestAllEndpointsTakeTheSameTimes(t *testing.T) {
 	}
 	a.expects(t, `delete of tenant 1 from ever to 1699999800000: [__name__="up"]`)
 }
+
+func TestAnEndInTheFarFutureFindsItsSeries(t *testing.T) {
+	s := serve(t, atNow)
+	round := []string{"99999999999", "100000000000", "5e11", "999999999999", "1e12", "1.5e12", "1e13", "1e15", "2e15", "1e18", "4e18", "9223372036854775807"}
+	for _, path := range []string{"series?match[]=up", "labels?", "label/job/values?", "search/label_values?label=job", "query_exemplars?query=http_requests_total"} {
+		for _, start := range []string{"0", "-1e12", "1699999000"} {
+			for _, end := range append(round, "315576000000", "1099511627776", "4503599627370496") {
+				target := "/api/v1/" + path + "&start=" + start + "&end=" + end
+				require.Regexp(t, `"(job|api)"`, s.get(t, target).body, target)
+			}
+		}
+	}
+	for _, end := range round {
+		require.Contains(t, s.get(t, "/api/v1/export?match[]=up&start=1699999000&end="+end).body, "web", end)
+	}
+}
+
+func TestAnEndInMillisecondsStaysInThePast(t *testing.T) {
+	a := &admin{}
+	s := serve(t, atNow, withAdmin(a, true))
+	for _, path := range []string{"series?start=9e11&end=1e12", "series?end=1420070400000", "export?start=1999-12-01&end=946684800000"} {
+		got := s.get(t, "/api/v1/"+path+"&match[]=up")
+		require.Equal(t, http.StatusOK, got.code, got.body)
+		require.NotContains(t, got.body, "web", path)
+	}
+	const deletion = "/api/v1/admin/tsdb/delete_series?match[]=up&end="
+	s.do(t, http.MethodPost, deletion+"1e12", "").refuses(t, http.StatusBadRequest, "bad_data", "give a date")
+	s.do(t, http.MethodPost, deletion+"946684800000", "")
+	a.expects(t, `delete of tenant 1 from ever to 946684800000: [__name__="up"]`)
+}

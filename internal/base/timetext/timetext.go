@@ -47,13 +47,16 @@ func ofNumber(n float64) (ms int64, err error) {
 	switch size := math.Abs(n); {
 	case size < leastMillis || meansNoEnd(size):
 		n *= 1000
-	case n > 1e15 && n < 5e15 || n > 1e18 && n < 5e18: // the years 2001 to 2128
+	case isSmallerUnit(n):
 		return 0, ErrUnit
 	case size >= mostMillis:
 		return int64(math.Copysign(mostMillis, n)), ErrRange
 	}
 	return int64(math.Round(n)), nil
 }
+
+// isSmallerUnit reports whether a number is in the years 2001 to 2128 as microseconds or nanoseconds.
+func isSmallerUnit(n float64) bool { return n > 1e15 && n < 5e15 || n > 1e18 && n < 5e18 }
 
 // meansNoEnd reports whether clients send a number of seconds for an open end: the year 9999, or
 // only nines. As milliseconds, it would be in the past.
