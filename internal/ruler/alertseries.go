@@ -18,6 +18,9 @@ const (
 	keptMetric = "ALERTS_KEEP_FIRING_SINCE"
 )
 
+// stateLabel says in alertsMetric whether an alert is pending or firing.
+const stateLabel = "alertstate"
+
 // seriesOf returns the series of an alert in a metric, as rules.AlertingRule.forStateSample does.
 func seriesOf(rule *rules.AlertingRule, alert labels.Labels, metric string) labels.Labels {
 	b := labels.NewBuilder(rule.Labels())
@@ -32,7 +35,7 @@ func renamed(series labels.Labels, metric string) labels.Labels {
 // stateSeries returns all series that have the state of an active alert.
 func stateSeries(rule *rules.AlertingRule, a *rules.Alert) []labels.Labels {
 	forState := seriesOf(rule, a.Labels, forStateMetric)
-	series := []labels.Labels{forState, labels.NewBuilder(forState).Set(labels.MetricName, alertsMetric).Set("alertstate", a.State.String()).Labels()}
+	series := []labels.Labels{forState, labels.NewBuilder(forState).Set(labels.MetricName, alertsMetric).Set(stateLabel, a.State.String()).Labels()}
 	if !a.KeepFiringSince.IsZero() {
 		series = append(series, renamed(forState, keptMetric))
 	}

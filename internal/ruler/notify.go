@@ -31,26 +31,11 @@ func (e *evaluation) notify(ctx context.Context, expression string, alerts ...*r
 	}
 	list := make([]*notifier.Alert, len(alerts))
 	for i, a := range alerts {
-		list[i] = &notifier.Alert{Labels: a.Labels, Annotations: a.Annotations, GeneratorURL: link, StartsAt: e.firedAt(a), EndsAt: a.ValidUntil}
+		start := a.FiredAt.Truncate(time.Millisecond) // as the next node will restore it
+		list[i] = &notifier.Alert{Labels: a.Labels, Annotations: a.Annotations, GeneratorURL: link, StartsAt: start, EndsAt: a.ValidUntil}
 		if !a.ResolvedAt.IsZero() {
 			list[i].EndsAt = a.ResolvedAt
 		}
 	}
 	e.ruler.send(e.tenant, tenant.Name, list)
-}
-
-// firedAt returns when an alert began to fire: at the group's first time after the alert
-// was active for long enough. Every node finds the same, so that an alert is not new when
-// its group has moved. Only whole seconds of ActiveAt are stored.
-func (e *evaluation) firedAt(a *rules.Alert) time.Time {
-	rule, ok := e.current().(*rules.AlertingRule)
-	if !ok {
-		return a.FiredAt
-	}
-	fires := a.ActiveAt.Truncate(time.Second).Add(rule.HoldDuration())
-	slot := e.group.EvalTimestamp(fires.UnixNano())
-	if slot.Before(fires) {
-		slot = slot.Add(e.group.Interval())
-	}
-	return slot
 }

@@ -35,16 +35,24 @@ type storedAlert struct {
 	activeAt, keptSince time.Time
 	// seen is the last evaluation that has stored it, and found the last whose result had it.
 	seen, found time.Time
+	// firedAt is when it began to fire. It is zero if the alert is pending.
+	firedAt time.Time
 }
 
 // restore gives the alerting rules of a group the alerts that the last node has stored. The
 // group's next evaluation then finds which of them are still active.
 func (e *evaluation) restore(ctx context.Context, g *rules.Group, at time.Time) error {
+	timeout := startsTimeout
 	for _, rule := range g.AlertingRules() {
 		stored, err := readAlerts(ctx, g, rule, at)
 		if err != nil {
 			return err
 		}
+		began := time.Now()
+		if err := readStarts(ctx, g, rule, stored, timeout); err != nil && ctx.Err() == nil {
+			e.logger.Warn("starts of alerts cannot be read, and are estimated", "alert", rule.Name(), "err", err)
+		}
+		timeout -= time.Since(began)
 		if err := e.recreate(ctx, g, rule, stored, at); err != nil {
 			return err
 		}
@@ -73,7 +81,7 @@ func readAlerts(ctx context.Context, g *rules.Group, rule *rules.AlertingRule, a
 	return stored, errors.Join(err, eachActive(ctx, q, rule, forStateMetric, func(series labels.Labels, samples []upstream.FPoint) {
 		last := samples[len(samples)-1]
 		a := storedAlert{series: series, activeAt: time.Unix(int64(last.F), 0).UTC(), seen: time.UnixMilli(last.T).Add(offset)}
-		a.found = a.seen
+		a.found, a.firedAt = a.seen, estimateStart(g, rule, a)
 		if k, ok := kept[series.String()]; ok && k.T == last.T {
 			a.keptSince = time.UnixMilli(int64(math.Round(k.F * 1000))).UTC()
 			for _, sample := range samples {
@@ -180,7 +188,7 @@ func adopt(g *rules.Group, rule *rules.AlertingRule, stored map[string]storedAle
 			return
 		}
 		a.State, a.ActiveAt, a.FiredAt, a.ResolvedAt = rules.StatePending, s.activeAt, time.Time{}, time.Time{}
-		fired := s.seen.Sub(s.activeAt) >= rule.HoldDuration()
+		fired := !s.firedAt.IsZero()
 		if !fired { // only time that was evaluated counts
 			a.ActiveAt = a.ActiveAt.Add(max(0, at.Sub(s.seen)-g.Interval()))
 		}
@@ -189,7 +197,7 @@ func adopt(g *rules.Group, rule *rules.AlertingRule, stored map[string]storedAle
 			return
 		}
 		if fired {
-			a.State, a.FiredAt, a.KeepFiringSince = rules.StateFiring, s.activeAt.Add(rule.HoldDuration()), s.keptSince
+			a.State, a.FiredAt, a.KeepFiringSince = rules.StateFiring, s.firedAt, s.keptSince
 		}
 		series = append(series, stateSeries(rule, a)...)
 	})
