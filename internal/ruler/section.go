@@ -32,9 +32,17 @@ type section struct {
 	groups    []ruleGroup
 }
 
-// ruleGroup is a group of Prometheus, Mimir or the Prometheus Operator.
+// ruleGroup is a group of Prometheus, Mimir, vmalert or the Prometheus Operator.
 type ruleGroup struct {
-	rulefmt.RuleGroup `yaml:",inline"`
+	// These are the fields of rulefmt.RuleGroup, whose rules cannot have vmalert's fields.
+	Name        string            `yaml:"name"`
+	Interval    model.Duration    `yaml:"interval"`
+	QueryOffset *model.Duration   `yaml:"query_offset"`
+	Limit       int               `yaml:"limit"`
+	Labels      map[string]string `yaml:"labels"`
+	Rules       []vmalertRule     `yaml:"rules"`
+
+	Vmalert vmalertGroup `yaml:",inline"`
 	// EvaluationDelay is Mimir's former name for QueryOffset.
 	EvaluationDelay *model.Duration `yaml:"evaluation_delay"`
 	// PartialResponseStrategy is for Thanos. It is not stored. The operator drops it for
@@ -106,23 +114,28 @@ func (g ruleGroup) check() (rulefmt.RuleGroup, error) {
 		}
 		g.QueryOffset = delay
 	}
+	if err := g.checkVmalert(); err != nil {
+		return rulefmt.RuleGroup{}, err
+	}
+	var group rulefmt.RuleGroup
 	var position rulefmt.RuleGroupNode
-	if err := g.tree.Decode(&position); err != nil {
+	if err := cmp.Or(g.tree.Decode(&group), g.tree.Decode(&position)); err != nil {
 		return rulefmt.RuleGroup{}, g.locate(err)
 	}
 	if len(position.Rules) != len(g.Rules) { // Validate would panic
 		return rulefmt.RuleGroup{}, g.locate(errors.New("it is not clear which of its fields `rules` counts"))
 	}
+	group.QueryOffset = cmp.Or(g.QueryOffset, g.Vmalert.EvalDelay)
 	position.Line, position.Column = g.tree.Line, g.tree.Column
 	positions := struct {
 		Groups []rulefmt.RuleGroupNode `yaml:"groups"`
 	}{[]rulefmt.RuleGroupNode{position}}
-	file := rulefmt.RuleGroups{Groups: []rulefmt.RuleGroup{g.RuleGroup}}
+	file := rulefmt.RuleGroups{Groups: []rulefmt.RuleGroup{group}}
 	errs := file.Validate(positions, model.UTF8Validation, ruleParser())
 	for i, err := range errs {
 		errs[i] = g.locate(err)
 	}
-	return g.RuleGroup, errors.Join(errs...)
+	return group, errors.Join(errs...)
 }
 
 var (
@@ -148,8 +161,8 @@ func (g ruleGroup) text() (string, error) {
 	if _, err := g.check(); err != nil {
 		return "", err
 	}
-	tree := *g.tree
-	tree.Content = without(g.tree, "partial_response_strategy")
+	tree := g.withoutVmalert()
+	tree.Content = without(&tree, "partial_response_strategy")
 	text, err := encode(&tree)
 	if err != nil {
 		return "", g.locate(err)
