@@ -46,11 +46,15 @@ func (u *baseURL) UnmarshalText(text []byte) error {
 func (u *baseURL) url() *url.URL { return (*url.URL)(u) }
 
 // instant is a time in one of timetext.Forms.
-type instant struct{ ms int64 }
+type instant struct {
+	ms   int64
+	text string
+}
 
 // UnmarshalText parses the user's input.
 func (t *instant) UnmarshalText(text []byte) (err error) {
-	t.ms, err = timetext.Parse(string(text))
+	t.text = string(text)
+	t.ms, err = timetext.Parse(t.text)
 	return err
 }
 

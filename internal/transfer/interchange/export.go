@@ -166,7 +166,10 @@ func (x *exporter) run(ctx context.Context) error {
 		return err
 	}
 	x.matchers = selectors[0]
-	x.windows = windowsOf(x.cfg.From, x.cfg.To, x.cfg.BlockSpan.Milliseconds())
+	// No server has samples so far ahead, and the windows until the year 9999 take half a GiB.
+	// The limit is fixed, so that a wrong clock cannot shorten an export.
+	end := min(x.cfg.To, time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
+	x.windows = windowsOf(x.cfg.From, end, x.cfg.BlockSpan.Milliseconds())
 	if err := durable.MkdirAll(x.cfg.Dir); err != nil {
 		return err
 	}

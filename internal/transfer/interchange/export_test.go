@@ -273,3 +273,11 @@ func TestWindowsStartAtMultiplesOfTheirSpan(t *testing.T) {
 		}
 	}
 }
+
+func TestExportUntilTheFarFuture(t *testing.T) {
+	_, source := threeBlocks(t)
+	report := exportAll(t, ExportConfig{Endpoint: serveBlocks(t, source).endpoint(), From: noon, To: 1e14, Dir: t.TempDir()})
+	if want := readBlocks(t, noon, math.MaxInt64, source).samples(); report.Samples != uint64(want) || report.Empty > 1e6 {
+		t.Errorf("the report is %+v; want %d samples, and no windows in the far future", report, want)
+	}
+}
