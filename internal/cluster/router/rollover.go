@@ -129,14 +129,15 @@ func (q *request) warmUp(ctx context.Context) {
 }
 
 // goesOn reports whether a series is likely to be written again. Its last sample must
-// be in the current bucket, and must not be a stale marker. Backfilled series are not
-// written again.
+// be near the end of the current bucket, and must not be a stale marker. Older series of a
+// backlog may have ended, and would count against their tenant's limit in the next bucket.
 func (q *request) goesOn(series int32) bool {
 	s, before := q.in.Series[series], wire.RequestSeries{}
 	if series > 0 {
 		before = q.in.Series[series-1]
 	}
-	start := q.rollover.current.Range.Start
+	span := q.rollover.current.Range
+	start := max(span.Start, span.End-rolloverMost.Milliseconds())
 	if s.HistogramEnd > before.HistogramEnd {
 		return q.in.Histograms[s.HistogramEnd-1].Timestamp >= start
 	}

@@ -120,6 +120,7 @@ func TestSeriesThatWillNotComeAgainAreNotMadeKnown(t *testing.T) {
 	r := newRig(t)
 	r.turnTo("12:59:00")
 	r.mustWrite(t, r.scrape(20, -3600)...) // a backfill
+	r.mustWrite(t, r.scrape(20, -2400)...) // a backlog of this bucket
 	ended := r.scrape(20, 0)
 	for i := range ended {
 		ended[i].floats[0].v = math.Float64frombits(value.StaleNaN)
