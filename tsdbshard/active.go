@@ -120,11 +120,15 @@ func (s *Shard) seriesOfMetric(tenant quorate.TenantID, metric string) idList {
 	if s.st == nil { // closed
 		return idList{}
 	}
-	t := s.st.table
-	if tn := t.byID[tenant]; tn != nil {
-		if id, known := t.labels.lookup(t.seed, tn, labels.MetricName, metric); known {
-			return t.labels.snapshot(&t.labels.row(id).series, t.next)
-		}
+	if tn := s.st.table.byID[tenant]; tn != nil {
+		return s.st.table.seriesOfMetric(tn, metric)
+	}
+	return idList{}
+}
+
+func (t *table) seriesOfMetric(tn *tenant, metric string) idList {
+	if id, known := t.labels.lookup(t.seed, tn, labels.MetricName, metric); known {
+		return t.labels.snapshot(&t.labels.row(id).series, t.next)
 	}
 	return idList{}
 }

@@ -107,7 +107,7 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 		return &wire.BatchResult{Status: wire.BatchSealed}, nil
 	}
 	if term, leads := r.group.Leadership(); leads && r.series != nil {
-		admission, err := r.series.Admit(ctx, r.set, term, r.shard, batch)
+		admission, err := r.series.Admit(ctx, r.set, term, limitedShard{r.shard}, batch)
 		if err != nil {
 			return nil, retriable(fmt.Errorf("set %v: %w", r.set, err))
 		}

@@ -9,14 +9,22 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
-// Shard counts the series of the set that a leader keeps within its share.
-type Shard interface {
-	Bounds() quorate.Bounds
+// ActiveCounter counts the active series of a set.
+type ActiveCounter interface {
 	// ActiveSeries returns the number of a tenant's active series at a time (ms).
 	ActiveSeries(tenant quorate.TenantID, now int64) int
-	// SeriesOfMetric returns the number of those with a metric name. At the time
+}
+
+// Shard counts the series of the set that a leader keeps within the limits.
+type Shard interface {
+	ActiveCounter
+	Bounds() quorate.Bounds
+	// SeriesOfMetric returns the number of active series with a metric name. At the time
 	// math.MinInt64, all series count.
 	SeriesOfMetric(tenant quorate.TenantID, metric string, now int64) int
+	// NewestTimes calls visit with the time (ms) of the newest sample of each series of a
+	// metric, or of the tenant if metric is empty. visit must not use the shard.
+	NewestTimes(tenant quorate.TenantID, metric string, visit func(t int64)) error
 	// SeriesOf returns the number of all series of a tenant.
 	SeriesOf(tenant quorate.TenantID) int
 	// Unknown returns the positions of the definitions that are no series yet.
@@ -39,8 +47,8 @@ func (v Version) before(o Version) bool {
 // account has what a set may have of a tenant's series, and what it has, as long as one
 // replica leads.
 type account struct {
-	count func() int // the active series
-	used  time.Time  // when Keeper.account last returned it; guarded by the Keeper
+	history *history
+	used    time.Time // when Keeper.account last returned it; guarded by the Keeper
 
 	mu sync.Mutex
 	// changed is closed and replaced when one of the following fields has changed.
@@ -62,15 +70,15 @@ type account struct {
 // fullFor is how long a tenant at its limit is not counted again.
 const fullFor = time.Second
 
-func newAccount(count func() int) *account {
-	return &account{count: count, changed: make(chan struct{})}
+func newAccount() *account {
+	return &account{history: newHistory(), changed: make(chan struct{})}
 }
 
 // idle reports whether nobody writes, counts or borrows.
 func (a *account) idle() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.writing == 0 && !a.closed
+	return a.writing == 0 && !a.closed && a.history.writing.Load() == 0
 }
 
 // notify wakes those who wait. The caller holds mu.
@@ -95,7 +103,7 @@ func (a *account) await(ctx context.Context, holds func() bool) error {
 
 // close makes the account exact: no series is added until open, and none is under way. The
 // caller holds mu.
-func (a *account) close(ctx context.Context) error {
+func (a *account) close(ctx context.Context, count func() int) error {
 	if err := a.await(ctx, func() bool { return !a.closed }); err != nil {
 		return err
 	}
@@ -105,7 +113,7 @@ func (a *account) close(ctx context.Context) error {
 		return err
 	}
 	a.mu.Unlock()
-	n := a.count()
+	n := count()
 	a.mu.Lock()
 	a.active, a.counted = n, true
 	return nil
@@ -119,7 +127,7 @@ func (a *account) open() {
 
 // admit admits new series as far as the share allows, and borrows if it does not. Up to unlent
 // series need no share. If all are admitted, the caller must call done when they are written.
-func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, borrow func(ctx context.Context, active, wanted int) (Share, error)) (admitted int, done func(), err error) {
+func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, count func() int, borrow func(ctx context.Context, active, wanted int) (Share, error)) (admitted int, done func(), err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.await(ctx, func() bool { return !a.closed }); err != nil {
@@ -129,7 +137,7 @@ func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, 
 		if now.Before(a.fullUntil) {
 			return max(a.share.Series-a.active, 0), nil, nil
 		}
-		if err := a.raise(ctx, wanted, unlent, borrow); err != nil {
+		if err := a.raise(ctx, wanted, unlent, count, borrow); err != nil {
 			return 0, nil, err
 		}
 		if !a.fits(wanted, unlent) {
@@ -155,8 +163,8 @@ func (a *account) written() {
 }
 
 // raise counts the active series and, if there is still no room, borrows a larger share.
-func (a *account) raise(ctx context.Context, wanted, unlent int, borrow func(ctx context.Context, active, wanted int) (Share, error)) error {
-	if err := a.close(ctx); err != nil {
+func (a *account) raise(ctx context.Context, wanted, unlent int, count func() int, borrow func(ctx context.Context, active, wanted int) (Share, error)) error {
+	if err := a.close(ctx, count); err != nil {
 		return err
 	}
 	defer a.open()
@@ -180,14 +188,14 @@ func (a *account) raise(ctx context.Context, wanted, unlent int, borrow func(ctx
 }
 
 // giveBack returns the number of active series and lowers the share to it.
-func (a *account) giveBack(ctx context.Context, version Version) (active int, err error) {
+func (a *account) giveBack(ctx context.Context, version Version, count func() int) (active int, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.await(ctx, func() bool { return !a.closed || a.borrowing }); err != nil {
 		return 0, err
 	}
 	if !a.borrowing {
-		if err := a.close(ctx); err != nil {
+		if err := a.close(ctx, count); err != nil {
 			return 0, err
 		}
 		defer a.open()

@@ -10,6 +10,10 @@
 // takes back what the other sets do not use. Only when nothing is left are new series
 // refused. Known series are never refused.
 //
-// Neither side stores anything. A new leader of a set has no share and borrows one. A new
+// A new series of another bucket, or one whose samples are too old to make it active, takes no
+// share. Its set rejects it only if the stored series show that the tenant was at its limit at the
+// time of those samples (history, timeline).
+//
+// Nothing of this is stored. A new leader of a set has no share and borrows one. A new
 // leader of the metadata first asks every set for what it uses.
 package serieslimit

@@ -14,8 +14,8 @@ import (
 // Keeper admits the new series of the sets that this node leads. It is safe for concurrent
 // use.
 type Keeper struct {
-	// Limits returns a tenant's limits.
-	Limits func(ctx context.Context, tenant quorate.TenantID) (Limits, error)
+	// Limits returns a tenant's limits in the bucket of a set.
+	Limits func(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID) (Limits, error)
 	// Borrow asks the leader of the metadata for a larger share of a set.
 	Borrow func(ctx context.Context, loan Loan) (Share, error)
 	// CutOff reports whether the node has lost its map lease, so that it cannot borrow. Nil means
@@ -72,6 +72,7 @@ type Admission struct {
 	// MemoryComes means that sets are being sealed, and that this will make room.
 	MemoryComes bool
 	done        func()
+	lateDone    func()
 	counted     func(written bool)
 	release     func() // the memory
 }
@@ -80,6 +81,9 @@ type Admission struct {
 func (a Admission) Done(applied bool) {
 	if a.done != nil {
 		a.done()
+	}
+	if a.lateDone != nil {
+		a.lateDone()
 	}
 	if a.release != nil {
 		a.release()
@@ -109,7 +113,10 @@ func (k *Keeper) Admit(ctx context.Context, set quorate.ReplicaSetID, term uint6
 	if !rows {
 		return fits, nil // it only registers series that the tenant has
 	}
-	admission, err := k.admitToTenant(ctx, accountKey{set, tenant, term}, shard, definitions)
+	admission, err := k.admitToTenant(ctx, accountKey{set, tenant, term}, shard, definitions, batch)
+	if err != nil {
+		err = quorate.Errorf(quorate.Unavailable, "the limits of active series cannot be checked: %w", err)
+	}
 	if err != nil || admission.Excess != nil {
 		fits.Done(false)
 		return admission, err
@@ -118,86 +125,95 @@ func (k *Keeper) Admit(ctx context.Context, set quorate.ReplicaSetID, term uint6
 	return admission, nil
 }
 
-// admitToTenant admits new series as far as the limits of their tenant allow.
-func (k *Keeper) admitToTenant(ctx context.Context, key accountKey, shard Shard, definitions [][]byte) (admission Admission, err error) {
-	tenant := key.tenant
-	limits, err := k.Limits(ctx, tenant)
-	if err != nil {
-		return Admission{}, quorate.Errorf(quorate.Unavailable, "the limit of active series is not known: %w", err)
+// admitToTenant admits the new series of a batch as far as the limits of their tenant allow.
+func (k *Keeper) admitToTenant(ctx context.Context, key accountKey, shard Shard, definitions [][]byte, batch []byte) (Admission, error) {
+	limits, err := k.Limits(ctx, key.tenant, key.set)
+	if err != nil || limits.Series == 0 && limits.PerMetric == 0 {
+		return Admission{}, err
 	}
-	if limits.Series == 0 && limits.PerMetric == 0 {
+	unknown := shard.Unknown(key.tenant, definitions)
+	if len(unknown) == 0 {
 		return Admission{}, nil
 	}
-	unknown := distinct(definitions, shard.Unknown(tenant, definitions))
-	var counted func(bool)
-	if limits.PerMetric > 0 && len(unknown) > 0 {
-		var excess []int
-		excess, counted, err = k.metrics.admit(key, shard, limits.perMetric(), definitions, unknown, k.Now())
-		switch {
-		case excess != nil:
-			return Admission{Excess: withRepeats(definitions, excess), Limit: limits.PerMetric, PerMetric: true}, nil
-		case err != nil:
-			return Admission{}, quorate.Errorf(quorate.Unavailable, "the limit of series per metric cannot be checked: %w", err)
+	p := &proposal{key, shard, definitions, limits, k.Now()}
+	now := p.now.UnixMilli()
+	series, err := readNewSeries(batch, unknown, now)
+	if err != nil {
+		return Admission{}, err
+	}
+	if shard.Bounds().Range.Contains(now) {
+		if admission, err := k.admitToCurrent(ctx, p, series); !errors.Is(err, ErrUnshared) {
+			return admission, err
 		}
 	}
-	if limits.Series > 0 {
-		admission, err = k.admitAll(ctx, key, shard, limits, definitions, unknown)
-	}
-	if counted != nil && (err != nil || admission.Excess != nil) {
-		counted(false)
-		counted = nil
-	}
-	admission.counted = counted
-	return admission, err
+	return k.account(key).history.admit(ctx, p, series)
 }
 
-// admitAll admits new series as far as the tenant's limit of all series allows.
-func (k *Keeper) admitAll(ctx context.Context, key accountKey, shard Shard, limits Limits, definitions [][]byte, unknown []int) (Admission, error) {
-	for len(unknown) > 0 {
-		admitted, done, err := k.admit(ctx, key, shard, limits, len(unknown))
-		if err != nil {
-			return Admission{}, quorate.Errorf(quorate.Unavailable, "the limit of active series cannot be checked: %w", err)
+// admitToCurrent admits new series to a set of the current bucket.
+func (k *Keeper) admitToCurrent(ctx context.Context, p *proposal, series []newSeries) (held Admission, err error) {
+	active, late := classify(series, p.now.UnixMilli())
+	if len(late) > 0 { // first, so that no share is held while they wait for a count
+		if held, err = k.account(p.accountKey).history.admit(ctx, p, late); err != nil || held.Excess != nil {
+			return held, err
 		}
-		if admitted == len(unknown) {
-			return Admission{done: done}, nil
-		}
-		// Another sender may have brought the same series meanwhile.
-		still := distinct(definitions, shard.Unknown(key.tenant, definitions))
-		if len(still) == len(unknown) {
-			return Admission{Excess: withRepeats(definitions, unknown[admitted:]), Limit: limits.Series}, nil
-		}
-		unknown = still
 	}
-	return Admission{}, nil
+	var excess []newSeries
+	reject := p.overMetricLimit
+	if p.limits.PerMetric > 0 {
+		excess, held.counted, err = k.metrics.admit(p, active)
+	}
+	if p.limits.Series > 0 && excess == nil && err == nil {
+		reject = p.overLimit
+		excess, held.done, err = k.admitToShare(ctx, p, active)
+	}
+	if excess == nil && err == nil {
+		return held, nil
+	}
+	held.Done(false)
+	if excess != nil {
+		return reject(excess), nil
+	}
+	return Admission{}, err
 }
 
-// admit returns how many of the wanted series a set may add.
-func (k *Keeper) admit(ctx context.Context, key accountKey, shard Shard, limits Limits, wanted int) (admitted int, done func(), err error) {
-	err = ErrUnshared
-	if shard.Bounds().Range.Contains(k.Now().UnixMilli()) {
-		// A new bucket or leader has no share. Without the metadata, a set may use an equal part of
-		// the limit instead, or else the tenant could not write (PROTOCOL 29).
-		unlent := 0
-		if k.CutOff != nil && k.CutOff() {
-			unlent = limits.Series / max(limits.Sets, 1)
+// admitToShare returns the active series that the set's share of the limit has no room for. If
+// done is not nil, it must be called when the series are written.
+func (k *Keeper) admitToShare(ctx context.Context, p *proposal, series []newSeries) (excess []newSeries, done func(), err error) {
+	// A new bucket or leader has no share. Without the metadata, a set may use an equal part of
+	// the limit instead, or else the tenant could not write (PROTOCOL 29).
+	unlent := 0
+	if k.CutOff != nil && k.CutOff() {
+		unlent = p.limits.Series / max(p.limits.Sets, 1)
+	}
+	borrow := func(ctx context.Context, active, wanted int) (Share, error) {
+		return k.Borrow(ctx, Loan{p.set, p.term, p.tenant, active, wanted})
+	}
+	for len(series) > 0 {
+		admitted, done, err := k.account(p.accountKey).admit(ctx, len(series), unlent, k.Now(), k.counter(p.shard, p.tenant), borrow)
+		if err != nil || admitted == len(series) {
+			return nil, done, err
 		}
-		admitted, done, err = k.account(key, shard).admit(ctx, wanted, unlent, k.Now(), func(ctx context.Context, active, wanted int) (Share, error) {
-			return k.Borrow(ctx, Loan{key.set, key.term, key.tenant, active, wanted})
-		})
+		still := p.stillUnknown(series)
+		if len(still) == len(series) {
+			return series[admitted:], nil, nil
+		}
+		series = still
 	}
-	if errors.Is(err, ErrUnshared) {
-		// A set of another time has no active series, but it must not grow without a bound.
-		return min(wanted, max(limits.Series-shard.SeriesOf(key.tenant), 0)), nil, nil
-	}
-	return admitted, done, err
+	return nil, nil, nil
 }
 
 // GiveBack lowers a set's share to its active series and returns their number.
-func (k *Keeper) GiveBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, term uint64, shard Shard, version Version) (active int, err error) {
-	return k.account(accountKey{set, tenant, term}, shard).giveBack(ctx, version)
+func (k *Keeper) GiveBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, term uint64, shard ActiveCounter, version Version) (active int, err error) {
+	return k.account(accountKey{set, tenant, term}).giveBack(ctx, version, k.counter(shard, tenant))
 }
 
-func (k *Keeper) account(key accountKey, shard Shard) *account {
+// counter returns a function that counts a tenant's active series. Accounts do not keep it, because
+// they outlive their shards.
+func (k *Keeper) counter(shard ActiveCounter, tenant quorate.TenantID) func() int {
+	return func() int { return shard.ActiveSeries(tenant, k.Now().UnixMilli()) }
+}
+
+func (k *Keeper) account(key accountKey) *account {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.Now()
@@ -210,7 +226,7 @@ func (k *Keeper) account(key accountKey, shard Shard) *account {
 			maps.DeleteFunc(k.accounts, func(_ accountKey, a *account) bool { return now.Sub(a.used) > unusedFor && a.idle() })
 			k.sweepAt = max(2*len(k.accounts), fewAccounts)
 		}
-		a = newAccount(func() int { return shard.ActiveSeries(key.tenant, k.Now().UnixMilli()) })
+		a = newAccount()
 		k.accounts[key] = a
 	}
 	a.used = now

@@ -4,31 +4,11 @@ import (
 	"errors"
 	"maps"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/wire"
 )
-
-// Limits are a tenant's limits of active series. 0 means none.
-type Limits struct {
-	// Series is the maximum in the whole cluster.
-	Series int
-	// PerMetric is the maximum of series with the same metric name in the whole cluster.
-	PerMetric int
-	// Sets is the number of sets that share the limits.
-	Sets int
-}
-
-// perMetric returns the maximum of series of a metric in one set. Series are spread by
-// their hash, so that the sets have about equally many. The part has room for five times the
-// standard deviation, so that no set refuses series of a metric below its limit.
-func (l Limits) perMetric() int {
-	sets := float64(max(l.Sets, 1))
-	mean := float64(l.PerMetric) / sets
-	return int(math.Ceil(mean + 5*math.Sqrt(mean*(1-1/sets))))
-}
 
 // metrics counts the active series of metrics whose number is limited. Nobody lends shares
 // of these limits: there may be too many metrics for that.
@@ -59,26 +39,22 @@ type metricCount struct {
 // errCounting asks the sender to come again when the writes under way have ended.
 var errCounting = errors.New("a metric near its limit is being counted or written")
 
-// admit returns the definitions, of those that are no series yet, for which their metrics
-// have no room. If there is none, done must be called when the series are written, or not.
-func (m *metrics) admit(key accountKey, shard Shard, limit int, definitions [][]byte, unknown []int, now time.Time) (excess []int, done func(written bool), err error) {
-	byName := make(map[string][]int)
-	for _, i := range unknown {
-		name := string(metricName(definitions[i]))
-		byName[name] = append(byName[name], i)
-	}
+// admit returns the active series for which their metrics have no room. If there is none, done
+// must be called when the series are written, or not.
+func (m *metrics) admit(p *proposal, active []newSeries) (excess []newSeries, done func(written bool), err error) {
+	byName, limit, now := p.byMetric(active), p.limits.perMetric(), p.now
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	counts := make(map[*metricCount]int, len(byName))
 	for name, series := range byName {
-		of := metricKey{key, name}
+		of := metricKey{p.accountKey, name}
 		c := m.of(of, now)
 		if c.most+len(series) > limit && (c.least+len(series) <= limit || !now.Before(c.fullUntil)) {
 			if c.counting {
 				err = errCounting
 				continue
 			}
-			m.count(c, shard, of, now)
+			m.count(c, p.shard, of, now)
 		}
 		if room := max(limit-c.least, 0); room < len(series) {
 			excess = append(excess, series[room:]...)
@@ -89,7 +65,6 @@ func (m *metrics) admit(key accountKey, shard Shard, limit int, definitions [][]
 		counts[c] = len(series)
 	}
 	if excess != nil || err != nil {
-		slices.Sort(excess)
 		return excess, nil, err
 	}
 	for c, n := range counts {
@@ -126,14 +101,10 @@ func (m *metrics) of(key metricKey, now time.Time) *metricCount {
 
 // count counts the series of a metric. It releases mu meanwhile.
 func (m *metrics) count(c *metricCount, shard Shard, key metricKey, now time.Time) {
-	at := now.UnixMilli()
-	if !shard.Bounds().Range.Contains(at) {
-		at = math.MinInt64 // no series of another time is active, and yet they must not grow without a bound
-	}
 	writing, most := c.writing, c.most
 	c.counting = true
 	m.mu.Unlock()
-	n := shard.SeriesOfMetric(key.tenant, key.name, at)
+	n := shard.SeriesOfMetric(key.tenant, key.name, now.UnixMilli())
 	m.mu.Lock()
 	c.counting = false
 	// It is not known whether n has the series whose write was under way, or has begun since.

@@ -1,21 +1,6 @@
 package serieslimit
 
-import (
-	"slices"
-
-	"github.com/cespare/xxhash/v2"
-)
-
-// distinct returns those positions at which a series is defined first. A batch defines a new
-// series as often as its request names it, which some senders do for each sample.
-func distinct(definitions [][]byte, positions []int) []int {
-	seen := make(map[string]bool, len(positions))
-	return slices.DeleteFunc(positions, func(at int) bool {
-		repeated := seen[string(definitions[at])]
-		seen[string(definitions[at])] = true
-		return repeated
-	})
-}
+import "github.com/cespare/xxhash/v2"
 
 // withRepeats returns all positions of the series that are defined at some positions.
 func withRepeats(definitions [][]byte, positions []int) (all []int) {

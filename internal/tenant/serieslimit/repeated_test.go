@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/wire"
 )
 
 func TestASeriesThatABatchRepeatsCountsOnce(t *testing.T) {
@@ -16,12 +15,12 @@ func TestASeriesThatABatchRepeatsCountsOnce(t *testing.T) {
 		for pods, excess := range map[string][]int{"aaabab": nil, "aabcbca": {3, 5}} {
 			c := newPaperCluster(1, limits.Series)
 			k := c.keepers[0]
-			k.Limits = func(context.Context, quorate.TenantID) (Limits, error) { return limits, nil }
-			var definitions [][]byte
+			k.Limits = func(context.Context, quorate.TenantID, quorate.ReplicaSetID) (Limits, error) { return limits, nil }
+			var samples []podSample
 			for _, pod := range pods {
-				definitions = append(definitions, wire.AppendLabel(wire.AppendLabel(nil, "__name__", "up"), "pod", string(pod)))
+				samples = append(samples, podSample{int(pod), c.now.Load()})
 			}
-			admission, err := k.admitToTenant(t.Context(), accountKey{0, tenant, 1}, c.sets[0], definitions)
+			admission, err := k.Admit(t.Context(), 0, 1, c.sets[0], batchOf(samples).Append(nil))
 			require.NoError(t, err)
 			require.Equal(t, excess, admission.Excess, "%+v, pods %s", limits, pods)
 		}

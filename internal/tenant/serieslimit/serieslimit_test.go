@@ -26,8 +26,16 @@ type paperSet struct {
 
 func (s *paperSet) Bounds() quorate.Bounds { return quorate.Bounds{Range: s.bounds} }
 
-// activeFor is how long the series of a paperSet are active after their newest sample.
-const activeFor = 20 * time.Minute
+func (s *paperSet) NewestTimes(_ quorate.TenantID, metric string, visit func(int64)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for labels, t := range s.series {
+		if metric == "" || string(metricName([]byte(labels))) == metric {
+			visit(t)
+		}
+	}
+	return nil
+}
 
 func (s *paperSet) ActiveSeries(_ quorate.TenantID, now int64) (n int) {
 	s.mu.Lock()
@@ -96,8 +104,10 @@ func newPaperCluster(sets, limit int) *paperCluster {
 
 func (c *paperCluster) keeper() *Keeper {
 	return &Keeper{
-		Limits: func(context.Context, quorate.TenantID) (Limits, error) { return Limits{Series: c.limit}, nil },
-		Now:    func() time.Time { return time.UnixMilli(c.now.Load()) },
+		Limits: func(context.Context, quorate.TenantID, quorate.ReplicaSetID) (Limits, error) {
+			return Limits{Series: c.limit}, nil
+		},
+		Now: func() time.Time { return time.UnixMilli(c.now.Load()) },
 		Borrow: func(ctx context.Context, loan Loan) (Share, error) {
 			c.mu.Lock()
 			lender, term, down := c.lender, c.term, c.down
@@ -293,7 +303,9 @@ func TestProtocol29WithoutAMapLeaseASetMayUseAnEqualPart(t *testing.T) {
 	c.down = true
 	c.keepers[0] = c.keeper() // a new leader, which has no share
 	c.keepers[0].CutOff = func() bool { return c.down }
-	c.keepers[0].Limits = func(context.Context, quorate.TenantID) (Limits, error) { return Limits{Series: 6, Sets: 2}, nil }
+	c.keepers[0].Limits = func(context.Context, quorate.TenantID, quorate.ReplicaSetID) (Limits, error) {
+		return Limits{Series: 6, Sets: 2}, nil
+	}
 	for _, series := range []string{"b", "c"} {
 		if refused, err := c.write(t.Context(), 0, series); err != nil || refused != 0 {
 			t.Errorf("series %s, within the set's part: %d refused, %v", series, refused, err)
@@ -312,7 +324,7 @@ func TestProtocol29WithoutAMapLeaseASetMayUseAnEqualPart(t *testing.T) {
 func metricCluster(sets, limit int) (*paperCluster, *Keeper) {
 	c := newPaperCluster(sets, 0)
 	keeper := c.keeper()
-	keeper.Limits = func(context.Context, quorate.TenantID) (Limits, error) {
+	keeper.Limits = func(context.Context, quorate.TenantID, quorate.ReplicaSetID) (Limits, error) {
 		return Limits{PerMetric: limit, Sets: sets}, nil
 	}
 	return c, keeper
@@ -322,7 +334,7 @@ func metricCluster(sets, limit int) (*paperCluster, *Keeper) {
 func (c *paperCluster) addSeries(t *testing.T, keeper *Keeper, metric string, i int, stored bool) (added bool) {
 	series := wire.AppendLabel(wire.AppendLabel(nil, "__name__", metric), "instance", fmt.Sprint(i))
 	set := wire.ShardHash(tenant, series) % uint64(len(c.sets))
-	batch := wire.Batch{Tenant: tenant, Version: 1, Definitions: [][]byte{series}, Series: []wire.RowSeries{wire.ByDefinition(0)}, Timestamps: []int64{1}, Values: []float64{1}}
+	batch := wire.Batch{Tenant: tenant, Version: 1, Definitions: [][]byte{series}, Series: []wire.RowSeries{wire.ByDefinition(0)}, Timestamps: []int64{c.now.Load()}, Values: []float64{1}}
 	for {
 		admission, err := keeper.Admit(t.Context(), quorate.ReplicaSetID(set), 1, c.sets[set], batch.Append(nil))
 		switch {

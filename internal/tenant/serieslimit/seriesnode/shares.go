@@ -81,9 +81,16 @@ func versionMessage(v serieslimit.Version) *nodeproto.ShareVersion {
 	return &nodeproto.ShareVersion{Term: v.Term, Change: v.Change}
 }
 
-// limits returns a tenant's limits of active series.
-func (s *shares) limits(ctx context.Context, tenant quorate.TenantID) (serieslimit.Limits, error) {
+// limits returns a tenant's limits of active series in the bucket of a set. An old bucket may have
+// fewer sets than the current one.
+func (s *shares) limits(ctx context.Context, tenant quorate.TenantID, id quorate.ReplicaSetID) (serieslimit.Limits, error) {
 	limits, _, err := s.current(ctx, tenant)
+	m := s.config.Meta.Client.Map()
+	if set := m.Set(id); set != nil {
+		if bucket := m.BucketOf(set); bucket != nil {
+			limits.Sets = len(bucket.SetIDs)
+		}
+	}
 	return limits, err
 }
 

@@ -26,13 +26,13 @@ func TestATenantThatTheMapLacksIsLookedUpInAConfirmedOne(t *testing.T) {
 		return name, &limits.Limits{MaxSeries: map[string]int{"acme": 7}[name]}, nil
 	}
 
-	_, err = s.limits(t.Context(), 1)
+	_, err = s.limits(t.Context(), 1, 1)
 	require.Equal(t, quorate.NotFound, quorate.KindOf(err))
 
 	leader.Set(func(l *metatest.Leader) {
 		l.OnConfirm = sync.OnceFunc(func() { leader.Must(t, metasvc.CreateTenant{Name: "acme", Policy: 1}) })
 	})
-	found, err := s.limits(t.Context(), 1)
+	found, err := s.limits(t.Context(), 1, 1)
 	require.NoError(t, err)
 	require.Equal(t, 7, found.Series)
 }

@@ -1,0 +1,120 @@
+package serieslimit
+
+import (
+	"context"
+	"maps"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// history admits a tenant's late series to one set. It judges them at the time of their samples.
+// A new series is late if its set is not of the current bucket, or if it begins lateAfter before now.
+type history struct {
+	// writes has one unit for each admitted write under way, and writing counts their late series.
+	writes  *semaphore.Weighted
+	writing atomic.Int64
+
+	// judging is held while a batch is judged. It guards cached.
+	judging *semaphore.Weighted
+	// cached has large timelines by metric name. That of all series has the empty name.
+	cached map[string]*cachedTimeline
+}
+
+// cachedTimeline is used for a number of new series, and for at most fullFor.
+type cachedTimeline struct {
+	timeline
+	uses    int
+	expires time.Time
+}
+
+const (
+	// rowsPerSeries bounds how many stored series are counted for each new one. In return, a
+	// timeline may lack one in so many series.
+	rowsPerSeries = 1024
+	allWrites     = math.MaxInt64
+)
+
+func newHistory() *history {
+	return &history{writes: semaphore.NewWeighted(allWrites), judging: semaphore.NewWeighted(1), cached: make(map[string]*cachedTimeline)}
+}
+
+// admit admits late series as far as both limits allow.
+func (h *history) admit(ctx context.Context, p *proposal, series []newSeries) (Admission, error) {
+	if err := h.judging.Acquire(ctx, 1); err != nil {
+		return Admission{}, err
+	}
+	defer h.judging.Release(1)
+	maps.DeleteFunc(h.cached, func(_ string, c *cachedTimeline) bool { return !p.now.Before(c.expires) })
+	if p.limits.PerMetric > 0 {
+		var excess []newSeries
+		for metric, group := range p.byMetric(series) {
+			over, err := h.excess(ctx, p, metric, group, p.limits.perMetric())
+			if err != nil {
+				return Admission{}, err
+			}
+			excess = append(excess, over...)
+		}
+		if len(excess) > 0 {
+			return p.overMetricLimit(excess), nil
+		}
+	}
+	if p.limits.Series > 0 {
+		excess, err := h.excess(ctx, p, "", series, p.limits.latePerSet())
+		if err != nil {
+			return Admission{}, err
+		}
+		if len(excess) > 0 {
+			return p.overLimit(excess), nil
+		}
+	}
+	if err := h.writes.Acquire(ctx, 1); err != nil {
+		return Admission{}, err
+	}
+	h.writing.Add(int64(len(series)))
+	return Admission{lateDone: func() {
+		h.writing.Add(-int64(len(series)))
+		h.writes.Release(1)
+	}}, nil
+}
+
+// excess returns the series that are over the set's part of a metric's limit, or of the tenant's
+// if metric is empty.
+func (h *history) excess(ctx context.Context, p *proposal, metric string, series []newSeries, limit int) ([]newSeries, error) {
+	writing := int(h.writing.Load()) // first, so that a write that ends now is not missed
+	if writing+p.stored(metric)+len(series) <= limit {
+		return nil, nil
+	}
+	line, err := h.timeline(ctx, p, metric, len(series))
+	if err != nil {
+		return nil, err
+	}
+	stored := p.stored(metric)
+	series = p.stillUnknown(series) // after both counts, so that no series counts twice
+	if excess := line.excess(series, limit); len(excess) > 0 {
+		return excess, nil
+	}
+	room := maxInRange(p.shard.Bounds().Range, limit) - float64(stored)
+	return series[int(min(max(room, 0), float64(len(series)))):], nil
+}
+
+// timeline returns a timeline to judge a number of new series by. A new count first waits for the
+// writes under way.
+func (h *history) timeline(ctx context.Context, p *proposal, metric string, wanted int) (timeline, error) {
+	if c := h.cached[metric]; c != nil && c.uses >= wanted {
+		c.uses -= wanted
+		return c.timeline, nil
+	}
+	delete(h.cached, metric)
+	if err := h.writes.Acquire(ctx, allWrites); err != nil {
+		return nil, err
+	}
+	h.writes.Release(allWrites)
+	line, err := readTimeline(p.shard, p.tenant, metric)
+	if uses := p.stored(metric)/rowsPerSeries - wanted; err == nil && uses > 0 {
+		h.cached[metric] = &cachedTimeline{line, uses, p.now.Add(fullFor)}
+	}
+	return line, err
+}
