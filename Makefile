@@ -6,7 +6,7 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 0s
 
-.PHONY: help build console test-console packages test-packages manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair growth upgrade bench compare prometheus ci soak clean
+.PHONY: help build console test-console packages test-packages manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog growth upgrade bench compare prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
@@ -67,6 +67,9 @@ mutants: ## expect the faults to find each guard that is switched off; needs roo
 
 ha-pair: ## two real Prometheus servers with default intervals, each killed in turn; a quarter of an hour
 	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -v -run=^TestAPairWithDefaultIntervals .
+
+backlog: ## a real Prometheus is cut off, and then delivers everything under tight limits; half an hour
+	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -parallel=3 -v -run=^TestAPrometheusThatWasCutOff .
 
 growth: ## three nodes grow to six without a command, under a real Prometheus; a few minutes
 	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -v -run=^TestThreeNodesGrowToSix .
