@@ -13,8 +13,8 @@ const (
 	methodProbe = "node.probe"
 	// probeTimeout bounds each probe.
 	probeTimeout = 2 * time.Second
-	// largeBytes fill at least one packet of any MTU, also with jumbo frames.
-	largeBytes = 16 << 10
+	// largeBytes fill at least one packet of any MTU, also with jumbo frames. They fit one frame and one small buffer of gRPC.
+	largeBytes = 12 << 10
 	// bulkBytes within probeTimeout are 2 Mbit/s. A link below that needs more than four seconds for one full log entry.
 	bulkBytes = 512 << 10
 )
