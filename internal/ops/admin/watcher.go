@@ -19,7 +19,7 @@ import (
 
 const (
 	// lookEvery is how often a node looks for problems, so that it knows since when they exist.
-	// Each look costs the metadata leader an answer. So while nobody asks, the pause grows by
+	// Each look costs the metadata leader an answer. So while nobody asks, the pause is twice as long, and grows by
 	// lookPerNode with the size of the cluster, up to lookAtLeast.
 	lookEvery, lookPerNode, lookAtLeast = 5 * time.Second, 500 * time.Millisecond, time.Minute
 	askedLately                         = 5 * time.Minute
@@ -128,7 +128,7 @@ func (w *watcher) lookPause() time.Duration {
 	if w.wasAskedLately() {
 		return lookEvery
 	}
-	return min(max(lookEvery, lookPerNode*time.Duration(len(w.cluster.others()))), lookAtLeast)
+	return min(max(2*lookEvery, lookPerNode*time.Duration(len(w.cluster.others()))), lookAtLeast)
 }
 
 // followCosts keeps the tenants' use of their limits fresh. It runs beside the looks, which would
