@@ -67,7 +67,7 @@ func archiveSettings(a *Archive, r *Restore) []setting {
 		{"archive.every", "The time between two points. A restore loses the writes since the last.",
 			durationValue{&a.Every, 100 * time.Millisecond, hour}},
 		{"archive.keep", "How long hourly points are kept.",
-			durationValue{&a.Keep, day, 10 * year}},
+			durationValue{&a.Keep, day, maxArchiveKeep}},
 		{"restore.from", "The archive from which the first start [restores a cluster](backup.md#restore-a-cluster). Later starts only read uncopied days there.",
 			textValue{&r.From, "URL", storeURLs, checkStoreURL}},
 		{"restore.options_file", "Replaces `archive.options_file` for `restore.from`.",

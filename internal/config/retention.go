@@ -10,6 +10,9 @@ import (
 	"github.com/prometheus/common/model"
 )
 
+// maxArchiveKeep is the highest value of archive.keep.
+const maxArchiveKeep = 10 * year
+
 // minutesPart matches the minutes of a duration, but not its milliseconds.
 var minutesPart = regexp.MustCompile(`([\d.]+)m([^s]|$)`)
 
@@ -65,6 +68,7 @@ func (l *loader) checkRetentions() {
 		}
 	}
 	if err := DoubtRetention(l.written[keep]); err != nil { // the cluster stores no value that could stay
-		l.fail(l.origins[keep], keep, err)
+		l.config.Archive.Keep = maxArchiveKeep
+		l.noteDoubt(l.origins[keep], keep, fmt.Errorf("%w; until then, hourly points are kept for %v", err, model.Duration(maxArchiveKeep)))
 	}
 }

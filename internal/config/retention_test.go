@@ -27,8 +27,10 @@ func TestSettingsWithADoubtfulRetention(t *testing.T) {
 	flag := func(value string) Override { return Override{"--buckets.retention", "buckets.retention", value} }
 	_, err := Load("", flag("6m"))
 	require.ErrorContains(t, err, "--buckets.retention: 6m counts minutes, not months")
-	_, err = Load(write(t, "archive: {keep: 1y6m}"))
-	require.ErrorContains(t, err, "archive.keep: 1y6m counts minutes")
+	keeping, err := Load(write(t, "archive: {keep: 1y6m}"))
+	require.NoError(t, err)
+	require.Equal(t, maxArchiveKeep, keeping.Archive.Keep)
+	require.Contains(t, keeping.Doubts()[0], "archive.keep: 1y6m counts minutes")
 
 	file := write(t, "buckets: {retention: 1y6m}")
 	c, err := Load(file)
