@@ -391,12 +391,21 @@ func (w *batchWriter) float(i int, ref uint32) (err error) {
 		w.st.table.setNewest(ref, &s)
 		w.st.live.appendFloat(ref, &newest, &s)
 	case late:
-		err = w.st.live.addOutOfOrder(ref, outOfOrderSample{t: s.time, st: s.start, v: b.Values[i]})
+		err = w.addLate(ref, outOfOrderSample{t: s.time, st: s.start, v: b.Values[i]})
 	case refused:
 		return nil
 	case duplicate:
 	}
 	w.result.Floats++
+	return err
+}
+
+// addLate stores the sample that was just judged late.
+func (w *batchWriter) addLate(ref uint32, s outOfOrderSample) error {
+	kept, err := w.st.live.addOutOfOrder(ref, s)
+	if !kept {
+		w.result.Discarded = append(w.result.Discarded, w.result.Late[len(w.result.Late)-1])
+	}
 	return err
 }
 
@@ -428,7 +437,7 @@ func (w *batchWriter) histograms() error {
 			w.st.table.setNewest(ref, &s)
 			err = live.appendHistogram(ref, decoded, s.bits)
 		case late:
-			err = live.addOutOfOrder(ref, outOfOrderSample{t: s.time, st: s.start, histogram: encoded})
+			err = w.addLate(ref, outOfOrderSample{t: s.time, st: s.start, histogram: encoded})
 		case refused:
 			continue
 		case duplicate:

@@ -232,8 +232,8 @@ func TestChecksumsDoNotDependOnFlushes(t *testing.T) {
 			for i, e := range m.rig.log {
 				got, err := r.shard.ApplyBatch([]quorate.LogEntry{e})
 				require.NoError(rt, err)
-				require.Equal(rt, m.rig.results[i], got[0])
-				r.index, r.log, r.results = e.Index, append(r.log, e), append(r.results, got[0])
+				require.Equal(rt, m.rig.results[i], logical(got[0]))
+				r.index, r.log, r.results = e.Index, append(r.log, e), append(r.results, logical(got[0]))
 				if kind == "always" {
 					r.flush()
 					continue

@@ -403,13 +403,15 @@ func (m *memcache) appendHistogram(ref uint32, s sample, bits uint64) error {
 	return nil
 }
 
-// addOutOfOrder stages a sample that is older than its series' newest. If a staged sample has the same
-// timestamp, the new one begins the next run: reads resolve that by age, and FindRepeats needs both.
-func (m *memcache) addOutOfOrder(ref uint32, s outOfOrderSample) error {
-	x := m.extraOf(m.row(ref))
-	if slices.ContainsFunc(x.outOfOrder, func(staged outOfOrderSample) bool { return staged.t == s.t }) {
-		if err := m.closeRun(x); err != nil {
-			return err
+// addOutOfOrder stages a sample that is older than its series' newest. If a staged
+// sample has the same timestamp, nothing changes, since the first one wins. Timestamps
+// in older runs are not checked here: reads resolve them by age.
+func (m *memcache) addOutOfOrder(ref uint32, s outOfOrderSample) (kept bool, _ error) {
+	row := m.row(ref)
+	x := m.extraOf(row)
+	for i := range x.outOfOrder {
+		if x.outOfOrder[i].t == s.t {
+			return false, nil
 		}
 	}
 	if s.histogram != nil {
@@ -419,16 +421,11 @@ func (m *memcache) addOutOfOrder(ref uint32, s outOfOrderSample) error {
 	x.outOfOrder = append(x.outOfOrder, s)
 	m.bytes += outOfOrderBytes * int64(cap(x.outOfOrder)-before)
 	if len(x.outOfOrder) < outOfOrderRows {
-		return nil
+		return true, nil
 	}
-	return m.closeRun(x)
-}
-
-// closeRun compresses the staged samples of a row.
-func (m *memcache) closeRun(x *rowExtra) error {
 	run, err := encodeOutOfOrder(&m.enc.chunk, x.outOfOrder)
 	if err != nil {
-		return err
+		return true, err
 	}
 	for i := range run {
 		if run[i].Kind == chunk.Floats {
@@ -443,7 +440,7 @@ func (m *memcache) closeRun(x *rowExtra) error {
 	} else {
 		x.outOfOrder = x.outOfOrder[:0]
 	}
-	return nil
+	return true, nil
 }
 
 // encodeOutOfOrder sorts staged samples and encodes them.

@@ -40,17 +40,16 @@ func (s *Shard) FindRepeats(batch []byte, applied *wire.BatchResult, base *Seale
 	}
 	for rows := f.candidates(applied); len(rows) > 0 && proceed(); {
 		n := sort.Search(len(rows), func(i int) bool { return rows[i].ref > rows[0].ref })
-		if err := f.read(rows[0].ref, rows[0].time, rows[n-1].time); err != nil {
+		if err := f.check(rows[:n]); err != nil {
 			return f.found, err
 		}
-		f.compare(rows[:n])
-		f.found.Unchecked, rows = f.found.Unchecked-n, rows[n:]
+		rows = rows[n:]
 	}
 	return f.found, nil
 }
 
-// repeatFinder is the work of FindRepeats. It relies on a memcache keeping every late sample until its flush:
-// a time is repeated if the parts of its series have it more than once.
+// repeatFinder is the work of FindRepeats. A memcache either discards a repeat at once, or keeps it until its
+// flush. So any other sample is a repeat if the parts of its series have its time more than once.
 type repeatFinder struct {
 	view  *View
 	base  *baseReader // nil unless the set is an overlay
@@ -65,9 +64,10 @@ type repeatFinder struct {
 
 // candidate is a sample of the batch that may be a repeat.
 type candidate struct {
-	time   int64
-	ref    uint32
-	number wire.SampleNumber
+	time      int64
+	ref       uint32
+	number    wire.SampleNumber
+	discarded bool
 }
 
 // candidates returns the samples to look up, by series, then by time, then in the order of Apply.
@@ -93,6 +93,7 @@ func (f *repeatFinder) candidates(applied *wire.BatchResult) []candidate {
 			ref = applied.Defined[at]
 		}
 		rows[i] = candidate{time: times[row], ref: uint32(ref), number: n}
+		_, rows[i].discarded = slices.BinarySearch(applied.Discarded, n)
 	}
 	slices.SortFunc(rows, func(a, b candidate) int {
 		return cmp.Or(cmp.Compare(a.ref, b.ref), cmp.Compare(a.time, b.time), cmp.Compare(a.number, b.number))
@@ -100,17 +101,24 @@ func (f *repeatFinder) candidates(applied *wire.BatchResult) []candidate {
 	return rows
 }
 
-// read sets stored to the samples of a series from mint to maxt. It is empty if no time can occur twice.
-func (f *repeatFinder) read(ref uint32, mint, maxt int64) (err error) {
-	g := &f.gatherer
-	g.mint, g.maxt, f.parts, f.stored = mint, maxt, f.parts[:0], f.stored[:0]
+// maxCheckedParts bounds the memory and the time for one series. A day of samples a second apart has fewer.
+const maxCheckedParts = 1024
+
+// check counts the repeats among the candidates of one series.
+func (f *repeatFinder) check(rows []candidate) (err error) {
+	g, ref := &f.gatherer, rows[0].ref
+	g.mint, g.maxt, f.parts, f.stored = rows[0].time, rows[len(rows)-1].time, f.parts[:0], f.stored[:0]
 	if f.base != nil {
 		if f.parts, err = f.base.appendParts(g, f.parts, f.view.appendCanonical(nil, ref)); err != nil {
 			return err
 		}
 	}
-	if f.parts, err = f.view.appendParts(g, f.parts, ref, &f.view.liveImages(nil, []uint32{ref})[0]); err != nil || !overlapping(f.parts) {
+	if f.parts, err = f.view.appendParts(g, f.parts, ref, &f.view.liveImages(nil, []uint32{ref})[0]); err != nil || len(f.parts) > maxCheckedParts {
 		return err
+	}
+	if !overlapping(f.parts) && !slices.ContainsFunc(rows, func(c candidate) bool { return c.discarded }) {
+		f.found.Unchecked -= len(rows)
+		return nil
 	}
 	for i := range f.parts {
 		if f.stored, err = g.decode(f.stored, &f.parts[i]); err != nil {
@@ -119,21 +127,25 @@ func (f *repeatFinder) read(ref uint32, mint, maxt int64) (err error) {
 	}
 	f.stored = slices.DeleteFunc(f.stored, func(s sample) bool { return !g.wants(s.T, s.T) })
 	slices.SortStableFunc(f.stored, func(a, b sample) int { return cmp.Compare(a.T, b.T) })
+	f.compare(rows)
+	f.found.Unchecked -= len(rows)
 	return nil
 }
 
-// compare counts the repeats among the candidates of the series that was read. They are the last of the stored
-// samples with their time, so it goes backwards, and takes one stored sample away for each.
+// compare compares candidates with the stored samples. They are the last of the stored
+// samples with their time, so it goes backwards, and takes one stored sample away for each that was kept.
 func (f *repeatFinder) compare(rows []candidate) {
 	stored := f.stored
 	for _, row := range slices.Backward(rows) {
 		for len(stored) > 0 && stored[len(stored)-1].T > row.time {
 			stored = stored[:len(stored)-1]
 		}
-		if len(stored) < 2 || stored[len(stored)-2].T != row.time {
+		if n := len(stored); n > 0 && stored[n-1].T == row.time && !row.discarded {
+			stored = stored[:n-1]
+		}
+		if len(stored) == 0 || stored[len(stored)-1].T != row.time {
 			continue
 		}
-		stored = stored[:len(stored)-1]
 		first := sort.Search(len(stored), func(i int) bool { return stored[i].T >= row.time })
 		if f.hasValue(row.number, &stored[first]) {
 			f.found.Copies++

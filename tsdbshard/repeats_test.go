@@ -38,7 +38,8 @@ func (first firstValues) writeAndCompare(t *testing.T, r *rig, random *rand.Rand
 			conflicts++
 		}
 	}
-	applied := r.write(&b.Batch)[0]
+	r.write(&b.Batch)
+	applied := r.last[0].(*wire.BatchResult)
 	found, err := r.shard.FindRepeats(b.Append(nil), applied, base, func() bool { return true })
 	require.NoError(t, err)
 	require.Zero(t, found.Unchecked)

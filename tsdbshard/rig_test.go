@@ -31,6 +31,7 @@ type failer interface {
 
 // rig is a shard with the log and the manifest that raftset would keep for it.
 type rig struct {
+	last  []any // the whole results of the last entry
 	t     failer
 	dir   string
 	disk  durable.Disk
@@ -84,7 +85,7 @@ func (r *rig) replay() {
 			require.Equal(r.t, [][]any{nil}, got, "entry %d is in the files", e.Index)
 			continue
 		}
-		require.Equal(r.t, r.results[i], got[0], "results of entry %d when replayed", e.Index)
+		require.Equal(r.t, r.results[i], logical(got[0]), "results of entry %d when replayed", e.Index)
 	}
 }
 
@@ -104,8 +105,20 @@ func (r *rig) apply(kind wire.Kind, commands ...[]byte) []any {
 	require.NoError(r.t, err)
 	require.Len(r.t, results, 1)
 	r.log = append(r.log, e)
-	r.results = append(r.results, results[0])
-	return results[0]
+	r.results, r.last = append(r.results, logical(results[0])), results[0]
+	return logical(results[0])
+}
+
+// logical returns the results of an entry without what depends on flushes.
+func logical(results []any) (list []any) {
+	for _, result := range results {
+		if written, ok := result.(*wire.BatchResult); ok {
+			written = new(*written)
+			written.Discarded, result = nil, written
+		}
+		list = append(list, result)
+	}
+	return list
 }
 
 func (r *rig) write(batches ...*wire.Batch) []*wire.BatchResult {

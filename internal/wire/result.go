@@ -97,6 +97,9 @@ type BatchResult struct {
 	// Late has the samples that were older than the newest of their series, and Skipped the duplicates and
 	// the rejected samples. Both ascend, and do not leave the node.
 	Late, Skipped []SampleNumber
+	// Discarded has the late samples whose time the memcache knew at once. It depends on flushes, so it
+	// differs between replicas, and only the search for Repeats reads it.
+	Discarded []SampleNumber
 	// Repeats is what the leader has found out after Apply.
 	Repeats Repeats
 	// Resent means that the router has sent the batch to another node before, which may have applied it.
