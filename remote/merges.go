@@ -61,7 +61,7 @@ func (w *mergeWatch) see(q *request, i int, canonical []byte) {
 		target = append(target, labelPair{it.Name(), it.Value()})
 	}
 	s := merges.Sighting{
-		Target: wire.ShardHash(w.tenant, canonical) ^ q.options.LabelRules, Source: hashInAnyOrder(source),
+		Tenant: w.tenant, Target: wire.ShardHash(w.tenant, canonical) ^ q.options.LabelRules, Source: hashInAnyOrder(source),
 		Key: q.Series[i].Key.Hi ^ uint64(w.tenant), First: first, Last: last,
 	}
 	m, merged := w.detector.See(w.now, s, len(source) != len(target) || s.Source != hashInAnyOrder(target), func() merges.Origin {
@@ -69,7 +69,7 @@ func (w *mergeWatch) see(q *request, i int, canonical []byte) {
 		isKept := func(p labelPair) bool { return bytes.Equal(labelValue(target, string(p.name)), p.value) }
 		changed := slices.DeleteFunc(slices.Clone(source), isKept)
 		kept := slices.DeleteFunc(slices.Clone(source), func(p labelPair) bool { return !isKept(p) })
-		return merges.Origin{Tenant: w.tenant, Rules: q.options.LabelRules, Source: describePairs(append(changed, kept...)), Target: describePairs(target)}
+		return merges.Origin{Rules: q.options.LabelRules, Source: describePairs(append(changed, kept...)), Target: describePairs(target)}
 	})
 	if merged && w.found.Load() == nil {
 		w.found.Store(new(m))

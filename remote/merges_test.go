@@ -23,7 +23,7 @@ func TestTheSenderIsToldOfSeriesThatRulesMerge(t *testing.T) {
 		warning  string // of the last one
 	}{
 		"equal times":        {[]prompb.TimeSeries{pod("a", 10), pod("b", 10)}, `{pod="b", __name__="m"} and {pod="a", __name__="m"} both become {__name__="m"}`},
-		"other times":        {[]prompb.TimeSeries{pod("a", 10), pod("b", 15), pod("a", 20)}, `{pod="a", __name__="m"} and {pod="b"`},
+		"other times":        {[]prompb.TimeSeries{pod("a", 10), pod("b", 15), pod("a", 20), pod("b", 25)}, `{pod="b", __name__="m"} and {pod="a"`},
 		"a renamed metric":   {[]prompb.TimeSeries{v1Series(sampleAt(10), "__name__", "m"), v1Series(sampleAt(10), "__name__", "old")}, `{__name__="old"} and another series both become {__name__="m"}`},
 		"a replaced pod":     {[]prompb.TimeSeries{pod("a", 10), pod("b", 20), stale, pod("b", 40)}, ""},
 		"another order":      {[]prompb.TimeSeries{pod("a", 10), v1Series(sampleAt(10), "pod", "a", "__name__", "m", "none", "")}, ""},

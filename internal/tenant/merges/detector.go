@@ -5,25 +5,28 @@
 // each other, like the pods of a deployment, are harmless. Sources with samples at the same time are a merge.
 //
 // The write path parses a source's labels once, and known series must stay cheap. So the Detector sees each source
-// at first sight, and asks for the later samples of a few targets only: of those that have had a second source, and of
-// a sample that is the same on all nodes. By that sample, a Report finds sources that write to different nodes.
-// Memory is fixed. A merge may be missed while thousands of other targets get new sources.
+// at first sight, and asks for later samples in three cases only:
+//
+//   - A source has got a successor. If it has ended, that costs nothing. If it sends again, its target is a suspect.
+//   - The target is a suspect. Suspects have a fixed number of slots, of which each tenant can get one at once.
+//   - The target is in a small sample that is the same on all nodes. By that, a Report finds sources that write to
+//     different nodes.
+//
+// Memory is fixed, so a merge may be missed if hundreds of thousands of new series come between its two sources.
 package merges
 
 import (
 	"maps"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
 )
 
 const (
-	seenSlots    = 1 << 19 // of 40 bytes, allocated for the first tenant with rules
+	seenSlots    = 1 << 19 // of 56 bytes, allocated for the first tenant with rules
 	suspectSlots = 1024
 	sampleSlots  = 64
-	filterBits   = 1 << 20
 	// minWatch is how long a suspect keeps its slot at least: three scrapes at the default interval.
 	minWatch = 3 * time.Minute
 	// keepFor is how long a merge is reported after its last sample.
@@ -32,6 +35,7 @@ const (
 
 // Sighting is a source with its samples in one request.
 type Sighting struct {
+	Tenant quorate.TenantID
 	// Target and Source are hashes of labels that all nodes compute alike. Target also covers tenant and rules.
 	Target, Source uint64
 	// Key identifies the source on this node without its labels. See Detector.Wants.
@@ -40,9 +44,8 @@ type Sighting struct {
 	First, Last int64
 }
 
-// Origin says whose a source is, and describes it for people.
+// Origin describes a source for people.
 type Origin struct {
-	Tenant quorate.TenantID `json:"tenant_id"`
 	// Rules identifies the tenant's rules for labels. A merge is over when they change.
 	Rules  uint64 `json:"rules,string"`
 	Source string `json:"source"`
@@ -70,27 +73,34 @@ func (m Merge) String() string {
 
 // Detector finds the merges in what one node receives. It is safe for concurrent use. The zero value is ready.
 type Detector struct {
-	// filter has a bit for the key of each source of the watched targets, and some that are outdated.
-	filter [filterBits / 64]atomic.Uint64
+	wanted filter
 
 	mu       sync.Mutex
-	bits     int        // that were set since the filter was built
-	seen     []Sighting // the last source of each target
+	aged     time.Time    // when wanted was
+	seen     []lastSource // by target
 	suspects [suspectSlots]*watch
 	samples  [sampleSlots]*watch
 	found    map[quorate.TenantID]Merge
 }
 
-// Wants reports whether See needs the samples of a known source. It is true for a few others too.
-func (d *Detector) Wants(key uint64) bool {
-	return d.filter[key%filterBits/64].Load()&(1<<(key%64)) != 0
+// lastSource is the source of a target that was seen last, with the hash of the one before it, or 0.
+type lastSource struct {
+	Sighting
+	predecessor uint64
 }
+
+// Wants reports whether See needs the samples of a known source. It is true for a few others too.
+func (d *Detector) Wants(key uint64) bool { return d.wanted.has(key) }
 
 // See notes a source, and reports whether it is merged with another one. changed means that the rules have
 // changed its labels. origin is called only if the target is watched.
 func (d *Detector) See(now time.Time, s Sighting, changed bool, origin func() Origin) (m Merge, merged bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.seen == nil {
+		d.seen, d.found = make([]lastSource, seenSlots), make(map[quorate.TenantID]Merge)
+	}
+	d.forget(now)
 	w := d.watchOf(now, s, changed)
 	if w == nil {
 		return m, false
@@ -103,71 +113,91 @@ func (d *Detector) See(now time.Time, s Sighting, changed bool, origin func() Or
 		return m, false
 	}
 	m = Merge{Origin: own.origin, Other: other.origin.Source, target: s.Target, at: now}
-	d.found[m.Tenant] = m
+	d.found[s.Tenant] = m
 	return m, true
 }
 
 // watchOf returns the watch of a source's target, or nil if it needs none.
 func (d *Detector) watchOf(now time.Time, s Sighting, changed bool) *watch {
-	if d.seen == nil {
-		d.seen, d.found = make([]Sighting, seenSlots), make(map[quorate.TenantID]Merge)
-	}
 	suspect, sample := &d.suspects[s.Target%suspectSlots], &d.samples[s.Target%sampleSlots]
-	before := d.seen[s.Target%seenSlots]
-	d.seen[s.Target%seenSlots] = s
 	if (*suspect).isOf(s.Target) {
 		return *suspect
 	}
-	var w *watch
-	if (*sample).isOf(s.Target) {
-		w = *sample
-	}
+	w := d.suspicionOf(s)
 	switch {
-	case before.Target == s.Target && before.Source != s.Source:
-		if w == nil {
-			w = &watch{target: s.Target, sources: []source{{Sighting: before}}}
+	case w != nil:
+		if (*sample).isOf(s.Target) {
+			w = *sample
 		}
-		if d.mayReplace(now, *suspect) {
+		if d.mayReplace(now, *suspect, s.Tenant) {
 			*suspect, w.suspected = w, now
 		}
-	case w == nil && changed && (*sample == nil || s.Target < (*sample).target || now.Sub((*sample).newest().at) > keepFor):
+	case (*sample).isOf(s.Target):
+		w = *sample
+	case changed && (*sample == nil || s.Target < (*sample).target || now.Sub((*sample).newest().at) > keepFor):
 		w = &watch{target: s.Target}
 		*sample = w
 	}
 	return w
 }
 
-// mayReplace reports whether a suspect gives up its slot. One that shows its tenant's merge does not.
-func (d *Detector) mayReplace(now time.Time, w *watch) bool {
+// suspicionOf notes the last source of a target. It returns a new watch, unless the source is the same as before
+// or looks like its successor.
+func (d *Detector) suspicionOf(s Sighting) *watch {
+	slot := &d.seen[s.Target%seenSlots]
+	before := *slot
+	switch {
+	case before.Target != s.Target:
+		*slot = lastSource{Sighting: s}
+		return nil
+	case before.Source == s.Source:
+		slot.Sighting = s
+		return nil
+	}
+	*slot = lastSource{s, before.Source}
+	returns := s.Source == before.predecessor
+	overlaps := before.First <= s.Last && before.Last >= s.First
+	isQuickThird := before.predecessor != 0 && s.First-before.Last <= crowdWithin
+	if !returns && !overlaps && !isQuickThird {
+		d.wanted.add(before.Key)
+		return nil
+	}
+	w := &watch{target: s.Target, sources: []source{{Sighting: before.Sighting}}}
+	if returns {
+		w.returned = s.First
+	}
+	return w
+}
+
+// mayReplace reports whether a suspect gives up its slot to one of a tenant. A suspect that shows its own tenant's
+// merge never does.
+func (d *Detector) mayReplace(now time.Time, w *watch, tenant quorate.TenantID) bool {
 	if w == nil {
 		return true
 	}
-	m := d.found[w.newest().origin.Tenant]
-	return now.Sub(w.suspected) > minWatch && (m.target != w.target || now.Sub(m.at) > keepFor)
+	owner := w.newest().Tenant
+	if m := d.found[owner]; m.target == w.target && now.Sub(m.at) <= keepFor {
+		return false
+	}
+	return now.Sub(w.suspected) > minWatch || owner != tenant && now.Sub(d.found[tenant].at) > keepFor
 }
 
-// want adds the sources of a watch to the filter. It builds the filter anew when half of its bits are outdated.
 func (d *Detector) want(w *watch) {
-	d.setBits(w)
-	if d.bits < 2*maxSources*(suspectSlots+sampleSlots) {
+	for i := range w.sources {
+		d.wanted.add(w.sources[i].Key)
+	}
+}
+
+// forget ends the interest in sources that got a successor long ago, or whose targets are not watched any more.
+func (d *Detector) forget(now time.Time) {
+	if d.wanted.keys < generationKeys && now.Sub(d.aged) < maxInterval*time.Millisecond {
 		return
 	}
-	d.bits = 0
-	for i := range d.filter {
-		d.filter[i].Store(0)
-	}
+	d.aged = now
+	d.wanted.age()
 	for _, w := range append(d.suspects[:], d.samples[:]...) {
 		if w != nil {
-			d.setBits(w)
-		}
-	}
-}
-
-func (d *Detector) setBits(w *watch) {
-	for i := range w.sources {
-		if key := w.sources[i].Key; !d.Wants(key) {
-			d.filter[key%filterBits/64].Or(1 << (key % 64))
-			d.bits++
+			d.want(w)
 		}
 	}
 }
@@ -186,7 +216,7 @@ func (d *Detector) Reports(now time.Time) map[quorate.TenantID]Report {
 			continue
 		}
 		s := w.newest()
-		reports[s.origin.Tenant] = reports[s.origin.Tenant].Join(Report{Samples: []Sample{{s.origin, s.Target, s.Source, s.First, s.Last}}})
+		reports[s.Tenant] = reports[s.Tenant].Join(Report{Samples: []Sample{{s.origin, s.Target, s.Source, s.First, s.Last}}})
 	}
 	return reports
 }

@@ -8,21 +8,24 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
 )
 
 // node shows a Detector what the write path would: new sources, and those that it wants.
 type node struct {
 	Detector
-	known map[uint64]bool
+	known  map[uint64]bool
+	tenant quorate.TenantID
 }
 
-func newNode() *node { return &node{known: map[uint64]bool{}} }
+func newNode() *node { return &node{known: map[uint64]bool{}, tenant: 1} }
 
 func (n *node) send(target, source uint64, second int64, changed bool) (merged bool) {
-	if key := target ^ source; !n.known[key] || n.Wants(key) {
+	if key := target ^ source*0x9e3779b97f4a7c15; !n.known[key] || n.Wants(key) {
 		n.known[key] = true
-		_, merged = n.See(time.Unix(second, 0), Sighting{target, source, key, 1000 * second, 1000 * second}, changed, func() Origin {
-			return Origin{Tenant: 1, Rules: 7, Source: string(rune(source)), Target: "t"}
+		_, merged = n.See(time.Unix(second, 0), Sighting{n.tenant, target, source, key, 1000 * second, 1000 * second}, changed, func() Origin {
+			return Origin{Rules: 7, Source: string(rune(source)), Target: "t"}
 		})
 	}
 	return merged
@@ -32,10 +35,12 @@ func TestSourcesAreMergedIfTheyOverlapInTime(t *testing.T) {
 	// A sample is its source and its second. The result is whether the last one shows a merge.
 	for samples, want := range map[string]bool{
 		"a0 b0":                       true,
-		"a0 b5 a15":                   true,
-		"a0 b100 a300":                true,
-		"a0 b9000 a9005 b9015":        true,
-		"a0 b1 c2 d3":                 true,
+		"a0 b15 b30 a45 a60":          false,
+		"a0 b5 a15":                   false,
+		"a0 b5 a15 b20":               true,
+		"a0 b100 a300 b400":           true,
+		"a0 b9000 a9005 b9015 a9020":  true,
+		"a0 b1 c2 d3 e4":              true,
 		"a0 a0 a15 a5":                false,
 		"a0 a15 b30 b45":              false,
 		"a0 b60 c120 d180 e240":       false,
@@ -77,6 +82,21 @@ func TestOneMergeIsFollowedAmongManySeriesWithChurn(t *testing.T) {
 	require.Empty(t, n.Reports(time.Unix(46*60, 0)))
 }
 
+func TestAnotherTenantHidesNoMerge(t *testing.T) {
+	for _, second := range []int64{1, 15} { // its series are merged, or replaced
+		n, random := newNode(), rand.New(rand.NewPCG(1, 2))
+		for range 20_000 {
+			target := random.Uint64()
+			n.send(target, 'a', 1, true)
+			n.send(target, 'b', second, true)
+		}
+		n.tenant = 2
+		for i, source := range "abab" {
+			require.Equal(t, i == 3, n.send(1<<63, uint64(source), int64(20+i), true))
+		}
+	}
+}
+
 func TestSourcesThatWriteToDifferentNodesAreFound(t *testing.T) {
 	for second, want := range map[uint64]bool{'a': false, 'b': true} {
 		one, two := newNode(), newNode()
@@ -94,6 +114,6 @@ func TestSourcesThatWriteToDifferentNodesAreFound(t *testing.T) {
 func BenchmarkSeeANewSource(b *testing.B) {
 	d, now := new(Detector), time.Now()
 	for b.Loop() {
-		d.See(now, Sighting{Target: rand.Uint64(), Key: rand.Uint64()}, true, func() Origin { return Origin{Tenant: 1} })
+		d.See(now, Sighting{Target: rand.Uint64(), Key: rand.Uint64()}, true, func() Origin { return Origin{Rules: 1} })
 	}
 }

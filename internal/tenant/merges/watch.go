@@ -18,7 +18,9 @@ const (
 type watch struct {
 	target    uint64
 	sources   []source  // the last one has sent last
-	suspected time.Time // when it got a slot for its second source
+	suspected time.Time // when it got a slot as a suspect
+	// returned is the time (ms) at which a source last came back after another one, or 0. Once is a rollback.
+	returned int64
 }
 
 // source has the times of all samples that a source has sent without a long pause.
@@ -49,13 +51,17 @@ func (w *watch) see(now time.Time, s Sighting, origin func() Origin) (own, other
 		next.origin = origin()
 	}
 	w.sources = append(w.sources, next)
-	near := 0
+	near, returnedLately := 0, w.returned != 0 && s.First-w.returned <= maxInterval
 	for i := range w.sources[:len(w.sources)-1] {
 		o := &w.sources[i]
 		if o.First <= s.Last+crowdWithin && o.Last >= s.First-crowdWithin {
 			near++
 		}
-		if o.First <= s.Last && o.Last >= from || near == maxSources-1 {
+		between := o.First <= s.Last && o.Last >= from
+		if between {
+			w.returned = s.First
+		}
+		if between && (o.Last >= s.First || returnedLately) || near == maxSources-1 {
 			other = o
 		}
 	}
