@@ -203,6 +203,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	buf := h.buffers.Get().(*buffers)
 	defer h.putBuffers(buf)
 	if err := h.receive(w, r, buf, &held); err != nil {
+		if kindOf(err) != quorate.TooLarge { // a sender whose connection broke sends the request again
+			return outcome{version: v, err: err}
+		}
 		return unread(1, err)
 	}
 	if !slot.takeWithin(1) {

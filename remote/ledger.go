@@ -26,10 +26,11 @@ func (h *Handler) bookRequest(ctx context.Context, tenant string, q *request, er
 	if err != nil {
 		q.tally.Add(reasonOf(err), q.offered-q.tally.Sum(), err.Error)
 	}
-	if q.samples == 0 && q.offered > 0 {
-		h.ensureLedger(ctx, tenant)
+	if q.samples == 0 {
+		h.bookUnstored(ctx, tenant, q.tally)
+	} else {
+		h.book(ctx, tenant, q.tally)
 	}
-	h.book(ctx, tenant, q.tally)
 }
 
 // bookUnread books a request that failed before its samples were counted, unless its sender will repeat it
@@ -38,16 +39,24 @@ func (h *Handler) bookUnread(ctx context.Context, tenant string, samples int, er
 	if reason := reasonOf(err); reason != ledger.Unavailable {
 		var tally ledger.Tally
 		tally.Add(reason, samples, err.Error)
-		h.book(ctx, tenant, tally)
+		h.bookUnstored(ctx, tenant, tally)
 	}
 }
 
-// ensureLedger creates a tenant whose first samples are all rejected, as valid ones would. Otherwise nobody
-// would see that loss.
-func (h *Handler) ensureLedger(ctx context.Context, tenant string) {
-	ctx, cancel := context.WithTimeout(ctx, h.config.AppendTimeout)
-	defer cancel()
-	_, _ = h.tenants.EnsureTenant(ctx, tenant) // the sender is told about its samples instead
+// bookUnstored books samples that ended before their tenant was needed. It creates the tenant as valid ones would,
+// since nobody would see the loss otherwise. A request that is not readable at all creates only the single tenant
+// of a server without multi-tenancy.
+func (h *Handler) bookUnstored(ctx context.Context, tenant string, tally ledger.Tally) {
+	samples := tally.Sum()
+	if h.config.Tenancy.Enabled {
+		samples -= tally.Of(ledger.UnreadableRequest).Samples
+	}
+	if samples > 0 && h.config.Ledger != nil {
+		creating, cancel := context.WithTimeout(ctx, h.config.AppendTimeout)
+		defer cancel()
+		_, _ = h.tenants.EnsureTenant(creating, tenant) // the sender is told about its samples instead
+	}
+	h.book(ctx, tenant, tally)
 }
 
 // reasonOf returns the reason of samples that an error of their whole request has stopped.

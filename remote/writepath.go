@@ -126,10 +126,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 
 // Reject implements writepath.Request.
 func (s *sending) Reject(ctx context.Context, tally ledger.Tally) {
-	if tally.Sum() > tally.Of(ledger.UnreadableRequest).Samples {
-		s.handler.ensureLedger(ctx, s.from.Tenant)
-	}
-	s.handler.book(ctx, s.from.Tenant, tally)
+	s.handler.bookUnstored(ctx, s.from.Tenant, tally)
 }
 
 // Close implements writepath.Request.

@@ -120,12 +120,14 @@ func (r *Router) forward(ctx context.Context, method string, req setRequest, loc
 		r.metrics.forwarded.WithLabelValues(method, resultOf(err)).Inc()
 		if err == nil {
 			r.peerNotes.leads(node, req.Set)
-			return answer, len(errs) > 0, nil
+			return answer, resent, nil
 		}
 		if !isRetriable(err) {
 			return nil, false, fmt.Errorf("set %v: %w", req.Set, err)
 		}
 		errs = append(errs, err)
+		refused, answered := errors.AsType[*refusal](err)
+		resent = resent || !answered || refused.Leader == (quorate.NodeID{})
 		r.peerNotes.leadsNot(node, req.Set)
 		leader := leaderIn(err)
 		if leader != (quorate.NodeID{}) {

@@ -179,7 +179,7 @@ func TestTheStatusNamesLastingLossesAndMergedSeries(t *testing.T) {
 		require.Equal(t, http.StatusBadRequest, status, text)
 		return text
 	}
-	send("/write", "till cash=\n") // the tenant begins with a line that cannot be read
+	send("/api/v1/write", "no snappy") // the tenant begins with a request that cannot be read
 	post[any](t, n, "tenants/limits?tenant=anonymous&limit=drop_labels=[visitor]")
 	for range 3 {
 		clock.Move(15 * time.Second)

@@ -219,7 +219,7 @@ func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]T
 		}
 		for _, loss := range c.Losses {
 			limited.Losses = append(limited.Losses, problems.Loss{
-				Reason: loss.Reason, PerSecond: loss.PerSecond, Since: loss.Since, Last: loss.Last, Bursts: loss.Bursts, Example: loss.Example,
+				Reason: loss.Reason, PerSecond: loss.PerSecond, Since: loss.Since, Last: loss.Last, Until: loss.Until, Bursts: loss.Bursts, Example: loss.Example,
 			})
 		}
 		if m, found := c.Merges.Under(l.LabelRules); found {

@@ -12,10 +12,10 @@ import (
 type Loss struct {
 	Reason    ledger.Reason
 	PerSecond float64
-	// Bursts is how often samples were rejected from Since to Last.
-	Since, Last time.Time
-	Bursts      int
-	Example     string
+	// Bursts is how often samples were rejected from Since to Last. The loss is over at Until, unless it recurs.
+	Since, Last, Until time.Time
+	Bursts             int
+	Example            string
 }
 
 const (
@@ -27,13 +27,17 @@ const (
 // losses adds the lasting losses of a tenant.
 func (f *finder) losses(t Tenant) {
 	for _, l := range t.Losses {
-		if l.Bursts < lastingBursts || l.Last.Sub(l.Since) < lastingFor || l.PerSecond == 0 {
+		if l.Bursts < lastingBursts || l.Last.Sub(l.Since) < lastingFor || f.Now.After(l.Until) {
 			continue
+		}
+		lost := fmt.Sprintf("About %s a minute are lost.", number(60*l.PerSecond))
+		if l.PerSecond == 0 {
+			lost = fmt.Sprintf("Some were lost %d times, last %s ago.", l.Bursts, f.Now.Sub(l.Last).Round(time.Second))
 		}
 		f.add(Problem{
 			ID: fmt.Sprintf("%s%d/%s", lossPrefix, t.ID, l.Reason), Level: Attention, Tenant: t.Name, TenantID: t.ID, Since: l.Since,
 			What:   fmt.Sprintf("Samples%s are rejected (%s)", ofTenant(t), l.Reason),
-			Effect: fmt.Sprintf("About %s a minute are lost. The newest: %s", number(60*l.PerSecond), l.Example),
+			Effect: lost + " The newest: " + l.Example,
 			Todo:   remedyOf(l.Reason), Command: "quorate ctl tenants ledger " + argumentOf(t),
 		})
 	}

@@ -10,18 +10,18 @@ import (
 )
 
 func TestOnlyALossThatLastsIsAProblem(t *testing.T) {
-	find := func(bursts int, lasted time.Duration, rate float64) []Problem {
+	find := func(bursts int, lasted, ago time.Duration) []Problem {
 		since := time.Unix(1_700_000_000, 0)
-		var f finder
-		f.losses(Tenant{ID: 3, Name: "shop", Losses: []Loss{{ledger.Future, rate, since, since.Add(lasted), bursts, "series up is ahead"}}})
+		f := finder{Picture: Picture{Now: since.Add(lasted + ago)}}
+		f.losses(Tenant{ID: 3, Name: "shop", Losses: []Loss{{ledger.Future, 2, since, since.Add(lasted), since.Add(lasted + time.Minute), bursts, "series up is ahead"}}})
 		return f.list
 	}
-	for name, list := range map[string][]Problem{"two requests": find(2, time.Minute, 1), "one file": find(4, 20*time.Second, 1), "over": find(9, time.Minute, 0)} {
+	for name, list := range map[string][]Problem{"two requests": find(2, time.Minute, 0), "one file": find(4, 20*time.Second, 0), "over": find(9, time.Minute, time.Hour)} {
 		if len(list) > 0 {
 			t.Errorf("%s: %+v", name, list)
 		}
 	}
-	list := find(3, 30*time.Second, 2)
+	list := find(3, 30*time.Second, 0)
 	if p := list[0]; p.What != "Samples of tenant shop are rejected (future)" || p.Command != "quorate ctl tenants ledger shop" ||
 		p.Effect != "About 120 a minute are lost. The newest: series up is ahead" {
 		t.Errorf("%+v", p)

@@ -24,7 +24,7 @@ type Excess struct {
 func (w Work) Rejections(now time.Time) (over []Excess, others []Line) {
 	for _, l := range JoinLines(w.Ledger, nil) {
 		switch limit := l.Reason.Limit(); {
-		case l.Outcome != ledger.Rejected, now.Sub(l.Last) > MaxPause && l.PerSecond == 0:
+		case l.Outcome != ledger.Rejected, now.Sub(l.Last) > MaxPause && now.After(l.Until):
 		case limit != "":
 			over = append(over, Excess{limit, l.Limit, l.PerSecond, l.Since, l.Last})
 		default:

@@ -47,3 +47,18 @@ func TestNodesJoinWhatTheyRefuse(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
+
+func TestTheRejectionsOfAnHourlyJobAreOneRun(t *testing.T) {
+	now := time.Unix(1_700_000_000, 0)
+	m := NewMeter(func() time.Time { return now })
+	for range 4 {
+		m.Book(1, ledger.Tally{{Reason: ledger.Labels, Samples: 1}}, nil)
+		now = now.Add(time.Hour)
+	}
+	if _, runs := m.Work()[1].Rejections(now); len(runs) != 1 || runs[0].Bursts != 3 || !runs[0].Until.After(now) {
+		t.Errorf("before the next push: %+v", runs)
+	}
+	if _, runs := m.Work()[1].Rejections(now.Add(2 * time.Hour)); runs != nil {
+		t.Errorf("after two pushes that were not rejected: %+v", runs)
+	}
+}

@@ -13,6 +13,9 @@ import (
 // most bursts are not the last.
 const MaxPause = 5 * time.Minute
 
+// maxJobPause is the longest pause of a run whose pauses are regular, as those of an hourly job.
+const maxJobPause = 65 * time.Minute
+
 // Line is a line of a tenant's ledger: the samples with one reason.
 type Line struct {
 	Outcome ledger.Outcome `json:"outcome"`
@@ -24,6 +27,8 @@ type Line struct {
 	Since  time.Time `json:"since"`
 	Last   time.Time `json:"last"`
 	Bursts int       `json:"bursts"`
+	// Until is when the run is over unless more samples come.
+	Until time.Time `json:"until"`
 	// Limit is the value that the last samples were over, if the reason is a limit.
 	Limit float64 `json:"limit,omitempty"`
 	// Example describes the newest of them.
@@ -34,6 +39,7 @@ type Line struct {
 type line struct {
 	Line
 	samples counter
+	pause   time.Duration // before the last burst
 }
 
 // Book adds the samples of a request to a tenant's ledger. limit returns the value of one of the tenant's limits.
@@ -56,11 +62,14 @@ func (m *Meter) book(tenant quorate.TenantID, e ledger.Entry, limit float64) {
 		at, a.lines = len(a.lines), append(a.lines, &line{Line: Line{Outcome: e.Reason.Outcome(), Reason: e.Reason}})
 	}
 	l := a.lines[at]
-	if now.Sub(l.Last) > max(MaxPause, l.samples.maxSilence()) {
+	if now.Sub(l.Last) > MaxPause && now.After(l.Until) {
 		l.Since, l.Bursts = now, 0
 	}
 	if l.samples.add(now, float64(e.Samples)) {
-		l.Bursts++
+		l.Bursts, l.pause = l.Bursts+1, now.Sub(l.Last)
+	}
+	if l.Until = now.Add(minSilence); l.pause <= maxJobPause {
+		l.Until = l.Until.Add(2 * l.pause)
 	}
 	l.Last, l.Limit, l.Example = now, limit, e.Example
 }
