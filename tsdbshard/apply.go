@@ -289,6 +289,9 @@ func (w *batchWriter) refuse(section wire.Section, row int, reason wire.RowReaso
 	}
 	w.result.Refused++
 	w.refused = append(w.refused, refusedRowOf(section, row))
+	if section != wire.SectionFloats {
+		w.result.RefusedBeyondFloats = append(w.result.RefusedBeyondFloats, wire.RefusedRow{Section: section, Row: row, Reason: reason})
+	}
 	if section != wire.SectionExemplars {
 		w.result.Skipped = append(w.result.Skipped, w.batch.NumberOf(section, row))
 	}
@@ -453,6 +456,7 @@ func (w *batchWriter) histograms() error {
 // isCopyOf reports whether a histogram is the one with an identity, as an export or a backup gives it back. Reading
 // from a chunk may change the counter reset hint, and adds empty buckets. Only the identity of the original is at hand, so
 // this tries the layouts that senders use: Prometheus keeps no empty buckets, and its OTLP translator up to two in a row.
+// AcceptHistogramCopies finds the others by a read.
 func isCopyOf(identity uint64, encoded []byte, decoded *sample) bool {
 	if wire.HasIdentityButForHint(encoded, identity) {
 		return true

@@ -172,7 +172,7 @@ func TestSamplesAreJudgedByTheNewestOfTheirSeries(t *testing.T) {
 				got := r.write(&c.then.Batch)[0]
 				want := *c.want
 				want.Status, want.Version, want.Defined = wire.BatchApplied, 1, got.Defined
-				want.Late, want.Skipped = got.Late, got.Skipped // the model checks these
+				want.Late, want.Skipped, want.RefusedBeyondFloats = got.Late, got.Skipped, got.RefusedBeyondFloats // the model checks these
 				require.Equal(t, &want, got)
 				require.Equal(t, c.kept, r.samplesOfA())
 				r.flush()

@@ -113,6 +113,9 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 			res.First = wire.RefusedRow{Section: section, Row: row, Reason: why}
 		}
 		res.Refused++
+		if section != wire.SectionFloats {
+			res.RefusedBeyondFloats = append(res.RefusedBeyondFloats, wire.RefusedRow{Section: section, Row: row, Reason: why})
+		}
 		if section != wire.SectionExemplars {
 			res.Skipped = append(res.Skipped, b.NumberOf(section, row))
 		}

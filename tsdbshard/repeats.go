@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
@@ -27,7 +26,7 @@ func (s *Shard) FindRepeats(batch []byte, applied *wire.BatchResult, base *Seale
 		return f.found, err
 	}
 	defer f.view.Close()
-	if len(afterRemote(f.view.files)) < len(f.view.files) { // a write must not wait for an archive
+	if f.view.readsArchive() {
 		return f.found, nil
 	}
 	if err := f.batch.Decode(batch); err != nil {
@@ -88,11 +87,7 @@ func (f *repeatFinder) candidates(applied *wire.BatchResult) []candidate {
 		if section == wire.SectionHistograms {
 			series, times = b.HistogramSeries, b.HistogramTimestamps
 		}
-		ref := series[row].Ref()
-		if at, defined := series[row].Definition(); defined {
-			ref = applied.Defined[at]
-		}
-		rows[i] = candidate{time: times[row], ref: uint32(ref), number: n}
+		rows[i] = candidate{time: times[row], ref: refOf(series[row], applied), number: n}
 		_, rows[i].discarded = slices.BinarySearch(applied.Discarded, n)
 	}
 	slices.SortFunc(rows, func(a, b candidate) int {
@@ -158,21 +153,23 @@ func (f *repeatFinder) compare(rows []candidate) {
 // hasValue reports whether a sample of the batch has the value of a stored one.
 func (f *repeatFinder) hasValue(n wire.SampleNumber, stored *sample) bool {
 	section, row := f.batch.RowOf(n)
-	isFloat := stored.H == nil && stored.FH == nil
 	if section == wire.SectionFloats {
-		return isFloat && math.Float64bits(stored.V) == math.Float64bits(f.batch.Values[row])
+		return stored.H == nil && stored.FH == nil && math.Float64bits(stored.V) == math.Float64bits(f.batch.Values[row])
 	}
 	sent, err := decodeHistogram(f.batch.Histograms[row])
-	return err == nil && !isFloat && withoutEmptyBuckets(&sent).Equals(withoutEmptyBuckets(stored))
+	return err == nil && equalHistograms(&sent, stored)
 }
 
-// withoutEmptyBuckets returns a histogram in a form that does not depend on the others in its chunk.
-func withoutEmptyBuckets(s *sample) *histogram.FloatHistogram {
-	if s.H != nil {
-		return s.H.ToFloat(nil).Compact(0)
+// refOf returns the ref of a row's series in a batch that was applied.
+func refOf(series wire.RowSeries, applied *wire.BatchResult) uint32 {
+	if at, defined := series.Definition(); defined {
+		return uint32(applied.Defined[at])
 	}
-	return s.FH.Copy().Compact(0)
+	return uint32(series.Ref())
 }
+
+// readsArchive reports whether a block of the view is not on this node. A write must not wait for that.
+func (v *View) readsArchive() bool { return len(afterRemote(v.files)) < len(v.files) }
 
 // baseReader finds series of a tenant in a sealed set by their labels.
 type baseReader struct {

@@ -94,6 +94,8 @@ type BatchResult struct {
 	// is meaningful only if Refused > 0.
 	Refused, OutOfBounds int
 	First                RefusedRow
+	// RefusedBeyondFloats has the rejected histograms and exemplars, in order. It does not leave the node.
+	RefusedBeyondFloats []RefusedRow
 	// Late has the samples that were older than the newest of their series, and Skipped the duplicates and
 	// the rejected samples. Both ascend, and do not leave the node.
 	Late, Skipped []SampleNumber

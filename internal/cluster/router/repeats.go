@@ -40,6 +40,11 @@ func (r *Router) writeHere(ctx context.Context, replica *Replica, batch []byte) 
 	if err != nil {
 		return nil, err
 	}
+	if result.Refused > 0 {
+		if err := replica.shard.AcceptHistogramCopies(ctx, batch, result); err != nil {
+			r.logger.Debug("rejected histograms cannot be looked up", "set", replica.set, "err", err)
+		}
+	}
 	m := r.meta.Map()
 	var base *metasvc.ReplicaSet
 	if set := m.Set(replica.set); set != nil && set.Base != 0 {

@@ -1,0 +1,78 @@
+package tsdbshard
+
+import (
+	"context"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// AcceptHistogramCopies corrects the result of a batch that was just applied. Apply knows the newest histogram of a
+// series only by a hash of its bytes, so it rejects most copies with other empty buckets as conflicts. Exports and
+// backups give such copies. This reads the stored histograms, and counts equal ones as duplicates instead.
+// After an error, the others stay rejected.
+func (s *Shard) AcceptHistogramCopies(ctx context.Context, batch []byte, applied *wire.BatchResult) error {
+	isConflict := func(r wire.RefusedRow) bool { return r.Reason == wire.RowConflict }
+	if !slices.ContainsFunc(applied.RefusedBeyondFloats, isConflict) {
+		return nil
+	}
+	var b wire.Batch
+	if err := b.Decode(batch); err != nil {
+		return err
+	}
+	view, err := s.View()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	if view.readsArchive() {
+		return nil
+	}
+	g, before := new(gatherer), len(applied.RefusedBeyondFloats)
+	rest := slices.DeleteFunc(applied.RefusedBeyondFloats, func(r wire.RefusedRow) (isCopy bool) {
+		if err == nil && ctx.Err() == nil && isConflict(r) {
+			isCopy, err = view.hasHistogram(g, refOf(b.HistogramSeries[r.Row], applied), &b, r.Row)
+		}
+		return isCopy
+	})
+	copies := before - len(rest)
+	applied.RefusedBeyondFloats, applied.Refused = rest, applied.Refused-copies
+	applied.Histograms, applied.Duplicates = applied.Histograms+copies, applied.Duplicates+copies
+	if applied.First.Section != wire.SectionFloats && len(rest) > 0 {
+		applied.First = rest[0]
+	}
+	return err
+}
+
+// hasHistogram reports whether a series has the histogram in a row of a batch, with its time and start.
+func (v *View) hasHistogram(g *gatherer, ref uint32, b *wire.Batch, row int) (bool, error) {
+	sent, err := decodeHistogram(b.Histograms[row])
+	if err != nil {
+		return false, err
+	}
+	if sent.T = b.HistogramTimestamps[row]; len(b.HistogramStartTimestamps) > 0 {
+		sent.ST = b.HistogramStartTimestamps[row]
+	}
+	g.mint, g.maxt = sent.T, sent.T
+	parts, err := v.appendParts(g, nil, ref, &v.liveImages(nil, []uint32{ref})[0])
+	if err != nil {
+		return false, err
+	}
+	stored, err := g.merge(nil, parts)
+	return slices.ContainsFunc(stored, func(s sample) bool { return s.T == sent.T && s.ST == sent.ST && equalHistograms(&s, &sent) }), err
+}
+
+// equalHistograms reports whether two samples are histograms that differ only in what depends on the others in
+// their chunks: empty buckets, and the hint of a counter reset.
+func equalHistograms(a, b *sample) bool {
+	isGauge := func(hint histogram.CounterResetHint) bool { return hint == histogram.GaugeType }
+	switch {
+	case a.H != nil && b.H != nil:
+		return isGauge(a.H.CounterResetHint) == isGauge(b.H.CounterResetHint) && a.H.Copy().Compact(0).Equals(b.H.Copy().Compact(0))
+	case a.FH != nil && b.FH != nil:
+		return isGauge(a.FH.CounterResetHint) == isGauge(b.FH.CounterResetHint) && a.FH.Copy().Compact(0).Equals(b.FH.Copy().Compact(0))
+	}
+	return false
+}
