@@ -28,6 +28,7 @@ remote_write:
 // while both run. Then each is killed in turn. The limits are those of docs/ha-deduplication.md.
 // It takes a quarter of an hour: make ha-pair.
 func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		targets    int
 		delay, gap time.Duration
@@ -58,19 +59,25 @@ func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
 				let(t, 150*time.Second)
 			}
 			c.expectElections(t, 3)
-
-			var gaps []time.Duration
-			for target := range tc.targets {
-				selector := fmt.Sprintf(`up{target="%d"}`, target)
-				switches, gap := compareScrapes(t, c, servers, selector, start)
-				if gaps = append(gaps, gap); switches != 2 || gap > tc.gap {
-					t.Errorf("%s changes its server %d times, want 2; its longest gap is %v, want at most %v", selector, switches, gap, tc.gap)
-				}
-			}
-			slices.Sort(gaps)
-			t.Logf("the longest gap of a series is %v at the median and %v at most", gaps[len(gaps)/2], gaps[len(gaps)-1])
+			c.expectNoPairWarning(t)
+			c.expectGaps(t, servers, tc.targets, start, 2, tc.gap)
 		})
 	}
+}
+
+// expectGaps checks that each target changes its server once for each failover, within maxGap.
+func (c *cluster) expectGaps(t *testing.T, servers map[string]*realPrometheus, targets int, start time.Time, failovers int, maxGap time.Duration) {
+	t.Helper()
+	var gaps []time.Duration
+	for target := range targets {
+		selector := fmt.Sprintf(`up{target="%d"}`, target)
+		switches, gap := compareScrapes(t, c, servers, selector, start)
+		if gaps = append(gaps, gap); switches != failovers || gap > maxGap {
+			t.Errorf("%s changes its server %d times, want %d; its longest gap is %v, want at most %v", selector, switches, failovers, gap, maxGap)
+		}
+	}
+	slices.Sort(gaps)
+	t.Logf("the longest gap of a series is %v at the median and %v at most", gaps[len(gaps)/2], gaps[len(gaps)-1])
 }
 
 // expectElections checks the number of elections on all nodes, with the first one.

@@ -1,0 +1,102 @@
+//go:build faults
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testing/testport"
+)
+
+// Two Prometheus servers write to a vmagent with one queue, so a 503 for one holds up the other.
+// The elected one is killed after four of ten minutes, and returns after the failover. The vmagent
+// also scrapes a target each second: the age of that series is the lag of its queue. It runs with
+// make ha-pair.
+func TestAPairWithDefaultIntervalsKeepsUpBehindAVmagent(t *testing.T) {
+	t.Parallel()
+	const maxLag = 25 * time.Second // an election, and vmagent's backoff of 2, 4 and 8 s
+	for name, tc := range map[string]struct {
+		targets int
+		gap     time.Duration // by docs/ha-deduplication.md
+	}{
+		"one target": {1, 135 * time.Second},
+		"60 targets": {60, 150 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, shop := startCluster(t, 3, "log: {level: warn}\n"), startShop(t)
+			c.deduplicate(t)
+			relay := startRelay(t, c.nodes[0].url("/api/v1/write"), shop.address)
+			servers := map[string]*realPrometheus{}
+			for _, replica := range []string{"a", "b"} {
+				servers[replica] = newPrometheus(t, prometheusConfig{
+					Template: fmt.Sprintf(defaultPairYAML, tc.targets), Quorate: relay, Shop: shop.address, Replica: replica,
+				})
+			}
+			let(t, time.Minute) // scrapes before the elected server's first have no copy, and are stored too
+			start := time.Now()
+			watch := func(phase string, d time.Duration, elections int) {
+				lags := c.relayLags(t, d)
+				t.Logf("%s, the lag is %v at the median and %v at most", phase, lags[len(lags)/2], slices.Max(lags))
+				if slices.Max(lags) > maxLag {
+					t.Errorf("want at most %v", maxLag)
+				}
+				c.expectElections(t, elections)
+				c.expectNoPairWarning(t)
+			}
+			watch("with both servers", 4*time.Minute, 1)
+			elected := servers[c.electedPrometheus(t, "")]
+			elected.kill(t)
+			watch("through the failover", 3*time.Minute, 2)
+			elected.start(t)
+			watch("after the restart", 3*time.Minute, 2)
+			c.expectGaps(t, servers, tc.targets, start, 1, tc.gap)
+		})
+	}
+}
+
+// startRelay starts a vmagent with one queue that scrapes the shop, and returns its address.
+func startRelay(t *testing.T, url, shop string) string {
+	t.Helper()
+	dir, address := t.TempDir(), testport.FreeAddress(t)
+	config := fmt.Sprintf("scrape_configs: [{job_name: relay, scrape_interval: 1s, static_configs: [{targets: [%q]}]}]\n", shop)
+	if err := os.WriteFile(filepath.Join(dir, "scrape.yml"), []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	startProcess(t, "vmagent", dir, buildVmagent(t), "-promscrape.config=scrape.yml", "-remoteWrite.url="+url,
+		"-remoteWrite.queues=1", "-httpListenAddr="+address).waitReady(t, "http://"+address+"/ready")
+	return address
+}
+
+// relayLags measures the age of the relay's newest stored scrape each second, and sorts the results.
+func (c *cluster) relayLags(t *testing.T, d time.Duration) (lags []time.Duration) {
+	t.Helper()
+	for start := time.Now(); time.Since(start) < d; let(t, time.Second) {
+		age, err := number(t, c.nodes[2].url(""), `time() - timestamp(up{job="relay"})`, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		lags = append(lags, time.Duration(age*float64(time.Second)).Round(100*time.Millisecond))
+	}
+	slices.Sort(lags)
+	return lags
+}
+
+// expectNoPairWarning checks that HA deduplication has reported nothing in the last five minutes.
+func (c *cluster) expectNoPairWarning(t *testing.T) {
+	t.Helper()
+	var problems json.RawMessage
+	if err := c.nodes[2].adminData(t, "problems", &problems); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(string(problems), "HA deduplication") {
+		t.Errorf("a sound pair is reported: %s", problems)
+	}
+}
