@@ -145,11 +145,18 @@ func TestASoundConfigurationIsNotReported(t *testing.T) {
 		jobs  []job
 		label string
 	}{
-		"a slow job":          {jobs: besidePair(job{series: "up i=y", external: serverB, interval: 200, from: 20}, job{series: "up i=y", external: serverA, interval: 200, from: 210})},
-		"a new target":        {jobs: besidePair(job{series: "up i=y", external: serverB, from: 20}, job{series: "up i=y", external: serverA, from: 80})},
-		"a brief target":      {jobs: besidePair(job{series: "up i=y", external: serverB, from: 20, until: 70})},
-		"an alert of one":     {jobs: besidePair(job{series: "ALERTS", external: serverB, node: 1, from: 20})},
-		"a failover":          {jobs: []job{{series: "up", external: serverA, until: 100}, {series: "up", external: serverB, node: 1, from: 3}, {series: "up", external: serverA, from: 200}}},
+		"a slow job":      {jobs: besidePair(job{series: "up i=y", external: serverB, interval: 200, from: 20}, job{series: "up i=y", external: serverA, interval: 200, from: 210})},
+		"a new target":    {jobs: besidePair(job{series: "up i=y", external: serverB, from: 20}, job{series: "up i=y", external: serverA, from: 80})},
+		"a brief target":  {jobs: besidePair(job{series: "up i=y", external: serverB, from: 20, until: 70})},
+		"an alert of one": {jobs: besidePair(job{series: "ALERTS", external: serverB, node: 1, from: 20})},
+		"a failover":      {jobs: []job{{series: "up", external: serverA, until: 100}, {series: "up", external: serverB, node: 1, from: 3}, {series: "up", external: serverA, from: 200}}},
+		"a slow job after a failover": {jobs: []job{
+			{series: "up", external: serverA, until: 100},
+			{series: "up", external: "cluster=eu __replica__=c", from: 3},
+			{series: "up i=y", external: serverA, interval: 200, from: 10, until: 100},
+			{series: "up i=y", external: serverB, interval: 200, from: 20},
+			{series: "up i=y", external: "cluster=eu __replica__=c", interval: 200, from: 240},
+		}},
 		"single senders":      {jobs: besidePair(job{series: "up i=y"}, job{series: "up i=z cluster=eu"}, job{series: "up cluster=us prometheus_replica=a"})},
 		"a renamed server":    {jobs: []job{{series: "up prometheus_replica=a", until: 100}, {series: "up prometheus_replica=b", from: 85}}},
 		"an exporter's label": {jobs: []job{{series: "lag replica=east, lag replica=west, up i=x replica=east, up i=y replica=west"}}, label: "replica"},

@@ -131,7 +131,9 @@ func (e *Elections) watchAll(r *haclaim.Request, s *subject, examples []haclaim.
 		if !known && (len(l.series) >= capacity || !x.Up && len(l.series) >= capacity/2) {
 			continue
 		}
-		if !known || x.Time-w.first > t.memory().Milliseconds() { // which limits what an audit reads
+		// After a failover or an outage, the elected replica needs a new interval to scrape the series.
+		// The other bound limits what an audit reads.
+		if !known || w.first < s.from || x.Time-w.first > t.memory().Milliseconds() {
 			w.first, w.since, w.switches = x.Time, now, 0
 		}
 		w.note(s, x.Time, now+t.memory())
