@@ -100,6 +100,10 @@ func almostFull(t Tenant) Problem {
 	if t.Name == quorate.AnonymousTenant {
 		p.What = "The limit of series is near"
 	}
+	if t.Series > t.MaxSeries { // the limit was lowered, or a backlog has brought series
+		p.What = "The active series" + ofTenant(t) + " are over their limit"
+		p.Effect = fmt.Sprintf("There are %d, and the limit is %d. Known series go on, but new ones are not stored.", t.Series, t.MaxSeries)
+	}
 	return p
 }
 

@@ -93,6 +93,11 @@ func (h *history) excess(ctx context.Context, p *proposal, metric string, series
 	}
 	stored := p.stored(metric)
 	series = p.stillUnknown(series) // after both counts, so that no series counts twice
+	if line.peak(slotOf(p.now.UnixMilli())) > limit {
+		// Earlier backlogs have taken the tenant over its limit. Their series have moved on to the present
+		// and left the old windows empty, so each further backlog would add a whole limit.
+		return series, nil
+	}
 	if excess := line.excess(series, limit); len(excess) > 0 {
 		return excess, nil
 	}

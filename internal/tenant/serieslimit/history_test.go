@@ -229,3 +229,15 @@ func BenchmarkAdmitNewSeries(b *testing.B) {
 		})
 	}
 }
+
+func TestBacklogsDoNotAddUpBeyondTheLimit(t *testing.T) {
+	for _, limits := range []Limits{{Series: 100}, {PerMetric: 100}} {
+		c := sixHours(limits, 5*hour)
+		for sender := range 5 {
+			for at := 4 * hour; at <= 5*hour; at += 10 * minute {
+				c.deliver(t, scrapeOf(100*sender, 100, at))
+			}
+		}
+		require.Len(t, c.sets[0].series, 200, "%+v", limits)
+	}
+}
