@@ -34,10 +34,12 @@ groups:
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratesetswithoutleader
 
   - alert: QuorateWritesFailing
-    # The standby of a healthy HA pair gets 503 between the elected server's scrapes.
+    # The standby of a healthy HA pair gets 503 between the elected server's scrapes, and so does a backlog over its tenant's rate.
     expr: |
-      sum by (cluster) (rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_remote_write_standby_requests_total[5m]))
-        / sum by (cluster) (rate(quorate_remote_write_requests_total[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])) > 0.05
+      sum by (cluster) (rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
+          or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", ""))
+        / sum by (cluster) (rate(quorate_remote_write_requests_total[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
+          or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", "")) > 0.05
     for: 5m
     labels: {severity: critical}
     annotations:

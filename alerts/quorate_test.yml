@@ -92,7 +92,8 @@ tests:
   - {series: 'quorate_remote_write_requests_total{instance="a", code="204"}', values: '0+90x15'}
   - {series: 'quorate_remote_write_requests_total{instance="a", code="503"}', values: '0+410x15'}
   - {series: 'quorate_pairs_deferred_requests_total{instance="a"}', values: '0+410x15'}
-  - {series: 'quorate_remote_write_standby_requests_total{instance="a"}', values: '0+400x15'}
+  - {series: 'quorate_remote_write_standby_requests_total{instance="a"}', values: '0+200x15'}
+  - {series: 'quorate_remote_write_throttled_requests_total{instance="a"}', values: '0+200x15'}
   alert_rule_test:
   - alertname: QuorateWritesFailing
     eval_time: 15m

@@ -164,6 +164,9 @@ func (h *Handler) finish(ctx context.Context, address string, o outcome, start t
 	if errors.Is(o.err, haclaim.ErrStandby) {
 		h.metrics.standby.Inc()
 	}
+	if code == http.StatusServiceUnavailable && reasonOf(o.err).Limit() != "" {
+		h.metrics.throttled.Inc()
+	}
 	if o.err != nil {
 		h.log(ctx, address, o, code)
 	}

@@ -24,6 +24,8 @@ type metrics struct {
 	refusedExemplars prometheus.Counter
 	// standby counts the requests whose only error is haclaim.ErrStandby.
 	standby prometheus.Counter
+	// throttled counts the requests over a rate that got a 503.
+	throttled prometheus.Counter
 	// leftOut counts the samples that a tenant's options exclude.
 	leftOut      prometheus.Counter
 	wireBytes    prometheus.Counter
@@ -34,10 +36,11 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer, bytes, requests *budget) (*metrics, error) {
 	set := new(instruments.Set)
 	m := &metrics{
-		requests: set.CounterVec("quorate_remote_write_requests_total", "Remote write requests answered, by protocol version and status code.", "version", "code"),
-		standby:  set.Counter("quorate_remote_write_standby_requests_total", "Remote write requests answered with 503 only because an HA standby waits for the elected replica's next samples."),
-		dup:      set.Counter("quorate_remote_write_duplicate_rows_total", "Rows of remote write requests that were already stored with identical bits."),
-		leftOut:  set.Counter("quorate_remote_write_left_out_samples_total", "Samples of remote write requests that were not stored because of options of their tenant, such as relabelling."),
+		requests:  set.CounterVec("quorate_remote_write_requests_total", "Remote write requests answered, by protocol version and status code.", "version", "code"),
+		standby:   set.Counter("quorate_remote_write_standby_requests_total", "Remote write requests answered with 503 only because an HA standby waits for the elected replica's next samples."),
+		throttled: set.Counter("quorate_remote_write_throttled_requests_total", "Remote write requests answered with 503 only because their tenant is over a rate."),
+		dup:       set.Counter("quorate_remote_write_duplicate_rows_total", "Rows of remote write requests that were already stored with identical bits."),
+		leftOut:   set.Counter("quorate_remote_write_left_out_samples_total", "Samples of remote write requests that were not stored because of options of their tenant, such as relabelling."),
 		duration: instruments.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:                           "quorate_remote_write_duration_seconds",
 			Help:                           "Time from the headers of a remote write request to its response, by protocol version.",

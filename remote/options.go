@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
@@ -56,6 +57,11 @@ func (h *Handler) charge(tenant string, q *request) error {
 	if q.admitted {
 		h.rates.Charge(tenant, q.options, q.samples-q.leftOut)
 		return nil
+	}
+	if limited := q.options.IngestionRate > 0 || q.options.RequestRate > 0; limited && !q.ofServer {
+		if newest := max(q.Newest, q.newest()); newest > 0 {
+			h.rates.NoteAge(tenant, h.config.Now().Sub(time.UnixMilli(newest)))
+		}
 	}
 	err := h.rates.Take(tenant, q.options, q.samples-q.leftOut, q.size)
 	q.overRate = err != nil

@@ -221,7 +221,7 @@ func TestNothingOfARequestOverTheRateIsStored(t *testing.T) {
 	config := withOptions(t, "ingestion_rate", "1", "ingestion_burst_size", "10")
 	a := &recorder{}
 	h := newTestHandler(t, config, a)
-	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, v1Request(v1Series(sampleAt(1), "__name__", "a")))).Code)
+	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, v1Request(v1Series(sampleAt(config.Now().UnixMilli()), "__name__", "a")))).Code)
 	a.rows = nil
 	series := make([]prompb.TimeSeries, 3)
 	for i := range series {

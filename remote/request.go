@@ -69,6 +69,8 @@ type request struct {
 	charged bool
 	// admitted means that the body continues a request which the rates have admitted.
 	admitted bool
+	// ofServer means that the samples are the results of rules. With an offset they are old, but no backlog.
+	ofServer bool
 	// overRate means that the tenant's rates refused the request.
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
@@ -166,7 +168,7 @@ func (q *request) release() {
 	clear(q.symbols)
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
-	q.paidRows, q.paidSymbols, q.Forwarded = 0, 0, false
+	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer = 0, 0, false, false
 	q.imported, q.warning, q.extra, q.merges = false, "", extraLabels{}, nil
 	q.claims.reset()
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil

@@ -105,7 +105,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.Backfill = v, &held, -1, s.from.Backfill
-	q.admitted, q.imported = !s.admitted.IsZero(), s.from.Import
+	q.admitted, q.imported, q.ofServer = !s.admitted.IsZero(), s.from.Import, s.from.Address == ""
 	q.listRejected()
 	turn, err := h.turnToParse(ctx, name, options)
 	if err != nil {

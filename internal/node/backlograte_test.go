@@ -21,10 +21,8 @@ func TestABacklogOverTheRateIsAskedToRetry(t *testing.T) {
 		status, text := c.Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: clock.Now().Add(-age).UnixMilli()})
 		require.Equal(t, want, status, text)
 	}
-	write(time.Hour, http.StatusNoContent)
-	write(time.Hour, http.StatusServiceUnavailable)
-	clock.Move(1000 * time.Second)
 	write(0, http.StatusNoContent)
+	write(time.Hour, http.StatusServiceUnavailable)
 	write(0, http.StatusServiceUnavailable) // the end of the backlog
 	clock.Move(time.Hour)
 	write(0, http.StatusNoContent)

@@ -19,7 +19,6 @@ import (
 	"github.com/quorate/quorate/internal/query/querylog"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/ledger"
-	"github.com/quorate/quorate/internal/tenant/limits/backlog"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
@@ -76,8 +75,7 @@ type gateway struct {
 // buildHandlers builds the write handler and the query API over the router and serves them.
 func (g *gateway) buildHandlers() error {
 	s := g.live.Current()
-	appender := backlog.Watcher{Next: g.withoutEchoes(), Note: g.limits.noteBacklog, Now: g.options.Now}
-	writes, err := remote.NewHandler(g.writeConfig(s), appender, liveTenantNames(g.client, g.live))
+	writes, err := remote.NewHandler(g.writeConfig(s), g.withoutEchoes(), liveTenantNames(g.client, g.live))
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}

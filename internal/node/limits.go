@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -35,13 +34,6 @@ func (t *tenantLimits) of(ctx context.Context, name string) (string, *limits.Lim
 	return name, t.book.Limits(tenant.ID, version, func() (common, own []limits.Override) {
 		return overridesOf(m.Cluster.Overrides), overridesOf(tenant.Overrides)
 	}), nil
-}
-
-// noteBacklog tells the rates that a tenant delivers a backlog.
-func (t *tenantLimits) noteBacklog(ctx context.Context, id quorate.TenantID) {
-	if tenant, _, err := t.client.TenantByID(ctx, id); err == nil { // else the write reports it
-		t.rates.NoteBacklog(tenant.Name)
-	}
 }
 
 func overridesOf(recorded []metasvc.Override) []limits.Override {

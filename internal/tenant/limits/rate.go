@@ -32,8 +32,7 @@ func NewRates(now func() time.Time) *Rates {
 type buckets struct {
 	samples, requests bucket
 	last              refusal
-	// backlogUntil is the time until which the tenant counts as delivering a backlog.
-	backlogUntil time.Time
+	backlog           backlog
 }
 
 // refusal is the last refused request. Until its time, those of at least its size would be
@@ -86,8 +85,8 @@ func (r *Rates) Early(tenant string, l *Limits, bytes int64) (samples int, err e
 
 // Take takes a request with a number of samples, and a size as for Early, from a tenant's
 // rates. If one is exceeded, it takes nothing and returns an error of kind Limited, or
-// Unavailable if the tenant's options say so or it has a backlog. The error has the time after
-// which a retry will succeed, unless the tenant sends more elsewhere by then.
+// Unavailable if the tenant's options say so or it has a backlog. The error has the time after which a retry
+// will succeed, unless the tenant sends more elsewhere by then.
 func (r *Rates) Take(tenant string, l *Limits, samples int, bytes int64) error {
 	if l.IngestionRate == 0 && l.RequestRate == 0 {
 		return nil
@@ -106,11 +105,8 @@ func (r *Rates) Take(tenant string, l *Limits, samples int, bytes int64) error {
 		return nil
 	}
 	kind := quorate.Limited
-	if l.OverloadStatus {
+	if b.backlog.limited = true; l.OverloadStatus || b.backlog.wantsRetries(now) {
 		kind = quorate.Unavailable
-	}
-	if now.Before(b.backlogUntil) { // a backlog ends with fresh samples, which are over the rate too
-		kind, b.backlogUntil = quorate.Unavailable, now.Add(wait).Add(backlogLinger)
 	}
 	err := &quorate.Error{Kind: kind, RetryAfter: wait, Err: &Exceeded{tenant, name, rate}}
 	if bytes > 0 {
@@ -131,21 +127,6 @@ func (r *Rates) Charge(tenant string, l *Limits, samples int) {
 	b.missing(r.now(), r.nodes, l.IngestionRate, l.IngestionBurst, samples)
 	b.wanted = 0 // nobody waits for them
 	b.take(l.IngestionRate, samples)
-}
-
-// backlogLinger is the time without old samples and without rejections that ends a backlog.
-const backlogLinger = time.Minute
-
-// NoteBacklog records that Take has admitted a part of a backlog. A backlog exceeds rates that its
-// samples would have kept on time, and Prometheus drops samples after a 429. So the tenant's
-// requests over a rate fail as Unavailable until it has caught up.
-func (r *Rates) NoteBacklog(tenant string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	b, until := r.tenants[tenant], r.now().Add(backlogLinger)
-	if b != nil && until.After(b.backlogUntil) {
-		b.backlogUntil, b.last = until, refusal{} // Early must not repeat a 429
-	}
 }
 
 func (r *Rates) bucketsLocked(tenant string) *buckets {
