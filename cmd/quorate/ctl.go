@@ -29,7 +29,7 @@ type ctlCommand struct {
 	Restore     ctlRestore     `cmd:"" help:"A cluster that was restored from an archive: finish."`
 	Nodes       ctlNodes       `cmd:"" help:"Nodes: list, describe, drain, undrain, remove, ok-to-stop."`
 	Format      ctlFormat      `cmd:"" help:"Show the format of stored data, and the nodes that hold back a newer one."`
-	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, describe, create, limits, retention, move, rename, unalias, delete, recover."`
+	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, ledger, describe, create, limits, retention, move, rename, unalias, delete, recover."`
 	Tokens      ctlTokens      `cmd:"" help:"Access tokens: list, create, revoke."`
 	Forwarders  ctlForwarders  `cmd:"" help:"Forwarders to other remote-write endpoints: list, set, remove."`
 	Policies    ctlPolicies    `cmd:"" help:"Policies: list, describe, create, alter, reopen."`

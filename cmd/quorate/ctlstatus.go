@@ -13,6 +13,9 @@ import (
 	"github.com/quorate/quorate/internal/ops/problems"
 )
 
+// statusTimeout is several times what a node needs while others hang.
+const statusTimeout = 45 * time.Second
+
 type ctlStatus struct{ adminFlags }
 
 // Help returns the detailed help.
@@ -21,6 +24,8 @@ func (*ctlStatus) Help() string {
 }
 
 func (c *ctlStatus) run(ctx context.Context, p process) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, statusTimeout, fmt.Errorf("the node has not answered for %v; set --url to another one", statusTimeout))
+	defer cancel()
 	notes, err := c.notes(ctx, p)
 	if err != nil {
 		return err
