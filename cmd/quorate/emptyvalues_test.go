@@ -12,6 +12,7 @@ func TestAnEmptyValueWidensNoCommand(t *testing.T) {
 		_, err := parse(new(commandLine), strings.Split(strings.ReplaceAll(line, `""`, ""), " "))
 		return err
 	}
+	require.NoError(t, parseLine("ctl policies alter p --retention= --replicas=3"), "the retention stays")
 	for line, name := range map[string]string{
 		`--config.file=`:         "--config.file",
 		`serve --config.file ""`: "--config.file",
@@ -19,6 +20,8 @@ func TestAnEmptyValueWidensNoCommand(t *testing.T) {
 		`ctl tokens create a --scopes=read --all-tenants --certificate=`: "--certificate",
 		`ctl archive give-up "" --yes`:                                   "point",
 		`ctl meta restore "" --data.dir=d --cluster=c --yes`:             "file",
+		`ctl policies create p --retention=`:                             "--retention",
+		`ctl tenants create t --policy=`:                                 "--policy",
 		`ctl nodes ok-to-stop ""`:                                        "node",
 	} {
 		err := parseLine(line)
