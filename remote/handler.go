@@ -245,11 +245,15 @@ func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome
 	if q.refusals.refused.rows > 0 {
 		refused = q.refusals.refused.at
 	}
-	merged := q.merges.warning()
-	if err = judge(result, err, &q.refusals); merged != "" && q.tally.Of(ledger.Conflict).Samples > 0 {
-		err = fmt.Errorf("%w; %s", err, merged) // senders log errors, and no headers
+	merged, lost := q.merges.warning(), warnOfConflicts(&q.tally)
+	// Senders log errors, and no headers.
+	if err = judge(result, err, &q.refusals); err != nil && lost != "" {
+		err = fmt.Errorf("%w; also, %s", err, lost)
 	}
-	warning := cmp.Or(q.warning, merged, warnOfConflicts(&q.tally), warn(result, &q.refusals))
+	if merged != "" && q.tally.Of(ledger.Conflict).Samples > 0 {
+		err = fmt.Errorf("%w; %s", err, merged)
+	}
+	warning := cmp.Or(q.warning, merged, lost, warn(result, &q.refusals))
 	return outcome{version: q.version, result: result, err: err, refused: refused, warning: warning}
 }
 

@@ -30,6 +30,9 @@ func (f *finder) losses(t Tenant) {
 		if l.Bursts < lastingBursts || l.Last.Sub(l.Since) < lastingFor || f.Now.After(l.Until) {
 			continue
 		}
+		if t.Merge != "" && (l.Reason == ledger.Conflict || l.Reason == ledger.LateConflict) {
+			continue // the merge is the likely cause, and is reported
+		}
 		lost := fmt.Sprintf("About %s a minute are lost.", number(60*l.PerSecond))
 		if l.PerSecond == 0 {
 			lost = fmt.Sprintf("Some were lost %d times, last %s ago.", l.Bursts, f.Now.Sub(l.Last).Round(time.Second))

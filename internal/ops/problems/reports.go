@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -113,7 +114,7 @@ func (f *finder) reports() {
 				ID: "refused/" + file.Name + "/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name}, Since: file.Since,
 				What:   fmt.Sprintf("The %s of %s is not in effect", file.Name, n.ID.Name),
 				Effect: "Nobody notices it yet. What was valid before still applies, but a restart may fail.",
-				Self:   "The reason is: " + file.Why,
+				Self:   "The reason is: " + strings.ReplaceAll(file.Why, "\n", "; "),
 				Todo:   "Correct the file as the reason says. The command finds errors that need no cluster to be seen.", Command: "quorate config check FILE",
 			})
 		}
