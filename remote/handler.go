@@ -179,8 +179,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if err != nil {
 		return outcome{version: v, err: cmp.Or(unsupported, err)}
 	}
+	ctx := r.Context()
 	unread := func(samples int, err error) outcome {
-		h.bookUnread(r.Context(), name, samples, err)
+		h.bookUnread(ctx, name, samples, err)
 		return outcome{version: v, err: err}
 	}
 	extra, err := h.hasher.extraLabelsOf(r.URL.RawQuery)
