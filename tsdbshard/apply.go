@@ -265,7 +265,7 @@ func (w *batchWriter) judgeSample(section wire.Section, row int, newest, s *newe
 		w.stored(s.time)
 		w.result.Late = append(w.result.Late, w.batch.NumberOf(section, row))
 		return late
-	case s.bits == newest.bits && s.start == newest.start && s.kind == newest.kind:
+	case s.bits == newest.bits && startsAgree(s.start, newest.start) && s.kind == newest.kind:
 		w.result.Duplicates++
 		w.result.Skipped = append(w.result.Skipped, w.batch.NumberOf(section, row))
 		return duplicate
@@ -273,6 +273,9 @@ func (w *batchWriter) judgeSample(section wire.Section, row int, newest, s *newe
 	w.refuse(section, row, wire.RowConflict)
 	return refused
 }
+
+// startsAgree reports whether two start times can be those of one sample. Remote write 1.0 has none.
+func startsAgree(a, b int64) bool { return a == b || a == 0 || b == 0 }
 
 func (w *batchWriter) inBounds(section wire.Section, row int, t int64) bool {
 	if w.st.bounds.Range.Contains(t) {

@@ -81,6 +81,11 @@ func TestSamplesAreJudgedByTheNewestOfTheirSeries(t *testing.T) {
 			want: &wire.BatchResult{Floats: 1, Duplicates: 1}, kept: map[int64]string{10: float(0, math.Float64frombits(value.StaleNaN))},
 		},
 		{
+			says:  "a copy without its start timestamp is a duplicate",
+			first: batchOf(1, 1).floatWithStart(metricA(), 10, 3, 1), then: batchOf(1, 1).float(metricA(), 10, 1),
+			want: &wire.BatchResult{Floats: 1, Duplicates: 1}, kept: map[int64]string{10: float(3, 1)},
+		},
+		{
 			says:  "another start timestamp makes another sample",
 			first: batchOf(1, 1).floatWithStart(metricA(), 10, 3, 1), then: batchOf(1, 1).floatWithStart(metricA(), 10, 4, 1),
 			want: conflict(0), kept: map[int64]string{10: float(3, 1)},

@@ -24,6 +24,7 @@ type model struct {
 }
 
 type modelSeries struct {
+	start     int64 // of the newest sample
 	tenant    quorate.TenantID
 	labels    []byte
 	samples   map[int64]string
@@ -123,15 +124,15 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 			res.OutOfBounds++
 		}
 	}
-	store := func(section wire.Section, i int, s *modelSeries, ts int64, identity, text string, stored *int) {
+	store := func(section wire.Section, i int, s *modelSeries, ts, start int64, identity, text string, stored *int) {
 		switch {
 		case !m.bounds.Range.Contains(ts):
 			refuse(section, i, wire.RowOutOfBounds)
 			return
 		case s.identity == "" || ts > s.newest:
-			s.newest, s.identity = ts, identity
+			s.newest, s.start, s.identity = ts, start, identity
 			s.keep(ts, text)
-		case ts == s.newest && identity == s.identity:
+		case ts == s.newest && identity == s.identity && (start == s.start || start == 0 || s.start == 0):
 			res.Duplicates++
 			res.Skipped = append(res.Skipped, b.NumberOf(section, i))
 		case ts == s.newest:
@@ -148,7 +149,7 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 		if len(b.StartTimestamps) > 0 {
 			s.ST = b.StartTimestamps[i]
 		}
-		store(wire.SectionFloats, i, of(row), s.T, describe(s), describe(s), &res.Floats)
+		store(wire.SectionFloats, i, of(row), s.T, s.ST, describe(sample{T: s.T, V: s.V}), describe(s), &res.Floats)
 	}
 	for i, row := range b.HistogramSeries {
 		s := sample{T: b.HistogramTimestamps[i]}
@@ -158,7 +159,7 @@ func (m *model) apply(t failer, b *wire.Batch) *wire.BatchResult {
 		var err error
 		s.H, s.FH, err = wire.DecodeHistogram(b.Histograms[i])
 		require.NoError(t, err)
-		store(wire.SectionHistograms, i, of(row), s.T, histogramIdentity(s), describe(s), &res.Histograms)
+		store(wire.SectionHistograms, i, of(row), s.T, s.ST, histogramIdentity(s), describe(s), &res.Histograms)
 	}
 	for i, row := range b.ExemplarSeries {
 		if !m.bounds.Range.Contains(b.ExemplarTimestamps[i]) {
@@ -186,11 +187,11 @@ func histogramIdentity(s sample) string {
 	if s.H != nil {
 		h := *s.H
 		h.CounterResetHint = histogram.UnknownCounterReset
-		return fmt.Sprintf("h %d %t %x", s.ST, s.H.CounterResetHint == histogram.GaugeType, wire.AppendHistogram(nil, &h))
+		return fmt.Sprintf("h %t %x", s.H.CounterResetHint == histogram.GaugeType, wire.AppendHistogram(nil, &h))
 	}
 	h := *s.FH
 	h.CounterResetHint = histogram.UnknownCounterReset
-	return fmt.Sprintf("h %d %t %x", s.ST, s.FH.CounterResetHint == histogram.GaugeType, wire.AppendFloatHistogram(nil, &h))
+	return fmt.Sprintf("h %t %x", s.FH.CounterResetHint == histogram.GaugeType, wire.AppendFloatHistogram(nil, &h))
 }
 
 // keep stores a sample if its timestamp is absent.

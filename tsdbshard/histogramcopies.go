@@ -61,7 +61,7 @@ func (v *View) hasHistogram(g *gatherer, ref uint32, b *wire.Batch, row int) (bo
 		return false, err
 	}
 	stored, err := g.merge(nil, parts)
-	return slices.ContainsFunc(stored, func(s sample) bool { return s.T == sent.T && s.ST == sent.ST && equalHistograms(&s, &sent) }), err
+	return slices.ContainsFunc(stored, func(s sample) bool { return s.T == sent.T && startsAgree(s.ST, sent.ST) && equalHistograms(&s, &sent) }), err
 }
 
 // equalHistograms reports whether two samples are histograms that differ only in what depends on the others in

@@ -62,7 +62,7 @@ const (
 func (r RowReason) String() string {
 	switch r {
 	case RowConflict:
-		return "duplicate sample for timestamp with another value"
+		return "duplicate sample for timestamp with another value or start time"
 	case RowOutOfBounds:
 		return "sample outside the time bounds of its bucket"
 	case RowInvalid:
