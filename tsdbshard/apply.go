@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -212,17 +213,17 @@ func (w *batchWriter) define() error {
 		return nil
 	}
 	w.result.Defined = make([]wire.SeriesRef, len(w.batch.Definitions))
-	var hashes [hashesAtOnce]uint32
+	var hashes [hashindex.PrefetchSize]uint32
 	t, all := w.st.table, w.batch.Definitions
 	for i, canonical := range all {
-		if i%hashesAtOnce == 0 {
-			next := hashes[:min(len(all)-i, hashesAtOnce)]
+		if i%hashindex.PrefetchSize == 0 {
+			next := hashes[:min(len(all)-i, hashindex.PrefetchSize)]
 			for k := range next {
 				next[k] = t.hash(w.tenant.index, all[i+k])
 			}
-			t.index.prefetch(next)
+			t.index.Prefetch(next)
 		}
-		ref, isNew, err := t.defineHashed(w.tenant, canonical, hashes[i%hashesAtOnce])
+		ref, isNew, err := t.defineHashed(w.tenant, canonical, hashes[i%hashindex.PrefetchSize])
 		if err != nil {
 			return err
 		}

@@ -63,7 +63,7 @@ func (t *table) footprint() Footprint {
 	l := &t.labels
 	return Footprint{
 		Series: int64(t.next),
-		IndexBytes: t.slab.bytes + t.slab.beside + t.index.bytes() + l.index.bytes() +
+		IndexBytes: t.slab.bytes + t.slab.beside + t.index.Bytes() + l.index.Bytes() +
 			int64(len(t.rows))*seriesPageBytes + int64(len(l.pages))*labelPageBytes + int64(len(l.long))*longListBytes +
 			int64(len(l.names))*nameBytes + int64(len(t.tenants))*tenantBytes,
 		SealBytes: int64(t.next)*sealBytesPerSeries + int64(l.next)*sealBytesPerLabel + t.postings*sealBytesPerPosting,

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"hash/maphash"
 
+	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -23,7 +24,7 @@ const (
 type labelTable struct {
 	idLists
 
-	index hashIndex
+	index hashindex.Index
 	pages []*[labelPageRows]labelRow
 	next  uint32
 	names []*labelName
@@ -64,9 +65,9 @@ func (t *labelTable) is(id, tenant uint32, name, value []byte) bool {
 
 // find returns the number of a label.
 func (t *labelTable) find(hash, tenant uint32, name, value []byte) (uint32, bool) {
-	probe := t.index.probe(hash)
+	probe := t.index.Probe(hash)
 	for {
-		id, ok := probe.next()
+		id, ok := probe.Next()
 		if !ok || t.is(id, tenant, name, value) {
 			return id, ok
 		}
@@ -90,7 +91,7 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 	}
 	*t.row(id) = labelRow{value: t.slab.addBytes(value), name: n}
 	t.names[n].values.append(t.slab, id)
-	t.index.insert(hash, id)
+	t.index.Insert(hash, id)
 	return id
 }
 

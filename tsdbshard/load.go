@@ -123,7 +123,7 @@ func (t *table) indexLoaded(hashes []uint32) error {
 		return nil
 	}
 	c := t.catalog()
-	return t.index.fill(hashes, func(first, second uint32) error {
+	return t.index.Fill(hashes, func(first, second uint32) error {
 		if t.tenantOf(first) == t.tenantOf(second) && bytes.Equal(c.appendCanonical(nil, first), c.appendCanonical(nil, second)) {
 			return fmt.Errorf("%w: series %d is defined again as %d", ErrDamaged, first, second)
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestALoadedTableFindsItsSeriesAndRejectsDuplicates(t *testing.T) {
-	const series = 3*maxSegment + 5
+	const series = 13_000 // several segments of the hash index
 	nth := func(i int) (quorate.TenantID, []byte) { return quorate.TenantID(1 + i%2), dayLabels(i/100, i/2%50) }
 	for _, last := range []int{series, 0, series - 1} {
 		var file bytes.Buffer

@@ -7,6 +7,7 @@ import (
 	"hash/maphash"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -68,7 +69,7 @@ const hashMultiplier = 0x9e3779b97f4a7c15
 type table struct {
 	seed   maphash.Seed
 	slab   slab // labels, lists
-	index  hashIndex
+	index  hashindex.Index
 	labels labelTable
 	rows   []*[pageRows]tableRow
 	// starts are the start timestamps of newest samples. Pages without any are nil.
@@ -185,9 +186,9 @@ func (t *table) hash(tenantIndex uint32, canonical []byte) uint32 {
 
 // find returns the ref of a series.
 func (t *table) find(hash, tenantIndex uint32, canonical []byte) (ref uint32, ok bool) {
-	probe := t.index.probe(hash)
+	probe := t.index.Probe(hash)
 	for {
-		ref, ok := probe.next()
+		ref, ok := probe.Next()
 		if !ok || t.tenantOf(ref) == tenantIndex && t.is(ref, tenantIndex, canonical) {
 			return ref, ok
 		}
@@ -226,7 +227,7 @@ func (t *table) defineHashed(tn *tenant, canonical []byte, hash uint32) (ref uin
 	if ref, err = t.add(tn, canonical); err != nil {
 		return 0, false, err
 	}
-	t.index.insert(hash, ref)
+	t.index.Insert(hash, ref)
 	return ref, true, nil
 }
 

@@ -1,4 +1,7 @@
-package tsdbshard
+// Package hashindex finds the positions of keys in a table that its caller keeps.
+package hashindex
+
+import "runtime"
 
 const (
 	// maxSegment is how many values a segment holds before it is split in two. It
@@ -8,37 +11,35 @@ const (
 	maxDepth = 18
 	// minSlots is the size of the first segment.
 	minSlots = 16
-	// hashesAtOnce is how many hashes are prefetched together.
-	hashesAtOnce = 64
+	// PrefetchSize is how many hashes are prefetched together.
+	PrefetchSize = 64
 )
 
-// hashIndex finds numbers by the hash of their keys. It uses extendible hashing over
+// Index finds numbers by the hash of their keys. It uses extendible hashing over
 // segments with open addressing. A slot takes 8 bytes and at least 58 % of the slots
 // are in use; a Go map takes twice the memory. An insert never moves more than one
 // segment, while a table that doubles moves millions of slots while readers wait. The
-// caller resolves equal hashes.
-type hashIndex struct {
-	directory []*hashSegment // by the upper depth bits of the hash
+// caller resolves equal hashes. The zero value is empty. Probe and Prefetch only read.
+type Index struct {
+	directory []*segment // by the upper depth bits of the hash
 	depth     uint
 	slots     int // of all segments
-	// loaded keeps the compiler from dropping the loads of prefetch.
-	loaded uint64
 }
 
-// hashSegment holds the hashes that share its upper depth bits. They are in ascending
+// segment holds the hashes that share its upper depth bits. They are in ascending
 // order except for collisions, so growing takes one pass.
-type hashSegment struct {
+type segment struct {
 	slots []uint64 // hash << 32 | number + 1; 0 is free
 	used  int
 	depth uint
 }
 
 // home is the first slot in which a hash is looked up.
-func (s *hashSegment) home(hash uint32) int {
+func (s *segment) home(hash uint32) int {
 	return int(uint64(hash<<s.depth) * uint64(len(s.slots)) >> 32)
 }
 
-func (s *hashSegment) put(slot uint64) {
+func (s *segment) put(slot uint64) {
 	at := s.home(uint32(slot >> 32))
 	for s.slots[at] != 0 {
 		if at++; at == len(s.slots) {
@@ -49,23 +50,24 @@ func (s *hashSegment) put(slot uint64) {
 	s.used++
 }
 
-// hashProbe walks the numbers stored under a hash.
-type hashProbe struct {
+// Probe walks the numbers stored under a hash.
+type Probe struct {
 	slots []uint64
 	at    int
 	hash  uint32
 }
 
-func (h *hashIndex) probe(hash uint32) hashProbe {
+// Probe returns the numbers under a hash.
+func (h *Index) Probe(hash uint32) Probe {
 	if len(h.directory) == 0 {
-		return hashProbe{}
+		return Probe{}
 	}
 	s := h.directory[hash>>(32-h.depth)]
-	return hashProbe{slots: s.slots, at: s.home(hash), hash: hash}
+	return Probe{slots: s.slots, at: s.home(hash), hash: hash}
 }
 
-// next returns the next number with the hash, and whether there is one.
-func (p *hashProbe) next() (uint32, bool) {
+// Next returns the next number with the hash, and whether there is one.
+func (p *Probe) Next() (uint32, bool) {
 	for p.at < len(p.slots) {
 		s := p.slots[p.at]
 		if s == 0 {
@@ -81,10 +83,10 @@ func (p *hashProbe) next() (uint32, bool) {
 	return 0, false
 }
 
-// fill adds to an empty index each position of hashes under its hash. It deals them out to the segments
+// Fill adds to an empty index each position of hashes under its hash. It deals them out to the segments
 // first, so that each is built in the processor's cache. It stops at an error of alike, which gets
 // the numbers that have one hash.
-func (h *hashIndex) fill(hashes []uint32, alike func(first, second uint32) error) error {
+func (h *Index) Fill(hashes []uint32, alike func(first, second uint32) error) error {
 	for len(hashes)>>h.depth > maxSegment && h.depth < maxDepth {
 		h.depth++
 	}
@@ -93,7 +95,7 @@ func (h *hashIndex) fill(hashes []uint32, alike func(first, second uint32) error
 		counts[hash>>shift]++
 	}
 	for _, n := range counts {
-		s := &hashSegment{slots: make([]uint64, max(n+n/2, minSlots)), depth: h.depth}
+		s := &segment{slots: make([]uint64, max(n+n/2, minSlots)), depth: h.depth}
 		h.directory, h.slots = append(h.directory, s), h.slots+len(s.slots)
 	}
 	for number, hash := range hashes {
@@ -106,8 +108,8 @@ func (h *hashIndex) fill(hashes []uint32, alike func(first, second uint32) error
 		dealt = append(dealt[:0], s.slots[:s.used]...)
 		clear(s.slots)
 		for _, slot := range dealt {
-			p := hashProbe{slots: s.slots, at: s.home(uint32(slot >> 32)), hash: uint32(slot >> 32)}
-			for first, ok := p.next(); ok; first, ok = p.next() {
+			p := Probe{slots: s.slots, at: s.home(uint32(slot >> 32)), hash: uint32(slot >> 32)}
+			for first, ok := p.Next(); ok; first, ok = p.Next() {
 				if err := alike(first, uint32(slot)-1); err != nil {
 					return err
 				}
@@ -118,21 +120,23 @@ func (h *hashIndex) fill(hashes []uint32, alike func(first, second uint32) error
 	return nil
 }
 
-// prefetch loads the first slots of hashes, so that the processor waits for all of them at once.
-func (h *hashIndex) prefetch(hashes []uint32) {
+// Prefetch loads the first slots of hashes, so that the processor waits for all of them at once.
+func (h *Index) Prefetch(hashes []uint32) {
 	if len(h.directory) == 0 {
 		return
 	}
+	var loaded uint64
 	for _, hash := range hashes {
 		s := h.directory[hash>>(32-h.depth)]
-		h.loaded += s.slots[s.home(hash)]
+		loaded += s.slots[s.home(hash)]
 	}
+	runtime.KeepAlive(loaded) // or else the compiler drops the loads
 }
 
-// insert adds a number, below 1<<32 - 1, under a hash.
-func (h *hashIndex) insert(hash, number uint32) {
+// Insert adds a number, below 1<<32 - 1, under a hash.
+func (h *Index) Insert(hash, number uint32) {
 	if len(h.directory) == 0 {
-		h.directory = []*hashSegment{{slots: make([]uint64, minSlots)}}
+		h.directory = []*segment{{slots: make([]uint64, minSlots)}}
 		h.slots = minSlots
 	}
 	s := h.directory[hash>>(32-h.depth)]
@@ -148,10 +152,35 @@ func (h *hashIndex) insert(hash, number uint32) {
 	s.put(uint64(hash)<<32 | uint64(number+1))
 }
 
+// Remove removes a number that was inserted under a hash.
+func (h *Index) Remove(hash, number uint32) {
+	s := h.directory[hash>>(32-h.depth)]
+	n, gap := len(s.slots), s.home(hash)
+	for s.slots[gap] != uint64(hash)<<32|uint64(number+1) {
+		if s.slots[gap] == 0 {
+			return
+		}
+		gap = (gap + 1) % n
+	}
+	// Later slots of the cluster move into the gap, unless their home lies after it.
+	for at := (gap + 1) % n; s.slots[at] != 0; at = (at + 1) % n {
+		if home := s.home(uint32(s.slots[at] >> 32)); (at-home+n)%n >= (at-gap+n)%n {
+			s.slots[gap], gap = s.slots[at], at
+		}
+	}
+	s.slots[gap] = 0
+	if s.used--; 4*s.used < n && n >= 2*minSlots {
+		s.resize(n / 2)
+		h.slots -= n - n/2
+	}
+}
+
 // grow makes the segment half as large again.
-func (s *hashSegment) grow() {
+func (s *segment) grow() { s.resize(len(s.slots) + len(s.slots)/2) }
+
+func (s *segment) resize(slots int) {
 	old := s.slots
-	s.slots, s.used = make([]uint64, len(old)+len(old)/2), 0
+	s.slots, s.used = make([]uint64, slots), 0
 	for _, slot := range old {
 		if slot != 0 {
 			s.put(slot)
@@ -160,9 +189,9 @@ func (s *hashSegment) grow() {
 }
 
 // split replaces a segment by two, with one more bit of depth each.
-func (h *hashIndex) split(s *hashSegment, hash uint32) {
+func (h *Index) split(s *segment, hash uint32) {
 	if s.depth == h.depth {
-		doubled := make([]*hashSegment, 2*len(h.directory))
+		doubled := make([]*segment, 2*len(h.directory))
 		for i := range doubled {
 			doubled[i] = h.directory[i/2]
 		}
@@ -171,8 +200,8 @@ func (h *hashIndex) split(s *hashSegment, hash uint32) {
 	depth := s.depth + 1
 	// A little more room than half needs: both will grow.
 	size := s.used/2 + s.used/4
-	low := &hashSegment{slots: make([]uint64, size), depth: depth}
-	high := &hashSegment{slots: make([]uint64, size), depth: depth}
+	low := &segment{slots: make([]uint64, size), depth: depth}
+	high := &segment{slots: make([]uint64, size), depth: depth}
 	for _, slot := range s.slots {
 		if slot == 0 {
 			continue
@@ -196,5 +225,5 @@ func (h *hashIndex) split(s *hashSegment, hash uint32) {
 	}
 }
 
-// bytes returns the memory that the index takes.
-func (h *hashIndex) bytes() int64 { return 8 * int64(len(h.directory)+h.slots) }
+// Bytes returns the memory that the index takes.
+func (h *Index) Bytes() int64 { return 8 * int64(len(h.directory)+h.slots) }

@@ -1,4 +1,4 @@
-package tsdbshard
+package hashindex
 
 import (
 	"math/rand/v2"
@@ -19,32 +19,41 @@ func TestHashIndexFindsWhatWasInserted(t *testing.T) {
 		"the lower end": func() uint32 { return rng.Uint32N(1 << 29) },
 	} {
 		t.Run(says, func(t *testing.T) {
-			var h hashIndex
-			probe := h.probe(1)
-			_, ok := probe.next()
+			var h Index
+			probe := h.Probe(1)
+			_, ok := probe.Next()
 			require.False(t, ok, "an empty index")
 			want := map[uint32][]uint32{}
 			for i := range uint32(20_000) {
 				x := hash()
-				h.insert(x, i)
+				h.Insert(x, i)
 				want[x] = append(want[x], i)
 			}
+			full := h.Bytes()
+			for x, numbers := range want {
+				for len(numbers) > 0 && numbers[0] < 17_000 {
+					h.Remove(x, numbers[0])
+					numbers = numbers[1:]
+				}
+				want[x] = numbers
+			}
+			require.Less(t, h.Bytes(), full*2/3)
 			for x, numbers := range want {
 				var got []uint32
-				probe := h.probe(x)
-				for n, ok := probe.next(); ok; n, ok = probe.next() {
+				probe := h.Probe(x)
+				for n, ok := probe.Next(); ok; n, ok = probe.Next() {
 					got = append(got, n)
 				}
 				slices.Sort(got)
 				if !slices.Equal(numbers, got) {
 					t.Fatalf("hash %x: %v, want %v", x, got, numbers)
 				}
-				probe = h.probe(x + 1)
-				if _, ok := probe.next(); ok != (want[x+1] != nil) {
+				probe = h.Probe(x + 1)
+				if _, ok := probe.Next(); ok != (len(want[x+1]) > 0) {
 					t.Fatalf("hash %x: found is %v", x+1, ok)
 				}
 			}
-			t.Logf("%.1f B a number", float64(h.bytes())/20_000)
+			t.Logf("%.1f B a number", float64(full)/20_000)
 		})
 	}
 }
