@@ -177,7 +177,7 @@ func (s *Shard) Unknown(tenant quorate.TenantID, definitions [][]byte) (unknown 
 	tn := t.byID[tenant]
 	for i, canonical := range definitions {
 		if tn != nil {
-			if _, known := t.find(t.hash(tn.index, canonical), tn.index, canonical); known {
+			if _, known := t.find(t.key.Hash(tn.id, canonical), tn.index, canonical); known {
 				continue
 			}
 		}

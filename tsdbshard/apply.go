@@ -219,7 +219,7 @@ func (w *batchWriter) define() error {
 		if i%hashindex.PrefetchSize == 0 {
 			next := hashes[:min(len(all)-i, hashindex.PrefetchSize)]
 			for k := range next {
-				next[k] = t.hash(w.tenant.index, all[i+k])
+				next[k] = t.key.Hash(w.tenant.id, all[i+k])
 			}
 			t.index.Prefetch(next)
 		}

@@ -110,7 +110,7 @@ func (t *table) load(hashes []uint32, d *block.Delta) ([]uint32, error) {
 			tn = t.tenant(id)
 		}
 		tn.info.series++
-		hashes = append(hashes, t.hash(tn.index, canonical))
+		hashes = append(hashes, t.key.Hash(tn.id, canonical))
 		_, err := t.add(tn, canonical)
 		return err
 	})

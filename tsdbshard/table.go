@@ -67,8 +67,9 @@ const hashMultiplier = 0x9e3779b97f4a7c15
 // methods. Readers use a catalog, and hold the shard's read lock while they take
 // snapshots of lists.
 type table struct {
-	seed   maphash.Seed
-	slab   slab // labels, lists
+	key    wire.IndexKey // for index
+	seed   maphash.Seed  // for labels
+	slab   slab          // labels, lists
 	index  hashindex.Index
 	labels labelTable
 	rows   []*[pageRows]tableRow
@@ -106,9 +107,9 @@ type tenantInfo struct {
 }
 
 func newTable() *table {
-	// The seed is random, so that nobody can choose labels that collide. It affects
+	// Key and seed are random, so that nobody can choose labels that collide. They affect
 	// only where a series is looked up, never the result, so Apply stays deterministic.
-	t := &table{seed: maphash.MakeSeed(), byID: make(map[quorate.TenantID]*tenant)}
+	t := &table{key: wire.NewIndexKey(), seed: maphash.MakeSeed(), byID: make(map[quorate.TenantID]*tenant)}
 	t.labels.slab = &t.slab
 	return t
 }
@@ -180,10 +181,6 @@ func (t *table) setStart(ref uint32, start int64) {
 	(*page)[ref&pageMask] = start
 }
 
-func (t *table) hash(tenantIndex uint32, canonical []byte) uint32 {
-	return uint32((maphash.Bytes(t.seed, canonical) ^ uint64(tenantIndex)*hashMultiplier) >> 32)
-}
-
 // find returns the ref of a series.
 func (t *table) find(hash, tenantIndex uint32, canonical []byte) (ref uint32, ok bool) {
 	probe := t.index.Probe(hash)
@@ -216,7 +213,7 @@ func (t *table) is(ref, tenantIndex uint32, canonical []byte) bool {
 // define returns the ref of a series. A new series gets the next ref. The caller has
 // checked that the labels are canonical, and holds the shard's lock.
 func (t *table) define(tn *tenant, canonical []byte) (ref uint32, isNew bool, err error) {
-	return t.defineHashed(tn, canonical, t.hash(tn.index, canonical))
+	return t.defineHashed(tn, canonical, t.key.Hash(tn.id, canonical))
 }
 
 // defineHashed is define for a caller that has the series' hash.

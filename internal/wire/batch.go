@@ -79,6 +79,8 @@ type Batch struct {
 	// only if Checked is set, which needs RefCheckFormat.
 	Check   RefCheck
 	Checked bool
+
+	renamed []RowSeries // scratch space of UseRefs
 }
 
 // Reset empties the batch and keeps its memory.
@@ -157,7 +159,9 @@ func appendSectionHead(dst []byte, s Section, rows int) []byte {
 // Decode decodes one command of a write entry into the batch and reuses its memory.
 // Byte slices alias data. Decode checks that the labels of definitions and exemplars
 // are canonical and that rows refer to existing definitions. Apply checks refs.
-func (b *Batch) Decode(data []byte) error {
+func (b *Batch) Decode(data []byte) error { return b.decode(data, CheckLabels) }
+
+func (b *Batch) decode(data []byte, checkDefinition func([]byte) error) error {
 	r := newReader(data)
 	b.Reset(quorate.TenantID(r.Uvarint()), quorate.BoundsVersion(r.Uvarint()))
 	for range r.Count(1) {
@@ -167,7 +171,7 @@ func (b *Batch) Decode(data []byte) error {
 		return r.finish("batch")
 	}
 	for i, d := range b.Definitions {
-		if err := CheckLabels(d); err != nil {
+		if err := checkDefinition(d); err != nil {
 			return fmt.Errorf("definition %d: %w", i, err)
 		}
 	}

@@ -79,7 +79,7 @@ type RefusedRow struct {
 }
 
 // BatchResult is the result of applying one write batch. The same log gives the same
-// results on every replica.
+// results on every replica, except in the fields that say otherwise.
 type BatchResult struct {
 	Status BatchStatus
 	// Version is the set's bounds version at this entry.

@@ -1,0 +1,17 @@
+package wire
+
+import "github.com/quorate/quorate"
+
+// SeriesTable is what the write path reads of the series of an open replica. It shows the entries
+// that the replica has applied, and is empty once the replica is closed. It is safe for concurrent use.
+type SeriesTable interface {
+	// IndexKey returns the key for fingerprints. It changes when the replica loads a snapshot.
+	IndexKey() IndexKey
+	// Find appends the ref of each series, or NoRef.
+	Find(dst []SeriesRef, tenant quorate.TenantID, prints []Fingerprint) []SeriesRef
+	// Extent returns the first unused ref, and the time (ms) of the newest sample of all series.
+	Extent() (next SeriesRef, newest int64)
+	// EachActive calls visit with each series in [from, to) whose newest sample is not older than
+	// since (ms), and is no stale marker of a float. The labels are valid during the call.
+	EachActive(from, to SeriesRef, since int64, visit func(tenant quorate.TenantID, canonical []byte))
+}
