@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -58,6 +59,9 @@ func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
 			return dst, errRelabelled
 		}
 	}
+	if out, ok := appendUsualLabels(dst, pairs, q.limits); ok {
+		return out, nil
+	}
 	if err := checkLabels(pairs, q.limits); err != nil {
 		return dst, q.ofTenant(err)
 	}
@@ -67,6 +71,35 @@ func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
 		}
 	}
 	return dst, nil
+}
+
+// appendUsualLabels checks and encodes labels in one pass, if they are valid, sorted, not empty, and
+// begin with the metric name. A node of a large cluster does that for most samples.
+func appendUsualLabels(dst []byte, pairs []labelPair, limits LabelLimits) (_ []byte, ok bool) {
+	if len(pairs) == 0 || len(pairs) > limits.MaxLabels || string(pairs[0].name) != metricName {
+		return nil, false
+	}
+	// Lengths of one byte are ASCII, so the texts between them can be validated together.
+	unchecked := len(dst)
+	var previous []byte
+	for i := range pairs {
+		name, value := pairs[i].name, pairs[i].value
+		if len(name) == 0 || len(name) > min(limits.MaxNameBytes, 0x7f) || len(value) == 0 || len(value) > limits.MaxValueBytes ||
+			i > 0 && previous[0] >= name[0] && string(previous) >= string(name) {
+			return nil, false
+		}
+		previous, dst = name, append(append(dst, byte(len(name))), name...)
+		if len(value) < 0x80 {
+			dst = append(append(dst, byte(len(value))), value...)
+			continue
+		}
+		if !utf8.Valid(dst[unchecked:]) {
+			return nil, false
+		}
+		dst = append(binary.AppendUvarint(dst, uint64(len(value))), value...)
+		unchecked = len(dst) - len(value)
+	}
+	return dst, utf8.Valid(dst[unchecked:])
 }
 
 func (q *request) labelPairs(pairs []labelPair, m span) ([]labelPair, error) {

@@ -159,6 +159,7 @@ func (r *labelRun) add(q *request, message []byte, start, end int) {
 // pairsV1 appends the labels of a TimeSeries or Exemplar message. The repeated Label
 // field has number 1 in both.
 func pairsV1(pairs []labelPair, message []byte) ([]labelPair, bool) {
+	pairs, message = shortPairsV1(pairs, message)
 	for len(message) > 0 {
 		if isShortSample(message) {
 			message = message[2+int(message[1]):]
@@ -179,9 +180,22 @@ func pairsV1(pairs []labelPair, message []byte) ([]labelPair, bool) {
 		if !ok {
 			return pairs, false
 		}
-		pairs = append(pairs, p)
+		pairs, message = shortPairsV1(append(pairs, p), message)
 	}
 	return pairs, true
+}
+
+// shortPairsV1 appends the next labels of a message while they have the usual form: a name and then a
+// value, in less than 128 bytes. It returns the rest of the message.
+func shortPairsV1(pairs []labelPair, b []byte) ([]labelPair, []byte) {
+	for len(b) >= 6 && b[0] == labelTag && b[1] < 0x80 && b[2] == v1LabelName<<3|wireBytes {
+		end, value := 2+int(b[1]), 6+int(b[3])
+		if end > len(b) || value > end || b[value-2] != v1LabelValue<<3|wireBytes || value+int(b[value-1]) != end {
+			break
+		}
+		pairs, b = append(pairs, labelPair{b[4 : value-2 : value-2], b[value:end:end]}), b[end:]
+	}
+	return pairs, b
 }
 
 func parseLabelV1(b []byte) (p labelPair, ok bool) {

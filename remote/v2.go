@@ -279,7 +279,11 @@ func (q *request) pairsV2(pairs []labelPair, message []byte) (_ []labelPair, rul
 		case f.wire == wireVarint:
 			add(uint32(num))
 		case f.wire == wireBytes:
-			for b := f.bytes; len(b) > 0; {
+			b := f.bytes
+			if !odd {
+				pairs, b = q.shortPairsV2(pairs, b)
+			}
+			for len(b) > 0 {
 				var ref uint64
 				if ref, b, ok = varint(b); !ok {
 					return pairs, "", false
@@ -294,6 +298,30 @@ func (q *request) pairsV2(pairs []labelPair, message []byte) (_ []labelPair, rul
 		rule = "labels_refs has an odd number of elements: names and values must come in pairs"
 	}
 	return pairs, rule, true
+}
+
+// shortPairsV2 appends the next labels of packed refs while these have one or two bytes and are in the
+// table. It returns the other refs.
+func (q *request) shortPairsV2(pairs []labelPair, refs []byte) ([]labelPair, []byte) {
+	for {
+		name, rest := shortRef(refs)
+		value, rest := shortRef(rest)
+		if max(name, value) >= len(q.symbols) {
+			return pairs, refs
+		}
+		pairs, refs = append(pairs, labelPair{q.symbols[name].text, q.symbols[value].text}), rest
+	}
+}
+
+// shortRef reads a varint of one or two bytes. For anything else, it returns math.MaxInt.
+func shortRef(b []byte) (ref int, rest []byte) {
+	if len(b) > 0 && b[0] < 0x80 {
+		return int(b[0]), b[1:]
+	}
+	if len(b) > 1 && b[1] < 0x80 {
+		return int(b[0]&0x7f) | int(b[1])<<7, b[2:]
+	}
+	return math.MaxInt, nil
 }
 
 func (q *request) addExemplarV2(m span, message []byte, refusedRows *int) error {
