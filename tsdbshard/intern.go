@@ -25,8 +25,23 @@ type lastLabel struct {
 	name  string
 	bytes int // of its canonical encoding
 	id    uint32
+	// encoded has the uvarint of id, and its length in the last byte.
+	encoded [8]byte
 	// runEnd is that of its list, which ends with the last series.
 	runEnd *uint32
+}
+
+// appendRecord appends what tableRow.labels points to.
+func (s *lastSeries) appendRecord(dst []byte) []byte {
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(s.tenant)), uint64(len(s.labels)))
+	at := len(dst)
+	dst = slices.Grow(dst, 8*len(s.labels))
+	for i := range s.labels {
+		encoded := &s.labels[i].encoded
+		*(*[8]byte)(dst[at : at+8]) = *encoded
+		at += int(encoded[7])
+	}
+	return dst[:at]
 }
 
 // intern makes the series with the next ref t.last. It numbers new labels, and adds the series to the
@@ -63,6 +78,7 @@ func (t *labelTable) intern(seed maphash.Seed, tn *tenant, canonical []byte, ref
 		}
 		row, l := t.row(id), &labels[i]
 		l.name, l.bytes, l.id, l.runEnd = t.names[row.name].text, bytes, id, t.append(&row.series, ref)
+		l.encoded[7] = byte(binary.PutUvarint(l.encoded[:], uint64(id)))
 		rest = rest[bytes:]
 	}
 	t.last.tenant, t.last.canonical, t.last.labels = tn.index, t.last.canonical[:0], labels[:i]

@@ -1,7 +1,6 @@
 package tsdbshard
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -238,13 +237,7 @@ func (t *table) add(tn *tenant, canonical []byte) (ref uint32, err error) {
 	if !t.labels.intern(t.seed, tn, canonical, ref) {
 		return 0, fmt.Errorf("%w: series %d: %w", ErrDamaged, ref, wire.CheckLabels(canonical))
 	}
-	labels := t.labels.last.labels
-	record := binary.AppendUvarint(t.record[:0], uint64(tn.index))
-	record = binary.AppendUvarint(record, uint64(len(labels)))
-	for i := range labels {
-		record = binary.AppendUvarint(record, uint64(labels[i].id))
-	}
-	t.record = record
+	t.record = t.labels.last.appendRecord(t.record[:0])
 	at, _ := t.slab.add(t.record)
 	if int(ref>>pageBits) == len(t.rows) {
 		t.rows = append(t.rows, new([pageRows]tableRow))
@@ -252,7 +245,7 @@ func (t *table) add(tn *tenant, canonical []byte) (ref uint32, err error) {
 	check := wire.RefCheckOf(wire.SeriesRef(ref), wire.ShardHash(tn.id, canonical))
 	*t.row(ref) = tableRow{check: check, labels: at, flags: tn.index << rowTenantShift}
 	tn.series.append(&t.slab, ref)
-	t.postings += int64(len(labels))
+	t.postings += int64(len(t.labels.last.labels))
 	t.next++
 	return ref, nil
 }

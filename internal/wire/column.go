@@ -112,7 +112,9 @@ func (r *reader) timeColumn(dst []int64, n int) []int64 {
 		b, previous := r.B, int64(0)
 		for range n {
 			var u uint64
-			if u, b = uvarint(b); b == nil {
+			if len(b) > 0 && b[0] < 0x80 { // the rows of one scrape
+				u, b = uint64(b[0]), b[1:]
+			} else if u, b = uvarint(b); b == nil {
 				break
 			}
 			previous += unzigzag(u)

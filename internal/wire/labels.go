@@ -27,6 +27,11 @@ func AppendLabel[T string | []byte](dst []byte, name, value T) []byte {
 // the tenant's number as 8 bytes big-endian and the canonical label bytes. It is part
 // of the protocol (PROTOCOL 12), so its golden vectors must never change.
 func ShardHash(tenant quorate.TenantID, canonical []byte) uint64 {
+	var joined [512]byte
+	if 8+len(canonical) <= len(joined) { // a copy costs less than a digest
+		binary.BigEndian.PutUint64(joined[:], uint64(tenant))
+		return xxhash.Sum64(joined[:8+copy(joined[8:], canonical)])
+	}
 	var d xxhash.Digest
 	d.Reset()
 	var head [8]byte

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
@@ -93,4 +94,12 @@ func parseVector(t *testing.T, line string) (quorate.TenantID, string, []byte) {
 		canonical = AppendLabel(canonical, pair[0], pair[1])
 	}
 	return quorate.TenantID(tenant), fields[1], canonical
+}
+
+func TestTheShardHashIsTheSameFunctionForEveryLength(t *testing.T) {
+	joined := []byte{0, 0, 0, 0, 0, 0, 0, 7}
+	for n := range 600 {
+		require.Equal(t, xxhash.Sum64(joined), ShardHash(7, joined[8:]), "%d bytes", n)
+		joined = append(joined, byte(n))
+	}
 }
