@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/access"
@@ -30,17 +31,17 @@ func (t *routeTable) followRoutes() (routes []route) {
 func (n *Node) openFollowing() (err error) {
 	metadata := router.ClientMeta{Client: n.meta.Client}
 	n.forwarders, err = forward.New(forward.Config{
-		Metadata: metadata, Source: n.router, Self: n.member.identity.Node, Logger: n.logger, Registerer: n.options.Registry,
+		Metadata: metadata, Source: n.data.Reader, Self: n.member.identity.Node, Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
 		return fmt.Errorf("forwarders: %w", err)
 	}
 	n.rules = &ruleService{settings: &n.settings, live: n.live, self: n.member.identity.Node, port: n.member.port, meta: n.meta, handlers: n.handlers}
-	return n.rules.open(n.router, n.options)
+	return n.rules.open(n.data.Reader, n.options)
 }
 
 // newFollowers returns the handler of the streams.
-func newFollowers(source *router.Router, client *metasvc.Client, control *access.Control, s *config.Config, logger *slog.Logger) *follow.Handler {
+func newFollowers(source *reader.Reader, client *metasvc.Client, control *access.Control, s *config.Config, logger *slog.Logger) *follow.Handler {
 	return &follow.Handler{
 		Source: source, Metadata: router.ClientMeta{Client: client}, Tenancy: tenancyOf(s), Logger: logger,
 		Recheck: func(r *http.Request) error { return control.Recheck(r, access.Read) },

@@ -12,7 +12,6 @@ import (
 	upstream "github.com/prometheus/prometheus/config"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
@@ -60,7 +59,7 @@ type gateway struct {
 	live     *config.Live
 	options  Options
 	client   *metasvc.Client
-	router   *router.Router
+	data     *dataPath
 	limits   *tenantLimits
 	pairs    *hatracker.Elections
 	rules    *ruleService
@@ -117,8 +116,8 @@ func (g *gateway) applyLimits(next *config.Config, changed []config.Change) erro
 			if err := g.changeHandlers(next); err != nil {
 				return err
 			}
-			g.router.SetMaxRemoteBytes(int64(next.Query.MaxRemoteBytes))
-			g.router.SetResultCacheBytes(int64(next.Query.ResultCacheBytes))
+			g.data.Reader.SetMaxRemoteBytes(int64(next.Query.MaxRemoteBytes))
+			g.data.results.Resize(int64(next.Query.ResultCacheBytes))
 			return nil
 		}
 	}
@@ -195,15 +194,15 @@ func translationOf(o *config.OTLP) upstream.OTLPConfig {
 
 func (g *gateway) queryConfig(s *config.Config) promql.Config {
 	return promql.Config{
-		Queryable:    g.router,
+		Queryable:    g.data.Reader,
 		Rules:        g.rules.rulesOf,
 		Discovered:   g.rules.ruler.Notifier(),
-		Consistent:   func(c quorate.Consistency) promql.Queryable { return g.router.Reads(c) },
+		Consistent:   func(c quorate.Consistency) promql.Queryable { return g.data.Reader.At(c) },
 		Tenants:      liveTenantNames(g.client, g.live),
 		TenantLimits: g.limits.of,
 		Queried:      g.meter.Queried,
 		Answered:     g.vitals.Query,
-		Admin:        g.router,
+		Admin:        g.data.deleter,
 		EnableAdmin:  s.HTTP.EnableAdminAPI,
 		CORSOrigin:   s.HTTP.CORSOrigin,
 		Tenancy:      tenancyOf(s),
@@ -240,7 +239,7 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 // withoutEchoes returns the router for the write handler. It leaves out the samples that forwarders
 // bring back.
 func (g *gateway) withoutEchoes() forward.EchoFilter {
-	return forward.EchoFilter{Store: g.router, Logger: g.options.Logger, Forwards: func(tenant quorate.TenantID) bool {
+	return forward.EchoFilter{Store: g.data, Logger: g.options.Logger, Forwards: func(tenant quorate.TenantID) bool {
 		return slices.ContainsFunc(g.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool { return f.Tenant == tenant })
 	}}
 }

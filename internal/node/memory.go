@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
 )
@@ -17,7 +17,7 @@ type sharedMemory struct {
 	// writes and queries return what each uses. They are nil until both are built.
 	writes, queries atomic.Pointer[func() int64]
 	// These hold the memory that neither can have.
-	open     *router.Replicas
+	open     *replicas.Registry
 	replicas *lifecycle.Manager
 	series   *seriesnode.Memory
 }

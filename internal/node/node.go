@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/metanode"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/space"
@@ -79,11 +79,11 @@ type Node struct {
 	// These are opened in this order. After a failed start, the later ones are nil.
 	meta       *metanode.Service
 	limits     *tenantLimits
-	open       *router.Replicas
+	open       *replicas.Registry
 	series     *seriesnode.Memory
 	archive    *archiver
 	replicas   *lifecycle.Manager
-	router     *router.Router
+	data       *dataPath
 	pairs      *hatracker.Elections
 	vitals     *vitals.Recorder
 	costs      *usage.Collector
@@ -201,20 +201,20 @@ func (n *Node) openParts(ctx, background context.Context) (err error) {
 	if err := n.openReplicas(ctx, pool); err != nil {
 		return err
 	}
-	n.router = n.newRouter(pool)
+	n.data = n.newDataPath(pool)
 	n.pairs, err = hatracker.New(hatracker.Config{
-		Metadata: n.meta.Client, Querier: n.router.Querier, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+		Metadata: n.meta.Client, Querier: n.data.Reader.Querier, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
 		return err
 	}
-	n.series.Serve(n.router.RouteCacheBytes)
+	n.series.Serve(n.data.Writer.RouteCacheBytes)
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
 	if err := instruments.Register(n.options.Registry, n.costs, n.series, pool.Collector()); err != nil {
 		return fmt.Errorf("register the metrics of tenants and series: %w", err)
 	}
-	n.router.Register(n.member.port)
+	n.data.register(n.member.port)
 	n.replicas.Register(n.member.port)
 	if err := errors.Join(n.openFollowing(), n.archive.openBackups(background, n.member, n.replicas, pool, n.handlers)); err != nil {
 		return err
@@ -226,7 +226,7 @@ func (n *Node) openParts(ctx, background context.Context) (err error) {
 
 // openReplicas makes the manager of the replicas, which does not run yet.
 func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error) {
-	n.open = new(router.Replicas)
+	n.open = new(replicas.Registry)
 	var keeper *serieslimit.Keeper
 	keeper, n.series = seriesnode.New(seriesnode.Config{
 		Self: n.member.identity.Node, Meta: n.meta, Port: n.member.port, Replicas: n.open, Limits: n.limits.of,
@@ -260,17 +260,6 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
 		Queries: n.handlers, TenantsFile: n.reloader.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
 		Backups: n.archive.backups, Archives: n.archive.mount,
-	})
-}
-
-// newRouter returns the router over the open replicas.
-func (n *Node) newRouter(pool *workers.Pool) *router.Router {
-	return router.New(router.Config{
-		Meta: router.ClientMeta{Client: n.meta.Client}, Replicas: n.open, Compact: n.replicas.Compact,
-		Self: n.member.identity.Node, Peers: n.member.port, Links: n.member.links, MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes),
-		ResultCacheBytes: int64(n.settings.Query.ResultCacheBytes), Workers: pool,
-		RouteCacheBytes: serieslimit.RouteShare(memoryLimit(&n.settings)), ListBytes: memoryLimit(&n.settings) / listPart,
-		Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 }
 
@@ -341,10 +330,10 @@ func (n *Node) serve() error {
 		settings: &n.settings, live: n.live, options: n.options, name: n.member.identity.Node.Name, cluster: n.member.cluster(),
 		status: n.status, listeners: n.listeners, vitals: n.vitals,
 		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.reloader.serveReload,
-		followers: newFollowers(n.router, n.meta.Client, n.listeners.access, &n.settings, n.logger),
+		followers: newFollowers(n.data.Reader, n.meta.Client, n.listeners.access, &n.settings, n.logger),
 	}
 	g := &gateway{
-		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, router: n.router,
+		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, data: n.data,
 		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, vitals: n.vitals,
 		shared: &sharedMemory{open: n.open, replicas: n.replicas, series: n.series}, handlers: n.handlers, routes: routes,
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/links"
 	"github.com/quorate/quorate/internal/cluster/metanode"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/vitals"
@@ -37,7 +37,7 @@ type reporter struct {
 	host       *raftset.Host
 	links      *links.Monitor
 	replicas   *lifecycle.Manager
-	open       *router.Replicas
+	open       *replicas.Registry
 	series     *seriesnode.Memory
 	archive    *archiver
 	rules      *ruleService
@@ -77,7 +77,7 @@ func (p *reporter) report(ctx context.Context) problems.Report {
 }
 
 // capacityReport returns how near the node's replicas are to their fixed limits.
-func capacityReport(open *router.Replicas, meta *metanode.Service) problems.Capacity {
+func capacityReport(open *replicas.Registry, meta *metanode.Service) problems.Capacity {
 	var c problems.Capacity
 	for _, r := range open.Open() {
 		c.Note(r.Set(), problems.FixedLimit(r.NearestLimit()))

@@ -75,8 +75,8 @@ func (n *Node) close() error {
 	if h := n.handlers.Load(); h != nil {
 		errs = append(errs, h.queries.Close())
 	}
-	if n.router != nil {
-		errs = append(errs, n.router.Close())
+	if n.data != nil {
+		n.data.close()
 	}
 	if n.replicas != nil {
 		errs = append(errs, n.replicas.Close(ctx))

@@ -32,7 +32,7 @@ func TestUpstreamPromQLSuiteThroughARealRaftGroup(t *testing.T) {
 		}
 		return tenant.ID
 	}
-	open := suitestore.Opener(suitestore.Config{Append: n.router.Append, Queryable: n.router, FreshTenant: fresh})
+	open := suitestore.Opener(suitestore.Config{Append: n.data.Writer.Append, Queryable: n.data.Reader, FreshTenant: fresh})
 	if os.Getenv("QUORATE_SOAK") != "1" { // package suitestore runs it whole, without Raft
 		suitestore.RunPart(t, open, "at_modifier.test", "native_histograms.test", "range_queries.test", "selectors.test", "staleness.test")
 	} else if cases := suitestore.RunSuite(t, open); cases < 2000 {

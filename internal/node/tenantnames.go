@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
@@ -82,7 +82,7 @@ func (t tenantNames) Tenant(ctx context.Context, name string, consistency quorat
 		current = false
 	}
 	if !current {
-		tenant.Warnings = annotations.New().Add(router.ErrMapUnconfirmed)
+		tenant.Warnings = annotations.New().Add(reader.ErrMapUnconfirmed)
 	}
 	return tenant, nil
 }

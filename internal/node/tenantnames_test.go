@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -62,7 +62,7 @@ func TestATenantThatTheMapDoesNotKnowYetIsAskedFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			tenant, err := newTenantNames(tc.client, func() bool { return true }).Tenant(t.Context(), "new", tc.consistency)
-			_, warned := tenant.Warnings[router.ErrMapUnconfirmed.Error()]
+			_, warned := tenant.Warnings[reader.ErrMapUnconfirmed.Error()]
 			if unavailable := err != nil && quorate.KindOf(err) == quorate.Unavailable; tenant.Found != tc.found || warned != tc.warned || unavailable != tc.unavailable {
 				t.Errorf("got %+v, %v", tenant, err)
 			}

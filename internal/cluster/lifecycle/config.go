@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"runtime"
@@ -10,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/internal/query/workers"
@@ -53,7 +54,7 @@ type Config struct {
 	// LargeSorts is how many selections of many series are sorted at a time. Zero means no bound.
 	LargeSorts int
 	// Replicas is where the router finds the open replicas.
-	Replicas *router.Replicas
+	Replicas *replicas.Registry
 	// Flush says when to flush replicas.
 	Flush FlushLimits
 	// Trash says how long to keep files in the trash.
@@ -82,7 +83,7 @@ type Config struct {
 	Processors *workers.Pool
 	// Peers sends requests to the managers of other nodes. Nil means a single node:
 	// nothing is fetched, and sets have one replica.
-	Peers router.Peers
+	Peers Peers
 	// Archive has the blocks that are missing on the disk. Nil means that there is none.
 	Archive Archive
 	// FetchBytesPerSecond bounds the rate of all fetches together, and of everything
@@ -149,4 +150,16 @@ func (c Config) withDefaults() (Config, error) {
 		c.moment = func(moment) error { return nil }
 	}
 	return c, nil
+}
+
+// Peers sends requests to other nodes. *peer.Port implements it.
+type Peers interface {
+	Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error)
+	Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (recv func() ([]byte, error), err error)
+}
+
+// Handlers registers the methods that a node serves to others. *peer.Port implements it.
+type Handlers interface {
+	Handle(method string, h func(ctx context.Context, from quorate.NodeID, req []byte) ([]byte, error))
+	HandleStream(method string, h func(ctx context.Context, from quorate.NodeID, req []byte, send func([]byte) error) error)
 }

@@ -45,7 +45,7 @@
 //     command (PROTOCOL 37).
 //  5. A base is removed only when the set that replaces it is open here, on its recorded file.
 //  6. Readers never find an incomplete replica. A sealed replica replaces the open
-//     one in router.Replicas in one step. A replica is hidden before it is closed.
+//     one in replicas.Registry in one step. A replica is hidden before it is closed.
 //     One that joins is served when all its files are here.
 //  7. A new member becomes a voter only when it runs and has caught up. Only then
 //     is the member that it replaces removed.

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/tsdbshard"
@@ -40,7 +39,7 @@ var (
 
 // fetcher copies files of replicas from other nodes and from the archive.
 type fetcher struct {
-	peers   router.Peers
+	peers   Peers
 	archive Archive // nil if theArchive is never a source
 	space   *space.Meter
 	logger  *slog.Logger

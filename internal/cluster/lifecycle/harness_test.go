@@ -23,9 +23,15 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/layer"
+	"github.com/quorate/quorate/internal/cluster/reader"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/writer"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
+	"github.com/quorate/quorate/internal/query/resultcache"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/testing/testzstd"
 	"github.com/quorate/quorate/internal/wire"
@@ -100,8 +106,9 @@ type rig struct {
 	// Of one life of the node.
 	metrics  *prometheus.Registry
 	host     *raftset.Host
-	open     *router.Replicas
-	router   *router.Router
+	open     *replicas.Registry
+	writer   *writer.Writer
+	reader   *reader.Reader
 	manager  *Manager
 	stop     context.CancelFunc
 	finished chan struct{}
@@ -193,8 +200,8 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.open, r.metrics = new(router.Replicas), prometheus.NewRegistry()
-	var peers router.Peers
+	r.open, r.metrics = new(replicas.Registry), prometheus.NewRegistry()
+	var peers Peers
 	if r.port != nil {
 		peers = r.port
 	}
@@ -209,9 +216,12 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 		r.port.attach(r.host)
 		r.manager.Register(r.port)
 	}
-	r.router = router.New(router.Config{
-		Meta: router.ClientMeta{Client: r.client}, Replicas: r.open, Now: r.now.now, Logger: logger, Compact: r.manager.Compact,
-		WriteTimeout: testwait.Deadline, QueryTimeout: testwait.Deadline,
+	meta := router.ClientMeta{Client: r.client}
+	routes := router.New(router.Config{Meta: meta, Replicas: r.open, Now: r.now.now})
+	r.writer = writer.New(writer.Config{Router: routes, Meta: meta, Replicas: r.open, Now: r.now.now, Logger: logger, WriteTimeout: testwait.Deadline})
+	r.reader = reader.New(reader.Config{
+		Router: routes, Meta: meta, Replicas: r.open, Now: r.now.now, QueryTimeout: testwait.Deadline,
+		Engine: &layer.Engine{Workers: workers.New(1), Results: resultcache.New(0, nil), Logger: logger},
 	})
 	ctx, stop := context.WithCancel(t.Context())
 	r.stop, r.finished = stop, make(chan struct{})
@@ -232,7 +242,8 @@ func (r *rig) close(t *testing.T) {
 	}
 	r.stop()
 	<-r.finished
-	if err := errors.Join(r.router.Close(), r.manager.Close(context.WithoutCancel(t.Context())), r.host.Close()); err != nil {
+	r.writer.Close()
+	if err := errors.Join(r.manager.Close(context.WithoutCancel(t.Context())), r.host.Close()); err != nil {
 		t.Errorf("close: %v", err)
 	}
 	r.host = nil
@@ -326,7 +337,7 @@ func (r *rig) write(t *testing.T, f floats) {
 	// Overlays are made effective by the metadata's controller.
 	done := make(chan error, 1)
 	go func() {
-		_, err := r.router.Append(t.Context(), r.tenant, in)
+		_, err := r.writer.Append(t.Context(), r.tenant, in)
 		done <- err
 	}()
 	r.await(t, "the write", func() bool {
@@ -352,7 +363,7 @@ func sortedKeys(m map[int64]float64) (keys []int64) {
 
 func (r *rig) querier(t *testing.T) storage.Querier {
 	t.Helper()
-	q, err := r.router.Querier(t.Context(), r.tenant, math.MinInt64, r.now.at.Add(24*time.Hour).UnixMilli())
+	q, err := r.reader.Querier(t.Context(), r.tenant, math.MinInt64, r.now.at.Add(24*time.Hour).UnixMilli())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -458,7 +469,7 @@ func emptyClient(t *testing.T) *metasvc.Client {
 	return client
 }
 
-func noReplicas() *router.Replicas { return new(router.Replicas) }
+func noReplicas() *replicas.Registry { return new(replicas.Registry) }
 
 // clockAt is a wall clock that tests move.
 type clockAt struct {

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -142,7 +142,7 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	}
 	if err != nil {
 		// What is whole of the damaged file may be all that queries can reach.
-		m.cfg.Replicas.Add(router.NewSealedReplica(r.set, r.sealed))
+		m.cfg.Replicas.Add(replicas.NewSealed(r.set, r.sealed))
 		return err
 	}
 	m.metrics.mended.Inc()

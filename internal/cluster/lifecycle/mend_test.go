@@ -36,7 +36,7 @@ func harmFile(t *testing.T, path string) {
 // readError returns what a query on a node fails with; nil when it does not.
 func (r *rig) readError(t *testing.T) error {
 	t.Helper()
-	q, err := r.router.Querier(t.Context(), r.tenant, 0, r.now.at.UnixMilli())
+	q, err := r.reader.Querier(t.Context(), r.tenant, 0, r.now.at.UnixMilli())
 	if err != nil {
 		return err
 	}

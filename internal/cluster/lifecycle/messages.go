@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 )
 
@@ -20,7 +19,7 @@ const (
 )
 
 // Register registers the handlers for requests from the managers of other nodes.
-func (m *Manager) Register(h router.Handlers) {
+func (m *Manager) Register(h Handlers) {
 	h.Handle(methodSeed, nodeproto.Answer(m.server.handleSeed))
 	h.Handle(methodReady, nodeproto.Answer(m.server.handleReady))
 	h.Handle(methodSealed, nodeproto.Answer(m.server.handleSealed))

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -22,7 +21,7 @@ import (
 // peers asks the managers of other nodes.
 type peers struct {
 	self quorate.NodeID
-	port router.Peers // nil on a single node
+	port Peers // nil on a single node
 }
 
 // others lists the nodes of a set's members that may have its files, without this node

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -142,7 +142,7 @@ func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.S
 	r.retry.recovered()
 	m.table.mu.Unlock()
 	m.metrics.opened.Inc()
-	served := router.NewReplica(r.set, group, shard, router.ClientMeta{Client: m.cfg.Client})
+	served := replicas.NewOpen(r.set, group, shard, m.cfg.Client)
 	served.AdmitBy(func() error { return m.guard.refused(r) })
 	served.LimitSeries(m.cfg.Series)
 	served.LimitFill(cmp.Or(m.cfg.Capacity, tsdbshard.Capacity()), func() (tsdbshard.Fill, bool) { return m.baseFill(r.set) })
@@ -169,7 +169,7 @@ func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, complete bool) {
 // replica's earlier files must then be cleared away. It returns the group that is no
 // longer served, if there was one.
 func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover bool) *raftset.Group {
-	m.cfg.Replicas.Add(router.NewSealedReplica(r.set, sealed))
+	m.cfg.Replicas.Add(replicas.NewSealed(r.set, sealed))
 	m.table.mu.Lock()
 	defer m.table.mu.Unlock()
 	group := r.group

@@ -336,7 +336,7 @@ func TestQueriesBetweenTheVerdictAndTheSwapSeeBaseAndOverlay(t *testing.T) {
 		})
 		impatient, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
-		q, err := r.router.Querier(impatient, r.tenant, math.MinInt64, math.MaxInt64)
+		q, err := r.reader.Querier(impatient, r.tenant, math.MinInt64, math.MaxInt64)
 		switch {
 		case err == nil:
 			if got := readAll(t, q); got != wroteAll {

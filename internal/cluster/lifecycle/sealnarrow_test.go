@@ -28,7 +28,7 @@ func TestALostFileWithNarrowHistogramsIsBuiltAgain(t *testing.T) {
 			h := &histogram.Histogram{Count: uint64(2*n - 1), PositiveSpans: []histogram.Span{{Length: uint32(n)}}, PositiveBuckets: slices.Repeat([]int64{1}, n)}
 			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: bucketStart + int64(i), Encoded: wire.AppendHistogram(nil, h)})
 		}
-		_, err := r.router.Append(t.Context(), r.tenant, in)
+		_, err := r.writer.Append(t.Context(), r.tenant, in)
 		require.NoError(t, err)
 		r.close(t)
 		c := crashAt(momentReported)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
@@ -224,13 +224,13 @@ func (s *spaceGuard) inadmissible(g *raftset.Group, now time.Time) error {
 	err := fmt.Errorf("set %v takes no writes on node %s: %w", g.Set(), s.peers.self.Name, reason)
 	if _, leads := g.Leadership(); leads && full <= len(voters)/2 {
 		if _, ok := s.better(g, now); ok {
-			return router.Passing(err)
+			return replicas.Temporary(err)
 		}
 	}
 	return err
 }
 
-// refused is the function for router.Replica.AdmitBy. It returns why a write is not
+// refused is the function for replicas.Replica.AdmitBy. It returns why a write is not
 // proposed here.
 func (s *spaceGuard) refused(r *replica) error {
 	reason := r.refusal.Load()

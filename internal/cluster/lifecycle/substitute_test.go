@@ -74,7 +74,7 @@ func (u *unequalBytes) sealUnequally(t *testing.T, set *metasvc.ReplicaSet) {
 			}
 			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: bucketStart + int64(row), Encoded: wire.AppendHistogram(nil, h)})
 		}
-		_, err := u.leader.router.Append(t.Context(), u.leader.tenant, in)
+		_, err := u.leader.writer.Append(t.Context(), u.leader.tenant, in)
 		require.NoError(t, err)
 		u.awaitApplied(t, set.ID, u.followers...)
 		if part < len(u.followers) {

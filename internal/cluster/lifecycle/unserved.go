@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/metasvc"
@@ -36,7 +36,7 @@ type strays struct {
 	dataDir string
 	node    quorate.NodeID
 	client  *metasvc.Client
-	served  *router.Replicas
+	served  *replicas.Registry
 	table   *table
 	trash   *trash.Trash
 	logger  *slog.Logger

@@ -9,7 +9,9 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/raftset"
 )
 
 const (
@@ -38,12 +40,12 @@ func (soundLinks) Reaches(quorate.NodeID) bool { return true }
 // Abandon implements Links.
 func (soundLinks) Abandon(quorate.NodeID) {}
 
-// replacedError says that a request stopped waiting for a node because another node
+// ReplacedError says that a request stopped waiting for a node because another node
 // leads.
-type replacedError struct{ leader quorate.NodeID }
+type ReplacedError struct{ Leader quorate.NodeID }
 
-func (e *replacedError) Error() string {
-	return fmt.Sprintf("it did not answer, and node %s leads meanwhile", e.leader.Name)
+func (e *ReplacedError) Error() string {
+	return fmt.Sprintf("it did not answer, and node %s leads meanwhile", e.Leader.Name)
 }
 
 // whileWaiting calls look every lookEvery, until it returns true or ctx ends. The caller must call stop, which
@@ -95,7 +97,7 @@ func (r *Router) otherLeader(ctx context.Context, silent quorate.NodeID, sets []
 	ctx, cancel := context.WithCancel(ctx)
 	found, asked := make(chan quorate.NodeID), 0
 	for _, id := range sets {
-		set, err := r.newestRecord(ctx, id)
+		set, err := r.NewestRecord(ctx, id)
 		if err != nil {
 			continue // the request itself will report it
 		}
@@ -124,11 +126,11 @@ func (r *Router) otherLeader(ctx context.Context, silent quorate.NodeID, sets []
 // askLeads asks a node whether it leads a set. A node of an earlier version answers that it does not know the question.
 func (r *Router) askLeads(ctx context.Context, node quorate.NodeID, set quorate.ReplicaSetID, timeout time.Duration) (leads, answers bool) {
 	if node == r.self {
-		return r.leaderFromHere(set) == r.self, true
+		return r.LeaderFromHere(set) == r.self, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	b, err := r.peers.Call(ctx, node, methodLeads, setRequest{Set: set}.encode())
+	b, err := r.peers.Call(ctx, node, MethodLeads, SetRequest{Set: set}.encode())
 	var answer nodeproto.SetResponse
 	if err != nil || nodeproto.Read(b, &answer) != nil {
 		return false, errors.As(err, new(interface{ NoHandler() bool }))
@@ -138,10 +140,48 @@ func (r *Router) askLeads(ctx context.Context, node quorate.NodeID, set quorate.
 
 // handleLeads answers without a refusal if the replica here leads.
 func (r *Router) handleLeads(_ context.Context, _ quorate.NodeID, req []byte) ([]byte, error) {
-	return r.carryOut(req, func(replica *Replica, _ []byte) (*nodeproto.SetResponse, error) {
-		if r.leaderFromHere(replica.Set()) != r.self {
+	return r.Serve(req, func(replica *replicas.Replica, _ []byte) (*nodeproto.SetResponse, error) {
+		if r.LeaderFromHere(replica.Set()) != r.self {
 			return nil, quorate.Errorf(quorate.Unavailable, "this node does not lead set %v", replica.Set())
 		}
 		return &nodeproto.SetResponse{}, nil
 	})
 }
+
+// LeaderFromHere returns the node that leads a set according to the replica on this
+// node. It returns zero if no replica runs here, because a failed replica still names
+// the last leader that it knew.
+func (r *Router) LeaderFromHere(set quorate.ReplicaSetID) (none quorate.NodeID) {
+	replica, err := r.replicas.Get(set)
+	switch {
+	case err != nil:
+		return none
+	case replica.Sealed() != nil:
+		return r.self
+	}
+	if _, leads := replica.Group().Leadership(); leads {
+		return r.self
+	}
+	if s := replica.Group().Status(); s.State == raftset.StateFollower {
+		return s.Leader.Node
+	}
+	return none
+}
+
+// WatchLeader calls replaced if a node falls silent, and another one leads one of the sets. The caller must call stop.
+func (r *Router) WatchLeader(ctx context.Context, node quorate.NodeID, sets []quorate.ReplicaSetID, replaced func(leader quorate.NodeID)) (stop func()) {
+	if len(sets) == 0 {
+		return func() {}
+	}
+	s := succession{router: r, node: node, sets: sets}
+	return whileWaiting(ctx, func(ctx context.Context) bool {
+		leader := s.successor(ctx)
+		if leader != (quorate.NodeID{}) {
+			replaced(leader)
+		}
+		return leader != quorate.NodeID{}
+	})
+}
+
+// Abandon makes all requests to a node fail that are in progress.
+func (r *Router) Abandon(node quorate.NodeID) { r.links.Abandon(node) }

@@ -2,176 +2,35 @@ package router
 
 import (
 	"bytes"
-	"errors"
-	"math"
-	"reflect"
 	"testing"
 	"time"
 
-	"github.com/prometheus/prometheus/model/exemplar"
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/metadata"
-	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
-	"github.com/prometheus/prometheus/tsdb/index"
+	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
-	"github.com/quorate/quorate/internal/wire"
 )
 
-var someNode = quorate.NodeID{Name: "n2", Incarnation: quorate.Incarnation{15: 9}}
-
-// wantSame checks what came of a value that went through its message.
-func wantSame[V any](t *testing.T, want, got V, err error) {
-	t.Helper()
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("%+v comes as %+v, %v", want, got, err)
-	}
+func TestARefusalGoesThroughItsMessage(t *testing.T) {
+	someNode := quorate.NodeID{Name: "n2", Incarnation: quorate.Incarnation{15: 9}}
+	refused := &Refusal{Node: someNode, Leader: someNode, Retriable: true, Kind: quorate.Limited, RetryAfter: 2 * time.Second, Text: "no"}
+	got, err := ReadRefusal(refused.Message(), someNode)
+	require.NoError(t, err)
+	require.Equal(t, refused, got)
 }
 
-func someMatchers() []*labels.Matcher {
-	return []*labels.Matcher{
-		labels.MustNewMatcher(labels.MatchEqual, "__name__", "m"),
-		labels.MustNewMatcher(labels.MatchNotRegexp, "job", "a|b"),
-		labels.MustNewMatcher(labels.MatchNotEqual, "odd", "\xff"),
-	}
-}
-
-func someResults() []*wire.BatchResult {
-	return []*wire.BatchResult{
-		{Status: wire.BatchApplied, Version: 1},
-		{Status: wire.BatchSealed, Version: 2},
-		{
-			Status: wire.BatchApplied, Version: 3, Floats: 2, Histograms: 1, Duplicates: 1, Refused: 2, OutOfBounds: 1,
-			First: wire.RefusedRow{Section: wire.SectionFloats, Row: 5, Reason: wire.RowConflict}, Defined: []wire.SeriesRef{7, 300},
-		},
-	}
-}
-
-func TestValuesGoThroughTheirMessages(t *testing.T) {
-	for _, want := range someResults() {
-		got, err := readBatchResult(batchResultMessage(want))
-		wantSame(t, want, got, err)
-	}
-	refused := &refusal{Node: someNode, Leader: someNode, Retriable: true, Kind: quorate.Limited, RetryAfter: 2 * time.Second, Text: "no"}
-	got, err := readRefusal(refused.message(), someNode)
-	wantSame(t, refused, got, err)
-
-	w := window{View: 300, Tenant: 2, Mint: -5, Maxt: math.MaxInt64, Oldest: math.MinInt64}
-	wantSame(t, w, readWindow(w.message()), nil)
-
-	views := pinRequest{Sets: []pinOf{{Set: 7, Mode: pinConfirmed}, {Set: 300, Mode: pinStale, Deletions: []wire.NumberedDeletion{
-		{ID: 4, Deletion: wire.Deletion{Tenant: 2, MinTime: 1, MaxTime: 9, Matchers: someMatchers()[:1]}},
-	}}}}
-	asked, err := readPinRequest(views.message())
-	wantSame(t, views, asked, err)
-	for _, want := range []pinAnswer{
-		{Position: 1, View: 300, Lag: lag{stale: true, known: true, entries: 7}},
-		{Refusal: &refusal{Node: someNode, Kind: quorate.Internal, Text: "damaged"}},
-	} {
-		b, err := proto.Marshal(want.message())
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := readPinAnswer(b, someNode)
-		wantSame(t, want, got, err)
-	}
-
-	families := map[string]metadata.Metadata{"a": {Type: "counter", Unit: "s", Help: "h"}, "b": {}}
-	wantSame(t, families, readMetadata(metadataMessage(families)), nil)
-	stats := &tsdb.Stats{NumSeries: 3, MinTime: -1, MaxTime: 5, IndexPostingStats: &index.PostingsStats{
-		CardinalityMetricsStats: []index.Stat{{Name: "m", Count: 3}}, LabelValuePairsStats: []index.Stat{{Name: "a=b", Count: 1}}, NumLabelPairs: 4,
-	}}
-	gotStats, err := readStats(statsMessage(stats))
-	wantSame(t, stats, gotStats, err)
-	exemplars := exemplar.QueryResult{
-		SeriesLabels: labels.FromStrings("__name__", "m", "x", "y"),
-		Exemplars:    []exemplar.Exemplar{{Labels: labels.FromStrings("trace", "1"), Value: math.Inf(1), Ts: -4, HasTs: true}},
-	}
-	gotExemplars, err := readExemplars(exemplarsMessage(&exemplars))
-	wantSame(t, exemplars, gotExemplars, err)
-}
-
-func TestMatchersGoThroughTheirMessages(t *testing.T) {
-	want := someMatchers()
-	got, err := readMatcherMessages(matcherMessages(want))
-	if err != nil || len(got) != len(want) {
-		t.Fatalf("got %v, %v", got, err)
-	}
-	for i, m := range got {
-		if m.Type != want[i].Type || m.Name != want[i].Name || m.Value != want[i].Value {
-			t.Errorf("%v comes as %v", want[i], m)
-		}
-	}
-}
-
-func TestMessagesThatCannotBeAreRefused(t *testing.T) {
-	result := func(change func(*nodeproto.BatchResult)) error {
-		m := batchResultMessage(someResults()[2])
-		change(m)
-		_, err := readBatchResult(m)
-		return err
-	}
-	_, matcher := readMatcherMessages([]*nodeproto.Matcher{{Type: 4}})
-	_, expression := readMatcherMessages([]*nodeproto.Matcher{{Type: nodeproto.Matcher_REGEXP, Value: []byte("(")}})
-	_, mode := readPinRequest(&nodeproto.PinRequest{Sets: []*nodeproto.PinSet{{Mode: 5}}})
-	_, deletion := readPinRequest(&nodeproto.PinRequest{Sets: []*nodeproto.PinSet{{Mode: 1, Deletions: []*nodeproto.NumberedDeletion{{}}}}})
-	_, pairs := readPairs([]string{"a"})
-	_, order := readPairs([]string{"b", "", "a", ""})
-	_, deleted := readDeleteResult(&nodeproto.DeleteResult{Series: 1 << 40})
-	_, leader := readRefusal(&nodeproto.Refusal{Leader: &nodeproto.NodeID{Name: "n1"}}, someNode)
-	_, request := decodeSetRequest([]byte{8})
-	for name, err := range map[string]error{
-		"no status":               result(func(m *nodeproto.BatchResult) { m.Status = 0 }),
-		"a status of later":       result(func(m *nodeproto.BatchResult) { m.Status = 6 }),
-		"too many rows":           result(func(m *nodeproto.BatchResult) { m.Floats = math.MaxUint32 }),
-		"no first refused row":    result(func(m *nodeproto.BatchResult) { m.FirstRefused = nil }),
-		"a ref that is none":      result(func(m *nodeproto.BatchResult) { m.Refs[0] = math.MaxUint32 }),
-		"a matcher of later":      matcher,
-		"an expression":           expression,
-		"a mode of later":         mode,
-		"a deletion that is none": deletion,
-		"a name without value":    pairs,
-		"labels out of order":     order,
-		"too many deleted series": deleted,
-		"half a leader":           leader,
-		"half a request":          request,
-	} {
-		if !errors.Is(err, errMessage) {
-			t.Errorf("%s: got %v", name, err)
-		}
-	}
-}
-
-// What is sent in a request for series is all of what upstream's hints have.
-func TestAllSelectHintsTravel(t *testing.T) {
-	var hints storage.SelectHints
-	v := reflect.ValueOf(&hints).Elem()
-	for i := range v.NumField() {
-		switch f := v.Field(i); f.Kind() {
-		case reflect.Int, reflect.Int64:
-			f.SetInt(int64(i + 1))
-		case reflect.Uint64:
-			f.SetUint(uint64(i + 1))
-		case reflect.String:
-			f.SetString("f")
-		case reflect.Bool:
-			f.SetBool(true)
-		case reflect.Slice:
-			f.Set(reflect.ValueOf([]string{"a"}))
-		default:
-			t.Fatalf("hint %s is of a new kind", v.Type().Field(i).Name)
-		}
-	}
-	wantSame(t, &hints, readHints(hintsMessage(&hints)), nil)
+func TestIncompleteMessagesAreRejected(t *testing.T) {
+	_, err := ReadRefusal(&nodeproto.Refusal{Leader: &nodeproto.NodeID{Name: "n1"}}, quorate.NodeID{})
+	require.ErrorIs(t, err, ErrMessage)
+	_, err = decodeSetRequest([]byte{8})
+	require.ErrorIs(t, err, ErrMessage)
 }
 
 // FuzzSetRequest reads arbitrary bytes as a request to a set: it fails, or reads what
 // generated code reads.
 func FuzzSetRequest(f *testing.F) {
-	f.Add(setRequest{Set: 300, Command: []byte("abc")}.encode())
+	f.Add(SetRequest{Set: 300, Command: []byte("abc")}.encode())
 	f.Add([]byte{18, 200, 1, 'x'})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := decodeSetRequest(b)
@@ -181,38 +40,6 @@ func FuzzSetRequest(f *testing.F) {
 		var want nodeproto.SetRequest
 		if err := proto.Unmarshal(b, &want); err != nil || uint64(r.Set) != want.GetSet() || !bytes.Equal(r.Command, want.GetCommand()) {
 			t.Errorf("%x is read as %+v, not as %v, %v", b, r, &want, err)
-		}
-	})
-}
-
-// FuzzAnswers reads arbitrary bytes as what other nodes answer: it fails, or what is read
-// survives its message.
-func FuzzAnswers(f *testing.F) {
-	for _, m := range []proto.Message{
-		batchResultMessage(someResults()[2]), pinAnswer{Position: 1, View: 300}.message(), (&refusal{Leader: someNode}).message(),
-	} {
-		b, err := proto.Marshal(m)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(b)
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		var result nodeproto.BatchResult
-		if proto.Unmarshal(b, &result) == nil {
-			if r, err := readBatchResult(&result); err == nil {
-				again, err := readBatchResult(batchResultMessage(r))
-				wantSame(t, r, again, err)
-			}
-		}
-		if a, err := readPinAnswer(b, someNode); err == nil {
-			twice, err := proto.Marshal(a.message())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if _, err := readPinAnswer(twice, someNode); err != nil {
-				t.Errorf("%+v is not read again: %v", a, err)
-			}
 		}
 	})
 }

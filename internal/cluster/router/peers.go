@@ -31,22 +31,22 @@ type Handlers interface {
 	HandleStream(method string, h func(ctx context.Context, from quorate.NodeID, req []byte, send func([]byte) error) error)
 }
 
-// The methods between routers; internal/nodeproto/node.proto lists their messages.
+// The methods between nodes; internal/nodeproto/node.proto lists their messages.
 const (
-	methodWrite     = "set.write"
-	methodDelete    = "set.delete"
-	methodCompact   = "set.compact"
-	methodLeads     = "set.leads"
-	methodLog       = "set.log"
-	methodPin       = "set.pin"
-	methodSelect    = "set.select"
-	methodLabels    = "set.labels"
-	methodExemplars = "set.exemplars"
-	methodMetadata  = "set.metadata"
-	methodStats     = "set.stats"
-	methodCount     = "set.count"
-	methodEvaluate  = "set.evaluate"
-	methodList      = "set.list"
+	MethodWrite     = "set.write"
+	MethodDelete    = "set.delete"
+	MethodCompact   = "set.compact"
+	MethodLeads     = "set.leads"
+	MethodLog       = "set.log"
+	MethodPin       = "set.pin"
+	MethodSelect    = "set.select"
+	MethodLabels    = "set.labels"
+	MethodExemplars = "set.exemplars"
+	MethodMetadata  = "set.metadata"
+	MethodStats     = "set.stats"
+	MethodCount     = "set.count"
+	MethodEvaluate  = "set.evaluate"
+	MethodList      = "set.list"
 )
 
 const (
@@ -57,17 +57,17 @@ const (
 	suspectFor = 3 * time.Second
 )
 
-// acquaintances has what this node has learned about other nodes: which node leads a
+// peerHints has what this node has learned about other nodes: which node leads a
 // set, and which nodes did not answer lately. These are only hints. A node that is
 // asked decides by its own state.
-type acquaintances struct {
+type peerHints struct {
 	mu       sync.RWMutex
 	leaders  map[quorate.ReplicaSetID]quorate.NodeID
 	suspects map[quorate.NodeID]time.Time // until when
 }
 
 // leaderOf returns the last known leader of a set.
-func (a *acquaintances) leaderOf(set quorate.ReplicaSetID) (quorate.NodeID, bool) {
+func (a *peerHints) leaderOf(set quorate.ReplicaSetID) (quorate.NodeID, bool) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	node, ok := a.leaders[set]
@@ -75,7 +75,7 @@ func (a *acquaintances) leaderOf(set quorate.ReplicaSetID) (quorate.NodeID, bool
 }
 
 // leads records that a node leads a set.
-func (a *acquaintances) leads(node quorate.NodeID, set quorate.ReplicaSetID) {
+func (a *peerHints) leads(node quorate.NodeID, set quorate.ReplicaSetID) {
 	if known, ok := a.leaderOf(set); ok && known == node {
 		return
 	}
@@ -88,7 +88,7 @@ func (a *acquaintances) leads(node quorate.NodeID, set quorate.ReplicaSetID) {
 }
 
 // leadsNot records that a node does not lead a set.
-func (a *acquaintances) leadsNot(node quorate.NodeID, set quorate.ReplicaSetID) {
+func (a *peerHints) leadsNot(node quorate.NodeID, set quorate.ReplicaSetID) {
 	if known, ok := a.leaderOf(set); !ok || known != node {
 		return
 	}
@@ -98,7 +98,7 @@ func (a *acquaintances) leadsNot(node quorate.NodeID, set quorate.ReplicaSetID) 
 }
 
 // answered records whether a node answered, whatever the answer was.
-func (a *acquaintances) answered(node quorate.NodeID, did bool) {
+func (a *peerHints) answered(node quorate.NodeID, did bool) {
 	if did && !a.isSuspect(node) {
 		return
 	}
@@ -115,21 +115,21 @@ func (a *acquaintances) answered(node quorate.NodeID, did bool) {
 }
 
 // isSuspect reports whether a node did not answer its last request, a moment ago.
-func (a *acquaintances) isSuspect(node quorate.NodeID) bool {
+func (a *peerHints) isSuspect(node quorate.NodeID) bool {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	until, ok := a.suspects[node]
 	return ok && time.Now().Before(until)
 }
 
-// search iterates over the nodes that may serve a set, each once.
-type search struct {
+// Search iterates over the nodes that may serve a set, each once.
+type Search struct {
 	waiting []quorate.NodeID
 	tried   []quorate.NodeID
 }
 
-// next returns the next node to ask, or false if all were asked.
-func (s *search) next() (quorate.NodeID, bool) {
+// Next returns the next node to ask, or false if all were asked.
+func (s *Search) Next() (quorate.NodeID, bool) {
 	for len(s.waiting) > 0 {
 		node := s.waiting[0]
 		s.waiting = s.waiting[1:]
@@ -141,25 +141,25 @@ func (s *search) next() (quorate.NodeID, bool) {
 	return quorate.NodeID{}, false
 }
 
-func (s *search) wasTried(node quorate.NodeID) bool {
+func (s *Search) wasTried(node quorate.NodeID) bool {
 	return slices.Contains(s.tried, node)
 }
 
-// prefer moves a node to the front, unless it was asked already. The node need not be a
+// Prefer moves a node to the front, unless it was asked already. The node need not be a
 // member in this node's map, because a leader's information may be newer.
-func (s *search) prefer(node quorate.NodeID) {
+func (s *Search) Prefer(node quorate.NodeID) {
 	s.waiting = append([]quorate.NodeID{node}, s.waiting...)
 }
 
-// searchLeader searches a set's nodes for its leader. The node that is said to lead
+// SearchLeader searches a set's nodes for its leader. The node that is said to lead
 // comes first, then the members in the map's order. The first of those is the preferred
 // leader.
-func (r *Router) searchLeader(set *metasvc.ReplicaSet, hint quorate.NodeID) *search {
-	s := &search{}
+func (r *Router) SearchLeader(set *metasvc.ReplicaSet, hint quorate.NodeID) *Search {
+	s := &Search{}
 	if hint != (quorate.NodeID{}) {
 		s.waiting = append(s.waiting, hint)
 	}
-	if known, ok := r.peerNotes.leaderOf(set.ID); ok {
+	if known, ok := r.hints.leaderOf(set.ID); ok {
 		s.waiting = append(s.waiting, known)
 	}
 	for _, m := range set.Members {
@@ -169,10 +169,10 @@ func (r *Router) searchLeader(set *metasvc.ReplicaSet, hint quorate.NodeID) *sea
 	return s
 }
 
-// searchNearest orders a set's nodes by distance: this node, the nodes of its zone, the
+// SearchNearest orders a set's nodes by distance: this node, the nodes of its zone, the
 // others.
-func (r *Router) searchNearest(m *metasvc.Map, set *metasvc.ReplicaSet) *search {
-	s := &search{}
+func (r *Router) SearchNearest(m *metasvc.Map, set *metasvc.ReplicaSet) *Search {
+	s := &Search{}
 	var zone, rest []quorate.NodeID
 	self := m.Node(r.self)
 	for _, member := range set.Members {
@@ -192,10 +192,10 @@ func (r *Router) searchNearest(m *metasvc.Map, set *metasvc.ReplicaSet) *search 
 }
 
 // suspectsLast moves nodes to the end that do not answer at the moment, or have no sound route.
-func (r *Router) suspectsLast(s *search) {
+func (r *Router) suspectsLast(s *Search) {
 	var well, suspects []quorate.NodeID
 	for _, node := range s.waiting {
-		if node != r.self && (r.peerNotes.isSuspect(node) || !r.links.Reaches(node)) {
+		if node != r.self && (r.hints.isSuspect(node) || !r.links.Reaches(node)) {
 			suspects = append(suspects, node)
 		} else {
 			well = append(well, node)
@@ -203,3 +203,9 @@ func (r *Router) suspectsLast(s *search) {
 	}
 	s.waiting = append(well, suspects...)
 }
+
+// SearchSelf returns a search of this node alone.
+func (r *Router) SearchSelf() *Search { return &Search{waiting: []quorate.NodeID{r.self}} }
+
+// Answered records that a node has answered, so that it is no longer asked last.
+func (r *Router) Answered(node quorate.NodeID) { r.hints.answered(node, true) }

@@ -13,15 +13,15 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
-// Source reads sets. router.Router implements it.
+// Source reads sets. reader.Reader implements it.
 type Source interface {
-	ReadLog(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (*router.LogPart, error)
+	ReadLog(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (*replicas.LogPart, error)
 	ReadSet(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, times tsdbshard.TimeSpan) (storage.Querier, error)
 }
 
@@ -73,7 +73,7 @@ func Now(ctx context.Context, c Config) (Position, error) {
 		}
 		at := SetPosition{Set: set.ID}
 		if set.State != metasvc.ReplicaSetForming && isPlaced(&tenant, bucket.Policy) {
-			part, err := c.Source.ReadLog(ctx, c.Tenant, set.ID, router.LogEnd)
+			part, err := c.Source.ReadLog(ctx, c.Tenant, set.ID, replicas.LogEnd)
 			if err != nil {
 				return Position{}, err
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -28,7 +28,7 @@ type world struct {
 	// tenant is followed.
 	tenant metasvc.Tenant
 	notes  string
-	log    func(after uint64) *router.LogPart
+	log    func(after uint64) *replicas.LogPart
 	file   func(quorate.ReplicaSetID) error
 }
 
@@ -69,7 +69,7 @@ func (w *world) TenantMap(context.Context, quorate.TenantID) (metasvc.Tenant, *m
 	return tenant, w.m, nil
 }
 
-func (w *world) ReadLog(_ context.Context, _ quorate.TenantID, _ quorate.ReplicaSetID, after uint64) (*router.LogPart, error) {
+func (w *world) ReadLog(_ context.Context, _ quorate.TenantID, _ quorate.ReplicaSetID, after uint64) (*replicas.LogPart, error) {
 	pass(2 * time.Second)
 	p := w.log(after)
 	if p.Stored == (tsdbshard.TimeSpan{}) {
@@ -106,7 +106,7 @@ func set(id, base quorate.ReplicaSetID, state metasvc.ReplicaSetState) *metasvc.
 
 func TestSamplesOfAMergedBaseComeFromItsOverlay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{log: func(after uint64) *router.LogPart { return &router.LogPart{Next: after + 10, Sealed: after == 40} }}
+		w := &world{log: func(after uint64) *replicas.LogPart { return &replicas.LogPart{Next: after + 10, Sealed: after == 40} }}
 		w.file = func(id quorate.ReplicaSetID) error {
 			if id == 10 {
 				return quorate.Errorf(quorate.Unavailable, "its node restarts")
@@ -137,8 +137,8 @@ func TestAFileThatWasOnlyWrittenAgainIsReadInPlaceOfItsBaseAlone(t *testing.T) {
 
 func TestABaseIsReadBeforeItsOverlay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{log: func(uint64) *router.LogPart {
-			return &router.LogPart{Next: 5, End: true, Batches: make([]wire.Batch, 1)}
+		w := &world{log: func(uint64) *replicas.LogPart {
+			return &replicas.LogPart{Next: 5, End: true, Batches: make([]wire.Batch, 1)}
 		}}
 		w.file = func(quorate.ReplicaSetID) error { pass(10 * time.Second); return nil }
 		w.sets(set(10, 0, metasvc.ReplicaSetSealed), set(20, 10, metasvc.ReplicaSetOpen))
@@ -152,13 +152,13 @@ func TestABaseIsReadBeforeItsOverlay(t *testing.T) {
 // The writer of the third part lags behind. A view has its samples from 50 to 200.
 func TestAViewYieldsNoSampleBeforeOlderOnesInTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		parts := []router.LogPart{
+		parts := []replicas.LogPart{
 			{Next: 1, Stored: tsdbshard.TimeSpan{Min: 100, Max: 150}},
 			{Next: 2, Stored: tsdbshard.TimeSpan{Min: 140, Max: 200}},
 			{Next: 3, Batches: []wire.Batch{{Timestamps: []int64{50, 300}}}, End: true},
 			{Next: 3, End: true},
 		}
-		w := &world{log: func(after uint64) *router.LogPart { return new(parts[after]) }, file: func(quorate.ReplicaSetID) error { return nil }}
+		w := &world{log: func(after uint64) *replicas.LogPart { return new(parts[after]) }, file: func(quorate.ReplicaSetID) error { return nil }}
 		w.sets(set(10, 0, metasvc.ReplicaSetOpen))
 		w.follow(t, "0", func() {})
 		if want := "file 10 <nil> {50 200}; at 11/10:2; rows; at 11/10:3; "; w.notes != want {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
@@ -66,7 +66,7 @@ func (r *reader) read(ctx context.Context) error {
 // a part would yield its newer samples before its older ones, and a Prometheus would reject those.
 // So the times begin at the oldest sample in the rest of the log. Parts that follow each other and
 // need a view are joined, so that this is done once after a restart.
-func (r *reader) next(ctx context.Context) (*router.LogPart, error) {
+func (r *reader) next(ctx context.Context) (*replicas.LogPart, error) {
 	c := &r.run.config
 	part, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, r.index())
 	if err != nil || part.Stored.Empty() {
@@ -88,7 +88,7 @@ func (r *reader) next(ctx context.Context) (*router.LogPart, error) {
 }
 
 // oldestOf returns the time of the oldest sample of a part, or math.MaxInt64 if it has none.
-func oldestOf(part *router.LogPart) int64 {
+func oldestOf(part *replicas.LogPart) int64 {
 	oldest := part.Stored.Min
 	for i := range part.Batches {
 		for _, times := range [][]int64{part.Batches[i].Timestamps, part.Batches[i].HistogramTimestamps} {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
-// Store reads and writes the rows of tenants. router.Router implements it.
+// Store reads and writes the rows of tenants.
 type Store interface {
 	Append(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error)
 	Querier(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)

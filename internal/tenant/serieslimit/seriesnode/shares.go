@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/peer"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
@@ -34,7 +34,7 @@ type Config struct {
 	Self     quorate.NodeID
 	Meta     *metanode.Service
 	Port     *peer.Port
-	Replicas *router.Replicas
+	Replicas *replicas.Registry
 	// Limits returns the limits of a tenant, and its current name.
 	Limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
 	// MemoryBytes is the memory that the process may use; 0 means no limit.

@@ -1,0 +1,99 @@
+package deleter
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/retry"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// CleanTombstones frees the space of a tenant's deleted samples, and returns when that
+// is done. Open sets rewrite their samples. Sealed sets are replaced, one after the
+// other, by new files without the deleted samples. Deleted samples of other tenants in
+// the same sets are freed too. The error is NotFound for an unknown tenant, and
+// otherwise Unavailable. Sets that were finished before an error stay so.
+func (d *Deleter) CleanTombstones(ctx context.Context, tenant quorate.TenantID) error {
+	record, m, err := d.meta.TenantMap(ctx, tenant)
+	if err != nil {
+		return err
+	}
+	shards, _ := d.router.ShardsFor(&record, m, math.MinInt64, math.MaxInt64)
+	for _, shard := range shards {
+		if err := d.cleanShard(ctx, m, shard, tenant); err != nil {
+			return fmt.Errorf("clean tombstones of shard %d of %v: %w", shard.Base.Shard, shard.Base.Bounds.Range, err)
+		}
+	}
+	return nil
+}
+
+func (d *Deleter) cleanShard(ctx context.Context, m *metasvc.Map, shard router.Shard, tenant quorate.TenantID) error {
+	if shard.Base.State == metasvc.ReplicaSetSealed && deletesOf(m, shard.Base.ID, tenant) {
+		return d.rewrite(ctx, shard.Base, shard.Overlay) // with what was deleted from the overlay
+	}
+	for _, set := range []*metasvc.ReplicaSet{shard.Base, shard.Overlay} {
+		if set == nil || set.State != metasvc.ReplicaSetOpen {
+			continue
+		}
+		if err := d.compactSet(ctx, set.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deletesOf reports whether the metadata has deletions of a tenant for a sealed set.
+func deletesOf(m *metasvc.Map, set quorate.ReplicaSetID, tenant quorate.TenantID) bool {
+	for _, d := range m.DeletionsOf(set) {
+		if d.Deletion.Tenant == tenant {
+			return true
+		}
+	}
+	return false
+}
+
+// rewrite replaces a sealed set by one without its deleted samples. It seals an overlay
+// over the set, which is empty unless there are late samples (PROTOCOL 15, 19). It
+// returns when the map shows that the base was replaced, or dropped with its bucket.
+func (d *Deleter) rewrite(ctx context.Context, sealed, there *metasvc.ReplicaSet) error {
+	var overlay quorate.ReplicaSetID
+	m, err := d.meta.AwaitMap(ctx, nil)
+	if err == nil {
+		err = retry.Do(ctx, func(ctx context.Context) error {
+			if m, err = d.meta.AwaitMap(ctx, nil); err != nil || isReplaced(m.Set(sealed.ID)) {
+				return err
+			}
+			overlay, err = d.askForSeal(ctx, sealed, there)
+			return err
+		})
+	}
+	for err == nil && !isReplaced(m.Set(sealed.ID)) {
+		if err := router.CheckUndisputed(m.Set(overlay)); err != nil {
+			return err
+		}
+		m, err = d.meta.AwaitMap(ctx, m)
+	}
+	return err
+}
+
+// isReplaced reports whether a sealed set was replaced by another one or dropped.
+func isReplaced(set *metasvc.ReplicaSet) bool {
+	return set == nil || set.State != metasvc.ReplicaSetSealed || set.Pending
+}
+
+// askForSeal opens an overlay over a sealed set, unless there is one, and requests that
+// it is sealed at once.
+func (d *Deleter) askForSeal(ctx context.Context, sealed, there *metasvc.ReplicaSet) (quorate.ReplicaSetID, error) {
+	overlay, err := d.router.EnsureOverlay(ctx, sealed, there)
+	if err != nil {
+		return 0, err
+	}
+	err = d.meta.RequestSeal(ctx, []quorate.ReplicaSetID{overlay.ID})
+	if quorate.KindOf(err) == quorate.Unavailable {
+		return 0, retry.Mark(err)
+	}
+	return overlay.ID, err
+}

@@ -1,0 +1,146 @@
+package layer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/exemplar"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/metadata"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/resultcache"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// Local is a view of a replica on this node.
+type Local struct {
+	view   replicas.View
+	engine *Engine
+}
+
+// Querier returns an empty querier if the tenant has no samples in the range.
+// Otherwise, queries for labels would return those of all series, whenever they had
+// samples.
+func (l Local) Querier(tenant quorate.TenantID, mint, maxt, oldest int64) (storage.Querier, error) {
+	reader := l.view.TenantIn(tenant, mint, maxt)
+	if has := reader.Meta(); has.MinTime > maxt || has.MaxTime <= max(mint, oldest) {
+		return storage.NoopQuerier(), nil
+	}
+	q, err := tsdb.NewBlockQuerier(reader, max(mint, oldest), maxt)
+	if err != nil {
+		return nil, err
+	}
+	return &maskedQuerier{Querier: q, oldest: oldest}, nil
+}
+
+// ChunkQuerier returns chunks that are encoded from the stored samples.
+func (l Local) ChunkQuerier(tenant quorate.TenantID, mint, maxt, oldest int64) (storage.ChunkQuerier, error) {
+	chunks, err := tsdb.NewBlockChunkQuerier(l.view.TenantIn(tenant, mint, maxt), max(mint, oldest), maxt)
+	if err != nil {
+		return nil, err
+	}
+	return &maskedChunkQuerier{ChunkQuerier: chunks, oldest: oldest}, nil
+}
+
+// Exemplars implements Layer.
+func (l Local) Exemplars(_ context.Context, tenant quorate.TenantID, start, end int64, matchers [][]*labels.Matcher) ([]exemplar.QueryResult, error) {
+	return l.view.Tenant(tenant).ExemplarQuerier().Select(start, end, matchers...)
+}
+
+// Metadata implements Layer.
+func (l Local) Metadata(_ context.Context, tenant quorate.TenantID, family string) (map[string]metadata.Metadata, error) {
+	return l.view.Tenant(tenant).Metadata(family)
+}
+
+// Stats implements Layer.
+func (l Local) Stats(_ context.Context, tenant quorate.TenantID, label string, limit int) (*tsdb.Stats, error) {
+	return l.view.Tenant(tenant).Stats(label, limit)
+}
+
+// AnySeries implements Layer.
+func (l Local) AnySeries(ctx context.Context, tenant quorate.TenantID, matchers []*labels.Matcher) (bool, error) {
+	return anySeries(ctx, l.view.Tenant(tenant), matchers)
+}
+
+// Release implements Layer.
+func (l Local) Release() { l.view.Close() }
+
+// anySeries reports whether a reader has a matching series.
+func anySeries(ctx context.Context, reader tsdbshard.TenantReader, matchers []*labels.Matcher) (some bool, err error) {
+	index, err := reader.Index()
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, index.Close()) }()
+	// PostingsForMatchers may reorder its matchers.
+	matching, err := tsdb.PostingsForMatchers(ctx, index, slices.Clone(matchers)...)
+	if err != nil {
+		return false, err
+	}
+	return matching.Next(), matching.Err()
+}
+
+// Count implements Layer.
+func (l Local) Count(ctx context.Context, tenant quorate.TenantID, q cardinality.Question) (*cardinality.Part, error) {
+	reader := l.view.Tenant(tenant)
+	counter, ok := reader.(tsdbshard.LabelCounter)
+	if !ok {
+		return nil, fmt.Errorf("count series: a view of type %T has no counts", l.view)
+	}
+	c := cardinality.NewCounter(q.Label, q.Limit)
+	series, err := counter.CountLabels(ctx, q.Matchers, c.Add)
+	if err != nil {
+		return nil, err
+	}
+	part := c.Part()
+	part.Series, part.Known = series, reader.NumSeries()
+	if has := reader.Meta(); has.MinTime < has.MaxTime {
+		part.MinTime, part.MaxTime = has.MinTime, has.MaxTime-1
+	}
+	return part, nil
+}
+
+// List implements Layer.
+func (l Local) List(ctx context.Context, tenant quorate.TenantID, hints *storage.SelectHints, matchers []*labels.Matcher) Lister {
+	return func(send func(*listing.Page) error) error {
+		return l.view.List(ctx, tenant, hints.Start, hints.End, matchers, l.engine.Workers, send)
+	}
+}
+
+// Evaluate evaluates a plan, except for the results that are cached.
+func (l Local) Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan, room kernel.Room) (*kernel.Result, error) {
+	return l.engine.Results.Evaluate(ctx, resultcache.Evaluation{
+		Tenant: tenant, View: l.view, Plan: plan, Room: room,
+		Run: func(part *kernel.Plan) (*kernel.Result, error) {
+			return l.view.Evaluate(ctx, tenant, part, l.engine.Workers, room)
+		},
+	})
+}
+
+// Select selects the series of a plan, for a caller that joins them with those of other layers.
+func (l Local) Select(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan) (*kernel.Evaluation, error) {
+	return l.view.Evaluation(ctx, tenant, plan)
+}
+
+// NeedsPrefetch implements Layer.
+func (l Local) NeedsPrefetch() bool {
+	view, sealed := l.view.(*tsdbshard.SealedView)
+	return sealed && view.NeedsPrefetch()
+}
+
+// Prefetch implements Layer.
+func (l Local) Prefetch(ctx context.Context, read tsdbshard.Prefetch) error {
+	if view, sealed := l.view.(*tsdbshard.SealedView); sealed && view.NeedsPrefetch() {
+		return view.Prefetch(ctx, read)
+	}
+	return nil
+}

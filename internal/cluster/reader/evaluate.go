@@ -1,0 +1,117 @@
+package reader
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/layer"
+	"github.com/quorate/quorate/internal/cluster/remoteread"
+	"github.com/quorate/quorate/internal/query/fanout"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/workers"
+)
+
+// Evaluate evaluates a plan over the views that the query has pinned. It is safe for concurrent use.
+func (q *querier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
+	e := &evaluation{querier: q}
+	// The room has the memory of the answer. What else was received is dropped, so the query may
+	// receive as much again.
+	defer func() { q.pinned.remoteBytes.Add(e.received.Load()) }()
+	answer, err := fanout.Evaluate(ctx, e, q.reader.engine.Workers, plan, room)
+	if err != nil {
+		e.Failed(ctx, err)
+		return nil, err
+	}
+	answer.Warnings.Merge(q.pinned.warnings)
+	return answer, nil
+}
+
+// Workers returns the cores of queries.
+func (q *querier) Workers() *workers.Pool { return q.reader.engine.Workers }
+
+// evaluation is the fanout.Storage of one plan.
+type evaluation struct {
+	*querier
+	received atomic.Int64 // what it has taken of pinned.remoteBytes
+}
+
+// Failed logs the error of a kernel. The query then reads samples instead, so no client sees it.
+// Unsupported plans, limits and unreachable nodes are no faults of a kernel.
+func (e *evaluation) Failed(ctx context.Context, err error) {
+	if errors.As(err, new(*workers.PanicError)) {
+		e.reader.engine.LogPanic(err)
+	} else if ctx.Err() == nil && !errors.Is(err, kernel.ErrNotTaken) && quorate.KindOf(err) == quorate.Internal {
+		e.reader.engine.Logger.Warn("a query kernel failed", "tenant_id", e.tenant, "err", err)
+	}
+}
+
+// earliest is before every sample, and far from an overflow.
+const earliest = -1 << 62
+
+// Shards describes the pinned shards.
+func (e *evaluation) Shards() []fanout.Shard {
+	all := make([]fanout.Shard, len(e.pinned.shards))
+	for i := range all {
+		s := &e.pinned.shards[i]
+		all[i] = fanout.Shard{
+			Bucket: s.bucket, Overlay: s.overlay != nil, Evaluates: true,
+			Time: kernel.Slice{After: max(s.times.Start, s.oldest, earliest) - 1, UpTo: s.times.End - 1},
+		}
+		if there, ok := s.base.(*remoteread.Layer); ok {
+			all[i].Node = there.Node()
+		}
+	}
+	return all
+}
+
+// local returns the base of a shard that Shards has described without a node.
+func (e *evaluation) local(shard int) layer.Local { return e.pinned.shards[shard].base.(layer.Local) }
+
+// EvaluateThere makes another node evaluate reads of the views that the query has there.
+func (e *evaluation) EvaluateThere(ctx context.Context, reads []fanout.Read, room kernel.Room) *workers.Ahead[*kernel.Result] {
+	all := make([]remoteread.Read, len(reads))
+	for i, read := range reads {
+		all[i] = remoteread.Read{Layer: e.pinned.shards[read.Shard].base.(*remoteread.Layer).Counted(&e.received), Plan: read.Plan}
+	}
+	return remoteread.Evaluate(ctx, e.tenant, all, room)
+}
+
+// Evaluate evaluates a read on this node.
+func (e *evaluation) Evaluate(ctx context.Context, read fanout.Read, room kernel.Room) (*kernel.Result, error) {
+	return e.local(read.Shard).Evaluate(ctx, e.tenant, read.Plan, room)
+}
+
+// Select selects the series of a read on this node.
+func (e *evaluation) Select(ctx context.Context, read fanout.Read) (*kernel.Evaluation, error) {
+	return e.local(read.Shard).Select(ctx, e.tenant, read.Plan)
+}
+
+// Querier reads all layers of some shards.
+func (e *evaluation) Querier(shards []int, mint, maxt int64) (storage.Querier, error) {
+	all := make([]*pinnedShard, len(shards))
+	for i, shard := range shards {
+		all[i] = e.counted(shard)
+	}
+	return querierOf(all, e.tenant, mint, maxt)
+}
+
+// OverlayQuerier reads the overlay of a shard.
+func (e *evaluation) OverlayQuerier(shard int, mint, maxt int64) (storage.Querier, error) {
+	s := e.counted(shard)
+	return s.overlay.Querier(e.tenant, mint, maxt, s.oldest)
+}
+
+// counted returns a copy of a shard that adds its bytes from other nodes to received.
+func (e *evaluation) counted(shard int) *pinnedShard {
+	s := e.pinned.shards[shard]
+	for _, l := range []*layer.Layer{&s.base, &s.overlay} {
+		if there, ok := (*l).(*remoteread.Layer); ok {
+			*l = there.Counted(&e.received)
+		}
+	}
+	return &s
+}

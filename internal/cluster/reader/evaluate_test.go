@@ -1,0 +1,324 @@
+package reader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/remoteread"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/plan"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/promql"
+)
+
+// Every way to evaluate a query gives the answer of Prometheus' engine over a plain list
+// of samples, at any moment of a history.
+func TestProtocol25KernelsEqualPrometheusEngine(t *testing.T) {
+	t.Parallel()
+	var engines, kernels agreement
+	engines.uncounted = true // the size of a histogram depends on its chunk
+	with := newStrictEngine(t, randomCauses)
+	without := engineOf(t, prometheus.NewRegistry(), true)
+	inHistories(t, 25, func(t *testing.T, h *history) {
+		for h.next(t) {
+			for range h.queries {
+				q := h.randomQuery()
+				plain := queryctx.WithoutCache(t.Context())
+				stored := q.run(plain, t, h.rig, without)
+				engines.compare(t, q, stored, q.over(plain, t, promql.ForTenant(h.model, h.tenant), without))
+				kernels.compare(t, q, with.run(plain, t, h.rig, q), stored)
+			}
+		}
+	})
+	taken := counterOf(t, with.registry, "quorate_query_evaluations_total", "kernels")
+	t.Logf("the engine and the model: %v", &engines)
+	t.Logf("kernels and the engine: %v; %d all by kernels", &kernels, taken)
+	if kernels.values < 1000 || taken < kernels.queries*2/3 {
+		t.Error("hardly anything was compared")
+	}
+}
+
+// counterOf returns a counter by its one label.
+func counterOf(t *testing.T, registry *prometheus.Registry, name, label string) int {
+	t.Helper()
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range families {
+		for _, m := range f.Metric {
+			if f.GetName() == name && m.Label[0].GetValue() == label {
+				return int(m.Counter.GetValue())
+			}
+		}
+	}
+	return 0
+}
+
+func engineOf(t *testing.T, registry *prometheus.Registry, withoutKernels bool) upstream.QueryEngine {
+	t.Helper()
+	api, err := promql.New(promql.Config{Queryable: new(suiteStore), Tenants: noTenants{}, Engine: promql.EngineConfig{WithoutKernels: withoutKernels}, Registerer: registry})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := api.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return api.Engine()
+}
+
+// noTenants are for engines that serve no requests.
+type noTenants struct{}
+
+func (noTenants) Tenant(context.Context, string, quorate.Consistency) (promql.Tenant, error) {
+	return promql.Tenant{}, nil
+}
+
+// query is an expression and its steps.
+type query struct {
+	text       string
+	start, end int64
+	step       int64
+}
+
+// evaluated is a result, and how many samples it took.
+type evaluated struct {
+	*upstream.Result
+	samples, read int64
+	narrowed      bool // one side of a join has read only the series that the other needs
+}
+
+func isNarrowed(query upstream.Query) bool {
+	var within func(*plan.Part) bool
+	within = func(p *plan.Part) bool {
+		return p != nil && (p.NarrowedBy != nil || slices.ContainsFunc(p.Inputs, within))
+	}
+	return within(query.(interface{ Explain() *plan.Part }).Explain())
+}
+
+func (q query) run(ctx context.Context, t *testing.T, r *rig, engine upstream.QueryEngine) evaluated {
+	t.Helper()
+	return q.over(ctx, t, promql.ForTenant(r, r.tenant), engine)
+}
+
+func (q query) over(ctx context.Context, t *testing.T, source storage.Queryable, engine upstream.QueryEngine) evaluated {
+	t.Helper()
+	query, err := engine.NewRangeQuery(ctx, source, nil, q.text, time.UnixMilli(q.start), time.UnixMilli(q.end), time.Duration(q.step)*time.Millisecond)
+	if q.start == q.end {
+		query, err = engine.NewInstantQuery(ctx, source, nil, q.text, time.UnixMilli(q.start))
+	}
+	if err != nil {
+		t.Fatal(q.text, err)
+	}
+	result := query.Exec(ctx)
+	samples := query.Stats().Samples
+	return evaluated{result, samples.TotalSamples, samples.SamplesRead, isNarrowed(query)}
+}
+
+// agreement counts what was compared.
+type agreement struct {
+	queries, errors, annotated, values, rounded int
+
+	uncounted bool // the numbers of samples may differ
+}
+
+func (a *agreement) String() string {
+	return fmt.Sprintf("%d queries, %d with an error, %d with annotations; %d values, %d of them other in the last bits of a sum",
+		a.queries, a.errors, a.annotated, a.values, a.rounded)
+}
+
+func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
+	t.Helper()
+	a.queries++
+	where := fmt.Sprintf("%s from %d to %d by %d", q.text, q.start, q.end, q.step)
+	if want.Err != nil || got.Err != nil {
+		a.errors++
+		if (got.Err == nil) != (want.Err == nil) { // which series an error names depends on their order
+			t.Fatalf("%s: error %v, want %v", where, got.Err, want.Err)
+		}
+		return
+	}
+	if len(want.Warnings) > 0 {
+		a.annotated++
+	}
+	said, expected := q.annotationsOf(got.Result), q.annotationsOf(want.Result)
+	if got.narrowed { // it has no annotations about the series that it did not read
+		expected = slices.DeleteFunc(expected, func(s string) bool { return !slices.Contains(said, s) })
+	}
+	if !slices.Equal(said, expected) {
+		t.Errorf("%s: annotations %q, want %q", where, said, expected)
+	}
+	if m, ok := got.Value.(upstream.Matrix); ok && m.ContainsSameLabelset() {
+		t.Fatalf("%s: a label set is there twice", where)
+	}
+	// Kernels read samples twice that windows on both sides of a border share, and none
+	// for what the result cache knows. For some functions Prometheus' engine reads
+	// histograms without their buckets. One side of a join may narrow the other.
+	narrowed := got.narrowed && got.samples <= want.samples
+	if !a.uncounted && !narrowed && !strings.Contains(q.text, "histogram_count") && (got.samples != want.samples || got.read < want.read) {
+		t.Errorf("%s: took %d samples and read %d, want %d and %d", where, got.samples, got.read, want.samples, want.read)
+	}
+	all := valuesOf(t, got.Result)
+	for key, w := range valuesOf(t, want.Result) {
+		g, ok := all[key]
+		delete(all, key)
+		a.values++
+		switch {
+		case !ok:
+			t.Fatalf("%s: nothing for %s, want %v", where, key, w)
+		case math.Float64bits(g) == math.Float64bits(w) || g != g && w != w:
+			continue
+		}
+		if g != w && !hasSum.MatchString(q.text) {
+			t.Fatalf("%s: %v for %s, want %v to the bit", where, g, key, w)
+		}
+		a.rounded++
+		size := max(math.Abs(g), math.Abs(w))
+		if strings.Contains(q.text, "stddev") { // of equal values it is what their order leaves
+			size = max(size, 1)
+		}
+		if near := math.Abs(g-w)/size <= 1e-9; !near && g != w { // NaN and Inf are near nothing
+			t.Fatalf("%s: %v for %s, want %v", where, g, key, w)
+		}
+	}
+	for key, g := range all {
+		t.Fatalf("%s: %v for %s, want nothing", where, g, key)
+	}
+}
+
+// hasSum matches expressions whose last bits depend on the order of additions.
+var hasSum = regexp.MustCompile(`\b((sum|avg|stddev|stdvar)[ (]|(sum|avg)_over_time)`)
+
+// annotationsOf returns the warnings and infos of a result as a client reads them.
+func (q query) annotationsOf(r *upstream.Result) []string {
+	warnings, infos := r.Warnings.AsStrings(q.text, 0, 0)
+	slices.Sort(warnings)
+	slices.Sort(infos)
+	all := slices.Concat(warnings, infos)
+	for i := range all {
+		all[i] = forcedSamples.ReplaceAllString(all[i], "")
+	}
+	return all
+}
+
+// forcedSamples is the count in the info that buckets were made monotonic. That of
+// Prometheus v0.315 doubles at every step, because the info is merged with itself.
+var forcedSamples = regexp.MustCompile(`over -?\d+ samples`)
+
+// addHistogram adds the values of a histogram.
+func addHistogram(all map[string]float64, of string, h *histogram.FloatHistogram) {
+	all[of+" sum"], all[of+" count"], all[of+" zero"] = h.Sum, h.Count, h.ZeroCount
+	for it := h.AllBucketIterator(); it.Next(); {
+		b := it.At()
+		all[fmt.Sprint(of, " up to ", b.Upper)] = b.Count
+	}
+}
+
+// valuesOf returns the values of a result by series and time.
+func valuesOf(t *testing.T, r *upstream.Result) map[string]float64 {
+	t.Helper()
+	all := make(map[string]float64)
+	switch v := r.Value.(type) {
+	case upstream.Vector:
+		for _, s := range v {
+			all[s.Metric.String()] = s.F
+			if s.H != nil {
+				addHistogram(all, s.Metric.String(), s.H)
+			}
+		}
+	case upstream.Matrix:
+		for _, s := range v {
+			for _, p := range s.Floats {
+				all[fmt.Sprint(s.Metric, " at ", p.T)] = p.F
+			}
+			for _, p := range s.Histograms {
+				addHistogram(all, fmt.Sprint(s.Metric, " at ", p.T), p.H)
+			}
+		}
+	case upstream.Scalar:
+		all["scalar"] = v.V
+	case upstream.String:
+	default:
+		t.Fatalf("a result of type %T", v)
+	}
+	return all
+}
+
+// A node of before native histograms would take their rows for empty ones.
+func TestNativeHistogramsGoOnlyToNodesThatReadThem(t *testing.T) {
+	r := newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(3, 3)), now.Truncate(time.Hour).UnixMilli())
+	r.write(t, r.coming)
+	plan := &kernel.Plan{
+		Matchers: []*labels.Matcher{named("latency")}, Start: at(-3600), End: at(0), Step: 60_000,
+		Function: kernel.Rate, Window: hour, Aggregation: kernel.Sum,
+	}
+	q, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer q.Close()
+	own := r.live.Peers
+	ask := func(l *remoteread.Layer, reads bool) *kernel.Result {
+		r.live.Peers = histogramReader{own, reads}
+		results := remoteread.Evaluate(t.Context(), r.tenant, []remoteread.Read{{Layer: l, Plan: plan}}, kernel.Room{MaxValues: 1e6})
+		defer results.Stop()
+		result, err := results.Next()
+		if err != nil && !errors.Is(err, kernel.NativeHistograms) {
+			t.Fatal(err)
+		}
+		return result
+	}
+	found := 0
+	for _, shard := range q.(*querier).pinned.shards {
+		l := shard.base.(*remoteread.Layer)
+		if result := ask(l, true); result == nil || !result.HasHistograms() {
+			continue
+		}
+		found++
+		if result := ask(l, false); result != nil {
+			t.Errorf("a node that reads no histograms is sent %+v", result)
+		}
+	}
+	if found == 0 {
+		t.Error("no shard has histograms")
+	}
+}
+
+// histogramReader asks for results as an older node does, which may not read histograms.
+type histogramReader struct {
+	router.Peers
+	reads bool
+}
+
+func (p histogramReader) Stream(ctx context.Context, to quorate.NodeID, method string, b []byte) (func() ([]byte, error), error) {
+	var m nodeproto.EvaluateRequest
+	if err := proto.Unmarshal(b, &m); err != nil {
+		return nil, err
+	}
+	m.Histograms, m.Packed = p.reads, false
+	b, err := proto.Marshal(&m)
+	if err != nil {
+		return nil, err
+	}
+	return p.Peers.Stream(ctx, to, method, b)
+}

@@ -1,0 +1,243 @@
+package reader
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testhistograms"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/promql"
+	"github.com/quorate/quorate/tsdbshard"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// Native histograms of all kinds give the answers of Prometheus' engine over its own chunks: from
+// memory, delta blocks, sealed files of the oldest and the newest format, and cold days.
+func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
+	t.Parallel()
+	rounds, queries := 2, 40
+	if os.Getenv("QUORATE_SOAK") == "1" {
+		rounds, queries = 50, 200
+	}
+	seen := agreement{uncounted: true}
+	with := newStrictEngine(t, causes{"native_histograms": histogramCauses})
+	without := engineOf(t, prometheus.NewRegistry(), true)
+	for round := range rounds {
+		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
+			h := &histogramHistory{history: newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(36, uint64(round))), now.Truncate(time.Hour).UnixMilli())}
+			for _, event := range []func(*testing.T){h.writeAll, h.flushAll, h.sealAll, h.changeSealed, h.cool} {
+				event(t)
+				for range queries {
+					q, ctx := h.histogramQuery(), pick(h.rng, t.Context(), queryctx.WithoutCache(t.Context()))
+					seen.compare(t, q, compacted(with.run(ctx, t, h.rig, q)), compacted(q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)))
+				}
+			}
+		})
+	}
+	taken := counterOf(t, with.registry, "quorate_query_evaluations_total", "kernels")
+	t.Logf("%v; %d all by kernels", &seen, taken)
+	if seen.values < 10*seen.queries || taken < seen.queries/2 {
+		t.Error("hardly anything was compared")
+	}
+}
+
+// Earlier releases have stored such histograms. Prometheus would add them for ever.
+func TestAStoredZeroThresholdOfNaNCountsAsZero(t *testing.T) {
+	t.Parallel()
+	h := &histogramHistory{history: newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), now.Truncate(time.Hour).UnixMilli())}
+	h.start -= hour
+	h.planShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + hour}, wire.ShardHashVersion, 2)
+	for s := range 4 {
+		ls, samples := labels.FromStrings("__name__", "m", "inst", fmt.Sprint(s)), testhistograms.Kind{Floats: s == 0, Observations: 3}.Series(h.rng, h.start, 20_000, 540)
+		_, err := h.model.Append(t.Context(), h.tenant, requestOfSamples(ls, samples))
+		require.NoError(t, err)
+		for _, sample := range samples[100*s:] {
+			if s == 0 {
+				sample.FH.ZeroThreshold = math.NaN()
+			} else {
+				sample.H.ZeroThreshold = math.NaN()
+			}
+		}
+		_, err = h.Append(t.Context(), h.tenant, requestOfSamples(ls, samples))
+		require.NoError(t, err)
+	}
+	seen, with, without := agreement{uncounted: true}, engineOf(t, prometheus.NewRegistry(), false), engineOf(t, prometheus.NewRegistry(), true)
+	for _, event := range []func(*testing.T){func(*testing.T) {}, h.flushAll, h.sealAll} {
+		event(t)
+		for _, text := range []string{"rate(m[5m])", "sum(increase(m[2h]))", "histogram_count(rate(m[2h]))", "sum(m)", "irate(m[5m])", "sum_over_time(m[1m])", "rate(m[5m]) + rate(m[9m])"} {
+			q := query{text: text, start: h.start, end: h.start + 3*hour, step: hour / 3}
+			want := compacted(q.over(t.Context(), t, promql.ForTenant(h.model, h.tenant), without))
+			require.NoError(t, want.Err)
+			seen.compare(t, q, compacted(q.run(t.Context(), t, h.rig, with)), want)
+			seen.compare(t, q, compacted(q.run(t.Context(), t, h.rig, without)), want)
+		}
+	}
+	require.Positive(t, seen.values)
+}
+
+// compacted removes empty buckets, which depend on chunks and which no client sees.
+func compacted(e evaluated) evaluated {
+	switch v := e.Value.(type) {
+	case upstream.Vector:
+		for i := range v {
+			if v[i].H != nil {
+				v[i].H = v[i].H.Copy().Compact(0)
+			}
+		}
+	case upstream.Matrix:
+		for _, s := range v {
+			for i, p := range s.Histograms {
+				s.Histograms[i].H = p.H.Copy().Compact(0)
+			}
+		}
+	}
+	return e
+}
+
+// histogramHistory has three past buckets, each of which stands for a day.
+type histogramHistory struct {
+	*history
+	late []*wire.WriteRequest
+}
+
+var histogramMetrics = []string{"usual", "custom", "rescaled", "any"}
+
+func (h *histogramHistory) writeAll(t *testing.T) {
+	h.start -= hour
+	h.planShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + hour}, wire.ShardHashVersion, 2)
+	for s := range 16 {
+		name, kind := histogramMetrics[s/4], testhistograms.Any(h.rng)
+		kind.Huge = false // Prometheus then rounds, and finds false resets where its chunks begin
+		if name != "any" {
+			kind.Gauge, kind.Odd, kind.Custom, kind.Rescales = false, false, name == "custom", name == "rescaled"
+		}
+		if !kind.Odd && s%4 == 3 { // from 128 observations on, a bucket is above 2^53 and still exact
+			kind.Shift, kind.Observations = 46, 60
+		}
+		ls := labels.FromStrings("__name__", name, "inst", fmt.Sprint(s%4), "job", fmt.Sprint(s%2))
+		skipped, interval := pick(h.rng, 0, h.rng.Int64N(hour)), pick[int64](h.rng, 12_000, 30_000)
+		samples := kind.Series(h.rng, h.start+skipped, interval, int((3*hour-2*skipped)/interval))
+		late := h.rng.IntN(len(samples))
+		h.send(t, requestOfSamples(ls, samples[:late]), requestOfSamples(ls, samples[late+1:]))
+		if in := requestOfSamples(ls, samples[late:late+1]); s%4 == 0 {
+			h.late = append(h.late, in)
+		} else if s%4 == 1 {
+			h.send(t, in)
+		}
+	}
+}
+
+func requestOfSamples(ls labels.Labels, samples []chunk.Sample) *wire.WriteRequest {
+	in := (&sent{metrics: []metric{{labels: ls}}}).request()
+	for _, s := range samples {
+		switch {
+		case s.H != nil:
+			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: s.T, Encoded: wire.AppendHistogram(nil, s.H)})
+		case s.FH != nil:
+			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: s.T, Encoded: wire.AppendFloatHistogram(nil, s.FH)})
+		default:
+			in.Timestamps, in.Values = append(in.Timestamps, s.T), append(in.Values, s.V)
+		}
+	}
+	in.Series[0].FloatEnd, in.Series[0].HistogramEnd = uint32(len(in.Values)), uint32(len(in.Histograms))
+	return in
+}
+
+func (h *histogramHistory) send(t *testing.T, requests ...*wire.WriteRequest) {
+	for _, in := range requests {
+		_, err := h.model.Append(t.Context(), h.tenant, in)
+		require.NoError(t, err)
+		_, err = h.Append(t.Context(), h.tenant, in)
+		require.NoError(t, err)
+	}
+}
+
+func (h *histogramHistory) eachBucket(t *testing.T, do func(*testing.T)) {
+	for i := range int64(3) {
+		h.touched.t = h.start + i*hour
+		do(t)
+	}
+}
+
+func (h *histogramHistory) flushAll(t *testing.T) { h.eachBucket(t, h.flush) }
+func (h *histogramHistory) sealAll(t *testing.T)  { h.eachBucket(t, h.sealBucket) }
+
+func (h *histogramHistory) changeSealed(t *testing.T) {
+	from := h.start + h.rng.Int64N(2*hour)
+	h.delete(t, from, from+h.rng.Int64N(hour), labels.MustNewMatcher(labels.MatchEqual, "inst", "2"))
+	h.send(t, h.late...)
+	h.awaitKeeper(t)
+}
+
+// archivedFile stands for an object of an archive.
+type archivedFile struct{ durable.File }
+
+func (archivedFile) Reachable() error                                     { return nil }
+func (archivedFile) Prefetch(context.Context, []durable.Range, int) error { return nil }
+func (archivedFile) Cached() bool                                         { return false }
+func (archivedFile) Forget()                                              {}
+func (archivedFile) Close() error                                         { return nil }
+
+// cool merges the overlays, and reads all sealed sets as cold ones.
+func (h *histogramHistory) cool(t *testing.T) {
+	h.sealAll(t)
+	h.eachBucket(t, func(t *testing.T) {
+		for _, set := range h.client.Map().Bucket(1, h.touched.t).Sets {
+			cfg := h.shardConfig(set.ID)
+			f, err := cfg.Disk.Open(filepath.Join(cfg.Dir, tsdbshard.SealedFileName(set.Sealed.File)))
+			require.NoError(t, err)
+			t.Cleanup(func() { f.Close() })
+			cfg.Dir, cfg.Remote = t.TempDir(), func(tsdbshard.FileInfo) durable.RemoteFile { return archivedFile{f} }
+			cold, err := tsdbshard.OpenRemote(cfg, set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+			require.NoError(t, err)
+			t.Cleanup(func() { cold.Close() })
+			h.home(set).Add(replicas.NewSealed(set.ID, cold))
+		}
+	})
+}
+
+// histogramCauses matches odd histograms, other functions than rate and increase, products and plain selectors.
+const histogramCauses = `any|delta|irate|resets|_over_time|\* 2|^[^[]*$`
+
+func (h *histogramHistory) histogramQuery() query {
+	rng := h.rng
+	q := query{step: pick(rng, 30_000, 123_456, hour/4, hour), end: h.start + rng.Int64N(3*hour+hour/2)}
+	unit := pick(rng, 1, 6000, hour) // so that windows end at samples and at buckets
+	q.end = (q.end + unit - 1) / unit * unit
+	q.start = q.end - q.step*pick(rng, 0, rng.Int64N(6))
+	name := pick(rng, histogramMetrics...)
+	selector := name + pick(rng, "", `{job="1"}`, fmt.Sprintf(`{inst="%d"}`, rng.IntN(4)))
+	function := pick(rng, "rate", "increase")
+	if rng.IntN(8) == 0 {
+		function = pick(rng, "delta", "irate", "resets", "last_over_time", "count_over_time")
+	}
+	forms := []string{"$", "$", "histogram_count($)", "histogram_sum($) > 0.1", "max(histogram_avg($))", "histogram_count($ * 2)", "sum by (job) (histogram_count($))"}
+	if name != "any" { // Prometheus' sum of odd histograms depends on their order
+		forms = append(forms, "sum($)", "sum by (job) ($)", "histogram_count(sum($))", "histogram_sum(sum by (job) ($))", "histogram_fraction(0, 0.05, sum($))")
+	}
+	if function == "rate" {
+		forms = append(forms, "histogram_quantile(0.9, $)")
+	}
+	call := fmt.Sprintf("%s(%s[%s]%s)", function, selector, pick(rng, "40s", "5m", "20m", "1h", "130m", "4h"), pick(rng, "", "", " offset 7m"))
+	if rng.IntN(20) == 0 {
+		call = selector
+	}
+	q.text = strings.ReplaceAll(pick(rng, forms...), "$", call)
+	return q
+}

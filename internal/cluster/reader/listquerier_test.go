@@ -1,0 +1,181 @@
+package reader
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/queryctx"
+)
+
+// variable is what a dashboard asks to fill a menu.
+type variable struct {
+	start, end int64
+	limit      int
+	matcher    *labels.Matcher
+}
+
+// lists are the answers to a variable.
+type lists struct{ names, insts, jobs, series []string }
+
+// read lists series by Select, unless the querier lists them itself.
+func (v variable) read(t testing.TB, q storage.Querier) (l lists) {
+	t.Helper()
+	var err error
+	limit, times := &storage.LabelHints{Limit: v.limit}, &storage.SelectHints{Start: v.start, End: v.end, Func: "series"}
+	l.names, _, err = q.LabelNames(t.Context(), limit, v.matcher)
+	require.NoError(t, err)
+	l.insts, _, err = q.LabelValues(t.Context(), "inst", limit, v.matcher)
+	require.NoError(t, err)
+	l.jobs, _, err = q.LabelValues(t.Context(), "job", limit, v.matcher)
+	require.NoError(t, err)
+	collect := func(page *listing.Page) error {
+		start := 0
+		for _, end := range page.Ends {
+			l.series, start = append(l.series, string(page.Text[start:end])), end+1
+		}
+		return nil
+	}
+	switch q := q.(type) {
+	case *listQuerier:
+		_, err = q.List(t.Context(), times, [][]*labels.Matcher{{v.matcher}}, collect)
+	case *querier:
+		_, err = q.List(t.Context(), times, [][]*labels.Matcher{{v.matcher}}, collect)
+	default:
+		err = listing.Send(q.Select(t.Context(), true, times, v.matcher), collect)
+	}
+	require.NoError(t, err)
+	slices.Sort(l.series)
+	return l
+}
+
+func (v variable) open(ctx context.Context, t testing.TB, r *rig) storage.Querier {
+	t.Helper()
+	q, err := r.Querier(ctx, r.tenant, v.start, v.end)
+	require.NoError(t, err)
+	return q
+}
+
+// check compares the lists with Prometheus' merge of all shards. It returns how many periods were not pinned.
+func (v variable) check(t *testing.T, r *rig) (cached int) {
+	t.Helper()
+	plain, q := v.open(t.Context(), t, r), v.open(queryctx.ForLists(t.Context()), t, r)
+	defer plain.Close()
+	defer q.Close()
+	merged, err := plain.(*querier).shards()
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprint(v.read(t, merged)), fmt.Sprint(v.read(t, q)), "%+v", v)
+	if q, ok := q.(*listQuerier); ok {
+		return 1 + len(q.periods) - len(q.queriers())
+	}
+	return 0
+}
+
+func TestProtocol26ListsWithTheResultCacheAreThoseWithout(t *testing.T) {
+	t.Parallel()
+	for round := range 3 {
+		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
+			h := newLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(26, uint64(round))))
+			if round == 2 {
+				h.lists.bytes = 1 // all after the first page is sorted, not remembered
+			}
+			var variables []variable
+			for _, matcher := range []*labels.Matcher{named("m_total"), named("info"), named("none"), labels.MustNewMatcher(labels.MatchRegexp, "inst", "1.*")} {
+				for _, limit := range []int{2, 0} {
+					variables = append(variables, variable{h.start, h.end + hour, limit, matcher}, variable{h.start + h.rng.Int64N(5*hour), h.end - h.rng.Int64N(5*hour), limit, matcher})
+				}
+			}
+			lateSeries := func(t *testing.T) {
+				t.Helper()
+				for i := range 3 {
+					h.mustWrite(t, metric{labels.FromStrings("__name__", "m_total", "inst", fmt.Sprint(100+i), "late", "yes"), []float{{h.someTime(), 1}}})
+				}
+			}
+			deleteSeries := func(t *testing.T) {
+				t.Helper()
+				h.mustDelete(t, h.start, h.end, labels.MustNewMatcher(labels.MatchEqual, "inst", "1"))
+				h.awaitKeeper(t)
+			}
+			for _, event := range []func(*testing.T){h.sealMost, deleteSeries, h.clean, lateSeries, h.sealMost, h.cut, h.hideOldest} {
+				event(t)
+				cached := 0
+				for _, v := range slices.Repeat(variables, 2) {
+					cached += v.check(t, h.rig)
+				}
+				require.Positive(t, cached)
+			}
+		})
+	}
+}
+
+// rigOfSealedHours has two sealed buckets with some series each.
+func rigOfSealedHours(t testing.TB, series int) (*rig, variable) {
+	t.Helper()
+	r, start := newRig(t), now.Truncate(time.Hour).UnixMilli()-2*hour
+	r.keep(t)
+	for from := start; from < start+2*hour; from += hour {
+		var all []metric
+		for i := range series {
+			all = append(all, metric{labels.FromStrings("__name__", "m", "inst", fmt.Sprint(i)), []float{{from + 1, 1}}})
+		}
+		r.mustWrite(t, all...)
+		r.seal(t, from)
+	}
+	return r, variable{start: start, end: at(0), matcher: named("m")}
+}
+
+func TestOnlyThePeriodThatChangesIsReadAgain(t *testing.T) {
+	r := newRig(t)
+	r.planAround1970(t)
+	r.keep(t)
+	for _, ts := range []int64{1, at(-3600)} {
+		r.mustWrite(t, metric{labels.FromStrings("__name__", "m", "inst", fmt.Sprint(ts)), []float{{ts, 1}}})
+		r.seal(t, ts)
+	}
+	v := variable{start: 0, end: at(0), matcher: named("m")}
+	require.Zero(t, v.check(t, r))
+	require.Equal(t, 2, v.check(t, r))
+	r.mustDelete(t, 0, 1, named("m"))
+	require.Equal(t, 1, v.check(t, r))
+}
+
+func TestAPeriodThatChangesBeforeItIsPinnedIsNotCached(t *testing.T) {
+	r, v := rigOfSealedHours(t, 1)
+	first, second := v.open(queryctx.ForLists(t.Context()), t, r), v.open(queryctx.ForLists(t.Context()), t, r)
+	defer first.Close()
+	defer second.Close()
+	r.mustWrite(t, metric{labels.FromStrings("__name__", "m", "inst", "late"), []float{{v.start + 2, 1}}})
+	require.Equal(t, []string{"0", "late"}, v.read(t, first).insts)
+	r.mustWrite(t, metric{labels.FromStrings("__name__", "m", "inst", "later"), []float{{v.start + 2, 1}}})
+	require.Equal(t, []string{"0", "late", "later"}, v.read(t, second).insts)
+}
+
+func TestAListOfSeriesThatWasCutShortIsNotCached(t *testing.T) {
+	r, v := rigOfSealedHours(t, 100)
+	q := v.open(queryctx.ForLists(t.Context()), t, r).(*listQuerier)
+	defer q.Close()
+	_, err := q.List(t.Context(), &storage.SelectHints{Start: v.start, End: v.end}, [][]*labels.Matcher{{v.matcher}}, func(*listing.Page) error { return context.Canceled })
+	require.ErrorIs(t, err, context.Canceled)
+	require.Len(t, v.read(t, q).series, 100)
+}
+
+func BenchmarkVariables(b *testing.B) {
+	r, v := rigOfSealedHours(b, 1000)
+	for name, ctx := range map[string]context.Context{"cached": b.Context(), "uncached": queryctx.WithoutCache(b.Context())} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				q := v.open(queryctx.ForLists(ctx), b, r)
+				v.read(b, q)
+				require.NoError(b, q.Close())
+			}
+		})
+	}
+}

@@ -1,0 +1,94 @@
+package reader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Where there is no room for late samples, a sender of fresh ones gets on. An import
+// comes again, and so does a sender that lags behind, whose samples are lost otherwise.
+func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		backfill   bool
+		newest     int64
+		elsewhere  int64 // the newest sample of the whole request
+		comesAgain bool
+	}{
+		"a Prometheus":                  {false, -10, 0, false},
+		"a Prometheus that lags behind": {false, -600, 0, true},
+		"a part of a large request":     {false, -600, at(-10), false},
+		"an import":                     {true, -10, 0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, func(c *metasvc.ClientConfig) { c.MaxOverlays, c.RoomTimeout = 1, time.Millisecond })
+			r.keep(t)
+			var both []metric // series of both shards
+			for i := range 20 {
+				both = append(both, metric{labels.FromStrings("__name__", "m", "i", fmt.Sprintf("%02d", i)), []float{{at(-3600), 1}, {at(c.newest), 2}}})
+			}
+			r.seal(t, at(-3600))
+			in := (&sent{metrics: both}).request()
+			in.Backfill, in.Newest = c.backfill, c.elsewhere
+			result, err := r.Append(t.Context(), r.tenant, in)
+			late := result.Floats - len(both)
+			if late <= 0 || late >= len(both) {
+				t.Errorf("%d rows are stored; want the %d current ones and the late ones of one shard", result.Floats, len(both))
+			}
+			var e *quorate.Error
+			if c.comesAgain {
+				if !errors.As(err, &e) || e.Kind != quorate.Unavailable || e.RetryAfter <= 0 || result.Refused != 0 {
+					t.Errorf("got %+v, %v; want Unavailable, with a time to retry after", result, err)
+				}
+			} else if quorate.KindOf(err) != quorate.Invalid || result.Refused != len(both)-late || !strings.Contains(err.Error(), "1 overlays are open already") || !strings.Contains(err.Error(), "quorate import") {
+				t.Errorf("got %+v, %v; want the late rows of the other shard refused, with the way to send them", result, err)
+			}
+			if got := len(r.read(t, named("m"))); got != len(both) {
+				t.Errorf("%d series are read, want %d", got, len(both))
+			}
+		})
+	}
+}
+
+// countingMeta counts the buckets that it is asked for, and makes none.
+type countingMeta struct {
+	fullMeta
+	asked atomic.Int32
+}
+
+func (m *countingMeta) EnsureBucket(context.Context, quorate.PolicyID, int64) (*metasvc.Bucket, error) {
+	m.asked.Add(1)
+	return nil, errors.New("there is none")
+}
+
+func TestAnExemplarOpensNoBucket(t *testing.T) {
+	r := newRig(t)
+	r.keep(t)
+	meta := &countingMeta{fullMeta: r.live.fullMeta}
+	r.live.fullMeta = meta
+	r.mustWrite(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}}})
+	r.seal(t, at(-3600))
+	in := (&sent{metrics: []metric{{labels.FromStrings("__name__", "m"), []float{{at(-10), 2}}}}}).request()
+	in.Exemplars = []wire.RequestExemplar{{Timestamp: at(-24 * 3600)}, {Timestamp: at(-3600)}, {Timestamp: at(-10)}}
+	in.Series[0].ExemplarEnd = 3
+	result, err := r.Append(t.Context(), r.tenant, in)
+	if err != nil || result.Floats != 1 || result.Exemplars != 1 || result.RefusedExemplars != 2 || meta.asked.Load() != 0 {
+		t.Errorf("got %+v, %v, with %d buckets asked for; want the sample and its exemplar stored, the others dropped", result, err, meta.asked.Load())
+	}
+	if n := r.metric(t, "refused_exemplars_total", "no_bucket"); n != 2 {
+		t.Errorf("%v exemplars are counted, want 2", n)
+	}
+	if layers := r.client.Map().Bucket(1, at(-3600)).Overlays; layers[0] != nil || layers[1] != nil {
+		t.Error("an exemplar opened an overlay")
+	}
+}

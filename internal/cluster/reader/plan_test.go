@@ -1,0 +1,86 @@
+package reader
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/promql"
+)
+
+// The plan gives the values, errors and annotations of Prometheus' engine over a plain list of samples.
+func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
+	t.Parallel()
+	rounds, queries := 2, 1000
+	if os.Getenv("QUORATE_SOAK") == "1" {
+		rounds, queries = 20, 5000
+	}
+	with := newStrictEngine(t, causes{
+		"native_histograms": `latency`,
+		"modifier":          `@`,
+		"function":          `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,
+	})
+	without := engineOf(t, prometheus.NewRegistry(), true)
+	seen := agreement{uncounted: true}
+	for round := range rounds {
+		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
+			h := newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(35, uint64(round))), now.Truncate(time.Hour).UnixMilli())
+			for samples := range slices.Chunk(churningPods(h.rng, h.start, h.start+2*hour), 2000) {
+				h.write(t, samples)
+			}
+			h.touched = h.written[0]
+			h.sealBucket(t)
+			for i := range queries {
+				q, ctx := nestedQuery(rand.New(rand.NewPCG(uint64(round), uint64(i))), h.start), t.Context()
+				if i%2 == 0 {
+					ctx = queryctx.WithoutCache(ctx)
+				}
+				got, want := with.run(ctx, t, h.rig, q), q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)
+				if seen.compare(t, q, got, want); want.Err != nil {
+					require.Equal(t, labelSets.ReplaceAllString(want.Err.Error(), ""), labelSets.ReplaceAllString(got.Err.Error(), ""), "%+v", q)
+				}
+			}
+		})
+	}
+	succeeded := seen.queries - seen.errors
+	t.Logf("%v; %d of %d that succeeded had a fallback; of all: %v", &seen, with.fellBack, succeeded, with.fallbacks)
+	require.Greater(t, succeeded, seen.queries*2/3)
+	require.LessOrEqual(t, with.fellBack, succeeded/20)
+}
+
+// labelSets are those in an error. Which of several duplicates it names depends on their order.
+var labelSets = regexp.MustCompile(`\{.*\}`)
+
+// A narrowed join reads few samples, and still fails for duplicates without a partner, wherever they are.
+func TestANarrowedJoinFindsDuplicatesInTheIndex(t *testing.T) {
+	t.Parallel()
+	h := newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), now.Truncate(time.Hour).UnixMilli())
+	border, engine := h.start+hour, engineOf(t, prometheus.NewRegistry(), false)
+	write := func(name string, pod int, node string, at int64) {
+		h.mustWrite(t, metric{labels.FromStrings("__name__", name, "pod", fmt.Sprint(pod), "node", node), []float{{at, 1}}})
+	}
+	for pod := range 8 {
+		write("info", pod, "a", border-1000)
+		write("info", pod/2, "a", border+int64(pod))
+	}
+	write("used", 1, "a", border)
+	h.touched.t = h.start
+	h.sealBucket(t)
+	write("info", 2, "a", border-500) // into an overlay
+	q := query{text: `used{pod="1"} * on (pod) group_left info`, start: border + 1000, end: border + 1000}
+	got := q.run(t.Context(), t, h.rig, engine)
+	require.NoError(t, got.Err)
+	require.EqualValues(t, 2, got.samples)
+
+	write("info", 7, "b", border)
+	require.ErrorContains(t, q.run(t.Context(), t, h.rig, engine).Err, `found duplicate series for the match group {pod="7"}`)
+}

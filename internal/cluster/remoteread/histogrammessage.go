@@ -1,0 +1,56 @@
+package remoteread
+
+import (
+	"fmt"
+
+	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// histogramMessages returns the native histograms of a row.
+func histogramMessages(all []kernel.HistogramSum) (messages []*nodeproto.HistogramSum) {
+	encode := func(h *histogram.FloatHistogram) []byte {
+		if h == nil {
+			return nil
+		}
+		return wire.AppendFloatHistogram(nil, h)
+	}
+	for step, h := range all {
+		if h.Sum == nil && !h.Odd {
+			continue
+		}
+		m := &nodeproto.HistogramSum{Step: uint32(step), Sum: encode(h.Sum), Carry: encode(h.Carry), Odd: h.Odd}
+		messages = append(messages, m)
+	}
+	return messages
+}
+
+// readHistograms reads the histograms of a row of so many steps.
+func readHistograms(messages []*nodeproto.HistogramSum, steps int) ([]kernel.HistogramSum, error) {
+	if len(messages) == 0 {
+		return nil, nil
+	}
+	all := make([]kernel.HistogramSum, steps)
+	for _, m := range messages {
+		if int64(m.GetStep()) >= int64(steps) {
+			return nil, fmt.Errorf("%w: a histogram at step %d of %d", router.ErrMessage, m.GetStep(), steps)
+		}
+		s := &all[m.GetStep()]
+		s.Odd = m.GetOdd()
+		for of, b := range map[**histogram.FloatHistogram][]byte{&s.Sum: m.GetSum(), &s.Carry: m.GetCarry()} {
+			if len(b) == 0 {
+				continue
+			}
+			_, h, err := wire.DecodeHistogram(b)
+			if err != nil || h == nil {
+				return nil, fmt.Errorf("%w: a histogram that is none of floats: %w", router.ErrMessage, err)
+			}
+			*of = h
+		}
+	}
+	return all, nil
+}

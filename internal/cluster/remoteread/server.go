@@ -1,0 +1,69 @@
+package remoteread
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/cluster/layer"
+	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// Views pins views of this node's replicas. *replicas.Registry implements it.
+type Views interface {
+	Pin(ctx context.Context, set quorate.ReplicaSetID, mode replicas.PinMode, deletions []wire.NumberedDeletion) (replicas.View, replicas.Lag, error)
+}
+
+// Config configures a Server.
+type Config struct {
+	Router   *router.Router
+	Replicas Views
+	Engine   *layer.Engine
+	// MaxBytes returns the bound of all results that are being computed for other nodes.
+	MaxBytes func() int64
+	// Registerer registers the metrics; nil means that they are not exported.
+	Registerer prometheus.Registerer
+}
+
+// Server answers the reads of other nodes. It is safe for concurrent use.
+type Server struct {
+	router      *router.Router
+	replicas    Views
+	engine      *layer.Engine
+	maxBytes    func() int64
+	served      *servedViews
+	servedBytes atomic.Int64 // of the results that are being computed
+}
+
+// NewServer returns a Server. The caller closes it.
+func NewServer(c Config) *Server {
+	set := new(instruments.Set)
+	views := set.Gauge("quorate_router_served_views", "Views of this node's replicas that queries of other nodes have pinned.")
+	if c.Registerer != nil {
+		c.Registerer.MustRegister(*set...)
+	}
+	return &Server{router: c.Router, replicas: c.Replicas, engine: c.Engine, maxBytes: c.MaxBytes, served: newServedViews(views)}
+}
+
+// Register registers the handlers of all reads.
+func (s *Server) Register(h router.Handlers) {
+	h.HandleStream(router.MethodPin, s.handlePin)
+	h.HandleStream(router.MethodSelect, s.handleSelect)
+	h.HandleStream(router.MethodEvaluate, s.handleEvaluate)
+	h.HandleStream(router.MethodList, s.handleList)
+	h.HandleStream(router.MethodLabels, s.handleLabels)
+	h.HandleStream(router.MethodExemplars, s.handleExemplars)
+	h.Handle(router.MethodMetadata, nodeproto.Answer(s.handleMetadata))
+	h.Handle(router.MethodStats, nodeproto.Answer(s.handleStats))
+	h.Handle(router.MethodCount, nodeproto.Answer(s.handleCount))
+}
+
+// Close ends the views that other nodes have pinned. Call it before the replicas are closed. It may
+// be called again.
+func (s *Server) Close() { s.served.close() }

@@ -1,0 +1,249 @@
+package replicas
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/retry"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard"
+)
+
+// Meta is the part of the metadata client that a leader needs.
+type Meta interface {
+	// Map returns the newest map, which may not be current.
+	Map() *metasvc.Map
+	// MapCurrent reports whether the map lease is valid (PROTOCOL 7).
+	MapCurrent() bool
+	// ConfirmBounds asks the metadata leader for a set's bounds version.
+	ConfirmBounds(ctx context.Context, set quorate.ReplicaSetID) (quorate.BoundsVersion, error)
+}
+
+// Replica is the replica of one ReplicaSet on this node. An open replica is a Raft
+// group and the shard that the group's log builds. A sealed replica is the set's
+// canonical file, without Raft.
+type Replica struct {
+	set   quorate.ReplicaSetID
+	group *raftset.Group
+	shard *tsdbshard.Shard
+	meta  Meta
+
+	// sealed is set instead of the three fields above.
+	sealed *tsdbshard.Sealed
+
+	// admit is called before each proposal. Nil admits all.
+	admit func() error
+	// series limits the tenants' series. Nil admits all.
+	series   *serieslimit.Keeper
+	capacity capacity
+	// noMemory is when new series were last rejected for lack of memory, or nil.
+	noMemory atomic.Pointer[time.Time]
+
+	// fenced is the term in which this replica, as leader, has confirmed its bounds
+	// with the metadata service (PROTOCOL 6).
+	fenced atomic.Uint64
+	opened time.Time
+}
+
+// NewOpen returns an open replica, made of a group and its shard.
+func NewOpen(set quorate.ReplicaSetID, group *raftset.Group, shard *tsdbshard.Shard, meta Meta) *Replica {
+	return &Replica{set: set, group: group, shard: shard, meta: meta, opened: time.Now(), capacity: capacity{limit: tsdbshard.Capacity()}}
+}
+
+// AdmitBy sets a function that can refuse writes and deletions before they are
+// proposed, for example because the disk is full. It is called only while this replica
+// leads. Its error is the reason. AdmitBy must be called before the replica is added to
+// the Registry.
+func (r *Replica) AdmitBy(admit func() error) { r.admit = admit }
+
+// Temporary marks an error of the function given to AdmitBy, so that the request is retried within its deadline.
+func Temporary(err error) error { return retry.Mark(err) }
+
+// LimitSeries sets the keeper of the tenants' limits of active series. It must be called
+// before the replica is added to the Registry.
+func (r *Replica) LimitSeries(keeper *serieslimit.Keeper) { r.series = keeper }
+
+// NewSealed returns a sealed replica, made of the set's canonical file. It takes
+// no writes.
+func NewSealed(set quorate.ReplicaSetID, sealed *tsdbshard.Sealed) *Replica {
+	return &Replica{set: set, sealed: sealed}
+}
+
+// Set returns the ReplicaSet of the replica.
+func (r *Replica) Set() quorate.ReplicaSetID { return r.set }
+
+// ID returns the ID of an open replica, or 0 for a sealed one.
+func (r *Replica) ID() quorate.ReplicaID {
+	if r.group == nil {
+		return 0
+	}
+	return r.group.Replica()
+}
+
+// Shard returns an open replica's state machine, or nil for a sealed one.
+func (r *Replica) Shard() *tsdbshard.Shard { return r.shard }
+
+// Group returns an open replica's Raft group, or nil for a sealed one.
+func (r *Replica) Group() *raftset.Group { return r.group }
+
+// Sealed returns a sealed replica's file, or nil for an open one.
+func (r *Replica) Sealed() *tsdbshard.Sealed { return r.sealed }
+
+// Write proposes one encoded batch and returns the result of Apply. This replica must
+// be the leader. The caller may reuse the batch's memory after Write returns.
+func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, error) {
+	if r.takesNothing() {
+		return &wire.BatchResult{Status: wire.BatchSealed}, nil
+	}
+	if term, leads := r.group.Leadership(); leads && r.series != nil {
+		admission, err := r.series.Admit(ctx, r.set, term, limitedShard{r.shard}, batch)
+		if err != nil {
+			return nil, retry.Mark(fmt.Errorf("set %v: %w", r.set, err))
+		}
+		if admission.NoMemory != "" {
+			r.noteNoMemory()
+		}
+		if len(admission.Excess) > 0 {
+			return &wire.BatchResult{
+				Status: wire.BatchTooManySeries, Excess: admission.Excess, SeriesLimit: admission.Limit, PerMetric: admission.PerMetric,
+				NoMemory: admission.NoMemory, MemoryComes: admission.MemoryComes,
+			}, nil
+		}
+		result, err := r.proposeWrite(ctx, batch)
+		admission.Done(err == nil && result.Status == wire.BatchApplied)
+		return result, err
+	}
+	return r.proposeWrite(ctx, batch)
+}
+
+// proposeWrite proposes a batch that the set has room for.
+func (r *Replica) proposeWrite(ctx context.Context, batch []byte) (*wire.BatchResult, error) {
+	if _, leads := r.group.Leadership(); leads { // a follower may lack series that the set has
+		if rejected := r.rejectIfFull(batch); rejected != nil {
+			return rejected, nil
+		}
+	}
+	return propose[*wire.BatchResult](ctx, r, wire.KindWrite, r.withoutNewFamilies(batch))
+}
+
+// Delete proposes one encoded wire.Deletion and returns the result of Apply. This
+// replica must be the leader.
+func (r *Replica) Delete(ctx context.Context, deletion []byte) (*tsdbshard.DeleteResult, error) {
+	if r.takesNothing() {
+		return &tsdbshard.DeleteResult{Sealed: true}, nil
+	}
+	return propose[*tsdbshard.DeleteResult](ctx, r, wire.KindDelete, deletion)
+}
+
+// takesNothing reports whether the set is sealed, as far as this replica knows. A seal
+// is final (PROTOCOL 14), so a further log entry would not change the outcome. Until
+// the metadata has the seal, writers retry over and over, and each retry would be an
+// entry.
+func (r *Replica) takesNothing() bool {
+	if r.sealed != nil {
+		return true
+	}
+	_, sealed := r.shard.Sealed()
+	return sealed
+}
+
+// propose commits and applies one command, and returns the result of Apply, which must
+// be an A.
+func propose[A any](ctx context.Context, r *Replica, kind wire.Kind, command []byte) (answer A, err error) {
+	if _, leads := r.group.Leadership(); leads && r.admit != nil {
+		if err := r.admit(); err != nil {
+			return answer, err
+		}
+	}
+	if err := r.fence(ctx); err != nil {
+		return answer, err
+	}
+	got, err := r.group.Propose(ctx, kind, command)
+	if err != nil {
+		return answer, r.classify(err)
+	}
+	answer, ok := got.(A)
+	if !ok {
+		return answer, fmt.Errorf("set %v answered a command of kind %d with a %T", r.set, kind, got)
+	}
+	return answer, nil
+}
+
+// fence makes a leader confirm its bounds version with the metadata service once per
+// term, before its first write. So it takes no samples beyond a cut that it has missed,
+// and none at all if its set was refounded. A leader that cannot reach the metadata goes
+// by its own map, and confirms when they are back (PROTOCOL 6).
+func (r *Replica) fence(ctx context.Context) error {
+	term, leads := r.group.Leadership()
+	if !leads || r.fenced.Load() == term {
+		return nil // Propose says what is wrong where this replica does not lead
+	}
+	if known, ok := r.unconfirmedBounds(); ok {
+		return r.checkBounds(known)
+	}
+	confirmed, err := r.meta.ConfirmBounds(ctx, r.set)
+	if err != nil {
+		return retry.Mark(quorate.Errorf(quorate.Unavailable, "set %v: confirm bounds for term %d: %w", r.set, term, err))
+	}
+	if err := r.checkBounds(confirmed); err != nil {
+		return err
+	}
+	r.fenced.Store(term)
+	return nil
+}
+
+// unconfirmedBounds returns the set's bounds version in this node's map, if the metadata
+// are out of reach and the set may do without them. A node starts without a map lease, so
+// it first gets the time of one to learn what has happened while it was down.
+func (r *Replica) unconfirmedBounds() (version quorate.BoundsVersion, ok bool) {
+	if r.meta.MapCurrent() || time.Since(r.opened) < metasvc.MapLease {
+		return 0, false
+	}
+	m := r.meta.Map()
+	set := m.Set(r.set)
+	if set == nil {
+		return 0, false
+	}
+	bucket := m.BucketOf(set)
+	if bucket == nil || !set.TakesUnconfirmedWrites(&bucket.BucketRecord, m.Format()) {
+		return 0, false
+	}
+	return set.RequiredBounds(), true
+}
+
+// checkBounds returns an error while the set's log lacks a bounds version.
+func (r *Replica) checkBounds(intended quorate.BoundsVersion) error {
+	if own := r.shard.Bounds().Version; own < intended {
+		return retry.Mark(quorate.Errorf(quorate.Unavailable, "set %v: bounds version %d is behind version %d in the metadata", r.set, own, intended))
+	}
+	return nil
+}
+
+// replaced marks the error of a replica that was closed after the caller got it. It may
+// be reopened or replaced by the sealed file, so a retry may find its successor. Damage
+// is not retriable.
+func (r *Replica) replaced(err error) error {
+	err = fmt.Errorf("set %v: %w", r.set, err)
+	if errors.Is(err, tsdbshard.ErrNotOpen) {
+		return retry.Mark(err)
+	}
+	return err
+}
+
+// classify marks a group's errors that a retry may fix. A closed group was replaced by
+// the sealed file, or will be reopened. A broken group is removed from the Registry by the
+// code that opened it. The errors of a group already name its set.
+func (r *Replica) classify(err error) error {
+	var notLeader *raftset.NotLeaderError
+	if errors.As(err, &notLeader) || errors.Is(err, raftset.ErrOutcomeUnknown) || errors.Is(err, raftset.ErrStopped) {
+		return retry.Mark(err)
+	}
+	return err
+}

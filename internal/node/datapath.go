@@ -1,0 +1,59 @@
+package node
+
+import (
+	"github.com/quorate/quorate/internal/cluster/deleter"
+	"github.com/quorate/quorate/internal/cluster/layer"
+	"github.com/quorate/quorate/internal/cluster/reader"
+	"github.com/quorate/quorate/internal/cluster/remoteread"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/cluster/writer"
+	"github.com/quorate/quorate/internal/query/resultcache"
+	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
+)
+
+// dataPath is the only way to the samples: every write, read and deletion goes through it.
+type dataPath struct {
+	*writer.Writer
+	*reader.Reader
+	deleter *deleter.Deleter
+	server  *remoteread.Server
+	router  *router.Router
+	results *resultcache.Cache
+}
+
+// newDataPath returns the path over the open replicas.
+func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
+	meta, now, registry := router.ClientMeta{Client: n.meta.Client}, n.options.Now, n.options.Registry
+	d := &dataPath{results: resultcache.New(int64(n.settings.Query.ResultCacheBytes), registry)}
+	engine := &layer.Engine{Workers: pool, Results: d.results, Logger: n.logger}
+	d.router = router.New(router.Config{
+		Meta: meta, Replicas: n.open, Self: n.member.identity.Node, Peers: n.member.port, Links: n.member.links, Now: now, Registerer: registry,
+	})
+	d.Writer = writer.New(writer.Config{
+		Router: d.router, Meta: meta, Replicas: n.open, Workers: pool, Now: now, Logger: n.logger, Registerer: registry,
+		RouteCacheBytes: serieslimit.RouteShare(memoryLimit(&n.settings)),
+	})
+	d.Reader = reader.New(reader.Config{
+		Router: d.router, Meta: meta, Replicas: n.open, Engine: engine, Now: now, Registerer: registry,
+		MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes), ListBytes: memoryLimit(&n.settings) / listPart,
+	})
+	d.server = remoteread.NewServer(remoteread.Config{Router: d.router, Replicas: n.open, Engine: engine, MaxBytes: d.Reader.MaxRemoteBytes, Registerer: registry})
+	d.deleter = deleter.New(deleter.Config{Router: d.router, Meta: meta, Replicas: n.open, Index: d.Reader, Compact: n.replicas.Compact, Registerer: registry})
+	return d
+}
+
+// register registers the handlers for the requests of other nodes.
+func (d *dataPath) register(h router.Handlers) {
+	d.router.Register(h)
+	d.Writer.Register(h)
+	d.Reader.Register(h)
+	d.server.Register(h)
+	d.deleter.Register(h)
+}
+
+// close must be called after all requests have ended, and before the replicas are closed.
+func (d *dataPath) close() {
+	d.Writer.Close()
+	d.server.Close()
+}
