@@ -48,13 +48,13 @@ func TestSamplesOfSeveralBucketsAndShardsReadBackAsOneSeries(t *testing.T) {
 	}
 }
 
-func TestLabelsAreParsedOncePerSeriesAndSet(t *testing.T) {
+func TestLateSamplesDoNotDisplaceTheRouteOfTheCurrentBucket(t *testing.T) {
 	r := newRig(t)
 	l := labels.FromStrings("__name__", "m")
 	for i, tc := range []struct {
 		at   int64
 		want int
-	}{{-20, 1}, {-10, 0}, {-3600, 1}, {-3590, 0}, {-5, 0}} {
+	}{{-20, 1}, {-10, 0}, {-3600, 1}, {-3590, 1}, {-5, 0}} {
 		if s := r.mustWrite(t, metric{l, []float{{at(tc.at), float64(i)}}}); s.parsed != tc.want {
 			t.Errorf("write %d: labels were parsed %d times, want %d", i, s.parsed, tc.want)
 		}

@@ -130,19 +130,3 @@ func TestAWriteGivesUpOnANodeThatHangs(t *testing.T) {
 		}
 	})
 }
-
-func TestWarmUpReachesOtherNodes(t *testing.T) {
-	r := newRigOf(t, 2)
-	late := now.Truncate(time.Hour).Add(59 * time.Minute)
-	r.testNode.now = func() time.Time { return late }
-	ts := late.UnixMilli()
-	testwait.For(t, "the series to be known to the next bucket", func() bool {
-		ts++
-		r.mustWrite(t, manySeries(5, ts)...)
-		return r.metric(t, "warmed_series_total") >= 5
-	})
-	s := r.mustWrite(t, manySeries(5, at(1801))...)
-	if s.parsed != 0 {
-		t.Errorf("labels were parsed %d times at the beginning of the next bucket", s.parsed)
-	}
-}

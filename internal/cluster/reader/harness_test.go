@@ -155,13 +155,18 @@ func newRigOf(t testing.TB, others int, change ...func(*metasvc.ClientConfig)) *
 	for _, from := range []int64{start - 2*hour, start - hour, start, start + hour} {
 		r.plan(t, from)
 	}
+	r.awaitLeaders(t)
+	return r
+}
+
+func (r *rig) awaitLeaders(t testing.TB) {
+	t.Helper()
 	testwait.For(t, "every set to have a leader", func() bool {
 		return !slices.ContainsFunc(r.allReplicas(), func(replica *replicas.Replica) bool {
 			_, leads := replica.Group().Leadership()
 			return !leads
 		})
 	})
-	return r
 }
 
 // home returns the replicas of the node that a set's first member is on.

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
@@ -45,87 +47,72 @@ func (r *rig) awaitWarmed(t testing.TB, n int) {
 	}
 }
 
-func TestSeriesAreKnownToTheNextBucketBeforeItBegins(t *testing.T) {
+// seriesOf returns the labels of the series of the bucket at a time, set by set in the order of their refs.
+func (r *rig) seriesOf(t testing.TB, at int64) (all []string) {
+	t.Helper()
+	for _, set := range r.client.Map().Bucket(1, at).Sets {
+		replica, err := r.home(set).Get(set.ID)
+		require.NoError(t, err)
+		replica.Shard().SeriesTable().EachActive(0, wire.MaxSeriesRef, math.MinInt64, func(_ quorate.TenantID, labels []byte) { all = append(all, string(labels)) })
+	}
+	return all
+}
+
+func TestSeriesAreRegisteredInTheNextBucketGraduallyAndInTheirOrder(t *testing.T) {
 	const n = 300
 	r := newRig(t)
 	r.turnTo("12:44:59") // the last quarter begins in a second
 	r.mustWrite(t, r.scrape(n, 0)...)
 	r.awaitWarmed(t, 0)
-	known := 0
 	for _, tc := range []struct {
-		clock       string
-		least, most int
-	}{{"12:47:00", 20, 80}, {"12:51:33", 120, 180}, {"12:58:07", n, n}, {"12:59:50", n, n}} {
+		clock string
+		due   float64
+	}{{"12:47:00", 45}, {"12:51:33", 149}, {"12:58:08", n}} {
 		r.turnTo(tc.clock)
-		s := r.mustWrite(t, r.scrape(n, 0)...)
-		now := known + s.parsed // labels are parsed once, when the series' instant has come
-		if now < tc.least || now > tc.most {
-			t.Errorf("at %s the instants of %d series have come, want %d to %d", tc.clock, now, tc.least, tc.most)
-		}
-		r.awaitWarmed(t, now)
-		known = now
+		require.Zero(t, r.mustWrite(t, r.scrape(n, 0)...).parsed)
+		testwait.For(t, "the series that are due", func() bool { return r.metric(t, "warmed_series_total") >= tc.due-1 })
+		require.LessOrEqual(t, r.metric(t, "warmed_series_total"), tc.due, tc.clock)
 	}
-	for _, set := range r.client.Map().Bucket(1, r.now().UnixMilli()+hour).Sets {
-		replica, err := r.replicas.Get(set.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		view, err := replica.View(t.Context(), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := view.Tenant(r.tenant).NumSeries(); got == 0 {
-			t.Errorf("set %v of the next bucket knows no series", set.ID)
-		}
-		view.Close()
-	}
-	if got := r.read(t, named("m")); len(got) != n {
-		t.Errorf("%d series have samples, want %d", len(got), n)
-	}
+	r.awaitWarmed(t, n)
 	r.turnTo("13:00:05")
-	if s := r.mustWrite(t, r.scrape(n, 0)...); s.parsed != 0 {
-		t.Errorf("after the bucket's end the labels of %d series were parsed, want none", s.parsed)
-	}
-	if s := r.mustWrite(t, r.scrape(n, -20)...); s.parsed != 0 { // before the end
-		t.Errorf("for late samples the labels of %d series were parsed, want none", s.parsed)
-	}
-	for i, line := range r.read(t, named("m")) {
-		if want := fmt.Sprintf(`{__name__="m", i="%04d"}: 899=%[2]d 1020=%[2]d 1293=%[2]d 1687=%[2]d 1785=%[2]d 1790=%[2]d 1805=%[2]d`, i, i); line != want {
-			t.Fatalf("read %q, want %q", line, want)
-		}
+	reversed := r.scrape(n, 0)
+	slices.Reverse(reversed)
+	require.Equal(t, n, r.mustWrite(t, reversed...).parsed)
+	require.Zero(t, r.mustWrite(t, r.scrape(n, 1)...).parsed)
+	require.Equal(t, r.seriesOf(t, at(0)), r.seriesOf(t, at(3600)))
+	lines := r.read(t, named("m"))
+	require.Len(t, lines, n)
+	for i, line := range lines {
+		require.Equal(t, fmt.Sprintf(`{__name__="m", i="%04d"}: 899=%[2]d 1020=%[2]d 1293=%[2]d 1688=%[2]d 1805=%[2]d 1806=%[2]d`, i, i), line)
 	}
 }
 
-func TestLateSamplesDoNotDisplaceWhatTheNextBucketNeeds(t *testing.T) {
-	r := newRig(t)
-	r.turnTo("12:59:00")
-	r.mustWrite(t, r.scrape(50, 0)...)
-	r.awaitWarmed(t, 50)
-	for round := range 3 {
-		r.mustWrite(t, r.scrape(50, -3600)...) // of the bucket before, by labels
-		if s := r.mustWrite(t, r.scrape(50, int64(round))...); s.parsed != 0 {
-			t.Fatalf("round %d: the labels of %d current series were parsed, want none", round, s.parsed)
-		}
+func TestLeadersRegisterTheirSeriesOnOtherNodes(t *testing.T) {
+	r := newRigOf(t, 2)
+	r.planShards(t, 1, quorate.TimeRange{Start: at(5400), End: at(9000)}, wire.ShardHashVersion, 3)
+	r.awaitLeaders(t)
+	r.turnTo("13:59:00")
+	for _, home := range r.homes {
+		home.now = r.now
 	}
-	r.turnTo("13:00:01")
-	if s := r.mustWrite(t, r.scrape(50, 0)...); s.parsed != 0 {
-		t.Errorf("after the bucket's end the labels of %d series were parsed, want none", s.parsed)
-	}
-	r.awaitWarmed(t, 50)
+	r.mustWrite(t, r.scrape(60, 0)...)
+	testwait.For(t, "all series in the next bucket", func() bool {
+		return r.homes[r.nodes[0]].metric(t, "warmed_series_total")+r.homes[r.nodes[1]].metric(t, "warmed_series_total") >= 60
+	})
 }
 
 func TestSeriesThatWillNotComeAgainAreNotMadeKnown(t *testing.T) {
 	r := newRig(t)
 	r.turnTo("12:59:00")
 	r.mustWrite(t, r.scrape(20, -3600)...) // a backfill
-	r.mustWrite(t, r.scrape(20, -2400)...) // a backlog of this bucket
+	r.mustWrite(t, r.scrape(40, -2400)...) // a backlog of this bucket
 	ended := r.scrape(20, 0)
 	for i := range ended {
 		ended[i].floats[0].v = math.Float64frombits(value.StaleNaN)
 	}
 	r.mustWrite(t, ended...)
-	r.mustWrite(t, r.scrape(1, 1)...) // goes on
-	r.awaitWarmed(t, 1)
+	r.mustWrite(t, r.scrape(50, 0)[40:]...) // go on
+	r.awaitWarmed(t, 10)
 }
 
 func TestNothingIsMadeKnownToABucketThatIsNotOpen(t *testing.T) {
@@ -152,6 +139,7 @@ func (r *rig) expectNothingWarmed(t *testing.T) {
 	if s := r.mustWrite(t, r.scrape(20, 1)...); s.parsed != 0 {
 		t.Errorf("labels were parsed %d times, want none", s.parsed)
 	}
+	testwait.For(t, "20 series to be given up", func() bool { return r.metric(t, "warmup_dropped_series_total") == 20 })
 	r.awaitWarmed(t, 0)
 }
 
@@ -172,7 +160,7 @@ func TestANextBucketThatCannotBeReachedTroublesNoWrite(t *testing.T) {
 	for _, replica := range held {
 		r.replicas.Add(replica)
 	}
-	r.mustWrite(t, r.scrape(20, 1)...) // brings them again
+	r.mustWrite(t, r.scrape(20, 1)...) // begins another round
 	r.awaitWarmed(t, 20)
 }
 

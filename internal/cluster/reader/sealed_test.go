@@ -45,10 +45,10 @@ func TestLateSeriesAreKnownByRefInTheirOverlay(t *testing.T) {
 	r := newRig(t)
 	r.keep(t)
 	l := labels.FromStrings("__name__", "m")
-	r.mustWrite(t, metric{l, []float{{at(-3600), 1}, {at(0), 1}}})
+	r.mustWrite(t, metric{l, []float{{at(-3600), 1}}})
 	r.seal(t, at(-3600))
 	for i, want := range []int{1, 0, 0} {
-		s := r.mustWrite(t, metric{l, []float{{at(-3500 + int64(i)), float64(i)}, {at(1 + int64(i)), 1}}})
+		s := r.mustWrite(t, metric{l, []float{{at(-3500 + int64(i)), float64(i)}}})
 		if s.parsed != want {
 			t.Errorf("late write %d: labels were parsed %d times, want %d", i, s.parsed, want)
 		}

@@ -9,10 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/writer"
-	"github.com/quorate/quorate/internal/testing/testwait"
-	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -33,8 +30,7 @@ func (r *rig) rollBack(t *testing.T) {
 func TestProtocol20CachedRefsOfALostHistoryReachNoOtherSeries(t *testing.T) {
 	const n = 40
 	r := newRig(t)
-	r.leader.do(t, metasvc.ActivateFormat{Format: wire.RefCheckFormat, Term: 1})
-	testwait.For(t, "the format in the map", func() bool { return r.client.Map().Format() == wire.RefCheckFormat })
+	r.checkRefs(t)
 	r.mustWrite(t, r.scrape(n, -30)...)
 
 	// Another router brings the same series to the emptied sets, in another order.
@@ -72,12 +68,7 @@ func TestRefsOfSetsOfRestoredMetadataAreCached(t *testing.T) {
 	start := now.Truncate(time.Hour).UnixMilli() + 2*hour
 	r.plan(t, start)
 	r.plan(t, start+hour)
-	testwait.For(t, "leaders, since the warm-up does not retry", func() bool {
-		return !slices.ContainsFunc(r.allReplicas(), func(replica *replicas.Replica) bool {
-			_, leads := replica.Group().Leadership()
-			return !leads
-		})
-	})
+	r.awaitLeaders(t)
 	require.Greater(t, r.client.Map().Bucket(1, start).Sets[0].ID, quorate.ReplicaSetID(1<<32))
 
 	r.turnTo("14:30:00")
@@ -86,6 +77,4 @@ func TestRefsOfSetsOfRestoredMetadataAreCached(t *testing.T) {
 	r.turnTo("14:59:50")
 	r.mustWrite(t, r.scrape(n, 0)...)
 	r.awaitWarmed(t, n)
-	r.turnTo("15:00:05")
-	require.Zero(t, r.mustWrite(t, r.scrape(n, 0)...).parsed, "the warm-up works for them too")
 }

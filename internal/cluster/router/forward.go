@@ -67,25 +67,15 @@ func (r *Router) Forward(ctx context.Context, method string, req SetRequest, loc
 	encoded := req.encode()
 	var errs []error
 	for node, ok := s.Next(); ok; node, ok = s.Next() {
-		asking := succession{router: r, node: node, sets: []quorate.ReplicaSetID{req.Set}}
-		answer, err := r.ask(ctx, node, method, encoded, func(ctx context.Context) quorate.NodeID {
-			if leader := r.LeaderFromHere(req.Set); leader != (quorate.NodeID{}) && leader != node && leader != known {
-				return leader
-			}
-			return asking.successor(ctx)
-		})
-		r.forwarded.WithLabelValues(method, ResultLabel(err)).Inc()
+		answer, err := r.forwardOnce(ctx, node, known, method, req.Set, encoded)
 		if err == nil {
-			r.hints.leads(node, req.Set)
 			return answer, resent, nil
 		}
 		if !retry.IsRetriable(err) {
 			return nil, false, fmt.Errorf("set %v: %w", req.Set, err)
 		}
 		errs = append(errs, err)
-		refused, answered := errors.AsType[*Refusal](err)
-		resent = resent || !answered || refused.Leader == (quorate.NodeID{})
-		r.hints.leadsNot(node, req.Set)
+		resent = resent || MayBeExecuted(err)
 		leader := LeaderIn(err)
 		if leader != (quorate.NodeID{}) {
 			s.Prefer(leader)
@@ -98,6 +88,45 @@ func (r *Router) Forward(ctx context.Context, method string, req SetRequest, loc
 		return nil, false, local // there is nobody else to ask
 	}
 	return nil, false, retry.Mark(quorate.Errorf(quorate.Unavailable, "no node was found that leads set %v: %w", req.Set, errors.Join(append(errs, local)...)))
+}
+
+// LastLeader returns the node that last answered as a set's leader, or zero if there is none or it
+// cannot be reached.
+func (r *Router) LastLeader(set quorate.ReplicaSetID) quorate.NodeID {
+	if node, ok := r.hints.leaderOf(set); ok && !r.hints.isSuspect(node) && r.links.Reaches(node) {
+		return node
+	}
+	return quorate.NodeID{}
+}
+
+// ForwardTo is Forward for a request that only one node understands. It asks no other.
+func (r *Router) ForwardTo(ctx context.Context, node quorate.NodeID, method string, req SetRequest) (*nodeproto.SetResponse, error) {
+	return r.forwardOnce(ctx, node, node, method, req.Set, req.encode())
+}
+
+// forwardOnce asks one node, and notes whether it leads. known is the leader that the replica here had
+// heard of before.
+func (r *Router) forwardOnce(ctx context.Context, node, known quorate.NodeID, method string, set quorate.ReplicaSetID, req []byte) (*nodeproto.SetResponse, error) {
+	asking := succession{router: r, node: node, sets: []quorate.ReplicaSetID{set}}
+	answer, err := r.ask(ctx, node, method, req, func(ctx context.Context) quorate.NodeID {
+		if leader := r.LeaderFromHere(set); leader != (quorate.NodeID{}) && leader != node && leader != known {
+			return leader
+		}
+		return asking.successor(ctx)
+	})
+	r.forwarded.WithLabelValues(method, ResultLabel(err)).Inc()
+	if err == nil {
+		r.hints.leads(node, set)
+	} else if retry.IsRetriable(err) {
+		r.hints.leadsNot(node, set)
+	}
+	return answer, err
+}
+
+// MayBeExecuted reports whether a forwarded request that has failed may have been executed all the same.
+func MayBeExecuted(err error) bool {
+	refused, answered := errors.AsType[*Refusal](err)
+	return !answered || refused.Leader == (quorate.NodeID{})
 }
 
 // NewestRecord returns a set's record in the newest map.

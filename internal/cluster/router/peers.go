@@ -33,20 +33,21 @@ type Handlers interface {
 
 // The methods between nodes; internal/nodeproto/node.proto lists their messages.
 const (
-	MethodWrite     = "set.write"
-	MethodDelete    = "set.delete"
-	MethodCompact   = "set.compact"
-	MethodLeads     = "set.leads"
-	MethodLog       = "set.log"
-	MethodPin       = "set.pin"
-	MethodSelect    = "set.select"
-	MethodLabels    = "set.labels"
-	MethodExemplars = "set.exemplars"
-	MethodMetadata  = "set.metadata"
-	MethodStats     = "set.stats"
-	MethodCount     = "set.count"
-	MethodEvaluate  = "set.evaluate"
-	MethodList      = "set.list"
+	MethodWrite      = "set.write"
+	MethodWriteKnown = "set.writeknown"
+	MethodDelete     = "set.delete"
+	MethodCompact    = "set.compact"
+	MethodLeads      = "set.leads"
+	MethodLog        = "set.log"
+	MethodPin        = "set.pin"
+	MethodSelect     = "set.select"
+	MethodLabels     = "set.labels"
+	MethodExemplars  = "set.exemplars"
+	MethodMetadata   = "set.metadata"
+	MethodStats      = "set.stats"
+	MethodCount      = "set.count"
+	MethodEvaluate   = "set.evaluate"
+	MethodList       = "set.list"
 )
 
 const (

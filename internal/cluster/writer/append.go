@@ -51,7 +51,6 @@ func (q *request) round(ctx context.Context) (err error) {
 		return err
 	}
 	if q.rounds++; q.rounds == 1 {
-		q.rollover = rolloverOf(&q.tenant, q.m, &q.writer.numbers, q.now)
 		q.placeTurn()
 	} else {
 		q.writer.metrics.retries.Inc()
@@ -101,15 +100,15 @@ func (q *request) sendChain(ctx context.Context, chain []*part) {
 	var failed error
 	for _, p := range chain {
 		if failed == nil {
-			failed = q.writer.sendPart(ctx, p)
+			failed = q.writer.sendPart(ctx, p, !q.wrongRefs)
 		}
 		p.err = failed
 	}
 }
 
-func (w *Writer) sendPart(ctx context.Context, p *part) (err error) {
-	p.encoded = p.batch.Append(p.encoded[:0])
-	if p.result, err = w.write(ctx, p.set, p.encoded); err != nil {
+// sendPart sets a part's result, and returns an error unless the part was applied.
+func (w *Writer) sendPart(ctx context.Context, p *part, findRefs bool) (err error) {
+	if p.result, err = w.writePart(ctx, p, findRefs); err != nil {
 		return err
 	}
 	if err := p.check(); err != nil {
@@ -179,7 +178,7 @@ func (q *request) collectPart(b *bucketParts, p *part) {
 	switch {
 	case p.err == nil:
 		q.account(p)
-		q.learn(p)
+		q.learn(b, p)
 	case errors.Is(p.err, errSealing) && q.isTiredOfSeal(b, p):
 		q.giveUpSealing(p)
 	case p.result != nil && p.result.Status == wire.BatchTooManySeries:
@@ -218,7 +217,6 @@ func (q *request) refuseExcess(p *part) {
 		q.fail(&quorate.Error{Kind: quorate.Unavailable, Err: errors.New(p.result.NoMemory), RetryAfter: retrySeal})
 		return
 	}
-	q.crowded = true
 	excess := make(map[int32]bool, len(p.result.Excess))
 	for _, i := range p.result.Excess {
 		excess[p.defined[i]] = true
@@ -292,37 +290,4 @@ func (q *request) tallyAccepted(p *part) {
 		r := p.rows[section-wire.SectionFloats][at]
 		return fmt.Sprintf("series %s has another value at %s, which stays", q.describe(r.series), quorate.FormatTime(q.timestamp(r)))
 	})
-}
-
-// learn stores the refs of a part's new series in the route cache.
-func (q *request) learn(p *part) {
-	if len(p.defined) == 0 || len(p.result.Defined) != len(p.defined) {
-		return
-	}
-	keys := make([]wire.SeriesKey, len(p.defined))
-	for i, series := range p.defined {
-		keys[i] = q.in.Series[series].Key
-	}
-	q.cache.update(keys, func(i int, r *cachedRoute) {
-		r.hash = q.routes[p.defined[i]].hash
-		r.learn(p.number, p.result.Defined[i], q.rollover.keep(r.hash))
-	})
-}
-
-// forget drops all refs of a set that has refused one, so that labels are sent instead.
-// A set refuses a ref only if it has lost log entries, and then no ref of it can be
-// trusted (PROTOCOL 20).
-func (q *request) forget(p *part) {
-	byRef := 0
-	for _, rows := range [...][]wire.RowSeries{p.batch.Series, p.batch.HistogramSeries, p.batch.ExemplarSeries} {
-		for _, row := range rows {
-			if _, defined := row.Definition(); !defined {
-				byRef++
-			}
-		}
-	}
-	q.writer.metrics.unknownRefs.Add(float64(byRef))
-	if q.writer.numbers.renumber(p.set, p.number) {
-		q.writer.logger.Warn("a set refused cached refs, so it has lost log entries; its series are sent with their labels again", "set", p.set)
-	}
 }

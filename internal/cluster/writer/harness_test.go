@@ -62,7 +62,7 @@ func newRig(t testing.TB) *rig {
 	meta, none := router.ClientMeta{Client: r.client}, new(replicas.Registry)
 	r.Writer = New(Config{
 		Router: router.New(router.Config{Meta: meta, Replicas: none, Self: metatest.Node("gateway", 1), Peers: acceptingPeers{}}),
-		Meta:   meta, Replicas: none, Now: clock, WriteTimeout: testwait.Deadline, WarmupInterval: time.Millisecond,
+		Meta:   meta, Replicas: none, Now: clock, WriteTimeout: testwait.Deadline,
 	})
 	t.Cleanup(r.Close)
 	return r
@@ -90,9 +90,9 @@ func (prefix numbered) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 
 // scrape returns a request with one sample of n series.
 func scrape(n int, t int64) *wire.WriteRequest {
-	in := &wire.WriteRequest{Labels: numbered(""), Series: keysFrom(n, 1), Timestamps: slices.Repeat([]int64{t}, n), Values: make([]float64, n)}
+	in := &wire.WriteRequest{Labels: numbered(""), Series: make([]wire.RequestSeries, n), Timestamps: slices.Repeat([]int64{t}, n), Values: make([]float64, n)}
 	for i := range in.Series {
-		in.Series[i].FloatEnd = uint32(i + 1)
+		in.Series[i] = wire.RequestSeries{Key: wire.SeriesKey{Hi: 1, Lo: uint64(i) * 0x9e3779b97f4a7c15}, FloatEnd: uint32(i + 1)}
 	}
 	return in
 }

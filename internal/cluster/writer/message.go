@@ -79,3 +79,27 @@ func readBatchResult(m *nodeproto.BatchResult) (*wire.BatchResult, error) {
 	}
 	return r, nil
 }
+
+// foundMessage encodes refs as differences, of which most take one byte.
+func foundMessage(refs []wire.SeriesRef) []int32 {
+	differences, before := make([]int32, len(refs)), wire.SeriesRef(0)
+	for i, ref := range refs {
+		differences[i], before = int32(ref-before), ref
+	}
+	return differences
+}
+
+// readFound appends the refs of an answer to n fingerprints.
+func readFound(dst []wire.SeriesRef, m *nodeproto.SetResponse, n int) ([]wire.SeriesRef, error) {
+	if len(m.GetFound()) != n {
+		return dst, fmt.Errorf("%w: %d refs for %d fingerprints", router.ErrMessage, len(m.GetFound()), n)
+	}
+	ref := wire.SeriesRef(0)
+	for _, difference := range m.GetFound() {
+		if ref += wire.SeriesRef(difference); ref > wire.MaxSeriesRef && ref != wire.NoRef {
+			return dst, fmt.Errorf("%w: ref %d for a fingerprint", router.ErrMessage, ref)
+		}
+		dst = append(dst, ref)
+	}
+	return dst, nil
+}

@@ -33,10 +33,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		retries:          set.Counter("quorate_router_retries_total", "Further attempts at placing and sending a write request's rows."),
 		unknownRefs:      set.Counter("quorate_router_unknown_refs_total", "Series references in batches that a set rejected because it had lost log entries; their labels were sent again."),
 		cacheHits:        set.Counter("quorate_router_route_cache_hits_total", "Series of write requests found in the route cache."),
-		cacheMisses:      set.Counter("quorate_router_route_cache_misses_total", "Series of write requests whose labels had to be parsed."),
+		cacheMisses:      set.Counter("quorate_router_route_cache_misses_total", "Series of write requests that the route cache lacked, so that their labels were parsed."),
 		warmed:           set.Counter("quorate_router_warmed_series_total", "Series registered in the next bucket before it began."),
 		notWarmed: set.Counter("quorate_router_warmup_dropped_series_total",
-			"Times that a series was not registered in the next bucket when its turn came, since too many waited or its set could not be reached."),
+			"Times that a series was not registered in the next bucket when its turn came, since its set there was not open, had no room, or could not be reached."),
 	}
 	instruments.StartAtZero(m.refused, "labels", "future", "retention", "no_bucket", "no_room", "no_memory", "sealing", "disputed", "out_of_bounds", "conflict")
 	instruments.StartAtZero(m.refusedExemplars, "future", "retention", "no_bucket", "sealing", "out_of_bounds")

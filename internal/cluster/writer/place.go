@@ -56,7 +56,7 @@ func (q *request) placeRow(r row) *part {
 		q.placeMetadata(b, r)
 		return nil
 	}
-	shard := int(q.routes[r.series].hash % uint64(len(b.chains)))
+	shard := int(q.routes[r.series].Hash % uint64(len(b.chains)))
 	p := q.partFor(b, shard)
 	if p == nil {
 		q.parkShard(b.bucket, shard, r)
@@ -145,16 +145,13 @@ func (q *request) nameIn(p *part, series int32) (wire.RowSeries, bool) {
 		return p.lastRow, true
 	}
 	route := &q.routes[series]
-	ref, known := route.refIn(p.number)
-	name, check := wire.ByRef(ref), wire.RefCheckOf(ref, route.hash)
-	if !known {
+	name, check := wire.ByRef(route.Ref), wire.RefCheckOf(route.Ref, route.Hash)
+	if route.Set != p.number {
 		labels, ok := q.labels(series)
 		if !ok {
 			return 0, false
 		}
-		name, check = wire.ByDefinition(len(p.batch.Definitions)), 0
-		p.batch.Definitions = append(p.batch.Definitions, labels)
-		p.defined = append(p.defined, series)
+		name, check = p.define(series, labels, route.Hash), 0
 		q.fill(p, len(labels))
 	}
 	p.lastSeries, p.lastRow, p.lastCheck = series, name, check
@@ -192,7 +189,7 @@ func (q *request) newPart() *part {
 	for i := range p.rows {
 		p.rows[i] = p.rows[i][:0]
 	}
-	p.defined, p.bytes = p.defined[:0], 0
+	p.defined, p.prints, p.found, p.bytes = p.defined[:0], p.prints[:0], p.found[:0], 0
 	p.lastSeries, p.lastRow = -1, 0
 	p.result, p.err = nil, nil
 	return p

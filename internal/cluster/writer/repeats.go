@@ -50,6 +50,8 @@ func (w *Writer) writeHere(ctx context.Context, replica *replicas.Replica, batch
 	var base *metasvc.ReplicaSet
 	if set := m.Set(replica.Set()); set != nil && set.Base != 0 {
 		base = m.Set(set.Base)
+	} else if set != nil && result.Floats+result.Histograms > 0 {
+		w.warmup.noteWrite(set, w.now().UnixMilli())
 	}
 	if result.Repeats.Unchecked = result.MayRepeat(base != nil); result.Repeats.Unchecked > 0 {
 		if err := w.findRepeats(replica, base, batch, result); err != nil { // the batch is stored all the same

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/routecache"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -24,30 +25,31 @@ const (
 type request struct {
 	writer *Writer
 	id     quorate.TenantID
-	cache  *routeCache // of the tenant
+	cache  *routecache.Cache // of the tenant
 	in     *wire.WriteRequest
 	now    int64 // ms
 	// upToDate is the result of isUpToDate.
 	upToDate bool
-	// crowded means that a set had no room for some new series.
-	crowded bool
+	// wrongRefs means that a set has rejected refs. A replica that has named them would do so again.
+	wrongRefs bool
 	// resent means that rows with an unknown outcome were sent again.
 	resent bool
 
 	turn   turn // under way
 	rounds int  // that it has begun
 	// For the current round: one version of the metadata (PROTOCOL 7).
-	tenant   metasvc.Tenant
-	m        *metasvc.Map
-	rollover rollover
+	tenant metasvc.Tenant
+	m      *metasvc.Map
 
 	// For each series of the request: its route, its canonical labels if they were
-	// parsed, and whether it was refused as a whole.
-	routes    []cachedRoute
-	canonical [][]byte
-	skip      []bool
-	missing   []int32
-	arena     []byte
+	// parsed, whether it was refused as a whole, and whether its route is still to be cached.
+	routes     []routecache.Route
+	canonical  [][]byte
+	skip       []bool
+	learned    []bool
+	anyLearned bool
+	missing    []int32
+	arena      []byte
 
 	buckets   []*bucketParts
 	current   *bucketParts
@@ -82,10 +84,12 @@ type bucketParts struct {
 // part is one batch for one set.
 type part struct {
 	set     quorate.ReplicaSetID
-	number  setNumber // of the set, when the part was begun
+	number  routecache.SetNumber // of the set, when the part was begun
 	batch   wire.Batch
-	rows    [4][]row // by section, in batch order
-	defined []int32  // the series of each definition
+	rows    [4][]row           // by section, in batch order
+	defined []int32            // the series of each definition
+	prints  []wire.Fingerprint // of each definition
+	found   []foundRef         // the definitions that were replaced
 	// The last series that was placed, and its name in this batch. Rows come series by
 	// series, so the next row often needs it again.
 	lastSeries int32
@@ -96,22 +100,34 @@ type part struct {
 	encoded []byte
 	result  *wire.BatchResult
 	err     error
+
+	// Scratch space for the refs and the encoding of prints.
+	refs        []wire.SeriesRef
+	printBytes  []byte
+	printSlices [][]byte
+}
+
+// foundRef is the ref of a series of the request.
+type foundRef struct {
+	series int32
+	ref    wire.SeriesRef
 }
 
 func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteRequest) {
 	q.writer, q.id, q.in = w, tenant, in
-	q.cache, q.rounds = w.routesOf(tenant), 0
+	q.cache, q.rounds = w.caches.Of(tenant), 0
 	q.now = w.now().UnixMilli()
-	q.upToDate, q.crowded, q.resent = q.isUpToDate(), false, false
+	q.upToDate, q.wrongRefs, q.resent = q.isUpToDate(), false, false
 	n := len(in.Series)
 	if cap(q.routes) < n {
-		q.routes = make([]cachedRoute, n)
+		q.routes = make([]routecache.Route, n)
 		q.canonical = make([][]byte, n)
-		q.skip = make([]bool, n)
+		q.skip, q.learned = make([]bool, n), make([]bool, n)
 	}
 	q.routes, q.canonical, q.skip = q.routes[:n], q.canonical[:n], q.skip[:n]
 	clear(q.canonical)
 	clear(q.skip)
+	clear(q.learned[:n])
 	q.turn, q.arena = turn{}, q.arena[:0]
 	q.uncovered = q.uncovered[:0]
 	q.pending, q.full, q.failure = pending{}, nil, nil
@@ -122,7 +138,6 @@ func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteReques
 func (q *request) release() {
 	q.recycle()
 	q.writer, q.cache, q.in, q.m = nil, nil, nil, nil
-	q.rollover = rollover{}
 	q.pending, q.full, q.failure, q.refused = pending{}, nil, nil, refusals{}
 	clear(q.canonical)
 }

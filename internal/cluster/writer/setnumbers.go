@@ -6,13 +6,9 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/routecache"
 	"github.com/quorate/quorate/metasvc"
 )
-
-// setNumber stands for a set in the route caches of one writer; 0 means none. It has
-// half the size of a ReplicaSetID, whose upper half is in use after a restore of the
-// metadata.
-type setNumber uint32
 
 // setNumbers assigns numbers to the sets that a writer writes to. A cached ref is valid
 // only under its set's present number. So renumber forgets all refs of a set, of all
@@ -20,13 +16,13 @@ type setNumber uint32
 type setNumbers struct {
 	// current is replaced, never changed in place: every batch reads it, and it changes
 	// a few times a day.
-	current atomic.Pointer[map[quorate.ReplicaSetID]setNumber]
+	current atomic.Pointer[map[quorate.ReplicaSetID]routecache.SetNumber]
 
 	mu   sync.Mutex // guards last and the replacement of current
-	last setNumber
+	last routecache.SetNumber
 }
 
-func (n *setNumbers) load() map[quorate.ReplicaSetID]setNumber {
+func (n *setNumbers) load() map[quorate.ReplicaSetID]routecache.SetNumber {
 	if current := n.current.Load(); current != nil {
 		return *current
 	}
@@ -34,7 +30,7 @@ func (n *setNumbers) load() map[quorate.ReplicaSetID]setNumber {
 }
 
 // of returns the number of a set that is in the map m.
-func (n *setNumbers) of(m *metasvc.Map, set quorate.ReplicaSetID) setNumber {
+func (n *setNumbers) of(m *metasvc.Map, set quorate.ReplicaSetID) routecache.SetNumber {
 	if number, ok := n.load()[set]; ok {
 		return number
 	}
@@ -43,7 +39,7 @@ func (n *setNumbers) of(m *metasvc.Map, set quorate.ReplicaSetID) setNumber {
 	if number, ok := n.load()[set]; ok {
 		return number
 	}
-	next := make(map[quorate.ReplicaSetID]setNumber)
+	next := make(map[quorate.ReplicaSetID]routecache.SetNumber)
 	for id, number := range n.load() {
 		// Leave out sets that take no more writes. Those with a higher ID may only be
 		// newer than m.
@@ -57,7 +53,7 @@ func (n *setNumbers) of(m *metasvc.Map, set quorate.ReplicaSetID) setNumber {
 // renumber gives a set a new number and reports whether it did. It does nothing if the
 // set no longer has the number under which a batch was refused. So the batches that
 // were under way together do not discard each other's new refs.
-func (n *setNumbers) renumber(set quorate.ReplicaSetID, refused setNumber) bool {
+func (n *setNumbers) renumber(set quorate.ReplicaSetID, refused routecache.SetNumber) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.load()[set] != refused {
@@ -68,7 +64,7 @@ func (n *setNumbers) renumber(set quorate.ReplicaSetID, refused setNumber) bool 
 }
 
 // assignLocked publishes next, with a new number for a set.
-func (n *setNumbers) assignLocked(next map[quorate.ReplicaSetID]setNumber, set quorate.ReplicaSetID) setNumber {
+func (n *setNumbers) assignLocked(next map[quorate.ReplicaSetID]routecache.SetNumber, set quorate.ReplicaSetID) routecache.SetNumber {
 	n.last = max(n.last+1, 1)
 	next[set] = n.last
 	n.current.Store(&next)

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/cluster/routecache"
 )
 
 func TestRefusalsOfOneNumberRenumberASetOnce(t *testing.T) {
@@ -13,7 +15,7 @@ func TestRefusalsOfOneNumberRenumberASetOnce(t *testing.T) {
 	first, neighbour := r.numbers.of(m, sets[0].ID), r.numbers.of(m, sets[1].ID)
 	require.True(t, r.numbers.renumber(sets[0].ID, first))
 	second := r.numbers.of(m, sets[0].ID)
-	require.NotContains(t, []setNumber{0, first, neighbour}, second)
+	require.NotContains(t, []routecache.SetNumber{0, first, neighbour}, second)
 	require.False(t, r.numbers.renumber(sets[0].ID, first))
 	require.Equal(t, second, r.numbers.of(m, sets[0].ID))
 	require.Equal(t, neighbour, r.numbers.of(m, sets[1].ID))

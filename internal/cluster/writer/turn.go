@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/internal/cluster/retry"
+	"github.com/quorate/quorate/internal/cluster/routecache"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -38,7 +39,7 @@ func (q *request) store(ctx context.Context) {
 	for more := true; more; more = q.nextTurn() {
 		q.resolve()
 		err := retry.Do(ctx, q.round)
-		q.warmUp(ctx)
+		q.storeRoutes()
 		if err != nil { // there is no map, or no time left
 			q.fail(err)
 			return
@@ -51,7 +52,7 @@ func (q *request) store(ctx context.Context) {
 func (q *request) resolve() {
 	t := &q.turn
 	t.first, t.resolved = t.series, min(t.series+turnSeries, len(q.in.Series))
-	q.missing = q.cache.lookup(q.in.Series[t.first:t.resolved], q.routes[t.first:t.resolved], q.missing[:0])
+	q.missing = q.cache.Lookup(q.in.Series[t.first:t.resolved], q.routes[t.first:t.resolved], q.missing[:0])
 	parsed := 0
 	for _, missing := range q.missing {
 		i := t.first + int(missing)
@@ -60,9 +61,9 @@ func (q *request) resolve() {
 			break
 		}
 		parsed++
-		q.routes[i] = cachedRoute{}
+		q.routes[i] = routecache.Route{}
 		if labels, ok := q.labels(int32(i)); ok {
-			q.routes[i].hash = wire.ShardHash(q.id, labels)
+			q.routes[i].Hash = wire.ShardHash(q.id, labels)
 		}
 	}
 	q.writer.metrics.cacheHits.Add(float64(t.resolved - t.first - parsed))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/cluster/routecache"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/metasvc"
@@ -69,10 +70,11 @@ type Writer struct {
 	numbers  setNumbers
 	requests sync.Pool // of *request
 
-	mu     sync.RWMutex
-	caches map[quorate.TenantID]*routeCache
+	caches *routecache.Caches
+	keys   leaderKeys
 
-	routeMemory routeMemory // of caches
+	stop       context.CancelFunc
+	background sync.WaitGroup
 }
 
 // New returns a Writer. The caller closes it.
@@ -83,45 +85,29 @@ func New(c Config) *Writer {
 		workers:      cmp.Or(c.Workers, workers.New(1)),
 		logger:       cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
 		metrics:      newMetrics(c.Registerer),
-		caches:       make(map[quorate.TenantID]*routeCache),
+		caches:       routecache.New(c.RouteCacheBytes),
 	}
 	if w.now == nil {
 		w.now = time.Now
 	}
-	w.routeMemory.most = c.RouteCacheBytes
 	w.warmup = newWarmup(w, cmp.Or(c.WarmupInterval, warmEvery))
 	w.requests.New = func() any { return new(request) }
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // Close ends it
+	w.stop = stop
+	w.background.Go(func() { w.warmup.run(ctx) })
+	w.background.Go(func() { w.sweep(ctx) })
 	return w
 }
 
-// Register registers the handler of the batches that other nodes forward.
+// Register registers the handlers of the batches that other nodes forward.
 func (w *Writer) Register(h router.Handlers) {
 	h.Handle(router.MethodWrite, w.handleWrite)
+	h.Handle(router.MethodWriteKnown, w.handleWriteKnown)
 }
 
-// routeCacheSeries bounds the series in a tenant's route cache. Each takes 40
-// bytes.
-const routeCacheSeries = 4 << 20
-
-// routesOf returns a tenant's route cache.
-func (w *Writer) routesOf(tenant quorate.TenantID) *routeCache {
-	w.mu.RLock()
-	c := w.caches[tenant]
-	w.mu.RUnlock()
-	if c != nil {
-		return c
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if c = w.caches[tenant]; c == nil {
-		c = newRouteCache(routeCacheSeries / 2)
-		c.memory = &w.routeMemory
-		c.memory.caches.Add(1)
-		w.caches[tenant] = c
-	}
-	return c
-}
-
-// Close stops registering series in the next bucket. Call it after all requests have ended and
+// Close stops the background work. Call it after all requests have ended and
 // before the replicas are closed. It may be called again.
-func (w *Writer) Close() { w.warmup.close() }
+func (w *Writer) Close() {
+	w.stop()
+	w.background.Wait()
+}
