@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,8 @@ type comparison struct {
 	FleetPods  int  `default:"1000" help:"Pods of the Kubernetes fleet."`
 	FleetHours int  `default:"12" help:"Hours that the fleet has, and its panels show."`
 	OnlyFleet  bool `help:"Measure only the row of the Kubernetes panels."`
+	ChurnPods  int  `default:"500" help:"Pods at a time of the fleet with churn."`
+	OnlyChurn  bool `help:"Measure only the row of the rules under churn."`
 }
 
 // comparedLoads are what each system is sent. The first three follow each other, with the same series.
@@ -61,10 +64,10 @@ func (c *comparison) selected() ([]system, error) {
 	if min(c.Series, c.DaySeries, c.Times) < 1 || min(c.Rounds, c.DayRounds) < 2 {
 		return nil, errors.New("want --series, --day-series and --times of at least 1, and --rounds and --day-rounds of at least 2")
 	}
-	if c.OnlyFleet && c.Queries {
-		return nil, errors.New("want either --only-fleet or --queries")
+	if c.OnlyFleet && c.OnlyChurn || (c.OnlyFleet || c.OnlyChurn) && c.Queries {
+		return nil, errors.New("want at most one of --only-fleet, --only-churn and --queries")
 	}
-	if err := checkFleet(c.FleetPods, c.FleetHours); err != nil || len(c.Systems) == 0 {
+	if err := cmp.Or(checkFleet(c.FleetPods, c.FleetHours), checkFleet(c.ChurnPods, c.FleetHours)); err != nil || len(c.Systems) == 0 {
 		return systems(), err
 	}
 	return systemsNamed(c.Systems)

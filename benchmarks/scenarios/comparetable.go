@@ -26,8 +26,12 @@ type comparedRow struct {
 // rows returns the rows that are measured.
 func (c *comparison) rows() []comparedRow {
 	panels := comparedRow{name: "Kubernetes panels, geometric mean: ms", panel: "Kubernetes panels, geometric mean, ms (less is better)", value: func(o outcome) float64 { return o.panels }}
-	if c.OnlyFleet {
+	rules := comparedRow{name: "rules under churn, geometric mean: ms", panel: "Rules under churn, geometric mean, ms (less is better)", value: func(o outcome) float64 { return o.rules }}
+	switch {
+	case c.OnlyFleet:
 		return []comparedRow{panels}
+	case c.OnlyChurn:
+		return []comparedRow{rules}
 	}
 	timed := func(name, query, panel string) comparedRow {
 		return comparedRow{name: name, query: query, panel: panel, value: func(o outcome) float64 {
@@ -50,6 +54,7 @@ func (c *comparison) rows() []comparedRow {
 		timed("`"+count+"`: ms", count, ""),
 		timed("`"+wholeDayQuery().Parameters.Get("query")+"` over the day: ms", wholeDayQuery().Name, "Long query: a job over a day, ms (less is better)"),
 		panels,
+		rules,
 	}
 }
 
@@ -84,11 +89,12 @@ func (c *comparison) print(l *lab, loads comparedLoads, outcomes []outcome, abse
 		row(name, func(o outcome) string { return o.title })
 		l.printf("|---|%s\n", strings.Repeat("---|", len(outcomes)))
 	}
-	if !c.OnlyFleet {
+	if !c.OnlyFleet && !c.OnlyChurn {
 		l.printf("%s series × %d rounds over %d connections; %s samples just before the kill; a day of %s series every %v.\n",
 			withCommas(c.Series), c.Rounds, comparedConnections, withCommas(c.Series*loads.beforeKill.Rounds), withCommas(c.DaySeries), loads.day.Interval)
 	}
-	l.printf("The panels show %s pods over %d hours. The machine: %s.\n\n", withCommas(c.FleetPods), c.FleetHours, describeMachine())
+	l.printf("The panels show %s pods over %d hours, and the rules read %s short-lived pods at a time. The machine: %s.\n\n",
+		withCommas(c.FleetPods), c.FleetHours, withCommas(c.ChurnPods), describeMachine())
 	if len(outcomes) > 0 {
 		head("")
 		row("version", func(o outcome) string { return o.version })

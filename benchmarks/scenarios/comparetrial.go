@@ -28,7 +28,7 @@ type outcome struct {
 	ready          time.Duration // after kill -9
 	missing        int           // acknowledged samples, after kill -9
 	queries        []benchmarks.QueryTimes
-	panels         float64 // the geometric mean of the fleet's, in ms
+	panels, rules  float64 // geometric means, in ms
 }
 
 // writeCost is what a load cost a system.
@@ -44,16 +44,20 @@ type trial struct {
 	binary  string
 }
 
-// run measures recent samples, a day, and the fleet. Each has a new directory.
+// run measures recent samples, a day, the fleet, and churn. Each has a new directory.
 func (t *trial) run(ctx context.Context, l *lab, loads comparedLoads) (err error) {
 	if t.version, err = versionOf(t.binary); err != nil {
 		return err
 	}
-	var measures []func(context.Context, *deployment, comparedLoads) error
-	if !t.options.OnlyFleet {
-		measures = append(measures, t.measureRecent, t.measureDay)
+	type measure func(context.Context, *deployment, comparedLoads) error
+	measures := []measure{t.measureRecent, t.measureDay, t.measureFleet, t.measureChurn}
+	switch {
+	case t.options.OnlyFleet:
+		measures = []measure{t.measureFleet}
+	case t.options.OnlyChurn:
+		measures = []measure{t.measureChurn}
 	}
-	for _, measure := range append(measures, t.measureFleet) {
+	for _, measure := range measures {
 		own := l.part("", "trial")
 		if err := os.MkdirAll(own.dir, 0o700); err != nil {
 			return err
@@ -167,13 +171,10 @@ func (t *trial) measureFleet(ctx context.Context, d *deployment, loads comparedL
 		return err
 	}
 	alone, asking := lineup{{t.system, d}}, turns{most: t.options.Times, patience: panelPatience, plain: true}
-	if err := loadFleet(ctx, alone, newFleet(t.options.FleetPods, false), t.options.FleetHours, loads.fleetEnd); err != nil {
+	if err := loadFleet(ctx, alone, newFleet(t.options.FleetPods, usualPodLife, false), t.options.FleetHours, loads.fleetEnd); err != nil {
 		return err
 	}
-	if err := retryQuery(ctx, func(ctx context.Context) error { // Thanos' querier learns of new series after seconds
-		_, err := turns{}.medians(ctx, alone.readers(), panels[0].path(1, loads.fleetEnd))
-		return err
-	}); err != nil {
+	if err := alone.awaitAnswer(ctx, panels[0].path(1, loads.fleetEnd)); err != nil {
 		return err
 	}
 	_, err = whileWriting(ctx, alone, func(ctx context.Context) error {
@@ -188,6 +189,15 @@ func (t *trial) measureFleet(ctx context.Context, d *deployment, loads comparedL
 		t.panels = geometricMean(medians)
 		return nil
 	})
+	return err
+}
+
+// measureChurn measures rules over short-lived pods.
+func (t *trial) measureChurn(ctx context.Context, d *deployment, loads comparedLoads) error {
+	var medians []float64
+	c := churn{Pods: t.options.ChurnPods, Hours: t.options.FleetHours, Times: t.options.Times}
+	err := c.measure(ctx, lineup{{t.system, d}}, loads.fleetEnd, func(_ string, took []float64) { medians = append(medians, took...) })
+	t.rules = geometricMean(medians)
 	return err
 }
 

@@ -68,7 +68,7 @@ func (f *fleet) run(ctx context.Context, l *lab) error {
 		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err != nil {
 			return err
 		}
-		return loadFleet(ctx, all, newFleet(f.Pods, f.Native), f.Hours, fleetEnd(now))
+		return loadFleet(ctx, all, newFleet(f.Pods, usualPodLife, f.Native), f.Hours, fleetEnd(now))
 	})
 	if err == nil && all == nil {
 		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err == nil {

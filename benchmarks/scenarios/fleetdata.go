@@ -20,8 +20,8 @@ const (
 	fleetInterval = time.Minute
 	// fleetSlice is the time that one request covers. Prometheus rejects samples that are an hour late.
 	fleetSlice = 30 * time.Minute
-	// A pod lives for up to two days.
-	mostPodSlices = 96
+	// usualPodLife is the maximum life of a pod in a fleet with little churn.
+	usualPodLife = 2 * day
 
 	podsOfWorkload, podsOfNode, podsOfNamespace = 5, 20, 50
 )
@@ -53,16 +53,17 @@ type fleetPod struct {
 // fleetPart generates one node and twenty pods. Its number determines its samples.
 type fleetPart struct {
 	number, nodes int
+	maxPodSlices  int
 	native        bool // each pod has only a native histogram
 	rng           *rand.Rand
 	node          *fleetTarget
 	pods          [podsOfNode]fleetPod
 }
 
-func newFleet(pods int, native bool) []*fleetPart {
+func newFleet(pods int, maxPodLife time.Duration, native bool) []*fleetPart {
 	parts := make([]*fleetPart, pods/podsOfNode)
 	for i := range parts {
-		parts[i] = &fleetPart{number: i, nodes: len(parts), native: native, rng: rand.New(rand.NewPCG(1, uint64(i)))}
+		parts[i] = &fleetPart{number: i, nodes: len(parts), maxPodSlices: int(maxPodLife / fleetSlice), native: native, rng: rand.New(rand.NewPCG(1, uint64(i)))}
 		parts[i].node = parts[i].newNode()
 	}
 	return parts
@@ -154,7 +155,7 @@ func (p *fleetPart) newPod(number int) fleetPod {
 	load, own := math.Exp(p.rng.NormFloat64()), who+" job="+app+" instance="+uid[:8]+":8080"
 	if p.native {
 		h := &fleetHistogram{labels: fleetLabels("rpc_duration_seconds", own), offset: p.rng.Int64N(fleetInterval.Milliseconds()), perSecond: load}
-		return fleetPod{native: h, slices: 1 + p.rng.IntN(mostPodSlices)}
+		return fleetPod{native: h, slices: 1 + p.rng.IntN(p.maxPodSlices)}
 	}
 	state, l := &fleetTarget{offset: 1234}, who+" job=kube-state-metrics instance=ksm:8080 uid="+uid
 	targets := []*fleetTarget{state, p.newApplication(own, load)}
@@ -175,7 +176,7 @@ func (p *fleetPart) newPod(number int) fleetPod {
 		targets = append(targets, p.newContainer(fmt.Sprintf("%s job=kubelet metrics_path=/metrics/cadvisor instance=%s:10250 container=%s image=example.com/%s:1.2.3 "+
 			"name=%s id=/kubepods.slice/kubepods-burstable-pod%s.slice/cri-containerd-%s.scope", who, node, container, app, id, uid, id), load))
 	}
-	return fleetPod{targets: targets, slices: 1 + p.rng.IntN(mostPodSlices)}
+	return fleetPod{targets: targets, slices: 1 + p.rng.IntN(p.maxPodSlices)}
 }
 
 func (p *fleetPart) newContainer(l string, load float64) *fleetTarget {

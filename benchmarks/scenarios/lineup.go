@@ -91,3 +91,11 @@ func (all lineup) rest(ctx context.Context) error {
 	}
 	return nil
 }
+
+// awaitAnswer waits until each system has series for a path. Thanos' querier learns of new ones after seconds.
+func (all lineup) awaitAnswer(ctx context.Context, path string) error {
+	return retryQuery(ctx, func(ctx context.Context) error {
+		_, err := turns{}.medians(ctx, all.readers(), path)
+		return err
+	})
+}

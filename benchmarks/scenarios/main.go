@@ -36,6 +36,7 @@ type commandLine struct {
 	Compare comparison   `cmd:"" help:"Quorate and its peers under the same load, in one table."`
 
 	Fleet        fleet        `cmd:"" help:"The panels and variables of Kubernetes dashboards, beside VictoriaMetrics."`
+	Churn        churn        `cmd:"" help:"The queries of Kubernetes rules over short-lived pods, beside VictoriaMetrics."`
 	ShortQueries shortQueries `cmd:"" help:"The queries of compare, in turns with a baseline."`
 
 	Cold         coldDays     `cmd:"" help:"Restore a year from a bucket, and query it in place."`

@@ -17,13 +17,15 @@ type turns struct {
 	// patience is the time after which three turns are enough. Zero means never.
 	patience time.Duration
 	// plain asks for answers without compression.
-	plain bool
+	plain      bool
+	allowEmpty bool
 }
 
 // someResult matches an answer that is not empty.
 var someResult = regexp.MustCompile(`"(result|data)":\[\s*[^\]\s]`)
 
-// medians returns each server's median time for a path of Prometheus' API, in ms. An empty answer is an error.
+// medians returns each server's median time for a path of Prometheus' API, in ms. An empty answer is an
+// error, unless it is allowed.
 func (t turns) medians(ctx context.Context, servers []*server, path string) ([]float64, error) {
 	header := http.Header{}
 	if t.plain {
@@ -33,7 +35,7 @@ func (t turns) medians(ctx context.Context, servers []*server, path string) ([]f
 		s, began := servers[i], time.Now()
 		body, err := s.call(ctx, http.MethodGet, s.http+"/api/v1"+path, header)
 		took := time.Since(began)
-		if err == nil && !someResult.Match(body) {
+		if err == nil && !t.allowEmpty && !someResult.Match(body) {
 			err = fmt.Errorf("%s has no series for %s: %.200s", s.name, path, body)
 		}
 		return took, err
