@@ -36,6 +36,7 @@ func NewModel() *Model { return &Model{tenants: map[quorate.TenantID]*tenantMode
 type tenantModel struct {
 	series   map[string]*seriesModel // by canonical labels
 	metadata map[string]metadata.Metadata
+	view     []*seriesModel // nil after a change, until the next query
 }
 
 type seriesModel struct {
@@ -56,6 +57,7 @@ func (m *Model) Append(_ context.Context, tenant quorate.TenantID, req *wire.Wri
 		t = &tenantModel{series: map[string]*seriesModel{}, metadata: map[string]metadata.Metadata{}}
 		m.tenants[tenant] = t
 	}
+	t.view = nil
 	var result wire.WriteResult
 	var begin wire.RequestSeries
 	for i, end := range req.Series {
@@ -125,6 +127,7 @@ func (m *Model) Delete(tenant quorate.TenantID, mint, maxt int64, matchers ...*l
 	if !ok {
 		return
 	}
+	t.view = nil
 	for _, s := range matching(slices.Collect(maps.Values(t.series)), matchers) {
 		s.samples = slices.DeleteFunc(s.samples, func(p chunks.Sample) bool { return mint <= p.T() && p.T() <= maxt })
 		s.read = nil

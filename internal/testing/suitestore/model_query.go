@@ -80,6 +80,9 @@ func (m *Model) view(tenant quorate.TenantID) []*seriesModel {
 	if !ok {
 		return nil
 	}
+	if t.view != nil {
+		return t.view
+	}
 	view := make([]*seriesModel, 0, len(t.series))
 	for _, s := range t.series {
 		copied := &seriesModel{labels: s.labels, samples: slices.Clone(s.samples), exemplars: slices.Clone(s.exemplars)}
@@ -90,6 +93,7 @@ func (m *Model) view(tenant quorate.TenantID) []*seriesModel {
 		view = append(view, copied)
 	}
 	slices.SortFunc(view, func(a, b *seriesModel) int { return labels.Compare(a.labels, b.labels) })
+	t.view = view
 	return view
 }
 
