@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -137,14 +138,14 @@ func (q query) over(ctx context.Context, t *testing.T, source storage.Queryable,
 
 // agreement counts what was compared.
 type agreement struct {
-	queries, errors, annotated, values, rounded int
+	queries, errors, empty, annotated, values, rounded int
 
 	uncounted bool // the numbers of samples may differ
 }
 
 func (a *agreement) String() string {
-	return fmt.Sprintf("%d queries, %d with an error, %d with annotations; %d values, %d of them other in the last bits of a sum",
-		a.queries, a.errors, a.annotated, a.values, a.rounded)
+	return fmt.Sprintf("%d queries, %d with an error, %d empty, %d with annotations; %d values, %d of them other in the last bits of a sum",
+		a.queries, a.errors, a.empty, a.annotated, a.values, a.rounded)
 }
 
 func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
@@ -179,6 +180,9 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 		t.Errorf("%s: took %d samples and read %d, want %d and %d", where, got.samples, got.read, want.samples, want.read)
 	}
 	all := valuesOf(t, got.Result)
+	if len(all) == 0 {
+		a.empty++
+	}
 	for key, w := range valuesOf(t, want.Result) {
 		g, ok := all[key]
 		delete(all, key)
@@ -248,11 +252,12 @@ func valuesOf(t *testing.T, r *upstream.Result) map[string]float64 {
 		}
 	case upstream.Matrix:
 		for _, s := range v {
+			of := s.Metric.String() + " at "
 			for _, p := range s.Floats {
-				all[fmt.Sprint(s.Metric, " at ", p.T)] = p.F
+				all[of+strconv.FormatInt(p.T, 10)] = p.F
 			}
 			for _, p := range s.Histograms {
-				addHistogram(all, fmt.Sprint(s.Metric, " at ", p.T), p.H)
+				addHistogram(all, of+strconv.FormatInt(p.T, 10), p.H)
 			}
 		}
 	case upstream.Scalar:

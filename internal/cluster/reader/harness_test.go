@@ -161,7 +161,7 @@ func newRigOf(t testing.TB, others int, change ...func(*metasvc.ClientConfig)) *
 
 func (r *rig) awaitLeaders(t testing.TB) {
 	t.Helper()
-	testwait.For(t, "every set to have a leader", func() bool {
+	testwait.For(t, "every open set to have a leader", func() bool {
 		return !slices.ContainsFunc(r.allReplicas(), func(replica *replicas.Replica) bool {
 			_, leads := replica.Group().Leadership()
 			return !leads
@@ -237,16 +237,23 @@ func (r *rig) form(ctx context.Context, set *metasvc.ReplicaSet) error {
 	if err != nil {
 		return err
 	}
+	if err := r.openReplica(ctx, set); err != nil {
+		return err
+	}
+	return r.client.ReportFormed(ctx, set.ID, member.Replica)
+}
+
+func (r *rig) openReplica(ctx context.Context, set *metasvc.ReplicaSet) error {
 	shard, err := tsdbshard.New(r.shardConfig(set.ID))
 	if err != nil {
 		return err
 	}
-	group, err := r.host.Open(ctx, set.ID, member.Replica, shard)
+	group, err := r.host.Open(ctx, set.ID, set.Members[0].Replica, shard)
 	if err != nil {
 		return err
 	}
 	r.home(set).Add(replicas.NewOpen(set.ID, group, shard, r.client))
-	return r.client.ReportFormed(ctx, set.ID, member.Replica)
+	return nil
 }
 
 func (r *rig) shardConfig(set quorate.ReplicaSetID) tsdbshard.Config {

@@ -182,9 +182,8 @@ func (k *keeper) seal(ctx context.Context, set *metasvc.ReplicaSet, replica *rep
 		return err
 	}
 	cfg := k.rig.shardConfig(set.ID)
-	if set.ID%4 > 0 { // queries meet both versions of blocks
-		cfg.Format = func() quorate.Format { return quorate.NewestFormat }
-	}
+	formats := []quorate.Format{quorate.OldestFormat, quorate.NewestFormat, 10, quorate.NewestFormat} // queries meet all layouts of blocks
+	cfg.Format = func() quorate.Format { return formats[set.ID%4] }
 	file, err := tsdbshard.WriteCanonical(ctx, src, cfg, info.Index)
 	if err != nil {
 		return err

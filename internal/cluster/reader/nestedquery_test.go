@@ -62,6 +62,8 @@ type nested struct {
 	rng  *rand.Rand
 	at   int64    // a time for @, in seconds
 	seen []string // vectors, to be used again
+	// matchers, unless nil, replaces those of the grammar.
+	matchers func() string
 }
 
 // oneOf returns one of some forms, with each placeholder replaced.
@@ -75,6 +77,10 @@ func (g *nested) oneOf(depth int, forms ...string) string {
 				return g.oneOf(0, "NUMBER")
 			}
 			return g.oneOf(depth-1, "scalar(sum(VECTOR))", "scalar(VECTOR)", "(time() % 7)", "(SCALAR ARITHMETIC SCALAR)", "(SCALAR COMPARE bool SCALAR)", "(-SCALAR)")
+		case "MATCHER":
+			if g.matchers != nil {
+				return g.matchers()
+			}
 		case "UNIT": // rounds away last bits, and has no tie with any other number
 			return fmt.Sprint(0.01 + g.rng.Float64()/100)
 		case "SHIFT":
