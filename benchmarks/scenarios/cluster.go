@@ -27,7 +27,7 @@ type cluster struct {
 
 // startCluster starts a cluster on a new directory and returns when all its
 // nodes are ready. Settings are lines of YAML.
-func (l *lab) startCluster(ctx context.Context, nodes int, settings ...string) (*cluster, error) { //nolint:unparam // each scenario says how many nodes it counts on
+func (l *lab) startCluster(ctx context.Context, nodes int, settings ...string) (*cluster, error) {
 	dir := filepath.Join(l.dir, "cluster")
 	config := filepath.Join(dir, "quorate.yaml")
 	if err := writeConfig(config, settings...); err != nil {

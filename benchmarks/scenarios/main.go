@@ -50,6 +50,7 @@ type commandLine struct {
 
 	RealPace     realPace     `cmd:"" help:"What the writes of a real Prometheus cost, beside VictoriaMetrics."`
 	ClusterWrite clusterWrite `cmd:"" help:"W1 on a cluster of three nodes."`
+	ScaleOut     scaleOut     `cmd:"" help:"What the same series cost a node of three, and a node of nine."`
 	ClusterIdle  clusterIdle  `cmd:"" help:"What Raft groups cost a cluster of three nodes that does nothing."`
 
 	Explosion explosion `cmd:"" help:"Three nodes in cgroups get more series than fit, and broad queries. Needs root."`
