@@ -99,6 +99,9 @@ func (t *peerTransport) receive(in inbound) error {
 	if in.kind == askPrepare {
 		return t.fetches.take(in)
 	}
+	if in.isHeartbeat() {
+		return t.inbox.takeHeartbeat(in)
+	}
 	return t.inbox.take(in)
 }
 
@@ -116,10 +119,10 @@ func (t *peerTransport) start(run func()) bool {
 // inbox hands a group's messages to the library one after the other: the next
 // when the last is answered, so that what is checked of the replica's term
 // before still holds when the library sees the message. Its goroutine starts with
-// the first message and stays: a new one for each heartbeat would grow its stack again.
+// the first message and stays: a new one for each message would grow its stack again.
 type inbox struct {
 	transport *peerTransport
-	// The goroutine alone uses the next three. header is that of the last sender.
+	// The goroutine owns the next three while handling is set. header is that of the last sender.
 	installed installs
 	sender    Member
 	header    raft.RPCHeader
@@ -129,6 +132,8 @@ type inbox struct {
 	bytes   int
 	arrived chan struct{} // wakes the goroutine; nil until it runs
 	closed  bool
+	// handling means that the goroutine has taken a message, and has not come back for the next.
+	handling bool
 }
 
 func (b *inbox) take(in inbound) error {
@@ -154,7 +159,8 @@ func (b *inbox) take(in inbound) error {
 func (b *inbox) next() (inbound, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.closed || len(b.waiting) == 0 {
+	b.handling = !b.closed && len(b.waiting) > 0
+	if !b.handling {
 		return inbound{}, false
 	}
 	in := b.waiting[0]
@@ -248,7 +254,8 @@ func (b *inbox) handle(in inbound) ([]byte, error) {
 			return nil, refuse(refusedStale)
 		}
 		b.transport.promise.call(in.term)
-		g.pace.wake()
+		// Not before: a follower that gets its timer back may begin an ordinary election instead.
+		defer g.pace.restoreTimers()
 		return b.feed(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}})
 	case askInstall:
 		return b.install(in, header)

@@ -52,6 +52,33 @@ type pace struct {
 	calm int
 	// woken is nil unless the group is quiet. It is closed when that ends.
 	woken chan struct{}
+	// heard is when the inbox last answered a heartbeat without the library.
+	heard time.Time
+	// bypassed means that the library misses such heartbeats. It then has no timer, with which it
+	// would take its leader for lost. The vigil watches instead, also while the group is busy.
+	bypassed bool
+}
+
+// noteHeartbeat notes a heartbeat that the library does not see.
+func (p *pace) noteHeartbeat(now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.heard, p.bypassed = now, true
+	p.setLocked(never)
+}
+
+// lastContact returns when a follower last heard from a leader.
+func (p *pace) lastContact() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.lastContactLocked()
+}
+
+func (p *pace) lastContactLocked() time.Time {
+	if contact := p.group.raft.LastContact(); contact.After(p.heard) {
+		return contact
+	}
+	return p.heard
 }
 
 // pulse lets the group fall quiet, or wakes it. It reports whether the group is quiet,
@@ -59,6 +86,9 @@ type pace struct {
 func (p *pace) pulse(now time.Time) (quiet bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.group.raft.State() != raft.Follower {
+		p.bypassed = false // a heartbeat may have crossed the start of an election
+	}
 	if p.calm++; !p.isCalmLocked(now) {
 		p.wakeLocked()
 	}
@@ -107,7 +137,7 @@ func (p *pace) isCalmLocked(now time.Time) bool {
 	}
 	term, leads := g.Leadership()
 	if !leads {
-		return g.raft.State() == raft.Follower && g.raft.LastContact().After(recently)
+		return g.raft.State() == raft.Follower && p.lastContactLocked().After(recently)
 	}
 	for _, s := range g.roster.latest().servers {
 		if s.Replica == g.local.Replica {
@@ -120,7 +150,16 @@ func (p *pace) isCalmLocked(now time.Time) bool {
 	return true
 }
 
-// wake gives the library its timers back.
+// restoreTimers gives the library its timers back, for an election.
+func (p *pace) restoreTimers() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bypassed = false
+	p.wakeLocked()
+	p.setLocked(p.group.host.cfg.HeartbeatTimeout)
+}
+
+// wake ends the group's quiet, and gives a leader its timers back.
 func (p *pace) wake() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -157,6 +196,7 @@ func (p *pace) asleep() <-chan struct{} {
 func (p *pace) elect() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.bypassed = false
 	p.wakeLocked()
 	p.hurryLocked(p.group.host.cfg.HeartbeatTimeout)
 }
@@ -170,7 +210,13 @@ func (p *pace) hurryLocked(timeout time.Duration) {
 
 func (p *pace) setLocked(timeout time.Duration) {
 	g := p.group
+	if p.bypassed {
+		timeout = never
+	}
 	rc := g.raft.ReloadableConfig()
+	if rc.HeartbeatTimeout == timeout {
+		return
+	}
 	rc.HeartbeatTimeout, rc.ElectionTimeout = timeout, timeout
 	if err := g.raft.ReloadConfig(rc); err != nil {
 		// No timeout here is shorter than the one that NewRaft has accepted.

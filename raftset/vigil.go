@@ -65,7 +65,7 @@ func (g *Group) missLeader(now time.Time) (again time.Duration) {
 	case raft.Leader, raft.Shutdown:
 		return timeout // a leader that steps down counts as heard of then
 	}
-	heard := g.raft.LastContact()
+	heard := g.pace.lastContact()
 	if heard.Before(g.opened) {
 		heard = g.opened
 	}
