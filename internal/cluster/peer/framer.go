@@ -1,10 +1,6 @@
 package peer
 
-import (
-	"runtime"
-
-	"google.golang.org/grpc/mem"
-)
+import "google.golang.org/grpc/mem"
 
 const (
 	// coalesceBytes limits the size of a frame with several messages. It is the
@@ -23,11 +19,6 @@ type framer struct {
 	bytes    int // size of the frame without large bodies
 	full     bool
 }
-
-// gather lets other goroutines that are ready run first, so that their messages go
-// into the same frame. Otherwise, the writer would run right after the first
-// message had woken it, and every message would get its own frame.
-func gather() { runtime.Gosched() }
 
 // add adds a message. It returns false if the frame is full and the message was not
 // added.

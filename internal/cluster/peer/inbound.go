@@ -24,7 +24,7 @@ func (p *Port) serveMessages(_ any, stream grpc.ServerStream) error {
 		return status.Error(codes.Aborted, "nothing handles messages")
 	}
 	m := &p.metrics.lanes[h.lane]
-	a := newAnswers(stream, m, p.cfg.MaxQueueBytes, h.lane == laneControl)
+	a := newAnswers(stream, m, p.cfg.MaxQueueBytes)
 	defer func() {
 		// If the other side takes no answers, the writer is blocked. Then it ends
 		// only with the stream, that is, when this function returns. So do not wait
@@ -45,17 +45,28 @@ func (p *Port) serveMessages(_ any, stream grpc.ServerStream) error {
 			return status.Error(codes.Unavailable, err.Error())
 		}
 		m.receivedBytes.Add(float64(len(in.b)))
-		for message, err := range frameMessages(in.b) {
-			if err != nil {
-				return status.Error(codes.InvalidArgument, err.Error())
-			}
-			m.received.Inc()
-			p.deliver(*handle, h.from, message, a)
+		if err := p.deliverFrame(*handle, h.from, in.b, a); err != nil {
+			return status.Error(codes.InvalidArgument, err.Error())
 		}
 		if a.full() {
 			return status.Error(codes.ResourceExhausted, "the answers are not taken")
 		}
 	}
+}
+
+// deliverFrame passes a frame's messages to the handler. The answers that it gives at once, such
+// as those to the heartbeats of all groups, share a frame too.
+func (p *Port) deliverFrame(handle MessageHandler, from quorate.NodeID, frame []byte, a *answers) error {
+	a.cork(true)
+	defer a.cork(false)
+	for message, err := range frameMessages(frame) {
+		if err != nil {
+			return err
+		}
+		a.metrics.received.Inc()
+		p.deliver(handle, from, message, a)
+	}
+	return nil
 }
 
 // deliver passes a message to the handler. If the handler panics, the message is
@@ -70,21 +81,21 @@ func (p *Port) deliver(handle MessageHandler, from quorate.NodeID, m numbered, a
 type answers struct {
 	stream  grpc.ServerStream
 	metrics *laneMetrics
-	limit   int  // in bytes
-	gathers bool // many answers come at about the same time, as those to heartbeats do
+	limit   int // in bytes
 	wake    chan struct{}
 	ending  chan struct{}
 	ended   chan struct{}
 
 	mu      sync.Mutex // guards what follows
 	closed  bool
+	corked  bool // new answers do not wake the writer
 	waiting []numbered
 	bytes   int
 }
 
-func newAnswers(stream grpc.ServerStream, m *laneMetrics, limit int, gathers bool) *answers {
+func newAnswers(stream grpc.ServerStream, m *laneMetrics, limit int) *answers {
 	a := &answers{
-		stream: stream, metrics: m, limit: limit, gathers: gathers,
+		stream: stream, metrics: m, limit: limit,
 		wake: make(chan struct{}, 1), ending: make(chan struct{}), ended: make(chan struct{}),
 	}
 	go a.run() // until close, which waits for it
@@ -112,6 +123,21 @@ func (a *answers) put(n numbered) {
 	}
 	a.waiting = append(a.waiting, n)
 	a.bytes += maxHead + len(n.body)
+	a.wakeLocked()
+}
+
+// cork begins or ends a time in which answers gather.
+func (a *answers) cork(on bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.corked = on
+	a.wakeLocked()
+}
+
+func (a *answers) wakeLocked() {
+	if a.corked || len(a.waiting) == 0 {
+		return
+	}
 	select {
 	case a.wake <- struct{}{}:
 	default:
@@ -147,9 +173,6 @@ func (a *answers) run() {
 			case <-a.ending:
 				return
 			case <-a.wake:
-				if a.gathers {
-					gather()
-				}
 			}
 			continue
 		}

@@ -66,7 +66,7 @@ type StreamHandler = func(ctx context.Context, from quorate.NodeID, request []by
 //
 // The messages of one lane of one node arrive one at a time, in the order in which
 // they were sent. The handler must not block for long, because it delays the
-// messages behind.
+// messages behind, and the answers.
 type MessageHandler = func(from quorate.NodeID, message []byte, answer func([]byte))
 
 type handler struct {
