@@ -73,12 +73,44 @@ func (l *Link) Introduce(ctx context.Context, confirmed func() bool) error {
 		}
 		if time.Since(told) >= tellEvery {
 			told = time.Now()
-			l.introduce(ctx, l.places(ctx, nil), func([]moved) {}) // the map is more reliable than the answers
+			l.tell(ctx)
 		}
-		if err := backoff.Wait(ctx); err != nil {
+		pause := waiting.ToTick(time.Second) // needs no wake-up of its own
+		if since.IsZero() {
+			pause = backoff.Next()
+		}
+		if err := waiting.For(ctx, pause); err != nil {
 			return err
 		}
 	}
+}
+
+// tell sends this node's address to the configured addresses, and ignores the answers: the map is
+// more reliable. A call by address opens a connection. So the node that the map has there is tried first.
+func (l *Link) tell(ctx context.Context) {
+	nodes := make(map[string]quorate.NodeID)
+	if current := l.currentMap(); current != nil {
+		for _, n := range current.Nodes() {
+			nodes[n.Address] = n.ID
+		}
+	}
+	var all sync.WaitGroup
+	for _, address := range l.places(ctx, nil) {
+		all.Go(func() {
+			if node, known := nodes[address]; !known || l.tellNode(ctx, node) != nil {
+				l.introduce(ctx, []string{address}, func([]moved) {})
+			}
+		})
+	}
+	all.Wait()
+}
+
+func (l *Link) tellNode(ctx context.Context, node quorate.NodeID) error {
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	return nodeproto.Call(introductionOf(l.whereabouts()), new(nodeproto.Introduction), func(b []byte) ([]byte, error) {
+		return l.cfg.Port.Call(ctx, node, methodMoved, b)
+	})
 }
 
 // introduce exchanges addresses with the node at each place, in parallel. It passes

@@ -166,3 +166,31 @@ func TestANodeWithoutARecordSaysSoAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// dialCounter counts the calls by address, each of which opens a connection.
+type dialCounter struct {
+	Port
+	dials int
+}
+
+func (p *dialCounter) CallAddress(ctx context.Context, address, method string, request []byte) ([]byte, error) {
+	p.dials++
+	return p.Port.CallAddress(ctx, address, method, request)
+}
+
+func TestAnAddressIsDialledOnlyIfItsNodeDoesNotAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := relocate(t, []string{"old-" + address("n1")}, "n1", "n2").links["n2"]
+		net, port := l.cfg.Port.(*fakePort).net, &dialCounter{Port: l.cfg.Port}
+		l.cfg.Port = port
+		l.tell(t.Context())
+		if told := net.count(methodMoved); told != 1 || port.dials != 0 {
+			t.Errorf("n1 was told %d times over %d new connections, want 1 and 0", told, port.dials)
+		}
+		net.separate("n1", "n2")
+		l.tell(t.Context())
+		if port.dials != 1 {
+			t.Errorf("the address of a silent node was dialled %d times, want 1", port.dials)
+		}
+	})
+}
