@@ -1,7 +1,8 @@
 // Package plainchunk rewrites chunks into the encodings that every Prometheus
 // since 2.40 and Thanos decode: XOR, histogram and float histogram. They have no
 // place for start timestamps, which are left out. Everything else stays as it is,
-// what a histogram chunk says of a counter reset at its start included.
+// what a histogram chunk says of a counter reset at its start included. AppendXOR
+// encodes columns of floats.
 package plainchunk
 
 import (

@@ -1,6 +1,6 @@
 // Package sampletext writes and reads the parts of VictoriaMetrics' JSON lines and CSV for
 // which its formats have no form, or several. Export and import share it, so that samples
-// come back equal.
+// come back equal. The query API writes its numbers, times and labels with it, too.
 //
 //	               JSON lines    CSV
 //	staleness      null          null

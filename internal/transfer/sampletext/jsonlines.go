@@ -1,42 +1,49 @@
 package sampletext
 
 import (
-	"strconv"
-
-	"github.com/prometheus/prometheus/model/labels"
-
-	"github.com/quorate/quorate/internal/query/listing"
+	"math"
+	"slices"
 )
 
 // JSONLines writes VictoriaMetrics' format of JSON lines.
-type JSONLines struct{ metric listing.Page }
+type JSONLines struct {
+	clock Clock
+	// The times of the last line and their text. The series of one scrape share them.
+	times []int64
+	text  []byte
+}
 
 // Append appends a line with the samples of a run.
 func (j *JSONLines) Append(to []byte, of *Run) []byte {
-	j.metric.Reset()
-	if name := of.Series.Get(labels.MetricName); name != "" {
-		j.metric.Label(labels.MetricName, name)
-	}
-	of.Series.Range(func(l labels.Label) {
-		if l.Name != labels.MetricName {
-			j.metric.Label(l.Name, l.Value)
+	to = appendMetric(append(to, `{"metric":`...), of.Series)
+	to = appendValues(append(to, `,"values":[`...), of.Values)
+	if !slices.Equal(j.times, of.Times) {
+		text, at := Spare(j.text[:0], len(of.Times))
+		for _, ms := range of.Times {
+			at += j.clock.PutMillis((*Field)(text[at:]), ms) + 1
+			text[at-1] = ','
 		}
-	})
-	j.metric.End()
-	to = append(append(to, `{"metric":`...), j.metric.Text...)
-	to = append(to, `,"values":[`...)
-	for i, v := range of.Values {
-		if i > 0 {
-			to = append(to, ',')
-		}
-		to = AppendJSONValue(to, v)
+		j.times, j.text = append(j.times[:0], of.Times...), text[:max(at-1, 0)]
 	}
-	to = append(to, `],"timestamps":[`...)
-	for i, at := range of.Times {
-		if i > 0 {
-			to = append(to, ',')
-		}
-		to = strconv.AppendInt(to, at, 10)
+	return append(append(append(to, `],"timestamps":[`...), j.text...), "]}\n"...)
+}
+
+// appendValues appends the elements of a JSON array.
+func appendValues(to []byte, values []float64) []byte {
+	if len(values) == 0 {
+		return to
 	}
-	return append(to, "]}\n"...)
+	to, at := Spare(to, len(values))
+	for i := 0; i < len(values); {
+		v, field := values[i], (*Field)(to[at:])
+		size := putValue(field, v, &jsonWords) + 1
+		field[size-1] = ','
+		at, i = at+size, i+1
+		if i < len(values) && math.Float64bits(values[i]) == math.Float64bits(v) {
+			for text := *field; i < len(values) && math.Float64bits(values[i]) == math.Float64bits(v); at, i = at+size, i+1 {
+				*(*Field)(to[at:]) = text
+			}
+		}
+	}
+	return to[:at-1]
 }

@@ -50,9 +50,9 @@ type histogramPart struct {
 	lower, upper float64
 }
 
-// Begin starts another series.
+// Begin starts another series. It drops the samples that were not taken.
 func (r *SeriesRuns) Begin(series labels.Labels) {
-	r.plain.Series = series
+	r.plain, r.rows = Run{series, r.plain.Times[:0], r.plain.Values[:0]}, 0
 	r.parts = r.parts[:0]
 	clear(r.byPart)
 }
@@ -86,6 +86,13 @@ func (r *SeriesRuns) Take() iter.Seq[*Run] {
 
 // AddFloat adds a float.
 func (r *SeriesRuns) AddFloat(at int64, v float64) { r.plain.Add(at, v) }
+
+// AddFloats adds floats until the run has as many as rows, and returns how many it has added.
+func (r *SeriesRuns) AddFloats(times []int64, values []float64, rows int) int {
+	p, n := &r.plain, min(len(times), rows-len(r.plain.Times))
+	p.Times, p.Values = append(p.Times, times[:n]...), append(p.Values, values[:n]...)
+	return n
+}
 
 // Scratch returns memory into which the next histogram may be decoded.
 func (r *SeriesRuns) Scratch() *histogram.FloatHistogram { return &r.scratch }

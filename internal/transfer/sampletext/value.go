@@ -8,20 +8,31 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 )
 
-// AppendJSONValue appends a sample's value as an element of a JSON array.
-func AppendJSONValue(to []byte, v float64) []byte {
+// words are the texts of a format for NaN and the infinities.
+type words struct{ nan, inf, negativeInf string }
+
+var (
+	jsonWords = words{`"null"`, `"Infinity"`, `"-Infinity"`}
+	csvWords  = words{"NaN", "Inf", "-Inf"}
+)
+
+// putValue writes a sample's value and returns its length.
+func putValue(to *Field, v float64, special *words) int {
 	switch {
+	case math.Abs(v) <= math.MaxFloat64:
+		return PutFloat(to, v)
 	case value.IsStaleNaN(v):
-		return append(to, "null"...)
-	case math.IsNaN(v):
-		return append(to, `"null"`...)
-	case math.IsInf(v, 1):
-		return append(to, `"Infinity"`...)
-	case math.IsInf(v, -1):
-		return append(to, `"-Infinity"`...)
+		return copy(to[:], "null")
+	case v > 0:
+		return copy(to[:], special.inf)
+	case v < 0:
+		return copy(to[:], special.negativeInf)
 	}
-	return appendNumber(to, v)
+	return copy(to[:], special.nan)
 }
+
+// AppendJSONValue appends a sample's value as an element of a JSON array.
+func AppendJSONValue(to []byte, v float64) []byte { return appendValues(to, []float64{v}) }
 
 // SpecialValue returns the value for a JSON string in the place of a number. The value of a
 // null is Stale.
@@ -38,17 +49,8 @@ func Stale() float64 { return math.Float64frombits(value.StaleNaN) }
 
 // AppendCSVValue appends a sample's value as a CSV cell.
 func AppendCSVValue(to []byte, v float64) []byte {
-	switch {
-	case value.IsStaleNaN(v):
-		return append(to, "null"...)
-	case math.IsNaN(v):
-		return append(to, "NaN"...)
-	case math.IsInf(v, 1):
-		return append(to, "Inf"...)
-	case math.IsInf(v, -1):
-		return append(to, "-Inf"...)
-	}
-	return appendNumber(to, v)
+	to, at := Spare(to, 1)
+	return to[:at+putValue((*Field)(to[at:]), v, &csvWords)]
 }
 
 // ParseCSVValue reads a CSV cell with a sample's value.
@@ -57,21 +59,4 @@ func ParseCSVValue(cell string) (float64, error) {
 		return Stale(), nil
 	}
 	return strconv.ParseFloat(cell, 64)
-}
-
-// mostWhole is the magnitude below which every whole number is an exact integer.
-const mostWhole = 1 << 53
-
-// appendNumber appends the shortest text that is read as the same number, in the form of
-// encoding/json. Whole numbers are
-// the most frequent ones, and formatting them as integers takes a fifth of the time.
-func appendNumber(to []byte, v float64) []byte {
-	size := math.Abs(v)
-	if whole := int64(v); size < mostWhole && float64(whole) == v && (whole != 0 || !math.Signbit(v)) {
-		return strconv.AppendInt(to, whole, 10)
-	}
-	if size != 0 && (size < 1e-6 || size >= 1e21) {
-		return strconv.AppendFloat(to, v, 'e', -1, 64)
-	}
-	return strconv.AppendFloat(to, v, 'f', -1, 64)
 }

@@ -85,8 +85,8 @@ func appendSample(to []byte, startTime, t int64, v float64) []byte {
 	to = append(to, tagSample, 0)
 	content := len(to)
 	to = appendDouble(to, tagSampleValue, v)
-	to = appendInt(to, tagSampleTime, t)
-	to = appendInt(to, tagSampleStart, startTime)
+	to = AppendInt(to, tagSampleTime, t)
+	to = AppendInt(to, tagSampleStart, startTime)
 	to[content-1] = byte(len(to) - content) // at most 31
 	return to
 }
@@ -99,7 +99,7 @@ func AppendExemplar(to []byte, labels []prompb.Label, t int64, v float64) []byte
 		to = AppendLabel(to, l.Name, l.Value)
 	}
 	to = appendDouble(to, tagExemplarValue, v)
-	return endField(appendInt(to, tagExemplarTime, t), start)
+	return endField(AppendInt(to, tagExemplarTime, t), start)
 }
 
 // AppendHistogram appends a native histogram to a series.
@@ -149,7 +149,8 @@ func appendDouble(to []byte, tag byte, v float64) []byte {
 	return to
 }
 
-func appendInt(to []byte, tag byte, v int64) []byte {
+// AppendInt appends a field with an integer, unless that is 0.
+func AppendInt(to []byte, tag byte, v int64) []byte {
 	if v != 0 {
 		return binary.AppendUvarint(append(to, tag), uint64(v))
 	}

@@ -74,14 +74,14 @@ func (r *RequestV2) Histogram(startTime int64, h prompb.Histogram) {
 func (r *RequestV2) Exemplar(l labels.Labels, t int64, v float64) {
 	to := r.appendLabels(append(r.series, tagExemplarV2, 0), l)
 	to = appendDouble(to, tagExemplarValue, v)
-	r.series = endField(appendInt(to, tagExemplarTime, t), len(r.series))
+	r.series = endField(AppendInt(to, tagExemplarTime, t), len(r.series))
 }
 
 // Metadata describes the metric of the series.
 func (r *RequestV2) Metadata(m metadata.Metadata) {
-	to := appendInt(append(r.series, tagMetadataV2, 0), tagMetadataType, int64(writev2.FromMetadataType(m.Type)))
-	to = appendInt(to, tagMetadataHelp, int64(r.symbol(m.Help)))
-	to = appendInt(to, tagMetadataUnit, int64(r.symbol(m.Unit)))
+	to := AppendInt(append(r.series, tagMetadataV2, 0), tagMetadataType, int64(writev2.FromMetadataType(m.Type)))
+	to = AppendInt(to, tagMetadataHelp, int64(r.symbol(m.Help)))
+	to = AppendInt(to, tagMetadataUnit, int64(r.symbol(m.Unit)))
 	r.series = endField(to, len(r.series))
 }
 

@@ -1,0 +1,134 @@
+package plainchunk
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"slices"
+)
+
+// XORRows is the number of samples at which Prometheus cuts a chunk.
+const XORRows = 120
+
+// maxXORSampleBytes bounds a sample: a time as a varint, and a value with its 13 bits of prefix.
+const maxXORSampleBytes = 20
+
+// AppendXOR appends a chunk of Prometheus' encoding XOR (its tsdb/docs/format/chunks.md) with 1 to
+// 65,535 samples. The bytes are those of chunkenc's appender, which writes them a bit or a byte at a
+// time; BenchmarkXOR compares the two.
+func AppendXOR(to []byte, times []int64, values []float64) []byte {
+	values = values[:len(times)]
+	to = slices.Grow(to, (len(times)+1)*maxXORSampleBytes)
+	to = binary.AppendVarint(binary.BigEndian.AppendUint16(to, uint16(len(times))), times[0])
+	to = binary.BigEndian.AppendUint64(to, math.Float64bits(values[0]))
+	if len(times) == 1 {
+		return to
+	}
+	step := times[1] - times[0]
+	to = binary.AppendUvarint(to, uint64(step))
+	w, to := bitWriter{at: len(to)}, to[:cap(to)]
+	var in window
+	for i, steady := 1, 0; i < len(times); {
+		if next := times[i] - times[i-1]; next != step {
+			w, step = w.putStepChange(to, next-step), next
+		} else if i > 1 {
+			w = w.add(0, 1)
+		}
+		w, in = w.putValue(to, math.Float64bits(values[i])^math.Float64bits(values[i-1]), in)
+		for steady = max(steady, i+1); steady < len(times) && times[steady]-times[steady-1] == step; {
+			steady++
+		}
+		if i++; i < steady && in.width() <= maxWidth {
+			var left int
+			w, left = w.putSteady(to, values[i-1:steady], in)
+			i = steady - left
+		}
+	}
+	w = w.flush(to)
+	return to[:w.at+int(w.count+7)/8]
+}
+
+// window has the bits in which a value may differ from the one before without a new prefix.
+type window uint64
+
+func (w window) trailing() uint { return uint(bits.TrailingZeros64(uint64(w))) & 63 }
+func (w window) width() uint    { return uint(bits.OnesCount64(uint64(w))) }
+
+// maxWidth is that of the widest window whose samples need no flush within them.
+const maxWidth = 53
+
+// putValue writes the bits in which a value has changed, and returns the window for the next.
+func (w bitWriter) putValue(to []byte, changed uint64, in window) (bitWriter, window) {
+	switch {
+	case changed == 0:
+		return w.add(0, 1).flush(to), in
+	case window(changed)&^in == 0:
+		w = w.add(0b10, 2)
+	default:
+		leading, trailing := uint(min(bits.LeadingZeros64(changed), 31)), window(changed).trailing()
+		in = math.MaxUint64 >> (leading + trailing) << trailing
+		w = w.add(uint64(0b11<<11|leading<<6|in.width()&63), 13).flush(to)
+	}
+	changed, width := changed>>in.trailing(), in.width()
+	if width > maxWidth {
+		w, changed, width = w.add(changed>>32, width-32).flush(to), changed&math.MaxUint32, 32
+	}
+	return w.add(changed, width).flush(to), in
+}
+
+// putSteady writes the samples after the first, whose step of time stays the same, as long as they fit
+// the window. It returns how many are left. These are most samples, and its loop fits the registers.
+func (w bitWriter) putSteady(to []byte, values []float64, in window) (_ bitWriter, left int) {
+	up, size := uint(bits.LeadingZeros64(uint64(in)))&63, in.width()+3
+	for i := 1; i < len(values); i++ {
+		changed := math.Float64bits(values[i]) ^ math.Float64bits(values[i-1])
+		if window(changed)&^in != 0 {
+			return w.flush(to), len(values) - i
+		}
+		if w.count+size >= 64 {
+			w = w.flush(to)
+		}
+		sample, taken := 0b010<<61|changed<<up>>3, size
+		if changed == 0 {
+			sample, taken = 0, 2
+		}
+		w.pending, w.count = w.pending|sample>>(w.count&63), w.count+taken
+	}
+	return w.flush(to), 0
+}
+
+// bitWriter writes bits, the highest first. It is passed by value, so that it stays in registers.
+type bitWriter struct {
+	pending uint64 // from the top
+	count   uint   // of pending bits, below 64
+	at      int    // the byte at which they belong
+}
+
+// add adds a number below 1<<width.
+func (w bitWriter) add(number uint64, width uint) bitWriter {
+	w.count += width
+	w.pending |= number << (-w.count & 63)
+	return w
+}
+
+// flush stores the pending bits, and keeps those of an incomplete byte. It needs 8 spare bytes.
+func (w bitWriter) flush(to []byte) bitWriter {
+	binary.BigEndian.PutUint64(to[w.at:w.at+8], w.pending)
+	return bitWriter{w.pending << (w.count & 56), w.count & 7, w.at + int(w.count/8)}
+}
+
+// putStepChange writes the difference between two steps of time, which is not 0.
+func (w bitWriter) putStepChange(to []byte, change int64) bitWriter {
+	fits := func(width uint) bool { return uint64(change+1<<(width-1)-1) < 1<<width }
+	switch u := uint64(change); {
+	case fits(14):
+		w = w.add(0b10<<14|u%(1<<14), 16)
+	case fits(17):
+		w = w.add(0b110<<17|u%(1<<17), 20)
+	case fits(20):
+		w = w.add(0b1110<<20|u%(1<<20), 24)
+	default:
+		w = w.add(0b1111<<32|u>>32, 36).flush(to).add(u&math.MaxUint32, 32)
+	}
+	return w.flush(to)
+}
