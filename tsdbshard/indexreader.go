@@ -388,11 +388,7 @@ func (r *indexReader) SortedPostings(p index.Postings) index.Postings {
 	if err != nil {
 		return index.ErrPostings(fmt.Errorf("expand postings: %w", err))
 	}
-	if turns := r.tv.view.shard.cfg.LargeSorts; turns != nil && len(refs) > largeSort {
-		turns <- struct{}{} // a sort waits for nothing, so its turn ends soon
-		defer func() { <-turns }()
-	}
-	r.tv.view.sort(refs)
+	r.tv.view.sortInTurn(refs)
 	return &sortedList{refs: refs, at: -1, r: r}
 }
 

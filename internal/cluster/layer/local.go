@@ -39,6 +39,9 @@ func (l Local) Querier(tenant quorate.TenantID, mint, maxt, oldest int64) (stora
 	if err != nil {
 		return nil, err
 	}
+	if view, ok := l.view.(scanner); ok {
+		q = &scanningQuerier{q, view, tenant, mint, maxt}
+	}
 	return &maskedQuerier{Querier: q, oldest: oldest}, nil
 }
 

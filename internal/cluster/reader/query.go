@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/layer"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/query/rawscan"
 )
 
 func (r *Reader) querier(ctx context.Context, of reading, mint, maxt int64) (storage.Querier, error) {
@@ -53,7 +54,7 @@ func querierOf(shards []*pinnedShard, tenant quorate.TenantID, mint, maxt int64)
 		}
 		queriers = append(queriers, q)
 	}
-	return storage.NewMergeQuerier(queriers, nil, storage.ChainedSeriesMerge), nil
+	return storage.NewMergeQuerier(queriers, nil, rawscan.Merge), nil
 }
 
 func (r *Reader) chunkQuerier(ctx context.Context, of reading, mint, maxt int64) (storage.ChunkQuerier, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -75,7 +76,7 @@ func (s *remoteSeriesSet) read() (*remoteSeries, error) {
 			return nil, s.malformed()
 		}
 	}
-	series.labels = s.labels(r.labels)
+	series.labels, series.extent = s.labels(r.labels), r.extent
 	if s.current != nil && labels.Compare(s.current.labels, series.labels) >= 0 {
 		return nil, s.malformed()
 	}
@@ -122,6 +123,25 @@ func (s *remoteSeriesSet) Warnings() annotations.Annotations { return s.frames.w
 type remoteSeries struct {
 	labels labels.Labels
 	runs   [][]byte
+	extent
+}
+
+var _ rawscan.Series = (*remoteSeries)(nil)
+
+// FloatRange implements rawscan.Series.
+func (s *remoteSeries) FloatRange() (mint, maxt int64, ok bool) {
+	return s.first, s.last, s.some && !s.histograms
+}
+
+// DecodeFloats implements rawscan.Series.
+func (s *remoteSeries) DecodeFloats(to *chunk.Columns, added func() error) error {
+	runs := remoteIterator{rest: s.runs}
+	for runs.next() {
+		if runs.err = to.Decode(&runs.run.Chunk); runs.err == nil {
+			runs.err = added()
+		}
+	}
+	return runs.err
 }
 
 // Labels returns the series' labels.

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -33,13 +34,11 @@ type seriesWriter struct {
 	frames  frameWriter
 	encoder chunk.Encoder
 	labels  []byte
-	it      chunkenc.Iterator
-	// The current run: of floats, or of histograms with their hints.
-	times, starts []int64
-	values        []float64
-	started       bool // any of starts is not 0
-	open          chunk.Open
-	hints         []byte
+	reader  *rawscan.Reader
+	starts  []int64 // scratch space
+	// The current run of histograms, and their hints.
+	open  chunk.Open
+	hints []byte
 }
 
 // write encodes a series.
@@ -47,47 +46,37 @@ func (w *seriesWriter) write(s storage.Series) error {
 	w.labels = w.labels[:0]
 	s.Labels().Range(func(l labels.Label) { w.labels = wire.AppendLabel(w.labels, l.Name, l.Value) })
 	w.frames.frame = cursor.AppendBytes(append(w.frames.begin(), recordSeries), w.labels)
-	it := s.Iterator(w.it)
-	w.it = it
-	for vt := it.Next(); vt != chunkenc.ValNone; vt = it.Next() {
-		if err := w.sample(it, vt); err != nil {
-			return err
-		}
+	if w.reader == nil {
+		w.reader = rawscan.NewReader(w)
 	}
-	if err := it.Err(); err != nil {
+	if err := w.reader.Read(s); err != nil {
 		return err
 	}
-	if err := w.flushRuns(); err != nil {
+	if err := w.flushHistograms(); err != nil {
 		return err
 	}
 	return w.frames.series(append(w.frames.begin(), runEnd))
 }
 
-func (w *seriesWriter) sample(it chunkenc.Iterator, vt chunkenc.ValueType) error {
-	if vt != chunkenc.ValFloat {
-		return w.histogram(it, vt)
-	}
-	if err := w.flushHistograms(); err != nil {
-		return err
-	}
-	if len(w.times) == chunk.MaxFloatRows {
-		if err := w.flushFloats(); err != nil {
-			return err
+// AddFloats adds runs of floats.
+func (w *seriesWriter) AddFloats(f rawscan.Floats) error {
+	err := w.flushHistograms()
+	for from := 0; from < len(f.Times) && err == nil; from += chunk.MaxFloatRows {
+		to := min(from+chunk.MaxFloatRows, len(f.Times))
+		var starts []int64
+		if known := min(to, len(f.Starts)); from < known {
+			w.starts = append(append(w.starts[:0], f.Starts[from:known]...), make([]int64, to-known)...)
+			starts = w.starts
 		}
+		c := w.encoder.Floats(f.Times[from:to], starts, f.Values[from:to])
+		err = w.run(&c, nil)
 	}
-	t, v := it.At()
-	st := it.AtST()
-	w.times, w.starts, w.values = append(w.times, t), append(w.starts, st), append(w.values, v)
-	w.started = w.started || st != 0
-	return nil
+	return err
 }
 
-// histogram adds a histogram. Its counter reset hint is sent beside the run, because
+// AddHistogram adds a histogram. Its counter reset hint is sent beside the run, because
 // the hints in a chunk depend on where the chunk was cut.
-func (w *seriesWriter) histogram(it chunkenc.Iterator, vt chunkenc.ValueType) error {
-	if err := w.flushFloats(); err != nil {
-		return err
-	}
+func (w *seriesWriter) AddHistogram(it chunkenc.Iterator, vt chunkenc.ValueType) error {
 	sample := chunk.Sample{ST: it.AtST()}
 	var hint histogram.CounterResetHint
 	if vt == chunkenc.ValHistogram {
@@ -109,26 +98,6 @@ func (w *seriesWriter) histogram(it chunkenc.Iterator, vt chunkenc.ValueType) er
 	}
 	w.hints = append(w.hints, byte(hint))
 	return nil
-}
-
-func (w *seriesWriter) flushRuns() error {
-	if err := w.flushFloats(); err != nil {
-		return err
-	}
-	return w.flushHistograms()
-}
-
-func (w *seriesWriter) flushFloats() error {
-	if len(w.times) == 0 {
-		return nil
-	}
-	starts := w.starts
-	if !w.started {
-		starts = nil
-	}
-	c := w.encoder.Floats(w.times, starts, w.values)
-	w.times, w.starts, w.values, w.started = w.times[:0], w.starts[:0], w.values[:0], false
-	return w.run(&c, nil)
 }
 
 func (w *seriesWriter) flushHistograms() error {
@@ -224,8 +193,14 @@ type record struct {
 	labels []byte // canonical; nil where the record continues the series before
 	runs   []byte
 	more   bool // it goes on in the next frame
-	last   int64
-	some   bool // there was a run, up to last
+	extent
+}
+
+// extent describes the runs of a series so far.
+type extent struct {
+	some        bool // there was a run
+	first, last int64
+	histograms  bool
 }
 
 // readRecord reads a record of one series. It checks that the runs are in order and
@@ -263,6 +238,9 @@ func (r *record) readRuns(c *cursor.Cursor) {
 		if r.some && run.MinTime <= r.last {
 			c.Fail()
 		}
-		r.last, r.some = run.MaxTime, true
+		if !r.some {
+			r.first = run.MinTime
+		}
+		r.last, r.some, r.histograms = run.MaxTime, true, r.histograms || run.Kind != chunk.Floats
 	}
 }

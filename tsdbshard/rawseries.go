@@ -1,0 +1,98 @@
+package tsdbshard
+
+import (
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/query/rawscan"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// rawSeries is the current series of a scan.
+type rawSeries struct {
+	labels     labels.Labels
+	mint, maxt int64  // of the scan
+	parts      []part // in log order
+	plain      bool   // the parts are floats that ascend
+}
+
+var _ rawscan.Series = (*rawSeries)(nil)
+
+// setParts begins another series, and reports whether one of its parts overlaps the scan's range.
+func (s *rawSeries) setParts(parts []part) bool {
+	s.parts, s.plain = parts, !hasHistograms(parts) && !overlapping(parts)
+	for i := range parts {
+		if parts[i].MinTime <= s.maxt && parts[i].MaxTime >= s.mint {
+			return true
+		}
+	}
+	return false
+}
+
+// Labels returns the series' labels.
+func (s *rawSeries) Labels() labels.Labels { return s.labels }
+
+// FloatRange implements rawscan.Series.
+func (s *rawSeries) FloatRange() (mint, maxt int64, ok bool) {
+	return max(s.mint, s.parts[0].MinTime), min(s.maxt, s.parts[len(s.parts)-1].MaxTime), s.plain
+}
+
+// DecodeFloats implements rawscan.Series.
+func (s *rawSeries) DecodeFloats(to *chunk.Columns, added func() error) (err error) {
+	for i := 0; i < len(s.parts) && err == nil; i++ {
+		if err = s.parts[i].addTo(to); err == nil {
+			err = added()
+		}
+	}
+	return err
+}
+
+// Iterator returns the samples. It groups the parts as queriers do, because the counter reset hints
+// of histograms depend on that.
+func (s *rawSeries) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
+	own, ok := it.(*spansIterator)
+	if !ok {
+		own = new(spansIterator)
+	}
+	*own = spansIterator{Iterator: own.Iterator, left: groupParts(s.parts), mint: s.mint, maxt: s.maxt}
+	own.nextSpan()
+	return own
+}
+
+// spansIterator walks the samples that groups of parts have in a closed range of time.
+type spansIterator struct {
+	chunkenc.Iterator // of the current group
+
+	left       [][]part
+	mint, maxt int64
+	kind       chunkenc.ValueType // of the current sample
+	done       bool
+}
+
+func (it *spansIterator) nextSpan() {
+	it.Iterator, it.left = (&span{parts: it.left[0]}).Iterator(it.Iterator), it.left[1:]
+}
+
+// Next moves to the next sample.
+func (it *spansIterator) Next() chunkenc.ValueType {
+	for !it.done {
+		if it.kind = it.Iterator.Next(); it.kind == chunkenc.ValNone {
+			if it.done = it.Err() != nil || len(it.left) == 0; !it.done {
+				it.nextSpan()
+			}
+		} else if t := it.AtT(); t > it.maxt {
+			it.kind, it.done = chunkenc.ValNone, true
+		} else if t >= it.mint {
+			break
+		}
+	}
+	return it.kind
+}
+
+// Seek moves to the first sample at or after t, unless the current one is.
+func (it *spansIterator) Seek(t int64) chunkenc.ValueType { //nolint:govet // chunkenc.Iterator, not io.Seeker
+	for !it.done && (it.kind == chunkenc.ValNone || it.AtT() < t) {
+		it.Next()
+	}
+	return it.kind
+}
