@@ -183,10 +183,11 @@ func TestTheLogOfASlowQueryNamesItsFallbacks(t *testing.T) {
 	var log strings.Builder
 	_, h := newServer(t, func(c *promql.Config) {
 		c.Queryable, c.Engine.LogSlowerThan = takingStore{}, time.Nanosecond
+		c.Engine.ExperimentalFunctions = true
 		c.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	})
-	send(t, h, http.MethodGet, "/api/v1/query?query=up[5m]", "")
-	if !strings.Contains(log.String(), "slowest_part=up[5m] fallbacks=raw_samples") {
+	send(t, h, http.MethodGet, "/api/v1/query?query=limit_ratio(1,up)", "")
+	if !strings.Contains(log.String(), `slowest_part="limit_ratio(1, up)" fallbacks=function`) {
 		t.Errorf("the log is %s", log.String())
 	}
 }

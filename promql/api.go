@@ -35,7 +35,7 @@ type API struct {
 	parser  parser.Parser
 	origin  *regexp.Regexp
 	metrics *metrics
-	// theirs are the metrics of upstream's engine and remote-read handler.
+	// theirs are the metrics of upstream's engine.
 	theirs  *instruments.Passing
 	turns   *queryTurns
 	exports *queryTurns // which last as long as their clients read
@@ -74,8 +74,8 @@ func New(config Config) (*API, error) {
 }
 
 // WithConfig returns an API that replaces this one with another configuration. It keeps
-// the metrics, so it ignores Config.Registerer, but those of Prometheus' engine and
-// remote-read handler restart at zero. Running queries and new ones share their turns
+// the metrics, so it ignores Config.Registerer, but those of Prometheus' engine
+// restart at zero. Running queries and new ones share their turns
 // unless Engine.Concurrency changes.
 func (a *API) WithConfig(config Config) (*API, error) {
 	config, origin, err := config.withDefaults()

@@ -57,6 +57,7 @@ func (q *repeatedQuery) closeAttempt() {
 	if !q.closed {
 		q.closed = true
 		q.Query.Close()
+		q.source.points.release()
 	}
 }
 

@@ -3,6 +3,7 @@ package promql
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -17,8 +18,8 @@ import (
 )
 
 // codec is Prometheus' JSON codec with two differences. It knows the approximate length
-// of a response in advance. And it encodes a large result in pieces, on several cores, and stops between
-// them if the request was cancelled.
+// of a response in advance. And it encodes a large result in pieces, on several cores. It sends them at once,
+// and stops between them if the request was cancelled.
 type codec struct{ apiv1.JSONCodec }
 
 // encode encodes as Prometheus' codec does, but without growing its buffer step by step
@@ -69,10 +70,11 @@ func samplesOf(s *upstream.Series) int {
 }
 
 // pieceSamples is the number of samples that a core encodes between two checks of the request:
-// about a millisecond of work.
+// less than a millisecond of work.
 const pieceSamples = 8_000
 
-// Encode encodes a response. It returns nothing if the request was cancelled.
+// Encode encodes a response. It returns the rest that it has not sent itself, or nothing if the
+// request was cancelled.
 func (codec) Encode(response *apiv1.Response) ([]byte, error) {
 	data, ok := response.Data.(*apiv1.QueryData)
 	if !ok {
@@ -94,18 +96,39 @@ func (codec) Encode(response *apiv1.Response) ([]byte, error) {
 	if !found {
 		return nil, fmt.Errorf("an empty result is missing from its encoded answer %.100q", envelope)
 	}
-	answer := append(make([]byte, 0, sizeOf(data)), before...)
-	answer = append(answer, `"result":[`...)
+	out := newOutput(asked.response)
+	defer out.release()
+	out.text = append(append(out.text, before...), `"result":[`...)
+	switch err := sendPieces(out, pieces, asked); {
+	case err == nil:
+		return slices.Concat(out.text, []byte("]"), after), nil
+	case errors.Is(err, errClientGone):
+		asked.unanswered = true
+		return nil, nil // upstream would log an error as an internal error
+	default:
+		asked.unanswered = out.begun
+		return nil, err
+	}
+}
+
+// sendPieces adds the elements of a result to an output, with commas between them.
+func sendPieces(out *output, pieces []parser.Value, asked *request) (err error) {
+	separator := ""
 	for some := range slices.Chunk(pieces, piecesAtOnce) {
 		if asked.ended() != nil {
-			asked.unanswered = true
-			return nil, nil // upstream would log an error as an internal error
+			return errClientGone
 		}
-		if answer, err = appendPieces(answer, some); err != nil {
-			return nil, err
+		if out.text, err = appendPieces(append(out.text, separator...), some); err != nil {
+			return err
+		}
+		if out.text, separator = out.text[:len(out.text)-1], ","; out.isFull() {
+			out.w.Header().Set("Content-Type", "application/json")
+			if err := out.flush(); err != nil {
+				return err
+			}
 		}
 	}
-	return append(append(answer[:len(answer)-1], ']'), after...), nil
+	return nil
 }
 
 // piecesOf splits a list of series into lists of about pieceSamples samples each. It

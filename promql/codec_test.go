@@ -2,6 +2,7 @@ package promql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -60,11 +61,14 @@ func TestAnAnswerInPiecesIsUpstreams(t *testing.T) {
 	} {
 		for _, param := range []string{"", "all"} {
 			t.Run(name+" "+param, func(t *testing.T) {
+				sent := httptest.NewRecorder()
+				waiting.response = sent
 				response := answerOf(value, waiting, param)
 				got, err := codec{}.Encode(response)
 				if err != nil {
 					t.Fatal(err)
 				}
+				got = append(sent.Body.Bytes(), got...)
 				response.Data, _ = withoutRequest(response.Data.(*apiv1.QueryData))
 				want, err := apiv1.JSONCodec{}.Encode(response)
 				if err != nil {
@@ -80,7 +84,7 @@ func TestAnAnswerInPiecesIsUpstreams(t *testing.T) {
 
 func TestTheAnswerOfACancelledRequestIsNotEncoded(t *testing.T) {
 	looks := 0
-	r := &request{ended: func() error {
+	r := &request{response: httptest.NewRecorder(), ended: func() error {
 		if looks++; looks > 2 {
 			return context.Canceled
 		}
@@ -99,10 +103,16 @@ func TestTheAnswerOfACancelledRequestIsNotEncoded(t *testing.T) {
 	if w.Code != statusClientClosed {
 		t.Errorf("status is %d, want %d", w.Code, statusClientClosed)
 	}
+	defer func() {
+		if got, _ := recover().(error); !errors.Is(got, http.ErrAbortHandler) {
+			t.Errorf("an answer that has begun ends with %v, want an aborted connection", got)
+		}
+	}()
+	(&response{ResponseWriter: w, request: r, begun: true}).WriteHeader(http.StatusOK)
 }
 
 func BenchmarkEncode(b *testing.B) {
-	response := answerOf(matrixOf(50), &request{ended: func() error { return nil }}, "")
+	response := answerOf(matrixOf(50), &request{response: new(httptest.ResponseRecorder), ended: func() error { return nil }}, "")
 	for b.Loop() {
 		if _, err := (codec{}).Encode(response); err != nil {
 			b.Fatal(err)

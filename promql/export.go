@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -10,11 +11,11 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
@@ -49,7 +50,8 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 			a.refuse(w, err)
 			return
 		}
-		e.w = w
+		e.output = newOutput(w)
+		defer e.release()
 		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports}
 		read.end = time.UnixMilli(min(e.maxt, a.config.Now().UnixMilli())) // the default end is later
 		err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
@@ -114,9 +116,7 @@ type export struct {
 	shape      exportShape
 	rows       int // maximum per run
 
-	w       http.ResponseWriter
-	text    []byte // not yet sent
-	begun   bool   // some data was sent
+	*output
 	samples int64
 
 	// done is the position in the current span up to which everything is in text or sent.
@@ -161,7 +161,7 @@ func (e *export) run(ctx context.Context) error {
 		}
 		start = max(next, stored[0].Start)
 	}
-	if err := e.flush(ctx); err != nil {
+	if err := e.send(ctx); err != nil {
 		return err
 	}
 	e.sendLateWarnings(ctx)
@@ -184,20 +184,24 @@ func (e *export) sendSpan(ctx context.Context, mint, maxt int64) error {
 func (e *export) readSpan(ctx context.Context, mint, maxt int64) error {
 	q := e.source.querier(mint, maxt)
 	defer q.Close() //nolint:errcheck // all data has been read
-	set := selectAny(ctx, q, true, &storage.SelectHints{Start: mint, End: maxt}, e.selectors)
-	var runs sampletext.SeriesRuns
-	var it chunkenc.Iterator
+	set := selectAny(ctx, q, true, rawscan.Hints(mint, maxt), e.selectors)
+	sink := &exportSink{export: e, sendText: func() error { return e.send(ctx) }}
+	reader, resumed := rawscan.NewReader(sink), e.done
 	for set.Next() {
-		if err := ctx.Err(); err != nil {
+		// A merge goes on without a set that has failed. The position would pass that set's series.
+		if err := cmp.Or(ctx.Err(), set.Err()); err != nil {
 			return err
 		}
-		series := set.At()
-		after, some := e.done.after(series.Labels())
-		if !some {
+		series, some := set.At(), false
+		if sink.through, some = resumed.after(series.Labels()); !some {
 			continue
 		}
-		it = series.Iterator(it)
-		if err := e.sendSeries(ctx, &runs, series.Labels(), it, after); err != nil {
+		sink.runs.Begin(series.Labels().Copy()) // the position outlives the set
+		if err := reader.Read(series); err != nil {
+			return err
+		}
+		sink.through = math.MaxInt64
+		if err := sink.endRuns(); err != nil {
 			return err
 		}
 	}
@@ -205,63 +209,72 @@ func (e *export) readSpan(ctx context.Context, mint, maxt int64) error {
 	return set.Err()
 }
 
-// sendSeries sends the samples of a series after a time.
-func (e *export) sendSeries(ctx context.Context, runs *sampletext.SeriesRuns, series labels.Labels, it chunkenc.Iterator, after int64) error {
-	runs.Begin(series)
-	through := after
-	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
-		at := it.AtT()
-		if at <= after {
-			continue
-		}
-		if runs.IsFull(e.rows) {
-			if err := e.send(ctx, runs, through); err != nil {
-				return err
-			}
-		}
-		if kind == chunkenc.ValFloat {
-			_, v := it.At()
-			runs.AddFloat(at, v)
-		} else {
-			runs.AddHistogram(it.AtFloatHistogram(runs.Scratch()))
-		}
-		e.samples++
-		through = at
+// exportSink turns the samples of a series into the text of an export.
+type exportSink struct {
+	*export
+	sendText func() error
+	runs     sampletext.SeriesRuns
+	// through is the time up to which the series is in the runs, or was exported before.
+	through int64
+}
+
+// AddFloats implements rawscan.Sink.
+func (s *exportSink) AddFloats(f rawscan.Floats) error {
+	from := 0
+	for from < len(f.Times) && f.Times[from] <= s.through {
+		from++
 	}
-	if err := it.Err(); err != nil {
+	for from < len(f.Times) {
+		if err := s.endFullRuns(); err != nil {
+			return err
+		}
+		added := s.runs.AddFloats(f.Times[from:], f.Values[from:], s.rows)
+		from += added
+		s.samples, s.through = s.samples+int64(added), f.Times[from-1]
+	}
+	return nil
+}
+
+// AddHistogram implements rawscan.Sink.
+func (s *exportSink) AddHistogram(it chunkenc.Iterator, _ chunkenc.ValueType) error {
+	if it.AtT() <= s.through {
+		return nil
+	}
+	if err := s.endFullRuns(); err != nil {
 		return err
 	}
-	return e.send(ctx, runs, math.MaxInt64)
+	s.runs.AddHistogram(it.AtFloatHistogram(s.runs.Scratch()))
+	s.samples, s.through = s.samples+1, it.AtT()
+	return nil
 }
 
-// send adds runs to the text, which end at the time through.
-func (e *export) send(ctx context.Context, runs *sampletext.SeriesRuns, through int64) error {
-	for run := range runs.Take() {
-		e.text = e.shape.append(e.text, run)
-		if len(e.text) >= heldBack {
-			if err := e.flush(ctx); err != nil {
+func (s *exportSink) endFullRuns() error {
+	if !s.runs.IsFull(s.rows) {
+		return nil
+	}
+	return s.endRuns()
+}
+
+// endRuns adds the runs to the text.
+func (s *exportSink) endRuns() error {
+	for run := range s.runs.Take() {
+		if s.text = s.shape.append(s.text, run); s.isFull() {
+			if err := s.sendText(); err != nil {
 				return err
 			}
 		}
 	}
-	e.done = position{runs.Series(), through, true}
+	s.done = position{s.runs.Series(), s.through, true}
 	return nil
 }
 
-// flush sends the pending text. The time that the client takes is not the tenant's.
-func (e *export) flush(ctx context.Context) error {
+// send sends the pending text. The time that the client takes is not the tenant's.
+func (e *export) send(ctx context.Context) error {
 	defer hasWaited(ctx, time.Now())
 	if !e.begun {
-		e.begun = true
 		e.w.Header().Set("Content-Type", e.shape.contentType())
-		e.w.WriteHeader(http.StatusOK) // with the warnings until now
 	}
-	_, err := e.w.Write(e.text)
-	e.text = e.text[:0]
-	if err != nil {
-		return errClientGone
-	}
-	return nil
+	return e.flush()
 }
 
 // sendLateWarnings sends the warnings that came after the header as a trailer.

@@ -2,6 +2,8 @@ package promql
 
 import (
 	"fmt"
+	"net/http"
+	"net/url"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -19,10 +21,11 @@ func BenchmarkExportShapes(b *testing.B) {
 		}
 		run.Add(1_700_000_000_000+i*15_000, value)
 	}
-	for _, shape := range []exportShape{
-		new(jsonLines),
-		&csvRows{columns: []csvColumn{{name: "__name__"}, {name: "job"}, {append: csvTimeFormats["unix_ms"]}}, cells: make([][]byte, 3)},
-	} {
+	csv, err := csvRowsOf(&http.Request{Form: url.Values{"format": {"__name__,job,__value__,__timestamp__"}}})
+	if err != nil {
+		b.Fatal(err)
+	}
+	for _, shape := range []exportShape{new(jsonLines), csv} {
 		b.Run(fmt.Sprintf("%T", shape), func(b *testing.B) {
 			var text []byte
 			for b.Loop() {

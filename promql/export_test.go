@@ -201,14 +201,17 @@ func TestAnExportIsWholeOrCutOff(t *testing.T) {
 func TestAnExportGoesOnWhenANodeGoes(t *testing.T) {
 	s := serve(t, atNow)
 	series := s.many(t)
-	s.store.loseAfter(2500, queryctx.LostView(quorate.Errorf(quorate.Unavailable, "the node has gone")))
-	got := s.get(t, "/api/v1/export?start=1699999000&match[]=many")
-	seen := map[string]bool{}
-	for line := range strings.Lines(got.body) {
-		seen[line] = true
-	}
-	if lines := strings.Count(got.body, "\n"); got.code != http.StatusOK || lines != series || len(seen) != series {
-		t.Errorf("%d: %d lines, %d different, want %d", got.code, lines, len(seen), series)
+	// Two selectors are merged as shards are: the other set outlives the one that fails.
+	for _, selection := range []string{"match[]=many", `match[]=many{n=~".*[0-4]"}&match[]=many{n=~".*[5-9]"}`} {
+		s.store.loseAfter(2500, queryctx.LostView(quorate.Errorf(quorate.Unavailable, "the node has gone")))
+		got := s.get(t, "/api/v1/export?start=1699999000&"+selection)
+		seen := map[string]bool{}
+		for line := range strings.Lines(got.body) {
+			seen[line] = true
+		}
+		if lines := strings.Count(got.body, "\n"); got.code != http.StatusOK || lines != series || len(seen) != series {
+			t.Errorf("%s: %d: %d lines, %d different, want %d", selection, got.code, lines, len(seen), series)
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package promql
 
 import (
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
@@ -32,23 +31,51 @@ func (j *jsonLines) append(to []byte, of *sampletext.Run) []byte {
 // csvRows has a row for each sample, with the columns that the request asks for.
 type csvRows struct {
 	columns []csvColumn
-	cells   [][]byte // of the labels' columns for the current series
+	clock   sampletext.Clock
+	// A row of the current series is a fixed text before each cell of a sample, and one at its end.
+	fixed []byte
+	cells []csvCell
 }
 
-// csvColumn appends a cell of a sample. For the column of a label, it is nil.
+// appendCell appends a cell of a sample.
+type appendCell func(to []byte, at int64, value float64) []byte
+
 type csvColumn struct {
 	name   string
-	append func(to []byte, at int64, value float64) []byte
+	append appendCell // nil for a label
 }
 
-// csvTimeFormats are the formats of a column __timestamp__.
-var csvTimeFormats = map[string]func(to []byte, at int64, _ float64) []byte{
-	"unix_s":  func(to []byte, at int64, _ float64) []byte { return strconv.AppendInt(to, at/1000, 10) },
-	"unix_ms": func(to []byte, at int64, _ float64) []byte { return strconv.AppendInt(to, at, 10) },
-	"unix_ns": func(to []byte, at int64, _ float64) []byte { return append(strconv.AppendInt(to, at, 10), "000000"...) },
-	"rfc3339": func(to []byte, at int64, _ float64) []byte {
-		return time.UnixMilli(at).UTC().AppendFormat(to, "2006-01-02T15:04:05.999Z07:00")
-	},
+type csvCell struct {
+	before []byte
+	append appendCell
+}
+
+// timeFormat returns a format of a column __timestamp__, or nil if it is unknown.
+func (c *csvRows) timeFormat(name string) appendCell {
+	if layout, ok := strings.CutPrefix(name, "custom:"); ok {
+		return func(to []byte, at int64, _ float64) []byte {
+			return sampletext.AppendCell(to, time.UnixMilli(at).UTC().Format(layout))
+		}
+	}
+	var put func(*sampletext.Clock, *sampletext.Field, int64) int
+	switch name {
+	case "unix_s":
+		put = func(_ *sampletext.Clock, to *sampletext.Field, at int64) int { return sampletext.PutInt(to, at/1000) }
+	case "unix_ms":
+		put = (*sampletext.Clock).PutMillis
+	case "unix_ns":
+		put = func(clock *sampletext.Clock, to *sampletext.Field, at int64) int {
+			return len(append(to[:clock.PutMillis(to, at)], "000000"...))
+		}
+	case "rfc3339":
+		put = (*sampletext.Clock).PutRFC3339
+	default:
+		return nil
+	}
+	return func(to []byte, at int64, _ float64) []byte {
+		to, end := sampletext.Spare(to, 1)
+		return to[:end+put(&c.clock, (*sampletext.Field)(to[end:]), at)]
+	}
 }
 
 // csvRowsOf returns the shape of /export/csv.
@@ -70,20 +97,12 @@ func csvRowsOf(r *http.Request) (exportShape, error) {
 			if !given {
 				layout = "unix_ms"
 			}
-			custom, isCustom := strings.CutPrefix(layout, "custom:")
-			c.append = csvTimeFormats[layout]
-			if isCustom {
-				c.append = func(to []byte, at int64, _ float64) []byte {
-					return sampletext.AppendCell(to, time.UnixMilli(at).UTC().Format(custom))
-				}
-			}
-			if c.append == nil {
+			if c.append = rows.timeFormat(layout); c.append == nil {
 				return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: the time format %q is not one of unix_s, unix_ms, unix_ns, rfc3339 and custom:LAYOUT", "format", layout)
 			}
 		}
 		rows.columns = append(rows.columns, c)
 	}
-	rows.cells = make([][]byte, len(rows.columns))
 	return rows, nil
 }
 
@@ -98,21 +117,31 @@ func (c *csvRows) head() (names []byte) {
 }
 
 func (c *csvRows) append(to []byte, of *sampletext.Run) []byte {
-	for i, column := range c.columns {
+	c.fixed, c.cells = c.fixed[:0], c.cells[:0]
+	from := 0
+	for _, column := range c.columns {
 		if column.append == nil {
-			c.cells[i] = sampletext.AppendCell(c.cells[i][:0], of.Series.Get(column.name))
+			c.fixed = sampletext.AppendCell(c.fixed, of.Series.Get(column.name))
+		} else {
+			c.cells, from = append(c.cells, csvCell{c.fixed[from:], column.append}), len(c.fixed)
 		}
+		c.fixed = append(c.fixed, ',')
 	}
+	c.fixed[len(c.fixed)-1] = '\n'
+	end := c.fixed[from:]
 	for row, at := range of.Times {
-		for i, column := range c.columns {
-			if column.append == nil {
-				to = append(to, c.cells[i]...)
-			} else {
-				to = column.append(to, at, of.Values[row])
-			}
-			to = append(to, ',')
+		for _, cell := range c.cells {
+			to = cell.append(appendFixed(to, cell.before), at, of.Values[row])
 		}
-		to[len(to)-1] = '\n'
+		to = appendFixed(to, end)
 	}
 	return to
+}
+
+// appendFixed is append without a call for a lone separator.
+func appendFixed(to, text []byte) []byte {
+	if len(text) == 1 {
+		return append(to, text[0])
+	}
+	return append(to, text...)
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/quorate/quorate/internal/query/rawscan"
 )
 
 // setOf is a storage.SeriesSet or a storage.ChunkSeriesSet.
@@ -34,9 +36,7 @@ type seriesKind[S storage.Labels, Set setOf[S]] struct {
 
 var (
 	ofSamples = seriesKind[storage.Series, storage.SeriesSet]{
-		relabel: func(s storage.Series, l labels.Labels) storage.Series {
-			return &storage.SeriesEntry{Lset: l, SampleIteratorFn: s.Iterator}
-		},
+		relabel: rawscan.Relabel,
 		merge: func(sets []storage.SeriesSet, limit int) storage.SeriesSet {
 			return storage.NewMergeSeriesSet(sets, limit, storage.ChainedSeriesMerge)
 		},
@@ -80,6 +80,9 @@ func (q *federatedQuerier[S, Set]) Select(ctx context.Context, sorted bool, hint
 		if reorder && hints != nil {
 			unlimited := *hints
 			unlimited.Limit, own = 0, &unlimited
+			if rawscan.IsAsked(own) { // the sort keeps all series
+				own.Func = ""
+			}
 		}
 		var set setOf[S] = &tenantSet[S]{setOf: q.queriers[i].Select(ctx, true, own, stored...), tenant: t.name, relabel: q.kind.relabel}
 		if reorder {

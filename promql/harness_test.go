@@ -144,7 +144,7 @@ func (q *countedQuerier) Select(ctx context.Context, sorted bool, hints *storage
 	}
 	set := q.Querier.Select(ctx, sorted, hints, matchers...)
 	if q.late != nil {
-		return lateError{set, q.late}
+		return &lateError{SeriesSet: set, late: q.late}
 	}
 	return &lossySet{SeriesSet: set, store: q.store}
 }
@@ -180,10 +180,17 @@ func (s *lossySet) Err() error { return errors.Join(s.err, s.SeriesSet.Err()) }
 // lateError is a set that fails after its last series.
 type lateError struct {
 	storage.SeriesSet
-	err error
+	late, err error
 }
 
-func (s lateError) Err() error { return s.err }
+func (s *lateError) Next() bool {
+	if !s.SeriesSet.Next() {
+		s.err = s.late
+	}
+	return s.err == nil
+}
+
+func (s *lateError) Err() error { return s.err }
 
 type countedExemplars struct {
 	storage.ExemplarQuerier

@@ -9,9 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/query/plan"
 )
 
-// metrics are this package's own metrics. Those of Prometheus' engine and remote-read
-// handler (prometheus_engine_* and prometheus_remote_read_handler_queries) are on the
-// same Registerer.
+// metrics are this package's own metrics. Those of Prometheus' engine (prometheus_engine_*) are on
+// the same Registerer.
 type metrics struct {
 	requests *prometheus.CounterVec
 	duration *prometheus.HistogramVec
@@ -20,6 +19,8 @@ type metrics struct {
 	// evaluations are labelled by evaluator.
 	evaluations *prometheus.CounterVec
 	fallbacks   *prometheus.CounterVec
+	// streamedReads has the name that Prometheus gives it.
+	streamedReads prometheus.Gauge
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
@@ -36,6 +37,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		evaluations: set.CounterVec("quorate_query_evaluations_total", "PromQL queries by the reader of their samples: kernels, or engine if Prometheus' engine has read any.", "by"),
 		fallbacks:   set.CounterVec("quorate_query_fallbacks_total", "Parts of PromQL queries that were left to Prometheus' engine, by reason.", "reason"),
 	}
+	m.streamedReads = set.Gauge("prometheus_remote_read_handler_queries", "Remote reads of streamed chunks in progress.")
 	instruments.StartAtZero(m.evaluations, "kernels", "engine")
 	instruments.StartAtZero(m.fallbacks, plan.Reasons()...)
 	if err := instruments.Register(reg, *set...); err != nil {

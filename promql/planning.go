@@ -37,6 +37,7 @@ type planning struct {
 	ctx       context.Context //nolint:containedctx // of Exec, because upstream opens its querier without a context
 	tree      *plan.Plan      // nil unless it has run
 	answer    *plan.Result
+	points    pointArena // of the answer to a range selector
 }
 
 // Querier runs the plan. It returns a querier if the engine must evaluate the query.
@@ -75,6 +76,9 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 	tree := plan.New(plan.Query{
 		Statement: p.statement, SubqueryStep: p.engine.config.SubqueryStep, Source: source, Partition: partition,
 		Take: p.share.takeBytes, MaxValues: p.maxValues,
+		ReadRange: func(ctx context.Context, matchers []*labels.Matcher) (*plan.Result, error) {
+			return p.readRange(ctx, q, matchers)
+		},
 		Reparse: func(ctx context.Context) (upstream.Query, error) {
 			return p.parse(ctx, p.engine.forParts(p.maxValues), storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return lentQuerier{q}, nil }))
 		},

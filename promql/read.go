@@ -8,17 +8,18 @@ import (
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/storage/remote"
+
+	"github.com/quorate/quorate/internal/query/rawscan"
 )
 
 // maxReadRequestBytes is the maximum size of a remote-read request, compressed and
 // decompressed. A request is only a few matchers; its response may be large.
 const maxReadRequestBytes = 1 << 20
 
-// read serves remote reads of the sampled response type, and passes all others on to
-// upstream's handler if that can process them. Upstream's handler allocates up to 32 MiB
-// for a request, and reports an invalid matcher as an internal error.
-func (a *API) read(streamed http.HandlerFunc) http.HandlerFunc {
+// read returns the handler of remote read.
+func (a *API) read() http.HandlerFunc {
 	turns := make(chan struct{}, a.config.Read.Concurrency)
 	return func(w http.ResponseWriter, r *http.Request) {
 		var request *prompb.ReadRequest
@@ -35,12 +36,13 @@ func (a *API) read(streamed http.HandlerFunc) http.HandlerFunc {
 			http.Error(w, "remote read: "+err.Error(), http.StatusBadRequest)
 			return
 		}
-		r.Body = io.NopCloser(bytes.NewReader(body))
+		form, err := chunkFormOf(r)
+		if err != nil {
+			http.Error(w, "remote read: "+err.Error(), http.StatusBadRequest)
+			return
+		}
 		if of, ok := requestOf(r.Context()); ok {
-			if of.chunks, err = chunkFormOf(r); err != nil {
-				http.Error(w, "remote read: "+err.Error(), http.StatusBadRequest)
-				return
-			}
+			of.chunks = form
 		}
 		select {
 		case turns <- struct{}{}:
@@ -49,12 +51,37 @@ func (a *API) read(streamed http.HandlerFunc) http.HandlerFunc {
 			http.Error(w, "remote read: the request ended while it waited in the queue", http.StatusServiceUnavailable)
 			return
 		}
-		if kind, err := remote.NegotiateResponseType(request.AcceptedResponseTypes); err == nil && kind == prompb.ReadRequest_SAMPLES {
+		switch kind, err := remote.NegotiateResponseType(request.AcceptedResponseTypes); {
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		case kind == prompb.ReadRequest_SAMPLES:
 			a.readSamples(w, r, request)
-			return
+		default:
+			a.readStream(w, r, request, form)
 		}
-		streamed(w, r)
 	}
+}
+
+// refuseRead sends the error of a query.
+func refuseRead(w http.ResponseWriter, err error) {
+	code := http.StatusInternalServerError // replaced by the status of the storage's error
+	if kind, named := kindOf(err); named {
+		code = statusOf(kind)
+	}
+	http.Error(w, err.Error(), code)
+}
+
+// hintsOf returns the hints of a query. They ask for a scan, unless the query needs only labels.
+func hintsOf(query *prompb.Query) *storage.SelectHints {
+	h := query.Hints
+	if h == nil {
+		return rawscan.Hints(query.StartTimestampMs, query.EndTimestampMs)
+	}
+	hints := rawscan.Hints(h.StartMs, h.EndMs)
+	if h.Func == seriesHint {
+		hints.Func = seriesHint
+	}
+	return hints
 }
 
 // decodeReadRequest decodes a request and checks its matchers.

@@ -75,7 +75,7 @@ func (q labelsQuerier) Select(ctx context.Context, _ bool, _ *storage.SelectHint
 	return withoutSamples{storage.NewSeriesSetToChunkSet(q.Querier.Select(ctx, true, hints, matchers...))}
 }
 
-// withoutSamples gives each series one empty chunk, because upstream's handler leaves out series
+// withoutSamples gives each series one empty chunk, because a stream leaves out series
 // without chunks.
 type withoutSamples struct{ storage.ChunkSeriesSet }
 

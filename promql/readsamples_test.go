@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
@@ -31,6 +32,9 @@ func TestSampledAnswersHaveTheBytesOfUpstreams(t *testing.T) {
 	for i, f := range []float64{0, math.Copysign(0, -1), 1, -1.5, math.Inf(1), math.NaN(), math.Float64frombits(value.StaleNaN), math.MaxFloat64} {
 		floats = append(floats, floatSample{at: int64(i)*1000 - 1000, value: f})
 	}
+	for at := range int64(10_000) { // for several pieces
+		floats = append(floats, floatSample{at: 1e6 + at, value: float64(at)})
+	}
 	series := []storage.Series{
 		storage.NewListSeries(labels.FromStrings("__name__", "odd", "empty.ish", "ü"), floats),
 		storage.NewListSeries(labels.EmptyLabels(), nil),
@@ -43,14 +47,16 @@ func TestSampledAnswersHaveTheBytesOfUpstreams(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer := sampledAnswer{limit: 100}
+	answer := sampledAnswer{limit: 1e6}
 	for _, list := range [][]storage.Series{series, nil} {
-		if err := answer.add(&listedSeries{SeriesSet: storage.EmptySeriesSet(), list: list}); err != nil {
+		if err := answer.add(t.Context(), &listedSeries{SeriesSet: storage.EmptySeriesSet(), list: list}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if !bytes.Equal(answer.results, want) {
-		t.Errorf("the answer is\n%x, upstream's is\n%x", answer.results, want)
+	var sent bytes.Buffer
+	answer.send(&sent)
+	if got, err := snappy.DecodeStrict(nil, sent.Bytes()); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the answer is\n%.500x, upstream's is\n%.500x: %v", got, want, err)
 	}
 }
 

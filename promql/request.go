@@ -51,6 +51,8 @@ type request struct {
 	filter      seriesfilter.Filter
 	// ended returns the reason why the request was cancelled, or nil.
 	ended func() error
+	// response is where the codec sends a large result.
+	response http.ResponseWriter
 	// unanswered reports that the response was not encoded because the request had
 	// ended. Only the request's handler uses it.
 	unanswered bool

@@ -21,15 +21,25 @@ type response struct {
 	control *http.ResponseController
 	stall   time.Duration
 	code    int
+	begun   bool // WriteHeader was called
 }
 
-// WriteHeader sends the status code, corrected if the storage failed.
+// WriteHeader sends the status code, corrected if the storage failed. Upstream's handler calls it
+// again after the codec has sent a part of its result.
 func (w *response) WriteHeader(code int) {
+	if w.begun {
+		if w.request != nil && w.request.unanswered {
+			w.code = statusClientClosed
+			panic(http.ErrAbortHandler) // so that the client detects an incomplete response
+		}
+		return
+	}
+	w.begun = true
 	if w.request != nil {
 		err := w.request.failed()
 		if kind, named := kindOf(err); named && code == http.StatusInternalServerError {
-			// Upstream's remote-read handler responds with 500 to every storage error. All
-			// other handlers have already called overrideStatus.
+			// The error of a remote read may have lost its kind. All other handlers have already
+			// called overrideStatus.
 			code = statusOf(kind)
 		}
 		if w.request.unanswered {

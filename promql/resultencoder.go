@@ -2,32 +2,23 @@ package promql
 
 import (
 	"math"
-	"strconv"
+	"slices"
 	"sync"
 
 	jsoniter "github.com/json-iterator/go"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/util/jsonutil"
 
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
-// resultEncoder writes the series of a result with the bytes of Prometheus' codec. It formats the time
-// of a step once for all series, and a value once for as long as it repeats.
+// resultEncoder writes the series of a result with the bytes of Prometheus' codec. It formats a
+// value once for as long as it repeats.
 type resultEncoder struct {
 	stream *jsoniter.Stream
-	times  [1 << timeBits]encodedTime   // by a hash of the time
+	clock  sampletext.Clock
 	bounds [1 << boundBits]encodedBound // by a hash of the bound
-}
-
-const timeBits = 12
-
-// encodedTime is a point up to its value: [1700000000,
-type encodedTime struct {
-	time   int64
-	length uint8
-	text   [23]byte
 }
 
 var spareEncoders = sync.Pool{New: func() any {
@@ -41,8 +32,10 @@ func (e *resultEncoder) encode(piece parser.Value) {
 	s.Reset(nil)
 	switch list := piece.(type) {
 	case upstream.Vector:
-		s.WriteVal(list)
-		s.SetBuffer(append(append(s.Buffer()[:0], s.Buffer()[1:s.Buffered()-1]...), ','))
+		for i := range list {
+			e.sample(&list[i])
+			s.WriteMore()
+		}
 	case histogramPiece:
 		e.histograms(&list.Matrix[0], list.from, list.to)
 		s.WriteMore()
@@ -52,6 +45,16 @@ func (e *resultEncoder) encode(piece parser.Value) {
 			s.WriteMore()
 		}
 	}
+}
+
+func (e *resultEncoder) sample(of *upstream.Sample) {
+	s := e.stream
+	if of.H != nil {
+		s.WriteVal(of)
+		return
+	}
+	b := sampletext.AppendLabels(append(s.Buffer(), `{"metric":`...), of.Metric)
+	s.SetBuffer(append(e.appendPoints(append(b, `,"value":`...), []upstream.FPoint{{T: of.T, F: of.F}}), '}'))
 }
 
 func (e *resultEncoder) series(of *upstream.Series) {
@@ -64,39 +67,38 @@ func (e *resultEncoder) series(of *upstream.Series) {
 		s.WriteVal(of)
 		return
 	}
-	s.WriteRaw(`{"metric":`)
-	s.WriteVal(&of.Metric)
-	b := append(s.Buffer(), `,"values":[`...)
-	var value []byte // the last one
-	for i, p := range of.Floats {
-		b = e.appendTime(b, p.T)
-		if i > 0 && math.Float64bits(p.F) == math.Float64bits(of.Floats[i-1].F) {
-			b = append(b, value...)
-			continue
-		}
-		from := len(b)
-		if n := int64(p.F); float64(n) == p.F && n > 0 && n < 1<<53 {
-			b = append(strconv.AppendInt(append(b, '"'), n, 10), `"],`...)
-		} else {
-			s.SetBuffer(b)
-			jsonutil.MarshalFloat(p.F, s)
-			b = append(s.Buffer(), `],`...)
-		}
-		value = b[from:]
-	}
-	s.SetBuffer(append(b[:len(b)-1], `]}`...))
+	b := sampletext.AppendLabels(append(s.Buffer(), `{"metric":`...), of.Metric)
+	s.SetBuffer(append(e.appendPoints(append(b, `,"values":[`...), of.Floats), `]}`...))
 }
 
-func (e *resultEncoder) appendTime(b []byte, time int64) []byte {
-	known := &e.times[uint64(time)*0x9e3779b97f4a7c15>>(64-timeBits)]
-	if known.time == time && known.length > 0 {
-		return append(b, known.text[:known.length]...)
+// appendPoints appends at least one point, with commas between them.
+func (e *resultEncoder) appendPoints(b []byte, points []upstream.FPoint) []byte {
+	const pointBytes = 2 * sampletext.FieldBytes
+	var last *sampletext.Field // the text of the value before
+	var size int
+	for i, p := range points {
+		b = slices.Grow(b, pointBytes)
+		text := (*[pointBytes]byte)(b[len(b):cap(b)])
+		text[0] = '['
+		at := 1 + e.clock.PutSeconds((*sampletext.Field)(text[1:]), p.T)
+		text[at], text[at+1] = ',', '"'
+		value := (*sampletext.Field)(text[at+2:])
+		if i > 0 && math.Float64bits(p.F) == math.Float64bits(points[i-1].F) {
+			repeated := *last
+			*value = repeated
+		} else {
+			last, size = value, sampletext.PutFloat(value, p.F)
+			value[size], value[size+1], value[size+2] = '"', ']', ','
+		}
+		b = b[:len(b)+at+size+5]
 	}
-	e.stream.SetBuffer(append(b, '['))
-	jsonutil.MarshalTimestamp(time, e.stream)
-	more := append(e.stream.Buffer(), ',')
-	known.time, known.length = time, uint8(copy(known.text[:], more[len(b):]))
-	return more
+	return b[:len(b)-1]
+}
+
+// appendTime appends a point up to its value: [1700000000,
+func (e *resultEncoder) appendTime(b []byte, time int64) []byte {
+	b, at := sampletext.Spare(append(b, '['), 1)
+	return append(b[:at+e.clock.PutSeconds((*sampletext.Field)(b[at:]), time)], ',')
 }
 
 // piecesAtOnce is how many pieces of a result are encoded side by side.

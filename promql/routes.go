@@ -1,17 +1,20 @@
 package promql
 
 import (
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/klauspost/compress/gzhttp"
+	"github.com/klauspost/compress/gzhttp/writer"
 	"github.com/klauspost/compress/gzip"
 	router "github.com/prometheus/common/route"
 	"github.com/prometheus/prometheus/util/features"
 	"github.com/prometheus/prometheus/util/httputil"
 
+	"github.com/quorate/quorate/internal/base/fastgzip"
 	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
@@ -35,7 +38,7 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET POST", "/query_exemplars", withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(timed("/query_exemplars")))},
 		{"GET POST", "/format_query", a.withFunctionsChecked(theirs("/format_query"))},
 		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs("/parse_query"))},
-		{"POST", "/read", a.read(a.upstreamRead())},
+		{"POST", "/read", a.read()},
 		{"GET POST", "/export", withOpenEnd(timetext.IsOpenEnd, a.serveExport(jsonLinesOf))},
 		{"GET POST", "/export/csv", withOpenEnd(timetext.IsOpenEnd, a.serveExport(csvRowsOf))},
 
@@ -111,6 +114,10 @@ func endpointName(path string) string {
 var compress = func() func(http.Handler) http.HandlerFunc {
 	wrap, err := gzhttp.NewWrapper(
 		gzhttp.CompressionLevel(gzip.BestSpeed),
+		gzhttp.Implementation(writer.GzipWriterFactory{
+			Levels: func() (int, int) { return gzip.BestSpeed, gzip.BestSpeed },
+			New:    func(w io.Writer, _ int) writer.GzipWriter { return fastgzip.NewWriter(w) },
+		}),
 		// Remote read has its own compression. Its types begin like this, unlike that of
 		// federation.
 		gzhttp.ContentTypeFilter(func(contentType string) bool { return !strings.HasPrefix(contentType, "application/x-") }),
@@ -181,7 +188,7 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 		m.inFlight.Inc()
 		defer func() {
 			answer.arm() // for what is still buffered
-			if aborted {
+			if aborted && answer.code != statusClientClosed {
 				answer.code = http.StatusInternalServerError
 			}
 			m.inFlight.Dec()
@@ -193,7 +200,7 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 		} else if ctx, request, err := a.admit(r.Context(), r); err != nil {
 			a.refuse(answer, err)
 		} else {
-			answer.request = request
+			answer.request, request.response = request, answer
 			serve(answer, r.WithContext(ctx))
 		}
 		aborted = false

@@ -19,7 +19,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/rules"
 	"github.com/prometheus/prometheus/scrape"
-	"github.com/prometheus/prometheus/storage/remote"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/features"
 	"github.com/prometheus/prometheus/util/notifications"
@@ -44,12 +43,6 @@ func (a *API) upstreamHandlers(registry features.Collector) func(path string) ht
 	return func(path string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) { byPath()[path](w, r) }
 	}
-}
-
-// upstreamRead returns Prometheus' handler of remote read.
-func (a *API) upstreamRead() http.HandlerFunc {
-	read := a.config.Read
-	return remote.NewReadHandler(a.config.Logger, a.theirs, a.source, defaultConfig, read.Samples, read.Concurrency, read.FrameBytes).ServeHTTP
 }
 
 func defaultConfig() config.Config { return config.DefaultConfig }
@@ -79,7 +72,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		a.config.SearchLimit,
 		a.config.Logger,
 		a.rules,
-		0, 1, 0, // upstreamRead serves remote read
+		0, 1, 0, // API.read serves remote read
 		false, // no agent
 		a.origin,
 		a.runtimeInfo,

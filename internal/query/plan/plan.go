@@ -38,6 +38,8 @@ type Query struct {
 	// Reparse returns the same query for Prometheus' engine, over the same views. Each fallback
 	// needs another, since the engine changes what it evaluates.
 	Reparse func(context.Context) (upstream.Query, error)
+	// ReadRange, unless nil, answers a statement that is only a range selector.
+	ReadRange func(context.Context, []*labels.Matcher) (*Result, error)
 	// Take reserves memory, or gives it back if bytes is negative. Its error ends the query.
 	Take func(bytes int) error
 	// MaxValues limits the result of each part.
@@ -80,6 +82,9 @@ type Result struct {
 // ErrLeftToEngine, the plan holds no memory, but the caller must give back what it has taken. With an
 // error, the result has no value.
 func (p *Plan) Run(ctx context.Context) (*Result, error) {
+	if s := p.rangeSelector(); s != nil {
+		return p.readRange(ctx, s)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	rows, err := p.rowsOf(ctx, p.root)
 	cancel()

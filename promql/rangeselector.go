@@ -1,0 +1,124 @@
+package promql
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/plan"
+	"github.com/quorate/quorate/internal/query/rawscan"
+)
+
+// readRange answers a query that is only a range selector, with the samples, limits and statistics of
+// Prometheus' engine. The result is valid until p.points is released.
+func (p *planning) readRange(ctx context.Context, q countedQuerier, matchers []*labels.Matcher) (*plan.Result, error) {
+	set := q.Querier.Select(ctx, true, rawscan.Hints(upstream.FindMinMaxTime(p.statement)), slices.Clone(matchers)...)
+	counted := &countedSet{SeriesSet: set, share: q.share, steps: 1}
+	sink := &rangeSink{points: &p.points, maxSamples: p.maxValues, ended: ctx.Err}
+	reader, matrix := rawscan.NewReader(sink), upstream.Matrix{}
+	for counted.Next() {
+		series := set.At()
+		if err := reader.Read(series); err != nil {
+			return nil, err
+		}
+		if floats := p.points.take(); len(floats)+len(sink.histograms) > 0 {
+			matrix = append(matrix, upstream.Series{Metric: series.Labels().Copy(), Floats: floats, Histograms: sink.histograms})
+			sink.histograms = nil
+		}
+	}
+	if err := counted.Err(); err != nil {
+		return nil, fmt.Errorf("expanding series: %w", err) // in the words of the engine
+	}
+	samples := kernel.Samples{Counted: int64(sink.samples), Read: int64(sink.samples)}
+	return &plan.Result{Value: matrix, Series: len(matrix), Annotations: set.Warnings(), Samples: samples, Peak: sink.samples}, nil
+}
+
+// rangeSink collects the samples of a series without its stale markers.
+type rangeSink struct {
+	points              *pointArena
+	histograms          []upstream.HPoint
+	samples, maxSamples int // of all series
+	ended               func() error
+}
+
+// AddFloats implements rawscan.Sink.
+func (s *rangeSink) AddFloats(f rawscan.Floats) error {
+	points := s.points.grow(len(f.Times))
+	before := len(points)
+	for i, v := range f.Values {
+		if !value.IsStaleNaN(v) {
+			points = append(points, upstream.FPoint{T: f.Times[i], F: v})
+		}
+	}
+	s.points.open = points
+	return s.count(len(points) - before)
+}
+
+// AddHistogram implements rawscan.Sink.
+func (s *rangeSink) AddHistogram(it chunkenc.Iterator, _ chunkenc.ValueType) error {
+	t, h := it.AtFloatHistogram(new(histogram.FloatHistogram))
+	if value.IsStaleNaN(h.Sum) {
+		return nil
+	}
+	if math.IsNaN(h.ZeroThreshold) { // see thresholdSeries
+		h.ZeroThreshold = 0
+	}
+	s.histograms = append(s.histograms, upstream.HPoint{T: t, H: h})
+	return s.count((h.Size() + 8) / 16) // as Prometheus' HPoint.size
+}
+
+func (s *rangeSink) count(samples int) error {
+	if s.samples += samples; s.samples > s.maxSamples {
+		return upstream.ErrTooManySamples("query execution")
+	}
+	return s.ended()
+}
+
+// pointArena has the floats of one series after the other, in slabs that the next query uses again.
+// Fresh memory costs more than to decode the samples.
+type pointArena struct {
+	slabs []*pointSlab
+	open  []upstream.FPoint // of the current series, with the free space as its capacity
+}
+
+type pointSlab [32 << 10]upstream.FPoint
+
+var spareSlabs = sync.Pool{New: func() any { return new(pointSlab) }}
+
+// grow returns the points of the current series with space for more.
+func (a *pointArena) grow(more int) []upstream.FPoint {
+	switch need := len(a.open) + more; {
+	case need <= cap(a.open):
+		return a.open
+	case need > len(pointSlab{}):
+		return slices.Grow(a.open, need)
+	}
+	slab := spareSlabs.Get().(*pointSlab)
+	a.slabs = append(a.slabs, slab)
+	return append(slab[:0], a.open...)
+}
+
+// take ends the current series and returns its points.
+func (a *pointArena) take() (points []upstream.FPoint) {
+	if len(a.open) > 0 {
+		points, a.open = slices.Clip(a.open), a.open[len(a.open):]
+	}
+	return points
+}
+
+// release ends the use of all points.
+func (a *pointArena) release() {
+	for _, slab := range a.slabs {
+		spareSlabs.Put(slab)
+	}
+	*a = pointArena{}
+}

@@ -1,0 +1,36 @@
+package promql
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	upstream "github.com/prometheus/prometheus/promql"
+
+	"github.com/quorate/quorate/internal/query/rawscan"
+)
+
+func TestARangeSelectorKeepsSeriesOfAnyLengthUpToItsLimit(t *testing.T) {
+	sink := &rangeSink{points: new(pointArena), ended: t.Context().Err}
+	defer sink.points.release()
+	add := func(at int64) error { return sink.AddFloats(rawscan.Floats{Times: []int64{at}, Values: []float64{1}}) }
+	var got, want [][]upstream.FPoint
+	const slab = len(pointSlab{})
+	for series, rows := range []int{1, 0, slab - 2, 2, slab, 3 * slab, 5} {
+		var points []upstream.FPoint
+		for sink.maxSamples += rows; len(points) < rows; {
+			at := int64(10*len(points) + series)
+			points = append(points, upstream.FPoint{T: at, F: 1})
+			if err := add(at); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got, want = append(got, sink.points.take()), append(want, points)
+	}
+	if !slices.EqualFunc(got, want, slices.Equal) {
+		t.Error("the series have other points than were added")
+	}
+	if err := add(0); !errors.As(err, new(upstream.ErrTooManySamples)) {
+		t.Errorf("a sample over the limit gets %v", err)
+	}
+}
