@@ -39,6 +39,8 @@ type commandLine struct {
 	Churn        churn        `cmd:"" help:"The queries of Kubernetes rules over short-lived pods, beside VictoriaMetrics."`
 	ShortQueries shortQueries `cmd:"" help:"The queries of compare, in turns with a baseline."`
 
+	RawReads rawReads `cmd:"" help:"Exports and range selectors beside VictoriaMetrics, and remote read beside Prometheus."`
+
 	Cold         coldDays     `cmd:"" help:"Restore a year from a bucket, and query it in place."`
 	ArchiveWrite archiveWrite `cmd:"" help:"What an archive costs writes."`
 
