@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/hashindex"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -162,6 +163,7 @@ func (w *batchWriter) apply() error {
 	if err := w.define(); err != nil {
 		return err
 	}
+	w.st.growLifetimes()
 	w.st.makeRoom()
 	info := emptyTenantInfo()
 	w.mint, w.maxt = info.mint, info.maxt
@@ -255,15 +257,17 @@ const (
 
 // judgeSample validates a sample against the bounds and its series' newest sample only.
 // Both are logical state, so every replica decides the same, whatever it has in memory.
-func (w *batchWriter) judgeSample(section wire.Section, row int, newest, s *newestSample) verdict {
+func (w *batchWriter) judgeSample(section wire.Section, row int, ref uint32, newest, s *newestSample) verdict {
 	switch {
 	case !w.inBounds(section, row, s.time):
 		return refused
 	case newest.kind == kindNone || s.time > newest.time:
 		w.stored(s.time)
+		w.st.lifetimes.addSample(ref, s.time)
 		return inOrder
 	case s.time < newest.time:
 		w.stored(s.time)
+		w.st.lifetimes.addSample(ref, s.time)
 		w.result.Late = append(w.result.Late, w.batch.NumberOf(section, row))
 		return late
 	case s.bits == newest.bits && startsAgree(s.start, newest.start) && s.kind == newest.kind:
@@ -330,12 +334,12 @@ func (w *batchWriter) floats() error {
 func (w *batchWriter) floatRows(from, to int) error {
 	b, table, live := w.batch, w.st.table, w.st.live
 	newest, s := newestSample{kind: kindFloat}, newestSample{kind: kindFloat}
-	stored := false // whether a sample with the time of s was stored
+	var stored selection.Lifetime // the time of s, once a sample with that time was stored
 	times, values := b.Timestamps[from:to], b.Values[from:to]
 	for i, row := range b.Series[from:to] {
 		ref, t := w.ref(row), times[i]
 		known := table.row(ref)
-		isNewTime := !stored || t != s.time
+		isNewTime := stored == 0 || t != s.time
 		if t <= known.time || !known.hasPlainFloat() || len(b.StartTimestamps) > 0 || isNewTime && !w.st.bounds.Range.Contains(t) {
 			if err := w.float(from+i, ref); err != nil {
 				return fmt.Errorf("float row %d: %w", from+i, err)
@@ -345,8 +349,9 @@ func (w *batchWriter) floatRows(from, to int) error {
 		}
 		if isNewTime {
 			w.stored(t)
-			s.time, stored = t, true
+			s.time, stored = t, w.st.lifetimes.clock.Lifetime(t, t)
 		}
+		w.st.lifetimes.add(ref, stored)
 		newest.time, newest.bits, s.bits = known.time, known.bits, math.Float64bits(values[i])
 		known.time, known.bits = t, s.bits
 		live.appendFloat(ref, &newest, &s)
@@ -378,6 +383,7 @@ func (w *batchWriter) run(after int, ref uint32) int {
 	w.st.changes.noteRange(w.index, times[0], newest.time)
 	w.stored(times[0])
 	w.stored(newest.time)
+	w.st.lifetimes.addSample(ref, newest.time)
 	w.st.table.setNewest(ref, &newest)
 	w.st.live.appendRun(ref, times[:last], values[:last], &newest)
 	w.result.Floats += len(times)
@@ -393,7 +399,7 @@ func (w *batchWriter) float(i int, ref uint32) (err error) {
 		s.start = b.StartTimestamps[i]
 	}
 	newest := w.st.table.newestOf(ref)
-	switch w.judgeSample(wire.SectionFloats, i, &newest, &s) {
+	switch w.judgeSample(wire.SectionFloats, i, ref, &newest, &s) {
 	case inOrder:
 		w.st.table.setNewest(ref, &s)
 		w.st.live.appendFloat(ref, &newest, &s)
@@ -439,7 +445,7 @@ func (w *batchWriter) histograms() error {
 			s.bits = newest.bits
 		}
 		var err error
-		switch w.judgeSample(wire.SectionHistograms, i, &newest, &s) {
+		switch w.judgeSample(wire.SectionHistograms, i, ref, &newest, &s) {
 		case inOrder:
 			w.st.table.setNewest(ref, &s)
 			err = live.appendHistogram(ref, decoded, s.bits)

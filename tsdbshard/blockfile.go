@@ -26,6 +26,8 @@ type blockFile struct {
 	log      *slog.Logger
 	names    *sync.Mutex // the shard's
 
+	lifetimes loadedLifetimes
+
 	refs atomic.Int64
 	fate atomic.Int32
 }

@@ -76,16 +76,6 @@ func (c *catalog) eachIDs(refs []uint32) iter.Seq2[int, []uint32] {
 	}
 }
 
-// named returns the label with a name among those of a series.
-func (c *catalog) named(ids []uint32, name string) (id uint32, has bool) {
-	for _, id := range ids {
-		if c.name(id) == name {
-			return id, true
-		}
-	}
-	return 0, false
-}
-
 // tenantOf returns the index of a series' tenant.
 func (c *catalog) tenantOf(ref uint32) uint32 {
 	_, tenant := c.ids(ref)

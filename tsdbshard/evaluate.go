@@ -23,7 +23,8 @@ func (v *View) Evaluate(ctx context.Context, tenant quorate.TenantID, plan *kern
 
 // Evaluation selects the series of a plan. The evaluation is valid as long as the view.
 func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan) (*kernel.Evaluation, error) {
-	r := &indexReader{tv: v.tenant(tenant)}
+	mint, maxt := plan.Range()
+	r := &indexReader{tv: v.tenantIn(tenant, mint, maxt)}
 	refs, err := r.refsOf(ctx, plan.Matchers)
 	if err != nil {
 		return nil, err

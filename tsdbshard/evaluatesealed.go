@@ -26,13 +26,9 @@ func (v *SealedView) Evaluate(ctx context.Context, tenant quorate.TenantID, plan
 }
 
 // Evaluation selects the series of a plan. The evaluation is valid as long as the view.
-func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan) (*kernel.Evaluation, error) {
+func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *kernel.Plan) (_ *kernel.Evaluation, err error) {
 	mint, maxt := plan.Range()
 	t := v.block.TenantIn(tenant, mint, maxt)
-	index, err := t.Index()
-	if err != nil {
-		return nil, err
-	}
 	var summaries, stretches *block.CanonicalTenant
 	if v.readsSummaries(t, mint, maxt) {
 		summaries = t
@@ -41,15 +37,10 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 		stretches = t
 	}
 	refs := v.prefetched.Swap(nil).of(tenant, plan)
-	switch {
-	case refs != nil:
-	case v.NeedsPrefetch(): // the rows of other candidates are still in the archive
-		refs, err = refsOf(ctx, index, plan.Matchers)
-	default:
-		refs, err = allRefs(selectSealed(ctx, t, index, plan.Matchers))
-	}
-	if err != nil {
-		return nil, err
+	if refs == nil {
+		if refs, err = selectSealed(ctx, t, plan.Matchers); err != nil {
+			return nil, err
+		}
 	}
 	var gone tombstoneList
 	if mask := v.masks.of(tenant); mask != nil {
@@ -60,7 +51,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	names, except := plan.Labels()
 	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
 		series, err := t.SeriesReader(names, except)
-		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, gone: gone, summaries: summaries, stretches: stretches, summaryFirst: v.sealed.IsRemote()}, err
+		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, selected: len(refs), gone: gone, summaries: summaries, stretches: stretches, summaryFirst: v.sealed.IsRemote()}, err
 	}}
 	e.Variants = func() (kernel.Namer, error) {
 		series, err := t.SeriesReader(kernel.VariantLabels(), false)
@@ -80,6 +71,7 @@ func (v *SealedView) readsSummaries(t *block.CanonicalTenant, mint, maxt int64) 
 type sealedScanner struct {
 	sealedNamer
 	plan      *kernel.Plan
+	selected  int // the number of the evaluation's series
 	gone      tombstoneList
 	summaries *block.CanonicalTenant // nil if they are not read
 	run       int                    // of the last columns
@@ -136,6 +128,10 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 		space.page.Overflow = !s.plan.Long
 		s.UseBuffer(&space.page)
 		defer s.UseBuffer(nil)
+	}
+	if !s.plan.Long {
+		s.Expect(refs, s.selected)
+		defer s.Expect(nil, 0)
 	}
 	summarized := to != nil && s.summaries != nil && space.summaries.Open(s.summaries)
 	defer space.summaries.Close()

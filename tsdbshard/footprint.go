@@ -11,7 +11,7 @@ import (
 // shard is closed. Replicas of a set have nearly the same at the same log index.
 type Footprint struct {
 	Series int64
-	// IndexBytes are the labels, the postings, the newest sample of each series, and the
+	// IndexBytes are the labels, the postings, the lifetime and the newest sample of each series, and the
 	// metadata.
 	IndexBytes int64
 	// SealBytes is what Seal needs in addition while it runs.
@@ -64,7 +64,7 @@ func (t *table) footprint() Footprint {
 	return Footprint{
 		Series: int64(t.next),
 		IndexBytes: t.slab.bytes + t.slab.beside + t.index.Bytes() + l.index.Bytes() +
-			int64(len(t.rows))*seriesPageBytes + int64(len(l.pages))*labelPageBytes + int64(len(l.long))*longListBytes +
+			int64(len(t.rows))*(seriesPageBytes+lifetimePageBytes) + int64(len(l.pages))*labelPageBytes + int64(len(l.long))*longListBytes +
 			int64(len(l.names))*nameBytes + int64(len(t.tenants))*tenantBytes,
 		SealBytes: int64(t.next)*sealBytesPerSeries + int64(l.next)*sealBytesPerLabel + t.postings*sealBytesPerPosting,
 	}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"sort"
+
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // listBlockBytes is the size at which a block of a long list is closed. A search
@@ -315,7 +317,7 @@ func (c *runCursor) skip(id uint32) {
 		c.stage, c.rest = len(l.blocks)+1, nil
 		return
 	}
-	if c.stage < 0 || c.stage >= len(l.blocks) {
+	if c.stage < 0 || c.stage >= len(l.blocks) || l.blocks[c.stage].first > id {
 		return
 	}
 	ahead := l.blocks[c.stage:]
@@ -333,4 +335,29 @@ func (l *idList) appendAll(dst []uint32) []uint32 {
 		}
 	}
 	return dst
+}
+
+// eachRunIn yields the runs that the snapshot and a set have in common, until yield returns false.
+func (l *idList) eachRunIn(within selection.Set, yield func(start, end uint32) bool) {
+	for c := l.runs(); len(within) > 0 && c.seek(within[0].Start); {
+		end := within[0].End
+		for c.end < end {
+			if !yield(c.start, c.end) || !c.next() {
+				return
+			}
+		}
+		if c.start < end && !yield(c.start, end) {
+			return
+		}
+		within = within[1:].Seek(c.start)
+	}
+}
+
+// overlaps reports whether the snapshot has a number of a set.
+func (l *idList) overlaps(set selection.Set) (found bool) {
+	l.eachRunIn(set, func(_, _ uint32) bool {
+		found = true
+		return false
+	})
+	return found
 }

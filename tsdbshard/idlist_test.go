@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // listShapes are typical sequences of a label's refs.
@@ -70,10 +72,11 @@ func TestListsAreWhatWasAppended(t *testing.T) {
 					}
 				}
 				for i := range snaps {
-					require.Equal(t, want[i], walk(newListPostings(&snaps[i])))
+					require.Equal(t, want[i], walk(postingsOf(&snaps[i])))
 					require.Equal(t, len(want[i]), snaps[i].count())
 					require.Equal(t, want[i], snaps[i].appendAll([]uint32{}))
-					checkSeeks(t, rng, want[i], func() index.Postings { return newListPostings(&snaps[i]) })
+					checkRunsIn(t, rng, want[i], &snaps[i])
+					checkSeeks(t, rng, want[i], func() index.Postings { return postingsOf(&snaps[i]) })
 				}
 			})
 		}
@@ -110,36 +113,26 @@ func checkSeeks(t *testing.T, rng *rand.Rand, want []uint32, open func() index.P
 	}
 }
 
-// TestUnionsOfFewAndOfMany compares unions with sorted slices, for few refs, which are
-// stored as refs, and for many, which are stored as bits.
-func TestUnionsOfFewAndOfMany(t *testing.T) {
-	rng := rand.New(rand.NewPCG(9, 10))
-	for _, lists := range []int{0, 1, 3, 40} {
-		for _, size := range []int{1, 30, 4000} {
-			t.Run(fmt.Sprintf("%d lists of %d", lists, size), func(t *testing.T) {
-				const limit = 100_000
-				var snaps []idList
-				want := []uint32{}
-				for range lists {
-					s := idLists{slab: new(slab)}
-					var head listHead
-					for ref := rng.Uint32N(10); ref < limit; ref += 1 + rng.Uint32N(uint32(limit/size)) {
-						s.append(&head, ref)
-						want = append(want, ref)
-					}
-					snaps = append(snaps, s.snapshot(&head, limit))
-				}
-				slices.Sort(want)
-				want = slices.Compact(want)
-				merge := func() index.Postings { return mergeLists(t.Context(), snaps, limit) }
-				require.Equal(t, want, walk(merge()))
-				checkSeeks(t, rng, want, merge)
-				u := union{limit: limit}
-				for i := range snaps {
-					u.add(&snaps[i])
-				}
-				require.Equal(t, want, walk(u.postings()))
-			})
-		}
+// postingsOf returns all numbers of a list.
+func postingsOf(l *idList) index.Postings { return runsIn(l, selection.Range(0, 1<<32-1)).Postings() }
+
+func runsIn(l *idList, within selection.Set) (runs selection.Set) {
+	l.eachRunIn(within, func(start, end uint32) bool {
+		runs = runs.Append(start, end)
+		return true
+	})
+	return runs
+}
+
+// checkRunsIn intersects a list with runs that lie near and far apart.
+func checkRunsIn(t *testing.T, rng *rand.Rand, all []uint32, l *idList) {
+	t.Helper()
+	var within selection.Set
+	for end := uint32(0); len(within) < 50; {
+		start := end + rng.Uint32N(1<<rng.UintN(20))
+		end = start + 1 + rng.Uint32N(1<<rng.UintN(14))
+		within = within.Append(start, end)
 	}
+	want := slices.DeleteFunc(slices.Clone(all), func(n uint32) bool { return !within.Overlaps(n, n+1) })
+	require.Equal(t, want, runsIn(l, within).Numbers(0))
 }

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // BenchmarkCountLabels counts the series of a million by their labels.
@@ -56,9 +56,9 @@ func BenchmarkIndex(b *testing.B) {
 	}
 	selecting := func(want int, ms ...*labels.Matcher) func(b *testing.B) int {
 		return func(b *testing.B) int {
-			p, err := tsdb.PostingsForMatchers(ctx, ix, ms...)
+			p, err := selection.Select(ctx, ix, ms)
 			require.NoError(b, err)
-			n := count(b, p)
+			n := count(b, p.Postings())
 			require.Equal(b, want, n)
 			return n
 		}

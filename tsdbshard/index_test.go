@@ -106,20 +106,6 @@ func TestSelectionsAndLabelCallsEqualBruteForce(t *testing.T) {
 	}
 }
 
-func TestARunMeetsTheRefsThatItHas(t *testing.T) {
-	for _, ref := range []uint32{0, 63, 64, 130} {
-		u := union{words: make([]uint64, 3)}
-		u.addRun(ref, ref+1)
-		for end := range uint32(193) {
-			for start := range end {
-				if got := u.meetsRun(start, end); got != (start <= ref && ref < end) {
-					t.Fatalf("from %d to %d meets %d: %t", start, end, ref, got)
-				}
-			}
-		}
-	}
-}
-
 func keysOf(set map[string]bool) []string {
 	keys := []string{}
 	for k := range set {

@@ -3,15 +3,15 @@ package tsdbshard
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/tsdb/index"
+
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 	largeSort = 32 << 10
 )
 
-// indexReader satisfies tsdb.IndexReader for one tenant of a view.
+// indexReader satisfies selection.Reader for one tenant of a view.
 type indexReader struct {
 	tv *TenantView
 
@@ -37,7 +37,7 @@ type indexReader struct {
 	idle *gatherer
 }
 
-var _ tsdb.IndexReader = (*indexReader)(nil)
+var _ selection.Reader = (*indexReader)(nil)
 
 // Close does nothing: the view holds all resources.
 func (r *indexReader) Close() error { return nil }
@@ -118,143 +118,6 @@ func (r *indexReader) Symbols() index.StringIter {
 	return index.NewStringListIter(slices.Compact(symbols))
 }
 
-// SortedLabelValues returns LabelValues in order.
-func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, error) {
-	// The limit applies to the sorted list, not to the one in order of appearance.
-	first := smallest{limit: math.MaxInt}
-	if hints != nil && hints.Limit > 0 {
-		first.limit = hints.Limit
-	}
-	if len(matchers) == 0 {
-		return r.firstValues(ctx, name, first.limit)
-	}
-	ids, err := r.matchingValues(ctx, name, matchers)
-	if err != nil {
-		return nil, err
-	}
-	first.values = slices.Grow(first.values, min(len(ids), first.limit))
-	for _, id := range ids {
-		first.add(r.tv.view.value(id))
-	}
-	return first.sorted(), nil
-}
-
-// matchingValues returns the labels of a name that the matching series have.
-func (r *indexReader) matchingValues(ctx context.Context, name string, matchers []*labels.Matcher) ([]uint32, error) {
-	list := r.values(name)
-	if len(matchers) == 0 {
-		return list.appendAll(make([]uint32, 0, list.count())), nil
-	}
-	selected, err := r.matching(ctx, matchers)
-	var ids []uint32
-	if err == nil {
-		ids, err = r.valuesOf(ctx, selected, &list, name)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("values of label %q: %w", name, err)
-	}
-	return ids, nil
-}
-
-// LabelValues returns the values of a label over the series that match.
-func (r *indexReader) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, error) {
-	ids, err := r.matchingValues(ctx, name, matchers)
-	if err != nil {
-		return nil, err
-	}
-	if hints != nil && hints.Limit > 0 && len(ids) > hints.Limit {
-		ids = ids[:hints.Limit]
-	}
-	values := make([]string, len(ids))
-	for i, id := range ids {
-		values[i] = r.tv.view.value(id)
-	}
-	return values, nil
-}
-
-// valuesOf returns the labels of a list, which belong to one name, that the selected
-// series have. The lists of a few labels are intersected with the selection, which
-// stops at the first common series. For many labels, either the labels of each series
-// are read or, if there are more series than labels, the lists are searched.
-func (r *indexReader) valuesOf(ctx context.Context, selected index.Postings, list *idList, name string) ([]uint32, error) {
-	count := list.count()
-	if count <= listsAtOnce {
-		return r.intersecting(selected, list.appendAll(make([]uint32, 0, count)))
-	}
-	refs, err := r.expand(selected, nil)
-	if err != nil {
-		return nil, err
-	}
-	v := r.tv.view
-	found, refs := r.valuesOfRuns(refs, name, count)
-	found = slices.Grow(found, min(len(refs), count))
-	if len(refs) < count {
-		for i, ids := range v.eachIDs(refs) {
-			if i%checkContextEvery == 0 && ctx.Err() != nil {
-				return nil, ctx.Err()
-			}
-			if id, has := v.named(ids, name); has {
-				found = append(found, id)
-			}
-		}
-		slices.Sort(found)
-		return slices.Compact(found), nil
-	}
-	all := list.appendAll(make([]uint32, 0, count))
-	set := union{words: make([]uint64, v.next/64+1)}
-	for _, ref := range refs {
-		set.words[ref>>6] |= 1 << (ref & 63)
-	}
-	err = r.lists(all, func(i int, l *idList) error {
-		for c := l.runs(); c.next(); {
-			if set.meetsRun(c.start, c.end) {
-				found = append(found, all[i])
-				break
-			}
-		}
-		return ctx.Err()
-	})
-	slices.Sort(found)
-	return slices.Compact(found), err
-}
-
-// intersecting returns the labels, out of a few, that the selected series have.
-func (r *indexReader) intersecting(selected index.Postings, all []uint32) ([]uint32, error) {
-	candidates := make([]index.Postings, len(all))
-	err := r.lists(all, func(i int, l *idList) error {
-		candidates[i] = newListPostings(l)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	at, err := index.FindIntersectingPostings(selected, candidates)
-	found := make([]uint32, len(at))
-	for i := range at {
-		found[i] = all[at[i]]
-	}
-	slices.Sort(found)
-	return found, err
-}
-
-// LabelNames returns the label names of the series that match, in order.
-func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matcher) ([]string, error) {
-	if len(matchers) > 0 {
-		selected, err := r.matching(ctx, matchers)
-		if err != nil {
-			return nil, fmt.Errorf("label names: %w", err)
-		}
-		return r.LabelNamesFor(ctx, selected)
-	}
-	numbers := r.nameNumbers()
-	names := make([]string, len(numbers))
-	for i, n := range numbers {
-		names[i] = r.tv.view.names[n].text
-	}
-	slices.Sort(names)
-	return names, nil
-}
-
 // LabelNamesFor returns the label names of the series of a postings list, in order.
 func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]string, error) {
 	v := r.tv.view
@@ -288,74 +151,26 @@ func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]st
 
 // Postings returns the series that have one of the values for a label.
 func (r *indexReader) Postings(ctx context.Context, name string, values ...string) (index.Postings, error) {
-	v := r.tv.view
-	lists := make([]idList, 0, len(values))
-	all, _ := index.AllPostingsKey()
-	for from := 0; from < len(values); from += listsAtOnce {
-		r.locked(func(t *table, tn *tenant) {
-			if name == all {
-				lists = append(lists[:0], tn.series.snapshot(&t.slab, v.next))
-				return
-			}
-			for _, value := range values[from:min(from+listsAtOnce, len(values))] {
-				if id, ok := t.labels.lookup(t.seed, tn, name, value); ok && id < v.nextLabel {
-					lists = append(lists, t.labels.snapshot(&t.labels.row(id).series, v.next))
-				}
-			}
-		})
+	if all, _ := index.AllPostingsKey(); name == all && len(values) > 0 {
+		return r.Own(selection.Range(0, r.tv.view.next)).Postings(), nil
 	}
-	return mergeLists(ctx, lists, v.next), nil
+	return selection.PostingsOfValues(ctx, r, name, values)
 }
 
 // PostingsForLabelMatching returns the series whose value of a label matches.
 func (r *indexReader) PostingsForLabelMatching(ctx context.Context, name string, match func(string) bool) index.Postings {
-	var matching []uint32
-	list := r.values(name)
-	n := 0
-	for c := list.runs(); c.next(); {
-		for id := c.start; id < c.end; id++ {
-			if n++; n%checkContextEvery == 0 && ctx.Err() != nil {
-				return index.ErrPostings(ctx.Err())
-			}
-			if match(r.tv.view.value(id)) {
-				matching = append(matching, id)
-			}
-		}
-	}
-	return r.seriesOf(ctx, matching)
+	return selection.PostingsMatching(ctx, r, name, match)
 }
 
 // PostingsForAllLabelValues returns the series that have a label of this name.
 func (r *indexReader) PostingsForAllLabelValues(ctx context.Context, name string) index.Postings {
-	list := r.values(name)
-	return r.seriesOf(ctx, list.appendAll(nil))
+	return r.PostingsForLabelMatching(ctx, name, func(string) bool { return true })
 }
 
-// seriesOf returns the series that have one of the labels.
-func (r *indexReader) seriesOf(ctx context.Context, ids []uint32) index.Postings {
-	v := r.tv.view
-	var (
-		lists []idList
-		u     = union{limit: v.next}
-	)
-	err := r.lists(ids, func(_ int, l *idList) error {
-		if len(ids) > lazyUnion {
-			u.add(l)
-		} else {
-			lists = append(lists, *l)
-		}
-		return ctx.Err()
-	})
-	switch {
-	case err != nil:
-		return index.ErrPostings(err)
-	case len(ids) > lazyUnion:
-		return u.postings()
-	}
-	return mergeLists(ctx, lists, v.next)
-}
+// positionOf returns the position of a series in a postings list; see selection.Reader.
+func positionOf(ref uint32) storage.SeriesRef { return storage.SeriesRef(ref) + 1 }
 
-// ref returns the ref of a position in a postings list; see refList.
+// ref is the inverse of positionOf.
 func (r *indexReader) ref(position storage.SeriesRef) (uint32, error) {
 	if position == 0 || position > storage.SeriesRef(r.tv.view.next) {
 		return 0, fmt.Errorf("series %d: %w", position, storage.ErrNotFound)
@@ -364,19 +179,14 @@ func (r *indexReader) ref(position storage.SeriesRef) (uint32, error) {
 }
 
 // expand reads a postings list to its end.
-func (r *indexReader) expand(p index.Postings, keep func(ref uint32) bool) ([]uint32, error) {
-	if l, ok := p.(*listPostings); ok && keep == nil && l.runs.stage <= 0 { // one whole list, such as a metric's
-		return l.runs.list.appendAll(nil), nil
-	}
+func (r *indexReader) expand(p index.Postings) ([]uint32, error) {
 	refs := make([]uint32, 0, 128)
 	for p.Next() {
 		ref, err := r.ref(p.At())
 		if err != nil {
 			return nil, err
 		}
-		if keep == nil || keep(ref) {
-			refs = append(refs, ref)
-		}
+		refs = append(refs, ref)
 	}
 	return refs, p.Err()
 }
@@ -384,7 +194,7 @@ func (r *indexReader) expand(p index.Postings, keep func(ref uint32) bool) ([]ui
 // SortedPostings sorts series by their labels. Walking the returned list copies the
 // series' rows in batches.
 func (r *indexReader) SortedPostings(p index.Postings) index.Postings {
-	refs, err := r.expand(p, nil)
+	refs, err := r.expand(p)
 	if err != nil {
 		return index.ErrPostings(fmt.Errorf("expand postings: %w", err))
 	}
@@ -395,13 +205,17 @@ func (r *indexReader) SortedPostings(p index.Postings) index.Postings {
 // ShardedPostings keeps the series of one shard of a selection. It uses the stable hash
 // of their labels, as TSDB blocks do.
 func (r *indexReader) ShardedPostings(p index.Postings, shardIndex, shardCount uint64) index.Postings {
-	refs, err := r.expand(p, func(ref uint32) bool {
-		return labels.StableHash(r.tv.view.labelSet(ref))%shardCount == shardIndex
-	})
+	refs, err := r.expand(p)
 	if err != nil {
 		return index.ErrPostings(fmt.Errorf("expand postings: %w", err))
 	}
-	return newRefList(refs)
+	var kept []storage.SeriesRef
+	for _, ref := range refs {
+		if labels.StableHash(r.tv.view.labelSet(ref))%shardCount == shardIndex {
+			kept = append(kept, positionOf(ref))
+		}
+	}
+	return index.NewListPostings(kept)
 }
 
 // gatherer returns a gatherer for the wanted time range. Return it with giveBack.

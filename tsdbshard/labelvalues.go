@@ -2,7 +2,14 @@ package tsdbshard
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // smallest keeps the smallest of the distinct strings that it is given, in memory for twice
@@ -28,29 +35,92 @@ func (s *smallest) sorted() []string {
 	return s.values[:min(s.limit, len(s.values))]
 }
 
-// firstValues returns the limit smallest values of a label over all series.
-func (r *indexReader) firstValues(ctx context.Context, name string, limit int) ([]string, error) {
-	list := r.values(name)
-	first := smallest{limit: limit, values: make([]string, 0, min(list.count()/2, limit)*2+1)}
-	for c := list.runs(); c.next(); {
-		for id := c.start; id < c.end; id++ {
-			if id%checkContextEvery == 0 && ctx.Err() != nil {
-				return nil, ctx.Err()
-			}
-			first.add(r.tv.view.value(id))
-		}
+// SortedLabelValues returns LabelValues in order. A limit applies to the sorted list.
+func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, error) {
+	ids, err := r.matchingValues(ctx, name, matchers)
+	if err != nil {
+		return nil, err
+	}
+	first := smallest{limit: limitOf(hints)}
+	first.values = make([]string, 0, min(len(ids), first.limit))
+	for _, id := range ids {
+		first.add(r.tv.view.value(id))
 	}
 	return first.sorted(), nil
 }
 
+// LabelValues returns the values of a label over the live series that match.
+func (r *indexReader) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, error) {
+	ids, err := r.matchingValues(ctx, name, matchers)
+	if err != nil {
+		return nil, err
+	}
+	values := make([]string, min(len(ids), limitOf(hints)))
+	for i := range values {
+		values[i] = r.tv.view.value(ids[i])
+	}
+	return values, nil
+}
+
+func limitOf(hints *storage.LabelHints) int {
+	if hints == nil || hints.Limit <= 0 {
+		return math.MaxInt
+	}
+	return hints.Limit
+}
+
+// matchingValues returns the labels of a name that the live matching series have.
+func (r *indexReader) matchingValues(ctx context.Context, name string, matchers []*labels.Matcher) (ids []uint32, _ error) {
+	series, err := selection.Select(ctx, r, selection.OrAll(matchers))
+	if err == nil {
+		ids, err = r.valuesOf(ctx, series, name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("values of label %q: %w", name, err)
+	}
+	return ids, nil
+}
+
+// valuesOf returns the labels of a name that some series have. It reads the labels of each series or,
+// if there are more series than labels, searches the list of each label.
+func (r *indexReader) valuesOf(ctx context.Context, series selection.Set, name string) (found []uint32, err error) {
+	list := r.values(name)
+	if uint64(series.Count()) == r.tv.info.series {
+		return list.appendAll(nil), nil
+	}
+	count := list.count()
+	if count > listsAtOnce {
+		found, series = r.valuesOfRuns(series, name, count)
+	}
+	if series.Count() < count {
+		err = r.EachLabel(ctx, name, series, func(_, id uint32) error {
+			if id != selection.NoLabel {
+				found = append(found, id)
+			}
+			return nil
+		})
+	} else {
+		all := list.appendAll(nil)
+		err = r.lists(all, func(i int, l *idList) error {
+			if l.overlaps(series) {
+				found = append(found, all[i])
+			}
+			return ctx.Err()
+		})
+	}
+	slices.Sort(found)
+	return slices.Compact(found), err
+}
+
 // valuesOfRuns returns the labels of a name for the first series, with repeats, and the remaining
 // series. The series of a target are mostly a run in the list of its instance, so one stands for all.
-// It stops if the runs are short, or after most of them.
-func (r *indexReader) valuesOfRuns(refs []uint32, name string, most int) (found, rest []uint32) {
+// It stops if the runs are short, or after maxRuns.
+func (r *indexReader) valuesOfRuns(series selection.Set, name string, maxRuns int) (found []uint32, rest selection.Set) {
 	const tries, shortRun = 4, 8
-	v, done := r.tv.view, 0
-	for done < len(refs) && len(found) < min(tries+done/shortRun, most) {
-		it, _ := v.ids(refs[done])
+	v, ref, done := r.tv.view, uint32(0), 0
+	for len(series) > 0 && len(found) < min(tries+done/shortRun, maxRuns) {
+		ref = max(ref, series[0].Start)
+		it, _ := v.ids(ref)
 		id, has := it.next()
 		for has && v.name(id) != name {
 			id, has = it.next()
@@ -61,9 +131,53 @@ func (r *indexReader) valuesOfRuns(refs []uint32, name string, most int) (found,
 		var list idList
 		r.locked(func(t *table, _ *tenant) { list = t.labels.snapshot(&t.labels.row(id).series, v.next) })
 		run := list.runs()
-		run.seek(refs[done])
-		n, _ := slices.BinarySearch(refs[done:], run.end)
-		found, done = append(found, id), done+n
+		run.seek(ref)
+		for i := 0; i < len(series) && series[i].Start < run.end; i++ {
+			done += int(min(series[i].End, run.end) - max(series[i].Start, ref))
+		}
+		found, ref, series = append(found, id), run.end, series.Seek(run.end)
 	}
-	return found, refs[done:]
+	_, rest = series.Split(ref)
+	return found, rest
+}
+
+// LabelNames returns the label names of the live series that match, in order.
+func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matcher) ([]string, error) {
+	series, err := selection.Select(ctx, r, selection.OrAll(matchers))
+	if err != nil {
+		return nil, fmt.Errorf("label names: %w", err)
+	}
+	if len(matchers) > 0 || len(series) == 0 {
+		return r.LabelNamesFor(ctx, series.Postings())
+	}
+	var names []string
+	for _, n := range r.nameNumbers() {
+		if name := r.tv.view.names[n].text; r.anyHas(ctx, series, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, ctx.Err()
+}
+
+// anyHas reports whether one of some series has a label of a name. It tries the newest labels first,
+// in growing batches, since most queries ask for recent series.
+func (r *indexReader) anyHas(ctx context.Context, series selection.Set, name string) (found bool) {
+	values := r.values(name)
+	var ids []uint32
+	for end, size := min(values.end, values.cut), uint32(1); end > 0 && !found && ctx.Err() == nil; size = min(8*size, 1<<16) {
+		start := end - min(size, end)
+		values.eachRunIn(selection.Range(start, end), func(id, runEnd uint32) bool {
+			for ; id < runEnd; id++ {
+				ids = append(ids, id)
+			}
+			return true
+		})
+		_ = r.lists(ids, func(_ int, l *idList) error { // it returns only our errors
+			found = found || l.overlaps(series)
+			return nil
+		})
+		ids, end = ids[:0], start
+	}
+	return found
 }

@@ -2,13 +2,13 @@ package tsdbshard
 
 import (
 	"context"
-	"fmt"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/query/workers"
 )
 
@@ -31,24 +31,14 @@ var spareBlocks = sync.Pool{New: func() any { return new([listedPages]listedBloc
 // List sends the series of a tenant that match and have samples in [mint, maxt], ms.
 // Each page is valid until send returns.
 func (v *View) List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, pool *workers.Pool, send func(*listing.Page) error) error {
-	selected, err := (&indexReader{tv: v.tenant(tenant)}).matching(ctx, matchers)
+	selected, err := selection.Select(ctx, &indexReader{tv: v.tenantIn(tenant, mint, maxt)}, matchers)
 	if err != nil {
-		return fmt.Errorf("select series: %w", err)
+		return err
 	}
-	var refs []uint32
-	for more := true; more; {
-		refs = refs[:0]
-		for more && len(refs) < listedSeries*listedPages {
-			if more = selected.Next(); more {
-				refs = append(refs, uint32(selected.At()-1)) // see refList
-			}
-		}
+	for refs := range selected.Batches(listedSeries * listedPages) {
 		if err := v.list(ctx, refs, mint, maxt, pool, send); err != nil {
 			return err
 		}
-	}
-	if err := selected.Err(); err != nil {
-		return fmt.Errorf("select series: %w", err)
 	}
 	return nil
 }

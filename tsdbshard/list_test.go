@@ -34,7 +34,7 @@ func viewsOfTargets(tb testing.TB) (views map[string]listingView, all []labels.L
 		r.write(&batchOf(other+1, 1).float(canonical("__name__", "m0"), 1, 1).Batch)
 	}
 	b := batchOf(targetsTenant, 1)
-	for i := range smallIndex {
+	for i := range 8192 {
 		pairs := []string{"__name__", fmt.Sprint("m", i%2), "group", fmt.Sprint(i / 35), "i", fmt.Sprint(i)}
 		if i%3 == 0 {
 			pairs = append(pairs, "image", fmt.Sprint(i%7))

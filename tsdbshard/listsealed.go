@@ -3,17 +3,14 @@ package tsdbshard
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
-	"github.com/prometheus/prometheus/tsdb/index"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
@@ -37,15 +34,11 @@ func (v *SealedView) List(ctx context.Context, tenant quorate.TenantID, mint, ma
 	if err != nil {
 		return err
 	}
-	var selected index.Postings
-	if !v.NeedsPrefetch() {
-		selected, err = selectSealed(ctx, t, series.Index(), matchers)
-	} else { // the rows of other candidates are still in the archive
-		selected, err = tsdb.PostingsForMatchers(ctx, series.Index(), slices.Clone(matchers)...)
-	}
+	live, err := selection.Select(ctx, series.Index().(selection.Index), matchers)
 	if err != nil {
-		return fmt.Errorf("select series: %w", err)
+		return err
 	}
+	selected := live.Postings()
 	l := spareListers.Get().(*sealedLister)
 	defer spareListers.Put(l)
 	for more := true; more && err == nil; {
@@ -57,7 +50,7 @@ func (v *SealedView) List(ctx context.Context, tenant quorate.TenantID, mint, ma
 			}
 			err = l.write(series, uint32(selected.At()))
 		}
-		if err = errors.Join(err, selected.Err(), ctx.Err()); err == nil && len(l.page.Ends) > 0 {
+		if err = errors.Join(err, ctx.Err()); err == nil && len(l.page.Ends) > 0 {
 			err = send(&l.page)
 		}
 	}
@@ -91,10 +84,10 @@ func (l *sealedLister) write(series *block.SeriesReader, ref uint32) (err error)
 }
 
 func (v *SealedView) listMasked(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, send func(*listing.Page) error) (err error) {
-	q, err := tsdb.NewBlockQuerier(v.TenantIn(tenant, mint, maxt), mint, maxt)
+	q, err := selection.NewQuerier(v.TenantIn(tenant, mint, maxt), mint, maxt)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, q.Close()) }()
-	return listing.Send(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, slices.Clone(matchers)...), send)
+	return listing.Send(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, matchers...), send)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -39,12 +40,12 @@ func (t *maskedTenant) Index() (tsdb.IndexReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	index, err := t.CanonicalTenant.Index()
+	index, err := selection.ReaderOf(t.CanonicalTenant)
 	if err != nil {
 		return nil, err
 	}
 	stored, err := t.CanonicalTenant.Chunks()
-	return &maskedIndex{IndexReader: index, stored: stored, gone: gone, gatherer: gatherAll()}, err
+	return &maskedIndex{Reader: index, stored: stored, gone: gone, gatherer: gatherAll()}, err
 }
 
 // Chunks returns a reader of the chunks that readers of Index return.
@@ -55,7 +56,7 @@ func (t *maskedTenant) Chunks() (tsdb.ChunkReader, error) {
 
 // maskedIndex replaces each chunk that has deleted samples by spans of its other samples.
 type maskedIndex struct {
-	tsdb.IndexReader
+	selection.Reader
 
 	stored tsdb.ChunkReader
 	gone   tombstoneList
@@ -66,7 +67,7 @@ type maskedIndex struct {
 
 // Series returns a series' labels and its remaining chunks.
 func (r *maskedIndex) Series(ref storage.SeriesRef, builder *labels.ScratchBuilder, metas *[]chunks.Meta) error {
-	if err := r.IndexReader.Series(ref, builder, metas); err != nil || metas == nil {
+	if err := r.Reader.Series(ref, builder, metas); err != nil || metas == nil {
 		return err
 	}
 	gone := r.gone.of(uint32(ref)).intervals()

@@ -83,11 +83,7 @@ func (v *SealedView) Prefetch(ctx context.Context, p Prefetch) error {
 	if has := t.Meta(); !v.NeedsPrefetch() || has.MinTime > p.Maxt || has.MaxTime <= p.Mint {
 		return nil
 	}
-	index, err := t.Index()
-	if err != nil {
-		return err
-	}
-	refs, err := refsOf(ctx, index, p.Matchers)
+	refs, err := selectSealed(ctx, t, p.Matchers)
 	if err == nil && p.Plan != nil && len(refs) <= mostRemembered {
 		defer v.prefetched.Store(&prefetched{p, refs})
 	}

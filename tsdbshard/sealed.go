@@ -127,7 +127,7 @@ func (s *Sealed) open() (_ *sealedBlock, err error) {
 	if s.cfg.Damaged != nil {
 		damaged = func(err error) { s.cfg.Damaged(s.named(blockError(err))) }
 	}
-	c, err := block.OpenCanonical(f, s.header, block.WithCache(cache), block.WithDamaged(s.path(), damaged))
+	c, err := block.OpenCanonical(f, s.header, block.WithCache(cache), block.WithDamaged(s.path(), damaged), block.WithWrongSummaries(s.summariesWrong.Load))
 	if err != nil {
 		return nil, s.named(errors.Join(blockError(err), f.Close()))
 	}

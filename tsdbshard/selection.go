@@ -1,127 +1,105 @@
 package tsdbshard
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/tsdb"
-	"github.com/prometheus/prometheus/tsdb/index"
 
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
 
-// A broad matcher, such as image!="", reads all values of its label, and the lists of most of them.
-// If the other matchers leave few series, it is faster to look at the labels of these.
-const (
-	// postingsPerSeries is how many entries of lists take as long as the labels of one series.
-	postingsPerSeries = 200
-	// smallIndex is the number of series below which no matcher takes long.
-	smallIndex = 8192
-)
-
-// labelReader returns some of the labels of a series, by its ref in the index.
-type labelReader func(ref uint32) (labels.Labels, error)
-
-func isBroad(m *labels.Matcher) bool {
-	if m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual {
-		return m.Value == "" && m.Name != "" // without a name it selects all series
-	}
-	return m.Value != ".*" && len(m.SetMatches()) == 0
-}
-
-// selectSeries is tsdb.PostingsForMatchers for an index with a number of series, whose labels can be read.
-func selectSeries(ctx context.Context, from tsdb.IndexReader, series uint64, matchers []*labels.Matcher, open func(names []string) (labelReader, error)) (index.Postings, error) {
-	if series < smallIndex || !slices.ContainsFunc(matchers, isBroad) {
-		return tsdb.PostingsForMatchers(ctx, from, slices.Clone(matchers)...)
-	}
-	var narrow, broad []*labels.Matcher
-	var names []string
-	for _, m := range matchers {
-		if isBroad(m) {
-			broad, names = append(broad, m), append(names, m.Name)
-		} else {
-			narrow = append(narrow, m)
-		}
-	}
-	if len(narrow) == 0 {
-		return tsdb.PostingsForMatchers(ctx, from, slices.Clone(matchers)...)
-	}
-	many := int(series / postingsPerSeries)
-	candidates, err := tsdb.PostingsForMatchers(ctx, from, narrow...)
+// selectSealed returns the live series of a sealed tenant that match, by their refs in its index.
+func selectSealed(ctx context.Context, t *block.CanonicalTenant, matchers []*labels.Matcher) ([]uint32, error) {
+	ix, err := selection.ReaderOf(t)
 	if err != nil {
 		return nil, err
 	}
-	refs, err := firstRefs(candidates, many)
-	switch {
-	case err != nil:
-		return nil, err
-	case len(refs) == many:
-		return tsdb.PostingsForMatchers(ctx, from, slices.Clone(matchers)...)
-	}
-	read, err := open(names)
-	if err != nil {
-		return nil, err
-	}
-	kept := refs[:0]
-	for _, ref := range refs {
-		ls, err := read(ref)
-		if err = cmp.Or(err, ctx.Err()); err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(broad, func(m *labels.Matcher) bool { return !m.Matches(ls.Get(m.Name)) }) {
-			kept = append(kept, ref-1) // see refList
-		}
-	}
-	return newRefList(kept), nil
+	series, err := selection.Select(ctx, ix, matchers)
+	return series.Numbers(1), err
 }
 
-// selectSealed is selectSeries for a tenant of a sealed file.
-func selectSealed(ctx context.Context, t *block.CanonicalTenant, from tsdb.IndexReader, matchers []*labels.Matcher) (index.Postings, error) {
-	return selectSeries(ctx, from, t.NumSeries(), matchers, func(names []string) (labelReader, error) {
-		series, err := t.SeriesReader(names, false)
-		return series.Labels, err
-	})
-}
-
-// refsOf returns the matching series by their refs in the index.
-func refsOf(ctx context.Context, from tsdb.IndexReader, matchers []*labels.Matcher) ([]uint32, error) {
-	return allRefs(tsdb.PostingsForMatchers(ctx, from, slices.Clone(matchers)...))
-}
-
-// allRefs reads the result of a selection.
-func allRefs(selected index.Postings, err error) ([]uint32, error) {
-	if err != nil {
-		return nil, fmt.Errorf("select series: %w", err)
-	}
-	return firstRefs(selected, math.MaxInt)
-}
-
-// firstRefs reads a selection up to a number of series.
-func firstRefs(selected index.Postings, most int) ([]uint32, error) {
-	refs := make([]uint32, 0, 128)
-	for len(refs) < most && selected.Next() {
-		refs = append(refs, uint32(selected.At()))
-	}
-	return refs, selected.Err()
-}
-
-// matching is selectSeries for a tenant of a view.
-func (r *indexReader) matching(ctx context.Context, matchers []*labels.Matcher) (index.Postings, error) {
-	return selectSeries(ctx, r, r.tv.info.series, matchers, func(names []string) (labelReader, error) {
-		g := r.grouping(names, false)
-		return func(position uint32) (labels.Labels, error) { return g.Labels(position - 1) }, nil
-	})
-}
-
-// refsOf returns the series that match.
+// refsOf returns the live series that match.
 func (r *indexReader) refsOf(ctx context.Context, matchers []*labels.Matcher) ([]uint32, error) {
-	selected, err := r.matching(ctx, matchers)
-	if err != nil {
-		return nil, fmt.Errorf("select series: %w", err)
+	series, err := selection.Select(ctx, r, matchers)
+	return series.Numbers(0), err
+}
+
+// Info implements selection.Index.
+func (r *indexReader) Info() selection.Info {
+	v := r.tv.view
+	return selection.Info{Series: int(r.tv.info.series), NextSeries: v.next, NextLabel: v.nextLabel, Memo: v.memo, Tenant: uint64(r.tv.id)}
+}
+
+// Own implements selection.Index.
+func (r *indexReader) Own(series selection.Set) (own selection.Set) {
+	var list idList
+	r.locked(func(t *table, tn *tenant) { list = tn.series.snapshot(&t.slab, r.tv.view.next) })
+	list.eachRunIn(series, func(start, end uint32) bool {
+		own = own.Append(start, end)
+		return true
+	})
+	return own
+}
+
+// Lookup implements selection.Index.
+func (r *indexReader) Lookup(name string, values []string) (ids []uint32, series int, _ error) {
+	v := r.tv.view
+	for some := range slices.Chunk(values, listsAtOnce) {
+		r.locked(func(t *table, tn *tenant) {
+			for _, value := range some {
+				if id, ok := t.labels.lookup(t.seed, tn, name, value); ok && id < v.nextLabel {
+					list := t.labels.snapshot(&t.labels.row(id).series, v.next)
+					ids, series = append(ids, id), series+list.count()
+				}
+			}
+		})
 	}
-	return r.expand(selected, nil)
+	return ids, series, nil
+}
+
+// Value implements selection.Index.
+func (r *indexReader) Value(id uint32) (string, error) { return r.tv.view.value(id), nil }
+
+// SeriesOf implements selection.Index.
+func (r *indexReader) SeriesOf(ctx context.Context, ids []uint32, within selection.Set) (selection.Set, error) {
+	if len(within) == 0 {
+		return nil, nil
+	}
+	union := selection.NewUnion(within)
+	err := r.lists(ids, func(_ int, l *idList) error {
+		l.eachRunIn(within, func(start, end uint32) bool {
+			union.Add(start, end)
+			return true
+		})
+		return ctx.Err()
+	})
+	return union.Set(), err
+}
+
+// EachLabel implements selection.Index.
+func (r *indexReader) EachLabel(ctx context.Context, name string, of selection.Set, visit func(ref, id uint32) error) error {
+	v, number, known := r.tv.view, uint32(0), false
+	r.locked(func(_ *table, tn *tenant) { number, known = tn.names[name] })
+	hasName := func(id uint32) bool { return known && v.label(id).name == number }
+	at := 0 // the position in the previous series, which is usually right
+	for refs := range of.Batches(checkContextEvery) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		for i, ids := range v.eachIDs(refs) {
+			if uint(at) >= uint(len(ids)) || !hasName(ids[at]) {
+				at = slices.IndexFunc(ids, hasName)
+			}
+			id := uint32(selection.NoLabel)
+			if at >= 0 {
+				id = ids[at]
+			}
+			if err := visit(refs[i], id); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

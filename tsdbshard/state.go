@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -29,6 +30,8 @@ type state struct {
 	changes     changes
 	refusals    refusals
 	table       *table
+	lifetimes   lifetimes
+	memo        selection.Memo // of the table; the first view creates it
 
 	live        *memcache
 	liveSamples uint64        // number of samples stored in live

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // View is the shard's state at one applied index. Applying later entries does not
@@ -24,6 +25,7 @@ type View struct {
 	bounds  quorate.Bounds
 
 	catalog // of the visible series
+	memo    selection.Memo
 
 	files         []*blockFile
 	frozen        []frozenCache
@@ -56,10 +58,14 @@ func (s *Shard) View() (*View, error) {
 
 func (s *Shard) viewLocked() *View {
 	st := s.st
+	if st.memo == nil {
+		st.memo = s.cfg.Cache.NewMemo()
+	}
+	st.growLifetimes()
 	st.epoch++
 	st.live.epoch = st.epoch
 	v := &View{
-		shard: s, st: st, applied: st.applied, bounds: st.bounds,
+		shard: s, st: st, applied: st.applied, bounds: st.bounds, memo: st.memo,
 		catalog: st.table.catalog(), files: st.files, frozen: st.frozen, tombstones: st.tombstones, forgotten: st.forgotten,
 		live: st.live, liveChunks: st.live.room.blocks, liveExemplars: st.live.exemplarRefs,
 		epoch: st.epoch, tenants: make(map[*tenant]tenantInfo),
@@ -108,8 +114,13 @@ func (v *View) Tenant(id quorate.TenantID) TenantReader { return v.tenant(id) }
 // TenantIn is Tenant for readers that need only the samples in [mint, maxt], ms, both
 // inclusive. Most samples outside are neither read nor decoded. Those that are still
 // returned may be incomplete, so use only queriers of that range, which leave them out.
-// Series, labels, exemplars, metadata and statistics are the same as those of Tenant.
+// Lists of labels leave out the series that did not live in the range. Postings, exemplars,
+// metadata and statistics are the same as those of Tenant.
 func (v *View) TenantIn(id quorate.TenantID, mint, maxt int64) TenantReader {
+	return v.tenantIn(id, mint, maxt)
+}
+
+func (v *View) tenantIn(id quorate.TenantID, mint, maxt int64) *TenantView {
 	tv := v.tenant(id)
 	tv.mint, tv.maxt = mint, maxt
 	return tv

@@ -1,5 +1,6 @@
 // Package query groups the parts of a query below the HTTP API of package promql: its operators (plan),
-// evaluation where the samples are (fanout, kernel, workers), cached results (resultcache), lists and counts of
-// series (listing, cardinality), raw samples (rawscan), a query's options and counters (queryctx), its filter
-// (seriesfilter), the log of slow queries (querylog), and reads for the write path (lookup).
+// the search for its series (selection), evaluation where the samples are (fanout, kernel, workers),
+// cached results (resultcache), lists and counts of series (listing, cardinality), raw samples (rawscan),
+// a query's options and counters (queryctx), its filter (seriesfilter), the log of slow queries (querylog),
+// and reads for the write path (lookup).
 package query

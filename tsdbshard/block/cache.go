@@ -2,6 +2,7 @@ package block
 
 import (
 	"container/list"
+	"hash/maphash"
 	"sync"
 )
 
@@ -9,7 +10,8 @@ import (
 // recently used. Any number of blocks and goroutines may share it. A nil Cache caches
 // nothing.
 type Cache struct {
-	max int64
+	max  int64
+	seed maphash.Seed // for the keys of memos
 
 	mu      sync.Mutex
 	lastID  uint64
@@ -31,10 +33,27 @@ type pageKey struct {
 // parsedRow marks the key of a row instead of a page. The key has the row's number.
 const parsedRow = 0x20
 
+// The kinds in the keys of entries that are derived from many pages.
+const (
+	derivedMemo pageKind = 0x80 + iota
+	derivedLifetimes
+	derivedRows
+)
+
+// chances returns how often an unused entry returns to the front instead of being evicted, as in the
+// GCLOCK algorithm. Otherwise the pages from which one entry is derived would evict the other entries.
+func (k pageKey) chances() int {
+	if k.kind >= derivedMemo {
+		return 4
+	}
+	return 0
+}
+
 type cached struct {
-	page  cacheable
-	place *list.Element
-	moved int // Cache.puts when it went to the front
+	page    cacheable
+	place   *list.Element
+	moved   int // Cache.puts when it went to the front
+	chances int // that are left
 }
 
 // cacheable is immutable.
@@ -56,7 +75,7 @@ const cacheEntryBytes = 256
 // NewCache creates a cache of at most maxBytes.
 func NewCache(maxBytes int64) *Cache {
 	return &Cache{
-		max: maxBytes, order: list.New(),
+		max: maxBytes, seed: maphash.MakeSeed(), order: list.New(),
 		pages: make(map[pageKey]cached), blocks: make(map[uint64]map[pageKey]struct{}),
 	}
 }
@@ -85,6 +104,10 @@ func WithDamaged(path string, fn func(error)) Option {
 	return func(f *file) { f.path, f.damaged = path, fn }
 }
 
+// WithWrongSummaries makes readers ignore the stored lifetimes of series while wrong returns true, as it
+// should after VerifySummaries has found ErrWrongSummary.
+func WithWrongSummaries(wrong func() bool) Option { return func(f *file) { f.summariesWrong = wrong } }
+
 func (c *Cache) newID() uint64 {
 	if c == nil {
 		return 0
@@ -108,7 +131,7 @@ func (c *Cache) get(key pageKey) cacheable {
 	// A move waits for the memory of three elements, and the order matters only when pages are added.
 	if c.puts-e.moved >= len(c.pages)/16 {
 		c.order.MoveToFront(e.place)
-		e.moved = c.puts
+		e.moved, e.chances = c.puts, key.chances()
 		c.pages[key] = e
 	}
 	return e.page
@@ -133,17 +156,21 @@ func (c *Cache) admits() bool {
 	return c.crowded%admitEvery == 0
 }
 
+// fits reports whether the whole cache has at least so many bytes.
+func (c *Cache) fits(bytes int) bool { return c != nil && int64(bytes) <= c.max }
+
+// put adds or replaces an entry.
 func (c *Cache) put(key pageKey, p cacheable) {
-	if c == nil || int64(p.size()+cacheEntryBytes) > c.max {
+	if !c.fits(p.size() + cacheEntryBytes) {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.pages[key]; ok {
-		return // two readers loaded the page at the same time
+		c.removeLocked(key)
 	}
 	c.puts++
-	c.pages[key] = cached{page: p, place: c.order.PushFront(key), moved: c.puts}
+	c.pages[key] = cached{page: p, place: c.order.PushFront(key), moved: c.puts, chances: key.chances()}
 	of := c.blocks[key.block]
 	if of == nil {
 		of = make(map[pageKey]struct{})
@@ -152,7 +179,14 @@ func (c *Cache) put(key pageKey, p cacheable) {
 	of[key] = struct{}{}
 	c.bytes += int64(p.size() + cacheEntryBytes)
 	for c.bytes > c.max {
-		c.removeLocked(c.order.Back().Value.(pageKey))
+		oldest := c.order.Back().Value.(pageKey)
+		if e := c.pages[oldest]; e.chances > 0 {
+			e.chances--
+			c.pages[oldest] = e
+			c.order.MoveToFront(e.place)
+		} else {
+			c.removeLocked(oldest)
+		}
 	}
 }
 

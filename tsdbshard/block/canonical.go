@@ -86,7 +86,7 @@ func (c *Canonical) Tenant(id quorate.TenantID) *CanonicalTenant {
 }
 
 // TenantIn is Tenant with an index that returns only chunks that overlap [mint, maxt],
-// ms, both inclusive.
+// ms, both inclusive. Its lists of labels leave out the series that did not live then.
 func (c *Canonical) TenantIn(id quorate.TenantID, mint, maxt int64) *CanonicalTenant {
 	e, ok := c.dir.tenants.find(id)
 	if !ok {

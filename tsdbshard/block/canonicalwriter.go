@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -46,6 +47,7 @@ type CanonicalWriter struct {
 	samples   samplesWriter
 	shapes    shapesWriter
 	summaries *summariesWriter // nil in version 1
+	lifetimes *lifetimesWriter // nil before LifetimesFormat
 	exemplars blobWriter
 	metadata  metadataWriter
 	index     indexWriter
@@ -71,6 +73,9 @@ func NewCanonicalWriterOf(format quorate.Format, w io.Writer, h CanonicalHeader)
 	c.f = newFileWriter(w, format.Versions().Block, &c.header)
 	if c.f.version >= version2 {
 		c.summaries = newSummariesWriter(c.f, h.Range.Start)
+	}
+	if format >= LifetimesFormat {
+		c.lifetimes = &lifetimesWriter{f: c.f, clock: selection.NewClock(h.Range)}
 	}
 	c.samples = samplesWriter{f: c.f}
 	c.shapes = shapesWriter{f: c.f, table: shapeTable{limit: maxShapeMemory}}
@@ -121,6 +126,9 @@ func (w *CanonicalWriter) DecodedSeries(tenant quorate.TenantID, canonical []byt
 		w.tenant.mint, w.tenant.maxt = min(w.tenant.mint, c.MinTime), max(w.tenant.maxt, c.MaxTime)
 	}
 	w.index.add(canonical, values, w.numbers)
+	if w.lifetimes != nil {
+		w.lifetimes.add(chunks)
+	}
 	if len(chunks) > 0 {
 		w.samples.add(number, chunks)
 		w.summary.Rows++
@@ -196,6 +204,9 @@ func (w *CanonicalWriter) Finish() (Summary, error) {
 	w.shapes.flush()
 	if w.summaries != nil {
 		w.summaries.flush()
+	}
+	if w.lifetimes != nil {
+		w.lifetimes.flush()
 	}
 	w.exemplars.flush()
 	w.metadata.rows.flush()

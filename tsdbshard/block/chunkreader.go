@@ -142,7 +142,7 @@ func (w *chunkWalk) read(c *chunk.Chunk) (ok bool, err error) {
 		return false, w.f.at(pageSamples, w.page-1, fmt.Errorf("%w: more than the %d chunks of series %d", ErrDamaged, len(w.runs), w.number))
 	}
 	n := w.runs[w.next]
-	if p := w.shapes; p == nil || n < p.first || n-p.first >= uint64(len(p.shapes)) {
+	if !w.shapes.has(n) {
 		if w.shapes, err = w.f.shapesPageOf(w.shared, n); err != nil {
 			return false, err
 		}

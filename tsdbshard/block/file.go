@@ -27,6 +27,8 @@ type file struct {
 	// is found; it may be nil.
 	path    string
 	damaged func(error)
+	// summariesWrong may be nil; see WithWrongSummaries.
+	summariesWrong func() bool
 	// buffers are for pages whose bytes are copied.
 	buffers sync.Pool // of *[]byte
 }

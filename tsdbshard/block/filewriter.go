@@ -33,7 +33,7 @@ type heldPage struct {
 // together are the kinds of pages that version 2 writes at the end of a file, in this order. Every
 // query needs them before its samples, or instead of them. Storage that is far away reads
 // neighbours by one request.
-var together = [...]pageKind{pageShapes, pageDaySummaries, pageSeries, pageValues, pagePostings, pageNames, pageMetadata}
+var together = [...]pageKind{pageShapes, pageDaySummaries, pageSeries, pageValues, pagePostings, pageLifetimes, pageNames, pageMetadata}
 
 // maxHeldBytes bounds the memory of these pages. A larger file has several runs of them.
 const maxHeldBytes = 64 << 20

@@ -10,18 +10,18 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/tsdb/index"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // checkContextEvery is the number of label values or series between checks of the
 // context.
 const checkContextEvery = 1024
 
-// indexReader satisfies tsdb.IndexReader for one tenant. A series' ref is its position
+// indexReader satisfies selection.Reader for one tenant. A series' ref is its position
 // among the tenant's series plus one, so ascending refs are in the order of labels.
 type indexReader struct {
 	t     *CanonicalTenant
@@ -31,14 +31,17 @@ type indexReader struct {
 	// in order, so the next one is usually in the same pages.
 	mu     sync.Mutex
 	values []*valuesPage // by name
-	series blobFinder
-	shapes *shapesPage
-	named  []int    // the positions of its names, which the next series mostly has too
-	pairs  []uint32 // scratch
-	runs   []uint64 // scratch
+	// recent are more pages of values, by the hash of a number. It is nil for the first few lookups.
+	recent  *[recentValuePages]*valuesPage
+	lookups int
+	series  blobFinder
+	shapes  *shapesPage
+	named   []int    // the positions of its names, which the next series mostly has too
+	pairs   []uint32 // scratch
+	runs    []uint64 // scratch
 }
 
-var _ tsdb.IndexReader = (*indexReader)(nil)
+var _ selection.Reader = (*indexReader)(nil)
 
 func newIndexReader(t *CanonicalTenant, names []nameEntry) *indexReader {
 	return &indexReader{t: t, names: names, values: make([]*valuesPage, len(names)), series: blobFinder{f: t.f, cache: t.cache, kind: pageSeries}}
@@ -120,18 +123,14 @@ func (r *indexReader) LabelValues(ctx context.Context, name string, hints *stora
 
 // LabelNames returns the label names of the series that match, in order.
 func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matcher) ([]string, error) {
-	if len(matchers) > 0 {
-		selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
-		if err != nil {
-			return nil, fmt.Errorf("label names: %w", err)
-		}
-		return r.LabelNamesFor(ctx, selected)
+	if len(matchers) == 0 {
+		return r.liveNames(ctx)
 	}
-	names := make([]string, len(r.names))
-	for i := range r.names {
-		names[i] = r.names[i].name
+	series, err := selection.Select(ctx, r, matchers)
+	if err != nil {
+		return nil, fmt.Errorf("label names: %w", err)
 	}
-	return names, nil
+	return r.LabelNamesFor(ctx, series.Postings())
 }
 
 // LabelNamesFor returns the label names of the series of a postings list, in order.
@@ -224,14 +223,34 @@ func (r *indexReader) rowLocked(number uint32) ([]byte, error) {
 // valueLocked returns the value of a pair; name is the position of the pair's name.
 func (r *indexReader) valueLocked(name int, number uint32) (string, error) {
 	p := r.values[name]
-	if p == nil || number < p.first || number-p.first >= uint32(len(p.ends)) {
+	if !p.has(number) {
 		var err error
-		if p, err = r.t.f.valuesPageOf(r.t.cache, number); err != nil {
+		if p, err = r.valuesPageLocked(number); err != nil {
 			return "", err
 		}
 		r.values[name] = p
 	}
 	return p.value(int(number - p.first)), nil
+}
+
+// recentValuePages bounds the pages of values that a reader holds to 4 MiB, unless single values are larger.
+const recentValuePages = 256
+
+// valuesPageLocked returns the page with a pair. Series that are sorted by one label jump among the pages
+// of the next, and the cache would take two locks for each.
+func (r *indexReader) valuesPageLocked(number uint32) (_ *valuesPage, err error) {
+	const fewLookups, pairsPerSlot = 32, 128
+	if r.lookups++; r.lookups <= fewLookups {
+		return r.t.f.valuesPageOf(r.t.cache, number)
+	}
+	if r.recent == nil {
+		r.recent = new([recentValuePages]*valuesPage)
+	}
+	slot := &r.recent[number/pairsPerSlot%recentValuePages]
+	if !(*slot).has(number) {
+		*slot, err = r.t.f.valuesPageOf(r.t.cache, number)
+	}
+	return *slot, err
 }
 
 // Series returns a series' labels and the refs of its chunks in the wanted time range.
@@ -270,7 +289,7 @@ func (r *indexReader) Series(ref storage.SeriesRef, builder *labels.ScratchBuild
 }
 
 func (r *indexReader) shapeLocked(n uint64) (*shape, error) {
-	if p := r.shapes; p == nil || n < p.first || n-p.first >= uint64(len(p.shapes)) {
+	if !r.shapes.has(n) {
 		p, err := r.t.f.shapesPageOf(r.t.cache, n)
 		if err != nil {
 			return nil, err

@@ -2,38 +2,28 @@ package block
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
-	"math/bits"
 	"slices"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
-	"github.com/prometheus/prometheus/tsdb/index"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // There are two ways to the values that some series have: the row of each series, or the list of each
 // value. Rows are read while they are few and lie together, as those of one metric do.
 const (
-	leastRowsRead, rowsReadPerValue = 4096, 8
-	// mostRowJumps is how often pages of rows may be skipped. In an archive, each jump is a request.
-	mostRowJumps = 4
-	// fewValues is the number of lists that may be open at a time.
-	fewValues = 1024
+	minRowsRead, rowsReadPerValue = 4096, 8
+	// minRowJumps is how often pages of rows may be skipped in an archive, where each jump is a request.
+	// A local file allows one more for some values.
+	minRowJumps, valuesPerRowJump = 4, 8
+	// seriesPerLookup is how many consecutive lifetimes take as long as one at a random place.
+	seriesPerLookup = 256
 )
-
-// bitmap is a set of small numbers.
-type bitmap []uint64
-
-func newBitmap(n uint32) bitmap { return make(bitmap, (uint64(n)+63)/64) }
-
-func (b bitmap) add(i uint32) { b[i/64] |= 1 << (i % 64) }
-
-func (b bitmap) has(i uint32) bool { return b[i/64]&(1<<(i%64)) != 0 }
 
 func (r *indexReader) labelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers []*labels.Matcher) ([]string, error) {
 	n := r.name(name)
@@ -44,147 +34,211 @@ func (r *indexReader) labelValues(ctx context.Context, name string, hints *stora
 	if hints != nil && hints.Limit > 0 {
 		limit = min(limit, hints.Limit)
 	}
-	if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name != name }) {
-		var values []string
-		if len(matchers) == 0 {
-			values = make([]string, 0, min(limit, checkContextEvery))
+	byOthers := slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name != name })
+	if !byOthers && r.liveFilter() == nil {
+		return r.matchingValues(ctx, n, matchers, limit)
+	}
+	series, live, err := selection.Candidates(ctx, r, selection.OrAll(matchers))
+	if err != nil {
+		return nil, err
+	}
+	found := selection.NewBitmap(n.values, nil)
+	if byOthers && name != labels.MetricName && n.values > 1 { // otherwise the lists are few, or single runs
+		if !live {
+			series, err = r.Live(ctx, series)
 		}
-		err := r.eachValue(ctx, n, func(value string, _, _ uint32) bool {
-			if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(value) }) {
-				values = append(values, value)
+		if live = true; err == nil {
+			series, err = r.findInRows(ctx, n, series, found)
+		}
+	}
+	if err == nil && len(series) > 0 {
+		err = r.listSearch(series, live).find(ctx, n, found, limit)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.valuesAt(n, found.Set(0), limit)
+}
+
+// matchingValues returns the first values of a name that some matchers accept.
+func (r *indexReader) matchingValues(ctx context.Context, n *nameEntry, matchers []*labels.Matcher, limit int) (values []string, _ error) {
+	if len(matchers) == 0 {
+		values = make([]string, 0, min(limit, checkContextEvery))
+	}
+	err := r.eachValue(ctx, n, func(value string, _, _ uint32) bool {
+		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(value) }) {
+			values = append(values, value)
+		}
+		return len(values) < limit
+	})
+	return values, err
+}
+
+// liveNames returns the label names of all live series.
+func (r *indexReader) liveNames(ctx context.Context) ([]string, error) {
+	names := make([]string, 0, len(r.names))
+	var search *listSearch
+	if r.liveFilter() != nil {
+		search = r.listSearch(r.Scope(0), false)
+	}
+	for _, n := range r.names {
+		live := search == nil
+		for at := uint32(0); at < n.values && !live; at++ {
+			var err error
+			if live, err = search.has(ctx, n.first+at); err != nil {
+				return nil, err
 			}
-			return len(values) < limit
-		})
-		return values, err
+		}
+		if live {
+			names = append(names, n.name)
+		}
 	}
-	selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
-	if err != nil {
-		return nil, err
-	}
-	found := newBitmap(n.values)
-	done, err := r.findInRows(ctx, n, selected, found)
-	switch {
-	case err != nil || done:
-	case n.values <= fewValues:
-		err = r.findBySeeking(n, selected, found)
-	default:
-		err = r.findInLists(ctx, n, selected, found, limit)
-	}
-	if err := errors.Join(err, selected.Err()); err != nil {
-		return nil, err
-	}
-	return r.valuesAt(n, found, limit)
+	return names, nil
 }
 
-// findInRows adds the values of the selected series, by their position among those of the name. Unless
-// it is done, it has stopped before the next series.
-func (r *indexReader) findInRows(ctx context.Context, n *nameEntry, selected index.Postings, found bitmap) (done bool, _ error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	left, jumps := n.values, 0
-	var known []byte
-	for rows := 0; rows < leastRowsRead+rowsReadPerValue*int(n.values) && jumps <= mostRowJumps; rows++ {
-		if rows%checkContextEvery == 0 && ctx.Err() != nil {
-			return false, ctx.Err()
-		}
-		if left == 0 || !selected.Next() {
-			return true, nil
-		}
-		page := r.series.page
-		at, has, err := r.newValueLocked(selected.At(), n, &known)
-		if err != nil {
-			return false, err
-		}
-		if r.series.page > page+1 {
-			jumps++
-		}
-		if has && !found.has(at) {
-			found.add(at)
-			left--
-		}
+// findInRows adds the values of the first of some series, by their position among those of the name. It
+// returns the series that are left to do.
+func (r *indexReader) findInRows(ctx context.Context, n *nameEntry, series selection.Set, found selection.Bitmap) (selection.Set, error) {
+	finder, missing := r.labelFinder(n), n.values
+	rowsLeft, jumpsLeft := minRowsRead+rowsReadPerValue*int(n.values), minRowJumps
+	if !r.Info().Remote {
+		jumpsLeft += int(n.values / valuesPerRowJump)
 	}
-	return false, nil
-}
-
-// newValueLocked returns the position of a series' value among those of a name, if it has one. known is
-// the last decoded row up to that value. A row that begins alike, as neighbours do, has no new value.
-func (r *indexReader) newValueLocked(ref storage.SeriesRef, n *nameEntry, known *[]byte) (at uint32, has bool, _ error) {
-	number, err := r.t.number(uint64(ref))
-	if err != nil {
-		return 0, false, err
-	}
-	row, err := r.rowLocked(number)
-	if err != nil || *known != nil && bytes.HasPrefix(row, *known) {
-		return 0, false, err
-	}
-	c, pair := cursor.Cursor{B: row}, uint64(0)
-	for range c.Count(1) { // as readPairs, but only up to the name
-		if pair += c.Uvarint(); c.Bad || pair >= uint64(r.t.entry.pairs) {
-			c.Fail()
+	for place := range series.All() {
+		if rowsLeft--; rowsLeft < 0 || jumpsLeft < 0 {
+			_, rest := series.Split(place)
+			return rest, nil
+		}
+		if missing == 0 || rowsLeft%checkContextEvery == 0 && ctx.Err() != nil {
 			break
 		}
-		if at := uint32(pair) - n.first; uint32(pair) >= n.first {
-			*known = row[:len(row)-len(c.B)]
-			return at, at < n.values, nil
+		page := finder.index.series.page
+		pair, err := finder.of(place)
+		if err != nil {
+			return nil, err
+		}
+		if finder.index.series.page > page+1 {
+			jumpsLeft--
+		}
+		if at := pair - n.first; pair != selection.NoLabel && !found.Has(at) {
+			found.Add(at, at+1)
+			missing--
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// labelFinder finds the label with a name in the rows of series. It is for one goroutine.
+type labelFinder struct {
+	index *indexReader
+	name  *nameEntry // nil if no series has it
+	// known is the last decoded row up to the name. A row that begins alike, as neighbours do, has the same pair.
+	known []byte
+	pair  uint32
+}
+
+func (r *indexReader) labelFinder(n *nameEntry) labelFinder {
+	return labelFinder{index: newIndexReader(r.t, nil), name: n, pair: selection.NoLabel}
+}
+
+// of returns the pair of the series at a place, or selection.NoLabel.
+func (f *labelFinder) of(place uint32) (uint32, error) {
+	entry := &f.index.t.entry
+	row, err := f.index.rowLocked(entry.firstSeries + place)
+	if err != nil || f.name == nil || f.known != nil && bytes.HasPrefix(row, f.known) {
+		return f.pair, err
+	}
+	c, pair := cursor.Cursor{B: row}, uint64(0)
+	f.pair = selection.NoLabel
+	for range c.Count(1) { // as readPairs, but only up to the name
+		if pair += c.Uvarint(); pair >= uint64(entry.pairs) {
+			c.Fail()
+		}
+		if pair >= uint64(f.name.first) {
+			if uint32(pair)-f.name.first < f.name.values {
+				f.pair = uint32(pair)
+			}
+			break
 		}
 		pair++
 	}
 	if c.Bad {
-		return 0, false, r.damaged(number, "labels")
+		return 0, f.index.damaged(entry.firstSeries+place, "labels")
 	}
-	return 0, false, nil
+	f.known = row[:len(row)-len(c.B)]
+	return f.pair, nil
 }
 
-// findBySeeking is findInRows for all remaining series. It skips most of a large selection.
-func (r *indexReader) findBySeeking(n *nameEntry, selected index.Postings, found bitmap) error {
-	lists := make([]index.Postings, n.values)
-	for at := range n.values {
-		if lists[at] = index.EmptyPostings(); !found.has(at) {
-			lists[at] = r.t.postings(r.t.entry.firstPair + n.first + at)
-		}
+// listSearch looks for a live one of some series in the lists of pairs. The first few series of a list
+// usually have one, so it checks lifetimes one by one until a check of all would have been cheaper.
+type listSearch struct {
+	lists  postingsReader
+	series selection.Set
+	bits   selection.Bitmap // of series
+	filter *liveFilter      // nil if all series are live
+	budget int              // of single checks
+}
+
+func (r *indexReader) listSearch(series selection.Set, live bool) *listSearch {
+	s := &listSearch{lists: postingsReader{t: r.t}, series: series, bits: selection.NewBitmap(r.t.entry.series, series)}
+	if !live {
+		s.filter, s.budget = r.liveFilter(), series.Count()/seriesPerLookup
 	}
-	positions, err := index.FindIntersectingPostings(selected, lists)
-	for _, at := range positions {
-		found.add(uint32(at))
+	return s
+}
+
+// find is findInRows for all series. It stops when the first limit values are known.
+func (s *listSearch) find(ctx context.Context, n *nameEntry, found selection.Bitmap, limit int) (err error) {
+	for at := uint32(0); at < n.values && limit > 0 && err == nil; at++ {
+		has := found.Has(at)
+		if !has {
+			has, err = s.has(ctx, n.first+at)
+		}
+		if has {
+			found.Add(at, at+1)
+			limit--
+		}
 	}
 	return err
 }
 
-// findInLists is findBySeeking for many values. It stops when the first limit values are known.
-func (r *indexReader) findInLists(ctx context.Context, n *nameEntry, selected index.Postings, found bitmap, limit int) error {
-	series := newBitmap(r.t.entry.series)
-	for selected.Next() {
-		series.add(uint32(selected.At() - 1))
-	}
-	list := postings{t: r.t}
-	for at := uint32(0); at < n.values && limit > 0 && list.err == nil; at++ {
-		if at%checkContextEvery == 0 && ctx.Err() != nil {
-			return ctx.Err()
-		}
-		list.turnTo(r.t.entry.firstPair + n.first + at)
-		for !found.has(at) && list.nextPiece(0) {
-			if slices.ContainsFunc(list.list, series.has) {
-				found.add(at)
+// has reports whether one of the series is live and has a pair.
+func (s *listSearch) has(ctx context.Context, pair uint32) (found bool, err error) {
+	unread := s.lists.eachRun(pair, s.series, func(start, end uint32) bool {
+		for ; !found && err == nil; start++ {
+			if start = s.bits.First(start, end); start == end {
+				return true
 			}
+			found, err = s.isLive(ctx, start)
 		}
-		if found.has(at) {
-			limit--
-		}
+		return false
+	})
+	return found, cmp.Or(err, unread, ctx.Err())
+}
+
+func (s *listSearch) isLive(ctx context.Context, place uint32) (_ bool, err error) {
+	if s.filter == nil {
+		return true, nil
 	}
-	return list.err
+	if s.budget--; s.budget >= 0 {
+		live, err := s.filter.appendLive(ctx, nil, place, place+1)
+		return len(live) > 0, err
+	}
+	s.series, err = s.filter.live(ctx, s.series)
+	s.bits, s.filter = selection.NewBitmap(s.lists.t.entry.series, s.series), nil
+	return s.bits.Has(place), err
 }
 
 // valuesAt returns the first values of a name at some positions.
-func (r *indexReader) valuesAt(n *nameEntry, positions bitmap, limit int) (_ []string, err error) {
-	count := 0
-	for _, word := range positions {
-		count += bits.OnesCount64(word)
-	}
-	values := slices.Grow([]string(nil), min(count, limit))
+func (r *indexReader) valuesAt(n *nameEntry, positions selection.Set, limit int) (_ []string, err error) {
+	values := slices.Grow([]string(nil), min(positions.Count(), limit))
 	var p *valuesPage
-	for each := (bitPostings{words: positions}); len(values) < limit && each.Next(); {
-		number := r.t.entry.firstPair + n.first + uint32(each.At()-1)
-		if p == nil || number-p.first >= uint32(len(p.ends)) {
+	for at := range positions.All() {
+		if len(values) == limit {
+			break
+		}
+		number := r.t.entry.firstPair + n.first + at
+		if !p.has(number) {
 			if p, err = r.t.f.valuesPageOf(r.t.cache, number); err != nil {
 				return nil, err
 			}

@@ -48,12 +48,13 @@ const (
 	pageDaySummaries   pageKind = 13 // version 2: the summary of each series
 	pageChunkSummaries pageKind = 14 // version 2: summaries of its chunks
 	pageLeaf           pageKind = 15 // version 2: entries of other pages
-	pageKinds                   = 16
+	pageLifetimes      pageKind = 16 // from format 11 on: when each series has samples
+	pageKinds                   = 17
 )
 
 // isListedIn reports whether entries of a version may have this kind.
 func (k pageKind) isListedIn(version uint8) bool {
-	return k >= pageHeader && k < pageDirectory || version >= version2 && (k == pageDaySummaries || k == pageChunkSummaries)
+	return k >= pageHeader && k < pageDirectory || version >= version2 && (k == pageDaySummaries || k == pageChunkSummaries || k == pageLifetimes)
 }
 
 // mayHaveLeaves reports whether leaves may list the pages of this kind. A canonical block has few
@@ -65,7 +66,7 @@ func (k pageKind) String() string {
 		pageHeader: "header", pageDefinitions: "definitions", pageNewest: "newest", pageSamples: "samples",
 		pageExemplars: "exemplars", pageMetadata: "metadata", pageShapes: "shapes", pageSeries: "series",
 		pageNames: "names", pageValues: "values", pagePostings: "postings", pageDirectory: "directory",
-		pageDaySummaries: "day summaries", pageChunkSummaries: "chunk summaries", pageLeaf: "leaf",
+		pageDaySummaries: "day summaries", pageChunkSummaries: "chunk summaries", pageLeaf: "leaf", pageLifetimes: "lifetimes",
 	}
 	if int(k) < len(names) && names[k] != "" {
 		return names[k]

@@ -2,8 +2,8 @@ package block
 
 import (
 	"encoding/binary"
+	"math"
 	"math/bits"
-	"slices"
 
 	"github.com/quorate/quorate/internal/base/cursor"
 )
@@ -92,88 +92,75 @@ func readPieceHead(c *cursor.Cursor) pieceHead {
 	h := pieceHead{first: readNumber(c)}
 	last, count := uint64(h.first)+c.Uvarint(), c.Uvarint()
 	h.encoding = c.U8()
-	if last > 1<<32-1 || count >= postingsPiece || count > last-uint64(h.first) {
+	if last >= math.MaxUint32 || last < uint64(h.first) || count >= postingsPiece || count > last-uint64(h.first) {
 		c.Fail()
 	}
 	h.last, h.count = uint32(last), int(count)+1
 	return h
 }
 
-// appendPieceNumbers decodes a piece.
-func appendPieceNumbers(dst []uint32, piece []byte) ([]uint32, error) {
-	c := cursor.Cursor{B: piece}
-	h := readPieceHead(&c)
-	from := len(dst)
-	if !c.Bad {
-		dst = append(slices.Grow(dst, h.count), h.first)
-		switch h.encoding {
-		case postingsDeltas:
-			dst = readDeltas(&c, dst, h)
-		case postingsRuns:
-			dst = readRuns(&c, dst, h)
-		case postingsBitmap:
-			dst = readBitmap(&c, dst, h)
-		default:
-			c.Fail()
-		}
+// eachRun yields the runs of a piece, whose data follow the head in c. Two runs may touch. It reports whether it
+// came to the end. It stops if yield returns false, or fails c at bad data.
+func (h pieceHead) eachRun(c *cursor.Cursor, yield func(start, end uint32) bool) bool {
+	if h.encoding == postingsBitmap {
+		return h.eachRunOfBits(c, yield)
 	}
-	if !c.Bad && (len(dst)-from != h.count || dst[len(dst)-1] != h.last) {
+	b, at := c.B, 0
+	read := func() uint64 { // more than any number for bad bytes
+		if at < len(b) && b[at] < 0x80 {
+			at++
+			return uint64(b[at-1])
+		}
+		u, n := binary.Uvarint(b[at:])
+		if n <= 0 || u > math.MaxUint32 {
+			return math.MaxUint32 + 1
+		}
+		at += n
+		return u
+	}
+	for start, left := uint64(h.first), uint64(h.count); h.encoding <= postingsRuns; {
+		end, gap := start+1, uint64(0)
+		if h.encoding == postingsRuns {
+			end, gap = end+read(), 1
+		}
+		if end-start > left || end-1 > uint64(h.last) {
+			break
+		}
+		if !yield(uint32(start), uint32(end)) {
+			return false
+		}
+		if left -= end - start; left == 0 && at == len(b) && end-1 == uint64(h.last) {
+			return true
+		}
+		start = end + gap + read()
+	}
+	c.Fail()
+	return false
+}
+
+func (h pieceHead) eachRunOfBits(c *cursor.Cursor, yield func(start, end uint32) bool) bool {
+	// The highest bit that is set must be that of the last number.
+	if n := len(c.B); n == 0 && h.last != h.first || n > 0 && (c.B[n-1] == 0 || uint64(8*(n-1)+bits.Len8(c.B[n-1])) != uint64(h.last-h.first)) {
 		c.Fail()
 	}
-	return dst, c.Finish(ErrDamaged, "piece of postings")
-}
-
-func readDeltas(c *cursor.Cursor, dst []uint32, h pieceHead) []uint32 {
-	n := uint64(h.first)
-	for range h.count - 1 {
-		n += c.Uvarint() + 1
-		if c.Bad || n > uint64(h.last) {
-			c.Fail()
-			return dst
-		}
-		dst = append(dst, uint32(n))
+	if c.Bad || !yield(h.first, h.first+1) {
+		return false
 	}
-	return dst
-}
-
-func readRuns(c *cursor.Cursor, dst []uint32, h pieceHead) []uint32 {
-	n, left := uint64(h.first), uint64(h.count-1)
-	for {
-		run := c.Uvarint()
-		if run > left || n+run > uint64(h.last) {
-			c.Fail()
-			return dst
-		}
-		for range run {
-			n++
-			dst = append(dst, uint32(n))
-		}
-		if left -= run; left == 0 || c.Bad {
-			return dst
-		}
-		gap := c.Uvarint()
-		if gap > uint64(h.last) || n+gap+2 > uint64(h.last) {
-			c.Fail()
-			return dst
-		}
-		n += gap + 2
-		dst = append(dst, uint32(n))
-		left--
-	}
-}
-
-func readBitmap(c *cursor.Cursor, dst []uint32, h pieceHead) []uint32 {
-	left := h.count - 1
-	for i, b := range c.Take((uint64(h.last-h.first) + 7) / 8) {
-		for ; b != 0; b &= b - 1 {
-			n := uint64(h.first) + 1 + uint64(i)*8 + uint64(bits.TrailingZeros8(b))
-			if left == 0 || n > uint64(h.last) {
-				c.Fail()
-				return dst
+	count := 1
+	for at := 0; at < len(c.B); at += 8 {
+		var padded [8]byte
+		copy(padded[:], c.B[at:])
+		word, first := binary.LittleEndian.Uint64(padded[:]), h.first+1+8*uint32(at)
+		for count += bits.OnesCount64(word); word != 0; {
+			carried := word + word&-word // clears the lowest run of ones, and sets the bit after it
+			if !yield(first+uint32(bits.TrailingZeros64(word)), first+uint32(bits.TrailingZeros64(carried))) {
+				return false
 			}
-			dst = append(dst, uint32(n))
-			left--
+			word &= carried
 		}
 	}
-	return dst
+	if count != h.count {
+		c.Fail()
+	}
+	return !c.Bad
 }

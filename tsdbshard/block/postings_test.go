@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -88,13 +90,15 @@ func TestPostingsWalkAsPlainListsDo(t *testing.T) {
 			refs[i] = refOf(number)
 		}
 		for make, fresh := range map[string]func() index.Postings{
-			"lazy": func() index.Postings {
+			"one list": func() index.Postings {
 				p, err := r.Postings(t.Context(), "v_"+name, "x")
 				require.NoError(t, err)
 				return p
 			},
 			"union": func() index.Postings {
-				return r.(*indexReader).t.union(t.Context(), pairNumbers(t, r.(*indexReader), "v_"+name, "x", "x"))
+				p, err := r.Postings(t.Context(), "v_"+name, "x", "x")
+				require.NoError(t, err)
+				return p
 			},
 		} {
 			got, err := index.ExpandPostings(fresh())
@@ -128,15 +132,14 @@ func TestPostingsWalkAsPlainListsDo(t *testing.T) {
 	require.False(t, everything.Seek(n+1))
 }
 
-// pairNumbers returns the pair numbers of a name's values, one for each value given.
-func pairNumbers(t *testing.T, r *indexReader, name string, values ...string) (numbers []uint32) {
-	t.Helper()
-	n := r.name(name)
-	for _, v := range values {
-		number, series, err := r.t.f.findValue(r.t.cache, r.t.entry.firstPair+n.first, n.values, v)
-		require.NoError(t, err)
-		require.Positive(t, series)
-		numbers = append(numbers, number)
+// appendPieceNumbers decodes a piece.
+func appendPieceNumbers(dst []uint32, piece []byte) ([]uint32, error) {
+	c := cursor.Cursor{B: piece}
+	if h := readPieceHead(&c); c.Bad || !h.eachRun(&c, func(start, end uint32) bool {
+		dst = append(dst, selection.Range(start, end).Numbers(0)...)
+		return true
+	}) {
+		return nil, ErrDamaged
 	}
-	return numbers
+	return dst, nil
 }

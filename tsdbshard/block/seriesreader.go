@@ -19,15 +19,20 @@ type SeriesReader struct {
 	except bool
 	wanted []pairRange
 
-	ref     uint32
-	pairs   []uint32
-	runs    []byte        // the encoded shapes
-	shapes  []uint64      // scratch
-	skipped int           // see Position
-	name    int           // of the last Pair
-	last    writtenLabels // of AppendLabels
-	page    currentPage
-	builder labels.ScratchBuilder
+	ref             uint32
+	row             []byte
+	pairs           []uint32
+	runs            []byte        // the encoded shapes
+	shapes          []uint64      // scratch
+	skipped, chunks int           // see Position
+	name            int           // of the last Pair
+	last            writtenLabels // of AppendLabels
+	page            currentPage
+	builder         labels.ScratchBuilder
+
+	copies     rowFinder
+	expected   []uint32 // the series whose rows are to be copied
+	copyBuffer []byte   // scratch
 }
 
 // writtenLabels are the canonical labels of a series.
@@ -51,7 +56,7 @@ func (t *CanonicalTenant) SeriesReader(names []string, except bool) (*SeriesRead
 	if err != nil {
 		return nil, err
 	}
-	s := &SeriesReader{index: newIndexReader(t, all), except: except}
+	s := &SeriesReader{index: newIndexReader(t, all), except: except, copies: rowFinder{enabled: t.copiesRows()}}
 	// A long query has a reader for each of a thousand files, so its slices begin in one allocation.
 	room := new(struct {
 		pairs   [24]uint32
@@ -80,8 +85,10 @@ func (s *SeriesReader) read(ref uint32) error {
 	if err != nil {
 		return err
 	}
-	row, err := s.index.rowLocked(number) // no other goroutine uses this index
-	if err != nil {
+	row, _ := s.copies.find(s.index.t, number)
+	if len(row) > 0 {
+		row, _ = cutCopy(row)
+	} else if row, err = s.index.rowLocked(number); err != nil { // no other goroutine uses this index
 		return err
 	}
 	c := cursor.Cursor{B: row}
@@ -89,7 +96,7 @@ func (s *SeriesReader) read(ref uint32) error {
 	if s.ref = 0; c.Bad {
 		return s.index.damaged(number, "row")
 	}
-	s.ref, s.runs = ref, c.B
+	s.ref, s.row, s.runs = ref, row, c.B
 	return nil
 }
 
@@ -177,7 +184,7 @@ func (s *SeriesReader) Pair(pair uint32) (name, value string, err error) {
 // samples.
 func (s *SeriesReader) HasChunks(ref uint32) (bool, error) {
 	t := s.index.t
-	if err := s.read(ref); err != nil || t.mint <= t.entry.mint && t.entry.maxt <= t.maxt {
+	if err := s.read(ref); err != nil || t.coversAll() {
 		return err == nil && len(s.runs) > 0, err
 	}
 	shapes, err := s.readShapes()
@@ -205,11 +212,25 @@ func (s *SeriesReader) UseBuffer(b *PageBuffer) { s.page = currentPage{buffer: b
 
 // Position returns how many chunks of the series came before the first one that AppendChunks has
 // appended last, and how many the series has.
-func (s *SeriesReader) Position() (skipped, all int) { return s.skipped, len(s.shapes) }
+func (s *SeriesReader) Position() (skipped, all int) { return s.skipped, s.chunks }
 
 // AppendChunks appends the chunks of a series that overlap the tenant's time range.
 // They alias pages.
 func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chunk, error) {
+	if s.copies.enabled {
+		copied, err := s.copyOf(ref)
+		if err != nil {
+			return nil, err
+		}
+		if len(copied) > 0 {
+			return s.appendCopied(dst, copied), nil
+		}
+	}
+	return s.appendStored(dst, ref, s.index.t.mint, s.index.t.maxt)
+}
+
+// appendStored is AppendChunks from the pages, for any closed range.
+func (s *SeriesReader) appendStored(dst []chunk.Chunk, ref uint32, mint, maxt int64) ([]chunk.Chunk, error) {
 	if err := s.read(ref); err != nil {
 		return nil, err
 	}
@@ -220,7 +241,7 @@ func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chun
 	walk := newChunkWalk(t.f, t.cache, t.cache, t.entry.firstSeries+ref-1, s.shapes)
 	walk.current, walk.shapes = &s.page, s.index.shapes
 	n := len(dst)
-	s.skipped = 0
+	s.skipped, s.chunks = 0, len(s.shapes)
 	dst = slices.Grow(dst, len(s.shapes)+1)[:n+len(s.shapes)+1] // the walk fails if there are more
 	for {
 		c := &dst[n]
@@ -228,9 +249,9 @@ func (s *SeriesReader) AppendChunks(dst []chunk.Chunk, ref uint32) ([]chunk.Chun
 			s.index.shapes = walk.shapes
 			return dst[:n], err
 		}
-		if c.MaxTime < t.mint {
+		if c.MaxTime < mint {
 			s.skipped++
-		} else if c.MinTime <= t.maxt {
+		} else if c.MinTime <= maxt {
 			n++
 		}
 	}

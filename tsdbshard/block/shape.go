@@ -174,6 +174,11 @@ func (p *shapesPage) size() int { return p.bytes + shapeBytes*len(p.shapes) }
 
 func (p *shapesPage) span() (first uint64, rows uint32) { return p.first, uint32(len(p.shapes)) }
 
+// has reports whether the page, which may be nil, has a shape.
+func (p *shapesPage) has(number uint64) bool {
+	return p != nil && number-p.first < uint64(len(p.shapes))
+}
+
 func readShapesPage(body []byte) (*shapesPage, error) {
 	c := cursor.Cursor{B: body}
 	p := &shapesPage{bytes: len(body), first: c.Uvarint()}

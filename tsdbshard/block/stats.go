@@ -3,7 +3,6 @@ package block
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // Stats returns the data of Prometheus' status/tsdb: the number of series, the time
@@ -76,21 +76,18 @@ func (t *CanonicalTenant) CountLabels(ctx context.Context, matchers []*labels.Ma
 }
 
 func (r *indexReader) countSelected(ctx context.Context, matchers []*labels.Matcher, visit func(name, value string, series uint64)) (series uint64, err error) {
-	selected, err := tsdb.PostingsForMatchers(ctx, r, slices.Clone(matchers)...)
+	selected, err := selection.Select(ctx, r, matchers)
 	if err != nil {
 		return 0, fmt.Errorf("count series: %w", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var found cardinality.Occurrences
-	for ; selected.Next(); series++ {
-		if series%checkContextEvery == 0 && ctx.Err() != nil {
+	for place := range selected.All() {
+		if series++; series%checkContextEvery == 0 && ctx.Err() != nil {
 			return 0, ctx.Err()
 		}
-		number, err := r.t.number(uint64(selected.At()))
-		if err != nil {
-			return 0, err
-		}
+		number := r.t.entry.firstSeries + place
 		row, err := r.rowLocked(number)
 		if err != nil {
 			return 0, err
@@ -102,9 +99,6 @@ func (r *indexReader) countSelected(ctx context.Context, matchers []*labels.Matc
 		for _, p := range r.pairs {
 			found.Add(p)
 		}
-	}
-	if err := selected.Err(); err != nil {
-		return 0, fmt.Errorf("count series: %w", err)
 	}
 	name := 0
 	return series, found.Each(func(pair, count uint32) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/histograms"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -121,15 +122,38 @@ func (r *SummaryReader) Chunks(ref uint32, n int) ([]summary.Chunk, error) {
 // summariesVerifier computes the summaries of series again, and compares them with those stored.
 // A series need not have any.
 type summariesVerifier struct {
-	stored       SummaryReader
-	maker        summary.Maker
-	histograms   summary.HistogramMaker
-	days, chunks uint64 // the rows that were found
+	stored     SummaryReader
+	maker      summary.Maker
+	histograms summary.HistogramMaker
+	// days, chunks and lifetimes count the rows that were found.
+	days, chunks, lifetimes uint64
+	lifetimesPage           []selection.Lifetime
+}
+
+// lifetime checks the lifetime of a series, if the block has any. It must be called for each series in order.
+func (v *summariesVerifier) lifetime(number uint32, chunks []chunk.Chunk) (err error) {
+	f, page, at := v.stored.f, number/lifetimesPerPage, number%lifetimesPerPage
+	if f.count(pageLifetimes) == 0 {
+		return nil
+	}
+	if at == 0 {
+		if v.lifetimesPage, err = f.storedLifetimes(nil, page); err != nil {
+			return err
+		}
+	}
+	if got, want := v.lifetimesPage[at], lifetimeOf(f.clock(), chunks); got != want {
+		return f.at(pageLifetimes, int(page), fmt.Errorf("%w: %w of series %d: the lifetime is %#x, but the samples give %#x", ErrDamaged, ErrWrongSummary, number, got, want))
+	}
+	v.lifetimes++
+	return nil
 }
 
 func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {
 	if v.stored.f.dir.version < version2 {
 		return nil
+	}
+	if err := v.lifetime(number, chunks); err != nil {
+		return err
 	}
 	day, each, err := v.maker.OfDecoded(chunks, decoded)
 	if err != nil {
@@ -174,7 +198,7 @@ func (v *summariesVerifier) seriesOfHistograms(number uint32, chunks []chunk.Chu
 	return nil
 }
 
-// VerifySummaries computes all summaries again from the samples, and compares them with those
+// VerifySummaries computes all summaries and lifetimes again from the samples, and compares them with those
 // stored. It is the part of Verify that a file's hash cannot replace, and takes far less memory.
 // An error that does not wrap ErrWrongSummary says nothing about the summaries.
 func (c *Canonical) VerifySummaries(ctx context.Context) error {

@@ -68,6 +68,7 @@ const tenantStride = 32
 // the position of every tenantStride-th.
 type tenantTable struct {
 	n       int
+	series  uint32 // of all tenants
 	encoded []byte
 	marks   []tenantMark
 }
@@ -99,6 +100,7 @@ func readTenants(c *cursor.Cursor, n int) (*tenantTable, error) {
 	if own.Bad {
 		return nil, fmt.Errorf("%w: invalid tenant entries", ErrDamaged)
 	}
+	t.series = e.firstSeries + e.series
 	used := len(all) - len(own.B)
 	t.encoded, c.B = slices.Clip(all[:used]), c.B[used:]
 	return t, nil

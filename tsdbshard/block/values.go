@@ -89,6 +89,9 @@ func (p *valuesPage) size() int { return len(p.text) + 8*len(p.ends) }
 
 func (p *valuesPage) span() (first uint64, rows uint32) { return uint64(p.first), uint32(len(p.ends)) }
 
+// has reports whether the page, which may be nil, has a pair.
+func (p *valuesPage) has(number uint32) bool { return p != nil && number-p.first < uint32(len(p.ends)) }
+
 func (p *valuesPage) value(i int) string {
 	from := uint32(0)
 	if i > 0 {
@@ -145,6 +148,7 @@ func (f *file) valuesPageOf(c *Cache, number uint32) (*valuesPage, error) {
 
 // findValue returns the number, within the block, of the pair with a value. It searches
 // the n pairs of a name, which start at first. series is how many have the pair, and 0 if there is none.
+// number is then that of the next greater value, or the end of the name.
 func (f *file) findValue(c *Cache, first, n uint32, value string) (number, series uint32, err error) {
 	from, err := f.find(pageValues, uint64(first))
 	if err != nil {
@@ -166,7 +170,7 @@ func (f *file) findValue(c *Cache, first, n uint32, value string) (number, serie
 	lo, hi := max(p.first, first), min(uint64(p.first)+uint64(len(p.ends)), uint64(first)+uint64(n))
 	at := lo + uint32(sort.Search(int(hi)-int(lo), func(i int) bool { return p.value(int(lo-p.first)+i) >= value }))
 	if uint64(at) >= hi || p.value(int(at-p.first)) != value {
-		return 0, 0, nil
+		return at, 0, nil
 	}
 	return at, p.series[at-p.first], nil
 }

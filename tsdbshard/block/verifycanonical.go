@@ -3,6 +3,7 @@ package block
 import (
 	"fmt"
 
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -46,7 +47,7 @@ func (v *verifier) counts(t *tenantVerifier) error {
 	}{
 		{pageSeries, uint64(v.found.Series)}, {pageSamples, samples}, {pageNames, t.withSeries},
 		{pageValues, t.pairs}, {pagePostings, t.pieces}, {pageShapes, t.shapes},
-		{pageDaySummaries, t.summaries.days}, {pageChunkSummaries, t.summaries.chunks},
+		{pageDaySummaries, t.summaries.days}, {pageChunkSummaries, t.summaries.chunks}, {pageLifetimes, t.summaries.lifetimes},
 	} {
 		if err := v.rows(want.kind, want.rows); err != nil {
 			return err
@@ -191,21 +192,17 @@ func (t *tenantVerifier) postings(e tenantEntry) error {
 		}
 		rest = rest[1+n:]
 	}
-	own := &CanonicalTenant{f: t.v.f, entry: e, cache: t.cursor.cache}
-	from := uint32(0)
+	stored := postingsReader{t: &CanonicalTenant{f: t.v.f, entry: e, cache: t.cursor.cache}}
+	all, from := selection.Range(0, e.series), uint32(0)
 	for i, to := range ends {
 		want := lists[from:to]
 		same := true
-		err := own.postings(e.firstPair + uint32(i)).each(func(list []uint32) {
-			t.pieces++
-			if len(list) > len(want) {
-				same = false
-				return
+		err := stored.eachRun(uint32(i), all, func(start, end uint32) bool {
+			n := int(end - start)
+			if same = n <= len(want) && want[0] == start && want[n-1] == end-1; same {
+				want = want[n:]
 			}
-			for k, n := range list {
-				same = same && n == want[k]
-			}
-			want = want[len(list):]
+			return same
 		})
 		if err != nil {
 			return err
@@ -218,5 +215,6 @@ func (t *tenantVerifier) postings(e tenantEntry) error {
 			return err
 		}
 	}
+	t.pieces += stored.pieces
 	return nil
 }

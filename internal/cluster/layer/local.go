@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/resultcache"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -27,15 +28,13 @@ type Local struct {
 	engine *Engine
 }
 
-// Querier returns an empty querier if the tenant has no samples in the range.
-// Otherwise, queries for labels would return those of all series, whenever they had
-// samples.
+// Querier returns an empty querier if the tenant has no samples in the range. That needs no index.
 func (l Local) Querier(tenant quorate.TenantID, mint, maxt, oldest int64) (storage.Querier, error) {
-	reader := l.view.TenantIn(tenant, mint, maxt)
+	reader := l.view.TenantIn(tenant, max(mint, oldest), maxt)
 	if has := reader.Meta(); has.MinTime > maxt || has.MaxTime <= max(mint, oldest) {
 		return storage.NoopQuerier(), nil
 	}
-	q, err := tsdb.NewBlockQuerier(reader, max(mint, oldest), maxt)
+	q, err := selection.NewQuerier(reader, max(mint, oldest), maxt)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +46,7 @@ func (l Local) Querier(tenant quorate.TenantID, mint, maxt, oldest int64) (stora
 
 // ChunkQuerier returns chunks that are encoded from the stored samples.
 func (l Local) ChunkQuerier(tenant quorate.TenantID, mint, maxt, oldest int64) (storage.ChunkQuerier, error) {
-	chunks, err := tsdb.NewBlockChunkQuerier(l.view.TenantIn(tenant, mint, maxt), max(mint, oldest), maxt)
+	chunks, err := selection.NewChunkQuerier(l.view.TenantIn(tenant, max(mint, oldest), maxt), max(mint, oldest), maxt)
 	if err != nil {
 		return nil, err
 	}

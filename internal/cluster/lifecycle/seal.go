@@ -183,6 +183,8 @@ func fileFormat(set *metasvc.ReplicaSet, active quorate.Format) quorate.Format {
 		return begun
 	case begun < block.PackedHistogramsFormat:
 		return min(active, block.PackedHistogramsFormat-1)
+	case begun < block.LifetimesFormat:
+		return min(active, block.LifetimesFormat-1)
 	}
 	return active
 }

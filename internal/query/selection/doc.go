@@ -1,0 +1,10 @@
+// Package selection finds the series that match a selector and lived in a time range. Open and sealed
+// sets each give it an Index, and Select plans the matchers in the same way for both.
+//
+// Invariants:
+//
+//   - Matchers are exact. Time is not: a selection has every matching series with a sample in the
+//     range, and may have others (see Lifetime).
+//   - A Set never changes once it is returned, so queries and the Memo share them.
+//   - The Memo affects only speed. It may drop any entry at any time.
+package selection

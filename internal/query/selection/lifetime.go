@@ -1,0 +1,82 @@
+package selection
+
+import (
+	"math"
+
+	"github.com/quorate/quorate"
+)
+
+// Lifetime is the time from the first to the last sample of a series, in ticks of a Clock. It includes
+// the series' gaps. Its low half is the last tick, and its high half the complement of the first. So
+// both halves only grow, and the zero value has no samples. Sealed files store these bits.
+type Lifetime uint32
+
+const (
+	lastTickMask = math.MaxUint16
+	maxTick      = math.MaxUint16 - 1
+)
+
+// Union returns the shortest lifetime that includes both.
+func (l Lifetime) Union(o Lifetime) Lifetime {
+	return max(l, o)&^lastTickMask | max(l&lastTickMask, o&lastTickMask)
+}
+
+// Clock divides the time range of a set into the ticks 1 to 65,534. A tick is a power of two of
+// milliseconds: 2,048 in a day. Times outside the range get the first or the last tick.
+type Clock struct {
+	start int64
+	shift uint8
+}
+
+// NewClock returns the clock with the shortest ticks that cover a range.
+func NewClock(r quorate.TimeRange) Clock {
+	c := Clock{start: r.Start}
+	for uint64(r.End-r.Start)>>c.shift >= maxTick {
+		c.shift++
+	}
+	return c
+}
+
+func (c Clock) tick(t int64) uint16 {
+	return uint16(min(uint64(max(t, c.start)-c.start)>>(c.shift&63), maxTick-1)) + 1
+}
+
+// Lifetime returns the lifetime with a first and a last sample, in ms.
+func (c Clock) Lifetime(mint, maxt int64) Lifetime {
+	return Lifetime(^c.tick(mint))<<16 | Lifetime(c.tick(maxt))
+}
+
+// Window returns the window of a closed range, in ms.
+func (c Clock) Window(mint, maxt int64) Window {
+	return Window{minHigh: uint32(^c.tick(maxt)), minLow: uint32(c.tick(mint))}
+}
+
+// Window is the time range of a query, as the minimum halves of a Lifetime that overlaps it.
+type Window struct{ minHigh, minLow uint32 }
+
+// Overlaps reports whether a lifetime has a tick of the window.
+func (w Window) Overlaps(l Lifetime) bool { return w.misses(l) == 0 }
+
+// misses returns 1 or 0. It has no branch, because live and ended series alternate at random.
+func (w Window) misses(l Lifetime) uint32 {
+	return ((uint32(l>>16) - w.minHigh) | (uint32(l&lastTickMask) - w.minLow)) >> 31
+}
+
+// AppendLive appends first+i for each lifetimes[i] that overlaps the window.
+func (w Window) AppendLive(dst Set, first uint32, lifetimes []Lifetime) Set {
+	for len(lifetimes) > 0 {
+		n, missed := min(len(lifetimes), 64), ^uint64(0)
+		for i := n - 1; i >= 0; i-- {
+			missed = 2*missed + uint64(w.misses(lifetimes[i]))
+		}
+		dst = dst.appendWord(first, ^missed)
+		first, lifetimes = first+uint32(n), lifetimes[n:]
+	}
+	return dst
+}
+
+// Span is the closed time range, in ms, of some samples of the series from FirstRef up to, but not including, EndRef.
+type Span struct {
+	FirstRef, EndRef uint32
+	MinTime, MaxTime int64
+}

@@ -1,0 +1,84 @@
+package selection
+
+import (
+	"context"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb"
+	"github.com/prometheus/prometheus/tsdb/index"
+)
+
+// Prometheus' queriers resolve matchers themselves, and have no hook for a planner. So each Select here
+// asks one of them for all series of a block that shows only the selected ones.
+
+// NewQuerier is tsdb.NewBlockQuerier with planned matchers. The block's index must be a Reader, and
+// its readers must need no Close.
+func NewQuerier(b tsdb.BlockReader, mint, maxt int64) (storage.Querier, error) {
+	q, err := tsdb.NewBlockQuerier(b, mint, maxt)
+	return &querier{q, b, mint, maxt}, err
+}
+
+// NewChunkQuerier is NewQuerier for chunks.
+func NewChunkQuerier(b tsdb.BlockReader, mint, maxt int64) (storage.ChunkQuerier, error) {
+	q, err := tsdb.NewBlockQuerier(b, mint, maxt)
+	return &chunkQuerier{q, b, mint, maxt}, err
+}
+
+type querier struct {
+	storage.LabelQuerier
+	block      tsdb.BlockReader
+	mint, maxt int64
+}
+
+// Select returns the series that match.
+func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	selected, err := tsdb.NewBlockQuerier(selectedBlock{q.block, matchers}, q.mint, q.maxt)
+	if err != nil {
+		return storage.ErrSeriesSet(err)
+	}
+	return selected.Select(ctx, sorted, hints, OrAll(nil)...)
+}
+
+type chunkQuerier querier
+
+// Select returns the series that match.
+func (q *chunkQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
+	selected, err := tsdb.NewBlockChunkQuerier(selectedBlock{q.block, matchers}, q.mint, q.maxt)
+	if err != nil {
+		return storage.ErrChunkSeriesSet(err)
+	}
+	return selected.Select(ctx, sorted, hints, OrAll(nil)...)
+}
+
+type selectedBlock struct {
+	tsdb.BlockReader
+	matchers []*labels.Matcher
+}
+
+// Index returns an index of the selected series.
+func (b selectedBlock) Index() (tsdb.IndexReader, error) {
+	r, err := ReaderOf(b.BlockReader)
+	return selectedIndex{r, b.matchers}, err
+}
+
+type selectedIndex struct {
+	Reader
+	matchers []*labels.Matcher
+}
+
+// Postings returns all selected series.
+func (x selectedIndex) Postings(ctx context.Context, _ string, _ ...string) (index.Postings, error) {
+	series, err := Select(ctx, x.Reader, x.matchers)
+	return series.Postings(), err
+}
+
+// ReaderOf returns the index of a block, which must be a Reader. The type assertion keeps Index out of
+// the released API of tsdbshard.
+func ReaderOf(b tsdb.BlockReader) (Reader, error) {
+	ix, err := b.Index()
+	if err != nil {
+		return nil, err
+	}
+	return ix.(Reader), nil
+}
