@@ -231,21 +231,23 @@ func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
 // appendOdd appends a float that does not match its tail's step or has a start
 // timestamp.
 func (m *memcache) appendOdd(row *memRow, before, s *newestSample, step uint64) {
-	var buf [maxTailSample]byte
-	kind := kindOf(s.bits, before.bits)
-	b := buf[:putValue(buf[:], kind, s.bits)]
-	b = binary.AppendVarint(b, int64(step-uint64(row.step)))
+	kind, jitter, restart := kindOf(s.bits, before.bits), int64(step-uint64(row.step)), s.start-before.start
+	n := valueBytes[kind&3] + varintBytes(jitter)
 	if row.started {
-		b = binary.AppendVarint(b, s.start-before.start)
+		n += varintBytes(restart)
 	}
-	tooLong := int(row.used)+len(b) > int(row.size) && !m.growTail(row, uint(len(b)))
+	tooLong := uint(row.used)+n > uint(row.size) && !m.growTail(row, n)
 	if tooLong || s.start != 0 && !row.started {
 		m.sealTail(row)
 		m.beginTail(row, s)
 		return
 	}
-	copy(row.tail.from(m.room.blocks)[row.used:row.size], b)
-	row.used += uint8(len(b))
+	room := row.tail.from(m.room.blocks)[row.used:row.size]
+	room = room[putValue(room, kind, s.bits):]
+	if room = room[binary.PutVarint(room, jitter):]; row.started {
+		binary.PutVarint(room, restart)
+	}
+	row.used += uint8(n)
 	row.kinds |= uint32(kind) << (2 * row.rows)
 	row.odd |= 1 << row.rows
 	row.rows++

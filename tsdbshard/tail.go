@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 )
 
 const (
@@ -78,6 +79,9 @@ func putValue(room []byte, kind uint, bits uint64) uint {
 	}
 	return n
 }
+
+// varintBytes returns the length of a varint.
+func varintBytes(v int64) uint { return uint(bits.Len64(uint64(v<<1^v>>63)|1)+6) / 7 }
 
 // getValue reads a value.
 func getValue(b []byte, kind uint, before uint64) (bits uint64, n uint) {

@@ -26,7 +26,6 @@ func NewIndexKey() (k IndexKey) {
 // Hash returns the hash of a series in the index. It multiplies as wyhash does, with a secret in
 // both factors. hash/maphash would do, but its seeds cannot leave a process.
 func (k *IndexKey) Hash(tenant quorate.TenantID, canonical []byte) uint32 {
-	word := binary.LittleEndian.Uint64
 	k0, k1 := word(k[0:]), word(k[8:])
 	x, y := word(k[16:]), word(k[24:])
 	rest := canonical
@@ -38,6 +37,8 @@ func (k *IndexKey) Hash(tenant quorate.TenantID, canonical []byte) uint32 {
 	x, y = fold(word(last[0:])^k0, word(last[8:])^x), fold(word(last[16:])^k1, word(last[24:])^y)
 	return uint32(fold(x^uint64(tenant), y^uint64(len(canonical))) >> 32)
 }
+
+func word(b []byte) uint64 { return binary.LittleEndian.Uint64(b) }
 
 func fold(x, y uint64) uint64 {
 	hi, lo := bits.Mul64(x, y)
