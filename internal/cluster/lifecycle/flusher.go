@@ -35,6 +35,9 @@ const (
 	// chunk. Its first few take a third of that. A flush frees that third only until the
 	// next scrapes, and merges decode and encode shorter chunks again and again.
 	seriesBytes = 384
+	// maxNewSeries is the number of new series after which a replica is flushed. A series takes little
+	// room in the log, but a start loads it from a block in less than half the time.
+	maxNewSeries = 1 << 20
 	// idleAfter is the time without a new entry after which a memcache has no more than its
 	// plain limit. So yesterday's memory is free soon after midnight.
 	idleAfter = 30 * time.Second
@@ -98,6 +101,8 @@ type flushTarget struct {
 	memcacheBytes func() int64
 	// series returns how many series have them.
 	series func() int64
+	// defined returns the number of all its series.
+	defined func() int64
 	// logBytes is the replica's own FlushLimits.LogBytes.
 	logBytes int64
 }
@@ -117,6 +122,7 @@ type flusher struct {
 // unflushed is what the flusher has seen of a replica with unflushed entries.
 type unflushed struct {
 	due     time.Time // when it is flushed because of its age
+	defined int64     // its series when it was first seen
 	applied uint64
 	written time.Time // when applied was first seen
 }
@@ -213,7 +219,7 @@ func (f *flusher) isDue(t flushTarget, status raftset.Status, now time.Time) boo
 	u, waiting := f.unflushed[status.Set]
 	if !waiting {
 		half := f.limits.Age / 2
-		u.due = now.Add(half + rand.N(half+1))
+		u.due, u.defined = now.Add(half+rand.N(half+1)), t.defined()
 	}
 	if u.applied != status.AppliedIndex {
 		u.applied, u.written = status.AppliedIndex, now
@@ -226,7 +232,7 @@ func (f *flusher) isDue(t flushTarget, status raftset.Status, now time.Time) boo
 	if now.Sub(u.written) < idleAfter {
 		limit = f.limits.grown(limit, t.series())
 	}
-	return now.After(u.due) || t.memcacheBytes() >= limit || status.LogBytes >= t.logBytes
+	return now.After(u.due) || t.memcacheBytes() >= limit || status.LogBytes >= t.logBytes || t.defined()-u.defined >= maxNewSeries
 }
 
 func hasUnflushed(s raftset.Status) bool { return s.LogBytes > 0 && s.AppliedIndex > s.ManifestIndex }

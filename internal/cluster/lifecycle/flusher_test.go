@@ -66,6 +66,8 @@ func (g *fakeGroup) bytes() int64 {
 	return g.memcache
 }
 
+func (g *fakeGroup) numSeries() int64 { return g.series }
+
 // holding is a replica with unflushed samples of so much memory and log.
 func holding(memcache, log int64) *fakeGroup {
 	return &fakeGroup{memcache: memcache, logBytes: log, index: 10, manifest: 1}
@@ -86,7 +88,7 @@ func flusherOf(limits FlushLimits, groups ...*fakeGroup) *flusher {
 	}
 	return newFlusher(limits, func() (targets []flushTarget) {
 		for _, g := range groups {
-			targets = append(targets, flushTarget{g, g.bytes, func() int64 { return g.series }, limits.LogBytes})
+			targets = append(targets, flushTarget{g, g.bytes, g.numSeries, g.numSeries, limits.LogBytes})
 		}
 		return targets
 	}, slog.New(slog.DiscardHandler))
@@ -100,6 +102,17 @@ func flushedOf(groups []*fakeGroup) (flushed []int) {
 		}
 	}
 	return flushed
+}
+
+func TestAMillionNewSeriesAreFlushed(t *testing.T) {
+	groups := []*fakeGroup{holding(1, 1).of(5_000_000), holding(1, 1).of(5_000_000)}
+	f := flusherOf(FlushLimits{}, groups...)
+	f.pass(t.Context(), time.Now())
+	groups[0].series, groups[1].series = 5_900_000, 6_100_000
+	f.pass(t.Context(), time.Now())
+	if got := flushedOf(groups); !slices.Equal(got, []int{1}) {
+		t.Errorf("flushed %v, want the second", got)
+	}
 }
 
 // Half a million series fill 64 MiB with their first six samples.
@@ -192,7 +205,9 @@ func TestTheTimesOfReplicasThatAreGoneAreForgotten(t *testing.T) {
 	f := flusherOf(FlushLimits{}, groups...)
 	f.pass(t.Context(), time.Now())
 	left := groups[:1]
-	f.targets = func() []flushTarget { return []flushTarget{{left[0], left[0].bytes, func() int64 { return 0 }, mib}} }
+	f.targets = func() []flushTarget {
+		return []flushTarget{{left[0], left[0].bytes, left[0].numSeries, left[0].numSeries, mib}}
+	}
 	f.pass(t.Context(), time.Now())
 	if len(f.unflushed) != 1 {
 		t.Errorf("the flusher remembers %d replicas, want 1", len(f.unflushed))

@@ -110,13 +110,15 @@ func (t *table) flushTargets(metadata *raftset.Group, logBytes int64) []flushTar
 	var targets []flushTarget
 	if metadata != nil {
 		none := func() int64 { return 0 }
-		targets = append(targets, flushTarget{metadata, none, none, min(logBytes, metaLogBytes)})
+		targets = append(targets, flushTarget{metadata, none, none, none, min(logBytes, metaLogBytes)})
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range t.replicas {
 		if r.group != nil {
-			targets = append(targets, flushTarget{r.group, r.shard.MemcacheBytes, r.shard.MemcacheSeries, logBytes})
+			shard := r.shard
+			defined := func() int64 { return shard.Footprint().Series }
+			targets = append(targets, flushTarget{r.group, shard.MemcacheBytes, shard.MemcacheSeries, defined, logBytes})
 		}
 	}
 	return targets
