@@ -17,6 +17,7 @@ type restart struct {
 	Series     int `default:"1000000" help:"Series."`
 	Rounds     int `default:"10" help:"Samples per series."`
 	Gone       int `help:"Series that have ended before, and are in files. A day with churn has 2,400,000."`
+	Beside     int `placeholder:"SERIES" help:"First write 100 rounds of so many series to another server, and compare the CPU time of a sample."`
 	Histograms int `help:"Metrics with native histograms, 0 to 8. Each is 2 % of the series."`
 }
 
@@ -51,8 +52,32 @@ func (r *restart) writePast(ctx context.Context, s *server, current benchmarks.W
 	return nil
 }
 
+// smallRate returns the samples per CPU-second of a server with r.Beside series.
+func (r *restart) smallRate(ctx context.Context, l *lab) (float64, error) {
+	const rounds = 100
+	if r.Beside == 0 {
+		return 0, nil
+	}
+	s, _, err := l.startQuorate(ctx)
+	if err != nil {
+		return 0, err
+	}
+	report, err := runLoad(ctx, benchmarks.Config{URLs: writeURLs(s), Live: true, MaxErrors: 1, Server: s.processes()}, benchmarks.WorkloadConfig{
+		Series: r.Beside, Rounds: rounds, Start: benchmarks.RecentStart(time.Now(), rounds, 15*time.Second), Seed: 1, NativeHistograms: r.Histograms,
+	})
+	if err != nil {
+		return 0, errors.Join(err, s.explain())
+	}
+	s.kill()
+	return report.Steady.SamplesPerCPUSecond, os.RemoveAll(filepath.Join(l.dir, "data"))
+}
+
 func (r *restart) measure(ctx context.Context, l *lab) error {
 	const interval = 15 * time.Second
+	small, err := r.smallRate(ctx, l)
+	if err != nil {
+		return err
+	}
 	s, _, err := l.startQuorate(ctx)
 	if err != nil {
 		return err
@@ -77,6 +102,9 @@ func (r *restart) measure(ctx context.Context, l *lab) error {
 		return err
 	}
 	l.printf("%d series x %d rounds written and read back; RSS %.0f MB, peak %.0f MB\n\n", r.Series, r.Rounds, mb(rss), mb(report.PeakRSSBytes))
+	if steady := report.Steady; steady != nil && small > 0 {
+		l.printf("%.0f samples per CPU-second, against %.0f with %d series: a ratio of %.2f\n\n", steady.SamplesPerCPUSecond, small, r.Beside, steady.SamplesPerCPUSecond/small)
+	}
 	l.printf("| before the start | ready after s | server CPU s | samples/s | samples/CPU s | RSS MB |\n|---|---|---|---|---|---|\n")
 	for _, how := range []string{"kill -9", "kill -9 again", "SIGTERM", "flush and kill -9"} {
 		switch how {
