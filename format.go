@@ -49,6 +49,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 12, Entry: 2, Shard: 3, Block: 2}
 	case 10:
 		return Versions{Metadata: 13, Entry: 2, Shard: 3, Block: 2}
+	case 11:
+		return Versions{Metadata: 14, Entry: 2, Shard: 3, Block: 2}
 	}
 	return nextVersions
 }

@@ -18,8 +18,8 @@ import (
 const LifetimesFormat quorate.Format = 11
 
 // A lifetimes page has the lifetimes of consecutive series: uvarint first series, uvarint count, the
-// lowest byte of each lifetime, then the second of each, and so on. These planes compress better than
-// whole numbers. Every page but the last is full, so a series' page follows from its number.
+// lowest byte of each encoded lifetime, then the second of each, and so on.
+// Every page but the last is full, so a series' page follows from its number.
 const (
 	lifetimesPerPage = 4096
 	lifetimeBytes    = 4
@@ -41,7 +41,7 @@ func (p *lifetimesPage) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(p.first)), uint64(len(p.series)))
 	for plane := range lifetimeBytes {
 		for _, l := range p.series {
-			dst = append(dst, byte(l>>(8*plane)))
+			dst = append(dst, byte(l.Encode()>>(8*plane)))
 		}
 	}
 	return dst
@@ -50,11 +50,11 @@ func (p *lifetimesPage) append(dst []byte) []byte {
 func readLifetimesPage(body []byte) (*lifetimesPage, error) {
 	c := cursor.Cursor{B: body}
 	p := &lifetimesPage{first: readNumber(&c)}
-	p.series = make([]selection.Lifetime, c.Count(lifetimeBytes))
-	for plane := range lifetimeBytes {
-		for i, b := range c.Take(uint64(len(p.series))) {
-			p.series[i] |= selection.Lifetime(b) << (8 * plane)
-		}
+	planes := c.Take(lifetimeBytes * uint64(c.Count(lifetimeBytes)))
+	n := len(planes) / lifetimeBytes
+	p.series = make([]selection.Lifetime, n)
+	for i := range n {
+		p.series[i] = selection.DecodeLifetime(uint32(planes[i]) | uint32(planes[n+i])<<8 | uint32(planes[2*n+i])<<16 | uint32(planes[3*n+i])<<24)
 	}
 	return p, c.Finish(ErrDamaged, "page")
 }

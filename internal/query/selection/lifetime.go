@@ -8,7 +8,7 @@ import (
 
 // Lifetime is the time from the first to the last sample of a series, in ticks of a Clock. It includes
 // the series' gaps. Its low half is the last tick, and its high half the complement of the first. So
-// both halves only grow, and the zero value has no samples. Sealed files store these bits.
+// both halves only grow, and the zero value has no samples.
 type Lifetime uint32
 
 const (
@@ -19,6 +19,25 @@ const (
 // Union returns the shortest lifetime that includes both.
 func (l Lifetime) Union(o Lifetime) Lifetime {
 	return max(l, o)&^lastTickMask | max(l&lastTickMask, o&lastTickMask)
+}
+
+// Encode returns the number that sealed files store: the first tick in the high half, and the length in the
+// low one. Lengths repeat more often than last ticks, so they compress better. No samples give 0.
+func (l Lifetime) Encode() uint32 {
+	if l == 0 {
+		return 0
+	}
+	first := ^uint16(l >> 16)
+	return uint32(first)<<16 | uint32(uint16(l)-first)
+}
+
+// DecodeLifetime is the inverse of Encode.
+func DecodeLifetime(stored uint32) Lifetime {
+	first := uint16(stored >> 16)
+	if first == 0 {
+		return 0
+	}
+	return Lifetime(^first)<<16 | Lifetime(first+uint16(stored))
 }
 
 // Clock divides the time range of a set into the ticks 1 to 65,534. A tick is a power of two of

@@ -71,7 +71,9 @@ func TestALifetimeOverlapsEveryWindowWithItsTimes(t *testing.T) {
 
 func TestTheBitsOfALifetimeAreThoseOfTheFormat(t *testing.T) {
 	day := NewClock(quorate.TimeRange{Start: 1000, End: 86_401_000})
-	require.EqualValues(t, 0xfffe_0002, day.Lifetime(3047, 3048))
+	require.EqualValues(t, 0x0002_0001, day.Lifetime(5095, 5096).Encode())
+	require.Equal(t, day.Lifetime(5095, 5096), DecodeLifetime(0x0002_0001))
+	require.Zero(t, DecodeLifetime(Lifetime(0).Encode()))
 }
 
 func TestPrefixesOfExpressions(t *testing.T) {
