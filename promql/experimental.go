@@ -51,8 +51,9 @@ func (e experiments) allow(ctx context.Context, name string) bool {
 // use. It cannot inspect the engine's statement, in which calls such as step() have become numbers.
 // So it parses the expression itself, but only if that has the name of such a function.
 func (e experiments) check(ctx context.Context, expression string) error {
-	lower := strings.ToLower(expression) // aggregations may have any case
-	if !slices.ContainsFunc(e.names, func(name string) bool { return strings.Contains(lower, name) && !e.allow(ctx, name) }) {
+	// Aggregations may have any case. Only whole words count: kube_pod_info does not call info.
+	words := strings.FieldsFunc(strings.ToLower(expression), func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') && (r < '0' || r > '9') })
+	if !slices.ContainsFunc(e.names, func(name string) bool { return slices.Contains(words, name) && !e.allow(ctx, name) }) {
 		return nil
 	}
 	expr, err := e.parser.ParseExpr(expression)

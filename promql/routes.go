@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/base/fastgzip"
 	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // route is an endpoint below each of the Prefixes.
@@ -208,7 +209,10 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 }
 
 // ServeHTTP serves the API under all Prefixes, and federation under FederatePaths.
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	workers.GrowStack()
+	a.handler.ServeHTTP(w, r)
+}
 
 // Register mounts the API under all Prefixes, and federation under its paths. More specific
 // patterns of the same mux, such as that of the write path, take precedence.

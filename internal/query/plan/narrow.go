@@ -181,7 +181,7 @@ func (j *join) narrow(ctx context.Context, t *task) {
 	}
 	var all *kernel.Census
 	if keys := j.passing(nil).names; len(keys) > 0 && needsKeys(1) { // a small guide leaves the cores idle
-		t.plan.running.Go(func() { t.plan.await(ctx, j.guide) })
+		t.plan.start(ctx, j.guide)
 		all = j.other.census(ctx, t, allTime, nil, keys)
 	}
 	guides, err := t.plan.rowsOf(ctx, j.guide)

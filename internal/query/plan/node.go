@@ -91,6 +91,14 @@ func (n *node) allSamples() (all kernel.Samples) {
 // await evaluates a node at its first use.
 func (p *Plan) await(ctx context.Context, n *node) { n.once.Do(func() { n.err = p.evaluate(ctx, n) }) }
 
+// start evaluates a node in the background.
+func (p *Plan) start(ctx context.Context, n *node) {
+	p.running.Go(func() {
+		workers.GrowStack()
+		p.await(ctx, n)
+	})
+}
+
 func (p *Plan) rowsOf(ctx context.Context, n *node) ([]row, error) {
 	p.await(ctx, n)
 	return n.rows, n.err
@@ -133,8 +141,12 @@ func (p *Plan) inputsOf(ctx context.Context, t *task, n *node) (in [][]row, err 
 	if j := joinOf(n); j != nil {
 		j.narrow(ctx, t)
 	}
-	for i := 1; i < len(n.inputs) && n.inputs[0].height <= mostWaiting; i++ {
-		p.running.Go(func() { p.await(ctx, n.inputs[i]) })
+	for i, busy := 0, false; i < len(n.inputs) && n.inputs[0].height <= mostWaiting; i++ {
+		_, trivial := n.inputs[i].operator.(constant)
+		if busy && !trivial {
+			p.start(ctx, n.inputs[i])
+		}
+		busy = busy || !trivial
 	}
 	in = make([][]row, len(n.inputs))
 	for i := range in {

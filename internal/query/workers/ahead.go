@@ -34,6 +34,7 @@ func NewAhead[R any](ctx context.Context, n, ahead int, compute func(ctx context
 		a.results[i] = make(chan outcome[R], 1)
 		a.todo <- i
 		a.running.Go(func() { // a goroutine for each result would spend a tenth of its time on growing its stack
+			GrowStack()
 			for i := range a.todo {
 				a.results[i%ahead] <- one(i)
 			}

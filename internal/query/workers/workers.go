@@ -5,8 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // Pool has the processors that the queries of a process may use. Each is lent for a
@@ -92,11 +90,26 @@ func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(blo
 	if n == 1 {
 		return work(ctx)
 	}
-	group, ctx := errgroup.WithContext(ctx)
-	for range min(n, p.size()) {
-		group.Go(func() error { return work(ctx) })
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var failure error
+	var failing sync.Once
+	join := func() {
+		if taken.Load() >= int64(n) { // the others were done before this one got a core
+			return
+		}
+		if err := work(ctx); err != nil {
+			failing.Do(func() { failure = err })
+			cancel()
+		}
 	}
-	return group.Wait()
+	var others sync.WaitGroup
+	for range min(n, p.size()) - 1 {
+		others.Go(join)
+	}
+	join() // the caller works too, which saves a wake-up
+	others.Wait()
+	return failure
 }
 
 // Each is InBlocks for short blocks without results. A single one does not wait for a worker.
