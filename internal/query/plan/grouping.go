@@ -77,7 +77,7 @@ type groups[T any] struct {
 }
 
 func groupsOf[T any](all []T, keys []uint64) groups[T] {
-	g := groups[T]{numbers: make(map[uint64]int, len(all)/2)}
+	g := groups[T]{numbers: make(map[uint64]int, len(all))}
 	numbers, sizes := make([]int, len(all)), make([]int, len(all))
 	for i, key := range keys {
 		n, known := g.numbers[key]

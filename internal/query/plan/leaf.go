@@ -64,9 +64,9 @@ func (l *leaf) evaluate(ctx context.Context, t *task, _ [][]row) ([]row, error) 
 		t.annotate(annotations.NewPossibleNonCounterInfo(name, l.position))
 	}
 	if t.count() == 1 {
-		slices.SortFunc(answer.Series, byLabels)
+		err = sortRows(t, answer.Series)
 	}
-	return answer.Series, nil
+	return answer.Series, err
 }
 
 // read evaluates a kernel.

@@ -1,0 +1,44 @@
+package plan
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
+)
+
+func unlimitedTask() *task {
+	return &task{plan: &Plan{query: Query{Take: func(int) error { return nil }}}}
+}
+
+func TestRowsAreSortedAsPrometheusComparesLabels(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	for round := range 40 {
+		parts := []string{"", "a", "b", "\x01", "ö", strings.Repeat("a", 300), "\x00"}[:2+round%6]
+		rows := make([]row, rng.IntN(8*minRadixRows))
+		for i := range rows {
+			b := labels.NewBuilder(labels.EmptyLabels())
+			for _, name := range []string{"a", "aa", "b"} {
+				b.Set(name, parts[rng.IntN(len(parts))]+parts[rng.IntN(len(parts))])
+			}
+			rows[i].Labels = b.Labels()
+		}
+		want := slices.SortedFunc(slices.Values(rows), byLabels)
+		require.NoError(t, sortRows(unlimitedTask(), rows))
+		require.Zero(t, slices.CompareFunc(want, rows, byLabels), "round %d", round)
+	}
+}
+
+func BenchmarkSortRows(b *testing.B) {
+	rng, rows := rand.New(rand.NewPCG(1, 1)), make([]row, 4000)
+	for i := range rows {
+		rows[i].Labels = labels.FromStrings("cluster", "prod-1", "namespace", fmt.Sprint("team-", rng.IntN(40)), "pod", fmt.Sprintf("app-7d9f8b6c5-%x", rng.Uint32()))
+	}
+	for b.Loop() {
+		require.NoError(b, sortRows(unlimitedTask(), slices.Clone(rows)))
+	}
+}
