@@ -42,12 +42,7 @@ func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
 			c.records[i] = room[i][:0]
 		}
 	}
-	for i := range series {
-		if row := &series[i].row; row.rows > 0 {
-			b := row.tail.from(blocks)
-			c.loaded += b[0] + b[row.used-1]
-		}
-	}
+	c.loadTails(blocks, series)
 	links := all[:0]
 	for i := range series {
 		c.records[i], c.histograms[i] = c.records[i][:0], false
@@ -73,6 +68,16 @@ func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
 			}
 		}
 		links = links[:n]
+	}
+}
+
+// loadTails brings the tails of some series into the processor's cache.
+func (c *chains) loadTails(blocks [][]byte, series []image) {
+	for i := range series {
+		if row := &series[i].row; row.rows > 0 {
+			b := row.tail.from(blocks)
+			c.loaded += b[0] + b[row.used-1]
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/value"
@@ -28,6 +29,7 @@ type columnReader struct {
 	merged  []sample
 	added   int  // the number of chunks of this series so far
 	changed bool // its times differ from those of the series before
+	loaded  byte // see chains
 }
 
 // timeSource is the column that was decoded to times[at:at+rows].
@@ -71,6 +73,11 @@ func (r *columnReader) begin() {
 
 // addParts adds floats that ascend.
 func (r *columnReader) addParts(parts []part) error {
+	for i := range parts { // they wait for memory together
+		if p := &parts[i]; len(p.Values) > 0 && len(p.Times) > 0 {
+			r.loaded += p.Values[0] + p.Values[len(p.Values)/2] + p.Times[0]
+		}
+	}
 	for i := range parts {
 		if p := &parts[i]; p.tail.rows > 0 {
 			r.addTail(p.tail)
@@ -209,4 +216,35 @@ func (t *tail) decode(times []int64, values []float64) (markers bool) {
 		time, kinds, odd = time+int64(t.step), kinds>>2, odd>>1
 	}
 	return markers
+}
+
+// newestUpTo returns the last sample of a tail up to a time, which must not be before the first.
+func (t *tail) newestUpTo(maxt int64) (int64, float64) {
+	if t.odd == 0 { // evenly spaced, so the kinds alone say where a value is
+		i := int64(t.rows - 1)
+		for t.first()+i*int64(t.step) > maxt {
+			i--
+		}
+		return t.first() + i*int64(t.step), t.lastValue(t.kinds & (1<<(2*i+2) - 1))
+	}
+	var times [tailRows]int64
+	var values [tailRows]float64
+	t.decode(times[:t.rows], values[:])
+	i := t.rows - 1
+	for times[i] > maxt {
+		i--
+	}
+	return times[i], values[i]
+}
+
+// lastValue returns the last of the values with some kinds, with which a tail without odd samples begins.
+func (t *tail) lastValue(kinds uint32) float64 {
+	if kinds == 0 {
+		return 0
+	}
+	const lowBits = 0x55555555
+	low, high := kinds&lowBits, kinds>>1&lowBits
+	end := tailTimeBytes + 4*bits.OnesCount32(low) + 6*bits.OnesCount32(high) - 2*bits.OnesCount32(low&high) // see valueBytes
+	n := valueBytes[kinds>>((bits.Len32(kinds)-1)&^1)]
+	return math.Float64frombits(binary.LittleEndian.Uint64(t.data[end-8:end]) & (math.MaxUint64 << (64 - 8*n)))
 }

@@ -30,7 +30,7 @@ func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *ke
 		return nil, err
 	}
 	grouping := r.grouping(plan.Labels())
-	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
+	e := &kernel.Evaluation{Plan: plan, Series: refs, Memo: v.memo, Tenant: uint64(tenant), Scanner: func() (kernel.Scanner, error) {
 		s := &scanner{grouping: grouping, view: v}
 		s.columns.mint, s.columns.maxt = plan.Range()
 		for _, f := range v.files {
@@ -59,47 +59,61 @@ type scanner struct {
 
 // Scan calls visit with the samples of series.
 func (s *scanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
-	s.images = s.view.liveImages(slices.Grow(s.images[:0], len(refs)), refs)
 	defer s.columns.releaseTable()
-	return s.scan(refs, s.images, visit)
-}
-
-// scan is Scan with the series' rows in the live memcache.
-func (s *scanner) scan(refs []uint32, live []image, visit func(ref uint32, c *kernel.Columns)) error {
-	for i, ref := range refs {
-		chain := i % chainsAtOnce
-		if end := min(i+chainsAtOnce, len(refs)); chain == 0 {
-			for n, f := range s.files {
-				if err := f.Find(refs[i:end]); err != nil {
-					return s.view.files[n].read(err)
-				}
-			}
-			s.Load(refs[i:end])
-			s.chains.find(s.view.liveChunks, live[i:end], s.columns.mint, s.columns.maxt)
-		}
-		c, err := s.read(ref, &live[i], chain)
-		if err != nil {
+	return s.inBatches(refs, func(refs []uint32, live []image) error {
+		if err := s.find(refs, live); err != nil {
 			return err
 		}
-		if c != nil {
-			visit(ref, c)
+		for i, ref := range refs {
+			if err := s.findOlderParts(ref, i); err != nil {
+				return err
+			}
+			c, err := s.read(&live[i], i)
+			if err != nil {
+				return err
+			}
+			if c != nil {
+				visit(ref, c)
+			}
+		}
+		return nil
+	})
+}
+
+// inBatches calls scan with at most chainsAtOnce series at a time, and their rows in the live memcache.
+func (s *scanner) inBatches(refs []uint32, scan func(refs []uint32, live []image) error) (err error) {
+	s.images = s.view.liveImages(slices.Grow(s.images[:0], len(refs)), refs)
+	for from := 0; from < len(refs) && err == nil; from += chainsAtOnce {
+		to := min(from+chainsAtOnce, len(refs))
+		if s.used {
+			s.Load(refs[from:to])
+		}
+		err = scan(refs[from:to], s.images[from:to])
+	}
+	return err
+}
+
+// find finds the chunks and records of a batch.
+func (s *scanner) find(refs []uint32, live []image) error {
+	for n, f := range s.files {
+		if err := f.Find(refs); err != nil {
+			return s.view.files[n].read(err)
 		}
 	}
+	s.chains.find(s.view.liveChunks, live, s.columns.mint, s.columns.maxt)
 	return nil
 }
 
 // AppendLabels appends all labels of a series.
 func (s *scanner) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
+	s.used = true
 	return s.catalog.appendCanonical(dst, ref), nil
 }
 
-// read returns the samples of a series, or nil if it has none in the wanted range. Floats in order
+// read returns the samples of a series after findOlderParts, or nil if it has none in the range. Floats in order
 // come directly from the records of the live memcache: building parts would take a quarter of a query.
-func (s *scanner) read(ref uint32, live *image, chain int) (_ *kernel.Columns, err error) {
+func (s *scanner) read(live *image, chain int) (_ *kernel.Columns, err error) {
 	v, r, records := s.view, &s.columns, s.chains.records[chain]
-	if err := s.findOlderParts(ref, chain); err != nil {
-		return nil, err
-	}
 	if !live.floatsInOrder() || s.chains.histograms[chain] || len(s.parts) > 0 && !s.partsPrecede(live, records) {
 		if s.parts, err = live.appendParts(&r.gatherer, s.parts, v.liveChunks); err != nil {
 			return nil, err
@@ -151,41 +165,66 @@ func (s *scanner) partsPrecede(live *image, records []floatRecord) bool {
 // ScanNewest calls visit with the newest sample of each series. It is usually in the
 // live memcache, uncompressed, so nothing has to be decoded.
 func (s *scanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64)) error {
-	s.images = s.view.liveImages(slices.Grow(s.images[:0], len(refs)), refs)
-	last := func(ref uint32, c *kernel.Columns) {
-		if at := c.UpTo(s.columns.maxt); at > 0 && c.Times[at-1] >= s.columns.mint {
-			visit(ref, c.Values[at-1])
+	return s.inBatches(refs, func(refs []uint32, live []image) (err error) {
+		var all [chainsAtOnce]foundSample
+		final := true
+		s.chains.loadTails(s.view.liveChunks, live)
+		for i := range live {
+			if all[i] = s.newestInTail(&live[i]); all[i].found {
+				live[i].row.last = 0 // the records are older; this is a copy of the row
+			}
+			final = final && all[i].isAfter(s.view.forgotten)
 		}
-	}
-	done := 0
-	for i, ref := range refs {
-		value, known := s.newestOf(&s.images[i])
-		if !known {
-			continue
+		if !final {
+			err = s.find(refs, live)
 		}
-		if done < i {
-			if err := s.scan(refs[done:i], s.images[done:], last); err != nil {
-				return err
+		for i := 0; i < len(refs) && err == nil; i++ {
+			newest := all[i]
+			if !newest.isAfter(s.view.forgotten) { // a file or a frozen memcache may have one as late
+				newest, err = s.newestOf(refs[i], &live[i], i, newest)
+			}
+			if newest.found && newest.time >= s.columns.mint {
+				visit(refs[i], newest.value)
 			}
 		}
-		visit(ref, value)
-		done = i + 1
-	}
-	return s.scan(refs[done:], s.images[done:], last)
+		return err
+	})
 }
 
-// newestOf returns the newest wanted sample of a series if it is uncompressed in the
-// live memcache, and no file or frozen memcache can have one as late.
-func (s *scanner) newestOf(img *image) (value float64, known bool) {
+// foundSample is the outcome of a search for a float.
+type foundSample struct {
+	time  int64
+	value float64
+	found bool
+}
+
+func (s foundSample) isAfter(t int64) bool { return s.found && s.time > t }
+
+// newestInTail returns the live memcache's last sample up to the end of the range, if that is uncompressed.
+func (s *scanner) newestInTail(img *image) foundSample {
 	if img.extra != nil || img.row.rows == 0 {
-		return 0, false
+		return foundSample{}
 	}
-	value = kernel.Missing()
-	for r := img.row.tailIn(s.view.liveChunks).read(); r.next() && r.time <= s.columns.maxt; {
-		known = r.time > s.view.forgotten
-		if r.time >= s.columns.mint {
-			value = math.Float64frombits(r.bits)
-		}
+	t := img.row.tailIn(s.view.liveChunks)
+	if t.first() > s.columns.maxt {
+		return foundSample{}
 	}
-	return value, known
+	at, value := t.newestUpTo(s.columns.maxt)
+	return foundSample{at, value, true}
+}
+
+// newestOf returns a series' last sample up to the end of the range, wherever it is.
+func (s *scanner) newestOf(ref uint32, live *image, chain int, inTail foundSample) (foundSample, error) {
+	if err := s.findOlderParts(ref, chain); err != nil {
+		return foundSample{}, err
+	}
+	if inTail.found && !slices.ContainsFunc(s.parts, func(p part) bool { return p.MaxTime >= inTail.time }) {
+		return inTail, nil
+	}
+	c, err := s.read(live, chain)
+	if err != nil || c == nil || c.Times[0] > s.columns.maxt {
+		return foundSample{}, err
+	}
+	last := c.UpTo(s.columns.maxt) - 1
+	return foundSample{c.Times[last], c.Values[last], true}, nil
 }

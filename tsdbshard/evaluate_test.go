@@ -164,3 +164,22 @@ func BenchmarkEvaluate(b *testing.B) {
 		v.Close()
 	}
 }
+
+func TestEachSampleOfAnEvenTailIsFoundWithoutDecoding(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	for range 100 {
+		even, before := tail{data: make([]byte, tailTimeBytes), tailShape: tailShape{step: 10, rows: tailRows}}, uint64(0)
+		var values [tailRows]uint64
+		for i := range values {
+			values[i] = []uint64{before, 0, rng.Uint64() << 32, rng.Uint64() << 16, rng.Uint64()}[rng.IntN(5)]
+			kind, room := kindOf(values[i], before), make([]byte, 8)
+			even.data = append(even.data, room[:putValue(room, kind, values[i])]...)
+			even.kinds, before = even.kinds|uint32(kind)<<(2*i), values[i]
+		}
+		for i, want := range values {
+			at, got := even.newestUpTo(int64(10*i + rng.IntN(10)))
+			require.EqualValues(t, 10*i, at)
+			require.Equal(t, want, math.Float64bits(got))
+		}
+	}
+}

@@ -49,7 +49,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 		}
 	}
 	names, except := plan.Labels()
-	e := &kernel.Evaluation{Plan: plan, Series: refs, Scanner: func() (kernel.Scanner, error) {
+	e := &kernel.Evaluation{Plan: plan, Series: refs, Memo: t.Memo(), Tenant: uint64(tenant), Scanner: func() (kernel.Scanner, error) {
 		series, err := t.SeriesReader(names, except)
 		return &sealedScanner{sealedNamer: sealedNamer{SeriesReader: series}, plan: plan, selected: len(refs), gone: gone, summaries: summaries, stretches: stretches, summaryFirst: v.sealed.IsRemote()}, err
 	}}

@@ -13,6 +13,7 @@ type grouping struct {
 	names   []uint32 // the numbers of their names
 	except  bool     // all labels but these identify the group
 	builder labels.ScratchBuilder
+	used    bool     // labels were read, so the kernel has not cached them
 	loaded  byte     // see chains
 	ids     []uint32 // scratch space
 	places  []int    // of the names among the labels of the last series
@@ -49,6 +50,7 @@ func (g *grouping) of(ref uint32) []uint32 {
 	if len(g.names) == 0 && !g.except {
 		return nil
 	}
+	g.used = true
 	it, _ := g.catalog.ids(ref)
 	g.ids = slices.Grow(g.ids[:0], int(it.left))
 	ids, at := g.ids[:it.left], 0

@@ -40,6 +40,10 @@ func (d *Delta) Scanner(mint, maxt int64) *DeltaScanner {
 func (s *DeltaScanner) Find(refs []uint32) error {
 	pages := s.d.dir.sections[pageSamples].pages
 	s.rows, s.chunks, s.ends = s.rows[:0], s.chunks[:0], s.ends[:0]
+	if has := &s.d.dir.summary; has.MinTime > s.maxt || has.MaxTime < s.mint {
+		s.endBefore(len(refs))
+		return nil
+	}
 	for series, ref := range refs {
 		for i := s.firstWith(pages, uint64(ref)); i < len(pages) && pages[i].first <= uint64(ref); i++ {
 			if pages[i].mint > s.maxt || pages[i].maxt < s.mint {

@@ -19,6 +19,9 @@ type memo struct {
 // NewMemo returns an empty memo for an index outside of blocks. It needs no Close: unused entries are evicted.
 func (c *Cache) NewMemo() selection.Memo { return memo{c, c.newID()} }
 
+// Memo returns the memo that all tenants of the block share.
+func (t *CanonicalTenant) Memo() selection.Memo { return memo{t.cache, t.f.id} }
+
 // memoEntry is cached under the hash of its key.
 type memoEntry struct {
 	key   selection.Key

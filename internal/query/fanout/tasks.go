@@ -73,11 +73,13 @@ func (t *task) appendReads(reads []Read) []Read {
 // tasks returns the tasks of the segments in order of time: their own steps, and the states that a
 // merger needs.
 func (e *evaluation) tasks(own []kernel.Span, merger *kernel.Merger) (tasks []task) {
+	// The result cache shares the states of long queries between groupings.
+	hash := !e.isLong() && !slices.ContainsFunc(e.shards, func(s Shard) bool { return s.Node != quorate.NodeID{} })
 	for i := range e.segments {
 		s, plan := &e.segments[i], e.plan.Part(own[i].First, own[i].End)
 		plan.Oldest, plan.Long = s.After+1, e.isLong()
 		if merger != nil {
-			plan.Slices = merger.Slices(s.Slice)
+			plan.Slices, plan.HashLabels = merger.Slices(s.Slice), hash
 		}
 		if plan.Steps() == 0 && len(plan.Slices) == 0 {
 			continue

@@ -14,6 +14,8 @@
 // slides the windows over it. For functions without states, Joined presents the storages
 // as one.
 //
+// What an evaluation derives from labels is cached in the storage's memo, series by series.
+//
 // Every value equals that of Prometheus' engine to the bit, because each formula has
 // the same operations in the same order. Only a sum may differ in its last bits: in
 // Prometheus, the order in which series are summed depends on how they are stored, and

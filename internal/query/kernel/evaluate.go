@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/query/workers"
 )
 
@@ -59,9 +60,15 @@ type Evaluation struct {
 	Variants func() (Namer, error)
 	// Room limits the result.
 	Room Room
+	// Memo, unless nil, is that of the storage, in which the numbers of series and labels never change.
+	// Tenant is the owner of the series.
+	Memo   selection.Memo
+	Tenant uint64
 
-	days       int // for how many storages each series stands; 0 is 1
-	stateBytes int // of the blocks that are merged
+	memoPattern string // of its keys in Memo
+	caches      labelCaches
+	days        int // for how many storages each series stands; 0 is 1
+	stateBytes  int // of the blocks that are merged
 
 	mu      sync.Mutex
 	readers []*reader // of the workers
@@ -88,6 +95,7 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	}
 	var settle func(kept int) error
 	e.Room, settle = e.Room.Lend()
+	e.caches = e.labelCaches()
 	all, err := e.groups(ctx, w)
 	if err = cmp.Or(err, ctx.Err()); err != nil { // an Evaluator may have given up
 		return nil, err
@@ -95,6 +103,7 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	if err := e.finish(ctx, w, all); err != nil {
 		return nil, err
 	}
+	e.caches.save()
 	if cap(all.rows) > 2*len(all.rows) {
 		all.rows = slices.Clone(all.rows)
 	}
@@ -177,7 +186,9 @@ func (e *Evaluation) finish(ctx context.Context, w *workers.Pool, all *groups) e
 		if n := int(begun.Add(1)) - 1; n < len(e.readers) {
 			namer = e.readers[n]
 		} else {
-			namer, err = e.Scanner()
+			var s Scanner
+			s, err = e.Scanner()
+			namer = new(e.labelReader(s))
 		}
 		return func(n int) error { return all.finish(namer, n*blockSeries, min((n+1)*blockSeries, len(all.rows))) }, err
 	})

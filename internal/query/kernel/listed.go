@@ -41,20 +41,19 @@ func (e *Evaluation) list(ctx context.Context) (*Result, error) {
 		return result, err
 	}
 	scanner, err := e.Scanner()
-	h := &labelHasher{Namer: scanner, keys: e.Plan.Keys}
+	cache := newSeriesCache[labelHash](e, "hashes")
+	defer cache.save()
+	h := &labelHasher{Namer: scanner, cached: cache.cursor(), keys: e.Plan.Keys}
 	h.numbered, _ = scanner.(numberedNamer)
-	loader, _ := scanner.(labelLoader)
+	h.loader, _ = scanner.(labelLoader)
 	for block := range slices.Chunk(e.Series, manyStates/listedBytes) {
 		if err = cmp.Or(err, ctx.Err(), e.Room.Reserve(listedBytes*len(block))); err != nil {
 			break
 		}
 		hashes := make(States, 0, listedBytes*len(block))
 		for i := 0; i < len(block) && err == nil; i++ {
-			if loader != nil && i%LoadedSeries == 0 {
-				loader.Load(block[i:min(i+LoadedSeries, len(block))])
-			}
 			var sum labelHash
-			sum, err = h.of(block[i])
+			sum, err = h.ofFirst(block[i:])
 			hashes = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(hashes, sum.key), sum.group)
 		}
 		result.States = append(result.States, hashes)
@@ -70,6 +69,9 @@ func (h *labelHash) add(other labelHash) { h.key, h.group = h.key+other.key, h.g
 type labelHasher struct {
 	Namer
 	numbered numberedNamer // or nil
+	loader   labelLoader   // or nil
+	loaded   int           // series that it has loaded and that were not hashed yet
+	cached   *cacheCursor[labelHash]
 	keys     []string
 	numbers  []byte
 	// recent has hashes by the numbers of their labels, plus 1. Most series share most of their labels.
@@ -77,6 +79,23 @@ type labelHasher struct {
 		number uint64
 		labelHash
 	}
+}
+
+// ofFirst returns the hashes of a series. The others will follow.
+func (h *labelHasher) ofFirst(series []uint32) (labelHash, error) {
+	h.loaded--
+	if known := h.cached.get(series[0]); known != nil {
+		return *known, nil
+	}
+	if h.loader != nil && h.loaded <= 0 {
+		h.loaded = min(LoadedSeries, len(series))
+		h.loader.Load(series[:h.loaded])
+	}
+	sum, err := h.of(series[0])
+	if err == nil && h.cached.accepts() {
+		err = h.cached.add(series[0], sum, 0)
+	}
+	return sum, err
 }
 
 func (h *labelHasher) of(series uint32) (sum labelHash, err error) {

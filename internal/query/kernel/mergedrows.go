@@ -64,7 +64,10 @@ func (m *mergedRows) move(at *rowPlace, step int) {
 	row, known := m.byRun[key]
 	if !known {
 		row, m.failed = len(m.rows), m.memory.reserve(2*rowBytes)
-		m.rows, m.byRun[key] = append(grown(m.rows, 1), Row{Labels: m.labels[at.group]}), row
+		m.rows = append(grown(m.rows, 1), Row{Labels: m.labels[at.group]})
+		if m.memory.aggregation != None { // otherwise no other series looks for it
+			m.byRun[key] = row
+		}
 	}
 	at.row, at.run = row, m.runs[run]
 }

@@ -234,12 +234,10 @@ func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 	if m.plan.DropsName() {
 		m.result.Variant.add(variant)
 	}
-	if n := len(m.spare) - 1; n >= 0 {
-		s, m.spare = m.spare[n], m.spare[:n]
-	} else {
-		s = &merged{Timeline: Timeline{function: m.plan.Function, states: make([]state, 0, min(len(m.slices), 4))}}
-		m.labels, m.states = m.labels+seriesStates, m.states+s.size()
+	if len(m.spare) == 0 {
+		m.allocate(min(len(m.series)/4+1, 64))
 	}
+	s, m.spare = m.spare[len(m.spare)-1], m.spare[:len(m.spare)-1]
 	if s.labels, s.place = string(identity), (rowPlace{group: len(m.rows.labels)}); m.plan.Aggregation != None {
 		s.place.group = m.groups.number(key)
 	}
@@ -250,6 +248,17 @@ func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 	m.series, m.byLabels[s.labels] = append(m.series, s), s
 	m.labels += len(identity) / stateBytes
 	return s, nil
+}
+
+// allocate adds spare series in two allocations.
+func (m *Merger) allocate(n int) {
+	each := min(len(m.slices), 4)
+	series, states := make([]merged, n), make([]state, n*each)
+	for i := n - 1; i >= 0; i-- {
+		series[i].function, series[i].states = m.plan.Function, states[i*each:][:0:each]
+		m.spare = append(m.spare, &series[i])
+	}
+	m.labels, m.states = m.labels+n*seriesStates, m.states+n*each
 }
 
 // labelsOf reads labels that a Scanner has appended.

@@ -46,6 +46,9 @@ type Plan struct {
 	// Slices ascend and do not overlap. A storage returns the states of its series in them. A plan
 	// with slices may have no steps: End is then one Step before Start.
 	Slices []Slice
+	// HashLabels says that all states are made and merged in this process. A hash of 128 bits may then
+	// replace the labels that the result does not need.
+	HashLabels bool
 	// Long says that the query reads many days, whose samples would only displace others in a cache.
 	Long bool
 }

@@ -10,7 +10,7 @@ import (
 
 // reader evaluates series for one worker.
 type reader struct {
-	Scanner
+	labelReader
 	evaluator *Evaluator
 	steps     int
 	newest    newestScanner  // nil unless the plan needs only newest samples
@@ -26,7 +26,7 @@ type reader struct {
 	timeline Timeline
 	states   []States // of the series since takeStates
 	left     int      // how many series may still add theirs
-	labels   []byte   // scratch space
+	buffer   []byte   // scratch space
 	own      States   // scratch space
 
 	// The row of the current series begins at step first. If the series has histograms, the
@@ -47,7 +47,7 @@ func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
 		}
 	}
 	p := e.Plan
-	r := &reader{Scanner: s, evaluator: NewEvaluator(ctx, p), steps: steps, room: e.Room, reserved: fewSteps, timeline: Timeline{function: p.Function}}
+	r := &reader{labelReader: e.labelReader(s), evaluator: NewEvaluator(ctx, p), steps: steps, room: e.Room, reserved: fewSteps, timeline: Timeline{function: p.Function}}
 	if p.Function == Newest && steps == 1 && len(p.Slices) == 0 {
 		r.newest, _ = s.(newestScanner)
 	}
@@ -180,13 +180,13 @@ func (r *reader) keepStates(series uint32, in []Slice) (err error) {
 	if r.own = r.timeline.appendStates(r.own[:0], in); len(r.own) == 0 {
 		return nil
 	}
-	r.labels, err = r.AppendLabels(r.labels[:0], series)
-	size := len(r.own) + binary.MaxVarintLen32 + len(r.labels)
+	r.buffer, err = r.identity(r.buffer, series)
+	size := len(r.own) + binary.MaxVarintLen32 + len(r.buffer)
 	if n := len(r.states); n == 0 || cap(r.states[n-1])-len(r.states[n-1]) < size {
 		r.states = append(r.states, make(States, 0, max(min(r.left*size, manyStates), size)))
 	}
 	last := &r.states[len(r.states)-1]
-	*last = cursor.AppendBytes(append(*last, r.own...), r.labels)
+	*last = cursor.AppendBytes(append(*last, r.own...), r.buffer)
 	return err
 }
 

@@ -25,6 +25,9 @@ func (p *Plan) life(mint, maxt int64) (first, n int) {
 	if mint > lastEnd || maxt <= firstEnd-p.Window {
 		return 0, 0
 	}
+	if firstEnd == lastEnd { // saves an instant query the divisions
+		return 0, 1
+	}
 	if mint > firstEnd {
 		first = int((mint-firstEnd-1)/p.Step) + 1
 	}
@@ -53,6 +56,12 @@ func (ws *windows) set(p *Plan, times []int64, vectors bool) {
 	ws.bounds = resized(ws.bounds, 2*n)
 	ws.from, ws.to = ws.bounds[:n], ws.bounds[n:]
 	end := p.windowEnd(ws.first)
+	if n == 1 && !p.Function.selects() {
+		ws.from[0], ws.to[0] = int32(upTo(times, end-p.Window)), int32(upTo(times, end))
+		ws.findEnough(int32(p.Function.leastSamples()), false)
+		ws.samples.Read = ws.samples.Counted
+		return
+	}
 	switch steps := p.Window / p.Step; {
 	case p.Function.selects():
 		countUpTo(ws.to, times, end, p.Step, vectors)

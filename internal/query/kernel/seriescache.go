@@ -1,0 +1,148 @@
+package kernel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/internal/query/selection"
+)
+
+// Rules and dashboards select almost the same series again and again. To read their labels takes as
+// long as to read an hour of their samples. So the memo of a storage keeps what an evaluation has derived
+// from the labels of each series. That never changes, so no write or deletion invalidates it.
+const (
+	// minCachedSeries is the number of series from which an evaluation uses the memo.
+	minCachedSeries = 16
+	// maxCachedBytes bounds an entry of the memo. A larger selection is cached in part.
+	maxCachedBytes = 4 << 20
+	// cachedSeriesBytes is the memory of a cachedSeries, without what its value points to.
+	cachedSeriesBytes = 32
+)
+
+type cachedSeries[T any] struct {
+	series, bytes uint32
+	value         T
+}
+
+// cacheEntry is an entry of the memo. It never changes.
+type cacheEntry[T any] struct {
+	series []cachedSeries[T] // ascending
+	full   bool
+}
+
+// seriesCache has one kind of value for the series of an evaluation. A nil cache has none.
+type seriesCache[T any] struct {
+	of  *Evaluation
+	key selection.Key
+	cacheEntry[T]
+	addedBytes atomic.Int64
+
+	mu      sync.Mutex
+	cursors []*cacheCursor[T]
+}
+
+// newSeriesCache returns the cache of a kind of value, which may depend on Plan.Labels and Plan.Keys.
+func newSeriesCache[T any](e *Evaluation, kind string) *seriesCache[T] {
+	if e.Memo == nil || e.Plan.Long || len(e.Series) < minCachedSeries {
+		return nil
+	}
+	if e.memoPattern == "" {
+		names, except := e.Plan.Labels()
+		pattern := fmt.Appendf(nil, "%t %q %q", except, names, e.Plan.Keys)
+		for _, m := range e.Plan.Matchers { // these only keep selectors from displacing each other's series
+			pattern = append(append(append(pattern, m.Name...), byte(m.Type)), m.Value...)
+		}
+		e.memoPattern = string(pattern)
+	}
+	c := &seriesCache[T]{of: e, key: selection.Key{Tenant: e.Tenant, Name: noLabelName + kind, Pattern: e.memoPattern}}
+	c.cacheEntry, _ = e.Memo.Get(c.key).(cacheEntry[T])
+	return c
+}
+
+// cursor returns a cursor for another worker.
+func (c *seriesCache[T]) cursor() *cacheCursor[T] {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cursors = append(c.cursors, &cacheCursor[T]{cache: c, known: c.series})
+	return c.cursors[len(c.cursors)-1]
+}
+
+// save puts the added values into the memo, after the last use of the cursors.
+func (c *seriesCache[T]) save() {
+	if c == nil {
+		return
+	}
+	var all []cachedSeries[T]
+	hits := 0
+	for _, cursor := range c.cursors {
+		all, hits = append(all, cursor.added...), hits+cursor.hits
+	}
+	if c.full && 2*hits < len(c.series) { // the next evaluation begins anew
+		c.of.Memo.Put(c.key, cacheEntry[T]{}, 0)
+	}
+	if len(all) <= hits/64 { // so few misses cost less than a new entry
+		return
+	}
+	if all = slices.Concat(c.series, all); len(all) > 2*len(c.of.Series) { // most have ended
+		all = slices.Clone(slices.DeleteFunc(all, func(s cachedSeries[T]) bool {
+			_, selected := slices.BinarySearch(c.of.Series, s.series)
+			return !selected
+		}))
+	}
+	slices.SortFunc(all, func(a, b cachedSeries[T]) int { return cmp.Compare(a.series, b.series) })
+	entry, bytes := cacheEntry[T]{series: all}, 0
+	for i := range all {
+		if bytes += int(all[i].bytes); bytes >= maxCachedBytes {
+			entry = cacheEntry[T]{slices.Clone(all[:i+1]), true}
+			break
+		}
+	}
+	c.of.Memo.Put(c.key, entry, bytes)
+}
+
+// cacheCursor reads and extends a cache for one worker. Ascending series are fastest.
+type cacheCursor[T any] struct {
+	cache        *seriesCache[T]
+	known, added []cachedSeries[T]
+	next, hits   int
+	unreserved   int // bytes
+}
+
+// get returns the value of a series, or nil.
+func (c *cacheCursor[T]) get(series uint32) *T {
+	if c == nil {
+		return nil
+	}
+	if c.next == len(c.known) || c.known[c.next].series != series {
+		var found bool
+		c.next, found = slices.BinarySearchFunc(c.known, series, func(s cachedSeries[T], series uint32) int { return cmp.Compare(s.series, series) })
+		if !found {
+			return nil
+		}
+	}
+	c.next, c.hits = c.next+1, c.hits+1
+	return &c.known[c.next-1].value
+}
+
+// accepts reports whether add may be called.
+func (c *cacheCursor[T]) accepts() bool {
+	return c != nil && !c.cache.full && c.cache.addedBytes.Load() < maxCachedBytes
+}
+
+// add adds a value that points to some bytes. Until it is saved, it counts as memory of the query.
+func (c *cacheCursor[T]) add(series uint32, value T, bytes int) error {
+	bytes += cachedSeriesBytes
+	c.added = append(grown(c.added, 1), cachedSeries[T]{series, uint32(bytes), value})
+	if c.unreserved += bytes; c.unreserved < mostOwed {
+		return nil
+	}
+	bytes, c.unreserved = c.unreserved, 0
+	c.cache.addedBytes.Add(int64(bytes))
+	return c.cache.of.Room.Reserve(bytes)
+}
