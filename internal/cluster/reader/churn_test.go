@@ -32,7 +32,6 @@ func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 		"native_histograms": `latency`,
 		"modifier":          `@`,
 		"function":          `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,
-		"raw_samples":       `^\w*\{.*\}\[\w+\]`,
 	})
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	seen := agreement{uncounted: true}
@@ -42,7 +41,7 @@ func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 			if round%4 == 1 {
 				others = 2
 			}
-			if round%20 == 2 { // enough for several pages of values and series
+			if round == 2 { // enough for several pages of values and series
 				pods = 120
 			}
 			h := newChurn(t, newRigOf(t, others), rand.New(rand.NewPCG(7, uint64(round))), pods)
