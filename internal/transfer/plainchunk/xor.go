@@ -27,74 +27,40 @@ func AppendXOR(to []byte, times []int64, values []float64) []byte {
 	step := times[1] - times[0]
 	to = binary.AppendUvarint(to, uint64(step))
 	w, to := bitWriter{at: len(to)}, to[:cap(to)]
-	var in window
-	for i, steady := 1, 0; i < len(times); {
+	// The window has the bits in which a value may differ without a new prefix.
+	var window uint64
+	var trailing, width uint
+	for i := 1; i < len(times); i++ {
+		// A time at the same step is a zero bit, which goes out with the value.
 		if next := times[i] - times[i-1]; next != step {
 			w, step = w.putStepChange(to, next-step), next
 		} else if i > 1 {
-			w = w.add(0, 1)
+			w.count++
 		}
-		w, in = w.putValue(to, math.Float64bits(values[i])^math.Float64bits(values[i-1]), in)
-		for steady = max(steady, i+1); steady < len(times) && times[steady]-times[steady-1] == step; {
-			steady++
+		changed := math.Float64bits(values[i]) ^ math.Float64bits(values[i-1])
+		switch {
+		case changed == 0:
+			if w.count++; w.count >= 8 {
+				w = w.flush(to)
+			}
+			continue
+		case changed&^window == 0:
+			w = w.add(0b10, 2)
+		default:
+			leading := uint(min(bits.LeadingZeros64(changed), 31))
+			trailing = uint(bits.TrailingZeros64(changed))
+			width = 64 - leading - trailing
+			window = math.MaxUint64 >> (64 - width) << trailing
+			w = w.add(uint64(0b11<<11|leading<<6|width&63), 13)
 		}
-		if i++; i < steady && in.width() <= maxWidth {
-			var left int
-			w, left = w.putSteady(to, values[i-1:steady], in)
-			i = steady - left
+		if changed >>= trailing & 63; width > 40 {
+			w = w.add(changed>>32, width-32).flush(to).add(changed&math.MaxUint32, 32).flush(to)
+		} else {
+			w = w.add(changed, width).flush(to)
 		}
 	}
 	w = w.flush(to)
 	return to[:w.at+int(w.count+7)/8]
-}
-
-// window has the bits in which a value may differ from the one before without a new prefix.
-type window uint64
-
-func (w window) trailing() uint { return uint(bits.TrailingZeros64(uint64(w))) & 63 }
-func (w window) width() uint    { return uint(bits.OnesCount64(uint64(w))) }
-
-// maxWidth is that of the widest window whose samples need no flush within them.
-const maxWidth = 53
-
-// putValue writes the bits in which a value has changed, and returns the window for the next.
-func (w bitWriter) putValue(to []byte, changed uint64, in window) (bitWriter, window) {
-	switch {
-	case changed == 0:
-		return w.add(0, 1).flush(to), in
-	case window(changed)&^in == 0:
-		w = w.add(0b10, 2)
-	default:
-		leading, trailing := uint(min(bits.LeadingZeros64(changed), 31)), window(changed).trailing()
-		in = math.MaxUint64 >> (leading + trailing) << trailing
-		w = w.add(uint64(0b11<<11|leading<<6|in.width()&63), 13).flush(to)
-	}
-	changed, width := changed>>in.trailing(), in.width()
-	if width > maxWidth {
-		w, changed, width = w.add(changed>>32, width-32).flush(to), changed&math.MaxUint32, 32
-	}
-	return w.add(changed, width).flush(to), in
-}
-
-// putSteady writes the samples after the first, whose step of time stays the same, as long as they fit
-// the window. It returns how many are left. These are most samples, and its loop fits the registers.
-func (w bitWriter) putSteady(to []byte, values []float64, in window) (_ bitWriter, left int) {
-	up, size := uint(bits.LeadingZeros64(uint64(in)))&63, in.width()+3
-	for i := 1; i < len(values); i++ {
-		changed := math.Float64bits(values[i]) ^ math.Float64bits(values[i-1])
-		if window(changed)&^in != 0 {
-			return w.flush(to), len(values) - i
-		}
-		if w.count+size >= 64 {
-			w = w.flush(to)
-		}
-		sample, taken := 0b010<<61|changed<<up>>3, size
-		if changed == 0 {
-			sample, taken = 0, 2
-		}
-		w.pending, w.count = w.pending|sample>>(w.count&63), w.count+taken
-	}
-	return w.flush(to), 0
 }
 
 // bitWriter writes bits, the highest first. It is passed by value, so that it stays in registers.
