@@ -54,7 +54,7 @@ func (r *rawReads) run(ctx context.Context, l *lab) error {
 		if all, err = r.Builds.startLineup(ctx, own, names); err != nil {
 			return err
 		}
-		parts := newFleet(r.Pods, false)
+		parts := newFleet(r.Pods, 2*day, false)
 		if err := loadFleet(ctx, all, parts, r.Hours, sealedEnd(now)); err != nil {
 			return err
 		}
