@@ -31,7 +31,7 @@ func writes() board {
 				query{"out of order", `sum(rate(quorate_shard_out_of_order_samples_total{$nodes}[$__rate_interval]))`}),
 		}},
 		{"Routing", []panel{
-			graph("Known series", "percentunit", "Part of the series whose shard is known, so that their labels need no parsing. Normal is over 99 %, and less while new series arrive.",
+			graph("Known series", "percentunit", "Part of the series whose shard is known, so that their labels need no parsing. Normal is over 99 % on a node that holds every shard. It is less while new series arrive, and behind a balancer in a larger cluster.",
 				query{"known", `sum(rate(quorate_router_route_cache_hits_total{$nodes}[$__rate_interval])) / (sum(rate(quorate_router_route_cache_hits_total{$nodes}[$__rate_interval])) + sum(rate(quorate_router_route_cache_misses_total{$nodes}[$__rate_interval])))`}),
 			graph("Retries", "cps", "Further attempts within a request, because a set has a new leader. Normal is 0, with peaks at restarts.",
 				query{"retries", `sum(rate(quorate_router_retries_total{$nodes}[$__rate_interval]))`}),

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// sweepEvery is how often the routes of ended series are dropped. It is far above usual scrape intervals.
-	sweepEvery = 10 * time.Minute
+	// sweepEvery is how often the routes of ended series are dropped. Behind a balancer, a node sees a live
+	// series only once in many scrapes.
+	sweepEvery = 30 * time.Minute
 	// minRouteShare is the number of routes that a node may cache however few series it holds.
 	minRouteShare = 16 << 10
 )
@@ -29,7 +30,7 @@ func (w *Writer) sweep(ctx context.Context) {
 }
 
 // takesRoutes reports whether the caches take further series of a bucket. A node that holds only some
-// of its sets caches as many routes as it holds series, however many pass through it.
+// of its sets caches as many routes as it holds active series, however many pass through it.
 func (w *Writer) takesRoutes(bucket *metasvc.Bucket) bool {
 	routes := w.caches.Routes()
 	if full := w.caches.Full(); full || routes < minRouteShare {
@@ -37,17 +38,16 @@ func (w *Writer) takesRoutes(bucket *metasvc.Bucket) bool {
 	}
 	local := 0
 	for _, set := range bucket.Sets {
-		if slices.ContainsFunc(set.Members, func(m metasvc.Member) bool { return m.Node == w.router.Self() }) {
-			local++
+		if !slices.ContainsFunc(set.Members, func(m metasvc.Member) bool { return m.Node == w.router.Self() }) {
+			continue
+		}
+		local++
+		if replica, err := w.replicas.Get(set.ID); err == nil && replica.Shard() != nil {
+			// The series with unflushed samples are the active ones, except for one scrape after a flush.
+			routes -= min(replica.Shard().MemcacheSeries(), replica.Shard().Footprint().Series)
 		}
 	}
-	if local == 0 || local == len(bucket.Sets) {
-		return true
-	}
-	for _, replica := range w.replicas.Open() {
-		routes -= replica.Shard().Footprint().Series
-	}
-	return routes < 0
+	return local == 0 || local == len(bucket.Sets) || routes < 0
 }
 
 // learn notes the refs that an applied part has found or defined, for storeRoutes.
