@@ -80,7 +80,7 @@ func (r tableReader) Extent() (next wire.SeriesRef, newest int64) {
 	return next, newest
 }
 
-func (r tableReader) EachActive(from, to wire.SeriesRef, since int64, visit func(quorate.TenantID, []byte)) {
+func (r tableReader) EachActive(from, to wire.SeriesRef, since int64, skip func(wire.SeriesRef) bool, visit func(wire.SeriesRef, quorate.TenantID, []byte)) {
 	var (
 		refs    []uint32
 		series  catalog
@@ -89,6 +89,9 @@ func (r tableReader) EachActive(from, to wire.SeriesRef, since int64, visit func
 	r.locked(func(t *table) {
 		series, tenants = t.catalog(), t.tenants
 		for ref := uint32(from); ref < min(uint32(to), t.next); ref++ {
+			if skip(wire.SeriesRef(ref)) {
+				continue
+			}
 			if s := t.newestOf(ref); s.kind != kindNone && s.time >= since && s.bits != value.StaleNaN {
 				refs = append(refs, ref)
 			}
@@ -97,6 +100,6 @@ func (r tableReader) EachActive(from, to wire.SeriesRef, since int64, visit func
 	var canonical []byte
 	for _, ref := range refs {
 		canonical = series.appendCanonical(canonical[:0], ref)
-		visit(tenants[series.tenantOf(ref)].id, canonical)
+		visit(wire.SeriesRef(ref), tenants[series.tenantOf(ref)].id, canonical)
 	}
 }

@@ -12,6 +12,7 @@ type SeriesTable interface {
 	// Extent returns the first unused ref, and the time (ms) of the newest sample of all series.
 	Extent() (next SeriesRef, newest int64)
 	// EachActive calls visit with each series in [from, to) whose newest sample is not older than
-	// since (ms), and is no stale marker of a float. The labels are valid during the call.
-	EachActive(from, to SeriesRef, since int64, visit func(tenant quorate.TenantID, canonical []byte))
+	// since (ms), and is no stale marker of a float. It leaves out those for which skip reports true.
+	// The labels are valid during the call.
+	EachActive(from, to SeriesRef, since int64, skip func(SeriesRef) bool, visit func(ref SeriesRef, tenant quorate.TenantID, canonical []byte))
 }

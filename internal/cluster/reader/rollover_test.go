@@ -53,7 +53,8 @@ func (r *rig) seriesOf(t testing.TB, at int64) (all []string) {
 	for _, set := range r.client.Map().Bucket(1, at).Sets {
 		replica, err := r.home(set).Get(set.ID)
 		require.NoError(t, err)
-		replica.Shard().SeriesTable().EachActive(0, wire.MaxSeriesRef, math.MinInt64, func(_ quorate.TenantID, labels []byte) { all = append(all, string(labels)) })
+		replica.Shard().SeriesTable().EachActive(0, wire.MaxSeriesRef, math.MinInt64, func(wire.SeriesRef) bool { return false },
+			func(_ wire.SeriesRef, _ quorate.TenantID, labels []byte) { all = append(all, string(labels)) })
 	}
 	return all
 }
@@ -113,6 +114,8 @@ func TestSeriesThatWillNotComeAgainAreNotMadeKnown(t *testing.T) {
 	r.mustWrite(t, ended...)
 	r.mustWrite(t, r.scrape(50, 0)[40:]...) // go on
 	r.awaitWarmed(t, 10)
+	r.mustWrite(t, r.scrape(40, 0)[20:]...) // the backlog's sender catches up after their turn
+	r.awaitWarmed(t, 30)
 }
 
 func TestNothingIsMadeKnownToABucketThatIsNotOpen(t *testing.T) {
@@ -139,7 +142,7 @@ func (r *rig) expectNothingWarmed(t *testing.T) {
 	if s := r.mustWrite(t, r.scrape(20, 1)...); s.parsed != 0 {
 		t.Errorf("labels were parsed %d times, want none", s.parsed)
 	}
-	testwait.For(t, "20 series to be given up", func() bool { return r.metric(t, "warmup_dropped_series_total") == 20 })
+	testwait.For(t, "20 series to be given up", func() bool { return r.metric(t, "warmup_dropped_series_total") >= 20 })
 	r.awaitWarmed(t, 0)
 }
 
@@ -156,7 +159,7 @@ func TestANextBucketThatCannotBeReachedTroublesNoWrite(t *testing.T) {
 		r.replicas.Break(set.ID, errors.New("disk on fire"), true)
 	}
 	r.mustWrite(t, r.scrape(20, 0)...)
-	testwait.For(t, "20 series to be given up", func() bool { return r.metric(t, "warmup_dropped_series_total") == 20 })
+	testwait.For(t, "20 series to be given up", func() bool { return r.metric(t, "warmup_dropped_series_total") >= 20 })
 	for _, replica := range held {
 		r.replicas.Add(replica)
 	}

@@ -179,6 +179,9 @@ func (q *request) collectPart(b *bucketParts, p *part) {
 	case p.err == nil:
 		q.account(p)
 		q.learn(b, p)
+		if q.m.Format() < quorate.NewestFormat { // a leader of an older version registers only the series that it receives
+			q.writer.warmup.noteWrite(q.m.Set(p.set), q.now)
+		}
 	case errors.Is(p.err, errSealing) && q.isTiredOfSeal(b, p):
 		q.giveUpSealing(p)
 	case p.result != nil && p.result.Status == wire.BatchTooManySeries:

@@ -23,7 +23,9 @@ type registration struct {
 	at      int64                                // ms
 	buckets map[quorate.TenantID]*metasvc.Bucket // nil for a tenant without an open one
 	parts   map[tenantSet]*part
-	bytes   int // of the labels in parts
+	// done is told each series that its set has, by its ref in the set that it comes from.
+	done  func(wire.SeriesRef)
+	bytes int // of the labels in parts
 	// failed has the sets that have not taken a batch. They get no further one.
 	failed map[quorate.ReplicaSetID]bool
 }
@@ -33,9 +35,9 @@ type tenantSet struct {
 	set    quorate.ReplicaSetID
 }
 
-func newRegistration(w *Writer, at int64) *registration {
+func newRegistration(w *Writer, at int64, done func(wire.SeriesRef)) *registration {
 	return &registration{
-		writer: w, at: at,
+		writer: w, at: at, done: done,
 		buckets: make(map[quorate.TenantID]*metasvc.Bucket), parts: make(map[tenantSet]*part), failed: make(map[quorate.ReplicaSetID]bool),
 	}
 }
@@ -55,7 +57,7 @@ func (r *registration) bucketOf(ctx context.Context, id quorate.TenantID) *metas
 }
 
 // add adds a series, and sends the batches if they are large enough.
-func (r *registration) add(ctx context.Context, tenant quorate.TenantID, labels []byte) {
+func (r *registration) add(ctx context.Context, from wire.SeriesRef, tenant quorate.TenantID, labels []byte) {
 	bucket := r.bucketOf(ctx, tenant)
 	if bucket == nil {
 		r.writer.metrics.notWarmed.Inc()
@@ -69,7 +71,7 @@ func (r *registration) add(ctx context.Context, tenant quorate.TenantID, labels 
 		p.batch.Reset(tenant, set.Bounds.Version)
 		r.parts[tenantSet{tenant, set.ID}] = p
 	}
-	p.define(-1, slices.Clone(labels), hash)
+	p.define(int32(from), slices.Clone(labels), hash)
 	p.bytes, r.bytes = p.bytes+len(labels), r.bytes+len(labels)
 	if r.bytes >= maxRegistrationBytes {
 		r.sendAll(ctx)
@@ -88,7 +90,11 @@ func (r *registration) send(ctx context.Context, p *part) {
 	w := r.writer
 	delete(r.parts, tenantSet{p.batch.Tenant, p.set})
 	r.bytes -= p.bytes
-	if w.findRefsHere(p); p.batch.Empty() {
+	w.findRefsHere(p)
+	for _, f := range p.found {
+		r.done(wire.SeriesRef(f.series))
+	}
+	if p.batch.Empty() {
 		return
 	}
 	if !r.failed[p.set] {
@@ -96,6 +102,9 @@ func (r *registration) send(ctx context.Context, p *part) {
 		defer cancel()
 		err := w.sendPart(ctx, p, false)
 		if err == nil {
+			for _, from := range p.defined {
+				r.done(wire.SeriesRef(from))
+			}
 			w.metrics.warmed.Add(float64(len(p.defined)))
 			return
 		}

@@ -19,20 +19,19 @@ const (
 	maxWarmTime = 30 * time.Minute
 	// warmRest is the last part of that time, an eighth, in which all series are due.
 	warmRest = 8
-	// warmActive is the age of its newest sample up to which a series is expected to go on.
-	warmActive = 5 * time.Minute
+	// warmActive is the age of its newest sample up to which a series is expected to go on. Tenants' limits
+	// count it for as long.
+	warmActive = 20 * time.Minute
 	// warmEvery is the pause between two rounds. Each round costs a log entry with an
 	// fsync per set, and the current bucket's sets need the disk more.
 	warmEvery = time.Second
-	// maxWarmRefs bounds the series of one set that a round visits.
+	// maxWarmRefs bounds the series of one set that a round visits for the first time, and those that it visits again.
 	maxWarmRefs = 64 << 10
-	// warmAttempts is how many rounds try the same series.
-	warmAttempts = 3
 )
 
 // warmup registers the active series of the sets that this node leads in the next bucket, before that
-// begins. Otherwise, the logs and indexes would have to take all series within one scrape interval. It is
-// an optimisation, and never makes a request wait.
+// begins. Otherwise, the logs and indexes would have to take all series within one scrape interval. And the
+// series of a tenant at its limit would compete with the rejected ones. It never makes a request wait.
 type warmup struct {
 	writer *Writer
 	every  time.Duration
@@ -42,20 +41,26 @@ type warmup struct {
 	// written has the sets that need a round, and the time (ms) of their last write.
 	written map[quorate.ReplicaSetID]int64
 
-	progress map[quorate.ReplicaSetID]warmProgress // only run uses it
+	progress map[quorate.ReplicaSetID]*warmProgress // only run uses it
 }
 
 // warmProgress is how far the series of a set are registered. A new leader begins again.
 type warmProgress struct {
-	end      int64 // of the set, ms
-	next     wire.SeriesRef
-	failures int
+	end int64 // of the set, ms
+	// next is the first series that was never visited. again circles below it, for the series that
+	// were not active or not taken at their turn.
+	next, again wire.SeriesRef
+	registered  []uint64 // a bit for each ref below next
 }
+
+func (p *warmProgress) has(ref wire.SeriesRef) bool { return p.registered[ref/64]>>(ref%64)&1 != 0 }
+
+func (p *warmProgress) add(ref wire.SeriesRef) { p.registered[ref/64] |= 1 << (ref % 64) }
 
 func newWarmup(w *Writer, every time.Duration) *warmup {
 	return &warmup{
 		writer: w, every: every, wake: make(chan struct{}, 1),
-		written: make(map[quorate.ReplicaSetID]int64), progress: make(map[quorate.ReplicaSetID]warmProgress),
+		written: make(map[quorate.ReplicaSetID]int64), progress: make(map[quorate.ReplicaSetID]*warmProgress),
 	}
 }
 
@@ -73,7 +78,7 @@ func dueShare(of quorate.TimeRange, at int64) float64 {
 	return min(float64(at-(of.End-lasts))/float64(lasts-lasts/warmRest), 1)
 }
 
-// noteWrite asks for a round if a set that this node leads is near its end. Writes drive the
+// noteWrite asks for a round if a set is near its end. Writes drive the
 // rounds, so the warm-up needs no timer for the rest of the day.
 func (w *warmup) noteWrite(set *metasvc.ReplicaSet, now int64) {
 	if of := set.Bounds.Range; now >= of.End || dueShare(of, now) == 0 {
@@ -96,7 +101,7 @@ func (w *warmup) run(ctx context.Context) {
 		clear(w.written)
 		w.mu.Unlock()
 		for id, now := range written {
-			maps.DeleteFunc(w.progress, func(_ quorate.ReplicaSetID, p warmProgress) bool { return p.end <= now })
+			maps.DeleteFunc(w.progress, func(_ quorate.ReplicaSetID, p *warmProgress) bool { return p.end <= now })
 			if set := w.writer.meta.Map().Set(id); set != nil {
 				w.round(ctx, set, now)
 			}
@@ -118,18 +123,21 @@ func (w *warmup) round(ctx context.Context, set *metasvc.ReplicaSet, now int64) 
 	series, newest := table.Extent()
 	at := min(now, newest) // while all senders lag, their series would look ended
 	due := wire.SeriesRef(dueShare(of, at) * float64(series))
-	if due <= p.next {
-		return
+	if p == nil {
+		p = new(warmProgress)
+		w.progress[set.ID] = p
 	}
-	to, r := min(due, p.next+maxWarmRefs), newRegistration(w.writer, of.End)
-	table.EachActive(p.next, to, at-min(warmActive.Milliseconds(), 2*warmTime(of)), func(tenant quorate.TenantID, labels []byte) {
-		r.add(ctx, tenant, labels)
-	})
+	to := max(min(due, p.next+maxWarmRefs), p.next)
+	p.end, p.registered = of.End, append(p.registered, make([]uint64, int(to/64)+1-len(p.registered))...)
+	r, since := newRegistration(w.writer, of.End, p.add), at-min(warmActive.Milliseconds(), 2*warmTime(of))
+	add := func(ref wire.SeriesRef, tenant quorate.TenantID, labels []byte) { r.add(ctx, ref, tenant, labels) }
+	table.EachActive(p.again, min(p.again+maxWarmRefs, p.next), since, p.has, add)
+	table.EachActive(p.next, to, since, p.has, add)
 	r.sendAll(ctx)
-	if p.end, p.failures = of.End, p.failures+1; len(r.failed) == 0 || p.failures == warmAttempts {
-		p.next, p.failures = to, 0
+	if p.again += maxWarmRefs; p.again >= p.next {
+		p.again = 0
 	}
-	if w.progress[set.ID] = p; to < due {
+	if p.next = to; to < due {
 		w.noteWrite(set, now)
 	}
 }
