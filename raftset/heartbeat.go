@@ -6,6 +6,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// maxBypass is the time after which the library sees a heartbeat again. Its timer is only set far
+// ahead, so the follower of a set that waits days for its first write would run for leader.
+const maxBypass = time.Minute
+
 // isHeartbeat reports whether a request is a heartbeat, which may ask for a promise.
 func (r *request) isHeartbeat() bool {
 	return (r.kind == askAppend || r.kind == askPromise) && len(r.entries) == 0 && r.index == 0 && r.commitIndex == 0
@@ -20,7 +24,7 @@ func (b *inbox) answerHeartbeat(in inbound) *heartbeatAnswer {
 	g := b.transport.group
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.handling || len(b.waiting) > 0 || in.sender != b.sender || !g.gate.isOpen() {
+	if b.handling || len(b.waiting) > 0 || in.sender != b.sender || !g.gate.isOpen() || time.Since(g.raft.LastContact()) > maxBypass {
 		return nil
 	}
 	// The promise comes before the check of the state. The library may begin to run for leader at

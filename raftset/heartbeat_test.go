@@ -24,6 +24,8 @@ func TestAFollowerKeepsItsLeaderByHeartbeatsThatTheLibraryDoesNotSee(t *testing.
 		contact, elections := g.raft.LastContact(), c.network.count(askPreVote)
 		pauseFor(10 * defaultHeartbeatTimeout)
 		require.Equal(t, contact, g.raft.LastContact())
+		pauseFor(maxBypass)
+		require.True(t, g.raft.LastContact().After(contact), "or else the library's timer ends after a day")
 
 		g.pace.wake() // with a timer, the library would now miss its leader
 		pauseFor(defaultHeartbeatTimeout)
