@@ -2,7 +2,7 @@
 # Builds the server and runs it through the scenarios of benchmarks/scenarios,
 # those named or all: restart rollover idle history beside-queries neighbour limits
 # cluster-write cluster-idle. "history" needs the real Prometheus, of tools/prometheus or as built before in
-# PROMETHEUS=FILE. "fleet", "real-pace", "months" and "backfill", which build VictoriaMetrics, "wide", and "explosion", which needs root,
+# PROMETHEUS=FILE. "fleet", "raw-reads", "real-pace", "months" and "backfill", which build VictoriaMetrics, "wide", and "explosion", which needs root,
 # run only if they are named. So do "cold" and "archive-write", which install MinIO.
 # So does "day", which takes hours and leaves its results in ./day.
 set -euo pipefail

@@ -24,7 +24,7 @@ type rawReads struct {
 
 	Pods  int    `default:"200" help:"Pods at a time, in multiples of 20."`
 	Hours int    `default:"6" help:"Hours of samples in a sealed day, and again until now."`
-	Times int    `default:"5" help:"How often each read is measured."`
+	Times int    `default:"3" help:"How often each read is measured."`
 	Keep  string `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
 }
 
@@ -54,7 +54,7 @@ func (r *rawReads) run(ctx context.Context, l *lab) error {
 		if all, err = r.Builds.startLineup(ctx, own, names); err != nil {
 			return err
 		}
-		parts := newFleet(r.Pods, 2*day, false)
+		parts := newFleet(r.Pods, usualPodLife, false)
 		if err := loadFleet(ctx, all, parts, r.Hours, sealedEnd(now)); err != nil {
 			return err
 		}
