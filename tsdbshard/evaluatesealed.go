@@ -1,6 +1,7 @@
 package tsdbshard
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"sync"
@@ -75,6 +76,7 @@ type sealedScanner struct {
 	gone      tombstoneList
 	summaries *block.CanonicalTenant // nil if they are not read
 	run       int                    // of the last columns
+	buffered  bool                   // the reader uses the buffer of a scanSpace
 
 	stretches *block.CanonicalTenant // nil if the summaries of histograms are not read
 	confined  *kernel.Slice
@@ -110,6 +112,72 @@ const (
 
 var spareScanSpace = sync.Pool{New: func() any { return new(scanSpace) }}
 
+// begin begins a scan of some series.
+func (s *sealedScanner) begin(refs []uint32) *scanSpace {
+	space := spareScanSpace.Get().(*scanSpace)
+	space.states.forget()
+	columns := &space.columns
+	columns.mint, columns.maxt = s.plan.Range()
+	columns.histograms, columns.columns.Run = s.plan.TakesHistograms(), s.run+1
+	if s.plan.Long || len(refs) >= manySeries {
+		space.page.Overflow, s.buffered = !s.plan.Long, true
+		s.UseBuffer(&space.page)
+	}
+	if !s.plan.Long {
+		s.Expect(refs, s.selected)
+	}
+	return space
+}
+
+// end ends a scan.
+func (s *sealedScanner) end(space *scanSpace) {
+	if s.buffered {
+		s.UseBuffer(nil)
+	}
+	s.Expect(nil, 0)
+	s.run, s.buffered = space.columns.columns.Run, false
+	spareScanSpace.Put(space)
+}
+
+// ScanNewest calls visit with the newest sample of each series. It seeks in the last chunk.
+func (s *sealedScanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64)) (err error) {
+	space := s.begin(refs)
+	defer s.end(space)
+	var (
+		previous chunk.Chunk // whose times were searched last
+		after    int32       // its first row after the range
+		at       int64       // the time of the row before
+	)
+	mint, maxt := s.plan.Range()
+	for _, ref := range refs {
+		if space.chunks, err = s.AppendChunks(space.chunks[:0], ref); err != nil {
+			return err
+		}
+		if gone := s.gone.of(ref).intervals(); len(gone) > 0 || floatRows(space.chunks) == 0 {
+			if err := space.decodeNewest(ref, gone, visit); err != nil {
+				return err
+			}
+			continue
+		}
+		last := &space.chunks[len(space.chunks)-1]
+		if last.Rows != previous.Rows || !bytes.Equal(last.Times, previous.Times) {
+			previous = *last
+			borders := borderFinder{seeker: &space.states.seeker, chunk: last}
+			if after, at, _ = borders.find(maxt); borders.damaged {
+				return errDamagedTimes
+			}
+		}
+		if space.states.open = nil; at >= mint {
+			value, err := space.states.value(last, after-1)
+			if err != nil {
+				return err
+			}
+			visit(ref, value)
+		}
+	}
+	return nil
+}
+
 // Scan calls visit with the samples of series.
 func (s *sealedScanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
 	return s.Seek(refs, nil, nil, visit)
@@ -117,22 +185,8 @@ func (s *sealedScanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Col
 
 // Seek adds the samples of series to a timeline, or calls visit with them.
 func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeline, visit func(ref uint32, c *kernel.Columns)) (err error) {
-	space := spareScanSpace.Get().(*scanSpace)
-	defer spareScanSpace.Put(space)
-	space.states.forget()
-	columns := &space.columns
-	columns.mint, columns.maxt = s.plan.Range()
-	columns.histograms, columns.columns.Run = s.plan.TakesHistograms(), s.run+1
-	defer func() { s.run = columns.columns.Run }()
-	if s.plan.Long || len(refs) >= manySeries {
-		space.page.Overflow = !s.plan.Long
-		s.UseBuffer(&space.page)
-		defer s.UseBuffer(nil)
-	}
-	if !s.plan.Long {
-		s.Expect(refs, s.selected)
-		defer s.Expect(nil, 0)
-	}
+	space := s.begin(refs)
+	defer s.end(space)
 	summarized := to != nil && s.summaries != nil && space.summaries.Open(s.summaries)
 	defer space.summaries.Close()
 	for _, ref := range refs {
@@ -155,7 +209,7 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 		switch {
 		case len(space.chunks) == 0:
 			continue
-		case to != nil && len(gone) == 0 && seeks(space.chunks, in):
+		case to != nil && len(gone) == 0 && seeks(space.chunks, in, s.plan.Long):
 			if summarized && len(in) >= manySlices {
 				day, err = space.summaries.Day(ref)
 			}
@@ -227,6 +281,17 @@ func (s *scanSpace) decode(gone tombstones.Intervals) (_ *kernel.Columns, err er
 		return nil, err
 	}
 	return s.columns.read(s.parts)
+}
+
+// decodeNewest is ScanNewest for any chunks of one series.
+func (s *scanSpace) decodeNewest(ref uint32, gone tombstones.Intervals, visit func(ref uint32, value float64)) error {
+	c, err := s.decode(gone)
+	if c != nil {
+		if at := c.UpTo(s.columns.maxt); at > 0 && c.Times[at-1] >= s.columns.mint {
+			visit(ref, c.Values[at-1])
+		}
+	}
+	return err
 }
 
 // sealedNamer satisfies kernel.Namer for the series of a sealed file.

@@ -173,6 +173,9 @@ func cutRun(b []byte, before uint32) (start, end uint32, rest []byte, ok bool) {
 	if u&1 == 0 {
 		return start, start + 1, b, true
 	}
+	if len(b) > 0 && b[0] < 0x80 {
+		return start, start + 2 + uint32(b[0]), b[1:], true
+	}
 	more, n := binary.Uvarint(b)
 	if n <= 0 {
 		return 0, 0, nil, false

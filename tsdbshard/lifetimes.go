@@ -108,8 +108,11 @@ func (r *indexReader) knownLive(series selection.Set) selection.Set {
 		for i := 0; i < runsPerLock && len(series) > 0; i++ {
 			ref = max(ref, series[0].Start)
 			page := l.series[ref>>pageBits][ref&pageMask:]
-			page = page[:min(len(page), int(series[0].End-ref))]
-			live = window.AppendLive(live, ref, page)
+			if page = page[:min(len(page), int(series[0].End-ref))]; len(page) > 1 {
+				live = window.AppendLive(live, ref, page)
+			} else if window.Overlaps(page[0]) { // as for most series of a metric
+				live = live.Append(ref, ref+1)
+			}
 			if ref += uint32(len(page)); ref == series[0].End {
 				series = series[1:]
 			}

@@ -42,21 +42,30 @@ const (
 	// samplesPerSlice is how many samples a series must have for each slice. With fewer, it is
 	// faster to decode all.
 	samplesPerSlice = 24
+	// minSeekRows is the minimum in a short query, whose series seldom share a layout or have a summary.
+	minSeekRows = 80
 	// mostPieces is how many pieces a reader remembers.
 	mostPieces = 1 << 16
 )
 
 // seeks reports whether the states of a series are best found by seeking.
-func seeks(chunks []chunk.Chunk, in []kernel.Slice) bool {
-	rows := 0
+func seeks(chunks []chunk.Chunk, in []kernel.Slice, long bool) bool {
+	rows := floatRows(chunks)
+	return rows > 0 && rows >= samplesPerSlice*len(in) && (long || rows >= minSeekRows)
+}
+
+// floatRows returns the number of samples, or 0 unless all are floats.
+func floatRows(chunks []chunk.Chunk) (rows int) {
 	for i := range chunks {
 		if chunks[i].Kind != chunk.Floats {
-			return false
+			return 0
 		}
 		rows += chunks[i].Rows
 	}
-	return rows >= samplesPerSlice*len(in)
+	return rows
 }
+
+var errDamagedTimes = fmt.Errorf("%w: column of timestamps", chunk.ErrDamaged)
 
 // forget must be called when the slices change.
 func (r *stateReader) forget() {
@@ -216,7 +225,7 @@ func (r *stateReader) cut(chunks []chunk.Chunk, in []kernel.Slice) error {
 			}
 		}
 		if borders.damaged {
-			return fmt.Errorf("%w: column of timestamps", chunk.ErrDamaged)
+			return errDamagedTimes
 		}
 	}
 	return nil

@@ -18,9 +18,10 @@ const (
 	minRowSpread = 4
 	// maxCopiedRowBytes bounds the chunks of a copy. A longer series uses enough of its page.
 	maxCopiedRowBytes = 2 << 10
-	// cacheBytesPerRow is the size of cache that a query needs for each of its series, so that the
-	// copies of a few files fit together.
-	cacheBytesPerRow = 800
+	// copyOverhead is about what labels and shapes add to the values of a copy, in bytes.
+	copyOverhead = 128
+	// copiesShare is the share of the cache that the copies of one query may take in one file: a quarter.
+	copiesShare = 4
 	// chunkHeadBytes are the first and last time of a copied chunk, its rows, three lengths and its kind.
 	chunkHeadBytes = 2*8 + 4*2 + 1
 )
@@ -52,8 +53,12 @@ type rowFinder struct {
 
 // copiesRows reports whether readers of the tenant use copies. Queries over whole days skip no ended series.
 func (t *CanonicalTenant) copiesRows() bool {
-	return !t.coversAll() && t.f.count(pageSamples) > 1 &&
-		int64(t.f.count(pageSamples))*samplesTarget <= int64(t.f.dir.summary.Series)*maxCopiedRowBytes
+	return !t.coversAll() && t.f.count(pageSamples) > 1 && t.f.copyBytes() <= maxCopiedRowBytes
+}
+
+// copyBytes estimates the average size of a copy.
+func (f *file) copyBytes() int {
+	return copyOverhead + f.count(pageSamples)*samplesTarget/max(int(f.dir.summary.Series), 1)
 }
 
 // find returns the copy of a series' row, and whether its group has one.
@@ -82,8 +87,8 @@ func (f *rowFinder) find(t *CanonicalTenant, number uint32) (row []byte, found b
 // Expect announces the ascending refs of the next calls of AppendChunks, out of total that the query reads
 // in this block. If they are scattered, AppendChunks caches their rows. refs must not change until the next call.
 func (s *SeriesReader) Expect(refs []uint32, total int) {
-	s.expected = nil
-	if n := len(refs) - 1; s.copies.enabled && n > 0 && int(refs[n]-refs[0]) >= minRowSpread*n && s.index.t.cache.fits(total*cacheBytesPerRow) {
+	t, n := s.index.t, len(refs)-1
+	if s.expected = nil; s.copies.enabled && n > 0 && int(refs[n]-refs[0]) >= minRowSpread*n && t.cache.fits(copiesShare*total*t.f.copyBytes()) {
 		s.expected = refs
 	}
 }

@@ -67,31 +67,39 @@ func (c Clock) Lifetime(mint, maxt int64) Lifetime {
 
 // Window returns the window of a closed range, in ms.
 func (c Clock) Window(mint, maxt int64) Window {
-	return Window{minHigh: uint32(^c.tick(maxt)), minLow: uint32(c.tick(mint))}
+	return Window{high: (1<<16 - uint64(^c.tick(maxt))) * bothLanes, low: (1<<16 - uint64(c.tick(mint))) * bothLanes}
 }
 
-// Window is the time range of a query, as the minimum halves of a Lifetime that overlaps it.
-type Window struct{ minHigh, minLow uint32 }
+// Window is the time range of a query. A Lifetime overlaps it if both its halves carry when these are added.
+type Window struct{ high, low uint64 }
+
+// bothLanes repeats a number in both halves of a word.
+const bothLanes = 1<<32 | 1
 
 // Overlaps reports whether a lifetime has a tick of the window.
-func (w Window) Overlaps(l Lifetime) bool { return w.misses(l) == 0 }
+func (w Window) Overlaps(l Lifetime) bool { return w.overlapBits(uint64(l)) != 0 }
 
-// misses returns 1 or 0. It has no branch, because live and ended series alternate at random.
-func (w Window) misses(l Lifetime) uint32 {
-	return ((uint32(l>>16) - w.minHigh) | (uint32(l&lastTickMask) - w.minLow)) >> 31
+// overlapBits tests two lifetimes at once, and sets bit 0 and bit 32 for those that overlap. It has no
+// branch, because live and ended series alternate at random.
+func (w Window) overlapBits(two uint64) uint64 {
+	const halves = lastTickMask * bothLanes
+	return (two>>16&halves + w.high) & (two&halves + w.low) >> 16 & bothLanes
 }
 
 // AppendLive appends first+i for each lifetimes[i] that overlaps the window.
 func (w Window) AppendLive(dst Set, first uint32, lifetimes []Lifetime) Set {
-	for len(lifetimes) > 0 {
-		n, missed := min(len(lifetimes), 64), ^uint64(0)
-		for i := n - 1; i >= 0; i-- {
-			missed = 2*missed + uint64(w.misses(lifetimes[i]))
+	for ; len(lifetimes) >= 64; first, lifetimes = first+64, lifetimes[64:] {
+		some, live := (*[64]Lifetime)(lifetimes), uint64(0)
+		for i := 31; i >= 0; i-- {
+			live = 2*live + w.overlapBits(uint64(some[i])|uint64(some[i+32])<<32)
 		}
-		dst = dst.appendWord(first, ^missed)
-		first, lifetimes = first+uint32(n), lifetimes[n:]
+		dst = dst.appendWord(first, live)
 	}
-	return dst
+	var live uint64
+	for i, l := range lifetimes {
+		live |= w.overlapBits(uint64(l)) << (i & 63)
+	}
+	return dst.appendWord(first, live)
 }
 
 // Span is the closed time range, in ms, of some samples of the series from FirstRef up to, but not including, EndRef.

@@ -79,11 +79,23 @@ func (p *planner) run(ctx context.Context, matchers []*labels.Matcher) error {
 		p.candidates = p.ix.Own(p.ix.Scope(p.Series))
 	}
 	for i := range terms {
+		if i > 0 && p.fragments(&terms[i]) {
+			if err := p.dropEnded(ctx); err != nil {
+				return err
+			}
+		}
 		if err := p.narrow(ctx, &terms[i]); err != nil || len(p.candidates) == 0 {
 			return err
 		}
 	}
 	return p.finishPatterns(ctx, slices.DeleteFunc(terms, func(t term) bool { return t.pattern == nil }))
+}
+
+// fragments reports whether a term may cut the candidates into many short runs, as code="500" does with a
+// sorted metric. Lifetimes are faster to check before that.
+func (p *planner) fragments(t *term) bool {
+	n := p.candidates.Count()
+	return p.Sorted && n/8 <= t.size && t.size <= n
 }
 
 // terms returns the terms that can reject a series, the most selective first. possible is false if one rejects all.

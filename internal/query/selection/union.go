@@ -29,6 +29,9 @@ func (u *Union) Add(start, end uint32) {
 		u.bits.Add(start-first, end-first)
 		return
 	}
+	if len(u.runs) == cap(u.runs) { // append would copy a long set five times over
+		u.runs = slices.Grow(u.runs, len(u.runs)+4)
+	}
 	u.unsorted = u.unsorted || len(u.runs) > 0 && start < u.runs[len(u.runs)-1].End
 	if u.runs = u.runs.Append(start, end); u.unsorted && len(u.runs) > int(size/bitsPerSortedRun) {
 		u.bits = NewBitmap(size, nil)
