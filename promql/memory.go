@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	memoryplan "github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -73,13 +74,13 @@ func (m *memory) resize(c EngineConfig) {
 	m.admit()
 }
 
-// mostForOne returns the maximum for a single query: what the process has left, but at least a
-// sixteenth of its memory.
+// mostForOne returns the maximum for a single query: what the process has left, but at least the
+// plan's minimum.
 func (m *memory) mostForOne() int64 {
 	if m.beside == nil {
 		return m.process
 	}
-	return max(m.process-m.beside(), m.process/16)
+	return max(m.process-m.beside(), memoryplan.SharesOf(m.process).MinQuery)
 }
 
 // fits reports whether more memory is free.

@@ -14,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/memory"
 )
 
 const about = `A Prometheus-compatible remote-storage server and its tools.
@@ -251,9 +252,9 @@ func (c *serveCommand) run(ctx context.Context, p process) error {
 	limitMemory(cfg.MemoryBytes)
 	fitted := func() (config.Config, error) {
 		cfg, err := load()
-		return cfg.ShareMemory(memoryLimit()), err
+		return cfg.ShareMemory(memory.RuntimeLimit()), err
 	}
-	live := config.NewLive(cfg.ShareMemory(memoryLimit()), fitted)
+	live := config.NewLive(cfg.ShareMemory(memory.RuntimeLimit()), fitted)
 	file, err := os.Stat(c.ConfigFile)
 	live.Watched = err == nil && file.Mode().IsRegular() // a pipe can be read only once
 	return serve(ctx, live, hangups, p)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/memory"
 )
 
 // limitMemory sets Go's memory limit: to the setting, or else to nine tenths of the memory
@@ -23,21 +24,10 @@ func limitMemory(setting config.Bytes) {
 		return
 	}
 	available := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)
-	_, _ = memlimit.Set(memlimit.WithProvider(available), memlimit.WithRatio(0.9)) // serve warns if there is no limit
+	_, _ = memlimit.Set(memlimit.WithProvider(available), memlimit.WithRatio(memory.MachinePart)) // serve warns if there is no limit
 }
 
-// memoryLimit returns Go's memory limit, or math.MaxInt64 if there is none.
-func memoryLimit() int64 { return debug.SetMemoryLimit(-1) } // a negative value only reads it
-
-// collectorPercent returns GOGC for a heap of so many live bytes. Writes hardly allocate, and a
-// large heap is mostly series and samples without pointers, which cost a collection nothing.
-// So it may grow by a half while it is small, and by a fifth when it is large.
-func collectorPercent(live uint64) int {
-	const garbage, least, most = 256 << 20, 20, 50
-	return int(min(max(100*garbage/max(live, 1), least), most))
-}
-
-// paceCollector keeps GOGC at collectorPercent, until ctx ends or stop is called.
+// paceCollector keeps GOGC at memory.GCPercent, until ctx ends or stop is called.
 func paceCollector(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -47,7 +37,7 @@ func paceCollector(ctx context.Context) (stop func()) {
 		defer tick.Stop()
 		for current := 0; ; {
 			metrics.Read(live)
-			if percent := collectorPercent(live[0].Value.Uint64()); percent != current {
+			if percent := memory.GCPercent(live[0].Value.Uint64()); percent != current {
 				current = percent
 				debug.SetGCPercent(percent)
 			}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"os"
 	"runtime"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/node"
 )
 
@@ -27,7 +27,7 @@ func serve(ctx context.Context, settings *config.Live, hangups <-chan os.Signal,
 	if os.Getenv("GOGC") == "" {
 		defer paceCollector(ctx)()
 	}
-	if memoryLimit() == math.MaxInt64 {
+	if memory.RuntimeLimit() == 0 {
 		logger.Warn("memory limit not set: the memory of this machine is unknown")
 	}
 	for {

@@ -1,6 +1,10 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/memory"
+)
 
 // Config has all settings. Default returns the values for a single node with all roles.
 // docs/config.md describes each field.
@@ -9,8 +13,8 @@ type Config struct {
 	DataDir  string
 	// MemoryBytes is the memory that the process may use; 0 means most of what there is.
 	MemoryBytes Bytes
-	// borrowable is set by ShareMemory.
-	borrowable borrowable
+	// lowered is set by ShareMemory.
+	lowered memory.Budgets
 	// doubts has a line for each of Doubts.
 	doubts string
 	// retentionDoubt is the result of RetentionDoubt.

@@ -1,62 +1,42 @@
 package config
 
-// fitted is the part of the process's memory for the budgets that ShareMemory changes. The
-// rest is for garbage and series. If the series take more, queries get less.
-const fitted = 0.75
-
-type borrowable struct{ writes, queries, memcaches Bytes }
-
-// Borrowable returns by how much ShareMemory has lowered the budgets for writes and queries.
-// Writes may use this much more while queries leave it unused, and vice versa.
-func (c *Config) Borrowable() (writes, queries Bytes) {
-	return c.borrowable.writes, c.borrowable.queries
-}
+import "github.com/quorate/quorate/internal/memory"
 
 // MemcachesMayGrow reports whether nobody has chosen limits for the memcaches. Then they
 // grow with the number of series.
 func (c *Config) MemcachesMayGrow() bool {
 	usual := Default().Flush
-	return !c.spelled.memcaches && c.Flush.MaxMemcacheBytes == usual.MaxMemcacheBytes && c.Flush.MaxTotalMemcacheBytes+c.borrowable.memcaches == usual.MaxTotalMemcacheBytes
+	return !c.spelled.memcaches && c.Flush.MaxMemcacheBytes == usual.MaxMemcacheBytes && c.Flush.MaxTotalMemcacheBytes+Bytes(c.lowered.Memcaches) == usual.MaxTotalMemcacheBytes
 }
 
-// ShareMemory lowers the budgets for writes, queries and caches so that together they fit
-// into the memory (bytes) that the process may use. It changes only settings that have
-// their default, and none below what one request or set needs.
-func (c Config) ShareMemory(memory int64) Config {
-	given, usual := c, Default()
-	budgets := []struct {
-		setting *Bytes
-		usual   Bytes
-		least   Bytes
-	}{
-		{&c.Write.MaxInFlightBytes, usual.Write.MaxInFlightBytes, c.Write.MaxDecodedBytes},
-		{&c.Query.MaxMemoryBytes, usual.Query.MaxMemoryBytes, 16 * MiB},
-		{&c.Query.MaxRemoteBytes, usual.Query.MaxRemoteBytes, 16 * MiB},
-		{&c.Query.ResultCacheBytes, usual.Query.ResultCacheBytes, MiB},
-		{&c.Flush.MaxTotalMemcacheBytes, usual.Flush.MaxTotalMemcacheBytes, c.Flush.MaxMemcacheBytes},
-		{&c.Storage.PageCacheBytes, usual.Storage.PageCacheBytes, MiB},
-	}
-	free, wanted := fitted*float64(memory), 0.0
-	for _, b := range budgets {
-		if *b.setting == b.usual {
-			wanted += float64(b.usual)
-		} else {
-			free -= float64(*b.setting)
-		}
-	}
-	if free >= wanted {
-		return c
-	}
-	for _, b := range budgets {
-		if *b.setting == b.usual {
-			part := Bytes(float64(b.usual) * max(free, 0) / wanted)
-			*b.setting = min(max(part/MiB*MiB, b.least), b.usual)
-		}
-	}
-	c.borrowable = borrowable{
-		writes:    given.Write.MaxInFlightBytes - c.Write.MaxInFlightBytes,
-		queries:   given.Query.MaxMemoryBytes - c.Query.MaxMemoryBytes,
-		memcaches: given.Flush.MaxTotalMemcacheBytes - c.Flush.MaxTotalMemcacheBytes,
-	}
+// ShareMemory returns the settings with the budgets that memory.NewPlan gives for a limit (bytes).
+func (c Config) ShareMemory(limit int64) Config {
+	defaults := Default()
+	p := memory.NewPlan(limit, memory.Settings{
+		Budgets: c.budgets(), Defaults: defaults.budgets(), OneWrite: int64(c.Write.MaxDecodedBytes), OneMemcache: int64(c.Flush.MaxMemcacheBytes),
+	})
+	c.Write.MaxInFlightBytes = Bytes(p.Writes)
+	c.Query.MaxMemoryBytes = Bytes(p.Queries)
+	c.Query.MaxRemoteBytes = Bytes(p.RemoteReads)
+	c.Query.ResultCacheBytes = Bytes(p.ResultCache)
+	c.Flush.MaxTotalMemcacheBytes = Bytes(p.Memcaches)
+	c.Storage.PageCacheBytes = Bytes(p.PageCache)
+	c.lowered = p.Lowered
 	return c
+}
+
+// MemoryPlan returns the plan for a limit (bytes) with the budgets as they are, usually after ShareMemory.
+func (c *Config) MemoryPlan(limit int64) *memory.Plan {
+	return &memory.Plan{Shares: memory.SharesOf(limit), Budgets: c.budgets(), Lowered: c.lowered}
+}
+
+func (c *Config) budgets() memory.Budgets {
+	return memory.Budgets{
+		Writes:      int64(c.Write.MaxInFlightBytes),
+		Queries:     int64(c.Query.MaxMemoryBytes),
+		RemoteReads: int64(c.Query.MaxRemoteBytes),
+		ResultCache: int64(c.Query.ResultCacheBytes),
+		Memcaches:   int64(c.Flush.MaxTotalMemcacheBytes),
+		PageCache:   int64(c.Storage.PageCacheBytes),
+	}
 }

@@ -18,7 +18,7 @@ func TestBudgetsFitIntoTheMemory(t *testing.T) {
 	if c.Query.MaxMemoryBytes != 600*MiB || c.Write.MaxInFlightBytes >= 100*MiB || c.Write.MaxInFlightBytes < c.Write.MaxDecodedBytes {
 		t.Errorf("beside 600 MiB for queries, writes have %v", c.Write.MaxInFlightBytes)
 	}
-	if writes, queries := c.Borrowable(); writes != Default().Write.MaxInFlightBytes-c.Write.MaxInFlightBytes || queries != 0 {
+	if writes, queries := Bytes(c.lowered.Writes), c.lowered.Queries; writes != Default().Write.MaxInFlightBytes-c.Write.MaxInFlightBytes || queries != 0 {
 		t.Errorf("writes may borrow %v, and queries %v beyond a setting", writes, queries)
 	}
 	l := newLoader()

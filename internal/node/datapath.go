@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster/writer"
 	"github.com/quorate/quorate/internal/query/resultcache"
 	"github.com/quorate/quorate/internal/query/workers"
-	"github.com/quorate/quorate/internal/tenant/serieslimit"
 )
 
 // dataPath is the only way to the samples: every write, read and deletion goes through it.
@@ -25,18 +24,19 @@ type dataPath struct {
 // newDataPath returns the path over the open replicas.
 func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
 	meta, now, registry := router.ClientMeta{Client: n.meta.Client}, n.options.Now, n.options.Registry
-	d := &dataPath{results: resultcache.New(int64(n.settings.Query.ResultCacheBytes), registry)}
+	plan := memoryPlan(&n.settings)
+	d := &dataPath{results: resultcache.New(plan.ResultCache, registry)}
 	engine := &layer.Engine{Workers: pool, Results: d.results, Logger: n.logger}
 	d.router = router.New(router.Config{
 		Meta: meta, Replicas: n.open, Self: n.member.identity.Node, Peers: n.member.port, Links: n.member.links, Now: now, Registerer: registry,
 	})
 	d.Writer = writer.New(writer.Config{
 		Router: d.router, Meta: meta, Replicas: n.open, Workers: pool, Now: now, Logger: n.logger, Registerer: registry,
-		RouteCacheBytes: serieslimit.RouteShare(memoryLimit(&n.settings)),
+		RouteCacheBytes: plan.Routes,
 	})
 	d.Reader = reader.New(reader.Config{
 		Router: d.router, Meta: meta, Replicas: n.open, Engine: engine, Now: now, Registerer: registry,
-		MaxRemoteBytes: int64(n.settings.Query.MaxRemoteBytes), ListBytes: memoryLimit(&n.settings) / listPart,
+		MaxRemoteBytes: plan.RemoteReads, ListBytes: plan.List,
 	})
 	d.server = remoteread.NewServer(remoteread.Config{Router: d.router, Replicas: n.open, Engine: engine, MaxBytes: d.Reader.MaxRemoteBytes, Registerer: registry})
 	d.deleter = deleter.New(deleter.Config{Router: d.router, Meta: meta, Replicas: n.open, Index: d.Reader, Compact: n.replicas.Compact, Registerer: registry})

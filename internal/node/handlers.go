@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/querylog"
@@ -52,7 +53,7 @@ func (l *liveHandlers) CancelQuery(id string) *querylog.Running {
 	return nil
 }
 
-// gateway builds the handlers over the router, and replaces them when their settings change. Its
+// gateway builds the handlers over the data path, and replaces them when their settings change. Its
 // caller does one of these at a time.
 type gateway struct {
 	settings *config.Config // of the start
@@ -66,12 +67,12 @@ type gateway struct {
 	meter    *usage.Meter
 	vitals   *vitals.Recorder
 
-	shared   *sharedMemory
+	memory   *memory.Ledger
 	handlers *liveHandlers
 	routes   *routeTable
 }
 
-// buildHandlers builds the write handler and the query API over the router and serves them.
+// buildHandlers builds the write handler and the query API over the data path and serves them.
 func (g *gateway) buildHandlers() error {
 	s := g.live.Current()
 	writes, err := remote.NewHandler(g.writeConfig(s), g.withoutEchoes(), liveTenantNames(g.client, g.live))
@@ -82,7 +83,8 @@ func (g *gateway) buildHandlers() error {
 	if err != nil {
 		return fmt.Errorf("query API: %w", err)
 	}
-	g.shared.between(writes.InflightBytes, queries.MemoryBytes)
+	g.memory.Track(memory.Writes, writes.InflightBytes)
+	g.memory.Track(memory.Queries, queries.MemoryBytes)
 	g.serveHandlers(s, writes, queries)
 	return nil
 }
@@ -129,6 +131,7 @@ func tenancyOf(s *config.Config) tenancy.Config {
 }
 
 func (g *gateway) writeConfig(s *config.Config) remote.Config {
+	plan := memoryPlan(s)
 	return remote.Config{
 		Tenancy:      tenancyOf(s),
 		TenantLimits: g.limits.of,
@@ -147,7 +150,7 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		MaxWireBytes:     int64(s.Write.MaxWireBytes),
 		MaxDecodedBytes:  int64(s.Write.MaxDecodedBytes),
 		MaxInflightBytes: int64(s.Write.MaxInFlightBytes),
-		SpareBytes:       g.shared.spareForWrites(s),
+		SpareBytes:       func() int64 { return g.memory.SpareForWrites(plan) },
 		Logger:           g.options.Logger,
 		Registerer:       g.options.Registry,
 		Now:              g.options.Now,
@@ -193,6 +196,7 @@ func translationOf(o *config.OTLP) upstream.OTLPConfig {
 }
 
 func (g *gateway) queryConfig(s *config.Config) promql.Config {
+	plan := memoryPlan(s)
 	return promql.Config{
 		Queryable:    g.data.Reader,
 		Rules:        g.rules.rulesOf,
@@ -215,9 +219,9 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 			Timeout:            s.Query.Timeout,
 			MaxSamples:         s.Query.MaxSamples,
 			MaxMemoryBytes:     int(s.Query.MaxMemoryBytes),
-			SpareBytes:         g.shared.spareForQueries(s),
-			BesideBytes:        g.shared.besideQueries(s),
-			ProcessMemoryBytes: memoryLimit(g.settings),
+			SpareBytes:         func() int64 { return g.memory.SpareForQueries(plan) },
+			BesideBytes:        func() int64 { return g.memory.BesideQueries(plan) },
+			ProcessMemoryBytes: plan.Limit,
 			Lookback:           s.Query.Lookback,
 			Concurrency:        s.Query.Concurrency,
 			Processors:         g.options.Processors,

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
@@ -84,6 +85,7 @@ type Node struct {
 	archive    *archiver
 	replicas   *lifecycle.Manager
 	data       *dataPath
+	memory     memory.Ledger
 	pairs      *hatracker.Elections
 	vitals     *vitals.Recorder
 	costs      *usage.Collector
@@ -209,6 +211,7 @@ func (n *Node) openParts(ctx, background context.Context) (err error) {
 		return err
 	}
 	n.series.Serve(n.data.Writer.RouteCacheBytes)
+	n.trackStorage()
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
 	if err := instruments.Register(n.options.Registry, n.costs, n.series, pool.Collector()); err != nil {
@@ -230,7 +233,7 @@ func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error)
 	var keeper *serieslimit.Keeper
 	keeper, n.series = seriesnode.New(seriesnode.Config{
 		Self: n.member.identity.Node, Meta: n.meta, Port: n.member.port, Replicas: n.open, Limits: n.limits.of,
-		MemoryBytes: memoryLimit(&n.settings), Now: n.options.Now, Logger: n.logger,
+		MemoryBytes: memoryPlan(&n.settings).Limit, Now: n.options.Now, Logger: n.logger,
 	})
 	archive := &archiver{settings: &n.settings, options: n.options, meta: n.meta}
 	if err := archive.openMount(ctx, n.member.identity.Cluster, n.disk); err != nil {
@@ -265,10 +268,10 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 
 // newLifecycle returns the manager that opens, seals and drops this node's replicas.
 func (n *Node) newLifecycle(keeper *serieslimit.Keeper, pool *workers.Pool) (*lifecycle.Manager, error) {
-	s := n.settings
+	s, plan := n.settings, memoryPlan(&n.settings)
 	var spare func() int64 // nil if the limits of the memcaches were chosen
 	if s.MemcachesMayGrow() {
-		spare = n.series.Spare
+		spare = func() int64 { return n.memory.SpareForMemcaches(plan) }
 	}
 	return lifecycle.New(lifecycle.Config{
 		DataDir:  s.DataDir,
@@ -292,8 +295,8 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper, pool *workers.Pool) (*li
 			Age:                s.Flush.MaxAge,
 			ShutdownTimeout:    s.Flush.ShutdownTimeout,
 		},
-		SealBytes:      serieslimit.SealShare(memoryLimit(&n.settings)),
-		LargeSorts:     largeSorts(&s),
+		SealBytes:      plan.SmallSeals,
+		LargeSorts:     plan.LargeSorts,
 		PageCacheBytes: int64(s.Storage.PageCacheBytes),
 		Trash:          trash.Limits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
 		Space: space.Limits{
@@ -335,7 +338,7 @@ func (n *Node) serve() error {
 	g := &gateway{
 		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, data: n.data,
 		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, vitals: n.vitals,
-		shared: &sharedMemory{open: n.open, replicas: n.replicas, series: n.series}, handlers: n.handlers, routes: routes,
+		memory: &n.memory, handlers: n.handlers, routes: routes,
 	}
 	if err := n.reloader.openGateway(g, n.listeners.access.File()); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/tenant/serieslimit"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
@@ -62,7 +62,7 @@ func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 		}
 	}
 	groups := fill(n, "", 0, now)
-	if share := serieslimit.SeriesShare(int64(small)); int64(groups)*500_000 < share/8 {
+	if share := memory.SharesOf(int64(small)).Series; int64(groups)*500_000 < share/8 {
 		t.Errorf("%d kB of labels were admitted, of a share of %d kB", groups*500, share/1000)
 	}
 
@@ -87,7 +87,7 @@ func TestProtocol38AnOldDayThatExceedsTheMemoryIsImportedInSeveralSeals(t *testi
 	s.MemoryBytes = 64 * config.MiB
 	n := startNode(t, s)
 	day := testserver.Now().Add(-72 * time.Hour)
-	groups, waited := int(serieslimit.SeriesShare(int64(s.MemoryBytes))/500_000)+1, false
+	groups, waited := int(memory.SharesOf(int64(s.MemoryBytes)).Series/500_000)+1, false
 	for group := range groups {
 		status, text := testserver.Retry(t, "an import", func() (int, string) {
 			status, text := n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(urls(group, day)))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/memory"
 )
 
 // Cluster is what Memory needs to know about the nodes. Its methods are safe for concurrent
@@ -96,7 +97,7 @@ func NewMemory(self quorate.NodeID, cluster Cluster) *Memory {
 }
 
 // Need returns the memory that the series of this node need at their peak. New series are
-// rejected from SeriesShare on.
+// rejected from their share on.
 func (m *Memory) Need() int64 {
 	local := m.cluster.Usage()
 	p := m.planLocked(m.self, local, local, nil) // it reads nothing of m for this node
@@ -143,7 +144,7 @@ func (m *Memory) reject(excess []int, age Age, short *shortage) Admission {
 		}
 	}
 	largest := m.cluster.Largest(short.node)
-	if age == Old && len(sets) > 0 && room >= SeriesShare(short.plan.limit)/leastRoomPart {
+	if age == Old && len(sets) > 0 && room >= memory.SharesOf(short.plan.limit).Series/leastRoomPart {
 		return Admission{Excess: excess, MemoryComes: true, NoMemory: fmt.Sprintf(
 			"node %s has no memory for new series until sets with late or imported samples are sealed; split a request whose series alone need more than %d MiB; %s",
 			short.node.Name, room/2>>20, largest)}
@@ -190,12 +191,12 @@ func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.Node
 			continue
 		}
 		p := m.planLocked(node, usage, local, m.writing)
-		need, share := p.needFor(age), SeriesShare(usage.Limit)
+		need, share := p.needFor(age), memory.SharesOf(usage.Limit).Series
 		if age == Old && need+2*bytes < share/2 {
 			m.credits[node] = credit{share / askAfterPart, time.Now().Add(creditLasts)}
 		}
 		if carried {
-			need, share = p.held(), ceiling(usage.Limit)
+			need, share = p.held(), memory.SharesOf(usage.Limit).CarriedSeries
 		}
 		if need >= share {
 			return nil, &shortage{node, need, share, p}
@@ -270,7 +271,7 @@ func (m *Memory) ask(ctx context.Context, node quorate.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	o := m.otherLocked(node)
-	spent := !o.silent && o.usage.Limit > 0 && o.admitted > SeriesShare(o.usage.Limit)/askAfterPart
+	spent := !o.silent && o.usage.Limit > 0 && o.admitted > memory.SharesOf(o.usage.Limit).Series/askAfterPart
 	if m.closed || o.answered != nil || !spent && time.Since(o.asked) < usageLasts {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/memory"
 )
 
 // pair is a leader without a limit and a follower with 1 GiB. Both have set 1.
@@ -74,7 +75,7 @@ func (emptyShard) Unknown(_ quorate.TenantID, definitions [][]byte) (unknown []i
 }
 
 func TestProtocol38AFollowerCountsWhileItIsBehindOrDown(t *testing.T) {
-	half := SeriesShare(1<<30) / 2
+	half := memory.SharesOf(1<<30).Series / 2
 	synctest.Test(t, func(t *testing.T) {
 		p := new(pair)
 		m := NewMemory(quorate.NodeID{Name: "leader"}, p)
@@ -90,7 +91,7 @@ func TestProtocol38AFollowerCountsWhileItIsBehindOrDown(t *testing.T) {
 			{index: half - 1, series: "new"},
 			{index: half, down: true, series: "new"},
 			{index: half, down: true, series: "yesterday", written: true, fit: true},
-			{index: ceiling(1 << 30), down: true, series: "yesterday"},
+			{index: memory.SharesOf(1 << 30).CarriedSeries, down: true, series: "yesterday"},
 			{index: 0, down: true, series: "new", fit: true},
 		} {
 			p.set(step.index, step.down)
@@ -125,7 +126,7 @@ func (*importing) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, Age) {
 func (n *importing) Seal(_ context.Context, sets []quorate.ReplicaSetID) { n.sealed <- sets }
 
 func TestProtocol38OldSetsLeaveRoomForThePresentAndAreSealedToMakeRoom(t *testing.T) {
-	percent := SeriesShare(1<<30) / 100
+	percent := memory.SharesOf(1<<30).Series / 100
 	for name, c := range map[string]struct {
 		index []int64 // of the sets from 1 on, in percent of the share
 		to    quorate.ReplicaSetID
@@ -159,7 +160,7 @@ func TestProtocol38OldSetsLeaveRoomForThePresentAndAreSealedToMakeRoom(t *testin
 }
 
 func TestACreditEndsWithItsBytesOrItsTime(t *testing.T) {
-	share := SeriesShare(1 << 30)
+	share := memory.SharesOf(1 << 30).Series
 	for name, c := range map[string]struct {
 		index, bytes int64 // the node's series at the last plan; the batch after the node has filled up
 		later        time.Duration

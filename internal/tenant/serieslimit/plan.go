@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/memory"
 )
 
 // Usage is the memory of the series on one node.
 type Usage struct {
 	// Limit is the memory that the node's process may use, in bytes. 0 means no limit.
 	Limit int64
-	// RouteBytes is the memory of the router's caches.
+	// RouteBytes is the memory of the route caches.
 	RouteBytes int64
 	// Sets are the node's open replicas.
 	Sets map[quorate.ReplicaSetID]Footprint
@@ -35,32 +36,8 @@ func (u Usage) Held() int64 {
 	return held
 }
 
-const (
-	// baseBytes is the memory of a node without series and requests.
-	baseBytes = 32 << 20
-	// routeBytes is the mean memory of a series in a route cache.
-	routeBytes = 80
-)
-
-// usable returns the part of a limit that an idle node leaves.
-func usable(limit int64) int64 { return max(limit-baseBytes, limit/4) }
-
-// SeriesShare returns the part of a node's memory limit up to which new series are admitted.
-// The series take all of it only around the end of a bucket. The rest is for unflushed
-// samples, requests, caches and garbage.
-func SeriesShare(limit int64) int64 { return usable(limit) / 5 * 3 }
-
-// ceiling is SeriesShare for series that the bucket before has. Their memory is reserved, so
-// only a node that had more than its share before reaches the ceiling.
-func ceiling(limit int64) int64 { return usable(limit) / 20 * 17 }
-
-// RouteShare returns the part of a node's memory limit that the route caches may take.
-// SeriesShare includes it.
-func RouteShare(limit int64) int64 { return limit / 5 }
-
-// SealShare returns the part of a node's memory limit that small seals may take together. A
-// larger seal must run alone: SeriesShare includes only one.
-func SealShare(limit int64) int64 { return limit / 32 }
+// routeBytes is the mean memory of a series in a route cache.
+const routeBytes = 80
 
 // Age tells how the time of a set relates to the present.
 type Age uint8
@@ -121,7 +98,7 @@ func (p *plan) held() int64 {
 // are open, both have all current series, a set is being sealed, and writes of all series
 // arrive at this node.
 func (p *plan) need() int64 {
-	routes := max(p.routes, min(p.series*routeBytes, RouteShare(p.limit)))
+	routes := max(p.routes, min(p.series*routeBytes, memory.SharesOf(p.limit).Routes))
 	return p.index[Old] + p.index[Current] + max(p.index[Current], p.index[Adjacent]) + routes + slices.Max(p.seal[:])
 }
 
@@ -138,7 +115,7 @@ func (p *plan) needFor(age Age) int64 {
 func (p *plan) roomWithoutOld() int64 {
 	without := *p
 	without.index[Old], without.seal[Old] = 0, 0
-	return SeriesShare(p.limit) - without.need()
+	return memory.SharesOf(p.limit).Series - without.need()
 }
 
 // toSeal returns the largest old sets, which have half of the memory of all.

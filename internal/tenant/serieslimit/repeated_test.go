@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/memory"
 )
 
 func TestASeriesThatABatchRepeatsCountsOnce(t *testing.T) {
@@ -37,7 +38,7 @@ func manyDefinitions(series int) (definitions [][]byte) {
 
 func TestRepeatsUnderWayTakeNoMemoryFromOtherWrites(t *testing.T) {
 	for series, fits := range map[int]bool{26: true, 20_000: false} {
-		node := &importing{sets: map[quorate.ReplicaSetID]Footprint{1: {IndexBytes: SeriesShare(1<<30)/2 - 2<<20}}}
+		node := &importing{sets: map[quorate.ReplicaSetID]Footprint{1: {IndexBytes: memory.SharesOf(1<<30).Series/2 - 2<<20}}}
 		m := NewMemory(quorate.NodeID{Name: "leader"}, node)
 		underWay, err := m.admit(t.Context(), 1, emptyShard{}, tenant, manyDefinitions(series))
 		require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
@@ -44,7 +45,7 @@ type largestTenant struct {
 }
 
 // Serve answers other nodes from now on. It must be called before any other method. routeBytes
-// returns the size of the router's caches.
+// returns the size of the route caches.
 func (s *Memory) Serve(routeBytes func() int64) {
 	s.routeBytes = routeBytes
 	s.config.Port.Handle(methodMemory, nodeproto.Answer(s.answer))
@@ -54,14 +55,8 @@ func (s *Memory) Serve(routeBytes func() int64) {
 // Run follows the memory of the other nodes until the context ends.
 func (s *Memory) Run(ctx context.Context) { s.gate.Run(ctx) }
 
-// Spare returns what the memcaches may use beyond their budget. It is half of the share that the
-// series leave free.
-func (s *Memory) Spare() int64 {
-	if s.config.MemoryBytes == 0 {
-		return math.MaxInt64
-	}
-	return max(serieslimit.SeriesShare(s.config.MemoryBytes)-s.gate.Need(), 0) / 2
-}
+// Need returns the memory that the series of this node need at their peak.
+func (s *Memory) Need() int64 { return s.gate.Need() }
 
 // Usage returns the memory of the series on this node.
 func (s *Memory) Usage() serieslimit.Usage {
@@ -181,7 +176,7 @@ func (s *Memory) Report() problems.SeriesMemory {
 		return problems.SeriesMemory{}
 	}
 	largest := s.largestOn(s.config.Self)
-	r := problems.SeriesMemory{Need: s.gate.Need(), Share: serieslimit.SeriesShare(s.config.MemoryBytes), LargestSeries: largest.series}
+	r := problems.SeriesMemory{Need: s.gate.Need(), Share: memory.SharesOf(s.config.MemoryBytes).Series, LargestSeries: largest.series}
 	if largest.series > 0 {
 		r.Largest = s.nameOf(largest.id)
 	}
@@ -210,7 +205,7 @@ func (s *Memory) Collect(to chan<- prometheus.Metric) {
 	to <- instruments.Constant(seriesNeedBytes, prometheus.GaugeValue, float64(s.gate.Need()))
 	share := math.Inf(1)
 	if s.config.MemoryBytes > 0 {
-		share = float64(serieslimit.SeriesShare(s.config.MemoryBytes))
+		share = float64(memory.SharesOf(s.config.MemoryBytes).Series)
 	}
 	to <- instruments.Constant(seriesShareBytes, prometheus.GaugeValue, share)
 }

@@ -1,5 +1,5 @@
 // Package seriesnode connects serieslimit to the replicas of a node, its map and the other nodes.
-// It is a package of its own because the router imports serieslimit.
+// It is a package of its own because package replicas imports serieslimit.
 package seriesnode
 
 import (

@@ -1,0 +1,70 @@
+package memory
+
+import (
+	"math"
+	"sync/atomic"
+)
+
+// User is an entry of a Ledger.
+type User int
+
+// The users whose memory changes what others may have.
+const (
+	Writes     User = iota // requests in progress
+	Queries                // their reservations
+	Memcaches              // unflushed samples
+	Series                 // indexes and route caches, also indexes that only queries still hold
+	SeriesPeak             // what the series will need at the end of the bucket
+	users
+)
+
+// Ledger knows what each user holds. The users count that themselves, and the Ledger asks them, so it
+// adds no work to a write. It is safe for concurrent use. The zero value is ready.
+type Ledger struct {
+	meters [users]atomic.Pointer[func() int64]
+}
+
+// Track sets the function that returns what a user holds. Until then, the user holds nothing.
+func (l *Ledger) Track(u User, held func() int64) { l.meters[u].Store(&held) }
+
+func (l *Ledger) held(u User) int64 {
+	if meter := l.meters[u].Load(); meter != nil {
+		return (*meter)()
+	}
+	return 0
+}
+
+// SpareForWrites returns what writes may use beyond their budget. They always have the whole budget,
+// also while queries have borrowed from it, because a single query may reserve more than all budgets.
+func (l *Ledger) SpareForWrites(p *Plan) int64 {
+	if p.Lowered.Writes == 0 {
+		return 0
+	}
+	return min(max(p.Queries-l.held(Queries), 0), p.Lowered.Writes)
+}
+
+// SpareForQueries returns what queries may use beyond their budget. It is negative while writes have
+// borrowed. Queries get only half of what writes leave unused, so that writes find memory at once.
+func (l *Ledger) SpareForQueries(p *Plan) int64 {
+	if p.Lowered.Queries == 0 {
+		return 0
+	}
+	unused := p.Writes - l.held(Writes)
+	return min(unused, unused/2, p.Lowered.Queries)
+}
+
+// SpareForMemcaches returns what the memcaches may use beyond their budget: half of the share that the
+// series leave free.
+func (l *Ledger) SpareForMemcaches(p *Plan) int64 {
+	if p.Limit == 0 {
+		return math.MaxInt64
+	}
+	return max(p.Series-l.held(SeriesPeak), 0) / 2
+}
+
+// BesideQueries returns the memory that no query can have. Writes rarely use all of their budget, so
+// half of it counts. The series count one and a half times: sorts, seals, lists and the rows that views
+// keep all grow with them, and reserve nothing.
+func (l *Ledger) BesideQueries(p *Plan) int64 {
+	return p.PageCache + p.ResultCache + p.Writes/2 + max(l.held(Memcaches), p.Memcaches) + l.held(Series)*3/2
+}

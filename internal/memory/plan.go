@@ -1,0 +1,104 @@
+package memory
+
+const (
+	mib = 1 << 20
+	gib = 1 << 30
+
+	// idleBytes is the memory of a node without series and requests.
+	idleBytes = 32 * mib
+	// budgetsPart is the part of the limit that all Budgets must fit into.
+	budgetsPart = 0.75
+)
+
+// Plan says how much memory each user of a node may take.
+type Plan struct {
+	Shares
+	Budgets
+	// Lowered is by how much each budget is below its setting, so that all fit. Writes and queries may
+	// borrow that much from each other.
+	Lowered Budgets
+}
+
+// Shares depend only on the limit, so a node can compute those of another. Without a limit, all are 0.
+type Shares struct {
+	// Limit is the memory that the process may use.
+	Limit int64
+	// Series is the need of the series from which on new ones are rejected (PROTOCOL 38).
+	Series int64
+	// CarriedSeries replaces Series for those that the previous bucket has. Their memory is reserved,
+	// so only a node that was over its share before reaches it.
+	CarriedSeries int64
+	// Routes bounds the route caches. It is a part of Series.
+	Routes int64
+	// SmallSeals is what seals may take together. A larger seal runs alone, and is a part of Series.
+	SmallSeals int64
+	// List is what a list of series may take to remember those that it has sent.
+	List int64
+	// MinQuery is what a single query may take, however little the other users leave.
+	MinQuery int64
+	// LargeSorts is how many selections of many series are sorted at a time.
+	LargeSorts int
+}
+
+// SharesOf returns the shares of a limit. 0 means no limit.
+func SharesOf(limit int64) Shares {
+	usable := max(limit-idleBytes, limit/4)
+	return Shares{
+		Limit:         limit,
+		Series:        usable / 5 * 3,
+		CarriedSeries: usable / 20 * 17,
+		Routes:        limit / 5,
+		SmallSeals:    limit / 32,
+		List:          limit / 32,
+		MinQuery:      limit / 16,
+		LargeSorts:    int((uint64(limit) + gib - 1) / gib),
+	}
+}
+
+// Budgets are the sizes that have a setting.
+type Budgets struct {
+	Writes      int64 // write.max_in_flight_bytes
+	Queries     int64 // query.max_memory_bytes
+	RemoteReads int64 // query.max_remote_bytes
+	ResultCache int64 // query.result_cache_bytes
+	Memcaches   int64 // flush.max_total_memcache_bytes
+	PageCache   int64 // storage.page_cache_bytes
+}
+
+func (b *Budgets) fields() []*int64 {
+	return []*int64{&b.Writes, &b.Queries, &b.RemoteReads, &b.ResultCache, &b.Memcaches, &b.PageCache}
+}
+
+// Settings are what the configuration says about memory.
+type Settings struct {
+	Budgets, Defaults Budgets
+	// OneWrite and OneMemcache are the maximum of a single request, and of a single set.
+	OneWrite, OneMemcache int64
+}
+
+// NewPlan returns the plan for a limit; 0 means no limit. If the budgets do not fit, it lowers those
+// that have their default, all by the same factor, but none below what one request or set needs.
+func NewPlan(limit int64, s Settings) Plan {
+	p := Plan{Shares: SharesOf(limit), Budgets: s.Budgets}
+	floor := Budgets{Writes: s.OneWrite, Queries: 16 * mib, RemoteReads: 16 * mib, ResultCache: mib, Memcaches: s.OneMemcache, PageCache: mib}
+	budgets, defaults, floors, lowered := p.Budgets.fields(), s.Defaults.fields(), floor.fields(), p.Lowered.fields()
+	free, wanted := budgetsPart*float64(limit), 0.0
+	for i, b := range budgets {
+		if *b == *defaults[i] {
+			wanted += float64(*b)
+		} else {
+			free -= float64(*b)
+		}
+	}
+	if limit == 0 || free >= wanted {
+		return p
+	}
+	for i, b := range budgets {
+		if *b == *defaults[i] {
+			part := int64(float64(*b) * max(free, 0) / wanted)
+			*b = min(max(part/mib*mib, *floors[i]), *b)
+			*lowered[i] = *defaults[i] - *b
+		}
+	}
+	return p
+}

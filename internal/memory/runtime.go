@@ -1,0 +1,25 @@
+package memory
+
+import (
+	"math"
+	"runtime/debug"
+)
+
+// RuntimeLimit returns Go's memory limit, or 0 if there is none.
+func RuntimeLimit() int64 {
+	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 { // a negative value only reads it
+		return limit
+	}
+	return 0
+}
+
+// MachinePart is the default limit, as a part of the memory of the machine or container.
+const MachinePart = 0.9
+
+// GCPercent returns GOGC for a heap of so many live bytes. Writes hardly allocate, and a
+// large heap is mostly series and samples without pointers, which cost a collection nothing.
+// So it may grow by a half while it is small, and by a fifth when it is large.
+func GCPercent(live uint64) int {
+	const garbage, minPercent, maxPercent = 256 << 20, 20, 50
+	return int(min(max(100*garbage/max(live, 1), minPercent), maxPercent))
+}
