@@ -53,13 +53,13 @@ func (l *Ledger) SpareForQueries(p *Plan) int64 {
 	return min(unused, unused/2, p.Lowered.Queries)
 }
 
-// SpareForMemcaches returns what the memcaches may use beyond their budget: half of the share that the
-// series leave free.
+// SpareForMemcaches returns what the memcaches may use beyond their budget: half of what the series leave
+// of their share and of the unassigned memory. The other half is for samples that arrive during a flush.
 func (l *Ledger) SpareForMemcaches(p *Plan) int64 {
 	if p.Limit == 0 {
 		return math.MaxInt64
 	}
-	return max(p.Series-l.held(SeriesPeak), 0) / 2
+	return max(p.Series+p.unassigned()-l.held(SeriesPeak), 0) / 2
 }
 
 // BesideQueries returns the memory that no query can have. Writes rarely use all of their budget, so

@@ -127,3 +127,10 @@ func TestALargeHeapGrowsByASmallerPart(t *testing.T) {
 		require.Equal(t, want, memory.GCPercent(live), "%d bytes", live)
 	}
 }
+
+// With less than 100 bytes a series, the memcaches would be flushed at every scrape.
+func TestALargeNodeHasMemcachesBesideAFullShareOfSeries(t *testing.T) {
+	small, large := defaultPlan(4*gib), defaultPlan(64*gib)
+	require.Zero(t, full(small).SpareForMemcaches(small))
+	require.Greater(t, full(large).SpareForMemcaches(large), int64(100*60_000_000))
+}

@@ -16,10 +16,13 @@ func RuntimeLimit() int64 {
 // MachinePart is the default limit, as a part of the memory of the machine or container.
 const MachinePart = 0.9
 
+// The bounds of GCPercent.
+const minGCPercent, maxGCPercent = 20, 50
+
 // GCPercent returns GOGC for a heap of so many live bytes. Writes hardly allocate, and a
 // large heap is mostly series and samples without pointers, which cost a collection nothing.
 // So it may grow by a half while it is small, and by a fifth when it is large.
 func GCPercent(live uint64) int {
-	const garbage, minPercent, maxPercent = 256 << 20, 20, 50
-	return int(min(max(100*garbage/max(live, 1), minPercent), maxPercent))
+	const garbage = 256 * mib
+	return int(min(max(100*garbage/max(live, 1), minGCPercent), maxGCPercent))
 }

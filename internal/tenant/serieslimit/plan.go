@@ -37,7 +37,7 @@ func (u Usage) Held() int64 {
 }
 
 // routeBytes is the mean memory of a series in a route cache.
-const routeBytes = 80
+const routeBytes = 50
 
 // Age tells how the time of a set relates to the present.
 type Age uint8
