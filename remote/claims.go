@@ -82,7 +82,7 @@ func (s *screen) gather(horizon int64) {
 	var at int32
 	mask, info := exampleMask(len(s.Series)), -1
 	for i := range s.Series {
-		f := s.handler.facts.of(s.request, i, s.rules)
+		f := s.factOf(i)
 		isExample := f.traits.Up || s.Series[i].Key.Lo&mask == 0
 		switch {
 		case f.dropped:

@@ -68,6 +68,9 @@ type Config struct {
 	// SpareBytes returns by how much the memory for requests is now above MaxInflightBytes.
 	// nil means that it is constant.
 	SpareBytes func() int64
+	// CacheBytes is roughly the maximum memory for remembering stored metadata, and what tenants'
+	// rules say about series; 0 means 128 MiB. WithConfig does not change it.
+	CacheBytes int64
 	// MaxConcurrent is the maximum number of requests that are parsed and appended at
 	// the same time; 0 means 512. Further requests get a 503.
 	MaxConcurrent int
@@ -129,6 +132,7 @@ func (c Config) Validate() error {
 		{"MaxRows", int64(c.MaxRows)},
 		{"MaxHistogramBytes", int64(c.MaxHistogramBytes)},
 		{"MaxInflightBytes", c.MaxInflightBytes},
+		{"CacheBytes", c.CacheBytes},
 		{"MaxConcurrent", int64(c.MaxConcurrent)},
 		{"BodyTimeout", int64(c.BodyTimeout)},
 		{"AppendTimeout", int64(c.AppendTimeout)},
@@ -154,6 +158,7 @@ func (c Config) withDefaults() Config {
 	c.MaxRows = cmp.Or(c.MaxRows, 2<<20)
 	c.MaxHistogramBytes = cmp.Or(c.MaxHistogramBytes, 256<<10)
 	c.MaxInflightBytes = cmp.Or(c.MaxInflightBytes, 512<<20)
+	c.CacheBytes = cmp.Or(c.CacheBytes, 128<<20)
 	c.MaxConcurrent = cmp.Or(c.MaxConcurrent, 512)
 	c.BodyTimeout = cmp.Or(c.BodyTimeout, 30*time.Second)
 	c.AppendTimeout = cmp.Or(c.AppendTimeout, 25*time.Second)

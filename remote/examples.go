@@ -40,7 +40,7 @@ func (s *screen) checkResource(info int) {
 			i += step
 		}
 		if 0 <= i && i < len(s.Series) && s.claims.of[i] == unclaimed && s.sameTarget(i, info) {
-			s.addExample(haclaim.Example{Series: i, Traits: s.handler.facts.of(s.request, i, s.rules).traits, InfoClaimed: true})
+			s.addExample(haclaim.Example{Series: i, Traits: s.factOf(i).traits, InfoClaimed: true})
 			return
 		}
 	}

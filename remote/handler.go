@@ -87,12 +87,15 @@ func NewHandler(config Config, appender Appender, tenants Tenants) (*Handler, er
 	}
 	h := &Handler{
 		appender: appender, tenants: tenants,
-		hasher: newHasher(), metadata: newMetadataCache(metadataPeriod, metadataEntries),
-		rates: config.Rates, facts: new(seriesFacts),
-		bytes: budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
+		hasher: newHasher(),
+		rates:  config.Rates,
+		bytes:  budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
 		parsing: fairqueue.NewQueue(2 * runtime.GOMAXPROCS(0)),
 	}
 	h.configure(config)
+	forMetadata := h.config.CacheBytes / 8
+	h.metadata = newMetadataCache(metadataPeriod, max(int(forMetadata/metadataEntryBytes), minMetadataEntries))
+	h.facts = newSeriesFacts(h.config.CacheBytes - forMetadata)
 	if h.rates == nil {
 		h.rates = limits.NewRates(h.config.Now)
 	}

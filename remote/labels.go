@@ -55,7 +55,7 @@ func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
 	}
 	if q.options != nil && q.options.LabelRules != 0 {
 		var keep bool
-		if pairs, keep = q.changeLabels(pairs); !keep {
+		if pairs, keep = q.changeLabels(pairs, m); !keep {
 			return dst, errRelabelled
 		}
 	}

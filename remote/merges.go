@@ -53,9 +53,7 @@ func (w *mergeWatch) see(q *request, i int, canonical []byte) {
 	if first > last || err != nil {
 		return
 	}
-	if _, isPair := serverOf(source, &q.options.Pairs); isPair { // the two servers are one source
-		source = slices.DeleteFunc(source, func(p labelPair) bool { return string(p.name) == q.options.Pairs.ReplicaLabel })
-	}
+	source = q.withoutReplica(source) // the two servers of a pair are one source
 	target := scratch[1][:0]
 	for it := wire.IterLabels(canonical); it.Next(); {
 		target = append(target, labelPair{it.Name(), it.Value()})

@@ -245,8 +245,10 @@ type metadataCache struct {
 }
 
 const (
-	metadataPeriod  = 30 * time.Minute
-	metadataEntries = 64 << 10
+	metadataPeriod     = 30 * time.Minute
+	minMetadataEntries = 64 << 10
+	// metadataEntryBytes is the memory of an entry in each of the two generations together.
+	metadataEntryBytes = 48
 )
 
 func newMetadataCache(period time.Duration, entries int) *metadataCache {

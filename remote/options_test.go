@@ -18,7 +18,7 @@ import (
 
 // withOptions returns a Config with a clock at 1000 s and a tenant with these limits, given
 // as name and YAML in turns.
-func withOptions(t *testing.T, pairs ...string) Config {
+func withOptions(t testing.TB, pairs ...string) Config {
 	t.Helper()
 	var list []limits.Override
 	for i := 0; i < len(pairs); i += 2 {
@@ -250,7 +250,7 @@ func TestFewServersOfPairsAreRemembered(t *testing.T) {
 	require.Len(t, h.facts.servers.all, 10)
 	facts := 0
 	for i := range h.facts.tables {
-		facts += len(h.facts.tables[i].known) + len(h.facts.tables[i].before)
+		facts += len(h.facts.tables[i].known)
 	}
 	require.Equal(t, 10, facts)
 }

@@ -109,7 +109,11 @@ type request struct {
 }
 
 // span is a range of a request's body.
-type span struct{ start, end uint32 }
+type span struct {
+	start, end uint32
+	// unchanged means that relabelling is known to leave the series as it is.
+	unchanged bool
+}
 
 // symbol is one entry of an RW 2.0 request's symbol table.
 type symbol struct {

@@ -33,8 +33,8 @@ func (h *Handler) screen(ctx context.Context, tenant quorate.TenantID, q *reques
 	if q.options == nil || !q.options.ConcernSamples() {
 		return wire.WriteResult{}, nil
 	}
-	s := screen{handler: h, ctx: ctx, tenant: tenant, request: q, rules: q.labelRules()}
 	now := h.config.Now()
+	s := screen{handler: h, ctx: ctx, tenant: tenant, request: q, rules: q.labelRules(), now: now}
 	if d := time.Duration(q.options.PastBound); d > 0 {
 		s.oldest = now.Add(-d).UnixMilli()
 	}
@@ -58,6 +58,7 @@ type screen struct {
 	ctx     context.Context //nolint:containedctx // it lives for one call
 	tenant  quorate.TenantID
 	rules   uint64 // the request's labelRules
+	now     time.Time
 	// oldest and newest bound the times of samples (ms); 0 means no bound.
 	oldest, newest int64
 
@@ -132,7 +133,7 @@ func (s *screen) begin(i int) {
 	s.at, s.dropped, s.verdict = i, false, nil
 	switch {
 	case !s.options.Pairs.Enabled:
-		s.dropped = len(s.options.Relabel) > 0 && s.handler.facts.of(s.request, i, s.rules).dropped
+		s.dropped = len(s.options.Relabel) > 0 && s.factOf(i).dropped
 	case s.claims.of[i] >= 0:
 		s.verdict = &s.claims.Claims[s.claims.of[i]].Verdict
 	default:

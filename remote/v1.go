@@ -40,7 +40,7 @@ func (q *request) parseV1() error {
 			return errMalformed
 		}
 		end := q.next + n
-		m := span{uint32(end - len(f.bytes)), uint32(end)}
+		m := span{start: uint32(end - len(f.bytes)), end: uint32(end)}
 		var err error
 		switch f.number {
 		case v1RequestSeries, v1RequestMetadata:

@@ -49,7 +49,7 @@ func (q *request) parseV2() error {
 			if f.wire != wireBytes {
 				return errMalformed
 			}
-			if err := q.addSeriesV2(span{uint32(end - len(f.bytes)), uint32(end)}); err != nil {
+			if err := q.addSeriesV2(span{start: uint32(end - len(f.bytes)), end: uint32(end)}); err != nil {
 				return err
 			}
 		}

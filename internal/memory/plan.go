@@ -32,6 +32,8 @@ type Shares struct {
 	Routes int64
 	// SmallSeals is what seals may take together. A larger seal runs alone, and is a part of Series.
 	SmallSeals int64
+	// WriteCaches bounds what the write handler remembers of series and metadata, to skip work.
+	WriteCaches int64
 	// List is what a list of series may take to remember those that it has sent.
 	List int64
 	// MinQuery is what a single query may take, however little the other users leave.
@@ -49,6 +51,7 @@ func SharesOf(limit int64) Shares {
 		CarriedSeries: usable / 20 * 17,
 		Routes:        limit / 5,
 		SmallSeals:    limit / 32,
+		WriteCaches:   limit / 32,
 		List:          limit / 32,
 		MinQuery:      limit / 16,
 		LargeSorts:    int((uint64(limit) + gib - 1) / gib),

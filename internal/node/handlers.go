@@ -151,6 +151,7 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		MaxDecodedBytes:  int64(s.Write.MaxDecodedBytes),
 		MaxInflightBytes: int64(s.Write.MaxInFlightBytes),
 		SpareBytes:       func() int64 { return g.memory.SpareForWrites(plan) },
+		CacheBytes:       plan.WriteCaches,
 		Logger:           g.options.Logger,
 		Registerer:       g.options.Registry,
 		Now:              g.options.Now,
