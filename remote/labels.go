@@ -27,7 +27,7 @@ func (q *request) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 		return dst, errNoBudget
 	}
 	if q.merges != nil {
-		q.merges.see(q, i, out[len(dst):])
+		q.merges.see(q, i, out[len(dst):], false)
 	}
 	return out, nil
 }

@@ -25,7 +25,7 @@ type mergeWatch struct {
 }
 
 // watchMerges looks at the known series of the current part, if the tenant has rules that can merge series.
-// CanonicalLabels looks at the new ones.
+// CanonicalLabels looks at those without a cached route.
 func (h *Handler) watchMerges(tenant quorate.TenantID, q *request) {
 	if h.config.Merges == nil || q.options == nil || len(q.options.Relabel)+len(q.options.DropLabels) == 0 {
 		return
@@ -40,13 +40,18 @@ func (h *Handler) watchMerges(tenant quorate.TenantID, q *request) {
 		}
 		var err error
 		if canonical, err = q.canonicalLabels(canonical[:0], q.messages[i]); err == nil { // the Appender reports errors
-			q.merges.see(q, i, canonical)
+			q.merges.see(q, i, canonical, true)
 		}
 	}
 }
 
-// see shows the detector series i, which the tenant's rules have given these labels.
-func (w *mergeWatch) see(q *request, i int, canonical []byte) {
+// see shows the detector series i, which the tenant's rules have given these labels. wanted means
+// that the detector has asked for it.
+func (w *mergeWatch) see(q *request, i int, canonical []byte, wanted bool) {
+	hash := wire.ShardHash(w.tenant, canonical) ^ q.options.LabelRules
+	if !wanted && !w.detector.Accepts(w.now, hash) {
+		return
+	}
 	first, last := q.liveSpan(i)
 	var scratch [2][32]labelPair
 	source, err := q.labelPairs(scratch[0][:0], q.messages[i])
@@ -59,7 +64,7 @@ func (w *mergeWatch) see(q *request, i int, canonical []byte) {
 		target = append(target, labelPair{it.Name(), it.Value()})
 	}
 	s := merges.Sighting{
-		Tenant: w.tenant, Target: wire.ShardHash(w.tenant, canonical) ^ q.options.LabelRules, Source: hashInAnyOrder(source),
+		Tenant: w.tenant, Target: hash, Source: hashInAnyOrder(source),
 		Key: q.Series[i].Key.Hi ^ uint64(w.tenant), First: first, Last: last,
 	}
 	m, merged := w.detector.See(w.now, s, len(source) != len(target) || s.Source != hashInAnyOrder(target), func() merges.Origin {

@@ -12,7 +12,9 @@
 //   - The target is in a small sample that is the same on all nodes. By that, a Report finds sources that write to
 //     different nodes.
 //
-// Memory is fixed, so a merge may be missed if hundreds of thousands of new series come between its two sources.
+// Where the write path caches no route, it parses the labels at every scrape. Memory is fixed, so beyond half a million
+// sightings in ten minutes the Detector accepts only a part of the targets. It then still notices a rule that merges
+// many series, but may find a single merge late or never.
 package merges
 
 import (
@@ -24,7 +26,7 @@ import (
 )
 
 const (
-	seenSlots    = 1 << 19 // of 56 bytes, allocated for the first tenant with rules
+	seenSlots    = 1 << 19 // of 64 bytes, allocated for the first tenant with rules
 	suspectSlots = 1024
 	sampleSlots  = 64
 	// minWatch is how long a suspect keeps its slot at least: three scrapes at the default interval.
@@ -73,7 +75,8 @@ func (m Merge) String() string {
 
 // Detector finds the merges in what one node receives. It is safe for concurrent use. The zero value is ready.
 type Detector struct {
-	wanted filter
+	wanted  filter
+	sampler sampler
 
 	mu       sync.Mutex
 	aged     time.Time    // when wanted was
@@ -87,10 +90,15 @@ type Detector struct {
 type lastSource struct {
 	Sighting
 	predecessor uint64
+	// since is Last of its first sighting.
+	since int64
 }
 
 // Wants reports whether See needs the samples of a known source. It is true for a few others too.
 func (d *Detector) Wants(key uint64) bool { return d.wanted.has(key) }
+
+// Accepts reports whether to call See for a source of a target whose labels were parsed anyway. It takes no lock.
+func (d *Detector) Accepts(now time.Time, target uint64) bool { return d.sampler.passes(now, target) }
 
 // See notes a source, and reports whether it is merged with another one. changed means that the rules have
 // changed its labels. origin is called only if the target is watched.
@@ -154,10 +162,10 @@ func (d *Detector) suspicionOf(s Sighting) *watch {
 		slot.Sighting = s
 		return nil
 	}
-	*slot = lastSource{s, before.Source}
+	*slot = lastSource{s, before.Source, s.Last}
 	returns := s.Source == before.predecessor
 	overlaps := before.First <= s.Last && before.Last >= s.First
-	isQuickThird := before.predecessor != 0 && s.First-before.Last <= crowdWithin
+	isQuickThird := before.predecessor != 0 && s.First-before.since <= crowdWithin
 	if !returns && !overlaps && !isQuickThird {
 		d.wanted.add(before.Key)
 		return nil

@@ -48,13 +48,16 @@ func TestSourcesAreMergedIfTheyOverlapInTime(t *testing.T) {
 		"a0 b15 b300 b600 a615 a630":  false,
 		"a1000 a1015 b100 b115 a1030": false,
 	} {
-		for _, sampled := range []bool{false, true} {
+		for _, c := range []struct{ sampled, uncached bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
 			n, got := newNode(), false
 			for _, sample := range strings.Fields(samples) {
 				var second int64
 				_, err := fmt.Sscan(sample[1:], &second)
 				require.NoError(t, err)
-				got = n.send(1<<40, uint64(sample[0]), second, sampled)
+				got = n.send(1<<40, uint64(sample[0]), second, c.sampled)
+				if c.uncached {
+					clear(n.known)
+				}
 			}
 			require.Equal(t, want, got, samples)
 		}
@@ -116,4 +119,32 @@ func BenchmarkSeeANewSource(b *testing.B) {
 	for b.Loop() {
 		d.See(now, Sighting{Target: rand.Uint64(), Key: rand.Uint64()}, true, func() Origin { return Origin{Rules: 1} })
 	}
+}
+
+func TestSuccessorsThatAreSeenAtEveryScrapeAreNoSuspects(t *testing.T) {
+	n := newNode()
+	for scrape := range int64(40) {
+		clear(n.known)
+		n.send(1<<40, uint64('a'+scrape/10), 15*scrape, false)
+	}
+	require.Nil(t, n.suspects[0])
+}
+
+func TestUnderLoadTargetsAreAcceptedInTurns(t *testing.T) {
+	d, random, turns := new(Detector), rand.New(rand.NewPCG(1, 2)), 0
+	for period := range time.Duration(4) {
+		now, accepted := time.Unix(0, 0).Add(period*samplePeriod), 0
+		require.True(t, d.Accepts(now, 1<<63))
+		for range 4 * seenSlots {
+			if d.Accepts(now, random.Uint64()) {
+				accepted++
+			}
+		}
+		require.InEpsilon(t, 2.25*seenSlots, accepted, 0.01)
+		require.True(t, d.Accepts(now, 1<<40), "a target that nodes compare")
+		if d.Accepts(now, 1<<63) {
+			turns++
+		}
+	}
+	require.Equal(t, 1, turns)
 }
