@@ -24,12 +24,7 @@ const (
 
 // ActiveSeries returns the number of a tenant's active series at a time (ms).
 func (s *Shard) ActiveSeries(tenant quorate.TenantID, now int64) int {
-	for _, use := range s.Use(now) {
-		if use.Tenant == tenant {
-			return use.Active
-		}
-	}
-	return 0
+	return s.activeIn(s.listOf(tenant, (*table).seriesOfTenant), now)
 }
 
 // TenantUse tells how much of a replica is a tenant's.
@@ -100,11 +95,16 @@ func (a activity) of(row *tableRow) bool {
 
 // SeriesOfMetric returns the number of a tenant's active series with a metric name at a
 // time (ms). At math.MinInt64, all series count.
-func (s *Shard) SeriesOfMetric(tenant quorate.TenantID, metric string, now int64) (n int) {
-	series := s.seriesOfMetric(tenant, metric)
+func (s *Shard) SeriesOfMetric(id quorate.TenantID, metric string, now int64) int {
+	series := s.listOf(id, func(t *table, tn *tenant) idList { return t.seriesOfMetric(tn, metric) })
 	if now == math.MinInt64 {
 		return series.count()
 	}
+	return s.activeIn(series, now)
+}
+
+// activeIn counts the series of a list that are active at a time (ms).
+func (s *Shard) activeIn(series idList, now int64) (n int) {
 	refs := series.runs()
 	for more := refs.next(); more; {
 		var some int
@@ -114,17 +114,20 @@ func (s *Shard) SeriesOfMetric(tenant quorate.TenantID, metric string, now int64
 	return n
 }
 
-func (s *Shard) seriesOfMetric(tenant quorate.TenantID, metric string) idList {
+// listOf takes a list of a tenant's series under the lock.
+func (s *Shard) listOf(id quorate.TenantID, take func(*table, *tenant) idList) idList {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st == nil { // closed
 		return idList{}
 	}
-	if tn := s.st.table.byID[tenant]; tn != nil {
-		return s.st.table.seriesOfMetric(tn, metric)
+	if tn := s.st.table.byID[id]; tn != nil {
+		return take(s.st.table, tn)
 	}
 	return idList{}
 }
+
+func (t *table) seriesOfTenant(tn *tenant) idList { return tn.series.snapshot(&t.slab, t.next) }
 
 func (t *table) seriesOfMetric(tn *tenant, metric string) idList {
 	if id, known := t.labels.lookup(t.seed, tn, labels.MetricName, metric); known {

@@ -45,8 +45,7 @@ func (m *Manager) Use(now time.Time) map[quorate.TenantID]Use {
 	for _, p := range parts {
 		var uses []tsdbshard.TenantUse
 		if p.shard != nil {
-			uses = p.shard.Use(now.UnixMilli())
-			p.leads = p.leads && p.shard.Bounds().Range.Contains(now.UnixMilli())
+			uses = openUse(p.shard, p.leads, now)
 		} else {
 			var err error
 			if uses, err = p.sealed.Use(); err != nil {
@@ -57,13 +56,26 @@ func (m *Manager) Use(now time.Time) map[quorate.TenantID]Use {
 			sum := total[u.Tenant]
 			sum.MemoryBytes += u.Share * p.memory
 			sum.DiskBytes += u.Share * p.disk
-			if p.leads {
-				sum.ActiveSeries += u.Active
-			}
+			sum.ActiveSeries += u.Active
 			total[u.Tenant] = sum
 		}
 	}
 	return total
+}
+
+// openUse returns the tenants' use of an open replica. Counting active series walks over all series,
+// so only the leader of a current set does it.
+func openUse(shard *tsdbshard.Shard, leads bool, now time.Time) (uses []tsdbshard.TenantUse) {
+	if leads && shard.Bounds().Range.Contains(now.UnixMilli()) {
+		return shard.Use(now.UnixMilli())
+	}
+	series := make(map[quorate.TenantID]int64)
+	shard.SeriesByTenant(series)
+	all := max(float64(shard.Series()), 1)
+	for tenant, n := range series {
+		uses = append(uses, tsdbshard.TenantUse{Tenant: tenant, Share: float64(n) / all})
+	}
+	return uses
 }
 
 // ReadTenants reads which tenants the sealed replicas have, also those in the archive. From then on,
