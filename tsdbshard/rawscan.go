@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -37,7 +38,11 @@ func (v *SealedView) Scan(ctx context.Context, tenant quorate.TenantID, mint, ma
 	if len(refs) >= manySeries {
 		s.UseBuffer(&block.PageBuffer{Overflow: true})
 	}
-	return &rawSet{source: &sealedSource{sealedScanner: s}, refs: refs, series: rawSeries{mint: mint, maxt: maxt}}
+	var runs selection.Set // a read of a year holds the selections of all its days at once
+	for _, ref := range refs {
+		runs = runs.Append(ref, ref+1)
+	}
+	return &rawSet{source: &sealedSource{sealedScanner: s}, later: runs, series: rawSeries{mint: mint, maxt: maxt}}
 }
 
 // rawPlan returns a plan that needs all labels of its series, and all samples of a closed range.
@@ -120,6 +125,7 @@ type rawSet struct {
 	source rawSource
 	refs   []uint32
 	next   int
+	later  selection.Set // the series after refs
 	series rawSeries
 	err    error
 
@@ -135,7 +141,7 @@ type numberedLabel struct {
 
 // Next moves to the next series that has a part in the range.
 func (s *rawSet) Next() bool {
-	for s.err == nil && s.next < len(s.refs) {
+	for s.err == nil && (s.next < len(s.refs) || s.takeLater()) {
 		var parts []part
 		parts, s.err = s.source.partsOf(s.refs, s.next)
 		if s.next++; s.err == nil && s.series.setParts(parts) {
@@ -144,6 +150,18 @@ func (s *rawSet) Next() bool {
 		}
 	}
 	return false
+}
+
+// takeLater replaces refs by the next few series, and reports whether there are any.
+func (s *rawSet) takeLater() bool {
+	for s.refs, s.next = s.refs[:0], 0; len(s.later) > 0 && len(s.refs) < chainsAtOnce; {
+		run := &s.later[0]
+		s.refs = append(s.refs, run.Start)
+		if run.Start++; run.Start == run.End {
+			s.later = s.later[1:]
+		}
+	}
+	return len(s.refs) > 0
 }
 
 func (s *rawSet) readLabels(ref uint32) (err error) {
