@@ -67,8 +67,9 @@ type Evaluation struct {
 
 	memoPattern string // of its keys in Memo
 	caches      labelCaches
-	days        int // for how many storages each series stands; 0 is 1
-	stateBytes  int // of the blocks that are merged
+	mayFill     func() bool // the caches
+	days        int         // for how many storages each series stands; 0 is 1
+	stateBytes  int         // of the blocks that are merged
 
 	mu      sync.Mutex
 	readers []*reader // of the workers
@@ -87,7 +88,9 @@ const mostExpected = 2048
 // Run evaluates the plan. Its error wraps ErrNotTaken if kernels do not support the
 // plan or the result would have too many values.
 func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) {
-	if e.Plan.Function == Listed {
+	mayFill, endFill := w.CacheFill()
+	defer endFill()
+	if e.mayFill = mayFill; e.Plan.Function == Listed {
 		return e.list(ctx)
 	}
 	if err := e.Room.ReserveStates(len(e.Series) * len(e.Plan.Slices) * stateBytes); err != nil {

@@ -67,7 +67,7 @@ func (r *labelReader) AppendKey(dst []byte, series uint32) ([]byte, error) {
 	}
 	all, err := r.Scanner.AppendKey(dst, series)
 	if err == nil && r.keys.accepts() {
-		err = r.keys.add(series, string(all[len(dst):]), len(all)-len(dst))
+		r.keys.add(series, string(all[len(dst):]), len(all)-len(dst))
 	}
 	return all, err
 }
@@ -79,7 +79,7 @@ func (r *labelReader) Labels(series uint32) (labels.Labels, error) {
 	}
 	ls, err := r.Scanner.Labels(series)
 	if err == nil && r.labels.accepts() {
-		err = r.labels.add(series, ls, int(ls.ByteSize()))
+		r.labels.add(series, ls, int(ls.ByteSize()))
 	}
 	return ls, err
 }
@@ -102,9 +102,9 @@ func (r *labelReader) identity(buffer []byte, series uint32) ([]byte, error) {
 		identity = cursor.AppendBytes(cursor.AppendBytes(append(identity[:0], kept...), []byte(noLabelName)), hash[:])
 	}
 	if r.identities.accepts() {
-		err = r.identities.add(series, string(identity), len(identity))
+		r.identities.add(series, string(identity), len(identity))
 	}
-	return identity, err
+	return identity, nil
 }
 
 // identitySeeds are random, so that nobody can choose labels that collide.

@@ -93,7 +93,7 @@ func (h *labelHasher) ofFirst(series []uint32) (labelHash, error) {
 	}
 	sum, err := h.of(series[0])
 	if err == nil && h.cached.accepts() {
-		err = h.cached.add(series[0], sum, 0)
+		h.cached.add(series[0], sum, 0)
 	}
 	return sum, err
 }

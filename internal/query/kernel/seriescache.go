@@ -111,7 +111,7 @@ type cacheCursor[T any] struct {
 	cache        *seriesCache[T]
 	known, added []cachedSeries[T]
 	next, hits   int
-	unreserved   int // bytes
+	uncounted    int // bytes that addedBytes lacks
 }
 
 // get returns the value of a series, or nil.
@@ -132,17 +132,15 @@ func (c *cacheCursor[T]) get(series uint32) *T {
 
 // accepts reports whether add may be called.
 func (c *cacheCursor[T]) accepts() bool {
-	return c != nil && !c.cache.full && c.cache.addedBytes.Load() < maxCachedBytes
+	return c != nil && !c.cache.full && c.cache.addedBytes.Load() < maxCachedBytes && c.cache.of.mayFill()
 }
 
-// add adds a value that points to some bytes. Until it is saved, it counts as memory of the query.
-func (c *cacheCursor[T]) add(series uint32, value T, bytes int) error {
+// add adds a value that points to some bytes.
+func (c *cacheCursor[T]) add(series uint32, value T, bytes int) {
 	bytes += cachedSeriesBytes
 	c.added = append(grown(c.added, 1), cachedSeries[T]{series, uint32(bytes), value})
-	if c.unreserved += bytes; c.unreserved < mostOwed {
-		return nil
+	if c.uncounted += bytes; c.uncounted >= mostOwed {
+		c.cache.addedBytes.Add(int64(c.uncounted))
+		c.uncounted = 0
 	}
-	bytes, c.unreserved = c.unreserved, 0
-	c.cache.addedBytes.Add(int64(bytes))
-	return c.cache.of.Room.Reserve(bytes)
 }

@@ -20,6 +20,7 @@ type Pool struct {
 	made      time.Time
 	// evaluating counts the calls of InBlocks that have not returned.
 	evaluating atomic.Int64
+	fills      atomic.Int64 // see CacheFill
 	yielded    atomic.Int64 // ns that jobs have waited for a worker
 }
 
