@@ -3,8 +3,8 @@
 //
 // The engine, the parser and nearly all handlers are Prometheus' own, so responses are
 // identical to those of Prometheus. This package itself answers what upstream cannot do
-// per tenant (metadata, status/tsdb, deletion) and what describes this binary (build
-// information).
+// per tenant (metadata, status/tsdb, deletion), what describes this binary (build
+// information), and remote read, for which upstream's handler is too slow.
 //
 // Invariants:
 //

@@ -39,7 +39,9 @@ func (a *API) readStream(w http.ResponseWriter, r *http.Request, request *prompb
 	defer s.release()
 	for i, query := range request.Queries {
 		s.query = int64(i)
-		if err := s.addQuery(r.Context(), a.source, query, form); err != nil {
+		if err := s.addQuery(r.Context(), a.source, query, form); errors.Is(err, errClientGone) {
+			return
+		} else if err != nil {
 			// After the first frames, a client takes the text for a damaged frame, as from Prometheus.
 			refuseRead(w, err)
 			return

@@ -32,6 +32,7 @@ func (w *response) WriteHeader(code int) {
 			w.code = statusClientClosed
 			panic(http.ErrAbortHandler) // so that the client detects an incomplete response
 		}
+		w.code = max(w.code, code) // a stream that fails after its first bytes counts as a failure
 		return
 	}
 	w.begun = true
