@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -23,7 +24,7 @@ import (
 func (p *planning) readRange(ctx context.Context, q countedQuerier, matchers []*labels.Matcher) (*plan.Result, error) {
 	set := q.Querier.Select(ctx, true, rawscan.Hints(upstream.FindMinMaxTime(p.statement)), slices.Clone(matchers)...)
 	counted := &countedSet{SeriesSet: set, share: q.share, steps: 1}
-	sink := &rangeSink{points: &p.points, maxSamples: p.maxValues, ended: ctx.Err}
+	sink := &rangeSink{points: &p.points, maxSamples: p.maxValues, reserve: p.share.takeBytes, ended: ctx.Err}
 	reader, matrix := rawscan.NewReader(sink), upstream.Matrix{}
 	for counted.Next() {
 		series := set.At()
@@ -47,6 +48,7 @@ type rangeSink struct {
 	points              *pointArena
 	histograms          []upstream.HPoint
 	samples, maxSamples int // of all series
+	reserve             func(bytes int) error
 	ended               func() error
 }
 
@@ -80,8 +82,11 @@ func (s *rangeSink) count(samples int) error {
 	if s.samples += samples; s.samples > s.maxSamples {
 		return upstream.ErrTooManySamples("query execution")
 	}
-	return s.ended()
+	return cmp.Or(s.reserve(samples*arenaPointBytes), s.ended())
 }
+
+// arenaPointBytes is the memory of a point, with the space that slabs and growing series leave unused.
+const arenaPointBytes = 24
 
 // pointArena has the floats of one series after the other, in slabs that the next query uses again.
 // Fresh memory costs more than to decode the samples.

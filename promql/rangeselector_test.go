@@ -8,10 +8,11 @@ import (
 	upstream "github.com/prometheus/prometheus/promql"
 
 	"github.com/quorate/quorate/internal/query/rawscan"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 func TestARangeSelectorKeepsSeriesOfAnyLengthUpToItsLimit(t *testing.T) {
-	sink := &rangeSink{points: new(pointArena), ended: t.Context().Err}
+	sink := &rangeSink{points: new(pointArena), reserve: func(int) error { return nil }, ended: t.Context().Err}
 	defer sink.points.release()
 	add := func(at int64) error { return sink.AddFloats(rawscan.Floats{Times: []int64{at}, Values: []float64{1}}) }
 	var got, want [][]upstream.FPoint
@@ -33,4 +34,12 @@ func TestARangeSelectorKeepsSeriesOfAnyLengthUpToItsLimit(t *testing.T) {
 	if err := add(0); !errors.As(err, new(upstream.ErrTooManySamples)) {
 		t.Errorf("a sample over the limit gets %v", err)
 	}
+}
+
+func TestTheSamplesOfARangeSelectorCountAsMemory(t *testing.T) {
+	s := &share{limits: &limits.Limits{MaxQueryMemory: 30_000}}
+	sink := &rangeSink{points: new(pointArena), maxSamples: 1e6, reserve: s.takeBytes, ended: t.Context().Err}
+	floats := rawscan.Floats{Times: make([]int64, 1000), Values: make([]float64, 1000)}
+	require.NoError(t, sink.AddFloats(floats))
+	require.ErrorContains(t, sink.AddFloats(floats), "max_estimated_memory_consumption_per_query")
 }
