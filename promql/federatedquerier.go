@@ -71,7 +71,7 @@ func (q *federatedQuerier[S, Set]) Select(ctx context.Context, sorted bool, hint
 		}
 		own, reorder := hints, false
 		if sorted {
-			names, _, err := q.queriers[i].LabelNames(ctx, nil) // Select has the same warnings
+			names, _, err := q.queriers[i].LabelNames(ctx, nil, slices.Clone(stored)...) // Select has the same warnings
 			if err != nil {
 				return q.kind.fail(err)
 			}
