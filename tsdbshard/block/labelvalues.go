@@ -184,6 +184,9 @@ func (r *indexReader) listSearch(series selection.Set, live bool) *listSearch {
 	if !live {
 		s.filter, s.budget = r.liveFilter(), series.Count()/seriesPerLookup
 	}
+	if s.filter != nil && s.filter.rows != nil { // a derived lifetime costs nearly as much among all as alone
+		s.budget = series.Count() / 4
+	}
 	return s
 }
 
