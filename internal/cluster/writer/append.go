@@ -179,7 +179,7 @@ func (q *request) collectPart(b *bucketParts, p *part) {
 	case p.err == nil:
 		q.account(p)
 		q.learn(b, p)
-		if q.m.Format() < quorate.NewestFormat { // a leader of an older version registers only the series that it receives
+		if q.m.Format() < leadersWarmFormat {
 			q.writer.warmup.noteWrite(q.m.Set(p.set), q.now)
 		}
 	case errors.Is(p.err, errSealing) && q.isTiredOfSeal(b, p):

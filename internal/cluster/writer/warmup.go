@@ -25,6 +25,9 @@ const (
 	// warmEvery is the pause between two rounds. Each round costs a log entry with an
 	// fsync per set, and the current bucket's sets need the disk more.
 	warmEvery = time.Second
+	// leadersWarmFormat is the format from which on every leader does the warm-up. Older versions register
+	// only the series that they receive, so until then, followers do it too.
+	leadersWarmFormat quorate.Format = 11
 	// maxWarmRefs bounds the series of one set that a round visits for the first time, and those that it visits again.
 	maxWarmRefs = 64 << 10
 )
