@@ -187,15 +187,34 @@ func (m *deltaMerger) goOn(ctx context.Context) error {
 
 // definitions writes the series that no older file defines.
 func (m *deltaMerger) definitions(ctx context.Context) error {
+	end := m.src.firstRef
+	for _, f := range m.src.files {
+		next, err := m.w.CopyDefinitions(f.delta, m.tenantOf, func() error { return m.goOn(ctx) })
+		if end += f.entry.series; err == nil {
+			err = m.define(ctx, next, end)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return m.define(ctx, end, m.src.next)
+}
+
+func (m *deltaMerger) tenantOf(ref uint32) quorate.TenantID {
+	return m.src.tenants[m.src.tenantOf(ref)]
+}
+
+// define writes the series of [from, to) from the table.
+func (m *deltaMerger) define(ctx context.Context, from, to uint32) error {
 	var canonical []byte
-	for ref := m.src.firstRef; ref < m.src.next; ref++ {
+	for ref := from; ref < to; ref++ {
 		if ref&pageMask == 0 {
 			if err := m.goOn(ctx); err != nil {
 				return err
 			}
 		}
 		canonical = m.src.appendCanonical(canonical[:0], ref)
-		if err := m.w.Define(m.src.tenants[m.src.tenantOf(ref)], canonical); err != nil {
+		if err := m.w.Define(m.tenantOf(ref), canonical); err != nil {
 			return err
 		}
 	}

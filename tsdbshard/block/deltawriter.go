@@ -1,9 +1,11 @@
 package block
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
@@ -96,6 +98,30 @@ func (w *DeltaWriter) Define(tenant quorate.TenantID, canonical []byte) error {
 	w.summary.Series++
 	w.tenants[tenant] = struct{}{}
 	return w.f.err
+}
+
+// CopyDefinitions adds the first series of another block, if they are the next ones, by copying its pages
+// as they are. It returns the next ref to define. It leaves out the last page, which is not full, and stops
+// at a page that cannot be read: the caller has the labels in memory, so a merge repairs such damage.
+func (w *DeltaWriter) CopyDefinitions(from *Delta, tenantOf func(ref uint32) quorate.TenantID, yield func() error) (next uint32, err error) {
+	next, err = w.header.delta.FirstRef+w.summary.Series, w.enter(stageDefinitions)
+	var page []byte
+	for pages := from.dir.sections[pageDefinitions].pages; len(pages) > 1 && err == nil; pages = pages[1:] {
+		e := pages[0]
+		page = slices.Grow(page[:0], int(e.length))[:e.length]
+		if e.first != uint64(next) || len(page) < pageFrameBytes || readAt(from.f, page, e.offset) != nil ||
+			checksumOf(page) != e.checksum || checksum(page[:len(page)-pageTailBytes]) != e.checksum {
+			break
+		}
+		w.defined.flush()
+		w.f.place(e, page)
+		for end := next + e.rows; next < end; next++ {
+			w.tenants[tenantOf(next)] = struct{}{}
+		}
+		w.summary.Series += e.rows
+		err = cmp.Or(w.f.err, yield())
+	}
+	return next, err
 }
 
 // ref checks that a row's ref is greater than the last one and is defined by this block
