@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/tenant/limits"
