@@ -203,7 +203,7 @@ func (n *Node) openParts(ctx, background context.Context) (err error) {
 	if err := n.openReplicas(ctx, pool); err != nil {
 		return err
 	}
-	n.data = n.newDataPath(pool)
+	n.data = n.newDataPath(pool) //nolint:contextcheck // its background work ends with Close
 	n.pairs, err = hatracker.New(hatracker.Config{
 		Metadata: n.meta.Client, Querier: n.data.Reader.Querier, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})

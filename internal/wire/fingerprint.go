@@ -19,7 +19,7 @@ type IndexKey [32]byte
 
 // NewIndexKey returns a random key.
 func NewIndexKey() (k IndexKey) {
-	rand.Read(k[:]) //nolint:errcheck // never fails
+	rand.Read(k[:])
 	return k
 }
 
