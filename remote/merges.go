@@ -49,7 +49,7 @@ func (h *Handler) watchMerges(tenant quorate.TenantID, q *request) {
 // that the detector has asked for it.
 func (w *mergeWatch) see(q *request, i int, canonical []byte, wanted bool) {
 	hash := wire.ShardHash(w.tenant, canonical) ^ q.options.LabelRules
-	if !wanted && !w.detector.Accepts(w.now, hash) {
+	if !wanted && !w.detector.Accepts(w.now, w.tenant, hash) {
 		return
 	}
 	first, last := q.liveSpan(i)

@@ -75,8 +75,9 @@ func (m Merge) String() string {
 
 // Detector finds the merges in what one node receives. It is safe for concurrent use. The zero value is ready.
 type Detector struct {
-	wanted  filter
-	sampler sampler
+	wanted filter
+	// samplers go by tenant, so that a large one does not thin out the series of most others.
+	samplers [64]sampler
 
 	mu       sync.Mutex
 	aged     time.Time    // when wanted was
@@ -98,7 +99,9 @@ type lastSource struct {
 func (d *Detector) Wants(key uint64) bool { return d.wanted.has(key) }
 
 // Accepts reports whether to call See for a source of a target whose labels were parsed anyway. It takes no lock.
-func (d *Detector) Accepts(now time.Time, target uint64) bool { return d.sampler.passes(now, target) }
+func (d *Detector) Accepts(now time.Time, tenant quorate.TenantID, target uint64) bool {
+	return d.samplers[tenant%quorate.TenantID(len(d.samplers))].passes(now, target)
+}
 
 // See notes a source, and reports whether it is merged with another one. changed means that the rules have
 // changed its labels. origin is called only if the target is watched.

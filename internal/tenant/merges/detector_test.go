@@ -134,17 +134,29 @@ func TestUnderLoadTargetsAreAcceptedInTurns(t *testing.T) {
 	d, random, turns := new(Detector), rand.New(rand.NewPCG(1, 2)), 0
 	for period := range time.Duration(4) {
 		now, accepted := time.Unix(0, 0).Add(period*samplePeriod), 0
-		require.True(t, d.Accepts(now, 1<<63))
+		require.True(t, d.Accepts(now, 1, 1<<63))
 		for range 4 * seenSlots {
-			if d.Accepts(now, random.Uint64()) {
+			if d.Accepts(now, 1, random.Uint64()) {
 				accepted++
 			}
 		}
 		require.InEpsilon(t, 2.25*seenSlots, accepted, 0.01)
-		require.True(t, d.Accepts(now, 1<<40), "a target that nodes compare")
-		if d.Accepts(now, 1<<63) {
+		require.True(t, d.Accepts(now, 1, 1<<40), "a target that nodes compare")
+		if d.Accepts(now, 1, 1<<63) {
 			turns++
 		}
 	}
 	require.Equal(t, 1, turns)
+}
+
+func TestALargeTenantLeavesASmallOneUnsampled(t *testing.T) {
+	d, now := new(Detector), time.Unix(1_700_000_000, 0)
+	for i := range uint64(4 * seenSlots) {
+		d.Accepts(now, 1, i*0x9e3779b97f4a7c15)
+	}
+	for i := range uint64(100) {
+		if !d.Accepts(now, 2, i*0x9e3779b97f4a7c15) {
+			t.Fatalf("series %d is not checked", i)
+		}
+	}
 }
