@@ -36,7 +36,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		cacheMisses:      set.Counter("quorate_router_route_cache_misses_total", "Series of write requests that the route cache lacked, so that their labels were parsed."),
 		warmed:           set.Counter("quorate_router_warmed_series_total", "Series registered in the next bucket before it began."),
 		notWarmed: set.Counter("quorate_router_warmup_dropped_series_total",
-			"Times that a series was not registered in the next bucket when its turn came, since its set there was not open, had no room, or could not be reached."),
+			"Failed attempts to register a series in the next bucket, since its set there was not open, had no room, or could not be reached."),
 	}
 	instruments.StartAtZero(m.refused, "labels", "future", "retention", "no_bucket", "no_room", "no_memory", "sealing", "disputed", "out_of_bounds", "conflict")
 	instruments.StartAtZero(m.refusedExemplars, "future", "retention", "no_bucket", "sealing", "out_of_bounds")

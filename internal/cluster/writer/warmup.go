@@ -19,8 +19,9 @@ const (
 	maxWarmTime = 30 * time.Minute
 	// warmRest is the last part of that time, an eighth, in which all series are due.
 	warmRest = 8
-	// warmActive is the age of its newest sample up to which a series is expected to go on. Tenants' limits
-	// count it for as long.
+	// A series is registered if its newest sample is at most warmRecent old, or if tenants' limits will
+	// still count it as active at the bucket's end.
+	warmRecent = 5 * time.Minute
 	warmActive = 20 * time.Minute
 	// warmEvery is the pause between two rounds. Each round costs a log entry with an
 	// fsync per set, and the current bucket's sets need the disk more.
@@ -132,7 +133,8 @@ func (w *warmup) round(ctx context.Context, set *metasvc.ReplicaSet, now int64) 
 	}
 	to := max(min(due, p.next+maxWarmRefs), p.next)
 	p.end, p.registered = of.End, append(p.registered, make([]uint64, int(to/64)+1-len(p.registered))...)
-	r, since := newRegistration(w.writer, of.End, p.add), at-min(warmActive.Milliseconds(), 2*warmTime(of))
+	since := max(min(at-warmRecent.Milliseconds(), of.End-warmActive.Milliseconds()), at-2*warmTime(of))
+	r := newRegistration(w.writer, of.End, p.add)
 	add := func(ref wire.SeriesRef, tenant quorate.TenantID, labels []byte) { r.add(ctx, ref, tenant, labels) }
 	table.EachActive(p.again, min(p.again+maxWarmRefs, p.next), since, p.has, add)
 	table.EachActive(p.next, to, since, p.has, add)
