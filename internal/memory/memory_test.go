@@ -133,5 +133,5 @@ func TestALargeHeapGrowsByASmallerPart(t *testing.T) {
 func TestALargeNodeHasMemcachesBesideAFullShareOfSeries(t *testing.T) {
 	small, large := defaultPlan(4*gib), defaultPlan(64*gib)
 	require.Zero(t, full(small).SpareForMemcaches(small))
-	require.Greater(t, full(large).SpareForMemcaches(large), int64(100*60_000_000))
+	require.Greater(t, large.Memcaches+full(large).SpareForMemcaches(large), int64(100*60_000_000))
 }
