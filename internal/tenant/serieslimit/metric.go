@@ -55,10 +55,10 @@ func (m *metrics) admit(p *proposal, active []newSeries) (excess []newSeries, do
 				continue
 			}
 			m.count(c, p.shard, of, now)
+			c.fullUntil = now.Add(fullFor)
 		}
 		if room := max(limit-c.least, 0); room < len(series) {
 			excess = append(excess, series[room:]...)
-			c.fullUntil = now.Add(fullFor)
 		} else if c.most+len(series) > limit {
 			err = errCounting
 		}

@@ -388,6 +388,20 @@ func TestSeriesOfAMetric(t *testing.T) {
 	}
 }
 
+func TestAFullMetricGetsRoomWhileSeriesAreRejected(t *testing.T) {
+	c, keeper := metricCluster(1, 1)
+	added := 0
+	for i := range int(3 * activeFor / fullFor) {
+		if c.addSeries(t, keeper, "m", i, true) {
+			added++
+		}
+		c.now.Add(fullFor.Milliseconds() / 2)
+	}
+	if added != 2 {
+		t.Errorf("%d series were added, want the first and its successor", added)
+	}
+}
+
 // TestWritersRaceForTheSeriesOfAMetric in one set, which knows them exactly. Half of the writes
 // fail at first, and are repeated.
 func TestWritersRaceForTheSeriesOfAMetric(t *testing.T) {
