@@ -245,6 +245,36 @@ func TestSearchesForPrefixesSortTheValuesAndSeeLaterOnes(t *testing.T) {
 	}
 }
 
+// fullMemo counts the entries that need memory, and drops them.
+type fullMemo struct {
+	selection.Memo
+
+	dropped int
+}
+
+// Put implements selection.Memo.
+func (m *fullMemo) Put(key selection.Key, entry any, bytes int) {
+	if bytes > 0 {
+		m.dropped++
+		return
+	}
+	m.Memo.Put(key, entry, bytes)
+}
+
+func TestValuesThatDoNotFitTheMemoAreSortedOnce(t *testing.T) {
+	c := &churn{rig: newRig(t, t.TempDir(), openRange(0, churnEnd)), rng: rand.New(rand.NewPCG(5, 6))}
+	c.writeRound(0, 50)
+	v := c.view()
+	defer v.Close()
+	memo := &fullMemo{Memo: v.memo}
+	v.memo = memo
+	ix, of := &indexReader{tv: v.tenant(churnTenant)}, selection.Values{Name: "pod", Prefixes: []string{"app-1"}}
+	for range 4 * scansPerSort {
+		require.NoError(t, ix.EachValue(t.Context(), of, func(uint32, string) {}))
+	}
+	require.Equal(t, 1, memo.dropped)
+}
+
 // BenchmarkSelectUnderChurn selects among 120,000 series, of which a twelfth is alive.
 func BenchmarkSelectUnderChurn(b *testing.B) {
 	c := &churn{rig: newRig(b, b.TempDir(), openRange(0, churnEnd)), rng: rand.New(rand.NewPCG(3, 4))}

@@ -2,6 +2,7 @@ package tsdbshard
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sort"
 	"strings"
@@ -77,7 +78,8 @@ func (r *indexReader) CountValues(of selection.Values) (int, error) {
 func (r *indexReader) EachValue(ctx context.Context, of selection.Values, visit func(id uint32, value string)) error {
 	v, all, order := r.tv.view, r.values(of.Name), r.orderFor(of)
 	if n := all.count(); order.scanned.Add(int64(n-len(order.ids))) > int64(scansPerSort*n) {
-		order.scanned.Store(0) // other queries scan meanwhile
+		// Other queries scan meanwhile, and for good if the longer order is too large for the memo.
+		order.scanned.Store(math.MinInt64)
 		order = order.extend(&v.catalog, &all)
 		v.memo.Put(r.orderKey(of.Name), order, 4*len(order.ids))
 	}
