@@ -95,6 +95,9 @@ func (s *labelSorter) advance(rows []sortRow) (same bool) {
 
 // order sorts series by their current labels.
 func (s *labelSorter) order(rows []sortRow) {
+	if len(s.sorted) < len(rows) { // unlike append, make lets a garbage collection begin while it clears memory
+		s.ids, s.sorted = make([]uint32, len(rows)), make([]sortRow, len(rows))
+	}
 	s.ids = s.ids[:0]
 	for i := range rows {
 		s.ids = append(s.ids, rows[i].key)
@@ -123,7 +126,6 @@ func (s *labelSorter) order(rows []sortRow) {
 	for i := 1; i < len(s.counts); i++ {
 		s.counts[i] += s.counts[i-1]
 	}
-	s.sorted = slices.Grow(s.sorted[:0], len(rows))[:len(rows)]
 	for i, rank := range s.ids {
 		s.sorted[s.counts[rank]] = rows[i]
 		s.counts[rank]++

@@ -255,9 +255,9 @@ type indexWriter struct {
 
 	// For the current tenant:
 	table pairTable
-	rows  []byte // for each series: provisional pair numbers, then the shapes in their final encoding
-	total int    // number of labels of all series
-	n     int    // number of series
+	rows  rowBuffer[byte] // for each series: provisional pair numbers, then the shapes in their final encoding
+	total int             // number of labels of all series
+	n     int             // number of series
 
 	numbers []uint32 // scratch
 	row     []byte   // scratch
@@ -274,12 +274,13 @@ func newIndexWriter(f *fileWriter) indexWriter {
 // add adds a series of the current tenant.
 func (w *indexWriter) add(canonical []byte, values []string, shapes []uint64) {
 	w.numbers = w.table.appendLabelNumbers(w.numbers[:0], canonical, values)
-	w.rows = binary.AppendUvarint(w.rows, uint64(len(w.numbers)))
+	rows := w.rows.next()
+	*rows = binary.AppendUvarint(*rows, uint64(len(w.numbers)))
 	for _, n := range w.numbers {
-		w.rows = binary.AppendUvarint(w.rows, uint64(n))
+		*rows = binary.AppendUvarint(*rows, uint64(n))
 	}
 	w.row = appendShapeRuns(w.row[:0], shapes)
-	w.rows = cursor.AppendBytes(w.rows, w.row)
+	*rows = cursor.AppendBytes(*rows, w.row)
 	w.total += len(w.numbers)
 	w.n++
 }
@@ -298,8 +299,11 @@ func (w *indexWriter) end(t *tenantEntry) {
 		ends[i] = at
 		at += int(w.table.pair(n).series)
 	}
-	c := cursor.Cursor{B: w.rows}
+	var c cursor.Cursor
 	for i := range w.n {
+		if len(c.B) == 0 {
+			c.B, w.rows = w.rows[0], w.rows[1:]
+		}
 		w.numbers = w.numbers[:0]
 		for range c.Uvarint() {
 			p := place[c.Uvarint()]

@@ -67,7 +67,7 @@ type tenantVerifier struct {
 
 	// For each series of the current tenant: the number of its labels, then the numbers
 	// of their pairs.
-	rows   []uint32
+	rows   rowBuffer[uint32]
 	counts []uint32 // number of series with each pair
 }
 
@@ -79,7 +79,7 @@ func (t *tenantVerifier) tenant(e tenantEntry) error {
 		}
 		return nil
 	}
-	t.rows, t.counts = t.rows[:0], make([]uint32, e.pairs)
+	t.rows, t.counts = nil, make([]uint32, e.pairs)
 	if err := t.series(e); err != nil {
 		return err
 	}
@@ -129,8 +129,8 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 		if len(chunks) > 0 {
 			t.v.found.Rows++
 		}
-		pairs := t.cursor.index.pairs
-		t.rows = append(append(t.rows, uint32(len(pairs))), pairs...)
+		pairs, rows := t.cursor.index.pairs, t.rows.next()
+		*rows = append(append(*rows, uint32(len(pairs))), pairs...)
 		for _, p := range pairs {
 			t.counts[p]++
 		}
@@ -184,7 +184,11 @@ func (t *tenantVerifier) postings(e tenantEntry) error {
 		total += n
 	}
 	lists := make([]uint32, total)
-	for i, rest := uint32(0), t.rows; len(rest) > 0; i++ {
+	var rest []uint32
+	for i := range e.series {
+		if len(rest) == 0 {
+			rest, t.rows = t.rows[0], t.rows[1:]
+		}
 		n := rest[0]
 		for _, p := range rest[1 : 1+n] {
 			lists[ends[p]] = i
