@@ -1,13 +1,14 @@
 package intake_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
@@ -68,11 +69,9 @@ func FuzzJSONLines(f *testing.F) {
 		if !utf8.ValidString(metric) || !utf8.ValidString(name) || !utf8.ValidString(value) || name == "__name__" || value == "" || metric == "" || likeSeconds(at) {
 			return
 		}
-		labels, err := json.Marshal(map[string]string{"__name__": metric, name: value})
-		if err != nil {
-			t.Fatal(err)
-		}
-		line := fmt.Sprintf(`{"metric":%s,"values":[%s],"timestamps":[%d]}`, labels, sampletext.AppendJSONValue(nil, v), at)
+		run := sampletext.Run{Series: labels.FromStrings("__name__", metric, name, value)}
+		run.Add(at, v)
+		line := string(new(sampletext.JSONLines).Append(nil, &run))
 		e := new(endpoint)
 		if status, text := post(t, intake.JSONLines(configFor(t, e)), "/", strings.NewReader(line)); status != http.StatusNoContent {
 			t.Fatalf("%s: %d %s", line, status, text)

@@ -16,7 +16,7 @@ var values = []float64{
 
 func TestEveryValueComesBackFromJSON(t *testing.T) {
 	for _, v := range values {
-		text := AppendJSONValue(nil, v)
+		text := appendValues(nil, []float64{v})
 		var back any
 		if err := json.Unmarshal(text, &back); err != nil {
 			t.Errorf("%v is %s: %v", v, text, err)

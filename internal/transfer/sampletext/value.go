@@ -31,9 +31,6 @@ func putValue(to *Field, v float64, special *words) int {
 	return copy(to[:], special.nan)
 }
 
-// AppendJSONValue appends a sample's value as an element of a JSON array.
-func AppendJSONValue(to []byte, v float64) []byte { return appendValues(to, []float64{v}) }
-
 // SpecialValue returns the value for a JSON string in the place of a number. The value of a
 // null is Stale.
 func SpecialValue(text string) (v float64, ok bool) {
