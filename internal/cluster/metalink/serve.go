@@ -103,7 +103,7 @@ func (l *Link) serveJoin(ctx context.Context, from quorate.NodeID, request *node
 	}
 	if r, _ := l.local(); r.leads() && r.machine.Format() > max(quorate.Format(request.GetNewestFormat()), quorate.OldestFormat) {
 		refusal := &metasvc.Refusal{Reason: metasvc.ReasonConflict, Rule: fmt.Sprintf(
-			"the cluster stores data in format %d, and the version of quorate on node %s supports formats up to %d", r.machine.Format(), from, request.GetNewestFormat())}
+			"the cluster stores data in format %d, and the version of quorate on node %s supports formats up to %d; upgrade that node", r.machine.Format(), from, request.GetNewestFormat())}
 		return l.asLeader(func(*replica) ([]byte, error) { return metasvc.AppendResult(nil, refusal), nil })
 	}
 	return l.servePropose(ctx, request.GetCommand())
