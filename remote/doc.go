@@ -15,5 +15,5 @@
 //   - Labels are parsed only when the Appender asks for them, which it does for unknown
 //     series. The label bytes of a known key were validated before.
 //   - This package validates sizes, references, histograms and, on request, label sets.
-//     The router validates timestamps.
+//     The writer validates timestamps.
 package remote

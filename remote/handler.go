@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
-// Appender stores the rows of requests. The router implements it. It is called
+// Appender stores the rows of requests. The writer implements it. It is called
 // concurrently.
 type Appender interface {
 	// Append stores a tenant's rows durably before it returns. The result counts the

@@ -4,7 +4,7 @@ package tsdbshard
 // of the tenant if metric is empty. It reads only the series table, so a time may be later than
 // the view. visit runs under the shard's read lock.
 //
-// The router reaches this method by a type assertion, which keeps it out of the released API.
+// Package replicas reaches this method by a type assertion, which keeps it out of the released API.
 func (r *indexReader) NewestTimes(metric string, visit func(t int64)) {
 	var series idList
 	r.locked(func(t *table, tn *tenant) {

@@ -107,7 +107,7 @@ func NewPlan(limit int64, s Settings) Plan {
 }
 
 // unassigned returns what the series, the caches, the budgets and the garbage of a full heap leave of the limit. The
-// budgets do not grow with the limit, so with their defaults it is positive from about 8 GiB on.
+// budgets do not grow with the limit, so with their defaults it is positive from about 9 GiB on.
 func (p *Plan) unassigned() int64 {
 	left := p.Limit/(100+minGCPercent)*100 - p.Series - p.WriteCaches
 	for _, b := range p.Budgets.fields() {

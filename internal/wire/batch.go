@@ -48,7 +48,7 @@ const (
 const sectionCheck = 5
 
 // Batch contains the rows that one request of one tenant writes to one ReplicaSet. It
-// is the unit that the router sends, a log entry contains and Apply validates. All
+// is the unit that the writer sends, a log entry contains and Apply validates. All
 // columns of a section have the same length, except that StartTimestamps and
 // HistogramStartTimestamps may be empty, which means all zero.
 type Batch struct {

@@ -3,12 +3,12 @@ package wire
 import "github.com/quorate/quorate/internal/tenant/ledger"
 
 // SeriesKey is a keyed 128-bit hash of the bytes in which a sender encodes a series'
-// labels. It is the key of the router's route cache. It is valid only in one process
+// labels. It is the key of the writer's route cache. It is valid only in one process
 // and never leaves it.
 type SeriesKey struct{ Hi, Lo uint64 }
 
 // WriteRequest is one remote-write request in columns. The HTTP handlers parse requests into it
-// and the router splits it by ReplicaSet. Series i owns the rows from series i-1's end
+// and the writer splits it by ReplicaSet. Series i owns the rows from series i-1's end
 // offsets (0 for the first) up to its own.
 //
 // Everything may alias the request's body and scratch space and is valid until the HTTP handler

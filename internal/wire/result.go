@@ -104,7 +104,7 @@ type BatchResult struct {
 	Discarded []SampleNumber
 	// Repeats is what the leader has found out after Apply.
 	Repeats Repeats
-	// Resent means that the router has sent the batch to another node before, which may have applied it.
+	// Resent means that the writer has sent the batch to another node before, which may have applied it.
 	Resent bool
 	// Defined has the refs of the batch's definitions, in order.
 	Defined []SeriesRef

@@ -294,7 +294,7 @@ func (s *suiteStore) build(ctx context.Context, t *suiteTenant) error {
 // where there are late ones, each second float to either, and to the overlay
 // also another value for each float of the base, which is not to be read.
 // Histograms go by series: of two layers nobody knows whether a counter was
-// reset between them, and some cases ask for that (see layers_test.go).
+// reset between them, and some cases ask for that (see layer/merge_test.go).
 func (s *suiteStore) part(b *wire.Batch, late bool) *wire.Batch {
 	p := &wire.Batch{Tenant: b.Tenant, Version: b.Version, Definitions: b.Definitions, Metadata: b.Metadata}
 	mine := func(row int) bool { return !s.way.late && !late || s.way.late && late == (row%2 == 1) }

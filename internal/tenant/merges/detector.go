@@ -13,7 +13,7 @@
 //     different nodes.
 //
 // Where the write path caches no route, it parses the labels at every scrape. Memory is fixed, so beyond half a million
-// sightings in ten minutes the Detector accepts only a part of the targets. It then still notices a rule that merges
+// sightings in ten minutes the Detector follows only a part of the targets. It then still notices a rule that merges
 // many series, but may find a single merge late or never.
 package merges
 
