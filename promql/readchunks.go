@@ -48,16 +48,19 @@ func chunkFormOf(r *http.Request) (chunkForm, error) {
 	}
 }
 
-// chunkQuerier opens a querier with the stored chunks, or with none. chunkStream encodes plain chunks itself.
+// chunkQuerier opens a querier with the requested kind of chunks.
 func (r reading) chunkQuerier(ctx context.Context, mint, maxt int64) (storage.ChunkQuerier, error) {
-	if r.chunks != noChunks {
+	if r.chunks == anyChunks {
 		return r.storedChunks(ctx, mint, maxt)
 	}
 	q, err := r.querier(ctx, mint, maxt)
 	if err != nil {
 		return nil, err
 	}
-	return labelsQuerier{q, mint, maxt}, nil
+	if r.chunks == noChunks {
+		return labelsQuerier{q, mint, maxt}, nil
+	}
+	return plainQuerier{q}, nil
 }
 
 // labelsQuerier returns series without their samples.
@@ -83,7 +86,22 @@ func (s withoutSamples) At() storage.ChunkSeries {
 	}}
 }
 
-// seriesWithoutStarts hides start timestamps, which plain encodings cannot store.
+// plainQuerier returns chunks in plain encodings. It encodes them from samples, because
+// stored chunks would have to be decoded first.
+type plainQuerier struct{ storage.Querier }
+
+// Select returns the series that match.
+func (q plainQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
+	return storage.NewSeriesSetToChunkSet(withoutStarts{q.Querier.Select(ctx, sorted, hints, matchers...)})
+}
+
+// withoutStarts removes the start timestamps of series, which plain encodings cannot
+// store.
+type withoutStarts struct{ storage.SeriesSet }
+
+// At returns the current series.
+func (s withoutStarts) At() storage.Series { return seriesWithoutStarts{s.SeriesSet.At()} }
+
 type seriesWithoutStarts struct{ storage.Series }
 
 // Iterator returns the samples of the series.

@@ -68,7 +68,7 @@ func (s *chunkStream) addQuery(ctx context.Context, source *queryable, query *pr
 		return err
 	}
 	hints := hintsOf(query)
-	if form == plainChunks {
+	if form == plainChunks && rawscan.IsAsked(hints) {
 		q := source.querier(query.StartTimestampMs, query.EndTimestampMs)
 		defer q.Close() //nolint:errcheck // all data has been read
 		reader := rawscan.NewReader(s)
