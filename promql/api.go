@@ -109,11 +109,8 @@ func (a *API) build() {
 }
 
 // ParserOptions are the PromQL options of a Prometheus server without feature flags: no
-// experimental functions, range selectors or fill modifiers, but duration expressions,
-// which the server always enables.
-func ParserOptions() parser.Options {
-	return parser.Options{ExperimentalDurationExpr: true}
-}
+// experimental functions and no fill modifiers.
+func ParserOptions() parser.Options { return parser.Options{} }
 
 func (a *API) engineOptions(registry features.Collector) upstream.EngineOpts {
 	step := a.config.Engine.SubqueryStep.Milliseconds()

@@ -168,7 +168,7 @@ func TestTheParserIsThatOfAServerWithoutFeatureFlags(t *testing.T) {
 		"max_over_time(rate(up[1m])[5m:])":           "",
 		"info(up)":                                   "not enabled",
 		"sort_by_label(up, 'job')":                   "not enabled",
-		"up[5m] smoothed":                            "enabled",
+		"up[5m] smoothed":                            "",
 		"up + fill(0) up":                            "enabled",
 	} {
 		r := s.post(t, "/api/v1/query", url.Values{"query": {query}, "time": {"1700000000"}})

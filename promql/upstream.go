@@ -56,7 +56,7 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 	api := apiv1.NewAPI(
 		a.engine,
 		a.source,
-		nil, nil, // this API does not write
+		nil, // this API does not write
 		a.source,
 		func(context.Context) apiv1.ScrapePoolsRetriever { return nothing },
 		func(context.Context) apiv1.TargetRetriever { return nothing },
@@ -84,7 +84,6 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		renderStats,
 		false, nil, // no remote write
 		false, false, false, // no OTLP
-		false, // no zero samples at start timestamps
 		a.config.Engine.Lookback,
 		false, // no type and unit labels
 		false, // no metadata appended
@@ -92,6 +91,8 @@ func (a *API) upstreamAPI(registry features.Collector) *apiv1.API {
 		registry,
 		apiv1.OpenAPIOptions{IncludePaths: []string{"none"}}, // serveOpenAPI has the whole document
 		a.parser,
+		false, // no estimates of a query's cost
+		a.config.Engine.Timeout,
 	)
 	api.ClearCodecs()
 	api.InstallCodec(codec{})

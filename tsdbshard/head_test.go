@@ -218,7 +218,7 @@ func TestQueriesEqualPrometheusHead(t *testing.T) {
 			return tsdb.NewBlockQuerier(b, mint, maxt)
 		})
 		end := time.UnixMilli(int64(len(rounds)) * 15_000)
-		q, err := engine.NewRangeQuery(t.Context(), queryable, promql.NewPrometheusQueryOpts(false, 0), query, time.UnixMilli(0), end, 47*time.Second)
+		q, err := engine.NewRangeQuery(t.Context(), queryable, nil, query, time.UnixMilli(0), end, 47*time.Second)
 		require.NoError(t, err)
 		defer q.Close()
 		res := q.Exec(t.Context())

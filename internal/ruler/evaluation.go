@@ -69,7 +69,7 @@ func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 		ExternalURL:            r.externalURL(),
 		QueryFunc:              e.query,
 		NotifyFunc:             e.notify,
-		Appendable:             e,
+		AppendableV2:           e,
 		Queryable:              r.config.Samples(g.Tenant),
 		Logger:                 e.logger,
 		GroupLoader:            &e.definition,

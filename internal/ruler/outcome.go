@@ -10,14 +10,14 @@ import (
 	"github.com/quorate/quorate"
 )
 
-// Appender returns a batch for the results of the rule that has just been evaluated.
-func (e *evaluation) Appender(ctx context.Context) storage.Appender {
-	return outcome{Appender: &results{ctx: ctx, of: e}, of: e}
+// AppenderV2 returns a batch for the results of the rule that has just been evaluated.
+func (e *evaluation) AppenderV2(ctx context.Context) storage.AppenderV2 {
+	return outcome{AppenderV2: &results{ctx: ctx, of: e}, of: e}
 }
 
 // outcome completes the results of one rule, and judges the answer of the storage.
 type outcome struct {
-	storage.Appender
+	storage.AppenderV2
 	of *evaluation
 }
 
@@ -41,15 +41,15 @@ func (o outcome) commit(rule rules.Rule) error {
 	e := o.of
 	alerting, ok := rule.(*rules.AlertingRule)
 	if !ok {
-		return o.Appender.Commit()
+		return o.AppenderV2.Commit()
 	}
 	samples, kept := ownSamples(alerting, e.unended[alerting], e.at.Add(-e.group.QueryOffset()))
 	for _, s := range samples {
-		if _, err := o.Append(0, s.Metric, s.T, s.F); err != nil {
+		if _, err := o.Append(0, s.Metric, 0, s.T, s.F, nil, nil, storage.AOptions{}); err != nil {
 			return err
 		}
 	}
-	err := o.Appender.Commit()
+	err := o.AppenderV2.Commit()
 	if err == nil || isPartial(err) {
 		e.unended[alerting] = kept
 	}

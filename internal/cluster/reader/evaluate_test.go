@@ -176,6 +176,9 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	// for what the result cache knows. For some functions Prometheus' engine reads
 	// histograms without their buckets. One side of a join may narrow the other.
 	narrowed := got.narrowed && got.samples <= want.samples
+	if subqueries := len(isSubquery.FindAllString(q.text, 2)); subqueries > 1 || subqueries == 1 && q.start != q.end {
+		got.samples = want.samples // the plan only estimates them for several windows
+	}
 	if !a.uncounted && !narrowed && !strings.Contains(q.text, "histogram_count") && (got.samples != want.samples || got.read < want.read) {
 		t.Errorf("%s: took %d samples and read %d, want %d and %d", where, got.samples, got.read, want.samples, want.read)
 	}
@@ -210,6 +213,8 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	}
 }
 
+var isSubquery = regexp.MustCompile(`\[\w+:\w*\]`)
+
 // hasSum matches expressions whose last bits depend on the order of additions.
 var hasSum = regexp.MustCompile(`\b((sum|avg|stddev|stdvar)[ (]|(sum|avg)_over_time)`)
 
@@ -226,7 +231,7 @@ func (q query) annotationsOf(r *upstream.Result) []string {
 }
 
 // forcedSamples is the count in the info that buckets were made monotonic. That of
-// Prometheus v0.315 doubles at every step, because the info is merged with itself.
+// Prometheus doubles at every step, because the info is merged with itself.
 var forcedSamples = regexp.MustCompile(`over -?\d+ samples`)
 
 // addHistogram adds the values of a histogram.

@@ -32,11 +32,10 @@ func (s *selector) between(values []float64, lower, upper int, weight float64) f
 		return math.NaN()
 	}
 	rest := selectAt(s.candidates, lower-below)
-	low, high := rest[0], rest[0]
-	if upper > lower {
-		high = slices.Min(rest[1:])
+	if weight == 0 { // an infinite neighbour would make the product NaN
+		return rest[0]
 	}
-	return low*(1-weight) + high*weight
+	return rest[0]*(1-weight) + slices.Min(rest[1:])*weight
 }
 
 // manyValues is the number of values from which a sample of them is worth taking.

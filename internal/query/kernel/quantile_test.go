@@ -27,7 +27,10 @@ func TestQuantilesAreThoseOfSortedValues(t *testing.T) {
 		sorted := slices.Sorted(slices.Values(values)) // NaN first
 		rank := q * float64(len(values)-1)
 		weight := rank - math.Floor(rank)
-		want := sorted[int(rank)]*(1-weight) + sorted[min(int(rank)+1, len(values)-1)]*weight
+		want := sorted[int(rank)]
+		if weight > 0 {
+			want = want*(1-weight) + sorted[int(rank)+1]*weight
+		}
 		got := s.quantile(q, values)
 		require.True(t, got == want || got != got && want != want, "quantile %v of %d values is %v, want %v", q, len(values), got, want)
 	}

@@ -163,12 +163,12 @@ func (b builder) aggregate(a aggregation, in *node, at steps) *node {
 	if l == nil || divided && a.kind == kernel.Average {
 		return newNode(a, at, in)
 	}
-	l.Aggregation, l.Grouping, l.Without, in.expr = a.kind, a.by.names, a.by.without, nil
+	l.Aggregation, l.Grouping, l.Without, in.expr = a.kind, a.by.listed(), a.by.without, nil
 	if !divided {
 		return in
 	}
 	// The leaf aggregates each partition, and the node above it their results.
-	l.Grouping = a.by.keeping(b.partition, true).names
+	l.Grouping = a.by.keeping(b.partition, true).listed()
 	if a.kind == kernel.Count {
 		a.kind = kernel.Sum
 	}

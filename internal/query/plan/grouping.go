@@ -5,12 +5,15 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/schema"
+
+	"github.com/quorate/quorate/internal/query/kernel"
 )
 
 // grouping selects the labels that make a group of an aggregation, or a match.
 type grouping struct {
 	names []string // sorted
-	// without selects all other labels, except the name of the metric.
+	// without selects all other labels, except the name, type and unit of the metric.
 	without bool
 }
 
@@ -19,7 +22,15 @@ func newGrouping(names []string, without bool) grouping {
 }
 
 func (g grouping) keeps(name string) bool {
-	return slices.Contains(g.names, name) != g.without && (!g.without || name != labels.MetricName)
+	return slices.Contains(g.names, name) != g.without && (!g.without || !schema.IsMetadataLabel(name))
+}
+
+// listed returns the sorted names for kernels and hashes, which leave out only the metric's name by themselves.
+func (g grouping) listed() []string {
+	if !g.without {
+		return g.names
+	}
+	return newGrouping(append(kernel.VariantLabels(), g.names...), true).names
 }
 
 // keeping returns the grouping with one more label, or one less.
@@ -54,11 +65,12 @@ func (g grouping) keysOf(ctx context.Context, t *task, rows []row) ([]uint64, er
 	if g.keepsNothing() {
 		return keys, nil
 	}
+	names := g.listed()
 	return keys, each(ctx, t, len(rows), labelWork*len(rows), func(buffer *[]byte, i int) error {
 		if g.without {
-			keys[i], *buffer = rows[i].Labels.HashWithoutLabels(*buffer, g.names...)
+			keys[i], *buffer = rows[i].Labels.HashWithoutLabels(*buffer, names...)
 		} else {
-			keys[i], *buffer = rows[i].Labels.HashForLabels(*buffer, g.names...)
+			keys[i], *buffer = rows[i].Labels.HashForLabels(*buffer, names...)
 		}
 		return nil
 	})

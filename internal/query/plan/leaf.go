@@ -105,10 +105,7 @@ func (l *leaf) metricByMetric(ctx context.Context, t *task) (all []row, err erro
 		}
 		all = append(all, rows...)
 	}
-	if sameLabels(all) != nil {
-		return nil, &fallback{reason: reasonDuplicates}
-	}
-	return all, nil
+	return distinct(ctx, t, all, never)
 }
 
 // isNoCounter reports whether Prometheus notes that a function's metric is not named like a counter.

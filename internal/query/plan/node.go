@@ -78,9 +78,9 @@ func (n *node) allSamples() (all kernel.Samples) {
 	for _, in := range n.inputs {
 		all.Add(in.allSamples())
 	}
-	switch n.operator.(type) {
+	switch o := n.operator.(type) {
 	case overSubquery:
-		all.Counted = 0
+		all.Counted = o.counted(all.Counted)
 	case repetition:
 		all.Counted *= int64(n.steps.count())
 	}

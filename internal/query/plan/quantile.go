@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/schema"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -34,7 +34,7 @@ func (o histogramQuantile) evaluate(ctx context.Context, t *task, in [][]row) ([
 			return o.stepwise.evaluate(ctx, t, in)
 		}
 	}
-	out, err := reduce(ctx, t, histograms.members, by, func(buckets *upstream.Buckets, at tile, alive []int, out []float64) error {
+	return reduce(ctx, t, histograms.members, by, func(buckets *upstream.Buckets, at tile, alive []int, out []float64) error {
 		for step := at.first; step < at.end; step++ {
 			*buckets = (*buckets)[:0]
 			for _, i := range alive {
@@ -52,10 +52,6 @@ func (o histogramQuantile) evaluate(ctx context.Context, t *task, in [][]row) ([
 		}
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return dropNames(ctx, t, out)
 }
 
 // sortBuckets sorts the buckets of a histogram and returns their bounds. It returns nil if a bound is
@@ -65,10 +61,10 @@ func sortBuckets(rows []row) (bounds []float64) {
 		bound float64
 		row
 	}
-	buckets := make([]bucket, len(rows))
+	buckets, metric := make([]bucket, len(rows)), schema.NewMetadataFromLabels(rows[0].Labels)
 	for i, r := range rows {
 		bound, err := strconv.ParseFloat(r.Labels.Get(model.BucketLabel), 64)
-		if err != nil || math.IsNaN(bound) || r.Labels.Get(labels.MetricName) != rows[0].Labels.Get(labels.MetricName) {
+		if err != nil || math.IsNaN(bound) || schema.NewMetadataFromLabels(r.Labels) != metric {
 			return nil
 		}
 		buckets[i] = bucket{bound, r}

@@ -57,10 +57,18 @@ func (o overSubquery) evaluate(ctx context.Context, t *task, in [][]row) ([]row,
 		}
 		out[i].Labels = withoutName(out[i].Labels)
 	}
-	if sameLabels(out) != nil { // after a range function, that is an error even if their lives do not overlap
-		return nil, &fallback{reason: reasonDuplicates}
+	return distinct(ctx, t, out, never)
+}
+
+// counted returns how many samples count for all windows, given those of all steps of the subquery.
+// Prometheus counts the samples of a step in each window that has it. This estimates that by the
+// average step, which is exact for one window.
+func (o overSubquery) counted(inner int64) int64 {
+	if inner == 0 || o.plan.Steps() == 1 {
+		return inner
 	}
-	return out, nil
+	inWindows := float64(o.plan.Steps()) * float64(o.plan.Window) / float64(o.inner.step)
+	return int64(float64(inner) * inWindows / float64(o.inner.count()))
 }
 
 func (o overSubquery) rowOf(ctx context.Context, t *task, s *subqueryScratch, r *row) (row, error) {
@@ -85,8 +93,7 @@ func (o overSubquery) rowOf(ctx context.Context, t *task, s *subqueryScratch, r 
 	} else if s.whole != lifeOf(r) {
 		c.Run, s.whole = c.Run+1, lifeOf(r)
 	}
-	first, values, samples := s.evaluator.Row(c)
-	t.countSamples(kernel.Samples{Counted: samples.Counted})
+	first, values, _ := s.evaluator.Row(c)
 	if err := cmp.Or(ctx.Err(), t.reserve(valueBytes*len(values))); err != nil {
 		return row{}, err
 	}

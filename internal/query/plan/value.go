@@ -103,9 +103,6 @@ func rowOfSeries(t *task, s *upstream.Series) (row, error) {
 		put(&r, stepOf(p.T), p.F, nil)
 	}
 	for _, p := range s.Histograms {
-		if has(&r, stepOf(p.T)) { // Prometheus lets a float and a histogram get the same labels
-			return row{}, ErrLeftToEngine
-		}
 		put(&r, stepOf(p.T), 0, p.H)
 	}
 	return r, nil

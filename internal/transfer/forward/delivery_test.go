@@ -241,7 +241,7 @@ func TestARequestThatIsTooLargeIsSplitInOrder(t *testing.T) {
 func newPrometheus(t *testing.T, accepts ...remoteapi.WriteMessageType) (*rig, storage.Queryable) {
 	t.Helper()
 	db := teststorage.New(t)
-	return newRig(t, remote.NewWriteHandler(slog.New(slog.DiscardHandler), nil, db, accepts, false, false, false).ServeHTTP), db
+	return newRig(t, remote.NewWriteHandler(slog.New(slog.DiscardHandler), nil, db, accepts, false, false).ServeHTTP), db
 }
 
 // timesIn returns the times of the samples of each metric.
