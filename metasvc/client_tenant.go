@@ -224,6 +224,11 @@ func (c *Client) SetOverrides(ctx context.Context, tenant quorate.TenantID, chan
 	return c.changeTenant(ctx, SetOverrides{Tenant: tenant, Changes: changes, Whole: whole})
 }
 
+// NoteDeltas sets a tenant's HasDeltas. It returns the same errors as SetOverrides.
+func (c *Client) NoteDeltas(ctx context.Context, tenant quorate.TenantID) error {
+	return c.changeTenant(ctx, clusterstate.NoteDeltas{Tenant: tenant})
+}
+
 // RenameTenant gives a tenant a new name. The old one still leads to it. It returns the
 // same errors as SetOverrides.
 func (c *Client) RenameTenant(ctx context.Context, tenant quorate.TenantID, name string) error {

@@ -35,6 +35,7 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 	if err := checkText(ctx, expression); err != nil {
 		return nil, err
 	}
+	opts = withTenantOptions(ctx, opts)
 	return e.prepare(ctx, q, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewInstantQuery(ctx, q, opts, expression, at)
 	})
@@ -45,6 +46,7 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 	if err := errors.Join(checkText(ctx, expression), checkRange(ctx, end.Sub(start)), checkSteps(start, end, step)); err != nil {
 		return nil, err
 	}
+	opts = withTenantOptions(ctx, opts)
 	return e.prepare(ctx, q, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewRangeQuery(ctx, q, opts, expression, start, end, step)
 	})

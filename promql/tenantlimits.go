@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,16 @@ func limitsOf(ctx context.Context) (tenant string, l *limits.Limits) {
 		return r.name, r.limits
 	}
 	return "", unlimited
+}
+
+// withTenantOptions completes the options of a query, which may be nil. The tenant decides about
+// start timestamps, unless the request's header X-Prometheus-Use-Start-Timestamps does.
+func withTenantOptions(ctx context.Context, opts upstream.QueryOpts) upstream.QueryOpts {
+	if opts == nil {
+		opts = new(upstream.PrometheusQueryOpts)
+	}
+	_, l := limitsOf(ctx)
+	return upstream.NewPrometheusQueryOpts(opts.EnablePerStepStats(), opts.LookbackDelta(), cmp.Or(opts.UseStartTimestamps(), &l.StartTimestamps))
 }
 
 // overLimit returns the error of a query that its tenant may never run.

@@ -68,6 +68,7 @@ type gateway struct {
 	vitals   *vitals.Recorder
 
 	memory   *memory.Ledger
+	tenants  tenantNames
 	handlers *liveHandlers
 	routes   *routeTable
 }
@@ -75,7 +76,8 @@ type gateway struct {
 // buildHandlers builds the write handler and the query API over the data path and serves them.
 func (g *gateway) buildHandlers() error {
 	s := g.live.Current()
-	writes, err := remote.NewHandler(g.writeConfig(s), g.withoutEchoes(), liveTenantNames(g.client, g.live))
+	g.tenants = liveTenantNames(g.client, g.live)
+	writes, err := remote.NewHandler(g.writeConfig(s), g.withoutEchoes(), g.tenants)
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}
@@ -203,7 +205,7 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 		Rules:        g.rules.rulesOf,
 		Discovered:   g.rules.ruler.Notifier(),
 		Consistent:   func(c quorate.Consistency) promql.Queryable { return g.data.Reader.At(c) },
-		Tenants:      liveTenantNames(g.client, g.live),
+		Tenants:      g.tenants,
 		TenantLimits: g.limits.of,
 		Queried:      g.meter.Queried,
 		Answered:     g.vitals.Query,

@@ -32,7 +32,7 @@ func (t *tenantLimits) of(ctx context.Context, name string) (string, *limits.Lim
 	}
 	version := limits.Version{Common: m.Cluster.ModIndex, Own: tenant.ModIndex}
 	return name, t.book.Limits(tenant.ID, version, func() (common, own []limits.Override) {
-		return overridesOf(m.Cluster.Overrides), overridesOf(tenant.Overrides)
+		return overridesOf(m.Cluster.Overrides), overridesOf(registry.OwnLimits(tenant))
 	}), nil
 }
 

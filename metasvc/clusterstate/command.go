@@ -78,6 +78,7 @@ const (
 	TypePreferLeader       CommandType = 69
 	TypeCloseBucket        CommandType = 70
 	TypeReplanBucket       CommandType = 71
+	TypeNoteDeltas         CommandType = 72
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

@@ -87,6 +87,7 @@ var commandForms = [...]commandForm{
 	TypePreferLeader:       {"prefer_leader", structcodec.For[PreferLeader]()},
 	TypeCloseBucket:        {"close_bucket", structcodec.For[CloseBucket]()},
 	TypeReplanBucket:       {"replan_bucket", structcodec.For[ReplanBucket]()},
+	TypeNoteDeltas:         {"note_deltas", structcodec.For[NoteDeltas]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -108,6 +109,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= TypeNoteDeltas:
+		return deltasFormat
 	case t >= TypePreferLeader:
 		return PlacementFormat
 	case t >= TypeReplaceFile:

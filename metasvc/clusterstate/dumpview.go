@@ -88,6 +88,7 @@ type tenantView struct {
 	Overrides  overridesView    `json:"overrides,omitempty"`
 	Deleted    string           `json:"deleted,omitempty"`
 	Purge      IntentID         `json:"purge,omitempty"`
+	HasDeltas  bool             `json:"has_deltas,omitempty"`
 	Created    string           `json:"created"`
 	Changed    uint64           `json:"changed"`
 }
@@ -314,7 +315,7 @@ func viewPolicy(p *Policy) policyView {
 
 func viewTenant(t *Tenant) tenantView {
 	v := tenantView{
-		ID: t.ID, Name: t.Name, Aliases: t.Aliases, Overrides: viewOverrides(t.Overrides), Purge: t.Purge,
+		ID: t.ID, Name: t.Name, Aliases: t.Aliases, Overrides: viewOverrides(t.Overrides), Purge: t.Purge, HasDeltas: t.HasDeltas,
 		Created: quorate.FormatTime(t.Created), Changed: t.ModIndex,
 	}
 	if t.Deleted != 0 {

@@ -178,6 +178,9 @@ type Tenant struct {
 	Purge IntentID `since:"6"`
 	// Overrides are the tenant's values that differ from the cluster's, by rising name.
 	Overrides []Override `since:"6"`
+	// HasDeltas means that the tenant may have samples whose rates are only right with their start
+	// timestamps. It never becomes false again.
+	HasDeltas bool `since:"15"`
 }
 
 // Names yields the tenant's name and its aliases.

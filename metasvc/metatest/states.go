@@ -94,6 +94,7 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.ReplaceFile{Set: 1, Replica: 2, Before: [32]byte{3}, Checksum: [32]byte{4}, File: wire.SealedFile{Hash: [32]byte{5}, Bytes: 6}},
 		clusterstate.PreferLeader{Set: 1, Replica: 2}, clusterstate.CloseBucket{Bucket: 1, Now: 2, Term: 3},
 		clusterstate.ReplanBucket{Bucket: 1, Placement: NodesOf("n1 n2", "n2 n3")},
+		clusterstate.NoteDeltas{Tenant: 1},
 	}
 }
 

@@ -175,7 +175,7 @@ func (a *tenantAPI) tenantLimits(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return warned{listLimits(a.client.Map(), t.Overrides), a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })}, nil
+	return warned{listLimits(a.client.Map(), registry.OwnLimits(t)), a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })}, nil
 }
 
 // setLimits changes limits of a tenant, or of all tenants, and lists them. Each parameter

@@ -58,6 +58,9 @@ type Limits struct {
 	MaxQueries int
 	// Functions are the experimental functions that queries and rules may use.
 	Functions Functions
+	// StartTimestamps lets rate and similar functions use the start timestamps of samples. Only
+	// then may the tenant store deltas.
+	StartTimestamps bool
 }
 
 // Pairs says how Prometheus servers that scrape the same targets are recognized.
@@ -85,6 +88,9 @@ func Defaults() Limits {
 // Retention is the name of the option for a tenant's retention. The metadata have a field
 // for it, so it is never stored as an override.
 const Retention = "compactor_blocks_retention_period"
+
+// UseStartTimestamps is the name of the option for Limits.StartTimestamps.
+const UseStartTimestamps = "use_start_timestamps"
 
 // limit is one limit or option.
 type limit struct {
@@ -130,6 +136,7 @@ var all = []limit{
 	{"max_query_expression_size_bytes", "Bytes of a query's text (422 above).", func(l *Limits) any { return &l.MaxQueryText }, false, 0},
 	{"max_concurrent_queries", "Queries that run at the same time on one node. Others wait.", func(l *Limits) any { return &l.MaxQueries }, false, 0},
 	{FunctionsLimit, "The [experimental PromQL functions](queries.md#experimental-functions) that queries and rules may use: `all`, `none`, or names such as `info,limitk`. Replaces the setting `query.experimental_functions`.", func(l *Limits) any { return &l.Functions }, false, 0},
+	{UseStartTimestamps, "Lets `rate`, `increase`, `irate` and `resets` use start timestamps, and accepts OpenTelemetry's deltas. Once the tenant has stored a delta, this stays on. A query over several tenants uses them if one of the tenants does.", func(l *Limits) any { return &l.StartTimestamps }, false, 0},
 }
 
 func find(name string) *limit {
@@ -209,6 +216,7 @@ func ForQuery(a, b *Limits) *Limits {
 	} {
 		*l.to = lowest(*l.to, *l.other)
 	}
+	merged.StartTimestamps = a.StartTimestamps || b.StartTimestamps // rates over deltas would be wrong without
 	merged.Weight = min(cmp.Or(a.Weight, 1), cmp.Or(b.Weight, 1))
 	merged.MaxQueryRange = lowest(merged.MaxQueryRange, b.MaxQueryRange)
 	merged.MaxQueryTime = lowest(merged.MaxQueryTime, b.MaxQueryTime)

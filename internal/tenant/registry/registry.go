@@ -76,6 +76,9 @@ func (r Registry) SetLimits(ctx context.Context, name string, changes []limits.O
 		if err != nil {
 			return err
 		}
+		if err := checkDeltas(t, changes); err != nil {
+			return err
+		}
 		id = t.ID
 	}
 	list := make([]metasvc.Override, len(changes))
