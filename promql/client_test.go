@@ -20,23 +20,23 @@ func TestPrometheusOwnClientUnderstandsEveryAnswer(t *testing.T) {
 	end := time.Unix(now, 0)
 	start := end.Add(-time.Minute)
 
-	value, warnings, err := client.Query(ctx, `sum(up)`, end)
+	value, warnings, _, err := client.Query(ctx, `sum(up)`, end)
 	if v, ok := value.(model.Vector); err != nil || !ok || len(warnings) > 0 || len(v) != 1 || v[0].Value != 2 {
 		t.Errorf("query: %v, %v, %v", value, warnings, err)
 	}
-	value, _, err = client.QueryRange(ctx, `latency`, promv1.Range{Start: start, End: end, Step: 15 * time.Second})
+	value, _, _, err = client.QueryRange(ctx, `latency`, promv1.Range{Start: start, End: end, Step: 15 * time.Second})
 	if m, ok := value.(model.Matrix); err != nil || !ok || len(m) != 1 || len(m[0].Histograms) != 5 {
 		t.Errorf("range query of a native histogram: %v, %v", value, err)
 	}
-	series, _, err := client.Series(ctx, []string{"up"}, start, end)
+	series, _, _, err := client.Series(ctx, []string{"up"}, start, end)
 	if err != nil || len(series) != 2 {
 		t.Errorf("series: %v, %v", series, err)
 	}
-	names, _, err := client.LabelNames(ctx, []string{"temperature"}, start, end)
+	names, _, _, err := client.LabelNames(ctx, []string{"temperature"}, start, end)
 	if err != nil || len(names) != 2 {
 		t.Errorf("label names: %v, %v", names, err)
 	}
-	values, _, err := client.LabelValues(ctx, "sensor.name", nil, start, end)
+	values, _, _, err := client.LabelValues(ctx, "sensor.name", nil, start, end)
 	if err != nil || len(values) != 1 || values[0] != "roof" {
 		t.Errorf("label values: %v, %v", values, err)
 	}

@@ -78,6 +78,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 7", 7)
 	states("state of format 8", 8)
 	states("state of format 10", 10)
+	states("state of format 12", 12)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

@@ -29,7 +29,10 @@ func TestSeriesThatDifferOnlyInTheirTypeCollide(t *testing.T) {
 	if got, err := run("m_total * 8").Matrix(); err != nil || len(got) != hosts || got.TotalSamples() != 2*hosts {
 		t.Errorf("the product is %v, error %v, want one series of two values for each host", got, err)
 	}
-	for _, text := range []string{"rate(m_total[1m])", "sum(rate(m_total[1m]))", "rate(m_total[1m]) < 0"} {
+	if got, err := run("rate(m_total[1m])").Matrix(); err != nil || len(got) != hosts {
+		t.Errorf("rates that never overlap are %v, error %v, want one series for each host", got, err)
+	}
+	for _, text := range []string{"rate(m_total[1h])", "sum(rate(m_total[1h]))", "rate(m_total[1h]) < 0"} {
 		if got := run(text); got.Err == nil {
 			t.Errorf("%s is %v, want an error", text, got.Value)
 		}
