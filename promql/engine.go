@@ -36,7 +36,7 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 		return nil, err
 	}
 	opts = withTenantOptions(ctx, opts)
-	return e.prepare(ctx, q, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
+	return e.prepare(ctx, q, opts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewInstantQuery(ctx, q, opts, expression, at)
 	})
 }
@@ -47,13 +47,13 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 		return nil, err
 	}
 	opts = withTenantOptions(ctx, opts)
-	return e.prepare(ctx, q, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
+	return e.prepare(ctx, q, opts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewRangeQuery(ctx, q, opts, expression, start, end, step)
 	})
 }
 
 // prepare prepares a query of Prometheus' engine. parse creates it for a data source.
-func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expression string, parse parseFunc) (upstream.Query, error) {
+func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, opts upstream.QueryOpts, expression string, parse parseFunc) (upstream.Query, error) {
 	if err := e.experiments.check(ctx, expression); err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, expr
 	samples := lower(e.config.MaxSamples, own.MaxQuerySamples)
 	q := &repeatedQuery{share: &share{of: e.memory, tenant: tenant, limits: own}, timeout: lower(e.config.Timeout, time.Duration(own.MaxQueryTime))}
 	q.begin = func(ctx context.Context) (upstream.Query, *planning, error) {
-		source := &planning{from: from, engine: e, parse: parse, share: q.share, maxValues: samples}
+		source := &planning{from: from, engine: e, parse: parse, share: q.share, maxValues: samples, starts: *opts.UseStartTimestamps()}
 		query, err := parse(context.WithValue(ctx, withoutTurn{}, true), e.forSamples(samples), source)
 		if err != nil {
 			return nil, nil, err

@@ -31,6 +31,7 @@ type planning struct {
 	parse     parseFunc
 	share     *share
 	maxValues int
+	starts    bool // functions use start timestamps
 
 	statement *parser.EvalStmt
 	stats     *stats.Statistics
@@ -75,7 +76,7 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 	}
 	tree := plan.New(plan.Query{
 		Statement: p.statement, SubqueryStep: p.engine.config.SubqueryStep, Source: source, Partition: partition,
-		Take: p.share.takeBytes, MaxValues: p.maxValues,
+		Take: p.share.takeBytes, MaxValues: p.maxValues, StartTimestamps: p.starts,
 		ReadRange: func(ctx context.Context, matchers []*labels.Matcher) (*plan.Result, error) {
 			return p.readRange(ctx, q, matchers)
 		},

@@ -54,6 +54,14 @@ const (
 	// No rows: windows is the number of series in the index. With keys, states have 16 bytes for each,
 	// which kernel/listed.go specifies.
 	Function_LISTED Function = 22
+	// A function that uses start timestamps has 64 added to its number. Nodes of earlier versions
+	// reject an unknown function, but would ignore an unknown field.
+	Function_RATE_WITH_STARTS         Function = 65
+	Function_INCREASE_WITH_STARTS     Function = 66
+	Function_RESETS_WITH_STARTS       Function = 79
+	Function_INSTANT_RATE_WITH_STARTS Function = 80
+	// The start of the newest sample, in seconds. Its states are those of NEWEST over these values.
+	Function_START_TIMESTAMP Function = 87
 )
 
 // Enum value maps for Function.
@@ -82,31 +90,41 @@ var (
 		20: "PREDICT_LINEAR",
 		21: "TIMESTAMP",
 		22: "LISTED",
+		65: "RATE_WITH_STARTS",
+		66: "INCREASE_WITH_STARTS",
+		79: "RESETS_WITH_STARTS",
+		80: "INSTANT_RATE_WITH_STARTS",
+		87: "START_TIMESTAMP",
 	}
 	Function_value = map[string]int32{
-		"NEWEST":              0,
-		"RATE":                1,
-		"INCREASE":            2,
-		"DELTA":               3,
-		"SUM_OVER_TIME":       4,
-		"COUNT_OVER_TIME":     5,
-		"MIN_OVER_TIME":       6,
-		"MAX_OVER_TIME":       7,
-		"LAST_OVER_TIME":      8,
-		"FIRST_OVER_TIME":     9,
-		"PRESENT_OVER_TIME":   10,
-		"AVERAGE_OVER_TIME":   11,
-		"DEVIATION_OVER_TIME": 12,
-		"VARIANCE_OVER_TIME":  13,
-		"CHANGES":             14,
-		"RESETS":              15,
-		"INSTANT_RATE":        16,
-		"INSTANT_DELTA":       17,
-		"QUANTILE_OVER_TIME":  18,
-		"DERIVATIVE":          19,
-		"PREDICT_LINEAR":      20,
-		"TIMESTAMP":           21,
-		"LISTED":              22,
+		"NEWEST":                   0,
+		"RATE":                     1,
+		"INCREASE":                 2,
+		"DELTA":                    3,
+		"SUM_OVER_TIME":            4,
+		"COUNT_OVER_TIME":          5,
+		"MIN_OVER_TIME":            6,
+		"MAX_OVER_TIME":            7,
+		"LAST_OVER_TIME":           8,
+		"FIRST_OVER_TIME":          9,
+		"PRESENT_OVER_TIME":        10,
+		"AVERAGE_OVER_TIME":        11,
+		"DEVIATION_OVER_TIME":      12,
+		"VARIANCE_OVER_TIME":       13,
+		"CHANGES":                  14,
+		"RESETS":                   15,
+		"INSTANT_RATE":             16,
+		"INSTANT_DELTA":            17,
+		"QUANTILE_OVER_TIME":       18,
+		"DERIVATIVE":               19,
+		"PREDICT_LINEAR":           20,
+		"TIMESTAMP":                21,
+		"LISTED":                   22,
+		"RATE_WITH_STARTS":         65,
+		"INCREASE_WITH_STARTS":     66,
+		"RESETS_WITH_STARTS":       79,
+		"INSTANT_RATE_WITH_STARTS": 80,
+		"START_TIMESTAMP":          87,
 	}
 )
 
@@ -829,6 +847,10 @@ type EvaluateResponse struct {
 	// values, and 4 each for its numbers of samples and of resets or changes. For RATE and INCREASE,
 	// 8 bytes follow for the value before each reset. Numbers are little-endian. kernel.state says
 	// what the two values are.
+	//
+	// For the functions WITH_STARTS, each state ends with 8 bytes each for the start timestamps at its
+	// first and last time. If the window is a day or more, it lists and counts any numbers that have
+	// the sum of the values before its resets.
 	States [][]byte `protobuf:"bytes,8,rep,name=states,proto3" json:"states,omitempty"`
 	// With end: the node knows slices. Those of earlier versions ignore them.
 	WithStates bool `protobuf:"varint,9,opt,name=with_states,json=withStates,proto3" json:"with_states,omitempty"`
@@ -1382,7 +1404,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\fR\x04text\x12\x12\n" +
 	"\x04ends\x18\x02 \x03(\rR\x04ends\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\bR\x03end\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x04R\x05count*\xa4\x03\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count*\x9f\x04\n" +
 	"\bFunction\x12\n" +
 	"\n" +
 	"\x06NEWEST\x10\x00\x12\b\n" +
@@ -1411,7 +1433,12 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x0ePREDICT_LINEAR\x10\x14\x12\r\n" +
 	"\tTIMESTAMP\x10\x15\x12\n" +
 	"\n" +
-	"\x06LISTED\x10\x16*U\n" +
+	"\x06LISTED\x10\x16\x12\x14\n" +
+	"\x10RATE_WITH_STARTS\x10A\x12\x18\n" +
+	"\x14INCREASE_WITH_STARTS\x10B\x12\x16\n" +
+	"\x12RESETS_WITH_STARTS\x10O\x12\x1c\n" +
+	"\x18INSTANT_RATE_WITH_STARTS\x10P\x12\x13\n" +
+	"\x0fSTART_TIMESTAMP\x10W*U\n" +
 	"\vAggregation\x12\b\n" +
 	"\x04NONE\x10\x00\x12\a\n" +
 	"\x03SUM\x10\x01\x12\v\n" +

@@ -11,6 +11,9 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 )
 
+// withStarts is the bit of a function's number that stands for Plan.StartTimestamps.
+const withStarts = nodeproto.Function_RATE_WITH_STARTS - nodeproto.Function_RATE
+
 // planMessage returns a plan as a message. The numbers of functions, aggregations and
 // operators are the same in both.
 func planMessage(p *kernel.Plan) *nodeproto.Plan {
@@ -19,6 +22,9 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 		Function: nodeproto.Function(p.Function), Aggregation: nodeproto.Aggregation(p.Aggregation),
 		Grouping: p.Grouping, Without: p.Without, Matchers: matcherMessages(p.Matchers),
 		Top: uint32(p.Top), Bottom: p.Bottom, Parameter: p.Parameter, Long: p.Long, Keys: p.Keys,
+	}
+	if p.StartTimestamps {
+		m.Function |= withStarts
 	}
 	for _, s := range p.Slices {
 		m.Slices = append(m.Slices, s.After, s.UpTo)
@@ -36,9 +42,9 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
 	p := &kernel.Plan{
 		Start: m.GetStart(), End: m.GetEnd(), Step: m.GetStep(), Window: m.GetWindow(), Offset: m.GetOffset(), Oldest: m.GetOldest(),
-		Function: kernel.Function(m.GetFunction()), Aggregation: kernel.Aggregation(m.GetAggregation()),
+		Function: kernel.Function(m.GetFunction() &^ withStarts), Aggregation: kernel.Aggregation(m.GetAggregation()),
 		Grouping: m.GetGrouping(), Without: m.GetWithout(), Top: int(m.GetTop()), Bottom: m.GetBottom(),
-		Parameter: m.GetParameter(), Long: m.GetLong(), Keys: m.GetKeys(),
+		Parameter: m.GetParameter(), Long: m.GetLong(), Keys: m.GetKeys(), StartTimestamps: m.GetFunction()&withStarts != 0,
 	}
 	known := nodeproto.Function_name[int32(m.GetFunction())] != "" && nodeproto.Aggregation_name[int32(m.GetAggregation())] != ""
 	for _, o := range m.GetOperations() {

@@ -42,6 +42,19 @@ func TestPlansGoThroughMessages(t *testing.T) {
 	}
 }
 
+func TestPlansWithStartTimestampsHaveFunctionsThatOlderNodesReject(t *testing.T) {
+	for f := range kernel.Function(withStarts) {
+		want := &kernel.Plan{Step: 1, Function: f, StartTimestamps: true}
+		m := planMessage(want)
+		require.Greater(t, m.GetFunction(), nodeproto.Function_LISTED)
+		if got, err := readPlan(m); f.UsesStarts() {
+			require.Equal(t, want, got)
+		} else {
+			require.ErrorIs(t, err, kernel.OtherNode)
+		}
+	}
+}
+
 func TestPlansThatMakeNoSenseAreRefused(t *testing.T) {
 	for name, tc := range map[string]struct {
 		change func(*nodeproto.Plan)

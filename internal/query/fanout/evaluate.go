@@ -33,6 +33,9 @@ const (
 // must evaluate the plan. It may leave more memory reserved than the answer has.
 func Evaluate(ctx context.Context, from Storage, pool *workers.Pool, plan *kernel.Plan, room kernel.Room) (_ *kernel.Answer, err error) {
 	defer workers.Recover(&err)
+	if plan.StartTimestamps {
+		return nil, kernel.ErrNotTaken
+	}
 	e := &evaluation{storage: from, pool: pool, plan: plan, shards: from.Shards()}
 	e.segments = segmentsOf(e.shards)
 	if err := e.findLateSeries(ctx); err != nil {

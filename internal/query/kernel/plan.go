@@ -27,6 +27,8 @@ type Plan struct {
 	Window, Offset int64
 	// Parameter is the quantile of QuantileOverTime, from 0 to 1, or the seconds of PredictLinear.
 	Parameter float64
+	// StartTimestamps lets the function use those of the samples. It is false unless Function.UsesStarts.
+	StartTimestamps bool
 	// Oldest hides all earlier samples. With 0, these are the samples before 1970.
 	Oldest int64
 	// Operations are applied to each value in this order.
@@ -79,12 +81,13 @@ const (
 	QuantileOverTime
 	Derivative
 	PredictLinear
-	Timestamp // the time of the newest sample, in seconds
-	Listed    // a Census of the storages in the window of one step; it reads no sample
+	Timestamp      // the time of the newest sample, in seconds
+	Listed         // a Census of the storages in the window of one step; it reads no sample
+	StartTimestamp // that of the newest sample, in seconds; it needs Plan.StartTimestamps
 )
 
 // selects reports whether the function takes the newest sample, even if that is a stale marker.
-func (f Function) selects() bool { return f == Newest || f == Timestamp }
+func (f Function) selects() bool { return f == Newest || f == Timestamp || f == StartTimestamp }
 
 // leastSamples returns the number of samples that a window needs for a value.
 func (f Function) leastSamples() uint32 {

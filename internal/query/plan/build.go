@@ -13,6 +13,7 @@ import (
 type builder struct {
 	lookback, subqueryStep int64 // ms
 	partition              string
+	starts                 bool // see Query.StartTimestamps
 }
 
 func newNode(o operator, at steps, inputs ...*node) *node {
@@ -65,12 +66,12 @@ func (b builder) build(e parser.Expr, at steps) (n *node) {
 }
 
 // selector returns the leaf of a selector, with the function and the window of a plan.
-func (builder) selector(s *parser.VectorSelector, p kernel.Plan, at steps) *node {
+func (b builder) selector(s *parser.VectorSelector, p kernel.Plan, at steps) *node {
 	offset, ok := at.offsetOf(s.OriginalOffset, s.Timestamp)
 	if !ok || s.Anchored || s.Smoothed {
 		return leftToEngine(reasonModifier, at)
 	}
-	p.Matchers, p.Offset = s.LabelMatchers, offset
+	p.Matchers, p.Offset, p.StartTimestamps = s.LabelMatchers, offset, b.starts && p.Function.UsesStarts()
 	p.Start, p.End, p.Step, p.Oldest = at.start, at.end, at.step, math.MinInt64 // the storage applies its retention
 	return newNode(&leaf{Plan: p, bucketless: s.SkipHistogramBuckets, position: s.PositionRange()}, at)
 }

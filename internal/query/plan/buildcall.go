@@ -33,7 +33,7 @@ func (b builder) call(c *parser.Call, at steps) *node {
 	if name == "absent_over_time" {
 		return newNode(absenceOf(c), at, b.aggregate(anyValue, b.rangeFunction(c, kernel.LastOverTime, at), at))
 	}
-	if name == "info" || name == "start_timestamp" || slices.Contains(c.Func.ArgTypes, parser.ValueTypeMatrix) {
+	if name == "info" || slices.Contains(c.Func.ArgTypes, parser.ValueTypeMatrix) {
 		return leftToEngine(reasonFunction, at)
 	}
 	var in []*node
@@ -60,7 +60,9 @@ func (b builder) call(c *parser.Call, at steps) *node {
 	case "scalar":
 		return newNode(onlyValue{}, at, in...)
 	case "timestamp":
-		return b.timestamp(c.Args[0], in[0], at)
+		return b.timestamp(c.Args[0], kernel.Timestamp, in[0], at)
+	case "start_timestamp":
+		return b.timestamp(c.Args[0], kernel.StartTimestamp, in[0], at)
 	case "histogram_quantile":
 		return newNode(histogramQuantile{stepwise{c}}, at, in...)
 	case "label_replace", "label_join":
@@ -82,14 +84,16 @@ func (b builder) call(c *parser.Call, at steps) *node {
 	return newNode(function(name), at, in...)
 }
 
-func (b builder) timestamp(arg parser.Expr, in *node, at steps) *node {
+func (b builder) timestamp(arg parser.Expr, f kernel.Function, in *node, at steps) *node {
 	switch s, ok := arg.(*parser.VectorSelector); {
+	case f == kernel.StartTimestamp && (!ok || !b.starts): // it returns nothing
+		return leftToEngine(reasonFunction, at)
 	case !ok:
 		return newNode(stepTime{}, at, in)
 	case s.Timestamp != nil && s.OriginalOffset != 0: // Prometheus selects with the offset, and reads without
 		return leftToEngine(reasonModifier, at)
 	default:
-		return b.selector(s, kernel.Plan{Function: kernel.Timestamp, Window: b.lookback}, at)
+		return b.selector(s, kernel.Plan{Function: f, Window: b.lookback}, at)
 	}
 }
 

@@ -32,7 +32,9 @@ type Query struct {
 	Statement *parser.EvalStmt
 	// SubqueryStep is the step of a subquery that has none.
 	SubqueryStep time.Duration
-	Source       Source
+	// StartTimestamps is Prometheus' option use-start-timestamps. Reparse must set the same.
+	StartTimestamps bool
+	Source          Source
 	// Partition, unless empty, is a label across whose values the source cannot aggregate.
 	Partition string
 	// Reparse returns the same query for Prometheus' engine, over the same views. Each fallback
@@ -63,7 +65,7 @@ const leavesAtOnce = 16
 
 // New plans a query.
 func New(q Query) *Plan {
-	b := builder{lookback: q.Statement.LookbackDelta.Milliseconds(), subqueryStep: q.SubqueryStep.Milliseconds(), partition: q.Partition}
+	b := builder{lookback: q.Statement.LookbackDelta.Milliseconds(), subqueryStep: q.SubqueryStep.Milliseconds(), partition: q.Partition, starts: q.StartTimestamps}
 	return &Plan{query: q, root: share(b.build(q.Statement.Expr, stepsOf(q.Statement))), leaves: make(chan struct{}, leavesAtOnce)}
 }
 
