@@ -33,7 +33,10 @@ func (b builder) call(c *parser.Call, at steps) *node {
 	if name == "absent_over_time" {
 		return newNode(absenceOf(c), at, b.aggregate(anyValue, b.rangeFunction(c, kernel.LastOverTime, at), at))
 	}
-	if name == "info" || slices.Contains(c.Func.ArgTypes, parser.ValueTypeMatrix) {
+	if name == "info" {
+		return b.info(c, at)
+	}
+	if slices.Contains(c.Func.ArgTypes, parser.ValueTypeMatrix) {
 		return leftToEngine(reasonFunction, at)
 	}
 	var in []*node

@@ -84,7 +84,8 @@ func (f *fixture) take(bytes int) error {
 
 // plan plans a query with a step each minute. Its fallbacks find no samples.
 func (f *fixture) plan(t testing.TB, text string) *Plan {
-	engine := upstream.NewEngine(upstream.EngineOpts{MaxSamples: math.MaxInt, Timeout: time.Hour, EnableAtModifier: true})
+	engine := upstream.NewEngine(upstream.EngineOpts{MaxSamples: math.MaxInt, Timeout: time.Hour, EnableAtModifier: true,
+		Parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true})})
 	nothing := storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return storage.NoopQuerier(), nil })
 	parse := func(ctx context.Context) (upstream.Query, error) {
 		if f.steps == 1 {
@@ -109,7 +110,7 @@ func (f *fixture) run(t testing.TB, text string) (*Result, *Plan) {
 func podsFixture(t testing.TB, pods, steps, life int) *fixture {
 	f, rng := newFixture(steps), rand.New(rand.NewPCG(1, 2))
 	for i := range pods {
-		pod, first := fmt.Sprintf(`ns="n%d",pod="p%d"`, i%20, i), rng.IntN(steps-life+1)
+		pod, first := fmt.Sprintf(`ns="n%d",pod="p%d",instance="%[2]d"`, i%20, i), rng.IntN(steps-life+1)
 		for _, name := range []string{"a", "b"} {
 			values, level := make([]float64, life), 100*rng.Float64()
 			for j := range values {

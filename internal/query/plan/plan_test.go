@@ -22,6 +22,7 @@ var operators = map[string]string{
 	"arithmetic": `sum by (ns) (a + b)`,
 	"comparison": `count(a > b)`,
 	"join":       `sum by (node) (a * on (ns, pod) group_left (node) info)`,
+	"info":       `sum by (node) (info(a, {__name__="info"}))`,
 	"sets":       `count((a and on (pod) info) unless on (pod) (a > b))`,
 	"topk":       `topk(10, a / b)`,
 	"quantile":   `quantile by (ns) (0.9, a)`,
