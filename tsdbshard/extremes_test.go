@@ -41,6 +41,17 @@ func extremeHistogram(t *rapid.T, hint histogram.CounterResetHint) *histogram.Hi
 	return h
 }
 
+// wasAccepted reports whether a log may have a histogram. Older releases took bucket indexes that overflow.
+func wasAccepted(h *histogram.Histogram) bool {
+	if !h.UsesCustomBuckets() {
+		h = h.Copy()
+		for i := range h.PositiveSpans {
+			h.PositiveSpans[i].Offset = max(min(h.PositiveSpans[i].Offset, 1), -1)
+		}
+	}
+	return h.Validate() == nil
+}
+
 func TestHistogramsWhoseBucketsAreFarApartAreFlushed(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 100))
 	defer r.shard.Close()
@@ -68,7 +79,7 @@ func TestExtremeSamplesAreFlushedAndSealed(t *testing.T) {
 			for i := range rapid.Int64Range(1, 60).Draw(t, "samples") {
 				at, start := mostly(t, 1000+100*round+i, i, 1<<34+i), mostly[int64](t, 0, math.MinInt64, math.MaxInt64, 1)
 				switch h, kind := extremeHistogram(t, hint), mostly(t, usual, 0, 1, 2); {
-				case kind == 2 || h.Validate() != nil:
+				case kind == 2 || !wasAccepted(h):
 					b.floatWithStart(series, at, start, h.Sum)
 				case kind == 1:
 					b.histogram(series, at, start, nil, h.ToFloat(nil))
