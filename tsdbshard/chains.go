@@ -22,8 +22,9 @@ type chains struct {
 	loaded byte
 }
 
-// floatRecord has the positions of a record's times, and of its values with their length.
-type floatRecord struct{ times, values slabPos }
+// floatRecord has the positions of a record's times, and of its starts and values with their
+// lengths. starts is 0 if it has none.
+type floatRecord struct{ times, starts, values slabPos }
 
 // chainLink is the position of a walk along the chain of a series.
 type chainLink struct {
@@ -91,14 +92,14 @@ func (c *chains) load(blocks [][]byte, links []chainLink) {
 	for i := range links {
 		l := &links[i]
 		b, at := l.at.from(blocks), 1
-		if l.before, l.times = 0, 0; b[0]&recordLinked != 0 {
+		if l.before, l.times, l.starts = 0, 0, 0; b[0]&recordLinked != 0 {
 			l.before, at = slabPos(binary.LittleEndian.Uint32(b[1:])), 1+linkBytes
 		}
 		if chunk.Kind(b[0]&recordKindMask) == chunk.Floats {
 			l.times = slabPos(binary.LittleEndian.Uint32(b[at:]))
 			if at += linkBytes; b[0]&recordStarted != 0 {
 				_, starts := bytesSpan(b[at:])
-				at += starts
+				l.starts, at = l.at+slabPos(at), at+starts
 			}
 			l.values = l.at + slabPos(at)
 			loaded += b[at+int(b[at]&0x7f)] // the end of a short column

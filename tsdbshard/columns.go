@@ -21,6 +21,7 @@ type columnReader struct {
 	// histograms reports that series of native histograms are wanted, too.
 	histograms bool
 	native     *histogramSpace // nil until there are some
+	starts     bool            // start timestamps are wanted
 
 	columns kernel.Columns
 	decoder chunk.ColumnDecoder
@@ -68,24 +69,48 @@ func (r *columnReader) read(parts []part) (_ *kernel.Columns, err error) {
 // begin begins another series. The times of the one before stay until they differ.
 func (r *columnReader) begin() {
 	c := &r.columns
-	c.Values, c.Histograms, c.Unmarked, r.added = c.Values[:0], nil, true, 0
+	c.Values, c.Starts, c.Histograms, c.Unmarked, r.added = c.Values[:0], c.Starts[:0], nil, true, 0
 }
 
 // addParts adds floats that ascend.
-func (r *columnReader) addParts(parts []part) error {
+func (r *columnReader) addParts(parts []part) (err error) {
 	for i := range parts { // they wait for memory together
 		if p := &parts[i]; len(p.Values) > 0 && len(p.Times) > 0 {
 			r.loaded += p.Values[0] + p.Values[len(p.Values)/2] + p.Times[0]
 		}
 	}
-	for i := range parts {
+	for i := 0; i < len(parts) && err == nil; i++ {
 		if p := &parts[i]; p.tail.rows > 0 {
 			r.addTail(p.tail)
-		} else if err := r.addChunk(&p.Chunk); err != nil {
-			return err
+		} else if err = r.addChunk(&p.Chunk); r.starts && err == nil {
+			err = r.addStarts(&p.Chunk)
 		}
 	}
-	return nil
+	return err
+}
+
+// addStarts adds the start timestamps of the chunk that was added last.
+func (r *columnReader) addStarts(of *chunk.Chunk) (err error) {
+	c := &r.columns
+	from := len(c.Values) - of.Rows
+	if start, ok := of.OneStart(); ok {
+		c.Starts.Set(from, start)
+		return nil
+	}
+	c.Starts, err = of.AppendStarts(c.Starts.Padded(from), c.Times[from:len(c.Values)])
+	return err
+}
+
+// addRecordStarts is addStarts for a record, which has added the rows from one on.
+func (r *columnReader) addRecordStarts(from int, blocks [][]byte, record floatRecord) error {
+	c := chunk.Chunk{Rows: len(r.columns.Values) - from}
+	if c.Rows == 0 {
+		return nil
+	}
+	if record.starts != 0 {
+		c.Starts = record.starts.bytes(blocks)
+	}
+	return r.addStarts(&c)
 }
 
 // addChunk adds a chunk of floats, whose times must never change.
@@ -151,7 +176,20 @@ func (r *columnReader) addTail(t tail) {
 	values := slices.Grow(c.Values, tailRows)[:from+len(times)]
 	if markers := t.decode(times, values[from:]); r.wants(times[0], times[len(times)-1]) {
 		c.Values, c.Unmarked = values, c.Unmarked && !markers
-		r.put(from, times)
+		if r.put(from, times); r.starts {
+			t.addStarts(&c.Starts, from)
+		}
+	}
+}
+
+// addStarts adds the start timestamps of a tail that begins at a row.
+func (t *tail) addStarts(to *kernel.Starts, row int) {
+	if !t.started {
+		to.Set(row, 0)
+		return
+	}
+	for r := t.read(); r.next(); row++ {
+		to.Set(row, r.start)
 	}
 }
 
@@ -189,6 +227,9 @@ func (r *columnReader) merge(parts []part) (err error) {
 	for i := range r.merged {
 		r.other = append(r.other, r.merged[i].T)
 		r.columns.Values = append(r.columns.Values, r.merged[i].V)
+		if r.starts {
+			r.columns.Starts.Set(i, r.merged[i].ST)
+		}
 	}
 	r.put(0, r.other)
 	return nil

@@ -37,6 +37,7 @@ func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *ke
 			s.files = append(s.files, f.delta.Scanner(plan.Range()))
 		}
 		s.columns.histograms = plan.TakesHistograms()
+		s.columns.starts = plan.StartTimestamps
 		return s, nil
 	}}
 	e.Variants = func() (kernel.Namer, error) {
@@ -123,7 +124,10 @@ func (s *scanner) read(live *image, chain int) (_ *kernel.Columns, err error) {
 	r.begin()
 	err = r.addParts(s.parts)
 	for i := len(records) - 1; i >= 0 && err == nil; i-- {
-		err = r.addRecord(v.liveChunks, records[i])
+		from := len(r.columns.Values)
+		if err = r.addRecord(v.liveChunks, records[i]); r.starts && err == nil {
+			err = r.addRecordStarts(from, v.liveChunks, records[i])
+		}
 	}
 	if err != nil {
 		return nil, err

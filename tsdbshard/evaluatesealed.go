@@ -119,6 +119,7 @@ func (s *sealedScanner) begin(refs []uint32) *scanSpace {
 	columns := &space.columns
 	columns.mint, columns.maxt = s.plan.Range()
 	columns.histograms, columns.columns.Run = s.plan.TakesHistograms(), s.run+1
+	columns.starts = s.plan.StartTimestamps
 	if s.plan.Long || len(refs) >= manySeries {
 		space.page.Overflow, s.buffered = !s.plan.Long, true
 		s.UseBuffer(&space.page)
@@ -231,18 +232,27 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 
 // seek adds the chunks of a series to a timeline. day is nil if it has no summaries.
 func (s *sealedScanner) seek(space *scanSpace, ref uint32, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) (err error) {
+	if day == nil {
+		return space.states.read(space.chunks, nil, in, to)
+	}
+	if to.NeedsStarts() && day.Starts.Kind == summary.UnknownStarts {
+		day.SetOneStart(&space.chunks[0])
+	}
 	var each []summary.Chunk
+	deltas := to.TakesDeltas(day) && !day.Markers
 	switch skipped, all := s.Position(); {
-	case day == nil:
 	case to.EndsSuffice(day):
 		return space.states.readEnds(space.chunks, day, in, to)
-	case to.TakesSummaries() && len(in) < len(space.chunks): // or else most chunks are cut
+	case (to.TakesSummaries() || deltas && s.plan.SumsResets()) && len(in) < len(space.chunks): // or else most chunks are cut
 		if each, err = space.summaries.Chunks(ref, all); err != nil {
 			return err
 		}
 		if each != nil {
 			each = each[skipped:]
 		}
+	}
+	if deltas {
+		return space.states.readDeltas(space.chunks, day, each, in, to)
 	}
 	return space.states.read(space.chunks, each, in, to)
 }

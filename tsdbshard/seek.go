@@ -17,6 +17,7 @@ type stateReader struct {
 	decoder chunk.ColumnDecoder
 	values  []float64
 	times   []int64
+	starts  []int64
 	// open is the chunk of the last value. It is decoded to values, or else in the seeker.
 	open    *chunk.Chunk
 	decoded bool
@@ -105,6 +106,7 @@ func (p *piece) begin(in *kernel.Timeline) {
 func (r *stateReader) readEnds(chunks []chunk.Chunk, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) error {
 	pieces, err := r.piecesOf(chunks, in)
 	r.open = nil
+	to.SetStarts(day.Starts.First, day.Starts.First)
 	for i := 0; i < len(pieces) && err == nil; i++ {
 		from, rows := &pieces[i], pieces[i].to-pieces[i].from
 		for ; i+1 < len(pieces) && !pieces[i+1].cut; i++ {
@@ -140,6 +142,14 @@ func (r *stateReader) value(c *chunk.Chunk, row int32) (_ float64, err error) {
 
 // readChunk adds the pieces of one chunk.
 func (r *stateReader) readChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
+	if r.starts = r.starts[:0]; to.NeedsStarts() {
+		start, ok := c.OneStart()
+		if !ok {
+			return r.readStarted(c, pieces, to)
+		}
+		r.starts = append(r.starts, start)
+		to.SetStarts(start, start)
+	}
 	value, constant := c.Constant()
 	shortcut := to.Shortcut()
 	if open := constant || shortcut == kernel.Always && r.seeker.OpenValues(c) || shortcut == kernel.IfRising && r.seeker.OpenRising(c); !open {
@@ -171,7 +181,7 @@ func (r *stateReader) decodeChunk(c *chunk.Chunk, pieces []piece, to *kernel.Tim
 		p := &pieces[i]
 		p.begin(to)
 		if markers {
-			to.AddSamples(r.times[p.from:p.to], r.values[p.from:p.to])
+			to.AddSamples(r.times[p.from:p.to], r.values[p.from:p.to], r.starts)
 		} else {
 			to.AddValues(p.first, p.last, r.values[p.from:p.to])
 		}

@@ -64,7 +64,7 @@ func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 			t.Errorf("the suite has %d cases, want it whole (over 2,000)", cases)
 		}
 	} else {
-		suitestore.RunPart(t, open, "at_modifier.test", "limit.test", "range_queries.test", "selectors.test", "staleness.test", "subquery.test")
+		suitestore.RunPart(t, open, []string{"at_modifier.test", "limit.test", "range_queries.test", "selectors.test", "staleness.test", "subquery.test"})
 	}
 	if got := n.meta.Client.Map().Format(); got != quorate.NewestFormat {
 		t.Errorf("with this node the cluster uses format %d, want %d", got, quorate.NewestFormat)

@@ -34,7 +34,7 @@ func TestUpstreamPromQLSuiteThroughARealRaftGroup(t *testing.T) {
 	}
 	open := suitestore.Opener(suitestore.Config{Append: n.data.Writer.Append, Queryable: n.data.Reader, FreshTenant: fresh})
 	if os.Getenv("QUORATE_SOAK") != "1" { // package suitestore runs it whole, without Raft
-		suitestore.RunPart(t, open, "at_modifier.test", "native_histograms.test", "range_queries.test", "selectors.test", "staleness.test")
+		suitestore.RunPart(t, open, []string{"at_modifier.test", "native_histograms.test", "range_queries.test", "selectors.test", "staleness.test"})
 	} else if cases := suitestore.RunSuite(t, open); cases < 2000 {
 		t.Errorf("the suite has %d cases, want it whole (over 2,000)", cases)
 	}

@@ -16,7 +16,10 @@ const (
 	flagMarkers = 1 << iota
 	flagRestarts
 	flagWholeSum // the sum is a varint, and the carry is 0
-	flagsEnd
+	flagsEnd     // of the formats before 12; no day has this bit
+	flagStarted  // the first and the last start follow; otherwise they are 0
+
+	startsShift = iota // the higher bits are the StartsKind
 )
 
 // ends is the number of values with which the column of a day begins.
@@ -31,7 +34,9 @@ type Encoder struct {
 
 // AppendDay appends a day of a block that begins at a time.
 func (e *Encoder) AppendDay(dst []byte, d *Day, start int64) []byte {
-	dst = append(dst, byte(flagMarkers*one(d.Markers)|flagRestarts*one(d.Restarts)|flagWholeSum*one(d.hasWholeSum())))
+	started := d.Starts.First != 0 || d.Starts.Last != 0
+	flags := flagMarkers*one(d.Markers) | flagRestarts*one(d.Restarts) | flagWholeSum*one(d.hasWholeSum()) | flagStarted*one(started)
+	dst = append(dst, byte(flags)|byte(d.Starts.Kind)<<startsShift)
 	dst = binary.AppendUvarint(dst, uint64(d.First-start))
 	dst = binary.AppendUvarint(dst, uint64(d.Last-d.First))
 	for _, n := range [...]uint32{d.Samples, d.Falls, d.Samples - 1 - d.Changes} {
@@ -41,6 +46,9 @@ func (e *Encoder) AppendDay(dst []byte, d *Day, start int64) []byte {
 		dst = binary.AppendVarint(dst, int64(d.Sum))
 	} else {
 		dst = appendShort(appendShort(dst, d.Sum), d.Carry)
+	}
+	if started {
+		dst = binary.AppendVarint(binary.AppendVarint(dst, d.Starts.First-start), d.Starts.Last-d.Starts.First)
 	}
 	resets, _ := d.Resets()
 	e.values = append(append(e.values[:0], d.FirstValue, d.LastValue, d.Min, d.Max), resets...)
@@ -108,7 +116,11 @@ func (r *Decoder) Day(row []byte, start int64) (_ *Day, err error) {
 	} else {
 		d.Sum, d.Carry = readShort(&c), readShort(&c)
 	}
-	if c.Bad || flags >= flagsEnd || d.Last < d.First || samples > math.MaxUint32 || repeats >= samples || falls >= samples-repeats {
+	if d.Starts = (Starts{Kind: StartsKind(flags >> startsShift)}); flags&flagStarted != 0 {
+		d.Starts.First = start + c.Varint()
+		d.Starts.Last = d.Starts.First + c.Varint()
+	}
+	if c.Bad || flags&flagsEnd != 0 || d.Starts.Kind > Deltas || d.Last < d.First || samples > math.MaxUint32 || repeats >= samples || falls >= samples-repeats {
 		return nil, fmt.Errorf("%w: summary of a day", chunk.ErrDamaged)
 	}
 	d.Samples, d.Falls, d.Changes, d.resets = uint32(samples), uint32(falls), uint32(samples-1-repeats), [MaxResets]float64{}

@@ -37,8 +37,10 @@ type Day struct {
 	resets [MaxResets]float64
 	// Markers reports that the series has stale markers too.
 	Markers bool
-	// Restarts reports that its start timestamps may differ. No function depends on that yet.
+	// Restarts reports that its start timestamps may differ.
 	Restarts bool
+	// Starts says more of them. Only Maker.SetStarts computes it.
+	Starts Starts
 }
 
 // Resets returns the values before the falls, and whether these are known.
@@ -68,6 +70,7 @@ type Maker struct {
 	decoder chunk.ColumnDecoder
 	values  []float64
 	times   []int64
+	starts  []int64
 	day     Day
 	chunks  []Chunk
 }

@@ -72,7 +72,7 @@ func NewCanonicalWriterOf(format quorate.Format, w io.Writer, h CanonicalHeader)
 	c := &CanonicalWriter{format: format, header: header{kind: kindCanonical, canonical: h}, summary: emptySummary()}
 	c.f = newFileWriter(w, format.Versions().Block, &c.header)
 	if c.f.version >= version2 {
-		c.summaries = newSummariesWriter(c.f, h.Range.Start)
+		c.summaries = newSummariesWriter(c.f, h.Range.Start, format)
 	}
 	if format >= LifetimesFormat {
 		c.lifetimes = &lifetimesWriter{f: c.f, clock: selection.NewClock(h.Range)}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/histograms"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/summary"
@@ -17,18 +18,22 @@ import (
 // summariesTarget is the size at which a page of summaries is closed, before compression.
 const summariesTarget = 16 << 10
 
+// startSummariesFormat is the first format whose summaries of floats have summary.Starts.
+const startSummariesFormat quorate.Format = 12
+
 // summariesWriter writes the summaries of series.
 type summariesWriter struct {
 	days, chunks blobWriter
 	start        int64 // of the block
+	format       quorate.Format
 	maker        summary.Maker
 	histograms   summary.HistogramMaker
 	encoder      summary.Encoder
 	row          []byte // scratch
 }
 
-func newSummariesWriter(f *fileWriter, start int64) *summariesWriter {
-	return &summariesWriter{days: newBlobWriter(f, pageDaySummaries, summariesTarget), chunks: newBlobWriter(f, pageChunkSummaries, summariesTarget), start: start}
+func newSummariesWriter(f *fileWriter, start int64, format quorate.Format) *summariesWriter {
+	return &summariesWriter{days: newBlobWriter(f, pageDaySummaries, summariesTarget), chunks: newBlobWriter(f, pageChunkSummaries, summariesTarget), start: start, format: format}
 }
 
 func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {
@@ -41,6 +46,9 @@ func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chun
 		return err
 	}
 	day, each, err := w.maker.OfDecoded(chunks, decoded)
+	if day != nil && w.format >= startSummariesFormat {
+		err = w.maker.SetStarts(day, chunks)
+	}
 	if day != nil {
 		w.row = w.encoder.AppendDay(w.row[:0], day, w.start)
 		w.days.add(number, w.row)
@@ -162,6 +170,11 @@ func (v *summariesVerifier) series(number uint32, chunks []chunk.Chunk, decoded 
 	storedDay, err := v.stored.Day(number)
 	if err != nil {
 		return err
+	}
+	if storedDay != nil && day != nil && storedDay.Starts.Kind != summary.UnknownStarts {
+		if err := v.maker.SetStarts(day, chunks); err != nil {
+			return fmt.Errorf("%w: %w", ErrDamaged, err)
+		}
 	}
 	if storedDay != nil && (day == nil || *day != *storedDay) {
 		return v.stored.days.wrongSummary(number, fmt.Errorf("the summary is %+v, but the samples give %+v", storedDay, day))

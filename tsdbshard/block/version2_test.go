@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/benchmarks/engine/mix"
+	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -48,7 +49,7 @@ func TestSummariesAddAtMostATwentiethToADay(t *testing.T) {
 func TestVerifyFindsEveryWrongSummary(t *testing.T) {
 	s := mixedDay(t, 40, 60_000).series
 	at := slices.IndexFunc(s, func(s *modelSeries) bool {
-		day, each, _ := newSummariesWriter(nil, 0).maker.Of(s.chunks)
+		day, each, _ := new(summary.Maker).Of(s.chunks)
 		return day != nil && day.WorthChunks(len(each))
 	})
 	for name, write := range map[string]func(w *summariesWriter){
@@ -59,13 +60,19 @@ func TestVerifyFindsEveryWrongSummary(t *testing.T) {
 			w.days = newBlobWriter(w.days.rows.f, pageDaySummaries, summariesTarget)
 			w.days.add(0, w.encoder.AppendDay(nil, day, w.start))
 		},
+		"its starts": func(w *summariesWriter) {
+			day, _, _ := w.maker.Of(s[at].chunks)
+			day.Starts.Kind = summary.Deltas
+			w.days = newBlobWriter(w.days.rows.f, pageDaySummaries, summariesTarget)
+			w.days.add(0, w.encoder.AppendDay(nil, day, w.start))
+		},
 		"a chunk": func(w *summariesWriter) {
 			_, each, _ := w.maker.Of(s[at].chunks)
 			each[1].Sum++
 			w.chunks = newBlobWriter(w.days.rows.f, pageChunkSummaries, summariesTarget)
 			w.chunks.add(0, w.encoder.AppendChunks(nil, each))
 		},
-		"none": func(w *summariesWriter) { *w = *newSummariesWriter(w.days.rows.f, w.start) },
+		"none": func(w *summariesWriter) { *w = *newSummariesWriter(w.days.rows.f, w.start, w.format) },
 	} {
 		var b bytes.Buffer
 		w := newTestWriter(&b)

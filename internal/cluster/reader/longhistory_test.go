@@ -68,7 +68,7 @@ func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 	}
 }
 
-func newLongHistory(t *testing.T, r *rig, rng *rand.Rand) *longHistory {
+func emptyLongHistory(t *testing.T, r *rig, rng *rand.Rand) *longHistory {
 	t.Helper()
 	h := &longHistory{history: newHistory(t, r, rng, now.Truncate(time.Hour).UnixMilli()), end: now.UnixMilli()}
 	planned := h.start
@@ -76,6 +76,12 @@ func newLongHistory(t *testing.T, r *rig, rng *rand.Rand) *longHistory {
 	for from := h.start; from < planned; from += hour {
 		r.planShards(t, 1, quorate.TimeRange{Start: from, End: from + hour}, wire.ShardHashVersion, 1+rng.IntN(3))
 	}
+	return h
+}
+
+func newLongHistory(t *testing.T, r *rig, rng *rand.Rand) *longHistory {
+	t.Helper()
+	h := emptyLongHistory(t, r, rng)
 	for s := range 18 {
 		from, to := h.start, h.end
 		if s >= 6 { // most come and go

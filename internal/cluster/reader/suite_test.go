@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,34 +60,46 @@ func TestShardsPassTheUpstreamSuite(t *testing.T) {
 	}
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
-			s := newSuiteStore(t, way)
-			var last quorate.TenantID
-			registry := prometheus.NewRegistry()
-			with, without := engineOf(t, registry, false), engineOf(t, prometheus.NewRegistry(), true)
-			seen := agreement{uncounted: true}
-			cases := suitestore.RunSuite(t, suitestore.Opener(suitestore.Config{Append: s.Append, Queryable: s, FreshTenant: func() quorate.TenantID {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				last++
-				return last
-			}}), func(q suitestore.Query) {
-				if !way.compare {
-					return
-				}
-				seen.compare(t, query{q.Text, q.Start.UnixMilli(), q.End.UnixMilli(), q.Step.Milliseconds()}, runBy(t, with, q), runBy(t, without, q))
-			})
-			if way.compare {
-				t.Logf("%d queries, %d values with kernels and without", seen.queries, seen.values)
-				for _, reason := range []string{"read_failed", "wrong_summary", "other_node", "other"} {
-					if n := counterOf(t, registry, "quorate_query_fallbacks_total", reason); n > 0 {
-						t.Errorf("%d fallbacks for the reason %s", n, reason)
-					}
-				}
-			}
-			if cases != upstreamCases {
+			open, compare := suiteOf(t, way)
+			if cases := suitestore.RunSuite(t, open, compare); cases != upstreamCases {
 				t.Errorf("the suite has %d cases, want %d", cases, upstreamCases)
 			}
 		})
+	}
+}
+
+func TestThePlanPassesTheUpstreamTestsOfStartTimestamps(t *testing.T) {
+	t.Parallel()
+	for name, way := range map[string]suiteWay{"open": {open: true}, "sealed": {}, "elsewhere, in two layers": {remote: true, late: true}} {
+		t.Run(name, func(t *testing.T) {
+			way.compare = true
+			open, compare := suiteOf(t, way)
+			suitestore.RunPart(t, open, []string{"start_timestamps.test"}, compare)
+		})
+	}
+}
+
+// suiteOf returns the storages of a way, and its comparison of a query.
+func suiteOf(t *testing.T, way suiteWay) (open func(testing.TB) storage.Storage, compare func(suitestore.Query)) {
+	t.Helper()
+	s, registry := newSuiteStore(t, way), prometheus.NewRegistry()
+	with, without := usingStarts{engineOf(t, registry, false)}, usingStarts{engineOf(t, prometheus.NewRegistry(), true)}
+	seen := agreement{uncounted: true}
+	t.Cleanup(func() {
+		fallbacks := fallbacksOf(t, registry)
+		t.Logf("%d queries, %d values with kernels and without; fallbacks: %v", seen.queries, seen.values, fallbacks)
+		for _, reason := range []string{"read_failed", "wrong_summary", "other_node", "other"} {
+			if n := fallbacks[reason]; n > 0 {
+				t.Errorf("%d fallbacks for the reason %s", n, reason)
+			}
+		}
+	})
+	var last atomic.Uint64
+	open = suitestore.Opener(suitestore.Config{Append: s.Append, Queryable: s, FreshTenant: func() quorate.TenantID { return quorate.TenantID(last.Add(1)) }})
+	return open, func(q suitestore.Query) {
+		if way.compare {
+			seen.compare(t, query{q.Text, q.Start.UnixMilli(), q.End.UnixMilli(), q.Step.Milliseconds()}, runBy(t, with, q), runBy(t, without, q))
+		}
 	}
 }
 

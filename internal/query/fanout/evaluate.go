@@ -33,9 +33,6 @@ const (
 // must evaluate the plan. It may leave more memory reserved than the answer has.
 func Evaluate(ctx context.Context, from Storage, pool *workers.Pool, plan *kernel.Plan, room kernel.Room) (_ *kernel.Answer, err error) {
 	defer workers.Recover(&err)
-	if plan.StartTimestamps {
-		return nil, kernel.ErrNotTaken
-	}
 	e := &evaluation{storage: from, pool: pool, plan: plan, shards: from.Shards()}
 	e.segments = segmentsOf(e.shards)
 	if err := e.findLateSeries(ctx); err != nil {
@@ -61,7 +58,7 @@ func (e *evaluation) results(ctx context.Context, room kernel.Room) ([]*kernel.R
 	if len(spanning) > 0 && mergesStates(e.plan) {
 		lent, settle := room.Lend()
 		places, err := e.byStates(ctx, own, spanning, lent)
-		if ctx.Err() != nil || errors.As(err, new(*workers.PanicError)) {
+		if ctx.Err() != nil || errors.Is(err, kernel.StartOverlap) || errors.As(err, new(*workers.PanicError)) {
 			return nil, errors.Join(err, ctx.Err())
 		}
 		kept := 0
@@ -81,9 +78,8 @@ func (e *evaluation) results(ctx context.Context, room kernel.Room) ([]*kernel.R
 // mergesStates reports whether windows that span segments are evaluated from states. A merged sum may
 // differ from Prometheus' in its last bits. That is not worth it for a window of less than a day.
 func mergesStates(plan *kernel.Plan) bool {
-	const day = 24 * 60 * 60 * 1000
 	sums := plan.Function == kernel.SumOverTime || plan.Function == kernel.AverageOverTime
-	return plan.Function.HasStates() && (!sums || plan.Window >= day)
+	return plan.Function.HasStates() && (!sums || plan.Window >= kernel.LongWindow)
 }
 
 func (e *evaluation) isLong() bool { return len(e.segments) >= manySegments }

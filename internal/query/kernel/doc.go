@@ -14,12 +14,15 @@
 // slides the windows over it. For functions without states, Joined presents the storages
 // as one.
 //
+// With Plan.StartTimestamps, a new start is a reset too (starts.go).
+//
 // What an evaluation derives from labels is cached in the storage's memo, series by series.
 //
 // Every value equals that of Prometheus' engine to the bit, because each formula has
 // the same operations in the same order. Only a sum may differ in its last bits: in
 // Prometheus, the order in which series are summed depends on how they are stored, and
-// here blocks of series, and slices of time, are summed separately. If a kernel cannot evaluate something
+// here blocks of series, and slices of time, are summed separately. So are the resets of
+// a long window with start timestamps. If a kernel cannot evaluate something
 // exactly as Prometheus does, it returns ErrNotTaken, and Prometheus' engine evaluates
 // it.
 package kernel

@@ -13,6 +13,8 @@ import (
 type Columns struct {
 	Times  []int64
 	Values []float64
+	// Starts are those of Values. Scanners read them only for Plan.StartTimestamps.
+	Starts Starts
 	// Histograms replaces Values if the samples are native histograms; otherwise it is
 	// nil. It has the same times.
 	Histograms *histograms.Table
@@ -30,16 +32,24 @@ func upTo(times []int64, t int64) int {
 	return sort.Search(len(times), func(i int) bool { return times[i] > t })
 }
 
+// appendFloats appends floats. The column of starts may be longer than the others.
+func (c *Columns) appendFloats(times []int64, values []float64, starts Starts) {
+	if len(starts)+len(c.Starts) > 0 && len(values) > 0 {
+		c.Starts.setFrom(len(c.Values), starts.part(0, len(values)))
+	}
+	c.Times, c.Values = append(c.Times, times...), append(c.Values, values...)
+}
+
 // appendUnmarked appends floats, except for stale markers.
-func (c *Columns) appendUnmarked(times []int64, values []float64) {
+func (c *Columns) appendUnmarked(times []int64, values []float64, starts Starts) {
 	for len(values) > 0 {
 		n := slices.IndexFunc(values, IsMissing)
 		if n < 0 {
 			n = len(values)
 		}
-		c.Times, c.Values = append(c.Times, times[:n]...), append(c.Values, values[:n]...)
+		c.appendFloats(times[:n], values[:n], starts)
 		n = min(n+1, len(values))
-		times, values = times[n:], values[n:]
+		times, values, starts = times[n:], values[n:], starts.from(n)
 	}
 }
 
@@ -70,8 +80,10 @@ type Evaluator struct {
 	run, rows int
 
 	unmarked Columns // the samples of a series without its stale markers, which functions ignore
-	resets   []int32 // positions of samples that are smaller than the previous one
+	resets   []int32 // positions of samples that are smaller than the previous one, or have restarted
 	passed   int     // the number of resets before the current window
+	starts   Starts  // of the samples that the function sees
+	overlap  bool    // Prometheus would warn of them
 
 	filled []bool // see Result.Filled
 
@@ -91,6 +103,11 @@ func NewEvaluator(ctx context.Context, plan *Plan) *Evaluator {
 func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) {
 	f, ws := e.plan.Function, &e.windows
 	times, values := e.prepare(c)
+	if len(e.starts) > 0 {
+		if n := e.startedSteps(times, values); n > 0 {
+			return e.startedRow(n, times, values)
+		}
+	}
 	if len(ws.stretches) == 0 {
 		return 0, nil, ws.samples
 	}
@@ -103,34 +120,41 @@ func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) 
 	for _, s := range ws.stretches {
 		setAll(e.row[end:s.from], Missing())
 		row, end = e.row[s.from:s.to], s.to
-		switch f {
-		case Newest, Timestamp:
-			markers := e.newest(row, ws.to[s.from:], values)
-			if samples.Add(Samples{-markers, -markers, -markers}); f == Timestamp {
-				timestamps(row, ws.to[s.from:], times)
-			}
-		case Rate, Increase, Delta:
-			e.setFactors(times)
-			e.rates(s, times, values)
-		case InstantRate, InstantDelta:
-			e.setFactors(times)
-			e.instant(row, ws.to[s.from:], values, ws.factors[s.from:])
-		case MinOverTime, MaxOverTime:
-			e.extremes(s, values)
-		default:
-			e.overTime(s, times, values)
+		if !f.selects() {
+			e.write(s, times, values)
+			continue
+		}
+		markers := e.newest(row, ws.to[s.from:], values)
+		if samples.Add(Samples{-markers, -markers, -markers}); f == Timestamp {
+			timestamps(row, ws.to[s.from:], times)
 		}
 	}
 	first, row = e.finish(ws.first+int(begin), e.row[begin:end])
 	return first, row, samples
 }
 
+// write writes the values of a function that does not select.
+func (e *Evaluator) write(s stretch, times []int64, values []float64) {
+	switch ws := &e.windows; e.plan.Function {
+	case Rate, Increase, Delta:
+		e.setFactors(times)
+		e.rates(s, times, values)
+	case InstantRate, InstantDelta:
+		e.setFactors(times)
+		e.instant(e.row[s.from:s.to], ws.to[s.from:], values, ws.factors[s.from:])
+	case MinOverTime, MaxOverTime:
+		e.extremes(s, values)
+	default:
+		e.overTime(s, times, values)
+	}
+}
+
 // prepare returns the samples that the function sees, and sets their windows and resets.
 func (e *Evaluator) prepare(c *Columns) (times []int64, values []float64) {
-	times, values = c.Times, c.Values
+	times, values, e.starts = c.Times, c.Values, c.Starts
 	if len(times) > 0 && times[0] < e.plan.Oldest {
 		hidden := upTo(times, e.plan.Oldest-1)
-		times, values = times[hidden:], values[hidden:]
+		times, values, e.starts = times[hidden:], values[hidden:], e.starts.from(hidden)
 	}
 	rows := len(times)
 	if !e.plan.Function.selects() {
@@ -138,11 +162,11 @@ func (e *Evaluator) prepare(c *Columns) (times []int64, values []float64) {
 			rows--
 			times, values = times[:rows], values[:rows]
 		}
-		if e.look(values, c.Unmarked) {
+		if e.starts = e.starts.part(0, rows); e.look(values, c.Unmarked) {
 			u := &e.unmarked
-			u.Times, u.Values = u.Times[:0], u.Values[:0]
-			u.appendUnmarked(times, values)
-			times, values, rows = u.Times, u.Values, -1
+			u.Times, u.Values, u.Starts = u.Times[:0], u.Values[:0], u.Starts[:0]
+			u.appendUnmarked(times, values, e.starts)
+			times, values, e.starts, rows = u.Times, u.Values, u.Starts, -1
 			e.look(values, true)
 		}
 	}
@@ -198,10 +222,11 @@ func (e *Evaluator) finishWith(operations []Operation, first int, row []float64)
 	return first + from, row[from:to]
 }
 
-// look reports whether there are stale markers. If not, it has recorded the counter resets.
+// look reports whether there are stale markers. If not, it has recorded the counter resets, unless
+// the starts differ.
 func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
 	e.resets, e.passed = e.resets[:0], 0
-	if !e.plan.Function.listsResets() || len(values) < 2 {
+	if !e.plan.Function.listsResets() || len(values) < 2 || len(e.starts) > 1 {
 		return !unmarked && slices.ContainsFunc(values, IsMissing)
 	}
 	for i := 1; i < len(values); i++ {

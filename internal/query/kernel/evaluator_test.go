@@ -56,11 +56,12 @@ func bitsOf(values []float64) []uint64 {
 }
 
 // upstreamRow calls a function of Prometheus for each window, and counts samples as its engine does.
-func upstreamRow(name string, p *Plan, c *Columns) (row []float64, counted int64) {
+func upstreamRow(name string, p *Plan, c *Columns) (row []float64, counted int64, warns bool) {
 	args := parser.Expressions{&parser.MatrixSelector{Range: time.Duration(p.Window) * time.Millisecond, VectorSelector: &parser.VectorSelector{}}}
 	row = slices.Repeat([]float64{Missing()}, p.Steps())
 	for step := range row {
 		var points []upstream.FPoint
+		var starts upstream.StartTimestamps
 		end := p.windowEnd(step)
 		for i := c.UpTo(end - p.Window); i < len(c.Times) && c.Times[i] <= end; i++ {
 			if p.Function == Newest {
@@ -68,16 +69,18 @@ func upstreamRow(name string, p *Plan, c *Columns) (row []float64, counted int64
 			}
 			if !IsMissing(c.Values[i]) {
 				points = append(points, upstream.FPoint{T: c.Times[i], F: c.Values[i]})
+				starts.Floats = append(starts.Floats, c.Starts.At(i))
 			}
 		}
 		if counted += int64(len(points)); len(points) == 0 {
 			continue
 		}
-		if got, _ := upstream.FunctionCalls[name](nil, upstream.Matrix{{Floats: points}}, args, &upstream.EvalNodeHelper{Ts: end}); len(got) > 0 {
+		got, warnings := upstream.FunctionCalls[name](nil, upstream.Matrix{{Floats: points}}, args, &upstream.EvalNodeHelper{Ts: end, StartTimestamps: &starts})
+		if warns = warns || len(warnings) > 0; len(got) > 0 {
 			row[step] = got[0].F
 		}
 	}
-	return row, counted
+	return row, counted, warns
 }
 
 // setCounter gives the times other values, of which a few are resets or odd.
@@ -113,7 +116,7 @@ func TestRowsHavePrometheusBitsWithAndWithoutVectors(t *testing.T) {
 			portable.vectors = false
 			for range 3 { // series that share their windows
 				setCounter(rng, c)
-				want, counted := upstreamRow(name, p, c)
+				want, counted, _ := upstreamRow(name, p, c)
 				for _, e := range []*Evaluator{fast, portable} {
 					got := slices.Repeat([]float64{Missing()}, p.Steps())
 					first, row, samples := e.Row(c)

@@ -15,7 +15,7 @@ func (p *Plan) IsRate() bool { return p.Function.listsResets() }
 
 // TakesHistograms reports whether kernels can evaluate the plan for series of native histograms.
 func (p *Plan) TakesHistograms() bool {
-	if !p.IsRate() || len(p.Slices) > 0 {
+	if !p.IsRate() || len(p.Slices) > 0 || p.StartTimestamps {
 		return false
 	}
 	keeps := len(p.Operations) == 0 || len(p.Operations) == 1 && p.Operations[0].Operator == DropBuckets

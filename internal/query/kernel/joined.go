@@ -143,7 +143,7 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 // begin empties the columns for another series.
 func (s *joinedScanner) begin() {
 	c := &s.columns
-	c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
+	c.Times, c.Values, c.Starts, c.Histograms = c.Times[:0], c.Values[:0], c.Starts[:0], nil
 	s.table.Reset()
 	c.Run, c.Unmarked, s.values = c.Run+1, !s.keepsMarkers, 0
 }
@@ -167,10 +167,11 @@ const sampleBytes, scannerBytes = 16, 32 << 10
 
 // reserve reserves memory for the longest series so far.
 func (s *joinedScanner) reserve() error {
-	if err := s.room.checkCount(s.values); err != nil || s.values <= s.held {
+	need := s.values + len(s.columns.Starts)/2
+	if err := s.room.checkCount(s.values); err != nil || need <= s.held {
 		return err
 	}
-	more := 2*s.values - s.held // as the columns grow
+	more := 2*need - s.held // as the columns grow
 	s.held += more
 	return s.room.Reserve(more * sampleBytes)
 }
@@ -187,9 +188,9 @@ func (s *joinedScanner) append(part joinedPart) error {
 		c.Times = grown(c.Times, to-from)
 		if more.Histograms == nil {
 			if c.Values = grown(c.Values, to-from); c.Unmarked && !more.Unmarked {
-				c.appendUnmarked(more.Times[from:to], more.Values[from:to])
+				c.appendUnmarked(more.Times[from:to], more.Values[from:to], more.Starts.from(from))
 			} else {
-				c.Times, c.Values = append(c.Times, more.Times[from:to]...), append(c.Values, more.Values[from:to]...)
+				c.appendFloats(more.Times[from:to], more.Values[from:to], more.Starts.from(from))
 			}
 			s.values += to - from
 			return

@@ -186,7 +186,10 @@ func (m *Merger) add(of Slice, identity, states []byte) error {
 	m.states -= s.size()
 	var next state
 	for len(states) > 0 {
-		if states, m.resets, err = next.read(states, s.function, m.resets[:0]); err != nil {
+		if states, m.resets, err = next.read(states, s.function, m.resets[:0]); err == nil && s.starts != nil {
+			states, err = s.starts.next.read(states)
+		}
+		if err != nil {
 			return err
 		}
 		if next.last <= of.After || next.last > of.UpTo || len(s.states) > 0 && next.last <= s.states[len(s.states)-1].last {
@@ -195,9 +198,12 @@ func (m *Merger) add(of Slice, identity, states []byte) error {
 		if err := m.cut(s, next.last); err != nil {
 			return err
 		}
-		s.addBorder(next.a)
+		s.addBorder(next.first, next.a)
 		s.resets = append(s.resets, m.resets...)
 		s.add(next.first, next.last, next.a, next.b, next.to, next.endEvent)
+	}
+	if s.overlaps() {
+		return StartOverlap
 	}
 	if n := len(s.states); n > 0 {
 		m.slide(s, s.states[n-1].last)
@@ -224,7 +230,16 @@ func (m *Merger) cut(s *merged, at int64) error {
 	return nil
 }
 
-func (s *merged) size() int { return cap(s.states) + cap(s.resets)*8/stateBytes }
+// size returns the memory of the series' states, in states.
+func (s *merged) size() int {
+	bytes := cap(s.resets) * 8
+	if t := s.starts; t != nil && cap(t.all) > 0 {
+		if bytes += int(unsafe.Sizeof(*t)) + cap(t.all)*stateStartsBytes; t.sums {
+			bytes += cap(s.resets) * 16 // t.window, which may grow in a sweep
+		}
+	}
+	return cap(s.states) + bytes/stateBytes
+}
 
 func (m *Merger) newSeries(identity []byte) (s *merged, err error) {
 	key, variant, ok := m.groups.keyOfBytes(identity)
@@ -255,7 +270,8 @@ func (m *Merger) allocate(n int) {
 	each := min(len(m.slices), 4)
 	series, states := make([]merged, n), make([]state, n*each)
 	for i := n - 1; i >= 0; i-- {
-		series[i].function, series[i].states = m.plan.Function, states[i*each:][:0:each]
+		series[i].Timeline = m.plan.timeline()
+		series[i].states = states[i*each:][:0:each]
 		m.spare = append(m.spare, &series[i])
 	}
 	m.labels, m.states = m.labels+n*seriesStates, m.states+n*each

@@ -24,8 +24,8 @@ func everyStep(p *Plan) []int {
 }
 
 // statesOf returns the states of a series in some slices.
-func statesOf(f Function, c *Columns, in []Slice, ls labels.Labels) []States {
-	t := Timeline{function: f}
+func statesOf(p *Plan, c *Columns, in []Slice, ls labels.Labels) []States {
+	t := p.timeline()
 	t.addColumns(c, in)
 	if states := t.appendStates(nil, in); len(states) > 0 {
 		return []States{cursor.AppendBytes(states, appendLabels(nil, ls))}
@@ -53,7 +53,7 @@ func TestMergedStatesGiveTheBitsOfAllSamples(t *testing.T) {
 		for day := (Slice{-1, -1}); day.UpTo < 1500; {
 			day = Slice{day.UpTo, day.UpTo + 1 + rng.Int64N(300)}
 			m.sweepAt *= rng.IntN(2)
-			require.NoError(t, m.Add(day, statesOf(plan.Function, c, m.Slices(day), labels.FromStrings("a", "b"))))
+			require.NoError(t, m.Add(day, statesOf(plan, c, m.Slices(day), labels.FromStrings("a", "b"))))
 		}
 		result, err := m.Result()
 		require.NoError(t, err)
@@ -83,7 +83,7 @@ func TestSlowOperationsEndWithTheirQuery(t *testing.T) {
 	t.Run("merger", func(t *testing.T) {
 		m := plan.Merger(ctx, everyStep(plan), Room{MaxValues: math.MaxInt})
 		m.sweepAt = 1 // a sweep would notice the end first
-		require.ErrorIs(t, m.Add(all, statesOf(plan.Function, c, m.Slices(all), labels.FromStrings("a", "b"))), context.Canceled)
+		require.ErrorIs(t, m.Add(all, statesOf(plan, c, m.Slices(all), labels.FromStrings("a", "b"))), context.Canceled)
 		require.InDelta(t, steps/4, m.result.Samples.Windows, steps/4-1)
 	})
 }
@@ -93,7 +93,7 @@ func TestAMergerHasNoStepsBetweenItsRuns(t *testing.T) {
 	m, all := plan.Merger(t.Context(), []int{10, 11, 12, 9000, 9001}, Room{MaxValues: 5}), Slice{0, 9999}
 	for pod, times := range [][]int64{{12, 9001}, {10, 9000}, {9, 8998}} {
 		c := &Columns{Times: times, Values: []float64{1, 1}}
-		require.NoError(t, m.Add(all, statesOf(CountOverTime, c, m.Slices(all), labels.FromStrings("pod", string(rune('a'+pod))))))
+		require.NoError(t, m.Add(all, statesOf(plan, c, m.Slices(all), labels.FromStrings("pod", string(rune('a'+pod))))))
 	}
 	result, err := m.Result()
 	require.NoError(t, err)
@@ -117,7 +117,7 @@ func TestAMergerKeepsOnlyTheSeriesThatAWindowNeeds(t *testing.T) {
 		today, c := Slice{d * day, (d + 1) * day}, &Columns{Times: []int64{d*day + 1, d*day + 500}, Values: []float64{1, 2}}
 		for s := range int64(each) {
 			ls := labels.FromStrings("pod", string(rune('一'+d))+string(rune('a'+s)))
-			require.NoError(t, m.Add(today, statesOf(Increase, c, m.Slices(today), ls)))
+			require.NoError(t, m.Add(today, statesOf(plan, c, m.Slices(today), ls)))
 		}
 		require.Less(t, len(m.series), 1100)
 	}
@@ -184,16 +184,25 @@ func (c cancelling) Scan(series []uint32, visit func(uint32, *Columns)) error {
 }
 
 func FuzzMerger(f *testing.F) {
-	plan := &Plan{Function: Rate, Start: 20, End: 60, Step: 10, Window: 25}
 	c := &Columns{Times: []int64{1, 7, 22, 23, 41}, Values: []float64{5, 1, 9, 2, 3}}
-	f.Add([]byte(statesOf(Rate, c, plan.Merger(f.Context(), everyStep(plan), Room{}).slices, labels.FromStrings("a", "b"))[0]), uint8(Rate))
-	f.Fuzz(func(t *testing.T, states []byte, function uint8) {
-		p := *plan
-		if p.Function = Function(function); !p.Function.HasStates() {
+	planOf := func(function Function, starts, long bool) *Plan {
+		p := &Plan{Function: function, StartTimestamps: starts && function.UsesStarts(), Start: 20, End: 60, Step: 10, Window: 25}
+		if long {
+			p.Window = LongWindow
+		}
+		return p
+	}
+	for i := range 3 {
+		p := planOf(Rate, i > 0, i > 1)
+		f.Add([]byte(statesOf(p, c, p.Merger(f.Context(), everyStep(p), Room{}).slices, labels.FromStrings("a", "b"))[0]), uint8(Rate), i > 0, i > 1)
+	}
+	f.Fuzz(func(t *testing.T, states []byte, function uint8, starts, long bool) {
+		p := planOf(Function(function), starts, long)
+		if !p.Function.HasStates() {
 			return
 		}
-		m := p.Merger(t.Context(), everyStep(&p), Room{MaxValues: math.MaxInt})
-		if err := m.Add(Slice{-10, 100}, []States{states}); err != nil && !errors.Is(err, errStates) {
+		m := p.Merger(t.Context(), everyStep(p), Room{MaxValues: math.MaxInt})
+		if err := m.Add(Slice{-10, 100}, []States{states}); err != nil && !errors.Is(err, errStates) && !errors.Is(err, StartOverlap) {
 			t.Fatal(err)
 		}
 		_, err := m.Result()
@@ -211,7 +220,7 @@ func BenchmarkMerger(b *testing.B) {
 	}
 	var states [days][]States
 	for d := range int64(days) {
-		states[d] = statesOf(Increase, c, plan.Merger(b.Context(), everyStep(plan), Room{}).Slices(Slice{d * day, (d + 1) * day}), labels.FromStrings("a", "b"))
+		states[d] = statesOf(plan, c, plan.Merger(b.Context(), everyStep(plan), Room{}).Slices(Slice{d * day, (d + 1) * day}), labels.FromStrings("a", "b"))
 	}
 	for b.Loop() {
 		m := plan.Merger(b.Context(), everyStep(plan), Room{MaxValues: math.MaxInt})

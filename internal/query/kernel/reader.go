@@ -28,6 +28,7 @@ type reader struct {
 	left     int      // how many series may still add theirs
 	buffer   []byte   // scratch space
 	own      States   // scratch space
+	starts   Columns  // scratch space of StartTimestamp
 
 	// The row of the current series begins at step first. If the series has histograms, the
 	// row's values are all Missing.
@@ -47,7 +48,7 @@ func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
 		}
 	}
 	p := e.Plan
-	r := &reader{labelReader: e.labelReader(s), evaluator: NewEvaluator(ctx, p), steps: steps, room: e.Room, reserved: fewSteps, timeline: Timeline{function: p.Function}}
+	r := &reader{labelReader: e.labelReader(s), evaluator: NewEvaluator(ctx, p), steps: steps, room: e.Room, reserved: fewSteps, timeline: p.timeline()}
 	if p.Function == Newest && steps == 1 && len(p.Slices) == 0 {
 		r.newest, _ = s.(newestScanner)
 	}
@@ -94,7 +95,8 @@ func (r *reader) reserve(c *Columns) error {
 // made from states, so that they are equal to Prometheus' to the bit.
 func (p *Plan) seeks() bool {
 	f := p.Function
-	return p.Steps() <= fewSteps && f.HasStates() && f != InstantRate && f != InstantDelta && (!f.sums() || p.Steps() == 0)
+	return p.Steps() <= fewSteps && f.HasStates() && f != InstantRate && f != InstantDelta && f != StartTimestamp &&
+		(!f.sums() && !p.SumsResets() || p.Steps() == 0)
 }
 
 // read calls visit with the row of each series that has a value. The row begins at step first, has
@@ -154,6 +156,10 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 	if c != nil && c.Histograms != nil {
 		return r.evaluateHistograms(c)
 	}
+	if r.evaluator.plan.Function == StartTimestamp {
+		r.starts.setToStarts(c)
+		c = &r.starts
+	}
 	if len(wanted) > 0 {
 		if c != nil {
 			r.timeline.addColumns(c, wanted)
@@ -167,6 +173,9 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 	default:
 		r.first, r.row, samples = r.evaluator.Row(c)
 	}
+	if r.evaluator.overlap || r.timeline.overlaps() {
+		return samples, StartOverlap
+	}
 	return samples, cmp.Or(err, r.evaluator.watch.err)
 }
 
@@ -179,6 +188,9 @@ func (r *reader) keepStates(series uint32, in []Slice) (err error) {
 	}
 	if r.own = r.timeline.appendStates(r.own[:0], in); len(r.own) == 0 {
 		return nil
+	}
+	if r.timeline.NeedsStarts() && len(r.own) > len(in)*maxListedBytes {
+		return errManyResets
 	}
 	r.buffer, err = r.identity(r.buffer, series)
 	size := len(r.own) + binary.MaxVarintLen32 + len(r.buffer)

@@ -14,7 +14,7 @@ func (p *Plan) Seeking() *Seeking {
 		return nil
 	}
 	slices, _ := p.everySlice()
-	return &Seeking{slices: slices, timeline: Timeline{function: p.Function}}
+	return &Seeking{slices: slices, timeline: p.timeline()}
 }
 
 // Suffices reports whether the summary of a series replaces its samples.
@@ -23,5 +23,7 @@ func (s *Seeking) Suffices(d *summary.Day) bool {
 	return Covers(s.slices, d.First, d.Last) && s.timeline.AddDay(d)
 }
 
-// TakesSummaries is that of Timeline.
-func (s *Seeking) TakesSummaries() bool { return s.timeline.TakesSummaries() }
+// TakesSummaries reports whether the summaries of chunks may be read.
+func (s *Seeking) TakesSummaries() bool {
+	return s.timeline.TakesSummaries() || s.timeline.NeedsStarts() && s.timeline.starts.sums
+}

@@ -15,7 +15,7 @@ import (
 // SourceOf returns the series of Prometheus' storage interface as a source. Their iterators are
 // ten times as slow as a storage's own Scanner.
 func SourceOf(set storage.SeriesSet, time Slice, plan *Plan) (*Source, error) {
-	all := &heldSeries{histograms: plan.TakesHistograms()}
+	all := &heldSeries{histograms: plan.TakesHistograms(), starts: plan.StartTimestamps}
 	s := &Source{time: time, scanner: func() (Scanner, error) { return &listScanner{heldSeries: all}, nil }}
 	for set.Next() {
 		if len(all.series) == 0 && !all.histograms { // fail before another node has sent all series
@@ -36,7 +36,7 @@ func appendLabels(dst []byte, ls labels.Labels) []byte {
 }
 
 type heldSeries struct {
-	histograms bool // are wanted
+	histograms, starts bool // are wanted
 
 	mu     sync.Mutex // the series of a set are not safe for concurrent use
 	series []storage.Series
@@ -73,13 +73,16 @@ func (s *listScanner) Scan(series []uint32, visit func(uint32, *Columns)) error 
 func (l *heldSeries) read(series storage.Series, c *listedColumns) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c.Times, c.Values, c.Histograms = c.Times[:0], c.Values[:0], nil
+	c.Times, c.Values, c.Starts, c.Histograms = c.Times[:0], c.Values[:0], c.Starts[:0], nil
 	c.table.Reset()
 	l.it = series.Iterator(l.it)
 	for vt := l.it.Next(); vt != chunkenc.ValNone; vt = l.it.Next() {
 		if vt == chunkenc.ValFloat {
 			// A float marker also ends a series of histograms. Their functions ignore markers.
 			if t, v := l.it.At(); !l.histograms || !IsMissing(v) {
+				if l.starts {
+					c.Starts.Set(len(c.Values), l.it.AtST())
+				}
 				c.Times, c.Values = append(c.Times, t), append(c.Values, v)
 			}
 			continue

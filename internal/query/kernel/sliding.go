@@ -69,22 +69,28 @@ func (t *Timeline) valueOf(p *Plan, w Slice, samples *Samples) (v float64, enoug
 	n := newest.to - oldest.from
 	samples.Counted += int64(n)
 	samples.Read += int64(min(n, newest.to-t.read))
-	if t.read = newest.to; n < t.function.leastSamples() {
+	if t.read = newest.to; n < t.function.leastSamples() && !t.oneSampleSuffices(w) {
 		return 0, false
 	}
 	samples.Windows++
 	switch t.function {
 	case Rate, Increase, Delta:
+		x := extent{oldest.first - w.After, newest.last - oldest.first, int32(n - 1)}
+		if t.starts != nil {
+			return t.startedRate(p, w, x), true
+		}
 		difference := newest.b - oldest.a
 		for _, before := range t.resetsOf(oldest.firstEvent, newest.endEvent) {
 			difference += before
 		}
-		x := extent{oldest.first - w.After, newest.last - oldest.first, int32(n - 1)}
 		return difference * p.factor(x, oldest.a, difference), true
 	case InstantRate, InstantDelta:
 		two := t.states[max(t.head, t.end-2)]
 		if t.end-t.head > 1 {
 			two.join(t.function, newest)
+		}
+		if t.starts != nil {
+			return t.startsOf(t.head, t.end-1).instantRate(&two), true
 		}
 		return t.function.instantOf(two.a, two.b, float64(two.last-two.first)/1000), true
 	case Changes, Resets:
@@ -132,6 +138,9 @@ func (t *Timeline) forget() {
 		return
 	}
 	t.states = t.states[:copy(t.states, t.states[t.head:])]
+	if s := t.starts; s != nil {
+		s.all = s.all[:copy(s.all, s.all[t.head:])]
+	}
 	t.head, t.middle, t.end = 0, t.middle-t.head, t.end-t.head
 	kept := t.events
 	if len(t.states) > 0 {

@@ -19,7 +19,7 @@ type state struct {
 	a, b float64
 	// The samples of a timeline are numbered, and so are its events: resets, or for the
 	// function changes all changes. These are the numbers of the state's own, end exclusive.
-	// They may wrap around.
+	// They may wrap around. With Plan.SumsResets, an event is a number in Timeline.resets.
 	from, to             uint32
 	firstEvent, endEvent uint32
 }
@@ -27,11 +27,11 @@ type state struct {
 // HasStates reports whether the function can be evaluated from states. The others need all
 // samples of a window at once.
 func (f Function) HasStates() bool {
-	return f != DeviationOverTime && f != VarianceOverTime && (f < QuantileOverTime || f == Timestamp)
+	return f != DeviationOverTime && f != VarianceOverTime && (f < QuantileOverTime || f.selects())
 }
 
 // listsResets reports whether states have the value before each reset. A sum of these values
-// would round differently than Prometheus does.
+// would round differently than Prometheus does; but see Plan.SumsResets.
 func (f Function) listsResets() bool { return f == Rate || f == Increase }
 
 func (f Function) sums() bool { return f == SumOverTime || f == AverageOverTime }

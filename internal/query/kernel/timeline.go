@@ -20,6 +20,7 @@ type Timeline struct {
 	newest          float64 // the last value, if the function has events
 	// resets are the values before the last resets, if the function lists them.
 	resets []float64
+	starts *timelineStarts // nil unless the function uses start timestamps
 
 	sliding
 }
@@ -48,7 +49,7 @@ func (t *Timeline) Shortcut() Shortcut {
 // EndsSuffice reports whether AddEnds may replace AddValues for any samples of a day.
 func (t *Timeline) EndsSuffice(d *summary.Day) bool {
 	switch f := t.function; {
-	case d.Markers:
+	case d.Markers, t.starts != nil && d.Starts.Kind != summary.Cumulative:
 		return false
 	case f.sums() || f == Changes:
 		return d.Changes == 0
@@ -62,14 +63,17 @@ func (t *Timeline) EndsSuffice(d *summary.Day) bool {
 func (t *Timeline) AddDay(d *summary.Day) bool {
 	f, events := t.function, uint32(0)
 	resets, listed := d.Resets()
-	switch {
-	case f.selects() && d.Markers, f.listsResets() && !listed:
+	switch t.SetStarts(d.Starts.First, d.Starts.Last); {
+	case t.TakesDeltas(d):
+		t.AddDeltas(d.First, d.Last, int(d.Samples), d.FirstValue, d.LastValue, Total{d.Sum, d.Carry})
+		return true
+	case f.selects() && d.Markers, f.listsResets() && !listed, t.starts != nil && d.Starts.Kind != summary.Cumulative:
 		return false
 	case f.combines():
 		t.AddSummary(d.First, d.Last, int(d.Samples), &d.Values)
 		return true
 	}
-	t.addBorder(d.FirstValue)
+	t.addBorder(d.First, d.FirstValue)
 	switch {
 	case f.listsResets():
 		t.resets, events = append(t.resets, resets...), d.Falls
@@ -101,7 +105,10 @@ func (t *Timeline) AddSummary(first, last int64, n int, v *summary.Values) {
 
 // reset begins another series.
 func (t *Timeline) reset() {
-	*t = Timeline{function: t.function, states: t.states[:0], resets: t.resets[:0]}
+	*t = Timeline{function: t.function, states: t.states[:0], resets: t.resets[:0], starts: t.starts}
+	if s := t.starts; s != nil {
+		*s = timelineStarts{all: s.all[:0], sums: s.sums, window: slidingSum{front: s.window.front[:0]}}
+	}
 }
 
 // Cut ends a slice. The next samples begin another state.
@@ -109,12 +116,12 @@ func (t *Timeline) Cut() { t.open = false }
 
 // AddEnds adds n samples without stale markers, by the first and the last of them.
 func (t *Timeline) AddEnds(first, last int64, n int, firstValue, lastValue float64) {
-	t.addBorder(firstValue)
+	t.addBorder(first, firstValue)
 	a, b := firstValue, lastValue
 	if t.function.sums() {
 		a = firstValue * float64(n)
 		b = math.FMA(firstValue, float64(n), -a) // the exact error of the product
-		t.huge = t.huge || math.Abs(firstValue) >= summary.Huge
+		t.huge = t.huge || isHuge(firstValue)
 	} else if t.function == MaxOverTime {
 		a = lastValue
 	}
@@ -124,7 +131,7 @@ func (t *Timeline) AddEnds(first, last int64, n int, firstValue, lastValue float
 // AddValues adds at least one sample, none of them a stale marker. first and last are times.
 func (t *Timeline) AddValues(first, last int64, values []float64) {
 	s := state{first: first, last: last, a: values[0], b: values[len(values)-1], to: uint32(len(values))}
-	t.addBorder(s.a)
+	t.addBorder(first, s.a)
 	switch f := t.function; {
 	case f.listsResets():
 		for i := 1; i < len(values); i++ {
@@ -145,14 +152,14 @@ func (t *Timeline) AddValues(first, last int64, values []float64) {
 		s.a, s.b = 0, 0
 		for _, v := range values {
 			s.a, s.b = addTo(s.a, s.b, v)
-			t.huge = t.huge || math.Abs(v) >= summary.Huge
+			t.huge = t.huge || isHuge(v)
 		}
 	}
 	t.add(s.first, s.last, s.a, s.b, s.to, s.endEvent)
 }
 
-// AddSamples adds samples that may be stale markers.
-func (t *Timeline) AddSamples(times []int64, values []float64) {
+// AddSamples adds samples that may be stale markers. They have no starts unless NeedsStarts.
+func (t *Timeline) AddSamples(times []int64, values []float64, starts Starts) {
 	for len(values) > 0 {
 		n := slices.IndexFunc(values, IsMissing)
 		if n < 0 || t.function.selects() { // for which a marker is a value
@@ -160,30 +167,36 @@ func (t *Timeline) AddSamples(times []int64, values []float64) {
 		}
 		switch instant := t.function == InstantRate || t.function == InstantDelta; {
 		case n > 1 && instant:
+			t.SetStarts(starts.At(n-2), starts.At(n-1))
 			t.AddEnds(times[n-2], times[n-1], n, values[n-2], values[n-1])
+		case n > 0 && len(starts) > 1:
+			t.addStarted(times[:n], values[:n], starts)
 		case n > 0:
+			t.SetStarts(starts.At(0), starts.At(0))
 			t.AddValues(times[0], times[n-1], values[:n])
 		}
 		n = min(n+1, len(values))
-		times, values = times[n:], values[n:]
+		times, values, starts = times[n:], values[n:], starts.from(n)
 	}
 }
 
 // addColumns adds the samples that lie in ascending slices.
 func (t *Timeline) addColumns(c *Columns, in []Slice) {
-	rest := Columns{Times: c.Times, Values: c.Values}
+	rest := Columns{Times: c.Times, Values: c.Values, Starts: c.Starts}
 	for _, s := range in {
 		from, to := rest.UpTo(s.After), rest.UpTo(s.UpTo)
 		t.Cut()
-		t.AddSamples(rest.Times[from:to], rest.Values[from:to])
-		rest.Times, rest.Values = rest.Times[to:], rest.Values[to:]
+		t.AddSamples(rest.Times[from:to], rest.Values[from:to], rest.Starts.from(from))
+		rest.Times, rest.Values, rest.Starts = rest.Times[to:], rest.Values[to:], rest.Starts.from(to)
 	}
 }
 
-// addBorder notes the event between the last value and the next one, if there is one.
-func (t *Timeline) addBorder(next float64) {
+// addBorder notes the event between the last sample and the next one, if there is one.
+func (t *Timeline) addBorder(at int64, next float64) {
 	switch f := t.function; {
 	case len(t.states) == 0:
+	case t.starts != nil:
+		t.addStartedBorder(at, next)
 	case f.listsResets() && next < t.newest:
 		t.resets = append(t.resets, t.newest)
 		t.events++
@@ -201,7 +214,9 @@ func (t *Timeline) add(first, last int64, a, b float64, samples, events uint32) 
 	s.first, s.last, s.a, s.b = first, last, a, b
 	s.from, s.to, s.firstEvent, s.endEvent = t.samples, t.samples+samples, t.events, t.events+events
 	t.samples, t.events, t.newest = s.to, s.endEvent, b
-	if t.open {
+	if t.starts != nil {
+		t.addStarts()
+	} else if t.open {
 		t.states[n-1].join(t.function, s)
 		t.states = t.states[:n]
 	}
@@ -229,11 +244,14 @@ func (t *Timeline) appendStates(dst States, in []Slice) States {
 		if len(rest) == 0 || rest[0].last > slice.UpTo {
 			continue
 		}
-		s := rest[0]
+		s, first := rest[0], len(t.states)-len(rest)
 		for rest = rest[1:]; len(rest) > 0 && rest[0].last <= slice.UpTo; rest = rest[1:] {
 			s.join(t.function, &rest[0])
 		}
 		dst = s.append(dst, t.resetsOf(s.firstEvent, s.endEvent))
+		if t.starts != nil {
+			dst = t.startsOf(first, len(t.states)-len(rest)-1).append(dst)
+		}
 	}
 	if len(dst) == from+4 {
 		return dst[:from]

@@ -40,10 +40,10 @@ func RunSuite(t *testing.T, open func(testing.TB) storage.Storage, see ...func(Q
 }
 
 // RunPart runs only some files of the suite, for storages that take minutes for all.
-func RunPart(t *testing.T, open func(testing.TB) storage.Storage, files ...string) {
+func RunPart(t *testing.T, open func(testing.TB) storage.Storage, files []string, see ...func(Query)) {
 	t.Helper()
 	part := &partOfSuite{T: t, files: files}
-	promqltest.RunBuiltinTestsWithStorage(part, promqltest.NewTestEngine(t, false, 0, promqltest.DefaultMaxSamplesPerQuery), open)
+	promqltest.RunBuiltinTestsWithStorage(part, &countingEngine{see: see, QueryEngine: promqltest.NewTestEngine(t, false, 0, promqltest.DefaultMaxSamplesPerQuery)}, open)
 	if part.ran != len(files) {
 		t.Errorf("%d files of the suite were run, want %v", part.ran, files)
 	}

@@ -1,0 +1,156 @@
+package reader
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/promql"
+)
+
+// usingStarts is an engine whose queries use start timestamps.
+type usingStarts struct{ upstream.QueryEngine }
+
+func (e usingStarts) NewInstantQuery(ctx context.Context, q storage.Queryable, _ upstream.QueryOpts, text string, at time.Time) (upstream.Query, error) {
+	return e.QueryEngine.NewInstantQuery(ctx, q, upstream.NewPrometheusQueryOpts(false, 0, new(true)), text, at)
+}
+
+func (e usingStarts) NewRangeQuery(ctx context.Context, q storage.Queryable, _ upstream.QueryOpts, text string, start, end time.Time, step time.Duration) (upstream.Query, error) {
+	return e.QueryEngine.NewRangeQuery(ctx, q, upstream.NewPrometheusQueryOpts(false, 0, new(true)), text, start, end, step)
+}
+
+// Kernels and the iterators of all layers have the start timestamps of a plain list of samples.
+func TestProtocol25StartTimestampsEqualPrometheusEngine(t *testing.T) {
+	t.Parallel()
+	rounds, queries := 2, 30
+	if os.Getenv("QUORATE_SOAK") == "1" {
+		rounds, queries = 20, 150
+	}
+	seen := agreement{uncounted: true}
+	with := newStrictEngine(t, causes{"start_overlap": `(increase|\brate)\(shared_total`})
+	off, without := engineOf(t, prometheus.NewRegistry(), false), usingStarts{engineOf(t, prometheus.NewRegistry(), true)}
+	with.engine = usingStarts{with.engine}
+	for round := range rounds {
+		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
+			h := emptyLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(48, uint64(round))))
+			late := h.writeStartedSeries(t)
+			deleteRange := func(t *testing.T) {
+				from := h.someTime()
+				h.delete(t, from, from+hour/2, labels.MustNewMatcher(labels.MatchEqual, "job", "0"))
+				h.awaitKeeper(t)
+			}
+			for _, event := range []func(*testing.T){h.flush, h.sealMost, late, deleteRange} {
+				h.touched.t = h.someTime()
+				event(t)
+				for range queries {
+					q, plain := h.startedQuery(), queryctx.WithoutCache(t.Context())
+					want := q.over(plain, t, promql.ForTenant(h.model, h.tenant), without)
+					seen.compare(t, q, q.run(plain, t, h.rig, without), want)
+					require.NoError(t, q.run(t.Context(), t, h.rig, off).Err) // the cache must keep its result apart
+					for _, ctx := range []context.Context{plain, t.Context(), t.Context()} {
+						seen.compare(t, q, with.run(ctx, t, h.rig, q), want)
+					}
+				}
+			}
+		})
+	}
+	t.Logf("%v; fallbacks: %v", &seen, with.fallbacks)
+	require.Greater(t, seen.values, 1000)
+	require.Positive(t, with.fallbacks["start_overlap"])
+}
+
+// startedMetric is a metric with a start for each float.
+type startedMetric struct {
+	metric
+	starts []int64
+}
+
+func (h *longHistory) writeStarted(t *testing.T, m startedMetric) {
+	t.Helper()
+	request := (&sent{metrics: []metric{m.metric}}).request()
+	request.StartTimestamps = m.starts
+	_, err := h.model.Append(t.Context(), h.tenant, request)
+	require.NoError(t, err)
+	_, err = h.Append(t.Context(), h.tenant, request)
+	require.NoError(t, err)
+}
+
+// writeStartedSeries writes counters and deltas, except for a few samples, which late writes.
+func (h *longHistory) writeStartedSeries(t *testing.T) (late func(*testing.T)) {
+	t.Helper()
+	var held []startedMetric
+	for s := range 13 {
+		name := []string{"counter_total", "deltas"}[s%2]
+		from := pick(h.rng, h.start, h.someTime())
+		m := randomStartedMetric(h.rng, s%2 == 1, []int64{3_000, 20_000, 60_000, 900_000}[s/2%4], from, min(h.end, from+7*hour))
+		i := h.rng.IntN(len(m.floats))
+		if s == 12 {
+			name, m.starts[i] = "shared_total", 7
+		}
+		m.labels = labels.FromStrings("__name__", name, "inst", fmt.Sprint(s), "job", fmt.Sprint(s%3))
+		if s < 4 {
+			held = append(held, startedMetric{metric{m.labels, []float{m.floats[i]}}, []int64{m.starts[i]}})
+			m.floats, m.starts = append(m.floats[:i], m.floats[i+1:]...), append(m.starts[:i], m.starts[i+1:]...)
+		}
+		h.writeStarted(t, m)
+	}
+	return func(t *testing.T) {
+		for _, m := range held {
+			h.writeStarted(t, m)
+		}
+	}
+}
+
+// randomStartedMetric returns multiples of a quarter, whose sums are exact in any order.
+func randomStartedMetric(rng *rand.Rand, deltas bool, interval, from, to int64) (m startedMetric) {
+	start, v, unit, rare := pick(rng, 0, from, from-interval, from-interval), 0., pick(rng, 1, 1, 0.25, 0), int(3*hour/interval)
+	for at := from; at < to; at += interval {
+		switch v += unit * float64(rng.IntN(9)); {
+		case deltas:
+			start, v = at-interval, 1+unit*float64(rng.IntN(9)-2)
+		case rng.IntN(rare) == 0:
+			start, v = at-pick(rng, interval, interval/2, 0), pick(rng, v, 1)
+		}
+		m.floats, m.starts = append(m.floats, float{at, v}), append(m.starts, start)
+		switch rng.IntN(rare) {
+		case 0:
+			m.floats, m.starts = append(m.floats, float{at + 1, kernel.Missing()}), append(m.starts, 0)
+		case 1, 2:
+			at += rng.Int64N(hour / 2)
+		}
+	}
+	return m
+}
+
+func (h *longHistory) startedQuery() query {
+	q, name := h.longQuery(), pick(h.rng, "counter_total", "counter_total", "deltas", "deltas", "deltas", "shared_total")
+	window := pick(h.rng, "[1m]", "[10m]", "[1h]", "[3h]", "[30h]", "[1d] offset -20h")
+	q.text = pick(h.rng, "rate", "increase", "increase", "irate", "resets") + "(" + name + window + ")"
+	q.text = pick(h.rng, q.text, q.text, q.text, "max by (job) ("+q.text+")", "max_over_time("+q.text+"[2h:37m])", "start_timestamp("+name+")")
+	return q
+}
+
+func TestAnchoredIncreasesOfDeltasAreTheirSums(t *testing.T) {
+	h := emptyLongHistory(t, newRigOf(t, 0), rand.New(rand.NewPCG(48, 48)))
+	m := randomStartedMetric(h.rng, true, 60_000, h.start, h.end)
+	m.labels = labels.FromStrings("__name__", "deltas_total")
+	h.writeStarted(t, m)
+	h.sealMost(t)
+	engine := usingStarts{engineOf(t, prometheus.NewRegistry(), false)}
+	for _, window := range []string{"[20s]", "[5m]", "[3h]"} {
+		sums := query{"sum_over_time(deltas_total" + window + ")", h.start, h.end, 70_000}
+		increases := query{"increase(deltas_total" + window + " anchored)", h.start, h.end, 70_000}
+		require.Equal(t, valuesOf(t, sums.run(t.Context(), t, h.rig, engine).Result), valuesOf(t, increases.run(t.Context(), t, h.rig, engine).Result))
+	}
+}

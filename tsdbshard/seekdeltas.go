@@ -1,0 +1,79 @@
+package tsdbshard
+
+import (
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/summary"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// readStarted is readChunk for a chunk whose start timestamps differ.
+func (r *stateReader) readStarted(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
+	if err := r.decodeAll(c); err != nil {
+		return err
+	}
+	for i := range pieces {
+		p := &pieces[i]
+		p.begin(to)
+		to.AddSamples(r.times[p.from:p.to], r.values[p.from:p.to], r.starts[p.from:p.to])
+	}
+	return nil
+}
+
+// decodeAll opens a chunk, and decodes its three columns.
+func (r *stateReader) decodeAll(c *chunk.Chunk) (err error) {
+	r.open, r.decoded = c, true
+	if r.values, err = r.decoder.AppendValues(r.values[:0], c); err != nil {
+		return err
+	}
+	if r.times, err = c.AppendTimes(r.times[:0]); err != nil {
+		return err
+	}
+	r.starts, err = c.AppendStarts(r.starts[:0], r.times)
+	return err
+}
+
+// readDeltas is read for a day of deltas without stale markers. It needs only the sum and the ends of
+// each slice, so it decodes no chunk that has a summary and lies within a slice.
+func (r *stateReader) readDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
+	pieces, err := r.piecesOf(chunks, in)
+	for r.open = nil; len(pieces) > 0 && err == nil; {
+		n := 1
+		for n < len(pieces) && !pieces[n].cut {
+			n++
+		}
+		err = r.addDeltas(chunks, day, each, pieces[:n], to)
+		pieces = pieces[n:]
+	}
+	return err
+}
+
+// addDeltas adds the pieces of one slice.
+func (r *stateReader) addDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, pieces []piece, to *kernel.Timeline) error {
+	var total kernel.Total
+	rows, starts, first, last := 0, day.Starts, day.FirstValue, day.LastValue
+	for i := range pieces {
+		p := &pieces[i]
+		rows += int(p.to - p.from)
+		needsFirst, needsLast := i == 0 && p.first != day.First, i == len(pieces)-1 && p.last != day.Last
+		if each != nil && !needsFirst && !needsLast {
+			total.Add(kernel.Total{Sum: each[p.chunk].Sum, Carry: each[p.chunk].Carry})
+			continue
+		}
+		if c := &chunks[p.chunk]; c != r.open {
+			if err := r.decodeAll(c); err != nil {
+				return err
+			}
+		}
+		total.AddValues(r.values[p.from:p.to])
+		if needsFirst {
+			starts.First, first = r.starts[p.from], r.values[p.from]
+		}
+		if needsLast {
+			starts.Last, last = r.starts[p.to-1], r.values[p.to-1]
+		}
+	}
+	to.Cut()
+	to.SetStarts(starts.First, starts.Last)
+	to.AddDeltas(pieces[0].first, pieces[len(pieces)-1].last, rows, first, last, total)
+	return nil
+}
