@@ -235,6 +235,9 @@ func classicHistogram(h *histogram.FloatHistogram) *dto.Histogram {
 
 // nativeHistogram converts a histogram with exponential buckets.
 func nativeHistogram(h *histogram.FloatHistogram) *dto.Histogram {
+	if h.ZeroThreshold == 0 && h.ZeroCount == 0 && len(h.PositiveSpans)+len(h.NegativeSpans) == 0 {
+		h.PositiveSpans = []histogram.Span{{}} // or Prometheus would scrape a classic one (textparse.isNativeHistogram)
+	}
 	return &dto.Histogram{
 		SampleCountFloat: &h.Count, SampleSum: &h.Sum, Schema: &h.Schema, ZeroThreshold: &h.ZeroThreshold, ZeroCountFloat: &h.ZeroCount,
 		PositiveSpan: spansOf(h.PositiveSpans), PositiveCount: h.PositiveBuckets,

@@ -422,7 +422,7 @@ func (s *countedSet) Next() bool {
 }
 
 // At returns the current series.
-func (s *countedSet) At() storage.Series { return thresholdSeries{s.SeriesSet.At()} }
+func (s *countedSet) At() storage.Series { return normalSeries{s.SeriesSet.At()} }
 
 // Err returns the error that ended the series early.
 func (s *countedSet) Err() error {

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	upstream "github.com/prometheus/prometheus/promql"
@@ -47,6 +45,7 @@ func (p *planning) readRange(ctx context.Context, q countedQuerier, matchers []*
 type rangeSink struct {
 	points              *pointArena
 	histograms          []upstream.HPoint
+	reader              histogramReader
 	samples, maxSamples int // of all series
 	reserve             func(bytes int) error
 	ended               func() error
@@ -67,12 +66,9 @@ func (s *rangeSink) AddFloats(f rawscan.Floats) error {
 
 // AddHistogram implements rawscan.Sink.
 func (s *rangeSink) AddHistogram(it chunkenc.Iterator, _ chunkenc.ValueType) error {
-	t, h := it.AtFloatHistogram(new(histogram.FloatHistogram))
+	t, h := s.reader.read(it, nil)
 	if value.IsStaleNaN(h.Sum) {
 		return nil
-	}
-	if math.IsNaN(h.ZeroThreshold) { // see thresholdSeries
-		h.ZeroThreshold = 0
 	}
 	s.histograms = append(s.histograms, upstream.HPoint{T: t, H: h})
 	return s.count((h.Size() + 8) / 16) // as Prometheus' HPoint.size

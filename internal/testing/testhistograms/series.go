@@ -123,12 +123,17 @@ func (s *source) rescale() {
 		s.schema = 3
 		s.restart(0)
 	default:
-		s.schema--
-		for side, fine := range s.buckets {
-			s.buckets[side] = make(map[int32]int64)
-			for index, n := range fine {
-				s.buckets[side][(index+1)>>1] += n
-			}
+		s.halve()
+	}
+}
+
+// halve joins each two buckets.
+func (s *source) halve() {
+	s.schema--
+	for side, fine := range s.buckets {
+		s.buckets[side] = make(map[int32]int64)
+		for index, n := range fine {
+			s.buckets[side][(index+1)>>1] += n
 		}
 	}
 }

@@ -1,0 +1,261 @@
+package reader
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/promql"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// Random queries over deltas, start timestamps and native histograms give the answers of Prometheus'
+// engine over the written samples, before a seal and after it. QUORATE_QUERIES sets their number.
+func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
+	t.Parallel()
+	queries := 600
+	if os.Getenv("QUORATE_SOAK") == "1" {
+		queries = 50_000
+	}
+	queries, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_QUERIES"), strconv.Itoa(queries)))
+	require.NoError(t, err)
+	registry := prometheus.NewRegistry()
+	c := &sealCheck{engine: engineOf(t, registry, false), oracle: upstream.NewEngine(upstream.EngineOpts{
+		MaxSamples: math.MaxInt32, Timeout: time.Hour, EnableAtModifier: true, EnableNegativeOffset: true, Parser: parser.NewParser(promql.ParserOptions()),
+	})}
+	rounds := max(2, queries/2000)
+	for round := range rounds {
+		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
+			d := newSealDays(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(46, uint64(round))))
+			c.acrossSeal(t, d, queries/rounds/2, "open", "sealed")
+			d.changeSealed(t)
+			c.acrossSeal(t, d, queries/rounds/2, "with overlays", "merged")
+			require.Zero(t, d.failures.Load(), "kernels have failed")
+		})
+	}
+	planned := counterOf(t, registry, "quorate_query_evaluations_total", "kernels") / 2
+	t.Logf("%d queries, each before and after a seal: %d%% by the plan alone, %d%% not empty, %d%% with annotations; fallbacks: %v",
+		c.queries, 100*planned/c.queries, 100*c.filled/c.queries, 100*c.annotated/c.queries, fallbacksOf(t, registry))
+	if planned < c.queries/4 || c.filled < c.queries/2 {
+		t.Error("hardly anything was compared")
+	}
+}
+
+type sealCheck struct {
+	engine, oracle             upstream.QueryEngine
+	queries, filled, annotated int
+}
+
+// acrossSeal asks the same queries before and after all days are sealed.
+func (c *sealCheck) acrossSeal(t *testing.T, d *sealDays, n int, before, after string) {
+	t.Helper()
+	store, queries, wanted := newWrittenStore(d.series), make([]startsQuery, n), make([]clientAnswer, n)
+	for i := range queries {
+		if queries[i] = d.query(); i > 0 && d.rng.IntN(20) == 0 && os.Getenv("QUORATE_STARTS") == "1" { // the result cache must tell these apart
+			queries[i] = startsQuery{queries[i-1].query, !queries[i-1].starts}
+		}
+		wanted[i] = queries[i].answer(t.Context(), t, store, c.oracle)
+		c.queries, c.filled, c.annotated = c.queries+1, c.filled+min(len(wanted[i].series), 1), c.annotated+min(len(wanted[i].annotations), 1)
+	}
+	check := func(state string) {
+		for i, q := range queries {
+			got := q.answer(pick(d.rng, t.Context(), queryctx.WithoutCache(t.Context())), t, promql.ForTenant(d.rig, d.tenant), c.engine)
+			if difference := q.difference(got, wanted[i]); difference != "" {
+				t.Errorf("%s: %+v: %s", state, q, difference)
+			}
+		}
+	}
+	check(before)
+	for from := d.start; from < d.end; from += sealDay {
+		d.seal(t, from)
+	}
+	d.awaitKeeper(t)
+	check(after)
+}
+
+const sealDay = 24 * hour
+
+// sealDays is a history of some past days.
+type sealDays struct {
+	*history
+	end int64
+	// series has what is stored, and late the samples of each that arrive after the seal.
+	series []writtenSeries
+	late   [][]chunk.Sample
+}
+
+// newSealDays writes the days in pieces, with flushes between them, and some samples twice or out of order.
+func newSealDays(t *testing.T, r *rig, rng *rand.Rand) *sealDays {
+	t.Helper()
+	d := &sealDays{history: newHistory(t, r, rng, now.Truncate(time.Hour).UnixMilli())}
+	d.end = d.start / sealDay * sealDay
+	d.start = d.end - 3*sealDay
+	for from := d.start; from < d.end; from += sealDay {
+		r.planShards(t, 1, quorate.TimeRange{Start: from, End: from + sealDay}, wire.ShardHashVersion, 1+rng.IntN(2))
+	}
+	d.series = d.randomSeries()
+	d.late = make([][]chunk.Sample, len(d.series))
+	for i := range d.series {
+		if s := &d.series[i]; rng.IntN(4) == 0 {
+			from := rng.IntN(len(s.samples))
+			to := min(from+pick(rng, 1, 40), len(s.samples))
+			d.late[i] = slices.Clone(s.samples[from:to])
+			s.samples = slices.Delete(s.samples, from, to)
+		}
+	}
+	for from := d.start; from < d.end; from += sealDay / 3 {
+		for _, s := range d.series {
+			piece := s.samples[firstFrom(s.samples, from):firstFrom(s.samples, from+sealDay/3)]
+			if rng.IntN(10) == 0 {
+				d.send(t, s.labels, piece[len(piece)/2:])
+			}
+			d.send(t, s.labels, piece)
+		}
+		if d.touched.t = from; rng.IntN(3) > 0 {
+			d.flush(t)
+		}
+	}
+	return d
+}
+
+func (d *sealDays) send(t *testing.T, ls labels.Labels, samples []chunk.Sample) {
+	t.Helper()
+	in, histograms := requestOfSamples(ls, samples), 0
+	for _, s := range samples {
+		if s.H == nil && s.FH == nil {
+			in.StartTimestamps = append(in.StartTimestamps, s.ST)
+			continue
+		}
+		in.Histograms[histograms].StartTimestamp = s.ST
+		histograms++
+	}
+	result, err := d.Append(t.Context(), d.tenant, in)
+	require.NoError(t, err)
+	require.Zero(t, result.Refused)
+}
+
+// changeSealed writes the late samples, and deletes some time of a third of the series.
+func (d *sealDays) changeSealed(t *testing.T) {
+	t.Helper()
+	from := d.start + d.rng.Int64N(d.end-d.start)
+	to, deleted := from+d.rng.Int64N(3*hour), labels.MustNewMatcher(labels.MatchEqual, "instance", "2")
+	for i, late := range d.late {
+		s := &d.series[i]
+		if len(late) > 0 {
+			d.send(t, s.labels, late)
+			s.samples = slices.Insert(s.samples, firstFrom(s.samples, late[0].T), late...)
+		}
+		if deleted.Matches(s.labels.Get(deleted.Name)) {
+			s.samples = slices.Delete(s.samples, firstFrom(s.samples, from), firstFrom(s.samples, to+1))
+		}
+	}
+	d.mustDelete(t, from, to, deleted)
+	d.awaitKeeper(t)
+}
+
+// startsQuery is a query that may use start timestamps.
+type startsQuery struct {
+	query
+	starts bool
+}
+
+// clientAnswer is what a client sees of a result.
+type clientAnswer struct {
+	err         error
+	annotations []string
+	series      upstream.Matrix // sorted
+	narrowed    bool
+}
+
+func (q startsQuery) answer(ctx context.Context, t *testing.T, source storage.Queryable, engine upstream.QueryEngine) clientAnswer {
+	t.Helper()
+	var parsed upstream.Query
+	var err error
+	if options := upstream.NewPrometheusQueryOpts(false, 0, &q.starts); q.start == q.end {
+		parsed, err = engine.NewInstantQuery(ctx, source, options, q.text, time.UnixMilli(q.start))
+	} else {
+		parsed, err = engine.NewRangeQuery(ctx, source, options, q.text, time.UnixMilli(q.start), time.UnixMilli(q.end), time.Duration(q.step)*time.Millisecond)
+	}
+	require.NoError(t, err, q.text)
+	result := parsed.Exec(ctx)
+	_, isOracle := source.(writtenStore)
+	a := clientAnswer{err: result.Err, annotations: q.annotationsOf(result), narrowed: !isOracle && isNarrowed(parsed)}
+	a.series, _ = result.Value.(upstream.Matrix)
+	vector, _ := result.Value.(upstream.Vector)
+	for _, s := range vector {
+		if s.H == nil {
+			a.series = append(a.series, upstream.Series{Metric: s.Metric, Floats: []upstream.FPoint{{T: s.T, F: s.F}}})
+		} else {
+			a.series = append(a.series, upstream.Series{Metric: s.Metric, Histograms: []upstream.HPoint{{T: s.T, H: s.H}}})
+		}
+	}
+	slices.SortFunc(a.series, func(a, b upstream.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	return a
+}
+
+// difference describes the first difference of two answers. Only the last bits of sums may differ.
+func (q startsQuery) difference(got, want clientAnswer) string {
+	if got.narrowed { // it has no annotations about the series that it did not read
+		want.annotations = slices.DeleteFunc(slices.Clone(want.annotations), func(s string) bool { return !slices.Contains(got.annotations, s) })
+	}
+	switch {
+	case got.err != nil && want.err != nil: // which series an error names depends on their order
+		return ""
+	case got.err != nil || want.err != nil:
+		return fmt.Sprintf("error %v, want %v", got.err, want.err)
+	case !slices.Equal(got.annotations, want.annotations):
+		return fmt.Sprintf("annotations %q, want %q", got.annotations, want.annotations)
+	case len(got.series) != len(want.series):
+		return fmt.Sprintf("%d series, want %d", len(got.series), len(want.series))
+	}
+	rounds := hasSum.MatchString(q.text)
+	equal := func(a, b float64) bool {
+		return a == b || math.IsNaN(a) && math.IsNaN(b) || rounds && math.Abs(a-b)/max(math.Abs(a), math.Abs(b), 1e-3) <= 1e-9
+	}
+	for i, w := range want.series {
+		g := got.series[i]
+		if !labels.Equal(g.Metric, w.Metric) || len(g.Floats) != len(w.Floats) || len(g.Histograms) != len(w.Histograms) {
+			return fmt.Sprintf("%v, want %v", g, w)
+		}
+		for k, p := range w.Floats {
+			if g.Floats[k].T != p.T || !equal(g.Floats[k].F, p.F) {
+				return fmt.Sprintf("%v has %v, want %v", w.Metric, g.Floats[k], p)
+			}
+		}
+		for k, p := range w.Histograms {
+			if g.Histograms[k].T != p.T || !slices.EqualFunc(numbersOf(g.Histograms[k].H), numbersOf(p.H), equal) {
+				return fmt.Sprintf("%v has %v, want %v", w.Metric, g.Histograms[k], p)
+			}
+		}
+	}
+	return ""
+}
+
+// numbersOf returns the numbers that the API shows of a histogram.
+func numbersOf(h *histogram.FloatHistogram) []float64 {
+	numbers := append(make([]float64, 0, 5+3*len(h.PositiveBuckets)), h.Count, h.Sum)
+	for it := h.AllBucketIterator(); it.Next(); {
+		if b := it.At(); b.Count != 0 {
+			numbers = append(numbers, b.Lower, b.Upper, b.Count)
+		}
+	}
+	return numbers
+}

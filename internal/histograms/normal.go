@@ -1,0 +1,64 @@
+package histograms
+
+import (
+	"math"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/histogram"
+)
+
+// Normalize copies a histogram in the form in which queries see it (PROTOCOL 46). It reuses dst unless
+// that is nil. The two must not share spans or buckets.
+//
+// The copy has no empty buckets. Chunks and seals add those, and changes, == and quantiles would notice.
+// A zero threshold of NaN becomes 0. Earlier releases have stored it, and Prometheus never finishes
+// adding such a histogram.
+func Normalize(dst, src *histogram.FloatHistogram) *histogram.FloatHistogram {
+	if dst == nil {
+		dst = new(histogram.FloatHistogram)
+	}
+	h := *src
+	h.PositiveSpans, h.PositiveBuckets = compact(dst.PositiveSpans[:0], dst.PositiveBuckets[:0], src.PositiveSpans, src.PositiveBuckets)
+	h.NegativeSpans, h.NegativeBuckets = compact(dst.NegativeSpans[:0], dst.NegativeBuckets[:0], src.NegativeSpans, src.NegativeBuckets)
+	if math.IsNaN(h.ZeroThreshold) {
+		h.ZeroThreshold = 0
+	}
+	*dst = h
+	return dst
+}
+
+// compact appends the filled buckets of one side to two empty lists. The result is that of Prometheus'
+// Compact(0), which takes quadratic time.
+func compact(toSpans []histogram.Span, toCounts []float64, spans []histogram.Span, counts []float64) ([]histogram.Span, []float64) {
+	if cap(toCounts) < len(counts) {
+		filled := Filled(counts)
+		toCounts, toSpans = slices.Grow(toCounts, filled), slices.Grow(toSpans, min(filled, len(spans)+len(counts)-filled))
+	}
+	gap := int32(0)
+	for _, s := range spans {
+		gap += s.Offset
+		for _, count := range counts[:s.Length] {
+			if count == 0 {
+				gap++
+				continue
+			}
+			if gap != 0 || len(toSpans) == 0 {
+				toSpans, gap = append(toSpans, histogram.Span{Offset: gap}), 0
+			}
+			toSpans[len(toSpans)-1].Length++
+			toCounts = append(toCounts, count)
+		}
+		counts = counts[s.Length:]
+	}
+	return toSpans, toCounts
+}
+
+// Filled counts the buckets that are not empty.
+func Filled(counts []float64) (n int) {
+	for _, count := range counts {
+		if count != 0 {
+			n++
+		}
+	}
+	return n
+}
