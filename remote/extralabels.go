@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
@@ -29,11 +31,15 @@ func (h *hasher) extraLabelsOf(rawQuery string) (e extraLabels, _ error) {
 		return e, quorate.Errorf(quorate.Invalid, "the URL has extra_label, and its parameters cannot be read: %w", err)
 	}
 	extra, err := writepath.ExtraLabels(query)
+	return h.extraLabels(extra), err
+}
+
+func (h *hasher) extraLabels(extra []labels.Label) (e extraLabels) {
 	for _, l := range extra {
 		p := labelPair{[]byte(l.Name), []byte(l.Value)}
 		e.pairs, e.key = append(e.pairs, p), h.mix(e.key, h.symbol(p.name), h.symbol(p.value))
 	}
-	return e, err
+	return e
 }
 
 // setIn sets the labels among those of a series. Sorted labels stay sorted.

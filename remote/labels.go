@@ -48,11 +48,19 @@ func (q *request) takeLabels(n int64) bool {
 // canonicalLabels parses, validates and encodes the labels of the series at m. Its
 // error is the violated rule.
 func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
+	if q.source != nil {
+		return q.canonicalSourceLabels(dst, m)
+	}
 	var scratch [32]labelPair
 	pairs, err := q.labelPairs(scratch[:0], m)
 	if err != nil {
 		return dst, err
 	}
+	return q.appendCanonical(dst, pairs, m)
+}
+
+// appendCanonical applies the tenant's rules to the labels of the series at m, validates and encodes them.
+func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span) ([]byte, error) {
 	if q.options != nil && q.options.LabelRules != 0 {
 		var keep bool
 		if pairs, keep = q.changeLabels(pairs, m); !keep {
@@ -103,6 +111,10 @@ func appendUsualLabels(dst []byte, pairs []labelPair, limits LabelLimits) (_ []b
 }
 
 func (q *request) labelPairs(pairs []labelPair, m span) ([]labelPair, error) {
+	if q.source != nil {
+		const usualBytes = 512
+		return q.extra.setIn(appendPairs(pairs, q.source.AppendLabels(make([]byte, 0, usualBytes), int(m.start)-1))), nil
+	}
 	if q.version == version2 {
 		pairs, rule, ok := q.pairsV2(pairs, q.message(m))
 		if !ok || rule != "" { // the parser refuses such series before anyone can ask

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -51,7 +52,8 @@ type request struct {
 	wire.WriteRequest
 
 	version version
-	body    []byte // the decoded protobuf message
+	body    []byte           // the decoded protobuf message
+	source  writepath.Source // replaces the body unless it is nil
 	hasher  *hasher
 	limits  LabelLimits
 	extra   extraLabels
@@ -173,7 +175,7 @@ func (q *request) release() {
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
 	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer = 0, 0, false, false
-	q.imported, q.warning, q.extra, q.merges = false, "", extraLabels{}, nil
+	q.imported, q.warning, q.extra, q.merges, q.source = false, "", extraLabels{}, nil, nil
 	q.claims.reset()
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
@@ -205,9 +207,12 @@ func dropOutsized[T any](s *[]T, keep int) {
 func (q *request) parse() error {
 	q.beginPart()
 	var err error
-	if q.version == version2 {
+	switch {
+	case q.source != nil:
+		err = q.parseSource()
+	case q.version == version2:
 		err = q.parseV2()
-	} else {
+	default:
 		err = q.parseV1()
 	}
 	if err == nil {

@@ -79,7 +79,7 @@ func (s *sending) Store(ctx context.Context, m writepath.Message) (writepath.Res
 // store processes a message up to its outcome. It also returns where the rejected series begin.
 func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time) (o outcome, rejected []uint32) {
 	h, v := s.handler, version1
-	if m.V2 {
+	if m.V2 || m.Source != nil {
 		v = version2
 	}
 	if int64(len(m.Body)) > math.MaxUint32 {
@@ -106,6 +106,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.Backfill = v, &held, -1, s.from.Backfill
 	q.admitted, q.imported, q.ofServer = !s.admitted.IsZero(), s.from.Import, s.from.Address == ""
+	q.source, q.extra = m.Source, h.hasher.extraLabels(m.Extra)
 	q.listRejected()
 	turn, err := h.turnToParse(ctx, name, options)
 	if err != nil {
@@ -154,6 +155,12 @@ func (h *Handler) explicit(err error) error {
 func numberSeries(m writepath.Message, positions []uint32, named int) (numbers []int, number int) {
 	slices.Sort(positions)
 	positions, number = slices.Compact(positions), -1
+	if m.Source != nil {
+		for _, position := range positions {
+			numbers = append(numbers, int(position)-1)
+		}
+		return numbers, named - 1
+	}
 	for at, series := 0, 0; len(positions) > 0 && at < len(m.Body); {
 		f, _, n := nextField(m.Body[at:])
 		at += n

@@ -127,6 +127,7 @@ func TestAReaderNeitherWritesNorDeletes(t *testing.T) {
 	bearer := "Bearer " + n.createToken(t, "reader", "read", "all_tenants=true")
 	for _, path := range []string{
 		"/api/v1/write", "/api/v1/push/", "//api/v1/write", "/prometheus/api/v1/receive", "/api/prom/push", "/api/v1/%77rite",
+		"/v1/metrics", "/opentelemetry/v1/metrics",
 		"/api/v1/admin/tsdb/delete_series?match[]=m", "/prometheus/api/v1/admin/tsdb/clean_tombstones", "/api/v1/%61dmin/tsdb/delete_series?match[]=m",
 		"/api/v1/labels/../admin/flush", "/-/reload", "/-/reload/", "/api/v1/admin/tokens/create?name=x&scopes=admin&all_tenants=true",
 	} {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/otlptranslator"
-	upstream "github.com/prometheus/prometheus/config"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
@@ -22,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
+	"github.com/quorate/quorate/internal/transfer/otlp"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
@@ -182,20 +182,21 @@ func (g *gateway) newOTLP(s *config.Config, writes *remote.Handler) *intake.OTLP
 		MaxDecodedBytes: int64(s.Write.MaxDecodedBytes),
 		Lookback:        s.Query.Lookback,
 		Translation:     translationOf(&s.OTLP),
+		AdmitDeltas:     g.admitDeltas,
 	}, writes)
 }
 
 // translationOf returns how metrics become series.
-func translationOf(o *config.OTLP) upstream.OTLPConfig {
-	t := upstream.DefaultOTLPConfig
-	t.PromoteResourceAttributes = config.Split(o.PromoteResourceAttributes)
-	t.PromoteAllResourceAttributes = o.PromoteAllResourceAttributes
-	t.IgnoreResourceAttributes = config.Split(o.IgnoreResourceAttributes)
-	t.KeepIdentifyingResourceAttributes = o.KeepIdentifyingResourceAttributes
-	t.TranslationStrategy = otlptranslator.TranslationStrategyOption(o.TranslationStrategy)
-	t.ConvertHistogramsToNHCB = o.ConvertHistogramsToNHCB
-	t.PromoteScopeMetadata = o.PromoteScopeMetadata
-	return t
+func translationOf(o *config.OTLP) otlp.Settings {
+	return otlp.Settings{
+		TranslationStrategy:               otlptranslator.TranslationStrategyOption(o.TranslationStrategy),
+		PromoteResourceAttributes:         config.Split(o.PromoteResourceAttributes),
+		PromoteAllResourceAttributes:      o.PromoteAllResourceAttributes,
+		IgnoreResourceAttributes:          config.Split(o.IgnoreResourceAttributes),
+		KeepIdentifyingResourceAttributes: o.KeepIdentifyingResourceAttributes,
+		PromoteScopeMetadata:              o.PromoteScopeMetadata,
+		ConvertHistogramsToNHCB:           o.ConvertHistogramsToNHCB,
+	}
 }
 
 func (g *gateway) queryConfig(s *config.Config) promql.Config {

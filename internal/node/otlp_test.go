@@ -23,7 +23,7 @@ func TestOpenTelemetryMetricsAreStoredForTheirTenant(t *testing.T) {
 			{"timeUnixNano":"%d","asInt":"%d","attributes":[{"key":"http.method","value":{"stringValue":"GET"}}]},
 			{"timeUnixNano":"%[1]d","asInt":"1","attributes":[{"key":"%[3]s","value":{"stringValue":"x"}}]}]}}]}]}]}`, now.UnixNano(), value, key)
 	}
-	for i, path := range []string{"/api/v1/otlp/v1/metrics", "/otlp/v1/metrics", "/prometheus/api/v1/otlp/v1/metrics"} {
+	for i, path := range []string{"/api/v1/otlp/v1/metrics", "/otlp/v1/metrics", "/prometheus/api/v1/otlp/v1/metrics", "/v1/metrics", "/opentelemetry/v1/metrics"} {
 		tenant := fmt.Sprintf("tenant%d", i)
 		status, text := n.client().Request(t, http.MethodPost, path, strings.NewReader(body(i, "other")), "Content-Type", "application/json", "X-Scope-OrgID", tenant)
 		if status != http.StatusOK || strings.Contains(text, "errorMessage") {

@@ -174,7 +174,9 @@ func (t *routeTable) otlpRoutes() []route {
 	const path = "/otlp/v1/metrics"
 	otlp := httpserver.SameOrigin(t.timed(t.handlers.Load().otlp, t.vitals.Write))
 	routes := []route{
-		{path, access.Write, otlp, intake.RefuseOTLP}, // as Mimir has it
+		{path, access.Write, otlp, intake.RefuseOTLP},                        // as Mimir has it
+		{"/opentelemetry/v1/metrics", access.Write, otlp, intake.RefuseOTLP}, // as VictoriaMetrics has it
+		{"/v1/metrics", access.Write, otlp, intake.RefuseOTLP},               // which SDKs add to their endpoint
 		{pattern: "POST " + intake.GRPCPath, need: access.Anyone, handler: http.HandlerFunc(intake.RefuseGRPC)},
 	}
 	for _, prefix := range promql.Prefixes() {

@@ -2,24 +2,20 @@ package intake
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
 
-	"github.com/prometheus/prometheus/config"
-	"github.com/prometheus/prometheus/storage/remote/otlptranslator/prometheusremotewrite"
-	"github.com/prometheus/prometheus/util/annotations"
-	"go.opentelemetry.io/collector/pdata/pmetric"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
+	"github.com/quorate/quorate/internal/transfer/otlp"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
-// OTLPConfig configures an OTLP handler. All fields but Tenancy are required.
+// OTLPConfig configures an OTLP handler. The two sizes are required.
 type OTLPConfig struct {
 	// Tenancy says how requests name their tenant.
 	Tenancy tenancy.Config
@@ -30,7 +26,11 @@ type OTLPConfig struct {
 	// between two samples of target_info.
 	Lookback time.Duration
 	// Translation says how metrics become series.
-	Translation config.OTLPConfig
+	Translation otlp.Settings
+	// AdmitDeltas is called once for a request that has points with delta temporality, before anything is stored.
+	// An error of kind Invalid rejects only those points, with its text. Any other error fails the request.
+	// If AdmitDeltas is nil, deltas are rejected.
+	AdmitDeltas func(ctx context.Context, tenant string) error
 }
 
 const (
@@ -41,36 +41,25 @@ const (
 	otlpStoreTimeout = 25 * time.Second
 )
 
-// OTLP serves metrics of the OpenTelemetry protocol over HTTP. Prometheus' own translator
-// makes samples of them. It is safe for concurrent use.
+// OTLP serves metrics of the OpenTelemetry protocol over HTTP. It is safe for concurrent use.
 type OTLP struct {
 	config     OTLPConfig
 	write      writepath.Path
-	settings   prometheusremotewrite.Settings
-	converters sync.Pool // of *prometheusremotewrite.PrometheusConverter
-	messages   sync.Pool // of *otlpMessages
-	bodies     sync.Pool // of *[]byte
+	translator *otlp.Translator
+	buffers    sync.Pool // of *otlpBuffers
 }
 
 // NewOTLP returns a handler that stores metrics through the write path.
 func NewOTLP(c OTLPConfig, write writepath.Path) *OTLP {
-	t := c.Translation
-	o := &OTLP{config: c, write: write, settings: prometheusremotewrite.Settings{
-		AddMetricSuffixes:                    t.TranslationStrategy.ShouldAddSuffixes(),
-		AllowUTF8:                            !t.TranslationStrategy.ShouldEscape(),
-		PromoteResourceAttributes:            prometheusremotewrite.NewPromoteResourceAttributes(t),
-		KeepIdentifyingResourceAttributes:    t.KeepIdentifyingResourceAttributes,
-		ConvertHistogramsToNHCB:              t.ConvertHistogramsToNHCB,
-		PromoteScopeMetadata:                 t.PromoteScopeMetadata,
-		LookbackDelta:                        c.Lookback,
-		LabelNameUnderscoreSanitization:      t.LabelNameUnderscoreSanitization,
-		LabelNamePreserveMultipleUnderscores: t.LabelNamePreserveMultipleUnderscores,
-	}}
-	o.converters.New = func() any { return prometheusremotewrite.NewPrometheusConverter(nil) }
-	o.messages.New = func() any { return new(otlpMessages) }
-	o.bodies.New = func() any { return new([]byte) }
+	if c.AdmitDeltas == nil {
+		c.AdmitDeltas = func(context.Context, string) error { return errNoDeltas }
+	}
+	o := &OTLP{config: c, write: write, translator: otlp.NewTranslator(c.Translation, c.Lookback)}
+	o.buffers.New = func() any { return new(otlpBuffers) }
 	return o
 }
+
+var errNoDeltas = quorate.Errorf(quorate.Invalid, "delta temporality is not supported; send cumulative values, or use the collector's deltatocumulative processor")
 
 // ServeHTTP serves one export request. Mount it for every method, so that methods other
 // than POST get its 405.
@@ -98,7 +87,7 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 	if err != nil {
 		return otlpOutcome{}, err
 	}
-	extra, err := readExtraLabels(query)
+	extra, err := writepath.ExtraLabels(query)
 	if err != nil {
 		return otlpOutcome{}, err
 	}
@@ -111,51 +100,49 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 		return otlpOutcome{}, err
 	}
 	defer write.Close()
-	metrics, err := o.receive(w, r, write.Reserve)
+	buffers := o.buffers.Get().(*otlpBuffers)
+	defer buffers.giveBack(&o.buffers)
+	body, err := o.receive(w, r, buffers, write.Reserve)
 	if err != nil {
 		return otlpOutcome{}, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), otlpStoreTimeout)
 	defer cancel()
-	return o.store(ctx, write, metrics, extra)
+	request, err := o.translator.Parse(body, otlp.Hooks{
+		Reserve:     write.Reserve,
+		AdmitDeltas: func() error { return o.config.AdmitDeltas(ctx, from.Tenant) },
+	})
+	if err != nil {
+		if ctx.Err() != nil { // senders would not retry the 500 of a bare timeout
+			err = errNotInTime(err)
+		}
+		return otlpOutcome{}, err
+	}
+	defer request.Close()
+	return storeOTLP(ctx, write, request, extra)
 }
 
-// store translates metrics and stores them. Its error means that the sender has to send
-// all of them again, or none.
-func (o *OTLP) store(ctx context.Context, write writepath.Request, metrics pmetric.Metrics, extra []label) (otlpOutcome, error) {
-	screen := newOTLPScreen(o.settings)
-	screen.run(metrics)
+// storeOTLP stores a request part by part. Its error means that the sender has to send all
+// of it again, or none.
+func storeOTLP(ctx context.Context, write writepath.Request, request *otlp.Request, extra []labels.Label) (otlpOutcome, error) {
+	parsed := request.Outcome()
 	var invalid ledger.Tally
-	invalid.Add(ledger.InvalidPoint, screen.refused, func() string { return screen.first })
+	invalid.Add(ledger.InvalidPoint, parsed.Rejected, func() string { return parsed.Reason })
 	write.Reject(ctx, invalid)
-	messages := o.messages.Get().(*otlpMessages)
-	defer messages.giveBack(&o.messages)
-	messages.begin(extra, func(m writepath.Message) (writepath.Result, error) { return write.Store(ctx, m) })
-	settings := o.settings
-	settings.LookbackDelta = screen.spacing(settings.LookbackDelta)
-	converter := o.converters.Get().(*prometheusremotewrite.PrometheusConverter)
-	converter.Reset(messages)
-	warnings, err := converter.FromMetrics(ctx, metrics, settings)
-	converter.Reset(nil)
-	o.converters.Put(converter)
-	if err == nil {
-		err = messages.flush()
+	var tally otlpTally
+	for request.Next() {
+		if err := ctx.Err(); err != nil {
+			return otlpOutcome{}, errNotInTime(err)
+		}
+		result, err := write.Store(ctx, writepath.Message{Source: request, Extra: extra})
+		if err != nil && (quorate.KindOf(err) != quorate.Invalid || request.Len() == 0) { // it is not about some series
+			return otlpOutcome{}, err
+		}
+		tally.settle(request, result, err)
 	}
-	switch {
-	case messages.failure != nil:
-		return otlpOutcome{}, messages.failure
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return otlpOutcome{}, quorate.Errorf(quorate.Unavailable, "metrics are not stored in time: %w", err)
-	case err != nil:
-		return otlpOutcome{}, fmt.Errorf("translate metrics: %w", err)
-	}
-	return newOTLPOutcome(screen, messages, firstWarning(warnings)), nil
+	return newOTLPOutcome(parsed, &tally), nil
 }
 
-// firstWarning returns the first warning of the translator, if any.
-func firstWarning(a annotations.Annotations) string {
-	if warnings, _ := a.AsStrings("", 1, 0); len(warnings) > 0 {
-		return warnings[0]
-	}
-	return ""
+func errNotInTime(err error) error {
+	return quorate.Errorf(quorate.Unavailable, "metrics are not stored in time: %w", err)
 }

@@ -17,9 +17,10 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/config"
+	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/storage"
 	promremote "github.com/prometheus/prometheus/storage/remote"
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -30,6 +31,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testmetrics"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/internal/transfer/writepath"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // sampleLine is a sample with everything that belongs to it, as text.
@@ -56,11 +58,63 @@ func (s *promStorage) Append(_ storage.SeriesRef, l labels.Labels, start, t int6
 	return 1, nil
 }
 
-// endpointV2 is a write path that lists the samples of messages in remote write 2.0.
-type endpointV2 struct {
+// sampleList is a writepath.Sink that lists the samples of a source.
+type sampleList struct {
+	source   writepath.Source
+	extra    []labels.Label
+	metadata map[string]metadata.Metadata
+	samples  []listedSample
+}
+
+type listedSample struct {
+	labels   labels.Labels
+	start, t int64
+	v        float64
+	h        *histogram.Histogram
+	options  storage.AOptions
+}
+
+func decodeLabels(encoded []byte, extra []labels.Label) labels.Labels {
+	b := labels.NewBuilder(labels.EmptyLabels())
+	for it := wire.IterLabels(encoded); it.Next(); {
+		b.Set(string(it.Name()), string(it.Value()))
+	}
+	for _, l := range extra {
+		b.Set(l.Name, l.Value)
+	}
+	return b.Labels()
+}
+
+func (l *sampleList) Float(_ wire.SeriesKey, start, t int64, v float64) {
+	s := listedSample{labels: decodeLabels(l.source.AppendLabels(nil, len(l.samples)), l.extra), start: start, t: t, v: v}
+	for _, suffix := range []string{"_sum", "_count", "_bucket", ""} {
+		if m, ok := l.metadata[strings.TrimSuffix(s.labels.Get("__name__"), suffix)]; ok {
+			s.options.Metadata = m
+		}
+	}
+	l.samples = append(l.samples, s)
+}
+
+func (l *sampleList) Histogram(key wire.SeriesKey, start, t int64, h *histogram.Histogram) {
+	l.Float(key, start, t, 0)
+	l.samples[len(l.samples)-1].h = h.Copy()
+}
+
+func (l *sampleList) Exemplar(t int64, v float64, encoded []byte) {
+	o := &l.samples[len(l.samples)-1].options
+	o.Exemplars = append(o.Exemplars, exemplar.Exemplar{Labels: decodeLabels(encoded, nil), Value: v, Ts: t})
+}
+
+func (l *sampleList) Metadata(m writepath.Metadata) {
+	l.metadata[string(m.Family)] = metadata.Metadata{Type: m.Type, Unit: string(m.Unit), Help: string(m.Help)}
+}
+
+// otlpEndpoint is a write path that lists the samples of sources.
+type otlpEndpoint struct {
 	path
 
-	t        testing.TB
+	admitDeltas func(context.Context, string) error
+
 	lines    []string
 	messages int
 	// rejects says which samples are rejected, or is nil.
@@ -69,45 +123,22 @@ type endpointV2 struct {
 	answer func(message, samples, histograms int) (writepath.Result, error)
 }
 
-func (e *endpointV2) Begin(context.Context, writepath.Sender) (writepath.Request, error) {
+func (e *otlpEndpoint) Begin(context.Context, writepath.Sender) (writepath.Request, error) {
 	return e, nil
 }
 
-func (e *endpointV2) Store(_ context.Context, m writepath.Message) (writepath.Result, error) {
-	if !m.V2 {
-		e.t.Fatal("the message is not of remote write 2.0")
-	}
-	var message writev2.Request
-	if err := message.Unmarshal(m.Body); err != nil {
-		e.t.Fatal(err)
-	}
+func (e *otlpEndpoint) Store(_ context.Context, m writepath.Message) (writepath.Result, error) {
 	e.messages++
+	list := sampleList{source: m.Source, extra: m.Extra, metadata: map[string]metadata.Metadata{}}
+	m.Source.Emit(&list)
 	first, samples, histograms := len(e.lines), 0, 0
-	var b labels.ScratchBuilder
-	for _, s := range message.Timeseries {
-		l, err := s.ToLabels(&b, message.Symbols)
-		if err != nil {
-			e.t.Fatal(err)
+	for _, s := range list.samples {
+		e.lines = append(e.lines, sampleLine(s.labels, s.start, s.t, s.v, s.h, s.options))
+		if s.h != nil {
+			histograms++
+		} else {
+			samples++
 		}
-		meta, err := s.ToMetadata(message.Symbols)
-		if err != nil {
-			e.t.Fatal(err)
-		}
-		o := storage.AOptions{Metadata: meta}
-		for _, x := range s.Exemplars {
-			exemplar, err := x.ToExemplar(&b, message.Symbols)
-			if err != nil {
-				e.t.Fatal(err)
-			}
-			o.Exemplars = append(o.Exemplars, exemplar)
-		}
-		for _, x := range s.Samples {
-			e.lines = append(e.lines, sampleLine(l, x.StartTimestamp, x.Timestamp, x.Value, nil, o))
-		}
-		for _, x := range s.Histograms {
-			e.lines = append(e.lines, sampleLine(l, x.StartTimestamp, x.Timestamp, 0, x.ToIntHistogram(), o))
-		}
-		samples, histograms = samples+len(s.Samples), histograms+len(s.Histograms)
 	}
 	if e.answer != nil {
 		return e.answer(e.messages, samples, histograms)
@@ -126,8 +157,8 @@ func (e *endpointV2) Store(_ context.Context, m writepath.Message) (writepath.Re
 }
 
 // newOTLP returns a handler with small limits.
-func newOTLP(e *endpointV2) http.Handler {
-	return intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 16 << 20, MaxDecodedBytes: 32 << 20, Lookback: 5 * time.Minute, Translation: config.DefaultOTLPConfig}, e)
+func newOTLP(e *otlpEndpoint) http.Handler {
+	return intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 16 << 20, MaxDecodedBytes: 32 << 20, Lookback: 5 * time.Minute, AdmitDeltas: e.admitDeltas}, e)
 }
 
 const testTime = 1_700_000_000_000 // ms
@@ -192,7 +223,7 @@ func TestMetricsBecomeTheSamplesThatPrometheusMakes(t *testing.T) {
 		"gzip":          zipped(t, export(t, m, "application/x-protobuf")),
 		"JSON with BOM": withBOM(t, export(t, m, "application/json")),
 	} {
-		e := &endpointV2{t: t}
+		e := new(otlpEndpoint)
 		w := httptest.NewRecorder()
 		newOTLP(e).ServeHTTP(w, r)
 		if response := readResponse(t, w); response.PartialSuccess().ErrorMessage() != "" || w.Code != http.StatusOK {
@@ -207,7 +238,7 @@ func TestMetricsBecomeTheSamplesThatPrometheusMakes(t *testing.T) {
 func TestExtraLabelsAreInEverySeries(t *testing.T) {
 	m := pmetric.NewMetrics()
 	everyType(testmetrics.AddResource(m, "a"))
-	r, e := export(t, m, "application/json"), new(endpointV2)
+	r, e := export(t, m, "application/json"), new(otlpEndpoint)
 	r.URL.RawQuery = "extra_label=site=town&extra_label=instance=other&extra_label=site=harbour"
 	if w := send(t, e, r); w.Code != http.StatusOK || len(e.lines) != 23 {
 		t.Fatalf("%d %s, %d samples", w.Code, w.Body, len(e.lines))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/transfer/otlp"
 )
 
 const (
@@ -33,11 +34,11 @@ type otlpOutcome struct {
 	warning string
 }
 
-func newOTLPOutcome(s *otlpScreen, m *otlpMessages, warning string) otlpOutcome {
-	o := otlpOutcome{refused: s.refused + m.tally.rejectedPoints(), stored: m.tally.stored > 0, warning: m.warning}
-	reasons := []string{s.first, m.tally.refusal}
-	if o.refused == 0 && m.tally.refusal == "" {
-		reasons = []string{s.warning, warning, m.warning}
+func newOTLPOutcome(parsed otlp.Outcome, t *otlpTally) otlpOutcome {
+	o := otlpOutcome{refused: parsed.Rejected + t.rejected, stored: t.stored, warning: t.warning}
+	reasons := []string{parsed.Reason, t.refusal}
+	if o.refused == 0 && t.refusal == "" {
+		reasons = []string{parsed.Warning, t.warning}
 	}
 	for _, reason := range reasons {
 		if reason != "" && o.text != "" {
@@ -107,6 +108,9 @@ func isProtobuf(r *http.Request) bool { return mediaType(r) == protobufType }
 // mediaType returns the type of a request's body without its parameters.
 func mediaType(r *http.Request) string {
 	given := r.Header.Get("Content-Type")
+	if given == protobufType {
+		return given
+	}
 	if media, _, err := mime.ParseMediaType(given); err == nil {
 		return media
 	}

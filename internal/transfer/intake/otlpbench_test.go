@@ -2,6 +2,7 @@ package intake_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -12,11 +13,21 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
-	"github.com/prometheus/prometheus/config"
-
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testmetrics"
 	"github.com/quorate/quorate/internal/transfer/intake"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/remote"
 )
+
+// noStore is the end of a write path that knows all series.
+type noStore struct{}
+
+func (noStore) EnsureTenant(context.Context, string) (quorate.TenantID, error) { return 1, nil }
+
+func (noStore) Append(_ context.Context, _ quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	return wire.WriteResult{Floats: len(r.Values)}, nil
+}
 
 // BenchmarkOTLP sends what a collector sends at a time: 8,192 data points of 32 services.
 func BenchmarkOTLP(b *testing.B) {
@@ -59,7 +70,11 @@ func BenchmarkOTLP(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	h := intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 32 << 20, MaxDecodedBytes: 64 << 20, Lookback: 5 * time.Minute, Translation: config.DefaultOTLPConfig}, swallower{})
+	write, err := remote.NewHandler(remote.Config{}, noStore{}, noStore{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	h := intake.NewOTLP(intake.OTLPConfig{MaxWireBytes: 32 << 20, MaxDecodedBytes: 64 << 20, Lookback: 5 * time.Minute}, write)
 	for media, body := range map[string][]byte{"application/x-protobuf": protobuf, "application/json": json} {
 		b.Run(media, func(b *testing.B) {
 			b.SetBytes(int64(len(body)))

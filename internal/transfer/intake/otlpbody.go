@@ -7,58 +7,43 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
-
-	"go.opentelemetry.io/collector/pdata/pmetric"
-	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
 	"github.com/quorate/quorate"
 )
 
-// messageBytes is the approximate memory of a decoded message, without its strings.
-const messageBytes = 128
+// otlpBuffers holds the body of one request.
+type otlpBuffers struct{ body []byte }
 
-// receive reads and decodes the body of an export request. take is called for memory before
+// giveBack puts b into a pool, unless an unusually large request has extended it.
+func (b *otlpBuffers) giveBack(to *sync.Pool) {
+	const maxBytes = 8 << 20
+	if cap(b.body) <= maxBytes {
+		to.Put(b)
+	}
+}
+
+// receive returns the body of an export request as protobuf. take is called for memory before
 // it is used.
-func (o *OTLP) receive(w http.ResponseWriter, r *http.Request, take func(int64) error) (pmetric.Metrics, error) {
+func (o *OTLP) receive(w http.ResponseWriter, r *http.Request, b *otlpBuffers, take func(int64) error) (_ []byte, err error) {
 	media := mediaType(r)
 	if media != protobufType && media != jsonType {
-		return pmetric.Metrics{}, quorate.Errorf(quorate.Unsupported, "Content-Type is %.100q; supported are %s and %s", media, protobufType, jsonType)
+		return nil, quorate.Errorf(quorate.Unsupported, "Content-Type is %.100q; supported are %s and %s", media, protobufType, jsonType)
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, o.config.MaxWireBytes)
 	control := http.NewResponseController(w)
 	// Only writers of tests cannot set deadlines.
 	_ = control.SetReadDeadline(time.Now().Add(otlpBodyTimeout))
-	buffer := o.bodies.Get().(*[]byte)
-	defer func() {
-		if cap(*buffer) <= otlpPartBytes {
-			o.bodies.Put(buffer)
-		}
-	}()
-	body, err := o.readBody((*buffer)[:0], r, take)
-	*buffer = body // which decoding copies
-	if err != nil {
-		return pmetric.Metrics{}, err
+	if b.body, err = o.readBody(b.body[:0], r, take); err != nil {
+		return nil, err
 	}
 	// The server watches the connection while the samples are stored.
 	_ = control.SetReadDeadline(time.Time{})
-
-	request, survey, decode := pmetricotlp.NewExportRequest(), surveyProtobuf, pmetricotlp.ExportRequest.UnmarshalProto
 	if media == jsonType {
-		survey, decode = surveyJSON, pmetricotlp.ExportRequest.UnmarshalJSON
+		return otlpFromJSON(b.body, take)
 	}
-	messages, err := survey(body)
-	if err != nil {
-		return pmetric.Metrics{}, err
-	}
-	// The strings are copied, and the messages of remote write take about as much again.
-	if err := take(int64(len(body)) + 2*messageBytes*int64(messages)); err != nil {
-		return pmetric.Metrics{}, err
-	}
-	if err := decode(request, body); err != nil {
-		return pmetric.Metrics{}, quorate.Errorf(quorate.Invalid, "body of %d bytes is no valid ExportMetricsServiceRequest in %s: %w", len(body), media, err)
-	}
-	return request.Metrics(), nil
+	return b.body, nil
 }
 
 // readBody reads and decompresses a body. It appends it to an empty buffer.
@@ -69,7 +54,7 @@ func (o *OTLP) readBody(body []byte, r *http.Request, take func(int64) error) ([
 	}
 	for paid := int64(0); ; {
 		if int64(len(body)) == paid {
-			step := max(paid, 16<<10)
+			step := min(max(paid, 16<<10), o.config.MaxDecodedBytes+1-paid)
 			if err := take(step); err != nil {
 				return nil, err
 			}

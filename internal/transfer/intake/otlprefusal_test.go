@@ -2,11 +2,13 @@ package intake_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"math"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,9 +42,8 @@ func readStatus(t *testing.T, w *httptest.ResponseRecorder) *status.Status {
 	return s
 }
 
-func send(t *testing.T, e *endpointV2, r *http.Request) *httptest.ResponseRecorder {
+func send(t *testing.T, e *otlpEndpoint, r *http.Request) *httptest.ResponseRecorder {
 	t.Helper()
-	e.t = t
 	w := httptest.NewRecorder()
 	newOTLP(e).ServeHTTP(w, r)
 	return w
@@ -104,7 +105,7 @@ func TestRefusedPointsAreCountedAndTheOthersStored(t *testing.T) {
 			if name == "a key of a resource" {
 				m.ResourceMetrics().At(0).Resource().Attributes().PutStr("", "x")
 			}
-			e := new(endpointV2)
+			e := new(otlpEndpoint)
 			w := send(t, e, export(t, m, media))
 			got := readResponse(t, w).PartialSuccess()
 			if w.Code != http.StatusOK || got.RejectedDataPoints() != tc.refused || !strings.Contains(got.ErrorMessage(), tc.says) || w.Header().Get("Content-Type") != media {
@@ -117,14 +118,48 @@ func TestRefusedPointsAreCountedAndTheOthersStored(t *testing.T) {
 	}
 }
 
+func TestTheHookDecidesOnDeltas(t *testing.T) {
+	m := pmetric.NewMetrics()
+	to := testmetrics.AddResource(m, "a")
+	goodPoint(to)
+	for _, name := range []string{"sales", "returns"} {
+		sum := testmetrics.Add(to, name, "").SetEmptySum()
+		sum.SetAggregationTemporality(pmetric.AggregationTemporalityDelta)
+		p := sum.DataPoints().AppendEmpty()
+		p.SetStartTimestamp(at(testTime - 1000))
+		p.SetTimestamp(at(testTime))
+		p.SetIntValue(1)
+	}
+	for _, tc := range []struct {
+		answer        error
+		code, samples int
+	}{
+		{nil, 200, 4},
+		{failure(quorate.Invalid, "switch it on", 0), 200, 2},
+		{failure(quorate.Unavailable, "no leader", 0), 503, 0},
+	} {
+		e, calls := new(otlpEndpoint), 0
+		e.admitDeltas = func(_ context.Context, tenant string) error {
+			if calls++; tenant != quorate.AnonymousTenant || e.messages > 0 {
+				t.Errorf("asked for %q after %d messages", tenant, e.messages)
+			}
+			return tc.answer
+		}
+		w := send(t, e, export(t, m, "application/json"))
+		if calls != 1 || w.Code != tc.code || len(e.lines) != tc.samples || tc.answer != nil && !strings.Contains(w.Body.String(), tc.answer.Error()) {
+			t.Errorf("%v: %d calls, %d samples, %d %s", tc.answer, calls, len(e.lines), w.Code, w.Body)
+		}
+	}
+}
+
 func TestARequestOfWhichNothingIsStoredFails(t *testing.T) {
 	m := pmetric.NewMetrics()
 	goodPoint(testmetrics.AddResource(m, "a")).SetTimestamp(0)
-	w := send(t, new(endpointV2), export(t, m, "application/x-protobuf"))
+	w := send(t, new(otlpEndpoint), export(t, m, "application/x-protobuf"))
 	if got := readStatus(t, w); w.Code != http.StatusBadRequest || !strings.Contains(got.GetMessage(), `no data point is stored: metric "good": a data point has no time`) {
 		t.Errorf("%d %v", w.Code, got)
 	}
-	w = send(t, new(endpointV2), export(t, pmetric.NewMetrics(), "application/json"))
+	w = send(t, new(otlpEndpoint), export(t, pmetric.NewMetrics(), "application/json"))
 	if response := readResponse(t, w); w.Code != http.StatusOK || response.PartialSuccess().ErrorMessage() != "" {
 		t.Errorf("a request without metrics: %d %s", w.Code, w.Body)
 	}
@@ -149,7 +184,7 @@ func TestRejectedSamplesAreCountedAsPoints(t *testing.T) {
 	} {
 		m := pmetric.NewMetrics()
 		tc.fill(testmetrics.AddResource(m, "a"))
-		w := send(t, &endpointV2{rejects: regexp.MustCompile(tc.rejects).MatchString}, export(t, m, "application/x-protobuf"))
+		w := send(t, &otlpEndpoint{rejects: regexp.MustCompile(tc.rejects).MatchString}, export(t, m, "application/x-protobuf"))
 		if w.Code != tc.code {
 			t.Errorf("%s: %d %s, want %d", name, w.Code, w.Body, tc.code)
 		}
@@ -169,7 +204,7 @@ func TestSamplesThatAreNotNamedAreCountedToo(t *testing.T) {
 	for range 5 {
 		goodPoint(to)
 	}
-	e := &endpointV2{answer: func(_, samples, _ int) (writepath.Result, error) {
+	e := &otlpEndpoint{answer: func(_, samples, _ int) (writepath.Result, error) {
 		return writepath.Result{Floats: samples - 3, Rejected: []int{1}, Named: 1}, failure(quorate.Invalid, "duplicate sample", 0)
 	}}
 	if got := readResponse(t, send(t, e, export(t, m, "application/json"))).PartialSuccess(); got.RejectedDataPoints() != 3 {
@@ -182,7 +217,7 @@ func TestSendersAreToldWhenToSendAgain(t *testing.T) {
 	everyType(testmetrics.AddResource(m, "a"))
 	for kind, code := range map[quorate.ErrorKind]int{quorate.Limited: 429, quorate.Unavailable: 503, quorate.Internal: 500, quorate.Forbidden: 403} {
 		for _, media := range []string{"application/x-protobuf", "application/json"} {
-			e := &endpointV2{answer: func(_, _, _ int) (writepath.Result, error) {
+			e := &otlpEndpoint{answer: func(_, _, _ int) (writepath.Result, error) {
 				return writepath.Result{}, failure(kind, "not now", 7*time.Second)
 			}}
 			w := send(t, e, export(t, m, media))
@@ -204,11 +239,11 @@ func TestALargeRequestIsStoredInParts(t *testing.T) {
 		p.SetIntValue(int64(i))
 		p.Attributes().PutStr("series", strings.Repeat("x", 1000)+strconv.Itoa(i))
 	}
-	e := new(endpointV2)
+	e := new(otlpEndpoint)
 	if w := send(t, e, export(t, m, "application/x-protobuf")); w.Code != http.StatusOK || e.messages < 2 || e.messages > 10 || len(e.lines) != count+1 {
 		t.Errorf("%d: %d samples in %d messages", w.Code, len(e.lines), e.messages)
 	}
-	e = &endpointV2{answer: func(message, samples, _ int) (writepath.Result, error) {
+	e = &otlpEndpoint{answer: func(message, samples, _ int) (writepath.Result, error) {
 		if message == 1 {
 			return writepath.Result{Floats: samples}, nil
 		}
@@ -273,10 +308,19 @@ func TestBodiesThatCannotBeRead(t *testing.T) {
 		"nested JSON":        {exportBody(t, bytes.Repeat([]byte(`{"a":`), 1<<20), "application/json"), 400, "more than 100 others"},
 		"small messages":     {exportBody(t, bytes.Repeat([]byte{10, 0}, 3<<20), media), 413, "more than 2097152 messages"},
 		"small JSON objects": {exportBody(t, []byte("["+strings.Repeat("{},", 3<<20)), "application/json"), 413, "more than 2097152 messages"},
+		"JSON nulls":         {exportBody(t, []byte("["+strings.Repeat("null,", 3<<20)), "application/json"), 413, "more than 2097152 messages"},
+		"JSON numbers":       {zipped(t, exportBody(t, []byte("["+strings.Repeat("0,", 9<<20)), "application/json")), 413, "more than 8388608 values"},
 		"a body that ends":   {cut(export(t, m, media)), 413, "16777216 bytes"},
 	} {
-		e := new(endpointV2)
+		e := new(otlpEndpoint)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
 		w := send(t, e, tc.r)
+		runtime.ReadMemStats(&after)
+		// The buffer for the body doubles up to its limit, and the race detector allocates each step twice.
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 6*32<<20 {
+			t.Errorf("%s: %d bytes are allocated", name, allocated)
+		}
 		if got := readStatus(t, w); w.Code != tc.code || !strings.Contains(got.GetMessage(), tc.says) || e.messages > 0 {
 			t.Errorf("%s: %d %v, want %d %s", name, w.Code, got, tc.code, tc.says)
 		}
@@ -289,7 +333,7 @@ func TestNestedValuesAreLabels(t *testing.T) {
 	list.AppendEmpty().SetStr(`{"\`)
 	list.AppendEmpty().SetEmptyMap().PutInt("k", 1)
 	for _, media := range []string{"application/x-protobuf", "application/json"} {
-		e := new(endpointV2)
+		e := new(otlpEndpoint)
 		if w := send(t, e, export(t, m, media)); w.Code != http.StatusOK || !strings.Contains(e.lines[0], `[\"{\\\"\\\\\",{\"k\":1}]`) {
 			t.Errorf("%s: %d %q", media, w.Code, e.lines)
 		}
@@ -302,7 +346,7 @@ func TestAWrongTimeCausesFewSamples(t *testing.T) {
 	to := testmetrics.AddResource(m, "a")
 	goodPoint(to).SetTimestamp(1)
 	goodPoint(to).SetTimestamp(at(testTime))
-	e := new(endpointV2)
+	e := new(otlpEndpoint)
 	w := send(t, e, export(t, m, "application/x-protobuf"))
 	if n := len(e.lines); w.Code != http.StatusOK || n < 4000 || n > 5000 {
 		t.Errorf("%d: %d samples", w.Code, n)
@@ -342,7 +386,7 @@ func FuzzOTLP(f *testing.F) {
 		if isJSON {
 			media = "application/json"
 		}
-		switch w := send(t, new(endpointV2), exportBody(t, body, media)); w.Code {
+		switch w := send(t, new(otlpEndpoint), exportBody(t, body, media)); w.Code {
 		case http.StatusOK:
 			readResponse(t, w)
 		case http.StatusBadRequest, http.StatusUnsupportedMediaType:

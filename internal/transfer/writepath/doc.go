@@ -3,5 +3,6 @@
 // implements it. So limits, relabelling, HA pairs and validation are the same for all samples.
 //
 // Samples are passed as uncompressed protobuf messages of remote write. The write path finds
-// known series by a hash of their encoded labels, so that is the cheapest form for it.
+// known series by a hash of their encoded labels, so that is the cheapest form for it. A parser
+// that can hash the series of its own format passes a Source instead.
 package writepath

@@ -3,6 +3,8 @@ package writepath
 import (
 	"context"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/quorate/quorate/internal/tenant/ledger"
 )
 
@@ -53,11 +55,15 @@ type Request interface {
 	Close()
 }
 
-// Message is an encoded message of remote write, of less than 4 GiB.
+// Message is an encoded message of remote write, of less than 4 GiB, or else a Source.
 type Message struct {
 	Body []byte
 	// V2 means that it is an io.prometheus.write.v2.Request, not a prometheus.WriteRequest.
 	V2 bool
+	// Source replaces Body unless it is nil.
+	Source Source
+	// Extra are labels that are set in every series; see ExtraLabels.
+	Extra []labels.Label
 }
 
 // Result says what became of samples. Series are numbered in their order, from 0.

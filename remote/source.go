@@ -1,0 +1,108 @@
+package remote
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/quorate/quorate/internal/transfer/writepath"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// sourceSink fills a request from a writepath.Source. Such a request has no body and is a single part. The span of
+// a series starts at its number, counted from 1.
+type sourceSink struct {
+	q *request
+	// last is the span of the last series. rejected means that it is not among the request's series.
+	last     span
+	rejected bool
+	err      error
+}
+
+// sourceRowBytes is the approximate memory of a series with its sample, or of an exemplar, here and in the source.
+const sourceRowBytes = 2 * rowBytes
+
+// parseSource takes the series of q.source.
+func (q *request) parseSource() error {
+	sink := sourceSink{q: q}
+	// New limits come with a new hasher, and must make the series of a source unknown too.
+	q.extra.key = q.hasher.mix(q.extra.key, q.hasher.name, q.hasher.name)
+	q.source.Emit(&sink)
+	if !q.held.take(int64(sourceRowBytes*(len(q.Series)+len(q.Exemplars)+len(q.metadata.items)) + len(q.arena))) {
+		return errNoBudget
+	}
+	return sink.err
+}
+
+// Float implements writepath.Sink.
+func (s *sourceSink) Float(key wire.SeriesKey, start, t int64, v float64) {
+	q := s.q
+	s.last.start++
+	switch n := len(q.StartTimestamps); {
+	case n > 0:
+		q.StartTimestamps = append(q.StartTimestamps, start)
+	case start != 0:
+		q.addStart(start)
+	}
+	q.Timestamps = append(q.Timestamps, t)
+	q.Values = append(q.Values, v)
+	s.rejected = false
+	q.endSeries(key, s.last)
+}
+
+// Histogram implements writepath.Sink.
+func (s *sourceSink) Histogram(key wire.SeriesKey, start, t int64, h *histogram.Histogram) {
+	q, from := s.q, len(s.q.arena)
+	s.last.start++
+	q.arena = wire.AppendHistogram(q.arena, h)
+	err := h.Validate()
+	if size := len(q.arena) - from; size > q.maxHistogramBytes {
+		err = fmt.Errorf("its %d bytes are over the limit of %d", size, q.maxHistogramBytes)
+	}
+	if s.rejected = err != nil; s.rejected {
+		q.arena = q.arena[:from]
+		q.refuseSeries(refusedHistogram, s.last, rows{histograms: 1}, "histogram at %d: %v", t, err)
+		return
+	}
+	q.Histograms = append(q.Histograms, wire.RequestHistogram{Timestamp: t, StartTimestamp: start, Encoded: slices.Clip(q.arena[from:])})
+	q.endSeries(key, s.last)
+}
+
+// Exemplar implements writepath.Sink.
+func (s *sourceSink) Exemplar(t int64, v float64, labels []byte) {
+	if s.rejected || s.err != nil {
+		return
+	}
+	q := s.q
+	q.pairs = appendPairs(q.pairs[:0], labels)
+	s.err = q.addExemplar(s.last, exemplarRow{timestamp: t, value: v}, q.pairs, new(int))
+	q.Series[len(q.Series)-1].ExemplarEnd = uint32(len(q.Exemplars))
+}
+
+// Metadata implements writepath.Sink.
+func (s *sourceSink) Metadata(m writepath.Metadata) {
+	isEmpty := m.Type == model.MetricTypeUnknown && len(m.Help)+len(m.Unit) == 0
+	if !isEmpty && checkFamily(m.Family, s.q.limits) == "" { // else its series are rejected for their names
+		s.q.metadata.items = append(s.q.metadata.items, metadataItem{family: m.Family, help: m.Help, unit: m.Unit, kind: m.Type, hash: m.Hash})
+	}
+}
+
+// canonicalSourceLabels is canonicalLabels for a series of q.source. It uses the end of dst as scratch space.
+func (q *request) canonicalSourceLabels(dst []byte, m span) ([]byte, error) {
+	var scratch [32]labelPair
+	raw := q.source.AppendLabels(dst, int(m.start)-1)
+	out, err := q.appendCanonical(raw, q.extra.setIn(appendPairs(scratch[:0], raw[len(dst):])), m)
+	return append(out[:len(dst)], out[len(raw):]...), err
+}
+
+// appendPairs appends labels that wire.AppendLabel has encoded.
+func appendPairs(pairs []labelPair, encoded []byte) []labelPair {
+	for len(encoded) > 0 {
+		nameBytes, name, _ := varint(encoded)
+		valueBytes, value, _ := varint(name[nameBytes:])
+		pairs, encoded = append(pairs, labelPair{name[:nameBytes], value[:valueBytes]}), value[valueBytes:]
+	}
+	return pairs
+}

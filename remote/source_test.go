@@ -1,0 +1,73 @@
+package remote
+
+import (
+	"context"
+	"testing"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// idSource has a series with an exemplar for each value of the label id. Those named "native" and "invalid" are histograms.
+type idSource []string
+
+func (s idSource) Emit(to writepath.Sink) {
+	to.Metadata(writepath.Metadata{Family: []byte("m"), Type: model.MetricTypeCounter})
+	for i, id := range s {
+		switch key := (wire.SeriesKey{Lo: uint64(i)}); id {
+		case "native":
+			to.Histogram(key, int64(i), exampleTime, &histogram.Histogram{})
+		case "invalid":
+			to.Histogram(key, int64(i), exampleTime, &histogram.Histogram{Count: 1})
+		default:
+			to.Float(key, int64(i), exampleTime, 1)
+		}
+		to.Exemplar(exampleTime, 1, []byte(canonical("trace", "1", "span", "2")))
+	}
+}
+
+func (s idSource) AppendLabels(dst []byte, series int) []byte {
+	return append(dst, canonical("__name__", "m", "id", s[series])...)
+}
+
+func TestTheSeriesOfASourceMeetLimitsAndRules(t *testing.T) {
+	a := &recorder{}
+	h := newTestHandler(t, withOptions(t, "max_label_value_length", "8", "metric_relabel_configs", "[{source_labels: [id], regex: dropped, action: drop}]"), a)
+	result, err := begin(t, h, writepath.Sender{Tenant: "acme"}).Store(t.Context(), writepath.Message{
+		Source: idSource{"dropped", "float", "invalid", "much too long", "native"}, Extra: []labels.Label{{Name: "dc", Value: "east"}},
+	})
+	require.ErrorContains(t, err, `series {__name__="m", dc="east", id="invalid"}: histogram`)
+	require.Equal(t, writepath.Result{Floats: 2, Histograms: 1, Rejected: []int{2, 3}, Named: 2}, result)
+	float, native := canonical("__name__", "m", "dc", "east", "id", "float"), canonical("__name__", "m", "dc", "east", "id", "native")
+	require.Equal(t, []string{float, float, native, native}, a.storedSeries(), "a sample and an exemplar of each")
+	require.Equal(t, []wire.Metadata{{Family: "m", Type: "counter"}}, a.metadata)
+	require.Zero(t, h.InflightBytes())
+}
+
+// firstKeys is an Appender that counts the keys of each request's first series.
+type firstKeys map[wire.SeriesKey]int
+
+func (k firstKeys) Append(_ context.Context, _ quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	k[r.Series[0].Key]++
+	return wire.WriteResult{}, nil
+}
+
+func TestExtraLabelsAndNewLimitsChangeTheKeysOfASource(t *testing.T) {
+	keys := firstKeys{}
+	h := newTestHandler(t, Config{}, keys)
+	stricter, err := h.WithConfig(Config{Limits: LabelLimits{MaxLabels: 1}})
+	require.NoError(t, err)
+	for _, h := range []*Handler{h, h, stricter} {
+		for _, extra := range [][]labels.Label{nil, {{Name: "dc", Value: "east"}}} {
+			_, err := begin(t, h, writepath.Sender{Tenant: "acme"}).Store(t.Context(), writepath.Message{Source: idSource{"a"}, Extra: extra})
+			require.NoError(t, err)
+		}
+	}
+	require.Len(t, keys, 4)
+}
