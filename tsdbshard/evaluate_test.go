@@ -165,6 +165,29 @@ func BenchmarkEvaluate(b *testing.B) {
 	}
 }
 
+// BenchmarkEvaluateStarts sums an hour's rates of 2,000 series in memory.
+func BenchmarkEvaluateStarts(b *testing.B) {
+	for name, moves := range map[string]int64{"cumulative": 0, "deltas": 15_000} {
+		r := newRig(b, b.TempDir(), openRange(0, 4_000_000))
+		for at := range int64(240) {
+			batch := batchOf(1, 1)
+			for i := range 2000 {
+				batch.floatWithStart(canonical("__name__", "a", "instance", strconv.Itoa(i)), 15_000*at+1, moves*at-14_999, float64(at*int64(i)))
+			}
+			r.write(&batch.Batch)
+		}
+		v := r.view()
+		for _, used := range []bool{false, true} {
+			b.Run(fmt.Sprintf("%s/used=%t", name, used), func(b *testing.B) {
+				for b.Loop() {
+					evaluate(b.Context(), b, v, kernel.Plan{Start: 300_000, End: 3_600_000, Step: 15_000, Window: 300_000, Function: kernel.Rate, StartTimestamps: used, Aggregation: kernel.Sum})
+				}
+			})
+		}
+		v.Close()
+	}
+}
+
 func TestEachSampleOfAnEvenTailIsFoundWithoutDecoding(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 100 {

@@ -43,7 +43,7 @@ func TestProtocol25StartTimestampsEqualPrometheusEngine(t *testing.T) {
 	with.engine = usingStarts{with.engine}
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := emptyLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(48, uint64(round))))
+			h := emptyLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(25, uint64(round))))
 			late := h.writeStartedSeries(t)
 			deleteRange := func(t *testing.T) {
 				from := h.someTime()
@@ -142,7 +142,7 @@ func (h *longHistory) startedQuery() query {
 }
 
 func TestAnchoredIncreasesOfDeltasAreTheirSums(t *testing.T) {
-	h := emptyLongHistory(t, newRigOf(t, 0), rand.New(rand.NewPCG(48, 48)))
+	h := emptyLongHistory(t, newRigOf(t, 0), rand.New(rand.NewPCG(1, 2)))
 	m := randomStartedMetric(h.rng, true, 60_000, h.start, h.end)
 	m.labels = labels.FromStrings("__name__", "deltas_total")
 	h.writeStarted(t, m)
@@ -153,4 +153,24 @@ func TestAnchoredIncreasesOfDeltasAreTheirSums(t *testing.T) {
 		increases := query{"increase(deltas_total" + window + " anchored)", h.start, h.end, 70_000}
 		require.Equal(t, valuesOf(t, sums.run(t.Context(), t, h.rig, engine).Result), valuesOf(t, increases.run(t.Context(), t, h.rig, engine).Result))
 	}
+}
+
+// The example of docs/deltas.md.
+func TestIncreasesOfFiveDeltas(t *testing.T) {
+	h := emptyLongHistory(t, newRigOf(t, 0), rand.New(rand.NewPCG(1, 1)))
+	m := startedMetric{metric: metric{labels: labels.FromStrings("__name__", "orders_total")}}
+	for i, v := range []float64{3, 5, 4, 6, 2} {
+		start := h.start + int64(i)*60_000
+		m.floats, m.starts = append(m.floats, float{start + 60_000, v}), append(m.starts, start)
+	}
+	h.writeStarted(t, m)
+	engine := engineOf(t, prometheus.NewRegistry(), false)
+	increase := func(by upstream.QueryEngine, window string) float64 {
+		q := query{text: "increase(orders_total" + window + ")", start: h.start + 330_000, end: h.start + 330_000}
+		return valuesOf(t, q.run(t.Context(), t, h.rig, by).Result)["{}"]
+	}
+	for window, want := range map[string]float64{"[10m] anchored": 20, "[10m]": 22, "[4m] anchored": 17, "[4m]": 16} {
+		require.InDelta(t, want, increase(usingStarts{engine}, window), 0, window)
+	}
+	require.InDelta(t, 12.5, increase(engine, "[10m]"), 0)
 }
