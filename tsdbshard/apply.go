@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -105,13 +106,14 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 	defer clear(s.histograms)
 	decoded := s.histograms
 	results := make([]any, len(commands))
+	deltas := len(decoded) > 0 && s.cfg.format() >= block.DeltasFormat
 	var counts applyCounters
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.st.table.next
 	for k := range batches {
 		n := len(batches[k].Histograms)
-		w := batchWriter{st: s.st, index: index, batch: &batches[k], decoded: decoded[:n], refs: s.refs[:0]}
+		w := batchWriter{st: s.st, index: index, batch: &batches[k], decoded: decoded[:n], deltas: deltas, refs: s.refs[:0]}
 		decoded = decoded[n:]
 		err := w.apply()
 		s.refs = w.refs
@@ -144,6 +146,8 @@ type batchWriter struct {
 	batch *wire.Batch
 	// decoded are the batch's histograms; an entry with invalid bytes has none.
 	decoded []sample
+	// deltas allows chunks of delta histograms. Replicas may differ in it, since it changes no content.
+	deltas  bool
 	tenant  *tenant
 	refs    []uint32 // of the batch's definitions
 	result  wire.BatchResult
@@ -317,7 +321,10 @@ func (w *batchWriter) stored(t int64) {
 // floats applies the floats. It looks for runs outside the loop over the rows, which that would slow down.
 func (w *batchWriter) floats() error {
 	b, from := w.batch, 0
-	for i := 0; i+leastRun < len(b.Series) && len(b.StartTimestamps) == 0; i += tailRows {
+	if len(b.StartTimestamps) > 0 {
+		return w.startedFloats()
+	}
+	for i := 0; i+leastRun < len(b.Series); i += tailRows {
 		for i+leastRun < len(b.Series) && b.Series[i] == b.Series[i+leastRun] {
 			if err := w.floatRows(from, i+1); err != nil {
 				return err
@@ -340,7 +347,7 @@ func (w *batchWriter) floatRows(from, to int) error {
 		ref, t := w.ref(row), times[i]
 		known := table.row(ref)
 		isNewTime := stored == 0 || t != s.time
-		if t <= known.time || !known.hasPlainFloat() || len(b.StartTimestamps) > 0 || isNewTime && !w.st.bounds.Range.Contains(t) {
+		if t <= known.time || !known.hasPlainFloat() || isNewTime && !w.st.bounds.Range.Contains(t) {
 			if err := w.float(from+i, ref); err != nil {
 				return fmt.Errorf("float row %d: %w", from+i, err)
 			}
@@ -427,6 +434,7 @@ func (w *batchWriter) histograms() error {
 	for i, row := range b.HistogramSeries {
 		w.st.makeRoom()
 		ref, live := w.ref(row), w.st.live
+		live.enc.chunk.Deltas = w.deltas
 		encoded, decoded := b.Histograms[i], w.decoded[i]
 		s := newestSample{time: b.HistogramTimestamps[i], bits: wire.HistogramIdentity(encoded), kind: kindHistogram}
 		if len(b.HistogramStartTimestamps) > 0 {

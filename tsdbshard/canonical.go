@@ -367,6 +367,8 @@ type canonicalSink struct {
 	w      *block.CanonicalWriter
 	hash   *logicalStream
 	g      *gatherer
+	plain  chunk.Encoder // for all formats, unlike that of g
+	deltas bool          // from block.DeltasFormat on
 	packer *chunk.Packer // nil before block.PackedHistogramsFormat
 	chunks []chunk.Chunk // scratch space
 }
@@ -375,7 +377,10 @@ func (c *canonicalSink) series(s *logicalSeries) (err error) {
 	if err := c.hash.series(s); err != nil {
 		return err
 	}
-	if c.chunks, err = c.encode(c.chunks[:0], s); err != nil {
+	if c.chunks, err = c.encode(c.chunks[:0], s); err == nil && c.deltas {
+		err = c.packer.ShortenStarts(c.chunks)
+	}
+	if err != nil {
 		return fmt.Errorf("series %v: %w", labelsOf(s.labels), err)
 	}
 	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.columns, s.exemplars)
@@ -383,6 +388,9 @@ func (c *canonicalSink) series(s *logicalSeries) (err error) {
 
 // encode appends the chunks of a series.
 func (c *canonicalSink) encode(dst []chunk.Chunk, s *logicalSeries) ([]chunk.Chunk, error) {
+	if c.deltas && areDeltaHistograms(s.parts) {
+		return joinDeltaHistograms(dst, s.parts)
+	}
 	if len(s.columns.Histograms.Rows) > 0 {
 		if c.packer != nil {
 			if packed, ok := c.packer.AppendRising(dst, s.columns); ok {
@@ -403,7 +411,7 @@ func (c *canonicalSink) encode(dst []chunk.Chunk, s *logicalSeries) ([]chunk.Chu
 	case c.packer != nil && hasHistograms(s.parts):
 		return c.packer.AppendSeries(dst, s.samples)
 	}
-	return c.g.encoder().AppendChunks(dst, s.samples)
+	return c.plain.AppendChunks(dst, s.samples)
 }
 
 func (c *canonicalSink) metadata(tenant quorate.TenantID, m wire.Metadata) error {
@@ -442,7 +450,8 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
 		format := cfg.format()
 		if sink.w = block.NewCanonicalWriterOf(format, buffered, header); format >= block.PackedHistogramsFormat {
-			sink.packer = &chunk.Packer{Narrow: cfg.NarrowHistograms}
+			sink.deltas = format >= block.DeltasFormat
+			sink.packer = &chunk.Packer{Narrow: cfg.NarrowHistograms, Deltas: sink.deltas}
 		}
 		if err := src.walk(ctx, cfg.Workers.Job(), sink); err != nil {
 			return err

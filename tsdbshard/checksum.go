@@ -158,26 +158,42 @@ func (h *logicalStream) end() {
 // 2039-09-07, a time takes 6 bytes, so that a float without a start timestamp is two words.
 func appendLogicalFloats(dst []byte, floats *chunk.Columns, from, to int) []byte {
 	times, values := floats.Times[from:to], floats.Values[from:to]
-	if from < len(floats.Starts) || times[0] < 1<<34 || times[len(times)-1] >= 1<<41 {
-		for i := from; i < to; i++ {
-			s := floats.Sample(i)
-			dst = appendLogicalSample(dst, &s)
+	if from < len(floats.Starts) || !takesSixBytes(times[0]) || !takesSixBytes(times[len(times)-1]) {
+		for i, t := range times {
+			start := int64(0)
+			if from+i < len(floats.Starts) {
+				start = floats.Starts[from+i]
+			}
+			if takesSixBytes(t) && takesSixBytes(start) {
+				dst = binary.LittleEndian.AppendUint64(dst, sixByteVarint(t)<<8|sampleFloat)
+				dst = binary.LittleEndian.AppendUint64(dst[:len(dst)-1], sixByteVarint(start))
+				dst = appendFloatBits(dst[:len(dst)-2], values[i])
+			} else {
+				dst = appendLogicalSample(dst, &sample{T: t, ST: start, V: values[i]})
+			}
 		}
 		return dst
 	}
 	at := len(dst)
 	dst = slices.Grow(dst, 16*len(times))[:at+16*len(times)]
 	for i := vectorLogicalFloats(dst[at:], times, values); i < len(times); i++ {
-		// The groups of 7 bits move apart, and all but the last get the bit that says so.
-		t := uint64(times[i]) << 1 // zigzag
-		t += (t & 0x000003fff0000000) * 15
-		t += (t & 0x000000000fffc000) * 3
-		t += t & 0x00003f803f803f80
 		out := (*[16]byte)(dst[at+16*i : at+16*i+16])
-		binary.LittleEndian.PutUint64(out[:], t<<8|0x8080808080<<8|sampleFloat)
+		binary.LittleEndian.PutUint64(out[:], sixByteVarint(times[i])<<8|sampleFloat)
 		binary.LittleEndian.PutUint64(out[8:], math.Float64bits(values[i]))
 	}
 	return dst
+}
+
+func takesSixBytes(time int64) bool { return 1<<34 <= time && time < 1<<41 }
+
+// sixByteVarint returns the varint of such a time, as a little-endian number.
+func sixByteVarint(time int64) uint64 {
+	// The groups of 7 bits move apart, and all but the last get the bit that says so.
+	t := uint64(time) << 1 // zigzag
+	t += (t & 0x000003fff0000000) * 15
+	t += (t & 0x000000000fffc000) * 3
+	t += t & 0x00003f803f803f80
+	return t | 0x8080808080
 }
 
 func appendLogicalSample(dst []byte, s *sample) []byte {

@@ -64,7 +64,7 @@ func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
 		times = append(times, 1<<shift-1, 1<<shift, 0x5a5a5a5a5a5a5a5a>>shift)
 	}
 	for _, at := range times {
-		for _, start := range []int64{0, 7} {
+		for _, start := range []int64{0, 7, at} {
 			var floats chunk.Columns
 			want := []byte("before")
 			ascending := []int64{at, at, at, dayStart, dayStart + 1, dayStart + 200, dayStart + 30_000, dayStart + 4e6, dayStart + 5e9}

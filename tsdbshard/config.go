@@ -41,7 +41,7 @@ type Config struct {
 	HasRoom func(bytes int64) bool
 	// Set is the ReplicaSet. Files of other sets are refused.
 	Set quorate.ReplicaSetID
-	// Format returns the format in which manifests and the canonical block are written. Nil means the oldest.
+	// Format returns the format in which manifests and blocks are written. Nil means the oldest.
 	Format func() quorate.Format
 	// NarrowHistograms makes a seal add no buckets to histograms, like the first writers of format 9.
 	// It is for building one of their files again.

@@ -108,6 +108,7 @@ func costOfLife(b *testing.B, definitions, entries []quorate.LogEntry) map[strin
 	cfg := Config{Dir: b.TempDir(), Set: testSet, Format: func() quorate.Format { return quorate.NewestFormat }}
 	s := benchShard(b, cfg.Dir)
 	defer s.Close()
+	s.cfg.Format = cfg.Format
 	applyAll(b, s, definitions)
 	cost, since, index := make(map[string]float64), cpuTime(b), uint64(0)
 	took := func(unit string) {

@@ -48,6 +48,9 @@ func (g *gatherer) decode(dst []sample, p *part) ([]sample, error) {
 		if g.dec == nil {
 			g.dec = new(chunk.Decoder)
 		}
+		if p.Kind == chunk.DeltaHistograms { // so the cluster's format allows them
+			g.encoder().Deltas = true
+		}
 		return g.dec.AppendTo(dst, &p.Chunk)
 	}
 	for r := p.tail.read(); r.next(); {

@@ -209,7 +209,7 @@ func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
 	case row.rows == 1 && step <= math.MaxUint32:
 		row.step = uint32(step)
 	}
-	if step != uint64(row.step) || row.started || s.start != 0 {
+	if step != uint64(row.step) || s.start != before.start {
 		m.appendOdd(row, before, s, step)
 		return
 	}
@@ -228,8 +228,8 @@ func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
 	row.rows++
 }
 
-// appendOdd appends a float that does not match its tail's step or has a start
-// timestamp.
+// appendOdd appends a float that does not match its tail's step or has another start
+// timestamp than the one before.
 func (m *memcache) appendOdd(row *memRow, before, s *newestSample, step uint64) {
 	kind, jitter, restart := kindOf(s.bits, before.bits), int64(step-uint64(row.step)), s.start-before.start
 	n := valueBytes[kind&3] + varintBytes(jitter)
@@ -391,6 +391,7 @@ func (m *memcache) appendHistogram(ref uint32, s sample, bits uint64) error {
 	}
 	m.dropTail(row)
 	x := m.extraOf(row)
+	x.open.Deltas = m.enc.chunk.Deltas
 	size := x.open.Len()
 	before, full, err := x.open.Append(s)
 	if err != nil {

@@ -268,9 +268,12 @@ func (m *deltaMerger) row(ref uint32) error {
 	if len(m.parts) == 0 && newest.kind == kindNone {
 		return nil
 	}
-	if hasHistograms(m.parts) || overlapping(m.parts) {
+	switch {
+	case areDeltaHistograms(m.parts):
+		m.chunks, err = joinDeltaHistograms(m.chunks[:0], m.parts)
+	case hasHistograms(m.parts) || overlapping(m.parts):
 		err = m.encode(len(gone) > 0)
-	} else {
+	default:
 		err = m.encodeFloats(ref >= m.src.firstRef)
 	}
 	if err != nil {
@@ -282,7 +285,7 @@ func (m *deltaMerger) row(ref uint32) error {
 // isHalfFull reports whether a chunk is copied into a merged block unchanged. Shorter ones
 // are encoded again together with their neighbours. Chunks of histograms fill up by bytes.
 func isHalfFull(c *chunk.Chunk) bool {
-	isHistograms := c.Kind == chunk.Histograms || c.Kind == chunk.FloatHistograms
+	isHistograms := c.Kind == chunk.Histograms || c.Kind == chunk.FloatHistograms || c.Kind == chunk.DeltaHistograms
 	return c.Rows >= chunk.MaxFloatRows/2 || isHistograms && len(c.Values) >= chunkenc.TargetBytesPerHistogramChunk/2
 }
 

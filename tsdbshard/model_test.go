@@ -347,6 +347,14 @@ func TestProtocol18ShardEqualsModel(t *testing.T) {
 			t: rt, rig: newRig(rt, dir, bounds), model: newModel(bounds), clock: 40,
 			values: testValues(), hists: testHistograms(),
 		}
+		upgrade := rapid.Uint64Range(0, 10).Draw(rt, "upgrade") // gauges with a start are stored as deltas from this entry on
+		m.rig.format = func() quorate.Format {
+			if m.rig.index < upgrade {
+				return quorate.OldestFormat
+			}
+			return quorate.NewestFormat
+		}
+		m.rig.reopen()
 		actions := rapid.StateMachineActions(m)
 		rt.Repeat(actions)
 		m.closeViews()

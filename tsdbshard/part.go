@@ -69,6 +69,25 @@ func finalChunks(parts []part) (n int) {
 	return n
 }
 
+// areDeltaHistograms reports whether parts are ascending chunks of delta histograms.
+func areDeltaHistograms(parts []part) bool {
+	for i := range parts {
+		if parts[i].Kind != chunk.DeltaHistograms {
+			return false
+		}
+	}
+	return len(parts) > 0 && !overlapping(parts)
+}
+
+// joinDeltaHistograms appends full chunks with the samples of such parts.
+func joinDeltaHistograms(dst []chunk.Chunk, parts []part) ([]chunk.Chunk, error) {
+	chunks := make([]chunk.Chunk, len(parts))
+	for i := range parts {
+		chunks[i] = parts[i].Chunk
+	}
+	return chunk.JoinDeltas(dst, chunks)
+}
+
 // overlapping reports whether parts, which are in log order, are out of order in time
 // or overlap.
 func overlapping(parts []part) bool {

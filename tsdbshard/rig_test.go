@@ -31,11 +31,12 @@ type failer interface {
 
 // rig is a shard with the log and the manifest that raftset would keep for it.
 type rig struct {
-	last  []any // the whole results of the last entry
-	t     failer
-	dir   string
-	disk  durable.Disk
-	shard *Shard
+	format func() quorate.Format
+	last   []any // the whole results of the last entry
+	t      failer
+	dir    string
+	disk   durable.Disk
+	shard  *Shard
 
 	index   uint64
 	log     []quorate.LogEntry
@@ -61,7 +62,7 @@ func newRigOn(t failer, disk durable.Disk, dir string, b quorate.Bounds) *rig {
 
 func (r *rig) open() {
 	r.t.Helper()
-	s, err := New(Config{Dir: r.dir, Disk: r.disk, Set: testSet, runBytes: 256})
+	s, err := New(Config{Dir: r.dir, Disk: r.disk, Set: testSet, runBytes: 256, Format: r.format})
 	require.NoError(r.t, err)
 	require.NoError(r.t, s.Open(context.Background(), r.payload, r.manifest))
 	r.shard = s

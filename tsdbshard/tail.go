@@ -26,7 +26,7 @@ const (
 //	          are zero; nothing if it equals the previous value
 //	step      varint, if the sample is odd: the time since the previous sample minus the
 //	          tail's step, which is the time from the first sample to the second
-//	start     varint, in tails with start timestamps, whose samples are all odd:
+//	start     varint, if the sample is odd and the tail has start timestamps:
 //	          the difference to the previous one
 //
 // So an integer below two million takes 4 bytes and a repeated value none. Time takes

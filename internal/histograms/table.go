@@ -31,6 +31,8 @@ type Table struct {
 // Row describes one histogram.
 type Row struct {
 	at int // in Table.numbers
+	// Start is the start timestamp in ms, or 0.
+	Start int64
 	// Layout is a position in Table.Layouts.
 	Layout int32
 	// Skipped counts samples that were left out before this one. They have its scale, and no reset.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/writer"
 	"github.com/quorate/quorate/internal/query/resultcache"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // dataPath is the only way to the samples: every write, read and deletion goes through it.
@@ -38,7 +39,10 @@ func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
 		Router: d.router, Meta: meta, Replicas: n.open, Engine: engine, Now: now, Registerer: registry,
 		MaxRemoteBytes: plan.RemoteReads, ListBytes: plan.List,
 	})
-	d.server = remoteread.NewServer(remoteread.Config{Router: d.router, Replicas: n.open, Engine: engine, MaxBytes: d.Reader.MaxRemoteBytes, Registerer: registry})
+	d.server = remoteread.NewServer(remoteread.Config{
+		Router: d.router, Replicas: n.open, Engine: engine, MaxBytes: d.Reader.MaxRemoteBytes, Registerer: registry,
+		SendsDeltas: func() bool { return meta.Map().Format() >= block.DeltasFormat },
+	})
 	d.deleter = deleter.New(deleter.Config{Router: d.router, Meta: meta, Replicas: n.open, Index: d.Reader, Compact: n.replicas.Compact, Registerer: registry})
 	return d
 }

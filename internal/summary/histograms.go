@@ -30,7 +30,7 @@ const (
 // IsOfHistograms reports whether an encoded summary is one of native histograms.
 func IsOfHistograms(row []byte) bool { return len(row) > 0 && row[0] == histogramsHead }
 
-// AnyPacked reports whether one of the chunks has packed histograms. Only such a series can have their summary.
+// AnyPacked reports whether one of the chunks has packed or delta histograms. Only such a series can have their summary.
 func AnyPacked(chunks []chunk.Chunk) bool {
 	for i := range chunks {
 		if isPacked(&chunks[i]) {
@@ -41,7 +41,7 @@ func AnyPacked(chunks []chunk.Chunk) bool {
 }
 
 func isPacked(c *chunk.Chunk) bool {
-	return c.Kind == chunk.PackedHistograms || c.Kind == chunk.PackedFloatHistograms
+	return c.Kind == chunk.PackedHistograms || c.Kind == chunk.PackedFloatHistograms || c.Kind == chunk.DeltaHistograms
 }
 
 // IsWorthStoring reports whether a summary of histograms stands for enough samples.

@@ -33,6 +33,10 @@ const (
 // PackedHistogramsFormat is the first format with packed chunks of histograms, and their summaries.
 const PackedHistogramsFormat quorate.Format = 9
 
+// DeltasFormat is the first format with chunks of delta histograms, with relative start timestamps, and
+// with summaries of start timestamps.
+const DeltasFormat quorate.Format = 12
+
 // CanonicalWriter writes a canonical block in one pass over its series. It keeps
 // no bytes that are passed to it. Samples are written immediately. In memory it holds the
 // index of one tenant at a time (DESIGN.md has bytes per series), up to 64 MiB of

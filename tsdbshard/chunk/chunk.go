@@ -23,6 +23,10 @@ const (
 	// The packed kinds have the same samples as columns. Only a Packer makes them.
 	PackedHistograms      Kind = 4
 	PackedFloatHistograms Kind = 5
+
+	// DeltaHistograms are integer gauge histograms with exponential buckets and start timestamps, as
+	// OpenTelemetry's deltas are. Encoders make them only if they are allowed to.
+	DeltaHistograms Kind = 6
 )
 
 // isPacked reports whether the kind is one of packed histograms.
@@ -51,12 +55,12 @@ type Chunk struct {
 	Rows int
 	// MinTime and MaxTime are the first and the last timestamp.
 	MinTime, MaxTime int64
-	// Times is the column of timestamps; chunkenc's chunks have none. Chunks with equal timestamps
+	// Times is the column of timestamps; chunkenc's chunks and deltas have none. Chunks with equal timestamps
 	// have equal bytes here, which storage may share.
 	Times []byte
 	// Starts is the column of start timestamps beside Times; nil if all are 0.
 	Starts []byte
-	// Values is the column of a Floats chunk's values, packed histograms, or the bytes of a
+	// Values is the column of a Floats chunk's values, packed or delta histograms, or the bytes of a
 	// chunkenc chunk.
 	Values []byte
 }
@@ -68,6 +72,11 @@ func (c *Chunk) Check() error {
 	}
 	switch c.Kind {
 	case Floats, PackedHistograms, PackedFloatHistograms:
+		return nil
+	case DeltaHistograms:
+		if len(c.Times)+len(c.Starts) > 0 {
+			return fmt.Errorf("%w: delta histograms with a column of timestamps", ErrDamaged)
+		}
 		return nil
 	case Histograms, FloatHistograms:
 		if len(c.Values) < histogramHeaderBytes || histogramRows(c.Values) != c.Rows || len(c.Times)+len(c.Starts) > 0 {
@@ -96,7 +105,7 @@ func (c *Chunk) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
 	if c.Kind == Floats {
 		return c.floatIterator(it)
 	}
-	if c.Kind.isPacked() {
+	if c.Kind.isPacked() || c.Kind == DeltaHistograms {
 		return c.packedIterator(it)
 	}
 	return c.histogramIterator(it)

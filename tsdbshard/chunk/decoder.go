@@ -44,7 +44,7 @@ func (d *Decoder) AppendTo(dst []Sample, c *Chunk) ([]Sample, error) {
 
 func (d *Decoder) appendHistograms(dst []Sample, c *Chunk) ([]Sample, error) {
 	var it markedIterator = &d.histograms
-	if c.Kind.isPacked() {
+	if c.Kind.isPacked() || c.Kind == DeltaHistograms {
 		d.packed = c.packedIterator(d.packed)
 		it = d.packed
 	} else {

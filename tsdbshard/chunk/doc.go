@@ -3,7 +3,7 @@
 // Floats are stored as separate columns of timestamps, start timestamps and values, so
 // that the series of one scrape can share the bytes of their timestamps. Native
 // histograms are stored as chunkenc's chunks, in the variants with start timestamps, until
-// a Packer turns them into columns too. No other
+// a Packer turns them into columns too. Delta histograms have rows of their own instead. No other
 // package knows how samples are encoded. docs/format/chunk.md specifies the
 // bytes; DESIGN.md explains the choices.
 //
@@ -11,8 +11,8 @@
 //
 //   - Floats, timestamps and start timestamps are decoded bit for bit as they were
 //     encoded, including NaN payloads, -0, infinities and stale markers.
-//   - Histograms keep what chunkenc keeps: schema, counts, sum and buckets, to which
-//     empty buckets may be added. A stale histogram keeps only that it is stale. A
+//   - Histograms keep what chunkenc keeps: schema, counts, sum and buckets. Empty
+//     buckets may come and go. A stale histogram keeps only that it is stale. A
 //     gauge stays a gauge, and a known counter reset at the start of a chunk stays
 //     known. Any other counter reset hint becomes what the chunk knows about the
 //     previous histogram: no reset, or unknown. A zero threshold of -0 becomes 0.

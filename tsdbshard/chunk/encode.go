@@ -6,13 +6,15 @@ import "slices"
 // row of the longest run. The zero value is ready to use. It is not safe for concurrent
 // use.
 type Encoder struct {
+	// Deltas allows chunks of kind DeltaHistograms.
+	Deltas bool
+
 	values valueEncoder
 	buf    []byte
-	// times are the timestamps of the last run. Consecutive series of one scrape have
-	// the same timestamps, so their column is encoded only once.
-	times       []int64
-	timesColumn []byte
-	run         floatRun
+	// times and starts are those of the last run. Consecutive series of one scrape have
+	// the same, so their columns are encoded only once.
+	times, starts knownTimes
+	run           floatRun
 }
 
 // Floats encodes 1 to MaxRows floats in ascending order of time. starts is nil if all
@@ -20,18 +22,11 @@ type Encoder struct {
 func (e *Encoder) Floats(times, starts []int64, values []float64) Chunk {
 	n := len(times)
 	c := Chunk{Kind: Floats, Rows: n, MinTime: times[0], MaxTime: times[n-1]}
-	if !slices.Equal(e.times, times) {
-		e.times = append(e.times[:0], times...)
-		e.timesColumn = e.values.appendTimes(e.timesColumn[:0], times)
-	}
-	c.Times = e.timesColumn
 	e.buf = e.values.append(e.buf[:0], values)
-	split := len(e.buf)
+	c.Times, c.Values = e.times.encode(&e.values, times), slices.Clip(e.buf)
 	if starts != nil {
-		e.buf = e.values.appendTimes(e.buf, starts)
-		c.Starts = e.buf[split:]
+		c.Starts = e.starts.encode(&e.values, starts)
 	}
-	c.Values = e.buf[:split:split]
 	return c
 }
 
@@ -66,12 +61,12 @@ func AppendChunks(dst []Chunk, samples []Sample) ([]Chunk, error) {
 // AppendChunks is the function AppendChunks with the encoder's scratch space, for
 // callers with many series.
 func (e *Encoder) AppendChunks(dst []Chunk, samples []Sample) ([]Chunk, error) {
-	var open Open
+	open := Open{Deltas: e.Deltas}
 	for i := range samples {
 		s := &samples[i]
 		if s.H == nil && s.FH == nil {
 			if !open.Empty() {
-				dst, open = append(dst, open.Chunk()), Open{}
+				dst, open = append(dst, open.Chunk()), Open{Deltas: e.Deltas}
 			}
 			if len(e.run.times) == MaxFloatRows {
 				dst = e.flush(dst)

@@ -34,18 +34,25 @@ func (k Kind) encoding() chunkenc.Encoding {
 // Open is a chunk of histograms to which samples can be appended. The zero value is
 // ready to use.
 type Open struct {
+	// Deltas allows chunks of kind DeltaHistograms.
+	Deltas bool
+
 	kind       Kind
 	far        bool           // the last histogram has far buckets
 	chunk      chunkenc.Chunk // nil while there is no sample
 	app        chunkenc.Appender
 	mint, maxt int64
+	deltas     *deltaWriter // takes the place of chunk
 }
 
 // Empty reports whether the chunk has no samples.
-func (o *Open) Empty() bool { return o.chunk == nil }
+func (o *Open) Empty() bool { return o.chunk == nil && o.deltas == nil }
 
 // Len returns the size of the chunk in bytes.
 func (o *Open) Len() int {
+	if o.deltas != nil {
+		return len(o.deltas.chunk.Values)
+	}
 	if o.chunk == nil {
 		return 0
 	}
@@ -58,12 +65,22 @@ func (o *Open) MaxTime() int64 { return o.maxt }
 // Chunk returns the current chunk, which must not be empty. Later appends may change
 // its bytes.
 func (o *Open) Chunk() Chunk {
+	if o.deltas != nil {
+		return o.deltas.chunk
+	}
 	return Chunk{Kind: o.kind, Rows: o.chunk.NumSamples(), MinTime: o.mint, MaxTime: o.maxt, Values: o.chunk.Bytes()}
 }
 
 // Append appends a histogram, which must be later than all before. If it starts a new
 // chunk, Append returns the finished one and sets full; its bytes are valid forever.
 func (o *Open) Append(s Sample) (before Chunk, full bool, err error) {
+	if o.Deltas && isDelta(&s) {
+		before = o.appendDelta(&s)
+		return before, before.Rows > 0, nil
+	}
+	if o.deltas != nil {
+		before, full, o.deltas = o.deltas.chunk, true, nil
+	}
 	kind := Histograms
 	if s.H == nil {
 		kind = FloatHistograms
@@ -90,6 +107,20 @@ func (o *Open) Append(s Sample) (before Chunk, full bool, err error) {
 		before, full = cut, true
 	}
 	return before, full, err
+}
+
+// appendDelta returns the chunk that the sample has finished, if any.
+func (o *Open) appendDelta(s *Sample) (before Chunk) {
+	if o.chunk != nil {
+		before, o.chunk, o.app = o.Chunk(), nil, nil
+	}
+	if o.maxt = s.T; o.deltas == nil {
+		o.deltas = new(deltaWriter)
+	}
+	if full := o.deltas.addSample(s); full.Rows > 0 {
+		return full
+	}
+	return before
 }
 
 // append lets chunkenc decide whether the sample fits into the chunk. chunkenc may

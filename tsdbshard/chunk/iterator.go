@@ -32,7 +32,7 @@ func (d *decoded) decode(c *Chunk) error {
 	d.starts = d.starts[:0]
 	var err error
 	if len(c.Starts) > 0 {
-		if d.starts, err = readTimes(d.starts, c.Starts, c.Rows, "column of start timestamps"); err != nil {
+		if d.starts, err = c.AppendStarts(d.starts, d.times); err != nil {
 			return err
 		}
 	}

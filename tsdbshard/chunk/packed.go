@@ -121,11 +121,8 @@ func (d *TableDecoder) readPacked(c *Chunk, buckets bool) (err error) {
 	if d.times, err = c.AppendTimes(d.times[:0]); err != nil {
 		return err
 	}
-	d.starts = resized(d.starts, c.Rows)
-	if clear(d.starts); len(c.Starts) > 0 {
-		if d.starts, err = readTimes(d.starts[:0], c.Starts, c.Rows, "column of start timestamps"); err != nil {
-			return err
-		}
+	if d.starts, err = c.AppendStarts(d.starts[:0], d.times); err != nil {
+		return err
 	}
 	const what = "packed chunk of histograms"
 	r := cursor.Cursor{B: c.Values}

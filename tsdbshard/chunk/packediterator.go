@@ -15,7 +15,7 @@ import (
 // engine may have an iterator for each series or day.
 const heldRows = 16
 
-// packedIterator walks the histograms of a packed chunk.
+// packedIterator walks the histograms of a packed chunk, or of a chunk of deltas.
 type packedIterator struct {
 	chunk  Chunk
 	opened uint64           // counts its chunks
@@ -25,6 +25,7 @@ type packedIterator struct {
 	next   int // the row of the chunk after the table
 	kind   chunkenc.ValueType
 	err    error
+	deltas deltaReader
 }
 
 // lentDecoder has the columns of an iterator's chunk. That iterator usually gets it again.
@@ -70,6 +71,9 @@ func (it *packedIterator) moveTo(row int, t int64) chunkenc.ValueType {
 func (it *packedIterator) load(t int64) bool {
 	d := spareDecoders.Get().(*lentDecoder)
 	defer spareDecoders.Put(d)
+	if it.chunk.Kind == DeltaHistograms {
+		return it.loadDeltas(t, &d.sparse)
+	}
 	if d.to != it || d.opened != it.opened {
 		if d.to, d.opened, it.err = it, it.opened, d.readPacked(&it.chunk, true); it.err != nil {
 			return false

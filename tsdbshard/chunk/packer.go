@@ -17,6 +17,8 @@ const maxCells = 1 << 18
 type Packer struct {
 	// Narrow keeps AppendSeries and AppendRising from giving a histogram the buckets of its neighbours.
 	Narrow bool
+	// Deltas lets AppendSeries make chunks of kind DeltaHistograms.
+	Deltas bool
 
 	decoder       TableDecoder
 	waiting, rest histograms.Table

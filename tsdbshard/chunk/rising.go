@@ -14,6 +14,7 @@ const leastRising = MaxFloatRows / 2
 // AppendSeries appends the chunks of all samples of a series, and packs its histograms. It may replace
 // these in samples; see widen. New bytes are valid forever.
 func (p *Packer) AppendSeries(dst []Chunk, samples []Sample) ([]Chunk, error) {
+	p.streams.Deltas = p.Deltas
 	if n := p.takeIntegers(samples); n > 0 {
 		if packed, ok := p.appendRising(dst, &p.rest, p.restStarts); ok {
 			return p.streams.AppendChunks(packed, samples[n:])
@@ -47,7 +48,7 @@ func (p *Packer) appendRising(dst []Chunk, t *histograms.Table, starts []int64) 
 	}
 	p.union.reset()
 	for row := 0; !p.Narrow && len(t.Layouts) > 1 && row < len(t.Rows); row++ {
-		p.union.add(t.LayoutOf(row), t.Total(row, histograms.ZeroCount) != 0, filled(t.Numbers(row)[histograms.Totals:]))
+		p.union.add(t.LayoutOf(row), t.Total(row, histograms.ZeroCount) != 0, histograms.Filled(t.Numbers(row)[histograms.Totals:]))
 	}
 	if wide := p.union.layout(); wide != nil {
 		p.union.widenTable(&p.waiting, wide, t)
@@ -79,9 +80,10 @@ func rises(t *histograms.Table) bool {
 	return !slices.ContainsFunc(t.Layouts, func(l histograms.Layout) bool { return !l.IsValid() })
 }
 
-// takeIntegers sets p.rest to the histograms of a series if Columns could hold it, and returns their number.
+// takeIntegers sets p.rest to the histograms of a series if Columns could hold it and it has no
+// gauge, and returns their number.
 func (p *Packer) takeIntegers(samples []Sample) (n int) {
-	for n < len(samples) && samples[n].H != nil {
+	for n < len(samples) && samples[n].H != nil && samples[n].H.CounterResetHint != histogram.GaugeType {
 		n++
 	}
 	if slices.ContainsFunc(samples[n:], func(s Sample) bool { return s.H != nil || s.FH != nil }) {

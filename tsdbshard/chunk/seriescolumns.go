@@ -39,6 +39,14 @@ type knownTimes struct {
 	column []byte
 }
 
+// encode returns the column of some times, and remembers it until it gets others.
+func (k *knownTimes) encode(e *valueEncoder, times []int64) []byte {
+	if !slices.Equal(k.times, times) {
+		k.times, k.column = append(k.times[:0], times...), e.appendTimes(k.column[:0], times)
+	}
+	return k.column
+}
+
 func (m *timesMemo) slot(first int64) *knownTimes {
 	return &m[uint64(first)*0x9e3779b97f4a7c15>>(64-timesMemoBits)]
 }
@@ -86,12 +94,6 @@ func (f *Columns) Decode(c *Chunk) (err error) {
 	if f.Values, err = f.decoder.AppendValues(f.Values, c); err != nil {
 		return err
 	}
-	if len(c.Starts) > 0 {
-		f.padStarts()
-		if f.Starts, err = readTimes(f.Starts, c.Starts, c.Rows, "column of start timestamps"); err != nil {
-			return err
-		}
-	}
 	known := f.read.slot(c.MinTime)
 	if t := known.times; len(t) != c.Rows || t[0] != c.MinTime || t[c.Rows-1] != c.MaxTime || !bytes.Equal(known.column, c.Times) {
 		if known.times, err = c.AppendTimes(t[:0]); err != nil {
@@ -100,8 +102,12 @@ func (f *Columns) Decode(c *Chunk) (err error) {
 		}
 		known.column = append(known.column[:0], c.Times...)
 	}
+	if len(c.Starts) > 0 {
+		f.padStarts()
+		f.Starts, err = c.AppendStarts(f.Starts, known.times)
+	}
 	f.Times = append(f.Times, known.times...)
-	return nil
+	return err
 }
 
 // DecodeAny is Decode for a chunk of any kind. It reports whether the columns can hold the chunk
@@ -110,7 +116,7 @@ func (f *Columns) DecodeAny(c *Chunk) (held bool, err error) {
 	if c.Kind == Floats {
 		return true, f.Decode(c)
 	}
-	if c.Kind != Histograms && c.Kind != PackedHistograms || len(f.Times) > 0 {
+	if c.Kind != Histograms && c.Kind != PackedHistograms && c.Kind != DeltaHistograms || len(f.Times) > 0 {
 		return false, nil
 	}
 	t, from := &f.Histograms, len(f.Histograms.Rows)
@@ -118,7 +124,7 @@ func (f *Columns) DecodeAny(c *Chunk) (held bool, err error) {
 		return false, err
 	}
 	f.HistogramStarts = append(f.HistogramStarts, f.tables.starts...)
-	return hasExactCounts(t, from), nil
+	return c.Kind == DeltaHistograms || hasExactCounts(t, from), nil
 }
 
 // hasExactCounts reports whether the rows from one on, which were integers, have not been rounded.
@@ -143,18 +149,23 @@ func (f *Columns) Encode(dst []Chunk, from int) []Chunk {
 		to := min(from+MaxFloatRows, len(f.Times))
 		times := f.Times[from:to]
 		c := Chunk{Kind: Floats, Rows: len(times), MinTime: times[0], MaxTime: times[len(times)-1]}
-		known := f.written.slot(c.MinTime)
-		if !slices.Equal(known.times, times) {
-			known.times, known.column = append(known.times[:0], times...), f.encoder.appendTimes(known.column[:0], times)
-		}
-		c.Times = f.keep(append(f.encoded, known.column...))
+		c.Times = f.keepTimes(times)
 		c.Values = f.keep(f.encoder.append(f.encoded, f.Values[from:to]))
 		if len(f.Starts) > 0 && slices.ContainsFunc(f.Starts[from:to], func(start int64) bool { return start != 0 }) {
-			c.Starts = f.keep(f.encoder.appendTimes(f.encoded, f.Starts[from:to]))
+			c.Starts = f.keepTimes(f.Starts[from:to])
 		}
 		dst = append(dst, c)
 	}
 	return dst
+}
+
+// keepTimes returns the column of timestamps or start timestamps.
+func (f *Columns) keepTimes(times []int64) []byte {
+	if times[0] == times[len(times)-1] { // one start is not worth a slot
+		return f.keep(f.encoder.appendTimes(f.encoded, times))
+	}
+	known := f.written.slot(times[0])
+	return f.keep(append(f.encoded, known.encode(&f.encoder, times)...))
 }
 
 // keep takes f.encoded with one more column, and returns that column.

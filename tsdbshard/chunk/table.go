@@ -23,6 +23,7 @@ type TableDecoder struct {
 	values  valueDecoder
 	runs    []run
 	columns columnSet
+	sparse  sparseDecoder
 }
 
 // Append adds the histograms of a chunk to a table.
@@ -39,6 +40,8 @@ func (d *TableDecoder) AppendRange(to *histograms.Table, c *Chunk, mint, maxt in
 		return fmt.Errorf("%w: histograms of a chunk of floats", ErrDamaged)
 	case c.Kind.isPacked():
 		return d.appendPacked(to, c, mint, maxt, buckets)
+	case c.Kind == DeltaHistograms:
+		return d.appendDeltas(to, c, mint, maxt, buckets)
 	case c.Kind == Histograms && d.appendStream(to, c, mint, maxt):
 		return nil
 	}

@@ -115,6 +115,9 @@ func (p *Packer) widen(samples []Sample) {
 	for i := range samples {
 		s := &samples[i]
 		head := headOf(s)
+		if p.Deltas && isDelta(s) {
+			head.kind = 0 // it is stored without empty buckets
+		}
 		if !head.continues(&before) {
 			u.widen(samples[first:i])
 			u.reset()
@@ -123,7 +126,7 @@ func (p *Packer) widen(samples []Sample) {
 		if before = head; head.kind == Histograms {
 			u.add(&head.Layout, head.hasZeros, filledByDifferences(s.H.PositiveBuckets)+filledByDifferences(s.H.NegativeBuckets))
 		} else if head.kind == FloatHistograms {
-			u.add(&head.Layout, head.hasZeros, filled(s.FH.PositiveBuckets)+filled(s.FH.NegativeBuckets))
+			u.add(&head.Layout, head.hasZeros, histograms.Filled(s.FH.PositiveBuckets)+histograms.Filled(s.FH.NegativeBuckets))
 		}
 	}
 	u.widen(samples[first:])
@@ -167,16 +170,6 @@ func scatter[N int64 | float64](wide *histograms.Layout, places []int, positive,
 		places = places[len(buckets):]
 	}
 	return sides[0], sides[1]
-}
-
-// filled counts the buckets that are not empty.
-func filled(counts []float64) (n int) {
-	for _, count := range counts {
-		if count != 0 {
-			n++
-		}
-	}
-	return n
 }
 
 func filledByDifferences(differences []int64) (n int) {

@@ -185,6 +185,8 @@ func fileFormat(set *metasvc.ReplicaSet, active quorate.Format) quorate.Format {
 		return min(active, block.PackedHistogramsFormat-1)
 	case begun < block.LifetimesFormat:
 		return min(active, block.LifetimesFormat-1)
+	case begun < block.DeltasFormat:
+		return min(active, block.DeltasFormat-1)
 	}
 	return active
 }

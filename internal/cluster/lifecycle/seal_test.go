@@ -355,8 +355,8 @@ func TestQueriesBetweenTheVerdictAndTheSwapSeeBaseAndOverlay(t *testing.T) {
 }
 
 func TestASealFollowsAnUpgradeThatKeepsItsBytes(t *testing.T) {
-	for begun, want := range map[quorate.Format]quorate.Format{0: 1, 6: 8, 7: 8, 8: 8, 9: 10, 10: 10, 11: 11} {
-		if got := fileFormat(&metasvc.ReplicaSet{SealFormat: begun}, 11); got != want {
+	for begun, want := range map[quorate.Format]quorate.Format{0: 1, 6: 8, 7: 8, 8: 8, 9: 10, 10: 10, 11: 11, 12: 12} {
+		if got := fileFormat(&metasvc.ReplicaSet{SealFormat: begun}, 12); got != want {
 			t.Errorf("a seal that began in format %d writes format %d, want %d", begun, got, want)
 		}
 	}

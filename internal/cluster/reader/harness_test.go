@@ -257,7 +257,10 @@ func (r *rig) openReplica(ctx context.Context, set *metasvc.ReplicaSet) error {
 }
 
 func (r *rig) shardConfig(set quorate.ReplicaSetID) tsdbshard.Config {
-	return tsdbshard.Config{Dir: filepath.Join(r.dir, "sets", fmt.Sprint(set)), Set: set}
+	format := func() quorate.Format {
+		return []quorate.Format{quorate.OldestFormat, quorate.NewestFormat, quorate.NewestFormat}[set%3]
+	}
+	return tsdbshard.Config{Dir: filepath.Join(r.dir, "sets", fmt.Sprint(set)), Set: set, Format: format}
 }
 
 // metric is one series of a request with its rows.

@@ -81,7 +81,9 @@ func (r *rig) newNode(t testing.TB, id quorate.NodeID, networked bool) *testNode
 		Router: router.New(c), Meta: &n.live, Replicas: c.Replicas, Engine: newEngine(io.MultiWriter(t.Output(), &r.failures), n.reads),
 		Now: func() time.Time { return now }, QueryTimeout: testwait.Deadline, Registerer: n.reads,
 	})
-	n.server = remoteread.NewServer(remoteread.Config{Router: n.router, Replicas: n.replicas, Engine: n.engine, MaxBytes: n.MaxRemoteBytes, Registerer: n.reads})
+	n.server = remoteread.NewServer(remoteread.Config{
+		Router: n.router, Replicas: n.replicas, Engine: n.engine, MaxBytes: n.MaxRemoteBytes, Registerer: n.reads, SendsDeltas: func() bool { return true },
+	})
 	if networked && r.network == nil {
 		r.network = newNetwork(t)
 	}

@@ -39,7 +39,8 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()
 	c := &sealCheck{engine: engineOf(t, registry, false), oracle: upstream.NewEngine(upstream.EngineOpts{
-		MaxSamples: math.MaxInt32, Timeout: time.Hour, EnableAtModifier: true, EnableNegativeOffset: true, Parser: parser.NewParser(promql.ParserOptions()),
+		MaxSamples: math.MaxInt32, Timeout: time.Hour, EnableAtModifier: true, EnableNegativeOffset: true,
+		Parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
 	})}
 	rounds := max(2, queries/2000)
 	for round := range rounds {
@@ -69,7 +70,7 @@ func (c *sealCheck) acrossSeal(t *testing.T, d *sealDays, n int, before, after s
 	t.Helper()
 	store, queries, wanted := newWrittenStore(d.series), make([]startsQuery, n), make([]clientAnswer, n)
 	for i := range queries {
-		if queries[i] = d.query(); i > 0 && d.rng.IntN(20) == 0 && os.Getenv("QUORATE_STARTS") == "1" { // the result cache must tell these apart
+		if queries[i] = d.query(); i > 0 && d.rng.IntN(20) == 0 { // the result cache must tell these apart
 			queries[i] = startsQuery{queries[i-1].query, !queries[i-1].starts}
 		}
 		wanted[i] = queries[i].answer(t.Context(), t, store, c.oracle)

@@ -3,7 +3,6 @@ package reader
 import (
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strings"
 
@@ -148,7 +147,7 @@ func (d *sealDays) query() startsQuery {
 	if rng.IntN(60) == 0 {
 		q.text, q.start = name+"[20m]", q.end
 	}
-	return startsQuery{q, rng.IntN(3) > 0 && os.Getenv("QUORATE_STARTS") == "1"}
+	return startsQuery{q, rng.IntN(3) > 0}
 }
 
 // The forms of expressions. $ is an operand, and # another of the same metric.
@@ -156,8 +155,9 @@ var (
 	anyForms = []string{
 		"$", "$", "$", "$ * 2", "$ / 4", "-$", "$ == #", "$ != bool #", "$ + #", "$ - #", "$ unless #", "count($)", "group by (job) ($)", "absent($)",
 		"timestamp($)", `count_values("v", $)`, "max($)", "changes(($)[30m:4m])", "rate(($)[30m:7m])", "$ * on (instance) group_left () group by (instance) (target_info)",
+		"info($)", `info($, {version="2"})`, `count by (zone) (info($, {zone=~".*"}))`,
 	}
-	sumForms       = []string{"sum($)", "sum by (job) ($)", "avg($)", "avg without (instance) ($)", "sum($ * 2)"}
+	sumForms       = []string{"sum($)", "sum by (job) ($)", "avg($)", "avg without (instance) ($)", "sum($ * 2)", "sum by (version) (info($))"}
 	histogramForms = []string{
 		"histogram_count($)", "histogram_sum($)", "histogram_avg($)", "histogram_stddev($)", "histogram_count($ + #)", "histogram_quantile(0, $)",
 		"histogram_quantile(1, $)", "histogram_quantile(0.5137, $)", "histogram_fraction(0, 0.05, $)", "histogram_fraction(-Inf, 0, $)", "sum(histogram_count($))",
@@ -183,15 +183,22 @@ func (d *sealDays) expression(name string) string {
 	if function == "avg_over_time" && !slices.Contains(sumForms, form) { // other forms would magnify its last bits
 		form = "$"
 	}
+	if function == "" && form == "timestamp($)" {
+		form = pick(rng, form, "start_timestamp($)")
+	}
 	window := pick(rng, "3m", "4m", "9m", "9m", "20m", "20m", "1h", "3h")
 	if !strings.Contains(form, ":") && rng.IntN(5) == 0 {
 		window = pick(rng, "1d", "30h", "2d", "4d")
+	}
+	extended := ""
+	if (function == "rate" || function == "increase") && rng.IntN(20) == 0 {
+		extended = pick(rng, " anchored", " smoothed")
 	}
 	operand := func(modifier string) string {
 		if function == "" {
 			return selector + modifier
 		}
-		return fmt.Sprintf("%s(%s[%s]%s)", function, selector, window, modifier)
+		return fmt.Sprintf("%s(%s[%s]%s)", function, selector, window, extended+modifier)
 	}
 	modifier := pick(rng, "", "", "", "", "", pick(rng, " offset 7m", " offset -1h", " @ end()"))
 	return strings.NewReplacer("$", operand(modifier), "#", operand(pick(rng, " offset 4m", " offset 1h"))).Replace(form)

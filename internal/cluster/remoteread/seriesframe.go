@@ -24,7 +24,7 @@ const (
 
 	runEnd  = 0 // of the series
 	runMore = 4 // of the record: the series goes on in the next frame
-	// Between them are the kinds of chunks, with this bit if a run of floats has
+	// The others are the kinds of chunks, with this bit if a run of floats has
 	// start timestamps.
 	runStarts = 0x10
 )
@@ -106,7 +106,7 @@ func (w *seriesWriter) flushHistograms() error {
 	}
 	c := w.open.Chunk()
 	err := w.run(&c, w.hints)
-	w.open, w.hints = chunk.Open{}, w.hints[:0]
+	w.open, w.hints = chunk.Open{Deltas: w.open.Deltas}, w.hints[:0]
 	return err
 }
 
@@ -171,7 +171,7 @@ func readRun(c *cursor.Cursor, kind byte) (r hintedRun) {
 			r.Starts = c.Bytes()
 		}
 		r.Values = c.Bytes()
-	case kind == byte(chunk.Histograms), kind == byte(chunk.FloatHistograms):
+	case kind == byte(chunk.Histograms), kind == byte(chunk.FloatHistograms), kind == byte(chunk.DeltaHistograms):
 		r.Values = c.Bytes()
 		r.hints = c.Take(uint64(r.Rows))
 		for _, h := range r.hints {

@@ -32,6 +32,7 @@ func (s *Server) handleSelect(ctx context.Context, from quorate.NodeID, b []byte
 	defer func() { err = errors.Join(err, done()) }()
 	set := q.Select(ctx, true, hints, matchers...)
 	w := seriesWriter{frames: frameWriter{send: send}}
+	w.open.Deltas = s.sendsDeltas != nil && s.sendsDeltas()
 	for set.Next() {
 		if err := w.write(set.At()); err != nil {
 			return err
