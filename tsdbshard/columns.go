@@ -17,11 +17,10 @@ import (
 // series of one scrape share their times: these are decoded once and recognized by their
 // bytes.
 type columnReader struct {
-	gatherer // of the wanted time range
-	// histograms reports that series of native histograms are wanted, too.
-	histograms bool
-	native     *histogramSpace // nil until there are some
-	starts     bool            // start timestamps are wanted
+	gatherer                 // of the wanted time range
+	plan     *kernel.Plan    // for which native histograms are read
+	native   *histogramSpace // nil until there are some
+	starts   bool            // start timestamps are wanted
 
 	columns kernel.Columns
 	decoder chunk.ColumnDecoder

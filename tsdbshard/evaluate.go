@@ -36,7 +36,7 @@ func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *ke
 		for _, f := range v.files {
 			s.files = append(s.files, f.delta.Scanner(plan.Range()))
 		}
-		s.columns.histograms = plan.TakesHistograms()
+		s.columns.plan = plan
 		s.columns.starts = plan.StartTimestamps
 		return s, nil
 	}}
@@ -168,7 +168,8 @@ func (s *scanner) partsPrecede(live *image, records []floatRecord) bool {
 
 // ScanNewest calls visit with the newest sample of each series. It is usually in the
 // live memcache, uncompressed, so nothing has to be decoded.
-func (s *scanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64)) error {
+func (s *scanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64), histograms func(uint32, *kernel.Columns)) error {
+	defer s.columns.releaseTable()
 	return s.inBatches(refs, func(refs []uint32, live []image) (err error) {
 		var all [chainsAtOnce]foundSample
 		final := true
@@ -185,7 +186,7 @@ func (s *scanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64
 		for i := 0; i < len(refs) && err == nil; i++ {
 			newest := all[i]
 			if !newest.isAfter(s.view.forgotten) { // a file or a frozen memcache may have one as late
-				newest, err = s.newestOf(refs[i], &live[i], i, newest)
+				newest, err = s.newestOf(refs[i], &live[i], i, newest, histograms)
 			}
 			if newest.found && newest.time >= s.columns.mint {
 				visit(refs[i], newest.value)
@@ -217,8 +218,9 @@ func (s *scanner) newestInTail(img *image) foundSample {
 	return foundSample{at, value, true}
 }
 
-// newestOf returns a series' last sample up to the end of the range, wherever it is.
-func (s *scanner) newestOf(ref uint32, live *image, chain int, inTail foundSample) (foundSample, error) {
+// newestOf returns a series' last sample up to the end of the range, wherever it is. It passes
+// a series of native histograms on instead.
+func (s *scanner) newestOf(ref uint32, live *image, chain int, inTail foundSample, histograms func(uint32, *kernel.Columns)) (foundSample, error) {
 	if err := s.findOlderParts(ref, chain); err != nil {
 		return foundSample{}, err
 	}
@@ -228,6 +230,10 @@ func (s *scanner) newestOf(ref uint32, live *image, chain int, inTail foundSampl
 	c, err := s.read(live, chain)
 	if err != nil || c == nil || c.Times[0] > s.columns.maxt {
 		return foundSample{}, err
+	}
+	if c.Histograms != nil {
+		histograms(ref, c)
+		return foundSample{}, nil
 	}
 	last := c.UpTo(s.columns.maxt) - 1
 	return foundSample{c.Times[last], c.Values[last], true}, nil

@@ -118,7 +118,7 @@ func (s *sealedScanner) begin(refs []uint32) *scanSpace {
 	space.states.forget()
 	columns := &space.columns
 	columns.mint, columns.maxt = s.plan.Range()
-	columns.histograms, columns.columns.Run = s.plan.TakesHistograms(), s.run+1
+	columns.plan, columns.columns.Run = s.plan, s.run+1
 	columns.starts = s.plan.StartTimestamps
 	if s.plan.Long || len(refs) >= manySeries {
 		space.page.Overflow, s.buffered = !s.plan.Long, true
@@ -141,7 +141,7 @@ func (s *sealedScanner) end(space *scanSpace) {
 }
 
 // ScanNewest calls visit with the newest sample of each series. It seeks in the last chunk.
-func (s *sealedScanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64)) (err error) {
+func (s *sealedScanner) ScanNewest(refs []uint32, visit func(ref uint32, value float64), histograms func(uint32, *kernel.Columns)) (err error) {
 	space := s.begin(refs)
 	defer s.end(space)
 	var (
@@ -155,7 +155,7 @@ func (s *sealedScanner) ScanNewest(refs []uint32, visit func(ref uint32, value f
 			return err
 		}
 		if gone := s.gone.of(ref).intervals(); len(gone) > 0 || floatRows(space.chunks) == 0 {
-			if err := space.decodeNewest(ref, gone, visit); err != nil {
+			if err := space.decodeNewest(ref, gone, visit, histograms); err != nil {
 				return err
 			}
 			continue
@@ -294,9 +294,11 @@ func (s *scanSpace) decode(gone tombstones.Intervals) (_ *kernel.Columns, err er
 }
 
 // decodeNewest is ScanNewest for any chunks of one series.
-func (s *scanSpace) decodeNewest(ref uint32, gone tombstones.Intervals, visit func(ref uint32, value float64)) error {
+func (s *scanSpace) decodeNewest(ref uint32, gone tombstones.Intervals, visit func(ref uint32, value float64), histograms func(uint32, *kernel.Columns)) error {
 	c, err := s.decode(gone)
-	if c != nil {
+	if c != nil && c.Histograms != nil {
+		histograms(ref, c)
+	} else if c != nil {
 		if at := c.UpTo(s.columns.maxt); at > 0 && c.Times[at-1] >= s.columns.mint {
 			visit(ref, c.Values[at-1])
 		}

@@ -51,15 +51,15 @@ func (r *columnReader) putTable() {
 // readHistograms reads parts that have native histograms. It groups them as queriers do, because
 // the counter reset hints depend on that.
 func (r *columnReader) readHistograms(parts []part) (err error) {
-	if !r.histograms {
+	if !r.plan.TakesHistograms() {
 		return errHistograms
 	}
 	t := r.emptyTable()
 	for _, group := range groupParts(parts) {
-		if len(group) == 1 && hasHistograms(group) {
-			err = r.native.decoder.AppendRange(t, &group[0].Chunk, r.mint, r.maxt, true)
-		} else {
-			err = appendIterated(t, (&span{parts: group}).Iterator(nil))
+		if c := &group[0].Chunk; len(group) > 1 || !hasHistograms(group) {
+			err = r.appendIterated(t, (&span{parts: group}).Iterator(nil))
+		} else if r.plan.Sees(c.MinTime, c.MaxTime) {
+			err = r.native.decoder.AppendRange(t, c, r.mint, r.maxt, r.plan.ReadsBuckets())
 		}
 		if err != nil {
 			return err
@@ -69,11 +69,13 @@ func (r *columnReader) readHistograms(parts []part) (err error) {
 	return nil
 }
 
-func appendIterated(to *histograms.Table, it chunkenc.Iterator) error {
+func (r *columnReader) appendIterated(to *histograms.Table, it chunkenc.Iterator) error {
 	for vt := it.Next(); vt != chunkenc.ValNone; vt = it.Next() {
 		if vt != chunkenc.ValFloat {
 			to.AppendCurrent(it)
-		} else if _, v := it.At(); !kernel.IsMissing(v) { // Prometheus ends a series with a float marker
+		} else if t, v := it.At(); kernel.IsMissing(v) { // Prometheus ends a series with a float marker
+			to.AppendMarker(t)
+		} else if r.wants(t, t) {
 			return errHistograms
 		}
 	}
@@ -92,24 +94,28 @@ func (s *sealedScanner) visitSummarized(space *scanSpace, ref uint32, visit func
 		return false, nil
 	}
 	ends, err := space.summaries.Histograms(ref)
-	if ends == nil || s.confined != nil && (ends.Times[0] <= s.confined.After || ends.Times[len(ends.Times)-1] > s.confined.UpTo) {
+	if ends == nil || lacksStarts(s.plan, ends) || s.confined != nil && (ends.Times[0] <= s.confined.After || ends.Times[len(ends.Times)-1] > s.confined.UpTo) {
 		return false, err
 	}
-	if !r.histograms && r.wants(ends.Times[0], ends.Times[len(ends.Times)-1]) {
+	if !s.plan.TakesHistograms() && r.wants(ends.Times[0], ends.Times[len(ends.Times)-1]) {
 		return false, errHistograms
 	}
 	r.begin()
 	t := r.emptyTable()
 	for i, last := range ends.Times {
+		row, read := &ends.Rows[i], last-1 // up to which time
 		if needsStretch(s.plan, ends, i) {
-			if ends.Rows[i].Skipped = 0; len(space.chunks) == 0 {
+			if row.Hint == histogram.GaugeType { // the row is a sum, and no sample
+				read = last
+			}
+			if row.Skipped = 0; len(space.chunks) == 0 {
 				space.chunks, err = s.AppendChunks(space.chunks, ref)
 			}
-			if err = cmp.Or(err, r.addStretch(space.chunks, ends.Times[i-1]+1, last-1, s.plan.NeedsBuckets())); err != nil {
+			if err = cmp.Or(err, r.addStretch(space.chunks, ends.Times[i-1]+1, read, row.Hint)); err != nil {
 				return false, err
 			}
 		}
-		if r.wants(last, last) {
+		if read < last && r.wants(last, last) {
 			t.AppendRows(ends, i, i+1)
 		}
 	}
@@ -122,14 +128,26 @@ func (s *sealedScanner) visitSummarized(space *scanSpace, ref uint32, visit func
 
 // needsStretch reports whether a plan needs the samples that a summary has skipped before a row.
 func needsStretch(plan *kernel.Plan, ends *histograms.Table, row int) bool {
-	mint, maxt := plan.Range()
-	return ends.Rows[row].Skipped > 0 && ends.Times[row-1] <= maxt && ends.Times[row] >= mint && plan.Cuts(ends.Times[row-1], ends.Times[row])
+	r := &ends.Rows[row]
+	if mint, maxt := plan.Range(); r.Skipped == 0 || ends.Times[row-1] > maxt || ends.Times[row] < mint {
+		return false
+	}
+	suffices := plan.IsRate()
+	if r.Hint == histogram.GaugeType {
+		suffices = plan.AddsDeltas()
+	}
+	return !suffices || plan.Cuts(ends.Times[row-1], ends.Times[row])
+}
+
+// lacksStarts reports whether a summary is too old for a plan. A restart may hide in any of its stretches.
+func lacksStarts(plan *kernel.Plan, ends *histograms.Table) bool {
+	return plan.StartTimestamps && ends.UnknownStarts
 }
 
 // needsSamples reports whether a plan reads more of a series of histograms than its summary.
 func needsSamples(plan *kernel.Plan, ends *histograms.Table) bool {
 	for row := range ends.Rows {
-		if plan.TakesHistograms() && needsStretch(plan, ends, row) {
+		if plan.TakesHistograms() && (lacksStarts(plan, ends) || needsStretch(plan, ends, row)) {
 			return true
 		}
 	}
@@ -139,22 +157,22 @@ func needsSamples(plan *kernel.Plan, ends *histograms.Table) bool {
 // readsStretches reports whether a plan uses a tenant's summaries of histograms.
 func (v *SealedView) readsStretches(t *block.CanonicalTenant, plan *kernel.Plan) bool {
 	mint, maxt := plan.Range()
-	return plan.IsRate() && (v.readsSummaries(t, mint, maxt) || !plan.NeedsBuckets() && !v.sealed.summariesWrong.Load())
+	return (plan.IsRate() || plan.AddsDeltas()) && (v.readsSummaries(t, mint, maxt) || plan.Bucketless && !v.sealed.summariesWrong.Load())
 }
 
-// addStretch adds the histograms of a closed range of time, in which they have no reset.
-func (r *columnReader) addStretch(chunks []chunk.Chunk, mint, maxt int64, buckets bool) error {
+// addStretch adds the histograms of a closed range of time, in which they have one hint.
+func (r *columnReader) addStretch(chunks []chunk.Chunk, mint, maxt int64, hint histogram.CounterResetHint) error {
 	t := &r.native.table
 	from, mint, maxt := len(t.Rows), max(mint, r.mint), min(maxt, r.maxt)
 	for i := range chunks {
-		if c := &chunks[i]; c.Kind != chunk.Floats && c.MinTime <= maxt && c.MaxTime >= mint {
-			if err := r.native.decoder.AppendRange(t, c, mint, maxt, buckets); err != nil {
+		if c := &chunks[i]; c.Kind != chunk.Floats && c.MinTime <= maxt && c.MaxTime >= mint && r.plan.Sees(c.MinTime, c.MaxTime) {
+			if err := r.native.decoder.AppendRange(t, c, mint, maxt, !r.plan.Bucketless); err != nil {
 				return err
 			}
 		}
 	}
 	for i := from; i < len(t.Rows); i++ {
-		t.Rows[i].Hint = histogram.NotCounterReset
+		t.Rows[i].Hint = hint
 	}
 	return nil
 }

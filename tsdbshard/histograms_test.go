@@ -66,7 +66,7 @@ func TestProtocol22HistogramsArePackedFromFormat9(t *testing.T) {
 func latencyPlan(operators ...kernel.Operator) *kernel.Plan {
 	p := &kernel.Plan{Matchers: []*labels.Matcher{named("a")}, End: latencyMinutes * 60_000, Step: 60_000, Window: 240_000, Function: kernel.Rate, Aggregation: kernel.Sum}
 	for _, o := range operators {
-		p.Operations = append(p.Operations, kernel.Operation{Operator: o})
+		p.Operations, p.Bucketless = append(p.Operations, kernel.Operation{Operator: o}), true
 	}
 	return p
 }
@@ -96,6 +96,36 @@ func TestSummariesSpareHistogramsAndBuckets(t *testing.T) {
 		refs, err := file.sampled(file.block.Tenant(1), 1, []uint32{1}, nil, plan)
 		require.NoError(t, err)
 		require.Len(t, refs, fetched)
+	}
+}
+
+func TestOnlySummariesOfFormat12ServeStartTimestamps(t *testing.T) {
+	r, rng, b := newRig(t, t.TempDir(), openRange(0, 86_400_000)), rand.New(rand.NewPCG(1, 1)), batchOf(1, 1)
+	kind := testhistograms.Kind{Observations: 20}
+	for _, s := range kind.Series(rng, 60_001, 60_000, 200) {
+		b.histogram(canonical("__name__", "a", "id", "counter"), s.T, 1, s.H, nil)
+		b.histogram(canonical("__name__", "a", "id", "delta"), s.T, s.T-60_000, kind.Delta(rng), nil)
+	}
+	r.write(&b.Batch)
+	r.seal(wire.Seal{Intent: 1})
+	v := r.view()
+	defer v.Close()
+	for _, c := range []struct {
+		format quorate.Format
+		starts bool
+		rows   []int // of the counter and of the deltas
+	}{{11, false, []int{2, 200}}, {11, true, []int{200, 200}}, {12, false, []int{2, 200}}, {12, true, []int{2, 3}}} {
+		file, _ := fileInFormat(t, v, c.format)
+		require.NoError(t, file.block.VerifySummaries(t.Context()))
+		p := latencyPlan()
+		p.Start, p.Window, p.StartTimestamps = p.End, 86_400_000, c.starts
+		e, err := file.Evaluation(t.Context(), 1, p)
+		require.NoError(t, err)
+		s, err := e.Scanner()
+		require.NoError(t, err)
+		var rows []int
+		require.NoError(t, s.Scan(e.Series, func(_ uint32, c *kernel.Columns) { rows = append(rows, len(c.Times)) }))
+		require.Equal(t, c.rows, rows, "%+v", c)
 	}
 }
 

@@ -24,8 +24,10 @@ type Table struct {
 	Times   []int64 // ms, of each row
 	Rows    []Row
 	Layouts []Layout
-	numbers []float64
-	current histogram.FloatHistogram // scratch space
+	// UnknownStarts marks a summary that was made without regard to start timestamps.
+	UnknownStarts bool
+	numbers       []float64
+	current       histogram.FloatHistogram // scratch space
 }
 
 // Row describes one histogram.
@@ -35,7 +37,8 @@ type Row struct {
 	Start int64
 	// Layout is a position in Table.Layouts.
 	Layout int32
-	// Skipped counts samples that were left out before this one. They have its scale, and no reset.
+	// Skipped counts samples that were left out before this one. Those of a counter have its scale, and
+	// no reset. A gauge is the sum of them and itself, with the start of the first; see Adder.
 	Skipped uint32
 	// Hint is what an iterator says. Marked is set at a known reset, of which iterators say nothing.
 	Hint   histogram.CounterResetHint
@@ -48,7 +51,7 @@ func (t *Table) Reset() {
 }
 
 // Bytes returns the memory of the rows.
-func (t *Table) Bytes() int { return 32*len(t.Rows) + 128*len(t.Layouts) + 8*len(t.numbers) }
+func (t *Table) Bytes() int { return 40*len(t.Rows) + 128*len(t.Layouts) + 8*len(t.numbers) }
 
 // LayoutOf returns the layout of a row.
 func (t *Table) LayoutOf(row int) *Layout { return &t.Layouts[t.Rows[row].Layout] }
@@ -60,6 +63,12 @@ func (t *Table) Numbers(row int) []float64 {
 
 // Total returns one of the totals of a row.
 func (t *Table) Total(row, which int) float64 { return t.numbers[t.Rows[row].at+which] }
+
+// Totals returns all totals of a row.
+func (t *Table) Totals(row int) (count, sum, zeroCount float64) {
+	n := t.numbers[t.Rows[row].at:][:Totals]
+	return n[Count], n[Sum], n[ZeroCount]
+}
 
 // IsStale reports whether a row is a stale marker. Nothing else of such a row has a meaning.
 func (t *Table) IsStale(row int) bool { return value.IsStaleNaN(t.Total(row, Sum)) }
@@ -113,6 +122,20 @@ func (t *Table) AppendCurrent(it chunkenc.Iterator) {
 		time, h = it.AtFloatHistogram(nil)
 	}
 	t.Append(time, h)
+	t.Rows[len(t.Rows)-1].Start = it.AtST()
+}
+
+// AppendMarker adds a stale marker.
+func (t *Table) AppendMarker(time int64) {
+	t.Append(time, &histogram.FloatHistogram{Sum: math.Float64frombits(value.StaleNaN)})
+}
+
+// SetStarts sets the start timestamps of the last rows.
+func (t *Table) SetStarts(starts []int64) {
+	rows := t.Rows[len(t.Rows)-len(starts):]
+	for i, start := range starts {
+		rows[i].Start = start
+	}
 }
 
 // AppendRows adds copies of some rows of another table, end exclusive.
@@ -126,7 +149,7 @@ func (t *Table) AppendRows(other *Table, from, to int) {
 		t.Grow(other.Times[from:end], other.LayoutOf(from), Row{})
 		for i, row := range other.Rows[from:end] {
 			own := &t.Rows[first+i]
-			own.Skipped, own.Hint, own.Marked = row.Skipped, row.Hint, row.Marked
+			own.Start, own.Skipped, own.Hint, own.Marked = row.Start, row.Skipped, row.Hint, row.Marked
 			copy(t.numbers[own.at:], other.Numbers(from+i))
 		}
 		from = end
@@ -171,6 +194,14 @@ func (t *Table) Continues(row int) bool {
 	return covers(l.Spans[0], now, earlier.Spans[0], before) && covers(l.Spans[1], now[l.Buckets[0]:], earlier.Spans[1], before[earlier.Buckets[0]:])
 }
 
+// IsSameCounter reports whether a row and the one before are of a counter that has kept its scale
+// and was not reset. With starts, it must also have kept its start timestamp.
+func (t *Table) IsSameCounter(row int, starts bool) bool {
+	now, before := &t.Rows[row], &t.Rows[row-1]
+	return now.Hint != histogram.GaugeType && before.Hint != histogram.GaugeType && (!starts || now.Start == before.Start) &&
+		(now.Hint == histogram.NotCounterReset || t.Continues(row))
+}
+
 // covers is Continues for the buckets of one side.
 func covers(spans []histogram.Span, counts []float64, earlier []histogram.Span, before []float64) bool {
 	var index, first, end int64 // counts begin with the span from first to end
@@ -200,7 +231,7 @@ func (t *Table) Equal(other *Table) bool {
 		if t.IsStale(i) && other.IsStale(i) {
 			continue
 		}
-		if b := other.Rows[i]; a.Skipped != b.Skipped || a.Hint != b.Hint || a.Marked != b.Marked ||
+		if b := other.Rows[i]; a.Start != b.Start || a.Skipped != b.Skipped || a.Hint != b.Hint || a.Marked != b.Marked ||
 			!t.LayoutOf(i).Equal(other.LayoutOf(i)) || !slices.EqualFunc(t.Numbers(i), other.Numbers(i), sameBits) {
 			return false
 		}

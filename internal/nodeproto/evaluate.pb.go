@@ -283,7 +283,7 @@ const (
 	Operation_LESS             Operation_Operator = 9
 	Operation_GREATER_OR_EQUAL Operation_Operator = 10
 	Operation_LESS_OR_EQUAL    Operation_Operator = 11
-	// These take native histograms and no constant, and may only come first; see kernel.Operator.
+	// These take native histograms and no constant; see kernel.Operator.
 	Operation_DROP_BUCKETS         Operation_Operator = 12
 	Operation_COUNT_OF_HISTOGRAM   Operation_Operator = 13
 	Operation_SUM_OF_HISTOGRAM     Operation_Operator = 14
@@ -372,7 +372,10 @@ type EvaluateRequest struct {
 	Histograms bool `protobuf:"varint,5,opt,name=histograms,proto3" json:"histograms,omitempty"`
 	// The sender reads packed_rows, and rows that lack some steps. Nodes of earlier versions
 	// send and get a Row with all steps.
-	Packed        bool `protobuf:"varint,6,opt,name=packed,proto3" json:"packed,omitempty"`
+	Packed bool `protobuf:"varint,6,opt,name=packed,proto3" json:"packed,omitempty"`
+	// The sender reads notes, and histograms of all plans. Nodes of earlier versions get only rates
+	// of histograms and their sums.
+	Notes         bool `protobuf:"varint,7,opt,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -445,6 +448,13 @@ func (x *EvaluateRequest) GetHistograms() bool {
 func (x *EvaluateRequest) GetPacked() bool {
 	if x != nil {
 		return x.Packed
+	}
+	return false
+}
+
+func (x *EvaluateRequest) GetNotes() bool {
+	if x != nil {
+		return x.Notes
 	}
 	return false
 }
@@ -532,7 +542,9 @@ type Plan struct {
 	// The query reads many days.
 	Long bool `protobuf:"varint,17,opt,name=long,proto3" json:"long,omitempty"`
 	// The labels by which LISTED compares the groups.
-	Keys          []string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty"`
+	Keys []string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Only count and sum of native histograms matter. Nodes of earlier versions send their buckets too.
+	Bucketless    bool `protobuf:"varint,19,opt,name=bucketless,proto3" json:"bucketless,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -691,6 +703,13 @@ func (x *Plan) GetKeys() []string {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *Plan) GetBucketless() bool {
+	if x != nil {
+		return x.Bucketless
+	}
+	return false
 }
 
 // Matcher selects series by a label, as in PromQL.
@@ -865,7 +884,9 @@ type EvaluateResponse struct {
 	//   - its counts in runs: a length, and the count that it repeats.
 	PackedRows []byte `protobuf:"bytes,10,opt,name=packed_rows,json=packedRows,proto3" json:"packed_rows,omitempty"`
 	// With not_taken: a kernel.Reason.
-	Reason        string `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	// With end: annotations about native histograms, as the bits of kernel.Notes.
+	Notes         uint32 `protobuf:"varint,12,opt,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -977,6 +998,13 @@ func (x *EvaluateResponse) GetReason() string {
 	return ""
 }
 
+func (x *EvaluateResponse) GetNotes() uint32 {
+	if x != nil {
+		return x.Notes
+	}
+	return 0
+}
+
 // Row is what is known of one group, or of one series where nothing is aggregated,
 // at each step. A step without a value has Prometheus' stale marker, or a count of 0.
 type Row struct {
@@ -1075,7 +1103,14 @@ type HistogramSum struct {
 	// What the sum has lost by rounding; empty for nothing.
 	Carry []byte `protobuf:"bytes,3,opt,name=carry,proto3" json:"carry,omitempty"`
 	// The plan is left to whoever asks, if he needs the step.
-	Odd           bool `protobuf:"varint,4,opt,name=odd,proto3" json:"odd,omitempty"`
+	Odd bool `protobuf:"varint,4,opt,name=odd,proto3" json:"odd,omitempty"`
+	// The number of histograms in the sum.
+	Terms uint32 `protobuf:"varint,5,opt,name=terms,proto3" json:"terms,omitempty"`
+	// One of them is no gauge; one is marked as a reset.
+	Counter      bool `protobuf:"varint,6,opt,name=counter,proto3" json:"counter,omitempty"`
+	CounterReset bool `protobuf:"varint,7,opt,name=counter_reset,json=counterReset,proto3" json:"counter_reset,omitempty"`
+	// They have different custom bounds. This overrides odd, which is set for nodes of earlier versions.
+	Reconciled    bool `protobuf:"varint,8,opt,name=reconciled,proto3" json:"reconciled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1134,6 +1169,34 @@ func (x *HistogramSum) GetCarry() []byte {
 func (x *HistogramSum) GetOdd() bool {
 	if x != nil {
 		return x.Odd
+	}
+	return false
+}
+
+func (x *HistogramSum) GetTerms() uint32 {
+	if x != nil {
+		return x.Terms
+	}
+	return 0
+}
+
+func (x *HistogramSum) GetCounter() bool {
+	if x != nil {
+		return x.Counter
+	}
+	return false
+}
+
+func (x *HistogramSum) GetCounterReset() bool {
+	if x != nil {
+		return x.CounterReset
+	}
+	return false
+}
+
+func (x *HistogramSum) GetReconciled() bool {
+	if x != nil {
+		return x.Reconciled
 	}
 	return false
 }
@@ -1292,7 +1355,7 @@ var File_internal_nodeproto_evaluate_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
-	"!internal/nodeproto/evaluate.proto\x12\x0fquorate.node.v1\"\xda\x01\n" +
+	"!internal/nodeproto/evaluate.proto\x12\x0fquorate.node.v1\"\xf0\x01\n" +
 	"\x0fEvaluateRequest\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12=\n" +
 	"\vevaluations\x18\x02 \x03(\v2\x1b.quorate.node.v1.EvaluationR\vevaluations\x12\x1d\n" +
@@ -1302,11 +1365,12 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"histograms\x18\x05 \x01(\bR\n" +
 	"histograms\x12\x16\n" +
-	"\x06packed\x18\x06 \x01(\bR\x06packed\"K\n" +
+	"\x06packed\x18\x06 \x01(\bR\x06packed\x12\x14\n" +
+	"\x05notes\x18\a \x01(\bR\x05notes\"K\n" +
 	"\n" +
 	"Evaluation\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\x04R\x04view\x12)\n" +
-	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\xb1\x04\n" +
+	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\xd1\x04\n" +
 	"\x04Plan\x124\n" +
 	"\bmatchers\x18\x01 \x03(\v2\x18.quorate.node.v1.MatcherR\bmatchers\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x12R\x05start\x12\x10\n" +
@@ -1328,7 +1392,10 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\tparameter\x18\x0f \x01(\x01R\tparameter\x12\x16\n" +
 	"\x06slices\x18\x10 \x03(\x12R\x06slices\x12\x12\n" +
 	"\x04long\x18\x11 \x01(\bR\x04long\x12\x12\n" +
-	"\x04keys\x18\x12 \x03(\tR\x04keys\"\xa4\x01\n" +
+	"\x04keys\x18\x12 \x03(\tR\x04keys\x12\x1e\n" +
+	"\n" +
+	"bucketless\x18\x13 \x01(\bR\n" +
+	"bucketless\"\xa4\x01\n" +
 	"\aMatcher\x121\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x1d.quorate.node.v1.Matcher.TypeR\x04type\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x14\n" +
@@ -1364,7 +1431,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\fDROP_BUCKETS\x10\f\x12\x16\n" +
 	"\x12COUNT_OF_HISTOGRAM\x10\r\x12\x14\n" +
 	"\x10SUM_OF_HISTOGRAM\x10\x0e\x12\x18\n" +
-	"\x14AVERAGE_OF_HISTOGRAM\x10\x0f\"\xdd\x02\n" +
+	"\x14AVERAGE_OF_HISTOGRAM\x10\x0f\"\xf3\x02\n" +
 	"\x10EvaluateResponse\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.quorate.node.v1.RowR\x04rows\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x1b\n" +
@@ -1379,7 +1446,8 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\vpacked_rows\x18\n" +
 	" \x01(\fR\n" +
 	"packedRows\x12\x16\n" +
-	"\x06reason\x18\v \x01(\tR\x06reason\"\xbc\x01\n" +
+	"\x06reason\x18\v \x01(\tR\x06reason\x12\x14\n" +
+	"\x05notes\x18\f \x01(\rR\x05notes\"\xbc\x01\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06labels\x18\x01 \x03(\tR\x06labels\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\x01R\x06values\x12\x18\n" +
@@ -1388,12 +1456,18 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"histograms\x18\x05 \x03(\v2\x1d.quorate.node.v1.HistogramSumR\n" +
 	"histograms\x12\x14\n" +
-	"\x05first\x18\x06 \x01(\rR\x05first\"\\\n" +
+	"\x05first\x18\x06 \x01(\rR\x05first\"\xd1\x01\n" +
 	"\fHistogramSum\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\rR\x04step\x12\x10\n" +
 	"\x03sum\x18\x02 \x01(\fR\x03sum\x12\x14\n" +
 	"\x05carry\x18\x03 \x01(\fR\x05carry\x12\x10\n" +
-	"\x03odd\x18\x04 \x01(\bR\x03odd\"\x97\x01\n" +
+	"\x03odd\x18\x04 \x01(\bR\x03odd\x12\x14\n" +
+	"\x05terms\x18\x05 \x01(\rR\x05terms\x12\x18\n" +
+	"\acounter\x18\x06 \x01(\bR\acounter\x12#\n" +
+	"\rcounter_reset\x18\a \x01(\bR\fcounterReset\x12\x1e\n" +
+	"\n" +
+	"reconciled\x18\b \x01(\bR\n" +
+	"reconciled\"\x97\x01\n" +
 	"\vListRequest\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\x04R\x04view\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x124\n" +

@@ -17,10 +17,15 @@ import (
 // The summary of native histograms is a table with the first and the last sample of each stretch:
 // a time in which the scale stays and no count falls. The first has an unknown hint. The last, if it
 // is another sample, has "no reset", and counts those between them as skipped.
+//
+// With start timestamps, a stretch also ends where the start changes. Deltas then form stretches too,
+// which have the sum of all other samples between the first and the last.
 
 const (
 	// histogramsHead is the first byte of such a summary. No Day has these flags.
 	histogramsHead = flagsEnd
+	// withStarts is added to it if the summary has start timestamps.
+	withStarts = 1
 	// maxEnds is the most rows of a summary.
 	maxEnds = 32
 	// samplesPerEnd keeps a summary below about a tenth of its samples' size.
@@ -28,7 +33,7 @@ const (
 )
 
 // IsOfHistograms reports whether an encoded summary is one of native histograms.
-func IsOfHistograms(row []byte) bool { return len(row) > 0 && row[0] == histogramsHead }
+func IsOfHistograms(row []byte) bool { return len(row) > 0 && row[0]&^withStarts == histogramsHead }
 
 // AnyPacked reports whether one of the chunks has packed or delta histograms. Only such a series can have their summary.
 func AnyPacked(chunks []chunk.Chunk) bool {
@@ -55,6 +60,10 @@ func IsWorthStoring(ends *histograms.Table) bool {
 
 // HistogramMaker computes summaries of histograms. It keeps its scratch space. The zero value is ready to use.
 type HistogramMaker struct {
+	// Starts lets summaries have start timestamps and deltas.
+	Starts bool
+
+	deltas           histograms.Adder
 	decoder          chunk.TableDecoder
 	floats           chunk.ColumnDecoder
 	values           []float64
@@ -63,7 +72,7 @@ type HistogramMaker struct {
 }
 
 // Of summarizes the chunks of a series. The result is valid until the next call. It is nil if the series
-// has no packed chunk, too many stretches, a gauge, or a float that is no stale marker.
+// has no packed chunk, too many stretches, a gauge that is no delta, or a float that is no stale marker.
 func (m *HistogramMaker) Of(chunks []chunk.Chunk) (*histograms.Table, error) {
 	return m.OfDecoded(chunks, nil)
 }
@@ -73,11 +82,13 @@ func (m *HistogramMaker) OfDecoded(chunks []chunk.Chunk, decoded *chunk.Columns)
 	if !AnyPacked(chunks) || len(chunks) > math.MaxUint32/chunk.MaxRows {
 		return nil, nil
 	}
+	m.deltas.Flush(&m.ends) // a series without a summary may have left some
 	m.ends.Reset()
 	m.rows.Reset()
-	m.later = 0
+	m.later, m.ends.UnknownStarts = 0, !m.Starts
 	rows := &m.rows
 	if isWholeIn(chunks, decoded) {
+		decoded.Histograms.SetStarts(decoded.HistogramStarts)
 		if rows, chunks = &decoded.Histograms, nil; !areMarkers(decoded.Values) || !m.addRows(rows, 0, false) {
 			return nil, nil
 		}
@@ -130,10 +141,12 @@ func (m *HistogramMaker) add(c *chunk.Chunk) (plain bool, err error) {
 // addRows is add for the rows from one on.
 func (m *HistogramMaker) addRows(t *histograms.Table, from int, unpacked bool) (plain bool) {
 	for i := from; i < len(t.Rows); i++ {
-		switch hint := t.Rows[i].Hint; {
-		case hint == histogram.GaugeType || len(m.ends.Rows) > maxEnds || unpacked && !t.LayoutOf(i).IsValid():
+		switch gauge := t.Rows[i].Hint == histogram.GaugeType; {
+		case gauge && (!m.Starts || !t.IsDelta(i)) || len(m.ends.Rows) > maxEnds || unpacked && !t.LayoutOf(i).IsValid():
 			return false
-		case i > 0 && (hint == histogram.NotCounterReset || t.Continues(i)):
+		case i > 0 && t.IsSameCounter(i, m.Starts):
+			m.later++
+		case i > 0 && t.IsNextDelta(i) && (m.later == 0 || m.deltas.Add(t, i-1)):
 			m.later++
 		default:
 			m.endStretch(t, i-1)
@@ -144,23 +157,34 @@ func (m *HistogramMaker) addRows(t *histograms.Table, from int, unpacked bool) (
 }
 
 func (m *HistogramMaker) endStretch(t *histograms.Table, row int) {
-	if m.later > 0 {
+	if m.deltas.Flush(&m.ends); m.later > 0 {
 		m.keep(t, row, histograms.Row{Hint: histogram.NotCounterReset, Skipped: m.later - 1})
 	}
 	m.later = 0
 }
 
+// keep adds a sample to the summary. as describes it, unless it is a delta.
 func (m *HistogramMaker) keep(t *histograms.Table, row int, as histograms.Row) {
+	if t.IsDelta(row) {
+		as = histograms.Row{Hint: histogram.GaugeType}
+	}
+	if m.Starts {
+		as.Start = t.Rows[row].Start
+	}
 	copy(m.ends.Grow(t.Times[row:row+1], t.LayoutOf(row), as), t.Numbers(row))
 }
 
 // AppendHistograms appends a summary of histograms for a block that begins at a time.
 func (e *Encoder) AppendHistograms(dst []byte, ends *histograms.Table, start int64) []byte {
-	dst = append(dst, histogramsHead)
-	before := new(histograms.Layout)
+	dst = append(dst, histogramsHead|byte(one(!ends.UnknownStarts)))
+	before, started := new(histograms.Layout), int64(0)
 	for i, row := range ends.Rows {
 		later := uint64(row.Skipped) + uint64(one(row.Hint == histogram.NotCounterReset))
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(ends.Times[i]-start)), later)
+		if !ends.UnknownStarts {
+			dst = binary.AppendVarint(append(dst, byte(one(row.Hint == histogram.GaugeType))), row.Start-started)
+			started = row.Start
+		}
 		dst = ends.LayoutOf(i).Append(dst, before)
 		for some := range slices.Chunk(ends.Numbers(i), chunk.MaxRows) {
 			e.column = e.columns.AppendColumn(e.column[:0], some)
@@ -176,15 +200,21 @@ func (r *Decoder) Histograms(row []byte, start int64) (*histograms.Table, error)
 	var layout histograms.Layout
 	c, t := cursor.Cursor{B: row}, &r.ends
 	t.Reset()
-	for head := c.U8(); len(c.B) > 0 || len(t.Rows) == 0; {
+	t.UnknownStarts = c.U8()&withStarts == 0
+	for started, delta := int64(0), uint8(0); len(c.B) > 0 || len(t.Rows) == 0; {
 		time, later, n := start+int64(c.Uvarint()), c.Uvarint(), len(t.Rows)
+		if !t.UnknownStarts {
+			delta, started = c.U8(), started+c.Varint()
+		}
 		layout.Read(&c)
-		if c.Bad || head != histogramsHead || n == maxEnds || later > math.MaxUint32 || n == 0 && later > 0 ||
+		if c.Bad || !IsOfHistograms(row) || delta > 1 || n == maxEnds || later > math.MaxUint32 || n == 0 && later > 0 ||
 			n > 0 && (time <= start || later > uint64(time-start)) {
 			return nil, fmt.Errorf("%w: summary of histograms", chunk.ErrDamaged)
 		}
-		var end histograms.Row
-		if start = time; later > 0 {
+		end := histograms.Row{Start: started}
+		if start = time; delta == 1 {
+			end.Hint, end.Skipped = histogram.GaugeType, uint32(later)
+		} else if later > 0 {
 			end.Hint, end.Skipped = histogram.NotCounterReset, uint32(later-1)
 		}
 		for some := range slices.Chunk(t.Grow([]int64{time}, &layout, end), chunk.MaxRows) {

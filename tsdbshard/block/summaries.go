@@ -18,7 +18,7 @@ import (
 // summariesTarget is the size at which a page of summaries is closed, before compression.
 const summariesTarget = 16 << 10
 
-// startSummariesFormat is the first format whose summaries of floats have summary.Starts.
+// startSummariesFormat is the first format whose summaries describe start timestamps.
 const startSummariesFormat quorate.Format = 12
 
 // summariesWriter writes the summaries of series.
@@ -38,6 +38,7 @@ func newSummariesWriter(f *fileWriter, start int64, format quorate.Format) *summ
 
 func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {
 	if summary.AnyPacked(chunks) {
+		w.histograms.Starts = w.format >= startSummariesFormat
 		ends, err := w.histograms.OfDecoded(chunks, decoded)
 		if ends != nil && summary.IsWorthStoring(ends) {
 			w.row = w.encoder.AppendHistograms(w.row[:0], ends, w.start)
@@ -200,6 +201,7 @@ func (v *summariesVerifier) seriesOfHistograms(number uint32, chunks []chunk.Chu
 	if stored == nil {
 		return err
 	}
+	v.histograms.Starts = !stored.UnknownStarts
 	ends, err := v.histograms.OfDecoded(chunks, decoded)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)

@@ -94,6 +94,7 @@ func (d *TableDecoder) appendRows(to *histograms.Table, from, end int) {
 		r := &d.runs[i]
 		if first, last := max(r.first, from), min(r.end, end); first < last {
 			rows := to.Grow(d.times[first:last], &r.Layout, firstRow(r.hint, first > r.first))
+			to.SetStarts(d.starts[first:last])
 			gather(rows, d.numbers[first:], d.columns.placesOf(&r.Layout), len(d.times))
 		}
 	}

@@ -74,6 +74,7 @@ func requireTableOfIterator(t testing.TB, d *chunk.TableDecoder, c *chunk.Chunk,
 	for vt := it.Seek(mint); vt != chunkenc.ValNone; vt = it.Next() {
 		if it.AtT() <= maxt {
 			want.Append(it.AtFloatHistogram(nil))
+			want.SetStarts([]int64{it.AtST()})
 		}
 	}
 	err, errOfTotals := d.AppendRange(&got, c, mint, maxt, true), d.AppendRange(&totals, c, mint, maxt, false)

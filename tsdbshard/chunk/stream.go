@@ -80,6 +80,7 @@ func (d *TableDecoder) appendStream(to *histograms.Table, c *Chunk, mint, maxt i
 	}
 	if from, end := d.rowsIn(mint, maxt); from < end {
 		copy(to.Grow(d.times[from:end], &l, firstRow(hint, from > 0)), d.numbers[from*width:])
+		to.SetStarts(d.starts[from:end])
 	}
 	return true
 }

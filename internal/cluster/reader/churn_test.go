@@ -29,9 +29,8 @@ func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 		rounds, queries = 40, 50
 	}
 	with := newStrictEngine(t, causes{
-		"native_histograms": `latency`,
-		"modifier":          `@`,
-		"function":          `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,
+		"modifier": `@`,
+		"function": `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,
 	})
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	seen := agreement{uncounted: true}
@@ -149,7 +148,7 @@ func (h churn) query() query {
 	case kind == 0 && q.start == q.end:
 		q.text = g.oneOf(0, own+"[WINDOW]SHIFT", "SELECTOR[1h]", `{ns!="",MATCHER}[WINDOW]`)
 	case kind <= 2:
-		q.text = g.oneOf(0, own, "count_over_time("+own+"[WINDOW])", "RANGE(SELECTOR[70m])", `count by (LABELS) ({__name__=~".+",__name__!="latency",MATCHER})`)
+		q.text = g.oneOf(0, own, "count_over_time("+own+"[WINDOW])", "RANGE(SELECTOR[70m])", `count by (LABELS) ({__name__=~".+",MATCHER})`)
 	default:
 		q.text = g.vector(rng.IntN(3))
 	}

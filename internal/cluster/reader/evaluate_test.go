@@ -74,7 +74,7 @@ func counterOf(t *testing.T, registry *prometheus.Registry, name, label string) 
 	return 0
 }
 
-func engineOf(t *testing.T, registry *prometheus.Registry, withoutKernels bool) upstream.QueryEngine {
+func engineOf(t testing.TB, registry *prometheus.Registry, withoutKernels bool) upstream.QueryEngine {
 	t.Helper()
 	api, err := promql.New(promql.Config{Queryable: new(suiteStore), Tenants: noTenants{}, Engine: promql.EngineConfig{WithoutKernels: withoutKernels, ExperimentalFunctions: true}, Registerer: registry})
 	if err != nil {
@@ -312,6 +312,12 @@ func TestNativeHistogramsGoOnlyToNodesThatReadThem(t *testing.T) {
 		if result := ask(l, false); result != nil {
 			t.Errorf("a node that reads no histograms is sent %+v", result)
 		}
+		for _, plan.Aggregation = range []kernel.Aggregation{kernel.Average, kernel.Max} {
+			if result := ask(l, true); result != nil {
+				t.Errorf("a node that knows neither averages nor notes is sent %+v", result)
+			}
+		}
+		plan.Aggregation = kernel.Sum
 	}
 	if found == 0 {
 		t.Error("no shard has histograms")
@@ -329,7 +335,7 @@ func (p histogramReader) Stream(ctx context.Context, to quorate.NodeID, method s
 	if err := proto.Unmarshal(b, &m); err != nil {
 		return nil, err
 	}
-	m.Histograms, m.Packed = p.reads, false
+	m.Histograms, m.Packed, m.Notes = p.reads, false, false
 	b, err := proto.Marshal(&m)
 	if err != nil {
 		return nil, err

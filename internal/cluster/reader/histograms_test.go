@@ -31,7 +31,7 @@ import (
 // memory, delta blocks, sealed files of the oldest and the newest format, and cold days.
 func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	t.Parallel()
-	rounds, queries := 2, 40
+	rounds, queries := 2, 80
 	if os.Getenv("QUORATE_SOAK") == "1" {
 		rounds, queries = 50, 200
 	}
@@ -52,7 +52,7 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	}
 	taken := counterOf(t, with.registry, "quorate_query_evaluations_total", "kernels")
 	t.Logf("%v; %d all by kernels", &seen, taken)
-	if seen.values < 10*seen.queries || taken < seen.queries/2 {
+	if seen.values < 10*seen.queries || taken < seen.queries*19/20 {
 		t.Error("hardly anything was compared")
 	}
 }
@@ -116,16 +116,16 @@ type histogramHistory struct {
 	late []*wire.WriteRequest
 }
 
-var histogramMetrics = []string{"usual", "custom", "rescaled", "any"}
+var histogramMetrics = []string{"usual", "custom", "rescaled", "gauge", "any"}
 
 func (h *histogramHistory) writeAll(t *testing.T) {
 	h.start -= hour
 	h.planShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + hour}, wire.ShardHashVersion, 2)
-	for s := range 16 {
+	for s := range 4 * len(histogramMetrics) {
 		name, kind := histogramMetrics[s/4], testhistograms.Any(h.rng)
 		kind.Huge = false // Prometheus then rounds, and finds false resets where its chunks begin
 		if name != "any" {
-			kind.Gauge, kind.Odd, kind.Custom, kind.Rescales = false, false, name == "custom", name == "rescaled"
+			kind.Gauge, kind.Odd, kind.Custom, kind.Rescales = name == "gauge", false, name == "custom", name == "rescaled"
 		}
 		if !kind.Odd && s%4 == 3 { // from 128 observations on, a bucket is above 2^53 and still exact
 			kind.Shift, kind.Observations = 46, 60
@@ -148,9 +148,9 @@ func requestOfSamples(ls labels.Labels, samples []chunk.Sample) *wire.WriteReque
 	for _, s := range samples {
 		switch {
 		case s.H != nil:
-			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: s.T, Encoded: wire.AppendHistogram(nil, s.H)})
+			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: s.T, StartTimestamp: s.ST, Encoded: wire.AppendHistogram(nil, s.H)})
 		case s.FH != nil:
-			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: s.T, Encoded: wire.AppendFloatHistogram(nil, s.FH)})
+			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: s.T, StartTimestamp: s.ST, Encoded: wire.AppendFloatHistogram(nil, s.FH)})
 		default:
 			in.Timestamps, in.Values = append(in.Timestamps, s.T), append(in.Values, s.V)
 		}
@@ -212,8 +212,8 @@ func (h *histogramHistory) cool(t *testing.T) {
 	})
 }
 
-// histogramCauses matches odd histograms, other functions than rate and increase, products and plain selectors.
-const histogramCauses = `any|delta|irate|resets|_over_time|\* 2|^[^[]*$`
+// histogramCauses matches sums of raw counters without their buckets. At a reset, Prometheus may warn.
+const histogramCauses = `(histogram_(count|sum|avg)|absent|timestamp)\(((sum|avg)_over_time|sum[^[]*(_over_time|$))`
 
 func (h *histogramHistory) histogramQuery() query {
 	rng := h.rng
@@ -224,18 +224,20 @@ func (h *histogramHistory) histogramQuery() query {
 	name := pick(rng, histogramMetrics...)
 	selector := name + pick(rng, "", `{job="1"}`, fmt.Sprintf(`{inst="%d"}`, rng.IntN(4)))
 	function := pick(rng, "rate", "increase")
-	if rng.IntN(8) == 0 {
-		function = pick(rng, "delta", "irate", "resets", "last_over_time", "count_over_time")
+	if rng.IntN(2) == 0 {
+		function = pick(rng, "delta", "irate", "idelta", "resets", "changes", "first_over_time", "last_over_time", "count_over_time", "sum_over_time", "avg_over_time", "max_over_time")
 	}
 	forms := []string{"$", "$", "histogram_count($)", "histogram_sum($) > 0.1", "max(histogram_avg($))", "histogram_count($ * 2)", "sum by (job) (histogram_count($))"}
+	forms = append(forms, "count($)", "absent($)", "timestamp($)", "$ / 0", "3 * $ / 7", "$ > 0", "1 / $", "min($)", "topk(9, $)", "$ * on (inst) group by (inst) (usual)")
 	if name != "any" { // Prometheus' sum of odd histograms depends on their order
-		forms = append(forms, "sum($)", "sum by (job) ($)", "histogram_count(sum($))", "histogram_sum(sum by (job) ($))", "histogram_fraction(0, 0.05, sum($))")
+		forms = append(forms, "sum($)", "sum by (job) ($)", "histogram_count(sum($))", "histogram_sum(sum by (job) ($))", "histogram_fraction(0, 0.05, sum($))",
+			"avg($)", "avg by (job) (-$)", "avg($ * time())", "sum($ or vector(1))", "$ + $", "histogram_sum($) != 0", "last_over_time(($)[9m:2m])")
 	}
 	if function == "rate" {
 		forms = append(forms, "histogram_quantile(0.9, $)")
 	}
 	call := fmt.Sprintf("%s(%s[%s]%s)", function, selector, pick(rng, "40s", "5m", "20m", "1h", "130m", "4h"), pick(rng, "", "", " offset 7m"))
-	if rng.IntN(20) == 0 {
+	if rng.IntN(4) == 0 {
 		call = selector
 	}
 	q.text = strings.ReplaceAll(pick(rng, forms...), "$", call)

@@ -125,6 +125,8 @@ var grammar = map[string][]string{
 	"NATIVE": {
 		"rate(latency{MATCHER}[5m])", "sum GROUPING (rate(latency[WINDOW]))", "rate(latency[5m]) + increase(latency[2m])", "rate(latency[5m]) and ready == 1",
 		"sum by (node) (rate(latency[5m]) * on (ns, pod) group_left (node) topk by (pod) (1, info))", "sum(rate(latency[5m])) / SCALAR", "latency or ready",
+		"avg GROUPING (irate(latency[5m]) or ready)", `max GROUPING ({__name__=~"latency|ready"})`, "(latency OPERATOR SCALAR)", "(rate(latency[5m]) OPERATOR rate(latency[WINDOW]))",
+		"RANGE(latency[WINDOW:1m])", "quantile GROUPING (0.5, latency or ready)", `label_replace(latency, "node", "a", "", "")`,
 	},
 	"RARE": {
 		"histogram_count(NATIVE)", "round(histogram_quantile(0.9, NATIVE), UNIT)", "count GROUPING (NATIVE)", "vector(SCALAR)", "DATE()", "histogram_quantile(0.5, VECTOR)",

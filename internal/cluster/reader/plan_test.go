@@ -25,9 +25,8 @@ func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 		rounds, queries = 20, 5000
 	}
 	with := newStrictEngine(t, causes{
-		"native_histograms": `latency`,
-		"modifier":          `@`,
-		"function":          `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,
+		"modifier": `@`,
+		"function": `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,
 	})
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	seen := agreement{uncounted: true}

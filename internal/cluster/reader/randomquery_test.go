@@ -7,7 +7,7 @@ import (
 
 // randomCauses are those of the expressions of this file.
 var randomCauses = causes{
-	"native_histograms": `latency|mixed|(^|\W)\{job`,
+	"native_histograms": `(absent|timestamp).*(sum|avg|-).*latency|mixed|(^|\W)\{job`,
 	"type_and_unit":     `typed_total|(^|\W)\{job`,
 	"parameter":         `quantile_over_time\(1\.5`,
 	"modifier":          `(predict_linear|timestamp).*@|@.*:|:.*@`, // or with a subquery

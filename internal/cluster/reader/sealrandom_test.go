@@ -75,7 +75,7 @@ func (d *sealDays) deltas(name string) (all []chunk.Sample) {
 			s.V -= 3
 		case slices.Contains(deltaHistograms, name):
 			s.H = kind.Delta(rng)
-			s.H.CounterResetHint = hint
+			s.H.CounterResetHint, s.H.Sum = hint, math.Round(s.H.Sum*0x1p20)/0x1p20 // long windows add these in parts
 		}
 		all = append(all, s)
 	}

@@ -21,7 +21,7 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 		Start: p.Start, End: p.End, Step: p.Step, Window: p.Window, Offset: p.Offset, Oldest: p.Oldest,
 		Function: nodeproto.Function(p.Function), Aggregation: nodeproto.Aggregation(p.Aggregation),
 		Grouping: p.Grouping, Without: p.Without, Matchers: matcherMessages(p.Matchers),
-		Top: uint32(p.Top), Bottom: p.Bottom, Parameter: p.Parameter, Long: p.Long, Keys: p.Keys,
+		Top: uint32(p.Top), Bottom: p.Bottom, Parameter: p.Parameter, Long: p.Long, Keys: p.Keys, Bucketless: p.Bucketless,
 	}
 	if p.StartTimestamps {
 		m.Function |= withStarts
@@ -43,12 +43,13 @@ func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
 	p := &kernel.Plan{
 		Start: m.GetStart(), End: m.GetEnd(), Step: m.GetStep(), Window: m.GetWindow(), Offset: m.GetOffset(), Oldest: m.GetOldest(),
 		Function: kernel.Function(m.GetFunction() &^ withStarts), Aggregation: kernel.Aggregation(m.GetAggregation()),
-		Grouping: m.GetGrouping(), Without: m.GetWithout(), Top: int(m.GetTop()), Bottom: m.GetBottom(),
+		Grouping: m.GetGrouping(), Without: m.GetWithout(), Top: int(m.GetTop()), Bottom: m.GetBottom(), Bucketless: m.GetBucketless(),
 		Parameter: m.GetParameter(), Long: m.GetLong(), Keys: m.GetKeys(), StartTimestamps: m.GetFunction()&withStarts != 0,
 	}
 	known := nodeproto.Function_name[int32(m.GetFunction())] != "" && nodeproto.Aggregation_name[int32(m.GetAggregation())] != ""
 	for _, o := range m.GetOperations() {
 		known = known && nodeproto.Operation_Operator_name[int32(o.GetOperator())] != ""
+		p.Bucketless = p.Bucketless || o.GetOperator() == nodeproto.Operation_DROP_BUCKETS
 		p.Operations = append(p.Operations, kernel.Operation{
 			Operator: kernel.Operator(o.GetOperator()), Constant: o.GetConstant(), ConstantFirst: o.GetConstantFirst(), Bool: o.GetBool(),
 		})

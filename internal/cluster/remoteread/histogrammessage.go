@@ -23,8 +23,10 @@ func histogramMessages(all []kernel.HistogramSum) (messages []*nodeproto.Histogr
 		if h.Sum == nil && !h.Odd {
 			continue
 		}
-		m := &nodeproto.HistogramSum{Step: uint32(step), Sum: encode(h.Sum), Carry: encode(h.Carry), Odd: h.Odd}
-		messages = append(messages, m)
+		messages = append(messages, &nodeproto.HistogramSum{
+			Step: uint32(step), Sum: encode(h.Sum), Carry: encode(h.Carry), Terms: h.Terms, Counter: h.Counter, CounterReset: h.Reset,
+			Odd: h.Odd || h.Reconciled, Reconciled: h.Reconciled && !h.Odd,
+		})
 	}
 	return messages
 }
@@ -40,7 +42,8 @@ func readHistograms(messages []*nodeproto.HistogramSum, steps int) ([]kernel.His
 			return nil, fmt.Errorf("%w: a histogram at step %d of %d", router.ErrMessage, m.GetStep(), steps)
 		}
 		s := &all[m.GetStep()]
-		s.Odd = m.GetOdd()
+		s.Terms, s.Counter, s.Reset = m.GetTerms(), m.GetCounter(), m.GetCounterReset()
+		s.Odd, s.Reconciled = m.GetOdd() && !m.GetReconciled(), m.GetReconciled()
 		for of, b := range map[**histogram.FloatHistogram][]byte{&s.Sum: m.GetSum(), &s.Carry: m.GetCarry()} {
 			if len(b) == 0 {
 				continue
@@ -53,4 +56,10 @@ func readHistograms(messages []*nodeproto.HistogramSum, steps int) ([]kernel.His
 		}
 	}
 	return all, nil
+}
+
+// wouldMisread reports whether the sender of a request is too old for the histograms or notes of a result.
+func wouldMisread(m *nodeproto.EvaluateRequest, plan *kernel.Plan, r *kernel.Result) bool {
+	known := m.GetHistograms() && plan.IsRate() && plan.Aggregation != kernel.Average
+	return !m.GetNotes() && (r.Notes != 0 || !known && r.HasHistograms())
 }

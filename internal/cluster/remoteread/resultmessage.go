@@ -93,7 +93,7 @@ func (s *resultSender) result(plan *kernel.Plan, r *kernel.Result) error {
 		}
 		s.message.States, s.bytes = append(s.message.States, states), s.bytes+len(states)
 	}
-	s.message.End, s.message.WithStates, s.message.Variant = true, true, uint64(r.Variant)
+	s.message.End, s.message.WithStates, s.message.Variant, s.message.Notes = true, true, uint64(r.Variant), uint32(r.Notes)
 	s.message.SamplesCounted, s.message.SamplesRead, s.message.Windows = r.Samples.Counted, r.Samples.Read, r.Samples.Windows
 	return s.flush()
 }
@@ -139,7 +139,7 @@ func readResult(plan *kernel.Plan, room kernel.Room, recv func() ([]byte, error)
 			return nil, kernel.OtherNode
 		case m.GetEnd():
 			result.Samples = kernel.Samples{Counted: m.GetSamplesCounted(), Read: m.GetSamplesRead(), Windows: m.GetWindows()}
-			result.Variant = kernel.Variant(m.GetVariant())
+			result.Variant, result.Notes = kernel.Variant(m.GetVariant()), kernel.Notes(m.GetNotes())
 			return result, settle(result.Bytes())
 		}
 	}

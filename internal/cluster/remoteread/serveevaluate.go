@@ -134,7 +134,7 @@ func (s *Server) evaluateServed(ctx context.Context, from quorate.NodeID, m *nod
 	switch {
 	case err != nil:
 		return nil, err
-	case !m.GetHistograms() && result.HasHistograms():
+	case wouldMisread(m, plan, result):
 		return nil, kernel.NativeHistograms
 	case !m.GetPacked() && len(result.Rows)*plan.Steps() > room.MaxValues: // it gets all steps of each row
 		return nil, kernel.TooManyValues

@@ -2,8 +2,6 @@ package kernel
 
 import (
 	"math"
-
-	"github.com/prometheus/prometheus/model/histogram"
 )
 
 // Aggregator aggregates rows above the leaves, with the leaves' own loops. It keeps its scratch space
@@ -44,18 +42,6 @@ func (a *Aggregator) End(valuesAt func(step int) []float64) {
 			*v = 1
 		}
 	}
-}
-
-// SumOf returns the sum of some native histograms, or nil if Prometheus may annotate it.
-func SumOf(all []*histogram.FloatHistogram) *histogram.FloatHistogram {
-	p := Partial{Histograms: make([]HistogramSum, 1)}
-	for _, h := range all {
-		p.Histograms[0].add(HistogramSum{Sum: h, Odd: h.CounterResetHint == histogram.CounterReset})
-	}
-	if sums, err := p.finishHistograms(Sum); err == nil {
-		return sums[0]
-	}
-	return nil
 }
 
 // Quantiles finds the quantiles of many lists. It keeps its scratch space.

@@ -103,7 +103,7 @@ func (b *boundedQuantile) boundAt(rank int, none float64, bound func(*BoundedChu
 }
 
 // scanQuantile calls visit with the quantile of each series, for a plan with one step.
-func (s *joinedScanner) scanQuantile(plan *Plan, series []uint32, visit func(series uint32, value float64, samples int)) error {
+func (s *joinedScanner) scanQuantile(plan *Plan, series []uint32, visit func(series uint32, value float64, samples int), histograms func(uint32, *Columns)) error {
 	mint, maxt := plan.Range()
 	c, b := &s.columns, &s.quantile
 	for _, n := range series {
@@ -113,6 +113,14 @@ func (s *joinedScanner) scanQuantile(plan *Plan, series []uint32, visit func(ser
 			if err := cmp.Or(s.appendBounded(part, Slice{mint - 1, maxt}), s.reserve()); err != nil {
 				return err
 			}
+		}
+		if c.Histograms != nil && (len(c.Values) > 0 || len(b.chunks) > 0) {
+			return errHistograms
+		}
+		if c.Histograms != nil { // they have no quantile, but count as samples
+			c.Times = append(c.Times[:0], s.table.Times...)
+			histograms(n, c)
+			continue
 		}
 		b.values = append(b.values[:0], c.Values[c.UpTo(mint-1):c.UpTo(maxt)]...)
 		value, samples, err := b.of(plan.Parameter)

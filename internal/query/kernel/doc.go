@@ -16,6 +16,8 @@
 //
 // With Plan.StartTimestamps, a new start is a reset too (starts.go).
 //
+// Native histograms come as a table instead of a column, and pass the same stages; see histogram.go.
+//
 // What an evaluation derives from labels is cached in the storage's memo, series by series.
 //
 // Every value equals that of Prometheus' engine to the bit, because each formula has

@@ -37,8 +37,8 @@ type Namer interface {
 type newestScanner interface {
 	Scanner
 	// ScanNewest calls visit with the newest sample of each series within Plan.Range.
-	// It may leave out series without one.
-	ScanNewest(series []uint32, visit func(series uint32, value float64)) error
+	// It may leave out series without one. For native histograms, it calls the other function as Scan would.
+	ScanNewest(series []uint32, visit func(series uint32, value float64), histograms func(series uint32, c *Columns)) error
 }
 
 // Seeker is a Scanner that can find the states of a series without decoding all samples.
@@ -107,6 +107,7 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 		return nil, err
 	}
 	e.caches.save()
+	all.rows = slices.DeleteFunc(all.rows, func(r Row) bool { return r.Steps() == 0 }) // histograms may have given no value
 	if cap(all.rows) > 2*len(all.rows) {
 		all.rows = slices.Clone(all.rows)
 	}
@@ -117,6 +118,9 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	result.Filled = make([]bool, e.Plan.Steps())
 	for _, r := range e.readers {
 		result.Variant.add(r.variants.found)
+		if h := r.evaluator.histograms; h != nil {
+			result.addNotes(0, h.notes)
+		}
 		for i, filled := range r.evaluator.filled {
 			result.Filled[i] = result.Filled[i] || filled
 		}

@@ -87,7 +87,7 @@ type Evaluator struct {
 
 	filled []bool // see Result.Filled
 
-	histograms *histogramRates // nil until there are some
+	histograms *histogramEvaluator // nil until there are some
 	selector   selector
 	regression regression
 	row        []float64

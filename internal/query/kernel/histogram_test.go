@@ -46,7 +46,7 @@ func addedUp(t *testing.T, p pods, plan Plan) map[string]*histogram.FloatHistogr
 	require.NoError(t, err)
 	sums := make(map[string]*histogram.FloatHistogram)
 	for _, row := range result.Rows {
-		all, err := row.finishHistograms(plan.Aggregation)
+		all, _, err := row.finishHistograms(plan.Aggregation, nil)
 		require.NoError(t, err)
 		for i, h := range all {
 			if h == nil {
@@ -113,7 +113,7 @@ func TestTheSamplesOfARareWindowAreReserved(t *testing.T) {
 	}{{100, 10, nil}, {10_000, 0, full}, {100, 1000, full}} {
 		table := new(histograms.Table)
 		for i := range c.rows {
-			table.Append(int64(i), &histogram.FloatHistogram{Schema: int32(i % 2)})
+			table.Append(int64(i), &histogram.FloatHistogram{ZeroThreshold: float64(i % 2)})
 			table.Rows[i].Skipped = c.skipped
 		}
 		p := pods{{Columns: Columns{Times: table.Times, Histograms: table}}}

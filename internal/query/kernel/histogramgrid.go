@@ -9,13 +9,13 @@ import (
 	"github.com/quorate/quorate/internal/histograms"
 )
 
-// Most series have one scale and neighbouring buckets. A group adds their rates in a grid: one array for
+// Most series have one scale and neighbouring buckets. A group adds their values in a grid: one array for
 // all its steps, which is read in order and used again. Other series are added to a HistogramSum for each
 // step, and so is the grid in the end.
 
 const (
-	// A line of a grid has the totals, the number of series, and then the buckets.
-	gridSeries, gridBuckets = histograms.Totals, histograms.Totals + 1
+	// A line of a grid has the totals, the number of series and of those that are no gauges, and then the buckets.
+	gridSeries, gridCounters, gridBuckets = histograms.Totals, histograms.Totals + 1, histograms.Totals + 2
 	// mostGridBytes limits the grids of a block, and those of a result. They waste memory on small groups.
 	mostGridBytes = 32 << 20
 )
@@ -41,7 +41,7 @@ func (f *frame) include(indexes *[2]Span) {
 func (f *frame) around(other *frame) (_ frame, ok bool) {
 	all := *f
 	all.include(&other.indexes)
-	return all, f.Equal(other.Scale) && all.width() <= min(f.width()+other.width()+denseGap, mostDense)
+	return all, f.Equal(other.Scale) && all.width() <= min(f.width()+other.width()+denseGap, histograms.MaxDense)
 }
 
 // sides returns the buckets in a line.
@@ -210,7 +210,10 @@ func (g *groups) addGrid(to *Row, from *grid) error {
 		if sums[gridSeries] == 0 {
 			continue
 		}
-		more := HistogramSum{Sum: new(framedHistogram).set(&from.frame, slices.Clone(sums))}
+		more := HistogramSum{Sum: new(framedHistogram).set(&from.frame, slices.Clone(sums)), Terms: uint32(sums[gridSeries]), Counter: sums[gridCounters] > 0}
+		if sums[gridCounters] == sums[gridSeries] {
+			more.Sum.CounterResetHint = histogram.UnknownCounterReset
+		}
 		if sums[gridSeries] > 1 {
 			more.Carry = new(framedHistogram).set(&from.frame, slices.Clone(carries))
 		} else {

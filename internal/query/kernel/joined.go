@@ -2,13 +2,10 @@ package kernel
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-
-	"github.com/quorate/quorate/internal/histograms"
 )
 
 // Joined presents several storages as one, in which a series has its samples from all of them.
@@ -82,7 +79,7 @@ func (j *Joined) Evaluation(plan *Plan, room Room) *Evaluation {
 		e.Series[i] = uint32(i)
 	}
 	e.Scanner = func() (Scanner, error) {
-		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, keepsMarkers: plan.Function.selects()}, nil
+		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, table: thinnedTable{plan: plan}, keepsMarkers: plan.Function.selects()}, nil
 	}
 	e.Variants = func() (Namer, error) { return &joinedNamer{j, newGrouper(VariantLabels(), false)}, nil }
 	return e
@@ -108,7 +105,7 @@ type joinedScanner struct {
 	joinedNamer
 	scanners     []Scanner // by source; nil until it is needed
 	columns      Columns
-	table        histograms.Table // of the columns
+	table        thinnedTable // of the columns
 	keepsMarkers bool
 	quantile     boundedQuantile
 	room         Room
@@ -130,10 +127,12 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 				return err
 			}
 		}
-		switch {
-		case len(c.Values) > 0 && c.Histograms != nil:
-			return fmt.Errorf("floats and %w", errHistograms)
-		case len(c.Times) > 0:
+		if c.Histograms != nil {
+			if err := c.useHistograms(c.Histograms); err != nil {
+				return err
+			}
+		}
+		if len(c.Times) > 0 {
 			visit(n, c)
 		}
 	}
@@ -185,14 +184,17 @@ func (s *joinedScanner) append(part joinedPart) error {
 	}
 	return scanner.Scan([]uint32{part.series}, func(_ uint32, more *Columns) {
 		from, to := more.UpTo(source.time.After), more.UpTo(source.time.UpTo)
-		c.Times = grown(c.Times, to-from)
 		if more.Histograms == nil {
+			c.Times = grown(c.Times, to-from)
 			if c.Values = grown(c.Values, to-from); c.Unmarked && !more.Unmarked {
 				c.appendUnmarked(more.Times[from:to], more.Values[from:to], more.Starts.from(from))
 			} else {
 				c.appendFloats(more.Times[from:to], more.Values[from:to], more.Starts.from(from))
 			}
 			s.values += to - from
+			if c.Histograms != nil && from < to { // they are markers, or an error
+				s.table.AppendMarker(more.Times[from])
+			}
 			return
 		}
 		if from == to {
@@ -202,8 +204,8 @@ func (s *joinedScanner) append(part joinedPart) error {
 		if first := &more.Histograms.Rows[from]; first.Hint != histogram.GaugeType {
 			first.Hint = histogram.UnknownCounterReset
 		}
-		s.table.AppendRows(more.Histograms, from, to)
-		c.Times, c.Histograms = append(c.Times, more.Times[from:to]...), &s.table
+		s.table.append(more.Histograms, from, to)
+		c.Histograms = &s.table.Table
 		s.values = len(c.Values) + s.table.Bytes()/histogramUnit
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/bits"
 	"slices"
+	"sync/atomic"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -100,6 +101,7 @@ func (g *gathered) blocks() []int {
 type merging struct {
 	*gathered
 	memory rowMemory
+	notes  Notes // of the series so far
 
 	// Scratch space, and the number of steps for which it is reserved.
 	own      []piece
@@ -166,13 +168,13 @@ func (m *merging) series(group int) (Series, error) {
 	if r.cut(r.span()); err != nil || r.Steps() == 0 {
 		return Series{}, err
 	}
-	histograms, err := r.finishHistograms(m.memory.aggregation)
-	if err == nil && !r.isPlain() {
+	if !r.isPlain() {
 		m.values = resized(m.values, r.Steps())
 		err = r.finish(m.memory.aggregation, m.values)
 		r.Values, scratch = m.values, true
 	}
-	if err == nil && scratch {
+	histograms, notes, odd := r.finishHistograms(m.memory.aggregation, r.Values)
+	if err, m.notes = cmp.Or(err, odd), m.notes|notes; err == nil && scratch {
 		err = m.memory.keep(&r, r.First, r.Values)
 	}
 	return Series{Labels: r.Labels, First: r.First, Values: r.Values, Histograms: histograms}, err
@@ -189,7 +191,9 @@ func (p *Plan) Join(ctx context.Context, w *workers.Pool, places []*Result, room
 	for _, r := range places {
 		answer.Samples.Add(r.Samples)
 		answer.Warnings.Merge(r.Warnings)
+		answer.Notes |= r.Notes
 	}
+	var notes atomic.Uint32
 	err = workers.Each(ctx, w, len(bounds)-1, func() (func(int) error, error) {
 		m := merging{gathered: all, memory: rowMemory{aggregation: p.Aggregation, room: room}}
 		return func(block int) (err error) {
@@ -197,12 +201,14 @@ func (p *Plan) Join(ctx context.Context, w *workers.Pool, places []*Result, room
 				answer.Series[i], err = m.series(i)
 				err = cmp.Or(err, ctx.Err())
 			}
+			notes.Or(uint32(m.notes))
 			return err
 		}, nil
 	})
 	if err != nil {
 		return nil, err
 	}
+	answer.Notes |= Notes(notes.Load())
 	answer.Series = slices.DeleteFunc(answer.Series, func(s Series) bool { return len(s.Values) == 0 })
 	return answer, nil
 }
@@ -221,6 +227,7 @@ func (p *Plan) Splice(ctx context.Context, parts []*Result, room Room) (*Result,
 		whole.Samples.Add(part.Samples)
 		whole.Variant.add(part.Variant)
 		copy(whole.Filled[part.First:], part.Filled)
+		whole.addNotes(part.First, part.stepNotes)
 	}
 	m := merging{gathered: all, memory: rowMemory{aggregation: p.Aggregation, room: room}}
 	for i := range whole.Rows {

@@ -33,9 +33,9 @@ const (
 	GreaterOrEqual
 	LessOrEqual
 
-	// The operators of native histograms may only be the first of a plan. DropBuckets keeps count and
-	// sum, and all floats. The others make a float of a histogram, and drop all floats.
+	// DropBuckets changes no value. Nodes of earlier versions send it in place of Plan.Bucketless.
 	DropBuckets
+	// The others make a float of a native histogram, and drop all floats.
 	CountOfHistogram
 	SumOfHistogram
 	AverageOfHistogram

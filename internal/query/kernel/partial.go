@@ -186,7 +186,7 @@ func (p *Partial) has(step int) bool {
 // merge adds the results of other series, or of the same series at other steps. first
 // is the position of other's first step. With an aggregation, p must not be plain.
 func (p *Partial) merge(a Aggregation, other *Partial, first int) {
-	p.mergeHistograms(other, first)
+	p.mergeHistograms(a, other, first)
 	if a == None {
 		for i, v := range other.Values {
 			if !IsMissing(v) { // else another place may have the step

@@ -11,8 +11,7 @@ import (
 )
 
 // ErrNotTaken is returned for evaluations that kernels do not support exactly as
-// Prometheus' engine does. These are most of those of native histograms, and sums
-// that may overflow.
+// Prometheus' engine does. A Reason says why.
 var ErrNotTaken = errors.New("not taken by the kernels")
 
 // Plan is an expression and its steps. Times are in ms.
@@ -29,6 +28,8 @@ type Plan struct {
 	Parameter float64
 	// StartTimestamps lets the function use those of the samples. It is false unless Function.UsesStarts.
 	StartTimestamps bool
+	// Bucketless keeps only count and sum of native histograms, as Prometheus does below histogram_count.
+	Bucketless bool
 	// Oldest hides all earlier samples. With 0, these are the samples before 1970.
 	Oldest int64
 	// Operations are applied to each value in this order.

@@ -34,7 +34,7 @@ type reader struct {
 	// row's values are all Missing.
 	first      int
 	row        []float64
-	histograms *histogramRates
+	histograms *histogramEvaluator
 }
 
 func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
@@ -119,7 +119,7 @@ func (r *reader) read(series []uint32, visit func(series uint32, first int, row 
 			all.Add(samples)
 			note(series)
 		}
-		r.histograms, r.left = nil, r.left-1
+		r.first, r.histograms, r.left = 0, nil, r.left-1
 		r.timeline.reset()
 	}
 	switch {
@@ -129,13 +129,13 @@ func (r *reader) read(series []uint32, visit func(series uint32, first int, row 
 				all.Add(Samples{1, 1, 1})
 			}
 			note(series)
-		})
+		}, evaluate)
 	case r.quantiles != nil:
 		err = r.quantiles.scanQuantile(r.evaluator.plan, series, func(series uint32, value float64, samples int) {
 			r.row, r.evaluator.filled[0] = r.evaluator.single(value), true
 			all.Add(Samples{int64(samples), int64(samples), 1})
 			note(series)
-		})
+		}, evaluate)
 	case r.seeker != nil:
 		err = r.seeker.Seek(series, r.slices, &r.timeline, evaluate)
 	default:

@@ -15,6 +15,9 @@ type Result struct {
 	// even if an operation dropped the value. Only the results of Run, Part and Splice
 	// have it.
 	Filled []bool
+	// Notes are those of all steps. Results with Filled also have those of each step, if there are any.
+	Notes     Notes
+	stepNotes []Notes
 	// Variant is that of the series that were read, if the plan drops it. It may include
 	// series of other steps.
 	Variant Variant
@@ -33,7 +36,7 @@ func (r *Result) HasHistograms() bool {
 
 // Bytes returns the memory of the result without its states.
 func (r *Result) Bytes() int {
-	bytes := len(r.Filled)
+	bytes := len(r.Filled) + noteBytes*len(r.stepNotes)
 	for i := range r.Rows {
 		bytes += r.Rows[i].Bytes()
 	}
@@ -48,25 +51,31 @@ func (r *Result) Part(from, to int) *Result {
 	if slices.Contains(part.Filled, true) {
 		part.Samples.Windows, part.Variant = 1, r.Variant
 	}
-	if to-from == len(r.Filled) {
-		return part
+	if r.stepNotes != nil {
+		part.addNotes(0, r.stepNotes[from:to])
 	}
-	part.Rows = make([]Row, 0, len(r.Rows))
-	for _, row := range r.Rows {
-		if row.cut(Span{from, to}); row.Steps() > 0 {
-			row.First -= from
-			part.Rows = append(part.Rows, row)
+	if to-from < len(r.Filled) {
+		part.Rows = make([]Row, 0, len(r.Rows))
+		for _, row := range r.Rows {
+			if row.cut(Span{from, to}); row.Steps() > 0 {
+				row.First -= from
+				part.Rows = append(part.Rows, row)
+			}
 		}
+	}
+	if len(part.Rows) > 0 { // native histograms fill no step
+		part.Variant = r.Variant
 	}
 	return part
 }
 
 // Answer is the final result of a plan.
 type Answer struct {
-	// Series have each label set once, and a value at both ends. Their order does not depend on
-	// the speed of workers.
+	// Series have each label set once, and a value at both ends unless there is a MixedGroup. Their
+	// order does not depend on the speed of workers.
 	Series   []Series
 	Samples  Samples
 	Warnings annotations.Annotations
+	Notes    Notes
 	Census   Census // of Listed
 }

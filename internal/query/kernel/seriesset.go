@@ -1,7 +1,6 @@
 package kernel
 
 import (
-	"fmt"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -78,12 +77,12 @@ func (l *heldSeries) read(series storage.Series, c *listedColumns) error {
 	l.it = series.Iterator(l.it)
 	for vt := l.it.Next(); vt != chunkenc.ValNone; vt = l.it.Next() {
 		if vt == chunkenc.ValFloat {
-			// A float marker also ends a series of histograms. Their functions ignore markers.
-			if t, v := l.it.At(); !l.histograms || !IsMissing(v) {
-				if l.starts {
-					c.Starts.Set(len(c.Values), l.it.AtST())
-				}
-				c.Times, c.Values = append(c.Times, t), append(c.Values, v)
+			t, v := l.it.At()
+			if l.starts {
+				c.Starts.Set(len(c.Values), l.it.AtST())
+			}
+			if c.Times, c.Values = append(c.Times, t), append(c.Values, v); IsMissing(v) {
+				c.table.AppendMarker(t)
 			}
 			continue
 		}
@@ -91,10 +90,10 @@ func (l *heldSeries) read(series storage.Series, c *listedColumns) error {
 			return errHistograms
 		}
 		c.table.AppendCurrent(l.it)
-		c.Times, c.Histograms = append(c.Times, l.it.AtT()), &c.table
+		c.Histograms = &c.table
 	}
-	if len(c.Values) > 0 && c.Histograms != nil {
-		return fmt.Errorf("floats and %w", errHistograms)
+	if c.Histograms != nil && l.it.Err() == nil {
+		return c.useHistograms(&c.table)
 	}
 	return l.it.Err()
 }

@@ -42,7 +42,7 @@ func TestRowsAreChosenByTheirBestStep(t *testing.T) {
 	})
 }
 
-func TestNativeHistogramsAreLeftForTheEngineToJudge(t *testing.T) {
+func TestTopKeepsNativeHistogramsForTheirAnnotation(t *testing.T) {
 	rows := []Row{{Partial: Partial{Values: []float64{2}}}, {Partial: Partial{Values: []float64{3}}}, {Partial: Partial{Values: padded(nil, 1)}}}
 	rows[2].Histograms = []HistogramSum{{Sum: &histogram.FloatHistogram{Count: 1}}}
 	chosen := (&Plan{Top: 1}).top(rows)

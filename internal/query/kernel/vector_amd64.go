@@ -63,7 +63,7 @@ func vectorCountEvenly(counts []int32, times []int64, n, stride int, t, step int
 //go:noescape
 func vectorEnough(from, to []int32, least int32, counted *int64) int
 
-// vectorIncreases is the loop of histogramRates.setBuckets for one layout. out has at least a vector.
+// vectorIncreases is the loop of histogramEvaluator.setBuckets for one layout. out has at least a vector.
 //
 //go:noescape
 func vectorIncreases(out, now, before []float64, factor float64) int

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -26,9 +25,9 @@ type aggregation struct {
 func (a aggregation) evaluate(ctx context.Context, t *task, in [][]row) (out []row, err error) {
 	rows := in[0]
 	switch {
-	case !hasHistograms(rows) || a.kind == kernel.Sum:
-	case a.kind != kernel.Count && a.kind != kernel.Group:
-		return nil, errHistograms
+	case !hasHistograms(rows) || a.kind == kernel.Sum || a.kind == kernel.Average:
+	case a.kind == kernel.Min || a.kind == kernel.Max:
+		return ignoringHistograms(ctx, t, a, in)
 	default:
 		if rows, err = stepTimes(ctx, t, rows); err != nil { // any floats will do
 			return nil, err
@@ -51,34 +50,7 @@ func (a aggregation) evaluate(ctx context.Context, t *task, in [][]row) (out []r
 	if err != nil || !hasHistograms(rows) {
 		return out, err
 	}
-	if err := t.reserve(bytesOf(rows)); err != nil {
-		return nil, err
-	}
-	return out, each(ctx, t, len(out), bytesOf(rows), func(_ *noScratch, g int) error {
-		return sumHistograms(ctx, &out[g], groups.members[g])
-	})
-}
-
-// sumHistograms adds the native histograms of a group to the sum of its floats.
-func sumHistograms(ctx context.Context, sum *row, rows []row) error {
-	var all []*histogram.FloatHistogram
-	for s := lifeOf(sum); s.first < s.end && ctx.Err() == nil; s.first++ {
-		all = all[:0]
-		for i := range rows {
-			if h := histogramAt(&rows[i], s.first); h != nil {
-				all = append(all, h)
-			}
-		}
-		if len(all) == 0 {
-			continue
-		}
-		h := kernel.SumOf(all)
-		if h == nil || has(sum, s.first) {
-			return errHistograms
-		}
-		put(sum, s.first, 0, h)
-	}
-	return ctx.Err()
+	return a.addHistograms(ctx, t, groups.members, out)
 }
 
 // column appends the values that some rows have at a step.
@@ -100,7 +72,7 @@ type spread struct {
 func (a spread) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
 	rows := in[len(in)-1]
 	if hasHistograms(rows) {
-		return nil, errHistograms
+		return ignoringHistograms(ctx, t, a, in)
 	}
 	if a.op == parser.QUANTILE && slices.ContainsFunc(in[0][0].Values, isNoQuantile) {
 		return nil, errParameter

@@ -1,11 +1,9 @@
 package plan
 
 import (
-	"cmp"
 	"context"
 	"math"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -53,48 +51,8 @@ func (a arithmetic) rows(ctx context.Context, t *task, first, second *row, swapp
 	if swapped {
 		first, second = second, first
 	}
-	for step := s.first; step < s.end; step++ {
-		left, right := histogramAt(first, step), histogramAt(second, step)
-		if left == nil && right == nil || !has(first, step) || !has(second, step) {
-			continue
-		}
-		h := a.histograms(left, right, valueAt(first, step), valueAt(second, step))
-		if h == nil {
-			return row{}, errHistograms
-		}
-		if err := cmp.Or(ctx.Err(), t.reserve(h.Size())); err != nil {
-			return row{}, err
-		}
-		put(&out, step, 0, h.Compact(0))
-	}
-	return out, nil
-}
-
-// histograms combines two operands of which at least one is a native histogram. It returns nil for
-// comparisons, and for all that Prometheus annotates.
-func (a arithmetic) histograms(left, right *histogram.FloatHistogram, leftValue, rightValue float64) *histogram.FloatHistogram {
-	switch {
-	case a.op == parser.MUL && left == nil:
-		return right.Copy().Mul(leftValue)
-	case a.op == parser.MUL && right == nil:
-		return left.Copy().Mul(rightValue)
-	case a.op == parser.DIV && right == nil:
-		return left.Copy().Div(rightValue)
-	case left == nil || right == nil || a.op != parser.ADD && a.op != parser.SUB:
-		return nil
-	}
-	combine := (*histogram.FloatHistogram).Add
-	if a.op == parser.SUB {
-		combine = (*histogram.FloatHistogram).Sub
-	}
-	h, hintsCollide, boundsDiffer, err := combine(left.Copy(), right)
-	if err != nil || hintsCollide || boundsDiffer {
-		return nil
-	}
-	if a.op == parser.SUB {
-		h.CounterResetHint = histogram.GaugeType
-	}
-	return h
+	err := a.histogramRows(ctx, t, &out, first, second)
+	return out, err
 }
 
 // withScalar is an operator between a scalar and a vector, or another scalar.

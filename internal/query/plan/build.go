@@ -50,7 +50,7 @@ func (b builder) build(e parser.Expr, at steps) (n *node) {
 		n = b.selector(e, kernel.Plan{Window: b.lookback}, at)
 	case *parser.UnaryExpr:
 		if n = b.build(e.Expr, at); e.Op == parser.SUB {
-			n = applyScalar(withScalar{arithmetic: arithmetic{op: parser.MUL}}, n, newNode(constant(-1), at), at)
+			n = applyScalar(e, withScalar{arithmetic: arithmetic{op: parser.MUL}}, n, newNode(constant(-1), at), at)
 		}
 	case *parser.BinaryExpr:
 		n = b.binary(e, at)
@@ -73,7 +73,8 @@ func (b builder) selector(s *parser.VectorSelector, p kernel.Plan, at steps) *no
 	}
 	p.Matchers, p.Offset, p.StartTimestamps = s.LabelMatchers, offset, b.starts && p.Function.UsesStarts()
 	p.Start, p.End, p.Step, p.Oldest = at.start, at.end, at.step, math.MinInt64 // the storage applies its retention
-	return newNode(&leaf{Plan: p, bucketless: s.SkipHistogramBuckets, position: s.PositionRange()}, at)
+	p.Bucketless = s.SkipHistogramBuckets
+	return newNode(&leaf{Plan: p, position: s.PositionRange()}, at)
 }
 
 // openLeaf returns the operator of a leaf that can take over more work, or nil.
@@ -96,16 +97,16 @@ func (b builder) binary(e *parser.BinaryExpr, at steps) *node {
 	left, right, a := b.build(e.LHS, at), b.build(e.RHS, at), arithmetic{e.Op, e.ReturnBool}
 	switch {
 	case e.RHS.Type() == parser.ValueTypeScalar:
-		return applyScalar(withScalar{a, false}, left, right, at)
+		return applyScalar(e, withScalar{a, false}, left, right, at)
 	case e.LHS.Type() == parser.ValueTypeScalar:
-		return applyScalar(withScalar{a, true}, right, left, at)
+		return applyScalar(e, withScalar{a, true}, right, left, at)
 	case e.Op.IsSetOperator():
 		return newNode(setOperation{e.Op, newGrouping(m.MatchingLabels, !m.On)}, at, left, right)
 	}
 	return newNode(match{a, newGrouping(m.MatchingLabels, !m.On), m.Card, m.Include}, at, left, right)
 }
 
-func applyScalar(o withScalar, operand, scalar *node, at steps) *node {
+func applyScalar(e parser.Expr, o withScalar, operand, scalar *node, at steps) *node {
 	if c, ok := scalar.operator.(constant); ok {
 		if v, ok := operand.operator.(constant); ok {
 			folded := []float64{float64(v)}
@@ -115,6 +116,9 @@ func applyScalar(o withScalar, operand, scalar *node, at steps) *node {
 		if l := openLeaf(operand); l != nil && o.op != parser.ATAN2 {
 			if _, one := l.metric(); one || o.filters() {
 				l.Operations = append(l.Operations, kernel.Operation{Operator: kernelOperators[o.op], Constant: float64(c), ConstantFirst: o.scalarFirst, Bool: o.returnBool})
+				if l.incompatible == nil && !l.Operations[len(l.Operations)-1].KeepsHistograms() {
+					l.incompatible = o.incompatibleTypes(e, !o.scalarFirst, o.scalarFirst)
+				}
 				return operand
 			}
 		}
@@ -154,6 +158,9 @@ func (b builder) aggregation(e *parser.AggregateExpr, at steps) *node {
 		return newNode(valueCount{label.Val, by.keeping(label.Val, false)}, at, in)
 	}
 	if kind, ok := kernelAggregations[e.Op]; ok {
+		if l := openLeaf(in); l != nil {
+			l.aggregated = e
+		}
 		return b.aggregate(aggregation{kind, by}, in, at)
 	}
 	return leftToEngine(reasonFunction, at)
@@ -169,7 +176,7 @@ func (b builder) aggregate(a aggregation, in *node, at steps) *node {
 		return in
 	}
 	// The leaf aggregates each partition, and the node above it their results.
-	l.Grouping = a.by.keeping(b.partition, true).listed()
+	l.Grouping, l.divided = a.by.keeping(b.partition, true).listed(), true
 	if a.kind == kernel.Count {
 		a.kind = kernel.Sum
 	}

@@ -20,7 +20,7 @@ var rangeFunctions = map[string]kernel.Function{
 	"stddev_over_time": kernel.DeviationOverTime, "stdvar_over_time": kernel.VarianceOverTime,
 }
 
-// histogramTotals are the functions that kernels apply to the rates of native histograms.
+// histogramTotals are the functions that kernels apply to native histograms.
 var histogramTotals = map[string]kernel.Operator{
 	"histogram_count": kernel.CountOfHistogram, "histogram_sum": kernel.SumOfHistogram, "histogram_avg": kernel.AverageOfHistogram,
 }
@@ -46,9 +46,11 @@ func (b builder) call(c *parser.Call, at steps) *node {
 		}
 	}
 	if total, ok := histogramTotals[name]; ok {
-		if l := openLeaf(in[0]); l != nil && l.mayDropBuckets() {
-			l.Operations = []kernel.Operation{{Operator: total}}
-			return in[0]
+		if l := openLeaf(in[0]); l != nil {
+			if _, one := l.metric(); one {
+				l.Operations = append(l.Operations, kernel.Operation{Operator: total})
+				return in[0]
+			}
 		}
 	}
 	switch name {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
@@ -18,16 +19,19 @@ import (
 // leaf is the part of an expression that a kernel evaluates where the samples are.
 type leaf struct {
 	kernel.Plan
-	// bucketless means that Prometheus reads only counts and sums of native histograms here.
-	bucketless bool
 	// position is that of the function's argument.
 	position posrange.PositionRange
+	// incompatible is the annotation of the first operation that drops native histograms.
+	incompatible error
+	// aggregated is the expression of the aggregation. divided means that it only has partial groups.
+	aggregated *parser.AggregateExpr
+	divided    bool
 	// narrowing are more matchers, from the other side of a join.
 	narrowing []*labels.Matcher
 }
 
 // String identifies the operator.
-func (l *leaf) String() string { return fmt.Sprintf("%v %q %t", l.Plan, l.Grouping, l.bucketless) }
+func (l *leaf) String() string { return fmt.Sprintf("%v %q %t", l.Plan, l.Grouping, l.divided) }
 
 // metric returns the name that the selector requires. It is empty for series without one.
 func (l *leaf) metric() (name string, required bool) {
@@ -51,9 +55,6 @@ func (l *leaf) evaluate(ctx context.Context, t *task, _ [][]row) ([]row, error) 
 	}
 	plan := l.Plan
 	plan.Matchers = slices.Concat(l.Matchers, l.narrowing)
-	if l.mayDropBuckets() {
-		plan.Operations = []kernel.Operation{{Operator: kernel.DropBuckets}}
-	}
 	answer, err := t.read(ctx, &plan)
 	if err != nil {
 		return nil, err
@@ -63,10 +64,29 @@ func (l *leaf) evaluate(ctx context.Context, t *task, _ [][]row) ([]row, error) 
 	if name, _ := l.metric(); answer.Samples.Windows > 0 && isNoCounter(l.Function, name) {
 		t.annotate(annotations.NewPossibleNonCounterInfo(name, l.position))
 	}
-	if t.count() == 1 {
+	if err = l.annotate(t, answer); err == nil && t.count() == 1 {
 		err = sortRows(t, answer.Series)
 	}
 	return answer.Series, err
+}
+
+// annotate adds the annotations about native histograms.
+func (l *leaf) annotate(t *task, answer *kernel.Answer) error {
+	if answer.Notes&kernel.MixedGroup != 0 {
+		if l.divided { // the group's other partitions would keep their values
+			return errHistograms
+		}
+		answer.Series = trimAll(answer.Series)
+	}
+	name, _ := l.metric()
+	for _, a := range answer.Notes.OfFunction(name, l.position) {
+		t.annotate(a)
+	}
+	if answer.Notes&kernel.DroppedByOperation != 0 {
+		t.annotate(l.incompatible)
+	}
+	t.annotateGroups(answer.Notes, l.aggregated)
+	return nil
 }
 
 // read evaluates a kernel.
@@ -112,9 +132,4 @@ func (l *leaf) metricByMetric(ctx context.Context, t *task) (all []row, err erro
 func isNoCounter(f kernel.Function, metric string) bool {
 	return (f == kernel.Rate || f == kernel.Increase) && metric != "" &&
 		!slices.ContainsFunc([]string{"_total", "_sum", "_count", "_bucket"}, func(suffix string) bool { return strings.HasSuffix(metric, suffix) })
-}
-
-// mayDropBuckets reports whether the leaf may return native histograms of which only counts and sums matter.
-func (l *leaf) mayDropBuckets() bool {
-	return l.bucketless && len(l.Operations) == 0 && l.TakesHistograms()
 }

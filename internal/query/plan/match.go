@@ -130,7 +130,7 @@ func (m match) pair(ctx context.Context, t *task, many []row, partners groups[ro
 
 func (m match) combine(ctx context.Context, t *task, p pair) (row, error) {
 	// Most joins only fetch labels from a series that is always 1.
-	if m.op == parser.MUL && p.many.Histograms == nil && allOnes(valuesIn(p.one, p.life())) {
+	if m.op == parser.MUL && allOnes(valuesIn(p.one, p.life())) {
 		return trimmed(cut(p.many, p.life())), nil
 	}
 	left, right := p.many, p.one
@@ -187,6 +187,9 @@ func (m match) firstAmbiguity(ctx context.Context, t *task, pairs []pair, result
 		}
 		rows := make([]row, len(same))
 		for i, p := range same {
+			if p.many.Histograms != nil && p.one.Histograms != nil {
+				return 0, errHistograms
+			}
 			s := p.life()
 			if err := cmp.Or(ctx.Err(), t.reserve(valueBytes*s.count())); err != nil {
 				return 0, err

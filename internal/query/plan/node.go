@@ -106,7 +106,7 @@ func (p *Plan) rowsOf(ctx context.Context, n *node) ([]row, error) {
 
 func (p *Plan) evaluate(ctx context.Context, n *node) (err error) {
 	defer workers.Recover(&err)
-	t := &task{plan: p, steps: n.steps, outcome: &n.outcome}
+	t := &task{plan: p, steps: n.steps, expr: n.expr, outcome: &n.outcome}
 	in, err := p.inputsOf(ctx, t, n)
 	defer func(begun time.Time) { n.took += time.Since(begun) }(time.Now())
 	if err == nil {

@@ -11,11 +11,14 @@ import (
 )
 
 // stepwise calls one of Prometheus' own instant functions with the vectors of each step. It serves
-// those that usually get few rows: the functions of native histograms, and sorts. Its inputs are the
-// arguments that are no strings.
+// sorts and the functions of histograms, of which the usual ones take a shorter way. Its inputs are
+// the arguments that are no strings.
 type stepwise struct{ call *parser.Call }
 
 func (o stepwise) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
+	if f := histogramFunction(t, o.call, in); f != nil {
+		return mapHistograms(ctx, t, in[len(in)-1], f)
+	}
 	name := o.call.Func.Name
 	if strings.HasPrefix(name, "sort") && t.start != t.end {
 		t.annotate(annotations.NewSortInRangeQueryWarning(o.call.PositionRange()))

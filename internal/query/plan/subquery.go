@@ -3,14 +3,17 @@ package plan
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 	"github.com/prometheus/prometheus/schema"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/quorate/quorate/internal/histograms"
 	"github.com/quorate/quorate/internal/query/kernel"
 )
 
@@ -28,8 +31,10 @@ const subqueryStepBytes = 80
 
 // subqueryScratch is that of one core.
 type subqueryScratch struct {
-	evaluator *kernel.Evaluator
-	columns   kernel.Columns
+	evaluator  *kernel.Evaluator
+	columns    kernel.Columns
+	table      histograms.Table
+	tableBytes int // reserved
 	// whole is the life of the last row if it had no gap. The next one may share its windows.
 	whole   span
 	longest int // for which memory is reserved
@@ -37,10 +42,7 @@ type subqueryScratch struct {
 
 func (o overSubquery) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
 	rows := in[0]
-	switch {
-	case hasHistograms(rows):
-		return nil, errHistograms
-	case o.restoresNames && slices.ContainsFunc(rows, func(r row) bool { return hasName(r.Labels) }):
+	if o.restoresNames && slices.ContainsFunc(rows, func(r row) bool { return hasName(r.Labels) }) {
 		return nil, &fallback{reason: reasonFunction}
 	}
 	out, windows := make([]row, len(rows)), int(min(o.plan.Window/t.step+1, int64(t.count())))
@@ -52,7 +54,7 @@ func (o overSubquery) evaluate(ctx context.Context, t *task, in [][]row) ([]row,
 		return out, err
 	}
 	for i := range out {
-		if name := out[i].Labels.Get(labels.MetricName); isNoCounter(o.plan.Function, name) {
+		if name := out[i].Labels.Get(labels.MetricName); isNoCounter(o.plan.Function, name) && out[i].Histograms == nil {
 			t.annotate(annotations.NewPossibleNonCounterInfo(name, posrange.PositionRange{})) // Prometheus has none for a subquery
 		}
 		out[i].Labels = withoutName(out[i].Labels)
@@ -81,6 +83,9 @@ func (o overSubquery) rowOf(ctx context.Context, t *task, s *subqueryScratch, r 
 	if s.evaluator == nil {
 		s.evaluator = kernel.NewEvaluator(ctx, new(o.plan))
 	}
+	if hasAnyHistogram(r) {
+		return o.rowOfHistograms(t, s, r)
+	}
 	c := &s.columns
 	c.Times, c.Values, c.Unmarked = slices.Grow(c.Times[:0], len(r.Values)), slices.Grow(c.Values[:0], len(r.Values)), true
 	for i, v := range r.Values {
@@ -98,6 +103,39 @@ func (o overSubquery) rowOf(ctx context.Context, t *task, s *subqueryScratch, r 
 		return row{}, err
 	}
 	return row{Labels: r.Labels, First: first, Values: slices.Clone(values)}, nil
+}
+
+// rowOfHistograms is rowOf for native histograms.
+func (o overSubquery) rowOfHistograms(t *task, s *subqueryScratch, r *row) (row, error) {
+	if hasFloats(*r) {
+		return row{}, errHistograms
+	}
+	if more := 2*bytesOf([]row{*r}) - s.tableBytes; more > 0 {
+		if err := t.reserve(more); err != nil {
+			return row{}, err
+		}
+		s.tableBytes += more
+	}
+	s.table.Reset()
+	for i, h := range r.Histograms {
+		if h == nil {
+			continue
+		}
+		sample := *h
+		if h.CounterResetHint != histogram.GaugeType { // the steps may have skipped a reset, or repeat one
+			sample.CounterResetHint = histogram.UnknownCounterReset
+		}
+		s.table.Append(o.inner.timeOf(r.First+i), &sample)
+	}
+	out, notes, err := s.evaluator.Histograms(&s.table, kernel.Room{Take: t.reserve})
+	if errors.Is(err, kernel.ErrNotTaken) {
+		return row{}, errHistograms
+	}
+	for _, a := range notes.OfFunction(r.Labels.Get(labels.MetricName), posrange.PositionRange{}) {
+		t.annotate(a)
+	}
+	out.Labels = r.Labels
+	return trimmed(out), err
 }
 
 // restoresNames reports whether an operator may give a name, type or unit to a series that has lost them.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/workers"
@@ -16,6 +17,7 @@ import (
 type task struct {
 	plan *Plan
 	steps
+	expr    parser.Expr // of the node, for the positions of annotations
 	outcome *outcome
 	taken   atomic.Int64 // bytes
 
@@ -54,6 +56,8 @@ const (
 	blockWork = 64 << 10
 	// labelWork is that of reading or building the labels of a row.
 	labelWork = 128
+	// histogramWork is that of computing with a native histogram.
+	histogramWork = 128
 )
 
 // each does n pieces of about equal work on all cores. Each core has its own scratch space.

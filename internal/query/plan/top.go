@@ -27,8 +27,11 @@ func (o selection) evaluate(ctx context.Context, t *task, in [][]row) ([]row, er
 		return nil, nil
 	case slices.ContainsFunc(ks, func(k float64) bool { return !(math.Abs(k) < 1<<62) }):
 		return nil, errParameter
-	case o.op != parser.LIMITK && hasHistograms(rows):
+	case o.op == parser.LIMITK || !hasHistograms(rows):
+	case slices.Min(ks) < 1: // such steps have no annotation
 		return nil, errHistograms
+	default:
+		return ignoringHistograms(ctx, t, o, in)
 	}
 	groups, err := o.by.divide(ctx, t, rows)
 	if err != nil {
@@ -57,7 +60,9 @@ func (o selection) ranked(groups [][]row, k int) (out []row) {
 	for _, rows := range groups {
 		r.best = r.best[:0]
 		for i := range rows {
-			r.offer(k, candidate{rows[i].Values[0], i})
+			if has(&rows[i], 0) {
+				r.offer(k, candidate{rows[i].Values[0], i})
+			}
 		}
 		if o.op != parser.LIMITK {
 			sort.Sort(sort.Reverse(&r))

@@ -153,6 +153,6 @@ func (x *extent) part(of steps) *kernel.Result {
 // keyOf returns a key for a set and all of a plan except the requested range of steps.
 func keyOf(set quorate.ReplicaSetID, p *kernel.Plan) string {
 	phase := p.Start - numberOf(p.Start, p.Step)*p.Step
-	return fmt.Sprintf("%v %d %d %d %d %d %t %v %d %t %q %d %t %v %v",
-		set, phase, p.Step, p.Window, p.Offset, p.Function, p.StartTimestamps, p.Parameter, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations, p.Matchers)
+	return fmt.Sprintf("%v %d %d %d %d %d %t %t %v %d %t %q %d %t %v %v",
+		set, phase, p.Step, p.Window, p.Offset, p.Function, p.StartTimestamps, p.Bucketless, p.Parameter, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations, p.Matchers)
 }

@@ -1,0 +1,81 @@
+package kernel
+
+import (
+	"github.com/prometheus/prometheus/promql/parser/posrange"
+	"github.com/prometheus/prometheus/util/annotations"
+)
+
+// Notes is a set of Prometheus' annotations about native histograms. It has no metric names and no
+// positions, so it can be cached for each step and shared between queries.
+type Notes uint16
+
+// noteBytes is the memory of Notes.
+const noteBytes = 2
+
+// The notes. Messages between nodes contain these numbers.
+const (
+	// These are about the function.
+	notCounter Notes = 1 << iota
+	notGauge
+	exponentialAndCustom
+	boundsDifferInDifference
+	boundsDifferAtReset
+	boundsDifferOverTime
+
+	// DroppedByOperation means that an operation is not defined for histograms.
+	DroppedByOperation
+	// DroppedByAggregation means that an aggregation is not.
+	DroppedByAggregation
+	// MixedGroup means that a group has no value at a step, because it has floats and histograms.
+	MixedGroup
+	// BoundsDifferInGroup means that a group has only the custom bounds that all its series have.
+	BoundsDifferInGroup
+)
+
+// functionAnnotations returns the annotation of each note about the function, in their order.
+func functionAnnotations(metric string, at posrange.PositionRange) []error {
+	return []error{
+		annotations.NewNativeHistogramNotCounterWarning(metric, at),
+		annotations.NewNativeHistogramNotGaugeWarning(metric, at),
+		annotations.NewMixedExponentialCustomHistogramsWarning(metric, at),
+		annotations.NewMismatchedCustomBucketsHistogramsInfo(at, annotations.HistogramSub),
+		annotations.NewMismatchedCustomBucketsHistogramsInfo(at, annotations.HistogramAdd),
+		annotations.NewMismatchedCustomBucketsHistogramsInfo(at, annotations.HistogramAgg),
+	}
+}
+
+// OfFunction returns the annotations about the function, whose argument is at a position.
+func (n Notes) OfFunction(metric string, at posrange.PositionRange) (all []error) {
+	if n == 0 {
+		return nil
+	}
+	for i, a := range functionAnnotations(metric, at) {
+		if n>>i&1 != 0 {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// notesByKey has the notes about a function of a series without a name, by their keys in annotations.Annotations.
+var notesByKey = func() map[string]Notes {
+	all := make(map[string]Notes)
+	for i, a := range functionAnnotations("", posrange.PositionRange{}) {
+		all[a.Error()] = 1 << i
+	}
+	return all
+}()
+
+// addNotes adds the notes of consecutive steps. Result.Filled must be set.
+func (r *Result) addNotes(first int, steps []Notes) {
+	for i, n := range steps {
+		if n == 0 {
+			continue
+		}
+		if r.stepNotes == nil {
+			r.stepNotes = make([]Notes, len(r.Filled))
+		}
+		r.Notes |= n
+		r.stepNotes[first+i] |= n
+	}
+}
