@@ -30,6 +30,8 @@ type columnReader struct {
 	added   int  // the number of chunks of this series so far
 	changed bool // its times differ from those of the series before
 	loaded  byte // see chains
+
+	tailStarts [tailRows]int64 // scratch space
 }
 
 // timeSource is the column that was decoded to times[at:at+rows].
@@ -173,22 +175,23 @@ func (r *columnReader) addTail(t tail) {
 		return
 	}
 	values := slices.Grow(c.Values, tailRows)[:from+len(times)]
-	if markers := t.decode(times, values[from:]); r.wants(times[0], times[len(times)-1]) {
+	if markers := t.decode(times, values[from:], &r.tailStarts); r.wants(times[0], times[len(times)-1]) {
 		c.Values, c.Unmarked = values, c.Unmarked && !markers
 		if r.put(from, times); r.starts {
-			t.addStarts(&c.Starts, from)
+			r.addTailStarts(from, &t)
 		}
 	}
 }
 
-// addStarts adds the start timestamps of a tail that begins at a row.
-func (t *tail) addStarts(to *kernel.Starts, row int) {
+// addTailStarts is addStarts for a decoded tail, which has added the rows from one on.
+func (r *columnReader) addTailStarts(from int, t *tail) {
 	if !t.started {
-		to.Set(row, 0)
+		r.columns.Starts.Set(from, 0)
 		return
 	}
-	for r := t.read(); r.next(); row++ {
-		to.Set(row, r.start)
+	for odd := t.odd; odd != 0; odd &= odd - 1 { // the first sample is one of them
+		i := bits.TrailingZeros16(odd)
+		r.columns.Starts.Set(from+i, r.tailStarts[i])
 	}
 }
 
@@ -234,10 +237,11 @@ func (r *columnReader) merge(parts []part) (err error) {
 	return nil
 }
 
-// decode writes all samples of a tail, and reports whether one is a stale marker.
-func (t *tail) decode(times []int64, values []float64) (markers bool) {
+// decode writes all samples of a tail, and reports whether one is a stale marker. Of its starts,
+// it writes only those of odd samples: the others repeat the one before.
+func (t *tail) decode(times []int64, values []float64, starts *[tailRows]int64) (markers bool) {
 	data, at, kinds, odd := t.data, tailTimeBytes, uint(t.kinds), t.odd
-	time, bits := firstTime(data), uint64(0)
+	time, start, bits := firstTime(data), int64(0), uint64(0)
 	values = values[:len(times)]
 	for i := range times {
 		if n := valueBytes[kinds&3]; n > 0 { // the first time comes before, so 8 bytes end here
@@ -249,7 +253,9 @@ func (t *tail) decode(times []int64, values []float64) (markers bool) {
 			var u uint64
 			u, at = ownUvarint(data, at)
 			if time += int64(u>>1) ^ -int64(u&1); t.started {
-				_, at = ownUvarint(data, at)
+				u, at = ownUvarint(data, at)
+				start += int64(u>>1) ^ -int64(u&1)
+				starts[i] = start
 			}
 		}
 		times[i], values[i] = time, math.Float64frombits(bits)
@@ -267,9 +273,9 @@ func (t *tail) newestUpTo(maxt int64) (int64, float64) {
 		}
 		return t.first() + i*int64(t.step), t.lastValue(t.kinds & (1<<(2*i+2) - 1))
 	}
-	var times [tailRows]int64
+	var times, starts [tailRows]int64
 	var values [tailRows]float64
-	t.decode(times[:t.rows], values[:])
+	t.decode(times[:t.rows], values[:], &starts)
 	i := t.rows - 1
 	for times[i] > maxt {
 		i--
