@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/benchmarks"
@@ -30,12 +31,17 @@ type comparison struct {
 	OnlyFleet  bool `help:"Measure only the row of the Kubernetes panels."`
 	ChurnPods  int  `default:"500" help:"Pods at a time of the fleet with churn."`
 	OnlyChurn  bool `help:"Measure only the row of the rules under churn."`
+
+	OTLPServices int  `name:"otlp-services" default:"100" help:"Services that send by OTLP, with 1,100 series each."`
+	OTLPRounds   int  `name:"otlp-rounds" default:"40" help:"Measured samples per series by OTLP."`
+	OnlyOTLP     bool `name:"only-otlp" help:"Measure only the row of OTLP."`
 }
 
 // comparedLoads are what each system is sent. The first three follow each other, with the same series.
 type comparedLoads struct {
 	first, steady, beforeKill benchmarks.WorkloadConfig
 	day                       benchmarks.WorkloadConfig
+	otlpEnd                   time.Time
 	fleetEnd                  time.Time
 }
 
@@ -55,17 +61,18 @@ func (c *comparison) loads(now time.Time) comparedLoads {
 	}
 	return comparedLoads{
 		first: following(1), steady: following(c.Rounds), beforeKill: following(roundsBeforeKill), fleetEnd: fleetEnd(now),
-		day: benchmarks.WorkloadConfig{Series: c.DaySeries, Rounds: c.DayRounds, Interval: day / time.Duration(c.DayRounds), Start: end.Add(-day), Seed: 1},
+		otlpEnd: now.Add(-time.Minute).Truncate(time.Second),
+		day:     benchmarks.WorkloadConfig{Series: c.DaySeries, Rounds: c.DayRounds, Interval: day / time.Duration(c.DayRounds), Start: end.Add(-day), Seed: 1},
 	}
 }
 
 // selected returns the systems to compare, after a check of the options.
 func (c *comparison) selected() ([]system, error) {
-	if min(c.Series, c.DaySeries, c.Times) < 1 || min(c.Rounds, c.DayRounds) < 2 {
-		return nil, errors.New("want --series, --day-series and --times of at least 1, and --rounds and --day-rounds of at least 2")
+	if min(c.Series, c.DaySeries, c.Times, c.OTLPServices, c.OTLPRounds) < 1 || min(c.Rounds, c.DayRounds) < 2 {
+		return nil, errors.New("want --series, --day-series, --times, --otlp-services and --otlp-rounds of at least 1, and --rounds and --day-rounds of at least 2")
 	}
-	if c.OnlyFleet && c.OnlyChurn || (c.OnlyFleet || c.OnlyChurn) && c.Queries {
-		return nil, errors.New("want at most one of --only-fleet, --only-churn and --queries")
+	if len(slices.DeleteFunc([]bool{c.OnlyFleet, c.OnlyChurn, c.OnlyOTLP, c.Queries}, func(set bool) bool { return !set })) > 1 {
+		return nil, errors.New("want at most one of --only-fleet, --only-churn, --only-otlp and --queries")
 	}
 	if err := cmp.Or(checkFleet(c.FleetPods, c.FleetHours), checkFleet(c.ChurnPods, c.FleetHours)); err != nil || len(c.Systems) == 0 {
 		return systems(), err

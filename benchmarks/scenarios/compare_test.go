@@ -19,6 +19,7 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 	c := comparison{
 		Systems: []string{"quorate", "prometheus", "victoriametrics-3"}, Builds: builds{Peers: dir, Tools: dir}, Picture: filepath.Join(dir, "compare.svg"),
 		Queries: true, Series: 1000, Rounds: 4, DaySeries: 500, DayRounds: 720, Times: 1, FleetPods: 160, ChurnPods: 160, FleetHours: 1,
+		OTLPServices: 2, OTLPRounds: 1,
 	}
 	require.NoError(t, c.run(t.Context(), l))
 
@@ -57,7 +58,7 @@ func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
 }
 
 func TestComparisonRejectsUnknownSystems(t *testing.T) {
-	c := comparison{Systems: []string{"influx"}, Series: 1, Rounds: 2, DaySeries: 1, DayRounds: 2, Times: 1, FleetPods: 160, ChurnPods: 160, FleetHours: 1}
+	c := comparison{Systems: []string{"influx"}, Series: 1, Rounds: 2, DaySeries: 1, DayRounds: 2, Times: 1, FleetPods: 160, ChurnPods: 160, FleetHours: 1, OTLPServices: 1, OTLPRounds: 1}
 	require.ErrorContains(t, c.run(t.Context(), &lab{}), `--systems names "influx"`)
 }
 

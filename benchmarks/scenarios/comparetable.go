@@ -27,7 +27,10 @@ type comparedRow struct {
 func (c *comparison) rows() []comparedRow {
 	panels := comparedRow{name: "Kubernetes panels, geometric mean: ms", panel: "Kubernetes panels, geometric mean, ms (less is better)", value: func(o outcome) float64 { return o.panels }}
 	rules := comparedRow{name: "rules under churn, geometric mean: ms", panel: "Rules under churn, geometric mean, ms (less is better)", value: func(o outcome) float64 { return o.rules }}
+	otlp := comparedRow{name: "samples per CPU-second by OTLP", panel: "Samples per CPU-second by OTLP (more is better)", value: func(o outcome) float64 { return o.otlp }}
 	switch {
+	case c.OnlyOTLP:
+		return []comparedRow{otlp}
 	case c.OnlyFleet:
 		return []comparedRow{panels}
 	case c.OnlyChurn:
@@ -41,6 +44,7 @@ func (c *comparison) rows() []comparedRow {
 	const rates, top, count = `sum by(job)(rate(http_requests_total[5m]))`, `topk(10, http_requests_total)`, `count({__name__=~".+"})`
 	return []comparedRow{
 		{name: "samples per CPU-second", panel: "Samples per CPU-second (more is better)", value: func(o outcome) float64 { return o.steady.perCPUSecond }},
+		otlp,
 		{name: "new series per CPU-second", panel: "New series per CPU-second (more is better)", value: func(o outcome) float64 { return o.first.perCPUSecond }},
 		{name: "p99 of writes: ms", panel: "p99 of writes at full rate, ms (less is better)", value: func(o outcome) float64 { return o.steady.p99 }},
 		{name: "p99 of writes of new series: ms", value: func(o outcome) float64 { return o.first.p99 }},
@@ -89,9 +93,12 @@ func (c *comparison) print(l *lab, loads comparedLoads, outcomes []outcome, abse
 		row(name, func(o outcome) string { return o.title })
 		l.printf("|---|%s\n", strings.Repeat("---|", len(outcomes)))
 	}
-	if !c.OnlyFleet && !c.OnlyChurn {
+	if !c.OnlyFleet && !c.OnlyChurn && !c.OnlyOTLP {
 		l.printf("%s series × %d rounds over %d connections; %s samples just before the kill; a day of %s series every %v.\n",
 			withCommas(c.Series), c.Rounds, comparedConnections, withCommas(c.Series*loads.beforeKill.Rounds), withCommas(c.DaySeries), loads.day.Interval)
+	}
+	if !c.OnlyFleet && !c.OnlyChurn {
+		l.printf("By OTLP, %s series × %d rounds.\n", withCommas(c.OTLPServices*otlpSeries), c.OTLPRounds)
 	}
 	l.printf("The panels show %s pods over %d hours, and the rules read %s short-lived pods at a time. The machine: %s.\n\n",
 		withCommas(c.FleetPods), c.FleetHours, withCommas(c.ChurnPods), describeMachine())

@@ -16,6 +16,9 @@ import (
 // comparedConnections is a multiple of the nodes of each system.
 const comparedConnections = 6
 
+// cpuTick is the step of CPU time.
+const cpuTick = 10 * time.Millisecond
+
 // outcome is what was measured of a system.
 type outcome struct {
 	system
@@ -23,6 +26,7 @@ type outcome struct {
 	commandLines []string
 
 	first, steady  writeCost
+	otlp           float64 // samples per CPU-second
 	peakBytes      int64
 	bytesPerSample float64
 	ready          time.Duration // after kill -9
@@ -44,14 +48,16 @@ type trial struct {
 	binary  string
 }
 
-// run measures recent samples, a day, the fleet, and churn. Each has a new directory.
+// run measures recent samples, OTLP, a day, the fleet, and churn. Each has a new directory.
 func (t *trial) run(ctx context.Context, l *lab, loads comparedLoads) (err error) {
 	if t.version, err = versionOf(t.binary); err != nil {
 		return err
 	}
 	type measure func(context.Context, *deployment, comparedLoads) error
-	measures := []measure{t.measureRecent, t.measureDay, t.measureFleet, t.measureChurn}
+	measures := []measure{t.measureRecent, t.measureOTLP, t.measureDay, t.measureFleet, t.measureChurn}
 	switch {
+	case t.options.OnlyOTLP:
+		measures = []measure{t.measureOTLP}
 	case t.options.OnlyFleet:
 		measures = []measure{t.measureFleet}
 	case t.options.OnlyChurn:
@@ -111,8 +117,7 @@ func (t *trial) measureWrites(ctx context.Context, d *deployment, load benchmark
 	if report.Steady != nil {
 		phase = report.Steady
 	}
-	const tick = 10 * time.Millisecond // the step of CPU time
-	return writeCost{perCPUSecond: float64(report.Acknowledged()) / max(after-before, tick).Seconds(), p99: phase.LatencyMillis.P99}, err
+	return writeCost{perCPUSecond: float64(report.Acknowledged()) / max(after-before, cpuTick).Seconds(), p99: phase.LatencyMillis.P99}, err
 }
 
 // measureKill kills all processes right after an answer, starts them again, and counts the samples.

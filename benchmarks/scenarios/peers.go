@@ -22,6 +22,8 @@ type system struct {
 	fsyncs bool
 	// lag is how long work on a write may wait after the answer, while the processes are idle.
 	lag time.Duration
+	// otlpPath is where the listener of remote write takes OTLP. Empty means Prometheus' path.
+	otlpPath string
 
 	// program is a peer's binary, and empty for Quorate. build is the script in tools that makes it, with
 	// the arguments that follow the directory.
@@ -51,7 +53,7 @@ func systems() []system {
 			// It keeps rows in a buffer for 2 s, and parts in memory for 5 s (-inmemoryDataFlushInterval).
 			name: "victoriametrics", title: "VictoriaMetrics", replicas: 1, lag: 8 * time.Second,
 			program: "victoria-metrics", build: []string{"vmagent/build.sh", "victoria-metrics"}, start: deployVictoriaMetrics, compact: compactVictoriaMetrics,
-			merge: settleVictoriaMetrics,
+			merge: settleVictoriaMetrics, otlpPath: "/opentelemetry/v1/metrics",
 		},
 		{name: "quorate-3", title: "Quorate ×3", replicas: 3, fsyncs: true, start: deployQuorateCluster, compact: compactQuorate},
 		{
@@ -59,7 +61,7 @@ func systems() []system {
 			unbuildable: "its Go module, version v1.151.0-cluster, could not be downloaded, so `tools` has no build of it",
 		},
 		{
-			name: "thanos-3", title: "Thanos ×3", replicas: 3,
+			name: "thanos-3", title: "Thanos ×3", replicas: 3, otlpPath: "/api/v1/otlp",
 			program: "thanos", build: []string{"thanos/build.sh"}, start: deployThanos, compact: compactThanos,
 		},
 		{

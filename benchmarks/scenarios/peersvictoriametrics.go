@@ -10,7 +10,7 @@ func deployVictoriaMetrics(ctx context.Context, l *lab, binary string) (*deploym
 	listen := l.address(0, 0)
 	d := &deployment{lab: l, writes: []string{"http://" + listen + "/api/v1/write"}, reads: &server{http: "http://" + listen}}
 	if err := d.launch(ctx, "victoriametrics", listen, binary,
-		"-storageDataPath="+filepath.Join(l.dir, "data"), "-httpListenAddr="+listen, "-loggerLevel=WARN"); err != nil {
+		"-storageDataPath="+filepath.Join(l.dir, "data"), "-httpListenAddr="+listen, "-opentelemetry.usePrometheusNaming", "-loggerLevel=WARN"); err != nil {
 		return nil, err
 	}
 	return d, d.await(ctx, "/-/ready", "")
