@@ -3,21 +3,16 @@ package remote
 import (
 	"encoding/binary"
 	"errors"
-	"io"
 	"net/http"
 	"os"
-	"slices"
 
 	"github.com/klauspost/compress/s2"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 const (
-	// readStep is the number of body bytes charged before the first byte arrives. Later
-	// steps double, so a slow sender is charged for what it has sent, not for what it
-	// has announced.
-	readStep = 16 << 10
 	// keepBuffer is the maximum size of buffers that return to a pool.
 	keepBuffer = 4 << 20
 	// maxSnappyRatio is the maximum compression ratio of snappy: its longest copy makes
@@ -28,45 +23,23 @@ const (
 // errNoBudget is the response to a request that exceeds the byte budget.
 var errNoBudget = quorate.Errorf(quorate.Unavailable, "too many bytes of other requests are in flight; retry later")
 
-// readBody appends a request's body to dst and charges the lease for it. Its errors are
+// readBody reads a request's body into dst and charges the lease for it. Its errors are
 // of kind TooLarge, Invalid or Unavailable.
 func readBody(dst []byte, r *http.Request, limit int64, held *lease) ([]byte, error) {
 	if r.ContentLength > limit {
 		return dst, errWireSize(limit)
 	}
-	paid := int64(0)
-	for {
-		if int64(len(dst)) == paid {
-			step := max(readStep, paid)
-			if r.ContentLength >= 0 { // one more byte to detect the end
-				step = min(step, max(r.ContentLength+1-paid, 1))
-			}
-			if !held.take(step) {
-				return dst, errNoBudget
-			}
-			paid += step
-			dst = slices.Grow(dst, int(step))
-		}
-		n, err := r.Body.Read(dst[len(dst):paid])
-		dst = dst[:len(dst)+n]
-		if int64(len(dst)) > limit {
-			return dst, errWireSize(limit)
-		}
-		switch {
-		case err == nil:
-		case errors.Is(err, io.EOF):
-			return dst, nil
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			// A slow network does not make the data invalid, so the request may be sent
-			// again.
-			return dst, quorate.Errorf(quorate.Unavailable, "body did not arrive in time: received %d bytes", len(dst))
-		default:
-			if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-				return dst, errWireSize(limit)
-			}
-			return dst, quorate.Errorf(quorate.Invalid, "body ends after %d bytes: %w", len(dst), err)
-		}
+	dst, err := writepath.ReadBody(dst, r.Body, r.ContentLength, limit, func(from, to int64) error { return held.reserve(to - from) })
+	switch _, cut := errors.AsType[*http.MaxBytesError](err); {
+	case err == nil, errors.Is(err, errNoBudget):
+		return dst, err
+	case cut, errors.Is(err, writepath.ErrTooLong):
+		return dst, errWireSize(limit)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		// A slow network does not make the data invalid, so the request may be sent again.
+		return dst, quorate.Errorf(quorate.Unavailable, "body did not arrive in time: received %d bytes", len(dst))
 	}
+	return dst, quorate.Errorf(quorate.Invalid, "body ends after %d bytes: %w", len(dst), err)
 }
 
 func errWireSize(limit int64) error {

@@ -69,6 +69,14 @@ func (l *lease) take(n int64) bool {
 	return true
 }
 
+// reserve is take with the error for the sender.
+func (l *lease) reserve(n int64) error {
+	if !l.take(n) {
+		return errNoBudget
+	}
+	return nil
+}
+
 // takeWithin takes n more if it fits. The last quarter of a budget is for tenants that hold
 // less than a quarter, so that one with many requests does not keep the others out.
 func (l *lease) takeWithin(n int64) bool {

@@ -55,12 +55,7 @@ func (h *Handler) begin(ctx context.Context, from writepath.Sender) (*sending, e
 }
 
 // Reserve implements writepath.Request.
-func (s *sending) Reserve(bytes int64) error {
-	if !s.whole.take(bytes) {
-		return errNoBudget
-	}
-	return nil
-}
+func (s *sending) Reserve(bytes int64) error { return s.whole.reserve(bytes) }
 
 // Store implements writepath.Request. The metrics count each message as a request.
 func (s *sending) Store(ctx context.Context, m writepath.Message) (writepath.Result, error) {

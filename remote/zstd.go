@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 // vmagentHeader marks the requests of vmagent's own protocol, which is remote write 1.0 with zstd.
@@ -74,23 +74,12 @@ func decodeZstdStream(dst, packed []byte, limit int64, held *lease) ([]byte, err
 		return dst, fmt.Errorf("create a zstd decoder: %w", err)
 	}
 	defer in.Close()
-	dst = dst[:0]
-	for paid := int64(0); ; {
-		if int64(len(dst)) == paid {
-			next := min(max(2*paid, readStep), limit+1)
-			if !held.take(decodedCost(next) - decodedCost(paid)) {
-				return dst, errNoBudget
-			}
-			dst, paid = slices.Grow(dst, int(next-paid)), next
-		}
-		n, err := in.Read(dst[len(dst):paid])
-		switch dst = dst[:len(dst)+n]; {
-		case int64(len(dst)) > limit:
-			return dst, quorate.Errorf(quorate.TooLarge, "decompressed body is over the limit of %d bytes", limit)
-		case errors.Is(err, io.EOF):
-			return dst, nil
-		case err != nil:
-			return dst, quorate.Errorf(quorate.Invalid, "body of %d bytes is not valid zstd: %w", len(packed), err)
-		}
+	dst, err = writepath.ReadBody(dst, in, -1, limit, func(from, to int64) error { return held.reserve(decodedCost(to) - decodedCost(from)) })
+	switch {
+	case err == nil, errors.Is(err, errNoBudget):
+		return dst, err
+	case errors.Is(err, writepath.ErrTooLong):
+		return dst, quorate.Errorf(quorate.TooLarge, "decompressed body is over the limit of %d bytes", limit)
 	}
+	return dst, quorate.Errorf(quorate.Invalid, "body of %d bytes is not valid zstd: %w", len(packed), err)
 }

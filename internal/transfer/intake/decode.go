@@ -30,11 +30,29 @@ const (
 	magicUTF16BE = "\xfe\xff"
 )
 
-// decode returns the text of a body with this Content-Encoding. Files are often sent
-// compressed without saying so, and no text begins like them. take is called before memory
+// decode returns the text of a body with this Content-Encoding. take is called before memory
 // for more than a few buffers is allocated.
 func decode(body io.Reader, encoding string, take func(int64) error) (io.Reader, error) {
-	in := bufio.NewReader(body)
+	out, err := new(decoders).decompressed(body, encoding, take)
+	if err != nil {
+		return nil, err
+	}
+	return decodeText(bufio.NewReader(out)), nil
+}
+
+// decoders decompress one body at a time, and start no goroutine. Their windows and tables
+// are far larger than a small request, so it pays to reuse them.
+type decoders struct {
+	packed bufio.Reader
+	gzip   gzip.Reader
+	zstd   *zstd.Decoder
+}
+
+// decompressed returns the content of a body. Files are often sent compressed without saying
+// so, and no text or protobuf begins like them.
+func (d *decoders) decompressed(body io.Reader, encoding string, take func(int64) error) (io.Reader, error) {
+	in := &d.packed
+	in.Reset(body)
 	encoding = strings.ToLower(strings.TrimSpace(encoding))
 	if encoding == "" || encoding == "identity" {
 		switch {
@@ -43,14 +61,10 @@ func decode(body io.Reader, encoding string, take func(int64) error) (io.Reader,
 		case begins(in, magicZstd):
 			encoding = "zstd"
 		default:
-			return decodeText(in), nil
+			return in, nil
 		}
 	}
-	out, err := decompress(in, encoding, take)
-	if err != nil {
-		return nil, err
-	}
-	return decodeText(bufio.NewReader(out)), nil
+	return d.decompress(in, encoding, take)
 }
 
 // begins reports whether a body begins with these bytes. It waits only for those that tell,
@@ -64,13 +78,13 @@ func begins(in *bufio.Reader, magic string) bool {
 	return true
 }
 
-func decompress(in *bufio.Reader, encoding string, take func(int64) error) (out io.Reader, err error) {
+func (d *decoders) decompress(in *bufio.Reader, encoding string, take func(int64) error) (out io.Reader, err error) {
 	if start, err := in.Peek(1); len(start) == 0 && errors.Is(err, io.EOF) {
 		return in, nil // nothing, which needs no encoding
 	}
 	switch encoding {
 	case "gzip", "x-gzip":
-		out, err = gzip.NewReader(in)
+		out, err = &d.gzip, d.gzip.Reset(in)
 	case "deflate":
 		// HTTP means zlib by this name, and some senders leave its header away.
 		if start, _ := in.Peek(2); len(start) == 2 && start[0]&0xf == 8 && (int(start[0])<<8|int(start[1]))%31 == 0 {
@@ -82,7 +96,12 @@ func decompress(in *bufio.Reader, encoding string, take func(int64) error) (out 
 		if err := take(2 * maxWindow); err != nil {
 			return nil, err
 		}
-		out, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
+		if d.zstd != nil {
+			err = d.zstd.Reset(in)
+		} else {
+			d.zstd, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
+		}
+		out = d.zstd
 	default:
 		return nil, quorate.Errorf(quorate.Unsupported, "Content-Encoding %q is not supported: send gzip, zstd, deflate or none", encoding)
 	}

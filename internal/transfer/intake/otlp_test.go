@@ -3,6 +3,7 @@ package intake_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/model/exemplar"
@@ -231,6 +233,29 @@ func TestMetricsBecomeTheSamplesThatPrometheusMakes(t *testing.T) {
 		}
 		if !slices.Equal(e.lines, reference.lines) {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, strings.Join(e.lines, "\n"), strings.Join(reference.lines, "\n"))
+		}
+	}
+}
+
+func TestABrokenBodyDoesNotAffectTheNext(t *testing.T) {
+	m := pmetric.NewMetrics()
+	everyType(testmetrics.AddResource(m, "a"))
+	plain, err1 := io.ReadAll(export(t, m, "application/x-protobuf").Body)
+	gzipped, err2 := io.ReadAll(zipped(t, export(t, m, "application/x-protobuf")).Body)
+	if err := errors.Join(err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	e := new(otlpEndpoint)
+	h := newOTLP(e) // which reuses its decoders
+	for _, body := range [][]byte{gzipped, zstd.EncodeTo(nil, plain), plain} {
+		for _, size := range []int{len(body), len(body) - 1, len(body), 5, len(body)} {
+			w, code, samples := httptest.NewRecorder(), http.StatusOK, 23
+			if e.lines = nil; size < len(body) {
+				code, samples = http.StatusBadRequest, 0
+			}
+			if h.ServeHTTP(w, exportBody(t, body[:size], "application/x-protobuf")); w.Code != code || len(e.lines) != samples {
+				t.Errorf("%d bytes of %.4x: %d %s, %d samples", size, body, w.Code, w.Body, len(e.lines))
+			}
 		}
 	}
 }
