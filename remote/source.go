@@ -3,8 +3,10 @@ package remote
 import (
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/histogram"
 
 	"github.com/quorate/quorate/internal/transfer/writepath"
@@ -76,8 +78,13 @@ func (s *sourceSink) Exemplar(t int64, v float64, labels []byte) {
 		return
 	}
 	q := s.q
-	q.pairs = appendPairs(q.pairs[:0], labels)
-	s.err = q.addExemplar(s.last, exemplarRow{timestamp: t, value: v}, q.pairs, new(int))
+	if usual, _ := areUsualLabels(labels, q.limits); usual && len(labels) <= exemplar.ExemplarMaxLabelSetLength {
+		q.arena = append(q.arena, labels...)
+		q.Exemplars = append(q.Exemplars, wire.RequestExemplar{Timestamp: t, Value: v, Labels: slices.Clip(q.arena[len(q.arena)-len(labels):])})
+	} else {
+		q.pairs = appendPairs(q.pairs[:0], labels)
+		s.err = q.addExemplar(s.last, exemplarRow{timestamp: t, value: v}, q.pairs, new(int))
+	}
 	q.Series[len(q.Series)-1].ExemplarEnd = uint32(len(q.Exemplars))
 }
 
@@ -91,10 +98,33 @@ func (s *sourceSink) Metadata(m writepath.Metadata) {
 
 // canonicalSourceLabels is canonicalLabels for a series of q.source. It uses the end of dst as scratch space.
 func (q *request) canonicalSourceLabels(dst []byte, m span) ([]byte, error) {
-	var scratch [32]labelPair
 	raw := q.source.AppendLabels(dst, int(m.start)-1)
+	if len(q.extra.pairs) == 0 && (q.options == nil || q.options.LabelRules == 0) {
+		if usual, named := areUsualLabels(raw[len(dst):], q.limits); usual && named {
+			return raw, nil
+		}
+	}
+	var scratch [32]labelPair
 	out, err := q.appendCanonical(raw, q.extra.setIn(appendPairs(scratch[:0], raw[len(dst):])), m)
 	return append(out[:len(dst)], out[len(raw):]...), err
+}
+
+// areUsualLabels reports whether encoded labels are canonical, valid and within the limits, with lengths of one
+// byte. Such lengths are ASCII, so all texts are validated together. named means that they have a metric name.
+func areUsualLabels(encoded []byte, limits LabelLimits) (usual, named bool) {
+	var previous []byte
+	for rest, count := encoded, 1; len(rest) > 0; count++ {
+		n := int(rest[0])
+		if n == 0 || n > min(limits.MaxNameBytes, 0x7f) || count > limits.MaxLabels {
+			return false, false
+		}
+		name, v := rest[1:1+n], int(rest[1+n])
+		if v == 0 || v > min(limits.MaxValueBytes, 0x7f) || count > 1 && previous[0] >= name[0] && string(previous) >= string(name) {
+			return false, false
+		}
+		previous, rest, named = name, rest[2+n+v:], named || string(name) == metricName
+	}
+	return utf8.Valid(encoded), named
 }
 
 // appendPairs appends labels that wire.AppendLabel has encoded.

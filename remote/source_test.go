@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/common/model"
@@ -48,6 +49,19 @@ func TestTheSeriesOfASourceMeetLimitsAndRules(t *testing.T) {
 	require.Equal(t, []string{float, float, native, native}, a.storedSeries(), "a sample and an exemplar of each")
 	require.Equal(t, []wire.Metadata{{Family: "m", Type: "counter"}}, a.metadata)
 	require.Zero(t, h.InflightBytes())
+}
+
+func TestOnlyValidLabelsOfASourceAreTakenAsTheyAre(t *testing.T) {
+	limits := LabelLimits{MaxLabels: 2, MaxNameBytes: 8, MaxValueBytes: 4}
+	usual, named := areUsualLabels([]byte(canonical("__name__", "m", "a", "éé")), limits)
+	require.True(t, usual && named)
+	for _, invalid := range [][]string{
+		{"a", "1", "b", "1", "c", "1"}, {"long_name", "1"}, {"a", "value"}, {"", "1"}, {"a", ""},
+		{"b", "1", "a", "1"}, {"a", "1", "a", "2"}, {"a", "\xc3"}, {"a", strings.Repeat("x", 300)},
+	} {
+		usual, _ := areUsualLabels([]byte(canonical(invalid...)), limits)
+		require.False(t, usual, "%q", invalid)
+	}
 }
 
 // firstKeys is an Appender that counts the keys of each request's first series.

@@ -44,12 +44,13 @@ func (l *attributes) all() []attribute { return l.slots[:l.n] }
 func (l *attributes) begin() { l.n, l.size, l.hash = 0, 0, wire.SeriesKey{} }
 
 func (l *attributes) add(r *Request, message []byte) {
+	r.countMessage()
 	if l.n == len(l.slots) {
 		if l.n == maxList {
 			r.fail(errList)
 			return
 		}
-		l.slots = append(l.slots, attribute{})
+		record(r, &l.slots, attribute{})
 	}
 	a := &l.slots[l.n]
 	if string(a.message) != string(message) || a.labelName == nil {
@@ -57,7 +58,9 @@ func (l *attributes) add(r *Request, message []byte) {
 		key, a.value = r.keyValue(message)
 		a.message, a.rawHash, a.size = message, hashBytes(message), len(message)
 		if a.value.isNested() {
-			r.checkNested(a.value, 0, new(int))
+			values := 0
+			r.checkNested(a.value, 0, &values)
+			r.messages += values
 			a.size *= len(`\u0000`) // which JSON makes of one byte
 		}
 		if a.size <= maxAttributeBytes && (a.labelName == nil || a.key != string(key)) {

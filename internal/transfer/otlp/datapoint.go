@@ -216,8 +216,10 @@ func (d *decoder) readBuckets(into *buckets, message []byte) {
 		case f.tag == 2<<3|wireVarint || f.is(2, wireBytes):
 			packed, at, counts := f.bytes(), 0, into.counts
 			for at < len(packed) && len(counts) < maxList {
-				var count uint64
-				count, at = varint(packed, at)
+				count := uint64(packed[at])
+				if at++; count >= 0x80 {
+					count, at = varint(packed, at-1)
+				}
 				counts = append(counts, count)
 			}
 			if into.counts = counts; at < len(packed) {

@@ -83,7 +83,7 @@ func (r *Request) mergeShortDeltas() {
 		}
 		all = all[n:]
 	}
-	r.points = slices.DeleteFunc(r.points, func(p point) bool { return p.message == nil })
+	r.points = slices.DeleteFunc(r.points, func(p point) bool { return p.message == span{} })
 }
 
 // mergeDeltas gives each point of a sum the total, so that they are copies of one sample and keep their exemplars.
@@ -93,7 +93,7 @@ func (r *Request) mergeDeltas(points []*point) {
 	if m := &r.metrics[first.metric]; m.kind != sum {
 		for _, p := range points[1:] {
 			r.reject(m, "two deltas of one histogram end in the same millisecond; export it less often")
-			p.message = nil
+			p.message = span{}
 		}
 		return
 	}

@@ -93,7 +93,7 @@ func (r *Request) Emit(to writepath.Sink) {
 			r.emitTargetInfo(to, p)
 		} else {
 			r.emitPoint(to, m, p)
-			bytes += len(p.message)
+			bytes += int(p.message.size)
 		}
 		labelBytes += (len(part.series) - before) * int(p.size)
 	}
@@ -129,7 +129,7 @@ func (r *Request) emitPoint(to writepath.Sink, m *metric, p *point) {
 		out.start = deltaStart(p.start, p.time)
 	}
 	if m.kind > sum || p.hasExemplars { // a record with their lists would be larger than the message
-		r.readPoint(m.kind, p.message, nil)
+		r.readPoint(m.kind, r.bytes(p.message), nil)
 	}
 	switch {
 	case m.kind <= sum:

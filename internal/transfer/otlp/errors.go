@@ -5,7 +5,7 @@ import "github.com/quorate/quorate"
 // The limits of a request. The size of its body does not bound its cost: a message may have only 2 bytes, and the
 // labels from a resource are repeated in each of its series.
 const (
-	// MaxMessages is the maximum number of resources, scopes, their labels, metrics and data points.
+	// MaxMessages is the maximum number of resources, scopes, metrics, data points, attributes and values within them.
 	MaxMessages = 2 << 20
 	// MaxNesting is the maximum depth of messages in an attribute's value.
 	MaxNesting = 100

@@ -74,7 +74,9 @@ func (r *Request) emitExemplars(to writepath.Sink, exemplars []exemplar) {
 	for i := range exemplars {
 		exemplars[i].t = cmp.Or(exemplars[i].t, millis(r.current.time))
 	}
-	slices.SortStableFunc(exemplars, func(a, b exemplar) int { return cmp.Or(cmp.Compare(a.t, b.t), cmp.Compare(a.value, b.value)) })
+	if len(exemplars) > 1 {
+		slices.SortStableFunc(exemplars, func(a, b exemplar) int { return cmp.Or(cmp.Compare(a.t, b.t), cmp.Compare(a.value, b.value)) })
+	}
 	for i := range exemplars {
 		e := &exemplars[i]
 		r.part.exemplarLabels = r.appendExemplarLabels(r.part.exemplarLabels[:0], e)
@@ -87,8 +89,8 @@ func (r *Request) appendExemplarLabels(dst []byte, e *exemplar) []byte {
 	runes := 0
 	for _, id := range [...]label{{spanLabel, e.span}, {traceLabel, e.trace}} {
 		if id.value != nil {
-			r.text = hex.AppendEncode(r.text[:0], id.value)
-			dst, runes = label{id.name, r.text}.appendTo(dst), runes+len(id.name)+len(r.text)
+			digits := hex.EncodedLen(len(id.value))
+			dst, runes = hex.AppendEncode(appendLabelHead(dst, id.name, digits), id.value), runes+len(id.name)+digits
 		}
 	}
 	onlyIDs := len(dst)

@@ -89,6 +89,7 @@ func (s *sparseBuckets) of(dense buckets, shift uint) ([]histogram.Span, []int64
 	span := histogram.Span{Offset: dense.offset>>shift + 1}
 	var count, previous int64
 	var gap int32
+	shift = min(shift, 31) // has the same result, and saves a check in the loop
 	for i, c := range dense.counts {
 		count += int64(c)
 		if index := dense.offset + int32(i); i+1 < len(dense.counts) {

@@ -2,6 +2,7 @@ package otlp
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -34,9 +35,13 @@ type labelBuilder struct {
 	encoded                    []byte
 	nameAt, boundFrom, boundTo int
 
-	attributes  attributes
-	list, spare []label
-	text        []byte
+	attributes   attributes
+	list, spare  []label
+	text         []byte
+	recentBounds [256]struct {
+		bits uint64
+		text []byte
+	}
 }
 
 // reset forgets the body.
@@ -74,9 +79,18 @@ func (r *Request) AppendLabels(dst []byte, series int) []byte {
 	if s.kind < bucketSeries {
 		return append(dst, b.encoded[b.nameAt:]...)
 	}
-	b.text = strconv.AppendFloat(b.text[:0], s.bound, 'f', -1, 64)
-	dst = label{boundLabel, b.text}.appendTo(append(dst, b.encoded[b.nameAt:b.boundFrom]...))
+	dst = label{boundLabel, b.formatLocked(s.bound)}.appendTo(append(dst, b.encoded[b.nameAt:b.boundFrom]...))
 	return append(dst, b.encoded[b.boundTo:]...)
+}
+
+// formatLocked returns a bound or a quantile as a label's value.
+func (b *labelBuilder) formatLocked(bound float64) []byte {
+	bits := math.Float64bits(bound)
+	recent := &b.recentBounds[byte(fold(bits, leftSecret.Hi))]
+	if recent.bits != bits || recent.text == nil {
+		recent.bits, recent.text = bits, strconv.AppendFloat(recent.text[:0], bound, 'f', -1, 64)
+	}
+	return recent.text
 }
 
 // collectLocked sets b.list to the sorted labels of b.point.
@@ -84,12 +98,12 @@ func (b *labelBuilder) collectLocked(r *Request, m *metric) {
 	l := &b.attributes
 	var ignored []string
 	if m.kind == targetInfo {
-		if r.readResource(l, b.point.message); !r.translator.settings.KeepIdentifyingResourceAttributes {
+		if r.readResource(l, r.bytes(b.point.message)); !r.translator.settings.KeepIdentifyingResourceAttributes {
 			ignored = identifyingKeys
 		}
 	} else {
 		l.begin()
-		l.addFields(r, b.point.message, layouts[m.kind].attributes)
+		l.addFields(r, r.bytes(b.point.message), layouts[m.kind].attributes)
 		l.end()
 	}
 	b.list, b.text = b.list[:0], b.text[:0]

@@ -42,10 +42,10 @@ type metric struct {
 	monotonic, delta bool
 }
 
-// point is an accepted data point.
+// point is an accepted data point. It has no pointers, so the list of them is neither scanned nor cleared.
 type point struct {
 	key         wire.SeriesKey
-	message     []byte
+	message     span
 	start, time uint64 // ns
 	// value is that of a gauge or a sum.
 	value  float64
@@ -122,7 +122,7 @@ func (r *Request) parsePoints(s *scope, m *metric, data []byte, metricRule strin
 		if !f.is(1, wireBytes) {
 			continue
 		}
-		r.countMessage()
+		r.countPoint(f.bytes())
 		r.readPoint(m.kind, f.bytes(), l)
 		rule := metricRule
 		if rule == "" {
@@ -139,7 +139,7 @@ func (r *Request) parsePoints(s *scope, m *metric, data []byte, metricRule strin
 		r.countLabels(series, size)
 		r.warnOfCollision(l, "data point")
 		record(r, &r.points, point{
-			key: mix(key, l.hash), message: f.bytes(), start: d.start, time: d.time, value: d.value,
+			key: mix(key, l.hash), message: r.spanOf(f.bytes()), start: d.start, time: d.time, value: d.value,
 			metric: int32(len(r.metrics)), size: int32(size), stale: d.stale, hasExemplars: len(d.exemplars) > 0,
 		})
 	}

@@ -43,6 +43,17 @@ func (f *fields) next() bool {
 	if at >= len(b) || f.decoder.err != nil {
 		return false
 	}
+	if rest := b[at:]; len(rest) > 2 && rest[0]&0x87 == wireBytes && rest[0] >= 1<<3 && rest[1]&rest[2] < 0x80 {
+		// Most fields are messages or strings, with a tag of one byte and a length of one or two.
+		size, from := int(rest[1]), at+2
+		if size >= 0x80 {
+			size, from = size&0x7f|int(rest[2])<<7, from+1
+		}
+		if from+size <= len(b) {
+			f.tag, f.from, f.to = uint64(rest[0]), from, from+size
+			return true
+		}
+	}
 	f.tag, at = varint(b, at)
 	if f.tag < 1<<3 || f.tag > math.MaxUint32 {
 		f.decoder.fail(errTag)

@@ -38,9 +38,14 @@ type Request struct {
 
 // progress is the state of a Request that begins with zero.
 type progress struct {
+	body    []byte
 	hooks   Hooks
 	outcome Outcome
 	deltas  deltas
+	// parsed means that the body is accepted. What is read again then counts against no limit.
+	parsed bool
+	// maxPointBytes is the size of the largest data point.
+	maxPointBytes int
 	// credit is the memory that is reserved, but not used yet.
 	credit              int
 	messages, resources int
@@ -63,8 +68,16 @@ type Outcome struct {
 // Outcome returns what the translation has left out.
 func (r *Request) Outcome() Outcome { return r.outcome }
 
-func (r *Request) parse(body []byte) {
-	f := r.fields(body)
+// span is a range of the body.
+type span struct{ start, size uint32 }
+
+// spanOf returns the range of a slice of the body, whose capacity reaches as far as the body's.
+func (r *Request) spanOf(b []byte) span { return span{uint32(cap(r.body) - cap(b)), uint32(len(b))} }
+
+func (r *Request) bytes(s span) []byte { return r.body[s.start:][:s.size] }
+
+func (r *Request) parse() {
+	f := r.fields(r.body)
 	for f.next() {
 		if f.is(1, wireBytes) {
 			r.parseResource(f.bytes())
@@ -74,6 +87,7 @@ func (r *Request) parse(body []byte) {
 	if r.deltas.anyShort && r.err == nil {
 		r.mergeShortDeltas()
 	}
+	r.parsed = true
 }
 
 // reject counts a data point of a metric that violates a rule.
@@ -90,7 +104,7 @@ func (r *Request) warn(text string) {
 }
 
 func (r *Request) countMessage() {
-	if r.messages++; r.messages > MaxMessages {
+	if r.messages++; r.messages > MaxMessages && !r.parsed {
 		r.fail(ErrMessages)
 	}
 }
@@ -107,6 +121,16 @@ func (r *Request) countLabels(series, size int) {
 	}
 }
 
+// countPoint counts a data point, and charges for its lists in r.current.
+func (r *Request) countPoint(message []byte) {
+	const expansion, maxBytes = 16, 1 << 20 // beyond which maxList ends the growth
+	r.countMessage()
+	if more := min(len(message), maxBytes) - r.maxPointBytes; more > 0 {
+		r.maxPointBytes += more
+		r.charge(expansion * more)
+	}
+}
+
 // charge reserves memory.
 func (r *Request) charge(bytes int) {
 	if r.credit -= bytes; r.credit < 0 {
@@ -116,7 +140,7 @@ func (r *Request) charge(bytes int) {
 
 func (r *Request) reserve() {
 	const step = 32 << 10
-	if r.err == nil {
+	if r.err == nil && !r.parsed {
 		r.err = r.hooks.Reserve(int64(step - r.credit))
 	}
 	r.credit = step
@@ -134,7 +158,7 @@ func record[T any](r *Request, list *[]T, element T) {
 // Close releases the request. The caller must not use it afterwards.
 func (r *Request) Close() {
 	r.decoder, r.progress = decoder{}, progress{}
-	r.labels, r.scopes, r.metrics, r.points = cleared(r.labels), cleared(r.scopes), cleared(r.metrics), cleared(r.points)
+	r.labels, r.scopes, r.metrics, r.points = cleared(r.labels), cleared(r.scopes), cleared(r.metrics), emptied(r.points)
 	r.values, r.text = emptied(r.values), emptied(r.text)
 	r.part.reset()
 	r.builder.reset()

@@ -151,6 +151,25 @@ func TestBadBodiesAreRejectedInLittleMemory(t *testing.T) {
 	}
 }
 
+func TestLabelsNeedNoFurtherMemory(t *testing.T) {
+	var attributes []string
+	for i := range 1000 {
+		attributes = append(attributes, stringAttribute(7, fmt.Sprint("k", i), "v"))
+	}
+	hooks, answer := allowAll(), error(nil)
+	hooks.Reserve = func(int64) error { return answer }
+	r, err := NewTranslator(Settings{}, 0).Parse([]byte(requestOf("", metricOf("m", gauge, 0, numberPoint(attributes...)))), hooks)
+	if err != nil || !r.Next() {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	answer = quorate.Errorf(quorate.Unavailable, "full")
+	r.Emit(noSink{})
+	if n := strings.Count(string(r.AppendLabels(nil, 0)), "v"); n != len(attributes) {
+		t.Errorf("the series has %d of its labels", n)
+	}
+}
+
 func TestParsingStopsWhenThereIsNoMemory(t *testing.T) {
 	full, hooks := quorate.Errorf(quorate.Unavailable, "full"), allowAll()
 	var reserved []int64

@@ -162,7 +162,6 @@ func (r *Request) addLabel(name string, v anyValue) {
 		return
 	}
 	l := label{name, v.text(&r.values)}
-	r.countMessage()
 	r.charge(len(l.name) + len(l.value))
 	record(r, &r.labels, l)
 }

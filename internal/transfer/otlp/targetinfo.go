@@ -44,7 +44,7 @@ func (r *Request) addTargetInfo(s scope, message []byte, points []point) {
 		return
 	}
 	record(r, &r.points, point{
-		key: mix(mixNumber(s.key, uint64(targetInfo)), l.hash), message: message, start: times.earliest, time: times.latest,
+		key: mix(mixNumber(s.key, uint64(targetInfo)), l.hash), message: r.spanOf(message), start: times.earliest, time: times.latest,
 		metric: int32(len(r.metrics)), size: int32(s.size + l.size),
 	})
 	record(r, &r.metrics, metric{kind: targetInfo, family: targetInfoFamily, help: targetInfoHelp, scope: int32(len(r.scopes)), infoPoint: int32(len(r.points) - 1)})

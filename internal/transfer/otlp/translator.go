@@ -53,12 +53,12 @@ type Hooks struct {
 	AdmitDeltas func() error
 }
 
-// Parse parses an ExportMetricsServiceRequest. The body must not change until the Request is closed. An error is
-// of kind Invalid or TooLarge, or it is that of a hook.
+// Parse parses an ExportMetricsServiceRequest of less than 4 GiB. The body must not change until the Request is
+// closed. An error is of kind Invalid or TooLarge, or it is that of a hook.
 func (t *Translator) Parse(body []byte, hooks Hooks) (*Request, error) {
 	r := t.requests.Get().(*Request)
-	r.hooks = hooks
-	r.parse(body)
+	r.body, r.hooks = body, hooks
+	r.parse()
 	if err := r.err; err != nil {
 		r.Close()
 		return nil, err
