@@ -50,9 +50,6 @@ func (r *RequestV2) IsEmpty() bool { return len(r.series) == 0 }
 // Len returns the approximate size of the request in bytes.
 func (r *RequestV2) Len() int { return len(r.table) + len(r.series) }
 
-// Cap returns the size of the larger of its two buffers.
-func (r *RequestV2) Cap() int { return max(cap(r.table), cap(r.series)) }
-
 // Series begins a series, to which the following calls add.
 func (r *RequestV2) Series(l labels.Labels) {
 	r.endSeries()
