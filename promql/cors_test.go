@@ -31,7 +31,7 @@ func TestWebPagesMaySendEveryHeaderAndReadEveryAnswer(t *testing.T) {
 	} {
 		for header, wants := range map[string][]string{
 			"Access-Control-Allow-Origin":   {"*"},
-			"Access-Control-Allow-Headers":  {"Authorization", "Content-Type", "X-Team", promql.ConsistencyHeader},
+			"Access-Control-Allow-Headers":  {"Authorization", "Content-Type", "X-Team", promql.ConsistencyHeader, "X-Prometheus-Use-Start-Timestamps"},
 			"Access-Control-Expose-Headers": {"Date", "Retry-After", promql.WarningHeader},
 		} {
 			got := strings.Split(strings.Join(r.header.Values(header), ", "), ", ")

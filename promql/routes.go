@@ -164,7 +164,7 @@ func (a *API) newHandler(registry features.Collector) http.Handler {
 func (a *API) allowOrigin(w http.ResponseWriter, r *http.Request) {
 	httputil.SetCORS(w, a.origin, r)
 	for list, names := range map[string]string{
-		"Access-Control-Allow-Headers":  a.config.Tenancy.HeaderName() + ", " + ConsistencyHeader,
+		"Access-Control-Allow-Headers":  a.config.Tenancy.HeaderName() + ", " + ConsistencyHeader + ", X-Prometheus-Use-Start-Timestamps",
 		"Access-Control-Expose-Headers": "Retry-After, " + WarningHeader,
 	} {
 		w.Header().Set(list, w.Header().Get(list)+", "+names)
