@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/limits"
-	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/internal/tenant/registry"
 )
 
 // admitDeltas returns nil if a tenant may store deltas, and an error of kind Invalid if it may not.
@@ -32,7 +32,7 @@ func (g *gateway) admitDeltas(ctx context.Context, name string) error {
 // checkDeltas returns an error unless every node would compute right rates over a tenant's deltas.
 func (g *gateway) checkDeltas(ctx context.Context, name string) error {
 	name, l, err := g.limits.of(ctx, name)
-	switch active, needed := g.client.Map().Format(), clusterstate.TypeNoteDeltas.Since(); {
+	switch active, needed := g.client.Map().Format(), registry.DeltasFormat(); {
 	case err != nil:
 		return err
 	case !l.StartTimestamps:

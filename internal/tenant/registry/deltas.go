@@ -6,11 +6,15 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // Rates over deltas are only right with start timestamps. So a tenant with deltas uses them,
 // whatever happens later to its limits or to those of all tenants.
 var withStartTimestamps = metasvc.Override{Name: limits.UseStartTimestamps, Value: "true"}
+
+// DeltasFormat returns the first format in which tenants may store deltas.
+func DeltasFormat() quorate.Format { return clusterstate.TypeNoteDeltas.Since() }
 
 // OwnLimits returns the overrides of a tenant that are in force.
 func OwnLimits(t metasvc.Tenant) []metasvc.Override {

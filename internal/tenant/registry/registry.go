@@ -76,7 +76,7 @@ func (r Registry) SetLimits(ctx context.Context, name string, changes []limits.O
 		if err != nil {
 			return err
 		}
-		if err := checkDeltas(t, changes); err != nil {
+		if err := checkDeltas(t, changes); err != nil && !whole { // one line of a file must not hold up its others
 			return err
 		}
 		id = t.ID
