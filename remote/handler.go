@@ -321,10 +321,11 @@ func (h *Handler) turnToParse(ctx context.Context, name string, options *limits.
 
 // parse parses the first part of a decompressed body.
 func (h *Handler) parse(q *request, body []byte, options *limits.Limits) error {
-	h.metrics.decodedBytes.Add(float64(len(body)))
 	q.reset(q.version, body, h.config.MaxRows)
 	q.adopt(options, h.config.Limits)
-	return q.begin()
+	err := q.begin()
+	h.metrics.decodedBytes.Add(float64(len(body) + q.sourceBytes))
+	return err
 }
 
 // log logs a failed request: errors of the server always, others rarely and at debug

@@ -51,12 +51,13 @@ func (v version) messageName() string {
 type request struct {
 	wire.WriteRequest
 
-	version version
-	body    []byte           // the decoded protobuf message
-	source  writepath.Source // replaces the body unless it is nil
-	hasher  *hasher
-	limits  LabelLimits
-	extra   extraLabels
+	version     version
+	body        []byte           // the decoded protobuf message
+	source      writepath.Source // replaces the body unless it is nil
+	sourceBytes int
+	hasher      *hasher
+	limits      LabelLimits
+	extra       extraLabels
 	// options are the tenant's; see adopt.
 	options *limits.Limits
 	// tenantName is for errors and relabelling. It is empty until the request is stored.
@@ -139,6 +140,7 @@ func (q *request) reset(v version, body []byte, maxRows int) {
 	q.version, q.body, q.maxRows, q.next = v, body, maxRows, 0
 	q.Newest, q.samples, q.leftOut, q.charged, q.overRate = 0, 0, 0, false, false
 	q.tally, q.Tally = q.tally[:0], &q.tally
+	q.sourceBytes = 0
 	q.labelBytes.Store(0)
 	q.symbols = q.symbols[:0]
 	q.refusals.reset()

@@ -31,7 +31,7 @@ func (q *request) parseSource() error {
 	sink := sourceSink{q: q}
 	// New limits come with a new hasher, and must make the series of a source unknown too.
 	q.extra.key = q.hasher.mix(q.extra.key, q.hasher.name, q.hasher.name)
-	q.source.Emit(&sink)
+	q.sourceBytes = q.source.Emit(&sink)
 	if !q.held.take(int64(sourceRowBytes*(len(q.Series)+len(q.Exemplars)+len(q.metadata.items)) + len(q.arena))) {
 		return errNoBudget
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
@@ -18,7 +19,7 @@ import (
 // idSource has a series with an exemplar for each value of the label id. Those named "native" and "invalid" are histograms.
 type idSource []string
 
-func (s idSource) Emit(to writepath.Sink) {
+func (s idSource) Emit(to writepath.Sink) int {
 	to.Metadata(writepath.Metadata{Family: []byte("m"), Type: model.MetricTypeCounter})
 	for i, id := range s {
 		switch key := (wire.SeriesKey{Lo: uint64(i)}); id {
@@ -31,6 +32,7 @@ func (s idSource) Emit(to writepath.Sink) {
 		}
 		to.Exemplar(exampleTime, 1, []byte(canonical("trace", "1", "span", "2")))
 	}
+	return 100
 }
 
 func (s idSource) AppendLabels(dst []byte, series int) []byte {
@@ -48,6 +50,7 @@ func TestTheSeriesOfASourceMeetLimitsAndRules(t *testing.T) {
 	float, native := canonical("__name__", "m", "dc", "east", "id", "float"), canonical("__name__", "m", "dc", "east", "id", "native")
 	require.Equal(t, []string{float, float, native, native}, a.storedSeries(), "a sample and an exemplar of each")
 	require.Equal(t, []wire.Metadata{{Family: "m", Type: "counter"}}, a.metadata)
+	require.InDelta(t, 100, testutil.ToFloat64(h.metrics.decodedBytes), 0)
 	require.Zero(t, h.InflightBytes())
 }
 

@@ -27,7 +27,7 @@ type OTLPConfig struct {
 	Lookback time.Duration
 	// Translation says how metrics become series.
 	Translation otlp.Settings
-	// AdmitDeltas is called once for a request that has points with delta temporality, before anything is stored.
+	// AdmitDeltas is called once for a request that has valid points with delta temporality, before anything is stored.
 	// An error of kind Invalid rejects only those points, with its text. Any other error fails the request.
 	// If AdmitDeltas is nil, deltas are rejected.
 	AdmitDeltas func(ctx context.Context, tenant string) error
@@ -126,9 +126,6 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 // of it again, or none.
 func storeOTLP(ctx context.Context, write writepath.Request, request *otlp.Request, extra []labels.Label) (otlpOutcome, error) {
 	parsed := request.Outcome()
-	var invalid ledger.Tally
-	invalid.Add(ledger.InvalidPoint, parsed.Rejected, func() string { return parsed.Reason })
-	write.Reject(ctx, invalid)
 	var tally otlpTally
 	for request.Next() {
 		if err := ctx.Err(); err != nil {
@@ -140,6 +137,10 @@ func storeOTLP(ctx context.Context, write writepath.Request, request *otlp.Reque
 		}
 		tally.settle(request, result, err)
 	}
+	// Only now, or each retry of a failed request would count them again.
+	var invalid ledger.Tally
+	invalid.Add(ledger.InvalidPoint, parsed.Rejected, func() string { return parsed.Reason })
+	write.Reject(ctx, invalid)
 	return newOTLPOutcome(parsed, &tally), nil
 }
 

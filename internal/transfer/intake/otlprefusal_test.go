@@ -66,8 +66,12 @@ func TestRefusedPointsAreCountedAndTheOthersStored(t *testing.T) {
 		"delta": {func(to pmetric.MetricSlice) {
 			sum := testmetrics.Add(to, "requests", "").SetEmptySum()
 			sum.SetAggregationTemporality(pmetric.AggregationTemporalityDelta)
-			sum.DataPoints().AppendEmpty().SetTimestamp(at(testTime))
-			sum.DataPoints().AppendEmpty().SetTimestamp(at(testTime + 1))
+			for i := range int64(2) {
+				p := sum.DataPoints().AppendEmpty()
+				p.SetStartTimestamp(at(testTime + i - 1))
+				p.SetTimestamp(at(testTime + i))
+				p.SetIntValue(1)
+			}
 		}, 2, `metric "requests": delta temporality is not supported`},
 		"no temporality": {func(to pmetric.MetricSlice) {
 			testmetrics.Add(to, "sizes", "").SetEmptyHistogram().DataPoints().AppendEmpty().SetTimestamp(at(testTime))

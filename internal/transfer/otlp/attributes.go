@@ -18,6 +18,9 @@ type attribute struct {
 	size    int
 }
 
+// labelSlotBytes is the approximate memory that the labelBuilder needs for an attribute.
+const labelSlotBytes = 256
+
 // attributes is a list of attributes. It is reused for the lists of one request, and keeps what it knows about the
 // previous one: neighbouring data points mostly have the same keys, and differ in one or two values.
 type attributes struct {
@@ -50,6 +53,7 @@ func (l *attributes) add(r *Request, message []byte) {
 			r.fail(errList)
 			return
 		}
+		r.charge(labelSlotBytes)
 		record(r, &l.slots, attribute{})
 	}
 	a := &l.slots[l.n]

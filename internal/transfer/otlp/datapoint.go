@@ -232,6 +232,7 @@ func (d *decoder) readBuckets(into *buckets, message []byte) {
 }
 
 func (r *Request) readQuantile(message []byte) {
+	r.countMessage()
 	var q quantile
 	f := r.fields(message)
 	for f.next() {

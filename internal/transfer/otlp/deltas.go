@@ -2,6 +2,7 @@ package otlp
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate"
@@ -12,30 +13,31 @@ import (
 // Any other delta would pass for a value of a cumulative counter, and give a wrong rate.
 
 const (
-	deltaAdvice = "; set start_time_unix_nano to the beginning of the interval that the point counts, or send cumulative values"
+	deltaAdvice = "; set start_time_unix_nano to the beginning of the interval that the point counts " +
+		"(deltas also need the limit use_start_timestamps), or send cumulative values"
 	millisecond = 1_000_000 // ns
 )
 
 // deltas is what a request knows about its points with delta temporality.
 type deltas struct {
-	// asked means that Hooks.AdmitDeltas was called. rule is its reason to reject them, or "".
-	asked bool
-	rule  string
+	// rule is the reason to reject all of them, or "".
+	rule string
 	// anyShort means that one of them starts in the millisecond in which it ends.
 	anyShort bool
 }
 
-// admitDeltas returns the reason to reject all deltas, or "".
-func (r *Request) admitDeltas() string {
-	if !r.deltas.asked && r.err == nil {
-		r.deltas.asked = true
-		if err := r.hooks.AdmitDeltas(); err != nil && quorate.KindOf(err) == quorate.Invalid {
-			r.deltas.rule = err.Error()
-		} else {
-			r.err = err
-		}
+// admitDeltas asks the hook about the deltas of a valid body. If it rejects them, the body is parsed again without
+// them, since they also count for target_info.
+func (r *Request) admitDeltas() {
+	if r.err != nil || !slices.ContainsFunc(r.metrics, func(m metric) bool { return m.delta }) {
+		return
 	}
-	return r.deltas.rule
+	if r.err = r.hooks.AdmitDeltas(); r.err != nil && quorate.KindOf(r.err) == quorate.Invalid {
+		again := progress{body: r.body, hooks: r.hooks, deltas: deltas{rule: r.err.Error()}}
+		r.reset()
+		r.progress = again
+		r.parse()
+	}
 }
 
 // check returns the rule that the times (ns) of a delta violate, or "".
@@ -76,10 +78,13 @@ func (r *Request) mergeShortDeltas() {
 	for len(all) > 0 {
 		n, consecutive := 1, true
 		for ; n < len(all) && bySample(all[0], all[n]) == 0; n++ {
-			consecutive = consecutive && all[n].start >= all[n-1].time
+			consecutive = consecutive && (all[n].start >= all[n-1].time || all[n].repeats(all[n-1]))
 		}
-		if n > 1 && consecutive { // those that overlap are repetitions, or of two senders
+		if consecutive { // else they are of two senders
 			r.mergeDeltas(all[:n])
+		}
+		if p := all[0]; millis(p.start) == millis(p.time) && r.outcome.Warning == "" {
+			r.warn(fmt.Sprintf("metric %.200q: a delta starts and ends within one millisecond; it is lost if an earlier request had one that ends in it too", r.metrics[p.metric].name))
 		}
 		all = all[n:]
 	}
@@ -89,18 +94,23 @@ func (r *Request) mergeShortDeltas() {
 // mergeDeltas gives each point of a sum the total, so that they are copies of one sample and keep their exemplars.
 // Of histograms it rejects all but the first, and clears their messages.
 func (r *Request) mergeDeltas(points []*point) {
-	first := points[0]
-	if m := &r.metrics[first.metric]; m.kind != sum {
-		for _, p := range points[1:] {
+	first, total := points[0], points[0].value
+	m := &r.metrics[first.metric]
+	for i, p := range points[1:] {
+		if !p.repeats(points[i]) {
+			total += p.value
+		}
+		if m.kind != sum && !p.repeats(first) {
 			r.reject(m, "two deltas of one histogram end in the same millisecond; export it less often")
 			p.message = span{}
 		}
-		return
 	}
-	for _, p := range points[1:] {
-		first.value += p.value
+	for _, p := range points {
+		p.start, p.value = first.start, total
 	}
-	for _, p := range points[1:] {
-		p.start, p.value = first.start, first.value
-	}
+}
+
+// repeats reports whether a point is a copy of another of its series.
+func (p *point) repeats(other *point) bool {
+	return p.start == other.start && p.time == other.time && p.value == other.value
 }

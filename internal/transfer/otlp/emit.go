@@ -78,9 +78,12 @@ func (r *Request) PointOf(series int) (number int, ok bool) {
 	return int(i), r.metrics[r.points[i].metric].kind != targetInfo
 }
 
-// Emit implements writepath.Source for the current part.
-func (r *Request) Emit(to writepath.Sink) {
+// Emit implements writepath.Source for the current part. The first part has the size of the body.
+func (r *Request) Emit(to writepath.Sink) (size int) {
 	part := &r.part
+	if part.next == 0 {
+		size = len(r.body)
+	}
 	bytes, labelBytes, previous := 0, 0, int32(-1)
 	for ; int(part.next) < len(r.points) && len(part.series) < partSeries && bytes < partBytes && labelBytes < partLabelBytes; part.next++ {
 		p, before := &r.points[part.next], len(part.series)
@@ -97,6 +100,7 @@ func (r *Request) Emit(to writepath.Sink) {
 		}
 		labelBytes += (len(part.series) - before) * int(p.size)
 	}
+	return size
 }
 
 func (r *Request) emitMetadata(to writepath.Sink, m *metric) {

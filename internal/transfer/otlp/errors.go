@@ -5,7 +5,8 @@ import "github.com/quorate/quorate"
 // The limits of a request. The size of its body does not bound its cost: a message may have only 2 bytes, and the
 // labels from a resource are repeated in each of its series.
 const (
-	// MaxMessages is the maximum number of resources, scopes, metrics, data points, attributes and values within them.
+	// MaxMessages is the maximum number of resources, scopes, metrics, data points, quantiles, exemplars, attributes and
+	// values within attributes.
 	MaxMessages = 2 << 20
 	// MaxNesting is the maximum depth of messages in an attribute's value.
 	MaxNesting = 100
@@ -23,7 +24,7 @@ const (
 // The errors of a body over MaxMessages or MaxNesting.
 var (
 	ErrMessages = quorate.Errorf(quorate.TooLarge, "body has more than %d messages; send fewer data points in a request", MaxMessages)
-	ErrNesting  = quorate.Errorf(quorate.Invalid, "body has messages in more than %d others", MaxNesting)
+	ErrNesting  = quorate.Errorf(quorate.Invalid, "body is nested too deeply: it has messages within more than %d others", MaxNesting)
 )
 
 var (

@@ -29,6 +29,7 @@ type exemplar struct {
 
 // readExemplar adds an exemplar to the current point, unless it has no value.
 func (r *Request) readExemplar(message []byte) {
+	r.countMessage()
 	var e exemplar
 	hasValue := false
 	r.ofOther.begin()

@@ -91,24 +91,22 @@ func (r *Request) readTemporality(m *metric, data []byte) (rule string) {
 	if m.kind == gauge || m.kind == summary {
 		return ""
 	}
-	temporality, hasPoints := int32(0), false
+	var temporality int32
 	f := r.fields(data)
 	for f.next() {
 		switch {
-		case f.is(1, wireBytes):
-			hasPoints = true
 		case f.is(2, wireVarint):
 			temporality = int32(f.number)
 		case m.kind == sum && f.is(3, wireVarint):
 			m.monotonic = f.number != 0
 		}
 	}
-	switch {
-	case temporality == cumulativeTemporality || !hasPoints:
+	switch temporality {
+	case cumulativeTemporality:
 		return ""
-	case temporality == deltaTemporality:
+	case deltaTemporality:
 		m.delta = true
-		return r.admitDeltas()
+		return r.deltas.rule
 	}
 	return "aggregation temporality is not set; it must be cumulative or delta"
 }

@@ -32,7 +32,8 @@ import (
 //  1. A point that Prometheus fails on is rejected alone, and does not count for target_info. Prometheus also drops
 //     the later points of its metric.
 //  2. A point without a value, without a time, or with a time after 2262 is rejected.
-//  3. A delta without a start before its time is rejected. One within a millisecond starts a millisecond earlier.
+//  3. A delta without a start before its time is rejected. One within a millisecond starts a millisecond earlier,
+//     and causes a warning.
 //  4. An exponential histogram whose bucket indexes overflow is rejected.
 //  5. An invalid key rejects its point with every strategy. In a resource, it is dropped with a warning.
 //  6. An exemplar without a value is dropped. One without a time gets that of its point.
@@ -62,6 +63,7 @@ type oracle struct {
 	// deltaEnds counts deltas by their time (ms), and shortEnds has the times of those within a millisecond.
 	deltaEnds map[int64]int
 	shortEnds []int64
+	anyShort  bool // among those that stay
 }
 
 func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *oracle {
@@ -90,7 +92,7 @@ func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.mustWarn = o.mustWarn || len(warnings) > 0
+	o.mustWarn = o.mustWarn || len(warnings) > 0 || o.anyShort
 	return o
 }
 
@@ -197,6 +199,7 @@ func preparePoints[P anyPoint[P], S anyPoints[P]](o *oracle, m pmetric.Metric, t
 		pointsOf(copied).RemoveIf(func(P) bool { return true })
 		p.CopyTo(pointsOf(copied).AppendEmpty())
 		_, err := upstream.NewPrometheusConverter(noStorage{}).FromMetrics(o.t.Context(), alone, o.settings) // 1
+		o.anyShort = o.anyShort || err == nil && p.StartTimestamp() != start
 		return err == nil
 	}
 	pointsOf(m).RemoveIf(func(p P) bool {

@@ -157,6 +157,11 @@ func record[T any](r *Request, list *[]T, element T) {
 
 // Close releases the request. The caller must not use it afterwards.
 func (r *Request) Close() {
+	r.reset()
+	r.translator.requests.Put(r)
+}
+
+func (r *Request) reset() {
 	r.decoder, r.progress = decoder{}, progress{}
 	r.labels, r.scopes, r.metrics, r.points = cleared(r.labels), cleared(r.scopes), cleared(r.metrics), emptied(r.points)
 	r.values, r.text = emptied(r.values), emptied(r.text)
@@ -166,7 +171,6 @@ func (r *Request) Close() {
 	r.ofPoint.reset()
 	r.ofOther.reset()
 	r.current.reset()
-	r.translator.requests.Put(r)
 }
 
 // emptied returns a list for the next request. It drops one that only an unusually large request needed.

@@ -56,6 +56,7 @@ func TestEachStoredDeltaStartsBeforeItsTime(t *testing.T) {
 		"two in a row":            {sum, delta(10, 20.5) + delta(20.5, 30), "10-20:1 20-30:1", ""},
 		"within a millisecond":    {sum, delta(20.2, 20.5) + delta(20.5, 30), "19-20:1 20-30:1", ""},
 		"ending in the same one":  {sum, delta(20.2, 20.5) + delta(10, 20.2), "10-20:2 10-20:2", ""},
+		"one of them twice":       {sum, delta(10, 20.2) + delta(20.2, 20.5) + delta(20.2, 20.5), "10-20:2 10-20:2 10-20:2", ""},
 		"a repetition":            {sum, delta(20.2, 20.5) + delta(20.2, 20.5), "19-20:1 19-20:1", ""},
 		"histograms in the same":  {exponentialHistogram, delta(10, 20.2) + delta(20.2, 20.5), "10-20:0", "same millisecond"},
 		"no start":                {sum, delta(0, 20), "", "has no start time; set start_time_unix_nano"},
@@ -69,6 +70,19 @@ func TestEachStoredDeltaStartsBeforeItsTime(t *testing.T) {
 		}
 		if strings.Join(stored, " ") != tc.stored || !strings.Contains(x.Reason, tc.cause) || (x.Rejected == 1) != (tc.cause != "") {
 			t.Errorf("%s: %v, %+v", name, stored, x.Outcome)
+		}
+	}
+}
+
+// The hook marks a tenant for good.
+func TestOnlyDeltasThatCanBeStoredAreAdmitted(t *testing.T) {
+	valid := requestOf("", metricOf("m", sum, deltaTemporality, numberPoint(fixed(2, testTime-1e9))))
+	withoutStart := requestOf("", metricOf("m", sum, deltaTemporality, numberPoint()))
+	for body, want := range map[string]int{valid + valid: 1, valid + "\x0a": 0, withoutStart: 0} {
+		hooks, calls := allowAll(), 0
+		hooks.AdmitDeltas = func() error { calls++; return nil }
+		if _, err := translate(NewTranslator(Settings{}, 0), body, hooks, map[wire.SeriesKey]string{}); calls != want {
+			t.Errorf("%q: %d calls, %v", body, calls, err)
 		}
 	}
 }
@@ -129,6 +143,8 @@ func TestBadBodiesAreRejectedInLittleMemory(t *testing.T) {
 		"nested arrays":             {ofValue(arrays), ErrNesting},
 		"nested maps":               {ofValue(maps), ErrNesting},
 		"points":                    {requestOf("", metricOf("m", gauge, 0, strings.Repeat(message(1), MaxMessages))), ErrMessages},
+		"points times quantiles":    {requestOf("", metricOf("m", summary, 0, strings.Repeat(numberPoint(strings.Repeat(message(6), 1000)), 2200))), ErrMessages},
+		"points times attributes":   {requestOf("", metricOf("m", gauge, 0, strings.Repeat(numberPoint(strings.Repeat(message(7), 1000)), 2200))), ErrMessages},
 		"attributes":                {ofPoint(gauge, strings.Repeat(message(7), many)), errList},
 		"values":                    {ofValue(message(arrayValue, strings.Repeat(message(1), many))), errList},
 		"bounds":                    {ofPoint(explicitHistogram, message(7, long)), errList},
@@ -140,13 +156,15 @@ func TestBadBodiesAreRejectedInLittleMemory(t *testing.T) {
 		"a resource times buckets":  {requestOf(hugeJob, metricOf("m", explicitHistogram, 2, numberPoint(message(6, bounds), message(7, bounds)))), errLabels},
 		"a resource times years":    {requestOf(hugeInfo, metricOf("m", gauge, 0, numberPoint(), numberPoint(fixed(3, 1)))), errLabels},
 	} {
-		body := []byte(tc.body)
+		body, hooks, reserved := []byte(tc.body), allowAll(), uint64(0)
+		hooks.Reserve = func(bytes int64) error { reserved += uint64(bytes); return nil }
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, err := NewTranslator(Settings{}, 0).Parse(body, allowAll())
+		_, err := NewTranslator(Settings{}, 0).Parse(body, hooks)
 		runtime.ReadMemStats(&after)
-		if allocated := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, tc.want) || allocated > 40<<20 {
-			t.Errorf("%s: %v, after allocating %d bytes", name, err, allocated)
+		// The total includes what growing lists have left behind, which the race detector doubles.
+		if allocated := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, tc.want) || allocated > min(64<<20, 4*reserved+1<<20) {
+			t.Errorf("%s: %v, after allocating %d bytes and reserving %d", name, err, allocated, reserved)
 		}
 	}
 }

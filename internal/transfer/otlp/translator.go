@@ -48,8 +48,8 @@ func NewTranslator(s Settings, lookback time.Duration) *Translator {
 type Hooks struct {
 	// Reserve is called for the memory that the request holds beside its body. An error fails the request.
 	Reserve func(bytes int64) error
-	// AdmitDeltas is called once, at the first data point with delta temporality. An error of kind Invalid rejects
-	// all such points. Any other error fails the request.
+	// AdmitDeltas is called once, if a valid body has a valid point with delta temporality. An error of kind Invalid
+	// rejects all such points. Any other error fails the request.
 	AdmitDeltas func() error
 }
 
@@ -59,6 +59,7 @@ func (t *Translator) Parse(body []byte, hooks Hooks) (*Request, error) {
 	r := t.requests.Get().(*Request)
 	r.body, r.hooks = body, hooks
 	r.parse()
+	r.admitDeltas()
 	if err := r.err; err != nil {
 		r.Close()
 		return nil, err

@@ -11,8 +11,9 @@ import (
 //
 // Labels are encoded by wire.AppendLabel. They need not be valid, since the write path checks them.
 type Source interface {
-	// Emit passes the series to a sink. It is called at most once for a message.
-	Emit(to Sink)
+	// Emit passes the series to a sink. It is called at most once for a message. It returns the number of
+	// decompressed bytes that the metrics count for it.
+	Emit(to Sink) (size int)
 	// AppendLabels appends the labels of a series, sorted by name. It may be called concurrently, and from
 	// within the sink.
 	AppendLabels(dst []byte, series int) []byte
