@@ -630,7 +630,7 @@ type SelectResponse struct {
 	//	bytes     with 1: the labels (docs/format/entry.md, "Canonical labels")
 	//	runs      of samples, each later than the one before:
 	//	  byte      1: floats; 2: histograms; 3: float histograms; 0x11: floats with start
-	//	            timestamps
+	//	            timestamps; from format 12 on, 6: delta histograms
 	//	  uvarint   rows
 	//	  varint    first time
 	//	  uvarint   last time minus first time
