@@ -18,9 +18,6 @@ import (
 // summariesTarget is the size at which a page of summaries is closed, before compression.
 const summariesTarget = 16 << 10
 
-// startSummariesFormat is the first format whose summaries describe start timestamps.
-const startSummariesFormat quorate.Format = 12
-
 // summariesWriter writes the summaries of series.
 type summariesWriter struct {
 	days, chunks blobWriter
@@ -38,7 +35,7 @@ func newSummariesWriter(f *fileWriter, start int64, format quorate.Format) *summ
 
 func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {
 	if summary.AnyPacked(chunks) {
-		w.histograms.Starts = w.format >= startSummariesFormat
+		w.histograms.Starts = w.format >= DeltasFormat
 		ends, err := w.histograms.OfDecoded(chunks, decoded)
 		if ends != nil && summary.IsWorthStoring(ends) {
 			w.row = w.encoder.AppendHistograms(w.row[:0], ends, w.start)
@@ -47,7 +44,7 @@ func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chun
 		return err
 	}
 	day, each, err := w.maker.OfDecoded(chunks, decoded)
-	if day != nil && w.format >= startSummariesFormat {
+	if day != nil && w.format >= DeltasFormat {
 		err = w.maker.SetStarts(day, chunks)
 	}
 	if day != nil {
