@@ -55,7 +55,7 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	planned := counterOf(t, registry, "quorate_query_evaluations_total", "kernels") / 2
 	t.Logf("%d queries, each before and after a seal: %d%% by the plan alone, %d%% not empty, %d%% with annotations; fallbacks: %v",
 		c.queries, 100*planned/c.queries, 100*c.filled/c.queries, 100*c.annotated/c.queries, fallbacksOf(t, registry))
-	if planned < c.queries/4 || c.filled < c.queries/2 {
+	if planned < c.queries*9/10 || c.filled < c.queries/2 {
 		t.Error("hardly anything was compared")
 	}
 }
