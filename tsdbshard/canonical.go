@@ -405,6 +405,9 @@ func (c *canonicalSink) encode(dst []chunk.Chunk, s *logicalSeries) ([]chunk.Chu
 	case len(s.samples) == 0:
 		final := finalChunks(s.parts)
 		for i := range final {
+			if !c.deltas && s.parts[i].NeedsDeltasFormat() { // the base has a newer format
+				return s.columns.Encode(dst, i*chunk.MaxFloatRows), nil
+			}
 			dst = append(dst, s.parts[i].Chunk)
 		}
 		return s.columns.Encode(dst, final*chunk.MaxFloatRows), nil

@@ -10,7 +10,7 @@ import (
 // Buckets are dense if they are one array without gaps. Histograms of any layout are added to them
 // without an allocation. A shift is the difference of two schemas: 2^shift buckets become one.
 
-// MaxDense is the maximum number of dense buckets.
+// MaxDense is the maximum number of dense buckets. Stored summaries depend on it.
 const MaxDense = 4096
 
 // Coarser returns the index of a bucket after a shift.
@@ -93,7 +93,7 @@ func (a *Adder) Add(t *Table, row int) bool {
 		*a = Adder{start: t.Rows[row].Start, scale: l.Scale, sides: [2][]float64{a.sides[0][:0], a.sides[1][:0]}, spare: a.spare}
 	}
 	// Under a wide zero bucket, Prometheus' sum depends on when it lowers the schema.
-	if !l.Matches(a.scale) || !l.IsValid() || l.Schema != a.scale.Schema && l.ZeroThreshold > 0x1p-128 || !(math.Abs(numbers[Sum])+numbers[Count] < 1e290) {
+	if !l.Matches(a.scale) || !l.IsValid() || l.Schema != a.scale.Schema && l.ZeroThreshold > 0x1p-128 || !areModerate(numbers) {
 		return false
 	}
 	var firsts, ends [2]int
@@ -121,6 +121,16 @@ func (a *Adder) Add(t *Table, row int) bool {
 		a.totals[i] += numbers[i]
 	}
 	a.samples, a.time, a.scale.Schema = a.samples+1+t.Rows[row].Skipped, t.Times[row], schema
+	return true
+}
+
+// areModerate reports whether sums of such numbers stay finite. The bits of a NaN would depend on the processor.
+func areModerate(numbers []float64) bool {
+	for _, v := range numbers {
+		if !(math.Abs(v) < 1e290) {
+			return false
+		}
+	}
 	return true
 }
 

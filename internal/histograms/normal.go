@@ -34,16 +34,19 @@ func compact(toSpans []histogram.Span, toCounts []float64, spans []histogram.Spa
 		filled := Filled(counts)
 		toCounts, toSpans = slices.Grow(toCounts, filled), slices.Grow(toSpans, min(filled, len(spans)+len(counts)-filled))
 	}
-	gap := int32(0)
+	gap := int64(0)
 	for _, s := range spans {
-		gap += s.Offset
+		gap += int64(s.Offset)
 		for _, count := range counts[:s.Length] {
 			if count == 0 {
 				gap++
 				continue
 			}
 			if gap != 0 || len(toSpans) == 0 {
-				toSpans, gap = append(toSpans, histogram.Span{Offset: gap}), 0
+				for ; gap > math.MaxInt32; gap -= math.MaxInt32 {
+					toSpans = append(toSpans, histogram.Span{Offset: math.MaxInt32})
+				}
+				toSpans, gap = append(toSpans, histogram.Span{Offset: int32(gap)}), 0
 			}
 			toSpans[len(toSpans)-1].Length++
 			toCounts = append(toCounts, count)

@@ -31,6 +31,12 @@ func TestProtocol46NormalizeEqualsPrometheusCompact(t *testing.T) {
 	}
 }
 
+func TestNormalizeSplitsAGapThatExceedsAnOffset(t *testing.T) {
+	spans := []histogram.Span{{Offset: -2e9, Length: 1}, {Offset: 2e9, Length: 1}, {Offset: 2e9, Length: 1}}
+	h := Normalize(nil, &histogram.FloatHistogram{Count: 2, PositiveSpans: spans, PositiveBuckets: []float64{1, 0, 1}})
+	require.Equal(t, []histogram.Span{spans[0], {Offset: 1<<31 - 1}, {Offset: 4e9 + 2 - 1<<31, Length: 1}}, h.PositiveSpans)
+}
+
 func BenchmarkNormalize(b *testing.B) {
 	var src, dst histogram.FloatHistogram
 	src.PositiveSpans, src.PositiveBuckets = randomSide(rand.New(rand.NewPCG(4, 6)), 20)

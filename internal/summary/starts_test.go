@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"encoding/hex"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,5 +42,21 @@ func TestTheKindsOfStarts(t *testing.T) {
 		decoded, err := new(Decoder).Day(row, 3)
 		require.NoError(t, err)
 		require.Equal(t, day, decoded, name)
+	}
+}
+
+func TestTheBytesOfStarts(t *testing.T) {
+	for want, starts := range map[string]Starts{
+		"04" + "0700010000" + "00" + "0300":          {},
+		"24" + "0700010000" + "00" + "0300":          {Kind: Cumulative},
+		"34" + "0700010000" + "00" + "0400" + "0300": {Cumulative, 5, 5},
+		"54" + "0700010000" + "00" + "0108" + "0300": {Deltas, 2, 6},
+	} {
+		chunks, err := chunk.AppendChunks(nil, []chunk.Sample{{T: 10}})
+		require.NoError(t, err)
+		day, _, err := new(Maker).Of(chunks)
+		require.NoError(t, err)
+		day.Starts = starts
+		require.Equal(t, want, hex.EncodeToString(new(Encoder).AppendDay(nil, day, 3)))
 	}
 }

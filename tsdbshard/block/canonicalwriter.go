@@ -162,6 +162,8 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	switch n, before := uint64(len(chunks)), w.shapes.table.n; {
 	case n > math.MaxUint32: // see chunkRef
 		return fmt.Errorf("a series cannot have %d chunks", n)
+	case w.format < DeltasFormat && slices.ContainsFunc(chunks, func(c chunk.Chunk) bool { return c.NeedsDeltasFormat() }):
+		return fmt.Errorf("chunks of deltas need format %d, and the cluster uses format %d", DeltasFormat, w.format)
 	case w.format < PackedHistogramsFormat && summary.AnyPacked(chunks):
 		return fmt.Errorf("packed histograms need format %d, and the cluster uses format %d", PackedHistogramsFormat, w.format)
 	case w.format < longSeriesFormat && (n > shortSeriesChunks || before+n > math.MaxUint32):

@@ -37,6 +37,10 @@ func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chun
 	if summary.AnyPacked(chunks) {
 		w.histograms.Starts = w.format >= DeltasFormat
 		ends, err := w.histograms.OfDecoded(chunks, decoded)
+		if err == nil && w.histograms.Starts && (ends == nil || !summary.IsWorthStoring(ends)) {
+			w.histograms.Starts = false // they may change too often, and most queries ignore them
+			ends, err = w.histograms.OfDecoded(chunks, decoded)
+		}
 		if ends != nil && summary.IsWorthStoring(ends) {
 			w.row = w.encoder.AppendHistograms(w.row[:0], ends, w.start)
 			w.days.add(number, w.row)

@@ -87,6 +87,11 @@ func (c *Chunk) Check() error {
 	return fmt.Errorf("%w: chunk of kind %d", ErrDamaged, c.Kind)
 }
 
+// NeedsDeltasFormat reports whether the chunk has delta histograms or relative start timestamps.
+func (c *Chunk) NeedsDeltasFormat() bool {
+	return c.Kind == DeltaHistograms || len(c.Starts) > 0 && c.Starts[0]&(startsFromOwn|startsFromPrevious) != 0
+}
+
 // HasOneStart reports whether the bytes of a Floats chunk show that its start timestamps are equal.
 func (c *Chunk) HasOneStart() bool {
 	return len(c.Starts) == 0 || shape(c.Starts[0]&shapeMask) == constant

@@ -145,6 +145,31 @@ func TestTheBytesOfDeltaHistograms(t *testing.T) {
 	require.Equal(t, "17001303"+"0000000000000040"+"0301115d"+"041400"+"0000000000000000"+"00", hex.EncodeToString(c.Values))
 }
 
+func TestTheBytesOfTheOptionalFieldsOfADeltaHistogram(t *testing.T) {
+	samples := []chunk.Sample{{T: 20, ST: 10, H: &histogram.Histogram{
+		CounterResetHint: histogram.GaugeType, Count: 27, ZeroThreshold: 0.5, ZeroCount: 2,
+		NegativeSpans: []histogram.Span{{Length: 4}, {Offset: 3, Length: 1}}, NegativeBuckets: []int64{8, -8, 0, 9, -1},
+	}}}
+	c := deltaChunks(t, samples)[0]
+	require.Equal(t, "f40013"+"000000000000e03f"+"02"+"05900024970c"+"1b"+"0000000000000000"+"00", hex.EncodeToString(c.Values))
+	decoded, err := c.AppendTo(nil)
+	require.NoError(t, err)
+	require.Equal(t, samples, decoded, "summaries depend on the spans")
+}
+
+func TestTheBytesOfRelativeStarts(t *testing.T) {
+	var times, early []int64
+	for i := range int64(100) {
+		times = append(times, 1000*i+i*i%97)
+		early = append(early, times[i]-10)
+	}
+	for want, starts := range map[string][]int64{"100313": early, "20130300": slices.Concat(early[:1], times[:99])} {
+		chunks := []chunk.Chunk{new(chunk.Encoder).Floats(times, starts, make([]float64, len(times)))}
+		require.NoError(t, new(chunk.Packer).ShortenStarts(chunks))
+		require.Equal(t, want, hex.EncodeToString(chunks[0].Starts))
+	}
+}
+
 // FuzzShortenStarts checks that start timestamps of any kind stay the same.
 func FuzzShortenStarts(f *testing.F) {
 	for seed := range uint64(40) {

@@ -19,11 +19,13 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 	"github.com/prometheus/prometheus/util/annotations"
+	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // sentSeries encodes series and returns the frames.
@@ -349,4 +351,22 @@ func (s testSample) Type() chunkenc.ValueType {
 		return chunkenc.ValFloatHistogram
 	}
 	return chunkenc.ValFloat
+}
+
+// An older node would reject a run of delta histograms as malformed.
+func TestDeltasAreSentInTheirOwnKindOnlyIfAllowed(t *testing.T) {
+	stored, err := (&chunk.Encoder{Deltas: true}).AppendChunks(nil, []chunk.Sample{{T: 20, ST: 10, H: tsdbutil.GenerateTestGaugeHistogram(1)}})
+	require.NoError(t, err)
+	for allowed, want := range map[bool]chunk.Kind{false: chunk.Histograms, true: chunk.DeltaHistograms} {
+		var frames [][]byte
+		w := seriesWriter{open: chunk.Open{Deltas: allowed}, frames: frameWriter{send: func(b []byte) error {
+			frames = append(frames, bytes.Clone(b))
+			return nil
+		}}}
+		require.NoError(t, w.write(&storage.SeriesEntry{Lset: labels.FromStrings("a", "b"), SampleIteratorFn: stored[0].Iterator}))
+		require.NoError(t, w.frames.end(nil))
+		set := received(t.Context(), frames)
+		require.True(t, set.Next())
+		require.Equal(t, want, chunk.Kind(set.current.runs[0][0]))
+	}
 }
