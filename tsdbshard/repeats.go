@@ -142,7 +142,7 @@ func (f *repeatFinder) compare(rows []candidate) {
 			continue
 		}
 		first := sort.Search(len(stored), func(i int) bool { return stored[i].T >= row.time })
-		if f.hasValue(row.number, &stored[first]) {
+		if f.isCopy(row.number, &stored[first]) {
 			f.found.Copies++
 		} else {
 			f.found.Conflicts, f.found.Conflict = f.found.Conflicts+1, row.number
@@ -150,14 +150,16 @@ func (f *repeatFinder) compare(rows []candidate) {
 	}
 }
 
-// hasValue reports whether a sample of the batch has the value of a stored one.
-func (f *repeatFinder) hasValue(n wire.SampleNumber, stored *sample) bool {
+// isCopy reports whether a sample of the batch has the value and the start time of a stored one. A delta with
+// another start time is another increment, also if its value is equal.
+func (f *repeatFinder) isCopy(n wire.SampleNumber, stored *sample) bool {
 	section, row := f.batch.RowOf(n)
+	hasStart := func(starts []int64) bool { return len(starts) == 0 || startsAgree(starts[row], stored.ST) }
 	if section == wire.SectionFloats {
-		return stored.H == nil && stored.FH == nil && math.Float64bits(stored.V) == math.Float64bits(f.batch.Values[row])
+		return stored.H == nil && stored.FH == nil && math.Float64bits(stored.V) == math.Float64bits(f.batch.Values[row]) && hasStart(f.batch.StartTimestamps)
 	}
 	sent, err := decodeHistogram(f.batch.Histograms[row])
-	return err == nil && equalHistograms(&sent, stored)
+	return err == nil && equalHistograms(&sent, stored) && hasStart(f.batch.HistogramStartTimestamps)
 }
 
 // refOf returns the ref of a row's series in a batch that was applied.
