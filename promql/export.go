@@ -50,6 +50,8 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 			a.refuse(w, err)
 			return
 		}
+		_, hasStarts := e.shape.(*jsonLines)
+		announceDeltas(w, r, hasStarts)
 		e.output = newOutput(w)
 		defer e.release()
 		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports}
@@ -228,7 +230,7 @@ func (s *exportSink) AddFloats(f rawscan.Floats) error {
 		if err := s.endFullRuns(); err != nil {
 			return err
 		}
-		added := s.runs.AddFloats(f.Times[from:], f.Values[from:], s.rows)
+		added := s.runs.AddFloats(f.Starts[min(from, len(f.Starts)):], f.Times[from:], f.Values[from:], s.rows)
 		from += added
 		s.samples, s.through = s.samples+int64(added), f.Times[from-1]
 	}
@@ -243,8 +245,9 @@ func (s *exportSink) AddHistogram(it chunkenc.Iterator, _ chunkenc.ValueType) er
 	if err := s.endFullRuns(); err != nil {
 		return err
 	}
-	s.runs.AddHistogram(it.AtFloatHistogram(s.runs.Scratch()))
-	s.samples, s.through = s.samples+1, it.AtT()
+	at, h := it.AtFloatHistogram(s.runs.Scratch())
+	s.runs.AddHistogram(it.AtST(), at, h)
+	s.samples, s.through = s.samples+1, at
 	return nil
 }
 

@@ -17,7 +17,8 @@ func jsonLinesOf(r *http.Request) (exportShape, error) {
 	if format := r.Form.Get("format"); format != "" {
 		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %q is not supported, this endpoint returns JSON lines", "format", format)
 	}
-	return new(jsonLines), nil
+	_, l := limitsOf(r.Context())
+	return &jsonLines{Starts: l.StartTimestamps, Deltas: l.HasDeltas}, nil
 }
 
 func (*jsonLines) contentType() string { return "application/stream+json; charset=utf-8" }

@@ -69,6 +69,7 @@ func (a *API) serveFederate(w http.ResponseWriter, r *http.Request) {
 		refuseText(w, err)
 		return
 	}
+	announceDeltas(w, r, false)
 	if err := writeFederation(w, r.Header, samples); err != nil {
 		a.config.Logger.Error("federation aborted", "err", err)
 		panic(http.ErrAbortHandler) // so that the client detects an incomplete response

@@ -55,8 +55,10 @@ func (a *API) read() http.HandlerFunc {
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		case kind == prompb.ReadRequest_SAMPLES:
+			announceDeltas(w, r, false)
 			a.readSamples(w, r, request)
 		default:
+			announceDeltas(w, r, form != plainChunks)
 			a.readStream(w, r, request, form)
 		}
 	}

@@ -74,6 +74,8 @@ type request struct {
 	admitted bool
 	// ofServer means that the samples are the results of rules. With an offset they are old, but no backlog.
 	ofServer bool
+	// starts is writepath.Message.Starts.
+	starts bool
 	// overRate means that the tenant's rates refused the request.
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
@@ -176,7 +178,7 @@ func (q *request) release() {
 	clear(q.symbols)
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
-	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer = 0, 0, false, false
+	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.starts = 0, 0, false, false, false
 	q.imported, q.warning, q.extra, q.merges, q.source = false, "", extraLabels{}, nil, nil
 	q.claims.reset()
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
@@ -304,7 +306,7 @@ func (q *request) addSample(b []byte) error {
 	if err := q.takeRow(); err != nil {
 		return err
 	}
-	if s.start != 0 && q.version == version2 || len(q.StartTimestamps) > 0 {
+	if s.start != 0 && (q.version == version2 || q.starts) || len(q.StartTimestamps) > 0 {
 		q.addStart(s.start)
 	}
 	q.Timestamps = append(q.Timestamps, s.timestamp)

@@ -99,7 +99,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	defer slot.release()
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
-	q.version, q.held, q.size, q.Backfill = v, &held, -1, s.from.Backfill
+	q.version, q.held, q.size, q.Backfill, q.starts = v, &held, -1, s.from.Backfill, m.Starts
 	q.admitted, q.imported, q.ofServer = !s.admitted.IsZero(), s.from.Import, s.from.Address == ""
 	q.source, q.extra = m.Source, h.hasher.extraLabels(m.Extra)
 	q.listRejected()

@@ -41,9 +41,13 @@ func (n *Node) openFollowing() (err error) {
 }
 
 // newFollowers returns the handler of the streams.
-func newFollowers(source *reader.Reader, client *metasvc.Client, control *access.Control, s *config.Config, logger *slog.Logger) *follow.Handler {
+func newFollowers(source *reader.Reader, client *metasvc.Client, limits *tenantLimits, control *access.Control, s *config.Config, logger *slog.Logger) *follow.Handler {
 	return &follow.Handler{
 		Source: source, Metadata: router.ClientMeta{Client: client}, Tenancy: tenancyOf(s), Logger: logger,
+		UsesStarts: func(ctx context.Context, name string) bool {
+			_, l, err := limits.of(ctx, name)
+			return err != nil || l.StartTimestamps
+		},
 		Recheck: func(r *http.Request) error { return control.Recheck(r, access.Read) },
 		Tenant: func(ctx context.Context, name string) (quorate.TenantID, error) {
 			tenant, found, err := client.Tenant(ctx, name)

@@ -106,7 +106,7 @@ func TestAForwarderIsRefusedWithItsReason(t *testing.T) {
 		good:                        {"name=a&tenant=nobody", "does not exist", 404},
 		good + "\n\n":               {"", "name", 400},
 		strings.Repeat("#", 70<<10): {"name=a", "limit", 413},
-		good + "\nprotobuf_message: io.prometheus.write.v2.Request": {"name=a", "only", 400},
+		good + "\nprotobuf_message: io.prometheus.write.v3.Request": {"name=a", "protobuf_message", 400},
 	} {
 		if status, text := n.setForwarder(t, c.parameters, config); status != c.status || !strings.Contains(text, c.says) {
 			t.Errorf("%.40q with %s: %d %s", config, c.parameters, status, text)

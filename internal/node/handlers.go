@@ -32,6 +32,7 @@ type handlers struct {
 	writes  *remote.Handler
 	otlp    *intake.OTLP
 	queries *promql.API
+	deltas  deltaGate
 }
 
 // liveHandlers has the handlers with the current settings. There are none until the node serves.
@@ -108,7 +109,7 @@ func (g *gateway) changeHandlers(s *config.Config) error {
 }
 
 func (g *gateway) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
-	g.handlers.Store(&handlers{writes, g.newOTLP(s, writes), queries})
+	g.handlers.Store(&handlers{writes, g.newOTLP(s, writes), queries, deltaGate{tenancyOf(s), g.admitDeltas, writes}})
 	g.routes.mount()
 }
 

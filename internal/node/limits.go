@@ -30,7 +30,7 @@ func (t *tenantLimits) of(ctx context.Context, name string) (string, *limits.Lim
 	if found {
 		name = tenant.Name
 	}
-	version := limits.Version{Common: m.Cluster.ModIndex, Own: tenant.ModIndex}
+	version := limits.Version{Common: m.Cluster.ModIndex, Own: tenant.ModIndex, HasDeltas: tenant.HasDeltas}
 	return name, t.book.Limits(tenant.ID, version, func() (common, own []limits.Override) {
 		return overridesOf(m.Cluster.Overrides), overridesOf(registry.OwnLimits(tenant))
 	}), nil

@@ -75,6 +75,8 @@ type Drops struct {
 	Why     string `json:"why,omitempty"`
 	// Sets were dropped by the retention before they were sent.
 	Sets int `json:"sets,omitempty"`
+	// Starts counts the samples of a tenant with deltas that were sent without their start timestamps.
+	Starts int `json:"starts,omitempty"`
 	// Since and Last are the times of the first and the last drop.
 	Since time.Time `json:"since"`
 	Last  time.Time `json:"last"`
@@ -212,6 +214,16 @@ func (f *finder) drops(record *metasvc.Forwarder, d Drops) {
 			Effect: "The copy at its endpoint lacks them, unless they were repeated after a restart. This cluster is not affected.",
 			Self:   fmt.Sprintf("It does not send them again. The last answer, at %s, was: %s", d.Last.UTC().Format(time.RFC3339), d.Why),
 			Todo:   "If samples are missing there, let the endpoint accept them, and set the forwarder again with --from=start.", Command: "quorate ctl forwarders list",
+		})
+	}
+	if d.Starts > 0 {
+		f.add(Problem{
+			ID: fmt.Sprintf("forwarder/%d/starts", record.ID), Level: Attention, Nodes: []string{record.Node.Name},
+			What:   fmt.Sprintf("Forwarder %s has sent samples of a tenant with deltas without their start timestamps: %d", record.Name, d.Starts),
+			Effect: "At its endpoint, rate and increase over deltas are wrong. This cluster is not affected.",
+			Todo: "If the endpoint stores start timestamps, add protobuf_message: io.prometheus.write.v2.Request to the forwarder's file. " +
+				"Otherwise add protobuf_message: prometheus.WriteRequest, and query deltas there with sum_over_time.",
+			Command: "quorate ctl forwarders list",
 		})
 	}
 	if d.Sets > 0 {

@@ -14,7 +14,11 @@ type Book struct {
 
 // Version has the versions of the records with the overrides for all tenants and with a
 // tenant's own.
-type Version struct{ Common, Own uint64 }
+type Version struct {
+	Common, Own uint64
+	// HasDeltas becomes Limits.HasDeltas.
+	HasDeltas bool
+}
 
 type page struct {
 	version Version
@@ -33,7 +37,7 @@ func (b *Book) Limits(tenant quorate.TenantID, version Version, read func() (com
 	common, own := read()
 	l.Apply(common)
 	l.Apply(own)
-	l.LabelRules = rulesOf(common, own)
+	l.LabelRules, l.HasDeltas = rulesOf(common, own), version.HasDeltas
 	b.pages.Store(tenant, &page{version, &l})
 	return &l
 }

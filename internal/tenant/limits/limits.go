@@ -61,6 +61,8 @@ type Limits struct {
 	// StartTimestamps lets rate and similar functions use the start timestamps of samples. Only
 	// then may the tenant store deltas.
 	StartTimestamps bool
+	// HasDeltas is no option, but the fact that the tenant has stored deltas.
+	HasDeltas bool
 }
 
 // Pairs says how Prometheus servers that scrape the same targets are recognized.
@@ -217,6 +219,7 @@ func ForQuery(a, b *Limits) *Limits {
 		*l.to = lowest(*l.to, *l.other)
 	}
 	merged.StartTimestamps = a.StartTimestamps || b.StartTimestamps // rates over deltas would be wrong without
+	merged.HasDeltas = a.HasDeltas || b.HasDeltas
 	merged.Weight = min(cmp.Or(a.Weight, 1), cmp.Or(b.Weight, 1))
 	merged.MaxQueryRange = lowest(merged.MaxQueryRange, b.MaxQueryRange)
 	merged.MaxQueryTime = lowest(merged.MaxQueryTime, b.MaxQueryTime)

@@ -77,19 +77,19 @@ func TestATenantsOverridesReplaceThoseOfAll(t *testing.T) {
 		return book.Limits(7, version, func() ([]Override, []Override) { reads++; return common, own })
 	}
 	common := []Override{{"ingestion_rate", "100"}, {"max_query_duration", `"1m"`}, {"of_a_later_version", "1"}}
-	l := get(Version{1, 1}, common, []Override{{"ingestion_rate", "0"}})
+	l := get(Version{Common: 1, Own: 1}, common, []Override{{"ingestion_rate", "0"}})
 	if want := Defaults(); l.IngestionRate != 0 || l.MaxQueryTime != model.Duration(60e9) || l.Pairs != want.Pairs || l.LabelRules != 0 || l.ConcernSamples() {
 		t.Errorf("the limits are %+v", l)
 	}
-	if get(Version{1, 1}, nil, nil) != l || reads != 1 {
+	if get(Version{Common: 1, Own: 1}, nil, nil) != l || reads != 1 {
 		t.Error("unchanged overrides were read again")
 	}
 	rules := []Override{{"drop_labels", `["a"]`}}
-	inherited, own := get(Version{2, 1}, rules, nil), get(Version{2, 2}, nil, rules)
+	inherited, own := get(Version{Common: 2, Own: 1}, rules, nil), get(Version{Common: 2, Own: 2}, nil, rules)
 	if inherited.LabelRules == 0 || inherited.LabelRules != own.LabelRules || !own.ConcernSamples() {
 		t.Errorf("the same rules for labels are %x for all tenants and %x for one", inherited.LabelRules, own.LabelRules)
 	}
-	if other := get(Version{2, 3}, rules, []Override{{"drop_labels", `["b"]`}}); other.LabelRules == own.LabelRules || other.DropLabels[0] != "b" {
+	if other := get(Version{Common: 2, Own: 3}, rules, []Override{{"drop_labels", `["b"]`}}); other.LabelRules == own.LabelRules || other.DropLabels[0] != "b" {
 		t.Errorf("other rules give %+v", other)
 	}
 }
@@ -104,7 +104,7 @@ func TestEveryFieldHasALimit(t *testing.T) {
 			name := path + v.Type().Field(i).Name
 			if v.Field(i).Kind() == reflect.Struct {
 				list(v.Field(i), name+".")
-			} else if name != "LabelRules" {
+			} else if name != "LabelRules" && name != "HasDeltas" { // the Book derives these
 				fields[v.Field(i).Addr().Interface()] = name
 			}
 		}
@@ -164,6 +164,6 @@ func TestTheDocumentListsAllLimits(t *testing.T) {
 func BenchmarkLimitsOfATenant(b *testing.B) {
 	var book Book
 	for b.Loop() {
-		book.Limits(1, Version{1, 1}, func() (common, own []Override) { return nil, nil })
+		book.Limits(1, Version{Common: 1, Own: 1}, func() (common, own []Override) { return nil, nil })
 	}
 }

@@ -55,7 +55,7 @@ func (r *runs) each(rows *wire.Batch, take func(*sampletext.Run) error) error {
 		if err := begin(series); err != nil {
 			return err
 		}
-		r.of.AddFloat(rows.Timestamps[i], rows.Values[i])
+		r.of.AddFloat(StartOf(rows.StartTimestamps, i), rows.Timestamps[i], rows.Values[i])
 	}
 	for i, series := range rows.HistogramSeries {
 		if err := begin(series); err != nil {
@@ -68,7 +68,7 @@ func (r *runs) each(rows *wire.Batch, take func(*sampletext.Run) error) error {
 		if h != nil {
 			fh = h.ToFloat(nil)
 		}
-		r.of.AddHistogram(rows.HistogramTimestamps[i], fh)
+		r.of.AddHistogram(StartOf(rows.HistogramStartTimestamps, i), rows.HistogramTimestamps[i], fh)
 	}
 	return flush()
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	remoteapi "github.com/prometheus/client_golang/exp/api/remote"
 	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -29,6 +30,10 @@ type delivery struct {
 	fruitless atomic.Int64
 	// warnings keeps such a search from filling the log.
 	warnings rate.Sometimes
+	// asksForVersion2 means that the endpoint has asked for the start timestamps of deltas, and
+	// speaksVersion2 that it has answered a request of 2.0 with its counts.
+	asksForVersion2, speaksVersion2 atomic.Bool
+	warnOfStarts                    sync.Once
 
 	mu        sync.Mutex
 	notBefore time.Time // by Retry-After
@@ -49,14 +54,13 @@ func newDelivery(to *endpoint, leased func() bool, h *health, m *metrics, logger
 }
 
 // deliver returns when the endpoint has each sample of a message or has rejected it for good.
-//
-// A 400 does not say which samples are stored. Prometheus stores nothing of a request of remote
-// write 1.0 if one sample is older than the newest of its series (storage/remote/write_handler.go).
-// That is so whenever a restarted forwarder repeats samples, and it must not cost the new ones.
-// With 2.0, a receiver stores what it can and says how much that is. If the endpoint does not
-// speak 2.0, the message is split until the repeated samples are alone.
-func (d *delivery) deliver(ctx context.Context, m message) error {
-	return d.deliverPart(ctx, m, search{tryVersion2: true, runs: m.hasRuns()})
+// deltas means that the tenant has some.
+func (d *delivery) deliver(ctx context.Context, m message, deltas bool) error {
+	deltas = deltas && m.withStarts() > 0
+	if d.endpoint.chosen == remoteapi.WriteV2MessageType || deltas && d.asksForVersion2.Load() {
+		return d.deliverVersion2(ctx, m, deltas)
+	}
+	return d.deliverPart(ctx, m, search{tryVersion2: true, runs: m.hasRuns(), deltas: deltas})
 }
 
 // search is what the parts of a message know of the whole.
@@ -67,6 +71,15 @@ type search struct {
 	runs bool
 	// split means that the part is not the whole message.
 	split bool
+	// deltas means that the whole may have deltas.
+	deltas bool
+	// optional means that the message is dropped if the endpoint lacks 1.0.
+	optional bool
+}
+
+// isFinal reports whether a request of 1.0 is not sent again after an answer.
+func (s search) isFinal(a *answer) bool {
+	return a.isFinal() || a.status == http.StatusUnsupportedMediaType && (s.deltas && a.knowsDeltas || s.optional)
 }
 
 // maySplit reports whether a single write may be split after a 400. The search among runs has no
@@ -75,29 +88,43 @@ func (d *delivery) maySplit(s search) bool {
 	return s.runs && d.fruitless.Add(1) <= searchBurst || d.searches.Allow()
 }
 
+// deliverPart is deliver by remote write 1.0.
+//
+// A 400 does not say which samples are stored. Prometheus stores nothing of a request of remote
+// write 1.0 if one sample is older than the newest of its series (storage/remote/write_handler.go).
+// That is so whenever a restarted forwarder repeats samples, and it must not cost the new ones.
+// With 2.0, a receiver stores what it can and says how much that is. If the endpoint does not
+// speak 2.0, the message is split until the repeated samples are alone.
 func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
-	a, err := d.insist(ctx, m)
+	b := m.version1()
+	b.deltas = s.deltas
+	a, err := d.insist(ctx, b, s.isFinal)
 	if err != nil {
 		return err
+	}
+	if a.status == http.StatusUnsupportedMediaType && s.deltas {
+		d.asksForVersion2.Store(true)
+		return d.deliverVersion2(ctx, m, true)
 	}
 	samples := m.samples()
 	if a.isSuccess() {
 		if s.split {
 			d.fruitless.Store(0)
 		}
+		d.countLostStarts(m, s)
 		d.count(samples, 0, "")
 		return nil
 	}
 	mixed := a.status == http.StatusBadRequest && samples > 1
 	if mixed && s.tryVersion2 {
 		// It is sent only once, since an endpoint without 2.0 may answer anything.
-		second, err := d.post(ctx, m.version2(), 0)
+		second, err := d.post(ctx, m.version2(false), 0)
 		if err != nil {
 			return err
 		}
 		if second.written.Confirmed && (second.isSuccess() || second.status == http.StatusBadRequest) {
-			written := min(max(second.written.AllSamples(), 0), samples)
-			d.count(written, samples-written, a.why)
+			d.countLostStarts(m, s)
+			d.countWritten(second, samples, a.why)
 			return nil
 		}
 		// These answers do not say that the endpoint lacks 2.0.
@@ -120,13 +147,12 @@ func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
 	return nil
 }
 
-// insist sends a message until the answer is final.
-func (d *delivery) insist(ctx context.Context, m message) (answer, error) {
-	b := m.version1()
+// insist sends a request until the answer is final. isFinal may add to the answer's reason.
+func (d *delivery) insist(ctx context.Context, b body, isFinal func(*answer) bool) (answer, error) {
 	backoff := waiting.Backoff{First: firstBackoff, Most: maxBackoff}
 	for attempt := 0; ; attempt++ {
 		a, err := d.post(ctx, b, attempt)
-		if err != nil || a.isFinal() {
+		if err != nil || isFinal(&a) {
 			return a, err
 		}
 		d.health.fail(a.why)
@@ -172,6 +198,12 @@ func (d *delivery) pause() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return time.Until(d.notBefore)
+}
+
+// countWritten counts the samples of a message by the headers of 2.0.
+func (d *delivery) countWritten(a answer, samples int, why string) {
+	written := min(max(a.written.AllSamples(), 0), samples)
+	d.count(written, samples-written, why)
 }
 
 // count counts the samples of a message that is done.

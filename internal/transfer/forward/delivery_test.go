@@ -69,9 +69,28 @@ func (r *rig) RoundTrip(request *http.Request) (*http.Response, error) {
 
 func (r *rig) mustDeliver(t *testing.T, m ...prompb.WriteRequest) {
 	t.Helper()
-	if err := r.deliver(t.Context(), m); err != nil {
+	if err := r.deliver(t.Context(), messageOf(m...), false); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// messageOf returns writes as a message. Each sample starts 5 ms before its time.
+func messageOf(writes ...prompb.WriteRequest) (m message) {
+	for _, w := range writes {
+		p := part{Metadata: w.Metadata}
+		for _, of := range w.Timeseries {
+			s := timeSeries{Labels: of.Labels, Exemplars: of.Exemplars}
+			for _, f := range of.Samples {
+				s.Samples = append(s.Samples, floatSample{f.Timestamp - 5, f.Timestamp, f.Value})
+			}
+			for _, h := range of.Histograms {
+				s.Histograms = append(s.Histograms, histogramSample{h.Timestamp - 5, h})
+			}
+			p.Timeseries = append(p.Timeseries, s)
+		}
+		m = append(m, p)
+	}
+	return m
 }
 
 func (r *rig) dropped() int {
@@ -152,7 +171,7 @@ func TestAFailureIsExplainedWithoutSecrets(t *testing.T) {
 			r := newRig(t, handler)
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan error)
-			go func() { done <- r.deliver(ctx, message{write(1, 10)}) }()
+			go func() { done <- r.deliver(ctx, messageOf(write(1, 10)), false) }()
 			synctest.Wait()
 			if why := *r.health.why.Load(); !r.health.isFailing() || !strings.Contains(why, says) || strings.Contains(why, "hunter2") {
 				t.Errorf("failing: %t, because %q; want %q", r.health.isFailing(), why, says)
@@ -186,7 +205,7 @@ func TestRetryAfterHoldsBackAllRequests(t *testing.T) {
 				w.WriteHeader(http.StatusNoContent)
 			})
 			ctx, stop := context.WithCancel(t.Context())
-			go func() { _ = r.deliver(ctx, message{write(1, 10)}) }()
+			go func() { _ = r.deliver(ctx, messageOf(write(1, 10)), false) }()
 			synctest.Wait()
 			stop()
 			r.mustDeliver(t, write(1, 20)) // as for another set
@@ -264,11 +283,11 @@ func timesIn(t *testing.T, db storage.Queryable) map[string][]int64 {
 
 func TestRepeatedSamplesTakeNoNewOnesAlong(t *testing.T) {
 	both := []remoteapi.WriteMessageType{remoteapi.WriteV1MessageType, remoteapi.WriteV2MessageType}
-	fromLog := message{write(2, 10), write(2, 20), write(2, 30), write(2, 40), write(2, 50)}
-	fromFile := message{write(2, 10, 20, 30, 40, 50)}
+	fromLog := []prompb.WriteRequest{write(2, 10), write(2, 20), write(2, 30), write(2, 40), write(2, 50)}
+	fromFile := []prompb.WriteRequest{write(2, 10, 20, 30, 40, 50)}
 	for name, c := range map[string]struct {
 		accepts  []remoteapi.WriteMessageType
-		again    message
+		again    []prompb.WriteRequest
 		requests int
 	}{
 		"2.0, from the log": {both, fromLog, 2},

@@ -12,11 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/prometheus/config"
+	remoteapi "github.com/prometheus/client_golang/exp/api/remote"
 	"github.com/prometheus/prometheus/storage/remote"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 // endpoint posts requests to a receiver of remote write.
@@ -24,12 +25,16 @@ type endpoint struct {
 	client  *http.Client
 	url     string
 	timeout time.Duration
+	// chosen is the forwarder's protobuf_message, or empty if it has none.
+	chosen remoteapi.WriteMessageType
 }
 
-// body is an encoded request, with the values of the headers that describe it.
+// body is an encoded request, with what its headers say about it.
 type body struct {
-	snappy               []byte
-	contentType, version string
+	snappy   []byte
+	version2 bool
+	// deltas sets writepath.DeltasHeader.
+	deltas bool
 }
 
 // answer is the result of one request.
@@ -40,6 +45,8 @@ type answer struct {
 	retryAfter time.Duration
 	// written has the counts of remote write 2.0.
 	written remote.WriteResponseStats
+	// knowsDeltas means that the response has writepath.DeltasHeader.
+	knowsDeltas bool
 	// why describes a failure to people. It does not have the URL, which may have secrets.
 	why string
 }
@@ -71,7 +78,7 @@ const (
 
 // newEndpoint returns the endpoint of a forwarder. It uses the HTTP client of Prometheus, with all
 // its ways to authenticate. It does not use Store, whose errors have the status only as text.
-func newEndpoint(name string, c *config.RemoteWriteConfig) (*endpoint, error) {
+func newEndpoint(name string, c *Target) (*endpoint, error) {
 	writer, err := remote.NewWriteClient(name, &remote.ClientConfig{
 		URL: c.URL, HTTPClientConfig: c.HTTPClientConfig, Headers: c.Headers,
 		SigV4Config: c.SigV4Config, AzureADConfig: c.AzureADConfig, GoogleIAMConfig: c.GoogleIAMConfig, RoundRobinDNS: c.RoundRobinDNS,
@@ -86,7 +93,7 @@ func newEndpoint(name string, c *config.RemoteWriteConfig) (*endpoint, error) {
 	if c.HTTPClientConfig.FollowRedirects {
 		upstream.Client.CheckRedirect = keepPost
 	}
-	return &endpoint{client: upstream.Client, url: c.URL.String(), timeout: time.Duration(c.RemoteTimeout)}, nil
+	return &endpoint{client: upstream.Client, url: c.URL.String(), timeout: time.Duration(c.RemoteTimeout), chosen: c.chosenMessage}, nil
 }
 
 // keepPost follows only the redirects that repeat the request. After 301, 302 and 303, Go's
@@ -106,13 +113,20 @@ func (e *endpoint) post(ctx context.Context, b body, attempt int) answer {
 	if err != nil {
 		return unanswered(err)
 	}
+	contentType, version := "application/x-protobuf", "0.1.0"
+	if b.version2 {
+		contentType, version = "application/x-protobuf;proto=io.prometheus.write.v2.Request", "2.0.0"
+	}
 	header := request.Header
 	header.Set("Content-Encoding", "snappy")
-	header.Set("Content-Type", b.contentType)
+	header.Set("Content-Type", contentType)
 	header.Set("User-Agent", remote.UserAgent)
-	header.Set(remote.RemoteWriteVersionHeader, b.version)
+	header.Set(remote.RemoteWriteVersionHeader, version)
 	header.Set(quorate.ForwardedHeader, "1")
 	header.Set(quorate.ImportHeader, "1") // a forwarder can wait until there is room for old samples
+	if b.deltas {
+		header.Set(writepath.DeltasHeader, "1")
+	}
 	if attempt > 0 {
 		header.Set("Retry-Attempt", strconv.Itoa(attempt))
 	}
@@ -136,6 +150,7 @@ func answerOf(r *http.Response) answer {
 	text, _ := io.ReadAll(io.LimitReader(r.Body, quotedBytes))
 	_, _ = io.CopyN(io.Discard, r.Body, drainedBytes)
 	a := answer{status: r.StatusCode, retryAfter: httperror.RetryAfter(r.Header, maxRetryAfter)}
+	a.knowsDeltas = r.Header.Get(writepath.DeltasHeader) != ""
 	if written, err := remote.ParseWriteResponseStats(r); err == nil {
 		a.written = written
 	}

@@ -17,11 +17,7 @@ import (
 
 // Metadata is what forwarders need of the metadata. router.ClientMeta implements it.
 type Metadata interface {
-	follow.Metadata
-	// ConfirmMap updates the map, so that it has everything committed before the call.
-	ConfirmMap(ctx context.Context) error
-	// MapCurrent reports whether the map lease is valid.
-	MapCurrent() bool
+	follow.LeasedMetadata
 	NotePosition(ctx context.Context, command metasvc.NotePosition) (index uint64, err error)
 }
 
@@ -213,7 +209,7 @@ func (f *Forwarders) forward(ctx context.Context, record metasvc.Forwarder, stat
 	}
 	s := &sender{
 		forwarders: f, delivery: newDelivery(to, f.config.Metadata.MapCurrent, &state.health, f.metrics, logger),
-		target: target, logger: logger, record: record, reached: from.String(),
+		target: target, tenant: record.Tenant, logger: logger, record: record, reached: from.String(),
 	}
 	if err := s.save(ctx); err != nil {
 		return err

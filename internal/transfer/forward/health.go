@@ -16,6 +16,8 @@ type Drops struct {
 	Why     string
 	// Sets were dropped by the retention before they were sent.
 	Sets int
+	// Starts counts the samples of a tenant with deltas that were sent without their start timestamps.
+	Starts int
 	// Since and Last are the times of the first and the last drop.
 	Since, Last time.Time
 }
@@ -31,6 +33,9 @@ type health struct {
 
 	mu    sync.Mutex
 	drops Drops
+	// starts is Drops.Starts. It has its own time, or it would keep old drops in the report.
+	starts    int
+	lastStart time.Time
 }
 
 func (h *health) isFailing() bool { return h.down.Load() || h.waiting.Load() > 0 }
@@ -41,7 +46,21 @@ func (h *health) fail(why string) { h.why.Store(&why) }
 func (h *health) dropped() (Drops, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.drops, time.Since(h.drops.Last) < dropsShown
+	var drops Drops
+	if time.Since(h.drops.Last) < dropsShown {
+		drops = h.drops
+	}
+	if time.Since(h.lastStart) < dropsShown {
+		drops.Starts = h.starts
+	}
+	return drops, drops != Drops{}
+}
+
+// dropStarts notes samples that were sent without their start timestamps.
+func (h *health) dropStarts(samples int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.starts, h.lastStart = h.starts+samples, time.Now()
 }
 
 // drop notes rejected samples with the endpoint's answer, or lost sets.

@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"sync"
+
 	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
@@ -11,7 +13,63 @@ import (
 // message is the content of one request. Each element has rows of one write, in the order of the
 // log. A forwarder that restarts reads the same writes again, so an endpoint has either all of an
 // element or nothing of it.
-type message []prompb.WriteRequest
+type message []part
+
+// part has rows of one write. Prometheus' types would not do: those of 1.0 lack start timestamps, and those of 2.0
+// refer to the symbols of one request.
+type part struct {
+	Timeseries []timeSeries
+	Metadata   []prompb.MetricMetadata
+}
+
+type timeSeries struct {
+	Labels     []prompb.Label
+	Samples    []floatSample
+	Histograms []histogramSample
+	Exemplars  []prompb.Exemplar
+}
+
+type floatSample struct {
+	Start, Timestamp int64
+	Value            float64
+}
+
+type histogramSample struct {
+	Start int64
+	prompb.Histogram
+}
+
+// withStarts returns the number of samples that have a start timestamp.
+func (m message) withStarts() (n int) {
+	for i := range m {
+		for _, series := range m[i].Timeseries {
+			for _, s := range series.Samples {
+				if s.Start != 0 {
+					n++
+				}
+			}
+			for k := range series.Histograms {
+				if series.Histograms[k].Start != 0 {
+					n++
+				}
+			}
+		}
+	}
+	return n
+}
+
+// separate returns the series and the metadata as two messages. Each may be empty.
+func (m message) separate() (series, metadata message) {
+	for _, p := range m {
+		if len(p.Timeseries) > 0 {
+			series = append(series, part{Timeseries: p.Timeseries})
+		}
+		if len(p.Metadata) > 0 {
+			metadata = append(metadata, part{Metadata: p.Metadata})
+		}
+	}
+	return series, metadata
+}
 
 // samples returns the number of floats and histograms.
 func (m message) samples() (n int) {
@@ -42,7 +100,7 @@ func (m message) halves() []message {
 	if len(m) > 1 {
 		return []message{m[:len(m)/2], m[len(m)/2:]}
 	}
-	var a, b prompb.WriteRequest
+	var a, b part
 	if n := len(m[0].Timeseries) + len(m[0].Metadata); n > 1 {
 		left := n / 2
 		a.Timeseries, b.Timeseries = divide(m[0].Timeseries, &left)
@@ -57,11 +115,11 @@ func (m message) halves() []message {
 	if left == 0 {
 		return nil
 	}
-	first, second := prompb.TimeSeries{Labels: s.Labels}, prompb.TimeSeries{Labels: s.Labels}
+	first, second := timeSeries{Labels: s.Labels}, timeSeries{Labels: s.Labels}
 	first.Samples, second.Samples = divide(s.Samples, &left)
 	first.Histograms, second.Histograms = divide(s.Histograms, &left)
 	first.Exemplars, second.Exemplars = divide(s.Exemplars, &left)
-	a.Timeseries, b.Timeseries = []prompb.TimeSeries{first}, []prompb.TimeSeries{second}
+	a.Timeseries, b.Timeseries = []timeSeries{first}, []timeSeries{second}
 	return []message{{a}, {b}}
 }
 
@@ -74,31 +132,68 @@ func divide[T any](list []T, left *int) (first, rest []T) {
 
 // version1 returns the body of a request of remote write 1.0.
 func (m message) version1() body {
-	var plain []byte
-	for i := range m {
-		plain = writeproto.AppendRequest(plain, &m[i])
+	scratch := plainBodies.Get().(*[]byte)
+	defer plainBodies.Put(scratch)
+	plain := (*scratch)[:0]
+	var series []byte
+	for _, p := range m {
+		for i := range p.Timeseries {
+			series = p.Timeseries[i].appendVersion1(series[:0])
+			plain = writeproto.AppendField(plain, writeproto.TagSeries, series)
+		}
+		plain = writeproto.AppendRequest(plain, &prompb.WriteRequest{Metadata: p.Metadata})
 	}
-	return body{s2.EncodeSnappy(nil, plain), "application/x-protobuf", "0.1.0"}
+	*scratch = plain
+	return body{snappy: s2.EncodeSnappy(nil, plain)}
 }
 
-// version2 returns the body of a request of remote write 2.0. It has no metadata.
-func (m message) version2() body {
+// plainBodies has buffers for requests before their compression.
+var plainBodies = sync.Pool{New: func() any { return new([]byte) }}
+
+func (s *timeSeries) appendVersion1(to []byte) []byte {
+	for i := range s.Labels {
+		to = writeproto.AppendLabel(to, s.Labels[i].Name, s.Labels[i].Value)
+	}
+	for _, f := range s.Samples {
+		to = writeproto.AppendSample(to, f.Timestamp, f.Value)
+	}
+	for _, e := range s.Exemplars {
+		to = writeproto.AppendExemplar(to, e.Labels, e.Timestamp, e.Value)
+	}
+	for i := range s.Histograms {
+		to = writeproto.AppendHistogram(to, s.Histograms[i].Histogram)
+	}
+	return to
+}
+
+// version2 returns the body of a request of remote write 2.0, with or without start timestamps. It has no metadata.
+func (m message) version2(starts bool) body {
+	sent := func(start int64) int64 {
+		if starts {
+			return start
+		}
+		return 0
+	}
 	var r writeproto.RequestV2
 	var builder labels.ScratchBuilder
 	r.Reset()
 	for i := range m {
 		for _, series := range m[i].Timeseries {
-			r.Series(series.ToLabels(&builder, nil))
+			lset := prompb.TimeSeries{Labels: series.Labels}.ToLabels(&builder, nil)
+			r.Series(lset)
 			for _, s := range series.Samples {
-				r.Float(0, s.Timestamp, s.Value)
+				r.Float(sent(s.Start), s.Timestamp, s.Value)
+			}
+			if len(series.Samples) > 0 && len(series.Histograms) > 0 {
+				r.Series(lset) // 2.0 allows only one kind in a TimeSeries
 			}
 			for _, h := range series.Histograms {
-				r.Histogram(0, h)
+				r.Histogram(sent(h.Start), h.Histogram)
 			}
 			for _, e := range series.Exemplars {
 				r.Exemplar(e.ToExemplar(&builder, nil).Labels, e.Timestamp, e.Value)
 			}
 		}
 	}
-	return body{s2.EncodeSnappy(nil, r.Finish()), "application/x-protobuf;proto=io.prometheus.write.v2.Request", "2.0.0"}
+	return body{snappy: s2.EncodeSnappy(nil, r.Finish()), version2: true}
 }

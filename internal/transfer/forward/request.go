@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/relabel"
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -24,12 +25,12 @@ type request struct {
 	// done has the rows of the batches that have ended.
 	done message
 	// all has the series of the whole message. Those of the present batch begin at first.
-	all   []prompb.TimeSeries
+	all   []timeSeries
 	first int
 	// metadata are those of the present batch.
 	metadata []prompb.MetricMetadata
 	// Most series have one sample, and all have a few labels. These have them for all series.
-	firstSamples []prompb.Sample
+	firstSamples []floatSample
 	labels       []prompb.Label
 	// series has for each definition of a batch its position in all, from 1, or -1 if
 	// relabelling drops it.
@@ -47,7 +48,7 @@ func (r *request) add(rows *wire.Batch, send func(message) error) error {
 	r.begin(rows)
 	for i, of := range rows.Series {
 		if s := r.seriesOf(rows, of); s != nil {
-			r.addSample(s, prompb.Sample{Timestamp: rows.Timestamps[i], Value: rows.Values[i]})
+			r.addSample(s, floatSample{follow.StartOf(rows.StartTimestamps, i), rows.Timestamps[i], rows.Values[i]})
 			if err := r.count(rows, send); err != nil {
 				return err
 			}
@@ -62,11 +63,13 @@ func (r *request) add(rows *wire.Batch, send func(message) error) error {
 		if err != nil {
 			return fmt.Errorf("histogram %d: %w", i, err)
 		}
+		sample := histogramSample{Start: follow.StartOf(rows.HistogramStartTimestamps, i)}
 		if h != nil {
-			s.Histograms = append(s.Histograms, prompb.FromIntHistogram(rows.HistogramTimestamps[i], h))
+			sample.Histogram = prompb.FromIntHistogram(rows.HistogramTimestamps[i], h)
 		} else {
-			s.Histograms = append(s.Histograms, prompb.FromFloatHistogram(rows.HistogramTimestamps[i], fh))
+			sample.Histogram = prompb.FromFloatHistogram(rows.HistogramTimestamps[i], fh)
 		}
+		s.Histograms = append(s.Histograms, sample)
 		if err := r.count(rows, send); err != nil {
 			return err
 		}
@@ -107,11 +110,11 @@ func (r *request) end() {
 	}
 	for i := range series {
 		if s := &series[i]; len(s.Samples) > 1 || len(s.Histograms) > 1 {
-			slices.SortStableFunc(s.Samples, func(a, b prompb.Sample) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
-			slices.SortStableFunc(s.Histograms, func(a, b prompb.Histogram) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
+			slices.SortStableFunc(s.Samples, func(a, b floatSample) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
+			slices.SortStableFunc(s.Histograms, func(a, b histogramSample) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
 		}
 	}
-	r.done = append(r.done, prompb.WriteRequest{Timeseries: series, Metadata: r.metadata})
+	r.done = append(r.done, part{Timeseries: series, Metadata: r.metadata})
 	r.metadata = nil
 }
 
@@ -126,7 +129,7 @@ func (r *request) count(rows *wire.Batch, send func(message) error) error {
 	return err
 }
 
-func (r *request) addSample(to *prompb.TimeSeries, sample prompb.Sample) {
+func (r *request) addSample(to *timeSeries, sample floatSample) {
 	if to.Samples != nil {
 		to.Samples = append(to.Samples, sample)
 		return
@@ -174,7 +177,7 @@ func (r *request) relabelledOf(all []prompb.Label) []prompb.Label {
 }
 
 // seriesOf returns the series of a row in the message, or nil if relabelling drops it.
-func (r *request) seriesOf(rows *wire.Batch, of wire.RowSeries) *prompb.TimeSeries {
+func (r *request) seriesOf(rows *wire.Batch, of wire.RowSeries) *timeSeries {
 	i, _ := of.Definition()
 	if r.series[i] == 0 {
 		series := r.relabelledOf(r.labelsOf(rows.Definitions[i]))
@@ -182,7 +185,7 @@ func (r *request) seriesOf(rows *wire.Batch, of wire.RowSeries) *prompb.TimeSeri
 			r.series[i] = -1
 			return nil
 		}
-		r.all = append(r.all, prompb.TimeSeries{Labels: series})
+		r.all = append(r.all, timeSeries{Labels: series})
 		r.series[i] = len(r.all)
 	}
 	if r.series[i] < 0 {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 
 	"github.com/quorate/quorate/internal/wire"
@@ -116,13 +115,13 @@ func TestTheSamplesOfASeriesAreSentInOrderOfTime(t *testing.T) {
 	b.Series, b.Timestamps = slices.Repeat(b.Series[:1], 3), []int64{30, 10, 20}
 	r := request{maxRows: 3}
 	var got []string
-	if err := r.add(b, func(m message) error { got = rowsOf(m[0]); return nil }); err != nil || len(got) != 3 || !slices.IsSorted(got) {
+	if err := r.add(b, func(m message) error { got = rowsOf(decode(t, bytes.NewReader(m.version1().snappy))); return nil }); err != nil || len(got) != 3 || !slices.IsSorted(got) {
 		t.Errorf("the request has %q: %v", got, err)
 	}
 }
 
 func TestANegativeZeroIsForwardedWithItsSign(t *testing.T) {
-	m := message{{Timeseries: []prompb.TimeSeries{{Samples: []prompb.Sample{{Timestamp: 1, Value: math.Copysign(0, -1)}}}}}}
+	m := message{{Timeseries: []timeSeries{{Samples: []floatSample{{Timestamp: 1, Value: math.Copysign(0, -1)}}}}}}
 	if got := decode(t, bytes.NewReader(m.version1().snappy)).Timeseries[0].Samples[0].Value; !math.Signbit(got) {
 		t.Errorf("the value is %v, want -0", got)
 	}

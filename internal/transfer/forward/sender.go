@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"sync"
 
-	"github.com/prometheus/prometheus/config"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/transfer/follow"
@@ -20,7 +18,8 @@ import (
 type sender struct {
 	forwarders *Forwarders
 	delivery   *delivery
-	target     *config.RemoteWriteConfig
+	target     *Target
+	tenant     quorate.TenantID
 	logger     *slog.Logger
 	requests   sync.Pool // of *request
 
@@ -41,18 +40,39 @@ func (s *sender) Lost(quorate.ReplicaSetID) error {
 
 // Rows sends rows. It returns when the endpoint has them, or refuses them for good.
 func (s *sender) Rows(ctx context.Context, rows []wire.Batch) error {
+	deltas, err := s.mayHaveDeltas(ctx, rows)
+	if err != nil {
+		return err
+	}
 	r, _ := s.requests.Get().(*request)
 	if r == nil {
 		r = &request{relabel: s.target.WriteRelabelConfigs, maxRows: s.target.QueueConfig.MaxSamplesPerSend}
 	}
 	defer s.requests.Put(r)
-	send := func(m message) error { return s.delivery.deliver(ctx, m) }
+	send := func(m message) error { return s.delivery.deliver(ctx, m, deltas) }
 	for i := range rows {
 		if err := r.add(&rows[i], send); err != nil {
 			return err
 		}
 	}
 	return r.flush(send)
+}
+
+// mayHaveDeltas reports whether rows have start timestamps, and their tenant has deltas. Like a delivery, it waits
+// for the metadata.
+func (s *sender) mayHaveDeltas(ctx context.Context, rows []wire.Batch) (bool, error) {
+	if !follow.HasStarts(rows) {
+		return false, nil
+	}
+	for backoff := (waiting.Backoff{First: firstBackoff, Most: maxBackoff}); ; {
+		tenant, err := follow.TenantOfRows(ctx, s.forwarders.config.Metadata, s.tenant)
+		if err == nil || quorate.KindOf(err) == quorate.NotFound {
+			return tenant.HasDeltas, err
+		}
+		if backoff.Wait(ctx) != nil {
+			return false, context.Cause(ctx)
+		}
+	}
 }
 
 // Reached notes the position, which saveAlways records.

@@ -20,22 +20,29 @@ import (
 // for a set at a time.
 const defaultSamplesPerSend = 5000
 
+// Target says where and how a forwarder sends.
+type Target struct {
+	config.RemoteWriteConfig
+	// chosenMessage is ProtobufMessage, but empty unless the text has it.
+	chosenMessage remoteapi.WriteMessageType
+}
+
 // ParseTarget reads where and how a forwarder sends, in the form of an entry of Prometheus'
 // remote_write. The error is of kind Invalid.
-func ParseTarget(text string) (*config.RemoteWriteConfig, error) {
+func ParseTarget(text string) (*Target, error) {
 	text = strings.TrimPrefix(text, "\ufeff")
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	decoder.KnownFields(true)
-	var c config.RemoteWriteConfig
-	err := decoder.Decode(&c)
+	var c Target
+	err := decoder.Decode(&c.RemoteWriteConfig)
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
 	}
 	if err == nil {
-		err = check(&c)
+		err = check(&c.RemoteWriteConfig)
 	}
 	if err == nil {
-		c.QueueConfig.MaxSamplesPerSend, err = samplesPerSend(text)
+		err = c.readGiven(text)
 	}
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "the forwarder is no valid entry of Prometheus' remote_write: %w", err)
@@ -43,16 +50,19 @@ func ParseTarget(text string) (*config.RemoteWriteConfig, error) {
 	return &c, nil
 }
 
-// samplesPerSend reads max_samples_per_send. Prometheus' decoder does not tell its default from a
-// value in the text.
-func samplesPerSend(text string) (int, error) {
+// readGiven reads the fields for which it matters whether the text has them. Prometheus' decoder does not
+// tell that from its defaults.
+func (t *Target) readGiven(text string) error {
 	var given struct {
-		Queue config.QueueConfig `yaml:"queue_config"`
+		Queue   config.QueueConfig         `yaml:"queue_config"`
+		Message remoteapi.WriteMessageType `yaml:"protobuf_message"`
 	}
-	if err := yaml.Unmarshal([]byte(text), &given); err != nil || given.Queue.MaxSamplesPerSend <= 0 {
-		return defaultSamplesPerSend, err
+	err := yaml.Unmarshal([]byte(text), &given)
+	if given.Queue.MaxSamplesPerSend <= 0 {
+		t.QueueConfig.MaxSamplesPerSend = defaultSamplesPerSend
 	}
-	return given.Queue.MaxSamplesPerSend, nil
+	t.chosenMessage = given.Message
+	return err
 }
 
 // hasPort reports whether a URL's port is one. It may be empty.
@@ -69,8 +79,6 @@ func check(c *config.RemoteWriteConfig) error {
 		return fmt.Errorf("url has the port %s, which is not one from 1 to 65535", c.URL.Port())
 	case c.URL.Host == "" || c.URL.Scheme != "http" && c.URL.Scheme != "https":
 		return errors.New("url is not of the form http://host/path")
-	case c.ProtobufMessage != remoteapi.WriteV1MessageType:
-		return fmt.Errorf("protobuf_message is %q, only %q is supported", c.ProtobufMessage, remoteapi.WriteV1MessageType)
 	}
 	return c.Validate(model.UTF8Validation)
 }

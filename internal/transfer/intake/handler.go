@@ -19,6 +19,8 @@ import (
 type Config struct {
 	// Write stores the samples.
 	Write writepath.Path
+	// AdmitDeltas returns nil if a tenant may store deltas, and records that it has some.
+	AdmitDeltas func(ctx context.Context, tenant string) error
 	// Tenancy says how requests name their tenant.
 	Tenancy tenancy.Config
 	// Stopping ends when the server stops. Requests without an end stop then.
@@ -86,6 +88,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, s *stream) error 
 	if err != nil {
 		return err
 	}
+	s.tenant = from.Tenant
 	from.Stream, from.Backfill = true, from.Backfill || h.old
 	if s.write, err = h.config.Write.Begin(r.Context(), from); err != nil {
 		return err

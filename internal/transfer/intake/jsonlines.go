@@ -39,12 +39,18 @@ type jsonLines struct {
 	// until most of the line is read. Unlike one slice, blocks grow without a copy.
 	blocks   [][]sample
 	capacity int // of all blocks, in samples
+	// startBlocks hold its start timestamps, of which it has so many. Most lines have none.
+	startBlocks [][]int64
+	starts      int
+	// deltas means that the line is of a tenant with deltas.
+	deltas bool
 }
 
 const (
 	blockSamples = 8 << 10
 	sampleBytes  = 16
-	// maxLineSamples bounds the blocks to 256 MiB. That is nearly eight years at 15 s.
+	startBytes   = 8
+	// maxLineSamples bounds the blocks to 256 MiB, or 384 with start timestamps. That is nearly eight years at 15 s.
 	maxLineSamples = 16 << 20
 )
 
@@ -73,18 +79,33 @@ func (t *jsonLines) translate() {
 			t.refuse(err)
 			continue
 		}
-		for i := 0; i < t.values && t.failure == nil; i += blockSamples {
-			t.add(t.name, t.blocks[i/blockSamples][:min(blockSamples, t.values-i)]...)
+		t.addLine()
+	}
+}
+
+// addLine adds the samples that parse has read. Deltas that the tenant may not store end the stream.
+func (t *jsonLines) addLine() {
+	if t.deltas {
+		if err := t.config.AdmitDeltas(t.request.Context(), t.tenant); err != nil {
+			t.settle()
+			t.failInLine(err)
 		}
+	}
+	for i := 0; i < t.values && t.failure == nil; i += blockSamples {
+		var starts []int64
+		if t.starts > 0 {
+			starts = t.startBlocks[i/blockSamples]
+		}
+		t.addWithStarts(t.name, t.blocks[i/blockSamples][:min(blockSamples, t.values-i)], starts)
 	}
 }
 
 // parse reads the series and the samples of a line from t.json. If it cannot read the whole
 // object, cause says why. That gets the error in the content, or nil.
 func (t *jsonLines) parse(cause func(content error) error) (err error) {
-	t.name, t.values, t.times = nil, 0, 0
+	t.name, t.values, t.times, t.starts, t.deltas = nil, 0, 0, 0, false
 	t.json.Error = nil
-	var metric, values, times bool
+	var metric, values, times, starts, deltas bool
 	once := func(seen *bool, key string, read func() error) error {
 		if *seen {
 			return fmt.Errorf("%q is given twice", key)
@@ -100,6 +121,10 @@ func (t *jsonLines) parse(cause func(content error) error) (err error) {
 			err = once(&values, key, t.readValues)
 		case "timestamps":
 			err = once(&times, key, t.readTimes)
+		case "start_timestamps":
+			err = once(&starts, key, t.readStarts)
+		case "deltas":
+			err = once(&deltas, key, t.readDeltas)
 		default:
 			t.json.Skip()
 		}
@@ -116,6 +141,8 @@ func (t *jsonLines) parse(cause func(content error) error) (err error) {
 		return errors.New(`"__name__" is missing or empty in "metric"`)
 	case t.values != t.times:
 		return fmt.Errorf(`"values" has %d elements and "timestamps" has %d`, t.values, t.times)
+	case (starts || t.deltas) && t.starts != t.values:
+		return fmt.Errorf(`"values" has %d elements and "start_timestamps" has %d`, t.values, t.starts)
 	case t.values == 0:
 		return errors.New(`"values" is missing or empty`)
 	}
@@ -162,6 +189,42 @@ func (t *jsonLines) readTimes() (err error) {
 	return err
 }
 
+func (t *jsonLines) readStarts() (err error) {
+	t.json.ReadArrayCB(func(*jsoniter.Iterator) bool {
+		if t.starts == t.capacity { // which limits their number
+			if err = t.grow(); err != nil {
+				return false
+			}
+		}
+		if t.starts == len(t.startBlocks)*blockSamples {
+			if t.startBlocks = append(t.startBlocks, make([]int64, blockSamples)); !t.reserve(t.blockBytes()) {
+				err = t.failure
+				return false
+			}
+		}
+		start := t.json.ReadInt64()
+		t.startBlocks[t.starts/blockSamples][t.starts%blockSamples] = start
+		t.starts++
+		return t.json.Error == nil
+	})
+	if t.json.Error != nil {
+		return errors.New(`"start_timestamps" must be a list of Unix times in milliseconds, with 0 for none`)
+	}
+	return err
+}
+
+func (t *jsonLines) readDeltas() error {
+	if t.deltas = t.json.ReadBool(); t.json.Error != nil {
+		return errors.New(`"deltas" must be true or false`)
+	}
+	return nil
+}
+
+// blockBytes returns the memory of all blocks.
+func (t *jsonLines) blockBytes() int {
+	return t.capacity*sampleBytes + len(t.startBlocks)*blockSamples*startBytes
+}
+
 // at returns the sample at an index below t.capacity.
 func (t *jsonLines) at(i int) *sample { return &t.blocks[uint(i)/blockSamples][uint(i)%blockSamples] }
 
@@ -179,7 +242,7 @@ func (t *jsonLines) grow() error {
 		t.blocks = append(t.blocks, make([]sample, blockSamples))
 		t.capacity += blockSamples
 	}
-	t.reserve(t.capacity * sampleBytes)
+	t.reserve(t.blockBytes())
 	return t.failure
 }
 

@@ -49,7 +49,7 @@ type longLine struct {
 // Read returns io.EOF at the end of the line.
 func (l *longLine) Read(p []byte) (int, error) {
 	t := l.of
-	if parsed := t.values + t.times; parsed != l.parsed {
+	if parsed := t.values + t.times + t.starts; parsed != l.parsed {
 		l.parsed, l.gap = parsed, 0
 	}
 	if l.gap > maxJSONGap {
@@ -59,7 +59,7 @@ func (l *longLine) Read(p []byte) (int, error) {
 	if len(l.part) == 0 && t.plain.unfinished {
 		l.advance()
 	}
-	if t.failure != nil || !t.reserve(t.capacity*sampleBytes+l.gap*gapCopies) {
+	if t.failure != nil || !t.reserve(t.blockBytes()+l.gap*gapCopies) {
 		return 0, t.failure
 	}
 	if len(l.part) == 0 {

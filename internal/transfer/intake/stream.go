@@ -58,6 +58,7 @@ type stream struct {
 
 	config  *Config
 	request *http.Request
+	tenant  string
 	write   writepath.Request
 	body    *ahead
 	plain   *lines
@@ -184,7 +185,10 @@ type sample struct {
 }
 
 // add adds samples of the series that has this name and the current labels.
-func (s *stream) add(name []byte, samples ...sample) {
+func (s *stream) add(name []byte, samples ...sample) { s.addWithStarts(name, samples, nil) }
+
+// addWithStarts is add with a start timestamp for each sample, unless starts is empty.
+func (s *stream) addWithStarts(name []byte, samples []sample, starts []int64) {
 	defer func() { s.exemplars = s.exemplars[:0] }()
 	s.labels.encode()
 	if size := len(s.labels.before) + len(s.labels.after) + len(name); size > maxPart/2 {
@@ -198,7 +202,11 @@ func (s *stream) add(name []byte, samples ...sample) {
 		s.series = writeproto.AppendLabel(s.series, metricName, name)
 		s.series = append(s.series, s.labels.after...)
 		for _, sample := range samples[:n] {
-			s.series = writeproto.AppendSample(s.series, sample.at, sample.value)
+			var start int64
+			if len(starts) > 0 {
+				start, starts = starts[0], starts[1:]
+			}
+			s.series = writeproto.AppendSampleWithStart(s.series, start, sample.at, sample.value)
 		}
 		if samples = samples[n:]; len(samples) == 0 {
 			s.series = append(s.series, s.exemplars...)
@@ -247,7 +255,7 @@ func (s *stream) store() {
 	if len(s.message) == 0 || s.failure != nil {
 		return
 	}
-	result, err := s.write.Store(s.request.Context(), writepath.Message{Body: s.message})
+	result, err := s.write.Store(s.request.Context(), writepath.Message{Body: s.message, Starts: true})
 	if err != nil && quorate.KindOf(err) != quorate.Invalid {
 		s.fail(err)
 		return

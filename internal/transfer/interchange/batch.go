@@ -24,6 +24,7 @@ type batch struct {
 	request writeproto.RequestV2
 	counts  counts
 	extras  bool // it has exemplars or metadata
+	starts  bool // a sample has a start timestamp
 	// labels are those of the current series. It is started in the request with its first row,
 	// and histogram is the kind of its samples there.
 	labels             labels.Labels
@@ -56,16 +57,18 @@ func (b *batch) prepare(histogram bool) {
 // add adds the iterator's current sample to the current series.
 func (b *batch) add(it chunkenc.Iterator, kind chunkenc.ValueType) error {
 	b.prepare(kind != chunkenc.ValFloat)
+	start := it.AtST()
+	b.starts = b.starts || start != 0
 	switch kind {
 	case chunkenc.ValFloat:
 		t, v := it.At()
-		b.request.Float(it.AtST(), t, v)
+		b.request.Float(start, t, v)
 		b.counts.floats++
 	case chunkenc.ValHistogram:
-		b.request.Histogram(it.AtST(), prompb.FromIntHistogram(it.AtHistogram(nil)))
+		b.request.Histogram(start, prompb.FromIntHistogram(it.AtHistogram(nil)))
 		b.counts.histograms++
 	case chunkenc.ValFloatHistogram:
-		b.request.Histogram(it.AtST(), prompb.FromFloatHistogram(it.AtFloatHistogram(nil)))
+		b.request.Histogram(start, prompb.FromFloatHistogram(it.AtFloatHistogram(nil)))
 		b.counts.histograms++
 	default:
 		return fmt.Errorf("chunk has samples of unknown kind %v", kind)
@@ -100,6 +103,6 @@ func (b *batch) full(samples int) bool {
 func (b *batch) encode() []byte {
 	body := s2.EncodeSnappy(nil, b.request.Finish())
 	b.request.Reset()
-	b.counts, b.extras, b.started = counts{}, false, false
+	b.counts, b.extras, b.starts, b.started = counts{}, false, false, false
 	return body
 }

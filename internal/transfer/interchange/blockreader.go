@@ -19,6 +19,7 @@ type blockReader struct {
 	index      tsdb.IndexReader
 	chunks     tsdb.ChunkReader
 	tombstones tombstones.Reader
+	deltas     bool
 }
 
 func openBlock(dir string) (_ *blockReader, err error) {
@@ -27,7 +28,7 @@ func openBlock(dir string) (_ *blockReader, err error) {
 			err = fmt.Errorf("open block %s: %w", dir, err)
 		}
 	}()
-	r := &blockReader{}
+	r := &blockReader{deltas: isExportOfDeltas(dir)}
 	if r.block, err = tsdb.OpenBlock(slog.New(slog.DiscardHandler), dir, nil, nil); err != nil {
 		return nil, err
 	}
@@ -40,6 +41,8 @@ func openBlock(dir string) (_ *blockReader, err error) {
 	}
 	return nil, errors.Join(err, r.Close())
 }
+
+func (r *blockReader) hasDeltas() bool { return r.deltas }
 
 // Close releases the block.
 func (r *blockReader) Close() error {

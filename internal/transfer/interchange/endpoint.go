@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 const (
@@ -117,6 +118,8 @@ type StatusError struct {
 	Text string
 	// RetryAfter is the server's Retry-After, or 0.
 	RetryAfter time.Duration
+
+	knowsDeltas bool // the response has writepath.DeltasHeader
 }
 
 // Error quotes the server's response.
@@ -141,7 +144,7 @@ func statusError(resp *http.Response) *StatusError {
 	}
 	return &StatusError{
 		Code: resp.StatusCode, Text: strings.TrimSpace(string(text)),
-		RetryAfter: httperror.RetryAfter(resp.Header, mostRetryAfter),
+		RetryAfter: httperror.RetryAfter(resp.Header, mostRetryAfter), knowsDeltas: resp.Header.Get(writepath.DeltasHeader) != "",
 	}
 }
 
@@ -153,6 +156,9 @@ func hint(err error) string {
 	}
 	switch status.Code {
 	case http.StatusUnauthorized, http.StatusForbidden:
+		if status.knowsDeltas { // the credentials have passed
+			return ""
+		}
 		return " (give the token for --url by --token-file, other credentials as http://USER:PASSWORD@HOST:PORT, and the tenant by --tenant=NAME)"
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		return " (check that the URL is the server's base URL, without /api/v1/...)"

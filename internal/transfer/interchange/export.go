@@ -45,8 +45,9 @@ type ExportConfig struct {
 	// means 2 h, as in Prometheus.
 	BlockSpan time.Duration
 	// StartTimestamps also exports start timestamps, in chunks that Thanos and
-	// Prometheus before 3.14 cannot decode.
-	StartTimestamps bool
+	// Prometheus before 3.14 cannot decode. Those of a tenant with deltas are exported
+	// in any case, unless NoStartTimestamps is set.
+	StartTimestamps, NoStartTimestamps bool
 	// AllowIncomplete also exports while the server cannot tell whether samples are
 	// missing, because its metadata has no leader.
 	AllowIncomplete bool
@@ -80,6 +81,9 @@ func (c *ExportConfig) Validate() error {
 	errs := []error{c.Endpoint.Validate()}
 	if c.Dir == "" {
 		errs = append(errs, errors.New("no output directory"))
+	}
+	if c.StartTimestamps && c.NoStartTimestamps {
+		errs = append(errs, errors.New("--start-timestamps and --no-start-timestamps exclude each other"))
 	}
 	if c.From >= c.To {
 		errs = append(errs, fmt.Errorf("the range from %s to %s is empty", formatTime(c.From), formatTime(c.To)))
@@ -206,7 +210,9 @@ func (x *exporter) exportNext(ctx context.Context, left []window) (int, error) {
 		x.report.Earlier++
 		return 1, nil
 	}
-	if err := x.exportWindow(ctx, w); err != nil {
+	if err := x.exportWindow(ctx, w); errors.Is(err, errDeltas) {
+		return 0, x.noteDeltas()
+	} else if err != nil {
 		return 0, fmt.Errorf("block from %s to %s: %w", formatTime(w.start), formatTime(w.end), err)
 	}
 	if x.state.Windows[w.start] != "" {
@@ -311,7 +317,10 @@ func (x *exporter) receive(ctx context.Context, w window) (*spool, error) {
 		return nil, fmt.Errorf("%w: %w", errPermanent, err)
 	}
 	of := selection{mint: w.start, maxt: w.end - 1, matchers: x.matchers, partial: x.cfg.AllowIncomplete}
-	if x.cfg.StartTimestamps {
+	if !x.state.Deltas && !x.cfg.NoStartTimestamps {
+		of.onDeltas = func() error { return errDeltas }
+	}
+	if x.cfg.StartTimestamps || x.state.Deltas {
 		of.chunks = anyChunks
 	}
 	err = streamSeries(ctx, &x.cfg.Endpoint, x.client, of, func(lset labels.Labels, chks []chunks.Meta) error {

@@ -22,14 +22,17 @@ const (
 // exportState is the state file in an export's directory: the export's parameters and
 // its finished windows.
 type exportState struct {
-	Version int    `json:"version"`
-	URL     string `json:"url"`
-	Tenant  string `json:"tenant,omitempty"`
-	Match   string `json:"match"`
-	From    int64  `json:"from"`
-	To      int64  `json:"to"`
-	Span    int64  `json:"span_ms"`
-	Starts  bool   `json:"start_timestamps,omitempty"`
+	Version  int    `json:"version"`
+	URL      string `json:"url"`
+	Tenant   string `json:"tenant,omitempty"`
+	Match    string `json:"match"`
+	From     int64  `json:"from"`
+	To       int64  `json:"to"`
+	Span     int64  `json:"span_ms"`
+	Starts   bool   `json:"start_timestamps,omitempty"`
+	NoStarts bool   `json:"no_start_timestamps,omitempty"`
+	// Deltas means that the tenant has deltas, and the blocks have their start timestamps. An import reads it.
+	Deltas bool `json:"deltas,omitempty"`
 	// Windows has the ULID of each finished window's block by the window's start (ms).
 	// The ULID is empty if the window has no samples.
 	Windows map[int64]string `json:"windows"`
@@ -46,7 +49,7 @@ type gap struct {
 func newExportState(c *ExportConfig) *exportState {
 	return &exportState{
 		Version: exportStateVersion, URL: c.Endpoint.name(), Tenant: c.Endpoint.Tenant, Match: c.Match,
-		From: c.From, To: c.To, Span: c.BlockSpan.Milliseconds(), Starts: c.StartTimestamps, Windows: map[int64]string{},
+		From: c.From, To: c.To, Span: c.BlockSpan.Milliseconds(), Starts: c.StartTimestamps, NoStarts: c.NoStartTimestamps, Windows: map[int64]string{},
 	}
 }
 
@@ -138,6 +141,9 @@ func (s *exportState) String() string {
 	text := fmt.Sprintf("%s, tenant %q, %s, from %s to %s in blocks of %d ms", s.URL, s.Tenant, s.Match, formatTime(s.From), formatTime(s.To), s.Span)
 	if s.Starts {
 		text += " with start timestamps"
+	}
+	if s.NoStarts {
+		text += " without start timestamps"
 	}
 	return text
 }

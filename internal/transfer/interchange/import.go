@@ -383,6 +383,7 @@ func (i *importer) sendSlice(ctx context.Context, reader source, external labels
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		w.deltas = reader.hasDeltas()
 		lset := extended(series.Labels(), external, i.builder)
 		sent, err := w.write(ctx, lset, series, mint, maxt)
 		if err != nil {

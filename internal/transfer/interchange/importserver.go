@@ -22,6 +22,7 @@ type server struct {
 	endpoint *Endpoint
 	client   *http.Client
 	retrier  *retrier
+	deltas   bool // a response has said that the tenant has some
 }
 
 // withName selects all series, unless they have no name.
@@ -107,7 +108,9 @@ func (s *server) each(ctx context.Context, selectors [][]*labels.Matcher, _ uint
 	selectors = orAll(selectors)
 	for n, matchers := range selectors {
 		var failed error
-		err := streamSeries(ctx, s.endpoint, s.client, selection{mint: mint, maxt: maxt, matchers: matchers, chunks: anyChunks, sampled: true}, func(lset labels.Labels, all []chunks.Meta) error {
+		of := selection{mint: mint, maxt: maxt, matchers: matchers, chunks: anyChunks, sampled: true}
+		of.onDeltas = func() error { s.deltas = true; return nil }
+		err := streamSeries(ctx, s.endpoint, s.client, of, func(lset labels.Labels, all []chunks.Meta) error {
 			if matchesAny(lset, selectors[:n]) {
 				return nil // an earlier selector had it
 			}
@@ -139,6 +142,8 @@ func (s *server) count(context.Context, [][]*labels.Matcher) (uint64, error) { r
 func (s *server) attempt(ctx context.Context, read func(context.Context) error) error {
 	return s.retrier.do(ctx, read)
 }
+
+func (s *server) hasDeltas() bool { return s.deltas }
 
 // Close does nothing, because all blocks of a server share it.
 func (s *server) Close() error { return nil }

@@ -20,6 +20,8 @@ type request struct {
 	tenant string
 	// extras means that the body has exemplars or metadata.
 	extras bool
+	// starts means that it has start timestamps, and deltas that its source has deltas.
+	starts, deltas bool
 	// position is the position after the last series that is complete with this
 	// request.
 	position position
@@ -60,7 +62,7 @@ func newOutbox(cancel context.CancelFunc, i *importer) *outbox {
 		importer: i, cancel: cancel, slots: make(chan struct{}, i.cfg.Concurrency), saved: time.Now(),
 		sender: &sender{
 			endpoint: &i.cfg.Endpoint, client: i.cfg.Endpoint.client(i.cfg.Concurrency),
-			retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger}, stored: i.stored != nil,
+			retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger}, stored: i.stored != nil, warned: new(sync.Once),
 		},
 	}
 	o.idle = sync.NewCond(&o.mu)
@@ -132,7 +134,7 @@ func (o *outbox) post(ctx context.Context, r request) error {
 		var out outcome
 		var err error
 		if r.counts.samples() > 0 || r.extras {
-			out, err = o.sender.to(r.tenant).send(ctx, r.body, r.counts)
+			out, err = o.sender.to(r.tenant).send(ctx, &r)
 		}
 		<-o.slots
 		o.settle(&r, out, err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/transfer/plainchunk"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 const (
@@ -60,6 +61,8 @@ type selection struct {
 	// warnings, so without it the server refuses to respond until it is certain that no
 	// samples are missing.
 	partial bool
+	// onDeltas, unless nil, is called before the first series if the tenant has deltas. Its error ends the read.
+	onDeltas func() error
 }
 
 // streamSeries reads series in the order of labels. The chunks of a series are in order
@@ -102,6 +105,11 @@ func streamSeries(ctx context.Context, e *Endpoint, client *http.Client, of sele
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
 		return statusError(resp)
+	}
+	if of.onDeltas != nil && resp.Header.Get(writepath.DeltasHeader) != "" {
+		if err := of.onDeltas(); err != nil {
+			return err
+		}
 	}
 	kind := resp.Header.Get("Content-Type")
 	if of.sampled && strings.HasPrefix(kind, readContentType) {

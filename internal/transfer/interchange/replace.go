@@ -82,7 +82,8 @@ func (i *importer) clear(ctx context.Context, d *deleter, group []int) error {
 	return i.out.noteCleared(group)
 }
 
-// seriesOf returns the series of a block as the server stores them.
+// seriesOf returns the series of a block as the server stores them. It fails if the server would
+// reject them as deltas, so that nothing is deleted for them.
 func (i *importer) seriesOf(ctx context.Context, n int) (own ownSeries, err error) {
 	b, plan := &i.blocks[n], &i.report.Blocks[n]
 	reader, err := b.open(ctx)
@@ -102,5 +103,8 @@ func (i *importer) seriesOf(ctx context.Context, n int) (own ownSeries, err erro
 		})
 	})
 	own.finish()
+	if err == nil && reader.hasDeltas() {
+		err = i.out.sender.checkDeltas(ctx)
+	}
 	return own, err
 }

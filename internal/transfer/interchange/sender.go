@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -32,6 +33,7 @@ type sender struct {
 	retrier  *retrier
 	// stored means that the series come from files of Quorate.
 	stored bool
+	warned *sync.Once // of start timestamps
 }
 
 // to returns a sender for another tenant, or s if the name is empty.
@@ -41,7 +43,7 @@ func (s *sender) to(tenant string) *sender {
 	}
 	endpoint := *s.endpoint
 	endpoint.Tenant = tenant
-	return &sender{endpoint: &endpoint, client: s.client, retrier: s.retrier, stored: s.stored}
+	return &sender{endpoint: &endpoint, client: s.client, retrier: s.retrier, stored: s.stored, warned: s.warned}
 }
 
 // newWrite returns the request for a body of an import.
@@ -63,12 +65,12 @@ type outcome struct {
 	refusal *StatusError
 }
 
-// send sends one body with the given number of samples. A 400 is not an error but an
+// send sends one request. A 400 is not an error but an
 // outcome: the server has stored all samples that it did not refuse.
-func (s *sender) send(ctx context.Context, body []byte, sent counts) (outcome, error) {
+func (s *sender) send(ctx context.Context, r *request) (outcome, error) {
 	var o outcome
 	err := s.retrier.do(ctx, func(ctx context.Context) (err error) {
-		o, err = s.attempt(ctx, body, sent)
+		o, err = s.attempt(ctx, r)
 		return err
 	})
 	if err != nil && ctx.Err() == nil {
@@ -77,15 +79,18 @@ func (s *sender) send(ctx context.Context, body []byte, sent counts) (outcome, e
 	return o, err
 }
 
-func (s *sender) attempt(ctx context.Context, body []byte, sent counts) (outcome, error) {
+func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	req, err := s.endpoint.newWrite(ctx, body)
+	req, err := s.endpoint.newWrite(ctx, r.body)
 	if err != nil {
 		return outcome{}, fmt.Errorf("%w: %w", errPermanent, err)
 	}
 	if s.stored {
 		req.Header.Set(quorate.ImportHeader, writepath.StoredImport)
+	}
+	if r.starts && r.deltas {
+		req.Header.Set(writepath.DeltasHeader, "1")
 	}
 	resp, err := s.client.Do(req)
 	if err != nil {
@@ -93,7 +98,10 @@ func (s *sender) attempt(ctx context.Context, body []byte, sent counts) (outcome
 	}
 	defer resp.Body.Close()
 	written, counted := writtenCounts(resp.Header)
-	o := outcome{written: written}
+	if r.starts && written.samples() > 0 && resp.Header.Get(writepath.DeltasHeader) == "" {
+		s.warnOfStarts(r.deltas)
+	}
+	o, sent := outcome{written: written}, r.counts
 	switch {
 	case resp.StatusCode == http.StatusBadRequest:
 		o.refusal = statusError(resp)

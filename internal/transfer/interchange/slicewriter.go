@@ -21,6 +21,7 @@ type sliceWriter struct {
 	out     *outbox
 	batch   *batch
 	tenant  string // empty for the endpoint's
+	deltas  bool   // the source has deltas
 	samples int    // approximate number per batch
 	// position is the position after the last series that is complete in the batch or
 	// before.
@@ -81,8 +82,8 @@ func (w *sliceWriter) endSeries(ctx context.Context, reference uint64) error {
 
 // flush passes the batch to the outbox, even if it only has a position.
 func (w *sliceWriter) flush(ctx context.Context) error {
-	counts, extras := w.batch.counts, w.batch.extras
-	r := request{body: w.batch.encode(), counts: counts, tenant: w.tenant, extras: extras, position: w.position, continues: w.within}
-	w.within = false
+	b := w.batch
+	r := request{counts: b.counts, tenant: w.tenant, extras: b.extras, starts: b.starts, deltas: w.deltas, position: w.position, continues: w.within}
+	r.body, w.within = b.encode(), false
 	return w.out.post(ctx, r)
 }

@@ -23,6 +23,8 @@ type source interface {
 	count(ctx context.Context, selectors [][]*labels.Matcher) (uint64, error)
 	// attempt calls read, which reads a slice, and again after a temporary error.
 	attempt(ctx context.Context, read func(context.Context) error) error
+	// hasDeltas reports whether the series that each has passed are of a tenant that is known to have deltas.
+	hasDeltas() bool
 	Close() error
 }
 

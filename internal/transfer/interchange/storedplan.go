@@ -47,6 +47,7 @@ type StoredTenant struct {
 	To       string
 
 	served bool // it is in a replica that its node serves
+	deltas bool // the metadata say that it has some
 }
 
 // storedBlock is a source of Quorate's own, as an import has planned it.
@@ -212,7 +213,7 @@ func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool
 	for _, id := range c.Tenants {
 		t := p.tenant(id, known, c)
 		if other := p.home.OtherName(id, t.Name); other != "" && t.Doubt == "" && !inUse && known == p.home.Metadata {
-			t.Name, t.Doubt = "", fmt.Sprintf("it was %q before the metadata went back in time, and is %s now", other, cmp.Or(t.Name, "unknown"))
+			t.Name, t.deltas, t.Doubt = "", false, fmt.Sprintf("it was %q before the metadata went back in time, and is %s now", other, cmp.Or(t.Name, "unknown"))
 		}
 		if t.served = t.served || inUse; t.served && t.Doubt != "" {
 			return b, false, fmt.Errorf("the number %d may mean two tenants in these files: %s. Import with --unused, or one replica at a time", id, t.Doubt)
@@ -234,7 +235,8 @@ func (p *storedPlan) tenant(id quorate.TenantID, known *metasvc.Dump, c *salvage
 	}
 	t := &StoredTenant{ID: id, MinTime: c.MinTime, MaxTime: c.MaxTime}
 	if known != nil && known.Tenant(id) != nil {
-		t.Name, t.Deleted = known.Tenant(id).Name, known.Tenant(id).Deleted != 0
+		record := known.Tenant(id)
+		t.Name, t.Deleted, t.deltas = record.Name, record.Deleted != 0, record.HasDeltas
 	}
 	_ = c.Each(id, 0, func(s *salvage.Series) error { // the example may be missing
 		t.Example = s.Labels.String()

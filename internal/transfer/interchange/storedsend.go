@@ -89,7 +89,7 @@ func (i *importer) sendStored(ctx context.Context, n int) (err error) {
 		}
 		done := max(uint64(place)<<32, at.Series)
 		families := c.Metadata(id)
-		w.tenant = t.To
+		w.tenant, w.deltas = t.To, t.deltas
 		err := c.Each(id, uint32(done), func(s *salvage.Series) error {
 			if err := i.sendSeries(ctx, w, b, id, s, families); err != nil {
 				return fmt.Errorf("series %s: %w", s.Labels, err)

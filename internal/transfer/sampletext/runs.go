@@ -3,6 +3,7 @@ package sampletext
 import (
 	"iter"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -19,11 +20,20 @@ type Run struct {
 	Series labels.Labels
 	Times  []int64 // ms
 	Values []float64
+	// Starts has the start timestamps (ms) of the first samples. Those of the others are 0, which is none.
+	Starts []int64
 }
 
 // Add adds a sample.
 func (r *Run) Add(at int64, value float64) {
 	r.Times, r.Values = append(r.Times, at), append(r.Values, value)
+}
+
+// addStarts gives start timestamps to the samples that are added next.
+func (r *Run) addStarts(starts ...int64) {
+	if slices.ContainsFunc(starts, func(start int64) bool { return start != 0 }) {
+		r.Starts = append(append(r.Starts, make([]int64, len(r.Times)-len(r.Starts))...), starts...)
+	}
 }
 
 // SeriesRuns collects the samples of one series for an export. Text formats have no native
@@ -52,7 +62,7 @@ type histogramPart struct {
 
 // Begin starts another series. It drops the samples that were not taken.
 func (r *SeriesRuns) Begin(series labels.Labels) {
-	r.plain, r.rows = Run{series, r.plain.Times[:0], r.plain.Values[:0]}, 0
+	r.plain, r.rows = Run{series, r.plain.Times[:0], r.plain.Values[:0], r.plain.Starts[:0]}, 0
 	r.parts = r.parts[:0]
 	clear(r.byPart)
 }
@@ -79,17 +89,22 @@ func (r *SeriesRuns) Take() iter.Seq[*Run] {
 			if len(run.Times) > 0 && !yield(run) {
 				return
 			}
-			run.Times, run.Values = run.Times[:0], run.Values[:0]
+			run.Times, run.Values, run.Starts = run.Times[:0], run.Values[:0], run.Starts[:0]
 		}
 	}
 }
 
 // AddFloat adds a float.
-func (r *SeriesRuns) AddFloat(at int64, v float64) { r.plain.Add(at, v) }
+func (r *SeriesRuns) AddFloat(start, at int64, v float64) {
+	r.plain.addStarts(start)
+	r.plain.Add(at, v)
+}
 
 // AddFloats adds floats until the run has as many as rows, and returns how many it has added.
-func (r *SeriesRuns) AddFloats(times []int64, values []float64, rows int) int {
+// starts may be shorter than times, as in a Run.
+func (r *SeriesRuns) AddFloats(starts, times []int64, values []float64, rows int) int {
 	p, n := &r.plain, min(len(times), rows-len(r.plain.Times))
+	p.addStarts(starts[:min(n, len(starts))]...)
 	p.Times, p.Values = append(p.Times, times[:n]...), append(p.Values, values[:n]...)
 	return n
 }
@@ -101,7 +116,7 @@ func (r *SeriesRuns) Scratch() *histogram.FloatHistogram { return &r.scratch }
 func (r *SeriesRuns) Series() labels.Labels { return r.plain.Series }
 
 // AddHistogram adds a histogram.
-func (r *SeriesRuns) AddHistogram(at int64, h *histogram.FloatHistogram) {
+func (r *SeriesRuns) AddHistogram(start, at int64, h *histogram.FloatHistogram) {
 	if value.IsStaleNaN(h.Sum) {
 		r.part(histogramPart{suffix: "_count"})
 		r.part(histogramPart{suffix: "_sum"})
@@ -111,12 +126,12 @@ func (r *SeriesRuns) AddHistogram(at int64, h *histogram.FloatHistogram) {
 		r.rows += len(r.parts)
 		return
 	}
-	r.addPart(at, h.Count, histogramPart{suffix: "_count"})
-	r.addPart(at, h.Sum, histogramPart{suffix: "_sum"})
+	r.addPart(start, at, h.Count, histogramPart{suffix: "_count"})
+	r.addPart(start, at, h.Sum, histogramPart{suffix: "_sum"})
 	if !h.UsesCustomBuckets() {
 		for it := h.AllBucketIterator(); it.Next(); {
 			if b := it.At(); b.Count != 0 {
-				r.addPart(at, b.Count, histogramPart{"_bucket", "vmrange", b.Lower, b.Upper})
+				r.addPart(start, at, b.Count, histogramPart{"_bucket", "vmrange", b.Lower, b.Upper})
 			}
 		}
 		return
@@ -125,13 +140,15 @@ func (r *SeriesRuns) AddHistogram(at int64, h *histogram.FloatHistogram) {
 	counts := CustomBucketCounts(h)
 	for i, upper := range h.CustomValues {
 		below += counts[i]
-		r.addPart(at, below, histogramPart{suffix: "_bucket", label: "le", upper: upper})
+		r.addPart(start, at, below, histogramPart{suffix: "_bucket", label: "le", upper: upper})
 	}
-	r.addPart(at, h.Count, histogramPart{suffix: "_bucket", label: "le", upper: math.Inf(1)})
+	r.addPart(start, at, h.Count, histogramPart{suffix: "_bucket", label: "le", upper: math.Inf(1)})
 }
 
-func (r *SeriesRuns) addPart(at int64, v float64, of histogramPart) {
-	r.part(of).Add(at, v)
+func (r *SeriesRuns) addPart(start, at int64, v float64, of histogramPart) {
+	run := r.part(of)
+	run.addStarts(start)
+	run.Add(at, v)
 	r.rows++
 }
 

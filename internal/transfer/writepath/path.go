@@ -60,6 +60,8 @@ type Message struct {
 	Body []byte
 	// V2 means that it is an io.prometheus.write.v2.Request, not a prometheus.WriteRequest.
 	V2 bool
+	// Starts means that the floats of a prometheus.WriteRequest may have the field of 2.0 for a start timestamp.
+	Starts bool
 	// Source replaces Body unless it is nil.
 	Source Source
 	// Extra are labels that are set in every series; see ExtraLabels.

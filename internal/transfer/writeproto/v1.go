@@ -79,9 +79,10 @@ func AppendLabel[N, V ~string | ~[]byte](to []byte, name N, value V) []byte {
 }
 
 // AppendSample appends a float at a time (ms) to a series.
-func AppendSample(to []byte, t int64, v float64) []byte { return appendSample(to, 0, t, v) }
+func AppendSample(to []byte, t int64, v float64) []byte { return AppendSampleWithStart(to, 0, t, v) }
 
-func appendSample(to []byte, startTime, t int64, v float64) []byte {
+// AppendSampleWithStart is AppendSample with the field that 2.0 has for a start time. 0 is none.
+func AppendSampleWithStart(to []byte, startTime, t int64, v float64) []byte {
 	to = append(to, tagSample, 0)
 	content := len(to)
 	to = appendDouble(to, tagSampleValue, v)

@@ -59,7 +59,7 @@ func (r *RequestV2) Series(l labels.Labels) {
 
 // Float adds a float.
 func (r *RequestV2) Float(startTime, t int64, v float64) {
-	r.series = appendSample(r.series, startTime, t, v)
+	r.series = AppendSampleWithStart(r.series, startTime, t, v)
 }
 
 // Histogram adds a native histogram.

@@ -1,0 +1,48 @@
+package interchange
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// errDeltas ends the first read of an export whose tenant turns out to have deltas.
+var errDeltas = fmt.Errorf("%w: the tenant has deltas", errPermanent)
+
+// noteDeltas makes the remaining blocks have start timestamps. It records that before the first of them is written.
+func (x *exporter) noteDeltas() error {
+	if !x.cfg.StartTimestamps {
+		x.cfg.Logger.Warn("the tenant has deltas, so the blocks have start timestamps and need Prometheus 3.14 or later; --no-start-timestamps leaves them out, and makes rates over deltas wrong")
+	}
+	x.state.Deltas = true
+	return x.state.save(x.cfg.Dir)
+}
+
+// isExportOfDeltas reports whether a block lies in the export of a tenant with deltas. Most blocks lie in no
+// export. If its state cannot be read, the sender warns of the start timestamps as for those.
+func isExportOfDeltas(block string) bool {
+	data, err := os.ReadFile(filepath.Join(block, "..", exportStateFile))
+	if err != nil {
+		return false
+	}
+	state, err := decodeExportState(data)
+	return err == nil && state.Deltas
+}
+
+// checkDeltas returns an error if the server would reject deltas. It sends no samples.
+func (s *sender) checkDeltas(ctx context.Context) error {
+	_, err := s.send(ctx, &request{body: newBatch().encode(), starts: true, deltas: true})
+	return err
+}
+
+// warnOfStarts tells the user once that the server may ignore start timestamps.
+func (s *sender) warnOfStarts(deltas bool) {
+	s.warned.Do(func() {
+		if deltas {
+			s.retrier.logger.Warn("the source has deltas, and the server does not say that it supports them: their rates are wrong unless it stores and uses start timestamps")
+			return
+		}
+		s.retrier.logger.Info("some samples have start timestamps: if they are deltas, the tenant needs the limit use_start_timestamps=true")
+	})
+}

@@ -1,0 +1,20 @@
+package promql
+
+import (
+	"net/http"
+
+	"github.com/quorate/quorate/internal/transfer/writepath"
+)
+
+// announceDeltas says in the headers of an answer with raw samples if their tenant has deltas. It adds a
+// warning unless the answer's format has start timestamps.
+func announceDeltas(w http.ResponseWriter, r *http.Request, hasStarts bool) {
+	if _, l := limitsOf(r.Context()); !l.HasDeltas {
+		return
+	}
+	w.Header().Set(writepath.DeltasHeader, "1")
+	if !hasStarts {
+		w.Header().Add(WarningHeader, "the tenant has deltas, whose rates are wrong without the start timestamps that this answer lacks; "+
+			"JSON lines and streamed remote read with chunks=any have them")
+	}
+}
