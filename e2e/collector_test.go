@@ -37,7 +37,7 @@ func TestACollectorTakesTheDocumentedConfiguration(t *testing.T) {
 
 func TestEachExporterOfACollectorEqualsPrometheus(t *testing.T) {
 	quorate, prometheus := startServer(t, "").url(""), startOTLPReceiver(t)
-	collector := startCollector(t, quorate, prometheus)
+	collector := startCollector(t, collectorYAML, quorate, prometheus)
 	begun, now := exportRounds(t, inForm(20, 500), func(m pmetric.Metrics) {
 		addDelta(m.ResourceMetrics().At(0).ScopeMetrics().At(0).Metrics())
 		export(t, collector+"/v1/metrics", m)
@@ -87,11 +87,12 @@ service:
       exporters: [otlphttp/quorate, otlphttp/prometheus, prometheusremotewrite/quorate, prometheusremotewrite/prometheus]
 `
 
-// startCollector starts a real collector and returns the URL of its receiver.
-func startCollector(t *testing.T, quorate, prometheus string) (url string) {
+// startCollector starts a real collector and returns the URL of its receiver. The configuration is a format
+// that takes the address of that receiver, and then the servers.
+func startCollector(t *testing.T, configuration string, servers ...any) (url string) {
 	t.Helper()
 	dir, address := t.TempDir(), testport.FreeAddress(t)
-	if err := os.WriteFile(filepath.Join(dir, "collector.yml"), fmt.Appendf(nil, collectorYAML, address, quorate, prometheus), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "collector.yml"), fmt.Appendf(nil, configuration, append([]any{address}, servers...)...), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	startProcess(t, "collector", dir, buildCollector(t), "--config=file:collector.yml")
