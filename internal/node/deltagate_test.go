@@ -13,19 +13,16 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-func TestAForkWithDeltasIsKeptUntilItsTenantMayHaveThem(t *testing.T) {
+func TestAForkWithDeltasMarksItsTenantAgain(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	settings := s.settings(1)[0]
 	n := s.start(settings)[0]
-	allowDeltas := func() {
-		require.NoError(t, n.meta.Client.SetOverrides(t.Context(), 0, []metasvc.Override{{Name: limits.UseStartTimestamps, Value: "true"}}, false))
-	}
 	write(t, n, "acme", s.clock.Now(), "a")
 	backUp(t, n, "early")
 	older := snapshot(t, n)
 	n = s.start(settings)[0]
-	allowDeltas()
+	require.NoError(t, n.meta.Client.SetOverrides(t.Context(), 0, []metasvc.Override{{Name: limits.UseStartTimestamps, Value: "true"}}, false))
 	now := s.clock.Now().UnixMilli()
 	line := fmt.Sprintf(`{"metric":{"__name__":"jobs"},"values":[3],"timestamps":[%d],"start_timestamps":[%d],"deltas":true}`, now, now-1000)
 	status, text := n.client().Request(t, http.MethodPost, "/api/v1/import", strings.NewReader(line), "X-Scope-OrgID", "acme")
@@ -35,8 +32,6 @@ func TestAForkWithDeltasIsKeptUntilItsTenantMayHaveThem(t *testing.T) {
 
 	n = s.start(older)[0]
 	awaitArchive(t, n, "the fork", func(s admin.ArchiveStatus) bool { return s.Forks > 0 && isCurrent(s) })
-	require.Contains(t, takeBack(t, n, ""), limits.UseStartTimestamps)
-	allowDeltas()
 	require.Empty(t, takeBack(t, n, ""))
 	_, text = n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=jobs", nil, "X-Scope-OrgID", "acme")
 	require.JSONEq(t, line, text)

@@ -22,6 +22,14 @@ func (g *gateway) admitDeltas(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	return g.noteDeltas(ctx, name)
+}
+
+// noteDeltas records that a tenant has deltas, whatever its limits say.
+func (g *gateway) noteDeltas(ctx context.Context, name string) error {
+	if tenant, _, err := g.client.Tenant(ctx, name); err != nil || tenant.HasDeltas {
+		return err
+	}
 	id, err := g.tenants.EnsureTenant(ctx, name)
 	if err != nil {
 		return err

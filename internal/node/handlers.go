@@ -32,7 +32,9 @@ type handlers struct {
 	writes  *remote.Handler
 	otlp    *intake.OTLP
 	queries *promql.API
-	deltas  deltaGate
+	// gated and forks are writes for clients, and for forks that are taken back. This cluster has accepted the
+	// deltas of a fork before, although its metadata may have gone back to before the limit was set.
+	gated, forks deltaGate
 }
 
 // liveHandlers has the handlers with the current settings. There are none until the node serves.
@@ -109,7 +111,10 @@ func (g *gateway) changeHandlers(s *config.Config) error {
 }
 
 func (g *gateway) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
-	g.handlers.Store(&handlers{writes, g.newOTLP(s, writes), queries, deltaGate{tenancyOf(s), g.admitDeltas, writes}})
+	g.handlers.Store(&handlers{
+		writes: writes, otlp: g.newOTLP(s, writes), queries: queries,
+		gated: deltaGate{tenancyOf(s), g.admitDeltas, writes}, forks: deltaGate{tenancyOf(s), g.noteDeltas, writes},
+	})
 	g.routes.mount()
 }
 
