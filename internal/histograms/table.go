@@ -86,16 +86,21 @@ func (t *Table) Grow(times []int64, l *Layout, first Row) []float64 {
 	if n := len(t.Layouts); n == 0 || !t.Layouts[n-1].Equal(l) {
 		t.Layouts = append(t.Layouts, *l)
 	}
-	from, width, row := len(t.numbers), l.Width(), first
-	row.at, row.Layout = from, int32(len(t.Layouts)-1)
-	for range times {
-		t.Rows = append(t.Rows, row)
-		row = Row{at: row.at + width, Layout: row.Layout, Hint: HintAfter(first.Hint)}
+	from, width := len(t.numbers), l.Width()
+	first.at, first.Layout = from, int32(len(t.Layouts)-1)
+	t.Rows = append(t.Rows, make([]Row, len(times))...)
+	rows, later, end := t.Rows[len(t.Rows)-len(times):], HintAfter(first.Hint), from
+	for i := range rows {
+		rows[i].at, rows[i].Layout, rows[i].Hint = end, first.Layout, later
+		end += width
 	}
-	if t.Times = append(t.Times, times...); row.at > cap(t.numbers) {
-		t.numbers = slices.Grow(t.numbers, row.at) // append would add only a quarter
+	if len(rows) > 0 {
+		rows[0] = first
 	}
-	t.numbers = t.numbers[:row.at]
+	if t.Times = append(t.Times, times...); end > cap(t.numbers) {
+		t.numbers = slices.Grow(t.numbers, end) // append would add only a quarter
+	}
+	t.numbers = t.numbers[:end]
 	return t.numbers[from:]
 }
 
@@ -160,10 +165,13 @@ func (t *Table) AppendRows(other *Table, from, to int) {
 func (t *Table) KeepFrom(oldest int64) {
 	kept := 0
 	for i, time := range t.Times {
-		if time >= oldest && !t.IsStale(i) {
-			t.Times[kept], t.Rows[kept] = time, t.Rows[i]
-			kept++
+		if time < oldest || t.IsStale(i) {
+			continue
 		}
+		if kept < i {
+			t.Times[kept], t.Rows[kept] = time, t.Rows[i]
+		}
+		kept++
 	}
 	t.Times, t.Rows = t.Times[:kept], t.Rows[:kept]
 }

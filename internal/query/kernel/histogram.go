@@ -158,7 +158,7 @@ func (g *groups) addHistograms(row int, steps Span, h *histogramEvaluator) (err 
 	}
 	err = g.memory.cover(to, steps, g.steps)
 	var sums *grid
-	if f, ok := h.frame(); ok && err == nil && len(h.scaling) == 0 {
+	if f, ok := h.frame(); ok && err == nil && h.scalesLines() {
 		sums, err = g.gridOf(row, &f)
 	}
 	for step := steps.First; step < steps.End && err == nil; step++ {

@@ -242,7 +242,7 @@ func (s *HistogramSum) Finish(a Aggregation, hasFloats bool) (_ *histogram.Float
 			}
 		}
 	}
-	return h.Compact(0), notes, nil
+	return histograms.Normalize(nil, h), notes, nil
 }
 
 func (s HistogramSum) clone() HistogramSum {

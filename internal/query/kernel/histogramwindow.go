@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"math"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 
@@ -24,6 +25,9 @@ type histogramEvaluator struct {
 	value         framedHistogram // of the line, or of a row
 	scaled        histogram.FloatHistogram
 	rare          rareWindow
+	// With regular scrapes, most windows have the extent and the factor of the one before.
+	extent extent
+	factor float64
 }
 
 // combination is a function's value in a window, without its factor: lead - base + the sum of the added rows.
@@ -32,8 +36,6 @@ type combination struct {
 	lead, base  int // base is -1 if there is none
 	added       []int32
 	hint        histogram.CounterResetHint
-	// started says that the first sample was counted from zero within the window.
-	started bool
 	// usual says that a line can have the value.
 	usual bool
 }
@@ -73,13 +75,10 @@ func (h *histogramEvaluator) combine(step int) bool {
 
 func (h *histogramEvaluator) combineRate(step int) bool {
 	first, last := h.first, h.last
-	if h.plan.StartTimestamps {
-		h.started = startsWithin(h.plan.WindowOf(step), h.table.Rows[first].Start, h.table.Times[first])
-		h.usual = !h.hasOverlap()
-	}
-	if first == last {
+	started := h.startsAt(step)
+	if h.usual = !h.hasOverlap(); first == last {
 		h.hint = h.hintOf(first)
-		return h.started
+		return started
 	}
 	switch resets := h.eventsIn(first, last); {
 	case len(resets) == 0:
@@ -89,7 +88,7 @@ func (h *histogramEvaluator) combineRate(step int) bool {
 	default:
 		h.base, h.added = first, append(h.added, resets...)
 	}
-	if h.started {
+	if started {
 		// Prometheus lowers the schema for this row last. That rounds otherwise, unless counts are whole, as those of deltas are.
 		h.added = append(h.added, int32(first))
 		h.usual = h.usual && (h.isGauge(first) || h.table.LayoutOf(first).Schema >= h.table.LayoutOf(last).Schema)
@@ -97,8 +96,13 @@ func (h *histogramEvaluator) combineRate(step int) bool {
 	return true
 }
 
+// startsAt reports whether the first sample was counted from zero within the window of a step.
+func (h *histogramEvaluator) startsAt(step int) bool {
+	return h.plan.StartTimestamps && startsWithin(h.plan.WindowOf(step), h.table.Rows[h.first].Start, h.table.Times[h.first])
+}
+
 func (h *histogramEvaluator) hasOverlap() bool {
-	return h.plan.IsRate() && h.before[h.last+1].overlaps > h.before[h.first+1].overlaps
+	return h.plan.StartTimestamps && h.plan.IsRate() && h.before[h.last+1].overlaps > h.before[h.first+1].overlaps
 }
 
 func (h *histogramEvaluator) combineSum() {
@@ -116,7 +120,12 @@ func (h *histogramEvaluator) combineSum() {
 	h.usual = h.usual && size <= math.MaxFloat64 // Prometheus has another formula for an average that overflows
 }
 
-// addTo adds the value at a step to a grid that has the series' frame. It returns false if it cannot.
+// scalesLines reports whether the operations keep empty buckets empty, and hints as they are.
+func (h *histogramEvaluator) scalesLines() bool {
+	return !slices.ContainsFunc(h.scaling, func(o Operation) bool { return !(o.Constant > 0 && o.Constant <= math.MaxFloat64) })
+}
+
+// addTo adds the value at a step to a grid that has the series' frame, if scalesLines. It returns false if it cannot.
 func (h *histogramEvaluator) addTo(g *grid, step int) bool {
 	if !h.combine(step) {
 		return true
@@ -125,6 +134,10 @@ func (h *histogramEvaluator) addTo(g *grid, step int) bool {
 		return false
 	}
 	h.setLine(&g.frame, step)
+	for _, o := range h.scaling {
+		o.apply(h.line, h.watch)
+	}
+	h.line[gridSeries], h.line[gridCounters] = 1, float64(oneIf(h.hint != histogram.GaugeType))
 	sums, carries := g.at(step)
 	addBuckets(sums, carries, h.line)
 	return true
@@ -174,6 +187,13 @@ func (h *histogramEvaluator) copyAt(step int, reserve func(bytes int) error) (*h
 
 // totalsAt is at for a caller that needs no buckets. ok is false if there is no value.
 func (h *histogramEvaluator) totalsAt(step int) (count, sum float64, ok bool, err error) {
+	// Most request rates are this case. The general way takes a quarter longer (BenchmarkEvaluateHistograms).
+	if h.first, h.last = h.rowsOf(step); h.first < h.last && len(h.scaling) == 0 && h.plan.IsRate() && h.isPlainCounter(h.first, h.last) && !h.startsAt(step) {
+		count, sum, _ = h.table.Totals(h.last)
+		c, s, _ := h.table.Totals(h.first)
+		factor := h.factorAt(step, count-c)
+		return (count - c) * factor, (sum - s) * factor, true, nil
+	}
 	if !h.combine(step) {
 		return 0, 0, false, nil
 	}
@@ -227,7 +247,6 @@ func (h *histogramEvaluator) setLine(f *frame, step int) {
 	default:
 		h.setDifference(f, step)
 	}
-	h.line[gridSeries], h.line[gridCounters] = 1, float64(oneIf(h.hint != histogram.GaugeType))
 	if h.plan.Bucketless {
 		h.line[histograms.ZeroCount] = 0
 	}
@@ -259,10 +278,16 @@ func (h *histogramEvaluator) factorAt(step int, count float64) float64 {
 	}
 	began := t.Times[h.first]
 	x := extent{began - p.WindowOf(step).After, t.Times[h.last] - began, int32(h.samplesIn(h.first+1, h.last))}
-	if h.started {
+	if h.startsAt(step) {
 		return p.startedFactor(x, began-t.Rows[h.first].Start)
 	}
-	return p.factor(x, t.Total(h.first, histograms.Count), count)
+	if first := t.Total(h.first, histograms.Count); !beganBefore(first, count, x.gaps) {
+		return p.factor(x, first, count)
+	}
+	if x != h.extent {
+		h.extent, h.factor = x, p.factor(x, 0, 0)
+	}
+	return h.factor
 }
 
 // setDifference sets the line to the combination times its factor.
@@ -320,7 +345,7 @@ func (h *histogramEvaluator) setSum(f *frame) {
 		l, numbers := h.table.LayoutOf(row), h.table.Numbers(row)
 		switch addBuckets(h.line, h.carries, numbers[:histograms.Totals]); {
 		case len(h.line) == gridBuckets:
-		case h.table.IsDelta(row) && numbers[histograms.Count] == math.Trunc(numbers[histograms.Count]): // whole counts are not rounded
+		case h.isWholeDelta(row):
 			h.addRow(f, row, 1)
 		default:
 			sums, carries := f.sides(h.line), f.sides(h.carries)
@@ -341,9 +366,33 @@ func (h *histogramEvaluator) setSum(f *frame) {
 // addRow adds the buckets of a row to the line, or subtracts them.
 func (h *histogramEvaluator) addRow(f *frame, row int, sign float64) {
 	l, from, to := h.table.LayoutOf(row), h.table.Numbers(row)[histograms.Totals:], h.line[gridBuckets:]
-	histograms.AddBuckets(to, f.indexes[0].First, l.Spans[0], from, l.Schema-f.Schema, sign)
+	if sign > 0 && h.isWholeDelta(row) {
+		addWhole(to, f.indexes[0].First, l.Spans[0], from, l.Schema-f.Schema)
+	} else {
+		histograms.AddBuckets(to, f.indexes[0].First, l.Spans[0], from, l.Schema-f.Schema, sign)
+	}
 	if l.Buckets[1] > 0 {
 		histograms.AddBuckets(to[f.indexes[0].Count():], f.indexes[1].First, l.Spans[1], from[l.Buckets[0]:], l.Schema-f.Schema, sign)
+	}
+}
+
+// isWholeDelta reports whether a row is a delta that counts whole observations. No sum of those is rounded.
+func (h *histogramEvaluator) isWholeDelta(row int) bool {
+	count := h.table.Total(row, histograms.Count)
+	return h.table.IsDelta(row) && count == math.Trunc(count)
+}
+
+// addWhole is histograms.AddBuckets for counts whose order does not matter. It saves a branch that
+// the processor cannot predict.
+func addWhole(dense []float64, first int, spans []histogram.Span, buckets []float64, shift int32) {
+	at := 1<<shift - 1 - first<<shift // the position in dense, before the shift
+	for _, s := range spans {
+		at += int(s.Offset)
+		for _, v := range buckets[:s.Length] {
+			dense[at>>(shift&63)] += v
+			at++
+		}
+		buckets = buckets[s.Length:]
 	}
 }
 
