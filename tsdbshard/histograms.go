@@ -94,11 +94,14 @@ func (s *sealedScanner) visitSummarized(space *scanSpace, ref uint32, visit func
 		return false, nil
 	}
 	ends, err := space.summaries.Histograms(ref)
-	if ends == nil || lacksStarts(s.plan, ends) || s.confined != nil && (ends.Times[0] <= s.confined.After || ends.Times[len(ends.Times)-1] > s.confined.UpTo) {
+	if ends == nil || s.confined != nil && (ends.Times[0] <= s.confined.After || ends.Times[len(ends.Times)-1] > s.confined.UpTo) {
 		return false, err
 	}
 	if !s.plan.TakesHistograms() && r.wants(ends.Times[0], ends.Times[len(ends.Times)-1]) {
 		return false, errHistograms
+	}
+	if lacksStarts(s.plan, ends) {
+		return false, nil
 	}
 	r.begin()
 	t := r.emptyTable()

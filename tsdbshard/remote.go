@@ -125,7 +125,7 @@ func (v *SealedView) Prefetch(ctx context.Context, p Prefetch) error {
 }
 
 // sampled returns the series for which an evaluation needs more than their summaries. Those of
-// floats are read if it is seeking, and those of histograms if it has a plan of rates.
+// floats are read if it is seeking, and those of histograms if it has a plan of rates or sums.
 func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, refs []uint32, seeking *kernel.Seeking, rates *kernel.Plan) (_ []uint32, err error) {
 	space := spareScanSpace.Get().(*scanSpace)
 	defer spareScanSpace.Put(space)

@@ -81,7 +81,8 @@ type Adder struct {
 	start, time int64
 	scale       Scale
 	totals      [Totals]float64
-	firsts      [2]int // the index at which each side begins
+	carry       float64 // the rounding error of the total Sum
+	firsts      [2]int  // the index at which each side begins
 	sides       [2][]float64
 	spare       []float64
 }
@@ -117,6 +118,9 @@ func (a *Adder) Add(t *Table, row int) bool {
 		}
 		AddBuckets(a.sides[side], a.firsts[side], spans, numbers[Totals+side*l.Buckets[0]:], l.Schema-schema, 1)
 	}
+	total := a.totals[Sum] + numbers[Sum] // Knuth's TwoSum
+	added := total - a.totals[Sum]
+	a.carry += (a.totals[Sum] - (total - added)) + (numbers[Sum] - added)
 	for i := range a.totals {
 		a.totals[i] += numbers[i]
 	}
@@ -147,6 +151,7 @@ func (a *Adder) Flush(to *Table) {
 		return
 	}
 	l := Layout{a.scale, [2][]histogram.Span{a.spans(0), a.spans(1)}, [2]int{len(a.sides[0]), len(a.sides[1])}}
+	a.totals[Sum] += a.carry
 	row := Row{Start: a.start, Skipped: a.samples - 1, Hint: histogram.GaugeType}
 	copy(to.Grow([]int64{a.time}, &l, row), slices.Concat(a.totals[:], a.sides[0], a.sides[1]))
 	a.samples = 0

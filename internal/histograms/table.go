@@ -37,8 +37,8 @@ type Row struct {
 	Start int64
 	// Layout is a position in Table.Layouts.
 	Layout int32
-	// Skipped counts samples that were left out before this one. Those of a counter have its scale, and
-	// no reset. A gauge is the sum of them and itself, with the start of the first; see Adder.
+	// Skipped counts samples that were left out before this one. In a summary, those of a counter have
+	// its scale and no reset, and a gauge is the sum of them and itself; see Adder.
 	Skipped uint32
 	// Hint is what an iterator says. Marked is set at a known reset, of which iterators say nothing.
 	Hint   histogram.CounterResetHint

@@ -543,7 +543,7 @@ type Plan struct {
 	Long bool `protobuf:"varint,17,opt,name=long,proto3" json:"long,omitempty"`
 	// The labels by which LISTED compares the groups.
 	Keys []string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty"`
-	// Only count and sum of native histograms matter. Nodes of earlier versions send their buckets too.
+	// Only count and sum of native histograms matter. Nodes of earlier versions know only DROP_BUCKETS.
 	Bucketless    bool `protobuf:"varint,19,opt,name=bucketless,proto3" json:"bucketless,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

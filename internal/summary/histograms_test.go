@@ -67,6 +67,9 @@ func TestASummaryWithStartsHasRestartsAndSumsOfDeltas(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, ends.Equal(want))
 
+	samples[1].H.Sum, samples[198].H.Sum = 1e17, -1e17
+	require.Equal(t, []float64{198, 196, 0, 198}, endsOf(t, samples, true).Numbers(1))
+
 	samples[50].ST -= 5 // an overlap must stay visible
 	require.Equal(t, []int64{10, 58, 59, 60, 208, 209}, endsOf(t, samples, true).Times)
 }

@@ -228,7 +228,7 @@ func (h *histogramHistory) histogramQuery() query {
 		function = pick(rng, "delta", "irate", "idelta", "resets", "changes", "first_over_time", "last_over_time", "count_over_time", "sum_over_time", "avg_over_time", "max_over_time")
 	}
 	forms := []string{"$", "$", "histogram_count($)", "histogram_sum($) > 0.1", "max(histogram_avg($))", "histogram_count($ * 2)", "sum by (job) (histogram_count($))"}
-	forms = append(forms, "count($)", "absent($)", "timestamp($)", "$ / 0", "3 * $ / 7", "$ > 0", "1 / $", "min($)", "topk(9, $)", "$ * on (inst) group by (inst) (usual)")
+	forms = append(forms, "count($)", "absent($)", "timestamp($)", "$ / 0", "3 * $ / 7", "$ > 0", "1 / $", "min($)", "+topk(9, $)", "$ * on (inst) group by (inst) (usual)")
 	if name != "any" { // Prometheus' sum of odd histograms depends on their order
 		forms = append(forms, "sum($)", "sum by (job) ($)", "histogram_count(sum($))", "histogram_sum(sum by (job) ($))", "histogram_fraction(0, 0.05, sum($))",
 			"avg($)", "avg by (job) (-$)", "avg($ * time())", "sum($ or vector(1))", "$ + $", "histogram_sum($) != 0", "last_over_time(($)[9m:2m])")

@@ -29,6 +29,9 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 	for _, s := range p.Slices {
 		m.Slices = append(m.Slices, s.After, s.UpTo)
 	}
+	if p.Bucketless && p.IsRate() && len(p.Operations) == 0 { // nodes of earlier versions know only this form
+		m.Operations = append(m.Operations, &nodeproto.Operation{Operator: nodeproto.Operation_DROP_BUCKETS})
+	}
 	for _, o := range p.Operations {
 		m.Operations = append(m.Operations, &nodeproto.Operation{
 			Operator: nodeproto.Operation_Operator(o.Operator), Constant: o.Constant, ConstantFirst: o.ConstantFirst, Bool: o.Bool,
@@ -49,7 +52,10 @@ func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
 	known := nodeproto.Function_name[int32(m.GetFunction())] != "" && nodeproto.Aggregation_name[int32(m.GetAggregation())] != ""
 	for _, o := range m.GetOperations() {
 		known = known && nodeproto.Operation_Operator_name[int32(o.GetOperator())] != ""
-		p.Bucketless = p.Bucketless || o.GetOperator() == nodeproto.Operation_DROP_BUCKETS
+		if o.GetOperator() == nodeproto.Operation_DROP_BUCKETS {
+			p.Bucketless = true
+			continue
+		}
 		p.Operations = append(p.Operations, kernel.Operation{
 			Operator: kernel.Operator(o.GetOperator()), Constant: o.GetConstant(), ConstantFirst: o.GetConstantFirst(), Bool: o.GetBool(),
 		})

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
@@ -146,4 +147,25 @@ func FuzzReadResult(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestOlderNodesAreToldToDropTheBucketsOfRates(t *testing.T) {
+	want := &kernel.Plan{Step: 1, Function: kernel.Rate, Bucketless: true}
+	m := planMessage(want)
+	m.Bucketless = false // which they do not know
+	got, err := readPlan(m)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
+func TestHistogramsAndNotesThatAreNotOfThePlanAreRejected(t *testing.T) {
+	spanless := histogramMessages([]kernel.HistogramSum{{Sum: &histogram.FloatHistogram{PositiveBuckets: []float64{1}}}})
+	for _, m := range []*nodeproto.EvaluateResponse{
+		{End: true, Notes: uint32(kernel.DroppedByOperation)},
+		{End: true, Notes: uint32(kernel.MixedGroup)},
+		{End: true, Rows: []*nodeproto.Row{{Values: []float64{0}, Histograms: spanless}}},
+	} {
+		_, err := readResult(&kernel.Plan{Step: 1}, kernel.Room{}, func() ([]byte, error) { return proto.Marshal(m) })
+		require.ErrorIs(t, err, router.ErrMessage)
+	}
 }

@@ -52,10 +52,24 @@ func readHistograms(messages []*nodeproto.HistogramSum, steps int) ([]kernel.His
 			if err != nil || h == nil {
 				return nil, fmt.Errorf("%w: a histogram that is none of floats: %w", router.ErrMessage, err)
 			}
+			if !spansFit(h.PositiveSpans, h.PositiveBuckets) || !spansFit(h.NegativeSpans, h.NegativeBuckets) {
+				return nil, fmt.Errorf("%w: a histogram whose spans are not those of its buckets", router.ErrMessage)
+			}
 			*of = h
 		}
 	}
 	return all, nil
+}
+
+// spansFit reports whether spans ascend and have one position for each bucket.
+func spansFit(spans []histogram.Span, buckets []float64) bool {
+	left := int64(len(buckets))
+	for i, s := range spans {
+		if left -= int64(s.Length); i > 0 && s.Offset < 0 {
+			return false
+		}
+	}
+	return left == 0
 }
 
 // wouldMisread reports whether the sender of a request is too old for the histograms or notes of a result.

@@ -137,6 +137,8 @@ func readResult(plan *kernel.Plan, room kernel.Room, recv func() ([]byte, error)
 			return nil, reason
 		case m.GetNotTaken(), m.GetEnd() && len(plan.Slices) > 0 && !m.GetWithStates():
 			return nil, kernel.OtherNode
+		case !plan.MayNote(kernel.Notes(m.GetNotes())):
+			return nil, fmt.Errorf("%w: notes %#x are not of the plan", router.ErrMessage, m.GetNotes())
 		case m.GetEnd():
 			result.Samples = kernel.Samples{Counted: m.GetSamplesCounted(), Read: m.GetSamplesRead(), Windows: m.GetWindows()}
 			result.Variant, result.Notes = kernel.Variant(m.GetVariant()), kernel.Notes(m.GetNotes())

@@ -130,6 +130,9 @@ func (s *Server) evaluateServed(ctx context.Context, from quorate.NodeID, m *nod
 		return nil, err
 	}
 	defer done()
+	if !m.GetNotes() && len(plan.Operations) > 0 && plan.Operations[0].Operator >= kernel.CountOfHistogram {
+		plan.Bucketless = true // as nodes of earlier versions mean it
+	}
 	result, err := local.Evaluate(ctx, quorate.TenantID(m.GetTenant()), plan, room)
 	switch {
 	case err != nil:

@@ -34,7 +34,7 @@ func (f Function) keepsHistograms() bool {
 
 // KeepsHistograms reports whether the operation makes a histogram of a histogram.
 func (o Operation) KeepsHistograms() bool {
-	return o.Operator == Multiply || o.Operator == Divide && !o.ConstantFirst || o.Operator == DropBuckets
+	return o.Operator == Multiply || o.Operator == Divide && !o.ConstantFirst
 }
 
 // histogramOperations returns the operations up to the first that keeps no histograms, and the rest.

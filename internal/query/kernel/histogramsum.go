@@ -217,7 +217,7 @@ func (s *HistogramSum) bytes() (n int) {
 // group has no histograms, or also floats; these then have no result either. Its errors wrap ErrNotTaken.
 func (s *HistogramSum) Finish(a Aggregation, hasFloats bool) (_ *histogram.FloatHistogram, notes Notes, _ error) {
 	switch {
-	case s.isOdd() || hasFloats && s.Reconciled:
+	case s.isOdd() || hasFloats && s.Reconciled || a == Average && s.Sum != nil && s.Terms == 0:
 		return nil, 0, errHistograms
 	case s.Sum == nil || a == None:
 		return s.Sum, 0, nil

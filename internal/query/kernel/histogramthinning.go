@@ -11,7 +11,8 @@ import (
 
 // Histograms have no states, so a window over many days needs one table from all of them. That table
 // is thinned while it is read. Between two ends of windows, a counter needs only the rows around its
-// resets, and deltas need only their sum. So its memory follows the steps, not the samples.
+// resets, and deltas need only their sum. So the memory of a rate follows its steps, not its samples.
+// Some functions, such as changes and avg_over_time, still hold all rows of one series.
 
 // Sees reports whether a window overlaps a closed range of time.
 func (p *Plan) Sees(mint, maxt int64) bool {
@@ -74,13 +75,13 @@ func (t *thinnedTable) append(more *histograms.Table, from, to int) {
 	}
 }
 
-// appendUncut is append for rows that lie in the same windows. It keeps the first one, the last two,
-// and the neighbours of stale markers.
+// appendUncut is append for rows that lie in the same windows. It keeps the first, the last and the
+// neighbours of stale markers. For irate, it does not skip the last but one either.
 func (t *thinnedTable) appendUncut(more *histograms.Table, from, to int) {
 	skipped, adds := uint32(0), t.plan.AddsDeltas()
 	for row := from; row < to; row++ {
-		inner := row > from && row < to-2 && !more.IsStale(row-1) && !more.IsStale(row) && !more.IsStale(row+1) && !more.IsStale(row+2)
-		if inner && t.maySkip(more, row) {
+		inner := row > from && row < to-1 && !more.IsStale(row-1) && !more.IsStale(row) && !more.IsStale(row+1)
+		if inner && row < to-2 && !more.IsStale(row+2) && t.maySkip(more, row) {
 			skipped += 1 + more.Rows[row].Skipped
 			continue
 		}
@@ -110,7 +111,7 @@ func (t *thinnedTable) mayAdd(more *histograms.Table, row int) bool {
 	if t.plan.IsRate() {
 		return more.IsNextDelta(row) && more.IsNextDelta(row+1)
 	}
-	return more.Rows[row].Hint == histogram.GaugeType
+	return more.IsDelta(row) || more.Rows[row].Hint == histogram.GaugeType && t.plan.Window >= LongWindow
 }
 
 // isAllMarkers reports whether floats are only stale markers. Prometheus ends a series of histograms with such a float.

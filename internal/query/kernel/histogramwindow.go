@@ -168,7 +168,7 @@ func (h *histogramEvaluator) at(step int) (v *histogram.FloatHistogram, err erro
 		}
 		if h.watch.ended(operationWork); o.Operator == Multiply {
 			v.Mul(o.Constant)
-		} else if o.Operator == Divide {
+		} else {
 			v.Div(o.Constant)
 		}
 	}

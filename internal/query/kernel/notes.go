@@ -66,6 +66,18 @@ var notesByKey = func() map[string]Notes {
 	return all
 }()
 
+// MayNote reports whether a storage's result of the plan can have some notes.
+func (p *Plan) MayNote(n Notes) bool {
+	possible := DroppedByOperation - 1
+	if _, rest := p.histogramOperations(); len(rest) > 0 && rest[0].Operator < CountOfHistogram {
+		possible |= DroppedByOperation
+	}
+	if p.Aggregation == Min || p.Aggregation == Max {
+		possible |= DroppedByAggregation
+	}
+	return n&^possible == 0
+}
+
 // addNotes adds the notes of consecutive steps. Result.Filled must be set.
 func (r *Result) addNotes(first int, steps []Notes) {
 	for i, n := range steps {

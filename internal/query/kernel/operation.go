@@ -33,8 +33,7 @@ const (
 	GreaterOrEqual
 	LessOrEqual
 
-	// DropBuckets changes no value. Nodes of earlier versions send it in place of Plan.Bucketless.
-	DropBuckets
+	_ // stands for Plan.Bucketless in messages
 	// The others make a float of a native histogram, and drop all floats.
 	CountOfHistogram
 	SumOfHistogram
@@ -93,8 +92,6 @@ func (o Operation) Combine(dst, row, others []float64) {
 		CombineBy(math.Pow, dst, left, right)
 	case Modulo:
 		CombineBy(math.Mod, dst, left, right)
-	case DropBuckets:
-		copy(dst, row)
 	case CountOfHistogram, SumOfHistogram, AverageOfHistogram:
 		setAll(dst, Missing())
 	default:

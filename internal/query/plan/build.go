@@ -49,9 +49,10 @@ func (b builder) build(e parser.Expr, at steps) (n *node) {
 	case *parser.VectorSelector:
 		n = b.selector(e, kernel.Plan{Window: b.lookback}, at)
 	case *parser.UnaryExpr:
-		if n = b.build(e.Expr, at); e.Op == parser.SUB {
-			n = applyScalar(e, withScalar{arithmetic: arithmetic{op: parser.MUL}}, n, newNode(constant(-1), at), at)
+		if n = b.build(e.Expr, at); e.Op == parser.ADD {
+			return n
 		}
+		n = applyScalar(e, withScalar{arithmetic: arithmetic{op: parser.MUL}}, n, newNode(constant(-1), at), at)
 	case *parser.BinaryExpr:
 		n = b.binary(e, at)
 	case *parser.AggregateExpr:

@@ -85,13 +85,13 @@ func (a aggregation) addHistograms(ctx context.Context, t *task, groups [][]row,
 	}
 	err := each(ctx, t, len(tiles), work, func(sums *[width]kernel.HistogramSum, n int) error {
 		clear(sums[:])
-		return a.addTile(t, sums[:], tiles[n].span, groups[tiles[n].group], &out[tiles[n].group])
+		return a.addTile(ctx, t, sums[:], tiles[n].span, groups[tiles[n].group], &out[tiles[n].group])
 	})
 	return trimAll(out), err
 }
 
-func (a aggregation) addTile(t *task, sums []kernel.HistogramSum, at span, rows []row, out *row) error {
-	for i := range rows {
+func (a aggregation) addTile(ctx context.Context, t *task, sums []kernel.HistogramSum, at span, rows []row, out *row) error {
+	for i := 0; i < len(rows) && ctx.Err() == nil; i++ {
 		for s := lifeOf(&rows[i]).both(at); s.first < s.end; s.first++ {
 			if h := histogramAt(&rows[i], s.first); h != nil {
 				sums[s.first-at.first].Add(h)
