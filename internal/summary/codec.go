@@ -15,9 +15,9 @@ import (
 const (
 	flagMarkers = 1 << iota
 	flagRestarts
-	flagWholeSum // the sum is a varint, and the carry is 0
-	flagsEnd     // of the formats before 12; no day has this bit
-	flagStarted  // the first and the last start follow; otherwise they are 0
+	flagWholeSum   // the sum is a varint, and the carry is 0
+	flagHistograms // marks a summary of native histograms, so no day has it
+	flagStarted    // the first and the last start follow; otherwise they are 0
 
 	startsShift = iota // the higher bits are the StartsKind
 )
@@ -120,7 +120,7 @@ func (r *Decoder) Day(row []byte, start int64) (_ *Day, err error) {
 		d.Starts.First = start + c.Varint()
 		d.Starts.Last = d.Starts.First + c.Varint()
 	}
-	if c.Bad || flags&flagsEnd != 0 || d.Starts.Kind > Deltas || d.Last < d.First || samples > math.MaxUint32 || repeats >= samples || falls >= samples-repeats {
+	if c.Bad || flags&flagHistograms != 0 || d.Starts.Kind > Deltas || d.Last < d.First || samples > math.MaxUint32 || repeats >= samples || falls >= samples-repeats {
 		return nil, fmt.Errorf("%w: summary of a day", chunk.ErrDamaged)
 	}
 	d.Samples, d.Falls, d.Changes, d.resets = uint32(samples), uint32(falls), uint32(samples-1-repeats), [MaxResets]float64{}

@@ -22,9 +22,7 @@ import (
 // which have the sum of all other samples between the first and the last.
 
 const (
-	// histogramsHead is the first byte of such a summary. No Day has these flags.
-	histogramsHead = flagsEnd
-	// withStarts is added to it if the summary has start timestamps.
+	// withStarts is added to flagHistograms, the first byte of such a summary, if that has start timestamps.
 	withStarts = 1
 	// maxEnds is the most rows of a summary.
 	maxEnds = 32
@@ -33,7 +31,7 @@ const (
 )
 
 // IsOfHistograms reports whether an encoded summary is one of native histograms.
-func IsOfHistograms(row []byte) bool { return len(row) > 0 && row[0]&^withStarts == histogramsHead }
+func IsOfHistograms(row []byte) bool { return len(row) > 0 && row[0]&^withStarts == flagHistograms }
 
 // AnyPacked reports whether one of the chunks has packed or delta histograms. Only such a series can have their summary.
 func AnyPacked(chunks []chunk.Chunk) bool {
@@ -176,7 +174,7 @@ func (m *HistogramMaker) keep(t *histograms.Table, row int, as histograms.Row) {
 
 // AppendHistograms appends a summary of histograms for a block that begins at a time.
 func (e *Encoder) AppendHistograms(dst []byte, ends *histograms.Table, start int64) []byte {
-	dst = append(dst, histogramsHead|byte(one(!ends.UnknownStarts)))
+	dst = append(dst, flagHistograms|byte(one(!ends.UnknownStarts)))
 	before, started := new(histograms.Layout), int64(0)
 	for i, row := range ends.Rows {
 		later := uint64(row.Skipped) + uint64(one(row.Hint == histogram.NotCounterReset))
