@@ -63,7 +63,7 @@ func (s *federatedSource) Evaluate(ctx context.Context, shown *kernel.Plan, room
 		}
 		all.Census = kernel.Census{Series: all.Census.Series + answer.Census.Series, Ambiguous: all.Census.Ambiguous || answer.Census.Ambiguous}
 		all.Samples.Add(answer.Samples)
-		all.Notes |= answer.Notes
+		all.Notes.Add(answer.Notes)
 		all.Warnings.Merge(answer.Warnings)
 	}
 	return all, nil

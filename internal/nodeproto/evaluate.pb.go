@@ -868,7 +868,8 @@ type EvaluateResponse struct {
 	// what the two values are.
 	//
 	// For the functions WITH_STARTS, each state ends with 8 bytes each for the start timestamps at its
-	// first and last time. If the window is a day or more, it lists and counts any numbers that have
+	// first and last time, and a byte that is 1 if Prometheus warns that two of its samples overlap,
+	// or else 0. If the window is a day or more, it lists and counts any numbers that have
 	// the sum of the values before its resets.
 	States [][]byte `protobuf:"bytes,8,rep,name=states,proto3" json:"states,omitempty"`
 	// With end: the node knows slices. Those of earlier versions ignore them.
@@ -885,8 +886,8 @@ type EvaluateResponse struct {
 	PackedRows []byte `protobuf:"bytes,10,opt,name=packed_rows,json=packedRows,proto3" json:"packed_rows,omitempty"`
 	// With not_taken: a kernel.Reason.
 	Reason string `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
-	// With end: annotations about native histograms, as the bits of kernel.Notes.
-	Notes         uint32 `protobuf:"varint,12,opt,name=notes,proto3" json:"notes,omitempty"`
+	// With end: annotations, as the bits of kernel.Notes.
+	Notes         uint64 `protobuf:"varint,12,opt,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -998,7 +999,7 @@ func (x *EvaluateResponse) GetReason() string {
 	return ""
 }
 
-func (x *EvaluateResponse) GetNotes() uint32 {
+func (x *EvaluateResponse) GetNotes() uint64 {
 	if x != nil {
 		return x.Notes
 	}
@@ -1447,7 +1448,7 @@ const file_internal_nodeproto_evaluate_proto_rawDesc = "" +
 	" \x01(\fR\n" +
 	"packedRows\x12\x16\n" +
 	"\x06reason\x18\v \x01(\tR\x06reason\x12\x14\n" +
-	"\x05notes\x18\f \x01(\rR\x05notes\"\xbc\x01\n" +
+	"\x05notes\x18\f \x01(\x04R\x05notes\"\xbc\x01\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06labels\x18\x01 \x03(\tR\x06labels\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\x01R\x06values\x12\x18\n" +

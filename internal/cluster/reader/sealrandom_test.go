@@ -18,7 +18,7 @@ import (
 var (
 	floatDeltas      = []string{"dense_total", "sparse_total", "overlapping_total", "negative_total"}
 	floatCounters    = []string{"restarting_total", "unknown_total", "plain_total", "changing_total"}
-	deltaHistograms  = []string{"delta", "sparse_delta", "custom_delta"}
+	deltaHistograms  = []string{"delta", "sparse_delta", "custom_delta", "overlapping_delta"}
 	nativeHistograms = []string{"usual", "idle", "custom", "rescaled", "gauge", "nan_sum", "mixed", "any"}
 )
 
@@ -66,11 +66,12 @@ func (d *sealDays) deltas(name string) (all []chunk.Sample) {
 		if s.ST, s.V = s.T-sealInterval, float64(rng.IntN(20))/unit; i > 0 {
 			s.ST = scrapes[i-1].T + rng.Int64N(lag)
 		}
+		if strings.HasPrefix(name, "overlapping") && rng.IntN(calm) == 0 {
+			s.ST -= pick[int64](rng, 3, sealInterval, hour)
+		}
 		switch {
 		case strings.HasPrefix(name, "sparse") && i > 0 && rng.IntN(kept) > 0:
 			continue
-		case name == "overlapping_total" && rng.IntN(calm) == 0:
-			s.ST -= pick[int64](rng, 3, sealInterval, hour)
 		case name == "negative_total":
 			s.V -= 3
 		case slices.Contains(deltaHistograms, name):

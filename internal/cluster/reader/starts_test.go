@@ -38,7 +38,7 @@ func TestProtocol25StartTimestampsEqualPrometheusEngine(t *testing.T) {
 		rounds, queries = 20, 150
 	}
 	seen := agreement{uncounted: true}
-	with := newStrictEngine(t, causes{"start_overlap": `(increase|\brate)\(shared_total`})
+	with := newStrictEngine(t, nil)
 	off, without := engineOf(t, prometheus.NewRegistry(), false), usingStarts{engineOf(t, prometheus.NewRegistry(), true)}
 	with.engine = usingStarts{with.engine}
 	for round := range rounds {
@@ -67,7 +67,36 @@ func TestProtocol25StartTimestampsEqualPrometheusEngine(t *testing.T) {
 	}
 	t.Logf("%v; fallbacks: %v", &seen, with.fallbacks)
 	require.Greater(t, seen.values, 1000)
-	require.Positive(t, with.fallbacks["start_overlap"])
+}
+
+// One sender begins to send starts, and two others write the same series.
+func TestOverlappingStartTimestampsGetPrometheusWarning(t *testing.T) {
+	t.Parallel()
+	h := emptyLongHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(1, 3)))
+	for s := range 4 {
+		m := startedMetric{metric: metric{labels: labels.FromStrings("__name__", "a_total", "inst", fmt.Sprint(s))}}
+		for at, change := h.start, h.someTime(); at < h.end; at += 60_000 {
+			start := h.start - hour - int64(s%2*len(m.floats)%2)
+			if at < change {
+				start = 0
+			}
+			m.floats, m.starts = append(m.floats, float{at, float64(len(m.floats))}), append(m.starts, start)
+		}
+		h.writeStarted(t, m)
+	}
+	h.sealMost(t)
+	seen, with, without := agreement{uncounted: true}, newStrictEngine(t, nil), usingStarts{engineOf(t, prometheus.NewRegistry(), true)}
+	with.engine = usingStarts{with.engine}
+	for _, text := range []string{
+		"rate(a_total[5m])", "max(increase(a_total[1d]))", "rate(a_total[3h]) < 0", `rate({inst="1"}[1h])`, "rate(a_total[1d] @ end())",
+		"rate(a_total[1h]) + rate(a_total[2h]) * rate(a_total[1h]) - rate(a_total[1h])", "max_over_time(rate(a_total[5m])[2h:7m])",
+	} {
+		for _, skipped := range []int64{hour, 0, 2 * hour} { // the cache is filled, extended and cut
+			q := query{text, h.start + skipped, h.end, hour / 6}
+			seen.compare(t, q, with.run(t.Context(), t, h.rig, q), q.over(t.Context(), t, promql.ForTenant(h.model, h.tenant), without))
+		}
+	}
+	require.Equal(t, seen.queries, seen.annotated)
 }
 
 // startedMetric is a metric with a start for each float.

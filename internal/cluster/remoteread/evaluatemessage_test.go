@@ -161,8 +161,9 @@ func TestOlderNodesAreToldToDropTheBucketsOfRates(t *testing.T) {
 func TestHistogramsAndNotesThatAreNotOfThePlanAreRejected(t *testing.T) {
 	spanless := histogramMessages([]kernel.HistogramSum{{Sum: &histogram.FloatHistogram{PositiveBuckets: []float64{1}}}})
 	for _, m := range []*nodeproto.EvaluateResponse{
-		{End: true, Notes: uint32(kernel.DroppedByOperation)},
-		{End: true, Notes: uint32(kernel.MixedGroup)},
+		{End: true, Notes: uint64(kernel.DroppedByOperation)},
+		{End: true, Notes: uint64(kernel.MixedGroup)},
+		{End: true, Notes: 1 << 40}, // overlaps
 		{End: true, Rows: []*nodeproto.Row{{Values: []float64{0}, Histograms: spanless}}},
 	} {
 		_, err := readResult(&kernel.Plan{Step: 1}, kernel.Room{}, func() ([]byte, error) { return proto.Marshal(m) })

@@ -58,7 +58,7 @@ func (e *evaluation) results(ctx context.Context, room kernel.Room) ([]*kernel.R
 	if len(spanning) > 0 && mergesStates(e.plan) {
 		lent, settle := room.Lend()
 		places, err := e.byStates(ctx, own, spanning, lent)
-		if ctx.Err() != nil || errors.Is(err, kernel.StartOverlap) || errors.As(err, new(*workers.PanicError)) {
+		if ctx.Err() != nil || errors.As(err, new(*workers.PanicError)) {
 			return nil, errors.Join(err, ctx.Err())
 		}
 		kept := 0

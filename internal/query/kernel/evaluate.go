@@ -118,6 +118,7 @@ func (e *Evaluation) Run(ctx context.Context, w *workers.Pool) (*Result, error) 
 	result.Filled = make([]bool, e.Plan.Steps())
 	for _, r := range e.readers {
 		result.Variant.add(r.variants.found)
+		result.addNotes(0, r.evaluator.notes)
 		if h := r.evaluator.histograms; h != nil {
 			result.addNotes(0, h.notes)
 		}

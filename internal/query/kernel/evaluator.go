@@ -83,9 +83,9 @@ type Evaluator struct {
 	resets   []int32 // positions of samples that are smaller than the previous one, or have restarted
 	passed   int     // the number of resets before the current window
 	starts   Starts  // of the samples that the function sees
-	overlap  bool    // Prometheus would warn of them
 
-	filled []bool // see Result.Filled
+	filled []bool  // see Result.Filled
+	notes  []Notes // of the floats at each step; nil until there are some
 
 	histograms *histogramEvaluator // nil until there are some
 	selector   selector
@@ -191,6 +191,9 @@ func (e *Evaluator) rowOf(t *Timeline, ends []int64) (first int, row []float64, 
 			e.row = append(e.row, Missing())
 		}
 		e.row, e.filled[step] = append(e.row, v), true
+		if t.windowHasOverlap() {
+			e.noteOverlap(step)
+		}
 	})
 	first, row = e.finish(first, e.row)
 	return first, row, samples

@@ -56,9 +56,9 @@ func bitsOf(values []float64) []uint64 {
 }
 
 // upstreamRow calls a function of Prometheus for each window, and counts samples as its engine does.
-func upstreamRow(name string, p *Plan, c *Columns) (row []float64, counted int64, warns bool) {
+func upstreamRow(name string, p *Plan, c *Columns) (row []float64, counted int64, notes []Notes) {
 	args := parser.Expressions{&parser.MatrixSelector{Range: time.Duration(p.Window) * time.Millisecond, VectorSelector: &parser.VectorSelector{}}}
-	row = slices.Repeat([]float64{Missing()}, p.Steps())
+	row, notes = slices.Repeat([]float64{Missing()}, p.Steps()), make([]Notes, p.Steps())
 	for step := range row {
 		var points []upstream.FPoint
 		var starts upstream.StartTimestamps
@@ -76,11 +76,11 @@ func upstreamRow(name string, p *Plan, c *Columns) (row []float64, counted int64
 			continue
 		}
 		got, warnings := upstream.FunctionCalls[name](nil, upstream.Matrix{{Floats: points}}, args, &upstream.EvalNodeHelper{Ts: end, StartTimestamps: &starts})
-		if warns = warns || len(warnings) > 0; len(got) > 0 {
+		if notes[step] = Notes(len(warnings)) * oneOverlap; len(got) > 0 {
 			row[step] = got[0].F
 		}
 	}
-	return row, counted, warns
+	return row, counted, notes
 }
 
 // setCounter gives the times other values, of which a few are resets or odd.

@@ -127,7 +127,8 @@ func (e *Evaluator) Histograms(t *histograms.Table, room Room) (s Series, notes 
 		s.First, s.Values, err = e.floatsOfHistograms(steps)
 	}
 	for step := steps.First; step < steps.End; step++ {
-		notes, e.histograms.notes[step] = notes|e.histograms.notes[step], 0
+		notes.Add(e.histograms.notes[step])
+		e.histograms.notes[step] = 0
 	}
 	s.Values = slices.Clone(s.Values)
 	return s, notes, err

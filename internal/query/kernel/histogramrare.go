@@ -25,9 +25,6 @@ var combiningFunctions = map[Function]string{
 
 // byPrometheus returns the function's value for any combination, or nil if it has none.
 func (h *histogramEvaluator) byPrometheus(step int) (*histogram.FloatHistogram, error) {
-	if h.hasOverlap() {
-		return nil, StartOverlap
-	}
 	h.watch.check()
 	if err := cmp.Or(h.watch.err, h.setPoints()); err != nil {
 		return nil, err
@@ -43,7 +40,7 @@ func (h *histogramEvaluator) byPrometheus(step int) (*histogram.FloatHistogram, 
 		if notesByKey[key] == 0 {
 			return nil, errHistograms
 		}
-		h.notes[step] |= notesByKey[key]
+		h.notes[step].Add(notesByKey[key])
 	}
 	if len(result) == 0 {
 		return nil, nil

@@ -97,6 +97,9 @@ func TestThinnedHistogramsGiveTheValuesOfAllSamples(t *testing.T) {
 		kind := testhistograms.Any(rng)
 		kind.Huge, kind.Observations = false, min(kind.Observations, 5)
 		table := histogramDays(rng, kind, seed%3 == 0, 3)
+		for range seed % 2 * 4 { // overlaps
+			table.Rows[rng.IntN(len(table.Rows))].Start -= histogramInterval / 2
+		}
 		for _, f := range slices.Sorted(maps.Keys(names)) {
 			p := &Plan{Function: f, StartTimestamps: f.UsesStarts() && rng.IntN(3) > 0, Aggregation: Aggregation(rng.IntN(3))}
 			p.Start, p.Step, p.Window = rng.Int64N(histogramDay), histogramInterval*(1+rng.Int64N(150)), 1+rng.Int64N(2*histogramDay>>(7*rng.IntN(2)))
@@ -110,7 +113,7 @@ func TestThinnedHistogramsGiveTheValuesOfAllSamples(t *testing.T) {
 				require.NoError(t, err, where)
 				require.Equal(t, more, got.Notes, where)
 				require.Len(t, got.Series, len(want), where)
-				if notes |= more; len(want) > 0 {
+				if notes.Add(more); len(want) > 0 {
 					requireSample(t, want[0], got.Series[0], where)
 				}
 			}

@@ -76,7 +76,7 @@ func (h *histogramEvaluator) combine(step int) bool {
 func (h *histogramEvaluator) combineRate(step int) bool {
 	first, last := h.first, h.last
 	started := h.startsAt(step)
-	if h.usual = !h.hasOverlap(); first == last {
+	if first == last {
 		h.hint = h.hintOf(first)
 		return started
 	}
@@ -237,6 +237,9 @@ func (h *histogramEvaluator) frameOfWindow() (f frame, ok bool) {
 
 // setLine computes a usual combination, and notes what Prometheus says of it. The frame may have no buckets.
 func (h *histogramEvaluator) setLine(f *frame, step int) {
+	if h.hasOverlap() {
+		h.notes[step] += oneOverlap
+	}
 	h.line = resized(h.line, f.width())
 	switch function := h.plan.Function; {
 	case function.sums():

@@ -191,7 +191,7 @@ func (p *Plan) Join(ctx context.Context, w *workers.Pool, places []*Result, room
 	for _, r := range places {
 		answer.Samples.Add(r.Samples)
 		answer.Warnings.Merge(r.Warnings)
-		answer.Notes |= r.Notes
+		answer.Notes.Add(r.Notes)
 	}
 	var notes atomic.Uint32
 	err = workers.Each(ctx, w, len(bounds)-1, func() (func(int) error, error) {

@@ -187,7 +187,7 @@ func (m *Merger) add(of Slice, identity, states []byte) error {
 	var next state
 	for len(states) > 0 {
 		if states, m.resets, err = next.read(states, s.function, m.resets[:0]); err == nil && s.starts != nil {
-			states, err = s.starts.next.read(states)
+			states, err = s.starts.read(states, &next)
 		}
 		if err != nil {
 			return err
@@ -201,9 +201,6 @@ func (m *Merger) add(of Slice, identity, states []byte) error {
 		s.addBorder(next.first, next.a)
 		s.resets = append(s.resets, m.resets...)
 		s.add(next.first, next.last, next.a, next.b, next.to, next.endEvent)
-	}
-	if s.overlaps() {
-		return StartOverlap
 	}
 	if n := len(s.states); n > 0 {
 		m.slide(s, s.states[n-1].last)
@@ -234,7 +231,7 @@ func (m *Merger) cut(s *merged, at int64) error {
 func (s *merged) size() int {
 	bytes := cap(s.resets) * 8
 	if t := s.starts; t != nil && cap(t.all) > 0 {
-		if bytes += int(unsafe.Sizeof(*t)) + cap(t.all)*stateStartsBytes; t.sums {
+		if bytes += int(unsafe.Sizeof(*t)) + cap(t.all)*int(unsafe.Sizeof(startedState{})); t.sums {
 			bytes += cap(s.resets) * 16 // t.window, which may grow in a sweep
 		}
 	}
@@ -298,6 +295,9 @@ func (m *Merger) slide(s *merged, before int64) {
 	row, aggregation := &none, m.plan.Aggregation // the row of the value before
 	w := watch{cause: m.cancelled}
 	s.slide(m.plan, m.ends, before, &w, &m.result.Samples, func(window int, v float64) {
+		if s.windowHasOverlap() {
+			m.result.Notes += oneOverlap
+		}
 		for i := 0; i < len(m.plan.Operations) && !IsMissing(v) && !w.ended(operationWork); i++ {
 			v = m.plan.Operations[i].of(v)
 		}

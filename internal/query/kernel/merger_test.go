@@ -202,7 +202,7 @@ func FuzzMerger(f *testing.F) {
 			return
 		}
 		m := p.Merger(t.Context(), everyStep(p), Room{MaxValues: math.MaxInt})
-		if err := m.Add(Slice{-10, 100}, []States{states}); err != nil && !errors.Is(err, errStates) && !errors.Is(err, StartOverlap) {
+		if err := m.Add(Slice{-10, 100}, []States{states}); err != nil && !errors.Is(err, errStates) {
 			t.Fatal(err)
 		}
 		_, err := m.Result()

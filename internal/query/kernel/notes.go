@@ -5,12 +5,13 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 )
 
-// Notes is a set of Prometheus' annotations about native histograms. It has no metric names and no
-// positions, so it can be cached for each step and shared between queries.
-type Notes uint16
+// Notes is a set of Prometheus' annotations. It has no metric names and no positions, so it can be
+// cached for each step and shared between queries. Its low 16 bits are flags about native histograms,
+// and the others count Overlaps.
+type Notes uint64
 
 // noteBytes is the memory of Notes.
-const noteBytes = 2
+const noteBytes = 8
 
 // The notes. Messages between nodes contain these numbers.
 const (
@@ -30,9 +31,21 @@ const (
 	MixedGroup
 	// BoundsDifferInGroup means that a group has only the custom bounds that all its series have.
 	BoundsDifferInGroup
+
+	oneOverlap Notes = 1 << 16
+	noteFlags  Notes = oneOverlap - 1
 )
 
-// functionAnnotations returns the annotation of each note about the function, in their order.
+// Add adds the notes of other series or steps.
+func (n *Notes) Add(other Notes) {
+	*n = (*n | other&noteFlags) + other&^noteFlags
+}
+
+// Overlaps returns the number of windows, of all series, in which a sample starts before the previous
+// one. Prometheus' warning contains that number.
+func (n Notes) Overlaps() uint64 { return uint64(n / oneOverlap) }
+
+// functionAnnotations returns the annotation of each flag about the function, in their order.
 func functionAnnotations(metric string, at posrange.PositionRange) []error {
 	return []error{
 		annotations.NewNativeHistogramNotCounterWarning(metric, at),
@@ -44,7 +57,7 @@ func functionAnnotations(metric string, at posrange.PositionRange) []error {
 	}
 }
 
-// OfFunction returns the annotations about the function, whose argument is at a position.
+// OfFunction returns the annotations about the function, whose argument is at a position, except for Overlaps.
 func (n Notes) OfFunction(metric string, at posrange.PositionRange) (all []error) {
 	if n == 0 {
 		return nil
@@ -59,7 +72,7 @@ func (n Notes) OfFunction(metric string, at posrange.PositionRange) (all []error
 
 // notesByKey has the notes about a function of a series without a name, by their keys in annotations.Annotations.
 var notesByKey = func() map[string]Notes {
-	all := make(map[string]Notes)
+	all := map[string]Notes{annotations.NewStartTimeOverlapWarning("", posrange.PositionRange{}).Error(): oneOverlap}
 	for i, a := range functionAnnotations("", posrange.PositionRange{}) {
 		all[a.Error()] = 1 << i
 	}
@@ -75,6 +88,9 @@ func (p *Plan) MayNote(n Notes) bool {
 	if p.Aggregation == Min || p.Aggregation == Max {
 		possible |= DroppedByAggregation
 	}
+	if p.StartTimestamps && p.IsRate() {
+		possible |= ^noteFlags
+	}
 	return n&^possible == 0
 }
 
@@ -87,7 +103,7 @@ func (r *Result) addNotes(first int, steps []Notes) {
 		if r.stepNotes == nil {
 			r.stepNotes = make([]Notes, len(r.Filled))
 		}
-		r.Notes |= n
-		r.stepNotes[first+i] |= n
+		r.Notes.Add(n)
+		r.stepNotes[first+i].Add(n)
 	}
 }

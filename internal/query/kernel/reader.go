@@ -43,7 +43,11 @@ func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
 		return nil, err
 	}
 	if steps > fewSteps && e.Room.Take != nil {
-		if err := e.Room.Take(steps); err != nil { // Evaluator.filled
+		bytes := steps // Evaluator.filled
+		if e.Plan.StartTimestamps {
+			bytes += steps * noteBytes
+		}
+		if err := e.Room.Take(bytes); err != nil {
 			return nil, err
 		}
 	}
@@ -172,9 +176,6 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 		r.first, r.row, samples = r.evaluator.rowOf(&r.timeline, r.ends)
 	default:
 		r.first, r.row, samples = r.evaluator.Row(c)
-	}
-	if r.evaluator.overlap || r.timeline.overlaps() {
-		return samples, StartOverlap
 	}
 	return samples, cmp.Or(err, r.evaluator.watch.err)
 }

@@ -14,12 +14,11 @@ const (
 	TypeAndUnit      Reason = "type_and_unit" // are all that tells two series apart
 	OtherNode        Reason = "other_node"    // is of another version, or short of memory
 	WrongSummary     Reason = "wrong_summary" // of a sealed series
-	StartOverlap     Reason = "start_overlap" // a sample starts before the previous one, so Prometheus warns
 )
 
 // Reasons returns all reasons.
 func Reasons() []Reason {
-	return []Reason{NativeHistograms, TooManyValues, Overflow, TypeAndUnit, OtherNode, WrongSummary, StartOverlap}
+	return []Reason{NativeHistograms, TooManyValues, Overflow, TypeAndUnit, OtherNode, WrongSummary}
 }
 
 // Error returns the reason after the text of ErrNotTaken.

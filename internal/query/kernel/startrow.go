@@ -26,17 +26,31 @@ func (e *Evaluator) startedSteps(times []int64, values []float64) int {
 }
 
 // findRestarts sets the resets from the first window to the last: falls of the value, and new starts.
+// It also notes the windows that have both samples of an overlap.
 func (e *Evaluator) findRestarts(times []int64, values []float64) {
-	ws, overlap := &e.windows, false
+	ws, window, warns := &e.windows, 0, e.plan.IsRate()
 	from, to := int(ws.from[0]), int(ws.to[len(ws.to)-1])
 	for i, before := from+1, e.starts.At(from); i < to; i++ {
 		start := e.starts.At(i)
 		if restarted(before, times[i-1], start, times[i]) || values[i] < values[i-1] {
 			e.resets = append(e.resets, int32(i))
 		}
-		overlap, before = overlap || overlaps(before, times[i-1], start), start
+		if overlaps(before, times[i-1], start) && warns {
+			for ; window < len(ws.to) && int(ws.from[window]) < i; window++ {
+				if int(ws.to[window]) > i {
+					e.noteOverlap(ws.first + window)
+				}
+			}
+		}
+		before = start
 	}
-	e.overlap = overlap && e.plan.Function.listsResets()
+}
+
+func (e *Evaluator) noteOverlap(step int) {
+	if e.notes == nil {
+		e.notes = make([]Notes, len(e.filled))
+	}
+	e.notes[step] += oneOverlap
 }
 
 // startedRow is Row for a series whose first n windows depend on its starts.
@@ -60,6 +74,9 @@ func (e *Evaluator) writeStarted(n int, times []int64, values []float64) (single
 	p, ws := e.plan, &e.windows
 	in := windowResets{all: e.resets, values: values}
 	in.exact = n >= 4 && p.Window >= 3*p.Step && len(e.resets) > n/4 && addsExactly(values)
+	if p.IsRate() {
+		e.setFactors(times)
+	}
 	for i := 0; i < n && !e.watch.ended(in.end-in.first); i++ {
 		from, last := ws.from[i], ws.to[i]-1
 		if last < from {
@@ -75,15 +92,27 @@ func (e *Evaluator) writeStarted(n int, times []int64, values []float64) (single
 				starts := stateStarts{e.starts.At(int(last - 1)), e.starts.At(int(last))}
 				e.row[i] = starts.instantRate(&state{first: times[last-1], last: times[last], a: values[last-1], b: values[last]})
 			}
-		case last > from || startsWithin(w, start, times[from]):
+		case startsWithin(w, start, times[from]):
 			e.row[i] = p.startedRate(w, extentOf(times[from:last+1], w.After), start, values[from], in.addTo(values[last]-values[from]))
 			if last == from {
 				e.filled[ws.first+i] = true
 				singles++
 			}
+		case last > from:
+			x, increase, factor := extentOf(times[from:last+1], w.After), in.addTo(values[last]-values[from]), ws.factors[i]
+			if !x.staysPositive(values[from], increase) {
+				factor = p.factor(x, values[from], increase)
+			}
+			e.row[i] = increase * factor
 		}
 	}
 	return singles
+}
+
+// staysPositive is beganBefore with a margin of only 1 ms. Deltas need that, because their first value
+// is about the increase of one gap.
+func (x extent) staysPositive(first, increase float64) bool {
+	return first*float64(x.interval) > increase*float64(x.toStart+1) || increase == 0
 }
 
 // startedRate returns rate or increase from the start and the value of a window's first sample, and
@@ -107,12 +136,14 @@ type windowResets struct {
 
 // moveTo moves to a window with at least one sample.
 func (r *windowResets) moveTo(from, last int32) {
-	for ; r.end < len(r.all) && r.all[r.end] <= last; r.end++ {
-		r.total += r.values[r.all[r.end]-1]
+	all, first, end, change := r.all, r.first, r.end, 0.
+	for ; end < len(all) && all[end] <= last; end++ {
+		change += r.values[all[end]-1]
 	}
-	for ; r.first < r.end && r.all[r.first] <= from; r.first++ {
-		r.total -= r.values[r.all[r.first]-1]
+	for ; first < end && all[first] <= from; first++ {
+		change -= r.values[all[first]-1]
 	}
+	r.first, r.end, r.total = first, end, r.total+change
 }
 
 // addTo adds the value before each reset to a difference.

@@ -24,7 +24,7 @@ func restarted(prevStart, prevTime, start, time int64) bool {
 }
 
 // overlaps reports whether a new start lies before the previous sample, as when two senders write
-// one series. Prometheus' rate and increase then warn (checkStartTimeOverlap).
+// one series, or a sender begins to send starts. Prometheus' rate and increase then warn (checkStartTimeOverlap).
 func overlaps(prevStart, prevTime, start int64) bool {
 	return start != prevStart && start != 0 && start < prevTime
 }

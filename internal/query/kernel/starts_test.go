@@ -1,7 +1,6 @@
 package kernel
 
 import (
-	"errors"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -60,22 +59,22 @@ func TestRowsWithStartsHavePrometheusBits(t *testing.T) {
 			for _, setValues := range []func(*rand.Rand, *Columns){setCounter, setWholeNumbers, setCounter} {
 				setValues(rng, c)
 				setStarts(rng, c)
-				want, counted, warns := upstreamRow(name, p, c)
+				want, counted, notes := upstreamRow(name, p, c)
 				got := slices.Repeat([]float64{Missing()}, p.Steps())
-				e.overlap = false
+				e.notes = make([]Notes, p.Steps())
 				first, row, samples := e.Row(c)
 				copy(got[first:], row)
 				require.Equal(t, bitsOf(want), bitsOf(got), "%s, round %d", name, round)
 				require.Equal(t, counted, samples.Counted)
 				require.Len(t, slices.DeleteFunc(want, IsMissing), int(samples.Windows))
-				require.True(t, e.overlap || !warns)
+				require.Equal(t, notes, e.notes)
 			}
 		}
 	}
 }
 
 // mergedRow evaluates a plan from the states of storages, each of which has a time of at most some length.
-func mergedRow(t *testing.T, rng *rand.Rand, p *Plan, c *Columns, length int64) ([]float64, error) {
+func mergedRow(t *testing.T, rng *rand.Rand, p *Plan, c *Columns, length int64) ([]float64, Notes) {
 	t.Helper()
 	m := p.Merger(t.Context(), everyStep(p), Room{MaxValues: math.MaxInt})
 	for day := (Slice{UpTo: c.Times[0] - 1}); day.UpTo < c.Times[len(c.Times)-1]; {
@@ -86,9 +85,8 @@ func mergedRow(t *testing.T, rng *rand.Rand, p *Plan, c *Columns, length int64) 
 			continue
 		}
 		states, err := storedStates(t, part, c)
-		if err = errors.Join(err, m.Add(day, states)); err != nil {
-			return nil, err
-		}
+		require.NoError(t, err)
+		require.NoError(t, m.Add(day, states))
 	}
 	result, err := m.Result()
 	require.NoError(t, err)
@@ -98,7 +96,7 @@ func mergedRow(t *testing.T, rng *rand.Rand, p *Plan, c *Columns, length int64) 
 	for _, s := range answer.Series {
 		copy(row[s.First:], s.Values)
 	}
-	return row, nil
+	return row, answer.Notes
 }
 
 // oneSeries is a storage with one series.
@@ -125,7 +123,7 @@ func storedStates(t *testing.T, p *Plan, c *Columns) ([]States, error) {
 // Long windows have whole numbers, whose sums are exact in any order.
 func TestMergedStatesWithStartsHavePrometheusBits(t *testing.T) {
 	for name, f := range startedFunctions {
-		rng, compared := rand.New(rand.NewPCG(uint64(f), 3)), 0
+		rng := rand.New(rand.NewPCG(uint64(f), 3))
 		for round := range 500 {
 			unit := []int64{500, LongWindow / 4}[round%2]
 			p, c := startedCase(rng, f, unit)
@@ -133,15 +131,11 @@ func TestMergedStatesWithStartsHavePrometheusBits(t *testing.T) {
 				setWholeNumbers(rng, c)
 			}
 			setStarts(rng, c)
-			want, _, warns := upstreamRow(name, p, c)
-			if got, err := mergedRow(t, rng, p, c, 60*unit); !errors.Is(err, StartOverlap) {
-				require.NoError(t, err)
-				require.False(t, warns)
-				require.Equal(t, bitsOf(want), bitsOf(got), "%s, round %d", name, round)
-				compared++
-			}
+			want, _, notes := upstreamRow(name, p, c)
+			got, all := mergedRow(t, rng, p, c, 60*unit)
+			require.Equal(t, bitsOf(want), bitsOf(got), "%s, round %d", name, round)
+			require.Len(t, slices.DeleteFunc(notes, func(n Notes) bool { return n == 0 }), int(all.Overlaps()), "%s, round %d", name, round)
 		}
-		require.Greater(t, compared, 300)
 	}
 }
 
@@ -176,8 +170,7 @@ func TestALargeDeltaLeavesNoTraceInLaterWindows(t *testing.T) {
 	p := &Plan{Function: Increase, StartTimestamps: true, Start: LongWindow, End: 50 * LongWindow, Step: LongWindow, Window: 7 * LongWindow}
 	c := deltasOf(LongWindow/20, values...)
 	want, _, _ := upstreamRow("increase", p, c)
-	got, err := mergedRow(t, rng, p, c, LongWindow)
-	require.NoError(t, err)
+	got, _ := mergedRow(t, rng, p, c, LongWindow)
 	require.InEpsilonSlice(t, want, got, 1e-14)
 }
 

@@ -30,28 +30,42 @@ func (p *Plan) SumsResets() bool {
 
 // timelineStarts is the part of a Timeline that only plans with start timestamps have.
 type timelineStarts struct {
-	all     []stateStarts // one for each state
-	next    stateStarts   // see SetStarts
-	overlap bool          // Prometheus would warn
-	sums    bool          // see Plan.SumsResets
-	window  slidingSum    // of the resets, if it sums
+	all  []startedState // one for each state
+	next stateStarts    // see SetStarts
+	// overlap is the time of the earlier sample of the last overlap, or noOverlap. Any other time of that
+	// sample's state may replace it, because no window cuts a state.
+	overlap int64
+	sums    bool       // see Plan.SumsResets
+	window  slidingSum // of the resets, if it sums
+}
+
+const noOverlap = math.MinInt64
+
+// startedState is what start timestamps add to a state.
+type startedState struct {
+	stateStarts
+	overlap int64 // that of the timeline at the state's end
 }
 
 // stateStarts are the start timestamps of the samples at a state's first and last time.
 type stateStarts struct{ first, last int64 }
 
-const stateStartsBytes = 16
-
-func (s stateStarts) append(dst []byte) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(dst, uint64(s.first)), uint64(s.last))
+// appendStarts appends the last bytes of the state that joins those from one to another.
+func (t *Timeline) appendStarts(dst []byte, first, last int) []byte {
+	s, le := t.startsOf(first, last), binary.LittleEndian
+	return append(le.AppendUint64(le.AppendUint64(dst, uint64(s.first)), uint64(s.last)), byte(oneIf(t.hasOverlap(first, last))))
 }
 
-func (s *stateStarts) read(b []byte) (rest []byte, err error) {
-	if len(b) < stateStartsBytes {
+// read reads the last bytes of the state that is added next.
+func (s *timelineStarts) read(b []byte, of *state) (rest []byte, err error) {
+	if len(b) < 17 || b[16] > 1 {
 		return nil, errStates
 	}
-	s.first, s.last = int64(binary.LittleEndian.Uint64(b)), int64(binary.LittleEndian.Uint64(b[8:]))
-	return b[stateStartsBytes:], nil
+	s.next = stateStarts{int64(binary.LittleEndian.Uint64(b)), int64(binary.LittleEndian.Uint64(b[8:]))}
+	if b[16] == 1 {
+		s.overlap = of.first
+	}
+	return b[17:], nil
 }
 
 // instantRate returns irate from the state of two samples with these starts.
@@ -67,7 +81,7 @@ func (s stateStarts) instantRate(two *state) float64 {
 func (p *Plan) timeline() Timeline {
 	t := Timeline{function: p.Function}
 	if p.StartTimestamps && p.Function != StartTimestamp {
-		t.starts = &timelineStarts{sums: p.SumsResets()}
+		t.starts = &timelineStarts{overlap: noOverlap, sums: p.SumsResets()}
 	}
 	return t
 }
@@ -88,6 +102,9 @@ func (t *Timeline) TakesDeltas(d *summary.Day) bool {
 	return t.starts != nil && d.Starts.Kind == summary.Deltas && (t.starts.sums || t.function == Resets)
 }
 
+// SumsDeltas reports whether AddDeltas uses its sum.
+func (t *Timeline) SumsDeltas() bool { return t.starts != nil && t.starts.sums }
+
 // AddDeltas adds n samples of which each is a reset, by their ends and the sum of all their values.
 func (t *Timeline) AddDeltas(first, last int64, n int, firstValue, lastValue float64, all Total) {
 	t.addBorder(first, firstValue)
@@ -105,7 +122,7 @@ func (t *Timeline) AddDeltas(first, last int64, n int, firstValue, lastValue flo
 
 // addStarted is AddValues for samples whose starts differ.
 func (t *Timeline) addStarted(times []int64, values []float64, starts Starts) {
-	last, events, overlap, lists := len(times)-1, uint32(0), false, t.function.listsResets()
+	last, events, lists := len(times)-1, uint32(0), t.function.listsResets()
 	t.SetStarts(starts[0], starts.At(last))
 	t.addBorder(times[0], values[0])
 	for i, before := 1, starts[0]; i <= last; i++ {
@@ -115,9 +132,11 @@ func (t *Timeline) addStarted(times []int64, values []float64, starts Starts) {
 				t.resets = append(t.resets, values[i-1])
 			}
 		}
-		overlap, before = overlap || overlaps(before, times[i-1], start), start
+		if overlaps(before, times[i-1], start) && lists {
+			t.starts.overlap = times[i-1]
+		}
+		before = start
 	}
-	t.starts.overlap = t.starts.overlap || overlap && lists
 	t.add(times[0], times[last], values[0], values[last], uint32(len(times)), events)
 }
 
@@ -125,7 +144,9 @@ func (t *Timeline) addStarted(times []int64, values []float64, starts Starts) {
 func (t *Timeline) addStartedBorder(at int64, next float64) {
 	s, n := t.starts, len(t.states)-1
 	prevStart, prevTime, lists := s.all[n].last, t.states[n].last, t.function.listsResets()
-	s.overlap = s.overlap || lists && overlaps(prevStart, prevTime, s.next.first)
+	if lists && overlaps(prevStart, prevTime, s.next.first) {
+		s.overlap = max(s.overlap, prevTime) // read may have set a later one
+	}
 	if t.function != InstantRate && (restarted(prevStart, prevTime, s.next.first, at) || next < t.newest) {
 		if t.events++; lists {
 			t.resets = append(t.resets, t.newest)
@@ -136,8 +157,8 @@ func (t *Timeline) addStartedBorder(at int64, next float64) {
 // addStarts is the end of add for a timeline with starts. The last state is new, and not yet joined.
 func (t *Timeline) addStarts() {
 	s, n := t.starts, len(t.states)-1
-	if s.all = append(s.all, s.next); t.open {
-		s.all[n-1] = t.startsOf(n-1, n)
+	if s.all = append(s.all, startedState{s.next, s.overlap}); t.open {
+		s.all[n-1] = startedState{t.startsOf(n-1, n), s.overlap}
 		t.states[n-1].join(t.function, &t.states[n])
 		t.states, s.all, n = t.states[:n], s.all[:n], n-1
 	}
@@ -166,7 +187,7 @@ func (t *Timeline) startsOf(first, last int) stateStarts {
 	case t.function != InstantRate:
 		return stateStarts{all[first].first, all[last].last}
 	case first == last || s.to-s.from > 1:
-		return all[last]
+		return all[last].stateStarts
 	default:
 		return stateStarts{all[last-1].last, all[last].last}
 	}
@@ -192,5 +213,10 @@ func (t *Timeline) oneSampleSuffices(w Slice) bool {
 	return t.starts != nil && t.function.listsResets() && startsWithin(w, t.starts.all[t.head].first, t.states[t.head].first)
 }
 
-// overlaps reports whether Prometheus might warn of the samples' starts.
-func (t *Timeline) overlaps() bool { return t.starts != nil && t.starts.overlap }
+// hasOverlap reports whether the states from one to another have both samples of an overlap.
+func (t *Timeline) hasOverlap(first, last int) bool {
+	return t.starts != nil && t.starts.all[last].overlap >= t.states[first].first
+}
+
+// windowHasOverlap is hasOverlap for the window that slide emits.
+func (t *Timeline) windowHasOverlap() bool { return t.hasOverlap(t.head, t.end-1) }

@@ -107,7 +107,7 @@ func (t *Timeline) AddSummary(first, last int64, n int, v *summary.Values) {
 func (t *Timeline) reset() {
 	*t = Timeline{function: t.function, states: t.states[:0], resets: t.resets[:0], starts: t.starts}
 	if s := t.starts; s != nil {
-		*s = timelineStarts{all: s.all[:0], sums: s.sums, window: slidingSum{front: s.window.front[:0]}}
+		*s = timelineStarts{all: s.all[:0], overlap: noOverlap, sums: s.sums, window: slidingSum{front: s.window.front[:0]}}
 	}
 }
 
@@ -250,7 +250,7 @@ func (t *Timeline) appendStates(dst States, in []Slice) States {
 		}
 		dst = s.append(dst, t.resetsOf(s.firstEvent, s.endEvent))
 		if t.starts != nil {
-			dst = t.startsOf(first, len(t.states)-len(rest)-1).append(dst)
+			dst = t.appendStarts(dst, first, len(t.states)-len(rest)-1)
 		}
 	}
 	if len(dst) == from+4 {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,8 +20,8 @@ import (
 // leaf is the part of an expression that a kernel evaluates where the samples are.
 type leaf struct {
 	kernel.Plan
-	// position is that of the function's argument.
-	position posrange.PositionRange
+	// position is that of the function's argument. A shared leaf has that of its last use, and a firstUse.
+	position, firstUse posrange.PositionRange
 	// incompatible is the annotation of the first operation that drops native histograms.
 	incompatible error
 	// aggregated is the expression of the aggregation. divided means that it only has partial groups.
@@ -32,6 +33,8 @@ type leaf struct {
 
 // String identifies the operator.
 func (l *leaf) String() string { return fmt.Sprintf("%v %q %t", l.Plan, l.Grouping, l.divided) }
+
+func (l *leaf) firstPosition() posrange.PositionRange { return cmp.Or(l.firstUse, l.position) }
 
 // metric returns the name that the selector requires. It is empty for series without one.
 func (l *leaf) metric() (name string, required bool) {
@@ -70,7 +73,7 @@ func (l *leaf) evaluate(ctx context.Context, t *task, _ [][]row) ([]row, error) 
 	return answer.Series, err
 }
 
-// annotate adds the annotations about native histograms.
+// annotate adds the annotations for the notes of an answer.
 func (l *leaf) annotate(t *task, answer *kernel.Answer) error {
 	if answer.Notes&kernel.MixedGroup != 0 {
 		if l.divided { // the group's other partitions would keep their values
@@ -81,6 +84,9 @@ func (l *leaf) annotate(t *task, answer *kernel.Answer) error {
 	name, _ := l.metric()
 	for _, a := range answer.Notes.OfFunction(name, l.position) {
 		t.annotate(a)
+	}
+	if n := answer.Notes.Overlaps(); n > 0 {
+		t.outcome.overlaps = append(t.outcome.overlaps, overlaps{name, l.firstPosition(), n})
 	}
 	if answer.Notes&kernel.DroppedByOperation != 0 {
 		t.annotate(l.incompatible)

@@ -47,6 +47,7 @@ type outcome struct {
 	err   error
 
 	annotations    annotations.Annotations
+	overlaps       []overlaps
 	samples        kernel.Samples // that it has read itself
 	series, values int
 	took           time.Duration
@@ -64,8 +65,13 @@ func (n *node) walk(visit func(*node)) {
 
 // addAnnotations adds those of a tree. A fallback has found those of its inputs again.
 func (n *node) addAnnotations(to *annotations.Annotations) {
-	for i := 0; i < len(n.inputs) && n.fallback == ""; i++ {
-		n.inputs[i].addAnnotations(to)
+	if n.fallback == "" {
+		for _, in := range n.inputs {
+			in.addAnnotations(to)
+		}
+		for _, o := range n.overlaps {
+			to.Merge(o.warning())
+		}
 	}
 	to.Merge(n.annotations)
 }

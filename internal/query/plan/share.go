@@ -13,7 +13,10 @@ func share(root *node) *node {
 				for _, below := range in.inputs {
 					below.uses.Add(-1)
 				}
-				// Of equal annotations, Prometheus keeps the position of the last.
+				// Of equal annotations, Prometheus keeps the position of the last, except for overlaps.
+				if l, ok := in.operator.(*leaf); ok {
+					l.firstUse = known[key].operator.(*leaf).firstPosition()
+				}
 				n.inputs[i], known[key].operator, known[key].expr = known[key], in.operator, in.expr
 			} else {
 				known[key] = in
