@@ -243,7 +243,7 @@ func (s *sealedScanner) seek(space *scanSpace, ref uint32, day *summary.Day, in 
 	switch skipped, all := s.Position(); {
 	case to.EndsSuffice(day):
 		return space.states.readEnds(space.chunks, day, in, to)
-	case (to.TakesSummaries() || deltas && s.plan.SumsResets()) && len(in) < len(space.chunks): // or else most chunks are cut
+	case (to.TakesSummaries() || deltas && to.SumsDeltas()) && len(in) < len(space.chunks): // or else most chunks are cut
 		if each, err = space.summaries.Chunks(ref, all); err != nil {
 			return err
 		}

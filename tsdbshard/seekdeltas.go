@@ -32,8 +32,8 @@ func (r *stateReader) decodeAll(c *chunk.Chunk) (err error) {
 	return err
 }
 
-// readDeltas is read for a day of deltas without stale markers. It needs only the sum and the ends of
-// each slice, so it decodes no chunk that has a summary and lies within a slice.
+// readDeltas is read for a day of deltas without stale markers. It needs only the ends of each slice, and
+// for a rate its sum. So it decodes a chunk within a slice only for a sum that no summary has.
 func (r *stateReader) readDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
 	pieces, err := r.piecesOf(chunks, in)
 	for r.open = nil; len(pieces) > 0 && err == nil; {
@@ -55,7 +55,11 @@ func (r *stateReader) addDeltas(chunks []chunk.Chunk, day *summary.Day, each []s
 		p := &pieces[i]
 		rows += int(p.to - p.from)
 		needsFirst, needsLast := i == 0 && p.first != day.First, i == len(pieces)-1 && p.last != day.Last
-		if each != nil && !needsFirst && !needsLast {
+		switch {
+		case needsFirst || needsLast:
+		case !to.SumsDeltas():
+			continue
+		case each != nil:
 			total.Add(kernel.Total{Sum: each[p.chunk].Sum, Carry: each[p.chunk].Carry})
 			continue
 		}
