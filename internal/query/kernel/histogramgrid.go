@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"math"
 	"slices"
 	"sync"
 
@@ -14,8 +15,11 @@ import (
 // step, and so is the grid in the end.
 
 const (
-	// A line of a grid has the totals, the number of series and of those that are no gauges, and then the buckets.
-	gridSeries, gridCounters, gridBuckets = histograms.Totals, histograms.Totals + 1, histograms.Totals + 2
+	// A line of a grid has the totals, the number of series, and then the buckets.
+	gridSeries, gridBuckets = histograms.Totals, histograms.Totals + 1
+	// gridCounter is what a series that is no gauge adds to the fraction of that number. A column of its
+	// own would keep lines from being whole vectors.
+	gridCounter = 0x1p-26
 	// mostGridBytes limits the grids of a block, and those of a result. They waste memory on small groups.
 	mostGridBytes = 32 << 20
 )
@@ -210,11 +214,12 @@ func (g *groups) addGrid(to *Row, from *grid) error {
 		if sums[gridSeries] == 0 {
 			continue
 		}
-		more := HistogramSum{Sum: new(framedHistogram).set(&from.frame, slices.Clone(sums)), Terms: uint32(sums[gridSeries]), Counter: sums[gridCounters] > 0}
-		if sums[gridCounters] == sums[gridSeries] {
+		series, counters := math.Modf(sums[gridSeries])
+		more := HistogramSum{Sum: new(framedHistogram).set(&from.frame, slices.Clone(sums)), Terms: uint32(series), Counter: counters > 0}
+		if counters == series*gridCounter {
 			more.Sum.CounterResetHint = histogram.UnknownCounterReset
 		}
-		if sums[gridSeries] > 1 {
+		if series > 1 {
 			more.Carry = new(framedHistogram).set(&from.frame, slices.Clone(carries))
 		} else {
 			more.Sum = more.Sum.Compact(denseGap).Copy() // there may be very many groups of one series

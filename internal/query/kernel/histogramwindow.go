@@ -137,7 +137,7 @@ func (h *histogramEvaluator) addTo(g *grid, step int) bool {
 	for _, o := range h.scaling {
 		o.apply(h.line, h.watch)
 	}
-	h.line[gridSeries], h.line[gridCounters] = 1, float64(oneIf(h.hint != histogram.GaugeType))
+	h.line[gridSeries] = 1 + gridCounter*float64(oneIf(h.hint != histogram.GaugeType))
 	sums, carries := g.at(step)
 	addBuckets(sums, carries, h.line)
 	return true
