@@ -74,7 +74,7 @@ func (s *sending) Store(ctx context.Context, m writepath.Message) (writepath.Res
 // store processes a message up to its outcome. It also returns where the rejected series begin.
 func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time) (o outcome, rejected []uint32) {
 	h, v := s.handler, version1
-	if m.V2 || m.Source != nil {
+	if m.Source != nil {
 		v = version2
 	}
 	if int64(len(m.Body)) > math.MaxUint32 {
@@ -159,7 +159,7 @@ func numberSeries(m writepath.Message, positions []uint32, named int) (numbers [
 	for at, series := 0, 0; len(positions) > 0 && at < len(m.Body); {
 		f, _, n := nextField(m.Body[at:])
 		at += n
-		if f.number != v1RequestSeries && f.number != v2RequestSeries {
+		if f.number != v1RequestSeries {
 			continue
 		}
 		if start := at - len(f.bytes); start == int(positions[0]) {

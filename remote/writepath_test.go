@@ -27,12 +27,11 @@ func numberedSeries(n int) []prompb.TimeSeries {
 	return series
 }
 
-func messageOf(t *testing.T, m marshaler) writepath.Message {
+func messageOf(t *testing.T, m *prompb.WriteRequest) writepath.Message {
 	t.Helper()
 	body, err := m.Marshal()
 	require.NoError(t, err)
-	_, v1 := m.(*prompb.WriteRequest)
-	return writepath.Message{Body: body, V2: !v1}
+	return writepath.Message{Body: body}
 }
 
 func begin(t *testing.T, h *Handler, from writepath.Sender) writepath.Request {
@@ -101,12 +100,11 @@ func TestSeriesThatTheAppenderRejectsKeepTheirNumbers(t *testing.T) {
 	long := strings.Repeat("x", partBytes) // ends the first part
 	first := v1Request(numberedSeries(5)...)
 	first.Timeseries[2].Labels[1].Value = long
-	second := newV2().add(nil, "__name__", "m", "id", "0").add(nil, "__name__", "m", "id", "1").add(nil, "__name__", "m", "id", "2")
 	request := begin(t, h, writepath.Sender{Tenant: "acme"})
 
 	result, _ := request.Store(t.Context(), messageOf(t, first))
 	require.Equal(t, writepath.Result{Floats: 3, Rejected: []int{2, 4}, Named: 2}, result)
-	result, _ = request.Store(t.Context(), messageOf(t, second.request()))
+	result, _ = request.Store(t.Context(), writepath.Message{Source: idSource{"0", "1", "2"}})
 	require.Equal(t, writepath.Result{Floats: 2, Rejected: []int{2}, Named: 2}, result)
 }
 

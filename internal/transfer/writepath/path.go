@@ -55,12 +55,10 @@ type Request interface {
 	Close()
 }
 
-// Message is an encoded message of remote write, of less than 4 GiB, or else a Source.
+// Message is an encoded prometheus.WriteRequest of less than 4 GiB, or else a Source.
 type Message struct {
 	Body []byte
-	// V2 means that it is an io.prometheus.write.v2.Request, not a prometheus.WriteRequest.
-	V2 bool
-	// Starts means that the floats of a prometheus.WriteRequest may have the field of 2.0 for a start timestamp.
+	// Starts means that the floats of Body may have the field of 2.0 for a start timestamp.
 	Starts bool
 	// Source replaces Body unless it is nil.
 	Source Source
