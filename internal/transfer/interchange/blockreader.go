@@ -22,13 +22,13 @@ type blockReader struct {
 	deltas     bool
 }
 
-func openBlock(dir string) (_ *blockReader, err error) {
+func openBlock(dir string, deltas bool) (_ *blockReader, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("open block %s: %w", dir, err)
 		}
 	}()
-	r := &blockReader{deltas: isExportOfDeltas(dir)}
+	r := &blockReader{deltas: deltas}
 	if r.block, err = tsdb.OpenBlock(slog.New(slog.DiscardHandler), dir, nil, nil); err != nil {
 		return nil, err
 	}

@@ -36,6 +36,8 @@ type blockDir struct {
 	external labels.Labels
 	// skipped says why the block is not imported, or is empty.
 	skipped string
+	// deltas means that the block lies in the export of a tenant with deltas.
+	deltas bool
 	// opener opens the samples if they are not in a directory.
 	opener func(context.Context) (source, error)
 	// stored is set for Quorate's own files, and version tells their contents apart.

@@ -19,10 +19,22 @@ func (x *exporter) noteDeltas() error {
 	return x.state.save(x.cfg.Dir)
 }
 
-// isExportOfDeltas reports whether a block lies in the export of a tenant with deltas. Most blocks lie in no
+// markDeltas sets deltas in blocks. It reads the state of each export once, since that lists all its blocks.
+func markDeltas(blocks []blockDir) {
+	exports := map[string]bool{}
+	for n := range blocks {
+		dir := filepath.Join(blocks[n].dir, "..")
+		if _, known := exports[dir]; !known {
+			exports[dir] = isExportOfDeltas(dir)
+		}
+		blocks[n].deltas = exports[dir]
+	}
+}
+
+// isExportOfDeltas reports whether a directory is the export of a tenant with deltas. Most blocks lie in no
 // export. If its state cannot be read, the sender warns of the start timestamps as for those.
-func isExportOfDeltas(block string) bool {
-	data, err := os.ReadFile(filepath.Join(block, "..", exportStateFile))
+func isExportOfDeltas(dir string) bool {
+	data, err := os.ReadFile(filepath.Join(dir, exportStateFile))
 	if err != nil {
 		return false
 	}

@@ -124,7 +124,7 @@ func TestExportLeavesOutStartTimestampsUnlessAsked(t *testing.T) {
 // encodingsIn lists the encodings of a block's chunks.
 func encodingsIn(t *testing.T, dir string) (all []chunkenc.Encoding) {
 	t.Helper()
-	r, err := openBlock(dir)
+	r, err := openBlock(dir, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -118,7 +118,7 @@ func openText(ctx context.Context, path string, day int64) (_ *textSource, err e
 	if err != nil {
 		return nil, err
 	}
-	r, err := openBlock(filepath.Join(dir, id.String()))
+	r, err := openBlock(filepath.Join(dir, id.String()), false)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func (b *blockDir) open(ctx context.Context) (source, error) {
 	if b.opener != nil {
 		return b.opener(ctx)
 	}
-	return openBlock(b.dir)
+	return openBlock(b.dir, b.deltas)
 }
 
 // findSources lists what is imported in order of time: the blocks at the paths, and those
@@ -65,6 +65,7 @@ func (i *importer) findSources(ctx context.Context) ([]blockDir, error) {
 	if err != nil {
 		return nil, err
 	}
+	markDeltas(blocks)
 	i.missed = checkSkipped(skipped, blocks, i.cfg.Selection)
 	if i.missed != nil && i.cfg.Replace { // it might delete the server's copy of the skipped samples
 		return nil, fmt.Errorf("nothing is replaced, because %w", i.missed)
