@@ -98,7 +98,8 @@ func failure(kind quorate.ErrorKind, text string, retryAfter time.Duration) erro
 
 func configFor(t *testing.T, e *endpoint) intake.Config {
 	t.Helper()
-	return intake.Config{Write: e, Stopping: t.Context(), Now: func() time.Time { return arrival }}
+	noDeltas := func(context.Context, string) error { return quorate.Errorf(quorate.Invalid, "no deltas") }
+	return intake.Config{Write: e, AdmitDeltas: noDeltas, Stopping: t.Context(), Now: func() time.Time { return arrival }}
 }
 
 // post sends a body and returns status and text of the response. Headers are names, each

@@ -27,6 +27,9 @@ func TestJSONLines(t *testing.T) {
 		"special values":          {`{"metric":{"__name__":"m"},"values":[null,"NaN","Infinity","-Infinity"],"timestamps":[1,2,3,4]}`, []string{`m{} NaN@1`, `m{} NaN@2`, `m{} +Inf@3`, `m{} -Inf@4`}, ""},
 		"errors between lines": {"{}\nx\n" + `{"metric":{"__name__":"m"},"values":[1],"timestamps":[1]}` + "\n{\"metric\"\n", []string{`m{} 1@1`},
 			`line 1: "metric" is missing (the first of 3 errors); everything else is stored`},
+		"rejected deltas": {`{"metric":{"__name__":"m"},"values":[1],"timestamps":[1]}
+			{"metric":{"__name__":"m"},"values":[2],"timestamps":[2],"start_timestamps":[1],"deltas":true}
+			{"metric":{"__name__":"m"},"values":[3],"timestamps":[3]}`, []string{`m{} 1@1`}, "no deltas; everything before line 2 is stored"},
 		"fewer times":        {`{"metric":{"__name__":"m"},"values":[1,2],"timestamps":[1]}`, nil, `"values" has 2 elements and "timestamps" has 1`},
 		"fewer starts":       {`{"metric":{"__name__":"m"},"values":[1,2],"timestamps":[2,3],"start_timestamps":[1]}`, nil, `"start_timestamps" has 1`},
 		"a text as start":    {`{"metric":{"__name__":"m"},"values":[1],"timestamps":[2],"start_timestamps":["1"]}`, nil, `"start_timestamps" must be a list`},
