@@ -60,6 +60,9 @@ func (h *health) dropped() (Drops, bool) {
 func (h *health) dropStarts(samples int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if time.Since(h.lastStart) >= dropsShown {
+		h.starts = 0
+	}
 	h.starts, h.lastStart = h.starts+samples, time.Now()
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	remoteapi "github.com/prometheus/client_golang/exp/api/remote"
 	"github.com/prometheus/prometheus/model/labels"
@@ -38,6 +39,14 @@ func TestAReceiverThatInjectsZerosGetsStartTimestampsOnlyByChoice(t *testing.T) 
 		require.Equal(t, want.reported, drops.Starts, chosen)
 		require.Equal(t, 1, drops.Samples, chosen)
 	}
+}
+
+func TestLostStartsAreCountedAnewAfterTheirReportHasEnded(t *testing.T) {
+	h := health{starts: 100, lastStart: time.Now().Add(-dropsShown)}
+	h.dropStarts(1)
+	h.dropStarts(2)
+	drops, _ := h.dropped()
+	require.Equal(t, Drops{Starts: 3}, drops)
 }
 
 func TestPrometheusStoresForwardedStartTimestamps(t *testing.T) {
