@@ -26,10 +26,22 @@ func (t *routeTable) followRoutes() (routes []route) {
 	return routes
 }
 
+// followedMetadata is the metadata as streams and forwarders need it.
+type followedMetadata struct {
+	router.ClientMeta
+	limits *tenantLimits
+}
+
+// UsesStarts implements follow.StartsMetadata.
+func (m followedMetadata) UsesStarts(ctx context.Context, tenant string) (bool, error) {
+	_, l, err := m.limits.of(ctx, tenant)
+	return err == nil && l.StartTimestamps, err
+}
+
 // openFollowing makes what follows writes and samples: forwarders and rules. None of
 // them runs yet.
 func (n *Node) openFollowing() (err error) {
-	metadata := router.ClientMeta{Client: n.meta.Client}
+	metadata := followedMetadata{router.ClientMeta{Client: n.meta.Client}, n.limits}
 	n.forwarders, err = forward.New(forward.Config{
 		Metadata: metadata, Source: n.data.Reader, Self: n.member.identity.Node, Logger: n.logger, Registerer: n.options.Registry,
 	})
@@ -43,11 +55,7 @@ func (n *Node) openFollowing() (err error) {
 // newFollowers returns the handler of the streams.
 func newFollowers(source *reader.Reader, client *metasvc.Client, limits *tenantLimits, control *access.Control, s *config.Config, logger *slog.Logger) *follow.Handler {
 	return &follow.Handler{
-		Source: source, Metadata: router.ClientMeta{Client: client}, Tenancy: tenancyOf(s), Logger: logger,
-		UsesStarts: func(ctx context.Context, name string) bool {
-			_, l, err := limits.of(ctx, name)
-			return err != nil || l.StartTimestamps
-		},
+		Source: source, Metadata: followedMetadata{router.ClientMeta{Client: client}, limits}, Tenancy: tenancyOf(s), Logger: logger,
 		Recheck: func(r *http.Request) error { return control.Recheck(r, access.Read) },
 		Tenant: func(ctx context.Context, name string) (quorate.TenantID, error) {
 			tenant, found, err := client.Tenant(ctx, name)

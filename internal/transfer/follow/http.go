@@ -36,12 +36,10 @@ const (
 // request names.
 type Handler struct {
 	Source   Source
-	Metadata LeasedMetadata
+	Metadata StartsMetadata
 	Tenancy  tenancy.Config
 	// Tenant returns the ID of a tenant, or 0 if there is none with this name.
 	Tenant func(ctx context.Context, name string) (quorate.TenantID, error)
-	// UsesStarts reports whether the queries of a tenant use start timestamps. Only then do its lines have them.
-	UsesStarts func(ctx context.Context, name string) bool
 	// Recheck returns an error of kind Unauthenticated or Forbidden if the sender may no longer
 	// read. A stream ends then.
 	Recheck func(r *http.Request) error
@@ -69,7 +67,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/stream+json; charset=utf-8")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold lines back
-	s := &stream{handler: h, tenant: c.Tenant, w: w, control: http.NewResponseController(w), filter: filter}
+	s := &stream{metadata: h.Metadata, tenant: c.Tenant, w: w, control: http.NewResponseController(w), filter: filter}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	if err := s.Reached(from); err != nil {
@@ -167,8 +165,8 @@ var errGone = errors.New("the client is gone")
 
 // stream writes events as lines. It implements Subscriber.
 type stream struct {
-	handler *Handler
-	tenant  quorate.TenantID
+	metadata StartsMetadata
+	tenant   quorate.TenantID
 
 	mu       sync.Mutex
 	w        http.ResponseWriter
@@ -226,15 +224,10 @@ func (s *stream) Lost(set quorate.ReplicaSetID) error {
 
 // Rows writes a line for each series.
 func (s *stream) Rows(ctx context.Context, rows []wire.Batch) error {
-	var starts, deltas bool
-	if HasStarts(rows) {
-		// A stream goes on without the metadata leader. In doubt, it keeps the start timestamps.
-		tenant, err := TenantOfRows(ctx, s.handler.Metadata, s.tenant)
-		starts, deltas = err != nil || tenant.HasDeltas || s.handler.UsesStarts(ctx, tenant.Name), tenant.HasDeltas
-	}
+	starts, _ := StartsOf(ctx, s.metadata, s.tenant, rows) // a stream goes on without the metadata leader
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lines.Starts, s.lines.Deltas = starts, deltas
+	s.lines.Starts, s.lines.Deltas = starts.Used, starts.Deltas
 	for i := range rows {
 		err := s.runs.each(&rows[i], func(run *sampletext.Run) error {
 			if !s.filter.Admits(run.Series) {

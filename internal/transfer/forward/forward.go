@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Metadata is what forwarders need of the metadata. router.ClientMeta implements it.
+// Metadata is what forwarders need of the metadata.
 type Metadata interface {
-	follow.LeasedMetadata
+	follow.StartsMetadata
 	NotePosition(ctx context.Context, command metasvc.NotePosition) (index uint64, err error)
 }
 

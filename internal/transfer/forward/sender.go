@@ -61,13 +61,10 @@ func (s *sender) Rows(ctx context.Context, rows []wire.Batch) error {
 // mayHaveDeltas reports whether rows have start timestamps, and their tenant has deltas. Like a delivery, it waits
 // for the metadata.
 func (s *sender) mayHaveDeltas(ctx context.Context, rows []wire.Batch) (bool, error) {
-	if !follow.HasStarts(rows) {
-		return false, nil
-	}
 	for backoff := (waiting.Backoff{First: firstBackoff, Most: maxBackoff}); ; {
-		tenant, err := follow.TenantOfRows(ctx, s.forwarders.config.Metadata, s.tenant)
+		starts, err := follow.StartsOf(ctx, s.forwarders.config.Metadata, s.tenant, rows)
 		if err == nil || quorate.KindOf(err) == quorate.NotFound {
-			return tenant.HasDeltas, err
+			return starts.Deltas, err
 		}
 		if backoff.Wait(ctx) != nil {
 			return false, context.Cause(ctx)
