@@ -43,8 +43,8 @@ func (r *Request) admitDeltas() {
 // check returns the rule that the times (ns) of a delta violate, or "".
 func (d *deltas) check(start, end uint64) string {
 	switch {
-	case start >= end:
-		return "a delta's start time is not before its time" + deltaAdvice
+	case start > end: // they may be equal, since the clock of the JavaScript SDK has only milliseconds
+		return "a delta's start time is after its time" + deltaAdvice
 	case deltaStart(start, end) <= 0:
 		return "a delta has no start time" + deltaAdvice
 	}
@@ -74,7 +74,9 @@ func (r *Request) mergeShortDeltas() {
 		}
 		return cmp.Or(cmp.Compare(kind(a), kind(b)), cmp.Compare(millis(a.time), millis(b.time)))
 	}
-	slices.SortFunc(all, func(a, b *point) int { return cmp.Or(bySample(a, b), cmp.Compare(a.time, b.time)) })
+	slices.SortFunc(all, func(a, b *point) int {
+		return cmp.Or(bySample(a, b), cmp.Compare(a.time, b.time), cmp.Compare(a.start, b.start), cmp.Compare(a.value, b.value))
+	})
 	for len(all) > 0 {
 		n, consecutive := 1, true
 		for ; n < len(all) && bySample(all[0], all[n]) == 0; n++ {

@@ -32,7 +32,7 @@ import (
 //  1. A point that Prometheus fails on is rejected alone, and does not count for target_info. Prometheus also drops
 //     the later points of its metric.
 //  2. A point without a value, without a time, or with a time after 2262 is rejected.
-//  3. A delta without a start before its time is rejected. One within a millisecond starts a millisecond earlier,
+//  3. A delta without a start, or with one after its time, is rejected. One within a millisecond starts a millisecond earlier,
 //     and causes a warning.
 //  4. An exponential histogram whose bucket indexes overflow is rejected.
 //  5. An invalid key rejects its point with every strategy. In a resource, it is dropped with a warning.
@@ -185,7 +185,7 @@ func preparePoints[P anyPoint[P], S anyPoints[P]](o *oracle, m pmetric.Metric, t
 			return false
 		}
 		if temporality == pmetric.AggregationTemporalityDelta && !p.Flags().NoRecordedValue() { // 3
-			if start >= end || start < 1e6 || end < 2e6 {
+			if start > end || start < 1e6 || end < 2e6 {
 				return false
 			}
 			if o.deltaEnds[int64(end/1e6)]++; start/1e6 == end/1e6 {

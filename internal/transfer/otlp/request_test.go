@@ -60,7 +60,9 @@ func TestEachStoredDeltaStartsBeforeItsTime(t *testing.T) {
 		"a repetition":            {sum, delta(20.2, 20.5) + delta(20.2, 20.5), "19-20:1 19-20:1", ""},
 		"histograms in the same":  {exponentialHistogram, delta(10, 20.2) + delta(20.2, 20.5), "10-20:0", "same millisecond"},
 		"no start":                {sum, delta(0, 20), "", "has no start time; set start_time_unix_nano"},
-		"a start at its time":     {sum, delta(20, 20), "", "not before its time; set start_time_unix_nano"},
+		"a start at its time":     {sum, delta(20, 20) + delta(20, 30), "19-20:1 20-30:1", ""},
+		"the same after another":  {sum, delta(20, 20) + delta(10, 20), "10-20:2 10-20:2", ""},
+		"a start after its time":  {sum, delta(21, 20), "", "is after its time; set start_time_unix_nano"},
 		"no value needs no start": {sum, message(1, fixed(3, 20*millisecond), integer(8, 1)), "0-20:NaN", ""},
 	} {
 		x := mustTranslate(t, Settings{}, requestOf("", metricOf("m", tc.kind, deltaTemporality, tc.points)))
