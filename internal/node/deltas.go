@@ -43,10 +43,11 @@ func (g *gateway) checkDeltas(ctx context.Context, name string) error {
 	switch active, needed := g.client.Map().Format(), registry.DeltasFormat(); {
 	case err != nil:
 		return err
-	case !l.StartTimestamps:
-		return quorate.Errorf(quorate.Invalid, "delta temporality needs the limit %s=true for tenant %q, since rates would be wrong without it", limits.UseStartTimestamps, name)
 	case active < needed:
 		return quorate.Errorf(quorate.Invalid, "delta temporality needs format %d, and the cluster uses format %d: upgrade all nodes, and remove cluster.hold_format", needed, active)
+	case !l.StartTimestamps:
+		return quorate.Errorf(quorate.Invalid, "delta temporality needs the limit %s=true for tenant %q, since rates would be wrong without it; "+
+			"quorate ctl tenants limits sets it for one tenant or --all", limits.UseStartTimestamps, name)
 	}
 	return nil
 }

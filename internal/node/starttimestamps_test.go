@@ -57,7 +57,8 @@ func TestATenantWithDeltasKeepsItsStartTimestamps(t *testing.T) {
 	increases("counters", "5")
 	increases("counters", "3", header, "false")
 
-	n.client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=use_start_timestamps=false", nil)
+	_, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/tenants/limits?all=true&limit=use_start_timestamps=false", nil)
+	require.Contains(t, text, "tenants that have stored deltas keep")
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/tenants/limits?tenant=deltas&limit=use_start_timestamps=false", nil)
 	require.Equal(t, http.StatusBadRequest, status, text)
 	require.Contains(t, text, "has stored deltas")
@@ -77,7 +78,8 @@ func TestDeltasWaitForTheirFormat(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Cluster.HoldFormat = true, 11
 	n := startNode(t, s)
-	n.client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=use_start_timestamps=true", nil)
+	_, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/tenants/limits?all=true&limit=use_start_timestamps=true", nil)
+	require.Contains(t, text, "their answers differ")
 	status, text := n.sendOrders(t, "deltas", deltaSum, testserver.Now())
 	require.Equal(t, http.StatusBadRequest, status, text)
 	require.Contains(t, text, "needs format 12")

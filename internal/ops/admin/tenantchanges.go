@@ -169,13 +169,18 @@ func listLimits(m *metasvc.Map, own []metasvc.Override) []Limit {
 func (a *tenantAPI) tenantLimits(r *http.Request) (any, error) {
 	name := r.FormValue("tenant")
 	if name == "" {
-		return warned{listLimits(a.client.Map(), nil), a.tenantsFile.kept(func(f registry.File) bool { return f.Limits != nil })}, nil
+		m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Limits != nil })
+		if m.Cluster != nil {
+			warnings = append(warnings, a.tenancy.StartTimestampWarnings(m.Cluster.Overrides)...)
+		}
+		return warned{listLimits(m, nil), warnings}, nil
 	}
 	t, err := a.tenancy.Find(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
-	return warned{listLimits(a.client.Map(), registry.OwnLimits(t)), a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })}, nil
+	warnings := a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })
+	return warned{listLimits(a.client.Map(), registry.OwnLimits(t)), append(warnings, a.tenancy.StartTimestampWarnings(t.Overrides)...)}, nil
 }
 
 // setLimits changes limits of a tenant, or of all tenants, and lists them. Each parameter

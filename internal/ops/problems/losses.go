@@ -68,7 +68,7 @@ func remedyOf(reason ledger.Reason) string {
 	case ledger.Disputed:
 		return "Repair the disputed set, and then send these samples again."
 	}
-	return "Correct the sender as the example says."
+	return "Correct the sender, or set the limit if the example names one."
 }
 
 // ofTenant returns the words that name a tenant after a noun. Without multi-tenancy, there are none.

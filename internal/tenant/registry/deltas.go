@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate"
@@ -21,7 +22,7 @@ func OwnLimits(t metasvc.Tenant) []metasvc.Override {
 	if !t.HasDeltas {
 		return t.Overrides
 	}
-	others := slices.DeleteFunc(slices.Clone(t.Overrides), func(o metasvc.Override) bool { return o.Name == limits.UseStartTimestamps })
+	others := slices.DeleteFunc(slices.Clone(t.Overrides), isStartTimestamps)
 	return append(others, withStartTimestamps)
 }
 
@@ -32,3 +33,16 @@ func checkDeltas(t metasvc.Tenant, changes []limits.Override) error {
 	}
 	return nil
 }
+
+// StartTimestampWarnings says where use_start_timestamps does not have the effect that some overrides ask for.
+func (r Registry) StartTimestampWarnings(of []metasvc.Override) []string {
+	switch on := slices.Contains(of, withStartTimestamps); {
+	case on && r.Client.Map().Format() < DeltasFormat():
+		return []string{fmt.Sprintf("nodes that do not support format %d ignore %s, so their answers differ until they are upgraded", DeltasFormat(), limits.UseStartTimestamps)}
+	case !on && slices.ContainsFunc(of, isStartTimestamps):
+		return []string{"tenants that have stored deltas keep " + limits.UseStartTimestamps}
+	}
+	return nil
+}
+
+func isStartTimestamps(o metasvc.Override) bool { return o.Name == limits.UseStartTimestamps }
