@@ -38,10 +38,7 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	queries, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_QUERIES"), strconv.Itoa(queries)))
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()
-	c := &sealCheck{engine: engineOf(t, registry, false), oracle: upstream.NewEngine(upstream.EngineOpts{
-		MaxSamples: math.MaxInt32, Timeout: time.Hour, EnableAtModifier: true, EnableNegativeOffset: true,
-		Parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
-	})}
+	c := &sealCheck{engine: engineOf(t, registry, false), oracle: newOracle()}
 	rounds := max(2, queries/2000)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
@@ -58,6 +55,43 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	if planned < c.queries*9/10 || c.filled < c.queries/2 {
 		t.Error("hardly anything was compared")
 	}
+}
+
+// The random deltas add up exactly in any order. Others may differ in the last bits, but no more.
+func TestProtocol46FractionalDeltasDifferOnlyByRounding(t *testing.T) {
+	t.Parallel()
+	d := newSealDays(t, newRig(t), rand.New(rand.NewPCG(46, 100)))
+	var written []writtenSeries
+	for _, name := range []string{"dense_total", "sparse_total", "delta", "custom_delta"} {
+		s := writtenSeries{labels.FromStrings("__name__", "fractional_"+name), d.deltas(name)}
+		for i := range s.samples {
+			if s.samples[i].V /= 7; s.samples[i].H != nil {
+				s.samples[i].H.Sum /= 7
+			}
+		}
+		d.send(t, s.labels, s.samples)
+		written = append(written, s)
+	}
+	store, oracle, engine := newWrittenStore(written), newOracle(), engineOf(t, prometheus.NewRegistry(), false)
+	for from := d.start; from < d.end; from += sealDay { // with one more day sealed each time
+		d.seal(t, from)
+		d.awaitKeeper(t)
+		for _, s := range written {
+			for _, form := range []string{"sum(increase(%v[1d]))", "sum(rate(%v[50h]))", "sum_over_time(%v[4d])"} {
+				q := startsQuery{query{fmt.Sprintf(form, s.labels), d.start, d.end, sealDay}, true}
+				got := q.answer(queryctx.WithoutCache(t.Context()), t, promql.ForTenant(d.rig, d.tenant), engine)
+				require.NotEmpty(t, got.series, q.text)
+				require.Empty(t, q.difference(got, q.answer(t.Context(), t, store, oracle)), q.text)
+			}
+		}
+	}
+}
+
+func newOracle() upstream.QueryEngine {
+	return upstream.NewEngine(upstream.EngineOpts{
+		MaxSamples: math.MaxInt32, Timeout: time.Hour, EnableAtModifier: true, EnableNegativeOffset: true,
+		Parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
+	})
 }
 
 type sealCheck struct {
