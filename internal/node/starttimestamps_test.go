@@ -70,7 +70,7 @@ func TestATenantWithDeltasKeepsItsStartTimestamps(t *testing.T) {
 	increases("counters|deltas", "13")
 	ofRule, err := n.reloader.gateway.handlers.Load().queries.Evaluate(t.Context(), "deltas", "increase(orders_total[10m])", now)
 	require.NoError(t, err)
-	require.EqualValues(t, 8, ofRule[0].F)
+	require.InDelta(t, 8, ofRule[0].F, 0)
 }
 
 func TestDeltasWaitForTheirFormat(t *testing.T) {
