@@ -38,12 +38,17 @@ type deltaRow struct {
 	sides          [2][]byte
 }
 
-// isDelta reports whether a chunk of kind DeltaHistograms is meant for a sample, and can hold it.
-func isDelta(s *Sample) bool {
+// mayBeDelta reports whether a chunk of kind DeltaHistograms can hold a sample.
+func mayBeDelta(s *Sample) bool {
 	h := s.H
 	return h != nil && h.CounterResetHint == histogram.GaugeType && s.ST != 0 && histogram.IsExponentialSchema(h.Schema) &&
 		!value.IsStaleNaN(h.Sum) && h.Count|h.ZeroCount < histograms.ExactCounts &&
 		isSparseSide(h.PositiveSpans, h.PositiveBuckets) && isSparseSide(h.NegativeSpans, h.NegativeBuckets)
+}
+
+// hasOwnStart reports whether a sample's start differs from those of its neighbours, as that of a delta does.
+func hasOwnStart(samples []Sample, i int) bool {
+	return (i == 0 || samples[i-1].ST != samples[i].ST) && (i == len(samples)-1 || samples[i+1].ST != samples[i].ST)
 }
 
 // deltaWriter appends rows to a chunk.
@@ -53,7 +58,7 @@ type deltaWriter struct {
 	threshold uint64
 }
 
-// addSample is add for a sample for which isDelta holds.
+// addSample is add for a sample for which mayBeDelta holds.
 func (w *deltaWriter) addSample(s *Sample) (full Chunk) {
 	var scratch [256]byte
 	h := s.H

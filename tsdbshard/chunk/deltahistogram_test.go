@@ -135,6 +135,25 @@ func TestSealedDeltaHistogramsAreSmallAndDoNotDependOnFlushes(t *testing.T) {
 	require.Equal(t, joined, sealed)
 }
 
+// Remote read returns the empty buckets of gauges, which a chunk of deltas would drop.
+func TestGaugesWithAStartTimestampAreNoDeltas(t *testing.T) {
+	gauges := func(n int) []chunk.Sample {
+		samples := deltasOf(rand.New(rand.NewPCG(3, 6)), 0, n)
+		for i := range samples {
+			samples[i].ST = samples[i/10*10].T - 1 // it restarts now and then
+			samples[i].H.PositiveSpans, samples[i].H.PositiveBuckets = []histogram.Span{{Length: 2}}, []int64{0, 0}
+		}
+		return samples
+	}
+	for _, n := range []int{1, 2, 30} {
+		want, err := new(chunk.Packer).AppendSeries(nil, gauges(n))
+		require.NoError(t, err)
+		got, err := (&chunk.Packer{Deltas: true}).AppendSeries(nil, gauges(n))
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
+
 // The example of docs/format/chunk.md.
 func TestTheBytesOfDeltaHistograms(t *testing.T) {
 	h := &histogram.Histogram{
@@ -150,11 +169,12 @@ func TestTheBytesOfTheOptionalFieldsOfADeltaHistogram(t *testing.T) {
 		CounterResetHint: histogram.GaugeType, Count: 27, ZeroThreshold: 0.5, ZeroCount: 2,
 		NegativeSpans: []histogram.Span{{Length: 4}, {Offset: 3, Length: 1}}, NegativeBuckets: []int64{8, -8, 0, 9, -1},
 	}}}
-	c := deltaChunks(t, samples)[0]
-	require.Equal(t, "f40013"+"000000000000e03f"+"02"+"05900024970c"+"1b"+"0000000000000000"+"00", hex.EncodeToString(c.Values))
+	c := deltaChunks(t, append(samples, chunk.Sample{T: 30, ST: 20, H: samples[0].H}))[0]
+	const rest = "02" + "05900024970c" + "1b" + "0000000000000000" + "00"
+	require.Equal(t, "f40013"+"000000000000e03f"+rest+"c414"+rest, hex.EncodeToString(c.Values))
 	decoded, err := c.AppendTo(nil)
 	require.NoError(t, err)
-	require.Equal(t, samples, decoded, "summaries depend on the spans")
+	require.Equal(t, samples, decoded[:1], "summaries depend on the spans")
 }
 
 func TestTheBytesOfRelativeStarts(t *testing.T) {

@@ -42,6 +42,7 @@ type Open struct {
 	chunk      chunkenc.Chunk // nil while there is no sample
 	app        chunkenc.Appender
 	mint, maxt int64
+	start      int64        // of the last histogram
 	deltas     *deltaWriter // takes the place of chunk
 }
 
@@ -74,8 +75,9 @@ func (o *Open) Chunk() Chunk {
 // Append appends a histogram, which must be later than all before. If it starts a new
 // chunk, Append returns the finished one and sets full; its bytes are valid forever.
 func (o *Open) Append(s Sample) (before Chunk, full bool, err error) {
-	if o.Deltas && isDelta(&s) {
-		before = o.appendDelta(&s)
+	moved := s.ST != o.start
+	if o.start = s.ST; moved && o.Deltas && mayBeDelta(&s) && (o.deltas != nil || o.beginDeltas()) {
+		before, o.maxt = o.deltas.addSample(&s), s.T
 		return before, before.Rows > 0, nil
 	}
 	if o.deltas != nil {
@@ -109,18 +111,20 @@ func (o *Open) Append(s Sample) (before Chunk, full bool, err error) {
 	return before, full, err
 }
 
-// appendDelta returns the chunk that the sample has finished, if any.
-func (o *Open) appendDelta(s *Sample) (before Chunk) {
-	if o.chunk != nil {
-		before, o.chunk, o.app = o.Chunk(), nil, nil
+// beginDeltas changes the kind of a chunk whose only histogram may be a delta, and reports whether it has.
+// Only a second sample tells deltas from a real gauge, which keeps its start and its empty buckets.
+func (o *Open) beginDeltas() bool {
+	if o.chunk == nil || o.chunk.NumSamples() != 1 {
+		return false
 	}
-	if o.maxt = s.T; o.deltas == nil {
-		o.deltas = new(deltaWriter)
+	c := o.Chunk()
+	first, err := c.AppendTo(nil)
+	if err != nil || !mayBeDelta(&first[0]) {
+		return false
 	}
-	if full := o.deltas.addSample(s); full.Rows > 0 {
-		return full
-	}
-	return before
+	o.chunk, o.app, o.deltas = nil, nil, new(deltaWriter)
+	o.deltas.addSample(&first[0])
+	return true
 }
 
 // append lets chunkenc decide whether the sample fits into the chunk. chunkenc may

@@ -115,7 +115,7 @@ func (p *Packer) widen(samples []Sample) {
 	for i := range samples {
 		s := &samples[i]
 		head := headOf(s)
-		if p.Deltas && isDelta(s) {
+		if p.Deltas && hasOwnStart(samples, i) && mayBeDelta(s) {
 			head.kind = 0 // it is stored without empty buckets
 		}
 		if !head.continues(&before) {

@@ -355,7 +355,9 @@ func (s testSample) Type() chunkenc.ValueType {
 
 // An older node would reject a run of delta histograms as malformed.
 func TestDeltasAreSentInTheirOwnKindOnlyIfAllowed(t *testing.T) {
-	stored, err := (&chunk.Encoder{Deltas: true}).AppendChunks(nil, []chunk.Sample{{T: 20, ST: 10, H: tsdbutil.GenerateTestGaugeHistogram(1)}})
+	stored, err := (&chunk.Encoder{Deltas: true}).AppendChunks(nil, []chunk.Sample{
+		{T: 20, ST: 10, H: tsdbutil.GenerateTestGaugeHistogram(1)}, {T: 30, ST: 20, H: tsdbutil.GenerateTestGaugeHistogram(2)},
+	})
 	require.NoError(t, err)
 	for allowed, want := range map[bool]chunk.Kind{false: chunk.Histograms, true: chunk.DeltaHistograms} {
 		var frames [][]byte
