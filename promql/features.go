@@ -21,6 +21,7 @@ func (a *API) registerFeatures(r features.Collector) {
 			"openapi_3.1":           true,
 			"openapi_3.2":           true,
 			"otlp_write_receiver":   false,
+			"query_cost":            false,
 			"query_stats":           true,
 			"query_warnings":        true,
 			"remote_write_receiver": true,
