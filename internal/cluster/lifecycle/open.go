@@ -152,9 +152,9 @@ func (m *Manager) handleFailure(ctx context.Context, set *metasvc.ReplicaSet, r 
 	return m.open(ctx, set, r)
 }
 
-// Ready returns nil if every policy's bucket for the time now (ms) takes writes on this
-// node. Otherwise it returns the reason. A replica that still replays its log is not
-// ready.
+// Ready returns nil if the default policy has an open bucket for the time now (ms), and the open
+// bucket of every policy takes writes on this node. Otherwise it returns the reason. A replica that
+// still replays its log is not ready.
 func (m *Manager) Ready(now int64) error {
 	current := m.cfg.Client.Map()
 	if current.Cluster.Placing() {
@@ -169,6 +169,9 @@ func (m *Manager) Ready(now int64) error {
 	for _, p := range policies {
 		bucket := current.Bucket(p.ID, now)
 		if bucket == nil || bucket.State != metasvc.BucketOpen {
+			if p.Name != metasvc.DefaultPolicyName {
+				continue // it is new or cannot be placed, and would take all nodes from all tenants
+			}
 			return fmt.Errorf("policy %q has no open bucket for now", p.Name)
 		}
 		for _, set := range bucket.Sets {
