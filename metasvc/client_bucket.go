@@ -12,7 +12,7 @@ import (
 )
 
 // EnsureBucket returns the open bucket of a policy that covers ts (ms). If no such
-// bucket is planned, and ts is inside the retention and the future bound,
+// bucket is planned, and ts is inside the future bound and the retention, or that of a filter,
 // EnsureBucket plans it. It waits up to RoomTimeout for room, and then up to
 // FormTimeout for the bucket to open.
 //
@@ -29,7 +29,7 @@ func (c *Client) EnsureBucket(ctx context.Context, policy quorate.PolicyID, ts i
 		return nil, quorate.Errorf(quorate.NotFound, "policy %d does not exist", policy)
 	}
 	if m.Bucket(policy, ts) == nil {
-		if err := p.CheckTime(ts, c.cfg.Now()); err != nil {
+		if err := c.withFilters(m, *p, ts).CheckTime(ts, c.cfg.Now()); err != nil {
 			return nil, err
 		}
 		name := fmt.Sprintf("bucket/%d/%d", policy, p.SpanStart(ts))

@@ -286,14 +286,3 @@ func (c *Client) MoveTenant(ctx context.Context, tenant quorate.TenantID, policy
 		}
 	}
 }
-
-// SetTenantRetention limits the age of a tenant's samples to less than its policy's
-// retention. 0 means the policy's. A longer retention than the policy's is stored
-// but has no effect. The error is of kind Invalid for less than 1 ms or more than
-// MaxRetention, NotFound for an unknown tenant, and otherwise Unavailable.
-func (c *Client) SetTenantRetention(ctx context.Context, tenant quorate.TenantID, retention time.Duration) error {
-	if retention < 0 || retention%time.Millisecond != 0 {
-		return quorate.Errorf(quorate.Invalid, "tenant %d: retention %v is not a whole number of milliseconds from 0", tenant, retention)
-	}
-	return c.changeTenant(ctx, SetTenantRetention{Tenant: tenant, Retention: retention})
-}

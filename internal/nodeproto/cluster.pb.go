@@ -1215,7 +1215,10 @@ type SetBeat struct {
 	// The sealed replica's file was compared with its hash since the node started, and no damage is known.
 	Whole bool `protobuf:"varint,9,opt,name=whole,proto3" json:"whole,omitempty"`
 	// The replica reads a file from an archive.
-	Remote        bool `protobuf:"varint,10,opt,name=remote,proto3" json:"remote,omitempty"`
+	Remote bool `protobuf:"varint,10,opt,name=remote,proto3" json:"remote,omitempty"`
+	// The digest of the purge for whose series the sealed replica was searched, and whether it has some.
+	Searched      uint64 `protobuf:"varint,11,opt,name=searched,proto3" json:"searched,omitempty"`
+	Found         bool   `protobuf:"varint,12,opt,name=found,proto3" json:"found,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1316,6 +1319,20 @@ func (x *SetBeat) GetWhole() bool {
 func (x *SetBeat) GetRemote() bool {
 	if x != nil {
 		return x.Remote
+	}
+	return false
+}
+
+func (x *SetBeat) GetSearched() uint64 {
+	if x != nil {
+		return x.Searched
+	}
+	return 0
+}
+
+func (x *SetBeat) GetFound() bool {
+	if x != nil {
+		return x.Found
 	}
 	return false
 }
@@ -1481,7 +1498,7 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x05pairs\x18\x01 \x03(\v2\x19.quorate.node.v1.PairBeatR\x05pairs\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\rR\x05nodes\x12<\n" +
 	"\rother_demands\x18\x03 \x03(\v2\x17.quorate.node.v1.DemandR\fotherDemands\x12'\n" +
-	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\x8c\x02\n" +
+	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\xbe\x02\n" +
 	"\aSetBeat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\x04R\areplica\x12\x14\n" +
@@ -1493,7 +1510,9 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\awithout\x18\b \x03(\x04R\awithout\x12\x14\n" +
 	"\x05whole\x18\t \x01(\bR\x05whole\x12\x16\n" +
 	"\x06remote\x18\n" +
-	" \x01(\bR\x06remote*4\n" +
+	" \x01(\bR\x06remote\x12\x1a\n" +
+	"\bsearched\x18\v \x01(\x04R\bsearched\x12\x14\n" +
+	"\x05found\x18\f \x01(\bR\x05found*4\n" +
 	"\x05Space\x12\t\n" +
 	"\x05AMPLE\x10\x00\x12\a\n" +
 	"\x03LOW\x10\x01\x12\b\n" +

@@ -20,6 +20,9 @@ type Seal struct {
 	// Deletions are the deletions that metasvc stores for the sealed base of an
 	// overlay, in ascending order of ID. They apply only to the base's samples.
 	Deletions []NumberedDeletion
+	// Purge removes expired series, unless it is nil. It applies only to the base too: the overlay's own
+	// samples may have been accepted under a longer retention, which was set after the intent.
+	Purge *Purge
 }
 
 // Horizon is the time (ms) of the oldest sample that a tenant keeps.
@@ -34,12 +37,14 @@ type NumberedDeletion struct {
 	Deletion Deletion
 }
 
-const sealVersion = 1
+// A seal with a purge has the second version, from format 13 on.
+const sealVersion, purgingSealVersion = 1, 2
 
 // Append appends the encoded command: version, uvarint intent, the horizons
 // (uvarint count; uvarint tenant, varint oldest), the deletions (uvarint
-// count; uvarint ID, the deletion as length-prefixed bytes).
+// count; uvarint ID, the deletion as length-prefixed bytes). In version 2, a byte 1 and the purge follow.
 func (s *Seal) Append(dst []byte) []byte {
+	version := len(dst)
 	dst = append(dst, sealVersion)
 	dst = binary.AppendUvarint(dst, s.Intent)
 	dst = binary.AppendUvarint(dst, uint64(len(s.Horizons)))
@@ -52,6 +57,10 @@ func (s *Seal) Append(dst []byte) []byte {
 		dst = binary.AppendUvarint(dst, s.Deletions[i].ID)
 		dst = cursor.AppendBytes(dst, s.Deletions[i].Deletion.Append(nil))
 	}
+	if s.Purge != nil {
+		dst[version] = purgingSealVersion
+		dst = s.Purge.Append(append(dst, 1))
+	}
 	return dst
 }
 
@@ -59,8 +68,9 @@ func (s *Seal) Append(dst []byte) []byte {
 // ErrUnknownVersion.
 func DecodeSeal(b []byte) (Seal, error) {
 	r := newReader(b)
-	if v := r.U8(); !r.Bad && v != sealVersion {
-		return Seal{}, fmt.Errorf("seal command: %w: %d (this binary knows %d)", ErrUnknownVersion, v, sealVersion)
+	v := r.U8()
+	if !r.Bad && v != sealVersion && v != purgingSealVersion {
+		return Seal{}, fmt.Errorf("seal command: %w: %d (this binary knows up to %d)", ErrUnknownVersion, v, purgingSealVersion)
 	}
 	s := Seal{Intent: r.Uvarint()}
 	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
@@ -81,6 +91,13 @@ func DecodeSeal(b []byte) (Seal, error) {
 			return Seal{}, fmt.Errorf("seal command: %w", err)
 		}
 		s.Deletions = append(s.Deletions, d)
+	}
+	if v == purgingSealVersion {
+		present := r.U8()
+		s.Purge = new(Purge)
+		if purgeCodec.Read(&r.Cursor, s.Purge, v); present != 1 || !s.Purge.rises() {
+			r.Fail()
+		}
 	}
 	return s, r.finish("seal command")
 }

@@ -103,6 +103,9 @@ func (c AlterPolicy) apply(s *State, term uint64) any {
 		if c.Policy.FutureBound < p.FutureBound {
 			changed.Reach = max(p.Reach, p.reach(c.Now))
 		}
+		if c.Policy.Retention < p.Retention && s.Format() >= selectorsFormat {
+			changed.Shortened, changed.FormerRetention = max(c.Now, p.Shortened), p.recentRetention(c.Now)
+		}
 		s.putPolicy(&changed)
 	}
 	return PolicyResult{Index: s.Index, Policy: p.ID}

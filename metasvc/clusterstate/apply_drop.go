@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // Retention drops whole buckets (PROTOCOL 15, 16, 17):
@@ -33,9 +34,13 @@ func (c BeginDrop) apply(s *State, term uint64) any {
 		// The retention may have been raised since the leader checked it.
 		return Refuse(ReasonOutdated, "bucket %d %v is inside the retention of %v at %s", c.Bucket, bucket.Range, policy.Retention, quorate.FormatTime(c.Now))
 	}
+	if t := s.ExpiryAt(c.Now).Holder(bucket); t != nil {
+		return Refuse(ReasonOutdated, "bucket %d %v is kept for the retention filters of tenant %q at %s", c.Bucket, bucket.Range, t.Name, quorate.FormatTime(c.Now))
+	}
 	if r := s.CheckClock(policy, c.Now); r != nil {
 		return r
 	}
+	s.notePurge(bucket, &wire.Purge{Unlisted: true})
 	for _, set := range s.SetsOf(bucket.ID) {
 		if set.Intent != nil || set.SealAsked { // those changes no longer have a purpose
 			given := *set
@@ -176,6 +181,9 @@ func (c SetTenantRetention) apply(s *State, _ uint64) any {
 		return Refuse(ReasonInvalid, "tenant %q: retention %v is over the limit of %v", t.Name, c.Retention, MaxRetention)
 	}
 	if t.Retention != c.Retention {
+		if t.HasGrace() {
+			return Refuse(ReasonConflict, "tenant %q has had retention filters, so only %s changes its retention", t.Name, TypeSetRetention)
+		}
 		changed := *t
 		changed.Retention = c.Retention
 		s.putTenant(&changed)

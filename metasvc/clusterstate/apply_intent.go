@@ -44,6 +44,9 @@ func (c BeginIntent) apply(s *State, term uint64) any {
 	if held := s.IntentBytes(); held+len(c.Payload) > MaxIntentBytes {
 		return Refuse(ReasonBusy, "set %d: %d bytes of intents are under way, and %d more are over the limit of %d", c.Set, held, len(c.Payload), MaxIntentBytes)
 	}
+	if seal, _ := decodeSeal(c.Payload); seal.Purge != nil {
+		s.notePurge(s.Buckets[set.Bucket], seal.Purge)
+	}
 	begun := *set
 	if s.Format() >= SummariesFormat {
 		begun.SealFormat = s.Format()

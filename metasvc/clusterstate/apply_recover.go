@@ -139,7 +139,7 @@ func (s *State) refound(set *ReplicaSet, c Refound, term uint64) IntentResult {
 	refounding := Refounding{Source: c.Source, Partial: c.LostUntil != 0 || c.IfUnwritten, Former: set.Holders()}
 	after.State, after.Moved = ReplicaSetOpen, true
 	after.Members, after.Formed, after.Joined = []Member{founder}, []quorate.ReplicaID{founder.Replica}, nil
-	after.Reports, after.Sealed, after.Done, after.Rewritten = nil, nil, nil, false
+	after.Reports, after.Sealed, after.Done, after.Rewritten, after.Purged = nil, nil, nil, false, PurgeMark{}
 	after.Archived, after.AtOrigin, after.Cold, after.Point = false, false, false, c.Point
 	after.SealAsked = set.SealAsked || set.Sealing() != nil || set.State == ReplicaSetSealed
 	// The old log may have versions that the map never confirmed. Each of them needed an

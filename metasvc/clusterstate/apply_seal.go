@@ -61,8 +61,8 @@ func (s *State) checkSeal(set *ReplicaSet, payload []byte) *Refusal {
 	if base := s.Sets[set.Base]; set.Base != 0 && !TogetherStill(base, set) {
 		return Refuse(ReasonBusy, "set %d: its base %d lies on other nodes, or moves", set.ID, set.Base)
 	}
-	folded, ok := FoldedIn(payload)
-	if !ok {
+	seal, ok := decodeSeal(payload)
+	if !ok || seal.Purge != nil && s.Format() < selectorsFormat {
 		return Refuse(ReasonInvalid, "set %d: the payload of %d bytes is no seal without a number", set.ID, len(payload))
 	}
 	// The overlay's file replaces the base's, so it must apply all deletions of the
@@ -76,15 +76,15 @@ func (s *State) checkSeal(set *ReplicaSet, payload []byte) *Refusal {
 			}
 		}
 	}
-	if got, ids := foldedIDs(folded), deletionIDs(want); !slices.Equal(got, ids) {
+	if got, ids := foldedIDs(seal.Deletions), deletionIDs(want); !slices.Equal(got, ids) {
 		return Refuse(ReasonOutdated, "set %d: the seal folds in deletions %v, and its base %d has %v", set.ID, got, set.Base, ids)
 	}
-	for i, f := range folded {
+	for i, f := range seal.Deletions {
 		if !f.Is(want[i]) {
 			return Refuse(ReasonInvalid, "set %d: what the seal folds in as deletion %d is another deletion", set.ID, f.ID)
 		}
 	}
-	return nil
+	return s.checkRemovals(set, seal)
 }
 
 // TogetherStill reports whether an overlay is on the nodes of its base and the
@@ -103,6 +103,7 @@ type sealPayload struct {
 	Intent    uint64 // 0: the executor inserts the intent's number
 	Horizons  []wire.Horizon
 	Deletions []foldedDeletion
+	Purge     *wire.Purge `since:"2"` // of Version
 }
 
 // foldedDeletion is a deletion in the payload of a seal.
@@ -132,42 +133,59 @@ func deletionIDs(list []*DeletionRecord) (ids []uint64) {
 	return ids
 }
 
-// sealPayloadVersion is the version of wire.Seal that this package reads and
-// writes.
-const sealPayloadVersion = 1
+// version returns the version of wire.Seal that the payload needs.
+func (p *sealPayload) version() uint8 {
+	if p.Purge != nil {
+		return 2
+	}
+	return 1
+}
 
 // EncodeSeal returns the payload of a seal that removes samples older than the
 // horizons and applies the deletions.
 func EncodeSeal(horizons []wire.Horizon, deletions []*DeletionRecord) []byte {
-	p := sealPayload{Version: sealPayloadVersion, Horizons: horizons}
+	return EncodePurgingSeal(horizons, deletions, nil)
+}
+
+// EncodePurgingSeal is EncodeSeal with a purge, which may be nil.
+func EncodePurgingSeal(horizons []wire.Horizon, deletions []*DeletionRecord, purge *wire.Purge) []byte {
+	p := sealPayload{Horizons: horizons, Purge: purge}
+	p.Version = p.version()
 	for _, d := range deletions {
 		p.Deletions = append(p.Deletions, foldedDeletion{ID: d.ID, Body: d.Body})
 	}
-	return sealPayloadCodec.Append(nil, &p, payloadVersion)
+	return sealPayloadCodec.Append(nil, &p, p.Version)
 }
 
 // FoldedIn returns the deletions that the payload of a seal applies. It does not
 // compile their matchers; see DeletionRecord.
 func FoldedIn(payload []byte) (deletions []foldedDeletion, ok bool) {
+	p, ok := decodeSeal(payload)
+	return p.Deletions, ok
+}
+
+func decodeSeal(payload []byte) (p sealPayload, ok bool) {
+	if len(payload) == 0 {
+		return sealPayload{}, false
+	}
 	r := cursor.Cursor{B: payload}
-	var p sealPayload
-	sealPayloadCodec.Read(&r, &p, payloadVersion)
-	if r.Finish(ErrCorrupt, "seal") != nil || p.Version != sealPayloadVersion || p.Intent != 0 {
-		return nil, false
+	sealPayloadCodec.Read(&r, &p, payload[0])
+	if r.Finish(ErrCorrupt, "seal") != nil || p.Version != p.version() || p.Intent != 0 {
+		return sealPayload{}, false
 	}
 	last := quorate.TenantID(0)
 	for _, h := range p.Horizons {
 		if h.Tenant <= last {
-			return nil, false
+			return sealPayload{}, false
 		}
 		last = h.Tenant
 	}
 	for _, d := range p.Deletions {
 		if _, refused := checkDeletion(d.Body); refused != nil {
-			return nil, false
+			return sealPayload{}, false
 		}
 	}
-	return p.Deletions, true
+	return p, true
 }
 
 // sealIntent reports whether an intent is the set's seal, current or confirmed.
@@ -295,6 +313,9 @@ func (s *State) seal(set *ReplicaSet, record *SealRecord) *ReplicaSet {
 		sealed.LostUntil = max(set.LostUntil, base.LostUntil)
 		sealed.Unwritten = set.Unwritten && base.Unwritten // its file has the base's samples
 		sealed.Rewritten = s.Format() >= SummariesFormat && set.KnownUnwritten(s.Index)
+		if sealed.Rewritten {
+			sealed.Purged = base.markAfter(set.Intent)
+		}
 	}
 	s.putSet(&sealed)
 	if set.Base == 0 {

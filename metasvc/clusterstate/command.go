@@ -79,6 +79,8 @@ const (
 	TypeCloseBucket        CommandType = 70
 	TypeReplanBucket       CommandType = 71
 	TypeNoteDeltas         CommandType = 72
+	TypeSetRetention       CommandType = 73
+	TypeMarkPurged         CommandType = 74
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

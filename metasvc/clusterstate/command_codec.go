@@ -88,6 +88,8 @@ var commandForms = [...]commandForm{
 	TypeCloseBucket:        {"close_bucket", structcodec.For[CloseBucket]()},
 	TypeReplanBucket:       {"replan_bucket", structcodec.For[ReplanBucket]()},
 	TypeNoteDeltas:         {"note_deltas", structcodec.For[NoteDeltas]()},
+	TypeSetRetention:       {"set_retention", structcodec.For[SetRetention]()},
+	TypeMarkPurged:         {"mark_purged", structcodec.For[MarkPurged]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -109,6 +111,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= TypeSetRetention:
+		return selectorsFormat
 	case t >= TypeNoteDeltas:
 		return deltasFormat
 	case t >= TypePreferLeader:
@@ -131,14 +135,32 @@ func (t CommandType) Since() quorate.Format {
 	return quorate.OldestFormat
 }
 
+// FormatFor returns the first format in which a command may be proposed.
+func FormatFor(c Command) quorate.Format {
+	if confines(c) {
+		return selectorsFormat
+	}
+	return c.Type().Since()
+}
+
+// confines reports whether a command creates a token with selectors.
+func confines(c Command) bool {
+	create, ok := c.(CreateToken)
+	return ok && len(create.Token.Selectors) > 0
+}
+
 // EncodeCommand encodes a command in the oldest format, which every node reads.
 func EncodeCommand(c Command) []byte {
 	return AppendCommand(nil, c, quorate.OldestFormat.Versions().Metadata)
 }
 
 // AppendCommand appends a command: type, version, body. docs/format/metadata.md
-// specifies the layouts.
+// specifies the layouts. A token with selectors gets a version that has them, because it would
+// allow all series without them.
 func AppendCommand(dst []byte, c Command, version uint8) []byte {
+	if confines(c) {
+		version = max(version, selectorsFormat.Versions().Metadata)
+	}
 	form, _ := c.Type().form()
 	return form.codec.AppendAny(append(dst, byte(c.Type()), version), c, version)
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 // These types are the readable form of a dump, for people and programs. It is never
@@ -80,17 +81,19 @@ type placementView struct {
 }
 
 type tenantView struct {
-	ID         quorate.TenantID `json:"id"`
-	Name       string           `json:"name"`
-	Aliases    []string         `json:"aliases,omitempty"`
-	Placements []placementView  `json:"placements"`
-	Retention  string           `json:"retention,omitempty"`
-	Overrides  overridesView    `json:"overrides,omitempty"`
-	Deleted    string           `json:"deleted,omitempty"`
-	Purge      IntentID         `json:"purge,omitempty"`
-	HasDeltas  bool             `json:"has_deltas,omitempty"`
-	Created    string           `json:"created"`
-	Changed    uint64           `json:"changed"`
+	ID          quorate.TenantID `json:"id"`
+	Name        string           `json:"name"`
+	Aliases     []string         `json:"aliases,omitempty"`
+	Placements  []placementView  `json:"placements"`
+	Retention   string           `json:"retention,omitempty"`
+	Overrides   overridesView    `json:"overrides,omitempty"`
+	Deleted     string           `json:"deleted,omitempty"`
+	Purge       IntentID         `json:"purge,omitempty"`
+	HasDeltas   bool             `json:"has_deltas,omitempty"`
+	Filters     []string         `json:"retention_filters,omitempty"`
+	PurgedUntil string           `json:"purged_until,omitempty"`
+	Created     string           `json:"created"`
+	Changed     uint64           `json:"changed"`
 }
 
 // overridesView has the values by name.
@@ -105,6 +108,7 @@ type tokenView struct {
 	Tenants     []quorate.TenantID `json:"tenants,omitempty"`
 	Expires     string             `json:"expires,omitempty"`
 	Certificate string             `json:"certificate,omitempty"`
+	Selectors   []string           `json:"selectors,omitempty"`
 	Created     string             `json:"created"`
 	Changed     uint64             `json:"changed"`
 }
@@ -316,7 +320,10 @@ func viewPolicy(p *Policy) policyView {
 func viewTenant(t *Tenant) tenantView {
 	v := tenantView{
 		ID: t.ID, Name: t.Name, Aliases: t.Aliases, Overrides: viewOverrides(t.Overrides), Purge: t.Purge, HasDeltas: t.HasDeltas,
-		Created: quorate.FormatTime(t.Created), Changed: t.ModIndex,
+		Filters: retention.Texts(t.RetentionFilters), Created: quorate.FormatTime(t.Created), Changed: t.ModIndex,
+	}
+	if t.PurgedUntil != 0 {
+		v.PurgedUntil = quorate.FormatTime(t.PurgedUntil)
 	}
 	if t.Deleted != 0 {
 		v.Deleted = quorate.FormatTime(t.Deleted)
@@ -345,7 +352,7 @@ func viewOverrides(list []Override) overridesView {
 func viewToken(t *Token) tokenView {
 	v := tokenView{
 		ID: t.ID, Name: t.Name, Scopes: t.Scopes.String(), AllTenants: t.AllTenants, Tenants: t.Tenants,
-		Certificate: t.Certificate, Created: quorate.FormatTime(t.Created), Changed: t.ModIndex,
+		Certificate: t.Certificate, Selectors: t.Selectors, Created: quorate.FormatTime(t.Created), Changed: t.ModIndex,
 	}
 	if t.Expires != 0 {
 		v.Expires = quorate.FormatTime(t.Expires)

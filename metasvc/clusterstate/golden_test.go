@@ -28,6 +28,11 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	for _, c := range metatest.EveryCommand() {
 		for _, v := range bothForms(c) {
 			command := v.value.(clusterstate.Command)
+			if create, ok := command.(clusterstate.CreateToken); ok && len(create.Token.Selectors) > 0 {
+				add("command create_token with selectors", clusterstate.EncodeCommand(create))
+				create.Token.Selectors = nil
+				command = create
+			}
 			encoded := clusterstate.EncodeCommand(command)
 			add(fmt.Sprintf("command %s, %s", c.Type(), v.form), encoded)
 			for _, format := range []quorate.Format{7, 10} { // those that added a field to a command
@@ -79,6 +84,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 8", 8)
 	states("state of format 10", 10)
 	states("state of format 12", 12)
+	states("state of format 13", 13)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

@@ -99,8 +99,8 @@ func (s *State) checkTenants() error {
 		if len(t.Placements) == 0 || t.Placements[0].From != math.MinInt64 {
 			return fmt.Errorf("tenant %d has no placement from the beginning of time", t.ID)
 		}
-		if t.Retention > MaxRetention {
-			return fmt.Errorf("tenant %d: retention %v is over the limit", t.ID, t.Retention)
+		if r := t.checkRetention(); r != nil {
+			return fmt.Errorf("tenant %d: %w", t.ID, r)
 		}
 		if r := checkOverrides(t.Overrides); r != nil {
 			return fmt.Errorf("tenant %d: %w", t.ID, r)

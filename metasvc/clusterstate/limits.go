@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 // Apply enforces these limits. They are part of the commands' version: replicas
@@ -21,7 +22,7 @@ const (
 	MaxSpan = 366 * 24 * time.Hour
 	// MaxRetention limits a policy's retention, so that calculations with
 	// timestamps cannot overflow.
-	MaxRetention = 100 * 366 * 24 * time.Hour
+	MaxRetention = retention.MaxKeep
 	// MaxDeletions is the maximum number of deletions on sealed sets.
 	MaxDeletions = 10_000
 	// MaxDeletionSets is the maximum number of sets that all these deletions name.
@@ -35,6 +36,10 @@ const (
 	MaxTokens = 10_000
 	// MaxTokenTenants is the maximum number of tenants that a token names.
 	MaxTokenTenants = 1000
+	// MaxTokenSelectors is the maximum number of a token's selectors, and MaxSelectorBytes the
+	// maximum length of each.
+	MaxTokenSelectors = 16
+	MaxSelectorBytes  = 4096
 	// MaxCertificateBytes is the maximum length of the name of a token's certificate.
 	MaxCertificateBytes = 255
 	// MaxAliases is the maximum number of a tenant's earlier names.

@@ -108,6 +108,10 @@ type Policy struct {
 	// (PROTOCOL 13).
 	Reach    int64
 	ModIndex uint64
+	// Shortened is when (ms) the retention was last shortened, or 0. FormerRetention is the longest
+	// that it may have been within the grace before that (PROTOCOL 47).
+	Shortened       int64         `since:"16"`
+	FormerRetention time.Duration `since:"16"`
 }
 
 // RetentionOf returns the maximum age of a tenant's samples under the policy: the

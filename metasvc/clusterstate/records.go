@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 // Records are immutable: a change makes a new one. So the state machine, its
@@ -181,6 +182,12 @@ type Tenant struct {
 	// HasDeltas means that the tenant may have samples whose rates are only right with their start
 	// timestamps. It never becomes false again.
 	HasDeltas bool `since:"15"`
+	// RetentionFilters give some series another retention, which may be longer than the policy's (PROTOCOL 47).
+	RetentionFilters []retention.Filter `since:"16"`
+	// FormerRetentions are the values before each change since the first filter, oldest first.
+	FormerRetentions []retention.Former `since:"16"`
+	// PurgedUntil is the end (ms) of the newest bucket whose purge or drop has begun since then, or 0.
+	PurgedUntil int64 `since:"16"`
 }
 
 // Names yields the tenant's name and its aliases.

@@ -133,6 +133,8 @@ type ReplicaSet struct {
 	Cold bool `since:"10"`
 	// Point names the point of an archive from whose tail the set is being refounded, or is empty.
 	Point string `since:"10"`
+	// Purged is the last purge of which the sealed file is known to have no series.
+	Purged PurgeMark `since:"16"`
 }
 
 // InArchive reports whether the sealed file can be read from an archive.

@@ -109,7 +109,7 @@ func (s *State) Clone() *State {
 // returns the typed result, or a *Refusal. A refused command leaves the state
 // unchanged.
 func (s *State) Apply(c Command, term uint64) any {
-	if since := c.Type().Since(); s.Format() < since {
+	if since := FormatFor(c); s.Format() < since {
 		// Encoded in the older format, the state would lack what the command records.
 		return Refuse(ReasonBusy, "%s needs format %d, and the cluster uses format %d until all nodes support a newer one", c.Type(), since, s.Format())
 	}

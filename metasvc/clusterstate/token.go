@@ -89,6 +89,9 @@ type TokenSpec struct {
 	// alternative names. It is empty for a token with a secret. No two tokens have the
 	// same certificate.
 	Certificate string
+	// Selectors confine the token to the series that match any of them. None means all series. The
+	// state machine does not parse them.
+	Selectors []string `since:"16"`
 }
 
 func (t TokenSpec) check() *Refusal {
@@ -110,6 +113,10 @@ func (t TokenSpec) check() *Refusal {
 		return Refuse(ReasonLimit, "token %q: a certificate's name of %d bytes is over the limit of %d", t.Name, len(t.Certificate), MaxCertificateBytes)
 	case !utf8.ValidString(t.Certificate) || strings.ContainsFunc(t.Certificate, isControl):
 		return Refuse(ReasonInvalid, "token %q: the certificate's name %q has control characters, or is not UTF-8", t.Name, t.Certificate)
+	case len(t.Selectors) > MaxTokenSelectors:
+		return Refuse(ReasonLimit, "token %q: %d selectors are over the limit of %d", t.Name, len(t.Selectors), MaxTokenSelectors)
+	case slices.ContainsFunc(t.Selectors, func(s string) bool { return s == "" || len(s) > MaxSelectorBytes || !utf8.ValidString(s) }):
+		return Refuse(ReasonInvalid, "token %q: a selector is not 1 to %d bytes of UTF-8", t.Name, MaxSelectorBytes)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (c *Controller) Decide(ctx context.Context, command []byte) ([]byte, error)
 		return nil, refused
 	}
 	switch decoded := decoded.(type) {
-	case clusterstate.CutBucket, clusterstate.AlterPolicy, clusterstate.BeginMembers, clusterstate.HideTenant:
+	case clusterstate.CutBucket, clusterstate.AlterPolicy, clusterstate.BeginMembers, clusterstate.HideTenant, clusterstate.SetRetention:
 	case clusterstate.ActivateFormat:
 		if decoded.Term != 0 {
 			return command, nil // the format loop has decided it
@@ -95,6 +95,11 @@ func (v view) complete(command clusterstate.Command) clusterstate.Command {
 			return c
 		}
 	case clusterstate.HideTenant:
+		if c.Term == 0 {
+			c.Term, c.Now = v.term, v.now.UnixMilli()
+			return c
+		}
+	case clusterstate.SetRetention:
 		if c.Term == 0 {
 			c.Term, c.Now = v.term, v.now.UnixMilli()
 			return c

@@ -104,6 +104,10 @@ type SetBeat struct {
 	Whole bool
 	// Remote is true if the replica reads a file from an archive.
 	Remote bool
+	// Searched is the digest of the purge for whose series the sealed replica was searched, or 0. Found
+	// is true if it has some (PROTOCOL 47).
+	Searched uint64
+	Found    bool
 }
 
 // Heartbeats keeps the last heartbeat of each node. Every node that may lead the

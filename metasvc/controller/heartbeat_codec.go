@@ -31,7 +31,7 @@ func HeartbeatMessage(h Heartbeat) *nodeproto.Heartbeat {
 		b.Set, b.Replica, b.Leads = uint64(s.Set), uint64(s.Replica), s.Leads
 		b.AppliedIndex, b.LastWriteIndex = s.Applied, s.LastWrite
 		b.Whole, b.Remote, b.Broken, b.Why = s.Whole, s.Remote, s.Broken, nodeproto.Text(s.Why, len(s.Why))
-		b.Without = tenantNumbers(s.Without)
+		b.Without, b.Searched, b.Found = tenantNumbers(s.Without), s.Searched, s.Found
 		m.Sets[i] = b
 	}
 	return m
@@ -59,8 +59,8 @@ func ReadHeartbeat(m *nodeproto.Heartbeat) (Heartbeat, error) {
 	h.Sets = slices.Grow(h.Sets, len(m.GetSets())) // a node has thousands
 	for _, s := range m.GetSets() {
 		h.Sets = append(h.Sets, SetBeat{
-			Without: readTenants(s.GetWithout()),
-			Set:     quorate.ReplicaSetID(s.GetSet()), Replica: quorate.ReplicaID(s.GetReplica()), Leads: s.GetLeads(),
+			Without: readTenants(s.GetWithout()), Searched: s.GetSearched(), Found: s.GetFound(),
+			Set: quorate.ReplicaSetID(s.GetSet()), Replica: quorate.ReplicaID(s.GetReplica()), Leads: s.GetLeads(),
 			Applied: s.GetAppliedIndex(), LastWrite: s.GetLastWriteIndex(), Broken: s.GetBroken(), Why: s.GetWhy(), Whole: s.GetWhole(), Remote: s.GetRemote(),
 		})
 	}

@@ -63,7 +63,9 @@ func adds(command clusterstate.Command) bool {
 	case clusterstate.CreateTenant, clusterstate.RenameTenant, clusterstate.MoveTenant:
 		return true
 	case clusterstate.CreateToken: // an operator may need one to make room, and MaxTokens bounds them
-		return !c.Token.AllTenants
+		return !c.Token.AllTenants || len(c.Token.Selectors) > 0
+	case clusterstate.SetRetention:
+		return c.Filters != nil && len(*c.Filters) > 0
 	case clusterstate.SetOverrides:
 		return slices.ContainsFunc(c.Changes, func(o clusterstate.Override) bool { return o.Value != "" })
 	case clusterstate.SetRules:

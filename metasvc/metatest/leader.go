@@ -103,6 +103,11 @@ func (l *Leader) completed(c clusterstate.Command) clusterstate.Command {
 			}
 			return c
 		}
+	case clusterstate.SetRetention:
+		if c.Term == 0 {
+			c.Term, c.Now = l.Term, time.Now().UnixMilli()
+			return c
+		}
 	case clusterstate.AlterPolicy:
 		if c.Term == 0 {
 			c.Term = l.Term

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
@@ -95,6 +96,8 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.PreferLeader{Set: 1, Replica: 2}, clusterstate.CloseBucket{Bucket: 1, Now: 2, Term: 3},
 		clusterstate.ReplanBucket{Bucket: 1, Placement: NodesOf("n1 n2", "n2 n3")},
 		clusterstate.NoteDeltas{Tenant: 1},
+		clusterstate.SetRetention{Tenant: 1, Retention: new(time.Hour), Filters: &[]retention.Filter{{Selector: `{env="dev"}`, Keep: time.Minute}}, Term: 2, Now: 3},
+		clusterstate.MarkPurged{Mark: clusterstate.PurgeMark{Digest: 1, At: 2}, Sets: []quorate.ReplicaSetID{3}},
 	}
 }
 

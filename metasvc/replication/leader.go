@@ -26,7 +26,7 @@ type Leader interface {
 // result. If the command is refused, the error wraps the *Refusal and has its kind.
 func Propose[R any](ctx context.Context, leader Leader, format quorate.Format, c clusterstate.Command) (R, error) {
 	var none R
-	if since := c.Type().Since(); format < since {
+	if since := clusterstate.FormatFor(c); format < since {
 		return none, quorate.Errorf(quorate.Unavailable, "%s needs format %d, and the cluster uses format %d until all nodes support a newer one: see quorate ctl format",
 			c.Type(), since, format)
 	}

@@ -1,0 +1,125 @@
+package metasvc
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// SetTenantRetention limits the age of a tenant's samples to less than its policy's
+// retention. 0 means the policy's. A longer retention than the policy's is stored
+// but has no effect. The error is of kind Invalid for less than 1 ms or more than
+// MaxRetention, NotFound for an unknown tenant, and otherwise Unavailable.
+func (c *Client) SetTenantRetention(ctx context.Context, tenant quorate.TenantID, retention time.Duration) error {
+	return c.SetRetention(ctx, tenant, &retention, nil)
+}
+
+// SetRetention changes a tenant's own retention and its retention filters in one step. Nil leaves
+// either as it is. It returns the errors of SetTenantRetention. Filters need format 13.
+func (c *Client) SetRetention(ctx context.Context, tenant quorate.TenantID, general *time.Duration, filters *[]retention.Filter) error {
+	if general != nil && (*general < 0 || *general%time.Millisecond != 0) {
+		return quorate.Errorf(quorate.Invalid, "tenant %d: retention %v is not a whole number of milliseconds from 0", tenant, *general)
+	}
+	if filters != nil {
+		if _, err := retention.ParseFilters(retention.Texts(*filters)); err != nil { // Apply parses no selector
+			return err
+		}
+	} else if general != nil {
+		// This command works in every format, but only for a tenant without a grace.
+		err := c.changeTenant(ctx, SetTenantRetention{Tenant: tenant, Retention: *general})
+		if refused := (*Refusal)(nil); !errors.As(err, &refused) || refused.Reason != ReasonConflict {
+			return err
+		}
+	}
+	return c.changeTenant(ctx, clusterstate.SetRetention{Tenant: tenant, Retention: general, Filters: filters})
+}
+
+// DuePurges returns the sealed sets on a node that may have series whose grace has ended, by this
+// node's clock (PROTOCOL 47). Sets share their purges, which must not be changed.
+func (c *Client) DuePurges(node quorate.NodeID) map[quorate.ReplicaSetID]*wire.Purge {
+	due := make(map[quorate.ReplicaSetID]*wire.Purge)
+	c.machine.Read(func(s *clusterstate.State) {
+		expiry := s.ExpiryAt(c.cfg.Now().UnixMilli())
+		for _, b := range s.Buckets {
+			if b.State != BucketOpen {
+				continue
+			}
+			purge, digest := expiry.Purge(b)
+			if purge == nil {
+				continue
+			}
+			for _, id := range b.SetIDs {
+				set := s.Sets[id]
+				if _, here := set.MemberOn(node); here && set.State == ReplicaSetSealed && set.Purged.Digest != digest {
+					due[id] = purge
+				}
+			}
+		}
+	})
+	return due
+}
+
+// PurgeStatus says how far the removal of a tenant's expired series is, by this node's clock. It is
+// zero for a tenant that never had retention filters.
+func (c *Client) PurgeStatus(tenant quorate.TenantID) (status retention.Status) {
+	now := c.cfg.Now().UnixMilli()
+	c.readTenants(c.Map(), func(s *clusterstate.State) {
+		t := s.Tenants[tenant]
+		if t == nil || !t.HasGrace() {
+			return
+		}
+		status.PurgedUntil = t.PurgedUntil
+		expiry := s.ExpiryAt(now)
+		for _, b := range s.Buckets {
+			if b.State != BucketOpen || !t.MayBeIn(b) {
+				continue
+			}
+			p, end := s.Policies[b.Policy], s.ReadEnd(b)
+			purge, digest := expiry.Purge(b)
+			kept, all := purge.KeptOf(tenant)
+			switch visible := p.RuleOf(t).Visible(end, now); {
+			case visible.All():
+			case p.Expired(end, now) && expiry.Holder(b) == nil,
+				!all && slices.ContainsFunc(b.SetIDs, func(id quorate.ReplicaSetID) bool { return s.Sets[id].Purged.Digest != digest }):
+				status.Due++
+			case !all && (len(kept) == 0 || len(kept) == 1 && kept[0].Equal(visible)):
+				status.Purged++
+			default:
+				status.Hidden++
+				if next := graceEnd(t, p, end, now); status.Next == 0 || next < status.Next {
+					status.Next = next
+				}
+			}
+		}
+	})
+	return status
+}
+
+// graceEnd returns when all that is hidden of a tenant's bucket at now will have been so for the grace.
+func graceEnd(t *Tenant, p *Policy, end, now int64) int64 {
+	since := max(p.Shortened, t.FormerRetentions[len(t.FormerRetentions)-1].Until)
+	for _, f := range append([]retention.Filter{{Keep: p.RetentionOf(t)}}, t.RetentionFilters...) {
+		if expired := end + f.Keep.Milliseconds(); expired <= now {
+			since = max(since, expired)
+		}
+	}
+	return since + retention.Grace.Milliseconds()
+}
+
+// withFilters returns a policy with the longest retention that any series has under it at ts (ms).
+func (c *Client) withFilters(m *Map, p Policy, ts int64) *Policy {
+	c.readTenants(m, func(s *clusterstate.State) {
+		for _, t := range s.Tenants {
+			if len(t.RetentionFilters) > 0 && t.PolicyAt(ts) == p.ID {
+				p.Retention = max(p.Retention, p.RuleOf(t).Longest())
+			}
+		}
+	})
+	return &p
+}

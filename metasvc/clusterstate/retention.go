@@ -1,0 +1,121 @@
+package clusterstate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
+)
+
+// selectorsFormat is the first format in which all nodes respect retention filters and the
+// selectors of tokens.
+const selectorsFormat quorate.Format = 13
+
+// SetRetention changes a tenant's own retention, its retention filters, or both (PROTOCOL 47). Its
+// result is TenantResult.
+type SetRetention struct {
+	Tenant quorate.TenantID
+	// Retention is that of SetTenantRetention. Nil leaves it as it is.
+	Retention *time.Duration
+	// Filters replace the tenant's. Nil leaves them as they are.
+	Filters *[]retention.Filter
+	// Term and Now (ms) are the metadata leader's, which fills them in.
+	Term uint64
+	Now  int64
+}
+
+// Type implements Command.
+func (SetRetention) Type() CommandType { return TypeSetRetention }
+
+func (c SetRetention) apply(s *State, term uint64) any {
+	t := s.Tenants[c.Tenant]
+	switch {
+	case t == nil:
+		return Refuse(ReasonNotFound, "tenant %d does not exist", c.Tenant)
+	case c.Term != term:
+		return Refuse(ReasonOutdated, "tenant %q: its retention was decided in term %d, this is term %d", t.Name, c.Term, term)
+	case c.Now <= 0 || c.Now > maxClock:
+		return Refuse(ReasonInvalid, "tenant %q: a clock at %s cannot change its retention", t.Name, quorate.FormatTime(c.Now))
+	}
+	changed := *t
+	if c.Retention != nil {
+		changed.Retention = *c.Retention
+	}
+	if c.Filters != nil {
+		changed.RetentionFilters = *c.Filters
+	}
+	if changed.Retention == t.Retention && slices.Equal(changed.RetentionFilters, t.RetentionFilters) {
+		return TenantResult{Index: s.Index, Tenant: t.ID}
+	}
+	former := retention.Former{Until: c.Now, Retention: t.Retention, Filters: t.RetentionFilters}
+	if !t.HasGrace() {
+		former.AtLeast = MaxRetention // nobody has noted what it was yesterday
+	}
+	if t.HasGrace() || len(changed.RetentionFilters) > 0 {
+		changed.FormerRetentions = retention.Remember(t.FormerRetentions, former)
+	}
+	if r := changed.checkRetention(); r != nil {
+		return r
+	}
+	s.putTenant(&changed)
+	return TenantResult{Index: s.Index, Tenant: t.ID}
+}
+
+func (t *Tenant) checkRetention() *Refusal {
+	if t.Retention > MaxRetention {
+		return Refuse(ReasonInvalid, "tenant %q: retention %v is over the limit of %v", t.Name, t.Retention, MaxRetention)
+	}
+	if len(t.FormerRetentions) > retention.MaxFormer || len(t.RetentionFilters) > 0 && !t.HasGrace() {
+		return Refuse(ReasonInvalid, "tenant %q has %d retention filters and %d former retentions", t.Name, len(t.RetentionFilters), len(t.FormerRetentions))
+	}
+	if err := retention.Check(t.RetentionFilters); err != nil {
+		return Refuse(ReasonInvalid, "tenant %q: %v", t.Name, err)
+	}
+	return nil
+}
+
+// HasGrace reports whether the tenant has or ever had retention filters. Its expired series are
+// then removed by purges, and not by the horizons of seals.
+func (t *Tenant) HasGrace() bool { return len(t.FormerRetentions) > 0 }
+
+// holdsBuckets reports whether the tenant had filters within the grace before now (ms).
+func (t *Tenant) holdsBuckets(now int64) bool {
+	return len(t.RetentionFilters) > 0 ||
+		slices.ContainsFunc(t.FormerRetentions, func(f retention.Former) bool { return f.Counts(now) && (len(f.Filters) > 0 || f.AtLeast > 0) })
+}
+
+// MayBeIn reports whether samples of the tenant may be in a bucket.
+func (t *Tenant) MayBeIn(b *BucketRecord) bool {
+	return slices.ContainsFunc(t.PlacementsOverlapping(b.Range.Start, b.Range.End-1), func(at Placement) bool { return at.Policy == b.Policy })
+}
+
+// RuleOf returns the retention of a tenant's series under the policy.
+func (p *Policy) RuleOf(t *Tenant) retention.Rule {
+	return retention.Rule{General: p.RetentionOf(t), Filters: t.RetentionFilters}
+}
+
+// recentRetention returns the longest retention that the policy may have had within the grace before now (ms).
+func (p *Policy) recentRetention(now int64) time.Duration {
+	if now < p.Shortened+retention.Grace.Milliseconds() {
+		return max(p.Retention, p.FormerRetention)
+	}
+	return p.Retention
+}
+
+// recentRules returns the rules that a tenant had within the grace before now (ms).
+func (p *Policy) recentRules(t *Tenant, now int64) []retention.Rule {
+	general := func(own time.Duration) time.Duration {
+		if own == 0 {
+			return p.recentRetention(now)
+		}
+		return min(own, p.recentRetention(now))
+	}
+	rules := []retention.Rule{{General: general(t.Retention), Filters: t.RetentionFilters}}
+	for _, f := range t.FormerRetentions {
+		if f.Counts(now) {
+			rules = append(rules, retention.Rule{General: general(f.Retention), Filters: f.Filters}, retention.Rule{General: f.AtLeast})
+		}
+	}
+	return rules
+}
