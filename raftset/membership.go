@@ -179,10 +179,22 @@ func (g *Group) change(ctx context.Context, c memberChange) error {
 		return fmt.Errorf("%s: %w", c.what, err)
 	}
 	defer g.endTurn()
+	overdue := time.AfterFunc(g.host.cfg.HeartbeatTimeout, func() { g.commitByFence(ctx) })
+	defer overdue.Stop()
 	if err := g.makeChange(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", c.what, err)
 	}
 	return nil
+}
+
+// commitByFence appends an entry after a configuration that is not committed. The library sends a
+// promotion before it counts the new voter, and ignores an answer that arrives in between. If the
+// majority needs that voter, only its answer to a later entry commits the promotion, and an idle
+// set has no such entry.
+func (g *Group) commitByFence(ctx context.Context) {
+	if _, committed := g.roster.both(); !committed {
+		_, _ = g.proposer.propose(ctx, kindFence, nil) // the change reports the outcome
+	}
 }
 
 func (g *Group) makeChange(ctx context.Context, c memberChange) error {
