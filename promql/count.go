@@ -12,7 +12,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/cardinality"
-	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 // SeriesCounter is a Queryable that counts series by their labels.
@@ -88,11 +87,7 @@ func (a *API) parseCount(r *http.Request, limit int) (q cardinality.Question, er
 	default:
 		return q, quorate.Errorf(quorate.Invalid, "status/tsdb takes one match[], not %d", len(selectors))
 	}
-	narrowed := filterOf(r.Context()).Narrow(q.Matchers)
-	if len(narrowed) > 1 {
-		return q, quorate.Errorf(quorate.Invalid, "status/tsdb takes one extra_filters[] and one selector in %s, not %d alternatives", seriesfilter.PolicyHeader, len(narrowed))
-	}
-	q.Matchers = narrowed[0]
+	q.Matchers = append(q.Matchers, filterOf(r.Context()).Matchers()...)
 	return q, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate/internal/query/rawscan"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 // setOf is a storage.SeriesSet or a storage.ChunkSeriesSet.
@@ -132,7 +133,7 @@ func (q *federatedQuerier[S, Set]) union(hints *storage.LabelHints, matchers []*
 		if warnings.Merge(more); err != nil {
 			return nil, warnings, err
 		}
-		all = joinLabels(all, list, hints)
+		all = seriesfilter.JoinLabels(all, list, hints)
 	}
 	return all, warnings, nil
 }

@@ -18,10 +18,10 @@ type federatedSource struct {
 }
 
 // federatedSourceOf returns nil if the storage evaluates no kernels.
-func federatedSourceOf(q *federatedQuerier[storage.Series, storage.SeriesSet]) plan.Source {
+func federatedSourceOf(ctx context.Context, q *federatedQuerier[storage.Series, storage.SeriesSet]) plan.Source {
 	s := &federatedSource{LabelQuerier: q, tenants: q.tenants}
 	for _, own := range q.queriers {
-		if source, ok := own.(plan.Source); ok {
+		if source, _ := sourceOf(ctx, own); source != nil {
 			s.sources = append(s.sources, source)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 // federation reads several tenants as one store in which each series has its tenant's name in
@@ -22,6 +23,8 @@ import (
 type federation struct {
 	source  Queryable
 	tenants []namedTenant
+	// filters confine the queriers of samples and chunks to some stored series of each tenant.
+	filters map[quorate.TenantID]seriesfilter.Filter
 }
 
 type namedTenant struct {
@@ -29,11 +32,31 @@ type namedTenant struct {
 	name string
 }
 
+// within returns the federation of the series that pass a filter of shown labels.
+func (f *federation) within(shown seriesfilter.Filter) *federation {
+	some := &federation{source: f.source, filters: make(map[quorate.TenantID]seriesfilter.Filter, len(f.tenants))}
+	for _, t := range f.tenants {
+		for _, alternative := range shown {
+			if stored, ok := storedMatchers(alternative, t.name); ok {
+				some.filters[t.ID] = append(some.filters[t.ID], stored)
+			}
+		}
+		if len(some.filters[t.ID]) > 0 { // otherwise each alternative excludes the tenant
+			some.tenants = append(some.tenants, t)
+		}
+	}
+	return some
+}
+
+func (f *federation) readingOf(t namedTenant) reading {
+	return reading{source: f.source, tenant: t.Tenant, filter: f.filters[t.ID]}
+}
+
 // Querier merges the tenants' queriers.
 func (f *federation) Querier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
 	all := &federatedQuerier[storage.Series, storage.SeriesSet]{kind: ofSamples, tenants: f.tenants}
 	for _, t := range f.tenants {
-		q, err := f.source.Querier(ctx, t.ID, mint, maxt)
+		q, err := f.readingOf(t).querier(ctx, mint, maxt)
 		if err != nil {
 			return nil, errors.Join(err, all.Close())
 		}
@@ -46,7 +69,7 @@ func (f *federation) Querier(ctx context.Context, _ quorate.TenantID, mint, maxt
 func (f *federation) ChunkQuerier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.ChunkQuerier, error) {
 	all := &federatedQuerier[storage.ChunkSeries, storage.ChunkSeriesSet]{kind: ofChunks, tenants: f.tenants}
 	for _, t := range f.tenants {
-		q, err := f.source.ChunkQuerier(ctx, t.ID, mint, maxt)
+		q, err := f.readingOf(t).storedChunks(ctx, mint, maxt)
 		if err != nil {
 			return nil, errors.Join(err, all.Close())
 		}

@@ -17,7 +17,8 @@ import (
 )
 
 // A request's filter becomes part of each selector before the storage sees it. So other nodes and
-// the result cache need not know about filters.
+// the result cache need not know about filters. The plan does not see it either, so it cannot show in
+// the labels of absent(), in an explanation or in an error.
 
 // filterOf returns the filter of the context's request.
 func filterOf(ctx context.Context) seriesfilter.Filter {
@@ -39,104 +40,69 @@ func withBareMatch(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
+// conditionSource is a Queryable whose reads know selection.Condition.
+type conditionSource interface{ KnowsConditions() }
+
+// forSource returns the reading as its source runs it best. Several tenants get a filter each, and
+// alternatives become one condition. Another program's storage gets a read for each alternative.
+func (r reading) forSource() reading {
+	if len(r.filter) == 0 {
+		return r
+	}
+	switch source := r.source.(type) {
+	case *federation:
+		r.source, r.filter = source.within(r.filter), nil
+	case conditionSource:
+		r.filter = seriesfilter.Filter{r.filter.Matchers()}
+	}
+	return r
+}
+
 // querier opens the samples that pass the filter.
 func (r reading) querier(ctx context.Context, mint, maxt int64) (storage.Querier, error) {
+	r = r.forSource()
 	q, err := r.source.Querier(ctx, r.tenant.ID, mint, maxt)
 	if err != nil || len(r.filter) == 0 {
 		return q, err
 	}
-	return &filteredQuerier{filtered[storage.SeriesSet]{q, r.filter, func(sets []storage.SeriesSet, limit int) storage.SeriesSet {
-		return storage.NewMergeSeriesSet(sets, limit, firstCopy)
-	}}}, nil
+	return &filteredQuerier{seriesfilter.Querier(q, r.filter.Narrow), q, r.filter}, nil
 }
 
 // storedChunks opens the chunks that pass the filter, in any encoding.
 func (r reading) storedChunks(ctx context.Context, mint, maxt int64) (storage.ChunkQuerier, error) {
+	r = r.forSource()
 	q, err := r.source.ChunkQuerier(ctx, r.tenant.ID, mint, maxt)
 	if err != nil || len(r.filter) == 0 {
 		return q, err
 	}
-	return &filtered[storage.ChunkSeriesSet]{q, r.filter, func(sets []storage.ChunkSeriesSet, limit int) storage.ChunkSeriesSet {
-		return storage.NewMergeChunkSeriesSet(sets, limit, firstCopy)
-	}}, nil
+	return seriesfilter.ChunkQuerier(q, r.filter.Narrow), nil
 }
 
-// firstCopy merges a series that several alternatives have selected from the same views.
-func firstCopy[S any](copies ...S) S { return copies[0] }
-
-// filtered is a querier of the samples or chunks of those series that pass a filter.
-type filtered[Set any] struct {
-	inner  querierOf[Set]
+// filteredQuerier reads the series that pass a filter, and keeps the fast paths of the whole querier.
+type filteredQuerier struct {
+	storage.Querier
+	whole  storage.Querier
 	filter seriesfilter.Filter
-	merge  func(sets []Set, limit int) Set
 }
-
-// Select returns the series that match.
-func (q *filtered[Set]) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) Set {
-	var sets []Set
-	for _, narrowed := range q.filter.Narrow(matchers) {
-		sets = append(sets, q.inner.Select(ctx, sorted || len(q.filter) > 1, hints, narrowed...))
-	}
-	if hints == nil {
-		return q.merge(sets, 0)
-	}
-	return q.merge(sets, hints.Limit)
-}
-
-// LabelNames returns the label names of the series that match.
-func (q *filtered[Set]) LabelNames(ctx context.Context, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	return q.union(hints, matchers, func(narrowed []*labels.Matcher) ([]string, annotations.Annotations, error) {
-		return q.inner.LabelNames(ctx, hints, narrowed...)
-	})
-}
-
-// LabelValues returns the values of a label over the series that match.
-func (q *filtered[Set]) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	return q.union(hints, matchers, func(narrowed []*labels.Matcher) ([]string, annotations.Annotations, error) {
-		return q.inner.LabelValues(ctx, name, hints, narrowed...)
-	})
-}
-
-// union joins the lists of the filter's alternatives.
-func (q *filtered[Set]) union(hints *storage.LabelHints, matchers []*labels.Matcher,
-	read func([]*labels.Matcher) ([]string, annotations.Annotations, error),
-) (all []string, warnings annotations.Annotations, _ error) {
-	for _, narrowed := range q.filter.Narrow(matchers) {
-		list, more, err := read(narrowed)
-		if warnings.Merge(more); err != nil {
-			return nil, warnings, err
-		}
-		all = joinLabels(all, list, hints)
-	}
-	return all, warnings, nil
-}
-
-// Close closes the inner querier.
-func (q *filtered[Set]) Close() error { return q.inner.Close() }
-
-// filteredQuerier keeps the fast paths of a querier of samples.
-type filteredQuerier struct{ filtered[storage.SeriesSet] }
 
 // List implements lister.
 func (q *filteredQuerier) List(ctx context.Context, hints *storage.SelectHints, selectors [][]*labels.Matcher, send func(*listing.Page) error) (annotations.Annotations, error) {
-	return listerOf(q.inner).List(ctx, hints, q.filter.Narrow(selectors...), send)
+	return listerOf(q.whole).List(ctx, hints, q.filter.Narrow(selectors...), send)
 }
 
 // filteredSource evaluates kernels over the series that pass a filter.
 type filteredSource struct {
-	*filteredQuerier
-	whole plan.Source
+	storage.LabelQuerier
+	whole  plan.Source
+	filter []*labels.Matcher
 }
 
 // Workers returns the cores of queries.
 func (s filteredSource) Workers() *workers.Pool { return s.whole.Workers() }
 
-// Evaluate narrows a kernel. That has one selector, so alternatives are left to the engine.
+// Evaluate narrows a kernel.
 func (s filteredSource) Evaluate(ctx context.Context, whole *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
-	if len(s.filter) > 1 {
-		return nil, plan.ErrSeveralFilters
-	}
 	narrowed := *whole
-	narrowed.Matchers = slices.Concat(whole.Matchers, s.filter[0])
+	narrowed.Matchers = slices.Concat(whole.Matchers, s.filter)
 	return s.whole.Evaluate(ctx, &narrowed, room)
 }

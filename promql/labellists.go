@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"net/http"
-	"slices"
 
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
@@ -75,16 +74,6 @@ func readLabels(ctx context.Context, hints *storage.LabelHints, read func(*stora
 			return nil, warnings, err
 		}
 	}
-}
-
-// joinLabels adds a list of names or values to a sorted one, up to the limit of the hints.
-func joinLabels(all, list []string, hints *storage.LabelHints) []string {
-	all = append(all, list...)
-	slices.Sort(all)
-	if all = slices.Compact(all); hints != nil && hints.Limit > 0 {
-		all = all[:min(len(all), hints.Limit)]
-	}
-	return all
 }
 
 func listBytes(list []string) int64 {

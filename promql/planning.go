@@ -108,11 +108,11 @@ func sourceOf(ctx context.Context, q storage.Querier) (_ plan.Source, partition 
 			return sourceOf(ctx, inner)
 		}
 	case *filteredQuerier:
-		if inner, partition := sourceOf(ctx, q.inner); inner != nil {
-			return filteredSource{q, inner}, partition
+		if inner, partition := sourceOf(ctx, q.whole); inner != nil {
+			return filteredSource{q, inner, q.filter.Matchers()}, partition
 		}
 	case *federatedQuerier[storage.Series, storage.SeriesSet]:
-		return federatedSourceOf(q), TenantLabel
+		return federatedSourceOf(ctx, q), TenantLabel
 	}
 	return nil, ""
 }

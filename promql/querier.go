@@ -207,7 +207,7 @@ func selectAny(ctx context.Context, q storage.Querier, sorted bool, hints *stora
 	if len(sets) == 1 {
 		return sets[0]
 	}
-	return storage.NewMergeSeriesSet(sets, 0, firstCopy)
+	return storage.NewMergeSeriesSet(sets, 0, seriesfilter.FirstCopy)
 }
 
 // SearchLabelNames uses the inner querier's search, or its label names if it has none.

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -58,13 +59,17 @@ func (tv *TenantView) ExemplarQuerier() storage.ExemplarQuerier { return exempla
 // series' labels and within each by time.
 func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
 	results := []exemplar.QueryResult{}
+	matches, err := selection.Predicate(matchers)
+	if err != nil {
+		return nil, err
+	}
 	refs, err := q.tv.exemplarSeries()
 	if err != nil {
 		return nil, err
 	}
 	for _, ref := range refs {
 		lset := q.tv.view.labelSet(ref)
-		if !matchesAnySet(lset, matchers) {
+		if !matches(lset) {
 			continue
 		}
 		result := exemplar.QueryResult{SeriesLabels: lset}

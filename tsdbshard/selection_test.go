@@ -122,6 +122,19 @@ func (c *churn) randomMatchers() (matchers []*labels.Matcher) {
 	return matchers
 }
 
+// randomCondition returns one of a few conditions, so that they are cached and extended.
+func (c *churn) randomCondition() (condition selection.Condition) {
+	fixed := &churn{rig: c.rig, rng: rand.New(rand.NewPCG(c.rng.Uint64N(24), 0)), series: c.series[:100]}
+	for range fixed.rng.IntN(4) {
+		condition.Any = append(condition.Any, fixed.randomMatchers())
+	}
+	for range fixed.rng.IntN(3) {
+		condition.None = append(condition.None, append(fixed.randomMatchers(), fixed.randomMatchers()...))
+	}
+	condition.Not = fixed.rng.IntN(2) == 0
+	return condition
+}
+
 // check asks a view that was taken when the model had some series. An answer must have those with a sample
 // in the range, and none that never had samples on both sides of it.
 func (c *churn) check(t *testing.T, tenantIn func(quorate.TenantID, int64, int64) TenantReader, then []churnSeries, queries int) {
@@ -132,10 +145,19 @@ func (c *churn) check(t *testing.T, tenantIn func(quorate.TenantID, int64, int64
 		if mint < 500 && c.rng.IntN(2) == 0 || maxt < 0 {
 			mint, maxt = 0, churnEnd
 		}
+		selector, condition := labels.Selector(matchers), selection.Condition{}
+		switch c.rng.IntN(5) {
+		case 0:
+			condition = c.randomCondition()
+			matchers = append(matchers, condition.Matcher())
+		case 1:
+			condition = c.randomCondition()
+			matchers = append(matchers, condition.Given(selector).Matcher())
+		}
 		compare := func(what string, got []string, of func(labels.Labels) []string) {
 			needed, allowed := map[string]bool{}, map[string]bool{}
 			for i, s := range then {
-				if c.series[i].first > maxt || c.series[i].last < mint || !labels.Selector(matchers).Matches(s.labels) {
+				if c.series[i].first > maxt || c.series[i].last < mint || !selector.Matches(s.labels) || !condition.Matches(s.labels) {
 					continue
 				}
 				for _, text := range of(s.labels) {
@@ -223,6 +245,28 @@ func TestSelectionsAndListsUnderChurnEqualBruteForce(t *testing.T) {
 	}
 }
 
+func TestAConditionOnALargeIndexIsTheSameBeforeAndAfterItIsCached(t *testing.T) {
+	c := &churn{rig: newRig(t, t.TempDir(), openRange(0, churnEnd))}
+	condition := selection.Condition{
+		Any:  [][]*labels.Matcher{selectorOf(t, `{pod=~".*1"}`), selectorOf(t, `{pod=~".*2"}`)},
+		None: [][]*labels.Matcher{selectorOf(t, `{pod="11"}`)},
+	}
+	for round := range 2 {
+		b := batchOf(churnTenant, 1)
+		for i := range 20_000 {
+			b.float(canonical("__name__", fmt.Sprint("m", i%200), "pod", fmt.Sprint(100*round+i/200)), 1, 1)
+		}
+		c.write(&b.Batch)
+		v := c.view()
+		for range 3 {
+			selected, err := selection.Select(t.Context(), &indexReader{tv: v.tenant(churnTenant)}, []*labels.Matcher{named("m1"), condition.Matcher()})
+			require.NoError(t, err)
+			require.Equal(t, 19+20*round, selected.Count())
+		}
+		v.Close()
+	}
+}
+
 func TestSearchesForPrefixesSortTheValuesAndSeeLaterOnes(t *testing.T) {
 	c := &churn{rig: newRig(t, t.TempDir(), openRange(0, churnEnd)), rng: rand.New(rand.NewPCG(5, 6))}
 	for round := range 2 {
@@ -284,12 +328,16 @@ func BenchmarkSelectUnderChurn(b *testing.B) {
 	open := c.view()
 	defer open.Close()
 	c.seal(wire.Seal{Intent: 1})
+	union := selection.Condition{Any: [][]*labels.Matcher{selectorOf(b, `{namespace="2"}`), selectorOf(b, `{pod=~".*7.*"}`)}}
+	selectors := map[string][]*labels.Matcher{"m3 in a union": {named("m3"), union.Matcher()}}
+	for _, selector := range []string{`m3`, `m3{pod=~"app-7-.*"}`, `m3{image!="",pod!~".*7.*"}`, `{namespace="2"}`} {
+		selectors[selector] = selectorOf(b, selector)
+	}
 	for name, tenantIn := range map[string]func(quorate.TenantID, int64, int64) TenantReader{
 		"open": open.TenantIn, "sealed": c.sealedIn(b, quorate.NewestFormat).TenantIn, "older file": c.sealedIn(b, quorate.OldestFormat).TenantIn,
 	} {
-		for _, selector := range []string{`m3`, `m3{pod=~"app-7-.*"}`, `m3{image!="",pod!~".*7.*"}`, `{namespace="2"}`} {
+		for selector, matchers := range selectors {
 			b.Run(name+" "+selector, func(b *testing.B) {
-				matchers := selectorOf(b, selector)
 				ix, err := selection.ReaderOf(tenantIn(churnTenant, churnEnd-churnRound, churnEnd))
 				for err == nil && b.Loop() {
 					_, err = selection.Select(b.Context(), ix, matchers)

@@ -132,9 +132,10 @@ func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
 	f := startFederated(t)
 	end := f.now.Unix()
 	found := make(map[string]int) // by route, the answers that show a series or a label
+	filter := "" // more parameters
 	compare := func(route string, parameters url.Values, normal func(string) string) {
 		t.Helper()
-		path := fmt.Sprintf("%s?%s&start=%d&end=%d&time=%[4]d&step=1", route, parameters.Encode(), end-1, end)
+		path := fmt.Sprintf("%s?%s&start=%d&end=%d&time=%[4]d&step=1", route, parameters.Encode(), end-1, end) + filter
 		wantStatus, want := f.client().Request(t, http.MethodGet, path, nil, "X-Scope-OrgID", "all")
 		status, got := f.client().Request(t, http.MethodGet, path, nil, "X-Scope-OrgID", several)
 		if status != http.StatusOK || wantStatus != http.StatusOK || normal(got) != normal(want) {
@@ -146,13 +147,19 @@ func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
 	}
 	exactly := func(text string) string { return text }
 	compare("/api/v1/metadata", nil, unordered)
-	_, explained := f.client().Request(t, http.MethodGet, f.instant("sum(m)")+"&stats=all", nil, "X-Scope-OrgID", "east|north")
+	_, explained := f.client().Request(t, http.MethodGet, f.instant("sum(m)")+`&stats=all&extra_filters[]={job="a"}&extra_filters[]={job=""}`, nil, "X-Scope-OrgID", "east|north")
 	if !strings.Contains(explained, `"plan":{"name":"sum"`) || strings.Contains(explained, "fallback") {
 		t.Errorf("the plan has not evaluated %s", explained)
 	}
-	for round := range inForm(12, 120) {
+	for round := range inForm(18, 180) {
 		matchers, selector := f.selector()
 		_, second := f.selector()
+		if filter = ""; round%3 == 2 {
+			for range 3 {
+				_, alternative := f.selector()
+				filter += "&extra_filters[]=" + url.QueryEscape(alternative)
+			}
+		}
 		match := [][]string{{selector}, {selector, second}}[round%2]
 		aggregation := fmt.Sprintf("%s %s (%s)", []string{"sum", "count", "avg", "max", "group"}[round%5], []string{"by", "without"}[round%2], f.name())
 		for _, query := range []string{

@@ -18,7 +18,9 @@ import (
 func TestAFilterConfinesReadsAndDeletions(t *testing.T) {
 	t.Parallel()
 	var clock testserver.Clock
-	n := startNodeAt(t, testserver.HourlySettings(t.TempDir()), clock.Now)
+	settings := testserver.HourlySettings(t.TempDir())
+	settings.Query.ExperimentalFunctions = true
+	n := startNodeAt(t, settings, clock.Now)
 	c, old := n.client(), clock.Now().Add(-3*time.Hour).Truncate(time.Hour).Add(10*time.Minute)
 	write := func(job string, value float64, at time.Time) string {
 		status, text := c.Write(t, "", map[string]string{"__name__": "m", "job": job}, prompb.Sample{Timestamp: at.UnixMilli(), Value: value})
@@ -46,10 +48,21 @@ func TestAFilterConfinesReadsAndDeletions(t *testing.T) {
 
 	stream, now := n.follow(t, `start&match[]={job!="a"}&extra_filters[]={job!="c"}`), clock.Now()
 	write("a", 2, now)
+	write("c", 7, now)
 	stream.await(t, "the samples of b", []string{first, write("b", 3, now)})
 	stream.close()
 	require.Len(t, stream.samples, 2)
 	require.Contains(t, get("status/tsdb?extra_label=job=a"), `"numSeries":1,`)
+	const union = `extra_filters[]={job="a"}&extra_filters[]={job=~"a|b"}`
+	require.Contains(t, get("status/tsdb?"+union), `"numSeries":2,`)
+	for expression, want := range map[string]string{
+		`absent(m{job="c"})`: `{"job":"c"}`, `sum(m{job!="a"} * on(job) m)`: `"9"`, `sum(info(m))`: `"5"`, `sum(max_over_time({job!=""}[5m]))`: `"5"`,
+	} {
+		require.Contains(t, query(expression, union), want)
+	}
+	_, metrics := c.Request(t, http.MethodGet, "/metrics", nil)
+	require.Contains(t, metrics, `quorate_query_fallbacks_total{reason="read_failed"} 0`)
+	require.NotRegexp(t, `quorate_query_fallbacks_total\S* [1-9]`, metrics)
 	for _, path := range []string{"rules", "alerts", "status/active_queries", "admin/cluster/queries"} {
 		require.Contains(t, get(path+"?extra_label=job=a"), "cannot be narrowed", path)
 	}

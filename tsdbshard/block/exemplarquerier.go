@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -25,6 +26,10 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 	results := []exemplar.QueryResult{}
 	if q.t.entry.series == 0 {
 		return results, nil
+	}
+	matches, err := selection.Predicate(matchers)
+	if err != nil {
+		return nil, err
 	}
 	index, err := q.t.Index()
 	if err != nil {
@@ -46,7 +51,7 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 			return err
 		}
 		lset := builder.Labels()
-		if !matchesAnySet(lset, matchers) {
+		if !matches(lset) {
 			return nil
 		}
 		result := exemplar.QueryResult{SeriesLabels: lset}
@@ -59,13 +64,6 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 		return nil
 	})
 	return results, err
-}
-
-// matchesAnySet reports whether labels match all matchers of one of the sets.
-func matchesAnySet(lset labels.Labels, sets [][]*labels.Matcher) bool {
-	return slices.ContainsFunc(sets, func(set []*labels.Matcher) bool {
-		return !slices.ContainsFunc(set, func(m *labels.Matcher) bool { return !m.Matches(lset.Get(m.Name)) })
-	})
 }
 
 // labelsOf decodes canonical labels.

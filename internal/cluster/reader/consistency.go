@@ -63,6 +63,9 @@ func (r Reads) by(tenant quorate.TenantID) reading {
 	return reading{tenant: tenant, consistency: r.consistency}
 }
 
+// KnowsConditions says that the matchers of all reads may include a selection.Condition.
+func (Reads) KnowsConditions() {}
+
 // Querier returns a querier over a tenant's samples in the closed range [mint, maxt]
 // (ms). It pins one view of each ReplicaSet that the range needs. Unless the read is
 // stale, each set's leader confirms its view now. So all results show one state, with

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
@@ -17,7 +18,7 @@ import (
 
 // Evaluate evaluates a plan over the views that the query has pinned. It is safe for concurrent use.
 func (q *querier) Evaluate(ctx context.Context, plan *kernel.Plan, room kernel.Room) (*kernel.Answer, error) {
-	e := &evaluation{querier: q}
+	e := &evaluation{querier: q, matchers: plan.Matchers}
 	// The room has the memory of the answer. What else was received is dropped, so the query may
 	// receive as much again.
 	defer func() { q.pinned.remoteBytes.Add(e.received.Load()) }()
@@ -36,7 +37,8 @@ func (q *querier) Workers() *workers.Pool { return q.reader.engine.Workers }
 // evaluation is the fanout.Storage of one plan.
 type evaluation struct {
 	*querier
-	received atomic.Int64 // what it has taken of pinned.remoteBytes
+	matchers []*labels.Matcher // of the plan
+	received atomic.Int64      // what it has taken of pinned.remoteBytes
 }
 
 // Failed logs the error of a kernel. The query then reads samples instead, so no client sees it.
@@ -62,7 +64,7 @@ func (e *evaluation) Shards() []fanout.Shard {
 			Time: kernel.Slice{After: max(s.times.Start, s.oldest, earliest) - 1, UpTo: s.times.End - 1},
 		}
 		if there, ok := s.base.(*remoteread.Layer); ok {
-			all[i].Node = there.Node()
+			all[i].Node, all[i].Evaluates = there.Node(), there.Knows(e.matchers)
 		}
 	}
 	return all

@@ -180,7 +180,7 @@ func TestAViewBelongsToTheNodeThatPinnedIt(t *testing.T) {
 	answer, err := next()
 	require.NoError(t, err)
 	require.Nil(t, answer.Refusal)
-	stranger, err := remoteread.NewLayer(r.homes[r.nodes[1]].live, r.nodes[0], record, answer.View, new(remoteread.Budget)).Querier(r.tenant, 0, at(0), 0)
+	stranger, err := remoteread.NewLayer(r.homes[r.nodes[1]].live, r.nodes[0], record, answer.View, quorate.NewestFormat, new(remoteread.Budget)).Querier(r.tenant, 0, at(0), 0)
 	require.NoError(t, err)
 	set := stranger.Select(t.Context(), true, nil, named("m"))
 	if set.Next() || quorate.KindOf(set.Err()) != quorate.Unavailable {

@@ -90,7 +90,7 @@ func (p *pinning) askForViews(ctx, life context.Context, cancel context.CancelCa
 			continue
 		}
 		views++
-		w.take(remoteread.NewLayer(p.reader.router.Peers(), node, w.set, a.View, cmp.Or(p.of.remoteBytes, &p.result.remoteBytes)), node, a.Lag)
+		w.take(remoteread.NewLayer(p.reader.router.Peers(), node, w.set, a.View, p.m.Format(), cmp.Or(p.of.remoteBytes, &p.result.remoteBytes)), node, a.Lag)
 	}
 	p.reader.router.Answered(node)
 	if !timer.Stop() || !opening() {

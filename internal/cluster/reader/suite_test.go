@@ -172,7 +172,7 @@ func (s *suiteStore) layer(p *pinned, view replicas.View) (layer.Layer, error) {
 		return nil, err
 	}
 	answer, err := next()
-	return remoteread.NewLayer(s.front.router.Peers(), s.home, new(metasvc.ReplicaSet), answer.View, &p.remoteBytes), err
+	return remoteread.NewLayer(s.front.router.Peers(), s.home, new(metasvc.ReplicaSet), answer.View, quorate.NewestFormat, &p.remoteBytes), err
 }
 
 type suiteTenant struct {

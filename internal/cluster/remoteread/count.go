@@ -23,7 +23,7 @@ func (l *Layer) Count(ctx context.Context, tenant quorate.TenantID, q cardinalit
 	switch {
 	case err == nil:
 		return readPart(&m), nil
-	case ctx.Err() != nil || quorate.KindOf(err) != quorate.Unavailable:
+	case ctx.Err() != nil || quorate.KindOf(err) != quorate.Unavailable && l.Knows(q.Matchers):
 		return nil, err
 	}
 	part, other := l.countSent(ctx, tenant, q)
@@ -44,7 +44,7 @@ func (l *Layer) countSent(ctx context.Context, tenant quorate.TenantID, q cardin
 		matchers = []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, labels.MetricName, ".*")}
 	}
 	w := allTime(l.view, tenant)
-	from := &remoteQuerier{layer: l, window: w}
+	from := l.querier(w)
 	defer func() { err = errors.Join(err, from.Close()) }()
 	set := from.Select(ctx, false, &storage.SelectHints{Start: w.Mint, End: w.Maxt, Func: "series"}, matchers...)
 	found, count := make(map[labels.Label]uint64), uint64(0)

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // withStarts is the bit of a function's number that stands for Plan.StartTimestamps.
@@ -93,7 +94,7 @@ func readMatcherMessages(messages []*nodeproto.Matcher) (all []*labels.Matcher, 
 		if _, known := nodeproto.Matcher_Type_name[int32(m.GetType())]; !known {
 			return nil, fmt.Errorf("%w: a matcher of type %v", router.ErrMessage, m.GetType())
 		}
-		made, err := labels.NewMatcher(labels.MatchType(m.GetType()), string(m.GetName()), string(m.GetValue()))
+		made, err := selection.NewMatcher(labels.MatchType(m.GetType()), string(m.GetName()), string(m.GetValue()))
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", router.ErrMessage, err)
 		}

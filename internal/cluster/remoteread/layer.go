@@ -3,6 +3,7 @@ package remoteread
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -19,6 +20,8 @@ import (
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -30,6 +33,8 @@ type Layer struct {
 	node  quorate.NodeID
 	set   *metasvc.ReplicaSet
 	view  uint64
+	// format is that of the cluster, so the node supports it.
+	format quorate.Format
 	// left is how many bytes the query may still receive.
 	left *Budget
 	// taken, unless it is nil, counts what this reader has taken of left.
@@ -51,12 +56,21 @@ func (b *Budget) Reset(limit int64) {
 }
 
 // NewLayer returns the layer of a view that Pin has got from a node.
-func NewLayer(peers router.Peers, node quorate.NodeID, set *metasvc.ReplicaSet, view uint64, budget *Budget) *Layer {
-	return &Layer{peers: peers, node: node, set: set, view: view, left: budget}
+func NewLayer(peers router.Peers, node quorate.NodeID, set *metasvc.ReplicaSet, view uint64, format quorate.Format, budget *Budget) *Layer {
+	return &Layer{peers: peers, node: node, set: set, view: view, format: format, left: budget}
 }
 
 // Node returns the node that has the view.
 func (l *Layer) Node() quorate.NodeID { return l.node }
+
+// conditionsFormat is the first format in which all nodes know selection.Condition.
+const conditionsFormat quorate.Format = 13
+
+// Knows reports whether the node is sure to know some matchers. If not, it may reject their plan. The
+// layer's own methods then ask for each alternative of a filter apart.
+func (l *Layer) Knows(matchers []*labels.Matcher) bool {
+	return l.format >= conditionsFormat || !slices.ContainsFunc(matchers, selection.IsCondition)
+}
 
 // Counted returns a copy of the layer that also adds the bytes that it receives to taken.
 func (l *Layer) Counted(taken *atomic.Int64) *Layer {
@@ -73,7 +87,15 @@ func (l *Layer) Prefetch(context.Context, tsdbshard.Prefetch) error { return nil
 
 // Querier implements layer.Layer.
 func (l *Layer) Querier(tenant quorate.TenantID, mint, maxt, oldest int64) (storage.Querier, error) {
-	return &remoteQuerier{layer: l, window: window{View: l.view, Tenant: tenant, Mint: mint, Maxt: maxt, Oldest: oldest}}, nil
+	return l.querier(window{View: l.view, Tenant: tenant, Mint: mint, Maxt: maxt, Oldest: oldest}), nil
+}
+
+func (l *Layer) querier(w window) storage.Querier {
+	q := &remoteQuerier{layer: l, window: w}
+	if l.format < conditionsFormat {
+		return seriesfilter.Querier(q, seriesfilter.Expand)
+	}
+	return q
 }
 
 // ChunkQuerier encodes the received samples in Prometheus' chunk encodings.
@@ -88,7 +110,7 @@ func (l *Layer) Exemplars(ctx context.Context, tenant quorate.TenantID, start, e
 	w.Mint, w.Maxt = start, end
 	var all []exemplar.QueryResult
 	request := &nodeproto.ExemplarsRequest{Window: w.message()}
-	for _, selector := range matchers {
+	for _, selector := range seriesfilter.Expand(matchers...) {
 		request.Selectors = append(request.Selectors, &nodeproto.Selector{Matchers: matcherMessages(selector)})
 	}
 	_, err := l.read(ctx, router.MethodExemplars, request, func(b []byte) (int, *nodeproto.End, error) {

@@ -30,8 +30,8 @@ func (l *Layer) List(ctx context.Context, tenant quorate.TenantID, hints *storag
 		if begun, err := list.read(send); begun || err == nil {
 			return err
 		}
-		// The node may not know the method yet.
-		q := &remoteQuerier{layer: l, window: window{View: l.view, Tenant: tenant, Mint: hints.Start, Maxt: hints.End, Oldest: hints.Start}}
+		// The node may not know the method yet, or conditions.
+		q := l.querier(window{View: l.view, Tenant: tenant, Mint: hints.Start, Maxt: hints.End, Oldest: hints.Start})
 		return layer.ListBySelect(ctx, q, hints, matchers, send)
 	}
 }

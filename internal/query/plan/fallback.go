@@ -17,7 +17,6 @@ var ErrLeftToEngine = errors.New("the query is left to Prometheus' engine")
 // The reasons of fallbacks, beside those of kernel.ReasonOf. docs/queries.md explains them.
 const (
 	reasonDuplicates  = "duplicates"
-	reasonFilters     = "several_filters"
 	reasonFunction    = "function"
 	reasonHistograms  = string(kernel.NativeHistograms)
 	reasonManyMetrics = "many_metrics"
@@ -29,7 +28,7 @@ const (
 
 // Reasons returns all reasons of fallbacks.
 func Reasons() []string {
-	all := []string{reasonDuplicates, reasonFilters, reasonFunction, reasonManyMetrics, reasonModifier, reasonParameter, reasonRawSamples, reasonReadFailed}
+	all := []string{reasonDuplicates, reasonFunction, reasonManyMetrics, reasonModifier, reasonParameter, reasonRawSamples, reasonReadFailed}
 	for _, r := range kernel.Reasons() {
 		all = append(all, string(r))
 	}
@@ -44,9 +43,6 @@ type fallback struct {
 	// the samples of that step.
 	failsAt *int
 }
-
-// ErrSeveralFilters is the error of a Source that cannot narrow a kernel to the series of its request.
-var ErrSeveralFilters error = &fallback{reason: reasonFilters}
 
 var (
 	errHistograms = &fallback{reason: reasonHistograms}

@@ -101,7 +101,7 @@ func (t *task) read(ctx context.Context, plan *kernel.Plan) (*kernel.Answer, err
 	defer func() { <-t.plan.leaves }()
 	answer, err := t.plan.query.Source.Evaluate(ctx, plan, kernel.Room{MaxValues: t.plan.query.MaxValues, Take: t.reserve})
 	switch {
-	case err == nil || errors.As(err, new(refusal)) || errors.Is(err, ErrSeveralFilters):
+	case err == nil || errors.As(err, new(refusal)):
 		return answer, err
 	case errors.Is(err, kernel.ErrNotTaken):
 		return nil, &fallback{reason: kernel.ReasonOf(err)}

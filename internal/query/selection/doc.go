@@ -1,5 +1,6 @@
 // Package selection finds the series that match a selector and lived in a time range. Open and sealed
-// sets each give it an Index, and Select plans the matchers in the same way for both.
+// sets each give it an Index, and Select plans the matchers in the same way for both. A Condition
+// adds what a selector cannot say, for filters with alternatives and for retention by selector.
 //
 // Invariants:
 //

@@ -126,10 +126,7 @@ func (p *planner) extendWithin(ctx context.Context, t *term, perCandidate int) e
 	if err != nil {
 		return err
 	}
-	series := append(make(Set, 0, len(old.series)+len(more)), old.series...)
-	for _, r := range more {
-		series = series.Append(r.Start, r.End)
-	}
+	series := old.series.followedBy(more)
 	t.pattern = &pattern{labels: matching, series: series, nextLabel: p.NextLabel, nextSeries: p.NextSeries}
 	p.Memo.Put(p.keyOf(t.matcher), t.pattern, 4*cap(matching)+runBytes*cap(series))
 	p.applyPattern(t)

@@ -11,7 +11,7 @@ import (
 )
 
 // Select returns the live series that match all matchers. As in tsdb.PostingsForMatchers, no matcher
-// selects nothing, and a single one without name and value selects all series.
+// selects nothing, and a single one without name and value selects all series. Some may be conditions.
 func Select(ctx context.Context, ix Index, matchers []*labels.Matcher) (Set, error) {
 	series, live, err := Candidates(ctx, ix, matchers)
 	if err != nil || live {
@@ -26,11 +26,16 @@ func Candidates(ctx context.Context, ix Index, matchers []*labels.Matcher) (_ Se
 	if len(matchers) == 0 {
 		return nil, true, nil
 	}
+	matchers, conditions := splitConditions(matchers)
 	if len(matchers) == 1 && isBlank(matchers[0]) {
 		matchers = nil
 	}
 	p := planner{ix: ix, Info: ix.Info()}
-	if err := cmp.Or(p.run(ctx, matchers), ctx.Err()); err != nil {
+	err = p.run(ctx, matchers)
+	for i := 0; i < len(conditions) && err == nil && len(p.candidates) > 0; i++ {
+		err = p.applyCondition(ctx, conditions[i])
+	}
+	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, false, fmt.Errorf("select series: %w", err)
 	}
 	return p.candidates, p.live || len(p.candidates) == 0, nil
@@ -78,6 +83,11 @@ func (p *planner) run(ctx context.Context, matchers []*labels.Matcher) error {
 	} else {
 		p.candidates = p.ix.Own(p.ix.Scope(p.Series))
 	}
+	return p.applyTerms(ctx, terms)
+}
+
+// applyTerms removes the candidates that any of the terms rejects.
+func (p *planner) applyTerms(ctx context.Context, terms []term) error {
 	for i := range terms {
 		if i > 0 && p.fragments(&terms[i]) {
 			if err := p.dropEnded(ctx); err != nil {

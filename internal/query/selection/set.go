@@ -31,6 +31,15 @@ func (s Set) Append(start, end uint32) Set {
 	return append(s, Run{start, end})
 }
 
+// followedBy returns a copy of the set with some higher numbers.
+func (s Set) followedBy(later Set) Set {
+	both := append(make(Set, 0, len(s)+len(later)), s...)
+	for _, r := range later {
+		both = both.Append(r.Start, r.End)
+	}
+	return both
+}
+
 // Count returns how many numbers the set has.
 func (s Set) Count() (n int) {
 	for _, r := range s {

@@ -1,0 +1,80 @@
+package reader
+
+import (
+	"bytes"
+	"context"
+	"testing"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// withoutConditions is a way to nodes that reject a condition, as those before format 13 do.
+type withoutConditions struct {
+	router.Peers
+	condition []byte
+}
+
+func (p withoutConditions) Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error) {
+	if bytes.Contains(req, p.condition) {
+		return nil, router.ErrMessage
+	}
+	return p.Peers.Call(ctx, to, method, req)
+}
+
+func (p withoutConditions) Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (func() ([]byte, error), error) {
+	if bytes.Contains(req, p.condition) {
+		return func() ([]byte, error) { return nil, router.ErrMessage }, nil
+	}
+	return p.Peers.Stream(ctx, to, method, req)
+}
+
+func (r *rig) useNewestFormat(t testing.TB) {
+	t.Helper()
+	r.leader.do(t, metasvc.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+	testwait.For(t, "the format in the map", func() bool { return r.client.Map().Format() == quorate.NewestFormat })
+}
+
+func TestAlternativesAreReadFromNodesOfBothVersions(t *testing.T) {
+	t.Parallel()
+	filter, err := seriesfilter.Parse("test", []string{`{job=~"a|b"}`, `{job=~"b|c"}`})
+	require.NoError(t, err)
+	matchers := filter.Matchers()
+	for _, older := range []bool{true, false} {
+		r := newRigOf(t, 2)
+		if older {
+			r.live.Peers = withoutConditions{r.live.Peers, []byte(matchers[0].Value)}
+		} else {
+			r.useNewestFormat(t)
+		}
+		for _, job := range []string{"a", "b", "c", "d", "e"} {
+			r.mustWrite(t, metric{labels.FromStrings("__name__", "m", "job", job), []float{{at(-3600), 1}, {at(0), 1}}})
+		}
+		require.Len(t, r.read(t, matchers...), 3)
+
+		today, _, _, err := r.CountSeries(t.Context(), r.tenant, cardinality.Question{Matchers: matchers, Limit: 1})
+		require.NoError(t, err)
+		require.EqualValues(t, 3, today.NumSeries)
+
+		v := variable{start: at(-7200), end: at(0), matcher: matchers[0]}
+		q := v.open(t.Context(), t, r).(*querier)
+		found := v.read(t, q)
+		require.Equal(t, []string{"a", "b", "c"}, found.jobs)
+		require.Len(t, found.series, 3)
+
+		plan := &kernel.Plan{Matchers: matchers, Start: at(0), End: at(0), Step: 1, Function: kernel.Rate, Window: 2 * hour}
+		answer, err := q.Evaluate(t.Context(), plan, kernel.Room{MaxValues: 1e6})
+		require.NoError(t, err)
+		require.Len(t, answer.Series, 3)
+		require.Equal(t, older, r.network.called(router.MethodEvaluate) == 0)
+		require.NoError(t, q.Close())
+	}
+}
