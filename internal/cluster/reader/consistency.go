@@ -74,7 +74,8 @@ func (Reads) KnowsConditions() {}
 // after ctx ends.
 //
 // Samples past the tenant's retention are not returned. Labels of series that have only
-// such samples may be returned until their bucket is dropped or rewritten.
+// such samples may be returned until their bucket is dropped or rewritten. Series that
+// retention filters hide show no labels either.
 func (r Reads) Querier(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
 	return r.reader.querier(ctx, r.by(tenant), mint, maxt)
 }

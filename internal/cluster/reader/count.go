@@ -72,7 +72,9 @@ func (p *pinned) count(ctx context.Context, tenant quorate.TenantID, q cardinali
 	g.SetLimit(countedAtOnce)
 	for i := range p.shards {
 		g.Go(func() (err error) {
-			parts[i], err = p.shards[i].base.Count(counting, tenant, q)
+			own := q
+			own.Matchers = p.shards[i].shown.narrow(q.Matchers)
+			parts[i], err = p.shards[i].base.Count(counting, tenant, own)
 			return err
 		})
 	}

@@ -63,11 +63,26 @@ func (e *evaluation) Shards() []fanout.Shard {
 			Bucket: s.bucket, Overlay: s.overlay != nil, Evaluates: true,
 			Time: kernel.Slice{After: max(s.times.Start, s.oldest, earliest) - 1, UpTo: s.times.End - 1},
 		}
+		if s.shown.narrowingOf(e.matchers).hidesAll {
+			all[i].Time.After = all[i].Time.UpTo
+		}
 		if there, ok := s.base.(*remoteread.Layer); ok {
 			all[i].Node, all[i].Evaluates = there.Node(), there.Knows(e.matchers)
 		}
 	}
 	return all
+}
+
+// planOf returns the plan of a read for the series that its shard shows. The matchers are part of
+// every cache key, so a change of the retention needs no invalidation.
+func (e *evaluation) planOf(read fanout.Read) *kernel.Plan {
+	matchers := e.pinned.shards[read.Shard].shown.narrow(read.Plan.Matchers)
+	if len(matchers) == len(read.Plan.Matchers) {
+		return read.Plan
+	}
+	narrowed := *read.Plan
+	narrowed.Matchers = matchers
+	return &narrowed
 }
 
 // local returns the base of a shard that Shards has described without a node.
@@ -77,19 +92,19 @@ func (e *evaluation) local(shard int) layer.Local { return e.pinned.shards[shard
 func (e *evaluation) EvaluateThere(ctx context.Context, reads []fanout.Read, room kernel.Room) *workers.Ahead[*kernel.Result] {
 	all := make([]remoteread.Read, len(reads))
 	for i, read := range reads {
-		all[i] = remoteread.Read{Layer: e.pinned.shards[read.Shard].base.(*remoteread.Layer).Counted(&e.received), Plan: read.Plan}
+		all[i] = remoteread.Read{Layer: e.pinned.shards[read.Shard].base.(*remoteread.Layer).Counted(&e.received), Plan: e.planOf(read)}
 	}
 	return remoteread.Evaluate(ctx, e.tenant, all, room)
 }
 
 // Evaluate evaluates a read on this node.
 func (e *evaluation) Evaluate(ctx context.Context, read fanout.Read, room kernel.Room) (*kernel.Result, error) {
-	return e.local(read.Shard).Evaluate(ctx, e.tenant, read.Plan, room)
+	return e.local(read.Shard).Evaluate(ctx, e.tenant, e.planOf(read), room)
 }
 
 // Select selects the series of a read on this node.
 func (e *evaluation) Select(ctx context.Context, read fanout.Read) (*kernel.Evaluation, error) {
-	return e.local(read.Shard).Select(ctx, e.tenant, read.Plan)
+	return e.local(read.Shard).Select(ctx, e.tenant, e.planOf(read))
 }
 
 // Querier reads all layers of some shards.
@@ -104,7 +119,7 @@ func (e *evaluation) Querier(shards []int, mint, maxt int64) (storage.Querier, e
 // OverlayQuerier reads the overlay of a shard.
 func (e *evaluation) OverlayQuerier(shard int, mint, maxt int64) (storage.Querier, error) {
 	s := e.counted(shard)
-	return s.overlay.Querier(e.tenant, mint, maxt, s.oldest)
+	return s.layerQuerier(s.overlay, e.tenant, mint, maxt)
 }
 
 // counted returns a copy of a shard that adds its bytes from other nodes to received.

@@ -3,8 +3,10 @@ package reader
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
@@ -37,7 +39,7 @@ func (q *exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher
 	for i := range pinned.shards {
 		shard := &pinned.shards[i]
 		for _, l := range shard.layers() {
-			found, err := l.Exemplars(q.ctx, q.of.tenant, max(start, shard.oldest), end, matchers)
+			found, err := l.Exemplars(q.ctx, q.of.tenant, max(start, shard.oldest), end, shard.shown.rewrite(matchers...))
 			if err != nil {
 				return nil, err
 			}
@@ -77,13 +79,13 @@ func (r *Reader) metadata(ctx context.Context, of reading, family string) (map[s
 		return nil, nil, err
 	}
 	defer pinned.release()
+	layers, err := (&querier{pinned: pinned, tenant: of.tenant, reader: r, mint: mint, maxt: maxt}).metadata(ctx, family)
+	if err != nil {
+		return nil, nil, err
+	}
 	newest := make(map[string]metadata.Metadata)
 	entries := make(map[string][]metadata.Metadata)
-	for _, l := range pinned.layers() { // later buckets, and later layers, know better
-		found, err := l.Metadata(ctx, of.tenant, family)
-		if err != nil {
-			return nil, nil, err
-		}
+	for _, found := range layers { // later buckets, and later layers, know better
 		for name, m := range found {
 			stored := wire.Metadata{Family: name, Type: string(m.Type), Unit: m.Unit, Help: m.Help}
 			if plain, ok := stored.OfEntry(); ok {
@@ -102,4 +104,48 @@ func (r *Reader) metadata(ctx context.Context, of reading, family string) (map[s
 		all[name] = append([]metadata.Metadata{first}, slices.Compact(others)...)
 	}
 	return all, pinned.warnings, nil
+}
+
+// metadata returns the stored metadata of each layer, oldest first. Metadata has no labels. So where
+// retention filters hide series, only the families of metrics that are still shown count.
+func (q *querier) metadata(ctx context.Context, family string) (layers []map[string]metadata.Metadata, _ error) {
+	shownFamilies, err := q.shownFamilies(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range q.pinned.shards {
+		for _, l := range s.layers() {
+			found, err := l.Metadata(ctx, q.tenant, family)
+			if err != nil {
+				return nil, err
+			}
+			if s.shown != nil {
+				found = maps.Clone(found)
+				maps.DeleteFunc(found, func(name string, m metadata.Metadata) bool {
+					stored := wire.Metadata{Family: name, Type: string(m.Type), Unit: m.Unit, Help: m.Help}
+					_, isEntry := stored.OfEntry() // it counts only if its family does
+					return !isEntry && !shownFamilies[name]
+				})
+			}
+			layers = append(layers, found)
+		}
+	}
+	return layers, nil
+}
+
+// shownFamilies returns the names that the families of the shown metrics may have, or nil if no
+// series is hidden.
+func (q *querier) shownFamilies(ctx context.Context) (map[string]bool, error) {
+	if !slices.ContainsFunc(q.pinned.shards, func(s pinnedShard) bool { return s.shown != nil }) {
+		return nil, nil
+	}
+	metrics, _, err := q.LabelValues(ctx, labels.MetricName, nil)
+	families := make(map[string]bool, len(metrics))
+	for _, metric := range metrics {
+		families[metric], families[metric+"_total"] = true, true
+		if suffix := strings.LastIndexByte(metric, '_'); suffix > 0 { // such as _bucket
+			families[metric[:suffix]] = true
+		}
+	}
+	return families, err
 }

@@ -57,7 +57,7 @@ func (q *querier) list(ctx context.Context, s *pinnedShard, hints *storage.Selec
 	if s.overlay == nil {
 		retained := *hints
 		retained.Start = max(hints.Start, s.oldest)
-		return s.base.List(ctx, q.tenant, &retained, matchers)
+		return s.base.List(ctx, q.tenant, &retained, s.shown.narrow(matchers))
 	}
 	return func(send func(*listing.Page) error) error {
 		merged, err := s.querier(q.tenant, hints.Start, hints.End)

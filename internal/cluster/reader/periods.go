@@ -2,10 +2,13 @@ package reader
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -20,13 +23,13 @@ const periodMillis = 32 * 24 * 60 * 60 * 1000
 // period is the settled shards of some time.
 type period struct {
 	shards []router.Shard
-	// state names their files and deletions.
+	// state names their files, deletions and hidden series.
 	state []byte
 	// querier is nil until the shards are pinned.
 	querier *querier
 }
 
-// isSettled reports whether a shard's file and deletions determine what a query of a range gets
+// isSettled reports whether a shard's file, deletions and kept series determine what a query of a range gets
 // from it, warnings included.
 func isSettled(s router.Shard, mint, maxt int64) bool {
 	times := s.Base.ReadRange()
@@ -54,16 +57,22 @@ func splitPeriods(m *metasvc.Map, shards []router.Shard, mint, maxt int64) (peri
 	return periods, others
 }
 
-// stateOf names the files and deletions of sealed shards.
+// stateOf names the files, deletions and hidden series of sealed shards.
 func stateOf(m *metasvc.Map, shards []router.Shard) []byte {
 	const hashBytes = 16
-	state := make([]byte, 0, (hashBytes+1)*len(shards))
+	state := make([]byte, 0, (hashBytes+2)*len(shards))
+	var kept *wire.Kept
 	for _, s := range shards {
 		deletions := m.DeletionsOf(s.Base.ID)
 		state = binary.AppendUvarint(append(state, s.Base.Sealed.File.Hash[:hashBytes]...), uint64(len(deletions)))
 		for i := range deletions {
 			state = binary.AppendUvarint(state, deletions[i].ID)
 		}
+		var change []byte // empty if the shard shows what the one before does
+		if s.Kept != kept {
+			kept, change = s.Kept, fmt.Appendf(nil, "%#v", s.Kept)
+		}
+		state = cursor.AppendBytes(state, change)
 	}
 	return state
 }

@@ -19,6 +19,7 @@ import (
 type pinnedShard struct {
 	base, overlay layer.Layer // overlay is nil where there is none
 	oldest        int64
+	shown         *shown // each read of the layers must apply it, and oldest
 	bucket        quorate.BucketID
 	times         quorate.TimeRange // of which there may be samples
 	cold          bool              // its base may be read from an archive

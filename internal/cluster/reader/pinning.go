@@ -59,19 +59,20 @@ func (p *pinning) pin(ctx context.Context, mint, maxt int64) error {
 	if err != nil {
 		return err
 	}
-	plan := slices.DeleteFunc(found.shards, func(s router.Shard) bool {
-		return max(mint, s.Oldest) >= s.Base.ReadRange().End
-	})
+	plan := slices.DeleteFunc(found.shards, func(s router.Shard) bool { return s.IsHidden(mint) })
 	if p.of.narrow != nil {
 		plan = p.of.narrow(found.m, plan)
 	}
-	p.m, p.result = found.m, &pinned{shards: make([]pinnedShard, len(plan)), files: p.of.files}
+	shards, err := r.unpinned(plan...)
+	if err != nil {
+		return err
+	}
+	p.m, p.result = found.m, &pinned{shards: shards, files: p.of.files}
 	p.result.remoteBytes.Reset(r.remoteBytes.Load())
 	if queryctx.IsStreamed(ctx) {
 		p.result.remoteBytes.Reset(math.MaxInt64)
 	}
 	for i, s := range plan {
-		p.result.shards[i] = pinnedShard{oldest: s.Oldest, bucket: s.Base.Bucket, times: s.Base.ReadRange(), cold: isCold(s.Base) || s.Overlay != nil && s.Base.InArchive()}
 		p.want(s.Base, &p.result.shards[i].base, false)
 		if s.Overlay != nil {
 			p.want(s.Overlay, &p.result.shards[i].overlay, true)
@@ -282,7 +283,7 @@ func (r *Reader) view(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaS
 	return p.result, nil
 }
 
-// HasSeries reports whether a set of the map has a series of the tenant that matches.
+// HasSeries reports whether a set of the map has a series of the tenant that matches, hidden or not.
 func (r *Reader) HasSeries(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaSet, tenant quorate.TenantID, matchers []*labels.Matcher) (bool, error) {
 	view, err := r.view(ctx, m, set, tenant)
 	if err != nil {

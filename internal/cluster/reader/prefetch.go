@@ -22,7 +22,11 @@ func (p *pinned) isCold() bool {
 func (p *pinned) prefetch(ctx context.Context, read tsdbshard.Prefetch) {
 	var all layer.Prefetches
 	for i := range p.shards {
-		all.Add(p.shards[i].base, read)
+		if s := &p.shards[i]; s.base.NeedsPrefetch() && !s.shown.narrowingOf(read.Matchers).hidesAll {
+			own := read
+			own.Matchers = s.shown.narrow(read.Matchers)
+			all.Add(s.base, own)
+		}
 	}
 	all.Run(ctx)
 }
@@ -32,7 +36,7 @@ func (e *evaluation) Prefetch(ctx context.Context, reads []fanout.Read) {
 	var all layer.Prefetches
 	for _, read := range reads {
 		if shard := &e.pinned.shards[read.Shard]; shard.cold {
-			all.Add(shard.base, layer.ReadOfPlan(e.tenant, read.Plan, !read.Joined))
+			all.Add(shard.base, layer.ReadOfPlan(e.tenant, e.planOf(read), !read.Joined))
 		}
 	}
 	all.Run(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/layer"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/rawscan"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
 func (r *Reader) querier(ctx context.Context, of reading, mint, maxt int64) (storage.Querier, error) {
@@ -89,7 +90,7 @@ func closeAll[C interface{ Close() error }](opened []C) error {
 func (p *pinnedShard) querier(tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
 	var opened []storage.Querier
 	for _, l := range p.layers() {
-		q, err := l.Querier(tenant, mint, maxt, p.oldest)
+		q, err := p.layerQuerier(l, tenant, mint, maxt)
 		if err != nil {
 			return nil, errors.Join(err, closeAll(opened))
 		}
@@ -101,11 +102,24 @@ func (p *pinnedShard) querier(tenant quorate.TenantID, mint, maxt int64) (storag
 	return layer.Merge(opened[0], opened[1]), nil
 }
 
+// layerQuerier opens a querier over what retention shows of one of the shard's layers.
+func (p *pinnedShard) layerQuerier(l layer.Layer, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+	q, err := l.Querier(tenant, mint, maxt, p.oldest)
+	if err != nil || p.shown == nil {
+		return q, err
+	}
+	return seriesfilter.Querier(q, p.shown.rewrite), nil
+}
+
 // chunkQuerier is querier for chunks. If there are two layers, chunks are encoded from
 // samples, so that counter resets are detected in the merged series.
 func (p *pinnedShard) chunkQuerier(tenant quorate.TenantID, mint, maxt int64) (storage.ChunkQuerier, error) {
 	if p.overlay == nil {
-		return p.base.ChunkQuerier(tenant, mint, maxt, p.oldest)
+		q, err := p.base.ChunkQuerier(tenant, mint, maxt, p.oldest)
+		if err != nil || p.shown == nil {
+			return q, err
+		}
+		return seriesfilter.ChunkQuerier(q, p.shown.rewrite), nil
 	}
 	q, err := p.querier(tenant, mint, maxt)
 	if err != nil {
@@ -210,14 +224,4 @@ func (r *Reader) recently() (mint, maxt int64) {
 	const twoDays = 48 * 60 * 60 * 1000
 	now := r.now().UnixMilli()
 	return now - twoDays, math.MaxInt64
-}
-
-// layers lists the pinned views by the start of their bucket, a shard's base before its
-// overlay.
-func (p *pinned) layers() []layer.Layer {
-	var all []layer.Layer
-	for i := range p.shards {
-		all = append(all, p.shards[i].layers()...)
-	}
-	return all
 }

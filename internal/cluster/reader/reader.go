@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/layer"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -61,6 +62,7 @@ type Reader struct {
 	queryTimeout time.Duration
 	remoteBytes  atomic.Int64 // Config.MaxRemoteBytes
 	lists        largeLists
+	selectors    retention.Selectors
 	setsQueried  prometheus.Counter
 }
 

@@ -28,7 +28,13 @@ const logWait = 2 * time.Second
 // leader answers. Errors are of kind Unavailable as long as the set has a log.
 func (r *Reader) ReadLog(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (part *replicas.LogPart, err error) {
 	if after != replicas.LogEnd { // a subscriber asks again by itself
-		return r.readLogOnce(ctx, tenant, set, after)
+		if part, err = r.readLogOnce(ctx, tenant, set, after); err != nil || len(part.Batches) == 0 {
+			return part, err
+		}
+		if part.Batches, err = r.withoutExpired(ctx, tenant, set, part.Batches); err != nil {
+			return nil, err
+		}
+		return part, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.queryTimeout)
 	defer cancel()
@@ -64,6 +70,35 @@ func (r *Reader) readLogOnce(ctx context.Context, tenant quorate.TenantID, set q
 		return nil, fmt.Errorf("follow set %v: %w", set, err)
 	}
 	return readLogPart(part)
+}
+
+// withoutExpired removes the rows of series that have expired in a set since they were written.
+func (r *Reader) withoutExpired(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, batches []wire.Batch) ([]wire.Batch, error) {
+	s, _, err := r.shardOf(ctx, tenant, set)
+	if err != nil || s.IsHidden(math.MinInt64) {
+		return nil, err
+	}
+	series, err := r.shownOf(s.Kept)
+	if err != nil || series == nil {
+		return batches, err
+	}
+	for i := range batches {
+		series.dropHidden(&batches[i])
+	}
+	return batches, nil
+}
+
+// shardOf finds a set in the newest map. The error is NotFound if it does not exist any more.
+func (r *Reader) shardOf(ctx context.Context, tenant quorate.TenantID, id quorate.ReplicaSetID) (router.Shard, *metasvc.Map, error) {
+	record, m, err := r.meta.TenantMap(ctx, tenant)
+	if err != nil {
+		return router.Shard{}, nil, err
+	}
+	set := m.Set(id)
+	if set == nil || m.BucketOf(set) == nil {
+		return router.Shard{}, nil, quorate.Errorf(quorate.NotFound, "set %v does not exist any more", id)
+	}
+	return r.router.ShardOf(&record, m.Policy(m.BucketOf(set).Policy), set), m, nil
 }
 
 // handleLog answers ReadLog of another node.
@@ -108,22 +143,17 @@ func (r *Reader) ReadSet(ctx context.Context, tenant quorate.TenantID, id quorat
 	defer cancel()
 	var of *pinned
 	err := retry.Do(opening, func(opening context.Context) error {
-		record, m, err := r.meta.TenantMap(opening, tenant)
+		s, m, err := r.shardOf(opening, tenant, id)
 		if err != nil {
 			return err
 		}
-		set := m.Set(id)
-		var bucket *metasvc.Bucket
-		if set != nil {
-			bucket = m.BucketOf(set)
+		shards, err := r.unpinned(s)
+		if err != nil {
+			return err
 		}
-		if bucket == nil {
-			return quorate.Errorf(quorate.NotFound, "set %v does not exist any more", id)
-		}
-		p := &pinning{reader: r, life: ctx, of: reading{tenant: tenant}, m: m, result: &pinned{shards: make([]pinnedShard, 1)}}
+		p := &pinning{reader: r, life: ctx, of: reading{tenant: tenant}, m: m, result: &pinned{shards: shards}}
 		p.result.remoteBytes.Reset(math.MaxInt64) // the reader holds little of it at a time
-		p.result.shards[0] = pinnedShard{oldest: r.router.Oldest(&record, m.Policy(bucket.Policy)), bucket: set.Bucket, times: set.ReadRange()}
-		p.want(set, &p.result.shards[0].base, false)
+		p.want(s.Base, &shards[0].base, false)
 		p.takeAll(opening)
 		if p.wants[0].layer == nil {
 			p.result.release()

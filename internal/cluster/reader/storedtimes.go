@@ -14,7 +14,9 @@ func (r Reads) StoredTimes(ctx context.Context, tenant quorate.TenantID, mint, m
 	defer cancel()
 	found, err := r.reader.survey(ctx, r.by(tenant), mint, maxt)
 	for _, s := range found.shards {
-		times = append(times, s.Base.ReadRange()) // an overlay reaches as far as its base
+		if !s.IsHidden(mint) {
+			times = append(times, s.Base.ReadRange()) // an overlay reaches as far as its base
+		}
 	}
 	return times, err == nil && found.current && !found.forming
 }

@@ -2,9 +2,9 @@ package router
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -15,12 +15,19 @@ type Shard struct {
 	Base, Overlay *metasvc.ReplicaSet
 	// Oldest is the time (ms) before which retention hides the samples.
 	Oldest int64
+	// Kept has the series that retention filters do not hide. It is nil if that is all of them.
+	// Neighbours that show the same series share it.
+	Kept *wire.Kept
 }
+
+// IsHidden reports whether the shard shows no sample from mint (ms) on.
+func (s Shard) IsHidden(mint int64) bool { return max(mint, s.Oldest) >= s.Base.ReadRange().End }
 
 // ShardsFor lists the shards that may have a tenant's samples in [mint, maxt], ordered
 // by the start of their bucket. It uses every policy in the part of the tenant's
 // placement history that the range touches (PROTOCOL 11). Buckets that are being
-// dropped are past retention.
+// dropped are past retention. Shards that retention only hides are listed, because a deletion must
+// reach what a longer retention would show again.
 //
 // A bucket that was cut may have samples past its end (PROTOCOL 13).
 //
@@ -35,7 +42,7 @@ func (r *Router) ShardsFor(record *metasvc.Tenant, m *metasvc.Map, mint, maxt in
 		if i+1 < len(history) {
 			to = min(to, history[i+1].From-1)
 		}
-		oldest := r.Oldest(record, m.Policy(h.Policy))
+		expiry := r.expiryOf(record, m.Policy(h.Policy))
 		buckets := m.BucketsToRead(h.Policy, from, to)
 		if len(buckets) > 0 {
 			shards = slices.Grow(shards, len(buckets)*len(buckets[0].Sets))
@@ -45,8 +52,7 @@ func (r *Router) ShardsFor(record *metasvc.Tenant, m *metasvc.Map, mint, maxt in
 				continue
 			}
 			for shard := range b.Sets {
-				s := Shard{Oldest: oldest}
-				s.Base, s.Overlay = b.Readable(shard)
+				s := expiry.shardOf(b, shard)
 				if b.Range.End <= from && s.Base.ReadRange().End <= from {
 					continue // its bucket was cut, and other shards of it had samples since
 				}
@@ -59,15 +65,6 @@ func (r *Router) ShardsFor(record *metasvc.Tenant, m *metasvc.Map, mint, maxt in
 		}
 	}
 	return shards, forming
-}
-
-// Oldest returns the time (ms) before which a tenant's samples are hidden. The shorter
-// retention counts: the tenant's own or the policy's.
-func (r *Router) Oldest(record *metasvc.Tenant, policy *metasvc.Policy) int64 {
-	if policy == nil {
-		return math.MinInt64 // not in the map, and neither are its buckets
-	}
-	return r.now().UnixMilli() - policy.RetentionOf(record).Milliseconds()
 }
 
 // ShardAndTimes names the shard and the time range of a set in errors.
