@@ -31,6 +31,8 @@ type file struct {
 	summariesWrong func() bool
 	// buffers are for pages whose bytes are copied.
 	buffers sync.Pool // of *[]byte
+	// sizes is nil until a series is measured.
+	sizes atomic.Pointer[pageBytes]
 }
 
 // openFile reads footer and directory. The last release closes f. If openFile fails, f

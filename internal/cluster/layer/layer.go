@@ -33,6 +33,8 @@ type Layer interface {
 	Stats(ctx context.Context, tenant quorate.TenantID, label string, limit int) (*tsdb.Stats, error)
 	// Count counts the series that match. Each list has up to q.Limit entries.
 	Count(ctx context.Context, tenant quorate.TenantID, q cardinality.Question) (*cardinality.Part, error)
+	// Costs returns what the series that match store, or all if there are no matchers.
+	Costs(ctx context.Context, tenant quorate.TenantID, matchers []*labels.Matcher) (cardinality.Costs, error)
 	// AnySeries reports whether any series matches.
 	AnySeries(ctx context.Context, tenant quorate.TenantID, matchers []*labels.Matcher) (bool, error)
 	// List returns a function that sends the series that match and have samples in the range of the

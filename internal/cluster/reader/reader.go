@@ -62,6 +62,7 @@ type Reader struct {
 	queryTimeout time.Duration
 	remoteBytes  atomic.Int64 // Config.MaxRemoteBytes
 	lists        largeLists
+	costCounts   largeLists // apart from the lists, which must not wait for a count of a year
 	selectors    retention.Selectors
 	setsQueried  prometheus.Counter
 }
@@ -73,6 +74,7 @@ func New(c Config) *Reader {
 		router: c.Router, meta: c.Meta, replicas: c.Replicas, engine: c.Engine, now: c.Now,
 		queryTimeout: cmp.Or(c.QueryTimeout, 10*time.Second),
 		lists:        newLargeLists(c.ListBytes),
+		costCounts:   newLargeLists(0),
 		setsQueried:  set.Counter("quorate_router_sets_queried_total", "ReplicaSets of which a query pinned a view."),
 	}
 	r.Reads = r.At(quorate.ConsistencyDefault)

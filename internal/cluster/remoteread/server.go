@@ -65,6 +65,7 @@ func (s *Server) Register(h router.Handlers) {
 	h.Handle(router.MethodMetadata, nodeproto.Answer(s.handleMetadata))
 	h.Handle(router.MethodStats, nodeproto.Answer(s.handleStats))
 	h.Handle(router.MethodCount, nodeproto.Answer(s.handleCount))
+	h.Handle(router.MethodCosts, nodeproto.Answer(s.handleCosts))
 }
 
 // Close ends the views that other nodes have pinned. Call it before the replicas are closed. It may

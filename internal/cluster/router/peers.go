@@ -46,6 +46,7 @@ const (
 	MethodMetadata   = "set.metadata"
 	MethodStats      = "set.stats"
 	MethodCount      = "set.count"
+	MethodCosts      = "set.costs"
 	MethodEvaluate   = "set.evaluate"
 	MethodList       = "set.list"
 )

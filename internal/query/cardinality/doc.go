@@ -1,3 +1,3 @@
-// Package cardinality counts series by their labels, shard by shard. A shard's count is
-// small, whatever the number of its series, so that other nodes can send it.
+// Package cardinality counts series by their labels, and what each metric stores, shard by shard.
+// A shard's count is bounded, whatever the number of its series, so that other nodes can send it.
 package cardinality

@@ -121,6 +121,9 @@ func (x *extent) size(key string) int64 {
 	for _, text := range x.list {
 		bytes += ListedBytes(text)
 	}
+	if x.costs != nil {
+		bytes += x.costs.MemoryBytes()
+	}
 	for _, states := range x.result.States {
 		bytes += each + int64(cap(states))
 	}

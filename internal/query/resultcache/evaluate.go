@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -75,8 +76,9 @@ type extent struct {
 	// widest is the maximum number of steps that a query has asked for.
 	widest int64
 	result *kernel.Result
-	list   []string // in place of a result: see KeepList
-	bytes  int64    // of memory, set by Cache.put
+	list   []string           // in place of a result: see KeepList
+	costs  *cardinality.Costs // likewise: see KeepCosts
+	bytes  int64              // of memory, set by Cache.put
 }
 
 // hidden returns the time range of a plan that retention hides.

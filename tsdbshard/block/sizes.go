@@ -1,0 +1,247 @@
+package block
+
+import (
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/selection"
+)
+
+// The sizes of all series add up to that of their file. A samples page belongs to its rows. The other
+// pages are divided by samples if they grow with these, and otherwise equally.
+
+// pageBytes has the stored bytes of the kinds of pages that grow with the samples, and of day summaries.
+type pageBytes [pageKinds]float64
+
+// pageBytes reads the leaves once for all tenants.
+func (f *file) pageBytes() (*pageBytes, error) {
+	if known := f.sizes.Load(); known != nil {
+		return known, nil
+	}
+	sums := new(pageBytes)
+	for _, kind := range []pageKind{pageSamples, pageShapes, pageChunkSummaries, pageExemplars, pageDaySummaries} {
+		for i := range f.count(kind) {
+			e, err := f.entry(kind, i)
+			if err != nil {
+				return nil, err
+			}
+			sums[kind] += float64(e.length)
+		}
+	}
+	f.sizes.Store(sums)
+	return sums, nil
+}
+
+// overhead is the bytes of a file outside its samples pages.
+type overhead struct{ perSample, perSeries float64 }
+
+func (b *pageBytes) overhead(of *Summary, series uint32) overhead {
+	growing := b[pageShapes] + b[pageChunkSummaries] + b[pageExemplars]
+	return overhead{growing / float64(max(of.Samples, 1)), (float64(of.Bytes) - b[pageSamples] - growing) / float64(max(series, 1))}
+}
+
+func (o overhead) addTo(size cardinality.Size, of selection.Run) cardinality.Size {
+	size.Bytes += o.perSample*float64(size.Samples) + o.perSeries*float64(of.End-of.Start)
+	return size
+}
+
+// share returns the fraction of the page that the rows of some series take.
+func (p *samplesPage) share(of selection.Run) float64 {
+	all := len(p.heads) + len(p.data)
+	before := func(number uint32) int {
+		if i, _ := p.find(number); i < len(p.rows) {
+			return int(p.rows[i].head) + int(p.rows[i].data)
+		}
+		return all
+	}
+	return float64(before(of.End)-before(of.Start)) / float64(all)
+}
+
+// Sizer returns what measures series by their refs, in a set that has so many. It reads their
+// samples pages, but neither decodes nor caches them.
+func (d *Delta) Sizer(series uint32) (cardinality.Sizer, error) {
+	bytes, err := d.pageBytes()
+	if err != nil {
+		return nil, err
+	}
+	pages, current, rest := d.dir.sections[pageSamples].pages, currentPage{buffer: new(PageBuffer)}, bytes.overhead(&d.dir.summary, series)
+	return func(run selection.Run) (size cardinality.Size, _ error) {
+		for i := firstWith(pages, uint64(run.Start)); i < len(pages) && pages[i].first < uint64(run.End); i++ {
+			p, err := current.samplesPage(d.file, d.cache, i)
+			if err != nil {
+				return size, err
+			}
+			size.Bytes += float64(pages[i].length) * p.share(run)
+			for row, _ := p.find(run.Start); row < len(p.rows) && p.rows[row].number < run.End; row++ {
+				heads, chunks := p.walkRow(row)
+				for range chunks {
+					n, _, _, _ := heads.chunk()
+					size.Samples += uint64(p.shapes[n].rows)
+				}
+			}
+		}
+		return rest.addTo(size, run), nil
+	}, nil
+}
+
+// maxPagesRead is up to how many samples pages a local canonical block is small: most of its metrics
+// are less than a page, so the pages that they share are read.
+const maxPagesRead = 256
+
+// canonicalSizer measures the series of a tenant.
+type canonicalSizer struct {
+	t       *CanonicalTenant
+	rest    overhead
+	samples sampleCounter
+	small   bool
+	current currentPage
+	// weighed are the rows of the page that was divided last, and before has the samples before each of them, and of all.
+	weighed selection.Run
+	before  []uint64
+}
+
+// Sizer implements cardinality.SizedIndex.
+func (r *indexReader) Sizer(int) (_ cardinality.Sizer, oneIn uint32, _ error) {
+	f := r.t.f
+	bytes, err := f.pageBytes()
+	if err != nil {
+		return nil, 0, err
+	}
+	_, remote := f.f.(durable.RemoteFile)
+	s := &canonicalSizer{
+		t: r.t, rest: bytes.overhead(&f.dir.summary, f.dir.summary.Series),
+		samples: sampleCounter{index: newIndexReader(r.t, r.names), known: make(map[string]uint64)},
+		small:   !remote && f.count(pageSamples) <= maxPagesRead, current: currentPage{buffer: new(PageBuffer)},
+	}
+	if bytes[pageShapes] > bytes[pageDaySummaries] {
+		s.samples.summaries = new(SummaryReader)
+		s.samples.summaries.open(f, nil)
+	}
+	return s.size, 1, nil
+}
+
+func (s *canonicalSizer) size(run selection.Run) (size cardinality.Size, _ error) {
+	f, first := s.t.f, s.t.entry.firstSeries
+	run = selection.Run{Start: first + run.Start, End: first + run.End}
+	for number := run.Start; number < run.End; number++ {
+		samples, err := s.samples.of(number)
+		if err != nil {
+			return size, err
+		}
+		size.Samples += samples
+	}
+	i, err := f.find(pageSamples, uint64(run.Start))
+	for ; err == nil && i < f.count(pageSamples); i++ {
+		var e *pageEntry
+		if e, err = f.entry(pageSamples, i); err != nil || e.first >= uint64(run.End) {
+			break
+		}
+		var share float64
+		share, err = s.share(e, i, run)
+		size.Bytes += share * float64(e.length)
+	}
+	return s.rest.addTo(size, run), err
+}
+
+// share returns the fraction of the i-th samples page that some series take.
+func (s *canonicalSizer) share(e *pageEntry, i int, of selection.Run) (float64, error) {
+	f := s.t.f
+	rows := selection.Run{Start: uint32(e.first), End: f.dir.summary.Series}
+	if i+1 < f.count(pageSamples) {
+		next, err := f.entry(pageSamples, i+1)
+		if err != nil {
+			return 0, err
+		}
+		if rows.End = uint32(next.first); next.continued {
+			rows.End++
+		}
+	}
+	switch of = (selection.Run{Start: max(of.Start, rows.Start), End: min(of.End, rows.End)}); {
+	case of.Start >= of.End:
+		return 0, nil
+	case of == rows:
+		return 1, nil
+	case !s.small:
+		return s.shareOfSamples(rows, of)
+	}
+	p, err := s.current.samplesPage(f, s.t.cache, i)
+	if err != nil {
+		return 0, err
+	}
+	return p.share(of), nil
+}
+
+// shareOfSamples returns which fraction of the samples of some rows a part of them has.
+func (s *canonicalSizer) shareOfSamples(rows, part selection.Run) (float64, error) {
+	if s.weighed != rows {
+		s.weighed, s.before = selection.Run{}, append(s.before[:0], 0)
+		for number := rows.Start; number < rows.End; number++ {
+			samples, err := s.samples.of(number)
+			if err != nil {
+				return 0, err
+			}
+			s.before = append(s.before, s.before[number-rows.Start]+samples)
+		}
+		s.weighed = rows
+	}
+	return float64(s.before[part.End-rows.Start]-s.before[part.Start-rows.Start]) / float64(max(s.before[rows.End-rows.Start], 1)), nil
+}
+
+// maxKnownBytes bounds the memory of a sampleCounter.
+const maxKnownBytes = 4 << 20
+
+// sampleCounter counts the samples of series by their numbers in a canonical block, whatever their tenant.
+type sampleCounter struct {
+	index *indexReader
+	// summaries is nil unless they are less to read than the shapes, as when series share no timestamps.
+	summaries *SummaryReader
+	// known has the samples by the encoded shapes, which are equal for the series of a target.
+	known      map[string]uint64
+	knownBytes int
+	shapes     []uint64 // scratch
+}
+
+func (c *sampleCounter) of(number uint32) (uint64, error) {
+	row, err := c.index.rowLocked(number) // no other goroutine uses this index
+	if err != nil {
+		return 0, err
+	}
+	rest := cursor.Cursor{B: row}
+	if skipPairs(&rest); rest.Bad {
+		return 0, c.index.damaged(number, "labels")
+	}
+	samples, known := c.known[string(rest.B)]
+	if known {
+		return samples, nil
+	}
+	if samples, err = c.read(number, rest); err != nil {
+		return 0, err
+	}
+	const mapEntryBytes = 48
+	if c.knownBytes += mapEntryBytes + len(rest.B); c.knownBytes > maxKnownBytes {
+		clear(c.known)
+		c.knownBytes = 0
+	}
+	c.known[string(rest.B)] = samples
+	return samples, nil
+}
+
+func (c *sampleCounter) read(number uint32, runs cursor.Cursor) (samples uint64, _ error) {
+	if c.summaries != nil {
+		// Shapes also replace a damaged summary. A summary does not count stale markers.
+		if day, _ := c.summaries.Day(number); day != nil && !day.Markers {
+			return uint64(day.Samples), nil
+		}
+	}
+	if c.shapes = readShapeRuns(&runs, c.shapes[:0], c.index.t.f.mostChunks()); runs.Bad {
+		return 0, c.index.damaged(number, "shapes")
+	}
+	for _, n := range c.shapes {
+		s, err := c.index.shapeLocked(n)
+		if err != nil {
+			return 0, err
+		}
+		samples += uint64(s.rows)
+	}
+	return samples, nil
+}

@@ -1,0 +1,66 @@
+package tsdbshard
+
+import (
+	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/selection"
+)
+
+// Only the samples pages of a delta block say what a series stores. So a large open set is sampled.
+const (
+	// maxMeasuredBytes is about how much of them is read.
+	maxMeasuredBytes = 64 << 20
+	// measuredRowBytes is what is read for a single row: a page.
+	measuredRowBytes = 32 << 10
+)
+
+// openSizer measures the series of an open set.
+type openSizer struct {
+	view  *View
+	files []cardinality.Sizer
+
+	gatherer *gatherer
+	images   []image // scratch
+	parts    []part  // scratch
+}
+
+// Sizer implements cardinality.SizedIndex.
+func (r *indexReader) Sizer(series int) (_ cardinality.Sizer, oneIn uint32, _ error) {
+	s, read := &openSizer{view: r.tv.view, gatherer: gatherAll()}, uint64(0)
+	for _, f := range s.view.files {
+		sizer, err := f.delta.Sizer(s.view.next)
+		if err != nil {
+			return nil, 0, f.read(err)
+		}
+		s.files, read = append(s.files, sizer), read+min(f.delta.Summary().Bytes, uint64(series)*measuredRowBytes)
+	}
+	return s.size, uint32(read/maxMeasuredBytes) + 1, nil
+}
+
+// Sizer implements cardinality.SizedIndex.
+func (r *maskedIndex) Sizer(series int) (_ cardinality.Sizer, oneIn uint32, _ error) {
+	return cardinality.SizerOf(r.Reader, series)
+}
+
+// size counts the samples that are not flushed yet with their bytes in memory.
+func (s *openSizer) size(run selection.Run) (size cardinality.Size, err error) {
+	for i, sizeOf := range s.files {
+		flushed, err := sizeOf(run)
+		if err != nil {
+			return size, s.view.files[i].read(err)
+		}
+		size.Add(flushed)
+	}
+	for refs := range (selection.Set{run}).Batches(idsAtOnce) {
+		s.images = s.view.liveImages(s.images[:0], refs)
+		for i, ref := range refs {
+			if s.parts, err = s.view.appendUnflushed(s.gatherer, s.parts[:0], ref, nil, &s.images[i]); err != nil {
+				return size, err
+			}
+			for k := range s.parts {
+				p := &s.parts[k]
+				size.Add(cardinality.Size{Samples: uint64(p.Rows), Bytes: float64(len(p.Starts) + len(p.Values) + len(p.tail.data))})
+			}
+		}
+	}
+	return size, nil
+}
