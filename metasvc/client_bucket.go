@@ -29,7 +29,7 @@ func (c *Client) EnsureBucket(ctx context.Context, policy quorate.PolicyID, ts i
 		return nil, quorate.Errorf(quorate.NotFound, "policy %d does not exist", policy)
 	}
 	if m.Bucket(policy, ts) == nil {
-		if err := c.withFilters(m, *p, ts).CheckTime(ts, c.cfg.Now()); err != nil {
+		if err := c.withFilters(m, p, ts).CheckTime(ts, c.cfg.Now()); err != nil {
 			return nil, err
 		}
 		name := fmt.Sprintf("bucket/%d/%d", policy, p.SpanStart(ts))

@@ -23,6 +23,17 @@ func (c *Client) SetTenantRetention(ctx context.Context, tenant quorate.TenantID
 // SetRetention changes a tenant's own retention and its retention filters in one step. Nil leaves
 // either as it is. It returns the errors of SetTenantRetention. Filters need format 13.
 func (c *Client) SetRetention(ctx context.Context, tenant quorate.TenantID, general *time.Duration, filters *[]retention.Filter) error {
+	return c.setRetention(ctx, clusterstate.SetRetention{Tenant: tenant, Retention: general, Filters: filters})
+}
+
+// SwapRetention is SetRetention for a caller that has edited the filters was. If the tenant has
+// others by now, the error wraps a *Refusal with ReasonConflict.
+func (c *Client) SwapRetention(ctx context.Context, tenant quorate.TenantID, was []retention.Filter, general *time.Duration, filters []retention.Filter) error {
+	return c.setRetention(ctx, clusterstate.SetRetention{Tenant: tenant, Retention: general, Filters: &filters, Was: &was})
+}
+
+func (c *Client) setRetention(ctx context.Context, change clusterstate.SetRetention) error {
+	tenant, general, filters := change.Tenant, change.Retention, change.Filters
 	if general != nil && (*general < 0 || *general%time.Millisecond != 0) {
 		return quorate.Errorf(quorate.Invalid, "tenant %d: retention %v is not a whole number of milliseconds from 0", tenant, *general)
 	}
@@ -37,7 +48,7 @@ func (c *Client) SetRetention(ctx context.Context, tenant quorate.TenantID, gene
 			return err
 		}
 	}
-	return c.changeTenant(ctx, clusterstate.SetRetention{Tenant: tenant, Retention: general, Filters: filters})
+	return c.changeTenant(ctx, change)
 }
 
 // DuePurges returns the sealed sets on a node that may have series whose grace has ended, by this
@@ -113,13 +124,14 @@ func graceEnd(t *Tenant, p *Policy, end, now int64) int64 {
 }
 
 // withFilters returns a policy with the longest retention that any series has under it at ts (ms).
-func (c *Client) withFilters(m *Map, p Policy, ts int64) *Policy {
+func (c *Client) withFilters(m *Map, p *Policy, ts int64) *Policy {
+	longest := *p
 	c.readTenants(m, func(s *clusterstate.State) {
 		for _, t := range s.Tenants {
 			if len(t.RetentionFilters) > 0 && t.PolicyAt(ts) == p.ID {
-				p.Retention = max(p.Retention, p.RuleOf(t).Longest())
+				longest.Retention = max(longest.Retention, p.RuleOf(t).Longest()+p.Span) // they expire by whole buckets
 			}
 		}
 	})
-	return &p
+	return &longest
 }

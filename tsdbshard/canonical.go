@@ -96,7 +96,7 @@ func (src *Sources) walk(ctx context.Context, job *workers.Job, sink logicalSink
 
 // walkAsItIs is walk for a view of a set that may still be open.
 func (src *Sources) walkAsItIs(ctx context.Context, job *workers.Job, sink logicalSink) error {
-	m := &logicalMerger{yield: func() error { return job.Yield(ctx) }, src: src, sink: sink, g: gatherAll()}
+	m := &logicalMerger{yield: func() error { return job.Yield(ctx) }, src: src, sink: sink, g: gatherAll(), purger: purger{purge: src.Seal.Purge}}
 	m.g.brief, m.out.columns = true, new(chunk.Columns)
 	if src.Base != nil {
 		base, err := src.Base.hold()
@@ -139,6 +139,7 @@ type logicalMerger struct {
 	sink      logicalSink
 	base      *baseCursor // nil without a base
 	baseBlock *block.Canonical
+	purger    purger // of the base
 	flushed   *reorderedRows
 	g         *gatherer
 	// Scratch space.
@@ -255,9 +256,16 @@ func (m *logicalMerger) begin(tenant quorate.TenantID, labels []byte) {
 	m.out.values, m.parts, m.rows = m.out.values[:0], m.parts[:0], m.rows[:0]
 }
 
-// addBase adds the base's samples of the current series, without the deleted ones. They
+// addBase adds the base's samples of the current series, without deleted and expired ones. They
 // come first of all sources, so that they win (PROTOCOL 15).
 func (m *logicalMerger) addBase() error {
+	kept, err := m.purger.keeps(m.out.tenant, m.out.labels)
+	if err != nil {
+		return err
+	}
+	if !kept {
+		return m.base.advance()
+	}
 	gone := deletedFrom(m.src.Seal.Deletions, m.out.tenant, m.out.labels)
 	for _, c := range m.base.Chunks() {
 		m.parts = append(m.parts, part{Chunk: c})
@@ -266,7 +274,6 @@ func (m *logicalMerger) addBase() error {
 		m.rows = append(m.rows, exemplarRow{t: e.T, bits: e.Bits, labels: e.Labels})
 	}
 	m.rows = gone.keepExemplars(m.rows)
-	var err error
 	if m.parts, err = m.g.mask(m.parts, 0, gone.intervals()); err != nil {
 		return err
 	}
@@ -339,7 +346,9 @@ func (m *logicalMerger) metadata(tenants []quorate.TenantID) error {
 	all := make(map[familyKey]wire.Metadata)
 	if m.baseBlock != nil {
 		err := m.baseBlock.MetadataAll(func(id quorate.TenantID, entry wire.Metadata) error {
-			all[familyKey{id, entry.Family}] = entry
+			if m.purger.keepsMetadata(id, entry) {
+				all[familyKey{id, entry.Family}] = entry
+			}
 			return nil
 		})
 		if err != nil {

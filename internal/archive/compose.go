@@ -215,7 +215,7 @@ func portable(set *clusterstate.ReplicaSet) *clusterstate.ReplicaSet {
 		return p
 	}
 	p.State, p.Sealed, p.Reports, p.Done = clusterstate.ReplicaSetSealed, set.Sealed, set.Reports, set.Done
-	p.SealFormat, p.Rewritten = set.SealFormat, set.Rewritten
+	p.SealFormat, p.Rewritten, p.Purged = set.SealFormat, set.Rewritten, set.Purged
 	return p
 }
 

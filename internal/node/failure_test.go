@@ -24,7 +24,7 @@ const (
 )
 
 // metric returns the sum of a counter's or gauge's values.
-func (n *Node) metric(t *testing.T, name string) (sum float64) {
+func (n *Node) metric(t testing.TB, name string) (sum float64) {
 	t.Helper()
 	families, err := n.options.Registry.Gather()
 	if err != nil {

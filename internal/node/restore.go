@@ -44,7 +44,7 @@ func (m *member) foundFrom(ctx context.Context, origin *archive.Folder, cluster 
 	if err != nil {
 		return err
 	}
-	done, err := metanode.RestoreLocked(ctx, metanode.RestoreOptions{Dir: m.settings.DataDir, Cluster: cluster, Dump: dump}, m.identity)
+	done, err := metanode.RestoreLocked(ctx, metanode.RestoreOptions{Dir: m.settings.DataDir, Cluster: cluster, Dump: dump, Now: m.options.Now()}, m.identity)
 	if err != nil {
 		return err
 	}

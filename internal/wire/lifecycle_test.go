@@ -31,6 +31,10 @@ func testSeal() Seal {
 	}
 }
 
+func testPurge() *Purge {
+	return &Purge{At: 3, Tenants: []TenantPurge{{Tenant: 2, Kept: []Kept{{Selectors: []string{"a"}, Others: true, Except: []string{"b"}}}}}, Unlisted: true}
+}
+
 func matcherStrings(d Deletion) (all []string) {
 	for _, m := range d.Matchers {
 		all = append(all, m.String())
@@ -81,7 +85,12 @@ func TestASealComesBackAsItWas(t *testing.T) {
 	require.Equal(t, encoded, got.Append(nil))
 	require.Equal(t, want.Intent, got.Intent)
 	require.Equal(t, want.Horizons, got.Horizons)
-	encoded[0]++
+	want.Purge = testPurge()
+	got, err = DecodeSeal(want.Append(nil))
+	require.NoError(t, err)
+	require.Equal(t, want.Purge, got.Purge)
+	require.Equal(t, "\x06\x01\x02\x01\x01\x01a\x01\x01\x01b\x01", string(want.Purge.Append(nil)))
+	encoded[0] = purgingSealVersion + 1
 	_, err = DecodeSeal(encoded)
 	require.ErrorIs(t, err, ErrUnknownVersion)
 	_, err = DecodeSeal(want.Append(nil)[:20])
@@ -107,6 +116,7 @@ func FuzzLifecycleCommands(f *testing.F) {
 	file := SealedFile{Bytes: 1}
 	f.Add(d.Append(nil))
 	f.Add(s.Append(nil))
+	f.Add((&Seal{Purge: testPurge()}).Append(nil))
 	f.Add(file.Append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if d, err := DecodeDeletion(data); err == nil {

@@ -20,6 +20,9 @@ type SetRetention struct {
 	Retention *time.Duration
 	// Filters replace the tenant's. Nil leaves them as they are.
 	Filters *[]retention.Filter
+	// Was, unless nil, are the filters that the proposer has edited. If the tenant has others by now,
+	// the command is refused, so that no concurrent edit is lost.
+	Was *[]retention.Filter
 	// Term and Now (ms) are the metadata leader's, which fills them in.
 	Term uint64
 	Now  int64
@@ -47,6 +50,9 @@ func (c SetRetention) apply(s *State, term uint64) any {
 	}
 	if changed.Retention == t.Retention && slices.Equal(changed.RetentionFilters, t.RetentionFilters) {
 		return TenantResult{Index: s.Index, Tenant: t.ID}
+	}
+	if c.Was != nil && !slices.Equal(*c.Was, t.RetentionFilters) {
+		return Refuse(ReasonConflict, "the retention filters of tenant %q were changed meanwhile; try again", t.Name)
 	}
 	former := retention.Former{Until: c.Now, Retention: t.Retention, Filters: t.RetentionFilters}
 	if !t.HasGrace() {
@@ -118,4 +124,20 @@ func (p *Policy) recentRules(t *Tenant, now int64) []retention.Rule {
 		}
 	}
 	return rules
+}
+
+// WithNewGrace returns the dump with a grace that begins at now (ms) for each tenant that has one. The
+// owner of a restored cluster may have come for series that its filters hide.
+func (d *Dump) WithNewGrace(now int64) *Dump {
+	renewed := *d
+	renewed.state = d.state.Clone()
+	for _, t := range d.state.Tenants {
+		if t.HasGrace() {
+			changed := *t
+			former := retention.Former{Until: now, Retention: t.Retention, Filters: t.RetentionFilters, AtLeast: MaxRetention}
+			changed.FormerRetentions = retention.Remember(t.FormerRetentions, former)
+			renewed.state.indexTenant(&changed)
+		}
+	}
+	return &renewed
 }

@@ -134,7 +134,7 @@ func TestProtocol19ASealFoldsInTheBytesThatAreKept(t *testing.T) {
 		t.Errorf("a seal with another body was answered %v", err)
 	}
 	s := leader.Machine.Snapshot()
-	payload, err := view{state: s}.sealPayload(nil, s.Sets[2])
+	payload, err := view{state: s}.index().sealPayload(nil, s.Sets[2])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ const (
 	LoopMeta = "meta"
 	// LoopFormat activates a newer format when every node supports it (PROTOCOL 22).
 	LoopFormat = "format"
-	// LoopPurge removes the samples of deleted tenants.
+	// LoopPurge removes the samples of deleted tenants, and expired series (PROTOCOL 30, 47).
 	LoopPurge = "purge"
 	// LoopRewrite writes sealed sets of an earlier block version again.
 	LoopRewrite = "rewrite"
@@ -92,7 +92,7 @@ func loops(cfg Config) []loop {
 		{LoopDrain, func(v view) ([]Action, error) { return planDrain(cfg, v) }},
 		{loopBalance, func(v view) ([]Action, error) { return planBalance(cfg, v) }},
 		{LoopMeta, func(v view) ([]Action, error) { return planMeta(cfg, v) }},
-		{LoopPurge, func(v view) ([]Action, error) { return planPurge(v), nil }},
+		{LoopPurge, planPurge},
 		{LoopRewrite, func(v view) ([]Action, error) { return planRewrite(v), nil }},
 		{LoopCold, func(v view) ([]Action, error) { return planCold(v), nil }},
 		{LoopPairs, func(v view) ([]Action, error) { return planPairs(v), nil }},

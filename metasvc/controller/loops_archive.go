@@ -28,7 +28,7 @@ func planCold(v view) (actions []Action) {
 		case set.Cold && !old:
 			warm = append(warm, set.ID)
 		case set.Cold:
-		case old && set.Archived && v.overlayOf(set) == nil:
+		case old && set.Archived && v.overlayOf(set) == nil && !v.awaitsPurge(set):
 			cool = append(cool, set.ID)
 		case set.AtOrigin:
 			if whole == nil {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -15,20 +16,34 @@ const (
 	// recoverFor is how long a deleted tenant can be recovered.
 	recoverFor = 7 * 24 * time.Hour
 	// maxPurged is the maximum number of sealed sets that are rewritten at the same time to
-	// remove the samples of deleted tenants. Each may be large, and nobody waits for them.
+	// remove deleted tenants and expired series. Each may be large, and nobody waits for them.
 	maxPurged = 4
 	// nothingKept is the horizon of a tenant whose samples are removed.
 	nothingKept = math.MaxInt64
 )
 
-// planPurge removes deleted tenants for good, if the clock can be trusted. From a tenant's
+// planPurge removes deleted tenants and expired series for good, if the clock can be trusted. One
+// rewrite of a set serves all of them.
+func planPurge(v view) ([]Action, error) {
+	if !v.steady || v.crowded() > 0 {
+		return nil, nil
+	}
+	actions, sets := planDeleted(v)
+	marks, expired := planExpiry(v)
+	for _, set := range expired {
+		sets[set.ID] = set
+	}
+	if actions = slices.Concat(actions, marks, v.rewrite(clusterstate.ByKey(sets))); len(actions) > 0 {
+		return actions, nil // what failed will fail again after these actions
+	}
+	return nil, v.purges().err
+}
+
+// planDeleted returns the steps that remove deleted tenants, and the sets to write again. From a tenant's
 // purge on, each seal leaves out its samples. Sealed sets that may have some get an overlay
 // that is sealed at once, which writes them again. When no set is left, the tenant's record
 // is removed. Purges begin together, so that each set is written once for all of them.
-func planPurge(v view) (actions []Action) {
-	if !v.steady || v.crowded() > 0 {
-		return nil
-	}
+func planDeleted(v view) (actions []Action, left map[quorate.ReplicaSetID]*clusterstate.ReplicaSet) {
 	purging, left := false, make(map[quorate.ReplicaSetID]*clusterstate.ReplicaSet)
 	for _, t := range clusterstate.ByKey(v.state.Tenants) {
 		if t.Purge == 0 {
@@ -47,14 +62,14 @@ func planPurge(v view) (actions []Action) {
 		}
 	}
 	if purging {
-		return append(actions, v.rewrite(clusterstate.ByKey(left))...)
+		return actions, left
 	}
 	for _, t := range clusterstate.ByKey(v.state.Tenants) {
 		if t.Deleted != 0 && v.now.UnixMilli() >= t.Deleted+recoverFor.Milliseconds() {
 			actions = append(actions, action(LoopPurge, fmt.Sprintf("begin to remove the samples of tenant %q", t.Name), clusterstate.PurgeTenant{Tenant: t.ID, Term: v.term}))
 		}
 	}
-	return actions
+	return actions, left
 }
 
 // setsWith returns the sets that may have samples of a tenant whose purge has begun, by
@@ -66,7 +81,7 @@ func (v view) setsWith(t *clusterstate.Tenant) (list []*clusterstate.ReplicaSet)
 		// A node that did not know of the deletion may have accepted samples during its map
 		// lease, up to the future bound ahead of its clock.
 		last := max(t.Deleted+(clusterstate.MapLease+clusterstate.ClockTolerance+p.FutureBound).Milliseconds(), p.Reach)
-		if b.State == clusterstate.BucketDropping || b.Range.Start > last || !mayBeIn(t, b) {
+		if b.State == clusterstate.BucketDropping || b.Range.Start > last || !t.MayBeIn(b) {
 			continue
 		}
 		for shard, id := range b.SetIDs {
@@ -82,14 +97,10 @@ func (v view) setsWith(t *clusterstate.Tenant) (list []*clusterstate.ReplicaSet)
 	return list
 }
 
-// mayBeIn reports whether samples of a tenant may be in a bucket.
-func mayBeIn(t *clusterstate.Tenant, b *clusterstate.BucketRecord) bool {
-	return slices.ContainsFunc(t.PlacementsOverlapping(b.Range.Start, b.Range.End-1), func(at clusterstate.Placement) bool { return at.Policy == b.Policy })
-}
-
 // rewrite returns the next steps to write sealed sets again, at most maxPurged of them at the
 // same time. Sets that are not sealed yet only take time.
 func (v view) rewrite(sets []*clusterstate.ReplicaSet) (actions []Action) {
+	slices.SortStableFunc(sets, func(a, b *clusterstate.ReplicaSet) int { return cmp.Compare(v.overlayOrder(a), v.overlayOrder(b)) })
 	underWay := 0
 	for _, set := range sets {
 		if set.State != clusterstate.ReplicaSetSealed {
@@ -98,7 +109,7 @@ func (v view) rewrite(sets []*clusterstate.ReplicaSet) (actions []Action) {
 		if underWay++; underWay > maxPurged {
 			break
 		}
-		actions = append(actions, v.rewriteStep(LoopPurge, fmt.Sprintf("write set %d again without deleted tenants", set.ID), set)...)
+		actions = append(actions, v.rewriteStep(LoopPurge, fmt.Sprintf("write set %d again without deleted tenants and expired series", set.ID), set)...)
 	}
 	return actions
 }
@@ -106,7 +117,7 @@ func (v view) rewrite(sets []*clusterstate.ReplicaSet) (actions []Action) {
 // purged returns horizons that remove all samples of the tenants whose purge has begun.
 func (v view) purged(b *clusterstate.BucketRecord) (list []wire.Horizon) {
 	for _, t := range v.state.Tenants {
-		if t.Purge != 0 && mayBeIn(t, b) {
+		if t.Purge != 0 && t.MayBeIn(b) {
 			list = append(list, wire.Horizon{Tenant: t.ID, Oldest: nothingKept})
 		}
 	}

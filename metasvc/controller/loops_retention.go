@@ -12,7 +12,8 @@ import (
 // planRetention drops buckets that are past their policy's retention, oldest first,
 // if the clock can be trusted. If buckets must wait because the clock may have
 // jumped, it returns an error, so that an operator sees it. It keeps the buckets that a
-// node's files may ask for; the list of problems reports that.
+// node's files may ask for; the list of problems reports that. It also keeps those that
+// retention filters or their grace need.
 //
 // A full disk cannot wait until the clock has run evenly for an hour. So while a node is short
 // of space, those buckets are dropped before that whose age the stored samples prove.
@@ -20,8 +21,8 @@ func planRetention(v view) (actions []Action, err error) {
 	if !v.steady && !v.shortOfSpace() {
 		return nil, nil
 	}
-	declared := Declared(v.state.NodesByNumber(), slices.Values(v.beats), v.leadingSince, v.now)
-	if v.nodesDeclare && len(declared.Unknown()) > 0 {
+	declared, known := v.declared()
+	if !known {
 		return nil, nil
 	}
 	now := v.now.UnixMilli()
@@ -29,14 +30,17 @@ func planRetention(v view) (actions []Action, err error) {
 	for _, p := range clusterstate.ByKey(v.state.Policies) {
 		kept := *p
 		kept.Retention, _ = declared.Longest(p)
-		proven := expiredBySamples(v.state, &kept)
+		proven, expiry := expiredBySamples(v.state, &kept), v.expiry()
+		if !v.steady && proven > math.MinInt64 {
+			expiry = v.state.ExpiryAt(min(now, proven+kept.Retention.Milliseconds()))
+		}
 		for _, b := range v.state.BucketsOf[p.ID] {
 			if b.State == clusterstate.BucketDropping { // its sets may be gone
 				continue
 			}
 			end := v.state.ReadEnd(b)
 			certain := v.steady || end <= proven
-			if !kept.Expired(end, now) || !certain {
+			if !kept.Expired(end, now) || !certain || expiry.Holder(b) != nil {
 				continue
 			}
 			if r := v.state.CheckClock(p, now); r != nil {
@@ -51,6 +55,12 @@ func planRetention(v view) (actions []Action, err error) {
 		return actions, nil // what failed will fail again after these actions
 	}
 	return nil, failed
+}
+
+// declared returns what the nodes' files ask for. known is false if one may ask for any retention.
+func (v view) declared() (all Declarations, known bool) {
+	all = Declared(v.state.NodesByNumber(), slices.Values(v.beats), v.leadingSince, v.now)
+	return all, !v.nodesDeclare || len(all.Unknown()) == 0
 }
 
 // expiredBySamples returns a time (ms) after which the sealed samples of a policy cover its whole

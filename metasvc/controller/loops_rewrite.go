@@ -66,12 +66,14 @@ func (v view) nextRewrite() *clusterstate.ReplicaSet {
 	if due = slices.DeleteFunc(due, func(set *clusterstate.ReplicaSet) bool { return !v.mayRewrite(set, whole) }); len(due) == 0 {
 		return nil
 	}
-	begun := func(set *clusterstate.ReplicaSet) quorate.ReplicaSetID {
-		return cmp.Or(v.state.Buckets[set.Bucket].OverlayIDs[set.Shard], math.MaxUint64)
-	}
 	return slices.MinFunc(due, func(a, b *clusterstate.ReplicaSet) int {
-		return cmp.Or(cmp.Compare(begun(a), begun(b)), cmp.Compare(b.Bounds.Range.Start, a.Bounds.Range.Start), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(v.overlayOrder(a), v.overlayOrder(b)), cmp.Compare(b.Bounds.Range.Start, a.Bounds.Range.Start), cmp.Compare(a.ID, b.ID))
 	})
+}
+
+// overlayOrder orders sets by the age of their overlays, and those without one last.
+func (v view) overlayOrder(set *clusterstate.ReplicaSet) quorate.ReplicaSetID {
+	return cmp.Or(v.state.Buckets[set.Bucket].OverlayIDs[set.Shard], math.MaxUint64)
 }
 
 func (v view) overlayOf(set *clusterstate.ReplicaSet) *clusterstate.ReplicaSet {
@@ -83,10 +85,11 @@ func (v view) isOutdated(set *clusterstate.ReplicaSet) bool {
 	return set != nil && set.HasOlderFile(v.state.Format()) && v.state.Buckets[set.Bucket].State == clusterstate.BucketOpen
 }
 
-// isRewrite reports whether the seal of a set only writes its base in a newer version. Such a seal
-// keeps the samples that a tenant's retention hides: an upgrade must not be what loses them.
+// isRewrite reports whether the seal of a set only writes its base in a newer version, or without
+// expired series. Such a seal keeps the samples that a tenant's own retention hides: an upgrade or
+// another tenant's filter must not be what loses them.
 func (v view) isRewrite(set *clusterstate.ReplicaSet) bool {
-	return set.Unwritten && v.isOutdated(v.state.Sets[set.Base])
+	return set.Unwritten && (v.isOutdated(v.state.Sets[set.Base]) || v.purgeOf(set) != nil)
 }
 
 // wholeReplicas returns the sealed replicas whose files are known to be whole.
@@ -104,8 +107,9 @@ func (v view) wholeReplicas() map[quorate.ReplicaID]bool {
 // mayRewrite reports whether a set will be kept for a while, and each member has a whole file and
 // room for another.
 func (v view) mayRewrite(set *clusterstate.ReplicaSet, whole map[quorate.ReplicaID]bool) bool {
-	kept := v.state.Policies[v.state.Buckets[set.Bucket].Policy].Retention - leastRewrittenLife
-	return set.Bounds.Range.End > v.now.Add(-kept).UnixMilli() && set.Intent == nil && set.Generation < clusterstate.MaxGeneration &&
+	b := v.state.Buckets[set.Bucket]
+	kept := !v.state.Policies[b.Policy].Expired(set.Bounds.Range.End, v.now.Add(leastRewrittenLife).UnixMilli()) || v.expiry().Holder(b) != nil
+	return kept && set.Intent == nil && set.Generation < clusterstate.MaxGeneration &&
 		!slices.ContainsFunc(set.Members, func(m clusterstate.Member) bool {
 			beat, _ := v.beatOf(m.Node)
 			return !whole[m.Replica] || v.absent(m.Node) || v.state.Nodes[m.Node].State != clusterstate.NodeActive ||

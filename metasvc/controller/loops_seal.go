@@ -138,17 +138,17 @@ func (v view) sealPayload(horizons []wire.Horizon, set *clusterstate.ReplicaSet)
 			return nil, fmt.Errorf("deletion %d: %w", d.ID, err)
 		}
 	}
-	return clusterstate.EncodeSeal(horizons, deletions), nil
+	return clusterstate.EncodePurgingSeal(horizons, deletions, v.purgeOf(set)), nil
 }
 
 // horizons returns the tenants whose own retention has expired part of a bucket, and those
-// whose samples are removed.
+// whose samples are removed. Tenants with retention filters have purges instead.
 func (v view) horizons(b *clusterstate.BucketRecord) []wire.Horizon {
 	p := v.state.Policies[b.Policy]
 	list := v.purged(b)
 	for _, t := range v.state.Tenants {
 		oldest := v.now.UnixMilli() - p.RetentionOf(t).Milliseconds()
-		if t.Purge == 0 && t.Retention > 0 && t.Retention < p.Retention && oldest > b.Range.Start && mayBeIn(t, b) {
+		if t.Purge == 0 && !t.HasGrace() && t.Retention > 0 && t.Retention < p.Retention && oldest > b.Range.Start && t.MayBeIn(b) {
 			list = append(list, wire.Horizon{Tenant: t.ID, Oldest: oldest})
 		}
 	}

@@ -34,7 +34,8 @@ func TestSetsWithoutADeletedTenantStayAsTheyAre(t *testing.T) {
 			ids = append(ids, set.ID)
 		}
 		slices.Sort(ids)
-		if rewrites := len(planPurge(v)) > 0; rewrites != seen.done(gone.ID, now) {
+		actions, _ := planPurge(v)
+		if rewrites := len(actions) > 0; rewrites != seen.done(gone.ID, now) {
 			t.Errorf("after a search since %v, sets are written again: %t", seen.since, rewrites)
 		}
 		return ids

@@ -15,7 +15,10 @@ type view struct {
 	state *clusterstate.State
 	// unsettledState returns the state of unsettled. index sets it.
 	unsettledState func() *clusterstate.State
-	now            time.Time
+	// expiry and purges are those of the whole state at now. index sets them.
+	expiry func() *clusterstate.Expiry
+	purges func() duePurges
+	now    time.Time
 	// self is this node.
 	self quorate.NodeID
 	// term is the metadata group's term in which this node leads. leadingSince is
@@ -85,6 +88,9 @@ func (v view) index() view {
 		}
 	}
 	v.succeeded = v.successions()
+	now := v.now.UnixMilli()
+	v.expiry = sync.OnceValue(func() *clusterstate.Expiry { return s.ExpiryAt(now) })
+	v.purges = sync.OnceValue(v.findPurges)
 	return v
 }
 

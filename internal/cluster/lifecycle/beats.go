@@ -9,7 +9,8 @@ import (
 
 // Beats returns this node's replicas for its heartbeat. From heartbeats, the metadata
 // leader knows which replicas lead, how far they have applied their logs, which are broken
-// and must be replaced, and which have no samples of the tenants that are being removed.
+// and must be replaced, which have no samples of the tenants that are being removed, and which
+// have expired series.
 func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 	current := m.cfg.Client.Map()
 	now := time.Now()
@@ -33,6 +34,9 @@ func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 			beat.Broken, beat.Why = true, r.retry.broken.Error()
 		case r.sealed != nil:
 			beat.Without, beat.Whole = r.sealed.Without(removed), !r.checked.IsZero() && !r.damage.known()
+			if !r.damage.known() {
+				beat.Searched, beat.Found = r.search.digest, r.search.found
+			}
 		}
 		beats = append(beats, beat)
 	}

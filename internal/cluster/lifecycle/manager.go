@@ -140,6 +140,7 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.table.restNowAndThen(ctx, m.logger) })
 	parts.Go(func() { m.guard.run(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
+	parts.Go(func() { m.searchExpired(ctx) })
 	parts.Go(func() { m.comparer.run(ctx) })
 	tick := waiting.NewTicker(reconcileEvery)
 	defer tick.Stop()

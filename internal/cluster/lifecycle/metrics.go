@@ -8,12 +8,13 @@ import (
 
 // metrics describe the state of this node's replicas.
 type metrics struct {
-	set                *instruments.Set
-	opened, failures   prometheus.Counter
-	broken, disputed   prometheus.Gauge
-	sealSeconds        prometheus.Histogram
-	swapped, dropped   prometheus.Counter
-	differing, damaged prometheus.Counter
+	set                     *instruments.Set
+	opened, failures        prometheus.Counter
+	broken, disputed        prometheus.Gauge
+	sealSeconds             prometheus.Histogram
+	swapped, dropped        prometheus.Counter
+	differing, damaged      prometheus.Counter
+	purgeRead, purgeWritten prometheus.Counter
 	// scrubbed counts the files that were verified against their hashes. scrubDone is
 	// the finished part of a pass.
 	mended, scrubbed, scrubbedBytes, scrubPasses prometheus.Counter
@@ -46,6 +47,10 @@ func newMetrics() *metrics {
 			"Time to seal a set's log, compute its checksum, build its canonical file where this replica led, and report that.", prometheus.ExponentialBuckets(.01, 4, 9)),
 		swapped: set.Counter("quorate_node_sealed_replicas_total",
 			"Replicas that gave their log and blocks up for their set's canonical file."),
+		purgeRead: set.Counter("quorate_node_purge_read_bytes_total",
+			"Bytes of the sealed files that this node wrote again without expired series. One replica of each set does that."),
+		purgeWritten: set.Counter("quorate_node_purge_written_bytes_total",
+			"Bytes of the files that replaced them."),
 		dropped: set.Counter("quorate_node_dropped_replicas_total",
 			"Replicas whose files went to the trash because their set was dropped, or they were removed from it."),
 		differing: set.Counter("quorate_node_differing_replicas_total",

@@ -52,6 +52,8 @@ type replica struct {
 	// checked is when all files of the replica were last compared with their hashes, by
 	// this process. It is zero before.
 	checked time.Time
+	// search belongs to searchExpired, also while the replica is busy.
+	search search
 	// received is the hash of the canonical file that this process has fetched.
 	received [32]byte
 	// contents says, by name, what the canonical files have that this process has built or decoded.

@@ -148,6 +148,10 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	}
 	if build {
 		r.noteContent(tsdbshard.SealedFileName(*built), content{file: *built, index: info.Index, checksum: checksum})
+		if src.Seal.Purge != nil && src.Base != nil {
+			m.metrics.purgeRead.Add(float64(src.Base.File().Bytes))
+			m.metrics.purgeWritten.Add(float64(built.Bytes))
+		}
 	}
 	m.table.mu.Lock()
 	r.seal.checksum, r.seal.known, r.seal.built = checksum, true, built

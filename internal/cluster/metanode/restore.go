@@ -1,6 +1,7 @@
 package metanode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,6 +110,8 @@ func replicaMeta(ctx context.Context, dir string) (*metasvc.Dump, error) {
 
 // RestoreOptions configure a restore of the metadata.
 type RestoreOptions struct {
+	// Now is when the grace of retention filters begins again; zero means the system's time.
+	Now time.Time
 	// Dir is the data directory of the node that will have the metadata. It must be
 	// empty, or not used by any server.
 	Dir string
@@ -199,7 +202,7 @@ func RestoreLocked(ctx context.Context, o RestoreOptions, id identity.Identity) 
 	if known := dump.Node(id.Node); known != nil {
 		spec = known.NodeSpec
 	}
-	restored, err := dump.Restore(spec)
+	restored, err := dump.WithNewGrace(cmp.Or(o.Now, time.Now()).UnixMilli()).Restore(spec)
 	if err != nil {
 		return RestoredMeta{}, err
 	}

@@ -1,0 +1,85 @@
+package lifecycle
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// searchEvery is how often due purges are looked up while the map does not change, and how long a
+// failed search waits.
+const searchEvery = time.Minute
+
+// search is the last search of a sealed replica for expired series (PROTOCOL 47).
+type search struct {
+	digest uint64 // of the purge; 0 without an answer
+	found  bool
+	failed time.Time
+}
+
+// searchExpired searches the sealed replicas whose purge is due, until the context ends. Beats has the
+// answers. The metadata leader takes only those about the purge that is due by its own clock.
+func (m *Manager) searchExpired(ctx context.Context) {
+	tick := waiting.NewTicker(reconcileEvery)
+	defer tick.Stop()
+	var version uint64
+	var complete time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		current, now := m.cfg.Client.Map(), m.cfg.Now()
+		due := current.Version != version || now.Sub(complete).Abs() >= searchEvery
+		if due && !current.Cluster.OnHold() && m.searchAll(ctx) {
+			version, complete = current.Version, now
+		}
+	}
+}
+
+// searchAll reports false if a replica is not open yet.
+func (m *Manager) searchAll(ctx context.Context) (complete bool) {
+	due, digests := m.cfg.Client.DuePurges(m.cfg.Node), make(map[*wire.Purge]uint64)
+	complete = true
+	for _, set := range slices.Sorted(maps.Keys(due)) { // all members in one order, since a purge waits for each
+		purge := due[set]
+		if digests[purge] == 0 {
+			digests[purge] = purge.Digest()
+		}
+		complete = ctx.Err() == nil && m.searchSet(ctx, set, purge, digests[purge]) && complete
+	}
+	return complete
+}
+
+func (m *Manager) searchSet(ctx context.Context, set setID, purge *wire.Purge, digest uint64) (open bool) {
+	m.table.mu.Lock()
+	r := m.table.replicas[set]
+	if r == nil || r.sealed == nil {
+		m.table.mu.Unlock()
+		return false
+	}
+	sealed, last := r.sealed, r.search
+	m.table.mu.Unlock()
+	if last.digest == digest || m.cfg.Now().Sub(last.failed).Abs() < searchEvery {
+		return true
+	}
+	found, err := sealed.HasExpired(ctx, purge)
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	switch {
+	case r.sealed != sealed || ctx.Err() != nil: // it has cooled or was dropped meanwhile
+		return false
+	case err == nil:
+		r.search = search{digest: digest, found: found}
+	default:
+		if r.search = (search{failed: m.cfg.Now()}); last.failed.IsZero() {
+			m.logger.Warn("searching a set for expired series failed; its purge waits", "set", set, "err", err)
+		}
+	}
+	return true
+}

@@ -1,0 +1,141 @@
+package controller
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+// expiring has six sealed days that are past their policy's retention and its grace. Tenant 1 keeps some
+// series for longer. Tenant 2 has no filters. Set 7 is the current one, and set n has replica n+1.
+type expiring struct {
+	*metatest.Leader
+	t   *testing.T
+	now int64
+}
+
+func newExpiring(t *testing.T) *expiring {
+	t.Helper()
+	e := &expiring{Leader: metatest.NewCluster(t), t: t, now: 50 * 24 * metatest.Hour}
+	e.Must(t, clusterstate.ActivateFormat{Format: 13, Term: 1}, clusterstate.CreateTenant{Name: "acme", Policy: 1},
+		clusterstate.CreateTenant{Name: "other", Policy: 1}, clusterstate.SetTenantRetention{Tenant: 2, Retention: time.Hour})
+	e.filter(1, `slo:1y`)
+	for set := range quorate.ReplicaSetID(6) {
+		replica, start := quorate.ReplicaID(set+2), 24*int64(set)
+		e.Must(t, metatest.PlanOn(metatest.Hours(start, start+24), "n1"), clusterstate.ReportFormed{Set: set + 1, Replica: replica})
+		e.Must(t, metatest.SealedAs(set+1, clusterstate.IntentID(set+1), metatest.SealOf(), replica)...)
+	}
+	e.Must(t, metatest.Covered(e.now, 7, 8)...)
+	return e
+}
+
+func (e *expiring) filter(at int64, texts ...string) {
+	filters, err := retention.ParseFilters(texts)
+	require.NoError(e.t, err)
+	e.Must(e.t, clusterstate.SetRetention{Tenant: 1, Filters: &filters, Term: 1, Now: at})
+}
+
+// plan returns the commands of a loop, if the node has found expired series in all sets but the last.
+func (e *expiring) plan(loop func(view) ([]Action, error), changes ...func(*view)) (commands []clusterstate.Command) {
+	s, now := e.Machine.Snapshot(), time.UnixMilli(e.now)
+	beat := Heartbeat{Node: metatest.Node("n1", 1), Received: now, Declaration: new(Declaration)}
+	for _, set := range clusterstate.ByKey(s.Sets) {
+		_, digest := s.ExpiryAt(e.now).Purge(s.Buckets[set.Bucket])
+		beat.Sets = append(beat.Sets, SetBeat{Set: set.ID, Replica: set.Members[0].Replica, Searched: digest, Found: set.ID != 6})
+	}
+	v := view{state: s, now: now, term: 1, steady: true, nodesDeclare: true, beats: []Heartbeat{beat}}
+	for _, change := range changes {
+		change(&v)
+	}
+	actions, _ := loop(v.index()) // an error says why there are none
+	for _, a := range actions {
+		commands = append(commands, a.Command)
+	}
+	return commands
+}
+
+// seal gives set 1 the overlay 8, and returns the intent to seal it.
+func (e *expiring) seal() clusterstate.BeginIntent {
+	e.Must(e.t, clusterstate.PlanOverlay{Base: 1, Budget: 9}, clusterstate.ReportFormed{Set: 8, Replica: 9}, clusterstate.EffectSet{Set: 8})
+	e.Must(e.t, e.plan(planPurge)...)
+	return e.plan(planSeal)[0].(clusterstate.BeginIntent)
+}
+
+func (e *expiring) refuses(c clusterstate.Command) bool {
+	_, refused := e.Machine.Snapshot().Apply(c, 1).(*clusterstate.Refusal)
+	return refused
+}
+
+func TestProtocol47APurgeNeedsWhatADropNeeds(t *testing.T) {
+	e := newExpiring(t)
+	e.Must(t, e.plan(planPurge)[0].(clusterstate.MarkPurged))
+	require.Len(t, e.plan(planPurge), maxPurged)
+	for why, change := range map[string]func(*view){
+		"a new leader":       func(v *view) { v.steady = false },
+		"a clock that jumps": func(v *view) { v.now = v.now.Add(48 * time.Hour); v.beats[0].Received = v.now },
+		"an invalid file":    func(v *view) { v.beats[0].Declaration.Invalid = true },
+		"a longer retention": func(v *view) {
+			v.beats[0].Declaration.Retentions = map[string]time.Duration{"default": 9000 * time.Hour}
+		},
+		"no search":      func(v *view) { v.beats[0].Sets = nil },
+		"another search": func(v *view) { v.beats[0].Sets = []SetBeat{{Set: 1, Replica: 2, Searched: 1}} },
+		"a full disk":    func(v *view) { v.beats[0].Space = SpaceFull },
+	} {
+		require.Empty(t, e.plan(planPurge, change), why)
+	}
+	e.Must(t, e.plan(planPurge, func(v *view) { v.beats[0].Sets[0].Searched = 0 })...)
+	require.Empty(t, e.plan(planPurge), "a late answer adds no fifth rewrite")
+}
+
+func TestProtocol47ASetIsPurgedOnceUnlessItTakesSamples(t *testing.T) {
+	for _, written := range []bool{false, true} {
+		e := newExpiring(t)
+		intent := e.seal()
+		seal, err := wire.DecodeSeal(intent.Payload)
+		require.NoError(t, err)
+		kept := []wire.TenantPurge{{Tenant: 1, Kept: []wire.Kept{{Selectors: []string{`{__name__="slo"}`}}}}}
+		require.Equal(t, wire.Seal{Purge: &wire.Purge{At: e.now, Tenants: kept, Unlisted: true}}, seal)
+		require.Equal(t, intent.Payload, seal.Append(nil))
+		if written {
+			e.Must(t, clusterstate.MarkWritten{Set: 8})
+		}
+		e.Must(t, metatest.SealedAs(8, 7, intent.Payload, 9)...)
+		v := view{state: e.Machine.Snapshot(), now: time.UnixMilli(e.now), steady: true}.index()
+		require.Equal(t, written, v.awaitsPurge(v.state.Sets[8]))
+		require.False(t, v.awaitsPurge(v.state.Sets[6]), "it had nothing to remove")
+		require.Equal(t, 24*metatest.Hour, v.state.Tenants[1].PurgedUntil)
+	}
+}
+
+func TestProtocol47AnUndoOvertakesAPlannedSeal(t *testing.T) {
+	e := newExpiring(t)
+	intent := e.seal()
+	require.False(t, e.refuses(intent))
+	e.filter(e.now, `slo:1y`, `up:1y`)
+	require.True(t, e.refuses(intent))
+	require.Zero(t, e.Machine.Snapshot().Tenants[1].PurgedUntil)
+	intent.Payload = clusterstate.EncodeSeal([]wire.Horizon{{Tenant: 1, Oldest: e.now}}, nil)
+	require.True(t, e.refuses(intent), "it was planned before the first filter")
+	require.True(t, e.refuses(clusterstate.SetTenantRetention{Tenant: 1, Retention: time.Hour}), "it would begin no grace")
+	none := new([]retention.Filter)
+	require.True(t, e.refuses(clusterstate.SetRetention{Tenant: 1, Was: none, Filters: none, Term: 1, Now: e.now}), "it has missed a change")
+}
+
+func TestProtocol47ABucketStaysForAWeekAfterItsLastFilter(t *testing.T) {
+	e := newExpiring(t)
+	require.Empty(t, e.plan(planRetention))
+	e.filter(e.now + 1 - retention.Grace.Milliseconds())
+	require.Empty(t, e.plan(planRetention))
+	require.True(t, e.refuses(clusterstate.BeginDrop{Bucket: 1, Term: 1, Now: e.now}))
+	e.now++
+	require.Empty(t, e.plan(planPurge), "a drop needs no rewrite")
+	require.Len(t, e.plan(planRetention), 6)
+	e.Must(t, e.plan(planRetention)...)
+}

@@ -1,0 +1,144 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+// maxPurgeBytes is the size of the largest purge. The rest of a seal's payload is for horizons and deletions.
+const maxPurgeBytes = 1 << 20
+
+// duePurges are the sealed sets that may have series whose grace has ended (PROTOCOL 47).
+type duePurges struct {
+	sets map[quorate.ReplicaSetID]*duePurge
+	// err says why others must wait, if an operator should know.
+	err error
+}
+
+// duePurge is the purge of one set, and what its members say about it.
+type duePurge struct {
+	*wire.Purge
+	digest uint64
+	// searched is true if a member has answered. found are those whose file has such series.
+	searched bool
+	found    []quorate.ReplicaID
+}
+
+// findPurges returns the purges that may run now. They need all that a drop needs: a clock that can be
+// trusted, and no node whose files may ask for a longer retention.
+func (v view) findPurges() (due duePurges) {
+	declared, known := v.declared()
+	if !v.steady || !known || v.state.Cluster.OnHold() {
+		return due
+	}
+	due.sets = make(map[quorate.ReplicaSetID]*duePurge)
+	for _, p := range clusterstate.ByKey(v.state.Policies) {
+		v.addPurges(&due, p, declared)
+	}
+	if len(due.sets) == 0 {
+		return due
+	}
+	for node := range v.beatAt {
+		beat, _ := v.beatOf(node)
+		for _, s := range beat.Sets {
+			if d := due.sets[s.Set]; d != nil && s.Searched == d.digest {
+				if d.searched = true; s.Found {
+					d.found = append(d.found, s.Replica)
+				}
+			}
+		}
+	}
+	return due
+}
+
+func (v view) addPurges(due *duePurges, p *clusterstate.Policy, declared Declarations) {
+	now, asked := v.now.UnixMilli(), *p
+	asked.Retention, _ = declared.Longest(p)
+	var checked *wire.Purge // neighbouring buckets share theirs
+	for _, b := range v.state.BucketsOf[p.ID] {
+		if b.State != clusterstate.BucketOpen {
+			continue
+		}
+		purge, digest := v.expiry().Purge(b)
+		if purge == nil || purge.Unlisted && !asked.Expired(v.state.ReadEnd(b), now) {
+			continue
+		}
+		for _, id := range b.SetIDs {
+			if set := v.state.Sets[id]; set.State != clusterstate.ReplicaSetSealed || set.Purged.Digest == digest {
+				continue
+			}
+			if purge != checked {
+				if err := v.checkPurge(p, purge); err != nil {
+					due.err = fmt.Errorf("purge expired series: %w", err)
+					return
+				}
+			}
+			due.sets[id], checked = &duePurge{Purge: purge, digest: digest}, purge
+		}
+	}
+}
+
+func (v view) checkPurge(p *clusterstate.Policy, purge *wire.Purge) error {
+	if r := v.state.CheckClock(p, purge.At); r != nil {
+		return r
+	}
+	if size := len(purge.Append(nil)); size > maxPurgeBytes {
+		return fmt.Errorf("the retention filters of all tenants of policy %q take %d bytes, over the limit of %d", p.Name, size, maxPurgeBytes)
+	}
+	return nil
+}
+
+// purgeOf returns the purge that the seal of a set applies to its base, or nil.
+func (v view) purgeOf(set *clusterstate.ReplicaSet) *wire.Purge {
+	if d := v.purges().sets[set.Base]; d != nil && len(d.found) > 0 {
+		return d.Purge
+	}
+	return nil
+}
+
+// planExpiry marks the sets that have nothing to purge, and returns those to write again.
+func planExpiry(v view) (marks []Action, rewrite []*clusterstate.ReplicaSet) {
+	clean := make(map[uint64][]quorate.ReplicaSetID)
+	for id, d := range v.purges().sets {
+		switch set := v.state.Sets[id]; {
+		case !d.searched:
+		case len(d.found) == 0:
+			clean[d.digest] = append(clean[d.digest], id)
+		case v.overlayOf(set) != nil || v.mayPurge(set, d):
+			rewrite = append(rewrite, set)
+		}
+	}
+	for _, digest := range slices.Sorted(maps.Keys(clean)) {
+		slices.Sort(clean[digest])
+		marks = append(marks, action(LoopPurge, fmt.Sprintf("record that sets %s have no expired series", some(clean[digest])),
+			clusterstate.MarkPurged{Mark: clusterstate.PurgeMark{Digest: digest, At: v.now.UnixMilli()}, Sets: clean[digest]}))
+	}
+	return marks, rewrite
+}
+
+// mayPurge reports whether a majority of a set's members is there, and each of them can read the file
+// and has room for another. Nothing can cancel a seal, so only those begin that should succeed.
+func (v view) mayPurge(set *clusterstate.ReplicaSet, d *duePurge) bool {
+	ready := 0
+	for _, m := range set.Members {
+		switch beat, _ := v.beatOf(m.Node); {
+		case v.absent(m.Node):
+		case !slices.Contains(d.found, m.Replica), beat.Space >= SpaceFull, beat.Free > 0 && beat.Free < 2*set.Sealed.File.Bytes,
+			set.Cold && beat.Space > SpaceAmple: // it would not fetch the file
+			return false
+		default:
+			ready++
+		}
+	}
+	return ready > len(set.Members)/2 && set.Intent == nil && set.Generation < clusterstate.MaxGeneration
+}
+
+// awaitsPurge reports whether a set should stay on the nodes, because its purge would fetch it again.
+func (v view) awaitsPurge(set *clusterstate.ReplicaSet) bool {
+	return v.purges().sets[set.ID] != nil && !v.shortOfSpace()
+}
