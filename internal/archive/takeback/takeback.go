@@ -186,7 +186,7 @@ func (t *Taker) load(ctx context.Context, fork clusterstate.Fork) (*archive.Poin
 	return p, err
 }
 
-// takeSet imports one set of a point, as far as the point's own retention reaches.
+// takeSet imports one set of a point, as far as the point's own retention or a retention filter reaches.
 func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.Point, set *clusterstate.ReplicaSet, patience time.Duration) error {
 	folder, err := t.cfg.Mount.FolderOf(ctx, fork)
 	if err != nil {
@@ -199,10 +199,10 @@ func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.
 	}
 	defer source.Close() //nolint:errcheck // it only frees a cache
 	source.Only = set.ID
-	retention := p.State.Policies[p.State.Buckets[set.Bucket].Policy].Retention
+	kept := newReach(p.State, p.State.Buckets[set.Bucket], t.cfg.Client.Tenants(), t.cfg.Now().UnixMilli())
 	report, err := interchange.Import(ctx, interchange.ImportConfig{
 		Archive: source, Endpoint: t.endpoint(), ContinueOnError: true, Patience: patience,
-		Selection: interchange.Selection{From: t.cfg.Now().Add(-retention).UnixMilli()},
+		Selection: interchange.Selection{From: kept.from}, Stored: interchange.StoredConfig{Oldest: kept.oldest},
 	})
 	if err == nil && report.Refused == 0 {
 		return nil

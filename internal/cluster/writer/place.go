@@ -3,9 +3,6 @@ package writer
 import (
 	"errors"
 	"fmt"
-	"time"
-
-	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/ledger"
@@ -54,6 +51,9 @@ func (q *request) placeRow(r row) *part {
 	}
 	if r.section == wire.SectionMetadata {
 		q.placeMetadata(b, r)
+		return nil
+	}
+	if b.expiring != nil && !q.checkSeries(r, b.expiring, b.bucket.Range.End) {
 		return nil
 	}
 	shard := int(q.routes[r.series].Hash % uint64(len(b.chains)))
@@ -214,8 +214,8 @@ func (q *request) bucketAt(r row, t int64) *bucketParts {
 		q.giveUp(placement.valid, quorate.Errorf(quorate.Unavailable, "policy %v is not in this node's map", placement.policy))
 		return nil
 	}
-	oldest := q.now - policy.RetentionOf(&q.tenant).Milliseconds()
-	if err := q.checkTime(policy, t, oldest); err != nil {
+	oldest, err := q.checkTime(policy, t)
+	if err != nil {
 		reason := ledger.Retention
 		if t > q.now {
 			reason = ledger.Future
@@ -225,7 +225,10 @@ func (q *request) bucketAt(r row, t int64) *bucketParts {
 	}
 	bucket := q.m.Bucket(policy.ID, t)
 	if bucket == nil || bucket.State != metasvc.BucketOpen {
-		q.parkTime(policy, bucket, t, r)
+		// An expired series opens no bucket.
+		if end := policy.SpanStart(t) + policy.Span.Milliseconds(); !q.isExpiring(policy, end) || q.checkSeries(r, policy, end) {
+			q.parkTime(policy, bucket, t, r)
+		}
 		return nil
 	}
 	if !routable(bucket) {
@@ -233,7 +236,7 @@ func (q *request) bucketAt(r row, t int64) *bucketParts {
 			bucket.Range, bucket.HashVersion, wire.ShardHashVersion))
 		return nil
 	}
-	return q.openParts(bucket, quorate.TimeRange{
+	return q.openParts(policy, bucket, quorate.TimeRange{
 		Start: max(bucket.Range.Start, placement.valid.Start, oldest, policy.Horizon),
 		End:   min(bucket.Range.End, placement.valid.End, q.now+policy.FutureBound.Milliseconds()+1),
 	})
@@ -244,25 +247,15 @@ func (q *request) bucketAt(r row, t int64) *bucketParts {
 // would be in two sets (PROTOCOL 12).
 func routable(bucket *metasvc.Bucket) bool { return bucket.HashVersion == wire.ShardHashVersion }
 
-// checkTime checks a timestamp against the policy's rules, and against the tenant's own
-// retention, which ends at oldest.
-func (q *request) checkTime(policy *metasvc.Policy, t, oldest int64) error {
-	if err := policy.CheckTime(t, time.UnixMilli(q.now)); err != nil {
-		return err
-	}
-	if t < oldest {
-		return quorate.Errorf(quorate.Invalid, "sample time %s is older than the tenant's retention of %v, which ends at %s",
-			quorate.FormatTime(t), model.Duration(q.tenant.Retention), quorate.FormatTime(oldest))
-	}
-	return nil
-}
-
-func (q *request) openParts(bucket *metasvc.Bucket, valid quorate.TimeRange) *bucketParts {
+func (q *request) openParts(policy *metasvc.Policy, bucket *metasvc.Bucket, valid quorate.TimeRange) *bucketParts {
 	b := new(bucketParts)
 	if n := len(q.freeBuckets); n > 0 {
 		b, q.freeBuckets = q.freeBuckets[n-1], q.freeBuckets[:n-1]
 	}
 	b.valid, b.bucket = valid, bucket
+	if q.isExpiring(policy, bucket.Range.End) {
+		b.expiring = policy
+	}
 	if cap(b.chains) < len(bucket.Sets) {
 		b.chains = make([][]*part, len(bucket.Sets))
 	}

@@ -38,8 +38,9 @@ type request struct {
 	turn   turn // under way
 	rounds int  // that it has begun
 	// For the current round: one version of the metadata (PROTOCOL 7).
-	tenant metasvc.Tenant
-	m      *metasvc.Map
+	tenant    metasvc.Tenant
+	m         *metasvc.Map
+	retention seriesRetention
 
 	// For each series of the request: its route, its canonical labels if they were
 	// parsed, whether it was refused as a whole, and whether its route is still to be cached.
@@ -79,6 +80,8 @@ type bucketParts struct {
 	valid  quorate.TimeRange // the time that may be placed here without a further look
 	bucket *metasvc.Bucket
 	chains [][]*part
+	// expiring is the bucket's policy if retention filters hide some of its series, and otherwise nil.
+	expiring *metasvc.Policy
 }
 
 // part is one batch for one set.
@@ -149,10 +152,10 @@ func (q *request) recycle() {
 			q.freeParts = append(q.freeParts, chain...)
 			b.chains[i] = chain[:0]
 		}
-		b.bucket = nil
+		b.bucket, b.expiring = nil, nil
 		q.freeBuckets = append(q.freeBuckets, b)
 	}
-	q.buckets, q.current = q.buckets[:0], nil
+	q.buckets, q.current, q.retention = q.buckets[:0], nil, seriesRetention{}
 	clear(q.parked)
 	q.parked = q.parked[:0]
 }

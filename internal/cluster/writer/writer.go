@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/routecache"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -70,8 +71,9 @@ type Writer struct {
 	numbers  setNumbers
 	requests sync.Pool // of *request
 
-	caches *routecache.Caches
-	keys   leaderKeys
+	caches    *routecache.Caches
+	keys      leaderKeys
+	selectors retention.Selectors
 
 	stop       context.CancelFunc
 	background sync.WaitGroup
