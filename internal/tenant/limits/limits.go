@@ -8,6 +8,7 @@ package limits
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -30,6 +31,8 @@ type Limits struct {
 	MaxSeries int
 	// MaxSeriesPerMetric is the maximum number of those with the same metric name.
 	MaxSeriesPerMetric int
+	// LabelSets limit those that match some selectors.
+	LabelSets LabelSets
 	// Limits for a series' labels, which replace those of the server's settings.
 	MaxLabelNames, MaxLabelNameBytes, MaxLabelValueBytes int
 	// FutureBound and PastBound are the maximum distances of a sample's time from the
@@ -56,6 +59,8 @@ type Limits struct {
 	MaxQueryText    int
 	// MaxQueries is the maximum number of queries that run at the same time.
 	MaxQueries int
+	// Blocked are the queries that must not run.
+	Blocked BlockedQueries
 	// Functions are the experimental functions that queries and rules may use.
 	Functions Functions
 	// StartTimestamps lets rate and similar functions use the start timestamps of samples. Only
@@ -116,6 +121,7 @@ var all = []limit{
 	{"scheduling_weight", "The tenant's share of a busy node. While writes or queries wait, weight 2 gets twice the time of 1, the default.", func(l *Limits) any { return &l.Weight }, false, 0},
 	{"max_global_series_per_user", "Active series in the whole cluster. A series is active for 20 minutes after its newest sample. Further series are rejected (400); known ones are not. In a bucket's first two minutes, series that ended in the previous half hour may count too.", func(l *Limits) any { return &l.MaxSeries }, false, 0},
 	{"max_global_series_per_metric", "Active series with the same metric name in the whole cluster. Further series are rejected (400). Each set checks its share with a margin, so a small limit can be exceeded by far: 2 sets accept 44 series for a limit of 20, and 10,500 for 10,000.", func(l *Limits) any { return &l.MaxSeriesPerMetric }, false, 0},
+	{LabelSetsLimit, "Active series in the whole cluster for each of up to 32 selectors, such as [one team's](#limit-one-teams-series). Further series are rejected (400).", func(l *Limits) any { return &l.LabelSets }, false, 0},
 	{"max_label_names_per_series", "Labels of a series (400 above). Replaces `write.max_label_names`.", func(l *Limits) any { return &l.MaxLabelNames }, true, 0},
 	{"max_label_name_length", "Bytes of a label's name (400 above). Replaces `write.max_label_name_bytes`.", func(l *Limits) any { return &l.MaxLabelNameBytes }, true, 0},
 	{"max_label_value_length", "Bytes of a label's value (400 above). Replaces `write.max_label_value_bytes`.", func(l *Limits) any { return &l.MaxLabelValueBytes }, true, 0},
@@ -137,6 +143,7 @@ var all = []limit{
 	{"max_query_duration", "How long a query may run. At most `query.timeout`.", func(l *Limits) any { return &l.MaxQueryTime }, false, 0},
 	{"max_query_expression_size_bytes", "Bytes of a query's text (422 above).", func(l *Limits) any { return &l.MaxQueryText }, false, 0},
 	{"max_concurrent_queries", "Queries that run at the same time on one node. Others wait.", func(l *Limits) any { return &l.MaxQueries }, false, 0},
+	{BlockedLimit, "Up to 256 [queries or patterns](#block-a-query) that are rejected (400).", func(l *Limits) any { return &l.Blocked }, false, 0},
 	{FunctionsLimit, "The [experimental PromQL functions](queries.md#experimental-functions) that queries and rules may use: `all`, `none`, or names such as `info,limitk`. Replaces the setting `query.experimental_functions`.", func(l *Limits) any { return &l.Functions }, false, 0},
 	{UseStartTimestamps, "Lets `rate`, `increase`, `irate` and `resets` use start timestamps, and accepts OpenTelemetry's deltas. Once the tenant has stored a delta, this stays on. A query over several tenants uses them if one of the tenants does.", func(l *Limits) any { return &l.StartTimestamps }, false, 0},
 }
@@ -220,6 +227,7 @@ func ForQuery(a, b *Limits) *Limits {
 	}
 	merged.StartTimestamps = a.StartTimestamps || b.StartTimestamps // rates over deltas would be wrong without
 	merged.HasDeltas = a.HasDeltas || b.HasDeltas
+	merged.Blocked = slices.Concat(a.Blocked, b.Blocked)
 	merged.Weight = min(cmp.Or(a.Weight, 1), cmp.Or(b.Weight, 1))
 	merged.MaxQueryRange = lowest(merged.MaxQueryRange, b.MaxQueryRange)
 	merged.MaxQueryTime = lowest(merged.MaxQueryTime, b.MaxQueryTime)

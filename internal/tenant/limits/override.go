@@ -78,7 +78,7 @@ func (l *limit) set(to *Limits, value string) error {
 		_, err = strconv.Atoi(value) // YAML would cut 1.5 to 1
 	}
 	if err != nil {
-		if shape := (*yaml.TypeError)(nil); field.Type() == reflect.TypeFor[[]*relabel.Config]() && !errors.As(err, &shape) {
+		if shape := (*yaml.TypeError)(nil); isListOfSections(field.Type()) && !errors.As(err, &shape) {
 			return fmt.Errorf("%s is not %s: %w", value, kindOf(parsed.Interface()), err)
 		}
 		return fmt.Errorf("%s is not %s", value, kindOf(parsed.Interface()))
@@ -91,6 +91,10 @@ func (l *limit) set(to *Limits, value string) error {
 	}
 	field.Set(parsed.Elem())
 	return nil
+}
+
+func isListOfSections(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Pointer
 }
 
 func kindOf(field any) string {
@@ -107,6 +111,10 @@ func kindOf(field any) string {
 		return "a list of texts"
 	case *Functions:
 		return "all, none, or names of functions"
+	case *LabelSets:
+		return "a list such as [{label_set: {team: a}, limits: {max_series: 1000}}]"
+	case *BlockedQueries:
+		return "a list such as [{pattern: '.*costly.*', regex: true, reason: too slow}]"
 	case *model.Duration:
 		return "a duration such as 30s, 5m or 1d"
 	}

@@ -37,6 +37,8 @@ func jsonOf(field any, node *yaml.Node) (string, error) {
 		value, err = numberOf(value, node.Value)
 	case *[]*relabel.Config:
 		value, err = verbatim{node}, cmp.Or(checkRuleKeys(value), checkTexts(node, false))
+	case *LabelSets, *BlockedQueries:
+		value, err = verbatim{node}, checkTexts(node, false)
 	case *string, *[]string:
 		value, err = verbatim{node}, checkTexts(node, true)
 	}

@@ -109,7 +109,7 @@ func TestTheNameOfATenantIsAText(t *testing.T) {
 // The names are those of Mimir's validation.Limits, up to version 3, that Quorate lacks and that have
 // no prefix of a whole part, such as ruler_.
 func TestEveryOverrideOfMimirLoads(t *testing.T) {
-	names := strings.Fields(`blocked_queries blocked_requests early_head_compaction_min_estimated_series_reduction_percentage
+	names := strings.Fields(`blocked_requests early_head_compaction_min_estimated_series_reduction_percentage
 		early_head_compaction_owned_series_threshold enable_delayed_name_removal enabled_promql_extended_range_selectors forwarding_drop_older_than
 		forwarding_endpoint forwarding_rules ha_tracker_sample_failover_timeout ha_tracker_update_timeout ha_tracker_update_timeout_jitter_max
 		ignore_ooo_exemplars ingestion_artificial_delay ingestion_burst_factor label_value_length_over_limit_strategy labels_query_optimizer_enabled

@@ -1,0 +1,43 @@
+package limits
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// decodeEntries reads a limit that is a list of at most maxEntries sections.
+func decodeEntries[E any](list *yaml.Node, maxEntries int, decode func(*E, *yaml.Node) error) ([]*E, error) {
+	var nodes []yaml.Node
+	if err := list.Decode(&nodes); err != nil {
+		return nil, err
+	}
+	if len(nodes) > maxEntries {
+		return nil, fmt.Errorf("it has %d entries, and the maximum is %d", len(nodes), maxEntries)
+	}
+	entries := make([]*E, len(nodes))
+	for i := range nodes {
+		entries[i] = new(E)
+		if err := decode(entries[i], &nodes[i]); err != nil {
+			return nil, fmt.Errorf("entry %d: %w", i+1, err)
+		}
+	}
+	return entries, nil
+}
+
+// decodeSection rejects unknown keys. With a misspelt one, an entry would apply to more than it should.
+func decodeSection(section *yaml.Node, to any, keys ...string) error {
+	var values map[string]yaml.Node
+	if err := section.Decode(&values); err != nil {
+		return err
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if !slices.Contains(keys, key) {
+			return fmt.Errorf("%q is not a key; known are %s", key, strings.Join(keys, ", "))
+		}
+	}
+	return section.Decode(to)
+}
