@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // directRead is a read of samples without a PromQL expression. It waits for its turn, is
@@ -18,6 +20,8 @@ type directRead struct {
 	selectors  []string
 	start, end time.Time
 	turns      *queryTurns
+	// samples means that it reads samples, so blocked_queries applies.
+	samples bool
 }
 
 // run calls read, which returns the number of samples that it has read.
@@ -25,6 +29,11 @@ func (a *API) run(ctx context.Context, d directRead, read func(context.Context) 
 	text := strings.Join(d.selectors, " or ")
 	if err := errors.Join(checkText(ctx, text), checkRange(ctx, d.end.Sub(d.start))); err != nil {
 		return err
+	}
+	for _, selector := range d.selectors {
+		if err := checkBlocked(ctx, limits.Query{Text: selector, Start: d.start, End: d.end}); err != nil && d.samples {
+			return err
+		}
 	}
 	q := &activeQuery{text: strings.TrimSpace(d.name + " " + text), start: d.start, end: d.end, since: time.Now()}
 	return a.active.list(ctx, q, a.config.Queried, func(ctx context.Context) (int64, error) {

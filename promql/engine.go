@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/querylog"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // boundedEngine is Prometheus' engine with limits, and with a plan that evaluates most queries in its place.
@@ -35,6 +36,9 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 	if err := checkText(ctx, expression); err != nil {
 		return nil, err
 	}
+	if err := checkBlocked(ctx, limits.Query{Text: expression}); err != nil {
+		return nil, err
+	}
 	opts = withTenantOptions(ctx, opts)
 	return e.prepare(ctx, q, opts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewInstantQuery(ctx, q, opts, expression, at)
@@ -44,6 +48,9 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 // NewRangeQuery prepares a query at each step of a range.
 func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts upstream.QueryOpts, expression string, start, end time.Time, step time.Duration) (upstream.Query, error) {
 	if err := errors.Join(checkText(ctx, expression), checkRange(ctx, end.Sub(start)), checkSteps(start, end, step)); err != nil {
+		return nil, err
+	}
+	if err := checkBlocked(ctx, limits.Query{Text: expression, Start: start, End: end, Step: step}); err != nil {
 		return nil, err
 	}
 	opts = withTenantOptions(ctx, opts)

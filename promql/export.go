@@ -54,7 +54,7 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 		announceDeltas(w, r, hasStarts)
 		e.output = newOutput(w)
 		defer e.release()
-		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports}
+		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports, samples: true}
 		read.end = time.UnixMilli(min(e.maxt, a.config.Now().UnixMilli())) // the default end is later
 		err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
 			err := e.run(queryctx.Streamed(ctx))

@@ -55,7 +55,7 @@ func (a *API) serveFederate(w http.ResponseWriter, r *http.Request) {
 	room := &share{of: a.memory, tenant: tenant, limits: own}
 	defer room.release() // when the client has the response
 	var samples []newestSample
-	read := directRead{name: "federate", selectors: selectors, start: now, end: now, turns: a.turns}
+	read := directRead{name: "federate", selectors: selectors, start: now, end: now, turns: a.turns, samples: true}
 	err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
 		ctx, cancel := context.WithTimeout(ctx, lower(a.config.Engine.Timeout, time.Duration(own.MaxQueryTime)))
 		defer cancel()

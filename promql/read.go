@@ -27,6 +27,9 @@ func (a *API) read() http.HandlerFunc {
 		if err == nil {
 			request, err = decodeReadRequest(body)
 		}
+		if err == nil {
+			err = checkBlockedRead(r.Context(), request)
+		}
 		var tooLarge *http.MaxBytesError
 		switch {
 		case errors.As(err, &tooLarge):
