@@ -65,7 +65,7 @@ func (s *Shard) addActive(active []int, ref uint32, now int64) (_ []int, next ui
 	if s.st == nil { // closed
 		return active, 0
 	}
-	t, at := s.st.table, s.activity(now)
+	t, at := s.st.table, s.st.activity(now)
 	active = append(active, make([]int, max(len(t.tenants)-len(active), 0))...)
 	for end := min(ref+rowsPerLock, t.next); ref < end; ref++ {
 		if row := t.row(ref); at.of(row) {
@@ -82,8 +82,8 @@ type activity struct {
 }
 
 // activity returns the activity at a time (ms). The caller holds the read lock.
-func (s *Shard) activity(now int64) activity {
-	return activity{now - activeFor.Milliseconds(), s.st.bounds.Range.Start > now-registeredFor.Milliseconds()}
+func (st *state) activity(now int64) activity {
+	return activity{now - activeFor.Milliseconds(), st.bounds.Range.Start > now-registeredFor.Milliseconds()}
 }
 
 func (a activity) of(row *tableRow) bool {
@@ -144,7 +144,7 @@ func (s *Shard) countActive(refs *runCursor, now int64) (n int, more bool) {
 	if s.st == nil {
 		return 0, false
 	}
-	at := s.activity(now)
+	at := s.st.activity(now)
 	for rows := 0; rows < rowsPerLock; rows++ {
 		if at.of(s.st.table.row(refs.start)) {
 			n++

@@ -1,28 +1,46 @@
 package tsdbshard
 
-// NewestTimes calls visit with the time (ms) of the newest sample of each series of a metric, or
-// of the tenant if metric is empty. It reads only the series table, so a time may be later than
-// the view. visit runs under the shard's read lock.
-//
-// Package replicas reaches this method by a type assertion, which keeps it out of the released API.
-func (r *indexReader) NewestTimes(metric string, visit func(t int64)) {
-	var series idList
-	r.locked(func(t *table, tn *tenant) {
-		if metric == "" {
-			series = tn.series.snapshot(&t.slab, t.next)
-		} else {
-			series = t.seriesOfMetric(tn, metric)
+import (
+	"math"
+
+	"github.com/quorate/quorate/internal/query/selection"
+)
+
+// Package replicas reaches these methods by a type assertion, which keeps them out of the released API.
+// They read only the series table, so they may see samples that are later than the view.
+
+// NewestTimes calls visit with the time (ms) of the newest sample of each series that has one.
+// visit runs under the shard's read lock.
+func (r *indexReader) NewestTimes(series selection.Set, visit func(t int64)) {
+	r.eachRow(series, func(row *tableRow) {
+		if row.flags&rowKindMask != uint32(kindNone) {
+			visit(row.time)
 		}
 	})
-	refs := series.runs()
-	for more := refs.next(); more; {
+}
+
+// CountActive returns how many of some series are active at a time (ms). At math.MinInt64, all count.
+func (r *indexReader) CountActive(series selection.Set, now int64) (n int) {
+	if now == math.MinInt64 {
+		return series.Count()
+	}
+	var at activity
+	r.locked(func(*table, *tenant) { at = r.tv.view.st.activity(now) })
+	r.eachRow(series, func(row *tableRow) {
+		if at.of(row) {
+			n++
+		}
+	})
+	return n
+}
+
+func (r *indexReader) eachRow(series selection.Set, visit func(*tableRow)) {
+	for len(series) > 0 {
+		var some selection.Set
+		some, series = series.Split(series[0].Start + rowsPerLock)
 		r.locked(func(t *table, _ *tenant) {
-			for rows := 0; more && rows < rowsPerLock; rows++ {
-				if row := t.row(refs.start); row.flags&rowKindMask != uint32(kindNone) {
-					visit(row.time)
-				}
-				refs.start++
-				more = refs.start < refs.end || refs.next()
+			for ref := range some.All() {
+				visit(t.row(ref))
 			}
 		})
 	}

@@ -1,15 +1,16 @@
 package tsdbshard
 
 import (
+	"math"
 	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
-func TestNewestTimes(t *testing.T) {
+func TestNewestTimesAndActivityOfSomeSeries(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 100))
 	a, b := canonical("__name__", "a"), batchOf(1, 1)
 	b.series(canonical("__name__", "without samples"))
@@ -19,14 +20,15 @@ func TestNewestTimes(t *testing.T) {
 	view, err := r.shard.View()
 	require.NoError(t, err)
 	defer view.Close()
-	times := func(tenant quorate.TenantID, metric string) (all []int64) {
-		(&indexReader{tv: view.tenant(tenant)}).NewestTimes(metric, func(t int64) { all = append(all, t) })
-		return all
+	ix := &indexReader{tv: view.tenant(1)}
+	all, err := selection.Select(t.Context(), ix, selection.OrAll(nil))
+	require.NoError(t, err)
+	var times []int64
+	ix.NewestTimes(all, func(t int64) { times = append(times, t) })
+	require.Equal(t, []int64{7, 9}, times)
+	for now, want := range map[int64]int{10: 3, registeredFor.Milliseconds(): 2, activeFor.Milliseconds() + 7: 1, math.MinInt64: 3} {
+		require.Equal(t, want, ix.CountActive(all, now), "at %d", now)
 	}
-	require.Equal(t, []int64{7, 9}, times(1, ""))
-	require.Equal(t, []int64{7}, times(1, "a"))
-	require.Empty(t, times(2, "b"))
-	require.Empty(t, times(3, ""))
 }
 
 func BenchmarkNewestTimes(b *testing.B) {
@@ -44,7 +46,7 @@ func BenchmarkNewestTimes(b *testing.B) {
 	defer view.Close()
 	for b.Loop() {
 		n := 0
-		(&indexReader{tv: view.tenant(1)}).NewestTimes("", func(int64) { n++ })
+		(&indexReader{tv: view.tenant(1)}).NewestTimes(selection.Range(0, series), func(int64) { n++ })
 		require.Equal(b, series, n)
 	}
 }

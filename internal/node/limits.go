@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -18,6 +19,8 @@ type tenantLimits struct {
 	client *metasvc.Client
 	book   limits.Book
 	rates  *limits.Rates
+
+	countLabelSets seriesnode.Counter
 }
 
 // of returns the limits of a tenant, and its current name. One that does not exist has the
@@ -67,11 +70,14 @@ func (t *routeTable) serveLimits(w http.ResponseWriter, r *http.Request) {
 	} else { // the limits are worth showing without it
 		t.options.Logger.Debug("what the tenant uses in the cluster is not known", "tenant", name, "err", err)
 	}
+	data := map[string]any{"tenant": name, "limits": l.List(used)}
+	if len(l.LabelSets) > 0 {
+		if data["series_per_label_set"], err = t.limits.countLabelSets(r.Context(), tenant.ID); err != nil {
+			t.options.Logger.Debug("the series of the tenant's label sets are not known", "tenant", name, "err", err)
+		}
+	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(map[string]any{ // it fails only if the client has disconnected
-		"status": "success",
-		"data":   map[string]any{"tenant": name, "limits": l.List(used)},
-	})
+	_ = json.NewEncoder(w).Encode(map[string]any{"status": "success", "data": data}) // it fails only if the client has disconnected
 }
 
 // tenantsFileTimeout bounds how long a start waits for the tenants file to be applied.

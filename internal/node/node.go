@@ -231,7 +231,7 @@ func (n *Node) openParts(ctx, background context.Context) (err error) {
 func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error) {
 	n.open = new(replicas.Registry)
 	var keeper *serieslimit.Keeper
-	keeper, n.series = seriesnode.New(seriesnode.Config{
+	keeper, n.series, n.limits.countLabelSets = seriesnode.New(seriesnode.Config{
 		Self: n.member.identity.Node, Meta: n.meta, Port: n.member.port, Replicas: n.open, Limits: n.limits.of,
 		MemoryBytes: memoryPlan(&n.settings).Limit, Now: n.options.Now, Logger: n.logger,
 	})

@@ -33,7 +33,9 @@ type BorrowRequest struct {
 	// How many more the set would like to have.
 	Wanted uint64 `protobuf:"varint,4,opt,name=wanted,proto3" json:"wanted,omitempty"`
 	// The set's term in which the sender leads it.
-	SetTerm       uint64 `protobuf:"varint,5,opt,name=set_term,json=setTerm,proto3" json:"set_term,omitempty"`
+	SetTerm uint64 `protobuf:"varint,5,opt,name=set_term,json=setTerm,proto3" json:"set_term,omitempty"`
+	// The selector of a label set, or empty for the limit of all series. It needs format 13.
+	LabelSet      string `protobuf:"bytes,6,opt,name=label_set,json=labelSet,proto3" json:"label_set,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -101,6 +103,13 @@ func (x *BorrowRequest) GetSetTerm() uint64 {
 		return x.SetTerm
 	}
 	return 0
+}
+
+func (x *BorrowRequest) GetLabelSet() string {
+	if x != nil {
+		return x.LabelSet
+	}
+	return ""
 }
 
 // BorrowResponse is the set's share from now on.
@@ -222,10 +231,12 @@ func (x *ShareVersion) GetChange() uint64 {
 // ReturnRequest asks the leader of a set to give back the part of its share that it does
 // not use.
 type ReturnRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Set           uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
-	Tenant        uint64                 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	Version       *ShareVersion          `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Set     uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
+	Tenant  uint64                 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	Version *ShareVersion          `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	// As in BorrowRequest.
+	LabelSet      string `protobuf:"bytes,4,opt,name=label_set,json=labelSet,proto3" json:"label_set,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -281,6 +292,13 @@ func (x *ReturnRequest) GetVersion() *ShareVersion {
 	return nil
 }
 
+func (x *ReturnRequest) GetLabelSet() string {
+	if x != nil {
+		return x.LabelSet
+	}
+	return ""
+}
+
 // ReturnResponse is what the set keeps.
 type ReturnResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -334,31 +352,139 @@ func (x *ReturnResponse) GetSetTerm() uint64 {
 	return 0
 }
 
+// LabelSetsRequest asks the leader of a set to count the series of a tenant's label sets.
+type LabelSetsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Set           uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
+	Tenant        uint64                 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelSetsRequest) Reset() {
+	*x = LabelSetsRequest{}
+	mi := &file_internal_nodeproto_series_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelSetsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelSetsRequest) ProtoMessage() {}
+
+func (x *LabelSetsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_series_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelSetsRequest.ProtoReflect.Descriptor instead.
+func (*LabelSetsRequest) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_series_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *LabelSetsRequest) GetSet() uint64 {
+	if x != nil {
+		return x.Set
+	}
+	return 0
+}
+
+func (x *LabelSetsRequest) GetTenant() uint64 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+// LabelSetsResponse has the active series by selector.
+type LabelSetsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Active        map[string]uint64      `protobuf:"bytes,1,rep,name=active,proto3" json:"active,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelSetsResponse) Reset() {
+	*x = LabelSetsResponse{}
+	mi := &file_internal_nodeproto_series_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelSetsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelSetsResponse) ProtoMessage() {}
+
+func (x *LabelSetsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_series_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelSetsResponse.ProtoReflect.Descriptor instead.
+func (*LabelSetsResponse) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_series_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *LabelSetsResponse) GetActive() map[string]uint64 {
+	if x != nil {
+		return x.Active
+	}
+	return nil
+}
+
 var File_internal_nodeproto_series_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_series_proto_rawDesc = "" +
 	"\n" +
-	"\x1finternal/nodeproto/series.proto\x12\x0fquorate.node.v1\"\x84\x01\n" +
+	"\x1finternal/nodeproto/series.proto\x12\x0fquorate.node.v1\"\xa1\x01\n" +
 	"\rBorrowRequest\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +
 	"\x06active\x18\x03 \x01(\x04R\x06active\x12\x16\n" +
 	"\x06wanted\x18\x04 \x01(\x04R\x06wanted\x12\x19\n" +
-	"\bset_term\x18\x05 \x01(\x04R\asetTerm\"{\n" +
+	"\bset_term\x18\x05 \x01(\x04R\asetTerm\x12\x1b\n" +
+	"\tlabel_set\x18\x06 \x01(\tR\blabelSet\"{\n" +
 	"\x0eBorrowResponse\x12\x14\n" +
 	"\x05share\x18\x01 \x01(\x04R\x05share\x127\n" +
 	"\aversion\x18\x02 \x01(\v2\x1d.quorate.node.v1.ShareVersionR\aversion\x12\x1a\n" +
 	"\bunshared\x18\x03 \x01(\bR\bunshared\":\n" +
 	"\fShareVersion\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
-	"\x06change\x18\x02 \x01(\x04R\x06change\"r\n" +
+	"\x06change\x18\x02 \x01(\x04R\x06change\"\x8f\x01\n" +
 	"\rReturnRequest\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x127\n" +
-	"\aversion\x18\x03 \x01(\v2\x1d.quorate.node.v1.ShareVersionR\aversion\"C\n" +
+	"\aversion\x18\x03 \x01(\v2\x1d.quorate.node.v1.ShareVersionR\aversion\x12\x1b\n" +
+	"\tlabel_set\x18\x04 \x01(\tR\blabelSet\"C\n" +
 	"\x0eReturnResponse\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x19\n" +
-	"\bset_term\x18\x02 \x01(\x04R\asetTermB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
+	"\bset_term\x18\x02 \x01(\x04R\asetTerm\"<\n" +
+	"\x10LabelSetsRequest\x12\x10\n" +
+	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\"\x96\x01\n" +
+	"\x11LabelSetsResponse\x12F\n" +
+	"\x06active\x18\x01 \x03(\v2..quorate.node.v1.LabelSetsResponse.ActiveEntryR\x06active\x1a9\n" +
+	"\vActiveEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
 var (
 	file_internal_nodeproto_series_proto_rawDescOnce sync.Once
@@ -372,22 +498,26 @@ func file_internal_nodeproto_series_proto_rawDescGZIP() []byte {
 	return file_internal_nodeproto_series_proto_rawDescData
 }
 
-var file_internal_nodeproto_series_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_internal_nodeproto_series_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_internal_nodeproto_series_proto_goTypes = []any{
-	(*BorrowRequest)(nil),  // 0: quorate.node.v1.BorrowRequest
-	(*BorrowResponse)(nil), // 1: quorate.node.v1.BorrowResponse
-	(*ShareVersion)(nil),   // 2: quorate.node.v1.ShareVersion
-	(*ReturnRequest)(nil),  // 3: quorate.node.v1.ReturnRequest
-	(*ReturnResponse)(nil), // 4: quorate.node.v1.ReturnResponse
+	(*BorrowRequest)(nil),     // 0: quorate.node.v1.BorrowRequest
+	(*BorrowResponse)(nil),    // 1: quorate.node.v1.BorrowResponse
+	(*ShareVersion)(nil),      // 2: quorate.node.v1.ShareVersion
+	(*ReturnRequest)(nil),     // 3: quorate.node.v1.ReturnRequest
+	(*ReturnResponse)(nil),    // 4: quorate.node.v1.ReturnResponse
+	(*LabelSetsRequest)(nil),  // 5: quorate.node.v1.LabelSetsRequest
+	(*LabelSetsResponse)(nil), // 6: quorate.node.v1.LabelSetsResponse
+	nil,                       // 7: quorate.node.v1.LabelSetsResponse.ActiveEntry
 }
 var file_internal_nodeproto_series_proto_depIdxs = []int32{
 	2, // 0: quorate.node.v1.BorrowResponse.version:type_name -> quorate.node.v1.ShareVersion
 	2, // 1: quorate.node.v1.ReturnRequest.version:type_name -> quorate.node.v1.ShareVersion
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	7, // 2: quorate.node.v1.LabelSetsResponse.active:type_name -> quorate.node.v1.LabelSetsResponse.ActiveEntry
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_series_proto_init() }
@@ -401,7 +531,7 @@ func file_internal_nodeproto_series_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_series_proto_rawDesc), len(file_internal_nodeproto_series_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

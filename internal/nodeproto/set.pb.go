@@ -539,6 +539,8 @@ type BatchResult struct {
 	SeriesLimit uint64 `protobuf:"varint,12,opt,name=series_limit,json=seriesLimit,proto3" json:"series_limit,omitempty"`
 	// It is the limit of series with the same metric name.
 	PerMetric bool `protobuf:"varint,13,opt,name=per_metric,json=perMetric,proto3" json:"per_metric,omitempty"`
+	// Unless it is empty, it is the limit of the label set with this selector.
+	LabelSet string `protobuf:"bytes,14,opt,name=label_set,json=labelSet,proto3" json:"label_set,omitempty"`
 	// Unless it is empty, they exceed no limit, and it says which node has no memory for them.
 	NoMemory string `protobuf:"bytes,20,opt,name=no_memory,json=noMemory,proto3" json:"no_memory,omitempty"`
 	// Sets are being sealed, and that will make room for them.
@@ -673,6 +675,13 @@ func (x *BatchResult) GetPerMetric() bool {
 		return x.PerMetric
 	}
 	return false
+}
+
+func (x *BatchResult) GetLabelSet() string {
+	if x != nil {
+		return x.LabelSet
+	}
+	return ""
 }
 
 func (x *BatchResult) GetNoMemory() string {
@@ -867,7 +876,7 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\aRefusal\x12,\n" +
 	"\x05error\x18\x01 \x01(\v2\x16.quorate.node.v1.ErrorR\x05error\x12\x1c\n" +
 	"\tretriable\x18\x02 \x01(\bR\tretriable\x12/\n" +
-	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\x87\x06\n" +
+	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\xa4\x06\n" +
 	"\vBatchResult\x12;\n" +
 	"\x06status\x18\x01 \x01(\x0e2#.quorate.node.v1.BatchResult.StatusR\x06status\x12%\n" +
 	"\x0ebounds_version\x18\x02 \x01(\x04R\rboundsVersion\x12\x16\n" +
@@ -888,6 +897,7 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\fseries_limit\x18\f \x01(\x04R\vseriesLimit\x12\x1d\n" +
 	"\n" +
 	"per_metric\x18\r \x01(\bR\tperMetric\x12\x1b\n" +
+	"\tlabel_set\x18\x0e \x01(\tR\blabelSet\x12\x1b\n" +
 	"\tno_memory\x18\x14 \x01(\tR\bnoMemory\x12!\n" +
 	"\fmemory_comes\x18\x15 \x01(\bR\vmemoryComes\x12\x1f\n" +
 	"\vlate_copies\x18\x1e \x01(\rR\n" +

@@ -114,6 +114,8 @@ type BatchResult struct {
 	Excess      []int
 	SeriesLimit int
 	PerMetric   bool
+	// LabelSet, unless it is empty, is the selector whose limit that is.
+	LabelSet string
 	// NoMemory, unless it is empty, says which node has no memory for Excess, or that the set is
 	// full. They are over no limit of the tenant then. Without Excess, the set takes no row at all.
 	NoMemory string

@@ -1,30 +1,77 @@
 package replicas
 
 import (
-	"fmt"
+	"context"
+	"math"
+
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
 // limitedShard is a shard as serieslimit counts it.
 type limitedShard struct{ *tsdbshard.Shard }
 
+// Counter counts the active series of an open replica.
+func (r *Replica) Counter() serieslimit.ActiveCounter { return limitedShard{r.shard} }
+
+// seriesTable is the index of an open shard.
+type seriesTable interface {
+	selection.Reader
+	NewestTimes(series selection.Set, visit func(t int64))
+	CountActive(series selection.Set, now int64) int
+}
+
+// CountActive implements serieslimit.Shard. A closed shard has no series; its writes fail anyway.
+func (s limitedShard) CountActive(tenant quorate.TenantID, of serieslimit.Scope, now int64) (n int) {
+	switch {
+	case of.LabelSet != nil:
+		_ = s.selected(tenant, of, func(table seriesTable, series selection.Set) { n = table.CountActive(series, now) })
+		return n
+	case of.Metric != "":
+		return s.SeriesOfMetric(tenant, of.Metric, now)
+	case now == math.MinInt64:
+		return s.SeriesOf(tenant)
+	}
+	return s.ActiveSeries(tenant, now)
+}
+
 // NewestTimes implements serieslimit.Shard.
-func (s limitedShard) NewestTimes(tenant quorate.TenantID, metric string, visit func(t int64)) error {
+func (s limitedShard) NewestTimes(tenant quorate.TenantID, of serieslimit.Scope, visit func(t int64)) error {
+	return s.selected(tenant, of, func(table seriesTable, series selection.Set) { table.NewestTimes(series, visit) })
+}
+
+// selected calls use with the series of a scope. It reads only memory.
+func (s limitedShard) selected(tenant quorate.TenantID, of serieslimit.Scope, use func(seriesTable, selection.Set)) error {
 	view, err := s.View()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	index, err := view.Tenant(tenant).Index()
+	index, err := selection.ReaderOf(view.Tenant(tenant))
 	if err != nil {
 		return err
 	}
-	table, ok := index.(interface{ NewestTimes(string, func(int64)) })
-	if !ok {
-		return fmt.Errorf("an index of type %T does not list the newest samples", index)
+	series, err := selection.Select(context.Background(), index, selection.OrAll(matchersOf(of)))
+	if err != nil {
+		return err
 	}
-	table.NewestTimes(metric, visit)
+	use(index.(seriesTable), series)
 	return index.Close()
+}
+
+func matchersOf(scope serieslimit.Scope) []*labels.Matcher {
+	switch of := scope.LabelSet; {
+	case scope.Metric != "":
+		return []*labels.Matcher{{Type: labels.MatchEqual, Name: labels.MetricName, Value: scope.Metric}}
+	case of == nil:
+		return nil
+	case of.Except != nil:
+		return []*labels.Matcher{selection.Condition{None: of.Except}.Matcher()}
+	default:
+		return of.Matchers
+	}
 }

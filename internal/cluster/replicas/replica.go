@@ -113,7 +113,7 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 		if len(admission.Excess) > 0 {
 			return &wire.BatchResult{
 				Status: wire.BatchTooManySeries, Excess: admission.Excess, SeriesLimit: admission.Limit, PerMetric: admission.PerMetric,
-				NoMemory: admission.NoMemory, MemoryComes: admission.MemoryComes,
+				LabelSet: admission.LabelSet, NoMemory: admission.NoMemory, MemoryComes: admission.MemoryComes,
 			}, nil
 		}
 		result, err := r.proposeWrite(ctx, batch)

@@ -227,6 +227,8 @@ func (q *request) refuseExcess(p *part) {
 	limit, counted := ledger.SeriesPerTenant, "active series"
 	if p.result.PerMetric {
 		limit, counted = ledger.SeriesPerMetric, "active series of a metric"
+	} else if p.result.LabelSet != "" {
+		limit, counted = ledger.SeriesPerLabelSet, "active series for "+p.result.LabelSet
 	}
 	for _, rows := range p.rows {
 		for _, r := range rows {

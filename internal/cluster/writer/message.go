@@ -23,7 +23,7 @@ func batchResultMessage(r *wire.BatchResult) *nodeproto.BatchResult {
 			Section: uint32(r.First.Section), Row: uint32(r.First.Row), Reason: nodeproto.RefusedRow_Reason(r.First.Reason),
 		}
 	}
-	m.SeriesLimit, m.PerMetric = uint64(r.SeriesLimit), r.PerMetric
+	m.SeriesLimit, m.PerMetric, m.LabelSet = uint64(r.SeriesLimit), r.PerMetric, r.LabelSet
 	m.NoMemory, m.MemoryComes = nodeproto.Text(r.NoMemory, router.MaxRefusalText), r.MemoryComes
 	for _, i := range r.Excess {
 		m.Excess = append(m.Excess, uint32(i))
@@ -63,7 +63,7 @@ func readBatchResult(m *nodeproto.BatchResult) (*wire.BatchResult, error) {
 		}
 		r.First = wire.RefusedRow{Section: wire.Section(first.GetSection()), Row: int(first.GetRow()), Reason: wire.RowReason(first.GetReason())}
 	}
-	r.SeriesLimit, r.PerMetric = int(min(m.GetSeriesLimit(), math.MaxInt32)), m.GetPerMetric()
+	r.SeriesLimit, r.PerMetric, r.LabelSet = int(min(m.GetSeriesLimit(), math.MaxInt32)), m.GetPerMetric(), m.GetLabelSet()
 	r.NoMemory, r.MemoryComes = m.GetNoMemory(), m.GetMemoryComes()
 	for _, i := range m.GetExcess() {
 		r.Excess = append(r.Excess, int(i))

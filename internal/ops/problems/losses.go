@@ -63,6 +63,8 @@ func remedyOf(reason ledger.Reason) string {
 		return "Correct the labels of the HA pair, or raise the limit that the example names."
 	case ledger.NoRoom, ledger.NoBucket, ledger.Sealing:
 		return "Send old samples apart from current ones, for example with quorate import. They then wait for their day instead."
+	case ledger.SeriesPerLabelSet:
+		return "Send fewer series that match the example's selector, or raise its max_series. Known series and all others go on."
 	case ledger.NoMemory:
 		return "Send fewer series, or give the cluster more memory or nodes."
 	case ledger.Disputed:

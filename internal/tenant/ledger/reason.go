@@ -41,6 +41,7 @@ const (
 	InvalidPair       Reason = "invalid_pair"
 	PastBound         Reason = "past_grace_period"
 	FutureBound       Reason = "creation_grace_period"
+	SeriesPerLabelSet Reason = "limits_per_label_set"
 	Retention         Reason = "retention"
 	Future            Reason = "future"
 	OutOfBounds       Reason = "out_of_bounds"

@@ -11,22 +11,18 @@ import (
 
 // ActiveCounter counts the active series of a set.
 type ActiveCounter interface {
-	// ActiveSeries returns the number of a tenant's active series at a time (ms).
-	ActiveSeries(tenant quorate.TenantID, now int64) int
+	// CountActive returns the number of a scope's active series at a time (ms). At the time
+	// math.MinInt64, all series count.
+	CountActive(tenant quorate.TenantID, of Scope, now int64) int
 }
 
 // Shard counts the series of the set that a leader keeps within the limits.
 type Shard interface {
 	ActiveCounter
 	Bounds() quorate.Bounds
-	// SeriesOfMetric returns the number of active series with a metric name. At the time
-	// math.MinInt64, all series count.
-	SeriesOfMetric(tenant quorate.TenantID, metric string, now int64) int
 	// NewestTimes calls visit with the time (ms) of the newest sample of each series of a
-	// metric, or of the tenant if metric is empty. visit must not use the shard.
-	NewestTimes(tenant quorate.TenantID, metric string, visit func(t int64)) error
-	// SeriesOf returns the number of all series of a tenant.
-	SeriesOf(tenant quorate.TenantID) int
+	// scope. visit must not use the shard.
+	NewestTimes(tenant quorate.TenantID, of Scope, visit func(t int64)) error
 	// Unknown returns the positions of the definitions that are no series yet.
 	Unknown(tenant quorate.TenantID, definitions [][]byte) []int
 }
@@ -44,7 +40,7 @@ func (v Version) before(o Version) bool {
 	return v.Term < o.Term || v.Term == o.Term && v.Change < o.Change
 }
 
-// account has what a set may have of a tenant's series, and what it has, as long as one
+// account has what a set may have of a quota, and what it has, as long as one
 // replica leads.
 type account struct {
 	history *history
@@ -60,6 +56,8 @@ type account struct {
 	// borrowing means that the share is being raised. active is exact meanwhile.
 	borrowing bool
 	share     Share
+	// index is Limits.Index of the share and the count.
+	index uint64
 	// active is the last count and all series admitted since. It is unknown until counted.
 	active  int
 	counted bool
@@ -125,9 +123,24 @@ func (a *account) open() {
 	a.notify()
 }
 
+// follow forgets share and count when the limits have changed. The share of a higher limit may
+// be far above a lowered one, and nobody counted while there was no limit.
+func (a *account) follow(ctx context.Context, index uint64) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err := a.await(ctx, func() bool { return !a.closed }); err != nil {
+		return err
+	}
+	if index > a.index {
+		a.index, a.share.Series, a.counted, a.fullUntil = index, 0, false, time.Time{}
+	}
+	return nil
+}
+
 // admit admits new series as far as the share allows, and borrows if it does not. Up to unlent
-// series need no share. If all are admitted, the caller must call done when they are written.
-func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, count func() int, borrow func(ctx context.Context, active, wanted int) (Share, error)) (admitted int, done func(), err error) {
+// series need no share. If all are admitted, the caller must call done when their write has ended,
+// or when it will not propose them.
+func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, count func() int, borrow func(ctx context.Context, active, wanted int) (Share, error)) (admitted int, done func(proposed bool), err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.await(ctx, func() bool { return !a.closed }); err != nil {
@@ -147,7 +160,7 @@ func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, 
 	}
 	a.active += wanted
 	a.writing++
-	return wanted, a.written, nil
+	return wanted, func(proposed bool) { a.end(wanted, proposed) }, nil
 }
 
 // fits reports whether more series need no loan. The caller holds mu.
@@ -155,9 +168,13 @@ func (a *account) fits(wanted, unlent int) bool {
 	return a.counted && a.active+wanted <= max(a.share.Series, unlent)
 }
 
-func (a *account) written() {
+// end ends an admitted write. Proposed series go on counting even after an error, since they may be stored.
+func (a *account) end(series int, proposed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if !proposed {
+		a.active -= series
+	}
 	a.writing--
 	a.notify()
 }

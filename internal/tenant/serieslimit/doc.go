@@ -8,7 +8,7 @@
 // of a set admits new series within that part, before they are written to the log (Keeper).
 // If the part is used up, it counts its active series and borrows more. The lender then
 // takes back what the other sets do not use. Only when nothing is left are new series
-// refused. Known series are never refused.
+// refused. Known series are never refused. The limit of each label set is shared in the same way.
 //
 // A new series of another bucket, or one whose samples are too old to make it active, takes no
 // share. Its set rejects it only if the stored series show that the tenant was at its limit at the

@@ -19,8 +19,8 @@ type history struct {
 
 	// judging is held while a batch is judged. It guards cached.
 	judging *semaphore.Weighted
-	// cached has large timelines by metric name. That of all series has the empty name.
-	cached map[string]*cachedTimeline
+	// cached has large timelines.
+	cached map[Scope]*cachedTimeline
 }
 
 // cachedTimeline is used for a number of new series, and for at most fullFor.
@@ -38,20 +38,20 @@ const (
 )
 
 func newHistory() *history {
-	return &history{writes: semaphore.NewWeighted(allWrites), judging: semaphore.NewWeighted(1), cached: make(map[string]*cachedTimeline)}
+	return &history{writes: semaphore.NewWeighted(allWrites), judging: semaphore.NewWeighted(1), cached: make(map[Scope]*cachedTimeline)}
 }
 
-// admit admits late series as far as both limits allow.
+// admit admits late series as far as the limits allow.
 func (h *history) admit(ctx context.Context, p *proposal, series []newSeries) (Admission, error) {
 	if err := h.judging.Acquire(ctx, 1); err != nil {
 		return Admission{}, err
 	}
 	defer h.judging.Release(1)
-	maps.DeleteFunc(h.cached, func(_ string, c *cachedTimeline) bool { return !p.now.Before(c.expires) })
+	maps.DeleteFunc(h.cached, func(_ Scope, c *cachedTimeline) bool { return !p.now.Before(c.expires) })
 	if p.limits.PerMetric > 0 {
 		var excess []newSeries
 		for metric, group := range p.byMetric(series) {
-			over, err := h.excess(ctx, p, metric, group, p.limits.perMetric())
+			over, err := h.excess(ctx, p, Scope{Metric: metric}, group, p.limits.perMetric())
 			if err != nil {
 				return Admission{}, err
 			}
@@ -61,13 +61,13 @@ func (h *history) admit(ctx context.Context, p *proposal, series []newSeries) (A
 			return p.overMetricLimit(excess), nil
 		}
 	}
-	if p.limits.Series > 0 {
-		excess, err := h.excess(ctx, p, "", series, p.limits.latePerSet())
+	for _, g := range p.byQuota(series) {
+		excess, err := h.excess(ctx, p, Scope{LabelSet: g.labelSet}, g.series, p.limits.latePerSet(p.limits.Of(g.labelSet)))
 		if err != nil {
 			return Admission{}, err
 		}
 		if len(excess) > 0 {
-			return p.overLimit(excess), nil
+			return p.overLimit(g.labelSet, excess), nil
 		}
 	}
 	if err := h.writes.Acquire(ctx, 1); err != nil {
@@ -80,18 +80,17 @@ func (h *history) admit(ctx context.Context, p *proposal, series []newSeries) (A
 	}}, nil
 }
 
-// excess returns the series that are over the set's part of a metric's limit, or of the tenant's
-// if metric is empty.
-func (h *history) excess(ctx context.Context, p *proposal, metric string, series []newSeries, limit int) ([]newSeries, error) {
+// excess returns the series that are over the set's part of a scope's limit.
+func (h *history) excess(ctx context.Context, p *proposal, of Scope, series []newSeries, limit int) ([]newSeries, error) {
 	writing := int(h.writing.Load()) // first, so that a write that ends now is not missed
-	if writing+p.stored(metric)+len(series) <= limit {
+	if writing+p.stored(of)+len(series) <= limit {
 		return nil, nil
 	}
-	line, err := h.timeline(ctx, p, metric, len(series))
+	line, err := h.timeline(ctx, p, of, len(series))
 	if err != nil {
 		return nil, err
 	}
-	stored := p.stored(metric)
+	stored := p.stored(of)
 	series = p.stillUnknown(series) // after both counts, so that no series counts twice
 	if line.peak(slotOf(p.now.UnixMilli())) > limit {
 		// Earlier backlogs have taken the tenant over its limit. Their series have moved on to the present
@@ -107,19 +106,19 @@ func (h *history) excess(ctx context.Context, p *proposal, metric string, series
 
 // timeline returns a timeline to judge a number of new series by. A new count first waits for the
 // writes under way.
-func (h *history) timeline(ctx context.Context, p *proposal, metric string, wanted int) (timeline, error) {
-	if c := h.cached[metric]; c != nil && c.uses >= wanted {
+func (h *history) timeline(ctx context.Context, p *proposal, of Scope, wanted int) (timeline, error) {
+	if c := h.cached[of]; c != nil && c.uses >= wanted {
 		c.uses -= wanted
 		return c.timeline, nil
 	}
-	delete(h.cached, metric)
+	delete(h.cached, of)
 	if err := h.writes.Acquire(ctx, allWrites); err != nil {
 		return nil, err
 	}
 	h.writes.Release(allWrites)
-	line, err := readTimeline(p.shard, p.tenant, metric)
-	if uses := p.stored(metric)/rowsPerSeries - wanted; err == nil && uses > 0 {
-		h.cached[metric] = &cachedTimeline{line, uses, p.now.Add(fullFor)}
+	line, err := readTimeline(p.shard, p.Tenant, of)
+	if uses := p.stored(of)/rowsPerSeries - wanted; err == nil && uses > 0 {
+		h.cached[of] = &cachedTimeline{line, uses, p.now.Add(fullFor)}
 	}
 	return line, err
 }

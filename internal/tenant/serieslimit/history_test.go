@@ -198,10 +198,10 @@ func TestACachedTimelineLacksFewSeries(t *testing.T) {
 }
 
 func TestThePartOfASetForLateSeries(t *testing.T) {
-	for limits, want := range map[Limits]int{
+	for limits, want := range map[*Limits]int{
 		{Series: 100, Sets: 16}: 100, {Series: 10_000, Sets: 1}: 10_000, {Series: 10_000, Sets: 2}: 5807, {Series: 3_000_000, Sets: 3}: 1_010_100,
 	} {
-		require.Equal(t, want, limits.latePerSet(), "%+v", limits)
+		require.Equal(t, want, limits.latePerSet(limits.Series), "%+v", limits)
 	}
 }
 

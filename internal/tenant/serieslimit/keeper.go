@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -38,15 +39,15 @@ type Keeper struct {
 type Loan struct {
 	Set quorate.ReplicaSetID
 	// Term is the set's term in which the sender leads it.
-	Term   uint64
-	Tenant quorate.TenantID
+	Term  uint64
+	Quota Quota
 	// Active is the number of the set's active series, and Wanted how many it wants to add.
 	Active, Wanted int
 }
 
 type accountKey struct {
-	set    quorate.ReplicaSetID
-	tenant quorate.TenantID
+	set quorate.ReplicaSetID
+	Quota
 	// term is the set's term. Shares end with it, since another replica may have led.
 	term uint64
 }
@@ -67,20 +68,24 @@ type Admission struct {
 	Limit  int
 	// PerMetric means that Limit is that of series with the same metric name.
 	PerMetric bool
+	// LabelSet, unless it is empty, is the selector whose limit that is.
+	LabelSet string
 	// NoMemory says which node has no memory for Excess. It is empty if they are over Limit.
 	NoMemory string
 	// MemoryComes means that sets are being sealed, and that this will make room.
 	MemoryComes bool
-	done        func()
+	shares      []func(proposed bool)
 	lateDone    func()
 	counted     func(written bool)
 	release     func() // the memory
 }
 
 // Done must be called when an admitted batch is applied or has failed.
-func (a Admission) Done(applied bool) {
-	if a.done != nil {
-		a.done()
+func (a Admission) Done(applied bool) { a.end(true, applied) }
+
+func (a Admission) end(proposed, applied bool) {
+	for _, done := range a.shares {
+		done(proposed)
 	}
 	if a.lateDone != nil {
 		a.lateDone()
@@ -113,7 +118,7 @@ func (k *Keeper) Admit(ctx context.Context, set quorate.ReplicaSetID, term uint6
 	if !rows {
 		return fits, nil // it only registers series that the tenant has
 	}
-	admission, err := k.admitToTenant(ctx, accountKey{set, tenant, term}, shard, definitions, batch)
+	admission, err := k.admitToTenant(ctx, accountKey{set, Quota{Tenant: tenant}, term}, shard, definitions, batch)
 	if err != nil {
 		err = quorate.Errorf(quorate.Unavailable, "the limits of active series cannot be checked: %w", err)
 	}
@@ -127,11 +132,11 @@ func (k *Keeper) Admit(ctx context.Context, set quorate.ReplicaSetID, term uint6
 
 // admitToTenant admits the new series of a batch as far as the limits of their tenant allow.
 func (k *Keeper) admitToTenant(ctx context.Context, key accountKey, shard Shard, definitions [][]byte, batch []byte) (Admission, error) {
-	limits, err := k.Limits(ctx, key.tenant, key.set)
-	if err != nil || limits.Series == 0 && limits.PerMetric == 0 {
+	limits, err := k.Limits(ctx, key.Tenant, key.set)
+	if err != nil || limits.Series == 0 && limits.PerMetric == 0 && len(limits.LabelSets) == 0 {
 		return Admission{}, err
 	}
-	unknown := shard.Unknown(key.tenant, definitions)
+	unknown := shard.Unknown(key.Tenant, definitions)
 	if len(unknown) == 0 {
 		return Admission{}, nil
 	}
@@ -157,39 +162,57 @@ func (k *Keeper) admitToCurrent(ctx context.Context, p *proposal, series []newSe
 			return held, err
 		}
 	}
-	var excess []newSeries
-	reject := p.overMetricLimit
-	if p.limits.PerMetric > 0 {
-		excess, held.counted, err = k.metrics.admit(p, active)
-	}
-	if p.limits.Series > 0 && excess == nil && err == nil {
-		reject = p.overLimit
-		excess, held.done, err = k.admitToShare(ctx, p, active)
-	}
-	if excess == nil && err == nil {
+	rejected, err := k.reserve(ctx, p, active, &held)
+	if rejected.Excess == nil && err == nil {
 		return held, nil
 	}
-	held.Done(false)
-	if excess != nil {
-		return reject(excess), nil
-	}
-	return Admission{}, err
+	held.end(false, false)
+	return rejected, err
 }
 
-// admitToShare returns the active series that the set's share of the limit has no room for. If
-// done is not nil, it must be called when the series are written.
-func (k *Keeper) admitToShare(ctx context.Context, p *proposal, series []newSeries) (excess []newSeries, done func(), err error) {
+// reserve adds room under each limit to an admission, or returns the first limit's rejection. All
+// sets reserve in the same order, because a loan waits for those who hold room of the same quota.
+func (k *Keeper) reserve(ctx context.Context, p *proposal, active []newSeries, held *Admission) (rejected Admission, err error) {
+	if p.limits.PerMetric > 0 {
+		var excess []newSeries
+		if excess, held.counted, err = k.metrics.admit(p, active); excess != nil {
+			return p.overMetricLimit(excess), nil
+		} else if err != nil {
+			return Admission{}, err
+		}
+	}
+	for _, g := range p.byQuota(active) {
+		excess, done, err := k.admitToShare(ctx, p, g.labelSet, g.series)
+		switch {
+		case err != nil:
+			return Admission{}, err
+		case excess != nil:
+			return p.overLimit(g.labelSet, excess), nil
+		case done != nil:
+			held.shares = append(held.shares, done)
+		}
+	}
+	return Admission{}, nil
+}
+
+// admitToShare returns the active series that the set's share has no room for. The limit is that of a
+// label set, or the tenant's for nil. If done is not nil, it must be called as for account.admit.
+func (k *Keeper) admitToShare(ctx context.Context, p *proposal, of *limits.LabelSet, series []newSeries) (excess []newSeries, done func(proposed bool), err error) {
+	key := accountKey{p.set, quotaOf(p.Tenant, of), p.term}
+	if err := k.account(key).follow(ctx, p.limits.Index); err != nil {
+		return nil, nil, err
+	}
 	// A new bucket or leader has no share. Without the metadata, a set may use an equal part of
 	// the limit instead, or else the tenant could not write (PROTOCOL 29).
 	unlent := 0
 	if k.CutOff != nil && k.CutOff() {
-		unlent = p.limits.Series / max(p.limits.Sets, 1)
+		unlent = p.limits.Of(of) / max(p.limits.Sets, 1)
 	}
 	borrow := func(ctx context.Context, active, wanted int) (Share, error) {
-		return k.Borrow(ctx, Loan{p.set, p.term, p.tenant, active, wanted})
+		return k.Borrow(ctx, Loan{p.set, p.term, key.Quota, active, wanted})
 	}
 	for len(series) > 0 {
-		admitted, done, err := k.account(p.accountKey).admit(ctx, len(series), unlent, k.Now(), k.counter(p.shard, p.tenant), borrow)
+		admitted, done, err := k.account(key).admit(ctx, len(series), unlent, k.Now(), k.counter(p.shard, p.Tenant, of), borrow)
 		if err != nil || admitted == len(series) {
 			return nil, done, err
 		}
@@ -202,15 +225,16 @@ func (k *Keeper) admitToShare(ctx context.Context, p *proposal, series []newSeri
 	return nil, nil, nil
 }
 
-// GiveBack lowers a set's share to its active series and returns their number.
-func (k *Keeper) GiveBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, term uint64, shard ActiveCounter, version Version) (active int, err error) {
-	return k.account(accountKey{set, tenant, term}).giveBack(ctx, version, k.counter(shard, tenant))
+// GiveBack lowers a set's share to its active series and returns their number. The limit is that of a
+// label set, or the tenant's for nil.
+func (k *Keeper) GiveBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, of *limits.LabelSet, term uint64, shard ActiveCounter, version Version) (active int, err error) {
+	return k.account(accountKey{set, quotaOf(tenant, of), term}).giveBack(ctx, version, k.counter(shard, tenant, of))
 }
 
-// counter returns a function that counts a tenant's active series. Accounts do not keep it, because
+// counter returns a function that counts a quota's active series. Accounts do not keep it, because
 // they outlive their shards.
-func (k *Keeper) counter(shard ActiveCounter, tenant quorate.TenantID) func() int {
-	return func() int { return shard.ActiveSeries(tenant, k.Now().UnixMilli()) }
+func (k *Keeper) counter(shard ActiveCounter, tenant quorate.TenantID, of *limits.LabelSet) func() int {
+	return func() int { return shard.CountActive(tenant, Scope{LabelSet: of}, k.Now().UnixMilli()) }
 }
 
 func (k *Keeper) account(key accountKey) *account {

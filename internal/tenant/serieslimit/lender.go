@@ -15,20 +15,20 @@ import (
 // Lender divides the limits of tenants among the sets of the current bucket. Only the leader
 // of the metadata lends. It is safe for concurrent use.
 type Lender struct {
-	// Sets returns the sets that share a tenant's limit now, and the limit.
-	Sets func(ctx context.Context, tenant quorate.TenantID) (sets []quorate.ReplicaSetID, limit int, err error)
+	// Sets returns the sets that share a quota now, and its limit.
+	Sets func(ctx context.Context, quota Quota) (sets []quorate.ReplicaSetID, limit int, err error)
 	// Return asks a set's leader for what it does not use. It returns what the set keeps,
 	// and the set's term. A quorum must have confirmed the leader.
-	Return func(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, version Version) (active int, term uint64, err error)
+	Return func(ctx context.Context, set quorate.ReplicaSetID, quota Quota, version Version) (active int, term uint64, err error)
 
 	// Now is the clock.
 	Now func() time.Time
 
-	mu      sync.Mutex
-	tenants map[quorate.TenantID]*ledger
+	mu     sync.Mutex
+	quotas map[Quota]*ledger
 }
 
-// ledger has the shares of one tenant.
+// ledger has the shares of one quota.
 type ledger struct {
 	mu     sync.Mutex // held during a loan
 	term   uint64
@@ -49,7 +49,7 @@ type loaned struct {
 // The share may be lower than what is wanted: then nothing is left. The error is ErrUnshared
 // if the set does not share the limit, and otherwise of kind Unavailable.
 func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error) {
-	sets, limit, err := l.Sets(ctx, loan.Tenant)
+	sets, limit, err := l.Sets(ctx, loan.Quota)
 	if err != nil {
 		return Share{}, err
 	}
@@ -62,7 +62,7 @@ func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error
 	if len(others) == len(sets) {
 		return Share{}, ErrUnshared
 	}
-	b := l.ledgerOf(loan.Tenant)
+	b := l.ledgerOf(loan.Quota)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.term != term {
@@ -78,7 +78,7 @@ func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error
 			unknown = append(unknown, set)
 		}
 	}
-	if err := l.collect(ctx, b, loan.Tenant, unknown); err != nil {
+	if err := l.collect(ctx, b, loan.Quota, unknown); err != nil {
 		return Share{}, err
 	}
 	if b.shares[loan.Set].term > loan.Term {
@@ -86,7 +86,7 @@ func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error
 	}
 	free := limit - loan.Active - b.lent(others)
 	if free < loan.Wanted && !l.Now().Before(b.fullUntil) {
-		if err := l.collect(ctx, b, loan.Tenant, others); err != nil {
+		if err := l.collect(ctx, b, loan.Quota, others); err != nil {
 			return Share{}, err
 		}
 		free = limit - loan.Active - b.lent(others)
@@ -106,16 +106,16 @@ func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error
 	return Share{Series: series, Version: Version{b.term, b.change}}, nil
 }
 
-func (l *Lender) ledgerOf(tenant quorate.TenantID) *ledger {
+func (l *Lender) ledgerOf(quota Quota) *ledger {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.tenants == nil {
-		l.tenants = make(map[quorate.TenantID]*ledger)
+	if l.quotas == nil {
+		l.quotas = make(map[Quota]*ledger)
 	}
-	b := l.tenants[tenant]
+	b := l.quotas[quota]
 	if b == nil {
 		b = new(ledger)
-		l.tenants[tenant] = b
+		l.quotas[quota] = b
 	}
 	return b
 }
@@ -129,14 +129,14 @@ func (b *ledger) lent(sets []quorate.ReplicaSetID) (sum int) {
 }
 
 // collect lowers the shares of sets to what they use.
-func (l *Lender) collect(ctx context.Context, b *ledger, tenant quorate.TenantID, sets []quorate.ReplicaSetID) error {
+func (l *Lender) collect(ctx context.Context, b *ledger, quota Quota, sets []quorate.ReplicaSetID) error {
 	b.change++
 	version := Version{b.term, b.change}
 	kept := make([]loaned, len(sets))
 	group, ctx := errgroup.WithContext(ctx)
 	for i, set := range sets {
 		group.Go(func() (err error) {
-			kept[i].series, kept[i].term, err = l.Return(ctx, set, tenant, version)
+			kept[i].series, kept[i].term, err = l.Return(ctx, set, quota, version)
 			return err
 		})
 	}

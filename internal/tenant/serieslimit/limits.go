@@ -1,6 +1,11 @@
 package serieslimit
 
-import "math"
+import (
+	"math"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/limits"
+)
 
 // Limits are a tenant's limits of active series. 0 means none.
 type Limits struct {
@@ -8,8 +13,40 @@ type Limits struct {
 	Series int
 	// PerMetric is the maximum of series with the same metric name in the whole cluster.
 	PerMetric int
+	// LabelSets have the maximums of series that match a selector.
+	LabelSets limits.LabelSets
 	// Sets is the number of sets that share the limits.
 	Sets int
+	// Index rises when the limits may have changed.
+	Index uint64
+}
+
+// Scope is the part of a tenant's series that a limit counts: a metric, a label set, or else all.
+type Scope struct {
+	Metric   string
+	LabelSet *limits.LabelSet
+}
+
+// Quota names a limit of which sets borrow shares.
+type Quota struct {
+	Tenant quorate.TenantID
+	// LabelSet is the selector of a label set, or empty for all series.
+	LabelSet string
+}
+
+func quotaOf(tenant quorate.TenantID, of *limits.LabelSet) Quota {
+	if of == nil {
+		return Quota{Tenant: tenant}
+	}
+	return Quota{tenant, of.Selector}
+}
+
+// Of returns the limit of a label set, or that of all series for nil.
+func (l Limits) Of(labelSet *limits.LabelSet) int {
+	if labelSet == nil {
+		return l.Series
+	}
+	return labelSet.Limits.MaxSeries
 }
 
 // perMetric returns the maximum of series of a metric in one set. Series are spread by
@@ -21,13 +58,13 @@ func (l Limits) perMetric() int {
 	return int(math.Ceil(mean + 5*math.Sqrt(mean*(1-1/sets))))
 }
 
-// latePerSet returns the part of Series by which a set judges late series. On time, the sets would
+// latePerSet returns the part of a limit by which a set judges late series. On time, the sets would
 // have borrowed from each other, so the margin is wider than that of perMetric. By Bernstein's
 // inequality, a tenant within its limit exceeds the part with a probability below e^-50.
-func (l Limits) latePerSet() int {
-	mean := float64(l.Series) / float64(max(l.Sets, 1))
-	if part := mean + 10*math.Sqrt(mean) + 100; part < float64(l.Series) {
+func (l Limits) latePerSet(limit int) int {
+	mean := float64(limit) / float64(max(l.Sets, 1))
+	if part := mean + 10*math.Sqrt(mean) + 100; part < float64(limit) {
 		return int(part)
 	}
-	return l.Series
+	return limit
 }

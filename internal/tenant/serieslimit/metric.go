@@ -104,7 +104,7 @@ func (m *metrics) count(c *metricCount, shard Shard, key metricKey, now time.Tim
 	writing, most := c.writing, c.most
 	c.counting = true
 	m.mu.Unlock()
-	n := shard.SeriesOfMetric(key.tenant, key.name, now.UnixMilli())
+	n := shard.CountActive(key.Tenant, Scope{Metric: key.name}, now.UnixMilli())
 	m.mu.Lock()
 	c.counting = false
 	// It is not known whether n has the series whose write was under way, or has begun since.

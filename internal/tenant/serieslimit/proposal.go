@@ -2,7 +2,13 @@ package serieslimit
 
 import (
 	"math"
+	"slices"
 	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // proposal is a batch that the leader of a set judges by the limits of its tenant.
@@ -14,17 +20,12 @@ type proposal struct {
 	now         time.Time
 }
 
-// stored returns the number of the set's series of a metric, or of the tenant if metric is empty.
-func (p *proposal) stored(metric string) int {
-	if metric == "" {
-		return p.shard.SeriesOf(p.tenant)
-	}
-	return p.shard.SeriesOfMetric(p.tenant, metric, math.MinInt64)
-}
+// stored returns the number of the set's series in a scope.
+func (p *proposal) stored(of Scope) int { return p.shard.CountActive(p.Tenant, of, math.MinInt64) }
 
 // stillUnknown returns the series that no other sender has brought since the batch was read.
 func (p *proposal) stillUnknown(series []newSeries) []newSeries {
-	return pick(series, p.shard.Unknown(p.tenant, pick(p.definitions, positionsOf(series))))
+	return pick(series, p.shard.Unknown(p.Tenant, pick(p.definitions, positionsOf(series))))
 }
 
 // byMetric groups series by their metric name.
@@ -37,9 +38,41 @@ func (p *proposal) byMetric(series []newSeries) map[string][]newSeries {
 	return groups
 }
 
-// overLimit rejects series for the limit of all series.
-func (p *proposal) overLimit(excess []newSeries) Admission {
-	return Admission{Excess: withRepeats(p.definitions, positionsOf(excess)), Limit: p.limits.Series}
+// quotaGroup has the new series that count for a label set, or for the tenant's limit if that is nil.
+type quotaGroup struct {
+	labelSet *limits.LabelSet
+	series   []newSeries
+}
+
+// byQuota returns the limits that some series count for, the tenant's last.
+func (p *proposal) byQuota(series []newSeries) []quotaGroup {
+	groups := make([]quotaGroup, len(p.limits.LabelSets), len(p.limits.LabelSets)+1)
+	if len(groups) > 0 {
+		var builder labels.ScratchBuilder
+		for _, s := range series {
+			decoded := decodeLabels(&builder, p.definitions[s.at])
+			for i, labelSet := range p.limits.LabelSets {
+				if labelSet.Has(decoded) {
+					groups[i] = quotaGroup{labelSet, append(groups[i].series, s)}
+				}
+			}
+		}
+	}
+	groups = append(groups, quotaGroup{nil, series})
+	return slices.DeleteFunc(groups, func(g quotaGroup) bool { return len(g.series) == 0 || p.limits.Of(g.labelSet) == 0 })
+}
+
+func decodeLabels(builder *labels.ScratchBuilder, canonical []byte) labels.Labels {
+	builder.Reset()
+	for it := wire.IterLabels(canonical); it.Next(); {
+		builder.Add(string(it.Name()), string(it.Value()))
+	}
+	return builder.Labels()
+}
+
+// overLimit rejects series for the limit of a label set, or that of all series for nil.
+func (p *proposal) overLimit(of *limits.LabelSet, excess []newSeries) Admission {
+	return Admission{Excess: withRepeats(p.definitions, positionsOf(excess)), Limit: p.limits.Of(of), LabelSet: quotaOf(p.Tenant, of).LabelSet}
 }
 
 // overMetricLimit rejects series for the limit of their metrics.

@@ -11,7 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -26,36 +29,30 @@ type paperSet struct {
 
 func (s *paperSet) Bounds() quorate.Bounds { return quorate.Bounds{Range: s.bounds} }
 
-func (s *paperSet) NewestTimes(_ quorate.TenantID, metric string, visit func(int64)) error {
+func (s *paperSet) NewestTimes(_ quorate.TenantID, of Scope, visit func(int64)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for labels, t := range s.series {
-		if metric == "" || string(metricName([]byte(labels))) == metric {
+	var builder labels.ScratchBuilder
+	for series, t := range s.series {
+		if of.Metric != "" && string(metricName([]byte(series))) != of.Metric {
+			continue
+		}
+		if of.LabelSet == nil || of.LabelSet.Has(decodeLabels(&builder, []byte(series))) {
 			visit(t)
 		}
 	}
 	return nil
 }
 
-func (s *paperSet) ActiveSeries(_ quorate.TenantID, now int64) (n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range s.series {
-		if t > now-activeFor.Milliseconds() {
+func (s *paperSet) CountActive(_ quorate.TenantID, of Scope, now int64) (n int) {
+	if of == (Scope{}) && now == math.MinInt64 {
+		return s.SeriesOf(tenant)
+	}
+	_ = s.NewestTimes(tenant, of, func(t int64) {
+		if now == math.MinInt64 || t > now-activeFor.Milliseconds() {
 			n++
 		}
-	}
-	return n
-}
-
-func (s *paperSet) SeriesOfMetric(_ quorate.TenantID, metric string, now int64) (n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for labels, t := range s.series {
-		if string(metricName([]byte(labels))) == metric && (now == math.MinInt64 || t > now-activeFor.Milliseconds()) {
-			n++
-		}
-	}
+	})
 	return n
 }
 
@@ -78,8 +75,10 @@ func (s *paperSet) Unknown(_ quorate.TenantID, definitions [][]byte) (unknown []
 
 // paperCluster has sets with leaders, and a leader of the metadata.
 type paperCluster struct {
-	limit int
-	now   atomic.Int64 // ms
+	limit     int
+	labelSets limits.LabelSets
+	index     uint64
+	now       atomic.Int64 // ms
 
 	mu      sync.Mutex
 	sets    []*paperSet
@@ -105,7 +104,7 @@ func newPaperCluster(sets, limit int) *paperCluster {
 func (c *paperCluster) keeper() *Keeper {
 	return &Keeper{
 		Limits: func(context.Context, quorate.TenantID, quorate.ReplicaSetID) (Limits, error) {
-			return Limits{Series: c.limit}, nil
+			return Limits{Series: c.limit, LabelSets: c.labelSets, Index: c.index}, nil
 		},
 		Now: func() time.Time { return time.UnixMilli(c.now.Load()) },
 		Borrow: func(ctx context.Context, loan Loan) (Share, error) {
@@ -127,17 +126,17 @@ func (c *paperCluster) electMetadata() {
 	c.term++
 	c.lender = &Lender{
 		Now: func() time.Time { return time.UnixMilli(c.now.Load()) },
-		Sets: func(context.Context, quorate.TenantID) (sets []quorate.ReplicaSetID, limit int, err error) {
+		Sets: func(_ context.Context, quota Quota) (sets []quorate.ReplicaSetID, limit int, err error) {
 			for i := range c.sets {
 				sets = append(sets, quorate.ReplicaSetID(i))
 			}
-			return sets, c.limit, nil
+			return sets, Limits{Series: c.limit}.Of(c.labelSets.Find(quota.LabelSet)), nil
 		},
-		Return: func(ctx context.Context, set quorate.ReplicaSetID, _ quorate.TenantID, version Version) (int, uint64, error) {
+		Return: func(ctx context.Context, set quorate.ReplicaSetID, quota Quota, version Version) (int, uint64, error) {
 			c.mu.Lock()
 			keeper, term, shard := c.keepers[set], c.terms[set], c.sets[set]
 			c.mu.Unlock()
-			active, err := keeper.GiveBack(ctx, set, tenant, term, shard, version)
+			active, err := keeper.GiveBack(ctx, set, tenant, c.labelSets.Find(quota.LabelSet), term, shard, version)
 			return active, term, err
 		},
 	}
@@ -203,7 +202,7 @@ func (c *paperCluster) write(ctx context.Context, set int, names ...string) (ref
 
 func (c *paperCluster) active() (n int) {
 	for _, s := range c.sets {
-		n += s.ActiveSeries(tenant, c.now.Load())
+		n += s.CountActive(tenant, Scope{}, c.now.Load())
 	}
 	return n
 }
@@ -448,7 +447,7 @@ func TestProtocol29ALateLoanHidesNoShare(t *testing.T) {
 		t.Fatal(refused, err)
 	}
 	c.electMetadata()
-	if _, err := c.lender.Lend(t.Context(), c.term, Loan{Set: 0, Term: 1, Tenant: tenant, Wanted: 1}); quorate.KindOf(err) != quorate.Unavailable {
+	if _, err := c.lender.Lend(t.Context(), c.term, Loan{Set: 0, Term: 1, Quota: Quota{Tenant: tenant}, Wanted: 1}); quorate.KindOf(err) != quorate.Unavailable {
 		t.Errorf("a deposed leader's loan gets %v", err)
 	}
 	if refused, err := c.write(t.Context(), 1, "i", "j", "k", "l", "m"); refused != 3 || err != nil {
@@ -462,7 +461,7 @@ func TestProtocol29ALoanThatWasOvertakenHidesNoShare(t *testing.T) {
 	if refused, err := c.write(t.Context(), 0, "a", "b", "c", "d", "e", "f", "g", "h"); refused != 0 || err != nil {
 		t.Fatal(refused, err)
 	}
-	if _, err := c.lender.Lend(t.Context(), c.term, Loan{Set: 0, Term: c.terms[0], Tenant: tenant, Wanted: 1}); err != nil {
+	if _, err := c.lender.Lend(t.Context(), c.term, Loan{Set: 0, Term: c.terms[0], Quota: Quota{Tenant: tenant}, Wanted: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if refused, err := c.write(t.Context(), 1, "i", "j", "k", "l", "m"); refused != 3 || err != nil {

@@ -30,11 +30,11 @@ func slotOf(t int64) int64 {
 	return t / slotMillis
 }
 
-// readTimeline counts the series of a metric, or of the tenant if metric is empty.
-func readTimeline(shard Shard, tenant quorate.TenantID, metric string) (timeline, error) {
+// readTimeline counts the series of a scope.
+func readTimeline(shard Shard, tenant quorate.TenantID, of Scope) (timeline, error) {
 	line := make(timeline)
 	slot, run := int64(0), 0 // neighbours most often end together, which saves the map's lookup
-	err := shard.NewestTimes(tenant, metric, func(t int64) {
+	err := shard.NewestTimes(tenant, of, func(t int64) {
 		if next := slotOf(t); next != slot {
 			line[slot] += run
 			slot, run = next, 0

@@ -24,7 +24,11 @@ import (
 const (
 	methodBorrow = "series.borrow"
 	methodReturn = "series.return"
+	methodCount  = "series.label_sets"
 )
+
+// labelSetsFormat is the first format in which no node takes a label set's share for the tenant's.
+const labelSetsFormat quorate.Format = 13
 
 // returnTimeout bounds how long a loan waits for one set's leader.
 const returnTimeout = 2 * time.Second
@@ -51,9 +55,9 @@ type shares struct {
 	lender *serieslimit.Lender
 }
 
-// New returns the keeper for the node's replicas, and the memory of their series. From now on,
-// the node lends shares to others and gives its own back.
-func New(c Config) (*serieslimit.Keeper, *Memory) {
+// New returns the keeper for the node's replicas, the memory of their series, and a counter. From
+// now on, the node lends shares to others and gives its own back.
+func New(c Config) (*serieslimit.Keeper, *Memory, Counter) {
 	memory := &Memory{config: c, largest: make(map[quorate.NodeID]largestTenant)}
 	memory.gate = serieslimit.NewMemory(c.Self, memory)
 	s := &shares{config: c}
@@ -62,7 +66,7 @@ func New(c Config) (*serieslimit.Keeper, *Memory) {
 	s.lender = &serieslimit.Lender{Sets: s.sets, Return: s.takeBack, Now: c.Now}
 	c.Port.Handle(methodBorrow, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
 		share, err := s.lend(ctx, serieslimit.Loan{
-			Set: quorate.ReplicaSetID(r.GetSet()), Term: r.GetSetTerm(), Tenant: quorate.TenantID(r.GetTenant()), Active: int(r.GetActive()), Wanted: int(r.GetWanted()),
+			Set: quorate.ReplicaSetID(r.GetSet()), Term: r.GetSetTerm(), Quota: quotaOf(r), Active: int(r.GetActive()), Wanted: int(r.GetWanted()),
 		})
 		if errors.Is(err, serieslimit.ErrUnshared) {
 			return &nodeproto.BorrowResponse{Unshared: true}, nil
@@ -71,10 +75,21 @@ func New(c Config) (*serieslimit.Keeper, *Memory) {
 	}))
 	c.Port.Handle(methodReturn, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReturnRequest) (*nodeproto.ReturnResponse, error) {
 		version := serieslimit.Version{Term: r.GetVersion().GetTerm(), Change: r.GetVersion().GetChange()}
-		active, term, err := s.giveBack(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.TenantID(r.GetTenant()), version)
+		active, term, err := s.giveBack(ctx, quorate.ReplicaSetID(r.GetSet()), quotaOf(r), version)
 		return &nodeproto.ReturnResponse{Active: uint64(active), SetTerm: term}, err
 	}))
-	return s.keeper, memory
+	c.Port.Handle(methodCount, nodeproto.Answer(s.countHere))
+	return s.keeper, memory, s.count
+}
+
+// quotaRequest is a BorrowRequest or a ReturnRequest.
+type quotaRequest interface {
+	GetTenant() uint64
+	GetLabelSet() string
+}
+
+func quotaOf(r quotaRequest) serieslimit.Quota {
+	return serieslimit.Quota{Tenant: quorate.TenantID(r.GetTenant()), LabelSet: r.GetLabelSet()}
 }
 
 func versionMessage(v serieslimit.Version) *nodeproto.ShareVersion {
@@ -105,7 +120,8 @@ func (s *shares) borrow(ctx context.Context, loan serieslimit.Loan) (serieslimit
 	}
 	var answer nodeproto.BorrowResponse
 	err := nodeproto.Call(&nodeproto.BorrowRequest{
-		Set: uint64(loan.Set), SetTerm: loan.Term, Tenant: uint64(loan.Tenant), Active: uint64(loan.Active), Wanted: uint64(loan.Wanted),
+		Set: uint64(loan.Set), SetTerm: loan.Term, Tenant: uint64(loan.Quota.Tenant), LabelSet: loan.Quota.LabelSet,
+		Active: uint64(loan.Active), Wanted: uint64(loan.Wanted),
 	}, &answer, func(b []byte) ([]byte, error) { return s.config.Port.Call(ctx, leader, methodBorrow, b) })
 	if err == nil && answer.GetUnshared() {
 		err = serieslimit.ErrUnshared
@@ -121,13 +137,29 @@ func (s *shares) lend(ctx context.Context, loan serieslimit.Loan) (serieslimit.S
 	return serieslimit.Share{}, quorate.Errorf(quorate.Unavailable, "node %s does not lead the metadata group", s.config.Self.Name)
 }
 
-// sets returns the sets that share a tenant's limit, and the limit.
-func (s *shares) sets(ctx context.Context, tenant quorate.TenantID) (sets []quorate.ReplicaSetID, limit int, err error) {
-	limits, sets, err := s.current(ctx, tenant)
-	if err == nil && limits.Series == 0 { // which the node that asks does not know yet
-		err = quorate.Errorf(quorate.Unavailable, "the limit of tenant %v has just been removed", tenant)
+// sets returns the sets that share a quota, and its limit.
+func (s *shares) sets(ctx context.Context, quota serieslimit.Quota) (sets []quorate.ReplicaSetID, limit int, err error) {
+	of, err := s.labelSetOf(ctx, quota)
+	if err != nil {
+		return nil, 0, err
 	}
-	return sets, limits.Series, err
+	limits, sets, err := s.current(ctx, quota.Tenant)
+	if err == nil && limits.Of(of) == 0 { // which the node that asks does not know yet
+		err = quorate.Errorf(quorate.Unavailable, "the limit of tenant %v has just been removed", quota.Tenant)
+	}
+	return sets, limits.Of(of), err
+}
+
+// labelSetOf returns the label set of a quota, or nil if the quota is of all series.
+func (s *shares) labelSetOf(ctx context.Context, quota serieslimit.Quota) (of *limits.LabelSet, err error) {
+	if quota.LabelSet != "" {
+		var current serieslimit.Limits
+		current, _, err = s.current(ctx, quota.Tenant)
+		if of = current.LabelSets.Find(quota.LabelSet); of == nil && err == nil {
+			err = quorate.Errorf(quorate.Unavailable, "the label sets of tenant %v have just been changed", quota.Tenant)
+		}
+	}
+	return of, err
 }
 
 // current returns a tenant's limits, and the sets of the bucket in which its current samples are.
@@ -150,23 +182,23 @@ func (s *shares) current(ctx context.Context, tenant quorate.TenantID) (of serie
 	if bucket := m.Bucket(t.PolicyAt(now), now); bucket != nil {
 		sets = bucket.SetIDs
 	}
-	return serieslimit.Limits{Series: l.MaxSeries, PerMetric: l.MaxSeriesPerMetric, Sets: len(sets)}, sets, nil
+	of = serieslimit.Limits{Series: l.MaxSeries, PerMetric: l.MaxSeriesPerMetric, Sets: len(sets), Index: max(t.ModIndex, m.Cluster.ModIndex)}
+	if m.Format() >= labelSetsFormat {
+		of.LabelSets = l.LabelSets
+	}
+	return of, sets, nil
 }
 
 // takeBack asks the leader of a set for what it does not use.
-func (s *shares) takeBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, version serieslimit.Version) (active int, term uint64, err error) {
-	request := &nodeproto.ReturnRequest{Set: uint64(set), Tenant: uint64(tenant), Version: versionMessage(version)}
+func (s *shares) takeBack(ctx context.Context, set quorate.ReplicaSetID, quota serieslimit.Quota, version serieslimit.Version) (active int, term uint64, err error) {
+	request := &nodeproto.ReturnRequest{Set: uint64(set), Tenant: uint64(quota.Tenant), LabelSet: quota.LabelSet, Version: versionMessage(version)}
 	err = quorate.Errorf(quorate.Unavailable, "set %v has no member", set)
 	for _, node := range s.likelyLeaders(set) {
 		if node == s.config.Self {
-			active, term, err = s.giveBack(ctx, set, tenant, version)
+			active, term, err = s.giveBack(ctx, set, quota, version)
 		} else {
 			var answer nodeproto.ReturnResponse
-			err = nodeproto.Call(request, &answer, func(b []byte) ([]byte, error) {
-				ctx, cancel := context.WithTimeout(ctx, returnTimeout)
-				defer cancel()
-				return s.config.Port.Call(ctx, node, methodReturn, b)
-			})
+			err = nodeproto.Call(request, &answer, s.caller(ctx, node, methodReturn))
 			active, term = int(answer.GetActive()), answer.GetSetTerm()
 		}
 		if err == nil {
@@ -174,6 +206,15 @@ func (s *shares) takeBack(ctx context.Context, set quorate.ReplicaSetID, tenant 
 		}
 	}
 	return 0, 0, err
+}
+
+// caller returns a call to a node that may lead a set.
+func (s *shares) caller(ctx context.Context, node quorate.NodeID, method string) func([]byte) ([]byte, error) {
+	return func(request []byte) ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, returnTimeout)
+		defer cancel()
+		return s.config.Port.Call(ctx, node, method, request)
+	}
 }
 
 // likelyLeaders returns the nodes with replicas of a set, first those that said that they
@@ -195,18 +236,31 @@ func (s *shares) likelyLeaders(set quorate.ReplicaSetID) (nodes []quorate.NodeID
 }
 
 // giveBack lowers the share of a set that this node leads to what the set uses.
-func (s *shares) giveBack(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, version serieslimit.Version) (active int, term uint64, err error) {
-	replica, err := s.config.Replicas.Get(set)
+func (s *shares) giveBack(ctx context.Context, set quorate.ReplicaSetID, quota serieslimit.Quota, version serieslimit.Version) (active int, term uint64, err error) {
+	of, err := s.labelSetOf(ctx, quota)
 	if err != nil {
 		return 0, 0, err
 	}
+	shard, term, err := s.led(ctx, set)
+	if err != nil {
+		return 0, 0, err
+	}
+	active, err = s.keeper.GiveBack(ctx, set, quota.Tenant, of, term, shard, version)
+	return active, term, err
+}
+
+// led returns the shard of a set, once a quorum has confirmed that this node leads it.
+func (s *shares) led(ctx context.Context, set quorate.ReplicaSetID) (shard serieslimit.ActiveCounter, term uint64, err error) {
+	replica, err := s.config.Replicas.Get(set)
+	if err != nil {
+		return nil, 0, err
+	}
 	if replica.Group() == nil {
-		return 0, 0, quorate.Errorf(quorate.Unavailable, "set %v is sealed", set)
+		return nil, 0, quorate.Errorf(quorate.Unavailable, "set %v is sealed", set)
 	}
 	term, _ = replica.Group().Leadership()
 	if _, err := replica.Group().ConfirmRead(ctx); err != nil {
-		return 0, 0, quorate.Errorf(quorate.Unavailable, "%w", err)
+		return nil, 0, quorate.Errorf(quorate.Unavailable, "%w", err)
 	}
-	active, err = s.keeper.GiveBack(ctx, set, tenant, term, replica.Shard(), version)
-	return active, term, err
+	return replica.Counter(), term, nil
 }

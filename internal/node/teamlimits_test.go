@@ -1,0 +1,71 @@
+package node
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/klauspost/compress/snappy"
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
+)
+
+func TestLabelSetsAreLimitedInTheWholeCluster(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	nodes := startNodes(t, testserver.Founders(t, 3)...)
+	nodes[0].client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit="+url.QueryEscape(`limits_per_label_set=[
+		{label_set: {team: a}, limits: {max_series: 7}}, {selector: '{team=~"b|c"}'}, {label_set: {}, limits: {max_series: 11}}]`), nil)
+	for _, n := range nodes {
+		testwait.For(t, "the limit on every node", func() bool {
+			m := n.meta.Client.Map()
+			return len(m.Cluster.Overrides) == 1 && m.Format() >= 13
+		})
+	}
+	var body strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&body, "m{team=%q,i=\"%d\"} 1 %d\n", string(rune('a'+i%4)), i, testserver.Now().UnixMilli())
+	}
+	for _, n := range nodes {
+		testwait.Until(t, "each label set to be exactly at its limit", func() error {
+			status, text := n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(body.String()))
+			if status != http.StatusBadRequest || !strings.Contains(text, "limits_per_label_set of 7 active series for {team=") {
+				return fmt.Errorf("the write: %d %s", status, text)
+			}
+			_, text = n.client().Request(t, http.MethodGet, "/api/v1/limits", nil)
+			if !strings.Contains(text, `"series_per_label_set":{"{team=\"a\"}":7,"{team=~\"b|c\"}":50,"{}":11}`) {
+				return fmt.Errorf("the limits: %s", text)
+			}
+			return nil
+		})
+	}
+	require.Equal(t, []string{"map[] 68"}, nodes[1].client().Query(t, "", "count(m)", testserver.Now().UnixMilli()))
+}
+
+func TestABlockedQueryIsRejectedWhereverItIsSent(t *testing.T) {
+	t.Parallel()
+	n := startNodes(t, testserver.Settings(t.TempDir()))[0]
+	c := n.client()
+	c.Operate(t, http.MethodPost, "tenants/limits?all=true&limit="+url.QueryEscape(`blocked_queries=[{pattern: '.*costly.*', regex: true, reason: ask Ann}]`), nil)
+	for metric, want := range map[string]int{"costly": http.StatusBadRequest, "cheap": http.StatusOK} {
+		check := func(status int, text string) {
+			t.Helper()
+			require.Equal(t, want, status, text)
+			require.Equal(t, want != http.StatusOK, strings.Contains(text, "ask Ann"), text)
+		}
+		for _, path := range []string{"/api/v1/query?query=", "/api/v1/query_range?start=1&end=2&step=1&query=", "/api/v1/export?match[]=up&match[]=", "/federate?match[]="} {
+			check(c.Request(t, http.MethodGet, path+metric, nil))
+		}
+		read, err := (&prompb.ReadRequest{Queries: []*prompb.Query{{Matchers: []*prompb.LabelMatcher{{Name: "__name__", Value: metric}}}}}).Marshal()
+		require.NoError(t, err)
+		check(c.Request(t, http.MethodPost, "/api/v1/read", bytes.NewReader(snappy.Encode(nil, read))))
+	}
+	_, err := n.handlers.Load().queries.Evaluate(t.Context(), "anonymous", "costly", testserver.Now())
+	require.NoError(t, err, "a rule")
+}
