@@ -42,6 +42,7 @@ type API struct {
 	memory  *memory
 	active  *activeQueries
 	known   *familyCache
+	use     useCounter
 	handler http.Handler
 	started time.Time
 	answers sync.Pool // of *sampledAnswer
@@ -98,13 +99,14 @@ func (a *API) WithConfig(config Config) (*API, error) {
 // build creates the parts that depend on the configuration.
 func (a *API) build() {
 	a.source = &queryable{of: readOf}
+	a.use = useCounter{a.config.Use, a.config.Now}
 	registry := features.NewRegistry()
 	a.registerFeatures(registry)
 	options := ParserOptions()
 	options.EnableExperimentalFunctions = true
 	a.parser = boundedParser{parser.NewParser(options), a.config.Limits}
 	allowed := newExperiments(a.parser, a.config.Engine.ExperimentalFunctions)
-	a.engine = boundedEngine{newEngines(a.engineOptions(registry)), allowed, a.config.Limits, a.config.Engine, a.metrics, a.active, a.memory, a.config.Logger, a.config.Queried}
+	a.engine = boundedEngine{newEngines(a.engineOptions(registry)), allowed, a.config.Limits, a.config.Engine, a.metrics, a.active, a.memory, a.config.Logger, a.config.Queried, a.use}
 	a.handler = a.newHandler(registry)
 }
 

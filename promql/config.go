@@ -13,6 +13,8 @@ import (
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
@@ -68,6 +70,10 @@ type Config struct {
 	// Answered is told once how long each query took for its sender, with all waiting. It may
 	// be nil, and WithConfig does not change it.
 	Answered func(took time.Duration)
+	// Use counts which metrics requests read. It may be nil.
+	Use *metricuse.Table
+	// Reports tells the cost and use of metrics. If it is nil, their endpoints answer 404.
+	Reports *metricreport.Reporter
 	// Tenancy configures how requests name their tenant.
 	Tenancy tenancy.Config
 	// Now returns the current time, which federation reads at. Nil means time.Now.

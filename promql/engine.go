@@ -27,6 +27,7 @@ type boundedEngine struct {
 	memory      *memory
 	logger      *slog.Logger
 	queried     costs
+	use         useCounter
 }
 
 var _ upstream.QueryEngine = boundedEngine{}
@@ -98,6 +99,7 @@ func (q listedQuery) Exec(ctx context.Context) *upstream.Result {
 	listed := &activeQuery{text: q.String(), since: time.Now()}
 	if s, ok := q.Statement().(*parser.EvalStmt); ok {
 		listed.start, listed.end, listed.step = s.Start, s.End, s.Interval
+		q.engine.use.query(ctx, s)
 	}
 	var result *upstream.Result
 	err := q.engine.active.list(ctx, listed, q.engine.queried, func(ctx context.Context) (int64, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
@@ -57,6 +58,7 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports, samples: true}
 		read.end = time.UnixMilli(min(e.maxt, a.config.Now().UnixMilli())) // the default end is later
 		err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
+			a.use.series(ctx, metricuse.Export, e.mint, e.selectors)
 			err := e.run(queryctx.Streamed(ctx))
 			return e.samples, err
 		})

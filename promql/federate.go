@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
@@ -57,6 +58,7 @@ func (a *API) serveFederate(w http.ResponseWriter, r *http.Request) {
 	var samples []newestSample
 	read := directRead{name: "federate", selectors: selectors, start: now, end: now, turns: a.turns, samples: true}
 	err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
+		a.use.series(ctx, metricuse.Export, now.Add(-a.config.Engine.Lookback).UnixMilli(), matchers)
 		ctx, cancel := context.WithTimeout(ctx, lower(a.config.Engine.Timeout, time.Duration(own.MaxQueryTime)))
 		defer cancel()
 		err := room.repeat(ctx, func(ctx context.Context) (err error) {

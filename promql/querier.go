@@ -121,6 +121,7 @@ func (o *once[Q]) Close() error {
 type labelReads[Q storage.LabelQuerier] struct{ once[Q] }
 
 func (q *labelReads[Q]) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+	noteValues(ctx, name, matchers)
 	inner, err := q.get(ctx)
 	if err != nil {
 		return nil, nil, err

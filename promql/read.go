@@ -54,6 +54,7 @@ func (a *API) read() http.HandlerFunc {
 			http.Error(w, "remote read: the request ended while it waited in the queue", http.StatusServiceUnavailable)
 			return
 		}
+		a.use.remoteRead(r.Context(), request)
 		switch kind, err := remote.NegotiateResponseType(request.AcceptedResponseTypes); {
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusBadRequest)

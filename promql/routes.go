@@ -45,13 +45,16 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 
 		{"GET POST", "/series", withOpenEnd(timetext.MayBeOpenEnd, a.serveSeries)},
 		{"GET POST", "/labels", lists(timed("/labels"))},
-		{"GET POST", "/label/{name}/values", withLabelName(lists(timed("/label/:name/values")))}, // Grafana uses POST
+		{"GET POST", "/label/{name}/values", withLabelName(lists(a.use.withValuesCounted(timed("/label/:name/values"))))}, // Grafana uses POST
 		{"GET POST", "/search/metric_names", withBoundedBatches(lists(a.described(timed("/search/metric_names"))))},
 		{"GET POST", "/search/label_names", withBoundedBatches(lists(timed("/search/label_names")))},
 		{"GET POST", "/search/label_values", withBoundedBatches(lists(timed("/search/label_values")))},
 		{"GET HEAD", "/metadata", a.serveMetadata},
 
 		{"GET HEAD POST", "/status/tsdb", withBareMatch(a.serveTSDBStatus)}, // a selector may be too long for an address
+		{"GET POST", "/status/metrics", a.serveMetrics},
+		{"GET POST", "/status/metric", a.serveMetric},
+		{"GET POST", "/status/metric_names_stats", seriesfilter.Reject(a.serveNameStats)},
 		{"GET HEAD", "/status/buildinfo", a.serveBuildInfo},
 		{"GET HEAD", "/status/active_queries", seriesfilter.Reject(a.serveActiveQueries(false))},
 		{"DELETE", "/status/active_queries/{id}", seriesfilter.Reject(a.serveCancelQuery(false))},

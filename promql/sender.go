@@ -13,6 +13,9 @@ import (
 // they look like those of any page.
 const ConsoleHeader = "X-Quorate-Console"
 
+// consoleName describes the web console as a sender.
+const consoleName = "web console"
+
 // maxSender is the maximum length of each part of a sender's description, in bytes.
 const maxSender = 64
 
@@ -28,7 +31,7 @@ func (r *request) sender(ctx context.Context) string {
 // `Grafana, dashboard "Shop", panel "Orders"`. It is empty if they say nothing.
 func senderOf(h http.Header) string {
 	if h.Get(ConsoleHeader) != "" {
-		return "web console"
+		return consoleName
 	}
 	product, _, _ := strings.Cut(h.Get("User-Agent"), "/")
 	if product == "Mozilla" { // as all browsers say
@@ -59,9 +62,15 @@ func shortened(text string) string {
 
 // ruleGroupOf describes the rule group that evaluates an expression in a context.
 func ruleGroupOf(ctx context.Context) string {
-	origin, _ := ctx.Value(upstream.QueryOrigin{}).(map[string]any)
-	if group, ok := origin["ruleGroup"].(map[string]string); ok {
+	if group := originOf(ctx); group != nil {
 		return `rule group "` + shortened(group["name"]) + `"`
 	}
 	return "rules"
+}
+
+// originOf returns the "name" and the "file" of that rule group, or nil.
+func originOf(ctx context.Context) map[string]string {
+	origin, _ := ctx.Value(upstream.QueryOrigin{}).(map[string]any)
+	group, _ := origin["ruleGroup"].(map[string]string)
+	return group
 }

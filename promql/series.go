@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
@@ -27,6 +28,7 @@ func (a *API) serveSeries(w http.ResponseWriter, r *http.Request) {
 		a.refuse(w, err)
 		return
 	}
+	a.use.series(r.Context(), metricuse.List, request.mint, request.selectors)
 	q := a.source.querier(request.mint, request.maxt)
 	defer q.Close() //nolint:errcheck // all data has been read
 	hints := &storage.SelectHints{Start: request.mint, End: request.maxt, Func: seriesHint}

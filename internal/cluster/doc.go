@@ -3,6 +3,6 @@
 // writes and reads to their sets (writer, reader and deleter, over router, replicas, layer,
 // remoteread and retry), the replicas of a node from creation to drop
 // (lifecycle), its replica of the metadata (metanode), what the nodes' files ask of the
-// cluster (declared), whether a set has enough good replicas (health), and where replicas
-// should be (placement).
+// cluster (declared), whether a set has enough good replicas (health), where replicas
+// should be (placement), and the copies of each node's use of metrics (usesync).
 package cluster

@@ -46,6 +46,7 @@ var rows = []struct {
 	{"`flush.max_total_memcache_bytes`", func(p *memory.Plan) int64 { return p.Memcaches }},
 	{"unflushed samples when the series take their whole share", func(p *memory.Plan) int64 { return p.Memcaches + full(p).SpareForMemcaches(p) }},
 	{"caches of relabelling, HA deduplication and metadata", func(p *memory.Plan) int64 { return p.WriteCaches }},
+	{"counts of the [use of metrics](usage.md)", func(p *memory.Plan) int64 { return p.MetricUse }},
 	{"small seals together", func(p *memory.Plan) int64 { return p.SmallSeals }},
 	{"a list of series", func(p *memory.Plan) int64 { return p.List }},
 	{"a single query, at least", func(p *memory.Plan) int64 { return p.MinQuery }},
@@ -68,7 +69,7 @@ func TestThePlanFitsEveryLimit(t *testing.T) {
 		memcaches := p.Memcaches + full(p).SpareForMemcaches(p)
 		peak := p.Series + memcaches + p.PageCache + p.ResultCache + p.Writes/2
 		if limit >= 512*mib {
-			peak += p.MinQuery + p.SmallSeals + p.WriteCaches
+			peak += p.MinQuery + p.SmallSeals + p.WriteCaches + p.MetricUse
 		}
 		require.Less(t, peak, limit)
 	}

@@ -8,6 +8,9 @@ const (
 	idleBytes = 32 * mib
 	// budgetsPart is the part of the limit that all Budgets must fit into.
 	budgetsPart = 0.75
+
+	// MaxMetricUse is the maximum of Shares.MetricUse. It holds about 200,000 queried metrics.
+	MaxMetricUse = 64 * mib
 )
 
 // Plan says how much memory each user of a node may take.
@@ -34,6 +37,8 @@ type Shares struct {
 	SmallSeals int64
 	// WriteCaches bounds what the write handler remembers of series and metadata, to skip work.
 	WriteCaches int64
+	// MetricUse bounds the counts of who reads which metrics.
+	MetricUse int64
 	// List is what a list of series may take to remember those that it has sent.
 	List int64
 	// MinQuery is what a single query may take, however little the other users leave.
@@ -52,6 +57,7 @@ func SharesOf(limit int64) Shares {
 		Routes:        limit / 5,
 		SmallSeals:    limit / 32,
 		WriteCaches:   limit / 32,
+		MetricUse:     min(limit/64, MaxMetricUse),
 		List:          limit / 32,
 		MinQuery:      limit / 16,
 		LargeSorts:    int((uint64(limit) + gib - 1) / gib),
@@ -109,7 +115,7 @@ func NewPlan(limit int64, s Settings) Plan {
 // unassigned returns what the series, the caches, the budgets and the garbage of a full heap leave of the limit. The
 // budgets do not grow with the limit, so with their defaults it is positive from about 9 GiB on.
 func (p *Plan) unassigned() int64 {
-	left := p.Limit/(100+minGCPercent)*100 - p.Series - p.WriteCaches
+	left := p.Limit/(100+minGCPercent)*100 - p.Series - p.WriteCaches - p.MetricUse
 	for _, b := range p.Budgets.fields() {
 		left -= *b
 	}

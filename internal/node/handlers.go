@@ -68,6 +68,7 @@ type gateway struct {
 	pairs    *hatracker.Elections
 	rules    *ruleService
 	meter    *usage.Meter
+	use      *metricUse
 	vitals   *vitals.Recorder
 
 	memory   *memory.Ledger
@@ -216,6 +217,8 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 		TenantLimits: g.limits.of,
 		Queried:      g.meter.Queried,
 		Answered:     g.vitals.Query,
+		Use:          g.use.table,
+		Reports:      g.use.reports,
 		Admin:        g.data.deleter,
 		EnableAdmin:  s.HTTP.EnableAdminAPI,
 		CORSOrigin:   s.HTTP.CORSOrigin,

@@ -89,6 +89,7 @@ type Node struct {
 	pairs      *hatracker.Elections
 	vitals     *vitals.Recorder
 	costs      *usage.Collector
+	use        *metricUse
 	forwarders *forward.Forwarders
 	rules      *ruleService
 	operation  *admin.API
@@ -161,7 +162,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.meta, err = n.member.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)
 	}
-	if err := n.openParts(ctx, background); err != nil {
+	if err := n.openParts(ctx, background, wasEmpty); err != nil {
 		return err
 	}
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
@@ -188,7 +189,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.rules.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run, n.pairs.Run} {
+	for _, run := range []func(context.Context){n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run, n.pairs.Run, n.use.keeper.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil
@@ -196,7 +197,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 // openParts builds everything between the metadata and the handlers. Of these parts, only the
 // backup runs yet. It ends with background.
-func (n *Node) openParts(ctx, background context.Context) (err error) {
+func (n *Node) openParts(ctx, background context.Context, newNode bool) (err error) {
 	n.limits = &tenantLimits{client: n.meta.Client, rates: limits.NewRates(n.options.Now)}
 	processors := cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0))
 	pool := workers.New(processors)
@@ -223,6 +224,7 @@ func (n *Node) openParts(ctx, background context.Context) (err error) {
 		return err
 	}
 	n.background.Go(func() { n.archive.backups.Run(background) })
+	n.use = n.openUse(newNode)
 	n.operation = n.newAdmin(background)
 	return nil
 }
@@ -262,7 +264,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position,
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
 		Queries: n.handlers, TenantsFile: n.reloader.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
-		Backups: n.archive.backups, Archives: n.archive.mount,
+		Backups: n.archive.backups, Archives: n.archive.mount, Metrics: n.use.reports,
 	})
 }
 
@@ -333,11 +335,11 @@ func (n *Node) serve() error {
 		settings: &n.settings, live: n.live, options: n.options, name: n.member.identity.Node.Name, cluster: n.member.cluster(),
 		status: n.status, listeners: n.listeners, vitals: n.vitals,
 		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.reloader.serveReload,
-		followers: newFollowers(n.data.Reader, n.meta.Client, n.limits, n.listeners.access, &n.settings, n.logger),
+		followers: newFollowers(n.data.Reader, n.meta.Client, n.limits, n.listeners.access, n.use, &n.settings, n.logger),
 	}
 	g := &gateway{
 		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, data: n.data,
-		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, vitals: n.vitals,
+		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, use: n.use, vitals: n.vitals,
 		memory: &n.memory, handlers: n.handlers, routes: routes,
 	}
 	if err := n.reloader.openGateway(g, n.listeners.access.File()); err != nil {

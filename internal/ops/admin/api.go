@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/ops/metricreport"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
@@ -73,6 +74,8 @@ type Config struct {
 	Peers    Peers
 	// Costs has what tenants cost this node.
 	Costs *usage.Collector
+	// Metrics reports the cost and use of metrics.
+	Metrics *metricreport.Reporter
 	// Limits returns the limits of a tenant, and its current name.
 	Limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
 	// TenantsFile returns the path of the file in whose state the tenants are kept, or "".
@@ -110,6 +113,7 @@ type API struct {
 	forwarders *forwarderAPI
 	queries    *queryAPI
 	tenants    *tenantAPI
+	metrics    *metricAPI
 	buckets    *bucketAPI
 	policies   *policyAPI
 	nodes      *nodeAPI
@@ -138,6 +142,7 @@ func New(c Config) *API {
 	a.tenants = &tenantAPI{
 		client: c.Client, cluster: a.cluster, costs: a.costs, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
 	}
+	a.metrics = &metricAPI{tenancy: tenancy, reports: c.Metrics}
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
 	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
@@ -186,6 +191,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/tenants/move":       a.tenants.moveTenant,
 		"GET /api/v1/admin/tenants/limits":      a.tenants.tenantLimits,
 		"POST /api/v1/admin/tenants/limits":     a.tenants.setLimits,
+		"GET /api/v1/admin/metrics":             a.metrics.list,
+		"GET /api/v1/admin/describe/metric":     a.metrics.describe,
 		"GET /api/v1/admin/pairs":               a.tenants.pairs,
 		"GET /api/v1/admin/tokens":              a.tokens.list,
 		"POST /api/v1/admin/tokens/create":      a.tokens.createToken,

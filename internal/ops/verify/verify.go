@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lineage"
+	"github.com/quorate/quorate/internal/cluster/usesync"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/volume"
 	"github.com/quorate/quorate/metasvc"
@@ -91,6 +92,9 @@ func (c *check) run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, held.Close()) }()
 	c.readIdentity()
 	c.readLineage()
+	usesync.Verify(c.cfg.Dir, func(path string, err error) {
+		c.note(Finding{File: path, Offset: -1, What: err.Error() + "; it has no samples, and the next start takes a copy from another node or counts anew"})
+	})
 	replicas, err := c.list()
 	if err != nil {
 		return err

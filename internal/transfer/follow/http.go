@@ -43,7 +43,9 @@ type Handler struct {
 	// Recheck returns an error of kind Unauthenticated or Forbidden if the sender may no longer
 	// read. A stream ends then.
 	Recheck func(r *http.Request) error
-	Logger  *slog.Logger
+	// Began is told which series each stream follows. It may be nil.
+	Began  func(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter)
+	Logger *slog.Logger
 
 	streams atomic.Int64
 }
@@ -64,6 +66,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
+	}
+	if h.Began != nil {
+		h.Began(r, c.Tenant, filter)
 	}
 	w.Header().Set("Content-Type", "application/stream+json; charset=utf-8")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold lines back

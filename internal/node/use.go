@@ -1,0 +1,52 @@
+package node
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/usesync"
+	"github.com/quorate/quorate/internal/memory"
+	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/query/metricuse"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/ruler"
+)
+
+// metricUse counts, keeps and reports the use of metrics.
+type metricUse struct {
+	table   *metricuse.Table
+	keeper  *usesync.Keeper
+	reports *metricreport.Reporter
+	now     func() time.Time
+}
+
+// openUse loads this node's counts. Their keeper does not run yet.
+func (n *Node) openUse(newNode bool) *metricUse {
+	u := &metricUse{table: metricuse.NewTable(cmp.Or(memoryPlan(&n.settings).MetricUse, memory.MaxMetricUse)), now: n.options.Now}
+	u.keeper = usesync.Open(usesync.Config{
+		Self: n.member.identity.Node, DataDir: n.settings.DataDir, NewNode: newNode, Table: u.table,
+		Cluster: usesync.Metadata{Client: n.meta.Client}, Peers: n.member.port, Exhausted: n.replicas.Exhausted, Now: u.now, Logger: n.logger,
+	})
+	u.reports = metricreport.New(metricreport.Config{
+		Storage: n.data.Reader, Gather: u.keeper.Gather,
+		Rules: func(tenant quorate.TenantID) *metricuse.Tenant {
+			return ruler.UseOf(n.meta.Client.Map(), tenant, u.now(), n.live.Current().Query.Lookback)
+		},
+	})
+	return u
+}
+
+// countStream counts a stream of writes as an export.
+func (u *metricUse) countStream(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter) {
+	now := u.now()
+	read := metricuse.NewRead(metricuse.Export, now)
+	defer read.Release()
+	read.Client = metricuse.ClientOf(r.Header)
+	if len(filter) == 0 {
+		filter = seriesfilter.Filter{nil} // all series
+	}
+	read.AddSeries(now.UnixMilli(), filter...)
+	u.table.Count(tenant, read)
+}

@@ -1,0 +1,50 @@
+package admin
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/tenant/registry"
+)
+
+// metricAPI reports the cost and use of metrics.
+type metricAPI struct {
+	tenancy registry.Registry
+	reports *metricreport.Reporter
+}
+
+// list reports the metrics of the tenant in ?tenant=, or of all.
+func (a *metricAPI) list(r *http.Request) (any, error) {
+	if r.FormValue("tenant") != "" {
+		scope, err := a.scope(r)
+		if err != nil {
+			return nil, err
+		}
+		return a.reports.List(r.Context(), r.Form, scope)
+	}
+	var scopes []metricreport.Scope
+	for _, t := range a.tenancy.Client.Tenants() {
+		if t.Deleted == 0 {
+			scopes = append(scopes, metricreport.Scope{ID: t.ID, Name: t.Name, Admin: true})
+		}
+	}
+	return a.reports.List(r.Context(), r.Form, scopes...)
+}
+
+func (a *metricAPI) describe(r *http.Request) (any, error) {
+	scope, err := a.scope(r)
+	if err != nil {
+		return nil, err
+	}
+	return a.reports.Describe(r.Context(), scope, r.FormValue("metric"))
+}
+
+func (a *metricAPI) scope(r *http.Request) (metricreport.Scope, error) {
+	t, err := a.tenancy.Find(r.Context(), cmp.Or(r.FormValue("tenant"), quorate.AnonymousTenant))
+	if err == nil && t.Deleted != 0 {
+		err = quorate.Errorf(quorate.NotFound, "tenant %q is deleted", t.Name)
+	}
+	return metricreport.Scope{ID: t.ID, Name: t.Name, Admin: true}, err
+}

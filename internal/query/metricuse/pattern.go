@@ -1,0 +1,173 @@
+package metricuse
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/base/structcodec"
+)
+
+const (
+	// patternMark begins the key of a pattern. It is no UTF-8, so it begins no stored name.
+	patternMark = "\xff"
+	// maxResolved is how many selectors of patterns a report resolves. Each may cost a search of the index.
+	maxResolved = 1000
+)
+
+// pattern has all selectors of one request that name no metric.
+type pattern struct {
+	Selectors [][]matcher
+	// Named are the metrics for which the request has been counted by name.
+	Named []string
+}
+
+type matcher struct {
+	Type        uint8
+	Name, Value string
+}
+
+var patternCodec = structcodec.For[pattern]()
+
+func isPattern(key string) bool { return strings.HasPrefix(key, patternMark) }
+
+func isAboutName(m *labels.Matcher) bool { return m.Name == nameLabel }
+
+// isSpecific reports whether a matcher asks for particular values, as ="api" and =~"node_.*" do. Unlike
+// !="api" and =~".+", they reject both the empty value and an arbitrary one.
+func isSpecific(m *labels.Matcher) bool { return !m.Matches("") && !m.Matches("qzx_jqv") }
+
+// patternOf returns the key under which a request's selectors without a name count, and in which way.
+func patternOf(unnamed, named []target, via Via) (string, Via) {
+	var p pattern
+	for _, t := range unnamed {
+		// Other labels are left out if possible. Their values follow the variables of a dashboard, so
+		// they would make many patterns.
+		byName := slices.ContainsFunc(t.selector.matchers, func(m *labels.Matcher) bool { return isAboutName(m) && isSpecific(m) })
+		if !byName && via == List {
+			continue // any metric with these labels would give the same list
+		}
+		var kept []matcher
+		for _, m := range t.selector.matchers {
+			if !byName || isAboutName(m) {
+				kept = append(kept, matcher{uint8(m.Type), m.Name, m.Value})
+			}
+		}
+		p.Selectors = append(p.Selectors, kept)
+	}
+	if len(p.Selectors) == 0 {
+		p.Selectors, via, named = [][]matcher{nil}, Scan, nil
+	}
+	for _, t := range named {
+		p.Named = append(p.Named, t.name)
+	}
+	p.Selectors, p.Named = slices.CompactFunc(p.Selectors, slices.Equal), slices.Compact(p.Named)
+	return string(patternCodec.Append([]byte(patternMark), &p, version)), via
+}
+
+// Index tells which metrics a tenant stores.
+type Index struct {
+	Names []string
+	// Select returns the names of the metrics with a series that matches.
+	Select func(context.Context, []*labels.Matcher) ([]string, error)
+}
+
+// Matches calls visit with uses and the metrics that they apply to. A metric may occur several times.
+// visit must neither keep nor change its arguments. Call Forgotten afterwards: too many patterns raise it.
+func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use, metrics []string)) error {
+	type rankedKey struct {
+		key  string
+		last int64 // of the uses that count
+	}
+	var patterns []rankedKey
+	for key, uses := range t.uses {
+		if !isPattern(key) {
+			visit(uses, []string{key})
+			continue
+		}
+		p := rankedKey{key: key}
+		for _, u := range uses {
+			if u.Via.IsUse() {
+				p.last = max(p.last, u.Last)
+			}
+		}
+		patterns = append(patterns, p)
+	}
+	slices.SortFunc(patterns, func(a, b rankedKey) int { return cmp.Compare(b.last, a.last) })
+	left := maxResolved
+	for _, ranked := range patterns {
+		var p pattern
+		c := cursor.Cursor{B: []byte(ranked.key[len(patternMark):])}
+		if patternCodec.Read(&c, &p, version); c.Bad || len(p.Selectors) > left {
+			t.forgotten = max(t.forgotten, ranked.last)
+			continue
+		}
+		left -= len(p.Selectors)
+		if err := p.resolve(ctx, index, t.uses[ranked.key], visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *pattern) resolve(ctx context.Context, index Index, uses []Use, visit func([]Use, []string)) error {
+	meant := make(map[string]bool) // false for a metric that is only scanned
+	for _, selector := range p.Selectors {
+		names, specific, err := index.resolve(ctx, selector)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			meant[name] = meant[name] || specific || 2*len(names) <= len(index.Names)
+		}
+	}
+	var used, scanned, counted []string
+	for name, isMeant := range meant {
+		switch _, named := slices.BinarySearch(p.Named, name); {
+		case named:
+			counted = append(counted, name)
+		case isMeant:
+			used = append(used, name)
+		default:
+			scanned = append(scanned, name)
+		}
+	}
+	scans, uncounted := slices.Clone(uses), slices.Clone(uses)
+	for i, u := range uses {
+		if uncounted[i].Count = 0; u.Via.IsUse() {
+			scans[i].Via = Scan
+		}
+	}
+	visit(uses, used)
+	visit(scans, scanned)
+	visit(uncounted, counted)
+	return nil
+}
+
+// resolve returns the metrics of a selector, and whether one of its matchers is specific.
+func (x Index) resolve(ctx context.Context, selector []matcher) (names []string, specific bool, err error) {
+	matchers, byName := make([]*labels.Matcher, len(selector)), true
+	for i, m := range selector {
+		if labels.MatchType(m.Type) > labels.MatchNotRegexp {
+			return nil, false, ErrDamaged
+		}
+		if matchers[i], err = labels.NewMatcher(labels.MatchType(m.Type), m.Name, m.Value); err != nil {
+			return nil, false, err
+		}
+		specific, byName = specific || isSpecific(matchers[i]), byName && m.Name == nameLabel
+	}
+	if !byName {
+		names, err = x.Select(ctx, matchers)
+		return names, specific, err
+	}
+	for _, name := range x.Names {
+		if matchesName(matchers, name) {
+			names = append(names, name)
+		}
+	}
+	return names, specific, ctx.Err()
+}

@@ -1,0 +1,164 @@
+package metricuse
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/stretchr/testify/require"
+)
+
+var now = time.Unix(1_800_000_000, 0)
+
+func parse(t testing.TB, expression string) parser.Expr {
+	t.Helper()
+	e, err := parser.NewParser(parser.Options{EnableExperimentalFunctions: true}).ParseExpr(expression)
+	require.NoError(t, err)
+	return e
+}
+
+// counted returns a tenant that has had some queries.
+func counted(t testing.TB, expressions ...string) *Tenant {
+	t.Helper()
+	tenant := NewTenant()
+	for _, expression := range expressions {
+		r := NewRead(Query, now)
+		r.AddExpression(parse(t, expression), now, 5*time.Minute)
+		tenant.Count(r)
+		r.Release()
+	}
+	return tenant
+}
+
+func (n *Needs) text() string {
+	var words []string
+	for _, l := range n.Labels {
+		words = append(words, l.Name+":"+strings.Join(l.Role.Names(), "+"))
+	}
+	if slices.Sort(words); n.All {
+		words = append(words, strings.Join(append([]string{"*"}, n.Without...), "-"))
+	}
+	return strings.Join(words, " ")
+}
+
+func TestTheLabelsThatQueriesNeed(t *testing.T) {
+	for queries, want := range map[string]string{
+		`m`:                                        "*",
+		`sum(rate(m{a="1"}[5m])) * 2`:              "a:filter",
+		`sum by (a, b) (-m{a="1"})`:                "a:filter+group b:group",
+		`max by (a) (sum by (b) (m))`:              "b:group",
+		`max(sum without (a) (m))`:                 "*-a",
+		`topk by (a) (3, m)`:                       "a:group *",
+		`topk without (a) (3, m)`:                  "*",
+		`topk(scalar(m), n)`:                       "",
+		`absent(m{a="1"})`:                         "a:filter",
+		`sum(m / n)`:                               "*",
+		`sum(m) / sum(n)`:                          "",
+		`m / on (a) n`:                             "a:join",
+		`m / ignoring (a) n`:                       "*-a",
+		`m / ignoring (a) group_left n`:            "*",
+		`m * on (a) group_left (b) n`:              "a:join *",
+		`n * on (a) group_left (b) m`:              "a:join b:join",
+		`m * on (a) group_right (b) n`:             "a:join b:join",
+		`m and on (a) n`:                           "a:join *",
+		`n unless on (a) m`:                        "a:join",
+		`n or on (a) m`:                            "a:join *",
+		`sum(label_join(m, "c", "-", "a", ("b")))`: "a:function b:function",
+		`sum(label_replace(m, "b", "", "a", ""))`:  "a:function",
+		`max(histogram_quantile(0.9, m))`:          "le:function *",
+		`histogram_quantile(1, sum by (le) (m))`:   "le:group+function",
+		`sum(info(n, {__name__="m"}))`:             "instance:join job:join",
+		`sum without (a, b) (m); sum without (b, c) (m); sum(m)`: "*-b",
+		strings.Repeat("sum(n) + ", maxTargets) + `sum(m)`:       "*",
+		`sum by (` + strings.Repeat("a,", maxLabels) + `b) (m)`:  "*",
+	} {
+		require.Equal(t, want, counted(t, strings.Split(queries, ";")...).uses["m"][0].text(), queries)
+	}
+	require.Contains(t, counted(t, `info(m)`).uses, "target_info")
+}
+
+func TestHowFarBackQueriesRead(t *testing.T) {
+	for query, want := range map[string]time.Duration{
+		`m + rate(n[1d])`:                           5 * time.Minute,
+		`rate(m[1h] offset 2h) + m`:                 3 * time.Hour,
+		`max_over_time(rate(m[1h])[2h:] offset 4h)`: 7 * time.Hour,
+		`max_over_time((m @ 1799996400)[1d:])`:      65 * time.Minute,
+		`m offset -1h`:                              0,
+	} {
+		require.Equal(t, want.Milliseconds(), counted(t, query).uses["m"][0].Lookback, query)
+	}
+}
+
+// matches returns the counts of each stored or named metric, as "name:way=count".
+func matches(t *testing.T, tenant *Tenant) string {
+	t.Helper()
+	stored := []labels.Labels{
+		labels.FromStrings(nameLabel, "a1", "job", "x"), labels.FromStrings(nameLabel, "a2", "job", "x"), labels.FromStrings(nameLabel, "b", "job", "y", "le", "1"),
+	}
+	index := Index{Names: []string{"a1", "a2", "b"}, Select: func(_ context.Context, matchers []*labels.Matcher) (names []string, _ error) {
+		for _, series := range stored {
+			if labels.Selector(matchers).Matches(series) {
+				names = append(names, series.Get(nameLabel))
+			}
+		}
+		return names, nil
+	}}
+	counts := make(map[string]int64)
+	require.NoError(t, tenant.Matches(t.Context(), index, func(uses []Use, metrics []string) {
+		for _, u := range uses {
+			for _, name := range metrics {
+				counts[name+":"+u.Via.String()] += u.Count
+			}
+		}
+	}))
+	var words []string
+	for key, n := range counts {
+		words = append(words, fmt.Sprint(key, "=", n))
+	}
+	slices.Sort(words)
+	return strings.Join(words, " ")
+}
+
+func TestAQueryCountsOnceForEachMetricThatItMeans(t *testing.T) {
+	for query, want := range map[string]string{
+		`b / a1 / b`:                           "a1:query=1 b:query=1",
+		`{__name__=~"b|c"} + b`:                "b:query=1 c:query=1",
+		`{__name__=~"a.*", job="none"}`:        "a1:query=1 a2:query=1",
+		`{__name__=~"a.*", __name__!="a2"}`:    "a1:query=1",
+		`{__name__=~"a.*"} + {job="x"} + a1`:   "a1:query=1 a2:query=1",
+		`{__name__=~".+", job="y"}`:            "b:query=1",
+		`{le!=""}`:                             "b:query=1",
+		`count by (__name__) ({__name__!=""})`: "a1:scan=1 a2:scan=1 b:scan=1",
+		`{job=~".+"} and {job="y"}`:            "a1:scan=1 a2:scan=1 b:query=1",
+		`{__name__="\xff"} + vector(1)`:        "",
+	} {
+		require.Equal(t, want, matches(t, counted(t, query)), query)
+	}
+}
+
+func TestPatternsThatAreNotResolvedCountAsForgotten(t *testing.T) {
+	var queries []string
+	for i := range maxResolved + 1 {
+		queries = append(queries, fmt.Sprintf(`{job="%d"}`, i))
+	}
+	tenant := counted(t, queries...)
+	require.Empty(t, matches(t, tenant))
+	require.Equal(t, now.UnixMilli(), tenant.Forgotten())
+}
+
+func TestClientOf(t *testing.T) {
+	for want, h := range map[Client]http.Header{
+		{Kind: Program, Name: "curl"}:                                {"User-Agent": {"curl/8"}},
+		{Kind: Alert, Name: "90%", ID: "u"}:                          {"X-Rule-Uid": {"u"}, "X-Rule-Name": {"90%"}},
+		{Kind: Panel, Group: "Café", GroupID: "u", ID: "4"}:          {"X-Dashboard-Uid": {"u"}, "X-Dashboard-Title": {"Caf%C3%A9"}, "X-Panel-Id": {"4"}},
+		{Kind: Program, Name: strings.Repeat("€", maxClientBytes/3)}: {"User-Agent": {strings.Repeat("€", 1000)}},
+	} {
+		require.Equal(t, want, ClientOf(h))
+	}
+}
