@@ -139,3 +139,10 @@ func TestProtocol47ABucketStaysForAWeekAfterItsLastFilter(t *testing.T) {
 	require.Len(t, e.plan(planRetention), 6)
 	e.Must(t, e.plan(planRetention)...)
 }
+
+func TestProtocol17AClockThatJumpsGivesASealNoHorizon(t *testing.T) {
+	e := newExpiring(t)
+	s, now := e.Machine.Snapshot(), time.UnixMilli(e.now)
+	require.Equal(t, []wire.Horizon{{Tenant: 2, Oldest: e.now - metatest.Hour}}, view{state: s, now: now}.horizons(s.Buckets[1]))
+	require.Empty(t, view{state: s, now: now.AddDate(1, 0, 0)}.horizons(s.Buckets[7]))
+}

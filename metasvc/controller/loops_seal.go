@@ -146,9 +146,12 @@ func (v view) sealPayload(horizons []wire.Horizon, set *clusterstate.ReplicaSet)
 func (v view) horizons(b *clusterstate.BucketRecord) []wire.Horizon {
 	p := v.state.Policies[b.Policy]
 	list := v.purged(b)
+	// A clock that jumps ahead makes all open sets due. Their seals must not remove what only that clock
+	// calls old. CheckClock also fails in a cluster's first bucket, which nobody could plan ahead.
+	jumped := v.now.Add(-p.Span).UnixMilli() > v.state.Cluster.Created && v.state.CheckClock(p, v.now.UnixMilli()) != nil
 	for _, t := range v.state.Tenants {
 		oldest := v.now.UnixMilli() - p.RetentionOf(t).Milliseconds()
-		if t.Purge == 0 && !t.HasGrace() && t.Retention > 0 && t.Retention < p.Retention && oldest > b.Range.Start && t.MayBeIn(b) {
+		if !jumped && t.Purge == 0 && !t.HasGrace() && t.Retention > 0 && t.Retention < p.Retention && oldest > b.Range.Start && t.MayBeIn(b) {
 			list = append(list, wire.Horizon{Tenant: t.ID, Oldest: oldest})
 		}
 	}
