@@ -143,10 +143,12 @@ func (v view) sealOverdue() (overdue time.Duration) {
 	return overdue
 }
 
-// dropOverdue returns for how long the oldest bucket has been past its policy's retention.
+// dropOverdue returns for how long the oldest bucket has been past its policy's retention. One that
+// retention filters have kept counts only a day after their end, since its value begins above the alert's.
 func (v view) dropOverdue() (overdue time.Duration) {
+	yesterday := v.state.ExpiryAt(v.now.Add(-24 * time.Hour).UnixMilli())
 	for _, b := range v.state.Buckets {
-		if b.State != clusterstate.BucketDropping {
+		if b.State != clusterstate.BucketDropping && yesterday.Holder(b) == nil {
 			overdue = max(overdue, v.now.Sub(time.UnixMilli(b.Range.End).Add(v.state.Policies[b.Policy].Retention)))
 		}
 	}

@@ -131,6 +131,7 @@ func TestProtocol47AnUndoOvertakesAPlannedSeal(t *testing.T) {
 func TestProtocol47ABucketStaysForAWeekAfterItsLastFilter(t *testing.T) {
 	e := newExpiring(t)
 	require.Empty(t, e.plan(planRetention))
+	require.Zero(t, view{state: e.Machine.Snapshot(), now: time.UnixMilli(e.now)}.dropOverdue())
 	e.filter(e.now + 1 - retention.Grace.Milliseconds())
 	require.Empty(t, e.plan(planRetention))
 	require.True(t, e.refuses(clusterstate.BeginDrop{Bucket: 1, Term: 1, Now: e.now}))
