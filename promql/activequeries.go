@@ -166,8 +166,10 @@ func withinJSON(t time.Time) time.Time {
 func (a *API) serveActiveQueries(all bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		list := []activeQueryJSON{}
-		for _, q := range a.active.of(nameOf(r), all) {
-			list = append(list, q.describe())
+		if !isConfined(r.Context()) { // the texts of queries have the labels of others
+			for _, q := range a.active.of(nameOf(r), all) {
+				list = append(list, q.describe())
+			}
 		}
 		a.respond(w, list, nil)
 	}

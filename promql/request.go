@@ -202,7 +202,13 @@ func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *req
 	if req.source, err = a.sourceAt(consistency); err != nil {
 		return nil, nil, err
 	}
-	return withRequest(ctx, req), req, a.find(ctx, req, names, policy)
+	if err := a.find(ctx, req, names, policy); err != nil {
+		return nil, nil, err
+	}
+	if req.filter, err = seriesfilter.ConfinementOf(ctx).Narrow(req.filter); err != nil {
+		return nil, nil, err
+	}
+	return withRequest(ctx, req), req, nil
 }
 
 // find sets the request's tenants and limits, and narrows its filter by their policy, which may be

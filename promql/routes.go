@@ -89,6 +89,9 @@ func withLabelName(next http.HandlerFunc) http.HandlerFunc {
 func (a *API) mount(routes []route) *http.ServeMux {
 	mux := http.NewServeMux()
 	for _, r := range routes {
+		if !confinable(r.path) {
+			r.serve = a.rejectConfined(r.serve)
+		}
 		serve := a.endpoint(endpointName(r.path), withTenant, r.serve)
 		if strings.HasPrefix(r.path, "/export") { // before the endpoint reads the consistency
 			serve = a.wholeExport(serve)

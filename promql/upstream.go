@@ -118,6 +118,9 @@ func WithRules(ctx context.Context, groups apiv1.RulesRetriever) context.Context
 
 // rules returns the rule groups of the context's request.
 func (a *API) rules(ctx context.Context) apiv1.RulesRetriever {
+	if isConfined(ctx) { // rules read the whole tenant
+		return absent{}
+	}
 	if groups, ok := ctx.Value(rulesKey{}).(apiv1.RulesRetriever); ok {
 		return groups
 	}

@@ -166,6 +166,11 @@ func benchHandler(b *testing.B, config Config, contentType string, body []byte) 
 	if err != nil {
 		b.Fatal(err)
 	}
+	benchRequests(b, h, contentType, body)
+}
+
+func benchRequests(b *testing.B, h http.Handler, contentType string, body []byte) {
+	b.Helper()
 	packed := snappy.Encode(nil, body)
 	b.ReportAllocs()
 	cpu := cpuTime()

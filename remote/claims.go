@@ -14,7 +14,7 @@ import (
 // claims is the state of HA deduplication for the current part of a request.
 type claims struct {
 	haclaim.Request
-	// of has the position in Claims for each series, or unclaimed or relabelledAway.
+	// of has the position in Claims for each series, or unclaimed, relabelledAway or foreignSeries.
 	of []int32
 	// missing has the times of the samples whose copy a lookup has not found, by series.
 	missing map[int][]int64
@@ -23,6 +23,7 @@ type claims struct {
 const (
 	unclaimed      = haclaim.Unclaimed
 	relabelledAway = -2
+	foreignSeries  = -3
 	// lookupBytes limits the labels of one lookup.
 	lookupBytes = 1 << 20
 )
@@ -85,6 +86,9 @@ func (s *screen) gather(horizon int64) {
 		f := s.factOf(i)
 		isExample := f.traits.Up || s.Series[i].Key.Lo&mask == 0
 		switch {
+		case f.foreign:
+			c.of = append(c.of, foreignSeries)
+			continue
 		case f.dropped:
 			c.of = append(c.of, relabelledAway)
 			continue
@@ -99,7 +103,7 @@ func (s *screen) gather(horizon int64) {
 			if at, known = positions[*f.server]; !known {
 				at = int32(len(c.Claims))
 				positions[*f.server] = at
-				c.Claims = append(c.Claims, haclaim.Claim{Cluster: f.server.pair, Replica: f.server.replica, Oldest: math.MaxInt64, Newest: haclaim.None, Early: haclaim.None})
+				c.Claims = append(c.Claims, haclaim.Claim{Cluster: s.electionOf(f.server.pair), Replica: f.server.replica, Oldest: math.MaxInt64, Newest: haclaim.None, Early: haclaim.None})
 			}
 			last = f.server
 		}

@@ -14,6 +14,8 @@
 //     must not be sent again. 5xx means that a retry is needed, and safe.
 //   - Labels are parsed only when the Appender asks for them, which it does for unknown
 //     series. The label bytes of a known key were validated before.
+//   - The Appender and HA deduplication never see a series outside the selectors of the
+//     request's token.
 //   - This package validates sizes, references, histograms and, on request, label sets.
 //     The writer validates timestamps.
 package remote

@@ -8,10 +8,12 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
-// fact is what a tenant's options say about a series, whatever its samples are.
+// fact is what a tenant's options and a token's selectors say about a series, whatever its samples are.
 type fact struct {
 	// dropped means that relabelling drops the series, and unchanged that it leaves its labels as they are.
 	dropped, unchanged bool
+	// foreign means that the selectors do not allow the series.
+	foreign bool
 	// traits and info are set with HA deduplication. info means that the metric is target_info.
 	traits haclaim.Traits
 	info   bool
@@ -32,8 +34,8 @@ const (
 	factsLast = 30 * time.Minute
 )
 
-// seriesFacts caches the facts of series by their keys, for tenants with rules for labels. It is safe
-// for concurrent use.
+// seriesFacts caches the facts of series by their keys, for tenants with rules for labels and for confined
+// tokens. It is safe for concurrent use.
 type seriesFacts struct {
 	// tables are chosen by key, so that requests seldom wait for each other.
 	tables      [factTables]factTable
@@ -91,7 +93,7 @@ func (f *seriesFacts) forget() {
 // factOf returns the fact of series i, and notes in its span whether it needs relabelling.
 func (s *screen) factOf(i int) fact {
 	key := s.Series[i].Key
-	key.Lo ^= s.rules
+	key.Lo ^= s.rules ^ s.confinementID()
 	found, ok := s.handler.facts.get(key)
 	if !ok {
 		if found, ok = s.readFact(i); ok {
@@ -104,6 +106,9 @@ func (s *screen) factOf(i int) fact {
 
 // readFact parses the labels of series i. If ok is false, the series is rejected for them later.
 func (s *screen) readFact(i int) (found fact, ok bool) {
+	if s.isForeign(s.messages[i]) {
+		return fact{foreign: true}, true
+	}
 	var scratch [32]labelPair
 	pairs, err := s.labelPairs(scratch[:0], s.messages[i])
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/ledger"
@@ -222,6 +223,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.extra = v, &held, r.ContentLength, extra
+	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
 	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
 	q.imported = q.Backfill && !q.Forwarded // a forwarder may pass on both servers of a pair
@@ -249,7 +251,7 @@ func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome
 	if q.refusals.refused.rows > 0 {
 		refused = q.refusals.refused.at
 	}
-	merged, lost := q.merges.warning(), warnOfConflicts(&q.tally)
+	merged, lost := q.merges.warning(q.confinement != nil), warnOfConflicts(&q.tally)
 	// Senders log errors, and no headers.
 	if err = judge(result, err, &q.refusals); err != nil && lost != "" {
 		err = fmt.Errorf("%w; also, %s", err, lost)

@@ -512,6 +512,7 @@ quorate_remote_write_refused_rows_total{reason="invalid_pair"} 0
 quorate_remote_write_refused_rows_total{reason="not_storable"} 2
 quorate_remote_write_refused_rows_total{reason="not_storable_exemplar"} 0
 quorate_remote_write_refused_rows_total{reason="time_out_of_bounds"} 0
+quorate_remote_write_refused_rows_total{reason="token_selectors"} 0
 `), "quorate_remote_write_requests_total", "quorate_remote_write_rows_total", "quorate_remote_write_refused_rows_total"))
 	problems, err := testutil.GatherAndLint(registry)
 	require.NoError(t, err)

@@ -80,11 +80,15 @@ func (w *mergeWatch) see(q *request, i int, canonical []byte, wanted bool) {
 }
 
 // warning returns what to tell the sender, or "". w may be nil.
-func (w *mergeWatch) warning() string {
+func (w *mergeWatch) warning(confined bool) string {
 	if w == nil || w.found.Load() == nil {
 		return ""
 	}
-	return "the tenant's drop_labels or metric_relabel_configs merge series: " + w.found.Load().String()
+	const text = "the tenant's drop_labels or metric_relabel_configs merge series"
+	if confined { // the other series may be another sender's
+		return text
+	}
+	return text + ": " + w.found.Load().String()
 }
 
 // liveSpan returns the times of the oldest and the newest sample of series i. Stale markers do not count: that of

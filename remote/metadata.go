@@ -267,7 +267,8 @@ func (c *metadataCache) selectNew(now time.Time, tenant quorate.TenantID, q *req
 		c.last, c.current, c.began = c.current, make(map[uint64]struct{}, len(c.current)), now
 	}
 	for _, item := range q.metadata.items {
-		key := fold(item.hash^q.hasher.start[0], uint64(tenant)^q.hasher.step[1])
+		// The Appender may leave out an entry of a confined token. Others must still be able to store it.
+		key := fold(item.hash^q.hasher.start[0]^q.confinementID(), uint64(tenant)^q.hasher.step[1])
 		if _, known := c.current[key]; known {
 			continue
 		}

@@ -29,6 +29,9 @@ func withoutPairs(options *limits.Limits) *limits.Limits {
 // adopt makes the tenant's options apply to the request. They replace the common limits
 // for labels.
 func (q *request) adopt(options *limits.Limits, common LabelLimits) {
+	if options == nil && q.confinement != nil {
+		options = new(limits.Limits) // the screen needs some
+	}
 	q.options, q.limits = options, common
 	if options == nil {
 		return

@@ -15,6 +15,7 @@ const (
 	refusedMetadata
 	refusedTime
 	refusedPair
+	refusedSelectors
 	refusalReasons // number of reasons
 )
 
@@ -37,6 +38,8 @@ func (r refusalReason) String() string {
 		return "time_out_of_bounds"
 	case refusedPair:
 		return "invalid_pair"
+	case refusedSelectors:
+		return "token_selectors"
 	default:
 		return "unknown"
 	}

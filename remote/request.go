@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/transfer/writepath"
@@ -60,6 +61,8 @@ type request struct {
 	extra       extraLabels
 	// options are the tenant's; see adopt.
 	options *limits.Limits
+	// confinement has the selectors of the sender's token, or is nil.
+	confinement *seriesfilter.Confinement
 	// tenantName is for errors and relabelling. It is empty until the request is stored.
 	tenantName string
 	// samples is the number of samples in the whole body. charged reports that they were
@@ -181,6 +184,7 @@ func (q *request) release() {
 	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.starts = 0, 0, false, false, false
 	q.imported, q.warning, q.extra, q.merges, q.source = false, "", extraLabels{}, nil, nil
 	q.claims.reset()
+	q.confinement = nil
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
 	const keepRows, keepBytes = 64 << 10, 1 << 20

@@ -26,11 +26,11 @@ const (
 	fates // number of fates
 )
 
-// screen removes from the current part what the tenant's options exclude. left counts the
+// screen removes from the current part what the tenant's options or the token's selectors exclude. left counts the
 // rows that were left out on purpose. err is of kind Unavailable if the sender must send
 // some of the other rows again.
 func (h *Handler) screen(ctx context.Context, tenant quorate.TenantID, q *request) (left wire.WriteResult, err error) {
-	if q.options == nil || !q.options.ConcernSamples() {
+	if q.options == nil || !q.options.ConcernSamples() && q.confinement == nil {
 		return wire.WriteResult{}, nil
 	}
 	now := h.config.Now()
@@ -45,6 +45,9 @@ func (h *Handler) screen(ctx context.Context, tenant quorate.TenantID, q *reques
 		s.deduplicate(now)
 	}
 	s.run()
+	if s.anyForeign {
+		q.dropOrphanedMetadata()
+	}
 	out := s.removed[leftOut]
 	q.leftOut += out.floats + out.histograms
 	h.metrics.leftOut.Add(float64(out.floats + out.histograms))
@@ -67,6 +70,8 @@ type screen struct {
 	at      int
 	dropped bool
 	verdict *haclaim.Verdict
+	// foreign means that the token may not write the current series, and anyForeign that the part has such a series.
+	foreign, anyForeign bool
 	// removed counts the removed rows.
 	removed [fates]rows
 	// err is the strongest error of the withheld samples, and withholder the last verdict in it.
@@ -81,7 +86,11 @@ func (s *screen) run() {
 	series := 0
 	for i, whole := range s.Series {
 		start := kept
-		s.begin(i)
+		if s.begin(i); s.foreign {
+			s.rejectForeign(before, whole)
+			before = whole
+			continue
+		}
 		for r := before.FloatEnd; r < whole.FloatEnd; r++ {
 			if f := s.fateOf(s.Timestamps[r]); f != stays {
 				s.removed[f].floats++
@@ -130,14 +139,17 @@ func (s *screen) run() {
 
 // begin makes series i the current one.
 func (s *screen) begin(i int) {
-	s.at, s.dropped, s.verdict = i, false, nil
+	s.at, s.dropped, s.foreign, s.verdict = i, false, false, nil
 	switch {
 	case !s.options.Pairs.Enabled:
-		s.dropped = len(s.options.Relabel) > 0 && s.factOf(i).dropped
+		if len(s.options.Relabel) > 0 || s.confinement != nil {
+			f := s.factOf(i)
+			s.dropped, s.foreign = f.dropped, f.foreign
+		}
 	case s.claims.of[i] >= 0:
 		s.verdict = &s.claims.Claims[s.claims.of[i]].Verdict
 	default:
-		s.dropped = s.claims.of[i] == relabelledAway
+		s.dropped, s.foreign = s.claims.of[i] == relabelledAway, s.claims.of[i] == foreignSeries
 	}
 }
 

@@ -237,6 +237,8 @@ func (q *request) endSeriesV2(s *seriesV2, m span, since rows, refusedRows int) 
 		q.endSeries(s.key, m)
 		q.addMetadataV2(s)
 	case refusedRows > 0:
+	case q.metadataIsThere(s.metadata) && q.isForeign(m):
+		q.refusals.omit(refusedMetadata, func() string { return "metadata of " + q.describeForeign(m) })
 	case q.metadataIsThere(s.metadata):
 		// Metadata may arrive before the metric's first sample. Nothing else will check
 		// these labels.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -102,6 +103,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	q.version, q.held, q.size, q.Backfill, q.starts = v, &held, -1, s.from.Backfill, m.Starts
 	q.admitted, q.imported, q.ofServer = !s.admitted.IsZero(), s.from.Import, s.from.Address == ""
 	q.source, q.extra = m.Source, h.hasher.extraLabels(m.Extra)
+	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.listRejected()
 	turn, err := h.turnToParse(ctx, name, options)
 	if err != nil {

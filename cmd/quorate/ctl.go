@@ -160,6 +160,9 @@ func (a adminAnswer) data(p process) (json.RawMessage, error) {
 		Error    string          `json:"error"`
 		Warnings []string        `json:"warnings"`
 	}
+	if a.isUnknown() {
+		return nil, fmt.Errorf("%s is not an admin listener, or its node is too old for this command (%s); upgrade it, or %s", a.target, a.status, nameAdminListener)
+	}
 	if err := json.Unmarshal(a.body, &answer); err != nil {
 		return nil, fmt.Errorf("%s is not an admin listener, which ctl needs; %s. The response was %s: %.200s", a.target, nameAdminListener, a.status, strings.TrimSpace(string(a.body)))
 	}

@@ -19,7 +19,8 @@ type ctlTokensList struct{ adminFlags }
 
 func (c *ctlTokensList) run(ctx context.Context, p process) error {
 	return c.list(ctx, p, "tokens", nil, column{"token", "name"}, column{"scopes", "scopes"}, column{"all tenants", "all_tenants"},
-		column{"tenants", "tenants"}, column{"certificate", "certificate"}, column{"expires", "expires"}, column{"created", "created"}, column{"file", "file"})
+		column{"tenants", "tenants"}, column{"certificate", "certificate"}, column{"expires", "expires"}, column{"created", "created"}, column{"file", "file"},
+		column{"selectors", "selectors"})
 }
 
 type ctlTokensCreate struct {
@@ -28,6 +29,7 @@ type ctlTokensCreate struct {
 	Scopes      string   `name:"scopes" required:"" placeholder:"SCOPE,..." help:"What the token allows: read, write, admin."`
 	Tenant      []string `name:"tenant" placeholder:"TENANT,..." help:"The tenants for which the token is valid. May be given several times."`
 	AllTenants  bool     `name:"all-tenants" help:"Make the token valid for all tenants, also for those that are created later."`
+	Selector    []string `name:"selector" sep:"none" placeholder:"SELECTOR" help:"Let the token read and write only the series that match, such as '{namespace=\"shop\"}'. If given several times, a series must match one."`
 	Expires     string   `name:"expires" nonempty:"" placeholder:"DURATION" help:"How long the token is valid, such as 90d (default: until it is revoked)."`
 	Certificate string   `name:"certificate" nonempty:"" placeholder:"NAME" help:"Let the client certificate with this common name, DNS name or URI stand for the token instead of a secret."`
 }
@@ -41,8 +43,12 @@ func (c *ctlTokensCreate) run(ctx context.Context, p process) error {
 		parameters.Set("all_tenants", "true")
 	}
 	parameters["tenant"] = c.Tenant
+	path := "tokens/create"
+	if len(c.Selector) > 0 {
+		path, parameters["selector"] = "tokens/create-confined", c.Selector
+	}
 	var created admin.CreatedToken
-	return c.tell(ctx, p, "tokens/create", parameters, &created, func() string {
+	return c.tell(ctx, p, path, parameters, &created, func() string {
 		if c.Certificate != "" {
 			return fmt.Sprintf("certificate %s stands for token %s", c.Certificate, c.Name)
 		}

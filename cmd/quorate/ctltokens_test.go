@@ -16,6 +16,12 @@ func TestCtlTokens(t *testing.T) {
 		"tokens create app --scopes=write,admin --all-tenants --certificate=app.example.org": {
 			`{"name":"app"}`, "POST /api/v1/admin/tokens/create?all_tenants=true&certificate=app.example.org&name=app&scopes=write%2Cadmin", "certificate app.example.org stands for token app\n",
 		},
+		`tokens create shop --scopes=read --all-tenants --selector={a="b",c="d"} --selector=m`: {
+			`{"secret":"qrt_x"}`, "POST /api/v1/admin/tokens/create-confined?all_tenants=true&name=shop&scopes=read&selector=%7Ba%3D%22b%22%2Cc%3D%22d%22%7D&selector=m", "qrt_x\n",
+		},
+		"tokens create shop --scopes=read --all-tenants --selector=": { // which the node rejects
+			`{"secret":"qrt_x"}`, "POST /api/v1/admin/tokens/create-confined?all_tenants=true&name=shop&scopes=read&selector=", "qrt_x\n",
+		},
 		"tokens revoke grafana": {`null`, "POST /api/v1/admin/tokens/revoke?name=grafana", "grafana is revoked\n"},
 	} {
 		asked, printed, err := ctl(t, `{"status":"success","data":`+tc.data+`}`, strings.Fields(command)...)

@@ -21,7 +21,7 @@ import (
 func (t *routeTable) followRoutes() (routes []route) {
 	handler := t.status.interruptible(t.signed(t.followers))
 	for _, prefix := range promql.Prefixes() {
-		routes = append(routes, route{pattern: "GET " + prefix + "/follow", need: access.Read, handler: handler})
+		routes = append(routes, route{pattern: "GET " + prefix + "/follow", need: access.Read, handler: handler, confinable: true})
 	}
 	return routes
 }

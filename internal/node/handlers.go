@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/querylog"
+	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
@@ -81,7 +82,8 @@ type gateway struct {
 func (g *gateway) buildHandlers() error {
 	s := g.live.Current()
 	g.tenants = liveTenantNames(g.client, g.live)
-	writes, err := remote.NewHandler(g.writeConfig(s), g.withoutEchoes(), g.tenants)
+	appender := access.MetricMetadataGuard{Next: g.withoutEchoes(), Reader: g.data.Reader, Now: g.options.Now, Logger: g.options.Logger}
+	writes, err := remote.NewHandler(g.writeConfig(s), appender, g.tenants)
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
 	}

@@ -77,6 +77,8 @@ func TestEveryRouteObeysOrRejectsALabelPolicy(t *testing.T) {
 				obeyed(ask(http.MethodPost, address+r.pattern+"read", snappy.Encode(nil, read)...))
 			case slices.Contains(promql.FederatePaths(), path):
 				obeyed(ask(method, address+path+"?match[]=m"))
+			case strings.HasSuffix(path, "/whoami"):
+				obeyed(ask(method, address+path))
 			case strings.HasSuffix(path, "/follow"):
 				stream, text := open(method, address+path+"?position=start", nil), ""
 				for lines := bufio.NewScanner(stream); !strings.Contains(text, "grocery") && lines.Scan(); {

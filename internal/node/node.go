@@ -264,7 +264,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position,
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
 		Queries: n.handlers, TenantsFile: n.reloader.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
-		Backups: n.archive.backups, Archives: n.archive.mount, Metrics: n.use.reports,
+		Backups: n.archive.backups, Archives: n.archive.mount, Metrics: n.use.reports, TokensRequired: n.listeners.access.Required,
 	})
 }
 

@@ -33,6 +33,14 @@ type route struct {
 	handler http.Handler
 	// refuse writes an error in the form of the endpoint; nil means httperror.Refuse.
 	refuse func(http.ResponseWriter, *http.Request, error)
+	// confinable opens the route to tokens with selectors. Its handler must obey seriesfilter.ConfinementOf,
+	// or have nothing of any tenant.
+	confinable bool
+}
+
+// writeRoute returns a route whose handler stores samples through remote.Handler, which obeys selectors.
+func writeRoute(pattern string, handler http.Handler, refuse func(http.ResponseWriter, *http.Request, error)) route {
+	return route{pattern: pattern, need: access.Write, handler: handler, refuse: refuse, confinable: true}
 }
 
 // routeTable says which handler serves which path on the two listeners, and to whom.
@@ -65,7 +73,7 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 	registry := t.options.Registry
 	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{Registry: registry, EnableOpenMetrics: true})
 	routes := []route{
-		{pattern: "/", need: access.Anyone, handler: http.NotFoundHandler()},
+		{pattern: "/", need: access.Anyone, handler: http.NotFoundHandler(), confinable: true},
 		{pattern: "GET /metrics", need: access.Observe, handler: seriesfilter.RejectPolicy(metrics.ServeHTTP)},
 	}
 	routes = append(routes, t.consoleRoutes()...)
@@ -83,7 +91,7 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 		}
 	}
 	for _, path := range paths {
-		routes = append(routes, route{path, access.Write, write, refuseWrite})
+		routes = append(routes, writeRoute(path, write, refuseWrite))
 	}
 	routes = append(routes, t.importRoutes(writes)...)
 	routes = append(routes, t.otlpRoutes()...)
@@ -93,13 +101,14 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 	answers := query(t.handlers.Load().queries)
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes,
-			route{pattern: prefix, need: access.Read, handler: answers},
-			route{pattern: prefix + "/", need: access.Read, handler: answers},
+			route{pattern: prefix, need: access.Read, handler: answers, confinable: true},
+			route{pattern: prefix + "/", need: access.Read, handler: answers, confinable: true},
+			route{pattern: "GET " + prefix + "/whoami", need: access.Anyone, handler: http.HandlerFunc(t.serveRights), confinable: true},
 			route{pattern: "GET " + prefix + "/limits", need: access.Read, handler: query(seriesfilter.RejectPolicy(t.serveLimits))},
 			route{pattern: "GET " + prefix + "/status/self_metrics", need: access.Observe, handler: answers})
 	}
 	for _, path := range promql.FederatePaths() {
-		routes = append(routes, route{pattern: path, need: access.Read, handler: answers})
+		routes = append(routes, route{pattern: path, need: access.Read, handler: answers, confinable: true})
 	}
 	routes = append(routes, unfiltered(t.rules.ruleRoutes(t.signed))...)
 	routes = append(routes, t.followRoutes()...)
@@ -132,14 +141,14 @@ func unfiltered(routes []route) []route {
 func (t *routeTable) consoleRoutes() []route {
 	front := http.HandlerFunc(t.serveFrontPage)
 	if !t.settings.HTTP.Console {
-		return []route{{pattern: "GET /{$}", need: access.Anyone, handler: front}}
+		return []route{{pattern: "GET /{$}", need: access.Anyone, handler: front, confinable: true}}
 	}
 	pages := console.New()
 	return []route{
-		{pattern: "GET /{$}", need: access.Anyone, handler: pages.Welcome(front)},
-		{pattern: "GET " + console.Path, need: access.Anyone, handler: pages},
-		{pattern: "GET /ui", need: access.Anyone, handler: http.HandlerFunc(pages.Enter)},
-		{pattern: "GET /graph", need: access.Anyone, handler: http.HandlerFunc(pages.Graph)},
+		{pattern: "GET /{$}", need: access.Anyone, handler: pages.Welcome(front), confinable: true},
+		{pattern: "GET " + console.Path, need: access.Anyone, handler: pages, confinable: true},
+		{pattern: "GET /ui", need: access.Anyone, handler: http.HandlerFunc(pages.Enter), confinable: true},
+		{pattern: "GET /graph", need: access.Anyone, handler: http.HandlerFunc(pages.Graph), confinable: true},
 	}
 }
 
@@ -148,21 +157,22 @@ func (t *routeTable) importRoutes(writes *remote.Handler) []route {
 	config := intake.Config{
 		Write:       writes,
 		AdmitDeltas: t.handlers.Load().gated.admit,
+		Recheck:     func(r *http.Request) error { return t.listeners.access.Recheck(r, access.Write) },
 		Tenancy:     tenancyOf(t.settings),
 		Stopping:    t.status.interrupting,
 		Now:         t.options.Now,
 	}
 	routes := []route{ // as InfluxDB has them
-		{"/write", access.Write, intake.Influx(config), intake.RefuseInflux},
-		{"/api/v2/write", access.Write, intake.InfluxV2(config), intake.RefuseInfluxV2},
-		{"/query", access.Write, intake.InfluxQuery(), intake.RefuseInflux},
+		writeRoute("/write", intake.Influx(config), intake.RefuseInflux),
+		writeRoute("/api/v2/write", intake.InfluxV2(config), intake.RefuseInfluxV2),
+		writeRoute("/query", intake.InfluxQuery(), intake.RefuseInflux),
 	}
 	for _, prefix := range promql.Prefixes() { // as VictoriaMetrics has it
 		routes = append(routes,
-			route{prefix + "/import", access.Write, intake.JSONLines(config), intake.Refuse},
-			route{prefix + "/import/csv", access.Write, intake.CSV(config), intake.Refuse},
-			route{prefix + "/import/prometheus" + intake.PushgatewayPath, access.Write, intake.Pushgateway(config), intake.Refuse},
-			route{prefix + "/import/prometheus", access.Write, intake.Prometheus(config), intake.Refuse})
+			writeRoute(prefix+"/import", intake.JSONLines(config), intake.Refuse),
+			writeRoute(prefix+"/import/csv", intake.CSV(config), intake.Refuse),
+			writeRoute(prefix+"/import/prometheus"+intake.PushgatewayPath, intake.Pushgateway(config), intake.Refuse),
+			writeRoute(prefix+"/import/prometheus", intake.Prometheus(config), intake.Refuse))
 	}
 	for i := range routes {
 		routes[i].handler = httpserver.SameOrigin(t.timed(routes[i].handler, t.vitals.Write))
@@ -175,13 +185,13 @@ func (t *routeTable) otlpRoutes() []route {
 	const path = "/otlp/v1/metrics"
 	otlp := httpserver.SameOrigin(t.timed(t.handlers.Load().otlp, t.vitals.Write))
 	routes := []route{
-		{path, access.Write, otlp, intake.RefuseOTLP},                        // as Mimir has it
-		{"/opentelemetry/v1/metrics", access.Write, otlp, intake.RefuseOTLP}, // as VictoriaMetrics has it
-		{"/v1/metrics", access.Write, otlp, intake.RefuseOTLP},               // which SDKs add to their endpoint
-		{pattern: "POST " + intake.GRPCPath, need: access.Anyone, handler: http.HandlerFunc(intake.RefuseGRPC)},
+		writeRoute(path, otlp, intake.RefuseOTLP),                        // as Mimir has it
+		writeRoute("/opentelemetry/v1/metrics", otlp, intake.RefuseOTLP), // as VictoriaMetrics has it
+		writeRoute("/v1/metrics", otlp, intake.RefuseOTLP),               // which SDKs add to their endpoint
+		{pattern: "POST " + intake.GRPCPath, need: access.Anyone, handler: http.HandlerFunc(intake.RefuseGRPC), confinable: true},
 	}
 	for _, prefix := range promql.Prefixes() {
-		routes = append(routes, route{prefix + path, access.Write, otlp, intake.RefuseOTLP})
+		routes = append(routes, writeRoute(prefix+path, otlp, intake.RefuseOTLP))
 	}
 	return routes
 }
@@ -203,21 +213,22 @@ func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 		if r.need == access.Write {
 			r.handler = haclaim.WithConnection(r.handler)
 		}
-		mux.Handle(r.pattern, t.listeners.access.Guard(r.need, r.refuse, r.handler))
+		guard := t.listeners.access.Guard
+		if r.confinable {
+			guard = t.listeners.access.GuardConfinable
+		}
+		mux.Handle(r.pattern, guard(r.need, r.refuse, r.handler))
 	}
 	return mux
 }
 
-// watchRoutes returns the endpoints that say who the sender is and how the cluster does. They
+// watchRoutes returns the endpoints that say how the cluster does. They
 // change nothing, so http.listen serves them without http.enable_admin_api.
 func (t *routeTable) watchRoutes() (routes []route) {
-	for _, prefix := range promql.Prefixes() {
-		routes = append(routes, route{pattern: "GET " + prefix + "/whoami", need: access.Anyone, handler: http.HandlerFunc(t.serveRights)})
-	}
 	own := http.NewServeMux()
 	t.operation.Register(own)
 	for _, path := range []string{"problems", "events", "cluster/queries"} {
-		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.Watch, handler: t.status.interruptible(t.signed(t.scoped(own)))})
+		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.Watch, handler: t.status.interruptible(t.signed(t.scoped(own))), confinable: true})
 	}
 	if t.settings.HTTP.EnableAdminAPI {
 		return routes // the rest is among all others
@@ -238,6 +249,9 @@ func (t *routeTable) scoped(next http.Handler) http.Handler {
 		if err != nil {
 			httperror.Refuse(w, err)
 			return
+		}
+		if rights.Confined { // the problems and queries of its tenants quote the series of others
+			rights.AllTenants, rights.TenantIDs = false, nil
 		}
 		if !slices.Contains(rights.May, "admin") {
 			r = r.WithContext(admin.WithScope(r.Context(), admin.Scope{All: rights.AllTenants, Tenants: rights.TenantIDs}))
@@ -273,7 +287,7 @@ func (t *routeTable) adminRoutes() []route {
 	routes = unfiltered(routes)
 	deletions := t.handlers.Load().queries.AdminHandler()
 	for _, prefix := range promql.Prefixes() {
-		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.AdminTenant, handler: deletions})
+		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.AdminTenant, handler: deletions, confinable: true})
 	}
 	for i := range routes {
 		routes[i].handler = t.status.interruptible(t.signed(routes[i].handler))
@@ -286,14 +300,15 @@ func (t *routeTable) adminRoutes() []route {
 // what tenants see, and profiles cost CPU time and expose memory.
 func (t *routeTable) adminHandler() *http.ServeMux {
 	mux := http.NewServeMux()
+	control := t.listeners.access
 	for _, r := range t.adminRoutes() {
-		mux.Handle(r.pattern, t.listeners.access.Trusted(r.handler))
+		mux.Handle(r.pattern, control.RejectConfined(control.Trusted(r.handler)))
 	}
 	mux.HandleFunc("GET /{$}", t.serveAdminFrontPage)
 	for path, profile := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		mux.Handle("/debug/pprof/"+path, t.status.interruptible(profile))
+		mux.Handle("/debug/pprof/"+path, control.RejectConfined(t.status.interruptible(profile)))
 	}
 	mux.HandleFunc("GET /debug/pprof", func(w http.ResponseWriter, _ *http.Request) {
 		// The index has relative links. This redirect is relative too, because a proxy

@@ -131,13 +131,13 @@ func (s *ruleService) ruleRoutes(signed func(http.Handler) http.Handler) (routes
 	lists := s.listRules()
 	for _, prefix := range promql.Prefixes() {
 		for _, path := range []string{"/rules", "/alerts"} {
-			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: signed(lists.Serve(path))})
+			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: signed(lists.Serve(path)), confinable: true})
 		}
 	}
 	changes := httpserver.SameOrigin(ruler.ConfigHandler(s.meta.Client, tenancyOf(s.settings), liveTenantNames(s.meta.Client, s.live), s.handlers.Load().queries.CheckFunctions, s.settings.Ruler.Directory != ""))
 	for _, path := range ruler.ConfigPaths() {
 		for _, below := range []string{"", "/"} {
-			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes},
+			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes, confinable: true},
 				route{pattern: path + below, need: access.AdminTenant, handler: changes})
 		}
 	}

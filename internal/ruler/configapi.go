@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -73,14 +74,14 @@ func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants, 
 }
 
 // groups returns the groups of the request's tenant, by namespace and name. A namespace in
-// the path limits them.
+// the path limits them. A token with selectors sees none.
 func (a *configAPI) groups(r *http.Request) ([]*metasvc.RuleGroup, error) {
 	name, err := a.tenancy.FromRequest(r)
 	if err != nil {
 		return nil, err
 	}
 	tenant, found, err := a.metadata.Tenant(r.Context(), name)
-	if err != nil || !found || tenant.Deleted != 0 {
+	if err != nil || !found || tenant.Deleted != 0 || seriesfilter.ConfinementOf(r.Context()) != nil {
 		return nil, err
 	}
 	var list []*metasvc.RuleGroup

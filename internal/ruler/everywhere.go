@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
@@ -147,6 +148,9 @@ func addBrackets(query url.Values) (added bool) {
 // elsewhere returns the groups of the request's tenants that this node does not evaluate, by their
 // node. Those without one have the zero node.
 func (e *Everywhere) elsewhere(r *http.Request) map[quorate.NodeID][]*metasvc.RuleGroup {
+	if seriesfilter.ConfinementOf(r.Context()) != nil {
+		return nil // it sees no rules, and other nodes would not know its token
+	}
 	names, err := e.Tenancy.ForRead(r)
 	if err != nil {
 		return nil // this node's API says so

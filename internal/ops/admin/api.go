@@ -82,6 +82,8 @@ type Config struct {
 	TenantsFile func() string
 	// TokensFile has the tokens that are not in the metadata.
 	TokensFile *access.LiveFile
+	// TokensRequired reports whether http.listen rejects senders without credentials.
+	TokensRequired func() bool
 	// ReplaceAfter is how long a node may be silent before its replicas are replaced.
 	ReplaceAfter time.Duration
 	// Position returns the position of a tenant's writes that a text names, for forwarders.
@@ -136,7 +138,7 @@ func New(c Config) *API {
 	a.costs = &tenantCosts{client: c.Client, cluster: a.cluster, usage: c.Costs, limits: c.Limits, now: c.Now}
 	a.watcher = newWatcher(c, a.cluster, a.costs)
 	a.vitals = &vitalsAPI{cluster: a.cluster, watcher: a.watcher, vital: c.Vitals, now: c.Now}
-	a.tokens = &tokenAPI{client: c.Client, tokensFile: c.TokensFile, now: c.Now}
+	a.tokens = &tokenAPI{client: c.Client, tokensFile: c.TokensFile, required: c.TokensRequired, now: c.Now}
 	a.forwarders = &forwarderAPI{self: c.Node, client: c.Client, cluster: a.cluster, position: c.Position, report: c.Report, logger: c.Logger}
 	a.queries = &queryAPI{self: c.Node, client: c.Client, cluster: a.cluster, queries: c.Queries}
 	a.tenants = &tenantAPI{
@@ -224,6 +226,8 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/controllers/plan":    a.meta.fromLeader("plan"),
 		"POST /api/v1/admin/controllers/pause":  a.meta.atAll("pause"),
 		"POST /api/v1/admin/controllers/resume": a.meta.atAll("resume"),
+
+		"POST /api/v1/admin/tokens/create-confined": a.tokens.createConfinedToken,
 
 		"GET /api/v1/admin/cluster/queries":         a.queries.clusterQueries,
 		"POST /api/v1/admin/cluster/queries/cancel": a.queries.cancelQuery,

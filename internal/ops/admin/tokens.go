@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -25,6 +28,8 @@ type Token struct {
 	// AllTenants means that the token is for all tenants; Tenants is then empty.
 	AllTenants bool     `json:"all_tenants"`
 	Tenants    []string `json:"tenants"`
+	// Selectors confine the token to the series that match one of them.
+	Selectors []string `json:"selectors,omitempty"`
 	// Certificate is the name of the client certificate that stands for the token.
 	Certificate string `json:"certificate,omitempty"`
 	Created     string `json:"created"`
@@ -45,13 +50,14 @@ type CreatedToken struct {
 type tokenAPI struct {
 	client     *metasvc.Client
 	tokensFile *access.LiveFile
+	required   func() bool
 	now        func() time.Time
 }
 
 func (a *tokenAPI) listToken(t *metasvc.Token) Token {
 	l := Token{
 		Name: t.Name, Scopes: strings.Split(t.Scopes.String(), ","), AllTenants: t.AllTenants, Tenants: []string{},
-		Certificate: t.Certificate, Created: quorate.FormatTime(t.Created),
+		Selectors: t.Selectors, Certificate: t.Certificate, Created: quorate.FormatTime(t.Created),
 	}
 	for _, id := range t.Tenants {
 		if name, found := a.client.TenantName(id); found { // others are gone for good
@@ -78,16 +84,45 @@ func (a *tokenAPI) list(*http.Request) (any, error) {
 	return list, nil
 }
 
-// createToken creates a token and responds with its secret, which is not stored.
+// createToken creates a token without selectors.
 func (a *tokenAPI) createToken(r *http.Request) (any, error) {
 	spec, err := a.parseToken(r)
 	if err != nil {
 		return nil, err
 	}
+	for name := range r.Form {
+		if strings.HasPrefix(name, "selector") || strings.HasPrefix(name, "match") {
+			return nil, quorate.Errorf(quorate.Invalid, "tokens/create takes no %.50q: send each selector to tokens/create-confined, as the parameter selector", name)
+		}
+	}
+	return a.create(r.Context(), spec)
+}
+
+// createConfinedToken creates a token with selectors. It has its own path, because an older node would
+// ignore a new parameter and create a token for all series.
+func (a *tokenAPI) createConfinedToken(r *http.Request) (any, error) {
+	spec, err := a.parseToken(r)
+	if err != nil {
+		return nil, err
+	}
+	confinement, err := seriesfilter.NewConfinement(spec.Name, r.Form["selector"])
+	if err != nil {
+		return nil, fmt.Errorf("parameter selector: %w", err)
+	}
+	spec.Selectors = confinement.Filter.Selectors()
+	created, err := a.create(r.Context(), spec)
+	if err != nil || a.required() {
+		return created, err
+	}
+	return warned{created, []string{"tokens are not required, so a client that sends none still reads and writes all series; set access.required"}}, nil
+}
+
+// create stores a token and returns it with its secret, which is not stored.
+func (a *tokenAPI) create(ctx context.Context, spec metasvc.TokenSpec) (any, error) {
 	random := make([]byte, secretBytes)
 	_, _ = rand.Read(random) // it never fails
 	secret := access.SecretPrefix + base64.RawURLEncoding.EncodeToString(random)
-	if _, err := a.client.CreateToken(r.Context(), spec, metasvc.HashToken(secret)); err != nil {
+	if _, err := a.client.CreateToken(ctx, spec, metasvc.HashToken(secret)); err != nil {
 		return nil, err
 	}
 	if spec.Certificate != "" {

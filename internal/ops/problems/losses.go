@@ -59,6 +59,8 @@ func remedyOf(reason ledger.Reason) string {
 		return "Correct the clock of the sender, or the unit of its timestamps. If the times are right, extend the bound that the example names."
 	case ledger.Conflict, ledger.LateConflict:
 		return "Two sources write the same series. Give them a label that tells them apart, or turn on HA deduplication if they are a pair."
+	case ledger.TokenSelectors:
+		return "Give these series the labels that the token's selectors need, drop them in the sender, or use a token with wider selectors."
 	case ledger.InvalidPair:
 		return "Correct the labels of the HA pair, or raise the limit that the example names."
 	case ledger.NoRoom, ledger.NoBucket, ledger.Sealing:

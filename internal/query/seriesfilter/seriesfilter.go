@@ -1,6 +1,6 @@
 // Package seriesfilter reads the parameters extra_label and extra_filters[]. Proxies and data sources
 // that were made for VictoriaMetrics add them to confine a request to some series. Gateways that were
-// made for Mimir set PolicyHeader instead.
+// made for Mimir set PolicyHeader instead. A token's own selectors are a Confinement, which these can only narrow.
 //
 // An endpoint either obeys them or rejects them. It never ignores them.
 package seriesfilter

@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -48,10 +50,11 @@ type Config struct {
 
 // Control decides who may do what. It is safe for concurrent use.
 type Control struct {
-	config    Config
-	file      *LiveFile
-	passwords *passwords
-	audit     *audit
+	config       Config
+	file         *LiveFile
+	passwords    *passwords
+	audit        *audit
+	confinements confinements
 }
 
 // New returns a Control. Its error is that of the Registerer.
@@ -67,6 +70,9 @@ func New(config Config) (*Control, error) {
 // File returns the tokens file. The caller runs it.
 func (c *Control) File() *LiveFile { return c.file }
 
+// Required reports whether senders without credentials are rejected.
+func (c *Control) Required() bool { return c.config.Required() || len(c.config.Users()) > 0 }
+
 // Identify returns nil if the sender of a request is known. Otherwise, the error is of
 // kind Unauthenticated, or Unavailable if the node has no metadata yet.
 func (c *Control) Identify(r *http.Request) error {
@@ -75,11 +81,25 @@ func (c *Control) Identify(r *http.Request) error {
 }
 
 // Recheck returns an error of kind Unauthenticated or Forbidden if the sender of a long request has
-// lost what the request needs. It asks no other node, so it also works in a partition.
+// lost what the request needs, or has got other selectors. It asks no other node, so it also works in a partition.
 func (c *Control) Recheck(r *http.Request, need Need) error {
+	if err := c.recheck(r, need); quorate.KindOf(err) == quorate.Unauthenticated || quorate.KindOf(err) == quorate.Forbidden {
+		return err
+	}
+	return nil // other errors say nothing about the sender
+}
+
+func (c *Control) recheck(r *http.Request, need Need) error {
 	from, err := c.identify(r)
 	if err != nil || from.token == nil {
 		return err
+	}
+	confinement, err := c.confinements.of(from.token)
+	if err != nil {
+		return err
+	}
+	if !confinement.Equal(seriesfilter.ConfinementOf(r.Context())) {
+		return refuse(quorate.Forbidden, reasonSelectors, "the selectors of token %q have changed since the request began", from.name)
 	}
 	return c.authorize(r, from, rules[need])
 }
@@ -190,10 +210,36 @@ func (c *Control) tenantsOf(r *http.Request, from sender) string {
 
 // Guard serves only requests whose sender has what they need. refuse writes the response
 // to all others in the form of the endpoint's own errors. Requests of operators are
-// logged.
+// logged. Tokens with selectors are rejected.
 func (c *Control) Guard(need Need, refuse func(http.ResponseWriter, *http.Request, error), next http.Handler) http.Handler {
+	return c.guard(need, false, refuse, next)
+}
+
+// GuardConfinable is Guard for a handler that obeys seriesfilter.ConfinementOf, so it admits tokens
+// with selectors too.
+func (c *Control) GuardConfinable(need Need, refuse func(http.ResponseWriter, *http.Request, error), next http.Handler) http.Handler {
+	return c.guard(need, true, refuse, next)
+}
+
+// confine returns a request with the selectors of its sender's token, if that has any. Unless the
+// endpoint is confinable, it returns an error of kind Forbidden for such a token.
+func (c *Control) confine(r *http.Request, from sender, confinable bool) (*http.Request, error) {
+	confinement, err := c.confinements.of(from.token)
+	switch {
+	case confinement == nil:
+		return r, err
+	case !confinable:
+		return r, &refusal{confinement.Closed(r.URL.Path), reasonSelectors}
+	}
+	return r.WithContext(seriesfilter.WithConfinement(r.Context(), confinement)), nil
+}
+
+func (c *Control) guard(need Need, confinable bool, refuse func(http.ResponseWriter, *http.Request, error), next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := c.admit(r, need)
+		if err == nil {
+			r, err = c.confine(r, from, confinable)
+		}
 		switch {
 		case err != nil:
 			c.audit.refusal(r, from, err)
@@ -214,5 +260,21 @@ func (c *Control) Guard(need Need, refuse func(http.ResponseWriter, *http.Reques
 func (c *Control) Trusted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.audit.change(w, r, sender{}, next)
+	})
+}
+
+// RejectConfined rejects tokens with selectors on a listener that needs no token. That keeps nobody
+// out, but a deletion that is sent to the wrong port must not reach beyond the selectors.
+func (c *Control) RejectConfined(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if secret, found := secretOf(r); found {
+			from, _ := c.ofSecret(secret) // an expired token keeps its selectors, and an unknown one counts as none
+			if _, err := c.confine(r, from, false); err != nil {
+				c.audit.refusal(r, from, err)
+				httperror.Refuse(w, err)
+				return
+			}
+		}
+		next.ServeHTTP(w, r)
 	})
 }

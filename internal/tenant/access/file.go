@@ -17,7 +17,9 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // File is a valid tokens file. It is immutable. The zero value means that there is none.
@@ -106,6 +108,9 @@ func digestOf(tokens []*FileToken) string {
 	var text []byte
 	for _, t := range tokens {
 		text = fmt.Appendf(text, "%s %x %d %q %d\n", t.Name, t.Hash, t.Scopes, t.TenantNames, t.Expires)
+		if len(t.Selectors) > 0 { // other files keep the digest that older nodes compute
+			text = fmt.Appendf(text, "%q\n", t.Selectors)
+		}
 	}
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:])
@@ -116,7 +121,7 @@ func (p fileParser) token(e entry) (*FileToken, error) {
 	if t.Name = e.key.Value; !tokenName.MatchString(t.Name) || strings.Contains(t.Name, SecretPrefix) {
 		return nil, p.errorAt(e.key, "a token's name must be 1 to %d letters, digits, '_', '-' and '.', without %s", metasvc.MaxNameBytes, SecretPrefix)
 	}
-	fields, err := p.entries(e.value, "secret", "secret_file", "scopes", "tenants", "all_tenants", "expires")
+	fields, err := p.entries(e.value, "secret", "secret_file", "scopes", "tenants", "all_tenants", "selectors", "expires")
 	if err != nil {
 		return nil, err
 	}
@@ -145,6 +150,8 @@ func (p fileParser) set(t *FileToken, key string, value *yaml.Node) (err error) 
 		t.Scopes, err = parseScopes(value)
 	case key == "tenants":
 		t.TenantNames, err = p.tenants(value)
+	case key == "selectors":
+		t.Selectors, err = parseSelectors(value)
 	case value.Kind != yaml.ScalarNode:
 		return errors.New("must be one value, not a list or a section")
 	case key == "expires":
@@ -203,6 +210,24 @@ func (p fileParser) tenants(value *yaml.Node) ([]string, error) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names), nil
+}
+
+// parseSelectors rejects an empty list, because a failed template must not widen a token.
+func parseSelectors(value *yaml.Node) ([]string, error) {
+	texts, ok := scalars(value)
+	if !ok || len(texts) == 0 || len(texts) > clusterstate.MaxTokenSelectors {
+		return nil, fmt.Errorf(`must be a list of 1 to %d selectors in quotes, such as ['{namespace="shop"}']`, clusterstate.MaxTokenSelectors)
+	}
+	var all seriesfilter.Filter
+	for i, text := range texts {
+		one, err := seriesfilter.NewConfinement("", []string{text})
+		if err != nil || len(text) > clusterstate.MaxSelectorBytes || secrets.MatchString(text) { // err would quote the file
+			return nil, fmt.Errorf(`selector %d must be like {namespace="shop"}, with at least one matcher, at most %d bytes, and neither __tenant_id__ nor a secret`,
+				i+1, clusterstate.MaxSelectorBytes)
+		}
+		all = append(all, one.Filter...)
+	}
+	return all.Selectors(), nil
 }
 
 // parseExpiry rejects numbers, because 90 and 20270630 would be times in 1970.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -29,10 +30,14 @@ type Rights struct {
 	Header string `json:"header,omitempty"`
 	// AdminAPI means that this address also serves the requests that change the cluster.
 	AdminAPI bool `json:"admin_api"`
+	// Confined means that the token's selectors or the request's filters allow only some series: those
+	// that match one of Selectors. A label policy is in these only if the request names one tenant.
+	Confined  bool     `json:"confined,omitempty"`
+	Selectors []string `json:"selectors,omitempty"`
 }
 
 // RightsOf returns what the sender of a request may do. Its errors are those of Identify, and of an
-// invalid tenant header.
+// invalid tenant header or filter.
 func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 	from, err := c.identify(r)
 	if err != nil {
@@ -61,18 +66,47 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 			return Rights{}, err
 		}
 	}
+	filter, err := c.filterOf(r, from)
+	if err != nil {
+		return Rights{}, err
+	}
+	if rights.Confined = len(filter) > 0 || len(r.Header[seriesfilter.PolicyHeader]) > 0; rights.Confined {
+		rights.Selectors = filter.Selectors()
+	}
 	for _, s := range []struct {
 		name string
 		may  bool
 	}{
 		{"query", scopes&metasvc.ScopeRead != 0}, {"write", scopes&metasvc.ScopeWrite != 0},
-		{"change", scopes&metasvc.ScopeAdmin != 0}, {"admin", scopes&metasvc.ScopeAdmin != 0 && rights.AllTenants},
+		{"change", scopes&metasvc.ScopeAdmin != 0}, {"admin", scopes&metasvc.ScopeAdmin != 0 && rights.AllTenants && !rights.Confined},
 	} {
 		if s.may {
 			rights.May = append(rights.May, s.name)
 		}
 	}
 	return rights, nil
+}
+
+// filterOf returns the series to which the sender's token and a proxy confine a request.
+func (c *Control) filterOf(r *http.Request, from sender) (seriesfilter.Filter, error) {
+	filter, err := seriesfilter.Of(r)
+	if err != nil {
+		return nil, err
+	}
+	if tenant, unnamed := c.config.Tenancy.FromRequest(r); unnamed == nil {
+		policy, err := seriesfilter.PolicyOf(r, tenant)
+		if err != nil {
+			return nil, err
+		}
+		if filter, err = filter.Within(policy[tenant]); err != nil {
+			return nil, err
+		}
+	}
+	confinement, err := c.confinements.of(from.token)
+	if err != nil {
+		return nil, err
+	}
+	return confinement.Narrow(filter)
 }
 
 // bindToHeader limits rights to the tenants that a request names.

@@ -44,12 +44,13 @@ func senderOf(t *metasvc.Token) sender { return sender{kind: "token", name: t.Na
 
 // The reasons for refusals, as metrics and logs have them.
 const (
-	reasonMissing  = "no_credential"
-	reasonPassword = "wrong_password"
-	reasonUnknown  = "unknown_token"
-	reasonExpired  = "expired_token"
-	reasonScope    = "scope"
-	reasonTenant   = "tenant"
+	reasonMissing   = "no_credential"
+	reasonPassword  = "wrong_password"
+	reasonUnknown   = "unknown_token"
+	reasonExpired   = "expired_token"
+	reasonScope     = "scope"
+	reasonTenant    = "tenant"
+	reasonSelectors = "selectors"
 )
 
 // refusal is an error with its reason.

@@ -92,6 +92,7 @@ func (e *Elections) judgeUnknown(ctx context.Context, q storage.Querier, r *hacl
 	first, last := probes[0], probes[len(probes)-1]
 	from, election := senderOf(r, c), e.meta.Map().Election(r.Tenant, c.Cluster)
 	drop := election != nil && last < election.Current().From && !e.filling.has(from) && len(probes) <= maxProbes
+	// The group of a confined token has a suffix and matches nothing, so others' samples never drop its own.
 	group := &labels.Matcher{Type: labels.MatchEqual, Name: r.Options.ClusterLabel, Value: c.Cluster}
 	for _, t := range probes {
 		if !drop {

@@ -39,6 +39,7 @@ const (
 	Labels            Reason = "labels"
 	InvalidHistogram  Reason = "invalid_histogram"
 	InvalidPair       Reason = "invalid_pair"
+	TokenSelectors    Reason = "token_selectors"
 	PastBound         Reason = "past_grace_period"
 	FutureBound       Reason = "creation_grace_period"
 	SeriesPerLabelSet Reason = "limits_per_label_set"

@@ -40,8 +40,8 @@ type Handler struct {
 	Tenancy  tenancy.Config
 	// Tenant returns the ID of a tenant, or 0 if there is none with this name.
 	Tenant func(ctx context.Context, name string) (quorate.TenantID, error)
-	// Recheck returns an error of kind Unauthenticated or Forbidden if the sender may no longer
-	// read. A stream ends then.
+	// Recheck returns an error if the sender may no longer read the same series.
+	// A stream ends then.
 	Recheck func(r *http.Request) error
 	// Began is told which series each stream follows. It may be nil.
 	Began  func(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter)
@@ -73,6 +73,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/stream+json; charset=utf-8")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold lines back
 	s := &stream{metadata: h.Metadata, tenant: c.Tenant, w: w, control: http.NewResponseController(w), filter: filter}
+	s.recheck = func() error { return h.Recheck(r) }
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	if err := s.Reached(from); err != nil {
@@ -81,7 +82,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	repeated := make(chan struct{})
 	go func() {
 		defer close(repeated)
-		cancel(s.repeat(ctx, func() error { return h.Recheck(r) }))
+		cancel(s.repeat(ctx))
 	}()
 	err = Run(ctx, c, from, s)
 	cancel(nil)
@@ -107,6 +108,9 @@ func (h *Handler) filterOf(r *http.Request) (seriesfilter.Filter, error) {
 		return nil, err
 	}
 	if extra, err = extra.Within(policy[tenant]); err != nil {
+		return nil, err
+	}
+	if extra, err = seriesfilter.ConfinementOf(r.Context()).Narrow(extra); err != nil {
 		return nil, err
 	}
 	query := r.URL.Query()
@@ -172,6 +176,7 @@ var errGone = errors.New("the client is gone")
 type stream struct {
 	metadata StartsMetadata
 	tenant   quorate.TenantID
+	recheck  func() error
 
 	mu       sync.Mutex
 	w        http.ResponseWriter
@@ -229,6 +234,9 @@ func (s *stream) Lost(set quorate.ReplicaSetID) error {
 
 // Rows writes a line for each series.
 func (s *stream) Rows(ctx context.Context, rows []wire.Batch) error {
+	if err := s.recheck(); err != nil {
+		return err
+	}
 	starts, _ := StartsOf(ctx, s.metadata, s.tenant, rows) // a stream goes on without the metadata leader
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -270,11 +278,11 @@ func (s *stream) writePosition() error {
 }
 
 // repeat repeats the position until the context ends, or the sender's credential does.
-func (s *stream) repeat(ctx context.Context, recheck func() error) error {
+func (s *stream) repeat(ctx context.Context) error {
 	tick := time.NewTicker(repeatEvery)
 	defer tick.Stop()
 	for waiting.On(ctx, tick.C) == nil {
-		if err := recheck(); quorate.KindOf(err) == quorate.Unauthenticated || quorate.KindOf(err) == quorate.Forbidden {
+		if err := s.recheck(); err != nil {
 			return err
 		}
 		s.mu.Lock()

@@ -255,6 +255,12 @@ func (s *stream) store() {
 	if len(s.message) == 0 || s.failure != nil {
 		return
 	}
+	if s.config.Recheck != nil { // a request may never end
+		if err := s.config.Recheck(s.request); err != nil {
+			s.fail(err)
+			return
+		}
+	}
 	result, err := s.write.Store(s.request.Context(), writepath.Message{Body: s.message, Starts: true})
 	if err != nil && quorate.KindOf(err) != quorate.Invalid {
 		s.fail(err)

@@ -1,0 +1,139 @@
+package access
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	prommetadata "github.com/prometheus/prometheus/model/metadata"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+const (
+	// ownedFor is how long a series makes its sender an owner of its metric. It covers the buckets
+	// from which metadata are read.
+	ownedFor = 72 * time.Hour
+	// ownersTimeout limits how long a write waits for the look-up.
+	ownersTimeout = 10 * time.Second
+)
+
+// Appender stores rows, as remote.Appender does.
+type Appender interface {
+	Append(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error)
+}
+
+// Reader reads the series of tenants, and the newest metadata of their metric families.
+type Reader interface {
+	Querier(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)
+	Metadata(ctx context.Context, tenant quorate.TenantID, family string) (map[string]prommetadata.Metadata, annotations.Annotations, error)
+}
+
+// MetricMetadataGuard is an Appender that keeps confined tokens from changing the type, help and unit
+// of others' metrics. Metadata have no labels, so the stored series say whose a metric is. The write
+// handler passes an entry on only about once an hour, so the look-up is rare.
+type MetricMetadataGuard struct {
+	Next   Appender
+	Reader Reader
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Append stores all samples, and the metadata that the sender may set. It does not say which
+// it leaves out, because that would reveal the metrics of others.
+func (g MetricMetadataGuard) Append(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (result wire.WriteResult, err error) {
+	if len(in.Metadata) == 0 || seriesfilter.ConfinementOf(ctx) == nil {
+		return g.Next.Append(ctx, tenant, in)
+	}
+	if len(in.Series) > 0 { // first, so that they count as the sender's
+		samples := *in
+		samples.Metadata = nil
+		if result, err = g.Next.Append(ctx, tenant, &samples); err != nil && quorate.KindOf(err) != quorate.Invalid {
+			return result, err
+		}
+	}
+	allowed, failure := g.allowed(ctx, tenant, in.Metadata)
+	if len(allowed) > 0 {
+		_, failure = g.Next.Append(ctx, tenant, &wire.WriteRequest{Metadata: allowed, Labels: in.Labels, Tally: in.Tally})
+	}
+	if failure != nil { // senders repeat metadata, and an unreadable day must not hold up their samples
+		g.Logger.Warn("metric metadata of a confined token are not stored", "tenant_id", tenant, "err", failure)
+	}
+	return result, err
+}
+
+// allowed returns the entries that the context's token may store.
+func (g MetricMetadataGuard) allowed(ctx context.Context, tenant quorate.TenantID, entries []wire.Metadata) (allowed []wire.Metadata, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, ownersTimeout)
+	defer cancel()
+	stored, _, err := g.Reader.Metadata(ctx, tenant, "")
+	if err != nil {
+		return nil, err
+	}
+	now := g.Now()
+	o := owners{filter: seriesfilter.ConfinementOf(ctx).Filter}
+	if o.querier, err = g.Reader.Querier(ctx, tenant, now.Add(-ownedFor).UnixMilli(), now.Add(time.Hour).UnixMilli()); err != nil {
+		return nil, err
+	}
+	defer o.querier.Close() //nolint:errcheck // all data has been read
+	for _, m := range entries {
+		if strings.ContainsRune(m.Family, 0) { // it could replace a variant of another family; see wire.Metadata.Entry
+			continue
+		}
+		before, described := stored[m.Family]
+		if described && before == (prommetadata.Metadata{Type: m.MetricType(), Unit: m.Unit, Help: m.Help}) {
+			allowed = append(allowed, m) // each new bucket needs it
+			continue
+		}
+		own, others, err := o.of(ctx, m.Family)
+		if err != nil {
+			return nil, err
+		}
+		if described && own && !others || !described && (own || !others) {
+			allowed = append(allowed, m)
+		}
+	}
+	return allowed, nil
+}
+
+// owners tells who has series of a metric family. It reads two lists of names at its first use.
+type owners struct {
+	querier storage.Querier
+	filter  seriesfilter.Filter
+
+	read        bool
+	own, others []string // sorted names of metrics
+}
+
+// of reports whether a family has series that pass the filter, and series that do not.
+func (o *owners) of(ctx context.Context, family string) (own, others bool, err error) {
+	if !o.read {
+		if o.own, _, err = o.querier.LabelValues(ctx, labels.MetricName, nil, selection.Condition{Any: o.filter}.Matcher()); err != nil {
+			return false, false, err
+		}
+		if o.others, _, err = o.querier.LabelValues(ctx, labels.MetricName, nil, selection.Condition{None: o.filter}.Matcher()); err != nil {
+			return false, false, err
+		}
+		o.read = true
+	}
+	return hasFamily(o.own, family), hasFamily(o.others, family), nil
+}
+
+// hasFamily reports whether sorted names have a metric of a family, whatever its type is.
+func hasFamily(names []string, family string) bool {
+	for _, suffix := range []string{"", "_total", "_bucket", "_sum", "_count", "_gsum", "_gcount", "_info", "_created"} {
+		if _, found := slices.BinarySearch(names, family+suffix); found {
+			return true
+		}
+	}
+	_, found := slices.BinarySearch(names, strings.TrimSuffix(family, "_total"))
+	return found
+}
