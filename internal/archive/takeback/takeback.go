@@ -202,7 +202,7 @@ func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.
 	kept := newReach(p.State, p.State.Buckets[set.Bucket], t.cfg.Client.Tenants(), t.cfg.Now().UnixMilli())
 	report, err := interchange.Import(ctx, interchange.ImportConfig{
 		Archive: source, Endpoint: t.endpoint(), ContinueOnError: true, Patience: patience,
-		Selection: interchange.Selection{From: kept.from}, Stored: interchange.StoredConfig{Oldest: kept.oldest},
+		Selection: interchange.Selection{From: kept.from}, Oldest: kept.oldest,
 	})
 	if err == nil && report.Refused == 0 {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 )
 
@@ -36,6 +37,8 @@ type ImportConfig struct {
 	Archive *salvage.Archived
 	// Stored is for Quorate's own files.
 	Stored StoredConfig
+	// Oldest, unless nil, returns the time (ms) before which the samples of a series of those files are left out.
+	Oldest func(quorate.TenantID, labels.Labels) int64
 	// Selection selects the samples to import.
 	Selection Selection
 	// External selects the external labels of Thanos' blocks that are added to series.

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/wire"
@@ -30,8 +28,6 @@ type StoredConfig struct {
 	// either, each tenant's samples go to its own name.
 	TenantID   quorate.TenantID
 	TenantName string
-	// Oldest, unless nil, returns the time (ms) before which the samples of a series are left out.
-	Oldest func(quorate.TenantID, labels.Labels) int64
 }
 
 // StoredTenant is a tenant in Quorate's own files.

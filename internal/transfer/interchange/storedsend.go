@@ -125,7 +125,7 @@ func (i *importer) sendSeries(ctx context.Context, w *sliceWriter, b *blockDir, 
 		}
 	}
 	mint, maxt := i.cfg.Selection.clip(math.MinInt64, math.MaxInt64)
-	if oldest := i.cfg.Stored.Oldest; oldest != nil {
+	if oldest := i.cfg.Oldest; oldest != nil {
 		mint = max(mint, oldest(tenant, s.Labels))
 	}
 	w.batch.begin(lset)
