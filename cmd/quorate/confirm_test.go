@@ -43,6 +43,7 @@ func TestACommandThatDestroysAsksAPerson(t *testing.T) {
 		"tenants retention team-a 7m":             "Lower the retention of tenant team-a from 90d to 7m?",
 		"tenants retention team-a 7d":             "7d deletes 3 days",
 		"policies alter default --retention=1y6m": "minutes, not months",
+		"retention add x:1d":                      "Change the retention?",
 		"tenants delete team-a":                   "Delete tenant team-a?",
 	} {
 		args := strings.Fields(command)

@@ -13,7 +13,7 @@ env:
 - {name: SHARDS, value: "3"}
 tenantsFile:
   tenants:
-    acme: {limits: {ingestion_rate: 2000000}}
+    acme: {limits: {ingestion_rate: 2000000}, retention_filters: ['{__name__=~"slo:.*", env="prod"}:2y']}
 rules:
   tenant: acme
   files:

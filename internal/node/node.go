@@ -260,6 +260,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		reloads: n.reloader.metrics, tokens: n.listeners.access.File(),
 	}
 	return admin.New(admin.Config{
+		Reader: n.data.Reader, MultiTenant: n.settings.MultiTenancy.Enabled,
 		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position,
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,

@@ -27,8 +27,11 @@ rejects retention=6m retention # minutes, not months
 rejects tenantsFile.tenants.acme.retention=6m 'not months'
 rejects tenantsFile.policies.long.retention=1y6m 'not months'
 rejects tenantsFile.overrides.acme.compactor_blocks_retention_period=90s 'not days'
+rejects 'tenantsFile.tenants.acme.retention_filters[0]=up:6m' 'not months'
+rejects 'tenantsFile.tenants.acme.retention_filters[0]=up:12' retention_filters
+rejects tenantsFile.tenants.acme.retention_filters=up:1y retention_filters
 for confirmed in 0h6m 360s 1440m 2160h0m0s 0s 90d; do
-	helm template quorate "$chart" --set=tenantsFile.tenants.acme.retention=$confirmed >/dev/null
+	helm template quorate "$chart" --set=tenantsFile.tenants.acme.retention=$confirmed --set="tenantsFile.tenants.acme.retention_filters[0]=errors:5m:$confirmed" >/dev/null
 done
 rejects storage.size=50GB size
 rejects replicas=1 'set replicationFactor: 1'

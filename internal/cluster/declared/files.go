@@ -30,6 +30,7 @@ type reading struct {
 	running    *config.Config
 	report     problems.Settings
 	retentions map[string]time.Duration
+	tenants    registry.File
 	invalid    bool
 }
 
@@ -57,7 +58,7 @@ func (f *files) read(live *config.Live, tenants registry.Registry) reading {
 	// A withheld retention may be meant as any other. So it stops drops and edits as an invalid file does.
 	policy := tenants.Client.Map().PolicyNamed(metasvc.DefaultPolicyName)
 	r.invalid = r.invalid || len(withheld) > 0 || isWithheld(r.running, policy) || isWithheld(&f.settings, policy)
-	r.retentions = tenants.Retentions(f.tenants)
+	r.tenants, r.retentions = f.tenants, tenants.Retentions(f.tenants)
 	asking := &f.settings
 	if asking.RetentionAbsent() { // an absent setting deletes nothing
 		asking = r.running

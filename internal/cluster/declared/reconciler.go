@@ -1,6 +1,7 @@
 package declared
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -44,6 +45,8 @@ type Reconciler struct {
 	// These belong to Run.
 
 	files         files
+	previous      *reading                 // before last
+	awaitsFilters bool                     // the declaration has filters that were not stored yet
 	policy        *metasvc.Policy          // the default policy, as it was last seen
 	values        map[string]string        // of policy
 	retentions    map[string]time.Duration // of all policies by name, as they were last seen
@@ -116,6 +119,8 @@ func (r *Reconciler) Run(ctx context.Context) {
 		case <-second.C:
 			if r.last.Load().running != r.cfg.Settings.Current() {
 				r.read()
+			} else if r.awaitsFilters {
+				r.declare()
 			}
 			if r.observe() && r.alter(ctx) {
 				r.observe()
@@ -129,11 +134,21 @@ func (r *Reconciler) Run(ctx context.Context) {
 func (r *Reconciler) read() {
 	now := r.files.read(r.cfg.Settings, r.registry)
 	now.report.Shortening = r.pendingShortening().String()
-	d := &metasvc.Declaration{Retentions: maps.Clone(now.retentions), Invalid: now.invalid, Buckets: r.given, Agreed: r.agreed}
-	if before := r.last.Swap(&now); before != nil {
-		d.Invalid = d.Invalid || before.invalid
-		for policy, retention := range before.retentions {
-			d.Retentions[policy] = max(d.Retentions[policy], retention)
+	r.previous = cmp.Or(r.last.Swap(&now), &now)
+	r.declare()
+}
+
+// declare publishes what the last two readings ask for.
+func (r *Reconciler) declare() {
+	d := &metasvc.Declaration{Retentions: make(map[string]time.Duration), Buckets: r.given, Agreed: r.agreed}
+	r.awaitsFilters = false
+	for _, read := range []*reading{r.previous, r.last.Load()} {
+		pending := r.registry.PendingFilters(read.tenants)
+		d.Invalid, r.awaitsFilters = d.Invalid || read.invalid, r.awaitsFilters || len(pending) > 0
+		for _, asked := range []map[string]time.Duration{read.retentions, pending} {
+			for policy, retention := range asked {
+				d.Retentions[policy] = max(d.Retentions[policy], retention)
+			}
 		}
 	}
 	r.declaration.Store(d)

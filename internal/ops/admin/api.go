@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/ops/metricreport"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
@@ -76,6 +77,10 @@ type Config struct {
 	Costs *usage.Collector
 	// Metrics reports the cost and use of metrics.
 	Metrics *metricreport.Reporter
+	// Reader counts what series store.
+	Reader *reader.Reader
+	// MultiTenant reports whether requests name their tenants.
+	MultiTenant bool
 	// Limits returns the limits of a tenant, and its current name.
 	Limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
 	// TenantsFile returns the path of the file in whose state the tenants are kept, or "".
@@ -116,6 +121,7 @@ type API struct {
 	queries    *queryAPI
 	tenants    *tenantAPI
 	metrics    *metricAPI
+	retention  *retentionAPI
 	buckets    *bucketAPI
 	policies   *policyAPI
 	nodes      *nodeAPI
@@ -145,6 +151,7 @@ func New(c Config) *API {
 		client: c.Client, cluster: a.cluster, costs: a.costs, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
 	}
 	a.metrics = &metricAPI{tenancy: tenancy, reports: c.Metrics}
+	a.retention = &retentionAPI{client: c.Client, tenancy: tenancy, tenantsFile: c.TenantsFile, reader: c.Reader, multiTenant: c.MultiTenant, now: c.Now}
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
 	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
@@ -164,6 +171,7 @@ func New(c Config) *API {
 // Register adds the endpoints to a listener's mux.
 func (a *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.meta.serveDump)
+	a.register(mux, a.retention.endpoints())
 	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.watcher.problems,
 		"GET /api/v1/admin/notes":               a.meta.notes,

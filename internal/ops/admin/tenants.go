@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -25,6 +26,8 @@ type Tenant struct {
 	Retention string           `json:"retention,omitempty"`
 	Aliases   []string         `json:"aliases,omitempty"`
 	Created   string           `json:"created"`
+	// RetentionFilters replace the retention for the series that they match.
+	RetentionFilters []string `json:"retention_filters,omitempty"`
 	// State is active, deleted, or removing: a deleted tenant can be recovered, until the
 	// removal of its samples begins.
 	State string `json:"state"`
@@ -47,6 +50,7 @@ type tenantAPI struct {
 
 func (a *tenantAPI) listTenant(m *metasvc.Map, t metasvc.Tenant) Tenant {
 	l := Tenant{ID: t.ID, Name: t.Name, Aliases: t.Aliases, Created: quorate.FormatTime(t.Created), State: "active", Warning: a.tenancy.RetentionWarning(t)}
+	l.RetentionFilters = retention.Texts(t.RetentionFilters)
 	if t.Deleted != 0 {
 		l.State, l.Deleted = "deleted", quorate.FormatTime(t.Deleted)
 	}

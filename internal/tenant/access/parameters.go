@@ -16,7 +16,7 @@ var loggedParameters = []string{
 	"extra_filters", "extra_filters[]", "extra_label",
 	"add", "all", "all_tenants", "certificate", "end", "expires", "from", "future_bound", "id", "keep", "late_window", "limit", "local_for", "loop", "lost", "match[]",
 	"name", "node", "policy", "remove", "replica", "replicas", "retention", "scopes", "selector", "set", "shards", "span", "start", "tenant", "timeout", "to",
-	"accept_loss", "broken", "bucket", "point", "without_archive",
+	"accept_loss", "broken", "bucket", "point", "without_archive", "replace", "undo",
 }
 
 // parametersOf returns the parameters of a request that may be logged. document reports that

@@ -24,6 +24,11 @@ func (f File) Doubts() (doubts []string) {
 		if err := config.DoubtRetention(t.Retention); err != nil {
 			doubts = append(doubts, fmt.Sprintf("tenants.%s: the retention %v", name, err))
 		}
+		for _, filter := range t.Filters {
+			if filter.Doubt != nil {
+				doubts = append(doubts, fmt.Sprintf("tenants.%s: %v", name, filter.Doubt))
+			}
+		}
 	}
 	slices.Sort(doubts)
 	return doubts
@@ -48,6 +53,7 @@ func DoubtNewPolicy(base metasvc.PolicySpec, values map[string]string) error {
 
 // Withhold returns a file without the doubtful retentions that would shorten one in force, and an
 // error for each of them. The others stay: to leave out 1y6m in favour of 30d would delete more.
+// A tenant's retention and filters are withheld together, since either alone may keep less.
 func (r Registry) Withhold(f File) (safe File, withheld []error) {
 	withholds := func(at, text string, inForce time.Duration) bool {
 		doubt := config.DoubtRetention(text)
@@ -70,8 +76,14 @@ func (r Registry) Withhold(f File) (safe File, withheld []error) {
 	}
 	stored := r.tenantsOf(f)
 	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
-		if t := f.Tenants[name]; t.Retention != "" && withholds("tenants."+name, t.Retention, stored[name].Retention) {
-			t.Retention = ""
+		t, others := f.Tenants[name], len(withheld)
+		for _, filter := range t.Filters {
+			if inForce := keepOf(stored[name].RetentionFilters, filter.Selector); filter.Doubt != nil && (inForce == 0 || filter.Keep < inForce) {
+				withheld = append(withheld, quorate.Errorf(quorate.Invalid, "tenants.%s: the retention and its filters are not applied: %w", name, filter.Doubt))
+			}
+		}
+		if withholds("tenants."+name, t.Retention, stored[name].Retention) || len(withheld) > others {
+			t.Retention, t.Filters = "", nil
 			f.Tenants[name] = t
 		}
 	}

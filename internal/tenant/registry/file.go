@@ -2,6 +2,7 @@ package registry
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"maps"
@@ -36,6 +37,18 @@ type Tenant struct {
 	Retention string
 	// Limits are all of the tenant's limits. Nil means that the file does not have them.
 	Limits []limits.Override
+	// Filters are all of its retention filters. Nil means that the file does not have them.
+	Filters []Filter
+}
+
+// String returns the text by which nodes compare their files. Without filters, it must be that of
+// the versions that know none.
+func (t Tenant) String() string {
+	text := fmt.Sprintf("{%s %s %v}", t.Policy, t.Retention, t.Limits)
+	if t.Filters != nil {
+		text += fmt.Sprint(storable(t.Filters))
+	}
+	return text
 }
 
 // foreign are the sections of Mimir's runtime configuration that have no meaning here.
@@ -127,10 +140,12 @@ func (p *parser) ofTenants(at string, node *yaml.Node, name string) (t Tenant) {
 			t.Policy = p.text(under, value)
 		case "retention":
 			t.Retention = p.retention(under, value)
+		case "retention_filters":
+			t.Filters = p.filters(under, value)
 		case "limits":
 			t.Limits = p.limits(under, p.section(under, value), limits.HasNoEffect)
 		default:
-			p.unknown(value, under, "policy", "retention", "limits")
+			p.unknown(value, under, "policy", "retention", "limits", "retention_filters")
 		}
 	}
 	return t
@@ -144,7 +159,7 @@ func (p *parser) ofOverrides(at string, node *yaml.Node, name string) (t Tenant)
 		t.Retention = p.retention(at+"."+limits.Retention, &retention)
 		delete(values, limits.Retention)
 	}
-	for _, key := range []string{"policy", "retention"} {
+	for _, key := range []string{"policy", "retention", "retention_filters"} {
 		if value, set := values[key]; set {
 			p.fail(&value, at+"."+key, errors.New("is a key of the section tenants, not of overrides"))
 		}

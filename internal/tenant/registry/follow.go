@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -99,8 +100,16 @@ func (f *Follower) pass(ctx context.Context) error {
 // warnOfShortenings logs what the new retentions of tenants delete.
 func (f *Follower) warnOfShortenings(before, after map[string]metasvc.Tenant) {
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if effect := f.Registry.TenantShortening(before[name], after[name].Retention, f.Now()).String(); effect != "" {
+		was, is := before[name], after[name]
+		effect := f.Registry.TenantShortening(was, is.Retention, f.Now()).String()
+		if is.HasGrace() && f.Registry.MayKeepMore(is, was) {
+			effect = fmt.Sprintf("expired series are hidden now, and purged after a week; quorate ctl retention show counts them; the filters were %v", was.RetentionFilters)
+		}
+		if effect != "" {
 			f.Logger.Warn("retention shortened", "tenant", name, "effect", effect)
+		}
+		if is.PurgedUntil != 0 && f.Registry.MayKeepMore(was, is) {
+			f.Logger.Warn("a longer retention does not bring back purged series", "tenant", name, "purged_until", time.UnixMilli(is.PurgedUntil).UTC())
 		}
 	}
 }

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -114,11 +117,27 @@ func (r Registry) reconcileTenant(ctx context.Context, name string, want Tenant,
 			do(fmt.Sprintf("move tenant %q to policy %q", name, want.Policy), func() error { _, err := r.Move(ctx, name, want.Policy); return err })
 		}
 	}
-	if retention, err := config.ParseDuration(want.Retention); err == nil && retention != t.Retention {
-		do(fmt.Sprintf("set the retention of tenant %q to %s", name, want.Retention), func() error { return r.Client.SetTenantRetention(ctx, t.ID, retention) })
-	}
+	r.reconcileRetention(ctx, name, t, want, do)
 	if want.Limits != nil && !same(t.Overrides, want.Limits) {
 		do(fmt.Sprintf("set the limits of tenant %q", name), func() error { return r.SetLimits(ctx, name, want.Limits, true) })
+	}
+}
+
+// reconcileRetention changes a tenant's retention and its filters in one step.
+func (r Registry) reconcileRetention(ctx context.Context, name string, t metasvc.Tenant, want Tenant, do func(string, func() error)) {
+	var (
+		general *time.Duration
+		filters *[]retention.Filter
+		changes []string
+	)
+	if d, err := config.ParseDuration(want.Retention); err == nil && d != t.Retention {
+		general, changes = &d, append(changes, want.Retention)
+	}
+	if list := storable(want.Filters); want.Filters != nil && !slices.Equal(list, t.RetentionFilters) {
+		filters, changes = &list, append(changes, fmt.Sprintf("the filters %v", list))
+	}
+	if len(changes) > 0 {
+		do(fmt.Sprintf("set the retention of tenant %q to %s", name, strings.Join(changes, " and ")), func() error { return r.Client.SetRetention(ctx, t.ID, general, filters) })
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -33,7 +34,32 @@ func (r Registry) Retentions(f File) map[string]time.Duration {
 	return longest
 }
 
-// tenantsOf returns the stored tenants that have a retention in a file, by their names there.
+// PendingFilters is Retentions for the filters that are not stored yet. A stored one keeps its series
+// by itself, and must not stop the purge of all others.
+func (r Registry) PendingFilters(f File) map[string]time.Duration {
+	longest := make(map[string]time.Duration)
+	for name, t := range r.tenantsOf(f) {
+		pending := longestPending(f.Tenants[name].Filters, t.RetentionFilters)
+		for _, placement := range t.Placements {
+			if p := r.Client.Map().Policy(placement.Policy); p != nil && pending > 0 {
+				longest[p.Name] = max(longest[p.Name], pending)
+			}
+		}
+	}
+	return longest
+}
+
+// longestPending returns the longest duration of the filters that keep more than the stored ones, or 0.
+func longestPending(written []Filter, stored []retention.Filter) (longest time.Duration) {
+	for _, f := range written {
+		if f.Keep > keepOf(stored, f.Selector) {
+			longest = max(longest, f.Keep)
+		}
+	}
+	return longest
+}
+
+// tenantsOf returns the stored tenants that have a retention or filters in a file, by their names there.
 func (r Registry) tenantsOf(f File) map[string]metasvc.Tenant {
 	if len(f.Tenants) == 0 {
 		return nil
@@ -41,7 +67,7 @@ func (r Registry) tenantsOf(f File) map[string]metasvc.Tenant {
 	stored := make(map[string]metasvc.Tenant)
 	for _, t := range r.Client.Tenants() {
 		for name := range t.Names() {
-			if f.Tenants[name].Retention != "" {
+			if f.Tenants[name].Retention != "" || f.Tenants[name].Filters != nil {
 				stored[name] = t
 			}
 		}

@@ -1,13 +1,16 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -18,6 +21,8 @@ type Shortening struct {
 	// Days is the number of UTC days that have a bucket and expire in whole or in part. It is an
 	// upper bound, because the map does not say which samples a bucket has.
 	Days int
+	// Grace means that the tenant has or had retention filters.
+	Grace bool
 }
 
 // String describes the loss, or returns "" if the retention is not shorter.
@@ -31,6 +36,9 @@ func (s Shortening) String() string {
 		loss = "deletes 0 days now, because no stored day is that old"
 	case 1:
 		loss = "deletes the samples of up to 1 stored day"
+	}
+	if s.Grace && s.Days > 0 {
+		loss += " after a week, except those that a filter keeps"
 	}
 	return fmt.Sprintf("shortening the retention from %v to %v %s", model.Duration(s.From), model.Duration(s.To), loss)
 }
@@ -62,9 +70,27 @@ func (r Registry) TenantShortening(t metasvc.Tenant, to time.Duration, now time.
 		for _, b := range m.Buckets(p.ID) {
 			days.addExpiring(quorate.TimeRange{Start: max(b.Range.Start, placement.From), End: min(b.Range.End, until)}, from, to, now)
 		}
-		s = Shortening{From: max(s.From, from), To: to, Days: len(days)}
+		s = Shortening{From: max(s.From, from), To: to, Days: len(days), Grace: t.HasGrace()}
 	}
 	return s
+}
+
+// MayKeepMore reports whether some series may have a longer retention after a change of their tenant.
+func (r Registry) MayKeepMore(before, after metasvc.Tenant) bool {
+	for _, placement := range before.Placements {
+		if p := r.Client.Map().Policy(placement.Policy); p != nil && mayKeepMore(p.RuleOf(&before), p.RuleOf(&after)) {
+			return true
+		}
+	}
+	return false
+}
+
+func mayKeepMore(before, after retention.Rule) bool {
+	longer := func(f retention.Filter) bool {
+		return f.Keep > cmp.Or(keepOf(before.Filters, f.Selector), before.Shortest())
+	}
+	lifted := func(f retention.Filter) bool { return keepOf(after.Filters, f.Selector) == 0 && f.Keep < after.General }
+	return after.General > before.General || slices.ContainsFunc(after.Filters, longer) || slices.ContainsFunc(before.Filters, lifted)
 }
 
 // daySet has UTC days by their starts in ms.

@@ -28,6 +28,8 @@ zones:
 config: {}
 env: []                 # as in a container
 # The tenants file, with limits, policies and tenants (docs/tenants.md).
+# It also has retention filters (docs/retention.md). Without multi-tenancy, the tenant is anonymous:
+#   tenants: {anonymous: {retention: 2w, retention_filters: ['{__name__=~"slo:.*"}:2y']}}
 tenantsFile: {}
 
 # Rules that Quorate evaluates. With multi-tenancy, each source needs a tenant.

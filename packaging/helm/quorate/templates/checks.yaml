@@ -58,17 +58,24 @@
 {{- end }}
 
 {{- /* The rule of DoubtRetention in internal/config. The schema admits no such value for retention. */}}
+{{- $retentions := list }}
 {{- range toYaml .Values.tenantsFile | splitList "\n" }}
-  {{- $line := regexReplaceAll "[ \"']" . "" }}
-  {{- if regexMatch "^(compactor_blocks_)?retention(_period)?:[0-9.ywdms]+$" $line }}
-    {{- $minutes := regexFind "[0-9.]+m" (replace "ms" "" $line) | trimSuffix "m" | float64 }}
-    {{- if and (gt $minutes 0.0) (lt $minutes 1440.0) }}
-      {{- fail (printf "tenantsFile has %q, which counts minutes, not months; write days, or confirm it by writing its hours too, as in 0h6m" (trim .)) }}
-    {{- end }}
-    {{- $seconds := regexFind ":[0-9]+s$" $line | trimAll ":s" | atoi }}
-    {{- if and (lt $seconds 3600) (mod $seconds 60) }}
-      {{- fail (printf "tenantsFile has %q, which counts seconds, not days; write days, or confirm it by writing its hours too, as in 0h90s" (trim .)) }}
-    {{- end }}
+  {{- if regexMatch "^(compactor_blocks_)?retention(_period)?:" (regexReplaceAll "[ \"']" . "") }}
+    {{- $retentions = append $retentions (trim .) }}
+  {{- end }}
+{{- end }}
+{{- range get (.Values.tenantsFile | default dict) "tenants" | default dict }}
+  {{- $retentions = concat $retentions (get (. | default dict) "retention_filters" | default list) }}
+{{- end }}
+{{- range $retentions }}
+  {{- $duration := regexFind ":[0-9.ywdms]+$" (regexReplaceAll "[ \"']" . "") }}
+  {{- $minutes := regexFind "[0-9.]+m" (replace "ms" "" $duration) | trimSuffix "m" | float64 }}
+  {{- if and (gt $minutes 0.0) (lt $minutes 1440.0) }}
+    {{- fail (printf "tenantsFile has %q, which counts minutes, not months; write days, or confirm it by writing its hours too, as in 0h6m" .) }}
+  {{- end }}
+  {{- $seconds := regexFind ":[0-9]+s$" $duration | trimAll ":s" | atoi }}
+  {{- if and (lt $seconds 3600) (mod $seconds 60) }}
+    {{- fail (printf "tenantsFile has %q, which counts seconds, not days; write days, or confirm it by writing its hours too, as in 0h90s" .) }}
   {{- end }}
 {{- end }}
 

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCtlRetentionSendsOneChangeAfterItsPreview(t *testing.T) {
+	const answer = `{"status":"success","data":{"hides":{"series":2,"samples":9,"bytes":2048}}}`
+	for command, want := range map[string]string{
+		`add {a="1",b="2"}:2y x:1d --general=2w`: `POST /api/v1/admin/retention?add={a="1",b="2"}:2y&add=x:1d&retention=2w`,
+		`add x:1d --dry-run`:                     `GET /api/v1/admin/retention/preview?add=x:1d`,
+		`add x:6m`:                               `POST /api/v1/admin/retention?add=x:6m`,
+		`add x:6m --yes`:                         `POST /api/v1/admin/retention?add={__name__="x"}:0h6m`,
+		`replace x:1d`:                           `POST /api/v1/admin/retention?add=x:1d&replace=true`,
+		`remove x`:                               `POST /api/v1/admin/retention?remove=x`,
+		`undo --tenant=a`:                        `POST /api/v1/admin/retention?tenant=a&undo=true`,
+	} {
+		asked, printed, err := ctl(t, answer, strings.Fields("retention "+command)...)
+		require.NoError(t, err)
+		asked, err = url.QueryUnescape(asked)
+		require.NoError(t, err)
+		require.Equal(t, want, asked)
+		require.Contains(t, printed, "2 series, 9 samples, about 2.0 KiB per replica")
+	}
+}

@@ -1,0 +1,222 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
+	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// RetentionRules say how long a tenant's series are kept.
+type RetentionRules struct {
+	// Retention applies to the series that match no filter. It is the tenant's own or its policy's.
+	Retention string   `json:"retention"`
+	Filters   []string `json:"retention_filters"`
+}
+
+// RetentionState is the response of GET /api/v1/admin/retention.
+type RetentionState struct {
+	Tenant string `json:"tenant"`
+	RetentionRules
+
+	// Before is what the last change has replaced. All that it has hidden is stored until GraceEnds,
+	// which is empty once that is over.
+	Before    *RetentionRules `json:"before,omitempty"`
+	Changed   string          `json:"changed,omitempty"`
+	GraceEnds string          `json:"grace_ends,omitempty"`
+	// Hidden has expired, and is still stored. It is nil if it cannot be counted.
+	Hidden *cardinality.Cost `json:"hidden,omitempty"`
+	// These count the buckets in which a retention has run out; see retention.Status.
+	BucketsInGrace int `json:"buckets_in_grace"`
+	BucketsDue     int `json:"buckets_due"`
+	BucketsPurged  int `json:"buckets_purged"`
+	// NextPurge is when the grace of the next bucket ends.
+	NextPurge string `json:"next_purge,omitempty"`
+	// PurgedUntil is the time before which expired series may be gone.
+	PurgedUntil string `json:"purged_until,omitempty"`
+}
+
+// RetentionChange is a change of a tenant's retention, or its preview.
+type RetentionChange struct {
+	Tenant string         `json:"tenant"`
+	Before RetentionRules `json:"before"`
+	After  RetentionRules `json:"after"`
+	// Already means that nothing changes.
+	Already bool `json:"already,omitempty"`
+	// Hides is what queries no longer see, and Restores what they see again. Only a preview has them.
+	Hides    *cardinality.Cost `json:"hides,omitempty"`
+	Restores *cardinality.Cost `json:"restores,omitempty"`
+	// GraceEnds is until when the hidden series stay stored. A tenant that never had filters has no grace.
+	GraceEnds string `json:"grace_ends,omitempty"`
+}
+
+// retentionAPI shows, previews and changes the retention filters of tenants.
+type retentionAPI struct {
+	client      *metasvc.Client
+	tenancy     registry.Registry
+	tenantsFile tenantsFile
+	reader      *reader.Reader
+	multiTenant bool
+	now         func() time.Time
+}
+
+func (a *retentionAPI) endpoints() endpoints {
+	return endpoints{
+		"GET /api/v1/admin/retention":         a.show,
+		"GET /api/v1/admin/retention/preview": a.servePreview,
+		"POST /api/v1/admin/retention":        a.change,
+	}
+}
+
+// find returns the current record of a tenant. Without multi-tenancy, the name may be empty. That
+// tenant has the ID 0 until its first sample.
+func (a *retentionAPI) find(ctx context.Context, name string) (metasvc.Tenant, error) {
+	if name == "" && a.multiTenant {
+		return metasvc.Tenant{}, quorate.Errorf(quorate.Invalid, "multi-tenancy is on, so name the tenant: tenant=NAME, or --tenant in ctl")
+	}
+	name = cmp.Or(name, quorate.AnonymousTenant)
+	if err := a.client.ConfirmMap(ctx); err != nil {
+		return metasvc.Tenant{}, err
+	}
+	t, err := a.tenancy.Find(ctx, name)
+	switch {
+	case t.Deleted != 0:
+		return t, quorate.Errorf(quorate.Invalid, "tenant %q is deleted: recover it first", name)
+	case quorate.KindOf(err) != quorate.NotFound || name != quorate.AnonymousTenant || a.multiTenant:
+		return t, err
+	}
+	policy, err := a.tenancy.Policy("")
+	if err != nil {
+		return t, err
+	}
+	return metasvc.Tenant{Name: name, Placements: []metasvc.Placement{{Policy: policy.ID, From: math.MinInt64}}}, nil
+}
+
+func (a *retentionAPI) rulesOf(t metasvc.Tenant) RetentionRules {
+	return RetentionRules{Retention: keptFor(a.client.Map(), t), Filters: append([]string{}, retention.Texts(t.RetentionFilters)...)}
+}
+
+// toSecond formats a time (ms) without its fraction, and 0 as "".
+func toSecond(ms int64) string {
+	if ms == 0 {
+		return ""
+	}
+	return time.UnixMilli(ms).UTC().Format(time.RFC3339)
+}
+
+func (a *retentionAPI) show(r *http.Request) (any, error) {
+	t, err := a.find(r.Context(), r.FormValue("tenant"))
+	if err != nil {
+		return nil, err
+	}
+	purge := a.client.PurgeStatus(t.ID)
+	s := RetentionState{
+		Tenant: t.Name, RetentionRules: a.rulesOf(t), BucketsInGrace: purge.Hidden, BucketsDue: purge.Due, BucketsPurged: purge.Purged,
+		NextPurge: toSecond(purge.Next), PurgedUntil: toSecond(purge.PurgedUntil),
+	}
+	if before, err := (registry.RetentionEdit{Undo: true}).Apply(t); err == nil {
+		last := t.FormerRetentions[len(t.FormerRetentions)-1]
+		s.Before, s.Changed = new(a.rulesOf(before)), toSecond(last.Until)
+		if last.Counts(a.now().UnixMilli()) {
+			s.GraceEnds = toSecond(last.Until + retention.Grace.Milliseconds())
+		}
+	}
+	count := costCounter{reader: a.reader, tenant: t.ID}
+	if s.Hidden, err = count.total(r.Context(), reader.CostQuestion{HiddenBy: &t}); err != nil {
+		count.warnings = append(count.warnings, err.Error())
+	}
+	return warned{s, count.warnings}, nil
+}
+
+// parseRetentionEdit rejects unknown parameters: without a misspelt add, the rest would keep less.
+func parseRetentionEdit(r *http.Request) (e registry.RetentionEdit, _ error) {
+	if err := r.ParseForm(); err != nil {
+		return e, quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	for name, values := range r.Form {
+		switch name {
+		case "add", "remove":
+		case "tenant", "retention":
+			if len(values) > 1 || values[0] == "" {
+				return e, quorate.Errorf(quorate.Invalid, "the parameter %s is %q, and must have one value", name, values)
+			}
+		case "replace", "undo":
+			if len(values) > 1 || values[0] != "true" {
+				return e, quorate.Errorf(quorate.Invalid, "the parameter %s is %q, and must be true or absent", name, values)
+			}
+		default:
+			return e, quorate.Errorf(quorate.Invalid, "unknown parameter %q: use tenant, add, remove, replace, retention or undo", name)
+		}
+	}
+	return registry.RetentionEdit{
+		General: r.Form.Get("retention"), Add: r.Form["add"], Remove: r.Form["remove"], Replace: r.Form.Has("replace"), Undo: r.Form.Has("undo"),
+	}, nil
+}
+
+// edited returns a tenant's record before and after an edit.
+func (a *retentionAPI) edited(ctx context.Context, tenant string, edit registry.RetentionEdit) (before, after metasvc.Tenant, err error) {
+	if before, err = a.find(ctx, tenant); err == nil {
+		after, err = edit.Apply(before)
+	}
+	return before, after, err
+}
+
+func (a *retentionAPI) change(r *http.Request) (any, error) {
+	ctx := r.Context()
+	edit, err := parseRetentionEdit(r)
+	if err != nil {
+		return nil, err
+	}
+	before, after, err := a.edited(ctx, r.FormValue("tenant"), edit)
+	if err == nil && before.ID == 0 {
+		var created metasvc.Tenant
+		created, err = a.client.EnsureTenant(ctx, before.Name)
+		before.ID = created.ID
+	}
+	if err != nil {
+		return nil, err
+	}
+	var general *time.Duration
+	if after.Retention != before.Retention {
+		general = &after.Retention
+	}
+	if err := a.client.SwapRetention(ctx, before.ID, before.RetentionFilters, general, after.RetentionFilters); err != nil {
+		return nil, err
+	}
+	after.PurgedUntil = a.client.PurgeStatus(before.ID).PurgedUntil // a purge may have begun meanwhile
+	change, warnings := a.describe(before, after)
+	return warned{change, warnings}, nil
+}
+
+// describe says what the metadata tell of a change.
+func (a *retentionAPI) describe(before, after metasvc.Tenant) (c RetentionChange, warnings []string) {
+	sameGeneral, sameFilters := before.Retention == after.Retention, slices.Equal(before.RetentionFilters, after.RetentionFilters)
+	c = RetentionChange{Tenant: before.Name, Before: a.rulesOf(before), After: a.rulesOf(after), Already: sameGeneral && sameFilters}
+	if c.Already {
+		return c, nil
+	}
+	if before.HasGrace() || len(after.RetentionFilters) > 0 {
+		c.GraceEnds = toSecond(a.now().Add(retention.Grace).UnixMilli())
+	}
+	warnings = a.tenantsFile.keptOf(before, func(t registry.Tenant) bool {
+		return !sameGeneral && t.Retention != "" || !sameFilters && t.Filters != nil
+	})
+	warnings = append(warnings, a.tenancy.RetentionWarning(after))
+	if len(after.RetentionFilters) == 0 { // then parts of buckets expire too, which the preview does not count
+		warnings = append(warnings, a.tenancy.TenantShortening(before, after.Retention, a.now()).String())
+	}
+	if after.PurgedUntil != 0 && a.tenancy.MayKeepMore(before, after) {
+		warnings = append(warnings, fmt.Sprintf("expired series were purged from the days before %s, and no change brings those back", toSecond(after.PurgedUntil)))
+	}
+	return c, slices.DeleteFunc(warnings, func(text string) bool { return text == "" })
+}

@@ -1,0 +1,104 @@
+package registry
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+func TestInvalidRetentionFiltersOfAFileAreNamed(t *testing.T) {
+	for list, want := range map[string]string{
+		`['up:12']`:                    "with its unit",
+		`['{env=}:7d']`:                "{env=}:7d",
+		`['up:0s']`:                    "from 1ms",
+		`[~]`:                          "must end with a colon",
+		`['up:1d', '{"up"}:2d']`:       "two retention filters",
+		`'up:1d'`:                      "must be a list",
+		`[{selector: up, period: 1d}]`: "must be a list",
+	} {
+		_, err := ParseFile("f", []byte("tenants:\n a:\n  retention_filters: "+list))
+		require.ErrorContains(t, err, "f:3: tenants.a.retention_filters: ")
+		require.ErrorContains(t, err, want)
+	}
+	for _, misplaced := range []string{"overrides: {a: %s}", "limits: %s", "tenants: {a: {limits: %s}}", "policies: {p: %s}"} {
+		_, err := ParseFile("f", fmt.Appendf(nil, misplaced, "{retention_filters: ['up:1y']}"))
+		require.ErrorContains(t, err, "retention_filters", misplaced)
+	}
+}
+
+func TestATenantWithoutFiltersHasTheTextOfEarlierVersions(t *testing.T) {
+	f, err := ParseFile("f", []byte("tenants: {a: {policy: p, retention: 1d}, b: {retention_filters: []}, c: {retention_filters: ['up:7d']}}"))
+	require.NoError(t, err)
+	require.Equal(t, `map[a:{p 1d []} b:{  []}[] c:{  []}[{__name__="up"}:1w]]`, fmt.Sprint(f.Tenants))
+}
+
+func TestAnEditChangesOnlyTheFiltersThatItNames(t *testing.T) {
+	stored, err := retention.ParseFilters([]string{`{a="1"}:6m`, `x:5m:1y`})
+	require.NoError(t, err)
+	tenant := metasvc.Tenant{RetentionFilters: stored, FormerRetentions: []retention.Former{{}, {Retention: time.Hour, Filters: stored[:1]}}}
+	for want, edit := range map[string]RetentionEdit{
+		`0s [{a="1"}:1d {__name__="x:5m"}:1y {b="2"}:6m]`: {Add: []string{`{b="2"}:0h6m`, `{ a='1' }:1d`}},
+		`2h0m0s [{a="1"}:6m]`:                             {Add: []string{`{a="1"}:6m`}, Replace: true, General: "2h"},
+		`0s []`:                                           {Remove: []string{"x:5m", `{a="1"}:6m`}},
+		`1h0m0s [{a="1"}:6m]`:                             {Undo: true},
+		"no retention filter `x`":                         {Remove: []string{"x"}},
+		"two retention filters":                           {Add: []string{"y:1y", "y:1d"}},
+		"`y:6m`: 6m counts minutes":                       {Add: []string{"y:6m"}},
+		"retention 3m counts":                             {General: "3m"},
+		"has no unit":                                     {General: "12"},
+		"from 0s":                                         {General: "-1h"},
+		"give either":                                     {Undo: true, Replace: true},
+	} {
+		if got, err := edit.Apply(tenant); err != nil {
+			require.ErrorContains(t, err, want)
+			require.Equal(t, quorate.Invalid, quorate.KindOf(err))
+		} else {
+			require.Equal(t, want, fmt.Sprint(got.Retention, got.RetentionFilters))
+		}
+	}
+}
+
+func TestAFileChangesARetentionAndItsFiltersTogether(t *testing.T) {
+	leader := metatest.NewCluster(t)
+	leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+	r := openRegistry(t, leader)
+	require.NoError(t, r.Create(t.Context(), "a", ""))
+	for _, step := range []struct {
+		lines, withheld, want string
+		pending               time.Duration
+	}{
+		{`retention: 2h, retention_filters: ['{a="1"}:6m']`, "not months", `0s []`, 6 * time.Minute},
+		{`retention: 2h, retention_filters: ['{a="1"}:90d']`, "", `2h0m0s [{a="1"}:90d]`, 90 * metatest.Day},
+		{`retention: 6m, retention_filters: []`, "not months", `2h0m0s [{a="1"}:90d]`, 0},
+		{`retention: 1h, retention_filters: ['{a="1"}:90s']`, "not days", `2h0m0s [{a="1"}:90d]`, 0},
+		{`retention_filters: ~`, "", `2h0m0s [{a="1"}:90d]`, 0},
+		{`retention: 3h`, "", `3h0m0s [{a="1"}:90d]`, 0},
+		{`retention_filters: ['{a="1"}:0h6m']`, "", `3h0m0s [{a="1"}:6m]`, 0},
+		{`retention_filters: ['{a="1"}:7m']`, "", `3h0m0s [{a="1"}:7m]`, 7 * time.Minute},
+		{`retention_filters: []`, "", `3h0m0s []`, 0},
+	} {
+		file, err := ParseFile("f", []byte("tenants: {a: {"+step.lines+"}}"))
+		require.NoError(t, err)
+		require.Equal(t, step.pending, r.PendingFilters(file)[metasvc.DefaultPolicyName], step.lines)
+		changes, _, err := r.Reconcile(t.Context(), file)
+		if step.withheld == "" {
+			require.NoError(t, err, step.lines)
+			require.Empty(t, r.PendingFilters(file), "it would stop purges")
+		} else {
+			require.ErrorContains(t, err, step.withheld, step.lines)
+		}
+		require.LessOrEqual(t, len(changes), 1)
+		require.False(t, r.Awaits(t.Context(), file), step.lines)
+		tenant, err := r.Find(t.Context(), "a")
+		require.NoError(t, err)
+		require.Equal(t, step.want, fmt.Sprint(tenant.Retention, tenant.RetentionFilters), step.lines)
+	}
+}
