@@ -30,6 +30,17 @@ func checkBlocked(ctx context.Context, q limits.Query) error {
 	return quorate.Errorf(quorate.Invalid, "the query is blocked by the limit %s of tenant %q%s", limits.BlockedLimit, tenant, reason)
 }
 
+// checkBlocked first bounds an expression, because matching parses and prints it.
+func (e boundedEngine) checkBlocked(ctx context.Context, q limits.Query) error {
+	if _, own := limitsOf(ctx); len(own.Blocked) == 0 {
+		return nil
+	}
+	if err := e.limits.check(q.Text); err != nil {
+		return err
+	}
+	return checkBlocked(ctx, q)
+}
+
 // checkBlockedRead judges each query of a remote read as a selector, such as {__name__="up"}.
 func checkBlockedRead(ctx context.Context, request *prompb.ReadRequest) error {
 	if _, own := limitsOf(ctx); len(own.Blocked) == 0 {

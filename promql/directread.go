@@ -30,9 +30,11 @@ func (a *API) run(ctx context.Context, d directRead, read func(context.Context) 
 	if err := errors.Join(checkText(ctx, text), checkRange(ctx, d.end.Sub(d.start))); err != nil {
 		return err
 	}
-	for _, selector := range d.selectors {
-		if err := checkBlocked(ctx, limits.Query{Text: selector, Start: d.start, End: d.end}); err != nil && d.samples {
-			return err
+	if d.samples {
+		for _, selector := range d.selectors {
+			if err := checkBlocked(ctx, limits.Query{Text: selector, Start: d.start, End: d.end}); err != nil {
+				return err
+			}
 		}
 	}
 	q := &activeQuery{text: strings.TrimSpace(d.name + " " + text), start: d.start, end: d.end, since: time.Now()}

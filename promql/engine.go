@@ -37,7 +37,7 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 	if err := checkText(ctx, expression); err != nil {
 		return nil, err
 	}
-	if err := checkBlocked(ctx, limits.Query{Text: expression}); err != nil {
+	if err := e.checkBlocked(ctx, limits.Query{Text: expression}); err != nil {
 		return nil, err
 	}
 	opts = withTenantOptions(ctx, opts)
@@ -51,7 +51,7 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 	if err := errors.Join(checkText(ctx, expression), checkRange(ctx, end.Sub(start)), checkSteps(start, end, step)); err != nil {
 		return nil, err
 	}
-	if err := checkBlocked(ctx, limits.Query{Text: expression, Start: start, End: end, Step: step}); err != nil {
+	if err := e.checkBlocked(ctx, limits.Query{Text: expression, Start: start, End: end, Step: step}); err != nil {
 		return nil, err
 	}
 	opts = withTenantOptions(ctx, opts)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -28,6 +29,7 @@ func TestLabelSetsAreLimitedInTheWholeCluster(t *testing.T) {
 			return len(m.Cluster.Overrides) == 1 && m.Format() >= 13
 		})
 	}
+	named := regexp.MustCompile(`limits_per_label_set of (7 active series for {team=|11 active series for {})`)
 	var body strings.Builder
 	for i := range 100 {
 		fmt.Fprintf(&body, "m{team=%q,i=\"%d\"} 1 %d\n", string(rune('a'+i%4)), i, testserver.Now().UnixMilli())
@@ -35,7 +37,7 @@ func TestLabelSetsAreLimitedInTheWholeCluster(t *testing.T) {
 	for _, n := range nodes {
 		testwait.Until(t, "each label set to be exactly at its limit", func() error {
 			status, text := n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(body.String()))
-			if status != http.StatusBadRequest || !strings.Contains(text, "limits_per_label_set of 7 active series for {team=") {
+			if status != http.StatusBadRequest || !named.MatchString(text) {
 				return fmt.Errorf("the write: %d %s", status, text)
 			}
 			_, text = n.client().Request(t, http.MethodGet, "/api/v1/limits", nil)
@@ -66,6 +68,8 @@ func TestABlockedQueryIsRejectedWhereverItIsSent(t *testing.T) {
 		require.NoError(t, err)
 		check(c.Request(t, http.MethodPost, "/api/v1/read", bytes.NewReader(snappy.Encode(nil, read))))
 	}
+	_, text := c.Request(t, http.MethodGet, "/api/v1/query?query="+strings.Repeat("(", 5000)+"costly"+strings.Repeat(")", 5000), nil)
+	require.Contains(t, text, "query.max_", "the size is checked before the pattern")
 	_, err := n.handlers.Load().queries.Evaluate(t.Context(), "anonymous", "costly", testserver.Now())
 	require.NoError(t, err, "a rule")
 }

@@ -108,6 +108,8 @@ func (b *BlockedQuery) decode(node *yaml.Node) error {
 		if b.regex, err = labels.NewFastRegexMatcher(b.Pattern); err != nil {
 			return fmt.Errorf("pattern: %w", err)
 		}
+	} else if _, err := newParser().ParseExpr(b.Pattern); err != nil && strings.Contains(b.Pattern, ".*") {
+		return fmt.Errorf("the pattern needs regex: true, or must be a query: %w", err)
 	}
 	return nil
 }

@@ -45,6 +45,7 @@ func TestInvalidEntriesAreNamed(t *testing.T) {
 		{LabelSetsLimit, `[{limits: {max_series: 100.000}}]`, "must be a whole number"},
 		{LabelSetsLimit, "[" + strings.Repeat("{},", 33) + "]", "the maximum is 32"},
 		{BlockedLimit, `[up]`, "is not a list such as"},
+		{BlockedLimit, `[{pattern: .*up.*}]`, "needs regex: true"},
 		{BlockedLimit, `[null]`, "no pattern"},
 		{BlockedLimit, `[{pattern: a}, {pattern: '(', regex: true}]`, "entry 2: pattern: "},
 		{BlockedLimit, `[{pattern: a, longer_than: 1d}]`, `"longer_than" is not a key`},
@@ -59,7 +60,7 @@ func TestBlockedQueriesMeetAllConditionsOfAnEntry(t *testing.T) {
 - {pattern: 'sum(x{b="2",a="1"}) by (c)', reason: literal, id: 7, created_at: 2026-01-02T03:04:05Z}
 - {pattern: '.*env="prod".*', regex: True, reason: regex}
 - {pattern: 'a \+  b.*', regex: yes, reason: as sent}
-- {pattern: 'dot.*', reason: no regex}
+- {pattern: 'dot.', reason: no regex}
 - {pattern: long, time_range_longer_than: 1d, reason: long}
 - {pattern: odd, unaligned_range_queries: true, reason: unaligned}
 - {step_size_shorter_than: 5s, reason: step}
