@@ -157,10 +157,23 @@ func (a *account) admit(ctx context.Context, wanted, unlent int, now time.Time, 
 			a.fullUntil = now.Add(fullFor)
 			return max(a.share.Series-a.active, 0), nil, nil
 		}
+		a.fullUntil = time.Time{}
 	}
 	a.active += wanted
 	a.writing++
 	return wanted, func(proposed bool) { a.end(wanted, proposed) }, nil
+}
+
+// stayFull keeps the last answer after a failed loan, if that said a moment ago that nothing is left.
+func (a *account) stayFull(now time.Time) bool {
+	const recent, pause = 2 * time.Minute, 10 * fullFor // a failing loan may take seconds
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if now.Sub(a.fullUntil) > recent {
+		return false
+	}
+	a.fullUntil = now.Add(pause)
+	return true
 }
 
 // fits reports whether more series need no loan. The caller holds mu.

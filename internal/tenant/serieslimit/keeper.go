@@ -181,18 +181,40 @@ func (k *Keeper) reserve(ctx context.Context, p *proposal, active []newSeries, h
 			return Admission{}, err
 		}
 	}
-	for _, g := range p.byQuota(active) {
+	groups := p.byQuota(active)
+	for i, g := range groups {
 		excess, done, err := k.admitToShare(ctx, p, g.labelSet, g.series)
 		switch {
 		case err != nil:
 			return Admission{}, err
 		case excess != nil:
-			return p.overLimit(g.labelSet, excess), nil
+			return k.rejectFullFirst(ctx, p, groups[i+1:], p.overLimit(g.labelSet, excess)), nil
 		case done != nil:
 			held.shares = append(held.shares, done)
 		}
 	}
 	return Admission{}, nil
+}
+
+// rejectFullFirst prefers the rejection by a later label set without any room. Otherwise an overlapping
+// label set would keep its last room for series that are rejected anyway, at every scrape.
+func (k *Keeper) rejectFullFirst(ctx context.Context, p *proposal, later []quotaGroup, rejected Admission) Admission {
+	for _, g := range later {
+		if g.labelSet == nil {
+			continue
+		}
+		excess, done, _ := k.admitToShare(ctx, p, g.labelSet, g.series[:1]) // the next attempt meets an error again
+		if done != nil {
+			done(false)
+		}
+		if excess == nil {
+			continue
+		}
+		if unknown := p.stillUnknown(g.series); len(unknown) > 0 {
+			return p.overLimit(g.labelSet, unknown)
+		}
+	}
+	return rejected
 }
 
 // admitToShare returns the active series that the set's share has no room for. The limit is that of a
@@ -213,6 +235,9 @@ func (k *Keeper) admitToShare(ctx context.Context, p *proposal, of *limits.Label
 	}
 	for len(series) > 0 {
 		admitted, done, err := k.account(key).admit(ctx, len(series), unlent, k.Now(), k.counter(p.shard, p.Tenant, of), borrow)
+		if err != nil && of != nil && ctx.Err() == nil && k.account(key).stayFull(k.Now()) {
+			continue // a 503 would hold back the other teams' series too
+		}
 		if err != nil || admitted == len(series) {
 			return nil, done, err
 		}

@@ -108,6 +108,24 @@ func TestSeriesThatALaterLimitRejectsUseNoRoom(t *testing.T) {
 	c.mustReject(t, 9, 0, append(numbered("a", 10), numbered("b", 10)...)...)
 }
 
+func TestAFullLabelSetTakesNoRoomOfAnOverlappingOne(t *testing.T) {
+	c := newPaperCluster(1, 0)
+	c.limitPrefixes(t, map[string]int{"a": 5, ".dev": 10})
+	c.mustReject(t, 0, 0, numbered("bdev", 10)...)
+	c.mustReject(t, 8, 0, append(numbered("adev", 8), numbered("aprod", 5)...)...)
+}
+
+func TestProtocol29AFullLabelSetStopsNoOtherTeamWithoutTheMetadata(t *testing.T) {
+	c := newPaperCluster(2, 0)
+	c.limitPrefixes(t, map[string]int{"a": 2})
+	c.mustReject(t, 1, 0, numbered("a", 3)...)
+	c.down = true
+	for range 10 {
+		c.now.Add(60_000)
+		c.mustReject(t, 1, 0, append(numbered("a", 3), "b")...)
+	}
+}
+
 func TestLabelSetsLimitOldSamples(t *testing.T) {
 	c := newPaperCluster(1, 0)
 	c.sets[0].bounds = quorate.TimeRange{Start: 0, End: 10}
