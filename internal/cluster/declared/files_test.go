@@ -9,9 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
@@ -33,6 +35,7 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	client, err := metasvc.OpenClient(t.Context(), metasvc.ClientConfig{StateMachine: leader.Machine, Leader: leader, Dir: t.TempDir(), Cluster: metatest.Cluster})
 	require.NoError(t, err)
 	defer client.Close()
+	leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
 	require.NoError(t, client.CreateTenant(t.Context(), "old", 1))
 	r := New(Config{Settings: live, Client: client, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
 	asks := func(policy string, days time.Duration, invalid bool) {
@@ -86,4 +89,11 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	save(settings, "buckets: {retention: 1 year}\nhttp: {web_config_file: /nowhere}")
 	asks("default", 90, true)
 	require.Contains(t, r.Report().Invalid[problems.ConfigurationFile], "quorate.yml:1: buckets.retention")
+
+	save(tenants, "tenants: {old: {retention_filters: ['up:1y']}}")
+	r.read()
+	asks("default", 365, true)
+	_, _, err = r.registry.Reconcile(t.Context(), r.files.tenants)
+	require.NoError(t, err)
+	asks("default", 40, true) // the stored filter must not keep all series
 }
