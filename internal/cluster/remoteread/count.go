@@ -16,6 +16,9 @@ import (
 // Count asks the other node. A node of an earlier version sends the labels of the series,
 // which are counted here.
 func (l *Layer) Count(ctx context.Context, tenant quorate.TenantID, q cardinality.Question) (*cardinality.Part, error) {
+	if !l.Knows(q.Matchers) {
+		return l.countSent(ctx, tenant, q)
+	}
 	var m nodeproto.CountResponse
 	err := l.call(ctx, router.MethodCount, &nodeproto.CountRequest{
 		Window: allTime(l.view, tenant).message(), Matchers: matcherMessages(q.Matchers), Label: q.Label, Limit: limitOf(q.Limit),
@@ -23,7 +26,7 @@ func (l *Layer) Count(ctx context.Context, tenant quorate.TenantID, q cardinalit
 	switch {
 	case err == nil:
 		return readPart(&m), nil
-	case ctx.Err() != nil || quorate.KindOf(err) != quorate.Unavailable && l.Knows(q.Matchers):
+	case ctx.Err() != nil || quorate.KindOf(err) != quorate.Unavailable:
 		return nil, err
 	}
 	part, other := l.countSent(ctx, tenant, q)

@@ -25,14 +25,19 @@ type remoteList struct {
 
 // List implements layer.Layer.
 func (l *Layer) List(ctx context.Context, tenant quorate.TenantID, hints *storage.SelectHints, matchers []*labels.Matcher) layer.Lister {
+	bySelect := func(send func(*listing.Page) error) error {
+		q := l.querier(window{View: l.view, Tenant: tenant, Mint: hints.Start, Maxt: hints.End, Oldest: hints.Start})
+		return layer.ListBySelect(ctx, q, hints, matchers, send)
+	}
+	if !l.Knows(matchers) {
+		return bySelect
+	}
 	list := l.requestList(ctx, tenant, hints.Start, hints.End, matchers)
 	return func(send func(*listing.Page) error) error {
 		if begun, err := list.read(send); begun || err == nil {
 			return err
 		}
-		// The node may not know the method yet, or conditions.
-		q := l.querier(window{View: l.view, Tenant: tenant, Mint: hints.Start, Maxt: hints.End, Oldest: hints.Start})
-		return layer.ListBySelect(ctx, q, hints, matchers, send)
+		return bySelect(send) // the node may not know the method yet
 	}
 }
 
