@@ -66,9 +66,9 @@ func (a *API) serveSeriesCount(w http.ResponseWriter, r *http.Request, limit int
 		a.refuse(w, err)
 		return
 	}
-	answer := seriesCountOf(today, q.Label)
+	answer := seriesCountOf(r.Context(), today, q.Label)
 	if before != nil {
-		answer.Before = seriesCountOf(before, q.Label)
+		answer.Before = seriesCountOf(r.Context(), before, q.Label)
 	}
 	a.respond(w, answer, warnings)
 }
@@ -91,8 +91,11 @@ func (a *API) parseCount(r *http.Request, limit int) (q cardinality.Question, er
 	return q, nil
 }
 
-func seriesCountOf(c *cardinality.Count, label string) *seriesCount {
+func seriesCountOf(ctx context.Context, c *cardinality.Count, label string) *seriesCount {
 	answer := &seriesCount{TSDBStatus: tsdbStatus(&c.Stats)}
+	if isConfined(ctx) { // the times are those of the whole tenant
+		answer.HeadStats.MinTime, answer.HeadStats.MaxTime = 0, 0
+	}
 	if label != "" {
 		answer.Values = valueCounts(c.Values)
 	}

@@ -224,7 +224,7 @@ func TestWhatAConfinedTokenCountsAndChanges(t *testing.T) {
 	}
 
 	// Totals, statistics and errors are those of its own series.
-	require.Contains(t, get(s.confined, "status/tsdb"), `"numSeries":4,`)
+	require.Regexp(t, `"numSeries":4,[^}]*"minTime":0,"maxTime":0}`, get(s.confined, "status/tsdb"))
 	explained := get(s.confined, "query?stats=all&query=sum(m)"+s.now())
 	require.Contains(t, explained, `"totalQueryableSamples":2,`)
 	require.NotContains(t, explained, "fallback")
