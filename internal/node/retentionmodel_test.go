@@ -1,0 +1,380 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// The model counts in days, and its clock is always shortly after noon. It shares no rule with the
+// product: a selector is a list of jobs, and each sample knows how long it has been hidden.
+
+const (
+	modelJobs = "abcdef"
+	graceDays = 7
+	// Only the first tenant gets filters. The second shares its files.
+	filteredTenant, plainTenant = "acme", "plain"
+)
+
+// modelSelectors has the jobs of each selector. The first filter of a rule takes one of the first two.
+var modelSelectors = []struct{ text, jobs string }{
+	{`{job="a"}`, "a"}, {`m{job=~"[ab]"}`, "ab"}, {`{job=~"b|c|d"}`, "bcd"}, {`{job!~"[a-d].*"}`, "ef"},
+	{`{job!="a",job!="f",none=""}`, "bcde"}, {`other`, ""},
+}
+
+// modelRule has retentions in days.
+type modelRule struct {
+	policy, general int
+	filters         map[int]int // by the position of the selector
+}
+
+func (r modelRule) daysOf(tenant, job string) (days int) {
+	if tenant == plainTenant {
+		return r.policy
+	}
+	for i, keep := range r.filters {
+		if strings.Contains(modelSelectors[i].jobs, job) {
+			days = max(days, keep)
+		}
+	}
+	return cmp.Or(days, min(cmp.Or(r.general, r.policy), r.policy))
+}
+
+func (r modelRule) hasFilters(tenant string) bool {
+	return tenant == filteredTenant && len(r.filters) > 0
+}
+
+// modelSample is an acknowledged sample of the morning of a day.
+type modelSample struct {
+	sample
+	tenant string
+	// hiddenOn is the day since which it is hidden, or 0. safeUntil is the last on which it must still exist.
+	hiddenOn, safeUntil int
+	mayBeGone, deleted  bool
+}
+
+func dayOf(seconds int64) int { return int(seconds / int64(day/time.Second)) }
+
+// retentionModel drives a cluster at random.
+type retentionModel struct {
+	*site
+	random  *rand.Rand
+	nodes   []*Node
+	rule    modelRule
+	samples []*modelSample
+	writes  int
+	// changedOn is the day of the last change or restore, from which the cluster may wait for a grace.
+	changedOn int
+	happened  map[string]int
+}
+
+// The test runs one seed. QUORATE_SOAK=1 runs twenty others, and QUORATE_RETENTION_SEEDS those of a list such as 2,3.
+func TestProtocol47RetentionsThatChangeGiveTheAnswersOfTheModel(t *testing.T) {
+	t.Parallel()
+	seeds := []string{"1"}
+	if given := os.Getenv("QUORATE_RETENTION_SEEDS"); given != "" {
+		seeds = strings.Split(given, ",")
+	} else if os.Getenv("QUORATE_SOAK") == "1" {
+		for seeds = nil; len(seeds) < 20; {
+			seeds = append(seeds, fmt.Sprint(rand.Uint32()))
+		}
+	}
+	for _, text := range seeds {
+		t.Run(text, func(t *testing.T) {
+			t.Parallel()
+			seed, err := strconv.ParseUint(text, 10, 64)
+			require.NoError(t, err)
+			runRetentionModel(t, seed)
+		})
+	}
+}
+
+func runRetentionModel(t *testing.T, seed uint64) {
+	testserver.Allow503(t)
+	m := &retentionModel{site: newSite(t, seed), random: rand.New(rand.NewPCG(seed, 47)), rule: modelRule{policy: 30}, happened: make(map[string]int)}
+	m.startCluster(config.Restore{})
+	for _, age := range []int{0, 2, 5, 9} {
+		m.writeOn(m.today() - age)
+	}
+	m.change()
+	steps := map[string]func(){
+		"change": m.change, "another change": m.change, "undo": m.undo, "late samples": m.writeLate, "more late samples": m.writeLate,
+		"seal": m.seal, "deletion": m.delete, "some days": func() { m.pass(1 + m.random.IntN(9)) }, "purge": m.purge,
+		"restore": m.restore, "lost node": m.loseNode,
+	}
+	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), inForm(1, 2))
+	m.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	// Nothing is removed for a week after the first filter or a restore. So only an undo after a purge is sure to test the grace.
+	for _, name := range append(names, "purge", "late samples", "undo") {
+		t.Logf("%s: %s under %+v", m.clock.Now().UTC().Format(time.DateTime), name, m.rule)
+		steps[name]()
+		m.check()
+	}
+	m.set(modelRule{policy: 365}) // shows all that is left
+	m.check()
+	t.Log(m.happened)
+	for _, event := range []string{"late sample", "deleted while hidden", "shown again", "kept beyond the policy", "purged"} {
+		require.Positive(t, m.happened[event], event)
+	}
+}
+
+func (m *retentionModel) today() int { return dayOf(m.clock.Now().Unix()) }
+
+func (m *retentionModel) anyNode() *Node { return m.nodes[m.random.IntN(len(m.nodes))] }
+
+func (m *retentionModel) bucketOn(n *Node, d int) *metasvc.Bucket {
+	return n.meta.Client.Map().Bucket(1, int64(d)*day.Milliseconds())
+}
+
+func (m *retentionModel) startCluster(from config.Restore) {
+	settings := m.settings(3)
+	for i := range settings {
+		s := &settings[i]
+		s.Restore, s.Buckets.LocalFor, s.Archive.Every = from, 4*day, 2*time.Second
+	}
+	m.nodes, m.changedOn = m.start(settings...), m.today()
+	m.nodes[0].awaitMetaVoters(m.t, len(m.nodes))
+}
+
+// expire applies the rule on a day. before is the rule that was in force until then.
+func (m *retentionModel) expire(today int, before modelRule) {
+	for _, s := range m.samples {
+		age, keep := today-dayOf(s.at), m.rule.daysOf(s.tenant, s.job)
+		switch hidden := age > keep || age == keep && !m.rule.hasFilters(s.tenant); { // filters keep whole days
+		case hidden && s.hiddenOn == 0:
+			s.hiddenOn, s.safeUntil = today, 0
+			if before.hasFilters(s.tenant) || m.rule.hasFilters(s.tenant) {
+				s.safeUntil = today + graceDays - 1
+			}
+		case !hidden && !s.mayBeGone && !s.deleted:
+			m.count("shown again", s.hiddenOn > 0)
+			m.count("kept beyond the policy", age > m.rule.policy+graceDays)
+			s.hiddenOn = 0
+		case !hidden:
+			s.hiddenOn = 0
+		}
+		s.mayBeGone = s.mayBeGone || s.hiddenOn > 0 && today > s.safeUntil
+	}
+}
+
+func (m *retentionModel) count(event string, happened bool) {
+	if happened {
+		m.happened[event]++
+	}
+}
+
+// set changes the tenant's retentions, and then the policy's.
+func (m *retentionModel) set(rule modelRule) {
+	var filters []string
+	for _, i := range slices.Sorted(maps.Keys(rule.filters)) {
+		filters = append(filters, fmt.Sprintf("%s:%dd", modelSelectors[i].text, rule.filters[i]))
+	}
+	n := m.anyNode()
+	n.keepOfAcme(m.t, time.Duration(rule.general)*day, filters...)
+	n.client().Operate(m.t, http.MethodPost, fmt.Sprintf("policies/alter?policy=default&retention=%dd", rule.policy), nil)
+	for _, next := range []modelRule{{m.rule.policy, rule.general, rule.filters}, rule} {
+		before := m.rule
+		m.rule, m.changedOn = next, m.today()
+		m.expire(m.today(), before)
+	}
+	for _, n := range m.nodes {
+		testwait.Until(m.t, "each node to know the retention", func() error { return n.meta.Client.ConfirmMap(m.t.Context()) })
+	}
+}
+
+func (m *retentionModel) oneOf(numbers ...int) int { return numbers[m.random.IntN(len(numbers))] }
+
+// change sets a rule that keeps job a for a year, so that old days stay and must be rewritten.
+func (m *retentionModel) change() {
+	rule := modelRule{policy: m.oneOf(10, 16), general: m.oneOf(0, 3, 8, 40), filters: map[int]int{m.random.IntN(2): 365}}
+	for range 1 + m.random.IntN(3) {
+		rule.filters[2+m.random.IntN(len(modelSelectors)-2)] = m.oneOf(1, 4, 12, 20)
+	}
+	m.set(rule)
+}
+
+// undo hides nearly everything, and returns to the old rule on the last day of the grace.
+func (m *retentionModel) undo() {
+	old := m.rule
+	m.set(modelRule{policy: m.oneOf(2, old.policy), general: 1, filters: []map[int]int{nil, {0: 1, 2: 3}}[m.random.IntN(2)]})
+	m.pass(graceDays - 1)
+	m.check()
+	m.seal()
+	m.awaitNothingDue()
+	m.set(old)
+}
+
+// pass lets days pass. The cluster removes nothing on a day that it has not planned ahead.
+func (m *retentionModel) pass(days int) {
+	first := m.today() + 1
+	m.clock.Move(time.Duration(days-1) * day)
+	testwait.For(m.t, "tomorrow to be planned", func() bool { return m.bucketOn(m.nodes[0], m.today()+1) != nil })
+	m.clock.Move(day)
+	for d := first; d <= m.today(); d++ {
+		m.expire(d, m.rule)
+	}
+	m.writeOn(m.today())
+}
+
+// writeOn writes the series that have not expired on a day.
+func (m *retentionModel) writeOn(d int) {
+	m.writes++
+	at := time.Unix(0, 0).Add(time.Duration(d)*day + time.Duration(m.writes)*time.Minute)
+	for _, tenant := range []string{filteredTenant, plainTenant} {
+		jobs := slices.DeleteFunc(strings.Split(modelJobs, ""), func(job string) bool { return m.today()-d >= m.rule.daysOf(tenant, job) })
+		if len(jobs) > 0 {
+			write(m.t, m.anyNode(), tenant, at, jobs...)
+		}
+		for _, job := range jobs {
+			m.samples = append(m.samples, &modelSample{sample: sample{job, at.Unix()}, tenant: tenant})
+		}
+	}
+}
+
+// pastDays returns the days before today that have samples, unless they may have been dropped.
+func (m *retentionModel) pastDays() (days []int) {
+	for _, s := range m.samples {
+		if d := dayOf(s.at); d < m.today() && !s.mayBeGone && !slices.Contains(days, d) {
+			days = append(days, d)
+		}
+	}
+	return days
+}
+
+func (m *retentionModel) sealDay(d int) {
+	m.nodes[0].client().Seal(m.t, time.Unix(0, 0).Add(time.Duration(d)*day), nil)
+}
+
+func (m *retentionModel) seal() {
+	for _, d := range m.pastDays() {
+		m.sealDay(d)
+	}
+}
+
+func (m *retentionModel) writeLate() {
+	d, before := m.oneOf(m.pastDays()...), len(m.samples)
+	m.sealDay(d)
+	m.writeOn(d)
+	m.count("late sample", len(m.samples) > before)
+}
+
+// delete deletes a job while its old samples are hidden.
+func (m *retentionModel) delete() {
+	m.pass(2)
+	old, job := m.rule, string(modelJobs[1+m.random.IntN(len(modelJobs)-1)])
+	m.set(modelRule{policy: old.policy, general: 1, filters: map[int]int{0: m.oneOf(1, 365)}})
+	deleteJob(m.t, m.anyNode(), filteredTenant, job)
+	for _, s := range m.samples {
+		if s.tenant == filteredTenant && s.job == job {
+			s.deleted = true
+			m.count("deleted while hidden", s.hiddenOn > 0)
+		}
+	}
+	m.set(old)
+}
+
+// awaitNothingDue gives the cluster the time to remove whatever it wants to.
+func (m *retentionModel) awaitNothingDue() {
+	const firstTenant = 1
+	testwait.For(m.t, "the purges", func() bool { return m.nodes[0].meta.Client.PurgeStatus(firstTenant).Due == 0 })
+}
+
+// purge lets a grace pass, and waits until no file has a sample that was hidden for all of it. The model
+// then forgets these, so they must not return with a longer retention.
+func (m *retentionModel) purge() {
+	m.seal()
+	m.pass(max(m.changedOn+graceDays+1-m.today(), 2))
+	m.check()
+	due, left := make(map[int]bool), make(map[int]uint64)
+	m.samples = slices.DeleteFunc(m.samples, func(s *modelSample) bool {
+		expired := m.today()-dayOf(s.at) > m.rule.daysOf(s.tenant, s.job)+graceDays
+		if expired {
+			due[dayOf(s.at)] = true
+		} else {
+			left[dayOf(s.at)]++
+		}
+		return expired
+	})
+	m.awaitNothingDue()
+	for d := range due {
+		for _, n := range m.nodes {
+			testwait.Until(m.t, "the expired series to leave the files", func() error { return m.checkFiles(n, d, left[d]) })
+		}
+	}
+}
+
+// checkFiles checks that an old day has at most so many samples in the archive, and that a node has no
+// file of a set that was replaced.
+func (m *retentionModel) checkFiles(n *Node, d int, maxSamples uint64) error {
+	b := m.bucketOn(n, d)
+	if b == nil {
+		return nil
+	}
+	var samples uint64
+	for _, set := range b.Sets {
+		if set.Sealed == nil || !set.Cold {
+			return fmt.Errorf("set %+v is not cold", set)
+		}
+		samples += set.Sealed.File.Samples
+		if files, _ := filepath.Glob(filepath.Join(n.settings.DataDir, "sets", fmt.Sprintf("%d-*", set.Base), "*.qblock")); len(files) > 0 {
+			return fmt.Errorf("%q were replaced", files)
+		}
+	}
+	if samples > maxSamples {
+		return fmt.Errorf("%v has %d samples, want at most %d", b.Range, samples, maxSamples)
+	}
+	m.count("purged", samples > 0)
+	return nil
+}
+
+// restore goes on with a new cluster from a backup.
+func (m *retentionModel) restore() {
+	n := m.anyNode()
+	from := config.Restore{From: m.url + "/" + n.member.cluster().String(), Backup: "model"}
+	backUp(m.t, n, from.Backup)
+	closeAll(m.t, m.nodes)
+	m.startCluster(from)
+	m.check()
+	m.anyNode().client().Operate(m.t, http.MethodPost, "restore/finish", nil)
+}
+
+// loseNode replaces a node by one with an empty disk. The rule changes in between.
+func (m *retentionModel) loseNode() {
+	i := m.random.IntN(len(m.nodes))
+	settings := m.nodes[i].settings
+	require.NoError(m.t, m.nodes[i].Close())
+	m.nodes = slices.Delete(m.nodes, i, i+1)
+	m.change()
+	m.check()
+	settings.DataDir, settings.Restore, settings.Cluster.Expect = m.t.TempDir(), config.Restore{}, 0
+	n := m.start(settings)[0]
+	m.nodes = append(m.nodes, n)
+	m.clock.Move(20 * time.Second) // the old node is replaced after some silence
+	m.check()
+	for _, lost := range n.meta.Client.Map().Sets() {
+		testwait.For(m.t, fmt.Sprint("the new node to get set ", lost.ID), func() bool {
+			set := n.meta.Client.Map().Set(lost.ID)
+			if set == nil {
+				return true
+			}
+			_, has := set.MemberOn(n.data.router.Self())
+			return has && len(set.Members) == len(m.nodes)
+		})
+	}
+}
