@@ -42,7 +42,10 @@ func (c *ctlRetentionShow) run(ctx context.Context, p process) error {
 	}
 	lines := fieldLine("tenant", s.Tenant) + rulesLines("keeps", s.RetentionRules)
 	if s.Before != nil {
-		lines += fieldLine("changed", s.Changed) + rulesLines("before", *s.Before) + fieldLine("grace ends", s.GraceEnds) +
+		lines += rulesLines("before", *s.Before)
+	}
+	if s.Changed != "" {
+		lines += fieldLine("changed", s.Changed) + fieldLine("grace ends", s.GraceEnds) +
 			fieldLine("buckets", fmt.Sprintf("%d in their grace, %d due, %d purged", s.BucketsInGrace, s.BucketsDue, s.BucketsPurged))
 	}
 	lines += costLine("hidden, stored", s.Hidden) + fieldLine("next purge", s.NextPurge) + fieldLine("purged until", s.PurgedUntil)
@@ -160,14 +163,14 @@ func (c *retentionChange) printPreview(p process, change admin.RetentionChange) 
 }
 
 func (c *retentionChange) undoAdvice(change admin.RetentionChange) string {
-	if change.GraceEnds == "" {
+	if change.GraceEnds == "" || change.Hides == nil || change.Hides.Series == 0 {
 		return ""
 	}
 	command := "quorate ctl retention undo"
 	if c.Tenant != "" {
 		command += " --tenant=" + c.Tenant
 	}
-	return fmt.Sprintf("; until %s, %q reverts it without loss", change.GraceEnds, command)
+	return fmt.Sprintf("; until %s, %q shows the hidden series again", change.GraceEnds, command)
 }
 
 // confirmDurations rewrites the doubtful durations of an edit so that the server accepts them, and

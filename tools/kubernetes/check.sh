@@ -29,9 +29,10 @@ rejects tenantsFile.policies.long.retention=1y6m 'not months'
 rejects tenantsFile.overrides.acme.compactor_blocks_retention_period=90s 'not days'
 rejects 'tenantsFile.tenants.acme.retention_filters[0]=up:6m' 'not months'
 rejects 'tenantsFile.tenants.acme.retention_filters[0]=up:12' retention_filters
+rejects 'tenantsFile.tenants.acme.retention_filters[0]=slo:burn_rate:30d' retention_filters
 rejects tenantsFile.tenants.acme.retention_filters=up:1y retention_filters
 for confirmed in 0h6m 360s 1440m 2160h0m0s 0s 90d; do
-	helm template quorate "$chart" --set=tenantsFile.tenants.acme.retention=$confirmed --set="tenantsFile.tenants.acme.retention_filters[0]=errors:5m:$confirmed" >/dev/null
+	helm template quorate "$chart" --set=tenantsFile.tenants.acme.retention=$confirmed --set="tenantsFile.tenants.acme.retention_filters[0]=errors:$confirmed" >/dev/null
 done
 rejects storage.size=50GB size
 rejects replicas=1 'set replicationFactor: 1'

@@ -125,8 +125,11 @@ func (a *retentionAPI) show(r *http.Request) (any, error) {
 		NextPurge: toSecond(purge.Next), PurgedUntil: toSecond(purge.PurgedUntil),
 	}
 	if before, err := (registry.RetentionEdit{Undo: true}).Apply(t); err == nil {
-		last := t.FormerRetentions[len(t.FormerRetentions)-1]
-		s.Before, s.Changed = new(a.rulesOf(before)), toSecond(last.Until)
+		s.Before = new(a.rulesOf(before))
+	}
+	if n := len(t.FormerRetentions); n > 0 {
+		last := t.FormerRetentions[n-1]
+		s.Changed = toSecond(last.Until)
 		if last.Counts(a.now().UnixMilli()) {
 			s.GraceEnds = toSecond(last.Until + retention.Grace.Milliseconds())
 		}
@@ -214,6 +217,9 @@ func (a *retentionAPI) describe(before, after metasvc.Tenant) (c RetentionChange
 	warnings = append(warnings, a.tenancy.RetentionWarning(after))
 	if len(after.RetentionFilters) == 0 { // then parts of buckets expire too, which the preview does not count
 		warnings = append(warnings, a.tenancy.TenantShortening(before, after.Retention, a.now()).String())
+	}
+	if !before.HasGrace() && len(after.RetentionFilters) > 0 {
+		warnings = append(warnings, "with retention filters, the days of the policy stay on disk for a week beyond its retention, for all its tenants")
 	}
 	if after.PurgedUntil != 0 && a.tenancy.MayKeepMore(before, after) {
 		warnings = append(warnings, fmt.Sprintf("expired series were purged from the days before %s, and no change brings those back", toSecond(after.PurgedUntil)))

@@ -28,6 +28,9 @@ func ParseFilter(text string) (Filter, error) {
 	if err != nil {
 		return Filter{}, err
 	}
+	if strings.Count(text, ":") > 1 && !strings.Contains(text, "}") { // slo:burn_rate:30d may be a name without a duration
+		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q is ambiguous: write a name with colons in braces, as in %v", text, f)
+	}
 	doubt := config.DoubtRetention(text[strings.LastIndexByte(text, ':')+1:])
 	if doubt != nil {
 		doubt = fmt.Errorf("retention filter %#q: %w", text, doubt)
@@ -104,6 +107,9 @@ func (e RetentionEdit) Apply(t metasvc.Tenant) (_ metasvc.Tenant, err error) {
 		return t, quorate.Errorf(quorate.Invalid, "tenant %q never had retention filters, so there is nothing to undo", t.Name)
 	case e.Undo:
 		last := t.FormerRetentions[len(t.FormerRetentions)-1]
+		if last.Retention == t.Retention && slices.Equal(last.Filters, t.RetentionFilters) {
+			return t, quorate.Errorf(quorate.Invalid, "a change from before a restore cannot be undone: set the earlier filters of tenant %q with replace or remove", t.Name)
+		}
 		t.Retention, t.RetentionFilters = last.Retention, last.Filters
 		return t, nil
 	case e.General != "":

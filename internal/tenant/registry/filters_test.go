@@ -18,6 +18,7 @@ func TestInvalidRetentionFiltersOfAFileAreNamed(t *testing.T) {
 	for list, want := range map[string]string{
 		`['up:12']`:                    "with its unit",
 		`['{env=}:7d']`:                "{env=}:7d",
+		`['slo:burn_rate:30d']`:        "in braces",
 		`['up:0s']`:                    "from 1ms",
 		`[~]`:                          "must end with a colon",
 		`['up:1d', '{"up"}:2d']`:       "two retention filters",
@@ -101,4 +102,27 @@ func TestAFileChangesARetentionAndItsFiltersTogether(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, step.want, fmt.Sprint(tenant.Retention, tenant.RetentionFilters), step.lines)
 	}
+}
+
+func TestAnUndoAfterARestoreFails(t *testing.T) {
+	_, err := RetentionEdit{Undo: true}.Apply(metasvc.Tenant{Retention: time.Hour, FormerRetentions: []retention.Former{{}, {Retention: time.Hour}}})
+	require.ErrorContains(t, err, "restore")
+}
+
+func TestAPolicyIsShortenedOnlyAfterItsFiltersAreStored(t *testing.T) {
+	leader := metatest.NewCluster(t)
+	r := openRegistry(t, leader)
+	require.NoError(t, r.CreatePolicy(t.Context(), "p", map[string]string{"retention": "700d"}))
+	applies := func(filter string, days time.Duration) {
+		t.Helper()
+		file, err := ParseFile("f", []byte("policies: {p: {retention: 2w}}\ntenants: {a: {policy: p, retention_filters: ['"+filter+"']}}"))
+		require.NoError(t, err)
+		_, _, err = r.Reconcile(t.Context(), file)
+		require.Equal(t, days*metatest.Day, r.Client.Map().PolicyNamed("p").Retention, "%v", err)
+	}
+	applies("slo:2y", 700) // the format has no filters
+	leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+	require.NoError(t, r.Client.ConfirmMap(t.Context()))
+	applies("slo:24m", 700)
+	applies("slo:2y", 14)
 }

@@ -28,8 +28,8 @@ func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, reje
 			return nil, false, err
 		}
 	}
-	f, failed := r.Withhold(f)
-	r.compare(ctx, f, func(what string, change func() error) {
+	safe, failed := r.Withhold(f)
+	r.compare(ctx, safe, f, func(what string, change func() error) {
 		if err := change(); err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", what, err))
 			return
@@ -43,20 +43,24 @@ func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, reje
 // cluster has none.
 func (r Registry) Awaits(ctx context.Context, f File) (missing bool) {
 	if r.check(ctx, f) == nil {
-		f, _ = r.Withhold(f)
-		r.compare(ctx, f, func(string, func() error) { missing = true })
+		safe, _ := r.Withhold(f)
+		r.compare(ctx, safe, f, func(string, func() error) { missing = true })
 	}
 	return missing
 }
 
-// compare calls do with each change that a file asks for.
-func (r Registry) compare(ctx context.Context, f File, do func(what string, change func() error)) {
+// compare calls do with each change that a file asks for. whole also has what is withheld from it.
+// Policies are shortened last, because their days would be dropped before a filter keeps them.
+func (r Registry) compare(ctx context.Context, f, whole File, do func(what string, change func() error)) {
+	var shortened []string
 	for _, name := range slices.Sorted(maps.Keys(f.Policies)) {
 		values := f.Policies[name]
 		there := r.Client.Map().PolicyNamed(name)
 		if there == nil {
 			do(fmt.Sprintf("create policy %q", name), func() error { return r.CreatePolicy(ctx, name, values) })
-		} else if wanted, err := altered(there.PolicySpec, values); err != nil || !wanted.Equal(there.PolicySpec) {
+		} else if wanted, err := altered(there.PolicySpec, values); err == nil && wanted.Retention < there.Retention {
+			shortened = append(shortened, name)
+		} else if err != nil || !wanted.Equal(there.PolicySpec) {
 			do(fmt.Sprintf("alter policy %q", name), func() error { return r.AlterPolicy(ctx, name, values) })
 		}
 	}
@@ -65,6 +69,14 @@ func (r Registry) compare(ctx context.Context, f File, do func(what string, chan
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
 		r.reconcileTenant(ctx, name, f.Tenants[name], do)
+	}
+	for _, name := range shortened {
+		do(fmt.Sprintf("alter policy %q", name), func() error {
+			if r.PendingFilters(whole)[name] > 0 {
+				return quorate.Errorf(quorate.Invalid, "its retention is not shortened until the retention filters of its tenants are applied")
+			}
+			return r.AlterPolicy(ctx, name, f.Policies[name])
+		})
 	}
 }
 

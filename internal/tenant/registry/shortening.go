@@ -21,7 +21,7 @@ type Shortening struct {
 	// Days is the number of UTC days that have a bucket and expire in whole or in part. It is an
 	// upper bound, because the map does not say which samples a bucket has.
 	Days int
-	// Grace means that the tenant has or had retention filters.
+	// Grace means that the tenant, or one under the policy, has or had retention filters.
 	Grace bool
 }
 
@@ -38,7 +38,7 @@ func (s Shortening) String() string {
 		loss = "deletes the samples of up to 1 stored day"
 	}
 	if s.Grace && s.Days > 0 {
-		loss += " after a week, except those that a filter keeps"
+		loss += "; retention filters may keep some of them, and delay the rest by a week"
 	}
 	return fmt.Sprintf("shortening the retention from %v to %v %s", model.Duration(s.From), model.Duration(s.To), loss)
 }
@@ -52,7 +52,10 @@ func (r Registry) PolicyShortening(policy quorate.PolicyID, from, to time.Durati
 	for _, b := range r.Client.Map().Buckets(policy) {
 		days.addExpiring(b.Range, from, to, now)
 	}
-	return Shortening{From: from, To: to, Days: len(days)}
+	grace := slices.ContainsFunc(r.Client.Tenants(), func(t metasvc.Tenant) bool {
+		return t.HasGrace() && slices.ContainsFunc(t.Placements, func(at metasvc.Placement) bool { return at.Policy == policy })
+	})
+	return Shortening{From: from, To: to, Days: len(days), Grace: grace}
 }
 
 // TenantShortening returns what another retention of a tenant deletes under all its policies.
