@@ -123,13 +123,7 @@ func (r *indexReader) Sizer(int) (_ cardinality.Sizer, oneIn uint32, _ error) {
 func (s *canonicalSizer) size(run selection.Run) (size cardinality.Size, _ error) {
 	f, first := s.t.f, s.t.entry.firstSeries
 	run = selection.Run{Start: first + run.Start, End: first + run.End}
-	for number := run.Start; number < run.End; number++ {
-		samples, err := s.samples.of(number)
-		if err != nil {
-			return size, err
-		}
-		size.Samples += samples
-	}
+	uncounted := run
 	i, err := f.find(pageSamples, uint64(run.Start))
 	for ; err == nil && i < f.count(pageSamples); i++ {
 		var e *pageEntry
@@ -138,9 +132,28 @@ func (s *canonicalSizer) size(run selection.Run) (size cardinality.Size, _ error
 		}
 		var share float64
 		share, err = s.share(e, i, run)
-		size.Bytes += share * float64(e.length)
+		size.Add(cardinality.Size{Bytes: share * float64(e.length), Samples: s.cutWeighed(&uncounted)})
+	}
+	for number := uncounted.Start; err == nil && number < uncounted.End; number++ {
+		var samples uint64
+		samples, err = s.samples.of(number)
+		size.Samples += samples
 	}
 	return s.rest.addTo(size, run), err
+}
+
+// cutWeighed removes the weighed rows from either end of a run, and returns their samples.
+func (s *canonicalSizer) cutWeighed(run *selection.Run) uint64 {
+	start, end := max(run.Start, s.weighed.Start), min(run.End, s.weighed.End)
+	switch {
+	case start < end && start == run.Start:
+		run.Start = end
+	case start < end && end == run.End:
+		run.End = start
+	default:
+		return 0
+	}
+	return s.before[end-s.weighed.Start] - s.before[start-s.weighed.Start]
 }
 
 // share returns the fraction of the i-th samples page that some series take.
