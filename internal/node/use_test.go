@@ -145,6 +145,8 @@ func TestCostAndUseOfMetrics(t *testing.T) {
 	require.Equal(t, `rule group "g", rule "Busy"`, rule.Text)
 	require.True(t, rule.Stored && rule.Count > 0, "the stored rule and its evaluations are one user")
 
+	require.False(t, a.describe("ALERTS_FOR_STATE").Use.Unused, "alerts are restored from it")
+
 	var all metricreport.List
 	a.node.client().Operate(t, http.MethodGet, "metrics", &all)
 	require.Equal(t, []int{6, 1}, []int{all.Total.Metrics, all.Unused.Metrics})

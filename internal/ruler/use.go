@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
 
 	"github.com/quorate/quorate"
@@ -35,6 +36,11 @@ func UseOf(m *metasvc.Map, tenant quorate.TenantID, now time.Time, lookback time
 			read := metricuse.NewRead(metricuse.Query, now)
 			read.Client = metricuse.RuleClient(g.Namespace, g.Name, cmp.Or(rule.Record, rule.Alert))
 			read.AddExpression(expression, at, lookback)
+			if rule.Alert != "" { // its state is restored from these, without a query
+				for _, name := range []string{alertsMetric, forStateMetric, keptMetric} {
+					read.AddSeries(at.Add(-rememberFor-time.Duration(d.group.Interval)-time.Duration(rule.KeepFiringFor)).UnixMilli(), []*labels.Matcher{{Type: labels.MatchEqual, Name: labels.MetricName, Value: name}})
+				}
+			}
 			use.Count(read)
 			read.Release()
 		}

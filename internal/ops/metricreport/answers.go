@@ -102,9 +102,10 @@ type User struct {
 	Labels          map[string][]string `json:"labels"`
 	AllLabels       bool                `json:"all_labels"`
 	Without         []string            `json:"without,omitempty"`
+	PerSeries       bool                `json:"per_series"`
 }
 
-// Needs reports whether the user's results depend on a label.
+// Needs reports whether the user's results change if a label is summed away.
 func (u User) Needs(label string) bool {
-	return len(u.Labels[label]) > 0 || u.AllLabels && !slices.Contains(u.Without, label)
+	return u.PerSeries || len(u.Labels[label]) > 0 || u.AllLabels && !slices.Contains(u.Without, label)
 }

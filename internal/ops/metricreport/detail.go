@@ -133,7 +133,7 @@ func usersOf(readings map[reader]*reading) []User {
 		u := User{
 			Kind: c.Kind.String(), Text: textOf(c), Via: by.via.String(), Group: c.Group, GroupID: c.GroupID, Name: c.Name, ID: c.ID,
 			Stored: of.stored, Count: of.Count, Last: timeOf(of.Last), LookbackSeconds: of.Lookback / 1000,
-			Labels: make(map[string][]string), AllLabels: of.All, Without: of.Without,
+			Labels: make(map[string][]string), AllLabels: of.All, Without: of.Without, PerSeries: of.PerSeries,
 		}
 		for _, l := range of.Labels {
 			u.Labels[l.Name] = l.Role.Names()

@@ -146,7 +146,7 @@ func (r *report) uses(ctx context.Context, s Scope, stored []string) (map[string
 	}
 	return uses, r.join(ctx, s, stored, func(m match) {
 		// A name from a query over several tenants may be the secret of another one.
-		own := slices.ContainsFunc(m.uses, func(u metricuse.Use) bool { return u.Via.IsUse() && m.client(&u, s).Kind != metricuse.Others })
+		own := !m.stored && slices.ContainsFunc(m.uses, func(u metricuse.Use) bool { return u.Via.IsUse() && m.client(&u, s).Kind != metricuse.Others })
 		total := m.total()
 		for _, name := range m.metrics {
 			if uses[name] == nil && own {

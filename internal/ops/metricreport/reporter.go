@@ -24,6 +24,8 @@ import (
 const (
 	// maxJoins is how many tenants' uses are decoded at a time. Each may take as much memory as the table.
 	maxJoins = 2
+	// resolveTimeout bounds the search of the index for one tenant's selectors without a name.
+	resolveTimeout = 10 * time.Second
 	// maxNotes bounds Coverage.Incomplete.
 	maxNotes = 20
 )
@@ -163,16 +165,23 @@ func (r *report) join(ctx context.Context, s Scope, names []string, visit func(m
 		return err
 	}
 	r.bytes = counted.Bytes()
+	var deadline time.Time
 	index := metricuse.Index{Names: names, Select: func(ctx context.Context, matchers []*labels.Matcher) ([]string, error) {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		return r.names(ctx, s, matchers)
 	}}
 	for _, of := range []*metricuse.Tenant{counted, r.config.Rules(s.ID)} {
+		deadline = time.Now().Add(resolveTimeout)
 		if err := of.Matches(ctx, index, func(uses []metricuse.Use, metrics []string) { visit(match{of, uses, metrics, of != counted}) }); err != nil {
 			return err
 		}
 		if until := timeOf(of.Forgotten()); !until.IsZero() {
 			r.Since = later(r.Since, until)
-			r.note("Tenant %q has queried too many different names or selectors, so some queries until %s are forgotten.", s.Name, until.Format(time.RFC3339))
+			r.note("Some queries of tenant %q until %s are missing: their names were too many to keep, or their selectors could not be looked up in time.", s.Name, until.Format(time.RFC3339))
 		}
 	}
 	return nil

@@ -101,6 +101,19 @@ func check1(t *testing.T, dir string) Report {
 	return r
 }
 
+func TestADamagedFileOfUseIsOnlyANote(t *testing.T) {
+	t.Parallel()
+	r := startNode(t)
+	r.close(t)
+	if err := os.WriteFile(r.glob(t, "use/*")[0], []byte("damaged"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	report := check1(t, r.dir)
+	if len(report.Problems) > 0 || !slices.ContainsFunc(report.Notes, func(f Finding) bool { return filepath.Dir(f.File) == "use" }) {
+		t.Errorf("problems: %v; notes: %v", report.Problems, report.Notes)
+	}
+}
+
 // filled returns the data directory of a node with a sealed bucket and an open one,
 // which has flushed blocks and a log.
 func filled(t *testing.T) *running {

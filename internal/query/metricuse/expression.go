@@ -12,19 +12,21 @@ import (
 // demand is what the enclosing operators ask of an expression. Its slices are shared and never change.
 type demand struct {
 	Needs
-	from     int64         // the first step, in ms
-	lookback time.Duration // how far a selector reads before a step
+	from      int64         // the first step, in ms
+	lookback  time.Duration // how far a selector reads before a step
+	nonlinear bool          // an operator inside the nearest sum looks at single series
 }
 
 // AddExpression adds the selectors of an expression that is evaluated from start on. Prometheus'
 // engine must have preprocessed it, so that durations and @ are numbers.
 func (r *Read) AddExpression(e parser.Expr, start time.Time, lookback time.Duration) {
-	r.walk(e, demand{Needs{All: true}, start.UnixMilli(), lookback})
+	r.walk(e, demand{Needs{All: true}, start.UnixMilli(), lookback, false})
 }
 
 func (r *Read) walk(e parser.Expr, d demand) {
 	switch e := e.(type) {
 	case *parser.VectorSelector:
+		d.PerSeries = d.nonlinear
 		r.selectors = append(r.selectors, selector{e.LabelMatchers, d.Needs, d.before(e.Timestamp, e.OriginalOffset, d.lookback)})
 	case *parser.MatrixSelector:
 		d.lookback = e.Range
@@ -57,6 +59,7 @@ func (d demand) before(at *int64, offset, window time.Duration) int64 {
 
 func (r *Read) aggregation(e *parser.AggregateExpr, d demand) {
 	r.walk(e.Param, d)
+	d.nonlinear = e.Op != parser.SUM && e.Op != parser.GROUP
 	switch e.Op {
 	case parser.TOPK, parser.BOTTOMK, parser.LIMITK, parser.LIMIT_RATIO: // which return series as they are
 	default:
@@ -67,6 +70,8 @@ func (r *Read) aggregation(e *parser.AggregateExpr, d demand) {
 }
 
 func (r *Read) binary(e *parser.BinaryExpr, d demand) {
+	scales := e.VectorMatching == nil && (e.Op == parser.MUL || e.Op == parser.DIV && e.RHS.Type() == parser.ValueTypeScalar)
+	d.nonlinear = d.nonlinear || !scales
 	left, right := d, d
 	if m := e.VectorMatching; m != nil {
 		// One side gives the result its labels. Of its partner, only the matching labels matter.
@@ -89,6 +94,7 @@ func (r *Read) binary(e *parser.BinaryExpr, d demand) {
 }
 
 func (r *Read) call(e *parser.Call, d demand) {
+	d.nonlinear = d.nonlinear || !isLinear(e.Func.Name)
 	var sources parser.Expressions // the arguments that are names of labels
 	switch e.Func.Name {
 	case "scalar", "absent", "absent_over_time":
@@ -118,6 +124,16 @@ func (r *Read) call(e *parser.Call, d demand) {
 	}
 }
 
+// isLinear reports whether the sum of a function's results follows from the sum of the series.
+func isLinear(function string) bool {
+	switch function {
+	case "rate", "irate", "increase", "delta", "idelta", "deriv", "sum_over_time", "avg_over_time", "last_over_time",
+		"histogram_sum", "histogram_count", "label_replace", "label_join", "absent", "absent_over_time":
+		return true
+	}
+	return false
+}
+
 // info adds a call that joins its first argument with target_info, or with the metrics that the second names.
 func (r *Read) info(e *parser.Call, d demand) {
 	d.Needs = r.with(d.Needs, Join, model.JobLabel, model.InstanceLabel)
@@ -132,6 +148,10 @@ func (r *Read) info(e *parser.Call, d demand) {
 	}
 	if !slices.ContainsFunc(joined.matchers, isAboutName) {
 		joined.matchers = append(joined.matchers, &labels.Matcher{Type: labels.MatchEqual, Name: nameLabel, Value: "target_info"})
+	} else if !slices.ContainsFunc(joined.matchers, func(m *labels.Matcher) bool {
+		return isAboutName(m) && (m.Type == labels.MatchEqual || m.Type == labels.MatchRegexp)
+	}) { // as in Prometheus' effectiveInfoNameMatchers
+		joined.matchers = append(joined.matchers, labels.MustNewMatcher(labels.MatchRegexp, nameLabel, ".+_info"))
 	}
 	r.selectors = append(r.selectors, joined)
 }

@@ -45,6 +45,8 @@ type Needs struct {
 	// All means that it also depends on the labels that it does not name, except those in Without.
 	All     bool
 	Without []string
+	// PerSeries means that a sum over the other labels would not do, as for max(m) or sum(m > 5).
+	PerSeries bool
 }
 
 // Keeps reports whether the result depends on a label even if the query does not name it.
@@ -52,6 +54,7 @@ func (n *Needs) Keeps(label string) bool { return n.All && !slices.Contains(n.Wi
 
 // Add adds the needs of another query. It keeps none of its memory, which may be part of a request.
 func (n *Needs) Add(other *Needs) {
+	n.PerSeries = n.PerSeries || other.PerSeries
 	for _, l := range other.Labels {
 		n.addLabel(l)
 	}

@@ -77,7 +77,8 @@ type Index struct {
 }
 
 // Matches calls visit with uses and the metrics that they apply to. A metric may occur several times.
-// visit must neither keep nor change its arguments. Call Forgotten afterwards: too many patterns raise it.
+// visit must neither keep nor change its arguments. Call Forgotten afterwards: it also covers the patterns
+// that are too many, or that the index fails to resolve. The only error is the context's.
 func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use, metrics []string)) error {
 	type rankedKey struct {
 		key  string
@@ -108,10 +109,13 @@ func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use
 		}
 		left -= len(p.Selectors)
 		if err := p.resolve(ctx, index, t.uses[ranked.key], visit); err != nil {
-			return err
+			t.forgotten = max(t.forgotten, ranked.last)
+		}
+		if ctx.Err() != nil {
+			break
 		}
 	}
-	return nil
+	return ctx.Err()
 }
 
 func (p *pattern) resolve(ctx context.Context, index Index, uses []Use, visit func([]Use, []string)) error {

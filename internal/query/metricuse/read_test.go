@@ -83,6 +83,15 @@ func TestTheLabelsThatQueriesNeed(t *testing.T) {
 	require.Contains(t, counted(t, `info(m)`).uses, "target_info")
 }
 
+func TestWhichQueriesLookAtSingleSeries(t *testing.T) {
+	for query, want := range map[string]bool{
+		`max(sum by (a) (8 * rate(m[1m]) / 2)) > 1`: false, `absent(m)`: false,
+		`count(m)`: true, `sum(m > 5)`: true, `sum(1 / m)`: true, `sum(abs(m))`: true, `sum(topk(3, m))`: true,
+	} {
+		require.Equal(t, want, counted(t, query).uses["m"][0].PerSeries, query)
+	}
+}
+
 func TestHowFarBackQueriesRead(t *testing.T) {
 	for query, want := range map[string]time.Duration{
 		`m + rate(n[1d])`:                           5 * time.Minute,
@@ -133,6 +142,7 @@ func TestAQueryCountsOnceForEachMetricThatItMeans(t *testing.T) {
 		`{__name__=~"a.*", __name__!="a2"}`:    "a1:query=1",
 		`{__name__=~"a.*"} + {job="x"} + a1`:   "a1:query=1 a2:query=1",
 		`{__name__=~".+", job="y"}`:            "b:query=1",
+		`info(b, {__name__!="x"})`:             "b:query=1",
 		`{le!=""}`:                             "b:query=1",
 		`count by (__name__) ({__name__!=""})`: "a1:scan=1 a2:scan=1 b:scan=1",
 		`{job=~".+"} and {job="y"}`:            "a1:scan=1 a2:scan=1 b:query=1",
@@ -149,6 +159,11 @@ func TestPatternsThatAreNotResolvedCountAsForgotten(t *testing.T) {
 	}
 	tenant := counted(t, queries...)
 	require.Empty(t, matches(t, tenant))
+	require.Equal(t, now.UnixMilli(), tenant.Forgotten())
+
+	tenant = counted(t, queries[0])
+	slow := Index{Select: func(context.Context, []*labels.Matcher) ([]string, error) { return nil, context.DeadlineExceeded }}
+	require.NoError(t, tenant.Matches(t.Context(), slow, nil))
 	require.Equal(t, now.UnixMilli(), tenant.Forgotten())
 }
 

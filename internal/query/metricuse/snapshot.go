@@ -20,6 +20,8 @@ const (
 	version = 1
 	// maxExpansion is above what Snappy can reach: 64 bytes from 3.
 	maxExpansion = 32
+	// pauseBytes is how much is encoded while the queries of a tenant wait.
+	pauseBytes = 16 << 10
 )
 
 // ErrDamaged means that bytes are no snapshot that this version can read.
@@ -95,13 +97,19 @@ func newSection(tenant quorate.TenantID, plain []byte) Section {
 	return Section{tenant, bytes.Clone(snappy.Encode(nil, plain))} // without the room for the worst case
 }
 
-func (t *Tenant) encode() []byte {
-	data := headCodec.Append(make([]byte, 0, t.bytes/4), &sectionHead{t.forgotten, t.clients}, version)
+// encode returns the two parts of a section. It calls pause now and then, during which the Tenant may
+// count, but not shrink.
+func (t *Tenant) encode(pause func()) (head, entries []byte) {
+	entries = make([]byte, 0, t.bytes/4)
 	var e entry
+	paused := 0
 	for e.Key, e.Uses = range t.uses {
-		data = entryCodec.Append(data, &e, version)
+		if entries = entryCodec.Append(entries, &e, version); len(entries)-paused > pauseBytes {
+			paused = len(entries)
+			pause()
+		}
 	}
-	return data
+	return headCodec.Append(nil, &sectionHead{t.forgotten, t.clients}, version), entries // last, so that it has all their clients
 }
 
 // Merge adds the counts of a section. Its error wraps ErrDamaged.

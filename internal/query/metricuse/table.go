@@ -2,6 +2,7 @@ package metricuse
 
 import (
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,8 +17,8 @@ type Table struct {
 	// changed and grown have an element after a change that nobody has noticed yet.
 	changed, grown chan struct{}
 
-	// shrinking comes before mu, and mu before the lock of a tenant. A request that adds nothing new
-	// never waits for the work on another tenant.
+	// shrinking is held to take anything away, and to keep that from happening. It comes before mu, and mu
+	// before the lock of a tenant. Only a request that exceeds the budget waits for it.
 	shrinking sync.Mutex
 
 	mu      sync.RWMutex
@@ -56,12 +57,14 @@ func (t *Table) Tenants() []quorate.TenantID {
 
 // Sections returns the encoded use of some tenants.
 func (t *Table) Sections(tenants ...quorate.TenantID) (sections []Section) {
+	t.shrinking.Lock()
+	defer t.shrinking.Unlock()
 	for _, id := range tenants {
 		if l := t.find(id); l != nil {
 			l.mu.Lock()
-			plain := l.tenant.encode()
+			head, entries := l.tenant.encode(func() { l.mu.Unlock(); runtime.Gosched(); l.mu.Lock() })
 			l.mu.Unlock()
-			sections = append(sections, newSection(id, plain))
+			sections = append(sections, newSection(id, append(head, entries...)))
 		}
 	}
 	return sections
@@ -92,6 +95,8 @@ func (t *Table) Merge(s *Snapshot, overlap Overlap) (err error) {
 
 // Remove forgets a tenant.
 func (t *Table) Remove(tenant quorate.TenantID) {
+	t.shrinking.Lock()
+	defer t.shrinking.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l := t.tenants[tenant]; l != nil {

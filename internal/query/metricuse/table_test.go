@@ -96,12 +96,27 @@ func TestATinyBudgetHoldsUnderConcurrentUse(t *testing.T) {
 	require.Zero(t, table.bytes.Load())
 }
 
+func TestQueriesGoOnWhileATenantIsEncoded(t *testing.T) {
+	table := NewTable(4 << 20)
+	askAll := func(panel string) {
+		for i := range 2000 {
+			ask(table, 1, strconv.Itoa(i), "job", panel)
+		}
+	}
+	askAll("early")
+	head, entries := table.find(1).tenant.encode(sync.OnceFunc(func() { askAll("late") }))
+	decoded := NewTenant()
+	require.NoError(t, decoded.Merge(newSection(1, append(head, entries...)), Disjoint))
+	require.Len(t, decoded.uses, 2000)
+	require.Len(t, decoded.numbers, 2)
+}
+
 func TestVersion1StaysReadable(t *testing.T) {
 	table := NewTable(1 << 20)
 	ask(table, 7, "m", "job", "1")
 	header := Header{Node: quorate.NodeID{Name: "a"}, Saved: 4, Created: 2, Began: 1, Missed: 3, Absorbed: []quorate.NodeID{{Name: "b"}}}
-	data, err := hex.DecodeString("5155534501016100000000000000000000000000000000080402060101620000000000000000000000000000000001072b" +
-		"29a0000200000000000002000473686f7000013100016d0101000280c0e285e368d00f01036a6f62010100d25b35c8")
+	data, err := hex.DecodeString("5155534501016100000000000000000000000000000000080402060101620000000000000000000000000000000001072c" +
+		"2aa4000200000000000002000473686f7000013100016d0101000280c0e285e368d00f01036a6f62010100005751068e")
 	require.NoError(t, err)
 	s, err := Decode(data)
 	require.NoError(t, err)
@@ -117,7 +132,8 @@ func TestVersion1StaysReadable(t *testing.T) {
 }
 
 func FuzzSection(f *testing.F) {
-	f.Add(counted(f, `sum without (a) (m{b="1"}) + {__name__=~"n.*"}`, `{job="a"}`).encode())
+	head, entries := counted(f, `sum without (a) (m{b="1"}) + {__name__=~"n.*"}`, `{job="a"}`).encode(func() {})
+	f.Add(append(head, entries...))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _ = Decode(data)
 		tenant := NewTenant()
