@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/retry"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -29,6 +30,7 @@ func (w *Writer) Append(ctx context.Context, tenant quorate.TenantID, in *wire.W
 	}()
 	w.workers.NoteWrite()
 	q.begin(w, tenant, in)
+	q.confined = seriesfilter.ConfinementOf(ctx) != nil
 	q.store(ctx)
 	w.metrics.observe(&q.result)
 	err := q.failure
@@ -216,8 +218,12 @@ func (q *request) collectRefusal(p *part) when {
 // refuseExcess refuses the rows of the series for which the tenant or a node has no room,
 // and sends the others again. A sender that can wait is asked to, if room is being made.
 func (q *request) refuseExcess(p *part) {
+	noMemory, labelSet := p.result.NoMemory, p.result.LabelSet
+	if q.confined { // these name the largest tenant, and perhaps other teams
+		noMemory, labelSet = "a node has no memory for new series", "a label set"
+	}
 	if p.result.MemoryComes && q.comesAgain() {
-		q.fail(&quorate.Error{Kind: quorate.Unavailable, Err: errors.New(p.result.NoMemory), RetryAfter: retrySeal})
+		q.fail(&quorate.Error{Kind: quorate.Unavailable, Err: errors.New(noMemory), RetryAfter: retrySeal})
 		return
 	}
 	excess := make(map[int32]bool, len(p.result.Excess))
@@ -228,7 +234,7 @@ func (q *request) refuseExcess(p *part) {
 	if p.result.PerMetric {
 		limit, counted = ledger.SeriesPerMetric, "active series of a metric"
 	} else if p.result.LabelSet != "" {
-		limit, counted = ledger.SeriesPerLabelSet, "active series for "+p.result.LabelSet
+		limit, counted = ledger.SeriesPerLabelSet, "active series for "+labelSet
 	}
 	for _, rows := range p.rows {
 		for _, r := range rows {
@@ -237,7 +243,7 @@ func (q *request) refuseExcess(p *part) {
 				continue
 			}
 			if p.result.NoMemory != "" {
-				q.refuseRow(r, ledger.NoMemory, func() error { return errors.New(p.result.NoMemory) })
+				q.refuseRow(r, ledger.NoMemory, func() error { return errors.New(noMemory) })
 				continue
 			}
 			q.refuseRow(r, limit, func() error {

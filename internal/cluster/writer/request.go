@@ -34,6 +34,8 @@ type request struct {
 	wrongRefs bool
 	// resent means that rows with an unknown outcome were sent again.
 	resent bool
+	// confined means that the sender's token has selectors, so errors must say nothing of other series.
+	confined bool
 
 	turn   turn // under way
 	rounds int  // that it has begun
