@@ -10,9 +10,11 @@ import (
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/merges"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 func confinedTo(t testing.TB, h http.Handler, selectors ...string) http.Handler {
@@ -98,6 +100,24 @@ func TestAWarningOfAMergeNamesNoSeriesToAConfinedToken(t *testing.T) {
 	w := post(confinedTo(t, h, "m"), typeV1, pack(t, v1Request(v1Series(sampleAt(10), "__name__", "m", "pod", "own"))))
 	require.Contains(t, w.Header().Get(headerWarning), "merge series")
 	require.NotContains(t, w.Header().Get(headerWarning), "of_others")
+}
+
+// undecided is an Appender that cannot tell whether it may store metadata.
+type undecided struct{ offered int }
+
+func (u *undecided) Append(_ context.Context, _ quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	u.offered += len(r.Metadata)
+	r.Metadata = nil
+	return wire.WriteResult{}, nil
+}
+
+func TestMetadataThatTheAppenderTakesOutAreOfferedAgain(t *testing.T) {
+	a := &undecided{}
+	h := newTestHandler(t, Config{}, a)
+	for range 2 {
+		post(h, typeV1, pack(t, &prompb.WriteRequest{Metadata: []prompb.MetricMetadata{{MetricFamilyName: "m", Help: "help"}}}))
+	}
+	require.Equal(t, 2, a.offered)
 }
 
 // BenchmarkHandlerConfined is BenchmarkHandlerV1 for a token with selectors.

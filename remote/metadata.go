@@ -280,9 +280,10 @@ func (c *metadataCache) selectNew(now time.Time, tenant quorate.TenantID, q *req
 	}
 }
 
-// stored records that the entries selected by selectNew were stored.
+// stored records that the entries selected by selectNew were stored, unless the Appender has taken them
+// out of the request.
 func (c *metadataCache) stored(q *request) {
-	if len(q.metadata.fresh) == 0 {
+	if len(q.metadata.fresh) == 0 || len(q.Metadata) == 0 {
 		return
 	}
 	c.mu.Lock()

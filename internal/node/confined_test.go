@@ -248,7 +248,9 @@ func TestWhatAConfinedTokenCountsAndChanges(t *testing.T) {
 	}
 	require.Equal(t, http.StatusNoContent, push(s.confined, "only_"+mark+`{ns="shop"} 1`+"\n"))
 	describe(s.confined, "first", "m", "only_shop", "only_"+mark, "undescribed", "planned")
-	describe(s.confined, "second", "m")
+	require.Equal(t, http.StatusNoContent, push(s.confined, `m_total{ns="shop"} 1`))
+	describe(s.confined, "second", "m", "m_total")
+	require.NotContains(t, get(s.whole, "metadata"), "second")
 	for family, want := range map[string]string{"m": "first", "only_shop": "first", "planned": "first", "only_" + mark: "help of", "undescribed": `"data":{}`} {
 		require.Contains(t, get(s.whole, "metadata?limit_per_metric=1&metric="+family), want, family)
 	}
@@ -265,6 +267,16 @@ func TestWhatAConfinedTokenCountsAndChanges(t *testing.T) {
 	require.Equal(t, http.StatusNoContent, push(s.confined, up("shop", "a")))
 	require.Equal(t, http.StatusNoContent, push(s.whole, up("other", "b")))
 	require.ElementsMatch(t, []string{"shop,1", "other,1"}, strings.Fields(s.stored(t, "up", s.at)))
+
+	// The error of a limit does not name the teams that share it.
+	limit := `limits_per_label_set=[{selector: '{ns=~"shop|` + mark + `"}', limits: {max_series: 1}}]`
+	s.client().Operate(t, http.MethodPost, "tenants/limits?tenant=acme&limit="+url.QueryEscape(limit), nil)
+	testwait.Until(t, "the limit to reject a series", func() error {
+		if _, text := s.ask(t, s.confined, http.MethodPost, "/api/v1/import/prometheus", s.newMetric()+`{ns="shop"} 1`); !strings.Contains(text, "limits_per_label_set") {
+			return fmt.Errorf("the answer is %q", text)
+		}
+		return nil
+	})
 
 	// No mistake makes a token for all series.
 	for _, target := range []string{"create?selector=m", "create?selectors[]=m", "create-confined?selectors=m", "create-confined?selector=", "create-confined?selector={}"} {

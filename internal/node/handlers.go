@@ -82,7 +82,7 @@ type gateway struct {
 func (g *gateway) buildHandlers() error {
 	s := g.live.Current()
 	g.tenants = liveTenantNames(g.client, g.live)
-	appender := access.MetricMetadataGuard{Next: g.withoutEchoes(), Reader: g.data.Reader, Now: g.options.Now, Logger: g.options.Logger}
+	appender := &access.MetricMetadataGuard{Next: g.withoutEchoes(), Reader: g.data.Reader, Now: g.options.Now, Logger: g.options.Logger}
 	writes, err := remote.NewHandler(g.writeConfig(s), appender, g.tenants)
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)

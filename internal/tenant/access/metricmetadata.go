@@ -2,9 +2,11 @@ package access
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -22,8 +24,10 @@ const (
 	// ownedFor is how long a series makes its sender an owner of its metric. It covers the buckets
 	// from which metadata are read.
 	ownedFor = 72 * time.Hour
-	// ownersTimeout limits how long a write waits for the look-up.
-	ownersTimeout = 10 * time.Second
+	// lookupTimeout limits how long a request waits for the look-up, and shortLookupTimeout one with samples.
+	lookupTimeout, shortLookupTimeout = 20 * time.Second, 2 * time.Second
+	// maxLookups limits the concurrent look-ups. Each holds a tenant's metadata and names of metrics.
+	maxLookups = 4
 )
 
 // Appender stores rows, as remote.Appender does.
@@ -45,36 +49,46 @@ type MetricMetadataGuard struct {
 	Reader Reader
 	Now    func() time.Time
 	Logger *slog.Logger
+
+	lookups atomic.Int64
 }
 
 // Append stores all samples, and the metadata that the sender may set. It does not say which
-// it leaves out, because that would reveal the metrics of others.
-func (g MetricMetadataGuard) Append(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (result wire.WriteResult, err error) {
+// it leaves out, because that would reveal the metrics of others. If it cannot tell, it empties
+// in.Metadata, so that the write handler passes the sender's next copy on.
+func (g *MetricMetadataGuard) Append(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (result wire.WriteResult, err error) {
 	if len(in.Metadata) == 0 || seriesfilter.ConfinementOf(ctx) == nil {
 		return g.Next.Append(ctx, tenant, in)
 	}
+	timeout := lookupTimeout
 	if len(in.Series) > 0 { // first, so that they count as the sender's
+		timeout = shortLookupTimeout
 		samples := *in
 		samples.Metadata = nil
 		if result, err = g.Next.Append(ctx, tenant, &samples); err != nil && quorate.KindOf(err) != quorate.Invalid {
 			return result, err
 		}
 	}
-	allowed, failure := g.allowed(ctx, tenant, in.Metadata)
+	lookup, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	allowed, failure := g.allowed(lookup, tenant, in.Metadata)
 	if len(allowed) > 0 {
 		_, failure = g.Next.Append(ctx, tenant, &wire.WriteRequest{Metadata: allowed, Labels: in.Labels, Tally: in.Tally})
 	}
 	if failure != nil { // senders repeat metadata, and an unreadable day must not hold up their samples
-		g.Logger.Warn("metric metadata of a confined token are not stored", "tenant_id", tenant, "err", failure)
+		in.Metadata = nil
+		g.Logger.Debug("metric metadata of a confined token are not stored", "tenant_id", tenant, "err", failure)
 	}
 	return result, err
 }
 
 // allowed returns the entries that the context's token may store.
-func (g MetricMetadataGuard) allowed(ctx context.Context, tenant quorate.TenantID, entries []wire.Metadata) (allowed []wire.Metadata, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, ownersTimeout)
-	defer cancel()
-	stored, _, err := g.Reader.Metadata(ctx, tenant, "")
+func (g *MetricMetadataGuard) allowed(ctx context.Context, tenant quorate.TenantID, entries []wire.Metadata) (allowed []wire.Metadata, _ error) {
+	defer g.lookups.Add(-1)
+	if g.lookups.Add(1) > maxLookups {
+		return nil, errors.New("too many look-ups are running")
+	}
+	stored, err := complete(g.Reader.Metadata(ctx, tenant, ""))
 	if err != nil {
 		return nil, err
 	}
@@ -97,11 +111,18 @@ func (g MetricMetadataGuard) allowed(ctx context.Context, tenant quorate.TenantI
 		if err != nil {
 			return nil, err
 		}
+		// Readers prefer an exact name, so the family h_bucket would hide the histogram h.
+		described = slices.ContainsFunc(relatedNames(m.Family), func(name string) bool { _, found := stored[name]; return found })
 		if described && own && !others || !described && (own || !others) {
 			allowed = append(allowed, m)
 		}
 	}
 	return allowed, nil
+}
+
+// complete turns the warnings of a read into an error: what is missing may be another sender's.
+func complete[T any](result T, warnings annotations.Annotations, err error) (T, error) {
+	return result, errors.Join(append(warnings.AsErrors(), err)...)
 }
 
 // owners tells who has series of a metric family. It reads two lists of names at its first use.
@@ -116,10 +137,10 @@ type owners struct {
 // of reports whether a family has series that pass the filter, and series that do not.
 func (o *owners) of(ctx context.Context, family string) (own, others bool, err error) {
 	if !o.read {
-		if o.own, _, err = o.querier.LabelValues(ctx, labels.MetricName, nil, selection.Condition{Any: o.filter}.Matcher()); err != nil {
+		if o.own, err = complete(o.querier.LabelValues(ctx, labels.MetricName, nil, selection.Condition{Any: o.filter}.Matcher())); err != nil {
 			return false, false, err
 		}
-		if o.others, _, err = o.querier.LabelValues(ctx, labels.MetricName, nil, selection.Condition{None: o.filter}.Matcher()); err != nil {
+		if o.others, err = complete(o.querier.LabelValues(ctx, labels.MetricName, nil, selection.Condition{None: o.filter}.Matcher())); err != nil {
 			return false, false, err
 		}
 		o.read = true
@@ -129,11 +150,20 @@ func (o *owners) of(ctx context.Context, family string) (own, others bool, err e
 
 // hasFamily reports whether sorted names have a metric of a family, whatever its type is.
 func hasFamily(names []string, family string) bool {
-	for _, suffix := range []string{"", "_total", "_bucket", "_sum", "_count", "_gsum", "_gcount", "_info", "_created"} {
-		if _, found := slices.BinarySearch(names, family+suffix); found {
-			return true
+	return slices.ContainsFunc(relatedNames(family), func(name string) bool {
+		_, found := slices.BinarySearch(names, name)
+		return found
+	})
+}
+
+// relatedNames returns a name with and without each suffix that the metrics of a family may have.
+func relatedNames(name string) []string {
+	names := []string{name}
+	for _, suffix := range []string{"_total", "_bucket", "_sum", "_count", "_gsum", "_gcount", "_info", "_created"} {
+		names = append(names, name+suffix)
+		if base, found := strings.CutSuffix(name, suffix); found {
+			names = append(names, base)
 		}
 	}
-	_, found := slices.BinarySearch(names, strings.TrimSuffix(family, "_total"))
-	return found
+	return names
 }
