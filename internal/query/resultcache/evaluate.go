@@ -2,10 +2,14 @@ package resultcache
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/tsdbshard"
@@ -155,6 +159,20 @@ func (x *extent) part(of steps) *kernel.Result {
 // keyOf returns a key for a set and all of a plan except the requested range of steps.
 func keyOf(set quorate.ReplicaSetID, p *kernel.Plan) string {
 	phase := p.Start - numberOf(p.Start, p.Step)*p.Step
-	return fmt.Sprintf("%v %d %d %d %d %d %t %t %v %d %t %q %d %t %v %v",
-		set, phase, p.Step, p.Window, p.Offset, p.Function, p.StartTimestamps, p.Bucketless, p.Parameter, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations, p.Matchers)
+	b := fmt.Appendf(make([]byte, 0, usualKeyBytes), "%v %d %d %d %d %d %t %t %v %d %t %q %d %t %v ",
+		set, phase, p.Step, p.Window, p.Offset, p.Function, p.StartTimestamps, p.Bucketless, p.Parameter, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations)
+	return string(appendMatchers(b, p.Matchers))
+}
+
+// usualKeyBytes is the size of the buffer on the stack in which a key is built.
+const usualKeyBytes = 256
+
+// appendMatchers appends matchers to a key. Printing them took 5 % of a cached query over many
+// sets (BenchmarkKeptSeries in package reader).
+func appendMatchers(key []byte, matchers []*labels.Matcher) []byte {
+	key = binary.AppendUvarint(key, uint64(len(matchers)))
+	for _, m := range matchers {
+		key = cursor.AppendBytes(cursor.AppendBytes(append(key, byte(m.Type)), m.Name), m.Value)
+	}
+	return key
 }

@@ -58,7 +58,8 @@ func (c *Cache) statesOf(e *Evaluation) (key string, _ []kernel.States) {
 	if !p.Long || len(p.Slices) == 0 || len(p.Slices) > mostSlices {
 		return "", nil
 	}
-	b := fmt.Appendf(nil, "states %v %d %t %t %v", e.View.Set(), p.Function, p.StartTimestamps, p.SumsResets(), p.Matchers)
+	b := fmt.Appendf(make([]byte, 0, usualKeyBytes), "states %v %d %t %t ", e.View.Set(), p.Function, p.StartTimestamps, p.SumsResets())
+	b = appendMatchers(b, p.Matchers)
 	for _, s := range p.Slices {
 		b = binary.AppendVarint(binary.AppendVarint(b, s.After), s.UpTo)
 	}
