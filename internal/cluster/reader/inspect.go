@@ -143,8 +143,8 @@ func (q *querier) shownFamilies(ctx context.Context) (map[string]bool, error) {
 	families := make(map[string]bool, len(metrics))
 	for _, metric := range metrics {
 		families[metric], families[metric+"_total"] = true, true
-		if suffix := strings.LastIndexByte(metric, '_'); suffix > 0 { // such as _bucket
-			families[metric[:suffix]] = true
+		for _, suffix := range [...]string{"_bucket", "_count", "_sum", "_gcount", "_gsum", "_total", "_created", "_info"} {
+			families[strings.TrimSuffix(metric, suffix)] = true
 		}
 	}
 	return families, err
