@@ -74,11 +74,12 @@ func dayOf(seconds int64) int { return int(seconds / int64(day/time.Second)) }
 // retentionModel drives a cluster at random.
 type retentionModel struct {
 	*site
-	random  *rand.Rand
-	nodes   []*Node
-	rule    modelRule
-	samples []*modelSample
-	writes  int
+	random   *rand.Rand
+	nodes    []*Node
+	rule     modelRule
+	samples  []*modelSample
+	writes   int
+	firstDay int // before all samples
 	// changedOn is the day of the last change or restore, from which the cluster may wait for a grace.
 	changedOn int
 	happened  map[string]int
@@ -108,6 +109,7 @@ func TestProtocol47RetentionsThatChangeGiveTheAnswersOfTheModel(t *testing.T) {
 func runRetentionModel(t *testing.T, seed uint64) {
 	testserver.Allow503(t)
 	m := &retentionModel{site: newSite(t, seed), random: rand.New(rand.NewPCG(seed, 47)), rule: modelRule{policy: 30}, happened: make(map[string]int)}
+	m.firstDay = m.today() - 10
 	m.startCluster(config.Restore{})
 	for _, age := range []int{0, 2, 5, 9} {
 		m.writeOn(m.today() - age)
@@ -126,10 +128,12 @@ func runRetentionModel(t *testing.T, seed uint64) {
 		steps[name]()
 		m.check()
 	}
+	m.set(modelRule{policy: 10, filters: map[int]int{0: 12}}) // nothing keeps the oldest days any more
+	m.purge()
 	m.set(modelRule{policy: 365}) // shows all that is left
 	m.check()
 	t.Log(m.happened)
-	for _, event := range []string{"late sample", "deleted while hidden", "shown again", "kept beyond the policy", "purged"} {
+	for _, event := range []string{"late sample", "deleted while hidden", "shown again", "kept beyond the policy", "purged", "dropped"} {
 		require.Positive(t, m.happened[event], event)
 	}
 }
@@ -289,7 +293,7 @@ func (m *retentionModel) delete() {
 	m.set(old)
 }
 
-// awaitNothingDue gives the cluster the time to remove whatever it wants to.
+// awaitNothingDue waits for the purges and drops that the cluster itself calls due.
 func (m *retentionModel) awaitNothingDue() {
 	const firstTenant = 1
 	testwait.For(m.t, "the purges", func() bool { return m.nodes[0].meta.Client.PurgeStatus(firstTenant).Due == 0 })
@@ -324,7 +328,11 @@ func (m *retentionModel) purge() {
 func (m *retentionModel) checkFiles(n *Node, d int, maxSamples uint64) error {
 	b := m.bucketOn(n, d)
 	if b == nil {
+		m.count("dropped", true)
 		return nil
+	}
+	if maxSamples == 0 {
+		return fmt.Errorf("%v is not dropped", b.Range)
 	}
 	var samples uint64
 	for _, set := range b.Sets {

@@ -18,8 +18,7 @@ import (
 // have answers from earlier retentions.
 func (m *retentionModel) check() {
 	const daySeconds = int(day / time.Second)
-	first := dayOf(m.samples[0].at) - 10
-	times := fmt.Sprintf("&start=%d&end=%d&time=%[2]d&step=1d", first*daySeconds, (first+200)*daySeconds)
+	times := fmt.Sprintf("&start=%d&end=%d&time=%[2]d&step=1d", m.firstDay*daySeconds, (m.firstDay+200)*daySeconds)
 	oneDay := dayOf(m.samples[m.random.IntN(len(m.samples))].at)
 	for _, n := range m.nodes {
 		for _, tenant := range []string{filteredTenant, plainTenant} {
@@ -42,9 +41,7 @@ func (m *retentionModel) check() {
 				query("query?", `count_over_time(m{job="b"}[1y])`, among("b"))
 				query(`query?extra_filters[]={job=~"a|c"}&extra_filters[]={job=~"c|e"}&`, "count_over_time(m[1y])", among("ace"))
 			}
-			if m.rule.hasFilters(tenant) { // otherwise labels may outlast their samples
-				m.checkLists(n, tenant, oneDay)
-			}
+			m.checkLists(n, tenant, oneDay)
 		}
 	}
 }
@@ -109,12 +106,13 @@ func (m *retentionModel) compare(tenant, what string, got map[string]int, keyOf 
 	}
 }
 
-// checkLists checks the labels and series up to the end of a day. Those of deleted samples may remain.
+// checkLists checks the labels and series up to the end of a day. Those of deleted samples may remain, and
+// those of a day that has only partly expired.
 func (m *retentionModel) checkLists(n *Node, tenant string, d int) {
 	var needed, allowed []string
 	for _, s := range m.samples {
-		if s.tenant == tenant && dayOf(s.at) <= d && s.hiddenOn == 0 {
-			if allowed = append(allowed, s.job); !s.mayBeGone && !s.deleted {
+		if s.tenant == tenant && dayOf(s.at) <= d && m.today()-dayOf(s.at) <= m.rule.daysOf(tenant, s.job) {
+			if allowed = append(allowed, s.job); s.hiddenOn == 0 && !s.mayBeGone && !s.deleted {
 				needed = append(needed, s.job)
 			}
 		}
