@@ -72,8 +72,11 @@ func (r *Reader) readLogOnce(ctx context.Context, tenant quorate.TenantID, set q
 	return readLogPart(part)
 }
 
-// withoutExpired removes the rows of series that have expired in a set since they were written.
+// withoutExpired removes the rows of series that retention filters have hidden since they were written.
 func (r *Reader) withoutExpired(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, batches []wire.Batch) ([]wire.Batch, error) {
+	if record, _, err := r.meta.TenantMap(ctx, tenant); err != nil || len(record.RetentionFilters) == 0 {
+		return batches, err
+	}
 	s, _, err := r.shardOf(ctx, tenant, set)
 	if err != nil || s.IsHidden(math.MinInt64) {
 		return nil, err
@@ -86,6 +89,12 @@ func (r *Reader) withoutExpired(ctx context.Context, tenant quorate.TenantID, se
 		series.dropHidden(&batches[i])
 	}
 	return batches, nil
+}
+
+// HasExpired reports whether a set of a bucket in the map is sealed, and shows nothing of a tenant
+// any more. The set may stay for years, for the retention filters of others.
+func (r *Reader) HasExpired(tenant *metasvc.Tenant, m *metasvc.Map, set *metasvc.ReplicaSet) bool {
+	return set.State == metasvc.ReplicaSetSealed && r.router.ShardOf(tenant, m.Policy(m.BucketOf(set).Policy), set).IsHidden(math.MinInt64)
 }
 
 // shardOf finds a set in the newest map. The error is NotFound if it does not exist any more.

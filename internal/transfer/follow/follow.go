@@ -23,6 +23,7 @@ import (
 type Source interface {
 	ReadLog(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (*replicas.LogPart, error)
 	ReadSet(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, times tsdbshard.TimeSpan) (storage.Querier, error)
+	HasExpired(tenant *metasvc.Tenant, m *metasvc.Map, set *metasvc.ReplicaSet) bool
 }
 
 // Metadata says which sets there are. router.ClientMeta implements it.
@@ -41,7 +42,7 @@ type Subscriber interface {
 	Rows(ctx context.Context, rows []wire.Batch) error
 	// Reached takes the position behind everything that was taken. Calls come one at a time.
 	Reached(p Position) error
-	// Lost reports that the retention has dropped a set before it was read to its end.
+	// Lost reports that the retention has dropped or hidden a set before it was read to its end.
 	Lost(set quorate.ReplicaSetID) error
 }
 
@@ -174,12 +175,12 @@ func (r *run) plan(ctx context.Context, tenant *metasvc.Tenant, m *metasvc.Map) 
 }
 
 // sort removes from the position what needs no reading, and adds new sets. It returns the sets
-// that do not exist any more and were not read to their end, and readers for those that can be
+// that are dropped or expired and were not read to their end, and readers for those that can be
 // read now.
 func (r *run) sort(tenant *metasvc.Tenant, m *metasvc.Map) (gone []quorate.ReplicaSetID, due []*reader) {
 	last := newest(m)
 	for _, set := range m.Sets() {
-		if set.ID < r.position.Next || m.BucketOf(set) == nil {
+		if set.ID < r.position.Next || m.BucketOf(set) == nil || r.config.Source.HasExpired(tenant, m, set) {
 			continue
 		}
 		if _, unread := r.position.index(set.Base); unread || !set.Rewritten { // or it has nothing new
@@ -207,6 +208,9 @@ func (r *run) sort(tenant *metasvc.Tenant, m *metasvc.Map) (gone []quorate.Repli
 		}
 		switch placed := isPlaced(tenant, bucket.Policy); {
 		case sealed && (!placed || at.Index >= set.Sealed.Index || set.Rewritten && at.Index > 0):
+			r.position = r.position.without(set.ID)
+		case r.config.Source.HasExpired(tenant, m, set):
+			gone = append(gone, set.ID)
 			r.position = r.position.without(set.ID)
 		case placed && set.State != metasvc.ReplicaSetForming && !waits:
 			due = append(due, &reader{run: r, set: set, start: bucket.Range.Start})

@@ -30,6 +30,8 @@ type world struct {
 	notes  string
 	log    func(after uint64) *replicas.LogPart
 	file   func(quorate.ReplicaSetID) error
+	// expired is a set that stays for other tenants.
+	expired quorate.ReplicaSetID
 }
 
 func (w *world) note(format string, a ...any) error {
@@ -83,6 +85,10 @@ func (w *world) ReadSet(_ context.Context, _ quorate.TenantID, set quorate.Repli
 	return storage.NoopQuerier(), errors.Join(err, w.note("file %d %v %v", set, err, times))
 }
 
+func (w *world) HasExpired(_ *metasvc.Tenant, _ *metasvc.Map, set *metasvc.ReplicaSet) bool {
+	return set.ID == w.expired
+}
+
 func (w *world) Begin(*metasvc.ReplicaSet) error              { return nil }
 func (w *world) Rows(_ context.Context, _ []wire.Batch) error { return w.note("rows") }
 func (w *world) Reached(p Position) error                     { return w.note("at %s", p) }
@@ -129,6 +135,18 @@ func TestAFileThatWasOnlyWrittenAgainIsReadInPlaceOfItsBaseAlone(t *testing.T) {
 			again.Rewritten = true
 			w.sets(again)
 			if w.follow(t, from, func() {}); strings.Contains(w.notes, "file 20") != wanted || strings.Contains(w.notes, "lost") {
+				t.Errorf("from %s: %s", from, w.notes)
+			}
+		})
+	}
+}
+
+func TestAnExpiredSetThatStaysIsLostLikeADroppedOne(t *testing.T) {
+	for from, lost := range map[string]bool{"0": false, "11/10:7": true, "11/10:50": false} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{expired: 10}
+			w.sets(set(10, 0, metasvc.ReplicaSetSealed))
+			if w.follow(t, from, func() {}); strings.Contains(w.notes, "lost 10") != lost {
 				t.Errorf("from %s: %s", from, w.notes)
 			}
 		})
