@@ -44,7 +44,7 @@ func TestEveryRouteObeysOrRejectsALabelPolicy(t *testing.T) {
 		path := promql.Prefix + strings.Replace(route, "{name}", "job", 1) + "?" + read.parameters
 		switch {
 		case slices.Contains(withoutSeries, route):
-		case route == "/read", route == "/status/tsdb": // internal/node tests them with the real storage
+		case route == "/read", route == "/status/tsdb", route == "/status/metrics", route == "/status/metric": // internal/node tests them with the real storage
 		case route == "/admin/tsdb/delete_series":
 			s.do(t, method, path+`match[]={a="b"}`, "", policyHeader, policy)
 			a.expects(t, `delete of tenant 1 from ever to ever: [a="b" __name__="up" job="web"]`)

@@ -74,6 +74,8 @@ func TestEveryRouteObeysOrRejectsALabelPolicy(t *testing.T) {
 			case strings.HasSuffix(r.pattern, promql.Prefix+"/"):
 				obeyed(ask(method, address+r.pattern+query+"sum(m)by(shop)"))
 				obeyed(ask(method, address+r.pattern+"status/tsdb?by=shop"))
+				require.Contains(t, ask(method, address+r.pattern+"status/metrics"), `"series":1,`)
+				require.Contains(t, ask(method, address+r.pattern+"status/metric?metric=m"), `"series":1,`)
 				obeyed(ask(http.MethodPost, address+r.pattern+"read", snappy.Encode(nil, read)...))
 			case slices.Contains(promql.FederatePaths(), path):
 				obeyed(ask(method, address+path+"?match[]=m"))
