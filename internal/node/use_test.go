@@ -123,6 +123,9 @@ func TestCostAndUseOfMetrics(t *testing.T) {
 		Row: metricreport.Row{Tenant: "a", Metric: "hits", Cost: metricreport.Cost{Series: 1, Samples: 1, Bytes: confined.Bytes}},
 	}, confined)
 	require.NotRegexp(t, "idle|listed|missing|use", a.get("status/metrics?extra_label=job=x"))
+	for _, path := range []string{"status/metrics?limit=9", "status/metric?metric=hits"} {
+		require.Equal(t, a.get(path+"&extra_label=job=x"), a.get(path, "X-Prom-Label-Policy", `a:{job="x"}`))
+	}
 	for _, bad := range []string{
 		"metric", "metrics?sort=x", "metrics?limit=0", "metrics?unused=x", "metrics?sort=queries&extra_label=job=x",
 		"metric_names_stats?le=x", "metric_names_stats?match_pattern=(", "metric_names_stats?extra_label=job=x",

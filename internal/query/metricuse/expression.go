@@ -112,16 +112,22 @@ func (r *Read) call(e *parser.Call, d demand) {
 		return
 	}
 	for _, source := range sources {
-		parser.Inspect(source, func(n parser.Node, _ []parser.Node) error { // it may be in parentheses
-			if name, ok := n.(*parser.StringLiteral); ok {
-				d.Needs = r.with(d.Needs, Function, name.Val)
-			}
-			return nil
-		})
+		d.Needs = r.with(d.Needs, Function, textOf(source))
 	}
 	for _, argument := range e.Args {
 		r.walk(argument, d)
 	}
+}
+
+// textOf returns the value of a string, which may be in parentheses.
+func textOf(e parser.Expr) (text string) {
+	parser.Inspect(e, func(n parser.Node, _ []parser.Node) error {
+		if literal, ok := n.(*parser.StringLiteral); ok {
+			text = literal.Val
+		}
+		return nil
+	})
+	return text
 }
 
 // isLinear reports whether the sum of a function's results follows from the sum of the series.
