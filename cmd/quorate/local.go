@@ -15,8 +15,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
-	"unicode"
 
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/config"
 )
 
@@ -69,7 +69,7 @@ func (c *serveCommand) runLocal(ctx context.Context, cfg config.Config, hangups 
 			if ctx.Err() == nil {
 				errs[i] = fmt.Errorf("%s ended unexpectedly: %w", n.name, exitOf(err))
 				// There is nowhere else to report a write error.
-				_ = out.line("quorate", fmt.Sprintf("%v; start it again with: %s", errs[i], shellLine(binary, n.args)))
+				_ = out.line("quorate", fmt.Sprintf("%v; start it again with: %s", errs[i], shelltext.Line(binary, n.args...)))
 			}
 		})
 	}
@@ -233,18 +233,4 @@ func (p *prefixed) Write(b []byte) (int, error) {
 		}
 		p.rest = p.rest[advance:]
 	}
-}
-
-// shellLine writes a command as a shell takes it.
-func shellLine(binary string, args []string) string {
-	words := []string{binary}
-	for _, arg := range args {
-		if strings.ContainsFunc(arg, func(r rune) bool {
-			return !strings.ContainsRune("-_=./:,", r) && !unicode.IsLetter(r) && !unicode.IsDigit(r)
-		}) {
-			arg = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
-		}
-		words = append(words, arg)
-	}
-	return strings.Join(words, " ")
 }

@@ -73,10 +73,3 @@ func TestLinesOfSeveralNodesStayWhole(t *testing.T) {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
-
-func TestShellLineQuotesWhatAShellWouldRead(t *testing.T) {
-	got := shellLine("/bin/quorate", []string{"--node.name=node-2", "--data.dir=my data/it's"})
-	if want := `/bin/quorate --node.name=node-2 '--data.dir=my data/it'\''s'`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -36,7 +37,7 @@ func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time
 		What:    subject + " expires in " + days(left),
 		Effect:  fmt.Sprintf("Nobody notices it yet. From %s on, connections with %s fail.", expires.UTC().Format("2006-01-02 15:04"), who),
 		Todo:    fmt.Sprintf("Renew the %s in %s. New connections use it at once, without a restart.", kind, cmp.Or(file.Path, "its file")),
-		Command: "openssl storeutl -noout -text -certs " + shellWord(cmp.Or(file.Path, "FILE")), // x509 shows only the first of a chain
+		Command: "openssl storeutl -noout -text -certs " + shelltext.Word(cmp.Or(file.Path, "FILE")), // x509 shows only the first of a chain
 	}
 	if file.CA && listener == "peer" {
 		p.Todo += " If the CA gets a new key, keep both CAs in peer.ca_file until all nodes have new certificates."

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -126,6 +127,6 @@ func (f *finder) withoutMetadata() {
 		Todo: "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. " +
 			"If a majority is lost for ever, stop " + newest.Name + ", run the command on its machine with --yes, and start it. " +
 			"Then run quorate ctl recover --lost=" + cmp.Or(strings.Join(slices.Compact(slices.Sorted(slices.Values(f.Unheard()))), ","), "NODES") + " (docs/recovery.md).",
-		Command: "quorate ctl meta restore --data.dir=" + shellWord(cmp.Or(f.Reports[newest].DataDir, "DIR")) + " --cluster=" + f.Map.Cluster.ID.String(),
+		Command: "quorate ctl meta restore --data.dir=" + shelltext.Word(cmp.Or(f.Reports[newest].DataDir, "DIR")) + " --cluster=" + f.Map.Cluster.ID.String(),
 	})
 }

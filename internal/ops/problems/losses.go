@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 )
 
@@ -86,7 +87,7 @@ func ofTenant(t Tenant) string {
 // argumentOf returns a tenant's name as the first argument of a command.
 func argumentOf(t Tenant) string {
 	if t.Name[0] == '-' {
-		return "-- " + shellWord(t.Name)
+		return "-- " + shelltext.Word(t.Name)
 	}
-	return shellWord(t.Name)
+	return shelltext.Word(t.Name)
 }

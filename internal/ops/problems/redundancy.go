@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -121,7 +122,7 @@ func (p Picture) tooFewReplicas(policy *metasvc.Policy) (problem Problem, weak b
 		Effect: fmt.Sprintf("Policy %s keeps one copy of each sample, although the cluster has %d nodes for it. "+
 			"While a node is down, its sets take no writes and its sealed days cannot be read.", policy.Name, nodes),
 		Todo:    "Raise the number of replicas to 3. Existing sets then get more copies by themselves, which take disk space.",
-		Command: "quorate ctl policies alter " + shellWord(policy.Name) + " --replicas=3",
+		Command: "quorate ctl policies alter " + shelltext.Word(policy.Name) + " --replicas=3",
 	}
 	if policy.Replicas > 1 {
 		problem.Effect = fmt.Sprintf("Policy %s has two replicas, and a majority of two needs both. "+

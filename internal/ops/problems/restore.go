@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -46,7 +47,7 @@ func (f *finder) copying(sets []quorate.ReplicaSetID) {
 			p.Todo, p.Command = "Set archive.url and restart. Or set buckets.local_for to 0s and restart, which fetches the days to the disk.", ""
 			if len(f.Map.Nodes()) > 1 || policy.Name != metasvc.DefaultPolicyName { // no settings decide about it
 				p.Todo = "Set archive.url on all nodes, and restart them. Or fetch the days to the disks with the command."
-				p.Command = "quorate ctl policies alter " + shellWord(policy.Name) + " --local-for=0s"
+				p.Command = "quorate ctl policies alter " + shelltext.Word(policy.Name) + " --local-for=0s"
 			}
 		}
 	}

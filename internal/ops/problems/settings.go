@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -219,7 +220,7 @@ func (f *finder) retentions() (ofDefault bool) {
 			Effect:  fmt.Sprintf("Policy %s has %v. Queries do not see older samples, and writes of them are rejected.", policy.Name, has),
 			Self:    fmt.Sprintf("It drops no day of the last %v, so the disks fill further.", asked),
 			Todo:    "Finish the rollout, if there is one. Otherwise raise the policy's retention, or lower that in the files. A node that is down counts until it is drained.",
-			Command: fmt.Sprintf("quorate ctl policies alter %s --retention=%v", shellWord(policy.Name), asked),
+			Command: fmt.Sprintf("quorate ctl policies alter %s --retention=%v", shelltext.Word(policy.Name), asked),
 		}
 		if policy.Name == metasvc.DefaultPolicyName {
 			if ofDefault = true; len(f.Map.Nodes()) == 1 {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -30,13 +31,13 @@ func (f *finder) unserved(n *metasvc.Node, u *Unserved) {
 	if u == nil {
 		return
 	}
-	name, dir := n.ID.Name, shellWord(u.Dir)
+	name, dir := n.ID.Name, shelltext.Word(u.Dir)
 	add := func(kind string, p Problem) {
 		p.ID, p.Level, p.Nodes = "unserved/"+kind+"/"+n.ID.String(), Attention, []string{name}
 		f.add(p)
 	}
 	take := "quorate import --unused " + dir
-	end := fmt.Sprintf("Then end this report with: quorate ctl salvage discard %s. See docs/salvage.md.", shellWord(name))
+	end := fmt.Sprintf("Then end this report with: quorate ctl salvage discard %s. See docs/salvage.md.", shelltext.Word(name))
 	todo := fmt.Sprintf("Run the command on the machine of %s, with the --url of any node; --dry-run lists what is there. %s", name, end)
 	if len(u.Unknown) > 0 {
 		add("unknown", Problem{
@@ -90,12 +91,4 @@ func setsCounted(sets []quorate.ReplicaSetID) string {
 		return fmt.Sprintf("a set (%d)", sets[0])
 	}
 	return fmt.Sprintf("%d sets", len(sets))
-}
-
-// shellWord quotes a word if a shell would change it.
-func shellWord(word string) string {
-	if !strings.ContainsAny(word, " \t\n'\"\\$`&|;<>()*?[]{}#~!") {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
