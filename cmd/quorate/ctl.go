@@ -30,6 +30,7 @@ type ctlCommand struct {
 	Nodes       ctlNodes       `cmd:"" help:"Nodes: list, describe, drain, undrain, remove, ok-to-stop."`
 	Format      ctlFormat      `cmd:"" help:"Show the format of stored data, and the nodes that hold back a newer one."`
 	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, ledger, describe, create, limits, retention, move, rename, unalias, delete, recover."`
+	Metrics     ctlMetrics     `cmd:"" help:"Cost and use of metrics: list, describe, savings."`
 	Retention   ctlRetention   `cmd:"" help:"Retention by selector: show, add, remove, replace, undo."`
 	Tokens      ctlTokens      `cmd:"" help:"Access tokens: list, create, revoke."`
 	Forwarders  ctlForwarders  `cmd:"" help:"Forwarders to other remote-write endpoints: list, set, remove."`

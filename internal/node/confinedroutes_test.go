@@ -44,7 +44,7 @@ var closedRoutes = strings.Fields(`
 	admin/controllers admin/controllers/plan admin/controllers/pause admin/controllers/resume
 	admin/archive admin/archive/check admin/archive/forks admin/archive/take-back admin/archive/give-up admin/archive/reset
 	admin/backups admin/backups/create admin/backups/remove admin/restore/finish
-	admin/metrics admin/describe/metric status/metric_names_stats
+	admin/metrics admin/metrics/savings admin/describe/metric status/metric_names_stats
 `)
 
 // routesWithoutData give every sender the same status, and nothing of a tenant.

@@ -235,7 +235,8 @@ func (t *routeTable) watchRoutes() (routes []route) {
 	}
 	for _, path := range []string{
 		"vitals", "nodes", "buckets", "cluster/sets", "replicas", "tenants", "tenants/top", "tenants/ledger", "policies", "archive", "notes", "moves",
-		"describe/node", "describe/tenant", "describe/policy", "describe/bucket", "describe/set", "retention", "retention/preview", "metrics", "describe/metric",
+		"describe/node", "describe/tenant", "describe/policy", "describe/bucket", "describe/set", "retention", "retention/preview",
+		"metrics", "metrics/savings", "describe/metric",
 	} {
 		routes = append(routes, route{pattern: "GET " + promql.Prefix + "/admin/" + path, need: access.AdminCluster, handler: t.status.interruptible(t.signed(own))})
 	}

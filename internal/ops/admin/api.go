@@ -202,6 +202,7 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/tenants/limits":      a.tenants.tenantLimits,
 		"POST /api/v1/admin/tenants/limits":     a.tenants.setLimits,
 		"GET /api/v1/admin/metrics":             a.metrics.list,
+		"GET /api/v1/admin/metrics/savings":     savingsAPI{a.retention, a.metrics.reports}.advise,
 		"GET /api/v1/admin/describe/metric":     a.metrics.describe,
 		"GET /api/v1/admin/pairs":               a.tenants.pairs,
 		"GET /api/v1/admin/tokens":              a.tokens.list,

@@ -39,6 +39,8 @@ type Tenant struct {
 	Limits []limits.Override
 	// Filters are all of its retention filters. Nil means that the file does not have them.
 	Filters []Filter
+	// InOverrides means that the tenant is in Mimir's section overrides.
+	InOverrides bool
 }
 
 // String returns the text by which nodes compare their files. Without filters, it must be that of
@@ -154,6 +156,7 @@ func (p *parser) ofTenants(at string, node *yaml.Node, name string) (t Tenant) {
 // ofOverrides reads a tenant of Mimir's section overrides.
 func (p *parser) ofOverrides(at string, node *yaml.Node, name string) (t Tenant) {
 	p.tenant(at, node, name)
+	t.InOverrides = true
 	values := p.section(at, node)
 	if retention, set := values[limits.Retention]; set {
 		t.Retention = p.retention(at+"."+limits.Retention, &retention)

@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strconv"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/ops/savings"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// savingsAPI says what a change of a metric would save. It changes nothing.
+type savingsAPI struct {
+	retention *retentionAPI
+	reports   *metricreport.Reporter
+}
+
+func (a savingsAPI) advise(r *http.Request) (any, error) {
+	change, err := parseMetricChange(r)
+	if err != nil {
+		return nil, err
+	}
+	t, err := a.retention.find(r.Context(), r.FormValue("tenant"))
+	if err != nil {
+		return nil, err
+	}
+	advice, err := savings.Advisor{
+		Tenant: a.settingsOf(t), Storage: a.retention.reader, Now: a.retention.now(),
+		Describe: func(ctx context.Context, metric string) (metricreport.Detail, error) {
+			return a.reports.Describe(ctx, metricreport.Scope{ID: t.ID, Name: t.Name, Admin: true}, metric)
+		},
+		Preview: func(ctx context.Context, add []string) (metricreport.Cost, []string, error) {
+			c, warnings, err := a.retention.preview(ctx, t.Name, registry.RetentionEdit{Add: add})
+			if err != nil {
+				return metricreport.Cost{}, nil, err
+			}
+			return *c.Hides, warnings, nil
+		},
+	}.Advise(r.Context(), change)
+	if err != nil {
+		return nil, err
+	}
+	return warned{advice, advice.Warnings}, nil
+}
+
+func parseMetricChange(r *http.Request) (c savings.Change, err error) {
+	if err := r.ParseForm(); err != nil {
+		return c, quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	c = savings.Change{Metric: r.Form.Get("metric"), Without: r.Form["without"], Type: model.MetricType(r.Form.Get("type"))}
+	if c.Drop, err = strconv.ParseBool(cmp.Or(r.Form.Get("drop"), "false")); err != nil {
+		return c, quorate.Errorf(quorate.Invalid, "the parameter drop is %q, and must be true or false", r.Form.Get("drop"))
+	}
+	if keep := r.Form.Get("keep"); keep != "" {
+		if c.Keep, err = config.ParseDuration(keep); err != nil || c.Keep <= 0 {
+			return c, quorate.Errorf(quorate.Invalid, "the retention %q is not a duration above zero, such as 7d", keep)
+		}
+		if doubt := config.DoubtRetention(keep); doubt != nil {
+			return c, quorate.Errorf(quorate.Invalid, "the retention %w", doubt)
+		}
+	}
+	return c, nil
+}
+
+func (a savingsAPI) settingsOf(t metasvc.Tenant) savings.Tenant {
+	m := a.retention.client.Map()
+	s := savings.Tenant{ID: t.ID, Name: t.Name, Limits: byName(t.Overrides)}
+	if m.Cluster != nil {
+		s.CommonLimits = byName(m.Cluster.Overrides)
+	}
+	if p := m.Policy(t.Placements[len(t.Placements)-1].Policy); p != nil {
+		s.Retention = p.RuleOf(&t)
+	}
+	for _, f := range m.Forwarders() {
+		s.Forwards = s.Forwards || f.Tenant == t.ID
+	}
+	file, _ := registry.ReadFile(a.retention.tenantsFile()) // there may be none, and its errors are reported where it is applied
+	for name := range t.Names() {
+		if entry, found := file.Tenants[name]; found {
+			s.File, s.NameInFile = entry, name
+		}
+	}
+	return s
+}
+
+func byName(overrides []metasvc.Override) map[string]string {
+	values := make(map[string]string, len(overrides))
+	for _, o := range overrides {
+		values[o.Name] = o.Value
+	}
+	return values
+}
