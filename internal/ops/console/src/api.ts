@@ -33,18 +33,21 @@ function usualHeaders(path: string): Record<string, string> {
 /** patience returns how long an answer may take, in ms. A server that hangs would never answer, and never refuse. */
 export function patience(path: string): number {
   if (/^(query|admin\/sets\/)/.test(path)) return DAY; // the server limits queries and copies itself
-  return /^(search|status|label)/.test(path) ? 2 * MINUTE : 10 * SECOND; // the former read samples
+  return /^(search|status|label|admin\/metrics)/.test(path) ? 2 * MINUTE : 10 * SECOND; // the former read samples
 }
 
 /** Parser reads JSON, and throws if it is none. */
 type Parser = (text: string) => unknown;
 
+/** Form has parameters by name, or as pairs if a name repeats. */
+type Form = Record<string, string> | string[][];
+
 /** call asks an endpoint below api/v1/. */
-export function call<T>(path: string, query: Record<string, string> = {}, signal?: AbortSignal, parse?: Parser): Promise<Answer<T>> {
+export function call<T>(path: string, query: Form = {}, signal?: AbortSignal, parse?: Parser): Promise<Answer<T>> {
   return ask(path, query, response => read<T>(response, parse), signal);
 }
 
-function ask<A>(path: string, query: Record<string, string>, reader: (response: Response) => Promise<A>, signal?: AbortSignal): Promise<A> {
+function ask<A>(path: string, query: Form, reader: (response: Response) => Promise<A>, signal?: AbortSignal): Promise<A> {
   const text = new URLSearchParams(query).toString();
   return text.length > longest
     ? reach(path, { method: 'POST', body: new URLSearchParams(query) }, reader, signal)
@@ -52,7 +55,7 @@ function ask<A>(path: string, query: Record<string, string>, reader: (response: 
 }
 
 /** change asks the server to change something. */
-export function change<T>(path: string, form: Record<string, string> | string[][]): Promise<Answer<T>> {
+export function change<T>(path: string, form: Form): Promise<Answer<T>> {
   return reach(path, { method: 'POST', body: new URLSearchParams(form) }, read<T>);
 }
 

@@ -9,7 +9,7 @@ import { Keys, listen } from './parts/keys';
 import { Blank, Opening } from './parts/notice';
 import { forOperators, TenantChoice, TenantQuestion, useNamed } from './parts/tenantchoice';
 import { zoneName } from './query/zone';
-import { type Sender, sender, tenant, tenants } from './tenant';
+import { seesCluster, type Sender, sender, tenant, tenants } from './tenant';
 
 /** useSender asks who the sender is. */
 function useSender(): Live<Sender> {
@@ -57,6 +57,7 @@ export function Frame() {
     <>
       <a class="skip" href="#main">Skip to the page</a>
       <Bar pages={pages} page={page} help={() => setHelp(true)} />
+      <Confinement />
       <main id="main" ref={main} tabIndex={-1}><Body page={page} who={who} list={list} /></main>
       <footer>
         <span>Times are in {page?.path === 'query' ? zoneName() : 'UTC'}.</span>
@@ -69,15 +70,32 @@ export function Frame() {
 
 function Body({ page, who, list }: { page?: Page; who: Live<unknown>; list: Live<unknown> }) {
   if (!sender.value) return <Opening name={page?.name ?? 'Quorate'} of={who} what="the console" />;
-  if (page && (page.ofTenant || sender.value.by_header) && sender.value.header && !tenant.value) {
-    return seesTenants(sender.value) && !list.data && !list.error ? <Opening name={page.name} of={list} what="the tenants" /> : <TenantQuestion />;
+  if (page && (page.ofTenant?.() || sender.value.by_header) && sender.value.header && !tenant.value) {
+    return seesTenants(sender.value) && !list.data && !list.error ? <Opening name={page.name} of={list} what="the tenants" /> : (
+      <TenantQuestion>{page.path === 'metrics' && seesCluster() && <a href={to('metrics', { view: 'cost' })}>Cost and use of all tenants’ metrics</a>}</TenantQuestion>
+    );
   }
   if (!open().length) return <Blank alone title="You may not see any page">The token “{sender.value.user}” is only for writing. An operator can give you another one.</Blank>;
+  const home = <a class="button" href={to('')}>{open()[0]!.name}</a>;
   if (!page && all.some(p => p.path === place.value.page)) {
-    const why = sender.value.by_header ? forOperators : `The token “${sender.value.user}” does not allow it. An operator can give you another one.`;
-    return <Blank alone title="You may not see this page" acts={<a class="button" href={to('')}>Overview</a>}>{why}</Blank>;
+    const why = sender.value.confined ? 'It is about all series, and you see only some.'
+      : sender.value.by_header ? forOperators : `The token “${sender.value.user}” does not allow it. An operator can give you another one.`;
+    return <Blank alone title="You may not see this page" acts={home}>{why}</Blank>;
   }
-  return page ? <page.body /> : <Blank alone title="No such page" acts={<a class="button" href={to('')}>Overview</a>}>The address may have been cut off.</Blank>;
+  return page ? <page.body /> : <Blank alone title="No such page" acts={home}>The address may have been cut off.</Blank>;
+}
+
+/** Confinement tells a confined sender why series are missing. */
+function Confinement() {
+  if (!sender.value?.confined) return null;
+  const { selectors } = sender.value;
+  return (
+    <aside class="confinement" aria-label="Your access">
+      <p>You see only {selectors?.length
+        ? <>series that match {selectors.map((text, i) => <span key={i}>{i > 0 && ' or '}<code><bdi class="words">{text}</bdi></code></span>)}</>
+        : 'some series'}.</p>
+    </aside>
+  );
 }
 
 function Bar({ pages, page, help }: { pages: Page[]; page?: Page; help: () => void }) {

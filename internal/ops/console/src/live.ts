@@ -60,6 +60,13 @@ export function useCommon<T>(question: string, asking: (signal: AbortSignal) => 
   return { ...state, fresh: state.error || state.old ? undefined : state.data, again: () => again.current() };
 }
 
+/** useLatest keeps the answer to the previous question until the next one comes or fails, so that a page does not jump. */
+export function useLatest<T>({ data, error }: Live<T>): T | undefined {
+  const latest = useRef(data);
+  if (data || error) latest.current = data;
+  return latest.current;
+}
+
 /** poll asks until it is ended, and says how to change the state. */
 export function poll<T>(asking: (signal: AbortSignal) => Promise<Answer<T>>, every: number, set: (change: (last: State<T>) => State<T>) => void) {
   let running: AbortController | undefined;

@@ -15,6 +15,10 @@ export interface Sender {
   by_header?: boolean;
   /** admin_api means that this address also takes requests that change the cluster. */
   admin_api?: boolean;
+  /** confined means that a token or a proxy lets the sender see only some series. */
+  confined?: boolean;
+  /** selectors match those series. They may be missing while no tenant is named. */
+  selectors?: string[];
 }
 
 export const sender = signal<Sender | undefined>(undefined);

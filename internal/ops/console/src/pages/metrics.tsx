@@ -1,34 +1,50 @@
-// Metrics: which are there, and which have too many series?
+// Metrics: which are there, which have too many series, and which cost more than they are used?
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import { go, place, to } from '../address';
-import { many, SECOND, whole } from '../format';
+import { many, whole } from '../format';
 import { useAnswer, useLive } from '../live';
+import { withParameters } from '../metrics/cost';
+import { CostList } from '../metrics/costlist';
+import { MetricDetail } from '../metrics/detail';
 import { growth, isLarge } from '../metrics/growth';
 import { type Counted, describe, type Entry, entriesOf, find, type Found, type Metric, most } from '../metrics/names';
+import { Find, showsCost, slowly, Title } from '../metrics/parts';
 import { type Choice, choiceOf, graphOf, selector, toggled } from '../metrics/selector';
-import { Age, Blank, Failed, Notice, Opening } from '../parts/notice';
-
-const slowly = 60 * SECOND;
+import { Age, Blank, Failed, Opening, Warnings } from '../parts/notice';
+import { seesCluster, tenant } from '../tenant';
 
 export function Metrics() {
+  if (!showsCost()) return <Series />;
+  if (tenant.value.includes('|')) return <><Title /><Blank title="Several tenants are chosen">Cost and use are shown for one at a time.</Blank></>;
+  const metric = place.value.query.get('metric');
+  return metric ? <MetricDetail key={`${tenant.value} ${metric}`} metric={metric} /> : <CostList />;
+}
+
+/** needsTenant is false for the view that an admin has of all tenants. */
+export function needsTenant(): boolean {
+  return !showsCost() || !seesCluster() || !!place.value.query.get('metric');
+}
+
+function Series() {
   const live = useLive<Counted>('status/tsdb', { by: '__name__', limit: String(most) }, slowly);
   const { query } = place.value;
   if (!live.data) return <Opening name="Metrics" of={live} what="the metrics" />;
   const entries = entriesOf(live.data);
-  if (!entries.length) return <><h1>Metrics</h1><Blank title="There are no series today">Metrics appear here with their first samples.</Blank></>;
+  if (!entries.length) return <><Title /><Blank title="There are no series today">Metrics appear here with their first samples.</Blank></>;
   const all = live.data.headStats.numSeries;
   const metric = query.get('metric') || entries[0]!.name;
   const choice = choiceOf(query);
   return (
     <>
-      <h1>Metrics</h1>
+      <Title />
       <p class="lead"><Verdict counted={live.data} entries={entries} /> Choose a metric, then values: the selector grows as you click.</p>
       <section>
         <Age of={live} />
         <Warnings of={live.warnings} />
         <div class="selector">
           <code class="words">{selector(metric, choice)}</code>
+          <a class="button" href={to('metrics', { view: 'cost', metric })}>Its cost and use</a>
           <a class="button main" href={to('query', { 'g0.expr': graphOf(metric, choice) })}>Graph it</a>
         </div>
         <div class="columns">
@@ -56,25 +72,10 @@ function Verdict({ counted, entries }: { counted: Counted; entries: Entry[] }) {
   );
 }
 
-function Warnings({ of }: { of: string[] }) {
-  return <>{of.map(text => <Notice key={text} kind="warn"><span class="words">{text}</span></Notice>)}</>;
-}
-
 interface NamesProps { entries: Entry[]; all: number; metric: string; text: string }
 
 /** Names lists the largest metrics, or those that somebody looks for. */
 function Names({ entries, all, metric, text }: NamesProps) {
-  const [typed, setTyped] = useState(text);
-  useEffect(() => { // when somebody has stopped typing
-    const timer = setTimeout(() => {
-      if (typed === text) return;
-      const next = new URLSearchParams(place.value.query);
-      if (typed) next.set('find', typed);
-      else next.delete('find');
-      go(to('metrics', next), true);
-    }, 200);
-    return () => clearTimeout(timer);
-  }, [typed]);
   const found = useAnswer<Found>(text && `find ${text}`, signal => find(text, signal), slowly);
   const names = entries.map(entry => entry.name);
   const described = useAnswer<Metric[]>(text ? '' : `describe ${names.join(' ')}`, signal => describe(names, signal), slowly);
@@ -86,7 +87,7 @@ function Names({ entries, all, metric, text }: NamesProps) {
   return (
     <div>
       <div class="head"><h2>Name</h2><span class="quiet small">series{entries.some(e => e.before !== undefined) && ', and growth since the day before'}</span></div>
-      <input type="search" placeholder="Find by name or by help" aria-label="Find metrics" value={typed} data-find onInput={event => setTyped(event.currentTarget.value)} />
+      <Find placeholder="Find by name or by help" />
       {text && found.error && <Failed error={found.error} again={found.again} />}
       {text && found.data && !listed.length && <p class="quiet more">No metric has “{text}” in its name or help.</p>}
       <div class={'items' + (text && !found.data ? ' old' : '')}>
@@ -125,11 +126,7 @@ function Parts({ metric, choice, all }: { metric: string; choice: Choice; all: n
   const counted = useLive<Counted>('status/tsdb', { 'match[]': match, limit: String(most) }, slowly);
   const labels = counted.data?.labelValueCountByLabelName.filter(label => label.name !== '__name__') ?? [];
   const label = (labels.find(l => l.name === query.get('label')) ?? labels[0])?.name;
-  const pick = (name: string) => {
-    const next = new URLSearchParams(query);
-    next.set('label', name);
-    go(to('metrics', next), true);
-  };
+  const pick = (name: string) => go(withParameters({ label: name }), true);
   return (
     <>
       <div>

@@ -10,7 +10,7 @@ import { type Column, Table } from '../parts/table';
 import { mayChange, sender } from '../tenant';
 import { LimitsDialog } from '../tenants/dialog';
 import { Ledger } from '../tenants/ledger';
-import { RetentionDialog } from '../tenants/retention';
+import { FiltersDialog, RetentionDialog } from '../tenants/retention';
 import { growth, near, nearestFirst, reasonOf, sentence, type TenantUse, used } from '../tenants/use';
 
 /** few is the number of tenants that need no search. */
@@ -38,6 +38,7 @@ function List() {
   const alone = !sender.value?.header && sorted.length === 1;
   const limits = mayChange() && query.get('limits');
   const retention = mayChange() && sorted.find(t => t.name === query.get('retention'));
+  const filters = sorted.find(t => t.name === query.get('filters'));
   return (
     <>
       <h1>{sentence(sorted, alone)}</h1>
@@ -57,13 +58,14 @@ function List() {
         {shown.length ? <Table rows={shown} id={t => t.id} columns={columns(shown, set)} /> : <p class="quiet">No tenant has “{find}” in its name.</p>}
       </section>
       {limits && <LimitsDialog key={limits} tenant={limits} changed={live.again} close={() => set('limits', '')} />}
+      {filters && <FiltersDialog tenant={filters} close={() => set('filters', '')} />}
       {retention && <RetentionDialog key={retention.id} tenant={retention} changed={live.again} close={() => set('retention', '')} />}
     </>
   );
 }
 
 /** Open opens a dialog about a tenant. */
-type Open = (dialog: 'limits' | 'retention', tenant: string) => void;
+type Open = (dialog: 'limits' | 'retention' | 'filters', tenant: string) => void;
 
 function columns(shown: TenantUse[], open: Open): Column<TenantUse>[] {
   const grown = shown.some(t => t.series_before !== undefined);
@@ -73,7 +75,7 @@ function columns(shown: TenantUse[], open: Open): Column<TenantUse>[] {
     { head: 'Samples/s', cell: t => <Use value={t.samples_per_second} limit={t.limits.samples_per_second} label={`Samples a second of ${t.name}`} />, sort: t => -t.samples_per_second },
     ...grown ? [{ head: 'Series since yesterday', number: true, cell: (t: TenantUse) => <Growth of={t} />, sort: (t: TenantUse) => t.series / (t.series_before || 1) }] : [],
     { head: 'Rejected', number: true, cell: t => <Refused of={t} />, sort: t => t.refused_per_second },
-    { head: 'Retention', number: true, cell: t => t.kept_for },
+    { head: 'Retention', number: true, cell: t => <Retention of={t} open={open} /> },
     { head: 'In files', number: true, cell: t => bytes(t.bytes), sort: t => t.bytes },
     { head: 'More', wide: true, cell: t => <Acts of={t} open={open} /> },
   ];
@@ -115,6 +117,16 @@ function Refused({ of: t }: { of: TenantUse }) {
   }
   if (t.refused_per_second) return <>{short(t.refused_per_second)}/s<br /><span class="quiet small">{t.losses?.map(l => l.reason).join(', ') ?? 'invalid'}</span></>;
   return <span class="quiet">none</span>;
+}
+
+function Retention({ of: t, open }: { of: TenantUse; open: Open }) {
+  const filters = t.retention_filters?.length;
+  return (
+    <>
+      {t.kept_for}
+      {!!filters && <><br /><button type="button" class="link small" onClick={() => open('filters', t.name)}>{many(filters, 'filter')}<span class="hidden">: {t.name}</span></button></>}
+    </>
+  );
 }
 
 function Acts({ of: t, open }: { of: TenantUse; open: Open }) {

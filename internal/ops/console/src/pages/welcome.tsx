@@ -18,7 +18,10 @@ export function Welcome({ nodes }: { nodes: string }) {
       {sender.value?.user && (
         <section>
           <h2>Create a token for writing</h2>
-          <p class="lead">Put its secret into the file quorate-token.txt for Prometheus. Give it to curl as the password.</p>
+          <p class="lead">
+            Put its secret into the file quorate-token.txt for Prometheus. Give it to curl as the password.
+            With <code>{`--selector='{namespace="shop"}'`}</code>, a token writes only matching series.
+          </p>
           <Copy text="quorate ctl tokens create prometheus --scopes=write --all-tenants" />
         </section>
       )}

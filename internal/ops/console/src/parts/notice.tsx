@@ -14,6 +14,16 @@ export function Notice({ kind, children }: { kind?: Kind; children: ComponentChi
   );
 }
 
+/** Warnings are those of an answer. */
+export function Warnings({ of }: { of: string[] }) {
+  return <>{[...new Set(of)].map(text => <Notice key={text} kind="warn"><span class="words">{text}</span></Notice>)}</>;
+}
+
+/** Pending stands for a part of a page that has no answer yet. */
+export function Pending({ of: { error, again } }: { of: Live<unknown> }) {
+  return error ? <Failed error={error} again={error.status === 400 ? undefined : again} /> : <p class="boot">Loading …</p>;
+}
+
 /** Blank stands where there is nothing to show: why, and the next step. With alone, it is the whole page. */
 export function Blank({ title, alone, children, acts }: { title: string; alone?: boolean; children: ComponentChildren; acts?: ComponentChildren }) {
   const Heading = alone ? 'h1' : 'h2';

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { go, place, to } from '../address';
 import { choose, sender, tenant, tenants } from '../tenant';
@@ -42,8 +43,8 @@ export function TenantChoice() {
   );
 }
 
-/** TenantQuestion asks for the tenant, once. */
-export function TenantQuestion() {
+/** TenantQuestion asks for the tenant, once. The children offer what needs none. */
+export function TenantQuestion({ children }: { children?: ComponentChildren }) {
   const [unknown, setUnknown] = useState('');
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -56,13 +57,14 @@ export function TenantQuestion() {
   return (
     <form class="blank" onSubmit={submit}>
       <h1>Which tenant?</h1>
-      <p>This cluster keeps the samples of its tenants apart. {sender.value?.by_header && forOperators}</p>
+      <p>This cluster keeps the samples of its tenants apart. {sender.value?.by_header && !sender.value.confined && forOperators}</p>
       <div class="row">
         <input type="text" name="tenant" aria-label="Tenant" list="tenants" required autocomplete="off" data-find />
         <datalist id="tenants">{tenants.value.map(name => <option key={name} value={name} />)}</datalist>
         <button class="button main">Show its samples</button>
       </div>
       {unknown && <Notice kind="warn">There is no tenant <b class="words">{unknown}</b>.</Notice>}
+      {children && <p class="below">{children}</p>}
     </form>
   );
 }

@@ -15,7 +15,7 @@ async function complete(text: string, answers: Partial<Server> = {}) {
   const note = (path: string, { limit, ...query }: Record<string, string> = {}) => asked.push([path, query['search[]'] ?? query['match[]'] ?? '', limit].join(' '));
   const server: Server = {
     times: () => ({ start: '1', end: '2' }),
-    call: async (path, query) => { note(path, query); return { data: ['job', 'pod'] as never, warnings: [], infos: [] }; },
+    call: async (path, query) => { note(path, Object.fromEntries(new URLSearchParams(query))); return { data: ['job', 'pod'] as never, warnings: [], infos: [] }; },
     search: async (path, query) => { note(path, query); return { results: [{ name: 'room.celsius', type: 'gauge', help: 'Warm?' }] as never[], more: true }; },
     ...answers,
   };

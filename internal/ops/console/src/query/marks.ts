@@ -15,7 +15,7 @@ export const marks = signal<Mark[]>([]);
 
 /** useMarks keeps the marks up to date. */
 export function useMarks(): void {
-  const { data } = useLive<ClusterEvent[]>(sender.value ? 'admin/events' : '', { limit: '500' }, 30 * SECOND);
+  const { data } = useLive<ClusterEvent[]>(sender.value && !sender.value.confined ? 'admin/events' : '', { limit: '500' }, 30 * SECOND);
   useEffect(() => {
     const next = marksOf(data ?? []);
     if (JSON.stringify(next) !== JSON.stringify(marks.peek())) marks.value = next; // else all charts would be drawn again

@@ -4,7 +4,7 @@ import { ctlOfTenant } from '../commands';
 import { useLive } from '../live';
 import { Confirm } from '../parts/confirm';
 import { Failed, Notice } from '../parts/notice';
-import { changesOf, type Limit, rowsOf, usual } from './limits';
+import { changesOf, type Limit, type Row, rowsOf, usual } from './limits';
 
 const never = 2 ** 31 - 1;
 
@@ -27,13 +27,7 @@ export function LimitsDialog({ tenant, changed, close }: { tenant: string; chang
       {limits.error && !limits.data && <Failed error={limits.error} again={limits.again} />}
       {limits.data && (
         <div class="fields">
-          {rows.map(({ name, own, common }) => (
-            <label key={name}>
-              <span><code>{name}</code>{usual[name] && <span class="quiet small">{usual[name]}</span>}</span>
-              <input type="text" autocomplete="off" value={typed[name] ?? own} placeholder={common === undefined ? 'no limit' : `${common} for all`}
-                onInput={event => setTyped({ ...typed, [name]: event.currentTarget.value })} />
-            </label>
-          ))}
+          {rows.map(row => <Field key={row.name} of={row} value={typed[row.name] ?? row.own} set={text => setTyped({ ...typed, [row.name]: text })} />)}
           <label>
             <span>Another limit</span>
             <input type="text" autocomplete="off" value={more} placeholder="name=value" onInput={event => setMore(event.currentTarget.value)} />
@@ -41,5 +35,20 @@ export function LimitsDialog({ tenant, changed, close }: { tenant: string; chang
         </div>
       )}
     </Confirm>
+  );
+}
+
+/** Field is a line for a limit, or several for a list of rules. */
+function Field({ of: { name, own, common }, value, set }: { of: Row; value: string; set: (text: string) => void }) {
+  const lines = (common ?? own).split('\n').length;
+  const isList = (common ?? own).startsWith('- ');
+  const placeholder = common === undefined ? 'no limit' : isList ? `# for all tenants\n${common}` : `${common} for all`;
+  return (
+    <label class={isList ? 'list' : ''}>
+      <span><code>{name}</code>{usual[name] && <span class="quiet small">{usual[name]}</span>}</span>
+      {isList
+        ? <textarea rows={Math.min(lines + 1, 10)} spellcheck={false} value={value} placeholder={placeholder} onInput={event => set(event.currentTarget.value)} />
+        : <input type="text" autocomplete="off" value={value} placeholder={placeholder} onInput={event => set(event.currentTarget.value)} />}
+    </label>
   );
 }

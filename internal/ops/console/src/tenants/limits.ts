@@ -9,8 +9,11 @@ export const usual: Record<string, string> = {
   ingestion_rate: 'samples a second',
 };
 
-/** textOf writes a value in YAML, as ctl takes it. */
+/** textOf writes a value in YAML, as ctl takes it. A list of rules gets a line for each key. */
 export function textOf(value: unknown): string {
+  if (Array.isArray(value) && typeof value[0] === 'object') {
+    return value.map(rule => '- ' + Object.entries(rule).map(([key, field]) => `${key}: ${textOf(field)}`).join('\n  ')).join('\n');
+  }
   const plain = typeof value === 'string' && /^(?!(true|false|null|yes|no|on|off)$)([a-z_][\w.-]*|(\d+(ms|[smhdwy]))+)$/i.test(value);
   return plain ? value as string : JSON.stringify(value);
 }

@@ -14,6 +14,8 @@ export interface TenantUse {
   policy: string;
   /** kept_for is the retention that applies. */
   kept_for: string;
+  /** retention_filters give some series another one, as in {env="dev"}:1w. */
+  retention_filters?: string[];
   series: number;
   /** series_before are those of a day ago. It is missing if nobody knows. */
   series_before?: number;
@@ -68,6 +70,7 @@ export function growth({ series, series_before: before }: TenantUse): string {
 const reasons: Record<string, string> = {
   ingestion_rate: 'too fast', request_rate: 'too many requests',
   max_global_series_per_user: 'too many series', max_global_series_per_metric: 'too many of a metric',
+  limits_per_label_set: 'too many of a label set',
 };
 
 /** reasonOf says in a few words which limit it is. */
