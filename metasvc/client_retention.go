@@ -51,8 +51,33 @@ func (c *Client) setRetention(ctx context.Context, change clusterstate.SetRetent
 	return c.changeTenant(ctx, change)
 }
 
+// EndGrace lets purges and drops remove what is hidden of a tenant now. The error is of kind Invalid if
+// the tenant never had retention filters.
+func (c *Client) EndGrace(ctx context.Context, tenant quorate.TenantID) error {
+	return c.changeTenant(ctx, clusterstate.EndGrace{Tenant: tenant})
+}
+
+// Holders returns the buckets that retention filters or their grace would keep under any retention of
+// their policy, each with the name of one such tenant.
+func (c *Client) Holders() map[quorate.BucketID]string {
+	holders := make(map[quorate.BucketID]string)
+	c.machine.Read(func(s *clusterstate.State) {
+		expiry := s.ExpiryAt(c.cfg.Now().UnixMilli())
+		for id, b := range s.Buckets {
+			if b.State != BucketOpen {
+				continue
+			}
+			if t := expiry.Holder(b); t != nil {
+				holders[id] = t.Name
+			}
+		}
+	})
+	return holders
+}
+
 // DuePurges returns the sealed sets on a node that may have series whose grace has ended, by this
-// node's clock (PROTOCOL 47). Sets share their purges, which must not be changed.
+// node's clock (PROTOCOL 47). Sets share their purges, which must not be changed. The zero node
+// stands for all.
 func (c *Client) DuePurges(node quorate.NodeID) map[quorate.ReplicaSetID]*wire.Purge {
 	due := make(map[quorate.ReplicaSetID]*wire.Purge)
 	c.machine.Read(func(s *clusterstate.State) {
@@ -67,7 +92,7 @@ func (c *Client) DuePurges(node quorate.NodeID) map[quorate.ReplicaSetID]*wire.P
 			}
 			for _, id := range b.SetIDs {
 				set := s.Sets[id]
-				if _, here := set.MemberOn(node); here && set.State == ReplicaSetSealed && set.Purged.Digest != digest {
+				if _, here := set.MemberOn(node); (here || node == quorate.NodeID{}) && set.State == ReplicaSetSealed && set.Purged.Digest != digest {
 					due[id] = purge
 				}
 			}

@@ -44,6 +44,7 @@ func TestACommandThatDestroysAsksAPerson(t *testing.T) {
 		"tenants retention team-a 7d":             "7d deletes 3 days",
 		"policies alter default --retention=1y6m": "minutes, not months",
 		"retention add x:1d":                      "Change the retention?",
+		"retention end-grace":                     "Permanently delete the hidden series?",
 		"tenants delete team-a":                   "Delete tenant team-a?",
 	} {
 		args := strings.Fields(command)

@@ -24,6 +24,8 @@ type ctlRetention struct {
 	Remove  ctlRetentionRemove  `cmd:"" help:"Remove retention filters."`
 	Replace ctlRetentionReplace `cmd:"" help:"Replace all retention filters."`
 	Undo    ctlRetentionUndo    `cmd:"" help:"Undo the last change, which may itself be an undo."`
+
+	EndGrace ctlRetentionEndGrace `cmd:"" name:"end-grace" help:"Delete the hidden series without waiting for a week, as on a full disk."`
 }
 
 type ctlRetentionShow struct {

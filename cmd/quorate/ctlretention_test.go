@@ -9,7 +9,8 @@ import (
 )
 
 func TestCtlRetentionSendsOneChangeAfterItsPreview(t *testing.T) {
-	const answer = `{"status":"success","data":{"hides":{"series":2,"samples":9,"bytes":2048}}}`
+	const answer = `{"status":"success","data":{"hides":{"series":2,"samples":9,"bytes":2048},
+		"tenants":["a"],"hidden":{"a":{"series":2,"samples":9,"bytes":2048}}}}`
 	for command, want := range map[string]string{
 		`add {a="1",b="2"}:2y x:1d --general=2w`: `POST /api/v1/admin/retention?add={a="1",b="2"}:2y&add=x:1d&retention=2w`,
 		`add x:1d --dry-run`:                     `GET /api/v1/admin/retention/preview?add=x:1d`,
@@ -18,6 +19,8 @@ func TestCtlRetentionSendsOneChangeAfterItsPreview(t *testing.T) {
 		`replace x:1d`:                           `POST /api/v1/admin/retention?add=x:1d&replace=true`,
 		`remove x`:                               `POST /api/v1/admin/retention?remove=x`,
 		`undo --tenant=a`:                        `POST /api/v1/admin/retention?tenant=a&undo=true`,
+		`end-grace --all-tenants`:                `POST /api/v1/admin/retention/end-grace?all_tenants=true`,
+		`end-grace --tenant=a --dry-run`:         `GET /api/v1/admin/retention/end-grace?tenant=a`,
 	} {
 		asked, printed, err := ctl(t, answer, strings.Fields("retention "+command)...)
 		require.NoError(t, err)

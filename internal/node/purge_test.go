@@ -96,3 +96,24 @@ func TestProtocol47ExpiredSeriesLeaveColdDaysAndARestoreBringsThemBack(t *testin
 	n.keepOfAcme(t, 0, `m:1y`)
 	require.Equal(t, []string{"a", "a", "b", "c", "d"}, jobsOf(t, n, "acme"))
 }
+
+func TestAnEndOfTheGracePurgesAndDropsAtOnce(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	s := newSite(t, 1)
+	n := s.start(s.settings(1)...)[0]
+	n.passGrace(t, &s.clock) // nothing is removed in a cluster's first bucket
+	n.keepOfAcme(t, 0, `m:1y`)
+	recent, old := s.clock.Now().Add(-15*day), s.clock.Now().Add(-50*day)
+	for _, at := range []time.Time{recent, old} {
+		write(t, n, "acme", at, fourJobs...)
+		n.client().Seal(t, at, nil)
+	}
+	n.keepOfAcme(t, 13*day, `{job="a"}:20d`)
+	require.Equal(t, 2, n.purgesOfAcme(t).Hidden)
+
+	n.client().Operate(t, http.MethodPost, "retention/end-grace?tenant=acme", nil)
+	testwait.For(t, "the purge and the drop", func() bool { status := n.purgesOfAcme(t); return status.Purged == 1 && status.Due == 0 })
+	n.keepOfAcme(t, 0, `m:1y`)
+	require.Equal(t, []string{"a"}, jobsOf(t, n, "acme"))
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 // The apply methods are the state machine. Each one checks its whole command before
@@ -104,7 +105,11 @@ func (c AlterPolicy) apply(s *State, term uint64) any {
 			changed.Reach = max(p.Reach, p.reach(c.Now))
 		}
 		if c.Policy.Retention < p.Retention && s.Format() >= selectorsFormat {
-			changed.Shortened, changed.FormerRetention = max(c.Now, p.Shortened), p.recentRetention(c.Now)
+			start := c.Now - retention.Grace.Milliseconds()
+			if s.CheckClock(p, c.Now) != nil {
+				start = math.MinInt64 // the last grace may only seem to be over
+			}
+			changed.Shortened, changed.FormerRetention = max(s.dateChange(c.Now), p.Shortened), p.retentionSince(start)
 		}
 		s.putPolicy(&changed)
 	}

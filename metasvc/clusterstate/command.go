@@ -81,6 +81,8 @@ const (
 	TypeNoteDeltas         CommandType = 72
 	TypeSetRetention       CommandType = 73
 	TypeMarkPurged         CommandType = 74
+	TypeEndGrace           CommandType = 75
+	TypeRedateChanges      CommandType = 76
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

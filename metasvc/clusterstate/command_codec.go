@@ -90,6 +90,8 @@ var commandForms = [...]commandForm{
 	TypeNoteDeltas:         {"note_deltas", structcodec.For[NoteDeltas]()},
 	TypeSetRetention:       {"set_retention", structcodec.For[SetRetention]()},
 	TypeMarkPurged:         {"mark_purged", structcodec.For[MarkPurged]()},
+	TypeEndGrace:           {"end_grace", structcodec.For[EndGrace]()},
+	TypeRedateChanges:      {"redate_changes", structcodec.For[RedateChanges]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.

@@ -2,6 +2,7 @@ package clusterstate
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -21,19 +22,23 @@ type Expiry struct {
 
 type policyExpiry struct {
 	tenants []tenantRules // by ID
-	// retention is that of all other tenants.
-	retention time.Duration
-	// steps are all distinct durations, sorted. Buckets whose ages are between the same two have the
-	// same purge, so years of buckets need only a few. purges has those that were asked for.
-	steps  []time.Duration
+	// others is the end of the newest bucket that all other tenants may leave.
+	others int64
+	// steps are the times up to which each retention has run out, sorted. Buckets that end between the
+	// same two have the same purge, so years of buckets need only a few. purges has those that were asked for.
+	steps  []int64
 	purges map[int]digestedPurge
+	// durations are those retentions (ms), sorted.
+	durations []int64
+	// settled is the last time at which the grace of a change has ended.
+	settled int64
 }
 
 type tenantRules struct {
 	*Tenant
 	rules []retention.Rule
-	// holds is the longest retention for which buckets stay, or 0.
-	holds time.Duration
+	// start is that of its grace. Buckets that end after holds must stay.
+	start, holds int64
 }
 
 type digestedPurge struct {
@@ -42,7 +47,11 @@ type digestedPurge struct {
 }
 
 // ExpiryAt returns the expiry at now (ms).
-func (s *State) ExpiryAt(now int64) *Expiry {
+func (s *State) ExpiryAt(now int64) *Expiry { return s.ProvenExpiry(now, now) }
+
+// ProvenExpiry is ExpiryAt for a clock that is not trusted yet. Series and graces age only until
+// proven (ms), but an EndGrace counts until now.
+func (s *State) ProvenExpiry(now, proven int64) *Expiry {
 	var tenants []*Tenant
 	for _, t := range s.Tenants {
 		if t.HasGrace() && t.Purge == 0 {
@@ -52,47 +61,72 @@ func (s *State) ExpiryAt(now int64) *Expiry {
 	slices.SortFunc(tenants, func(a, b *Tenant) int { return cmp.Compare(a.ID, b.ID) })
 	e := &Expiry{state: s, now: now, policies: make(map[quorate.PolicyID]*policyExpiry)}
 	for id, p := range s.Policies {
-		of := policyExpiry{retention: p.recentRetention(now)}
+		of := policyExpiry{others: math.MinInt64}
 		for _, t := range tenants {
-			if slices.ContainsFunc(t.Placements, func(at Placement) bool { return at.Policy == id }) {
-				of.add(t, p.recentRules(t, now), t.holdsBuckets(now))
+			if t.wasPlacedIn(id) {
+				of.add(t, p, now, proven)
 			}
 		}
 		if len(of.tenants) > 0 {
-			of.steps = append(of.steps, of.retention)
 			slices.Sort(of.steps)
-			of.steps, of.purges = slices.Compact(of.steps), make(map[int]digestedPurge)
+			slices.Sort(of.durations)
+			of.purges = make(map[int]digestedPurge)
 			e.policies[id] = &of
 		}
 	}
 	return e
 }
 
-func (p *policyExpiry) add(t *Tenant, rules []retention.Rule, holds bool) {
-	added := tenantRules{Tenant: t, rules: rules}
-	for _, r := range rules {
-		p.steps = append(p.steps, r.General)
+func (p *policyExpiry) add(t *Tenant, policy *Policy, now, proven int64) {
+	start := t.graceStart(now, proven)
+	added := tenantRules{Tenant: t, rules: policy.RulesSince(t, start), start: min(start, proven), holds: math.MaxInt64}
+	step := func(keep time.Duration) int64 {
+		end := added.start - keep.Milliseconds()
+		p.steps, p.durations = append(p.steps, end), append(p.durations, keep.Milliseconds())
+		return end
+	}
+	for _, r := range added.rules {
+		oldest := step(r.General)
 		for _, f := range r.Filters {
-			p.steps = append(p.steps, f.Keep)
+			oldest = min(oldest, step(f.Keep))
 		}
-		if holds {
-			added.holds = max(added.holds, r.Longest())
+		if t.holdsBuckets(start) {
+			added.holds = min(added.holds, oldest)
+		}
+	}
+	// Tenants without filters have no grace. They wait for the shortest, so that one rewrite serves all.
+	p.others = max(p.others, step(policy.retentionSince(start)))
+	for _, ended := range []int64{t.GraceEnded, max(t.retentionChanged(), policy.Shortened) + retention.Grace.Milliseconds()} {
+		if ended <= now {
+			p.settled = max(p.settled, ended)
 		}
 	}
 	p.tenants = append(p.tenants, added)
 }
 
-// age returns how old (ms) the end of a bucket was a grace ago.
-func (e *Expiry) age(b *BucketRecord) int64 {
-	return e.now - retention.Grace.Milliseconds() - e.state.ReadEnd(b)
+// HasPurges reports whether a policy has a tenant with a grace.
+func (e *Expiry) HasPurges(policy quorate.PolicyID) bool { return e.policies[policy] != nil }
+
+// IsStale reports whether a grace has ended for a bucket since the time of a mark. Even if the digest
+// is still right, Bucket.IsPurged then needs a newer time.
+func (e *Expiry) IsStale(b *BucketRecord, mark PurgeMark) bool {
+	p := e.policies[b.Policy]
+	if p == nil {
+		return false
+	}
+	runOut := func(at int64) int {
+		n, _ := slices.BinarySearch(p.durations, at-retention.Grace.Milliseconds()-e.state.ReadEnd(b)+1)
+		return n
+	}
+	return mark.At < p.settled || runOut(mark.At) < runOut(e.now)
 }
 
 // Holder returns a tenant for whose filters or grace a bucket must stay, or nil.
 func (e *Expiry) Holder(b *BucketRecord) *Tenant {
 	if p := e.policies[b.Policy]; p != nil {
-		age := e.age(b)
+		end := e.state.ReadEnd(b)
 		for _, t := range p.tenants {
-			if t.holds > 0 && age < t.holds.Milliseconds() && t.MayBeIn(b) {
+			if end > t.holds && t.MayBeIn(b) {
 				return t.Tenant
 			}
 		}
@@ -107,17 +141,16 @@ func (e *Expiry) Purge(b *BucketRecord) (*wire.Purge, uint64) {
 	if p == nil {
 		return nil, 0
 	}
-	end, age := e.state.ReadEnd(b), e.age(b)
+	end := e.state.ReadEnd(b)
 	if e.state.Policies[b.Policy].Expired(end, e.now) && e.Holder(b) == nil {
 		return nil, 0
 	}
-	step, _ := slices.BinarySearchFunc(p.steps, age+1, func(d time.Duration, ms int64) int { return cmp.Compare(d.Milliseconds(), ms) })
+	step, _ := slices.BinarySearch(p.steps, end)
 	known, ok := p.purges[step]
 	if !ok {
-		// Tenants without filters wait for the grace too, so that one rewrite serves all.
-		purge := &wire.Purge{At: e.now, Unlisted: age >= p.retention.Milliseconds()}
+		purge := &wire.Purge{At: e.now, Unlisted: end <= p.others}
 		for _, t := range p.tenants {
-			kept := retention.Retained(t.rules, end, e.now)
+			kept := retention.Retained(t.rules, end, t.start)
 			if purge.Unlisted && len(kept) > 0 || !purge.Unlisted && !slices.ContainsFunc(kept, wire.Kept.All) {
 				purge.Tenants = append(purge.Tenants, wire.TenantPurge{Tenant: t.ID, Kept: kept})
 			}

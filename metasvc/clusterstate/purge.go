@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -17,8 +16,8 @@ type PurgeMark struct {
 	At     int64
 }
 
-// MarkPurged records that a search has found nothing to purge in sealed sets. It skips the sets for
-// which another purge is due at Mark.At. Its result is IntentResult.
+// MarkPurged records that a search has found nothing to purge in sealed sets, or renews a stale mark.
+// It skips the sets for which another purge is due at Mark.At. Its result is IntentResult.
 type MarkPurged struct {
 	Mark PurgeMark
 	Sets []quorate.ReplicaSetID
@@ -31,7 +30,7 @@ func (c MarkPurged) apply(s *State, _ uint64) any {
 	expiry := s.ExpiryAt(c.Mark.At)
 	for _, id := range c.Sets {
 		set := s.Sets[id]
-		if set == nil || set.State != ReplicaSetSealed || set.Purged.Digest == c.Mark.Digest || s.Buckets[set.Bucket].State != BucketOpen {
+		if set == nil || set.State != ReplicaSetSealed || set.Purged == c.Mark || s.Buckets[set.Bucket].State != BucketOpen {
 			continue
 		}
 		if purge, digest := expiry.Purge(s.Buckets[set.Bucket]); purge != nil && digest == c.Mark.Digest {
@@ -90,7 +89,7 @@ func (s *ReplicaSet) markAfter(seal *Intent) PurgeMark {
 // filters hide at now (ms). Reads of it then need no condition. An overlay may still have such series.
 func (b *Bucket) IsPurged(shard int, t *Tenant, p *Policy, now int64) bool {
 	mark, rule := b.Sets[shard].Purged, p.RuleOf(t)
-	return mark.Digest != 0 && t.HasGrace() && p.recentRetention(mark.At) == p.Retention &&
-		!slices.ContainsFunc(t.FormerRetentions, func(f retention.Former) bool { return f.Counts(mark.At) }) &&
-		rule.Stage(b.readEnd(), mark.At-retention.Grace.Milliseconds()) >= rule.Stage(b.Range.End, now)
+	start := t.GraceStart(mark.At)
+	return mark.Digest != 0 && t.HasGrace() && max(t.retentionChanged(), p.Shortened) <= start &&
+		rule.Stage(b.readEnd(), start) >= rule.Stage(b.Range.End, now)
 }

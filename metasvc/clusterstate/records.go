@@ -188,6 +188,8 @@ type Tenant struct {
 	FormerRetentions []retention.Former `since:"16"`
 	// PurgedUntil is the end (ms) of the newest bucket whose purge or drop has begun since then, or 0.
 	PurgedUntil int64 `since:"16"`
+	// GraceEnded is the time (ms) of the last EndGrace, or 0.
+	GraceEnded int64 `since:"16"`
 }
 
 // Names yields the tenant's name and its aliases.

@@ -54,7 +54,7 @@ func (c SetRetention) apply(s *State, term uint64) any {
 	if c.Was != nil && !slices.Equal(*c.Was, t.RetentionFilters) {
 		return Refuse(ReasonConflict, "the retention filters of tenant %q were changed meanwhile; try again", t.Name)
 	}
-	former := retention.Former{Until: c.Now, Retention: t.Retention, Filters: t.RetentionFilters}
+	former := retention.Former{Until: max(s.dateChange(c.Now), t.retentionChanged()), Retention: t.Retention, Filters: t.RetentionFilters}
 	if !t.HasGrace() {
 		former.AtLeast = MaxRetention // nobody has noted what it was yesterday
 	}
@@ -85,10 +85,14 @@ func (t *Tenant) checkRetention() *Refusal {
 // then removed by purges, and not by the horizons of seals.
 func (t *Tenant) HasGrace() bool { return len(t.FormerRetentions) > 0 }
 
-// holdsBuckets reports whether the tenant had filters within the grace before now (ms).
-func (t *Tenant) holdsBuckets(now int64) bool {
+// holdsBuckets reports whether the tenant had filters after start (ms).
+func (t *Tenant) holdsBuckets(start int64) bool {
 	return len(t.RetentionFilters) > 0 ||
-		slices.ContainsFunc(t.FormerRetentions, func(f retention.Former) bool { return f.Counts(now) && (len(f.Filters) > 0 || f.AtLeast > 0) })
+		slices.ContainsFunc(t.FormerRetentions, func(f retention.Former) bool { return f.Until > start && (len(f.Filters) > 0 || f.AtLeast > 0) })
+}
+
+func (t *Tenant) wasPlacedIn(policy quorate.PolicyID) bool {
+	return slices.ContainsFunc(t.Placements, func(at Placement) bool { return at.Policy == policy })
 }
 
 // MayBeIn reports whether samples of the tenant may be in a bucket.
@@ -101,25 +105,25 @@ func (p *Policy) RuleOf(t *Tenant) retention.Rule {
 	return retention.Rule{General: p.RetentionOf(t), Filters: t.RetentionFilters}
 }
 
-// recentRetention returns the longest retention that the policy may have had within the grace before now (ms).
-func (p *Policy) recentRetention(now int64) time.Duration {
-	if now < p.Shortened+retention.Grace.Milliseconds() {
+// retentionSince returns the longest retention that the policy may have had since start (ms).
+func (p *Policy) retentionSince(start int64) time.Duration {
+	if p.Shortened > start {
 		return max(p.Retention, p.FormerRetention)
 	}
 	return p.Retention
 }
 
-// recentRules returns the rules that a tenant had within the grace before now (ms).
-func (p *Policy) recentRules(t *Tenant, now int64) []retention.Rule {
+// RulesSince returns the rules that a tenant has had since the start (ms) of its grace.
+func (p *Policy) RulesSince(t *Tenant, start int64) []retention.Rule {
 	general := func(own time.Duration) time.Duration {
 		if own == 0 {
-			return p.recentRetention(now)
+			return p.retentionSince(start)
 		}
-		return min(own, p.recentRetention(now))
+		return min(own, p.retentionSince(start))
 	}
 	rules := []retention.Rule{{General: general(t.Retention), Filters: t.RetentionFilters}}
 	for _, f := range t.FormerRetentions {
-		if f.Counts(now) {
+		if f.Until > start {
 			rules = append(rules, retention.Rule{General: general(f.Retention), Filters: f.Filters}, retention.Rule{General: f.AtLeast})
 		}
 	}
@@ -129,12 +133,12 @@ func (p *Policy) recentRules(t *Tenant, now int64) []retention.Rule {
 // WithNewGrace returns the dump with a grace that begins at now (ms) for each tenant that has one. The
 // owner of a restored cluster may have come for series that its filters hide.
 func (d *Dump) WithNewGrace(now int64) *Dump {
-	renewed := *d
+	renewed, date := *d, d.state.dateChange(now)
 	renewed.state = d.state.Clone()
 	for _, t := range d.state.Tenants {
 		if t.HasGrace() {
 			changed := *t
-			former := retention.Former{Until: now, Retention: t.Retention, Filters: t.RetentionFilters, AtLeast: MaxRetention}
+			former := retention.Former{Until: max(date, t.retentionChanged()), Retention: t.Retention, Filters: t.RetentionFilters, AtLeast: MaxRetention}
 			changed.FormerRetentions = retention.Remember(t.FormerRetentions, former)
 			renewed.state.indexTenant(&changed)
 		}

@@ -18,6 +18,7 @@ import (
 )
 
 // Filters and both retentions change at random, in bursts that overflow the history, and then rest.
+// An end of the grace releases exactly what is hidden then.
 func TestProtocol47NothingLeavesBeforeItWasHiddenForAWeek(t *testing.T) {
 	const day, changing, buckets = 24 * time.Hour, 60, 40
 	leader := metatest.NewCluster(t)
@@ -28,6 +29,7 @@ func TestProtocol47NothingLeavesBeforeItWasHiddenForAWeek(t *testing.T) {
 		s, random := leader.Machine.Snapshot(), rand.New(rand.NewPCG(seed, 0))
 		days := func(most int) time.Duration { return time.Duration(1+random.IntN(most)) * day }
 		var seen [buckets][4]int64 // when each series of each bucket was last visible
+		ended := int64(-1)
 		check := func(now int64, rested bool) {
 			expiry, p := s.ExpiryAt(now), s.Policies[1]
 			for i := range int64(buckets) {
@@ -41,7 +43,8 @@ func TestProtocol47NothingLeavesBeforeItWasHiddenForAWeek(t *testing.T) {
 					}
 					stays := (!p.Expired(b.Range.End, now) || expiry.Holder(b) != nil) &&
 						(all || slices.ContainsFunc(kept, func(k wire.Kept) bool { c, _ := selectors.Compile(k); return c.Matches(one) }))
-					if hidden := time.Duration(now-seen[i][j]) * time.Millisecond; hidden < retention.Grace && !stays || rested && hidden > retention.Grace && stays {
+					if hidden := time.Duration(now-seen[i][j]) * time.Millisecond; hidden < retention.Grace && seen[i][j] >= ended && !stays ||
+						(rested && hidden > retention.Grace || now == ended && hidden > 0) && stays {
 						t.Fatalf("seed %d: %v of bucket %d has been hidden for %v, and stays: %t", seed, one, i, hidden, stays)
 					}
 				}
@@ -60,6 +63,11 @@ func TestProtocol47NothingLeavesBeforeItWasHiddenForAWeek(t *testing.T) {
 				refused, _ := s.Apply(c, 1).(*clusterstate.Refusal)
 				require.Nil(t, refused)
 				check(now, false)
+			}
+			if seed%2 == 1 && random.IntN(10) == 0 {
+				ended = now + 1
+				require.IsType(t, clusterstate.TenantResult{}, s.Apply(clusterstate.EndGrace{Tenant: 1, Term: 1, Now: ended}, 1))
+				check(ended, false)
 			}
 		}
 	}

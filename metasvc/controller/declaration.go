@@ -13,7 +13,8 @@ import (
 type Declaration struct {
 	// Retentions are the longest that its files ask for, by the policy's name.
 	Retentions map[string]time.Duration
-	// Invalid means that a file is invalid, so it may ask for any retention.
+	// Invalid means that a file is invalid, so it may ask for any retention. It is also set while a file
+	// may keep more series than the stored retention filters.
 	Invalid bool
 	// Buckets are the settings buckets.* that the node was given at its start, such as "retention": "1y".
 	Buckets map[string]string

@@ -42,6 +42,13 @@ func (e *expiring) filter(at int64, texts ...string) {
 	e.Must(e.t, clusterstate.SetRetention{Tenant: 1, Filters: &filters, Term: 1, Now: at})
 }
 
+// pass moves the clock into a new bucket that was planned ahead.
+func (e *expiring) pass(d time.Duration) {
+	e.now += d.Milliseconds()
+	last := e.Machine.Snapshot().Last.Set
+	e.Must(e.t, metatest.Covered(e.now, quorate.ReplicaSetID(last+1), quorate.ReplicaID(last+2))...)
+}
+
 // plan returns the commands of a loop, if the node has found expired series in all sets but the last.
 func (e *expiring) plan(loop func(view) ([]Action, error), changes ...func(*view)) (commands []clusterstate.Command) {
 	s, now := e.Machine.Snapshot(), time.UnixMilli(e.now)
@@ -132,7 +139,8 @@ func TestProtocol47ABucketStaysForAWeekAfterItsLastFilter(t *testing.T) {
 	e := newExpiring(t)
 	require.Empty(t, e.plan(planRetention))
 	require.Zero(t, view{state: e.Machine.Snapshot(), now: time.UnixMilli(e.now)}.dropOverdue())
-	e.filter(e.now + 1 - retention.Grace.Milliseconds())
+	e.filter(e.now + 1)
+	e.pass(retention.Grace)
 	require.Empty(t, e.plan(planRetention))
 	require.True(t, e.refuses(clusterstate.BeginDrop{Bucket: 1, Term: 1, Now: e.now}))
 	e.now++
@@ -146,4 +154,74 @@ func TestProtocol17AClockThatJumpsGivesASealNoHorizon(t *testing.T) {
 	s, now := e.Machine.Snapshot(), time.UnixMilli(e.now)
 	require.Equal(t, []wire.Horizon{{Tenant: 2, Oldest: e.now - metatest.Hour}}, view{state: s, now: now}.horizons(s.Buckets[1]))
 	require.Empty(t, view{state: s, now: now.AddDate(1, 0, 0)}.horizons(s.Buckets[7]))
+}
+
+func TestProtocol47AnEndOfTheGraceReleasesOnlyWhatIsHidden(t *testing.T) {
+	e := newExpiring(t)
+	end := func() { e.Must(t, clusterstate.EndGrace{Tenant: 1, Term: 1, Now: e.now}) }
+	end()
+	require.Empty(t, e.plan(planRetention), "the filter keeps them")
+	e.filter(e.now, `slo:47d`)
+	require.Empty(t, e.plan(planRetention), "a later change has its own grace")
+	e.now++
+	end()
+	require.Len(t, e.plan(planRetention), 3)
+	s := e.Machine.Snapshot()
+	restarted := s.ProvenExpiry(e.now, e.now-24*metatest.Hour)
+	require.Nil(t, restarted.Holder(s.Buckets[2]))
+	require.NotNil(t, restarted.Holder(s.Buckets[3]))
+	e.Must(t, e.plan(planRetention)...)
+	require.True(t, e.refuses(clusterstate.EndGrace{Tenant: 2, Term: 1, Now: e.now}), "it has no grace")
+}
+
+func TestProtocol47AWrongClockNeitherSkipsNorProlongsAGrace(t *testing.T) {
+	for _, wrong := range []int64{2, 9000 * metatest.Hour} {
+		e := newExpiring(t)
+		e.Must(t, clusterstate.EndGrace{Tenant: 1, Term: 1, Now: wrong})
+		e.filter(wrong)
+		policy := e.Machine.Snapshot().Policies[1].PolicySpec
+		policy.Retention -= time.Hour
+		e.Must(t, clusterstate.AlterPolicy{ID: 1, Policy: policy, Term: 1, Now: wrong})
+		require.True(t, e.refuses(clusterstate.BeginDrop{Bucket: 1, Term: 1, Now: e.now}))
+		require.True(t, e.refuses(clusterstate.RedateChanges{Term: 1, Now: 30 * metatest.Hour}), "that day is sealed")
+		e.Must(t, e.plan(planRetention)...)
+		require.InDelta(t, e.now, e.Machine.Snapshot().Policies[1].Shortened, float64(metatest.Hour))
+		e.pass(retention.Grace - time.Hour)
+		require.Empty(t, e.plan(planRetention))
+		e.pass(2 * time.Hour)
+		require.Len(t, e.plan(planRetention), 6)
+	}
+}
+
+func TestAMarkIsRenewedWithoutASearch(t *testing.T) {
+	e := newExpiring(t)
+	isPurged := func() bool {
+		s := e.Machine.Snapshot()
+		b := clusterstate.Bucket{BucketRecord: *s.Buckets[6], Sets: []*clusterstate.ReplicaSet{s.Sets[6]}}
+		return b.IsPurged(0, s.Tenants[1], s.Policies[1], e.now)
+	}
+	e.Must(t, e.plan(planPurge)[0])
+	require.True(t, isPurged())
+	silent := func(v *view) { v.beats[0].Sets = nil }
+	e.filter(e.now, `slo:2y`)
+	e.pass(retention.Grace)
+	require.False(t, isPurged())
+	e.Must(t, e.plan(planPurge, silent)...)
+	require.True(t, isPurged())
+	e.now++
+	require.Empty(t, e.plan(planPurge, silent))
+}
+
+func TestAPurgeThatIsCalledOffRemovesNothingOfOtherTenants(t *testing.T) {
+	e := newExpiring(t)
+	e.seal()
+	intent := e.plan(planSeal, func(v *view) { v.steady = false })[0].(clusterstate.BeginIntent)
+	require.Equal(t, metatest.SealOf(), intent.Payload)
+}
+
+func TestFullMetadataAdmitsAnUndo(t *testing.T) {
+	c := Controller{cfg: Config{StateMachine: newExpiring(t).Machine, Now: time.Now}} // its limit is 0
+	filters := &[]retention.Filter{{Selector: "up", Keep: time.Hour}}
+	require.Nil(t, c.admitGrowth(clusterstate.SetRetention{Tenant: 1, Filters: filters}, 0))
+	require.NotNil(t, c.admitGrowth(clusterstate.SetRetention{Tenant: 2, Filters: filters}, 0))
 }

@@ -24,7 +24,8 @@ type duePurges struct {
 type duePurge struct {
 	*wire.Purge
 	digest uint64
-	// searched is true if a member has answered. found are those whose file has such series.
+	// searched is true if a member has answered, or the set's mark only needs a newer time.
+	// found are the members whose file has such series.
 	searched bool
 	found    []quorate.ReplicaID
 }
@@ -69,7 +70,9 @@ func (v view) addPurges(due *duePurges, p *clusterstate.Policy, declared Declara
 			continue
 		}
 		for _, id := range b.SetIDs {
-			if set := v.state.Sets[id]; set.State != clusterstate.ReplicaSetSealed || set.Purged.Digest == digest {
+			set := v.state.Sets[id]
+			marked := set.Purged.Digest == digest
+			if set.State != clusterstate.ReplicaSetSealed || marked && !v.expiry().IsStale(b, set.Purged) {
 				continue
 			}
 			if purge != checked {
@@ -78,7 +81,7 @@ func (v view) addPurges(due *duePurges, p *clusterstate.Policy, declared Declara
 					return
 				}
 			}
-			due.sets[id], checked = &duePurge{Purge: purge, digest: digest}, purge
+			due.sets[id], checked = &duePurge{Purge: purge, digest: digest, searched: marked}, purge
 		}
 	}
 }

@@ -26,13 +26,16 @@ func planRetention(v view) (actions []Action, err error) {
 		return nil, nil
 	}
 	now := v.now.UnixMilli()
+	if v.steady && v.state.MayRedate(now) {
+		return []Action{action(LoopRetention, "correct changes of retentions that are dated in the future", clusterstate.RedateChanges{Term: v.term, Now: now})}, nil
+	}
 	var failed error
 	for _, p := range clusterstate.ByKey(v.state.Policies) {
 		kept := *p
 		kept.Retention, _ = declared.Longest(p)
 		proven, expiry := expiredBySamples(v.state, &kept), v.expiry()
 		if !v.steady && proven > math.MinInt64 {
-			expiry = v.state.ExpiryAt(min(now, proven+kept.Retention.Milliseconds()))
+			expiry = v.state.ProvenExpiry(now, min(now, proven+kept.Retention.Milliseconds()))
 		}
 		for _, b := range v.state.BucketsOf[p.ID] {
 			if b.State == clusterstate.BucketDropping { // its sets may be gone

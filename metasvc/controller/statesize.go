@@ -45,7 +45,7 @@ func (c *Controller) StateBytes() (used, limit int64) {
 
 // admitGrowth refuses a command of some bytes if it adds to a state that is full.
 func (c *Controller) admitGrowth(command clusterstate.Command, bytes int) *clusterstate.Refusal {
-	if !adds(command) {
+	if !adds(command) || c.changesFilters(command) {
 		return nil
 	}
 	if used, limit := c.StateBytes(); used >= limit {
@@ -55,6 +55,18 @@ func (c *Controller) admitGrowth(command clusterstate.Command, bytes int) *clust
 	defer c.size.mu.Unlock()
 	c.size.admitted += int64(bytes)
 	return nil
+}
+
+// changesFilters reports whether a command is for a tenant that already has a grace. It may be an undo,
+// which cannot wait, or shorten the filter that has filled the state. A tenant's history is bounded.
+func (c *Controller) changesFilters(command clusterstate.Command) (changes bool) {
+	if change, ok := command.(clusterstate.SetRetention); ok {
+		c.cfg.StateMachine.Read(func(s *clusterstate.State) {
+			t := s.Tenants[change.Tenant]
+			changes = t != nil && t.HasGrace()
+		})
+	}
+	return changes
 }
 
 // adds reports whether users can add much to the state by commands like this one.

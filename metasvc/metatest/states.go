@@ -98,6 +98,7 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.NoteDeltas{Tenant: 1},
 		clusterstate.SetRetention{Tenant: 1, Retention: new(time.Hour), Filters: &[]retention.Filter{{Selector: `{env="dev"}`, Keep: time.Minute}}, Term: 2, Now: 3},
 		clusterstate.MarkPurged{Mark: clusterstate.PurgeMark{Digest: 1, At: 2}, Sets: []quorate.ReplicaSetID{3}},
+		clusterstate.EndGrace{Tenant: 1, Term: 2, Now: 3}, clusterstate.RedateChanges{Term: 1, Now: 2},
 	}
 }
 

@@ -12,32 +12,43 @@ import (
 
 // reach says which samples of a point's bucket are still worth taking back. Times are in ms.
 type reach struct {
-	now, end int64
+	end int64
 	// general is where the retention of the point's policy ends. from is that for any series.
 	general, from int64
-	// rules are those with retention filters, by the point's tenants. A series is taken if the point's
-	// or today's keeps it.
-	rules     map[quorate.TenantID][]retention.Rule
-	point     *clusterstate.State
+	// rules are those of the tenants with a grace, by their IDs in the point. A series is taken if the
+	// point's or today's keep it on disk. If it is hidden, its write is rejected, and the fork stays.
+	rules     map[quorate.TenantID][]datedRule
 	selectors retention.Selectors
+}
+
+// datedRule is a rule with the start of its tenant's grace.
+type datedRule struct {
+	retention.Rule
+	start int64
 }
 
 func newReach(point *clusterstate.State, b *clusterstate.BucketRecord, today []clusterstate.Tenant, now int64) *reach {
 	policy := point.Policies[b.Policy]
 	general := now - policy.Retention.Milliseconds()
-	r := &reach{now: now, end: b.Range.End, general: general, from: general, rules: make(map[quorate.TenantID][]retention.Rule), point: point}
-	add := func(id quorate.TenantID, rule retention.Rule) {
-		if len(rule.Filters) > 0 && !rule.Visible(r.end, now).None() {
-			r.rules[id], r.from = append(r.rules[id], rule), min(r.from, b.Range.Start)
+	r := &reach{end: b.Range.End, general: general, from: general, rules: make(map[quorate.TenantID][]datedRule)}
+	add := func(id quorate.TenantID, t *clusterstate.Tenant) {
+		if !t.HasGrace() {
+			return
+		}
+		start := t.GraceStart(now)
+		for _, rule := range policy.RulesSince(t, start) {
+			if !rule.Visible(r.end, start).None() {
+				r.rules[id], r.from = append(r.rules[id], datedRule{rule, start}), min(r.from, b.Range.Start)
+			}
 		}
 	}
 	for id, t := range point.Tenants {
-		add(id, policy.RuleOf(t))
+		add(id, t)
 	}
 	for i := range today {
 		for name := range today[i].Names() {
 			if then := point.TenantByName[name]; then != nil {
-				add(then.ID, policy.RuleOf(&today[i]))
+				add(then.ID, &today[i])
 			}
 		}
 	}
@@ -48,12 +59,9 @@ func newReach(point *clusterstate.State, b *clusterstate.BucketRecord, today []c
 func (r *reach) oldest(tenant quorate.TenantID, series labels.Labels) int64 {
 	for _, rule := range r.rules[tenant] {
 		// In doubt, the write decides.
-		if keep, err := r.selectors.RetentionOf(rule, series); err != nil || r.end > r.now-keep.Milliseconds() {
+		if keep, err := r.selectors.RetentionOf(rule.Rule, series); err != nil || r.end > rule.start-keep.Milliseconds() {
 			return math.MinInt64
 		}
-	}
-	if t := r.point.Tenants[tenant]; t != nil && len(t.RetentionFilters) > 0 {
-		return math.MaxInt64
 	}
 	return r.general
 }

@@ -96,4 +96,22 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	_, _, err = r.registry.Reconcile(t.Context(), r.files.tenants)
 	require.NoError(t, err)
 	asks("default", 40, true) // the stored filter must not keep all series
+
+	save(settings, "buckets: {retention: 40d}")
+	for _, step := range []struct {
+		lines     string
+		keepsMore bool
+	}{
+		{"retention: 9d", true},
+		{"retention_filters: ['up:2d']", false},
+		{"retention_filters: ['up:5d']", true},
+		{"retention_filters: []", true},
+	} {
+		save(tenants, "tenants: {old: {"+step.lines+"}}")
+		r.read()
+		asks("default", 40, step.keepsMore)
+		_, _, err = r.registry.Reconcile(t.Context(), r.files.tenants)
+		require.NoError(t, err)
+		asks("default", 40, false)
+	}
 }

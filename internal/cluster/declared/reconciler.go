@@ -143,8 +143,8 @@ func (r *Reconciler) declare() {
 	d := &metasvc.Declaration{Retentions: make(map[string]time.Duration), Buckets: r.given, Agreed: r.agreed}
 	r.awaitsFilters = false
 	for _, read := range []*reading{r.previous, r.last.Load()} {
-		pending := r.registry.PendingFilters(read.tenants)
-		d.Invalid, r.awaitsFilters = d.Invalid || read.invalid, r.awaitsFilters || len(pending) > 0
+		pending, keepsMore := r.registry.PendingFilters(read.tenants), r.registry.KeepsMore(read.tenants)
+		d.Invalid, r.awaitsFilters = d.Invalid || read.invalid || keepsMore, r.awaitsFilters || len(pending) > 0 || keepsMore
 		for _, asked := range []map[string]time.Duration{read.retentions, pending} {
 			for policy, retention := range asked {
 				d.Retentions[policy] = max(d.Retentions[policy], retention)

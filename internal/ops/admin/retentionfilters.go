@@ -72,9 +72,11 @@ type retentionAPI struct {
 
 func (a *retentionAPI) endpoints() endpoints {
 	return endpoints{
-		"GET /api/v1/admin/retention":         a.show,
-		"GET /api/v1/admin/retention/preview": a.servePreview,
-		"POST /api/v1/admin/retention":        a.change,
+		"GET /api/v1/admin/retention":            a.show,
+		"GET /api/v1/admin/retention/preview":    a.servePreview,
+		"POST /api/v1/admin/retention":           a.change,
+		"GET /api/v1/admin/retention/end-grace":  a.previewGraceEnd,
+		"POST /api/v1/admin/retention/end-grace": a.endGrace,
 	}
 }
 
@@ -130,7 +132,7 @@ func (a *retentionAPI) show(r *http.Request) (any, error) {
 	if n := len(t.FormerRetentions); n > 0 {
 		last := t.FormerRetentions[n-1]
 		s.Changed = toSecond(last.Until)
-		if last.Counts(a.now().UnixMilli()) {
+		if last.Until > t.GraceStart(a.now().UnixMilli()) {
 			s.GraceEnds = toSecond(last.Until + retention.Grace.Milliseconds())
 		}
 	}

@@ -24,6 +24,7 @@ func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	}
 	ask("GET retention/preview?add=slo:2y", http.StatusOK, "matches no stored series")
 	ask("POST retention?undo=true", http.StatusBadRequest, "nothing to undo")
+	ask("POST retention/end-grace", http.StatusBadRequest, "no grace")
 	ask("POST retention?add=slo:2y", http.StatusOK, "grace_ends")
 
 	daysAgo := func(days time.Duration) time.Time { return testserver.Now().Add(-days * 24 * time.Hour) }
@@ -46,7 +47,14 @@ func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	ask("POST retention?retention=5d&add=a:1y", http.StatusOK, `"after":{"retention":"5d"`)
 	ask("POST retention?add=a:1y", http.StatusOK, `"already":true`)
 	ask("GET retention", http.StatusOK, `"hidden":{"series":1,"samples":2,`)
+	ask("GET retention/end-grace", http.StatusOK, `"hidden":{"anonymous":{"series":1,"samples":2,`)
+	ask("POST retention/end-grace?dry_run=true", http.StatusBadRequest, "give only")
+	ask("POST retention/end-grace?all_tenants=true&tenant=anonymous", http.StatusBadRequest, "give only")
 	ask("GET retention/preview?undo=true", http.StatusOK, `"restores":{"series":1,"samples":2,`)
 	ask("POST retention?undo=true", http.StatusOK, `"after":{"retention":"30d"`)
 	ask("GET tenants", http.StatusOK, `"retention_filters":["{__name__=\"slo\"}:2y"]`)
+
+	ask("POST retention?retention=5d", http.StatusOK, "grace_ends")
+	ask("POST retention/end-grace?all_tenants=true", http.StatusOK, `"tenants":["anonymous"]`)
+	ask("GET retention", http.StatusOK, `"buckets_in_grace":0,`)
 }

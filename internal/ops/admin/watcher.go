@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"maps"
 	"math"
 	"net/http"
 	"strconv"
@@ -68,6 +69,7 @@ type watcher struct {
 	leaderless map[quorate.ReplicaSetID]time.Time
 	// unopened has since when policies have had no bucket for the present.
 	unopened map[quorate.PolicyID]time.Time
+	purges   problems.Purges
 	// damaged has the damaged files of each node, as of its last report.
 	damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
 }
@@ -270,6 +272,10 @@ func (w *watcher) look(ctx context.Context) {
 		w.damaged[node] = report.Damaged
 	}
 	p.Damaged, p.Leaderless, p.Unopened = w.damaged, problems.Leaderless(p), problems.Unopened(p)
+	if p.Map.Cluster != nil && !p.Map.Cluster.OnHold() {
+		w.purges = w.purges.Next(p.Now, maps.Keys(w.client.DuePurges(quorate.NodeID{})))
+	}
+	p.Purges, p.Holders = w.purges, w.client.Holders()
 	found, short := problems.Find(p)
 	unsure := w.unsure(ctx, p, found)
 	if ctx.Err() != nil {

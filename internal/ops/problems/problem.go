@@ -92,6 +92,10 @@ type Picture struct {
 	Leaderless map[quorate.ReplicaSetID]time.Time
 	// Unopened has since when policies have had no bucket for the present. The function Unopened computes it.
 	Unopened map[quorate.PolicyID]time.Time
+	// Purges are the sets that wait for the removal of expired series.
+	Purges Purges
+	// Holders is the result of metasvc.Client.Holders.
+	Holders map[quorate.BucketID]string
 	// Moves returns the moves that the metadata leader still has to make. It is called only if they
 	// explain a problem. Nil means that there are none.
 	Moves func() []Move
@@ -157,6 +161,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.reports()
 	f.archive()
 	if !p.Map.Cluster.OnHold() {
+		f.purges()
 		f.forwarders()
 		f.rules()
 		f.ruleFiles()

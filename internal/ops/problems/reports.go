@@ -162,7 +162,7 @@ func (f *finder) limits(n *metasvc.Node, r Report) {
 			ID: "filling/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
 			What:   fmt.Sprintf("The disk of %s will be full in %s", n.ID.Name, days(left)),
 			Effect: "Nobody notices it yet. This follows from how it has filled in the last 6 to 24 hours.",
-			Todo:   "Find what fills it. Replicas leave a node that is low on space, if others have more. If they have not, free space, add a node, or shorten the retention.", Command: "quorate ctl tenants top --by disk",
+			Todo:   "Find what fills it. Replicas leave a node that is low on space, if others have more. If they have not, free space, add a node, or shorten the retention." + f.graceAdvice(), Command: "quorate ctl tenants top --by disk",
 		})
 	}
 	if f.isNear(r.Memory, "memory/"+n.ID.String()) {

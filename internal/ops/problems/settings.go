@@ -206,9 +206,7 @@ func (f *finder) retentions() (ofDefault bool) {
 	declared := metasvc.Declared(f.Map.Nodes(), maps.Values(f.Beats), f.LeadingSince, f.Now)
 	overdue := false
 	for _, policy := range f.Map.Policies() {
-		if buckets := f.Map.Buckets(policy.ID); len(buckets) > 0 && policy.Expired(buckets[0].Range.End, f.Now.UnixMilli()) {
-			overdue = true
-		}
+		overdue = overdue || f.isPastRetention(policy)
 		longest, nodes := declared.Longest(policy)
 		if len(nodes) == 0 {
 			continue
@@ -219,7 +217,7 @@ func (f *finder) retentions() (ofDefault bool) {
 			What:    fmt.Sprintf("The retention of %v in the files of %s is not in force", asked, and(nodes)),
 			Effect:  fmt.Sprintf("Policy %s has %v. Queries do not see older samples, and writes of them are rejected.", policy.Name, has),
 			Self:    fmt.Sprintf("It drops no day of the last %v, so the disks fill further.", asked),
-			Todo:    "Finish the rollout, if there is one. Otherwise raise the policy's retention, or lower that in the files. A node that is down counts until it is drained.",
+			Todo:    "Finish the rollout, if there is one. A retention filter must be in the tenants files of all nodes. Otherwise raise the policy's retention, or lower that in the files. A node that is down counts until it is drained.",
 			Command: fmt.Sprintf("quorate ctl policies alter %s --retention=%v", shelltext.Word(policy.Name), asked),
 		}
 		if policy.Name == metasvc.DefaultPolicyName {
@@ -233,7 +231,7 @@ func (f *finder) retentions() (ofDefault bool) {
 		f.add(Problem{
 			ID: "retention/unknown", Level: Attention, Nodes: nodes, What: "Days past their retention are not dropped",
 			Effect: "The disks fill further.", Self: "It waits to learn which retention the files of " + and(nodes) + " ask for.",
-			Todo: "Start or upgrade such a node, or correct its invalid file or doubtful retention. Drain a node that stays down.", Command: "quorate ctl nodes list",
+			Todo: "Start or upgrade such a node, or correct its invalid file, its doubtful retention, or its retention filters that are not in force. Drain a node that stays down.", Command: "quorate ctl nodes list",
 		})
 	}
 	return ofDefault

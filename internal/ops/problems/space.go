@@ -27,6 +27,7 @@ func (f *finder) space(n *metasvc.Node) {
 	if level == metasvc.SpaceExhausted {
 		deleteDays += " That needs a quarter of storage.reserve_space_bytes free."
 	}
+	deleteDays += f.graceAdvice()
 	takers := f.takersFor(n)
 	moves := f.movesOf(func(m Move) bool { return m.From == n.ID.Name })
 	switch {

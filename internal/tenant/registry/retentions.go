@@ -49,6 +49,24 @@ func (r Registry) PendingFilters(f File) map[string]time.Duration {
 	return longest
 }
 
+// KeepsMore reports whether a file that is not applied may keep series that the stored filters let expire.
+// No duration of a policy can express that, since purges also work within its retention.
+func (r Registry) KeepsMore(f File) bool {
+	for name, stored := range r.tenantsOf(f) {
+		want, asked := f.Tenants[name], stored
+		if general, err := config.ParseDuration(want.Retention); err == nil {
+			asked.Retention = general
+		}
+		if want.Filters != nil {
+			asked.RetentionFilters = storable(want.Filters)
+		}
+		if stored.HasGrace() && stored.Deleted == 0 && r.MayKeepMore(stored, asked) {
+			return true
+		}
+	}
+	return false
+}
+
 // longestPending returns the longest duration of the filters that keep more than the stored ones, or 0.
 func longestPending(written []Filter, stored []retention.Filter) (longest time.Duration) {
 	for _, f := range written {

@@ -46,11 +46,11 @@ func Remember(history []Former, last Former) []Former {
 	return history
 }
 
-// Retained returns the series of a bucket that must stay on disk at now: those that any of the result
-// keeps. rules are all that were in force within the Grace. end is the bucket's. Times are in ms.
-func Retained(rules []Rule, end, now int64) (list []wire.Kept) {
+// Retained returns the series of a bucket that must stay on disk: those that any of the result keeps.
+// rules are all that were in force since the start of the grace. end is the bucket's. Times are in ms.
+func Retained(rules []Rule, end, start int64) (list []wire.Kept) {
 	for _, r := range rules {
-		switch kept := r.Visible(end, now-Grace.Milliseconds()); {
+		switch kept := r.Visible(end, start); {
 		case kept.All():
 			return []wire.Kept{kept}
 		case !kept.None() && !slices.ContainsFunc(list, kept.Equal):
