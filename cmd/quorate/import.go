@@ -88,7 +88,7 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	if err = errors.Join(err, c.checkArchive()); err != nil {
 		return usageError{err}
 	}
-	if !c.DryRun && !stored.Unused && stored.Metadata == nil && stored.TenantID == 0 && stored.TenantName == "" {
+	if !c.DryRun && stored == (interchange.StoredConfig{}) {
 		if err := refuseDataDirs(paths); err != nil {
 			return err
 		}
