@@ -86,12 +86,14 @@ func (p *policyExpiry) add(t *Tenant, policy *Policy, now, proven int64) {
 		return end
 	}
 	for _, r := range added.rules {
-		oldest := step(r.General)
+		step(r.General)
 		for _, f := range r.Filters {
-			oldest = min(oldest, step(f.Keep))
+			step(f.Keep)
 		}
-		if t.holdsBuckets(start) {
-			added.holds = min(added.holds, oldest)
+		// A rule within the policy's retention holds no bucket, since its undo could not show an expired one.
+		// Otherwise a filter that is meant to save space would cost all tenants another week of it.
+		if r.Longest() > policy.Retention && t.holdsBuckets(start) {
+			added.holds = min(added.holds, added.start-r.Longest().Milliseconds())
 		}
 	}
 	// Tenants without filters have no grace. They wait for the shortest, so that one rewrite serves all.

@@ -55,8 +55,12 @@ func (c SetRetention) apply(s *State, term uint64) any {
 		return Refuse(ReasonConflict, "the retention filters of tenant %q were changed meanwhile; try again", t.Name)
 	}
 	former := retention.Former{Until: max(s.dateChange(c.Now), t.retentionChanged()), Retention: t.Retention, Filters: t.RetentionFilters}
-	if !t.HasGrace() {
-		former.AtLeast = MaxRetention // nobody has noted what it was yesterday
+	if !t.HasGrace() { // nobody has noted what its own retention was yesterday
+		for _, at := range t.Placements {
+			if p := s.Policies[at.Policy]; p != nil {
+				former.AtLeast = max(former.AtLeast, p.retentionSince(c.Now-retention.Grace.Milliseconds()))
+			}
+		}
 	}
 	if t.HasGrace() || len(changed.RetentionFilters) > 0 {
 		changed.FormerRetentions = retention.Remember(t.FormerRetentions, former)

@@ -28,7 +28,8 @@ func TestProtocol47NothingLeavesBeforeItWasHiddenForAWeek(t *testing.T) {
 	for seed := range uint64(10) {
 		s, random := leader.Machine.Snapshot(), rand.New(rand.NewPCG(seed, 0))
 		days := func(most int) time.Duration { return time.Duration(1+random.IntN(most)) * day }
-		var seen [buckets][4]int64 // when each series of each bucket was last visible
+		var seen [buckets][4]int64            // when each series of each bucket was last visible
+		var keptFor [buckets][4]time.Duration // under which retention
 		ended := int64(-1)
 		check := func(now int64, rested bool) {
 			expiry, p := s.ExpiryAt(now), s.Policies[1]
@@ -39,11 +40,12 @@ func TestProtocol47NothingLeavesBeforeItWasHiddenForAWeek(t *testing.T) {
 				for j, one := range series {
 					keep, _ := selectors.RetentionOf(p.RuleOf(s.Tenants[1]), one)
 					if now < b.Range.End+keep.Milliseconds() {
-						seen[i][j] = now
+						seen[i][j], keptFor[i][j] = now, keep
 					}
 					stays := (!p.Expired(b.Range.End, now) || expiry.Holder(b) != nil) &&
 						(all || slices.ContainsFunc(kept, func(k wire.Kept) bool { c, _ := selectors.Compile(k); return c.Matches(one) }))
-					if hidden := time.Duration(now-seen[i][j]) * time.Millisecond; hidden < retention.Grace && seen[i][j] >= ended && !stays ||
+					undoable := seen[i][j] >= ended && (keptFor[i][j] > p.Retention || !p.Expired(b.Range.End, now))
+					if hidden := time.Duration(now-seen[i][j]) * time.Millisecond; hidden < retention.Grace && undoable && !stays ||
 						(rested && hidden > retention.Grace || now == ended && hidden > 0) && stays {
 						t.Fatalf("seed %d: %v of bucket %d has been hidden for %v, and stays: %t", seed, one, i, hidden, stays)
 					}
@@ -70,6 +72,18 @@ func TestProtocol47NothingLeavesBeforeItWasHiddenForAWeek(t *testing.T) {
 				check(ended, false)
 			}
 		}
+	}
+}
+
+func TestProtocol47AShortFilterDelaysNoDrop(t *testing.T) {
+	leader := metatest.NewCluster(t)
+	leader.Must(t, clusterstate.ActivateFormat{Format: 13, Term: 1}, clusterstate.CreateTenant{Name: "acme", Policy: 1})
+	b, general := &clusterstate.BucketRecord{Policy: 1, Range: metatest.Hours(0, 24)}, leader.Machine.Snapshot().Policies[1].Retention
+	now := b.Range.End + (general + 2*time.Hour).Milliseconds()
+	for keep, held := range map[time.Duration]bool{time.Hour: false, general: false, general + time.Hour: true} {
+		s, filters := leader.Machine.Snapshot(), []retention.Filter{{Selector: `{a="1"}`, Keep: keep}}
+		require.IsType(t, clusterstate.TenantResult{}, s.Apply(clusterstate.SetRetention{Tenant: 1, Filters: &filters, Term: 1, Now: now}, 1))
+		require.Equal(t, held, s.ExpiryAt(now).Holder(b) != nil, "a filter of %v", keep)
 	}
 }
 

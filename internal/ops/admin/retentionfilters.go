@@ -220,8 +220,9 @@ func (a *retentionAPI) describe(before, after metasvc.Tenant) (c RetentionChange
 	if len(after.RetentionFilters) == 0 { // then parts of buckets expire too, which the preview does not count
 		warnings = append(warnings, a.tenancy.TenantShortening(before, after.Retention, a.now()).String())
 	}
-	if !before.HasGrace() && len(after.RetentionFilters) > 0 {
-		warnings = append(warnings, "with retention filters, the days of the policy stay on disk for a week beyond its retention, for all its tenants")
+	if p := a.client.Map().Policy(after.Placements[len(after.Placements)-1].Policy); p != nil &&
+		p.RuleOf(&before).Longest() <= p.Retention && p.RuleOf(&after).Longest() > p.Retention {
+		warnings = append(warnings, "a filter is longer than the policy's retention, so whole days stay on disk for another week before they are rewritten")
 	}
 	if after.PurgedUntil != 0 && a.tenancy.MayKeepMore(before, after) {
 		warnings = append(warnings, fmt.Sprintf("expired series were purged from the days before %s, and no change brings those back", toSecond(after.PurgedUntil)))
