@@ -57,8 +57,8 @@ func (c *Client) EndGrace(ctx context.Context, tenant quorate.TenantID) error {
 	return c.changeTenant(ctx, clusterstate.EndGrace{Tenant: tenant})
 }
 
-// Holders returns the buckets that retention filters or their grace would keep under any retention of
-// their policy, each with the name of one such tenant.
+// Holders returns the buckets that retention filters or their grace keep beyond their policy's
+// retention, each with the name of one such tenant.
 func (c *Client) Holders() map[quorate.BucketID]string {
 	holders := make(map[quorate.BucketID]string)
 	c.machine.Read(func(s *clusterstate.State) {
