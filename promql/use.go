@@ -97,12 +97,13 @@ func noteValues(ctx context.Context, label string, matchers []*labels.Matcher) {
 func (c useCounter) withValuesCounted(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var l listedValues
-		r = r.WithContext(context.WithValue(r.Context(), listedValuesKey{}, &l))
+		ctx := context.WithValue(r.Context(), listedValuesKey{}, &l)
+		r = r.WithContext(ctx)
 		if next(w, r); len(l.selectors) == 0 || l.label == model.MetricNameLabel {
 			return
 		}
 		from, _ := timeParam(r, "start", time.UnixMilli(0)) // the handler has accepted it
-		c.count(r.Context(), metricuse.List, func(read *metricuse.Read) {
+		c.count(ctx, metricuse.List, func(read *metricuse.Read) {
 			for _, matchers := range l.selectors {
 				read.AddValues(from, l.label, matchers)
 			}

@@ -69,7 +69,7 @@ func (c *configCheck) run(_ context.Context, p process) error {
 		if err != nil {
 			return err
 		}
-		for _, doubt := range doubtsOf(content) {
+		for _, doubt := range append(doubtsOf(content), content.NameDoubts(settings.MultiTenancy.Enabled, nil)...) {
 			if _, err := fmt.Fprintf(p.stderr, "%s: %s\n", file, doubt); err != nil {
 				return err
 			}

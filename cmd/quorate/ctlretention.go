@@ -51,6 +51,9 @@ func (c *ctlRetentionShow) run(ctx context.Context, p process) error {
 			fieldLine("buckets", fmt.Sprintf("%d in their grace, %d due, %d purged", s.BucketsInGrace, s.BucketsDue, s.BucketsPurged))
 	}
 	lines += costLine("hidden, stored", s.Hidden) + fieldLine("next purge", s.NextPurge) + fieldLine("purged until", s.PurgedUntil)
+	if s.BucketsDue > 0 {
+		lines += fieldLine("note", purgeDelays)
+	}
 	return writeAligned(p.stdout, lines)
 }
 

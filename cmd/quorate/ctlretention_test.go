@@ -30,3 +30,11 @@ func TestCtlRetentionSendsOneChangeAfterItsPreview(t *testing.T) {
 		require.Contains(t, printed, "2 series, 9 samples, about 2.0 KiB per replica")
 	}
 }
+
+func TestCtlRetentionSaysWhyPurgesWait(t *testing.T) {
+	for _, command := range []string{"show", "end-grace"} {
+		_, printed, err := ctl(t, `{"status":"success","data":{"buckets_due":1}}`, "retention", command)
+		require.NoError(t, err)
+		require.Contains(t, printed, "has led for an hour")
+	}
+}

@@ -11,6 +11,9 @@ import (
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
+// purgeDelays names the usual reasons why due buckets stay; see rule 17 of docs/protocol.md.
+const purgeDelays = "purges and drops wait until the metadata leader has led for an hour, and until the first bucket of a new cluster or policy has ended"
+
 type ctlRetentionEndGrace struct {
 	adminFlags
 	confirmation
@@ -39,13 +42,13 @@ func (c *ctlRetentionEndGrace) run(ctx context.Context, p process) error {
 	}
 	result := "nothing was changed"
 	if !c.DryRun {
-		if err := c.confirm(ctx, p, "Permanently delete the hidden series? No undo brings them back."); err != nil {
+		if err := c.confirm(ctx, p, "Permanently delete the hidden series? Once they are purged, no undo brings them back."); err != nil {
 			return err
 		}
 		if _, err := c.askRetention(ctx, p, http.MethodPost, path, whose, &end); err != nil {
 			return err
 		}
-		result = `the grace has ended; "quorate ctl retention show" follows the purge`
+		result = `the grace has ended; "quorate ctl retention show" follows the purge` + "\n" + purgeDelays
 	}
 	if c.Output == "json" {
 		return c.printOne(p, end)

@@ -150,7 +150,7 @@ func New(c Config) *API {
 	a.tenants = &tenantAPI{
 		client: c.Client, cluster: a.cluster, costs: a.costs, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
 	}
-	a.metrics = &metricAPI{tenancy: tenancy, reports: c.Metrics}
+	a.metrics = &metricAPI{tenancy: tenancy, reports: c.Metrics, multiTenant: c.MultiTenant}
 	a.retention = &retentionAPI{client: c.Client, tenancy: tenancy, tenantsFile: c.TenantsFile, reader: c.Reader, multiTenant: c.MultiTenant, now: c.Now}
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
@@ -172,6 +172,7 @@ func New(c Config) *API {
 func (a *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.meta.serveDump)
 	a.register(mux, a.retention.endpoints())
+	a.registerArchive(mux)
 	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.watcher.problems,
 		"GET /api/v1/admin/notes":               a.meta.notes,
@@ -215,6 +216,7 @@ func (a *API) Register(mux *http.ServeMux) {
 		"GET /api/v1/admin/describe/policy":     a.policies.describePolicy,
 		"POST /api/v1/admin/policies/alter":     a.policies.alterPolicy,
 		"POST /api/v1/admin/policies/create":    a.policies.createPolicy,
+		"POST /api/v1/admin/policies/reopen":    a.policies.reopenPolicy,
 		"GET /api/v1/admin/buckets":             a.buckets.list,
 		"GET /api/v1/admin/describe/bucket":     a.buckets.describeBucket,
 		"POST /api/v1/admin/cut":                a.buckets.cut,
@@ -240,7 +242,11 @@ func (a *API) Register(mux *http.ServeMux) {
 
 		"GET /api/v1/admin/cluster/queries":         a.queries.clusterQueries,
 		"POST /api/v1/admin/cluster/queries/cancel": a.queries.cancelQuery,
+	})
+}
 
+func (a *API) registerArchive(mux *http.ServeMux) {
+	a.register(mux, endpoints{
 		"GET /api/v1/admin/archive":            a.archive.archiveStatus,
 		"POST /api/v1/admin/archive/check":     a.archive.checkArchive,
 		"GET /api/v1/admin/archive/forks":      a.archive.listForks,
@@ -251,7 +257,6 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/backups/create":    a.archive.createBackup,
 		"POST /api/v1/admin/backups/remove":    a.archive.removeBackup,
 		"POST /api/v1/admin/restore/finish":    a.archive.finishRestore,
-		"POST /api/v1/admin/policies/reopen":   a.policies.reopenPolicy,
 	})
 }
 

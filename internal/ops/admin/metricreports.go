@@ -11,8 +11,9 @@ import (
 
 // metricAPI reports the cost and use of metrics.
 type metricAPI struct {
-	tenancy registry.Registry
-	reports *metricreport.Reporter
+	tenancy     registry.Registry
+	reports     *metricreport.Reporter
+	multiTenant bool
 }
 
 // list reports the metrics of the tenant in ?tenant=, or of all.
@@ -38,10 +39,17 @@ func (a *metricAPI) describe(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.reports.Describe(r.Context(), scope, r.FormValue("metric"))
+	d, err := a.reports.Describe(r.Context(), scope, r.FormValue("metric"))
+	if err == nil && d.Samples == 0 && len(d.Labels)+len(d.Users)+len(d.Incomplete) == 0 {
+		return nil, quorate.Errorf(quorate.NotFound, "the metric %q does not exist in tenant %q: it has no visible samples, and nothing reads it", d.Metric, d.Tenant)
+	}
+	return d, err
 }
 
 func (a *metricAPI) scope(r *http.Request) (metricreport.Scope, error) {
+	if a.multiTenant && r.FormValue("tenant") == "" {
+		return metricreport.Scope{}, errNoTenant
+	}
 	t, err := a.tenancy.Find(r.Context(), cmp.Or(r.FormValue("tenant"), quorate.AnonymousTenant))
 	if err == nil && t.Deleted != 0 {
 		err = quorate.Errorf(quorate.NotFound, "tenant %q is deleted", t.Name)

@@ -80,11 +80,13 @@ func (a *retentionAPI) endpoints() endpoints {
 	}
 }
 
+var errNoTenant = quorate.Errorf(quorate.Invalid, "multi-tenancy is on, so name the tenant: tenant=NAME, or --tenant in ctl")
+
 // find returns the current record of a tenant. Without multi-tenancy, the name may be empty. That
 // tenant has the ID 0 until its first sample.
 func (a *retentionAPI) find(ctx context.Context, name string) (metasvc.Tenant, error) {
 	if name == "" && a.multiTenant {
-		return metasvc.Tenant{}, quorate.Errorf(quorate.Invalid, "multi-tenancy is on, so name the tenant: tenant=NAME, or --tenant in ctl")
+		return metasvc.Tenant{}, errNoTenant
 	}
 	name = cmp.Or(name, quorate.AnonymousTenant)
 	if err := a.client.ConfirmMap(ctx); err != nil {

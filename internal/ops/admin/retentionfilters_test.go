@@ -37,6 +37,7 @@ func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	n.Operate(t, http.MethodPost, "flush", nil)
 
 	ask("GET retention/preview?retention=5d", http.StatusOK, `"hides":{"series":2,"samples":4,`)
+	ask("GET describe/metric?metric=Junk", http.StatusNotFound, "does not exist in tenant")
 	ask("GET retention/preview?add=a:1d&add={x=''}:1w", http.StatusOK, `:1d is overruled`)
 	ask("POST retention?retention=5d&add=a:6m", http.StatusBadRequest, "not months")
 	ask("POST retention?retention=5d&filter=a:1y", http.StatusBadRequest, "unknown parameter")
@@ -57,4 +58,16 @@ func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	ask("POST retention?retention=5d", http.StatusOK, "grace_ends")
 	ask("POST retention/end-grace?all_tenants=true", http.StatusOK, `"tenants":["anonymous"]`)
 	ask("GET retention", http.StatusOK, `"buckets_in_grace":0,`)
+}
+
+func TestMultiTenancyNeedsTheTenantsName(t *testing.T) {
+	t.Parallel()
+	settings := testserver.Settings(t.TempDir())
+	settings.MultiTenancy.Enabled = true
+	n := startNode(t, settings, testserver.Now)
+	for _, path := range []string{"retention", "describe/metric?metric=m", "metrics/savings?metric=m"} {
+		status, text := n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+path, nil)
+		require.Equal(t, http.StatusBadRequest, status, path)
+		require.Contains(t, text, "name the tenant")
+	}
 }

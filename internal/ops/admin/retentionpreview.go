@@ -93,7 +93,7 @@ func (c *costCounter) checkEffect(ctx context.Context, f retention.Filter, all [
 	case err != nil:
 		return err
 	case found.Series > 0:
-		c.warnings = append(c.warnings, fmt.Sprintf("the filter %v is overruled: all its series also match a longer one, and the longest wins", f))
+		c.warnings = append(c.warnings, registry.OverruledWarning(f))
 	default:
 		c.warnings = append(c.warnings, fmt.Sprintf("the filter %v matches no stored series", f))
 	}

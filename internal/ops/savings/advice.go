@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
@@ -133,6 +134,10 @@ func (a Advisor) shorten(ctx context.Context, advice *Advice, metrics []string, 
 	advice.Saving, advice.Warnings = hides, append(advice.Warnings, warnings...)
 	advice.Retention = model.Duration(keep).String()
 	advice.Summary = fmt.Sprintf("Queries stop showing days older than %s at once. These leave the disks after a week; until then, the change can be undone.", advice.Retention)
+	if slices.Contains(warnings, registry.OverruledWarning(filters[0])) && !a.Tenant.shortens(filters[0]) {
+		advice.Summary = "The stored series keep their present retention."
+		advice.Affected, advice.Unaffected = []Effect{}, advice.Unaffected+len(advice.Affected)
+	}
 	if len(metrics) > 1 {
 		advice.Summary += fmt.Sprintf(" This concerns the whole family: %s.", groupingFor(metrics))
 	}

@@ -252,3 +252,19 @@ func TestChangesThatCannotWorkAreRejected(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestAnOverruledFilterAffectsNobody(t *testing.T) {
+	a := advisor(metricreport.User{Text: "report", LookbackSeconds: 900 * 86400})
+	a.Tenant.Retention.Filters = []retention.Filter{{Selector: `{__name__=~"slo:.*"}`, Keep: 730 * day}}
+	a.Preview = func(_ context.Context, add []string) (metricreport.Cost, []string, error) {
+		f, err := retention.ParseFilter(add[0])
+		return metricreport.Cost{}, []string{registry.OverruledWarning(f)}, err
+	}
+	advice, _ := advise(t, a, Change{Metric: "slo:err"})
+	require.Empty(t, advice.Affected)
+	require.Equal(t, 1, advice.Unaffected)
+
+	a.Tenant.Retention.Filters = append(a.Tenant.Retention.Filters, filterFor([]string{"slo:err"}, 1000*day))
+	advice, _ = advise(t, a, Change{Metric: "slo:err"})
+	require.Len(t, advice.Affected, 1, "it replaces the longest filter")
+}

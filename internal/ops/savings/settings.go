@@ -40,8 +40,8 @@ type Tenant struct {
 
 // filterFor returns the retention filter for some metrics.
 func filterFor(metrics []string, keep time.Duration) retention.Filter {
-	if len(metrics) == 1 {
-		return retention.Filter{Selector: fmt.Sprintf("{__name__=%q}", metrics[0]), Keep: keep}
+	if exact := fmt.Sprintf("{__name__=%q}", metrics[0]); len(metrics) == 1 && registry.CheckLiterals(exact) == nil {
+		return retention.Filter{Selector: exact, Keep: keep}
 	}
 	return retention.Filter{Selector: fmt.Sprintf("{__name__=~%q}", regexpFor(metrics...)), Keep: keep}
 }
@@ -70,6 +70,11 @@ func (t Tenant) overlapping(metrics []string, added retention.Filter) (others []
 		}
 	}
 	return others
+}
+
+// shortens reports whether a new filter replaces a longer one.
+func (t Tenant) shortens(added retention.Filter) bool {
+	return slices.ContainsFunc(t.Retention.Filters, func(f retention.Filter) bool { return f.Selector == added.Selector && f.Keep > added.Keep })
 }
 
 // retentionOf returns the retention that a filter with a selector would replace.

@@ -165,7 +165,10 @@ func (t *Tenant) replace(key string, u Use) *Use {
 type Overlap bool
 
 // Disjoint counts are of different requests, so they add up. Of Overlapping ones, the larger remains.
-const Disjoint, Overlapping Overlap = false, true
+const (
+	Disjoint    Overlap = false
+	Overlapping Overlap = true
+)
 
 func (t *Tenant) merge(key string, client int, from Use, overlap Overlap) {
 	u := t.use(key, client, from.Via)

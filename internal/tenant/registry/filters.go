@@ -3,10 +3,13 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
@@ -22,20 +25,51 @@ type Filter struct {
 	Doubt error
 }
 
-// ParseFilter is retention.ParseFilter with the doubt.
+// ParseFilter is retention.ParseFilter with the doubt. It also rejects likely typos.
 func ParseFilter(text string) (Filter, error) {
+	duration := text[strings.LastIndexByte(text, ':')+1:]
 	f, err := retention.ParseFilter(text)
 	if err != nil {
+		if _, invalid := model.ParseDuration(strings.TrimSpace(duration)); invalid != nil {
+			err = fmt.Errorf("%w; the units are y, w, d, h, m, s and ms", err)
+		}
 		return Filter{}, err
 	}
 	if strings.Count(text, ":") > 1 && !strings.Contains(text, "}") { // slo:burn_rate:30d may be a name without a duration
 		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q is ambiguous: write a name with colons in braces, as in %v", text, f)
 	}
-	doubt := config.DoubtRetention(text[strings.LastIndexByte(text, ':')+1:])
+	if err := CheckLiterals(f.Selector); err != nil {
+		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q: %w", text, err)
+	}
+	doubt := config.DoubtRetention(duration)
 	if doubt != nil {
 		doubt = fmt.Errorf("retention filter %#q: %w", text, doubt)
 	}
 	return Filter{f, doubt}, nil
+}
+
+// CheckLiterals rejects a selector that has = or != before what looks like a regular expression.
+// Its filter would not keep the series that it is meant for.
+func CheckLiterals(selector string) error {
+	matchers, err := new(retention.Selectors).Matchers(selector)
+	if err != nil {
+		return err
+	}
+	regexpTypes := map[labels.MatchType]labels.MatchType{labels.MatchEqual: labels.MatchRegexp, labels.MatchNotEqual: labels.MatchNotRegexp}
+	for _, m := range matchers {
+		meant, literal := regexpTypes[m.Type]
+		alternatives := m.Name == model.MetricNameLabel && strings.Contains(m.Value, "|")
+		if literal && (alternatives || strings.Contains(m.Value, ".*") || strings.Contains(m.Value, ".+")) {
+			return fmt.Errorf("%v takes no regular expression: write %v, or %v for exactly this text", m.Type,
+				&labels.Matcher{Type: meant, Name: m.Name, Value: m.Value}, &labels.Matcher{Type: meant, Name: m.Name, Value: regexp.QuoteMeta(m.Value)})
+		}
+	}
+	return nil
+}
+
+// OverruledWarning is the warning for a filter that decides the retention of none of its series.
+func OverruledWarning(f retention.Filter) string {
+	return fmt.Sprintf("the filter %v is overruled: all its series also match a longer one, and the longest wins", f)
 }
 
 func storable(written []Filter) (filters []retention.Filter) {

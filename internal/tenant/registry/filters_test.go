@@ -19,6 +19,10 @@ func TestInvalidRetentionFiltersOfAFileAreNamed(t *testing.T) {
 		`['up:12']`:                    "with its unit",
 		`['{env=}:7d']`:                "{env=}:7d",
 		`['slo:burn_rate:30d']`:        "in braces",
+		`['up:2Y']`:                    "the units are y, w,",
+		`['{a="b.*"}:2y']`:             `write a=~"b.*", or a=~"b\\.\\*" for`,
+		`['{a!=".+"}:2y']`:             `write a!~".+"`,
+		`['{"a|b"}:2y']`:               `write __name__=~"a|b"`,
 		`['up:0s']`:                    "from 1ms",
 		`[~]`:                          "must end with a colon",
 		`['up:1d', '{"up"}:2d']`:       "two retention filters",
@@ -51,6 +55,9 @@ func TestAnEditChangesOnlyTheFiltersThatItNames(t *testing.T) {
 		`0s []`:                                           {Remove: []string{"x:5m", `{a="1"}:6m`}},
 		`1h0m0s [{a="1"}:6m]`:                             {Undo: true},
 		"no retention filter `x`":                         {Remove: []string{"x"}},
+		`0s [{a="b|c"}:1d]`:                               {Add: []string{`{a="b|c"}:1d`}, Replace: true},
+		"takes no regular expression":                     {Add: []string{`{a=".*"}:1d`}},
+		"the units are":                                   {Add: []string{"y:2years"}},
 		"two retention filters":                           {Add: []string{"y:1y", "y:1d"}},
 		"`y:6m`: 6m counts minutes":                       {Add: []string{"y:6m"}},
 		"retention 3m counts":                             {General: "3m"},
@@ -125,4 +132,14 @@ func TestAPolicyIsShortenedOnlyAfterItsFiltersAreStored(t *testing.T) {
 	require.NoError(t, r.Client.ConfirmMap(t.Context()))
 	applies("slo:24m", 700)
 	applies("slo:2y", 14)
+}
+
+func TestMisspeltTenantsAreDoubted(t *testing.T) {
+	f := File{Tenants: map[string]Tenant{"anonymous": {}, "Shared": {}}}
+	require.Empty(t, f.NameDoubts(true, []metasvc.Tenant{{Name: "Shared"}, {Name: "shared", Deleted: 1}}))
+	require.Regexp(t, `^.tenant "Shared" is not "shared"`, fmt.Sprint(f.NameDoubts(true, []metasvc.Tenant{{Name: "shared"}})))
+	require.Regexp(t, `^.tenant "Shared" gets no samples`, fmt.Sprint(f.NameDoubts(false, nil)))
+	require.Len(t, f.NameDoubts(false, nil), 1)
+	f.Tenants["shared"] = Tenant{}
+	require.Len(t, f.NameDoubts(true, nil), 2)
 }

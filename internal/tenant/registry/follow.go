@@ -24,6 +24,8 @@ const (
 // Follower keeps the cluster in the state of a file.
 type Follower struct {
 	Registry Registry
+	// MultiTenant means that multi-tenancy is on.
+	MultiTenant bool
 	// Path returns the path of the file; empty means that there is none.
 	Path func() string
 	// Leads reports whether this node leads the metadata group. Only its file counts, so
@@ -42,6 +44,8 @@ type Follower struct {
 	// ignored are the limits of the file that were logged as having no effect, and warnings
 	// those about retentions.
 	ignored, warnings []string
+	// nameDoubts are the logged doubts about the names of tenants.
+	nameDoubts []string
 }
 
 // Run compares the cluster with the file until the context ends.
@@ -120,6 +124,11 @@ func (f *Follower) warn(ctx context.Context, path string, file File) {
 		f.Logger.Info("limits in the tenants file have no effect in Quorate", "path", path, "limits", file.Ignored)
 	}
 	f.ignored = file.Ignored
+	doubts := file.NameDoubts(f.MultiTenant, f.Registry.Client.Tenants())
+	if len(doubts) > 0 && !slices.Equal(f.nameDoubts, doubts) {
+		f.Logger.Warn("names in the tenants file may be misspelt", "path", path, "reasons", doubts)
+	}
+	f.nameDoubts = doubts
 	var warnings []string
 	for _, name := range slices.Sorted(maps.Keys(file.Tenants)) {
 		if file.Tenants[name].Retention == "" {

@@ -317,7 +317,8 @@ func (s *stream) refuseLines(from, to int, err error) {
 	if from < to {
 		where = fmt.Sprintf("lines %d to %d", from, to)
 	}
-	s.refusal = where + ": " + shorten(err.Error())
+	// The write endpoint speaks only of one part. end says what is stored of the whole import.
+	s.refusal = where + ": " + shorten(strings.Replace(err.Error(), "; all others are stored)", ")", 1))
 }
 
 // shorten returns a text for an error.

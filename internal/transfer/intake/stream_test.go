@@ -59,6 +59,7 @@ func TestAPartThatIsNotStoredEndsTheRequest(t *testing.T) {
 		"the first, over a limit":       {map[int]error{1: failure(quorate.Limited, "too fast", 7*time.Second)}, 429, []string{"import: too fast\n"}, "7", false},
 		"the second, without a leader":  {map[int]error{2: failure(quorate.Unavailable, "no leader", 3*time.Second)}, 503, []string{"no leader; everything before line ", " is stored"}, "3", true},
 		"the second, by a wrong sender": {map[int]error{2: failure(quorate.Forbidden, "not yours", 0)}, 403, []string{"not yours; everything before"}, "", true},
+		"the first, with counted rows":  {map[int]error{1: failure(quorate.Invalid, "no (first of 2 rejected rows; all others are stored)", 0)}, 400, []string{"rows); everything else is stored"}, "", true},
 		"the first, with bad rows":      {map[int]error{1: failure(quorate.Invalid, "too old", 0)}, 400, []string{"import: lines 1 to ", ": too old; everything else is stored"}, "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
