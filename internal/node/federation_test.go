@@ -132,7 +132,7 @@ func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
 	f := startFederated(t)
 	end := f.now.Unix()
 	found := make(map[string]int) // by route, the answers that show a series or a label
-	filter := "" // more parameters
+	filter := ""                  // more parameters
 	compare := func(route string, parameters url.Values, normal func(string) string) {
 		t.Helper()
 		path := fmt.Sprintf("%s?%s&start=%d&end=%d&time=%[4]d&step=1", route, parameters.Encode(), end-1, end) + filter

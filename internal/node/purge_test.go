@@ -15,23 +15,32 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
+func (n *Node) acme(t testing.TB) (tenant metasvc.Tenant) {
+	t.Helper()
+	testwait.Until(t, "the tenant", func() (err error) {
+		tenant, err = n.meta.Client.EnsureTenant(t.Context(), "acme")
+		return err
+	})
+	return tenant
+}
+
 // keepOfAcme sets the own retention and the retention filters of the tenant acme.
 func (n *Node) keepOfAcme(t testing.TB, general time.Duration, texts ...string) {
 	t.Helper()
 	filters, err := retention.ParseFilters(texts)
 	require.NoError(t, err)
-	tenant, err := n.meta.Client.EnsureTenant(t.Context(), "acme")
-	require.NoError(t, err)
+	tenant := n.acme(t)
 	testwait.Until(t, "the retention to be set", func() error { return n.meta.Client.SetRetention(t.Context(), tenant.ID, &general, &filters) })
 }
 
 // purgesOfAcme returns the status of its purges. It changes the metadata, which wakes the controller.
 func (n *Node) purgesOfAcme(t testing.TB) retention.Status {
 	t.Helper()
-	tenant, err := n.meta.Client.EnsureTenant(t.Context(), "acme")
-	require.NoError(t, err)
+	tenant := n.acme(t)
 	limit := metasvc.Override{Name: "max_label_names_per_series", Value: fmt.Sprint(100 + time.Now().Second())}
-	require.NoError(t, n.meta.Client.SetOverrides(t.Context(), tenant.ID, []metasvc.Override{limit}, false))
+	testwait.Until(t, "a change of the metadata", func() error {
+		return n.meta.Client.SetOverrides(t.Context(), tenant.ID, []metasvc.Override{limit}, false)
+	})
 	return n.meta.Client.PurgeStatus(tenant.ID)
 }
 
@@ -74,7 +83,7 @@ func TestProtocol47ExpiredSeriesLeaveColdDaysAndARestoreBringsThemBack(t *testin
 	n.client().Seal(t, old, nil)
 	awaitSealedFiles(t, 0, n)
 	backUp(t, n, "before")
-	require.Equal(t, 1, n.purgesOfAcme(t).Hidden)
+	require.Equal(t, 1, n.purgesOfAcme(t).Due, "the old day waits for a clock that can be trusted")
 
 	n.passGrace(t, &s.clock)
 	testwait.For(t, "the purge", func() bool { return n.purgesOfAcme(t).Purged == 2 })
@@ -110,7 +119,7 @@ func TestAnEndOfTheGracePurgesAndDropsAtOnce(t *testing.T) {
 		n.client().Seal(t, at, nil)
 	}
 	n.keepOfAcme(t, 13*day, `{job="a"}:20d`)
-	require.Equal(t, 2, n.purgesOfAcme(t).Hidden)
+	testwait.For(t, "both days to wait for the grace", func() bool { return n.purgesOfAcme(t).Hidden == 2 })
 
 	n.client().Operate(t, http.MethodPost, "retention/end-grace?tenant=acme", nil)
 	testwait.For(t, "the purge and the drop", func() bool { status := n.purgesOfAcme(t); return status.Purged == 1 && status.Due == 0 })

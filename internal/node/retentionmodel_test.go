@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -122,7 +123,7 @@ func runRetentionModel(t *testing.T, seed uint64) {
 	}
 	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), inForm(1, 2))
 	m.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	// Nothing is removed for a week after the first filter or a restore. So only an undo after a purge is sure to test the grace.
+	// Nothing is removed for a week after a restore. So only an undo after a purge is sure to test the grace.
 	for _, name := range append(names, "purge", "late samples", "undo") {
 		t.Logf("%s: %s under %+v", m.clock.Now().UTC().Format(time.DateTime), name, m.rule)
 		steps[name]()
@@ -296,7 +297,55 @@ func (m *retentionModel) delete() {
 // awaitNothingDue waits for the purges and drops that the cluster itself calls due.
 func (m *retentionModel) awaitNothingDue() {
 	const firstTenant = 1
-	testwait.For(m.t, "the purges", func() bool { return m.nodes[0].meta.Client.PurgeStatus(firstTenant).Due == 0 })
+	// A day that was opened after its end is sealed after five quiet minutes, which a jump of the clock may restart.
+	for _, b := range m.nodes[0].meta.Client.Map().Buckets(1) {
+		d := dayOf(b.Range.Start / 1000)
+		if b.OnDemand && slices.ContainsFunc(b.Sets, func(s *metasvc.ReplicaSet) bool { return s.Sealed == nil }) {
+			testwait.Until(m.t, "the seal of an empty day", func() error { return m.askForSeal(d) })
+		}
+	}
+	testwait.Until(m.t, "the purges", func() error {
+		for _, n := range m.nodes { // a new metadata leader removes nothing for an hour
+			if since, leads := n.meta.LeadingSince(); leads && m.clock.Now().Sub(since) < time.Hour {
+				m.clock.Move(time.Hour)
+			}
+		}
+		if due := m.nodes[0].meta.Client.PurgeStatus(firstTenant).Due; due > 0 {
+			return fmt.Errorf("%d days are due: %s", due, m.describeDueSets())
+		}
+		return nil
+	})
+}
+
+// askForSeal is sealDay for a day that may be dropped meanwhile.
+func (m *retentionModel) askForSeal(d int) error {
+	b := m.bucketOn(m.nodes[0], d)
+	if b == nil || b.State != metasvc.BucketOpen {
+		return nil
+	}
+	return m.nodes[0].meta.Client.RequestSeal(m.t.Context(), b.SetIDs)
+}
+
+// describeDueSets lists what a purge may wait for: the set's record, its overlay's, and what the members report.
+func (m *retentionModel) describeDueSets() string {
+	var text strings.Builder
+	client := m.nodes[0].meta.Client
+	due := client.DuePurges(quorate.NodeID{})
+	for _, set := range client.Map().Sets() {
+		if due[set.ID] != nil || due[set.Base] != nil {
+			fmt.Fprintf(&text, "\n%+v", set)
+		}
+	}
+	for _, n := range m.nodes {
+		for _, beat := range n.meta.Heartbeats() {
+			for _, set := range beat.Sets {
+				if due[set.Set] != nil {
+					fmt.Fprintf(&text, "\n%s: %+v", beat.Node.Name, set)
+				}
+			}
+		}
+	}
+	return text.String()
 }
 
 // purge lets a grace pass, and waits until no file has a sample that was hidden for all of it. The model
