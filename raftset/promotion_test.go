@@ -31,7 +31,7 @@ func (n *network) delayNext(to quorate.NodeID, by time.Duration) {
 	n.with(func() {
 		for l, t := range n.lanes {
 			if l.to == to {
-				t.waiting = append(t.waiting, func() { <-time.After(by) })
+				t.waiting = append(t.waiting, func() { <-time.NewTimer(by).C })
 			}
 		}
 	})

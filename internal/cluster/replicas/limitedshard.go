@@ -55,7 +55,7 @@ func (s limitedShard) selected(tenant quorate.TenantID, of serieslimit.Scope, us
 	if err != nil {
 		return err
 	}
-	series, err := selection.Select(context.Background(), index, selection.OrAll(matchersOf(of)))
+	series, err := selection.Select(context.Background(), index, selection.OrAll(matchersOf(of))) //nolint:forbidigo // a count that was cut short would admit too many series
 	if err != nil {
 		return err
 	}
