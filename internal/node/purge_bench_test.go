@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -26,26 +25,29 @@ var (
 )
 
 // A year of counters, of which 95 % expire after two weeks. Each metric has kept and expired series.
-// It reports the bytes of the purged days, and the CPU time of uncached queries over the kept series:
-// without filters, while the others are hidden, and after the purge.
+// It reports the bytes of the purged days, and the CPU time of uncached queries over the kept series as a
+// ratio to a second node without filters: before the change, while the others are hidden, and after the purge.
 func BenchmarkPurgeOfAYear(b *testing.B) {
 	for b.Loop() {
-		s := testserver.Settings(b.TempDir())
-		s.MultiTenancy.Enabled, s.Buckets.Shards, s.Buckets.Retention = true, 1, time.Duration(*purgeDays+30)*day
 		var clock testserver.Clock
-		n := startNodeAt(b, s, clock.Now)
-		end, began := clock.Now().Truncate(day), time.Now()
-		n.writeCounters(b, end)
-		b.ReportMetric(time.Since(began).Seconds(), "s-writing")
-		want := n.queryKept(b, "unfiltered", end)
+		end := clock.Now().Truncate(day)
+		start := func() *Node {
+			s := testserver.Settings(b.TempDir())
+			s.MultiTenancy.Enabled, s.Buckets.Shards, s.Buckets.Retention = true, 1, time.Duration(*purgeDays+30)*day
+			n := startNodeAt(b, s, clock.Now)
+			n.writeCounters(b, end)
+			return n
+		}
+		n, control := start(), start()
+		compareKept(b, "before", end, n, control)
 
 		const short = 14 * day
 		n.keepOfAcme(b, short, `{tier="slo"}:10y`)
-		require.Equal(b, want, n.queryKept(b, "hidden", end))
+		compareKept(b, "hidden", end, n, control)
 
 		purged := end.Add(day - short) // once the grace has passed
 		_, before := n.sealedBefore(purged)
-		began = time.Now()
+		began := time.Now()
 		n.passGrace(b, &clock)
 		for status := (retention.Status{Due: -1}); status.Due != 0; {
 			due := status.Due
@@ -57,7 +59,7 @@ func BenchmarkPurgeOfAYear(b *testing.B) {
 		b.ReportMetric(float64(after), "B-after")
 		b.ReportMetric(float64(before)/float64(after), "x-smaller")
 		b.ReportMetric(n.metric(b, "quorate_node_purge_written_bytes_total"), "B-rewritten")
-		require.Equal(b, want, n.queryKept(b, "purged", end))
+		compareKept(b, "purged", end, n, control)
 	}
 }
 
@@ -89,31 +91,29 @@ func (n *Node) writeCounters(b *testing.B, end time.Time) {
 	}
 }
 
-// queryKept reports the median CPU time of each query, and returns the answers.
-func (n *Node) queryKept(b *testing.B, phase string, end time.Time) (answers []string) {
+// compareKept asks two nodes in turns, and reports the median ratio of their CPU times for each query.
+func compareKept(b *testing.B, phase string, end time.Time, n, control *Node) {
 	b.Helper()
 	start := end.AddDate(0, 0, -*purgeDays)
 	for _, q := range [][2]string{
 		{"graph", fmt.Sprintf("query_range?start=%d&end=%d&step=6h&query=%s", start.Unix(), end.Unix(), url.QueryEscape(`max(rate(m3_total{tier="slo"}[6h]))`))},
 		{"total", fmt.Sprintf("query?time=%d&query=%s", end.Unix(), url.QueryEscape(fmt.Sprintf(`max(increase(m3_total{tier="slo"}[%dd]))`, *purgeDays)))},
 	} {
-		const rounds, each = 15, 3
-		var spent []time.Duration
-		var status int
-		var answer string
-		runtime.GC()
-		for range rounds {
+		ask := func(n *Node) (seconds float64, answer string) {
 			before := cpuTime(b)
-			for range each {
-				status, answer = n.client().Request(b, http.MethodGet, "/api/v1/"+q[1]+"&nocache=1", nil, "X-Scope-OrgID", "acme")
-				require.Equal(b, http.StatusOK, status, answer)
-			}
-			spent = append(spent, (cpuTime(b)-before)/each)
+			status, answer := n.client().Request(b, http.MethodGet, "/api/v1/"+q[1]+"&nocache=1", nil, "X-Scope-OrgID", "acme")
+			require.Equal(b, http.StatusOK, status, answer)
+			return (cpuTime(b) - before).Seconds(), answer
 		}
-		require.Contains(b, answer, `"value`)
-		slices.Sort(spent)
-		b.ReportMetric(spent[rounds/2].Seconds()*1000, "cpu-ms-"+q[0]+"-"+phase)
-		answers = append(answers, answer)
+		ratios := make([]float64, 75)
+		for i := range ratios {
+			usual, want := ask(control)
+			spent, got := ask(n)
+			require.Contains(b, want, `"value`)
+			require.Equal(b, want, got)
+			ratios[i] = spent / usual
+		}
+		slices.Sort(ratios)
+		b.ReportMetric(ratios[len(ratios)/2], "x-cpu-"+q[0]+"-"+phase)
 	}
-	return answers
 }
