@@ -31,7 +31,7 @@ type ctlCommand struct {
 	Format      ctlFormat      `cmd:"" help:"Show the format of stored data, and the nodes that hold back a newer one."`
 	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, ledger, describe, create, limits, retention, move, rename, unalias, delete, recover."`
 	Metrics     ctlMetrics     `cmd:"" help:"Cost and use of metrics: list, describe, savings."`
-	Retention   ctlRetention   `cmd:"" help:"Retention by selector: show, add, remove, replace, undo."`
+	Retention   ctlRetention   `cmd:"" help:"Retention by selector: show, add, remove, replace, undo, end-grace."`
 	Tokens      ctlTokens      `cmd:"" help:"Access tokens: list, create, revoke."`
 	Forwarders  ctlForwarders  `cmd:"" help:"Forwarders to other remote-write endpoints: list, set, remove."`
 	Policies    ctlPolicies    `cmd:"" help:"Policies: list, describe, create, alter, reopen."`
