@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // serve serves on a free port until the test ends. The server reports that it is ready.
@@ -213,9 +214,8 @@ func TestHeadersMayBeLong(t *testing.T) {
 			t.Errorf("a URL of %d bytes: %d, want %d", bytes, status, want)
 		}
 	}
-	if held := s.config.Connections.headers.Load(); held > 1_100_000 {
-		t.Errorf("%d bytes of headers count as held, though at most one connection is open", held)
-	}
+	// The client may have its answer before the server has finished the request or closed the connection.
+	testwait.For(t, "the release of both headers", func() bool { return s.config.Connections.headers.Load() == 0 })
 }
 
 // pipes is a listener without a network, so that its time can be virtual.
