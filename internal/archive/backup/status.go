@@ -94,7 +94,7 @@ var (
 	missingObjects = prometheus.NewDesc("quorate_archive_missing_objects",
 		"Objects that kept points need and the archive lacked at the last check. Only the metadata leader has this metric.", nil, nil)
 	collectionFailed = prometheus.NewDesc("quorate_archive_collection_failed",
-		"1 if the last collection of the archive has failed or was refused. Only the metadata leader has this metric.", nil, nil)
+		"1 if the last garbage collection of the archive has failed or was refused. Only the metadata leader has this metric.", nil, nil)
 	forks = prometheus.NewDesc("quorate_archive_forks",
 		"Points of the archive with writes that the cluster may lack. Only the metadata leader has this metric.", nil, nil)
 	onHold = prometheus.NewDesc("quorate_restore_on_hold", "1 while the cluster is restored from an archive, and on hold.", nil, nil)

@@ -65,7 +65,7 @@ func newMetrics(r prometheus.Registerer, connected func() float64) (*metrics, er
 		callSeconds: set.Histogram("quorate_peer_call_seconds", "Time from a unary call to its answer or error.", secondsBuckets),
 		callBytes:   set.CounterVec("quorate_peer_call_bytes_total", "Bytes of calls to other nodes and of their answers and streams, by direction.", "direction"),
 	}
-	set.GaugeFunc("quorate_peer_outbound_connections", "Connections to other nodes that stand.", connected)
+	set.GaugeFunc("quorate_peer_outbound_connections", "Open connections from this node to other nodes.", connected)
 	m.addLanes(set)
 	return m, instruments.Register(r, *set...)
 }
@@ -73,7 +73,7 @@ func newMetrics(r prometheus.Registerer, connected func() float64) (*metrics, er
 // addLanes creates the metrics of messages, and looks them up once for each lane.
 func (m *metrics) addLanes(set *instruments.Set) {
 	messages := set.CounterVec("quorate_peer_messages_total", "Messages of Raft: sent to other nodes, answered by them, and received from them.", "lane", "event")
-	bytes := set.CounterVec("quorate_peer_message_bytes_total", "Bytes of messages and their answers with what frames them, by direction.", "lane", "direction")
+	bytes := set.CounterVec("quorate_peer_message_bytes_total", "Bytes of Raft messages and their answers, including framing, by direction.", "lane", "direction")
 	frames := set.CounterVec("quorate_peer_frames_total", "Frames sent with messages, several of which may share one.", "lane")
 	failures := set.CounterVec("quorate_peer_failures_total", "Messages without an answer, by reason: timeout, overflow (the queue is full), unreachable (no connection, or it broke).", "lane", "reason")
 	queued := instruments.Add(set, prometheus.NewGaugeVec(prometheus.GaugeOpts{
@@ -82,7 +82,7 @@ func (m *metrics) addLanes(set *instruments.Set) {
 	}, []string{"lane"}))
 	roundTrip := instruments.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "quorate_peer_round_trip_seconds", Buckets: secondsBuckets,
-		Help: "Time from a message's Send until its answer.",
+		Help: "Time from queueing a Raft message until its answer.",
 	}, []string{"lane"}))
 	for i := range m.lanes {
 		name := laneName(uint8(i))

@@ -73,7 +73,7 @@ func NewMeter(dir string, limits Limits, measure func(dir string) (int64, error)
 		}, func() float64 { return float64(s.Free()) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "quorate_node_space_level",
-			Help: "What that means: 0 ample, 1 low (no new replicas, leads are handed on), 2 full (no writes), 3 exhausted (no samples are stored).",
+			Help: "Level of free disk space: 0 ample, 1 low (the node avoids new replicas and leadership), 2 full (no writes), 3 exhausted (no samples are stored).",
 		}, func() float64 { return float64(s.Level()) }))
 }
 

@@ -29,16 +29,15 @@ type Collector struct {
 const useFor = 10 * time.Second
 
 var (
-	labels       = []string{"tenant"}
-	samples      = prometheus.NewDesc("quorate_tenant_written_samples_total", "Samples that a tenant wrote through this node. The series without a tenant is the sum of all others.", labels, nil)
-	refused      = prometheus.NewDesc("quorate_tenant_refused_samples_total", "Samples of a tenant that this node rejected, because they were over a limit or invalid.", labels, nil)
+	samples      = prometheus.NewDesc("quorate_tenant_written_samples_total", "Samples that a tenant wrote through this node. The series without a tenant sums up the tenants that have no series of their own.", []string{"tenant"}, nil)
+	refused      = prometheus.NewDesc("quorate_tenant_refused_samples_total", "Samples of a tenant that this node rejected, because they were over a limit or invalid.", []string{"tenant"}, nil)
 	offered      = prometheus.NewDesc("quorate_tenant_offered_samples_total", "Samples that a tenant sent to this node, by what became of them.", []string{"tenant", "outcome", "reason"}, nil)
-	queries      = prometheus.NewDesc("quorate_tenant_queries_total", "PromQL queries of a tenant that this node evaluated.", labels, nil)
-	queryTime    = prometheus.NewDesc("quorate_tenant_query_seconds_total", "Time for which PromQL queries of a tenant ran on this node.", labels, nil)
-	read         = prometheus.NewDesc("quorate_tenant_query_samples_total", "Samples that PromQL queries of a tenant read.", labels, nil)
-	activeSeries = prometheus.NewDesc("quorate_tenant_active_series", "Series of a tenant with recent samples, in the ReplicaSets that this node leads.", labels, nil)
-	memoryBytes  = prometheus.NewDesc("quorate_tenant_memory_bytes", "A tenant's part of the unflushed samples on this node, roughly.", labels, nil)
-	diskBytes    = prometheus.NewDesc("quorate_tenant_disk_bytes", "A tenant's part of the files on this node, roughly.", labels, nil)
+	queries      = prometheus.NewDesc("quorate_tenant_queries_total", "PromQL queries of a tenant that this node evaluated.", []string{"tenant"}, nil)
+	queryTime    = prometheus.NewDesc("quorate_tenant_query_seconds_total", "Time for which PromQL queries of a tenant ran on this node.", []string{"tenant"}, nil)
+	read         = prometheus.NewDesc("quorate_tenant_query_samples_total", "Samples that PromQL queries of a tenant read.", []string{"tenant"}, nil)
+	activeSeries = prometheus.NewDesc("quorate_tenant_active_series", "Series of a tenant with recent samples, in the ReplicaSets that this node leads.", []string{"tenant"}, nil)
+	memoryBytes  = prometheus.NewDesc("quorate_tenant_memory_bytes", "A tenant's part of the unflushed samples on this node, roughly.", []string{"tenant"}, nil)
+	diskBytes    = prometheus.NewDesc("quorate_tenant_disk_bytes", "A tenant's part of the files on this node, roughly.", []string{"tenant"}, nil)
 )
 
 // Describe sends the metrics' descriptions.

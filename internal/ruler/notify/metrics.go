@@ -15,7 +15,7 @@ func newMetrics(r prometheus.Registerer, status func() Status) (*metrics, error)
 	set := new(instruments.Set)
 	m := &metrics{requests: set.CounterVec("quorate_alert_notifications_total", "Requests with alerts to Alertmanagers, by result: ok or failed.", "result")}
 	instruments.StartAtZero(m.requests, "ok", "failed")
-	set.GaugeFunc("quorate_alerts_undelivered", "Alerts of this node that have not reached an Alertmanager, once for each that lacks them, and firing alerts without any.", func() (alerts float64) {
+	set.GaugeFunc("quorate_alerts_undelivered", "Undelivered alerts of this node, counted once for each Alertmanager that lacks them, and firing alerts that have no Alertmanager.", func() (alerts float64) {
 		for _, u := range status().Undelivered {
 			alerts += float64(u.Alerts)
 		}
