@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"runtime/metrics"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -25,9 +24,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
-
-// startTakes is how long after its start a node may say that it still starts.
-const startTakes = 2 * time.Minute
 
 // reporter collects what the parts of a node know to be wrong. It only reads them.
 type reporter struct {
@@ -50,12 +46,8 @@ type reporter struct {
 
 // report returns what the node says about itself, for the list of problems.
 func (p *reporter) report(ctx context.Context) problems.Report {
-	starting := ""
-	if err := p.status.ready(); err != nil && !p.status.stopping.Load() && time.Since(p.status.began) < startTakes { // later, other problems say what is wrong
-		starting = err.Error()
-	}
 	r := problems.Report{
-		Starting: starting, Damaged: p.replicas.Damaged(), Disagreeing: p.replicas.Disagreeing(), Unserved: p.unserved(ctx), Held: p.host.Held(),
+		Starting: p.status.startWaitsFor(), Damaged: p.replicas.Damaged(), Disagreeing: p.replicas.Disagreeing(), Unserved: p.unserved(ctx), Held: p.host.Held(),
 		Forwarders: p.forwarders.Failures(), Refused: p.reloads.notInEffect(),
 		DiskFull: p.vitals.DiskFull(), Memory: memoryUsed(), OpenFiles: filesUsed(), Series: p.series.Report(), Rules: p.rules.failingRules(),
 		Archive: p.archive.report(), DiskHangs: len(p.host.Stalled()) > 0,

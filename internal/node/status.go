@@ -21,6 +21,7 @@ type status struct {
 	starting atomic.Pointer[string] // what the start is at; nil when it is over
 	// writable says why the node takes no writes. It is set before starting becomes nil.
 	writable func() error
+	wasReady atomic.Bool // whether ready has ever returned nil
 	// fail makes the whole node fail, and ends failed. Close returns the first reason.
 	fail   context.CancelCauseFunc
 	failed context.Context
@@ -68,5 +69,22 @@ func (s *status) ready() error {
 	if step := s.starting.Load(); step != nil {
 		return fmt.Errorf("it is starting: %s", *step)
 	}
-	return s.writable()
+	if err := s.writable(); err != nil {
+		return err
+	}
+	s.wasReady.Store(true)
+	return nil
+}
+
+// maxStartTime is how long a node may say that it is starting. Later, other problems say what is wrong.
+const maxStartTime = 2 * time.Minute
+
+// startWaitsFor returns what a starting node waits for, or "" if the node is not starting. A node
+// that has been ready is not starting, although each election makes it unready for a moment.
+func (s *status) startWaitsFor() string {
+	err := s.ready()
+	if err == nil || s.wasReady.Load() || s.stopping.Load() || time.Since(s.began) >= maxStartTime {
+		return ""
+	}
+	return err.Error()
 }

@@ -83,7 +83,7 @@ async function freeze(victim) {
       await problem.waitFor();
       console.log(`${name} was named after ${((Date.now() - frozen) / 1000).toFixed(1)} s`);
       assert.match(await problem.innerText(), /a replica less[^]*Since[^]*To do[^]*Look at the machine/);
-      await page.getByRole('link', { name: 'Show its sets' }).click();
+      await problem.getByRole('link', { name: 'Show its sets' }).click();
       await page.getByRole('heading', { name: /lacks? a replica/ }).waitFor();
       await page.goBack();
     } finally {
