@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/lint"
 )
 
-var update = flag.Bool("update", false, "write the table of tests in docs/protocol.md")
+var update = flag.Bool("update", false, "write the generated tables of docs/protocol.md and docs/metrics.md")
 
 // checks are all the rules, by the name under which a failure is reported.
 var checks = []struct {
@@ -22,12 +22,17 @@ var checks = []struct {
 	{"pure packages stay pure", lint.Pure},
 	{"each rule of the protocol has its tests", lint.Protocol},
 	{"links lead somewhere", lint.Links},
+	{"the reference has all metrics", lint.Metrics},
 }
 
 func TestTheProjectKeepsTheRules(t *testing.T) {
 	tree := load(t)
 	if *update {
 		if err := os.WriteFile("../../../docs/protocol.md", []byte(lint.ProtocolWithTests(tree)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		metrics, _ := lint.MetricsReference(tree) // the check below reports the problems
+		if err := os.WriteFile("../../../docs/metrics.md", []byte(metrics), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		tree = load(t)
@@ -78,6 +83,27 @@ func source() map[string]string {
 		"node/protocol_test.go":  "package node_test\n\nfunc TestProtocol1NodesKeepTheirs() {}\n",
 
 		"store/testdata/scripts/protocol-01-ids": "create\n",
+
+		"store/metrics.go": `package store
+var _ = set.CounterVec("quorate_store_reads_total", "Reads.", "result")
+var _ = prometheus.NewDesc("quorate_store_bytes", "Size.", []string{"tenant"}, nil)
+var _ = prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	Name: "quorate_store_log_seconds", Help: "Time.", ConstLabels: prometheus.Labels{"disk": disk},
+}, []string{"lane"})
+`,
+		"docs/metrics.md": strings.ReplaceAll(`<!-- metrics: store_ -->
+
+| metric | type | labels | meaning |
+|---|---|---|---|
+| 'quorate_store_bytes' | gauge | 'tenant' | Size. |
+| 'quorate_store_reads_total' | counter | 'result' | Reads. |
+
+<!-- metrics: store_log_ -->
+
+| metric | type | labels | meaning |
+|---|---|---|---|
+| 'quorate_store_log_seconds' | histogram | 'disk', 'lane' | Time. |
+`, "'", "`"),
 
 		"doc.go":               "// Package quorate is nouns.\npackage quorate\n",
 		"store/doc.go":         "// Package store keeps.\npackage store\n\nimport (\n\t_ \"example.com/raft/log\"\n\t_ \"example.org/q\"\n)\n",
@@ -138,6 +164,16 @@ func TestABadExampleOfEachRuleIsFound(t *testing.T) {
 			[2]string{"links", "docs/a.md:2: links to docs/b.md"}},
 		{"a link to a missing heading", "docs/a.md", "# A\nsee [b](../README.md#b)\n",
 			[2]string{"links", "docs/a.md:2: links to #b, which is no heading of README.md"}},
+		{"a metric that the reference lacks", "store/more.go", `package store; var _ = set.Gauge("quorate_store_files", "Files.")`,
+			[2]string{"metrics", "docs/metrics.md: the tables are not current"}},
+		{"a metric of a new topic", "node/more.go", `package node; var _ = set.Gauge("quorate_node_files", "Files.")`,
+			[2]string{"metrics", "quorate_node_files has no table"}},
+		{"a metric with a computed name", "store/more.go", `package store; var _ = set.Gauge("quorate_"+name, "Files.")`,
+			[2]string{"metrics", `store/more.go:1: "quorate_" cannot be documented`}},
+		{"a metric with computed labels", "store/more.go", `package store; var _ = set.CounterVec("quorate_store_x_total", "X.", labels...)`,
+			[2]string{"metrics", `store/more.go:1: "quorate_store_x_total" cannot be documented`}},
+		{"a metric with a name in parts", "store/more.go", `package store; var _ = prometheus.GaugeOpts{Namespace: "quorate", Name: "x"}`,
+			[2]string{"metrics", `store/more.go:1: "quorate" cannot be documented`}},
 		{"a rule without a test", "docs/protocol.md", strings.Replace(
 			source()["docs/protocol.md"], "\n\n| rule", "\n3. Steps are pushed down.\n\n| rule", 1),
 			[2]string{"protocol", "docs/protocol.md: rule 3 has no test"}},
