@@ -2,6 +2,8 @@
 // and tenants, and says which ReplicaSet, on which nodes, has the samples of which
 // time.
 //
+// Users are not meant to import this package: it is a part of the server. Its released names stay.
+//
 // Client serves reads from memory, which a watch of the change log keeps up to
 // date, and sends changes to the leader. It renews the map lease. It also keeps a
 // copy of the metadata in a file, so that a node can start without a metadata

@@ -3,6 +3,8 @@
 // into a wire.WriteRequest without parsing labels, passes that to an Appender, and
 // reports the result over HTTP.
 //
+// Users are not meant to import this package: it is a part of the server. Its released names stay.
+//
 // Invariants:
 //
 //   - A body is read only after its content type, encoding and tenant are validated. A

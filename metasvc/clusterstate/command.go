@@ -75,14 +75,14 @@ const (
 	TypeKeepFork           CommandType = 66
 	TypeChangeFork         CommandType = 67
 	TypeReplaceFile        CommandType = 68
-	TypePreferLeader       CommandType = 69
-	TypeCloseBucket        CommandType = 70
-	TypeReplanBucket       CommandType = 71
+	typePreferLeader       CommandType = 69
+	typeCloseBucket        CommandType = 70
+	typeReplanBucket       CommandType = 71
 	TypeNoteDeltas         CommandType = 72
-	TypeSetRetention       CommandType = 73
-	TypeMarkPurged         CommandType = 74
-	TypeEndGrace           CommandType = 75
-	TypeRedateChanges      CommandType = 76
+	typeSetRetention       CommandType = 73
+	typeMarkPurged         CommandType = 74
+	typeEndGrace           CommandType = 75
+	typeRedateChanges      CommandType = 76
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

@@ -84,14 +84,14 @@ var commandForms = [...]commandForm{
 	TypeKeepFork:           {"keep_fork", structcodec.For[KeepFork]()},
 	TypeChangeFork:         {"change_fork", structcodec.For[ChangeFork]()},
 	TypeReplaceFile:        {"replace_file", structcodec.For[ReplaceFile]()},
-	TypePreferLeader:       {"prefer_leader", structcodec.For[PreferLeader]()},
-	TypeCloseBucket:        {"close_bucket", structcodec.For[CloseBucket]()},
-	TypeReplanBucket:       {"replan_bucket", structcodec.For[ReplanBucket]()},
+	typePreferLeader:       {"prefer_leader", structcodec.For[PreferLeader]()},
+	typeCloseBucket:        {"close_bucket", structcodec.For[CloseBucket]()},
+	typeReplanBucket:       {"replan_bucket", structcodec.For[ReplanBucket]()},
 	TypeNoteDeltas:         {"note_deltas", structcodec.For[NoteDeltas]()},
-	TypeSetRetention:       {"set_retention", structcodec.For[SetRetention]()},
-	TypeMarkPurged:         {"mark_purged", structcodec.For[MarkPurged]()},
-	TypeEndGrace:           {"end_grace", structcodec.For[EndGrace]()},
-	TypeRedateChanges:      {"redate_changes", structcodec.For[RedateChanges]()},
+	typeSetRetention:       {"set_retention", structcodec.For[SetRetention]()},
+	typeMarkPurged:         {"mark_purged", structcodec.For[MarkPurged]()},
+	typeEndGrace:           {"end_grace", structcodec.For[EndGrace]()},
+	typeRedateChanges:      {"redate_changes", structcodec.For[RedateChanges]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -113,11 +113,11 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
-	case t >= TypeSetRetention:
+	case t >= typeSetRetention:
 		return selectorsFormat
 	case t >= TypeNoteDeltas:
 		return deltasFormat
-	case t >= TypePreferLeader:
+	case t >= typePreferLeader:
 		return PlacementFormat
 	case t >= TypeReplaceFile:
 		return replaceFileFormat

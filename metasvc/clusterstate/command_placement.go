@@ -44,13 +44,13 @@ type ReplanBucket struct {
 }
 
 // Type implements Command.
-func (PreferLeader) Type() CommandType { return TypePreferLeader }
+func (PreferLeader) Type() CommandType { return typePreferLeader }
 
 // Type implements Command.
-func (CloseBucket) Type() CommandType { return TypeCloseBucket }
+func (CloseBucket) Type() CommandType { return typeCloseBucket }
 
 // Type implements Command.
-func (ReplanBucket) Type() CommandType { return TypeReplanBucket }
+func (ReplanBucket) Type() CommandType { return typeReplanBucket }
 
 func (c PreferLeader) apply(s *State, _ uint64) any {
 	set := s.Sets[c.Set]

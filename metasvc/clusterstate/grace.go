@@ -59,7 +59,7 @@ type EndGrace struct {
 }
 
 // Type implements Command.
-func (EndGrace) Type() CommandType { return TypeEndGrace }
+func (EndGrace) Type() CommandType { return typeEndGrace }
 
 func (c EndGrace) apply(s *State, term uint64) any {
 	t := s.Tenants[c.Tenant]
@@ -97,7 +97,7 @@ type RedateChanges struct {
 }
 
 // Type implements Command.
-func (RedateChanges) Type() CommandType { return TypeRedateChanges }
+func (RedateChanges) Type() CommandType { return typeRedateChanges }
 
 func (c RedateChanges) apply(s *State, term uint64) any {
 	if c.Term != term || c.Now <= 0 || c.Now > maxClock || !s.MayRedate(c.Now) {

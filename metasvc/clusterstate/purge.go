@@ -24,7 +24,7 @@ type MarkPurged struct {
 }
 
 // Type implements Command.
-func (MarkPurged) Type() CommandType { return TypeMarkPurged }
+func (MarkPurged) Type() CommandType { return typeMarkPurged }
 
 func (c MarkPurged) apply(s *State, _ uint64) any {
 	expiry := s.ExpiryAt(c.Mark.At)

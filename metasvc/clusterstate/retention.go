@@ -29,7 +29,7 @@ type SetRetention struct {
 }
 
 // Type implements Command.
-func (SetRetention) Type() CommandType { return TypeSetRetention }
+func (SetRetention) Type() CommandType { return typeSetRetention }
 
 func (c SetRetention) apply(s *State, term uint64) any {
 	t := s.Tenants[c.Tenant]

@@ -1,6 +1,8 @@
 // Package logstore keeps the log, the term and the vote of a Raft replica on
 // disk.
 //
+// Users are not meant to import this package: it is a part of the server. Its released names stay.
+//
 // It has two layers. A Store is an engine that keeps log entries: WAL is on
 // disk, on hashicorp/raft-wal, and Memory is for tests. A Log is what a replica
 // uses. It adds what no engine needs to have: a checksum for each entry, and a

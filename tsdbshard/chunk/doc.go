@@ -1,5 +1,7 @@
 // Package chunk encodes runs of samples of one series without loss.
 //
+// Users are not meant to import this package: it is a part of the server. Its released names stay.
+//
 // Floats are stored as separate columns of timestamps, start timestamps and values, so
 // that the series of one scrape can share the bytes of their timestamps. Native
 // histograms are stored as chunkenc's chunks, in the variants with start timestamps, until
