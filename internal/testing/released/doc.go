@@ -15,9 +15,8 @@
 // election, rules and a forwarder. From format 7 on, the stopped node has an archive
 // and a cold day.
 //
-// For each version, goapi_VERSION_test.go uses every exported Go name outside
-// internal. Where it does not compile, neither do users' programs. This file and
-// commands.txt leave out what an earlier release has unchanged.
+// commands.txt leaves out what an earlier release has unchanged. The package goapi holds
+// the exported Go names, and needs no recording.
 //
 // To record a release, add it to releases in stored_test.go. Add what it can store
 // that earlier ones could not to recordData, and its new routes to routes_test.go. Then run

@@ -55,7 +55,6 @@ func recordRelease(t *testing.T, version string) {
 	r.recordRoutes(t)
 	writeLines(t, filepath.Join(r.folder, "commands.txt"), r.helpOf(t, recorded(t, "testdata/*/commands.txt")))
 	writeLines(t, filepath.Join(r.folder, "settings.txt"), r.settings(t))
-	r.recordGoAPI(t, version)
 }
 
 // recorded returns the text of all files that match.
