@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/query/metricsql"
 )
 
 // The paths under which the API is served: Prometheus', Mimir's, and Cortex' former
@@ -104,7 +105,7 @@ func (a *API) build() {
 	a.registerFeatures(registry)
 	options := ParserOptions()
 	options.EnableExperimentalFunctions = true
-	a.parser = boundedParser{parser.NewParser(options), a.config.Limits}
+	a.parser = boundedParser{metricsql.NewParser(options), a.config.Limits}
 	allowed := newExperiments(a.parser, a.config.Engine.ExperimentalFunctions)
 	a.engine = boundedEngine{newEngines(a.engineOptions(registry)), allowed, a.config.Limits, a.config.Engine, a.metrics, a.active, a.memory, a.config.Logger, a.config.Queried, a.use}
 	a.handler = a.newHandler(registry)

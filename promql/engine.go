@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/quorate/quorate/internal/query/metricsql"
 	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/querylog"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -56,7 +57,11 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 	}
 	opts = withTenantOptions(ctx, opts)
 	return e.prepare(ctx, q, opts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
-		return engine.NewRangeQuery(ctx, q, opts, expression, start, end, step)
+		query, err := engine.NewRangeQuery(ctx, q, opts, expression, start, end, step)
+		if err != nil {
+			return nil, metricsql.ExplainRangeQuery(err, expression)
+		}
+		return query, nil
 	})
 }
 

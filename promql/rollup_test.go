@@ -22,3 +22,15 @@ func TestVmalertFindsTheStateOfAnAlert(t *testing.T) {
 		ask(http.MethodPost, query).refuses(t, http.StatusBadRequest, "bad_data", "default_rollup")
 	}
 }
+
+func TestEveryRouteExplainsMetricsQL(t *testing.T) {
+	s := serve(t)
+	text := url.QueryEscape(`{job="a" or job="b"}`)
+	for _, path := range []string{
+		"query?query=", "query_range?start=1&end=2&step=1&query=", "query_exemplars?query=", "format_query?query=", "parse_query?query=",
+		"series?match[]=", "labels?match[]=", "label/job/values?match[]=", "export?match[]=", "query?query=up&extra_filters[]=",
+	} {
+		s.get(t, "/api/v1/"+path+text).refuses(t, http.StatusBadRequest, "bad_data", "MetricsQL allows `or` in a selector")
+	}
+	s.get(t, "/api/v1/query_range?start=1&end=2&step=1&query=up[5m]").refuses(t, http.StatusBadRequest, "bad_data", "last_over_time")
+}

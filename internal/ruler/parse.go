@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/metricsql"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 )
@@ -24,7 +25,7 @@ import (
 func ruleParser() parser.Parser {
 	options := promql.ParserOptions()
 	options.EnableExperimentalFunctions = true
-	return parser.NewParser(options)
+	return metricsql.NewParser(options)
 }
 
 // Group is a valid group of a request or a file.

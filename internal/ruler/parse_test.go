@@ -195,3 +195,14 @@ func TestMimirsFormerNameOfTheQueryOffset(t *testing.T) {
 		}
 	}
 }
+
+func TestARuleInMetricsQLIsExplained(t *testing.T) {
+	text := []byte("groups: [{name: g, rules: [{record: r, expr: median(up)}]}]")
+	_, ofFile := ParseFile("a.yml", "a", text)
+	_, ofRequest := parseRequest("a", text)
+	for _, err := range []error{ofFile, ofRequest} {
+		if err == nil || !strings.Contains(err.Error(), "MetricsQL allows the function median") {
+			t.Errorf("got %v", err)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/metricsql"
 )
 
 // maxConfined limits the product of a token's alternatives and those of its request.
@@ -36,7 +37,7 @@ func NewConfinement(token string, selectors []string) (*Confinement, error) {
 	}
 	c := &Confinement{Token: token}
 	for _, text := range selectors {
-		matchers, err := parser.NewParser(parser.Options{}).ParseMetricSelector(text)
+		matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(text)
 		switch {
 		case err != nil:
 			return nil, quorate.Errorf(quorate.Invalid, `%.200q is not a selector, such as {namespace="shop"}: %w`, text, err)

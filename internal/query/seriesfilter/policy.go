@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/query/metricsql"
 )
 
 // PolicyHeader has entries TENANT:SELECTOR, in several values or separated by commas. A selector is
@@ -42,7 +43,7 @@ func PolicyOf(r *http.Request, tenants ...string) (Policy, error) {
 		if count++; count > mostGiven {
 			return nil, quorate.Errorf(quorate.Invalid, "header %s has more than %d selectors", PolicyHeader, mostGiven)
 		}
-		matchers, err := parser.NewParser(parser.Options{}).ParseMetricSelector(selector)
+		matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(selector)
 		if err != nil {
 			return nil, quorate.Errorf(quorate.Invalid, "header %s has the invalid selector %.200q (write a comma as %%2C, and a space as %%20): %w", PolicyHeader, selector, err)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/query/metricsql"
 )
 
 // mostGiven limits the alternatives, each of which costs a read, and the labels.
@@ -90,7 +91,7 @@ func Parse(parameter string, selectors []string) (Filter, error) {
 	if len(selectors) > mostGiven {
 		return nil, quorate.Errorf(quorate.Invalid, "%s gives %d alternatives, the limit is %d", parameter, len(selectors), mostGiven)
 	}
-	f, err := parser.NewParser(parser.Options{}).ParseMetricSelectors(selectors)
+	f, err := metricsql.NewParser(parser.Options{}).ParseMetricSelectors(selectors)
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %w", parameter, err)
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/query/metricsql"
 )
 
 // BlockedLimit is the name of the limit for Limits.Blocked.
@@ -85,7 +87,7 @@ func format(query string) string {
 }
 
 func newParser() parser.Parser {
-	return parser.NewParser(parser.Options{EnableExperimentalFunctions: true})
+	return metricsql.NewParser(parser.Options{EnableExperimentalFunctions: true})
 }
 
 // UnmarshalYAML reads Mimir's list.

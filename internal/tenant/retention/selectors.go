@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/quorate/quorate/internal/query/metricsql"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -26,7 +27,7 @@ type Selectors struct {
 }
 
 func parseSelector(text string) ([]*labels.Matcher, error) {
-	matchers, err := parser.NewParser(parser.Options{}).ParseMetricSelector(text)
+	matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(text)
 	switch {
 	case err != nil:
 		return nil, err

@@ -5,6 +5,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/internal/query/metricsql"
 )
 
 // Selection selects the samples to transfer. The zero value selects all.
@@ -24,7 +26,7 @@ func (s *Selection) parse() ([][]*labels.Matcher, error) {
 	}
 	all := make([][]*labels.Matcher, len(s.Match))
 	for i, text := range s.Match {
-		matchers, err := parser.NewParser(parser.Options{}).ParseMetricSelector(text)
+		matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(text)
 		if err != nil {
 			return nil, fmt.Errorf("selector %q: %w", text, err)
 		}
