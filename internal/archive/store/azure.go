@@ -15,7 +15,6 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
-	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"github.com/thanos-io/objstore/exthttp"
@@ -25,6 +24,7 @@ import (
 // azureService is a container. It never creates it: a wrong name must not begin a new archive.
 type azureService struct {
 	client      *container.Client
+	identity    *azureIdentity // nil with a key
 	readRetries int32
 }
 
@@ -39,7 +39,7 @@ func openAzure(name, optionsFile string) (_ service, secrets []string, err error
 		return nil, nil, err
 	}
 	s := &azureService{readRetries: int32(c.ReaderConfig.MaxRetryRequests)}
-	s.client, err = azureClient(c)
+	s.client, err = s.newClient(c)
 	return s, []string{c.StorageAccountKey, c.StorageConnectionString, c.ClientSecret}, err
 }
 
@@ -60,7 +60,7 @@ func checkAzure(name string, c azure.Config) error {
 	return nil
 }
 
-func azureClient(c azure.Config) (*container.Client, error) {
+func (s *azureService) newClient(c azure.Config) (*container.Client, error) {
 	transport, err := exthttp.DefaultTransport(c.HTTPConfig)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,6 @@ func azureClient(c azure.Config) (*container.Client, error) {
 		RetryDelay: time.Duration(p.RetryDelay), MaxRetryDelay: time.Duration(p.MaxRetryDelay),
 	}
 	url := "https://" + c.StorageAccountName + "." + c.Endpoint + "/" + c.ContainerName
-	var identity azcore.TokenCredential
 	switch {
 	case c.StorageConnectionString != "":
 		return container.NewClientFromConnectionString(c.StorageConnectionString, c.ContainerName, options)
@@ -82,17 +81,18 @@ func azureClient(c azure.Config) (*container.Client, error) {
 			return nil, err
 		}
 		return container.NewClientWithSharedKeyCredential(url, key, options)
-	case c.ClientID != "":
-		identity, err = azidentity.NewClientSecretCredential(c.AzTenantID, c.ClientID, c.ClientSecret, nil)
-	case c.UserAssignedID != "":
-		identity, err = azidentity.NewManagedIdentityCredential(&azidentity.ManagedIdentityCredentialOptions{ID: azidentity.ClientID(c.UserAssignedID)})
-	default:
-		identity, err = azidentity.NewDefaultAzureCredential(nil)
 	}
-	if err != nil {
+	if s.identity, err = newAzureIdentity(c, azcore.ClientOptions{}); err != nil {
 		return nil, err
 	}
-	return container.NewClient(url, identity, options)
+	return container.NewClient(url, s.identity, options)
+}
+
+func (s *azureService) credentialsOrigin() (string, *credentialsError) {
+	if s.identity == nil {
+		return "", nil
+	}
+	return s.identity.name, nil
 }
 
 func (s *azureService) put(ctx context.Context, key string, size int64, content io.Reader) error {

@@ -24,6 +24,9 @@ type service interface {
 	// folders returns the longer prefixes that end with the next slash.
 	folders(ctx context.Context, prefix string) ([]string, error)
 	delete(ctx context.Context, key string) error
+	// credentialsOrigin names the source of the credentials, or says why requests have none.
+	// Both are zero for keys from the options.
+	credentialsOrigin() (source string, missing *credentialsError)
 }
 
 // bucket is a store in S3 or Azure.
@@ -85,6 +88,9 @@ func (b *bucket) absentOr(ctx context.Context, key string, err error) error {
 		return b.explain(err)
 	}
 	objects, unlisted := b.service.list(ctx, key)
+	if again, _ := answerOf(unlisted); status == http.StatusForbidden && again == status {
+		return b.explain(unlisted)
+	}
 	if unlisted != nil {
 		return fmt.Errorf("status %d, and no listing tells whether the object exists: %w", status, b.explain(unlisted))
 	}

@@ -24,7 +24,8 @@ type requestError struct {
 // Error implements error.
 func (e *requestError) Error() string { return e.text }
 
-// IsTemporary reports whether a bucket has throttled a request, failed internally or lost the connection.
+// IsTemporary reports whether a bucket has throttled a request, failed internally or lost the connection,
+// or its role has given no credentials.
 func IsTemporary(err error) bool {
 	failed, is := errors.AsType[*requestError](err)
 	return is && failed.temporary
@@ -58,25 +59,44 @@ func (b *bucket) explain(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return context.Canceled
 	}
+	if failed, is := errors.AsType[*credentialsError](err); is {
+		return &requestError{text: b.withoutSecrets(failed.Error()), temporary: true}
+	}
 	status, code := answerOf(err)
 	text := b.withoutSecrets(err.Error())
 	if _, verbose := errors.AsType[*azcore.ResponseError](err); verbose {
 		text = fmt.Sprintf("%d %s", status, code)
 	}
-	switch code {
-	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken":
-		text = "the store does not accept access_key and secret_key: " + text
-	case "AuthenticationFailed":
-		text = "the store does not accept the account and its key: " + text
-	case "AccessDenied", "AuthorizationFailure", "AuthorizationPermissionMismatch":
-		text = "the keys are missing or wrong, or they may not put, get, list and delete the objects: " + text
-	case "NoSuchBucket", "ContainerNotFound":
-		text = fmt.Sprintf("the bucket %q does not exist: %s", b.name, text)
-	}
 	if strings.Contains(text, http.ErrSchemeMismatch.Error()) {
 		text += "; for plain HTTP, set insecure: true"
 	}
+	denied := status == http.StatusUnauthorized || status == http.StatusForbidden || code == "ExpiredToken" || code == "InvalidToken"
+	switch source, missing := b.service.credentialsOrigin(); {
+	case denied && missing != nil:
+		text = fmt.Sprintf("no keys are set, and there are %s; the store says: %s", b.withoutSecrets(missing.Error()), text)
+	case denied && source != "":
+		text = fmt.Sprintf("the store rejects the credentials from %s, which must allow to put, get, list and delete the objects: %s", source, text)
+	case missing != nil:
+		text = fmt.Sprintf("%s%s; the request was unsigned, with %s", b.hint(code), text, b.withoutSecrets(missing.Error()))
+	default:
+		text = b.hint(code) + text
+	}
 	return &requestError{text: text, temporary: temporary(err)}
+}
+
+// hint returns the start of the message for a store's error code, or nothing.
+func (b *bucket) hint(code string) string {
+	switch code {
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken":
+		return "the store does not accept access_key and secret_key: "
+	case "AuthenticationFailed":
+		return "the store does not accept the account and its key: "
+	case "AccessDenied", "AuthorizationFailure", "AuthorizationPermissionMismatch":
+		return "the keys are missing or wrong, or they may not put, get, list and delete the objects: "
+	case "NoSuchBucket", "ContainerNotFound":
+		return fmt.Sprintf("the bucket %q does not exist: ", b.name)
+	}
+	return ""
 }
 
 // withoutSecrets returns a text on one line, without the keys and signatures that a library or a

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"os"
 	"strings"
 
@@ -25,6 +24,7 @@ import (
 // fails, and for Google it holds the whole file in memory.
 type s3Service struct {
 	config s3.Config
+	keys   *s3Keys
 	// client retries requests. once does not, so its bodies need not be rewound.
 	client, once *minio.Core
 	putOptions   minio.PutObjectOptions
@@ -67,12 +67,12 @@ func newS3(c s3.Config) (*s3Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &s3Service{config: c, putOptions: minio.PutObjectOptions{UserMetadata: c.PutUserMetadata}}
+	s := &s3Service{config: c, keys: newS3Keys(c), putOptions: minio.PutObjectOptions{UserMetadata: c.PutUserMetadata}}
 	if s.putOptions.ServerSideEncryption, err = s3Encryption(c.SSEConfig); err != nil {
 		return nil, fmt.Errorf("sse_config: %w", err)
 	}
 	options := minio.Options{
-		Creds: s3Credentials(c), Secure: !c.Insecure, Region: c.Region, Transport: progressTransport{transport},
+		Creds: credentials.New(s.keys), Secure: !c.Insecure, Region: c.Region, Transport: progressTransport{transport},
 		BucketLookup: c.BucketLookupType.MinioType(), MaxRetries: c.MaxRetries,
 	}
 	if s.client, err = minio.NewCore(c.Endpoint, &options); err != nil {
@@ -87,16 +87,7 @@ func newS3(c s3.Config) (*s3Service, error) {
 	return s, nil
 }
 
-func s3Credentials(c s3.Config) *credentials.Credentials {
-	switch {
-	case c.AccessKey != "":
-		return credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken)
-	case c.AWSSDKAuth:
-		return s3.NewAWSSDKAuth(c.Region)
-	}
-	role := &credentials.IAM{Client: &http.Client{}, Endpoint: c.STSEndpoint}
-	return credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, role})
-}
+func (s *s3Service) credentialsOrigin() (string, *credentialsError) { return s.keys.origin() }
 
 // s3Encryption returns nil if encryption is left to the bucket.
 func s3Encryption(c s3.SSEConfig) (encrypt.ServerSide, error) {
@@ -119,6 +110,9 @@ func s3Encryption(c s3.SSEConfig) (encrypt.ServerSide, error) {
 }
 
 func (s *s3Service) put(ctx context.Context, key string, size int64, content io.Reader) error {
+	if _, err := s.keys.await(ctx); err != nil {
+		return err
+	}
 	switch {
 	case size <= int64(s.config.PartSize):
 		whole, err := readWhole(size, content)
@@ -169,6 +163,9 @@ func (s *s3Service) digest(body []byte) string {
 }
 
 func (s *s3Service) get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
+	if _, err := s.keys.await(ctx); err != nil {
+		return nil, err
+	}
 	options := minio.GetObjectOptions{ServerSideEncryption: s.putOptions.ServerSideEncryption}
 	if length != ToEnd {
 		options.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+length-1))
@@ -208,6 +205,9 @@ func (s *s3Service) folders(ctx context.Context, prefix string) (folders []strin
 }
 
 func (s *s3Service) listing(ctx context.Context, prefix string, recursive bool) (entries []Object, err error) {
+	if _, err := s.keys.await(ctx); err != nil {
+		return nil, err
+	}
 	options := minio.ListObjectsOptions{Prefix: prefix, Recursive: recursive, UseV1: s.config.ListObjectsVersion == "v1"}
 	for e := range s.client.ListObjectsIter(ctx, s.config.Bucket, options) {
 		if e.Err != nil {
@@ -219,5 +219,8 @@ func (s *s3Service) listing(ctx context.Context, prefix string, recursive bool) 
 }
 
 func (s *s3Service) delete(ctx context.Context, key string) error {
+	if _, err := s.keys.await(ctx); err != nil {
+		return err
+	}
 	return s.client.RemoveObject(ctx, s.config.Bucket, key, minio.RemoveObjectOptions{})
 }

@@ -5,7 +5,7 @@
 //  1. An object is either whole or absent, also after a crash or a failed Put.
 //  2. Only the absence of an object wraps fs.ErrNotExist. A missing bucket or directory does not.
 //  3. No error contains a key.
-//  4. Every call returns when its context ends.
+//  4. Every call returns when its context ends. A library that waits for credentials may delay that by credentialsWait.
 package store
 
 import (
