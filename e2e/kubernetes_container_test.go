@@ -65,6 +65,15 @@ func (c *container) exec(t *testing.T, name string, command []string) *process {
 	return startProcess(t, name, ".", "sh", append([]string{c.enter}, command...)...)
 }
 
+// kill ends the server and its hook.
+func (c *container) kill(t *testing.T) {
+	t.Helper()
+	if c.hook != nil {
+		c.hook.kill(t)
+	}
+	c.process.kill(t)
+}
+
 // mount creates or updates the volumes. The rest of the root directory is read-only for the user.
 func (c *container) mount(t *testing.T, api *controlPlane) {
 	t.Helper()

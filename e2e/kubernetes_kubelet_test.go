@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -23,7 +24,7 @@ import (
 
 // kubelet stands in for the kubelets of six machines, for DNS and for kube-proxy. It has no goroutine:
 // it works while the test is in await. Where a real one would restart or kill a container, or report a
-// failed hook, it fails the test.
+// failed hook, it fails the test, unless the test expects an outage.
 type kubelet struct {
 	*controlPlane
 	machines   *hosts
@@ -31,22 +32,38 @@ type kubelet struct {
 	containers map[string]*container    // by the pod's name
 	endpoints  atomic.Pointer[[]string] // the ready ones of the Service for clients
 	synced     time.Time
+	// outage lets images be missing, containers exit, and grace periods run out.
+	outage bool
 
 	starts      int // of containers
 	maxStopping int // the most pods that were terminating together
 }
 
-// kubectlWithExec runs `kubectl --namespace=… exec POD -- COMMAND` itself, because that needs a real kubelet.
+// kubectlWithExec runs `kubectl [-n NAMESPACE] exec POD -- COMMAND` itself, because that needs a real kubelet.
 const kubectlWithExec = `#!/bin/sh
-[ "$2" = exec ] || exec '%s' "$@"
-pod=$3
-shift 4
+case " $* " in *" exec "*) ;; *) exec '%s' "$@" ;; esac
+while [ "$1" != exec ]; do shift; done
+pod=$2
+shift 3
 exec sh "%s/enter-$pod" "$@"
 `
 
+// inParallelNetwork is inOwnNetwork beside other tests: they mostly wait for probes and hooks.
+func inParallelNetwork(t *testing.T, environment ...string) bool {
+	t.Helper()
+	if os.Getenv("QUORATE_E2E_NETNS") == "" { // inside, the test is alone, and sets variables
+		t.Parallel()
+	}
+	return inOwnNetwork(t, environment...)
+}
+
+// startKubernetes loads the image of the chart's version into the machines.
 func startKubernetes(t *testing.T) *kubelet {
 	t.Helper()
-	k := &kubelet{machines: newHosts(t, 6), images: map[string]string{"quorate:latest": buildQuorate(t)}, containers: map[string]*container{}}
+	chart, err := os.ReadFile(chartDir + "/Chart.yaml")
+	require.NoError(t, err)
+	image := "quorate:" + string(regexp.MustCompile(`appVersion: "(.+)"`).FindSubmatch(chart)[1])
+	k := &kubelet{machines: newHosts(t, 6), images: map[string]string{image: buildQuorate(t)}, containers: map[string]*container{}}
 	k.controlPlane = startControlPlane(t)
 	k.addMachines(t, k.machines.count)
 	kubectl, err := exec.LookPath("kubectl")
@@ -84,13 +101,21 @@ func (k *kubelet) sync(t *testing.T) {
 		case pod.Spec.NodeName == "":
 		case pod.DeletionTimestamp != nil:
 			stopping++
-			if c == nil || c.lost || c.stop(t, pod.DeletionTimestamp.Time) {
+			if c != nil && time.Now().After(pod.DeletionTimestamp.Time) {
+				require.True(t, k.outage, "%s has used up its grace period", pod.Name)
+				c.kill(t)
+			}
+			if c == nil || c.lost || k.outage && c.hasExited() || c.stop(t) {
 				delete(k.containers, pod.Name)
 				_, err := k.request(t.Context(), http.MethodDelete, inDefault+"pods/"+pod.Name+"?gracePeriodSeconds=0", nil)
 				require.NoError(t, err)
 			}
+		case k.outage && k.images[pod.Spec.Containers[0].Image] == "": // the pod stays pending
 		case c == nil:
 			k.start(t, pod)
+		case k.outage && !c.lost && c.hasExited():
+			c.lost = true
+			k.setReady(t, c, false)
 		case !c.lost:
 			require.False(t, c.hasExited(), "%s has exited", pod.Name)
 			require.False(t, c.probe(t, k.client, c.spec().LivenessProbe, &c.liveness), "%s fails its liveness probe", pod.Name)
@@ -109,6 +134,9 @@ func (k *kubelet) start(t *testing.T, pod corev1.Pod) {
 	t.Helper()
 	var claim corev1.PersistentVolumeClaim
 	k.read(t, inDefault+"persistentvolumeclaims/data-"+pod.Name, &claim)
+	if user := pod.Spec.SecurityContext; user.RunAsUser == nil { // as OpenShift does
+		user.RunAsUser, user.RunAsGroup, user.FSGroup = new(int64(1000680000)), new(int64(0)), new(int64(1000680000))
+	}
 	k.starts++
 	c := &container{
 		pod: pod, address: k.machines.address(k.machines.count + k.starts),
@@ -129,9 +157,8 @@ func (k *kubelet) start(t *testing.T, pod corev1.Pod) {
 }
 
 // stop takes the next step of a termination: the hook, then SIGTERM. It reports whether all is done.
-func (c *container) stop(t *testing.T, deadline time.Time) bool {
+func (c *container) stop(t *testing.T) bool {
 	t.Helper()
-	require.True(t, time.Now().Before(deadline), "%s has used up its grace period", c.name)
 	if hooks := c.spec().Lifecycle; hooks != nil {
 		if c.hook == nil {
 			c.hook = c.exec(t, c.name+"-prestop", hooks.PreStop.Exec.Command)

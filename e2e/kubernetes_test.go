@@ -45,7 +45,7 @@ type helmRelease struct {
 func TestKubernetesLosesNoSampleInTheLifeOfARelease(t *testing.T) {
 	next := buildNext(t)
 	prometheusBinary, promtool := buildPrometheus(t)
-	if !inOwnNetwork(t, "QUORATE_NEXT_BINARY="+next, "QUORATE_PROMETHEUS="+prometheusBinary, "QUORATE_PROMTOOL="+promtool) {
+	if !inParallelNetwork(t, "QUORATE_NEXT_BINARY="+next, "QUORATE_PROMETHEUS="+prometheusBinary, "QUORATE_PROMTOOL="+promtool) {
 		return
 	}
 	k := startKubernetes(t)

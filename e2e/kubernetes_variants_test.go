@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,10 +17,11 @@ import (
 )
 
 func TestKubernetesUpgradesTheReleasedManifests(t *testing.T) {
-	if !inOwnNetwork(t) {
+	if !inParallelNetwork(t) {
 		return
 	}
 	k := startKubernetes(t)
+	k.images["quorate:latest"] = buildQuorate(t)
 	k.run(t, "kubectl apply -k testdata/kubernetes-044eced")
 	k.awaitRollout(t, "quorate", 3)
 	curl := "curl -sS --noproxy '*' --fail " + k.startService(t).URL
@@ -40,7 +42,7 @@ func TestKubernetesUpgradesTheReleasedManifests(t *testing.T) {
 
 // The steps are those of docs/install.md.
 func TestKubernetesManifestsTakeNewKeysOfTheArchiveAtARestart(t *testing.T) {
-	if !inOwnNetwork(t) {
+	if !inParallelNetwork(t) {
 		return
 	}
 	k := startKubernetes(t)
@@ -68,21 +70,30 @@ kubectl apply -k .`)
 }
 
 func TestKubernetesInstallsSixPodsAtOnce(t *testing.T) {
-	if !inOwnNetwork(t) {
+	if !inParallelNetwork(t) {
 		return
 	}
 	k := startKubernetes(t)
 	k.run(t, "helm install quorate "+chartDir+" --set replicas=6")
 	k.awaitRollout(t, "quorate", 6)
+	require.EqualValues(t, "IfNotPresent", k.containers["quorate-0"].spec().ImagePullPolicy, "a loaded image needs no registry")
 }
 
-// operatorKindYAML lets the API server store a kind of the Prometheus operator, without its schema.
-const operatorKindYAML = `
+func TestKubernetesManifestsLeaveTheUserToOpenShift(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("../packaging/kubernetes")))
+	objects := mustRun(t, dir, "sh", "-c", "echo 'patches: [{path: openshift.yaml}]' >>kustomization.yaml && kubectl kustomize")
+	require.Regexp(t, "runAsNonRoot: true", objects)
+	require.NotRegexp(t, "(runAsUser|runAsGroup|fsGroup):", objects)
+}
+
+// customKindYAML adds a kind to the API server, without its schema.
+const customKindYAML = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
-metadata: {name: %[2]ss.monitoring.coreos.com}
+metadata: {name: %[2]ss.%[3]s}
 spec:
-  group: monitoring.coreos.com
+  group: %[3]s
   scope: Namespaced
   names: {kind: %[1]s, plural: %[2]ss}
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
@@ -100,19 +111,23 @@ kubectl create secret generic tokens --from-file=tokens.yml,prometheus
 echo 'groups: [{name: team, interval: 1s, rules: [{record: from_team, expr: vector(2)}]}]' >team.yml
 kubectl create configmap team-rules --from-file=team.yml`
 
+// The cluster has OpenShift's API group, so the server runs as a user that the chart does not know.
 func TestKubernetesGrowsASingleNodeWithAllValuesToACluster(t *testing.T) {
 	prometheus, promtool := buildPrometheus(t)
-	if !inOwnNetwork(t, "QUORATE_PROMETHEUS="+prometheus, "QUORATE_PROMTOOL="+promtool) {
+	if !inParallelNetwork(t, "QUORATE_PROMETHEUS="+prometheus, "QUORATE_PROMTOOL="+promtool) {
 		return
 	}
 	k := startKubernetes(t)
-	for _, kind := range []string{"ServiceMonitor", "PrometheusRule"} {
-		k.run(t, "kubectl create -f "+k.file(t, "kind.yaml", fmt.Sprintf(operatorKindYAML, kind, strings.ToLower(kind))))
+	for kind, group := range map[string]string{
+		"ServiceMonitor": "monitoring.coreos.com", "PrometheusRule": "monitoring.coreos.com", "RangeAllocation": "security.openshift.io",
+	} {
+		k.run(t, "kubectl create -f "+k.file(t, "kind.yaml", fmt.Sprintf(customKindYAML, kind, strings.ToLower(kind), group)))
 	}
 	k.run(t, createSources)
 	k.run(t, "kubectl create secret generic bucket --from-file="+bucketOptions(t, k.exposeToPods(t, startMinio(t)), minioPassword))
 	t.Log(k.run(t, "helm install all "+chartDir+" -f testdata/all-values.yaml"))
 	k.awaitRollout(t, "all-quorate", 1)
+	require.NotContains(t, k.run(t, "kubectl get statefulset/all-quorate -o yaml"), "runAsUser")
 
 	curl := func(pod, path string) string {
 		return "curl -sS --noproxy '*' --cacert ~/ca.crt -H 'X-Scope-OrgID: acme' --connect-to ::" + k.containers[pod].address +

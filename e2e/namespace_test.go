@@ -95,7 +95,7 @@ func inOwnNetwork(t *testing.T, environment ...string) bool {
 	if os.Getenv(inside) != "" {
 		return true
 	}
-	name := fmt.Sprintf("quorate-own-%d", os.Getpid())
+	name := fmt.Sprintf("quorate-own-%d-%s", os.Getpid(), t.Name())
 	newNetns(t, name)
 	ip(t, "-n", name, "link", "set", "lo", "up")
 	args := []string{"netns", "exec", name, os.Args[0], "-test.v", "-test.run=^" + t.Name() + "$"}

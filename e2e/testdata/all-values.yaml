@@ -24,12 +24,12 @@ rules:
 tokens: {secret: tokens}
 tls: {httpSecret: certificate, peerSecret: certificate}
 archive: {url: "s3://metrics/quorate", secret: bucket}
-serviceAccount: {annotations: {example.com/role: archive}}
+serviceAccount: {annotations: {azure.workload.identity/client-id: archive}}
 ingress: {host: quorate.example.com, className: nginx, tlsSecret: certificate, annotations: {example.com/backend: HTTPS}}
 monitoring: {serviceMonitor: true, prometheusRule: true, labels: {release: stack}}
 grafana: {dashboards: true, dataSource: true}
 minReadySeconds: 0
-podLabels: {team: metrics}
+podLabels: {azure.workload.identity/use: "true"}
 podAnnotations: {example.com/owner: metrics}
 nodeSelector: {kubernetes.io/os: linux}
 tolerations: [{key: dedicated, operator: Exists}]

@@ -11,7 +11,7 @@ replicas:
 images:
 - name: quorate
   newName: quorate   # with your registry: registry.example.com/quorate
-  newTag: latest
+  newTag: 0.5.0
 configMapGenerator:
 - name: quorate
   files:
@@ -21,6 +21,7 @@ configMapGenerator:
 #   behavior: merge
 #   files:
 #   - rules.yml
+# On OpenShift, add openshift.yaml to the patches.
 # For an archive, also set its URL in quorate.yml:
 # patches:
 # - path: archive.yaml

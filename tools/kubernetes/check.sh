@@ -19,8 +19,20 @@ rejects() {
 	fi
 }
 
+# renders FIELDS LINES ARG... expects exactly these lines for the fields that match a pattern.
+renders() {
+	local lines
+	lines=$(helm template quorate "$chart" "${@:3}" | grep -E "^ *($1):" | xargs)
+	[ "$lines" = "$2" ] || fail "with ${*:3}, the chart gives \"$lines\", not \"$2\""
+}
+
 helm lint --strict --quiet "$chart"
 helm lint --strict --quiet "$chart" --values=e2e/testdata/all-values.yaml
+openshift=--api-versions=security.openshift.io/v1
+renders 'runAs.*|fsGroup' 'runAsNonRoot: true' $openshift --values=e2e/testdata/all-values.yaml
+renders 'runAs.*|fsGroup' 'runAsNonRoot: true runAsUser: 1000680000 fsGroup: 0' $openshift --set-json='podSecurityContext={"runAsUser":1000680000,"fsGroup":0}'
+renders 'image.*' 'image: quorate:latest imagePullPolicy: Never' --set=image.tag=latest,image.pullPolicy=Never
+renders 'azure.*' 'azure.workload.identity/client-id: archive azure.workload.identity/use: true' --values=e2e/testdata/all-values.yaml
 rejects retension=1y retension
 rejects retention=12 retention
 rejects retention=6m retention # minutes, not months

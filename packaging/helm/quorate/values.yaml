@@ -1,7 +1,8 @@
 # docs/kubernetes.md has examples.
 image:
   repository: quorate   # with your registry: registry.example.com/quorate
-  tag: latest
+  tag: ""               # default: the chart's appVersion
+  pullPolicy: ""        # default: IfNotPresent, but Always for the tag latest
   pullSecrets: []       # names of Secrets
 
 # The copies of each sample: 1 for a single node, 3 or 5 for a cluster.
@@ -53,7 +54,7 @@ archive:
 serviceAccount:
   create: true
   name: ""
-  annotations: {}
+  annotations: {}       # for a cloud role (docs/stores.md)
 
 ingress:
   host: ""              # turns it on
@@ -80,6 +81,8 @@ scaleInGuard: true
 minReadySeconds: 30     # the pause between two pods of an update
 podLabels: {}
 podAnnotations: {}
+# runAsUser, runAsGroup and fsGroup. Without them, all three are 65532, but OpenShift assigns its own.
+podSecurityContext: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -55,9 +55,14 @@ spec:
       terminationGracePeriodSeconds: 380
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
+        {{- /* OpenShift gives each namespace a range of IDs, and rejects pods that name others. */}}
+        {{- range $id := list "runAsUser" "runAsGroup" "fsGroup" }}
+        {{- if hasKey ($.Values.podSecurityContext | default dict) $id }}
+        {{ $id }}: {{ get $.Values.podSecurityContext $id | int64 }}
+        {{- else if not ($.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
+        {{ $id }}: 65532
+        {{- end }}
+        {{- end }}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
@@ -78,7 +83,10 @@ spec:
             {{ include "quorate.label" . }}
       containers:
       - name: quorate
-        image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
+        image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+        {{- with .Values.image.pullPolicy }}
+        imagePullPolicy: {{ . }}
+        {{- end }}
         args:
         - --config.file=/etc/quorate/quorate.yml
         {{- if .Values.env }}
