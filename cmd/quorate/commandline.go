@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"slices"
 	"syscall"
 
@@ -106,7 +105,7 @@ func newParser(line *commandLine, options ...kong.Option) (*kong.Kong, error) {
 	return kong.New(line, append([]kong.Option{
 		kong.Name("quorate"),
 		kong.Description(about),
-		kong.Vars{"version": "quorate " + version()},
+		kong.Vars{"version": versionLine()},
 		kong.ConfigureHelp(kong.HelpOptions{NoAppDescFormat: true, NoExpandSubcommands: true, WrapUpperBound: 100}),
 		kong.Help(printHelp),
 	}, options...)...)
@@ -258,28 +257,4 @@ func (c *serveCommand) run(ctx context.Context, p process) error {
 	file, err := os.Stat(c.ConfigFile)
 	live.Watched = err == nil && file.Mode().IsRegular() // a pipe can be read only once
 	return serve(ctx, live, hangups, p)
-}
-
-// versionCommand prints the version.
-type versionCommand struct{}
-
-func (*versionCommand) run(_ context.Context, p process) error {
-	_, err := fmt.Fprintln(p.stdout, "quorate", version())
-	return err
-}
-
-// version returns the module's version or, for a binary built from a checkout, the
-// commit, followed by the version of Go.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	of := info.Main.Version
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && of == "(devel)" {
-			of = s.Value
-		}
-	}
-	return of + " " + info.GoVersion
 }

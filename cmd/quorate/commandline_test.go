@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/base/version"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/registry"
 )
@@ -66,7 +67,7 @@ func TestVersionIsPrinted(t *testing.T) {
 		if err := run(t.Context(), []string{arg}, &stdout, &stderr, exitInTest); err != nil {
 			t.Fatal(err)
 		}
-		if !regexp.MustCompile(`^quorate \S+ go1\.\S+\n$`).Match(stdout.Bytes()) {
+		if !regexp.MustCompile(`^quorate ` + regexp.QuoteMeta(version.Number) + ` go1\.\S+( \(\S+\))?\n$`).Match(stdout.Bytes()) {
 			t.Errorf("%s printed %q", arg, &stdout)
 		}
 	}

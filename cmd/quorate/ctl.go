@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/version"
 )
 
 // ctlTimeout limits one request. It is long because a seal waits for all replicas.
@@ -77,6 +79,7 @@ func (f *adminFlags) sendWithToken(req *http.Request) (*http.Response, error) {
 	if f.token != "" {
 		req.Header.Set("Authorization", "Bearer "+f.token)
 	}
+	req.Header.Set("User-Agent", version.UserAgent)
 	return http.DefaultClient.Do(req)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/quorate/quorate/internal/base/version"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/node"
@@ -46,7 +47,8 @@ func runNode(ctx context.Context, settings *config.Live, hangups <-chan os.Signa
 		return err
 	}
 	n, err := node.Start(ctx, *settings.Current(), node.Options{
-		Version:  version(),
+		Version:  version.Number,
+		Revision: revision(),
 		Logger:   logger,
 		Live:     settings,
 		Registry: registry,
@@ -116,7 +118,7 @@ func newRegistry() (*prometheus.Registry, error) {
 	err := errors.Join(
 		registry.Register(collectors.NewGoCollector()),
 		registry.Register(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})),
-		registry.Register(collectors.NewBuildInfoCollector()),
+		registerBuildInfo(registry),
 	)
 	return registry, err
 }

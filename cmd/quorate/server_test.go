@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/quorate/quorate/internal/base/version"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
@@ -102,6 +103,11 @@ func TestAServerRunsUntilItIsToldToStop(t *testing.T) {
 	for _, name := range []string{"go_goroutines", "process_resident_memory_bytes", "go_build_info", "quorate_raft_groups"} {
 		if !strings.Contains(metrics, "\n"+name) {
 			t.Errorf("/metrics lacks %s", name)
+		}
+	}
+	for _, label := range []string{`,version="` + version.Number + `"} 1`, `,version="v` + version.Number + `"} 1`} {
+		if !strings.Contains(metrics, label) {
+			t.Errorf("no build info in /metrics ends with %s", label)
 		}
 	}
 

@@ -229,7 +229,7 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 		Logger:       g.options.Logger,
 		Registerer:   g.options.Registry,
 		Gatherer:     g.options.Registry,
-		Build:        promql.Build{Version: g.options.Version},
+		Build:        promql.Build{Version: g.options.Version, Revision: g.options.Revision},
 		Engine: promql.EngineConfig{
 			Timeout:            s.Query.Timeout,
 			MaxSamples:         s.Query.MaxSamples,

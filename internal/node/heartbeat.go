@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,10 +56,9 @@ func (h *heartbeat) run(ctx context.Context) {
 func (h *heartbeat) beat() metasvc.Heartbeat {
 	disk := h.replicas.Space()
 	load := h.vitals.Load()
-	version, _, _ := strings.Cut(h.options.Version, " ") // without that of Go
 	return h.pairs.Report(metasvc.Heartbeat{
 		Node:       h.self,
-		Version:    version,
+		Version:    h.options.Version,
 		Clock:      h.options.Now(),
 		MapVersion: h.meta.Client.Map().Version,
 		Formats:    h.formats(),

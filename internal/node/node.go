@@ -39,9 +39,9 @@ import (
 
 // Options are the inputs of a node that come from the process, not from its operator.
 type Options struct {
-	// Version is the program's version, shown by status/buildinfo.
-	Version string
-	Logger  *slog.Logger
+	// Version is the program's version and Revision its commit, shown by status/buildinfo.
+	Version, Revision string
+	Logger            *slog.Logger
 	// Live has the settings that the node starts with, and can reload them. Nil means
 	// that they never change.
 	Live *config.Live

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/version"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -99,7 +100,7 @@ func (e *Endpoint) post(ctx context.Context, path string, body io.Reader) (*http
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("User-Agent", "quorate")
+	req.Header.Set("User-Agent", version.UserAgent)
 	if e.Token != "" && e.URL.User == nil {
 		req.Header.Set("Authorization", "Bearer "+e.Token)
 	}
