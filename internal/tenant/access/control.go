@@ -243,7 +243,7 @@ func (c *Control) guard(need Need, confinable bool, refuse func(http.ResponseWri
 		switch {
 		case err != nil:
 			c.audit.refusal(r, from, err)
-			if quorate.KindOf(err) == quorate.Unauthenticated {
+			if quorate.KindOf(err) == quorate.Unauthenticated && !isConsoleLogin(r) {
 				w.Header().Set("WWW-Authenticate", "Basic")
 			}
 			refuse(w, r, err)
@@ -253,6 +253,12 @@ func (c *Control) guard(need Need, confinable bool, refuse func(http.ResponseWri
 			next.ServeHTTP(w, r)
 		}
 	})
+}
+
+// isConsoleLogin reports whether a request has a token from the console's own login. The console shows
+// the rejection itself, and a challenge would make the browser ask for a password on top of that.
+func isConsoleLogin(r *http.Request) bool {
+	return r.Header.Get("X-Quorate-Console") != "" && strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ")
 }
 
 // Trusted serves every request and logs it. It is for a listener that only operators can

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { after, before, test } from 'node:test';
-import { launch, visit } from './browser.mjs';
+import { launch, newPage, violations, visit } from './browser.mjs';
 import { start, write } from './server.mjs';
 
 const prefix = '/tools/quorate/';
@@ -95,4 +95,43 @@ test('without a token, the header says whose queries are shown', async t => {
     await page.goto(apart.base + 'ui/queries?tenant=globex');
     await showsOnly('acme');
   });
+});
+
+test('with tenants and optional tokens, the console offers a login', async t => {
+  const apart = await start('multi_tenancy: {enabled: true}', { adminAPI: false });
+  t.after(apart.stop);
+  const tokens = async request => (await (await fetch(`${apart.admin}api/v1/admin/tokens/${request}`, { method: 'POST' })).json()).data;
+  const { secret } = await tokens('create?name=operator&scopes=read,admin&all_tenants=true');
+  const page = await newPage(browser); // the browser reports each 401, which visit would take for a failure
+  t.after(() => page.close());
+  const button = name => page.locator('.right > button', { hasText: name });
+  const enter = async text => {
+    await page.getByLabel('Token', { exact: true }).fill(text);
+    await page.keyboard.press('Enter');
+  };
+  await page.goto(apart.base + 'ui/cluster?tenant=a-tenant-with-a-rather-long-name');
+  await button('Log in').click();
+  await enter('operator');
+  await page.getByText('begins with qrt_').waitFor();
+  const [rejection] = await Promise.all([page.waitForResponse('**/whoami'), enter(secret + 'x')]);
+  assert.equal(await rejection.headerValue('WWW-Authenticate'), null, 'the browser would ask for a password');
+  await page.getByText('the token is unknown').waitFor();
+  assert.deepEqual(await violations(page), []);
+  if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/login.png` });
+
+  await enter(` ${secret} `);
+  await page.getByRole('cell', { name: /node-1/ }).first().waitFor();
+  assert.ok(!await page.evaluate(text => JSON.stringify([localStorage, location.href]).includes(text), secret));
+  for (const width of [390, 821, 1001]) {
+    await page.setViewportSize({ width, height: 500 });
+    if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/logged-in-${width}.png` });
+    assert.ok(await page.locator('.bar').evaluate(bar => bar.scrollWidth <= innerWidth && bar.clientHeight === 48), `the bar does not fit ${width}`);
+  }
+
+  await tokens('revoke?name=operator');
+  await page.reload();
+  await page.getByText('may have been revoked').waitFor();
+  await button('Log out').click();
+  await page.getByText('need an admin token').waitFor();
+  await button('Log in').waitFor();
 });

@@ -1,7 +1,8 @@
 // Calls to the server's HTTP API. Its addresses are relative to the console's.
 import { DAY, MINUTE, SECOND, span } from './format';
 import { correct } from './now';
-import { tenantHeaders } from './tenant';
+import { token } from './storage';
+import { type Sender, tenantHeaders } from './tenant';
 
 /** Refusal is an answer that is none. Its message is the server's own. */
 export class Refusal extends Error {
@@ -24,10 +25,14 @@ export interface Answer<T> {
 /** longest is the length of a query from which on it is sent in a body, since proxies limit addresses. */
 const longest = 2000;
 
+function bearer(secret: string): Record<string, string> {
+  return secret ? { Authorization: 'Bearer ' + secret } : {};
+}
+
 /** usualHeaders tell the server, among others, who asks: lists of queries name the console. */
 function usualHeaders(path: string): Record<string, string> {
   // Without a tenant, whoami tells whether a proxy adds one.
-  return { Accept: 'application/json', 'X-Quorate-Console': '1', ...path !== 'whoami' && tenantHeaders() };
+  return { Accept: 'application/json', 'X-Quorate-Console': '1', ...path !== 'whoami' && tenantHeaders(), ...bearer(token()) };
 }
 
 /** patience returns how long an answer may take, in ms. A server that hangs would never answer, and never refuse. */
@@ -59,11 +64,16 @@ export function change<T>(path: string, form: Form): Promise<Answer<T>> {
   return reach(path, { method: 'POST', body: new URLSearchParams(form) }, read<T>);
 }
 
+/** identify asks whose token a secret is. */
+export function identify(secret: string): Promise<Answer<Sender>> {
+  return reach('whoami', { headers: bearer(secret) }, read<Sender>);
+}
+
 /** reach sends a request and reads the answer. Only who has given the signal gets another error than a Refusal. */
 async function reach<A>(path: string, init: RequestInit, reader: (response: Response) => Promise<A>, signal?: AbortSignal): Promise<A> {
   const late = AbortSignal.timeout(patience(path));
   try {
-    const response = await fetch('../api/v1/' + path, { ...init, headers: usualHeaders(path), signal: signal ? AbortSignal.any([signal, late]) : late });
+    const response = await fetch('../api/v1/' + path, { ...init, headers: { ...usualHeaders(path), ...init.headers }, signal: signal ? AbortSignal.any([signal, late]) : late });
     correct(response);
     return await reader(response);
   } catch (error) {

@@ -6,6 +6,7 @@ import { HOUR, MINUTE } from './format';
 import { type Live, useCommon } from './live';
 import { all, open, type Page } from './pages';
 import { Keys, listen } from './parts/keys';
+import { Login } from './parts/login';
 import { Blank, Opening } from './parts/notice';
 import { forOperators, TenantChoice, TenantQuestion, useNamed } from './parts/tenantchoice';
 import { zoneName } from './query/zone';
@@ -111,6 +112,7 @@ function Bar({ pages, page, help }: { pages: Page[]; page?: Page; help: () => vo
         <div class="right">
           <TenantChoice />
           <button type="button" class="button bare wide-only" onClick={help}>Shortcuts</button>
+          <Login />
           <button type="button" class="button menu" aria-expanded={unfolded} aria-controls="pages" onClick={() => setUnfolded(!unfolded)}>Menu</button>
         </div>
       </div>

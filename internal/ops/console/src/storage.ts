@@ -16,3 +16,18 @@ export function store(name: string, text: string): void {
     // Storage is full or turned off. The console works without it.
   }
 }
+
+/** token returns the secret with which this tab has logged in, or an empty text. */
+export function token(): string {
+  try {
+    return sessionStorage.getItem('quorate-token') ?? '';
+  } catch {
+    return '';
+  }
+}
+
+/** switchToken keeps a secret for this tab, and loads the page again so that no answer to the earlier sender stays. */
+export function switchToken(secret: string): void {
+  sessionStorage.setItem('quorate-token', secret);
+  location.reload();
+}

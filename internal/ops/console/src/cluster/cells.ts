@@ -1,6 +1,6 @@
 // The sets of a cluster as cells of a grid: a column for each bucket, a row for each shard.
 // Where that would be too many, a cell stands for several sets and shows the worst of them.
-import { bytes, many, SECOND, short, span, whole } from '../format';
+import { bytes, many, SECOND, short, span } from '../format';
 import { type Bucket, nodeOf, type ReplicaSet } from './answers';
 
 /** View is what the cells show. */
@@ -196,7 +196,7 @@ export function describe(cell: Cell, silent: Set<string>, now: number): string {
   if (cell.missing) words.push(many(cell.missing, 'replica is missing', 'replicas are missing'));
   if (away.length) words.push(`${away.join(' and ')} ${away.length === 1 ? 'does' : 'do'} not answer`);
   if (set.broken?.length) words.push(`broken: ${set.broken.join('; ')}`);
-  if (cell.behind) words.push(`a follower is ${whole(cell.behind)} entries behind`);
+  if (cell.behind) words.push(`a follower is ${many(cell.behind, 'entry', 'entries')} behind`);
   if (cell.late) words.push('takes late samples');
   if (set.change) words.push(set.change);
   if (set.bytes) words.push(bytes(set.bytes));

@@ -5,10 +5,10 @@ import { choose, sender, tenant, tenants } from '../tenant';
 import { Notice } from './notice';
 
 /** forOperators tells a sender without a token how to see more than one tenant. */
-export const forOperators = 'The pages about the whole cluster need an admin token. Where all senders are operators, the setting http.enable_admin_api opens them, too.';
+export const forOperators = 'The pages about the whole cluster need an admin token. Log in with one.';
 
 /** pick changes the tenant, here and for the next visit. */
-function pick(name: string) {
+export function pick(name: string) {
   choose(name);
   show(name);
 }
