@@ -113,7 +113,7 @@ func TestAShorterRetentionMakesRoomOnAFullDisk(t *testing.T) {
 			awaitWrite(clock.Now(), http.StatusServiceUnavailable)
 			if size > 1 {
 				nodes[0].client().Operate(t, http.MethodPost, "policies/alter?policy=default&retention=2d", new(any))
-				awaitProblemWith(t, nodes[0], "retention/longer/default", "lower that in the files")
+				awaitProblemWith(t, nodes[0], "retention/longer/default", "set buckets.retention to 2d")
 			}
 
 			closeAll(t, nodes)

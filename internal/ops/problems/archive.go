@@ -169,7 +169,7 @@ func (f *finder) lateBackup(r *archive.Progress) {
 	files := archive.Count(f.Map)
 	p := Problem{
 		ID: "archive/late", Level: Mending, What: "The archive has no complete point yet", Effect: "A restore may lack samples.",
-		Self: fmt.Sprintf("Uploads go on: %d of %d sealed sets are there.", files.Archived.Sets, files.Archived.Sets+files.Waiting.Sets),
+		Self: fmt.Sprintf("Uploads go on: %d of %s there.", files.Archived.Sets, counted(files.Archived.Sets+files.Waiting.Sets, "sealed set is", "sealed sets are")),
 		Todo: "Wait, as long as that number rises.", Command: archiveStatus,
 	}
 	overdue := f.Now.Sub(cmp.Or(r.Through, r.Doubted, r.Since)) >= max(lateAfter, lateRounds*r.Every)

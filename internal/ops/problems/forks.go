@@ -43,7 +43,7 @@ func (f *finder) taking(fork clusterstate.Fork) {
 	state := f.Reports[f.Leader].Archive.Taking
 	p := Problem{
 		ID: "archive/taking", Level: Mending, What: "Samples are being taken back from the archive", Effect: "Queries lack them until that is done, and carry a warning.",
-		Self: fmt.Sprintf("%d of %d sets are done.", state.Done, state.Sets), Todo: "Wait.",
+		Self: fmt.Sprintf("%d of %s done.", state.Done, counted(state.Sets, "set is", "sets are")), Todo: "Wait.",
 	}
 	if state.IsStuck(f.Now) {
 		p.Level, p.Self = Attention, p.Self+" It keeps trying. The reason is: "+state.Waits

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -25,12 +26,7 @@ func joined(names []string, conjunction string) string {
 }
 
 // counted returns a number with the words for one thing or for several.
-func counted(n int, one, several string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, several)
-}
+func counted(n int, one, several string) string { return counttext.Of(n, one, several) }
 
 // setsHave is the beginning of a sentence about a number of sets.
 func setsHave(n int) string { return counted(n, "set has", "sets have") }

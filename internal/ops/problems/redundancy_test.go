@@ -171,6 +171,26 @@ func TestTheAdviceForAFullDisk(t *testing.T) {
 	}
 }
 
+func TestAFullDiskOnTheFirstDayNeedsACut(t *testing.T) {
+	s := newStory(t)
+	advice := func() string {
+		f := finder{Picture: s.Picture}
+		f.space(s.Map.Node(node("n1")))
+		return f.list[0].Todo
+	}
+	beat := s.Beats[node("n1")]
+	beat.Space = metasvc.SpaceFull
+	s.Beats[node("n1")] = beat
+	today := s.Map.Bucket(1, s.Now.UnixMilli())
+	today.Planned = today.Range.Start - 1
+	require.NotContains(t, advice(), "current bucket")
+	today.Planned++
+	require.Contains(t, advice(), "quorate ctl buckets cut --policy=default")
+	today.Cut = true
+	require.Contains(t, advice(), "deletes no day until its current bucket ends at")
+	require.NotContains(t, advice(), "buckets cut")
+}
+
 func TestAFullDiskWithoutReplicasBreaksNothing(t *testing.T) {
 	p := pictureAt30(layout{"abcabc", 3, "123", "456", "456"}.build(t))
 	beat := p.Beats[node("n1")]

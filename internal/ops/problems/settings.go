@@ -76,6 +76,9 @@ func (f *finder) settings() {
 			}
 		}
 		for name, unmet := range r.Settings.Buckets {
+			if slices.Contains(r.Settings.Restart, "buckets."+name) { // the file has another value already
+				continue
+			}
 			buckets.add(name, unmet.Asked, n.ID.Name)
 			inForce[name] = unmet.InForce
 		}
@@ -168,10 +171,11 @@ func (f *finder) unmetBuckets(buckets nodeGroups, inForce map[string]string) {
 		asked := slices.Sorted(maps.Keys(values))
 		p := Problem{
 			ID: "settings/buckets/" + name, Level: Attention, Nodes: buckets.nodes(name),
-			What:    fmt.Sprintf("The setting buckets.%s of %s is not in force", name, and(buckets.nodes(name))),
-			Effect:  fmt.Sprintf("It says %s, and the default policy has %s.", strings.Join(asked, " or "), inForce[name]),
-			Self:    "The policy follows when all nodes run with the same change, unless ctl or the tenants file has set this value.",
-			Todo:    fmt.Sprintf("To keep %s, write that into the files, or remove the setting. Otherwise finish the rollout, or alter the policy.", inForce[name]),
+			What:   fmt.Sprintf("The setting buckets.%s of %s is not in force", name, and(buckets.nodes(name))),
+			Effect: fmt.Sprintf("It says %s, and the default policy has %s.", strings.Join(asked, " or "), inForce[name]),
+			Self:   "The policy follows when all nodes run with the same change, unless ctl or the tenants file has set this value.",
+			Todo: fmt.Sprintf("To keep %s, set buckets.%s to %[1]s in the configuration of %[3]s, or remove the setting there, and restart. "+
+				"To use the setting's value instead, give it to all nodes, or alter the policy.", inForce[name], name, and(buckets.nodes(name))),
 			Command: "quorate ctl policies describe default",
 		}
 		if len(asked) == 1 && name != "retention" { // offer no command that deletes samples
@@ -217,14 +221,10 @@ func (f *finder) retentions() (ofDefault bool) {
 			What:    fmt.Sprintf("The retention of %v in the files of %s is not in force", asked, and(nodes)),
 			Effect:  fmt.Sprintf("Policy %s has %v. Queries do not see older samples, and writes of them are rejected.", policy.Name, has),
 			Self:    fmt.Sprintf("It drops no day of the last %v, so the disks fill further.", asked),
-			Todo:    "Finish the rollout, if there is one. A retention filter must be in the tenants files of all nodes. Otherwise raise the policy's retention, or lower that in the files. A node that is down counts until it is drained.",
-			Command: fmt.Sprintf("quorate ctl policies alter %s --retention=%v", shelltext.Word(policy.Name), asked),
+			Todo:    f.retentionAdvice(policy, asked, nodes),
+			Command: "quorate ctl policies describe " + shelltext.Word(policy.Name),
 		}
-		if policy.Name == metasvc.DefaultPolicyName {
-			if ofDefault = true; len(f.Map.Nodes()) == 1 {
-				p.Todo, p.Command = fmt.Sprintf("Restart the node with buckets.retention: %v, or lower the retention in its files.", asked), ""
-			}
-		}
+		ofDefault = ofDefault || policy.Name == metasvc.DefaultPolicyName
 		f.add(p)
 	}
 	if nodes := declared.Unknown(); overdue && len(nodes) > 0 && f.Now.Sub(f.LeadingSince) > silentAfter {
@@ -235,4 +235,19 @@ func (f *finder) retentions() (ofDefault bool) {
 		})
 	}
 	return ofDefault
+}
+
+// retentionAdvice says how to make a policy agree with nodes whose files ask for a longer retention. Either
+// value may be the intended one, so it describes both ways.
+func (f *finder) retentionAdvice(policy *metasvc.Policy, asked model.Duration, nodes []string) string {
+	has := model.Duration(policy.Retention)
+	lower := "lower the longer retentions in the tenants file of " + and(nodes)
+	if policy.Name == metasvc.DefaultPolicyName {
+		if len(f.Map.Nodes()) == 1 {
+			return fmt.Sprintf("Restart the node with buckets.retention: %v, or lower the retention in its files.", asked)
+		}
+		lower = fmt.Sprintf("set buckets.retention to %v in the configuration of %s, lower longer retentions in the tenants file, and restart", has, and(nodes))
+	}
+	return fmt.Sprintf("If %v is intended, %s. That deletes the older days. A node that is down counts until it is drained. "+
+		"If %v is intended, give all nodes the same files, or run quorate ctl policies alter %s --retention=%[3]v.", has, lower, asked, shelltext.Word(policy.Name))
 }

@@ -28,6 +28,7 @@ func TestWhatAFileSaysIsInForceOrAProblem(t *testing.T) {
 		"gateway has no effect on n2 and n3":         {NoGateway: true},
 		"ctl policies alter default --local-for=2d":  {Buckets: map[string]Unmet{"local_for": {"2d", "0s"}}},
 		"ctl policies describe default":              {Buckets: map[string]Unmet{"retention": {"1w", "30d"}}},
+		"to 30d in the configuration of n2 and n3":   {Buckets: map[string]Unmet{"retention": {"90d", "30d"}}},
 		"restart: 6m counts minutes":                 {Buckets: map[string]Unmet{"retention": {"6m", "30d"}}, Withheld: "6m counts minutes"},
 		"it deletes 3 days. To keep 30d":             {Buckets: map[string]Unmet{"retention": {"1w", "30d"}}, Shortening: "it deletes 3 days"},
 		"it deletes 3 days. Then restart":            {Restart: []string{"buckets.retention"}, Shortening: "it deletes 3 days"},
@@ -41,6 +42,13 @@ func TestWhatAFileSaysIsInForceOrAProblem(t *testing.T) {
 	}
 }
 
+func TestACorrectedFileOnlyNeedsARestart(t *testing.T) {
+	s := newStory(t)
+	s.Reports[node("n2")] = Report{Settings: Settings{Restart: []string{"buckets.retention"}, Buckets: map[string]Unmet{"retention": {"90d", "30d"}}}}
+	require.Contains(t, s.ofSettings(), "Restart the node.")
+	require.NotContains(t, s.ofSettings(), "90d")
+}
+
 func TestDaysThatAreKeptForANodeAreAProblem(t *testing.T) {
 	s := newStory(t)
 	beat := s.Beats[node("n3")]
@@ -49,6 +57,8 @@ func TestDaysThatAreKeptForANodeAreAProblem(t *testing.T) {
 	s.stop("n3")
 	s.pass(time.Hour)
 	require.Contains(t, s.ofSettings(), "The retention of 1y in the files of n3 is not in force")
+	require.Contains(t, s.ofSettings(), "If 30d is intended, set buckets.retention to 30d in the configuration of n3,")
+	require.Contains(t, s.ofSettings(), "--retention=1y. quorate ctl policies describe default", "the offered command undoes nothing")
 
 	s.LeadingSince = s.Now
 	s.pass(time.Hour)

@@ -1,8 +1,11 @@
 package problems
 
 import (
+	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -27,7 +30,7 @@ func (f *finder) space(n *metasvc.Node) {
 	if level == metasvc.SpaceExhausted {
 		deleteDays += " That needs a quarter of storage.reserve_space_bytes free."
 	}
-	deleteDays += f.graceAdvice()
+	deleteDays += f.cutAdvice(level == metasvc.SpaceExhausted) + f.graceAdvice()
 	takers := f.takersFor(n)
 	moves := f.movesOf(func(m Move) bool { return m.From == n.ID.Name })
 	switch {
@@ -53,6 +56,27 @@ func (f *finder) space(n *metasvc.Node) {
 		}
 	}
 	f.add(p)
+}
+
+// cutAdvice returns what must follow the advice to delete days while a policy's current bucket was not
+// planned ahead, or "". Such a policy drops nothing (clusterstate.State.CheckClock).
+func (f *finder) cutAdvice(exhausted bool) string {
+	for _, policy := range f.Map.Policies() {
+		b := f.Map.Bucket(policy.ID, f.Now.UnixMilli())
+		if b == nil || b.Planned < b.Range.Start {
+			continue
+		}
+		advice := fmt.Sprintf(" Policy %s deletes no day until its current bucket ends at %s, because the policy is new or the cluster was off.",
+			policy.Name, quorate.FormatTime(b.Range.End))
+		if !b.Cut {
+			advice += fmt.Sprintf(" To end that bucket early, also run quorate ctl buckets cut --policy=%s.", shelltext.Word(policy.Name))
+		}
+		if exhausted {
+			advice += " The next bucket opens only when the node is no longer exhausted, so first free some space (docs/failures.md)."
+		}
+		return advice
+	}
+	return ""
 }
 
 // withSpace returns those of the nodes that answer and have ample space.
