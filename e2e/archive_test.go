@@ -146,7 +146,7 @@ func TestProtocol42ADestroyedClusterIsRestoredIntoOneNodeAndIntoFive(t *testing.
 		s := nodes[size-1]
 		checkRestored(t, s, past, live, destroyed)
 		s.mustCtl(t, "restore", "finish")
-		s.awaitCtl(t, "no longer needs that folder", "archive", "status")
+		s.awaitCtl(t, "no longer needs the folder that it was restored from", "archive", "status")
 		if got := sealedHashes(t, nodes); len(sealed) != 3 || !maps.Equal(got, sealed) {
 			t.Errorf("%d nodes have the sealed files %v, want %v", size, got, sealed)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/sizetext"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
@@ -105,7 +106,8 @@ func (c *archiveList) print(w io.Writer, f listedFolder) error {
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(w, "%s has %d points and %d backups%s\n", f.URL, len(f.Points), len(f.Backups), more); err != nil || len(shown)+len(f.Backups) == 0 {
+	points, backups := counttext.Of(len(f.Points), "point", "points"), counttext.Of(len(f.Backups), "backup", "backups")
+	if _, err := fmt.Fprintf(w, "%s has %s and %s%s\n", f.URL, points, backups, more); err != nil || len(shown)+len(f.Backups) == 0 {
 		return err
 	}
 	return printTable(w, data, pointColumns)
@@ -127,12 +129,12 @@ The exit code is 0 if that point is complete and nothing is missing or damaged, 
 func (c *archiveVerify) run(ctx context.Context, p process) error {
 	folder, err := archive.Find(ctx, c.URL, c.open)
 	if err != nil {
-		return usageError{err}
+		return uncheckedError{err}
 	}
 	screen := newScreen(p.stderr, "bytes")
 	v, err := folder.Verify(ctx, c.choice(), screen.show)
 	if screen.close(); err != nil {
-		return usageError{err}
+		return uncheckedError{err}
 	}
 	var text strings.Builder
 	if v.Point != nil && v.Point.Ref.Through == 0 {
@@ -142,8 +144,9 @@ func (c *archiveVerify) run(ctx context.Context, p process) error {
 		fmt.Fprintf(&text, "problem: %s\n", problem)
 	}
 	if v.Point != nil {
-		fmt.Fprintf(&text, "point %d of %s: read %d objects of %v; looked for the objects of %d points and backups\n",
-			v.Point.Ref.Number, quorate.FormatTime(v.Point.Ref.End), v.Objects, sizetext.Round(v.Bytes), v.Points)
+		fmt.Fprintf(&text, "point %d of %s: read %s of %v; looked for the objects of %s\n",
+			v.Point.Ref.Number, quorate.FormatTime(v.Point.Ref.End), counttext.Of(v.Objects, "object", "objects"), sizetext.Round(v.Bytes),
+			counttext.Of(v.Points, "point", "points and backups"))
 	}
 	if _, err := io.WriteString(p.stdout, text.String()); err != nil || len(v.Problems) == 0 {
 		return err

@@ -115,7 +115,7 @@ func TestAnArchiveIsListedAndVerifiedWithoutAServer(t *testing.T) {
 
 	output, code := runLine(t, "archive list %s", s.Archive.URL)
 	require.Zero(t, code, output)
-	require.Regexp(t, `(?s)and 1 backups\nPOINT.* good `, output)
+	require.Regexp(t, `(?s)and 1 backup\nPOINT.* good `, output)
 	output, code = runLine(t, "archive verify %s", s.Archive.URL)
 	require.Zero(t, code, output)
 
@@ -143,6 +143,6 @@ func TestACheckFailsUntilTheLossOfABackupIsAccepted(t *testing.T) {
 		require.NoError(t, os.Remove(path))
 	}
 	m.answers(t, "archive check", 1, "--accept-loss")
-	m.answers(t, "archive check --accept-loss", 0, "the backups good")
+	m.answers(t, "archive check --accept-loss", 0, "1 backup (good)")
 	m.answers(t, "archive check", 0, "The newest point is complete until")
 }

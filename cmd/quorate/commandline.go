@@ -34,16 +34,16 @@ const (
 	exitUnreplicated = 3
 )
 
-// usageError is an error of the arguments, not of the command's execution.
-type usageError struct{ error }
+// uncheckedError says why a directory or an archive could not be verified. It has the exit code of
+// wrong arguments, so that scripts can tell it from damage.
+type uncheckedError struct{ error }
 
 // Unwrap returns the underlying error.
-func (e usageError) Unwrap() error { return e.error }
+func (e uncheckedError) Unwrap() error { return e.error }
 
 // exitCode returns the exit code for an error.
 func exitCode(err error) int {
-	var usage usageError
-	if errors.As(err, &usage) {
+	if errors.As(err, new(usageError)) || errors.As(err, new(uncheckedError)) {
 		return exitUsage
 	}
 	if errors.Is(err, errUnreplicated) {
@@ -87,17 +87,22 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, exit func
 	var line commandLine
 	printed := false // kong has printed the help or the version
 	chosen, err := parse(&line, args, kong.Writers(stdout, stderr), kong.Exit(func(int) { printed = true }))
-	if printed {
+	switch {
+	case printed:
 		return nil
-	}
-	if err != nil {
+	case chosen == nil:
 		return err
+	case isBareGroup(chosen):
+		return chosen.PrintUsage(false)
+	case err != nil:
+		return withUsage(err, chosen)
 	}
 	c, ok := chosen.Selected().Target.Addr().Interface().(command)
 	if !ok {
 		return fmt.Errorf("command %q cannot be run", chosen.Selected().Name)
 	}
-	return c.run(ctx, process{stdout: stdout, stderr: stderr, answers: personAt(os.Stdin, stderr), exit: exit})
+	err = c.run(ctx, process{stdout: stdout, stderr: stderr, answers: personAt(os.Stdin, stderr), exit: exit})
+	return withUsage(err, chosen)
 }
 
 // newParser returns the parser of the arguments.
@@ -111,18 +116,22 @@ func newParser(line *commandLine, options ...kong.Option) (*kong.Kong, error) {
 	}, options...)...)
 }
 
-// parse parses the arguments. Its errors are usage errors.
+// parse parses the arguments. With a usage error, it also returns how far it has come.
 func parse(line *commandLine, args []string, options ...kong.Option) (*kong.Context, error) {
 	parser, err := newParser(line, options...)
 	if err != nil {
 		return nil, err
 	}
+	explainValues(parser.Model.Node)
 	chosen, err := parser.Parse(helpAsFlag(parser.Model.Node, args))
+	if failed, ok := errors.AsType[*kong.ParseError](err); ok {
+		chosen = failed.Context
+	}
 	if err != nil {
-		return nil, usageError{fmt.Errorf("%w (quorate --help lists commands and flags)", err)}
+		return chosen, usageError{err}
 	}
 	if err := rejectEmpty(chosen); err != nil {
-		return nil, err
+		return chosen, err
 	}
 	if c := chosen.Selected(); c != nil {
 		if below, ok := c.Target.Addr().Interface().(inheritor); ok {
@@ -149,10 +158,14 @@ func helpAsFlag(command *kong.Node, args []string) []string {
 	return args
 }
 
-// printHelp prints the help of a command. Without a command, it prints the list of
+// printHelp prints the help and the examples of a command. Without a command, it prints the list of
 // commands and the help of serve, which is the default.
 func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
-	if err := kong.DefaultHelpPrinter(options, ctx); err != nil || ctx.Selected() != nil {
+	if err := kong.DefaultHelpPrinter(options, ctx); err != nil {
+		return err
+	}
+	if command := ctx.Selected(); command != nil {
+		_, err := io.WriteString(ctx.Stdout, describeExamples(command))
 		return err
 	}
 	serve, err := kong.Trace(ctx.Kong, []string{"serve"})
@@ -163,7 +176,7 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 		return err
 	}
 	options.NoAppSummary = true
-	return kong.DefaultHelpPrinter(options, serve)
+	return printHelp(options, serve)
 }
 
 // serveCommand runs a server. A flag that was not given is nil and overrides nothing.

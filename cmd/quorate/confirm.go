@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/term"
@@ -88,5 +89,22 @@ func (c *confirmation) confirmRetention(ctx context.Context, p process, from *ad
 		return confirmed, nil
 	}
 	effect := cmp.Or(now.Shortening, "older samples are deleted") // an older server does not count them
-	return confirmed, c.confirm(ctx, p, "warning: "+effect+"\n"+question)
+	if _, err := fmt.Fprintf(p.stderr, "warning: %s\n", effect); err != nil {
+		return "", err
+	}
+	return confirmed, c.confirm(ctx, p, question)
+}
+
+// distinctWriter drops repeated writes, since a change repeats warnings of its preview.
+type distinctWriter struct {
+	io.Writer
+	written []string
+}
+
+func (w *distinctWriter) Write(b []byte) (int, error) {
+	if slices.Contains(w.written, string(b)) {
+		return len(b), nil
+	}
+	w.written = append(w.written, string(b))
+	return w.Writer.Write(b)
 }

@@ -20,6 +20,10 @@ func atTerminal(t *testing.T, typed string, args ...string) (question string, ch
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			changes = append(changes, r.URL.String())
+			if r.FormValue("retention") == "7d" {
+				fmt.Fprint(w, `{"status":"success","warnings":["7d deletes 3 days","change the files too"]}`)
+				return
+			}
 		}
 		fmt.Fprintf(w, `{"status":"success","data":{"retention":"90d","shortening":"%s deletes 3 days"}}`, r.FormValue("retention"))
 	}))
@@ -64,6 +68,15 @@ func TestACommandThatDestroysAsksAPerson(t *testing.T) {
 		if question, changes, err := atTerminal(t, "", strings.Fields(harmless)...); question != "" || err != nil || len(changes) != 1 {
 			t.Errorf("%s: asked %q, did %q, %v", harmless, question, changes, err)
 		}
+	}
+}
+
+func TestTheWarningOfAShorterRetentionIsPrintedOnce(t *testing.T) {
+	for _, command := range []string{"policies alter default --retention=7d", "policies alter default --retention=7d --yes", "tenants retention a 7d"} {
+		printed, _, err := atTerminal(t, "y\n", strings.Fields(command)...)
+		require.NoError(t, err)
+		require.Equal(t, 1, strings.Count(printed, "warning: 7d deletes 3 days\n"), printed)
+		require.Contains(t, printed, "warning: change the files too\n")
 	}
 }
 

@@ -9,11 +9,15 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestCtlSaysWhatWasDone(t *testing.T) {
 	for command, tc := range map[string]struct{ data, prints string }{
 		"nodes drain b":                    {`{"node":"b","state":"draining","replicas":12,"waiting":9}`, "b is draining: 12 replicas to move; 9 of them wait for a suitable node; "},
+		"nodes drain c":                    {`{"replicas":1,"waiting":1}`, "1 replica to move; 1 of them waits for"},
+		"archive status":                   {`{"restore":{}}`, "no longer needs the folder that it was restored from\n"},
 		"nodes undrain b":                  {`{"node":"b","state":"active","replicas":3}`, "b is no longer draining and can get replicas; it has 3\n"},
 		"nodes remove b":                   {`{"node":"b","state":"removed"}`, "b is permanently removed\n"},
 		"nodes drain b -o json":            {`{"replicas":12}`, `"replicas": 12`},
@@ -125,5 +129,24 @@ func TestCtlSaysHowToNameAnotherNode(t *testing.T) {
 	err = run(t.Context(), []string{"ctl", "nodes", "list", "--url=http://" + address}, &out, &out, exitInTest)
 	if err == nil || !strings.Contains(err.Error(), "--url") || !strings.Contains(err.Error(), "9252") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestARecoveryCountsFutureSetsApart(t *testing.T) {
+	const sets = `[{"may_lose_writes":true},{"may_lose_writes":true,"future":true},{"may_lose_writes":true,"future":true}]`
+	_, printed, err := ctl(t, `{"status":"success","data":{"sets":`+sets+`}}`, "recover", "--lost=b")
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)possible.*unlikely.*unlikely.*acknowledged writes: 1, and 2 more only if a node's clock was wrong\.`, printed)
+}
+
+func TestTopSaysWhyNewSamplesTakeNoDisk(t *testing.T) {
+	for cost, explained := range map[string]bool{`{"memory_bytes":9}`: true, `{"memory_bytes":9,"disk_bytes":9}`: false, `{}`: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"status":"success","data":[%s]}`, cost)
+		}))
+		t.Cleanup(server.Close)
+		var stdout, stderr bytes.Buffer
+		require.NoError(t, run(t.Context(), []string{"ctl", "tenants", "top", "--by=disk", "--url=" + server.URL}, &stdout, &stderr, exitInTest))
+		require.Equal(t, explained, strings.Contains(stderr.String(), "until a flush"), cost)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/sizetext"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
@@ -20,7 +21,7 @@ type ctlArchive struct {
 	Status   ctlArchiveStatus   `cmd:"" help:"Show the newest point, the backlog, the cold days and the state of a restore."`
 	Check    ctlArchiveCheck    `cmd:"" help:"Look for lost objects, and have them uploaded again."`
 	TakeBack ctlArchiveTakeBack `cmd:"" help:"Take back the samples that the archive has and the cluster lacks."`
-	GiveUp   ctlArchiveGiveUp   `cmd:"" help:"Give those samples up."`
+	GiveUp   ctlArchiveGiveUp   `cmd:"" help:"Give up the samples that the archive has and the cluster lacks."`
 	Reset    ctlArchiveReset    `cmd:"" help:"Forget the archive, after archive.url was changed or removed."`
 }
 
@@ -73,7 +74,7 @@ func describeArchive(s admin.ArchiveStatus) string {
 		f.add("forks", "%d, with writes that the cluster and its newest point may lack; see quorate ctl archive take-back", s.Forks)
 	}
 	if s.Fetching > 0 {
-		f.add("being fetched", "%d sets, which need the archive until then", s.Fetching)
+		f.add("being fetched", "%s the archive until then", counttext.Of(s.Fetching, "set, which needs", "sets, which need"))
 	}
 	if s.Restore != nil {
 		f.addRestore(s.Restore, s.Files, s.URL != "")
@@ -93,7 +94,7 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 		case !r.Through.IsZero():
 			f.add("complete until", "%s", ago(r.Through))
 		case r.Behind > 0:
-			f.add("complete until", "it is incomplete: %d shards of buckets are behind or missing", r.Behind)
+			f.add("complete until", "it is incomplete: %s behind or missing", counttext.Of(r.Behind, "shard of a bucket is", "shards of buckets are"))
 		default:
 			f.add("complete until", "unknown until the archive is checked")
 		}
@@ -102,7 +103,7 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 		f.add("checked", "%s", ago(r.Checked))
 	}
 	if len(r.Lost) > 0 {
-		f.add("lost", "the files of %d sealed sets, which count as waiting; see quorate ctl status", len(r.Lost))
+		f.add("lost", "the files of %s, which count as waiting; see quorate ctl status", counttext.Of(len(r.Lost), "sealed set", "sealed sets"))
 	}
 	if r.Losses.Objects > 0 {
 		f.add("lost", "%v", r.Losses)
@@ -113,7 +114,8 @@ func (f *facts) addRounds(r *archive.Progress, now time.Time) {
 		}
 	}
 	if c := r.Collection; !r.Collected.IsZero() {
-		f.add("collected", "%s: %d points need %s; %d objects deleted, %d missing", ago(r.Collected), c.Points, sizetext.Round(c.Bytes), c.Deleted, c.Missing)
+		f.add("collected", "%s: %s %s; %s deleted, %d missing", ago(r.Collected),
+			counttext.Of(c.Points, "point needs", "points need"), sizetext.Round(c.Bytes), counttext.Of(c.Deleted, "object", "objects"), c.Missing)
 	}
 }
 
@@ -126,11 +128,11 @@ func (f *facts) addRestore(r *admin.RestoreStatus, files archive.Census, hasArch
 	case r.Hold:
 		f.add("restore", "on hold until quorate ctl restore finish")
 	case r.Needed && !hasArchive && files.Cold.Sets > 0:
-		f.add("restore", "keep that folder: cold days stay there until the cluster has an archive.url, or their policy no local_for")
+		f.add("restore", "keep the folder that this cluster was restored from: cold days stay there until the cluster has an archive.url, or their policy no local_for")
 	case r.Needed:
-		f.add("restore", "keep that folder: files are being copied from it; sealed sets left: %s", amount(files.AtOrigin))
+		f.add("restore", "keep the folder that this cluster was restored from: files are being copied from it; sealed sets left: %s", amount(files.AtOrigin))
 	default:
-		f.add("restore", "done; this cluster no longer needs that folder")
+		f.add("restore", "done; this cluster no longer needs the folder that it was restored from")
 	}
 }
 

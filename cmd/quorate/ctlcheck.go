@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/sizetext"
 )
 
@@ -46,7 +47,7 @@ func describeCheck(r archive.CheckReport) string {
 		lines[0] += " --all reads the rest."
 	}
 	if r.Found > 0 {
-		lines = append(lines, fmt.Sprintf("The newest point had lost %d objects. The nodes upload what they have.", r.Found))
+		lines = append(lines, fmt.Sprintf("The newest point had lost %s. The nodes upload what they have.", counttext.Of(r.Found, "object", "objects")))
 	}
 	if r.Incomplete == "" {
 		lines = append(lines, "The newest point is complete until "+r.Through.Format(time.RFC3339)+".")

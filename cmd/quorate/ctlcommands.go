@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
@@ -60,9 +61,9 @@ func (c *nodeArgument) do(ctx context.Context, p process, what string, line func
 
 // drains describes a started drain.
 func drains(n admin.ChangedNode) string {
-	text := fmt.Sprintf("is draining: %d replicas to move", n.Replicas)
+	text := fmt.Sprintf("is draining: %s to move", counttext.Of(n.Replicas, "replica", "replicas"))
 	if n.Waiting > 0 {
-		text += fmt.Sprintf("; %d of them wait for a suitable node", n.Waiting)
+		text += fmt.Sprintf("; %s for a suitable node", counttext.Of(n.Waiting, "of them waits", "of them wait"))
 	}
 	if n.Replicas > 0 {
 		text += `; "quorate ctl nodes list" and "sets moves" show the progress`
@@ -137,7 +138,7 @@ type ctlBuckets struct {
 
 type ctlBucketsDescribe struct {
 	adminFlags
-	Bucket string `arg:"" placeholder:"BUCKET" help:"The bucket's number."`
+	Bucket string `arg:"" placeholder:"BUCKET" help:"The bucket's number, as shown by buckets list."`
 }
 
 func (c *ctlBucketsDescribe) run(ctx context.Context, p process) error {
@@ -163,7 +164,7 @@ func (c *ctlBucketsCut) run(ctx context.Context, p process) error {
 
 type ctlBucketsSeal struct {
 	adminFlags
-	Start  string `arg:"" placeholder:"TIME" help:"A time in the bucket (RFC 3339, a date, or seconds or milliseconds since 1970)."`
+	Start  string `arg:"" placeholder:"TIME" help:"A time in the bucket, not its number (RFC 3339, a date, or seconds or milliseconds since 1970)."`
 	Policy string `name:"policy" default:"default" placeholder:"NAME" help:"The policy (default ${default})."`
 }
 
@@ -205,7 +206,7 @@ func (c *ctlSetsMoves) run(ctx context.Context, p process) error {
 // setArgument is the argument for a set.
 type setArgument struct {
 	adminFlags
-	Set string `arg:"" placeholder:"SET" help:"The set's number."`
+	Set string `arg:"" placeholder:"SET" help:"The set's number, as shown by sets list."`
 }
 
 type ctlSetsDescribe struct{ setArgument }
@@ -379,7 +380,7 @@ func (c *ctlControllersList) run(ctx context.Context, p process) error {
 // loopArgument is the argument for a loop.
 type loopArgument struct {
 	adminFlags
-	Loop string `arg:"" placeholder:"LOOP" help:"The loop's name."`
+	Loop string `arg:"" placeholder:"LOOP" help:"The loop's name, as shown by controllers list."`
 }
 
 type ctlControllersPause struct{ loopArgument }

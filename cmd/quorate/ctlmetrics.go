@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/base/sizetext"
 	"github.com/quorate/quorate/internal/ops/metricreport"
@@ -43,8 +44,8 @@ func (c *ctlMetricsList) run(ctx context.Context, p process) error {
 	return c.report(ctx, p, "metrics", parameters, &list, func(out, notes *strings.Builder) {
 		writeMetrics(out, list.Metrics...)
 		unused := cmp.Or(list.Unused, new(metricreport.Total))
-		fmt.Fprintf(notes, "\nShown: %d of %d. All metrics take %s in one replica, the %d unused ones %s.\n",
-			len(list.Metrics), list.Matched, sizeOf(list.Total.Cost), unused.Metrics, sizeOf(unused.Cost))
+		fmt.Fprintf(notes, "\nShown: %d of %d. All metrics take %s in one replica, the %s %s.\n",
+			len(list.Metrics), list.Matched, sizeOf(list.Total.Cost), counttext.Of(unused.Metrics, "unused one", "unused ones"), sizeOf(unused.Cost))
 		writeCoverage(notes, list.Coverage)
 	})
 }
@@ -99,7 +100,7 @@ func (c *ctlMetricsSavings) run(ctx context.Context, p process) error {
 	var a savings.Advice
 	parameters := url.Values{"tenant": {c.Tenant}, "metric": {c.Metric}, "keep": {c.Keep}, "drop": {strconv.FormatBool(c.Drop)}, "without": c.Without, "type": {c.Type}}
 	return c.report(ctx, p, "metrics/savings", parameters, &a, func(out, notes *strings.Builder) {
-		fmt.Fprintf(out, "Saves %s in one replica: %d samples of %d series.\n%s\n", sizeOf(a.Saving), a.Saving.Samples, a.Saving.Series, a.Summary)
+		fmt.Fprintf(out, "Saves %s in one replica: %s of %d series.\n%s\n", sizeOf(a.Saving), counttext.Of(a.Saving.Samples, "sample", "samples"), a.Saving.Series, a.Summary)
 		fmt.Fprintf(out, "\nKnown panels, rules and clients that would change: %d of %d\n", len(a.Affected), len(a.Affected)+a.Unaffected)
 		for _, e := range a.Affected {
 			fmt.Fprintf(out, "  %s: %s\n", printable(e.User), printable(e.Effect))

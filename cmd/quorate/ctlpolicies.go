@@ -45,6 +45,7 @@ type ctlPoliciesAlter struct {
 }
 
 func (c *ctlPoliciesAlter) run(ctx context.Context, p process) (err error) {
+	p.stderr = &distinctWriter{Writer: p.stderr}
 	if c.Retention, err = c.confirmRetention(ctx, p, &c.adminFlags, "policy", c.Policy, c.Retention); err != nil {
 		return err
 	}

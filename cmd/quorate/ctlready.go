@@ -21,7 +21,7 @@ type ctlReady struct{ adminFlags }
 
 // Help returns the detailed help.
 func (*ctlReady) Help() string {
-	return `The exit code is 0 if it does. Otherwise it is 1, and the reason is printed. Use it as an exec probe for Kubernetes and Docker.`
+	return `The exit code is 0 if the node is ready. Otherwise it is 1, and the reason is printed. Use it as an exec probe for Kubernetes and Docker.`
 }
 
 func (c *ctlReady) run(ctx context.Context, p process) error {

@@ -73,7 +73,7 @@ func (c *ctlRecover) run(ctx context.Context, p process) error {
 func describeRecovery(plan admin.Recovery, lossAccepted bool) string {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	listed, copied, risky := 0, 0, 0
+	listed, copied, risky, future := 0, 0, 0, 0
 	for _, s := range plan.Sets {
 		if s.Action == recovery.ActionCopy && !s.MayLoseWrites {
 			copied++
@@ -86,7 +86,9 @@ func describeRecovery(plan admin.Recovery, lossAccepted bool) string {
 		if s.NewestSample != nil {
 			newest = quorate.FormatTime(*s.NewestSample)
 		}
-		if s.MayLoseWrites {
+		if s.Future {
+			loss, future = "unlikely", future+1
+		} else if s.MayLoseWrites {
 			loss, risky = "possible", risky+1
 		}
 		_, _ = fmt.Fprintf(table, "%d\t%s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, s.Policy, s.Shard,
@@ -94,7 +96,11 @@ func describeRecovery(plan admin.Recovery, lossAccepted bool) string {
 	}
 	_ = table.Flush() // a strings.Builder does not fail
 	if listed > 0 {
-		fmt.Fprintf(&text, "\nSets that need a recovery: %d. Sets that may lose acknowledged writes: %d.\n", listed, risky)
+		fmt.Fprintf(&text, "\nSets that need a recovery: %d. Sets that may lose acknowledged writes: %d", listed, risky)
+		if future > 0 {
+			fmt.Fprintf(&text, ", and %d more only if a node's clock was wrong", future)
+		}
+		text.WriteString(".\n")
 	} else {
 		text.WriteString("No set has to be refounded.\n")
 	}

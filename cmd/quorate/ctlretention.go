@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/sizetext"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
@@ -98,7 +99,7 @@ func costLine(name string, c *cardinality.Cost) string {
 	case c.Series == 0:
 		return fieldLine(name, "nothing")
 	}
-	return fieldLine(name, fmt.Sprintf("%d series, %d samples, about %s per replica", c.Series, c.Samples, sizetext.Round(c.Bytes)))
+	return fieldLine(name, fmt.Sprintf("%d series, %s, about %s per replica", c.Series, counttext.Of(c.Samples, "sample", "samples"), sizetext.Round(c.Bytes)))
 }
 
 const retentionPreviewPath = "retention/preview"
@@ -194,20 +195,6 @@ func confirmDurations(edit url.Values) (warnings string) {
 		}
 	}
 	return warnings
-}
-
-// distinctWriter drops repeated writes, since a change repeats warnings of its preview.
-type distinctWriter struct {
-	io.Writer
-	written []string
-}
-
-func (w *distinctWriter) Write(b []byte) (int, error) {
-	if slices.Contains(w.written, string(b)) {
-		return len(b), nil
-	}
-	w.written = append(w.written, string(b))
-	return w.Writer.Write(b)
 }
 
 // retentionEdit is a retentionChange that may set the general retention too.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/ops/admin"
 )
@@ -51,10 +53,29 @@ type ctlTenantsTop struct {
 	By string `name:"by" enum:"samples,refused,series,memory,disk,queries" default:"samples" placeholder:"COST" help:"Order: samples, refused, series, memory, disk or queries (default ${default})."`
 }
 
+// unflushedNote explains why a tenant with samples may have no disk bytes.
+const unflushedNote = "DISK BYTES leaves out the logs, where new samples are stored until a flush (flush.max_age, 30m by default). " +
+	"Until then, those samples count under MEMORY BYTES."
+
+// Help returns the detailed help.
+func (*ctlTenantsTop) Help() string { return unflushedNote }
+
 func (c *ctlTenantsTop) run(ctx context.Context, p process) error {
-	return c.list(ctx, p, "tenants/top", url.Values{"by": {c.By}}, column{"tenant", "tenant"}, column{"samples/s", "samples_per_second"}, column{"refused/s", "refused_samples_per_second"},
-		column{"active series", "active_series"}, column{"memory bytes", "memory_bytes"}, column{"disk bytes", "disk_bytes"},
-		column{"queries/s", "queries_per_second"}, column{"query load", "query_load"}, column{"read samples/s", "read_samples_per_second"})
+	var costs []admin.TenantCost
+	data, err := c.read(ctx, p, "tenants/top", url.Values{"by": {c.By}}, &costs)
+	if err != nil {
+		return err
+	}
+	err = c.print(p, data, []column{
+		{"tenant", "tenant"}, {"samples/s", "samples_per_second"}, {"refused/s", "refused_samples_per_second"},
+		{"active series", "active_series"}, {"memory bytes", "memory_bytes"}, {"disk bytes", "disk_bytes"},
+		{"queries/s", "queries_per_second"}, {"query load", "query_load"}, {"read samples/s", "read_samples_per_second"},
+	})
+	unflushed := slices.ContainsFunc(costs, func(t admin.TenantCost) bool { return t.DiskBytes == 0 && t.MemoryBytes > 0 })
+	if err == nil && unflushed && c.Output != "json" {
+		_, err = fmt.Fprintln(p.stderr, "note:", unflushedNote)
+	}
+	return err
 }
 
 type ctlTenantsDescribe struct{ tenantArgument }
@@ -90,8 +111,8 @@ func (c *ctlTenantsLimits) run(ctx context.Context, p process) error {
 	if c.All {
 		parameters.Set("all", "true")
 	} else {
-		if len(changes) == 0 {
-			return usageError{fmt.Errorf("name a tenant, or give --all")}
+		if len(changes) == 0 || strings.Contains(changes[0], "=") { // no tenant has such a name
+			return usageError{fmt.Errorf("name a tenant before the limits, or give --all")}
 		}
 		parameters.Set("tenant", changes[0])
 		changes = changes[1:]
@@ -115,6 +136,7 @@ type ctlTenantsRetention struct {
 }
 
 func (c *ctlTenantsRetention) run(ctx context.Context, p process) (err error) {
+	p.stderr = &distinctWriter{Writer: p.stderr}
 	if c.Retention, err = c.confirmRetention(ctx, p, &c.adminFlags, "tenant", c.Tenant, c.Retention); err != nil {
 		return err
 	}

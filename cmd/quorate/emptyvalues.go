@@ -11,9 +11,14 @@ import (
 // those whose absence opens or deletes more: --config.file=$FILE must not start a server without
 // authentication because the variable is empty.
 // A text in the tag limits it to one of the commands that share the flag.
+//
+// It also rejects an empty required argument of ctl: "sets move" without its node would only remove a replica.
 func rejectEmpty(parsed *kong.Context) error {
 	for _, element := range parsed.Path {
 		value := element.Positional
+		if value != nil && value.Required && value.Target.IsZero() && strings.HasPrefix(parsed.Command(), "ctl ") {
+			return usageError{fmt.Errorf("%s is empty", value.ShortSummary())}
+		}
 		if element.Flag != nil {
 			value = element.Flag.Value
 		}

@@ -22,6 +22,7 @@ func TestAnEmptyValueWidensNoCommand(t *testing.T) {
 		`ctl meta restore "" --data.dir=d --cluster=c --yes`:             "file",
 		`ctl policies create p --retention=`:                             "--retention",
 		`ctl tenants create t --policy=`:                                 "--policy",
+		`ctl sets move 4 9 ""`:                                           "node",
 		`ctl nodes ok-to-stop ""`:                                        "node",
 	} {
 		err := parseLine(line)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/ops/verify"
 )
 
@@ -34,7 +35,7 @@ func (c *verifyCommand) run(ctx context.Context, p process) error {
 	})
 	screen.close()
 	if err != nil {
-		return usageError{err}
+		return uncheckedError{err}
 	}
 	if c.JSON {
 		encoder := json.NewEncoder(p.stdout)
@@ -51,10 +52,7 @@ func (c *verifyCommand) run(ctx context.Context, p process) error {
 
 // problemsFound returns the error of a check that has found n problems in a place.
 func problemsFound(place string, n int) error {
-	if n == 1 {
-		return fmt.Errorf("%s: 1 problem found", place)
-	}
-	return fmt.Errorf("%s: %d problems found", place, n)
+	return fmt.Errorf("%s: %s found", place, counttext.Of(n, "problem", "problems"))
 }
 
 func (c *verifyCommand) print(w io.Writer, report *verify.Report) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -71,11 +72,12 @@ func (s Survey) Losses() (l Losses) {
 
 // String says what cannot be restored.
 func (l Losses) String() string {
-	backups := ""
+	need := counttext.Of(l.Points, "earlier point needs", "earlier points need")
 	if len(l.Backups) > 0 {
-		backups = " and the backups " + strings.Join(l.Backups, ", ")
+		need = fmt.Sprintf("%s and %s (%s) need", counttext.Of(l.Points, "earlier point", "earlier points"),
+			counttext.Of(len(l.Backups), "backup", "backups"), strings.Join(l.Backups, ", "))
 	}
-	return fmt.Sprintf("%d earlier points%s need %d objects that are missing or damaged, such as %s", l.Points, backups, l.Objects, l.Example)
+	return fmt.Sprintf("%s %s missing or damaged, such as %s", need, counttext.Of(l.Objects, "object that is", "objects that are"), l.Example)
 }
 
 // CheckOptions say how a running cluster checks its archive.

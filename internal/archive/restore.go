@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -122,12 +123,12 @@ func (p *Point) Gaps() (gaps []string) {
 		}
 	}
 	if absent > 0 {
-		gaps = append(gaps, fmt.Sprintf("the point is incomplete: %d shards of buckets were not uploaded yet, or have lost objects", absent))
+		gaps = append(gaps, fmt.Sprintf("the point is incomplete: the objects of %s were not uploaded yet, or are lost", counttext.Of(absent, "shard of a bucket", "shards of buckets")))
 	} else if p.Ref.Through == 0 {
 		gaps = append(gaps, "the point is incomplete: the archive has lost objects of it")
 	}
 	if behind := len(p.Behind) - absent; behind > 0 {
-		gaps = append(gaps, fmt.Sprintf("%d shards of buckets may lack writes from %s on", behind, quorate.FormatTime(oldest)))
+		gaps = append(gaps, fmt.Sprintf("%s may lack writes from %s on", counttext.Of(behind, "shard of a bucket", "shards of buckets"), quorate.FormatTime(oldest)))
 	}
 	for _, fork := range p.State.Cluster.History.Forks {
 		gaps = append(gaps, fmt.Sprintf("another point has writes that this one may lack; quorate import --point=%v adds them", fork.Point))

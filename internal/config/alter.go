@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Values returns the settings in the form that Altered takes. Equal values have equal texts.
@@ -33,9 +34,10 @@ func (b Buckets) Altered(changes map[string]string) (Buckets, error) {
 	if err := DoubtRetention(changes["retention"]); err != nil && b.Span > b.Retention {
 		return Buckets{}, fmt.Errorf("buckets.span is more than buckets.retention: %w", err)
 	}
+	valueOf := func(setting string) string { return b.Values()[strings.TrimPrefix(setting, "buckets.")] }
 	for _, rule := range bucketRules(&b) {
 		if !rule.holds {
-			return Buckets{}, fmt.Errorf("%s is more than %s", rule.lower, rule.upper)
+			return Buckets{}, fmt.Errorf("%s is more than %s: they would be %s and %s", rule.lower, rule.upper, valueOf(rule.lower), valueOf(rule.upper))
 		}
 	}
 	return b, nil

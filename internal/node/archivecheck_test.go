@@ -124,7 +124,7 @@ func TestProtocol44WhatTheArchiveLosesIsUploadedAgainBeforeAnythingIsClaimed(t *
 				c.lose(t, path)
 			}
 			n = c.notice(s, n)
-			awaitProblemWith(t, n, "archive/missing", "the backups whole")
+			awaitProblemWith(t, n, "archive/missing", "1 backup (whole)")
 			require.Equal(t, exported(t, n, "acme"), exported(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
 
 			require.True(t, checkArchive(t, n, "accept_loss=true").Accepted)

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
@@ -189,7 +190,7 @@ func (e *Everywhere) gather(ctx context.Context, request *nodeproto.RulesRequest
 			all.add(answers[i])
 			continue
 		case node == quorate.NodeID{}:
-			all.Warnings = append(all.Warnings, fmt.Sprintf("%d rule groups have no node now; one will evaluate them within seconds", len(elsewhere[node])))
+			all.Warnings = append(all.Warnings, fmt.Sprintf("%s no node now; one will take over within seconds", counttext.Of(len(elsewhere[node]), "rule group has", "rule groups have")))
 		default:
 			why = fmt.Errorf("the state of the rules that node %s evaluates is missing: %w", node.Name, why)
 			all.Warnings = append(all.Warnings, why.Error())

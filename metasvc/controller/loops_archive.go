@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -101,7 +102,8 @@ func planRestore(v view) ([]Action, error) {
 	for _, set := range clusterstate.ByKey(s.Sets) {
 		c.Sets = append(c.Sets, places[set.ID])
 	}
-	why := strings.Join(append([]string{fmt.Sprintf("place %d restored sets on %d nodes", len(c.Sets), len(c.Nodes))}, c.Notes...), "; ")
+	sets, nodes := counttext.Of(len(c.Sets), "restored set", "restored sets"), counttext.Of(len(c.Nodes), "node", "nodes")
+	why := strings.Join(append([]string{fmt.Sprintf("place %s on %s", sets, nodes)}, c.Notes...), "; ")
 	return []Action{action(LoopRestore, why, c)}, nil
 }
 
@@ -111,7 +113,8 @@ func fitPolicy(cluster *placement.Cluster, p clusterstate.Policy) (_ clusterstat
 	anywhere.Zones = nil
 	nodes := cluster.Holders(&anywhere)
 	if p.Replicas > nodes && nodes > 0 {
-		notes = append(notes, fmt.Sprintf("policy %q has %d replicas instead of %d, since there are no more data nodes", p.Name, nodes, p.Replicas))
+		notes = append(notes, fmt.Sprintf("policy %q has %s instead of %d, since there are no more data nodes",
+			p.Name, counttext.Of(nodes, "replica", "replicas"), p.Replicas))
 		p.Replicas = nodes
 	}
 	if cluster.Holders(&p) < p.Replicas && len(p.Zones) > 0 {

@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -20,7 +21,7 @@ func planRules(v view) []Action {
 	for _, c := range changes {
 		command.Groups = append(command.Groups, clusterstate.RuleAssignment{Group: clusterstate.RuleGroupID(c.id), Node: c.node})
 	}
-	return []Action{action(LoopRules, fmt.Sprintf("%s %d rule groups", why, len(changes)), command)}
+	return []Action{action(LoopRules, fmt.Sprintf("%s %s", why, counttext.Of(len(changes), "rule group", "rule groups")), command)}
 }
 
 // planForwarders gives forwarders to nodes (PROTOCOL 31).

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/nodeproto"
 )
@@ -77,11 +78,12 @@ func (s *Service) complete(ctx context.Context) outcome {
 			return o
 		case status == nil:
 		case len(status.Lost) > 0:
-			o.err = quorate.Errorf(quorate.Unavailable, "neither the archive nor a node has the whole file of %d sealed sets, such as set %d; quorate ctl status says what to do", len(status.Lost), status.Lost[0])
+			o.err = quorate.Errorf(quorate.Unavailable, "neither the archive nor a node has the whole file of %s, such as set %d; quorate ctl status says what to do",
+				counttext.Of(len(status.Lost), "sealed set", "sealed sets"), status.Lost[0])
 			return o
 		default:
 			why := cmp.Or(strings.Join(status.Failures, "; "), "their uploads go on")
-			late = outcome{err: quorate.Errorf(quorate.Unavailable, "the archive lacks writes of %d shards of buckets: %s", len(o.point.Behind), why)}
+			late = outcome{err: quorate.Errorf(quorate.Unavailable, "the archive lacks writes of %s: %s", counttext.Of(len(o.point.Behind), "shard of a bucket", "shards of buckets"), why)}
 		}
 		if _, leads := s.cfg.Leadership(); !leads {
 			return outcome{err: errDeposed}

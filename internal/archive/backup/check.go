@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/archive/mount"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -68,7 +69,8 @@ func (s *Service) adopt(ctx context.Context, acceptLoss bool) error {
 		return err
 	case !acceptLoss:
 		return quorate.Errorf(quorate.Unavailable, "%w. If it was emptied for good, add --accept-loss: the nodes upload what they have. "+
-			"All earlier points and backups are lost then. So are the %d cold sets (quorate ctl buckets list), unless a node's trash still has them", err, archive.Count(m).Cold.Sets)
+			"All earlier points and backups are lost then. So are the samples of %s (quorate ctl buckets list), unless a node's trash still has them",
+			err, counttext.Of(archive.Count(m).Cold.Sets, "cold set", "cold sets"))
 	}
 	s.cfg.Logger.Warn("a folder without the marker is adopted as the archive", "url", folder.String())
 	return folder.PutMarker(ctx, m.Cluster.Archive.Marker)

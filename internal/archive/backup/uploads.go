@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -156,7 +157,7 @@ func (u *uploads) noteFailures(node quorate.NodeID, request *nodeproto.UploadReq
 		u.failures = append(u.failures, fmt.Sprintf("%s: %v", node.Name, err))
 	} else if len(failed) > 0 {
 		first := slices.Min(slices.Collect(maps.Keys(failed)))
-		u.failures = append(u.failures, fmt.Sprintf("%s has failed for %d sets; set %d: %s", node.Name, len(failed), first, failed[first]))
+		u.failures = append(u.failures, fmt.Sprintf("%s has failed for %s; set %d: %s", node.Name, counttext.Of(len(failed), "set", "sets"), first, failed[first]))
 	}
 }
 

@@ -134,7 +134,7 @@ func (a *bucketAPI) describeBucket(r *http.Request) (any, error) {
 			}
 		}
 	}
-	return nil, quorate.Errorf(quorate.NotFound, "bucket %d does not exist, or is dropped", id)
+	return nil, quorate.Errorf(quorate.NotFound, "bucket %d does not exist, or is dropped; quorate ctl buckets list shows the numbers", id)
 }
 
 // cut ends the current bucket of a policy early.
@@ -242,13 +242,29 @@ func (a *bucketAPI) bucketToSeal(r *http.Request) (*metasvc.Bucket, *metasvc.Pol
 	}
 	bucket := a.client.Map().Bucket(policy.ID, start)
 	if bucket == nil {
-		return nil, nil, quorate.Errorf(quorate.NotFound, "policy %q has no bucket that covers %s", policy.Name, quorate.FormatTime(start))
+		return nil, nil, errNoBucketAt(a.client.Map(), policy, r.FormValue("start"), start)
 	}
 	if now := a.now().UnixMilli(); bucket.Range.End > now {
 		return nil, nil, quorate.Errorf(quorate.Invalid, "bucket %v is not over yet: it takes samples until %s, and it is %s",
 			bucket.Range, quorate.FormatTime(bucket.Range.End), quorate.FormatTime(now))
 	}
 	return bucket, policy, nil
+}
+
+// errNoBucketAt is the error for a text that was read as a time (ms) without a bucket. Other requests name
+// a bucket by its number, which is a time in 1970 here.
+func errNoBucketAt(m *metasvc.Map, policy *metasvc.Policy, text string, at int64) error {
+	advice := "quorate ctl buckets list shows the times"
+	for i, b := range m.Buckets(policy.ID) {
+		start := quorate.FormatTime(b.Range.Start)
+		if b.ID.String() == text {
+			return quorate.Errorf(quorate.NotFound, "a seal takes a time in the bucket, not its number: for bucket %s, give %s", text, start)
+		}
+		if i == 0 {
+			advice += ", such as " + start
+		}
+	}
+	return quorate.Errorf(quorate.NotFound, "%q is read as a time, and policy %q has no bucket that covers %s; %s", text, policy.Name, quorate.FormatTime(at), advice)
 }
 
 // awaitSealed waits until each set is sealed, and served from its file if this node has a

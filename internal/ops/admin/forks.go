@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -147,7 +148,7 @@ func (a *archiveAPI) awaitForks(ctx context.Context, forks []clusterstate.Fork) 
 		leader := a.metadata.Leader()
 		asked := slices.DeleteFunc(a.cluster.others(), func(n quorate.NodeID) bool { return n != leader })
 		state := a.cluster.reports(ctx, asked)[leader].Archive.Taking
-		running = cmp.Or(state.Waits, fmt.Sprintf("%d of %d sets are done", state.Done, state.Sets))
+		running = cmp.Or(state.Waits, fmt.Sprintf("%d of %s done", state.Done, counttext.Of(state.Sets, "set is", "sets are")))
 		return state.IsStuck(a.now())
 	})
 	return running, failure

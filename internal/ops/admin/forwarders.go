@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -86,7 +87,7 @@ func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if _, err := forward.ParseTarget(string(text)); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; the shortest valid file is the line url: https://example.com/api/v1/write", err)
 	}
 	command.Text = string(text)
 	hasPosition := slices.ContainsFunc(a.client.Map().Forwarders(), func(f *metasvc.Forwarder) bool {
@@ -95,6 +96,9 @@ func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
 	if from := r.URL.Query().Get("from"); from != "" || !hasPosition {
 		// What is written after the answer must not be missing at the endpoint.
 		if command.Position, err = a.position(r.Context(), command.Tenant, from); err != nil {
+			if quorate.KindOf(err) == quorate.Invalid {
+				err = fmt.Errorf("from must be now, start or a position: %w", err)
+			}
 			return nil, err
 		}
 	}
@@ -106,7 +110,10 @@ func (a *forwarderAPI) removeForwarder(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, a.client.SetForwarder(r.Context(), command)
+	if err = a.client.SetForwarder(r.Context(), command); quorate.KindOf(err) == quorate.NotFound {
+		err = fmt.Errorf("%w; quorate ctl forwarders list shows the names", err)
+	}
+	return nil, err
 }
 
 // forwarderOf returns a command with the tenant and the name that the request has.
@@ -120,7 +127,7 @@ func (a *forwarderAPI) forwarderOf(r *http.Request) (command metasvc.SetForwarde
 		return command, err
 	}
 	if !found {
-		return command, quorate.Errorf(quorate.NotFound, "tenant %q does not exist: create it first, or write a sample", name)
+		return command, quorate.Errorf(quorate.NotFound, "tenant %q does not exist: create it first, or write a sample, or name another one (--tenant in ctl)", name)
 	}
 	command.Tenant, command.Name = tenant.ID, r.URL.Query().Get("name")
 	return command, nil

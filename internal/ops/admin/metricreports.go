@@ -41,7 +41,7 @@ func (a *metricAPI) describe(r *http.Request) (any, error) {
 	}
 	d, err := a.reports.Describe(r.Context(), scope, r.FormValue("metric"))
 	if err == nil && d.Samples == 0 && len(d.Labels)+len(d.Users)+len(d.Incomplete) == 0 {
-		return nil, quorate.Errorf(quorate.NotFound, "the metric %q does not exist in tenant %q: it has no visible samples, and nothing reads it", d.Metric, d.Tenant)
+		return nil, quorate.Errorf(quorate.NotFound, "the metric %q does not exist in tenant %q: it has no visible samples, and nothing reads it; quorate ctl metrics list shows the names", d.Metric, d.Tenant)
 	}
 	return d, err
 }

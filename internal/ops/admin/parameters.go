@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/timetext"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -43,7 +44,7 @@ func parseInstant(name, text string) (int64, error) {
 func parseNumber[N ~uint64](r *http.Request, name string) (N, error) {
 	n, err := strconv.ParseUint(r.FormValue(name), 10, 64)
 	if err != nil {
-		return 0, quorate.Errorf(quorate.Invalid, "the parameter %s is %q, not a number", name, r.FormValue(name))
+		return 0, quorate.Errorf(quorate.Invalid, "the parameter %s is %q, not a number such as 12", name, r.FormValue(name))
 	}
 	return N(n), nil
 }
@@ -62,7 +63,7 @@ func findNode(m *metasvc.Map, text string) (quorate.NodeID, error) {
 	}
 	switch len(found) {
 	case 0:
-		return quorate.NodeID{}, quorate.Errorf(quorate.NotFound, "the cluster has no node %q", text)
+		return quorate.NodeID{}, errNoNode(text)
 	case 1:
 		return found[0], nil
 	}
@@ -73,13 +74,22 @@ func findNode(m *metasvc.Map, text string) (quorate.NodeID, error) {
 	return quorate.NodeID{}, quorate.Errorf(quorate.Invalid, "node %q is one of %s: say which", text, strings.Join(names, ", "))
 }
 
+// errNoNode proposes no name, because the request may remove that node for ever.
+func errNoNode(name string) error {
+	return quorate.Errorf(quorate.NotFound, "the cluster has no node %q; quorate ctl nodes list shows the names", name)
+}
+
+func errNoSet(id quorate.ReplicaSetID) error {
+	return quorate.Errorf(quorate.NotFound, "set %d does not exist; quorate ctl sets list shows the numbers", id)
+}
+
 // findPolicy returns the policy with a name, or the default policy if the name is
 // empty.
 func findPolicy(m *metasvc.Map, name string) (*metasvc.Policy, error) {
 	name = cmp.Or(name, metasvc.DefaultPolicyName)
 	p := m.PolicyNamed(name)
 	if p == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
+		return nil, registry.NoPolicyError(name)
 	}
 	return p, nil
 }
@@ -92,7 +102,7 @@ func findSet(m *metasvc.Map, r *http.Request) (*metasvc.ReplicaSet, error) {
 	}
 	set := m.Set(id)
 	if set == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
+		return nil, errNoSet(id)
 	}
 	return set, nil
 }

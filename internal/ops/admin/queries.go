@@ -96,7 +96,7 @@ func (a *queryAPI) cancelQuery(r *http.Request) (any, error) {
 	if len(missing) > 0 {
 		return nil, quorate.Errorf(quorate.Unavailable, "no query %q on the nodes that answer; %s did not", id, strings.Join(namesOf(missing), ", "))
 	}
-	return nil, quorate.Errorf(quorate.NotFound, "no query %q: it has ended, or the ID is wrong", id)
+	return nil, quorate.Errorf(quorate.NotFound, "no query %q: it has ended, or the ID is wrong; quorate ctl queries list shows the IDs", id)
 }
 
 // cancelHere cancels a query of this node and returns it, if it is here.

@@ -187,7 +187,7 @@ func forRecovery(known map[metasvc.Member]ReplicaStatus) map[metasvc.Member]heal
 // lostNamed returns the nodes with a name, or name/incarnation, that do not answer. A new node
 // may have the name of a lost one.
 func lostNamed(m *metasvc.Map, name string, answers func(quorate.NodeID) bool) (lost []quorate.NodeID, err error) {
-	err = quorate.Errorf(quorate.NotFound, "the cluster has no node %q", name)
+	err = errNoNode(name)
 	for _, n := range m.Nodes() {
 		switch {
 		case n.ID.Name != name && n.ID.String() != name:

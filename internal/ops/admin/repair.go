@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -94,7 +95,7 @@ func (a *memberAPI) toReplace(r *http.Request, set *metasvc.ReplicaSet, state he
 		}
 		at := slices.IndexFunc(set.Members, func(m metasvc.Member) bool { return m.Replica == id })
 		if at < 0 {
-			return metasvc.Member{}, quorate.Errorf(quorate.NotFound, "replica %d is not a member of set %d", id, set.ID)
+			return metasvc.Member{}, quorate.Errorf(quorate.NotFound, "replica %d is not a member of set %d, which has %s", id, set.ID, listedMembers(set.Members))
 		}
 		return set.Members[at], nil
 	}
@@ -240,6 +241,9 @@ func (a *memberAPI) members(r *http.Request) (any, error) {
 		}
 	}
 	intent, err := a.client.BeginMembers(r.Context(), set, add, remove)
+	if quorate.KindOf(err) == quorate.NotFound {
+		err = fmt.Errorf("%w; quorate ctl sets list shows the sets and their replicas", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -272,7 +276,7 @@ func (a *memberAPI) transfer(r *http.Request) (any, error) {
 	}
 	set := a.client.Map().Set(id)
 	if set == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist", id)
+		return nil, errNoSet(id)
 	}
 	if !set.HasMember(replica) {
 		return nil, quorate.Errorf(quorate.NotFound, "set %d has no replica %d; it has %s", id, replica, listedMembers(set.Members))

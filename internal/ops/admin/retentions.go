@@ -18,6 +18,9 @@ func parseRetention(r *http.Request) (time.Duration, error) {
 	if err != nil {
 		return 0, quorate.Errorf(quorate.Invalid, "retention: %w", err)
 	}
+	if retention < 0 {
+		return 0, quorate.Errorf(quorate.Invalid, "retention: %q is negative; write a duration such as 30d", text)
+	}
 	return retention, nil
 }
 

@@ -76,6 +76,9 @@ func (a *setAPI) clusterSets(r *http.Request) (any, error) {
 		return nil, err
 	}
 	bucket := r.FormValue("bucket")
+	if _, err := parseNumber[quorate.BucketID](r, "bucket"); bucket != "" && err != nil {
+		return nil, err
+	}
 	var wanted func(*metasvc.ReplicaSet) bool
 	if bucket != "" || node != (quorate.NodeID{}) {
 		wanted = func(set *metasvc.ReplicaSet) bool {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
@@ -124,7 +125,7 @@ func (j stopJudge) obstacle(g group) (why string, lasting bool) {
 	case g.sealed:
 		why = "no other copy can be read"
 	default:
-		why = fmt.Sprintf("%d of %d voters would be left", len(voters)-1-len(missing), len(voters))
+		why = fmt.Sprintf("%d of %s would be left", len(voters)-1-len(missing), counttext.Of(len(voters), "voter", "voters"))
 	}
 	return strings.Join(append([]string{why}, missing...), "; "), false
 }

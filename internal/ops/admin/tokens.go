@@ -179,7 +179,7 @@ func (a *tokenAPI) revokeToken(r *http.Request) (any, error) {
 		if slices.ContainsFunc(file.Tokens(), func(t *access.FileToken) bool { return t.Name == name }) {
 			return nil, quorate.Errorf(quorate.Invalid, "token %q is declared in %s; to revoke it, remove it from that file on all nodes", name, file.Path)
 		}
-		return nil, quorate.Errorf(quorate.NotFound, "token %q does not exist", name)
+		return nil, quorate.Errorf(quorate.NotFound, "token %q does not exist; quorate ctl tokens list shows the names", name)
 	}
 	if err := a.client.RevokeToken(r.Context(), list[at].ID); err != nil {
 		return nil, err

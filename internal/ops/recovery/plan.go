@@ -99,8 +99,11 @@ type Set struct {
 	// or it was not read.
 	NewestSample *int64 `json:"newest_sample"`
 	// MayLoseWrites is false only if every acknowledged write and deletion is known to stay.
-	MayLoseWrites bool   `json:"may_lose_writes"`
-	Why           string `json:"why"`
+	MayLoseWrites bool `json:"may_lose_writes"`
+	// Future means that writes may be lost only if a node's clock was wrong: the set's time has not begun,
+	// and no copy is known to have samples.
+	Future bool   `json:"future,omitempty"`
+	Why    string `json:"why"`
 
 	// Command records this part in the metadata.
 	Command metasvc.Refound `json:"-"`
@@ -154,11 +157,11 @@ func (pl *planner) setsNumbered(numbers []string) (map[quorate.ReplicaSetID]bool
 	for _, text := range numbers {
 		id, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return nil, quorate.Errorf(quorate.Invalid, "the parameter set has %q, which is not a number", text)
+			return nil, quorate.Errorf(quorate.Invalid, "the parameter set has %q, which is not a number such as 12", text)
 		}
 		set := pl.Map.Set(quorate.ReplicaSetID(id))
 		if set == nil || !pl.live(set) {
-			return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist, or is being dropped", id)
+			return nil, quorate.Errorf(quorate.NotFound, "set %d does not exist, or is being dropped; quorate ctl sets list shows the numbers", id)
 		}
 		named[set.ID] = true
 	}

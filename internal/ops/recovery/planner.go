@@ -7,10 +7,13 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/metasvc"
 )
+
+const whyFuture = "its time has not begun: only a node with a wrong clock can have accepted samples"
 
 // planner makes one plan from a survey.
 type planner struct {
@@ -203,8 +206,9 @@ func (pl *planner) goOn(p *Set, set *metasvc.ReplicaSet, sources []metasvc.Membe
 		p.Why = "no replica is left, and the archive lacks its last file"
 	}
 	if p.Action == ActionEmpty && set.Sealed != nil {
-		p.Why = fmt.Sprintf("it starts without its %d samples, since %s", set.Sealed.File.Samples, p.Why)
+		p.Why = fmt.Sprintf("it starts without its %s, since %s", counttext.Of(set.Sealed.File.Samples, "sample", "samples"), p.Why)
 	}
+	p.Future = p.Why == whyFuture // no graver reason has replaced it
 	pl.takeBack(p, set)
 	return nil
 }
@@ -271,7 +275,7 @@ func (pl *planner) excuse(p *Set, set *metasvc.ReplicaSet, policy *metasvc.Polic
 		p.MayLoseWrites, p.Why = false, "it has never accepted a write"
 		p.Command.LostUntil, p.Command.IfUnwritten = 0, true
 	case p.MayLoseWrites && p.Start > max(policy.Reach, pl.Now.Add(policy.FutureBound).UnixMilli()):
-		p.Why = "its time has not begun: only a node with a wrong clock can have accepted samples"
+		p.Why = whyFuture
 	}
 }
 
@@ -288,8 +292,8 @@ func (pl *planner) warnings() (list []string) {
 			}
 		}
 		if fit < p.Replicas {
-			list = append(list, fmt.Sprintf("policy %q wants %d replicas, and has nodes for %d. Start %d more on empty data directories: "+
-				"until then, samples have fewer copies and no new bucket is planned", p.Name, p.Replicas, fit, p.Replicas-fit))
+			list = append(list, fmt.Sprintf("policy %q wants %s, and has nodes for %d. Start %d more on empty data directories: "+
+				"until then, samples have fewer copies and no new bucket is planned", p.Name, counttext.Of(p.Replicas, "replica", "replicas"), fit, p.Replicas-fit))
 		}
 	}
 	return list

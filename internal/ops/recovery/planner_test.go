@@ -88,3 +88,25 @@ func TestADamagedSealedFileIsTheLastChoice(t *testing.T) {
 	require.True(t, found)
 	require.Equal(t, set.Members[0], server)
 }
+
+func TestAFutureSetIsNotPromisedToBeEmpty(t *testing.T) {
+	survivor := metasvc.Member{Node: quorate.NodeID{Name: "n1"}, Replica: 1}
+	set := &metasvc.ReplicaSet{Members: []metasvc.Member{survivor, {Replica: 2}, {Replica: 3}}}
+	m := clusterstate.MapOf(metatest.RichState(t).Snapshot())
+	for name, c := range map[string]struct {
+		start  time.Duration
+		newest *int64
+		future bool
+	}{
+		"tomorrow":                {metatest.Day, nil, true},
+		"tomorrow, with a sample": {metatest.Day, new(int64), false},
+		"within the future bound": {time.Minute, nil, false},
+	} {
+		pl := &planner{Survey: Survey{Map: m, Now: time.UnixMilli(0)}, remains: map[metasvc.Member]lifecycle.Remains{survivor: {Log: true, Newest: c.newest}}}
+		p, policy := &Set{Start: c.start.Milliseconds()}, new(metasvc.Policy)
+		policy.FutureBound = time.Hour
+		require.NoError(t, pl.goOn(p, set, pl.sources(set), policy))
+		require.True(t, p.MayLoseWrites, name)
+		require.Equal(t, c.future, p.Future, name)
+	}
+}

@@ -93,7 +93,7 @@ func (a Advisor) Advise(ctx context.Context, c Change) (*Advice, error) {
 		return nil, err
 	}
 	if detail.Samples == 0 {
-		return nil, quorate.Errorf(quorate.NotFound, "tenant %q has no samples of the metric %q", a.Tenant.Name, c.Metric)
+		return nil, quorate.Errorf(quorate.NotFound, "tenant %q has no samples of the metric %q; quorate ctl metrics list shows the names", a.Tenant.Name, c.Metric)
 	}
 	if c.Keep == 0 {
 		c.Keep = 7 * day

@@ -1,6 +1,10 @@
 package verify
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/internal/base/counttext"
+)
 
 // Finding is a problem or note about one file or directory.
 type Finding struct {
@@ -112,7 +116,8 @@ func (r *Report) InLogs() string {
 	if logs == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d entries in the logs of %d replicas are not in blocks yet and not included in the counts below", r.LogEntries, logs)
+	return fmt.Sprintf("%s in the logs of %s: not in blocks yet, and not included in the counts below",
+		counttext.Of(r.LogEntries, "entry", "entries"), counttext.Of(logs, "replica", "replicas"))
 }
 
 // inLog returns the number of commands that an open replica has only in its log.

@@ -25,7 +25,11 @@ type Override struct{ Name, Value string }
 func Parse(name, value string) (Override, error) {
 	document := yaml.Node{Content: []*yaml.Node{{Kind: yaml.ScalarNode, Tag: "!!null"}}} // stays for an empty value
 	if err := yaml.Unmarshal([]byte(value), &document); err != nil {
-		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %q is not valid YAML: %w", name, value, err)
+		known := find(name)
+		if known == nil {
+			return Override{}, errUnknown(name)
+		}
+		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %q is not valid YAML: %w; write %s", name, value, err, kindOf(known.field(new(Limits))))
 	}
 	return Encode(name, document.Content[0])
 }
@@ -100,15 +104,15 @@ func isListOfSections(t reflect.Type) bool {
 func kindOf(field any) string {
 	switch field.(type) {
 	case *float64:
-		return "a number"
+		return "a number such as 1000 or 0.5"
 	case *int:
-		return "a whole number"
+		return "a whole number such as 1000000, without a unit"
 	case *bool:
 		return "true or false"
 	case *string:
-		return "a text"
+		return "a text such as cluster"
 	case *[]string:
-		return "a list of texts"
+		return "a list of texts such as [pod, instance]"
 	case *Functions:
 		return "all, none, or names of functions"
 	case *LabelSets:
@@ -118,7 +122,7 @@ func kindOf(field any) string {
 	case *model.Duration:
 		return "a duration such as 30s, 5m or 1d"
 	}
-	return "a list of valid relabel configurations"
+	return "a list of valid relabel configurations such as [{action: labeldrop, regex: pod}]"
 }
 
 func check(field any) error {

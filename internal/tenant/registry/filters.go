@@ -31,9 +31,9 @@ func ParseFilter(text string) (Filter, error) {
 	f, err := retention.ParseFilter(text)
 	if err != nil {
 		if _, invalid := model.ParseDuration(strings.TrimSpace(duration)); invalid != nil {
-			err = fmt.Errorf("%w; the units are y, w, d, h, m, s and ms", err)
+			return Filter{}, fmt.Errorf("%w; the units are y, w, d, h, m, s and ms", err)
 		}
-		return Filter{}, err
+		return Filter{}, fmt.Errorf(`%w; a valid filter is '{env="dev"}:7d'`, err)
 	}
 	if strings.Count(text, ":") > 1 && !strings.Contains(text, "}") { // slo:burn_rate:30d may be a name without a duration
 		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q is ambiguous: write a name with colons in braces, as in %v", text, f)

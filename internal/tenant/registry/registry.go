@@ -29,9 +29,14 @@ func (r Registry) Find(ctx context.Context, name string) (metasvc.Tenant, error)
 	}
 	t, found, err := r.Client.Tenant(ctx, name)
 	if err == nil && !found {
-		err = quorate.Errorf(quorate.NotFound, "tenant %q does not exist", name)
+		err = quorate.Errorf(quorate.NotFound, "tenant %q does not exist; quorate ctl tenants list shows the names", name)
 	}
 	return t, err
+}
+
+// NoPolicyError returns the error, of kind NotFound, for a name that no policy has.
+func NoPolicyError(name string) error {
+	return quorate.Errorf(quorate.NotFound, "policy %q does not exist; quorate ctl policies list shows the names, such as default", name)
 }
 
 // Policy returns a policy by its name, or the default policy if the name is empty.
@@ -39,7 +44,7 @@ func (r Registry) Policy(name string) (*metasvc.Policy, error) {
 	name = cmp.Or(name, metasvc.DefaultPolicyName)
 	p := r.Client.Map().PolicyNamed(name)
 	if p == nil {
-		return nil, quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
+		return nil, NoPolicyError(name)
 	}
 	return p, nil
 }
@@ -152,11 +157,11 @@ func (r Registry) AlterPolicy(ctx context.Context, name string, values map[strin
 	lastRetention := len(r.Client.Map().Nodes()) > 1 && len(values) == 1 && values["retention"] != ""
 	switch {
 	case p == nil:
-		return quorate.Errorf(quorate.NotFound, "policy %q does not exist", name)
+		return NoPolicyError(name)
 	case name == metasvc.DefaultPolicyName && r.IsLone() && !lastRetention:
 		return quorate.Errorf(quorate.Invalid, "policy %q of a single node follows its settings: change buckets.* in its configuration file and restart it", name)
 	case len(values) == 0:
-		return quorate.Errorf(quorate.Invalid, "nothing of policy %q is to be changed", name)
+		return quorate.Errorf(quorate.Invalid, "nothing of policy %q is to be changed; give a value, as in retention=90d (--retention=90d in ctl)", name)
 	}
 	spec, err := altered(p.PolicySpec, values)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -30,12 +31,9 @@ func (s Shortening) String() string {
 	if s.From == 0 {
 		return ""
 	}
-	loss := fmt.Sprintf("deletes the samples of up to %d stored days", s.Days)
-	switch s.Days {
-	case 0:
+	loss := "deletes the samples of up to " + counttext.Of(s.Days, "stored day", "stored days")
+	if s.Days == 0 {
 		loss = "deletes 0 days now, because no stored day is that old"
-	case 1:
-		loss = "deletes the samples of up to 1 stored day"
 	}
 	if s.Grace && s.Days > 0 {
 		loss += "; retention filters may keep some of them, and delay the rest by a week"
