@@ -14,11 +14,4 @@ case "$#:${2:-}" in
 	exit 2
 	;;
 esac
-prefix=$1/$2
-[ "$(cat "$prefix/installed" 2>/dev/null)" != "${packages[*]}" ] || exit 0
-command -v micromamba >/dev/null || {
-	echo "install micromamba, which installs ${packages[*]}" >&2
-	exit 1
-}
-micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge "${packages[@]}"
-echo "${packages[*]}" >"$prefix/installed"
+exec "$(dirname "${BASH_SOURCE[0]}")/../conda.sh" "$1/$2" "${packages[@]}"
