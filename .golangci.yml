@@ -187,7 +187,7 @@ linters:
       - linters: [contextcheck]
         text: Close
       # main is where the process begins and ends.
-      - path: (^|/)(cmd/quorate|benchmarks/loadgen|benchmarks/querytimes|benchmarks/scenarios)/main\.go$
+      - path: (^|/)(cmd/quorate|benchmarks/loadgen|benchmarks/querytimes|benchmarks/scenarios|tools/manual)/main\.go$
         linters: [forbidigo]
         text: os\.Exit|context\.Background|fmt\.Print
 

@@ -6,7 +6,7 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 0s
 
-.PHONY: help build console test-console packages test-packages manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog growth upgrade bench compare prometheus ci soak clean
+.PHONY: help build console test-console release packages test-packages govulncheck manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog growth upgrade bench compare prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
@@ -24,12 +24,15 @@ console: ## build the web console's dist/ from its source; needs Node.js 20
 test-console: build ## use the web console in a real Chromium; needs Node.js 20 and chromium
 	cd internal/ops/console/browser && npm ci --ignore-scripts --no-audit --no-fund && QUORATE=$(abspath $(BIN))/quorate npm test
 
-packages: ## build everything that people install into BIN/packages (docs/install.md)
+release: ## build everything that people install into BIN/packages (docs/install.md); PLATFORMS=linux-amd64 builds less
 	rm -rf $(BIN)/packages
 	tools/packages/build.sh $(BIN)/packages
 
-test-packages: packages ## install and run the packages; needs root, debootstrap, systemd-container and micromamba
-	cd tools/packages && QUORATE_PACKAGES=$(abspath $(BIN)/packages) $(GO) test -count=1 -timeout=1h ./...
+packages: release ## the same as release
+
+# With the flags of .ci/run and build.sh, so that no package is compiled twice.
+test-packages: release ## install and run the packages; needs root, debootstrap, systemd-container and micromamba
+	cd tools/packages && CGO_ENABLED=0 GOFLAGS='-trimpath -buildvcs=false -vet=off' QUORATE_PACKAGES=$(abspath $(BIN)/packages) $(GO) test -count=1 -timeout=1h ./...
 
 manifests: ## generate packaging/kubernetes from the Helm chart; needs micromamba
 	tools/kubernetes/install.sh $(abspath $(BIN)) helm
@@ -47,8 +50,11 @@ test: ## all tests of the root module
 race: ## all tests of the root module under the race detector
 	$(GO) test -race ./...
 
-lint: ## golangci-lint as pinned in tools/lint, gofmt, the console, the chart, types for macOS
+lint: ## golangci-lint as pinned in tools/lint, gofmt, the console, the chart, the workflows, types for macOS
 	.ci/run lint
+
+govulncheck: ## look for known vulnerabilities in the server; asks Go's online database
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/quorate
 
 fuzz: ## every fuzz target for FUZZTIME
 	FUZZTIME=$(FUZZTIME) .ci/run fuzz

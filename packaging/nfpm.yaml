@@ -1,4 +1,4 @@
-# The deb and the rpm. tools/packages/build.sh sets the variables.
+# The deb and the rpm. tools/packages/build.sh sets the variables, and has tools/manual write bin/manual.
 name: quorate
 arch: ${ARCH}
 platform: linux
@@ -25,7 +25,7 @@ contents:
   - src: packaging/quorate.yml
     dst: /etc/quorate/quorate.yml
     type: config|noreplace
-  - src: docs
+  - src: bin/manual
     dst: /usr/share/doc/quorate
     type: tree
   # Not beside the docs, which minimal systems leave out.

@@ -1,9 +1,10 @@
-// Package packages tests what build.sh makes, as people use it: the Linux packages and the
-// image on clean Debian systems with systemd and Docker, the archive on an empty root, and the
+// Package packages tests what build.sh makes, as people use it: the Linux packages, the image and
+// the Compose file on clean Debian systems with systemd and Docker, the archive on an empty root, and the
 // Kubernetes manifests as a cluster in network namespaces. `make test-packages` runs the tests.
-// They need root, debootstrap, systemd-container, iproute2, curl, and micromamba for MinIO.
+// They need root, debootstrap, systemd-container, iproute2, curl, and micromamba for MinIO, Helm and Compose.
 //
-// QUORATE_PACKAGES names the directory with the packages.
+// QUORATE_PACKAGES names the directory with the packages. Tools and the clean system are kept
+// in QUORATE_CI_CACHE, as by .ci/run.
 package packages
 
 import (
@@ -11,7 +12,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"debug/buildinfo"
 	"debug/elf"
 	"debug/macho"
 	"errors"
@@ -19,6 +19,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -73,23 +74,43 @@ func await(t *testing.T, what string, attempt func() error) {
 	}
 }
 
-// version returns what a binary says of the commit that it is built from.
-func version(t *testing.T, binary io.ReaderAt) string {
+// cache returns the directory that keeps tools between runs.
+func cache(t *testing.T) string {
 	t.Helper()
-	info, err := buildinfo.Read(binary)
+	if dir := os.Getenv("QUORATE_CI_CACHE"); dir != "" {
+		return dir
+	}
+	dir, err := os.UserCacheDir()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return info.Main.Version
+	return filepath.Join(dir, "quorate-ci")
 }
 
-// commit returns the short hash of the current commit, with which versions end.
+// version returns the version of the source.
+func version(t *testing.T) string {
+	t.Helper()
+	return strings.TrimSpace(run(t, "./version.sh"))
+}
+
+// commit returns the short hash of the current commit, or "" outside a clone.
 func commit(t *testing.T) string {
 	t.Helper()
-	return strings.TrimSpace(run(t, "git", "rev-parse", "--short=12", "HEAD"))
+	if _, err := os.Stat("../../.git"); err != nil {
+		return ""
+	}
+	return run(t, "git", "rev-parse", "HEAD")[:12]
 }
 
-func TestTheArchivesHaveStaticBinariesOfTheCommit(t *testing.T) {
+// checkVersion checks what `quorate --version` has printed.
+func checkVersion(t *testing.T, printed string) {
+	t.Helper()
+	if !strings.HasPrefix(printed, "quorate "+version(t)+" ") || !strings.Contains(printed, commit(t)) {
+		t.Errorf("the binary says %q, want version %s and commit %s", printed, version(t), commit(t))
+	}
+}
+
+func TestTheArchivesHaveStaticBinariesOfTheVersion(t *testing.T) {
 	for platform, check := range map[string]func(io.ReaderAt) error{
 		"linux-amd64":  isLinux(elf.EM_X86_64),
 		"linux-arm64":  isLinux(elf.EM_AARCH64),
@@ -97,13 +118,13 @@ func TestTheArchivesHaveStaticBinariesOfTheCommit(t *testing.T) {
 		"darwin-arm64": isMac(macho.CpuArm64),
 	} {
 		t.Run(platform, func(t *testing.T) {
-			files := unpack(t, theOne(t, "quorate-*-"+platform+".tar.gz"))
+			files := unpack(t, theOne(t, "quorate-"+version(t)+"-"+platform+".tar.gz"))
 			binary := bytes.NewReader(files["quorate"])
 			if err := check(binary); err != nil {
 				t.Error(err)
 			}
-			if v := version(t, binary); !strings.HasSuffix(v, commit(t)) && run(t, "git", "tag", "--points-at=HEAD") != v+"\n" {
-				t.Errorf("the binary is of %s, want commit %s", v, commit(t))
+			if !bytes.Contains(files["quorate"], []byte("quorate "+version(t))) || !bytes.Contains(files["quorate"], []byte(commit(t))) {
+				t.Errorf("the binary is not of version %s and commit %s", version(t), commit(t))
 			}
 			if len(files["LICENSE"]) == 0 || !bytes.Contains(files["licenses.txt"], []byte("github.com/hashicorp/raft")) {
 				t.Error("the archive lacks licenses")
@@ -182,9 +203,53 @@ func isMac(cpu macho.Cpu) func(io.ReaderAt) error {
 	}
 }
 
-func TestTheSameCommitGivesTheSameBytes(t *testing.T) {
-	again := filepath.Join(t.TempDir(), "again")
-	run(t, "./build.sh", again)
+func TestTheDebHasTheVersionAndAManualWhoseLinksWork(t *testing.T) {
+	root := t.TempDir()
+	run(t, "dpkg-deb", "--extract", theOne(t, "quorate_"+version(t)+"_amd64.deb"), root)
+	relativeLink, links := regexp.MustCompile(`\]\(([\w./-]+)[#)]`), 0
+	for page := range strings.FieldsSeq(run(t, "find", root, "-name", "*.md")) {
+		for _, link := range relativeLink.FindAllStringSubmatch(run(t, "cat", page), -1) {
+			links++
+			if _, err := os.Stat(filepath.Join(filepath.Dir(page), link[1])); err != nil {
+				t.Errorf("%s: %v", page, err)
+			}
+		}
+	}
+	if links == 0 {
+		t.Error("the deb has no manual")
+	}
+}
+
+func TestThePackagedChartRunsTheReleasedImage(t *testing.T) {
+	run(t, "../kubernetes/install.sh", cache(t), "helm")
+	helm, chart := cache(t)+"/helm/bin/helm", theOne(t, "quorate-"+version(t)+".tgz")
+	run(t, helm, "lint", "--strict", chart)
+	image := "quorate:" + version(t)
+	if !strings.Contains(run(t, helm, "template", "quorate", chart), image) {
+		t.Errorf("the chart does not run %s", image)
+	}
+	if got := render(t).nodes.Spec.Template.Spec.Containers[0].Image; got != image {
+		t.Errorf("the manifests run %s, want %s", got, image)
+	}
+}
+
+func TestTheDependenciesAreThoseThatShip(t *testing.T) {
+	list := "\n" + run(t, "cat", theOne(t, "quorate-*-dependencies.txt"))
+	for line, want := range map[string]bool{"go1.": true, "github.com/hashicorp/raft v": true, "npm:preact ": true, "npm:typescript ": false} {
+		if strings.Contains(list, "\n"+line) != want {
+			t.Errorf("%q is listed: %t, want %t", line, !want, want)
+		}
+	}
+}
+
+func TestTheSourceGivesTheSameBytesWithoutGit(t *testing.T) {
+	t.Parallel()
+	source, again := "../..", t.TempDir()
+	if commit(t) != "" {
+		source = t.TempDir()
+		run(t, "sh", "-c", `umask 077 && git -C ../.. archive HEAD | tar -x --touch --no-same-permissions -C "$0"`, source)
+	}
+	run(t, source+"/tools/packages/build.sh", again)
 	if out, err := exec.CommandContext(t.Context(), "diff", "-r", "--brief", built(t), again).CombinedOutput(); err != nil {
 		t.Errorf("%v:\n%s", err, out)
 	}

@@ -2,7 +2,6 @@ package packages
 
 import (
 	"cmp"
-	"crypto/x509"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -22,24 +21,27 @@ const (
 
 // Each way to install gets a clean system, and the commands of docs/install.md.
 func TestTheManualsWaysToInstall(t *testing.T) {
-	clean, tools := filepath.Join(t.TempDir(), "clean"), t.TempDir()
-	run(t, "debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,sudo,curl,iproute2,rpm,dnf,docker.io", "bookworm", clean)
+	t.Parallel()
+	clean, tools := cleanSystem(t), cache(t)
 	if os.Getenv("QUORATE_MINIO") == "" {
 		run(t, "../minio/install.sh", tools)
 	}
-	run(t, "cp", cmp.Or(os.Getenv("QUORATE_MINIO"), tools+"/minio/bin/minio"), clean+"/mnt/minio")
-	bootWith := func(t *testing.T, file string) system {
+	bootWith := func(t *testing.T, dir string, files ...string) system {
 		t.Helper()
 		root := filepath.Join(t.TempDir(), "root")
 		run(t, "cp", "--archive", "--reflink=auto", clean, root)
-		run(t, "cp", "--recursive", theOne(t, file), root+"/mnt/")
+		run(t, "cp", cmp.Or(os.Getenv("QUORATE_MINIO"), tools+"/minio/bin/minio"), root+"/mnt/minio")
+		run(t, "mkdir", "--parents", root+"/mnt/"+dir)
+		for _, file := range files {
+			run(t, "sh", "-c", `cp --archive "$0"/`+file+` "$1"`, built(t), root+"/mnt/"+dir)
+		}
 		s := boot(t, root)
 		s.shell(t, `echo "127.0.0.1 $HOSTNAME" >>/etc/hosts`) // or sudo asks a name server
 		s.startStore(t)
 		return s
 	}
 	t.Run("deb", func(t *testing.T) {
-		usePackage(t, bootWith(t, "quorate_*_amd64.deb"), packageManager{
+		usePackage(t, bootWith(t, ".", "quorate_*_amd64.deb"), packageManager{
 			install: documented(t, "sudo apt install ./quorate_*_amd64.deb"),
 			upgrade: "dpkg --install quorate_*.deb",
 			remove:  documented(t, "sudo apt remove quorate"),
@@ -47,7 +49,7 @@ func TestTheManualsWaysToInstall(t *testing.T) {
 		})
 	})
 	t.Run("rpm", func(t *testing.T) {
-		s := bootWith(t, "quorate-*.x86_64.rpm")
+		s := bootWith(t, ".", "quorate-"+version(t)+"-1.x86_64.rpm")
 		s.shell(t, posesAsFedora)
 		usePackage(t, s, packageManager{
 			install: documented(t, "sudo dnf install ./quorate-*.x86_64.rpm"),
@@ -56,7 +58,12 @@ func TestTheManualsWaysToInstall(t *testing.T) {
 			purge:   "rm /etc/quorate/quorate.yml.rpmsave",
 		})
 	})
-	t.Run("container", func(t *testing.T) { useImage(t, bootWith(t, "container")) })
+	t.Run("container", func(t *testing.T) {
+		s := bootWith(t, "bin/packages", "container", "*-image*.tar")
+		useImage(t, s)
+		loadElsewhere(t, s)
+	})
+	t.Run("compose", func(t *testing.T) { useCompose(t, bootWith(t, "bin/packages", "*-image-amd64.tar")) })
 }
 
 // packageManager has the commands that differ between deb and rpm.
@@ -71,9 +78,7 @@ func usePackage(t *testing.T, s system, m packageManager) {
 		(! systemctl is-active quorate)          # before it is configured
 		(cd /usr/share/quorate && ls alerts/quorate.yml dashboards/quorate.json dashboards/provisioning/datasources/quorate.yml)
 		`+documented(t, "sudo systemctl enable --now quorate")+awaitReady)
-	if out := s.shell(t, "quorate version"); !strings.Contains(out, commit(t)) {
-		t.Errorf("quorate version does not name commit %s:\n%s", commit(t), out)
-	}
+	checkVersion(t, s.shell(t, "quorate version"))
 	write, query := firstLines(t)
 	s.shell(t, write+"\n"+query)
 
@@ -99,32 +104,6 @@ func usePackage(t *testing.T, s system, m packageManager) {
 		`+m.purge+`
 		(! ls /etc/quorate/quorate.yml*)
 		test -s /var/lib/quorate/identity`)
-}
-
-// useImage runs an image of Docker's older builder. It then upgrades to one of BuildKit, with an archive.
-func useImage(t *testing.T, s system) {
-	t.Helper()
-	build := documented(t, "docker build -t quorate bin/packages/container")
-	start := documented(t, "docker run -d --name quorate -p 127.0.0.1:9240:9240 -v quorate:/var/lib/quorate quorate")
-	awaitReady := until(documented(t, "docker exec quorate quorate ctl ready"))
-	write, query := firstLines(t)
-	s.shell(t, "mkdir -p bin/packages && mv container bin/packages/")
-	s.shell(t, build+"\n"+start+awaitReady+write+"\n"+query)
-	if roots := s.shell(t, "docker cp quorate:/etc/ssl/certs/ca-certificates.crt - | tar -xO"); !x509.NewCertPool().AppendCertsFromPEM([]byte(roots)) {
-		t.Error("the image has no root certificates")
-	}
-
-	s.shell(t, "DOCKER_BUILDKIT=1 "+build)
-	s.shell(t, documented(t, "docker stop quorate")+`
-		test "$(docker wait quorate)" = 0
-		`+documented(t, "docker rm quorate")+`
-		cp bin/packages/container/quorate.yml .
-		chown 65532 bucket.yml
-		chmod 400 bucket.yml
-		`+uncommentArchive+"quorate.yml")
-	mounts := documented(t, `-v "$PWD/bucket.yml:/etc/quorate/bucket.yml:ro"`) + ` -v "$PWD/quorate.yml:/etc/quorate/quorate.yml"`
-	s.shell(t, strings.Replace(start, "-d", "-d "+mounts, 1)+awaitReady+query+`
-		docker exec quorate quorate ctl backups create test`+until(`docker ps --filter health=healthy | grep quorate`))
 }
 
 // documented returns a command, and fails the test unless docs/install.md has it.

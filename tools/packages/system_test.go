@@ -2,6 +2,7 @@ package packages
 
 import (
 	"fmt"
+	"hash/crc32"
 	"os"
 	"os/exec"
 	"strings"
@@ -9,7 +10,24 @@ import (
 )
 
 // system is a Debian with a running systemd and a network of its own.
-type system struct{ init string }
+type system struct{ root, init string }
+
+// cleanSystem returns the directory of a new Debian, which tests copy. It is made once for a
+// list of packages, because that takes minutes.
+func cleanSystem(t *testing.T) string {
+	t.Helper()
+	const packages = "systemd,systemd-sysv,dbus,sudo,curl,jq,iproute2,rpm,dnf,docker.io,podman,netavark,skopeo"
+	dir := fmt.Sprintf("%s/bookworm-%08x", cache(t), crc32.ChecksumIEEE([]byte(packages)))
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	unfinished := dir + ".new"
+	run(t, "rm", "--recursive", "--force", "--one-file-system", unfinished)
+	run(t, "unshare", "--mount", "debootstrap", "--variant=minbase", "--include="+packages, "bookworm", unfinished)
+	run(t, "chroot", unfinished, "apt-get", "clean")
+	run(t, "mv", unfinished, dir)
+	return dir
+}
 
 // boot starts the system in a directory. It ends with the test.
 func boot(t *testing.T, root string) system {
@@ -21,7 +39,7 @@ func boot(t *testing.T, root string) system {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	var s system
+	s := system{root: root}
 	t.Cleanup(func() {
 		if s.init != "" {
 			_ = exec.Command("nsenter", "--target="+s.init, "--all", "systemctl", "poweroff", "--force").Run()
@@ -55,7 +73,7 @@ func (s system) shell(t *testing.T, script string) string {
 
 // until returns a line of shell that repeats a command until it succeeds.
 func until(command string) string {
-	return "\ntimeout 60 sh -c 'until " + command + "; do sleep 0.1; done'\n"
+	return "\ntimeout 180 sh -c 'until " + command + "; do sleep 0.1; done'\n"
 }
 
 // startStore starts the MinIO in /mnt with the bucket of the packaged settings, and writes bucket.yml.

@@ -1,0 +1,65 @@
+# Three nodes of Quorate with Prometheus and Grafana, for a trial on one machine (docs/install.md#compose).
+# The nodes and Prometheus ask for no password, so every port is published on 127.0.0.1 only.
+name: quorate
+
+x-node: &node
+  image: quorate:0.5.0
+  pull_policy: never   # `make release` builds it, and `docker load` loads it
+  command: [--config.file=/etc/quorate/quorate.yml, --config.expand-env]
+  networks:
+    default:
+      aliases: [quorate]   # stands for all running nodes, so clients go on when one stops
+  healthcheck:
+    test: [CMD, quorate, ctl, ready]
+    interval: 5s
+    start_period: 1m
+  cap_drop: [ALL]
+  restart: unless-stopped
+  stop_grace_period: 30s
+
+services:
+  node-1:
+    <<: *node
+    environment: {NODE_NAME: node-1}
+    ports: ["127.0.0.1:9240:9240"]
+    volumes: ["node-1:/var/lib/quorate", "./quorate.yml:/etc/quorate/quorate.yml:ro,z"]
+  node-2:
+    <<: *node
+    environment: {NODE_NAME: node-2}
+    ports: ["127.0.0.1:9250:9240"]
+    volumes: ["node-2:/var/lib/quorate", "./quorate.yml:/etc/quorate/quorate.yml:ro,z"]
+  node-3:
+    <<: *node
+    environment: {NODE_NAME: node-3}
+    ports: ["127.0.0.1:9260:9240"]
+    volumes: ["node-3:/var/lib/quorate", "./quorate.yml:/etc/quorate/quorate.yml:ro,z"]
+
+  prometheus:
+    image: docker.io/prom/prometheus:v3.16.0
+    command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
+    ports: ["127.0.0.1:9090:9090"]
+    volumes:
+    - prometheus:/prometheus
+    - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro,z
+    - ../../alerts/quorate.yml:/etc/prometheus/alerts.yml:ro,z
+    restart: unless-stopped
+
+  grafana:
+    image: docker.io/grafana/grafana:12.3.1
+    environment:
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana/dashboards/quorate/quorate.json
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+    ports: ["127.0.0.1:3000:3000"]
+    volumes:
+    - grafana:/var/lib/grafana
+    - ./datasources.yml:/etc/grafana/provisioning/datasources/quorate.yml:ro,z
+    - ../../dashboards/provisioning/dashboards/quorate.yml:/etc/grafana/provisioning/dashboards/quorate.yml:ro,z
+    - ../../dashboards:/var/lib/grafana/dashboards/quorate:ro,z
+    restart: unless-stopped
+
+volumes:
+  node-1:
+  node-2:
+  node-3:
+  prometheus:
+  grafana:

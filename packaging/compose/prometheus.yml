@@ -1,0 +1,13 @@
+# Prometheus scrapes itself and the nodes, evaluates Quorate's alerts, and sends all samples to the cluster.
+global:
+  scrape_interval: 15s
+rule_files: [alerts.yml]
+scrape_configs:
+- job_name: prometheus
+  static_configs: [{targets: ["prometheus:9090"]}]
+- job_name: quorate
+  static_configs: [{targets: ["node-1:9240", "node-2:9240", "node-3:9240"]}]
+remote_write:
+- url: http://quorate:9240/api/v1/write
+  send_native_histograms: true
+  queue_config: {retry_on_http_429: true}
