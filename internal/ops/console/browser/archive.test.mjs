@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { launch, newPage, violations, visit } from './browser.mjs';
+import { close, launch, newPage, violations, visit } from './browser.mjs';
 import { start } from './server.mjs';
 
 const DAY = 86_400_000;
@@ -29,7 +29,7 @@ after(async () => {
   rmSync(dir, { recursive: true });
 });
 
-const sectionOf = page => page.locator('section', { has: page.getByRole('heading', { name: 'Archive' }) });
+const sectionOf = page => page.locator('section', { has: page.getByRole('heading', { name: 'Archive', exact: true }) });
 
 test('cold days are striped, and say so', async () => {
   for (const [width, dark] of [[1280, false], [390, true]]) {
@@ -65,5 +65,5 @@ test('a node of an older version shows no archive, and no error', async () => {
   await page.locator('.card .facts').waitFor();
   assert.equal(await sectionOf(page).count(), 0);
   assert.equal(await page.getByRole('alert').count(), 0);
-  await page.close();
+  await close(page);
 });

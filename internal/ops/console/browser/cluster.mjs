@@ -2,19 +2,28 @@
 import { createServer } from 'node:net';
 import { start } from './server.mjs';
 
-/** freePort returns a port that nothing uses, since nodes must know each other's before they start. */
-function freePort() {
-  return new Promise((found, failed) => {
-    const server = createServer().once('error', failed);
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address();
-      server.close(() => found(port));
-    });
+function isFree(port) {
+  return new Promise(done => {
+    const server = createServer().once('error', () => done(false));
+    server.listen(port, '127.0.0.1', () => server.close(() => done(true)));
   });
 }
 
+/**
+ * freePorts returns ports that nothing uses, since nodes must know each other's before they start. They lie above those of
+ * the Go tests (testport), and below those that the system may give to any connection in the meantime.
+ */
+async function freePorts(count) {
+  const ports = [];
+  for (let port = 32_000 + process.pid % 200 * count; port < 32_768; port++) {
+    if (await isFree(port)) ports.push(port);
+    if (ports.length === count) return ports;
+  }
+  throw new Error('no port is free');
+}
+
 export async function startCluster(settings = '', buckets = '') {
-  const peers = (await Promise.all([1, 2, 3].map(freePort))).map(port => `127.0.0.1:${port}`);
+  const peers = (await freePorts(3)).map(port => `127.0.0.1:${port}`);
   return Promise.all(peers.map((peer, i) => start(`
 node_name: node-${i + 1}
 cluster: {join: "${peers.join(',')}", expect: 3}

@@ -69,7 +69,7 @@ const rules = `groups:
 const nodes = await startCluster('multi_tenancy: {enabled: true}\nalerting: {alert_relabel_configs: [{action: drop}]}', ', shards: 8');
 const { base } = nodes[0];
 const admin = base + 'api/v1/admin/';
-const browser = await launch();
+const browser = await launch({ full: true });
 try {
   const today = Math.floor(Date.now() / DAY) * DAY;
   for (const tenant of Object.keys(tenants)) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { after, before, test } from 'node:test';
-import { launch, newPage, violations, visit } from './browser.mjs';
+import { launch, loaded, newPage, violations, visit } from './browser.mjs';
 import { start, write } from './server.mjs';
 
 const prefix = '/tools/quorate/';
@@ -54,6 +54,7 @@ test('every page works with a token as the password', () => visit(browser, base,
   for (const address of addresses) {
     assert.ok(address.startsWith(base + 'ui/'), address);
     await page.goto(address, { waitUntil: 'networkidle' });
+    await loaded(page);
     assert.equal(await page.getByRole('alert').count(), 0, await page.locator('main').innerText());
   }
 }, { password }));

@@ -1,8 +1,7 @@
 // The controls and charts of the query page. With PICTURES=DIR, it keeps pictures there.
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { launch, newPage, violations, visit } from './browser.mjs';
+import { assertAccessible, close, launch, newPage, visit } from './browser.mjs';
 import { odd, start, write, writeHistograms } from './server.mjs';
 
 let browser;
@@ -18,18 +17,13 @@ after(async () => {
   await server?.stop();
 });
 
-const open = (expr, more, steps, options) => visit(browser, `${server.base}ui/query?g0.expr=${encodeURIComponent(expr)}${more}`, steps, options);
+const open = (expr, more, steps, options) => visit(browser, `${server.base}ui/query?g0.expr=${encodeURIComponent(expr)}${more}`, async page => {
+  await page.locator('.cm-content').waitFor(); // the editor comes late, and may move what is below it
+  await steps(page);
+}, options);
+
 const button = (page, name) => page.getByRole('button', { name, exact: true });
 const chart = (page, name) => page.getByRole('img', { name }).locator('canvas').waitFor();
-
-/** look checks the page's accessibility in both modes. */
-async function look(page, name) {
-  for (const colorScheme of ['dark', 'light']) {
-    await page.emulateMedia({ colorScheme });
-    assert.deepEqual(await violations(page), []);
-    if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${colorScheme}.png`) });
-  }
-}
 
 /** type replaces the query, and does not run it. */
 async function type(page, text) {
@@ -47,7 +41,7 @@ test('the history outlives the page, and has queries as text', () => open(`marku
   await button(page, 'History').click();
   await page.getByRole('dialog').waitFor();
   assert.deepEqual(await page.locator('dialog .item').allTextContents(), ['http_requests_total', `markup{label='${odd[0]}'}`]);
-  await look(page, 'history');
+  await assertAccessible(page, 'history');
   await page.getByLabel('Find a query').fill('MARKUP');
   await page.keyboard.press('Enter');
   await chart(page, /^1 series/);
@@ -69,7 +63,7 @@ test('a query is formatted, and an invalid one stays as typed', async () => {
   await button(page, 'Format').click();
   await page.getByText('sum by (job) (up)').waitFor();
   assert.equal(await page.getByRole('alert').count(), 0);
-  await page.close();
+  await close(page);
 });
 
 test('start and end are typed in local time, and the address has UTC', () => open('vector(1)', '', async page => {
@@ -82,7 +76,7 @@ test('start and end are typed in local time, and the address has UTC', () => ope
   await page.reload();
   await chart(page, 'from 2025-03-01 23:00:00 to 2025-03-02 01:00:00 Asia/Tokyo');
   await page.getByText('Times are in Asia/Tokyo.').waitFor();
-  await look(page, 'local-time');
+  await assertAccessible(page, 'local-time');
   await page.getByLabel('Time zone').selectOption('UTC');
   await chart(page, 'from 2025-03-01 14:00:00 to 2025-03-01 16:00:00 UTC');
   assert.equal(await page.getByLabel('Start of the range').inputValue(), '2025-03-01 14:00:00');
@@ -127,7 +121,7 @@ test('a refresh keeps what is being typed, waits for a slow answer, survives a f
   await page.getByLabel('Refresh').selectOption('off');
   await page.getByText('No series').waitFor();
   assert.equal(await sentWithin('05:00'), 0);
-  await page.close();
+  await close(page);
 });
 
 /** point moves the pointer over the chart, to parts of its width and height from the lower left. It returns the tooltip's text. */
@@ -151,17 +145,17 @@ async function painted(page, min, max, { middle = false } = {}) {
     }
     const part = rows.size / document.querySelector('.u-over').clientHeight;
     return part >= min && part <= max;
-  }, [min, max, middle]);
+  }, [min, max, middle], { polling: 100 });
 }
 
 test('a fall of 1.3 GB on a large disk fills the chart, unless the axis starts at zero', () => open('800e9 - 1.3e9 * (time() - 1740830400) / 3600', '&g0.end_input=1740834000', async page => {
   await painted(page, 0.8, 0.9);
   assert.match(await page.locator('.entries .entry').innerText(), /^798\.7 G\s+799\.35 G\s+800 G/);
-  await look(page, 'axis');
+  await assertAccessible(page, 'axis');
   assert.match(await point(page, 0.5, 0.5), /12:30:00\s+799\.35 G/);
   await page.getByLabel('From zero').check();
   await painted(page, 0.001, 0.02);
-  assert.match(page.url(), /g0.y_axis_min=0/);
+  await page.waitForURL(/g0.y_axis_min=0/);
 }));
 
 test('series are stacked without a new query, and the tooltip has their own values', () => open('sum by (status) (rate(http_requests_total{status!="404"}[5m]))', '&g0.range_input=30m', async page => {
@@ -178,7 +172,7 @@ test('series are stacked without a new query, and the tooltip has their own valu
 test('each series has its own colour, and keeps it when the order changes', () => open('count by (pod) (http_requests_total{pod=~"shop-."}) * 4 + sin(sum by (pod) (http_requests_total) / 30000) * 5', '&g0.stacked=1', async page => {
   const colours = () => page.locator('.entries .entry').evaluateAll(all => all.map(entry => [entry.title, getComputedStyle(entry.firstChild).backgroundColor]));
   await chart(page, /^10 series, stacked/);
-  await look(page, 'stacked');
+  await assertAccessible(page, 'stacked');
   const first = await colours();
   assert.equal(new Set(first.map(([, colour]) => colour)).size, 10);
   const label = await page.locator('.chart [role=img]').getAttribute('aria-label');
@@ -195,7 +189,7 @@ test('without the code for charts, the page says so and lists the values', async
   await page.goto(server.base + 'ui/query?g0.expr=vector(42)');
   await page.getByRole('alert').getByText('Reload the page.').waitFor();
   await page.locator('.entries .entry', { hasText: '42' }).waitFor();
-  await page.close();
+  await close(page);
 });
 
 /** written ends the range with the samples, however long the tests before take. */
@@ -204,10 +198,12 @@ const written = `&g0.end_input=${Date.now()}`;
 test('classic histograms are a heatmap on request, which zooms', () => open('rate(classic_seconds_bucket[1m])', written, async page => {
   await chart(page, /^20 series/);
   await button(page, 'Heatmap').click();
+  await page.waitForURL(/display_mode=heatmap/);
   await page.reload();
+  await page.locator('.cm-content').waitFor();
   await chart(page, /^Heatmap of 2 histograms/);
   await painted(page, 0.45, 0.65, { middle: true });
-  await look(page, 'heatmap-classic');
+  await assertAccessible(page, 'heatmap-classic');
   assert.match(await point(page, 0.2, 0.35), /\s20\s+in the bucket 0\.05 to 0\.125$/);
   await page.mouse.down();
   await point(page, 0.45, 0.35);
@@ -219,7 +215,7 @@ test('native histograms are a heatmap at once', () => open('sum(rate(native_seco
   await chart(page, /^Heatmap of 1 histogram /);
   await painted(page, 0.6, 0.75, { middle: true });
   assert.equal(await button(page, 'Heatmap').getAttribute('aria-pressed'), 'true');
-  await look(page, 'heatmap-native');
+  await assertAccessible(page, 'heatmap-native');
   assert.match(await point(page, 0.2, 9.5 / 29), /\s20\s+in the bucket 0\.1051 to 0\.125$/);
 }));
 

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, test } from 'node:test';
-import { launch, violations, visit } from './browser.mjs';
+import { assertFits, gone, launch, violations, visit } from './browser.mjs';
 import { ask, writeCosts, writeSeries } from './costs.mjs';
 import { start, writeHistograms } from './server.mjs';
 import { daily, until } from './wait.mjs';
@@ -51,7 +51,7 @@ async function inspect(page, name) {
     await page.setViewportSize({ width, height: 800 });
     await page.emulateMedia({ colorScheme });
     if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${colorScheme}-${width}.png`), fullPage: true });
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
+    await assertFits(page);
     if (width === 390 || colorScheme === 'dark') assert.deepEqual(await violations(page), []);
   }
 }
@@ -92,21 +92,20 @@ for (const tenant of ['by-command', 'by-file']) {
     paste(`quorate ctl retention add --tenant=${tenant} short:3d`);
     paste(`quorate ctl tenants limits ${tenant} ingestion_rate=2000000 'metric_relabel_configs=[{action: drop, source_labels: [__name__], regex: noise}]'`);
     await visit(browser, costsOf({ tenant, metric }), async page => {
-      const apply = async text => {
-        const old = await settings();
+      const apply = async (text, stored) => {
         if (tenant === 'by-command') return paste(await line(page, new RegExp(`^quorate.*${text}`)));
         writeFileSync(tenantsFile, await line(page, new RegExp(`^tenants:[^]*${text}`)));
         await ask(server.admin + '-/reload', tenant, { method: 'POST' });
-        await until('the file to apply', async () => await settings() !== old);
+        await until('the file to apply', async () => stored.test(await settings()));
       };
       await page.getByLabel('Keep for').fill('5d');
       await page.keyboard.press('Enter');
       await page.getByText('300 samples of 1 series').waitFor();
       assert.equal(await samples(metric), 321);
-      await apply(':5d');
+      await apply(':5d', /:5d/);
       assert.deepEqual([await samples(metric), await samples(similar), await samples('short')], [21, 321, 21]);
       await page.getByRole('button', { name: 'Drop' }).click();
-      await apply('metric_relabel_configs');
+      await apply('metric_relabel_configs', /metric_relabel_configs.*HOME/);
     });
     await writeSeries(server.base, tenant, [metric, similar, 'noise'].map(name => ({ __name__: name, later: 'yes' })));
     assert.deepEqual(await Promise.all([metric, similar, 'noise'].map(name => samples(name, 'later="yes"'))), [0, 321, 0]);
@@ -150,6 +149,7 @@ test('the page Tenants shows retention filters, and edits lists of rules', async
     paste(await page.locator('.copy code').innerText());
     await inspect(page, 'filters');
     await page.keyboard.press('Escape');
+    await gone(page.locator('dialog'));
     await page.getByRole('button', { name: /Limits .*search/ }).click();
     const field = page.getByRole('textbox', { name: 'limits_per_label_set' });
     await field.fill((await field.inputValue()).replace('500', '700'));

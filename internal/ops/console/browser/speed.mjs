@@ -116,7 +116,7 @@ async function measureGrid(browser, base, days, shards) {
 }
 
 const server = await start();
-const browser = await launch();
+const browser = await launch({ full: true });
 try {
   const all = [];
   const { base } = server;

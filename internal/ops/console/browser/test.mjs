@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, test } from 'node:test';
-import { launch, newPage, violations, visit as visitWith } from './browser.mjs';
+import { assertAccessible, assertFits, close, gone, launch, loaded, newPage, soak, violations, visit as visitWith } from './browser.mjs';
 import { odd, rule, start, write } from './server.mjs';
 import { daily, until } from './wait.mjs';
 
@@ -32,6 +32,17 @@ after(async () => {
 
 const visit = (address, steps, options) => visitWith(browser, address, steps, options);
 
+const dataOf = async url => (await (await fetch(url)).json()).data;
+
+/** shortcut presses g and a letter with the same timestamp: a busy machine may take longer between them than the page allows. */
+async function shortcut(page, letter) {
+  const session = await page.context().newCDPSession(page);
+  const timestamp = Date.now() / 1000;
+  for (const key of ['g', letter]) {
+    for (const type of ['keyDown', 'keyUp']) await session.send('Input.dispatchKeyEvent', { type, key, timestamp });
+  }
+}
+
 /** verdict is the heading of the full server's overview. One of its rules fails on purpose, and it has no Alertmanager. */
 const verdict = 'Samples are written and read. 2 things need you.';
 
@@ -53,13 +64,11 @@ for (const [name, path] of Object.entries(pages)) {
   for (const width of [1280, 390]) {
     test(`${name}, ${width} wide`, () => visit(full.base + path, async page => {
       await page.waitForLoadState('networkidle');
-      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
+      await loaded(page);
+      await gone(page.locator('[aria-busy=true]'));
+      await assertFits(page);
       assert.ok(await page.locator('.scroll').evaluateAll(all => all.every(table => table.scrollWidth <= table.clientWidth)), 'a table is cut off');
-      for (const colorScheme of ['light', 'dark']) {
-        await page.emulateMedia({ colorScheme });
-        if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${colorScheme}-${width}.png`), fullPage: true });
-        assert.deepEqual(await violations(page), []);
-      }
+      await assertAccessible(page, `${name}-${width}`, { fullPage: true });
     }, { width }));
   }
 }
@@ -87,8 +96,8 @@ test('the keys are listed, and lead to pages', () => visit(full.base + 'ui/nothi
   await page.keyboard.press('?');
   await page.getByRole('dialog').getByText('Go to the query').waitFor();
   await page.keyboard.press('Escape');
-  await page.keyboard.press('g');
-  await page.keyboard.press('o');
+  await gone(page.locator('dialog'));
+  await shortcut(page, 'o');
   await page.getByRole('heading', { name: verdict }).waitFor();
 }));
 
@@ -103,7 +112,7 @@ test('a query is typed and run, and Back returns', () => visit(full.base + 'ui/q
   await page.keyboard.press('/');
   await page.keyboard.type('sum by (status) (http_requests_total)');
   await page.keyboard.press('Enter');
-  await page.getByText('3 series').waitFor();
+  await page.getByRole('status').getByText(/^3 series/).waitFor();
   await page.getByRole('button', { name: 'Table' }).click();
   await page.getByRole('cell', { name: 'status=404' }).waitFor();
   await page.goBack();
@@ -142,12 +151,12 @@ test('names are completed with what they mean, and Tab leaves the field', () => 
   const field = page.locator('.cm-content');
   const list = page.getByRole('listbox');
   await field.click();
-  await page.keyboard.type('room');
+  await page.keyboard.insertText('room'); // at once, or the list may be that of an earlier letter
   await list.getByRole('option', { name: /^room_celsius.*gauge.*How warm a room is/ }).waitFor();
   assert.deepEqual(await violations(page), []);
   await page.keyboard.press('Tab');
   await page.keyboard.type('{');
-  await list.getByRole('option', { name: 'room' }).waitFor();
+  await list.getByRole('option', { name: /^room(?!_)/ }).waitFor();
   await page.keyboard.type('room="');
   await list.getByRole('option', { name: 'cellar' }).click();
   assert.equal(await field.innerText(), 'room_celsius{room="cellar"}');
@@ -169,7 +178,7 @@ test('without the editor that knows PromQL, a plain field takes queries', async 
   await page.getByLabel('Query 1, PromQL').fill('count(http_requests_total)');
   await page.keyboard.press('Enter');
   await page.getByRole('img', { name: /^1 series/ }).waitFor();
-  await page.close();
+  await close(page);
 });
 
 test('whatever runs a query runs what is in its field', () => visit(full.base + 'ui/query?g0.expr=count(http_requests_total)&g1.expr=markup', async page => {
@@ -180,6 +189,7 @@ test('whatever runs a query runs what is in its field', () => visit(full.base + 
     await page.keyboard.press('Escape');
   };
   await page.getByRole('img', { name: /^7 series/ }).waitFor();
+  await gone(page.locator('textarea')); // the editor replaces it
   await type(1, 'count(sessions)');
   await type(2, 'room_celsius');
   await page.getByRole('button', { name: 'Table' }).first().click();
@@ -191,7 +201,7 @@ test('whatever runs a query runs what is in its field', () => visit(full.base + 
   assert.equal(await page.getByRole('img', { name: /^2 series/ }).count(), 1);
   assert.equal(await page.getByRole('cell').count(), 0);
   await type(1, 'up');
-  await page.getByRole('button', { name: 'Run' }).click();
+  await page.getByRole('button', { name: 'Run', exact: true }).click();
   await page.getByRole('button', { name: 'Cancel' }).click();
   await page.getByText('There is no answer to this query.').waitFor();
 }));
@@ -230,6 +240,7 @@ test('a first sample is drawn before the next step', async t => {
 });
 
 test('a part of a graph is chosen, and Back returns', () => visit(full.base + many, async page => {
+  await page.locator('.cm-content').waitFor(); // it may move the chart
   const box = await page.locator('.u-over').boundingBox();
   await page.mouse.move(box.x + 300, box.y + 80);
   await page.mouse.down();
@@ -237,7 +248,7 @@ test('a part of a graph is chosen, and Back returns', () => visit(full.base + ma
   await page.mouse.up();
   await page.waitForURL(/range_input=1[5-7]m&g0.end_input/);
   await page.goBack();
-  assert.match(page.url(), /range_input=1h$/);
+  await page.waitForURL(/range_input=1h$/);
 }));
 
 test('broken links, notes and moves are shown', () => visit(full.base, async page => {
@@ -274,7 +285,7 @@ test('the legend is searched, and shows one series alone', () => visit(full.base
   const shown = page.locator('.entries .entry[aria-pressed=true]');
   assert.equal(await shown.count(), 1);
   const answered = page.waitForResponse(/query_range/);
-  await page.getByRole('button', { name: 'Run' }).click();
+  await page.getByRole('button', { name: 'Run', exact: true }).click();
   await answered;
   await page.locator('[aria-busy=true]').waitFor({ state: 'detached' });
   assert.equal(await shown.count(), 1);
@@ -287,6 +298,7 @@ test('the legend is searched, and shows one series alone', () => visit(full.base
 
 test('Tab passes the legend at once, and arrows walk over it', () => visit(full.base + many, async page => {
   const focused = () => page.evaluate(() => document.activeElement.title || document.activeElement.textContent);
+  await page.getByText('Plan', { exact: true }).waitFor(); // its code is loaded last
   await page.getByLabel('Find series').focus();
   await page.keyboard.press('Tab');
   const first = await focused();
@@ -326,7 +338,7 @@ for (const [path, values] of Object.entries(places)) {
         const high = await page.locator(values).evaluateAll(all => all.filter(element => element.getBoundingClientRect().height > 60).length);
         assert.equal(high, 0, 'a value pushes others away');
       }
-      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
+      await assertFits(page);
       // A value that runs from right to left must not turn round what stands beside it.
       assert.ok(await page.locator(values).evaluateAll(all => all.every(element => /isolate|plaintext/.test(getComputedStyle(element).unicodeBidi))));
       if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `odd-${path.replace(/\W+/g, '-')}-${width}.png`), fullPage: true });
@@ -338,7 +350,7 @@ test('an error has the words of the server', async () => {
   const page = await newPage(browser);
   await page.goto(full.base + 'ui/query?g0.expr=sum(up');
   assert.match(await page.getByRole('alert').innerText(), /1:7: parse error: unclosed left parenthesis/);
-  await page.close();
+  await close(page);
 });
 
 test('what cannot be read is left out on request, and then asked for again', async () => {
@@ -353,7 +365,7 @@ test('what cannot be read is left out on request, and then asked for again', asy
   await page.getByRole('img', { name: /^60 series/ }).waitFor();
   await page.getByRole('button', { name: 'Ask for the whole' }).click();
   await page.getByRole('alert').getByText('set 7 has no leader').waitFor();
-  await page.close();
+  await close(page);
 });
 
 test('arrows walk over the grid of sets, and Enter opens one', () => visit(full.base + 'ui/cluster', async page => {
@@ -366,7 +378,7 @@ test('arrows walk over the grid of sets, and Enter opens one', () => visit(full.
   assert.equal(await cell.getAttribute('aria-selected'), 'true');
   const [, set] = /^Set (\d+)/.exec(await cell.getAttribute('aria-label'));
   await page.getByText(`quorate ctl sets describe ${set}`).waitFor();
-  assert.match(page.url(), new RegExp(`set=${set}$`));
+  await page.waitForURL(new RegExp(`set=${set}$`));
 }));
 
 /** sets returns what a cluster says in which the second shard lacks a replica. */
@@ -404,7 +416,7 @@ test('the grid shows sizes, and one node alone', () => visit(full.base + 'ui/clu
   await page.getByRole('button', { name: 'Size' }).click();
   await page.getByText('twice as large').waitFor();
   await page.getByRole('button', { name: /^Its sets/ }).click();
-  assert.match(page.url(), /view=size&node=/);
+  await page.waitForURL(/view=size&node=/);
   await page.reload();
   assert.equal(await page.getByRole('button', { name: 'Size' }).getAttribute('aria-pressed'), 'true');
 }));
@@ -420,7 +432,7 @@ test('a node is drained and kept, after a question', () => visit(full.base + 'ui
 }));
 
 test('nodes show their versions during an upgrade', () => visit(full.base, async page => {
-  const { data: [node] } = await (await fetch(full.base + 'api/v1/admin/nodes')).json();
+  const [node] = await dataOf(full.base + 'api/v1/admin/nodes');
   const versions = ['v1.2.3', 'v1.2.4-0.20261228043000-0123456789ab+dirty'];
   const data = [...versions, undefined].map((version, i) => ({ ...node, name: `node-${i + 1}`, number: i + 1, version }));
   await page.route('**/admin/nodes', route => route.fulfill({ json: { status: 'success', data } }));
@@ -431,7 +443,7 @@ test('nodes show their versions during an upgrade', () => visit(full.base, async
 }));
 
 test('the bar of free disk space shrinks as the disk fills', () => visit(full.base, async page => {
-  const { data: [node] } = await (await fetch(full.base + 'api/v1/admin/nodes')).json();
+  const [node] = await dataOf(full.base + 'api/v1/admin/nodes');
   const data = [90, 15, 2].map((free, i) => ({ ...node, name: `node-${i + 1}`, number: i + 1, free_bytes: free * 2 ** 30, disk_bytes: 100 * 2 ** 30 }));
   await page.route('**/admin/nodes', route => route.fulfill({ json: { status: 'success', data } }));
   await page.goto(full.base + 'ui/cluster');
@@ -448,6 +460,7 @@ test('checksums are compared', () => visit(full.base + 'ui/cluster', async page 
 
 test('clicks on values make a selector, and the selector a graph', () => visit(full.base + 'ui/metrics', async page => {
   await page.getByLabel('Find metrics').fill('REQUESTS');
+  await gone(page.getByRole('button', { name: /^sessions/ })); // the list must not move during the click
   await page.getByRole('button', { name: 'http_requests_total' }).click();
   await page.getByRole('button', { name: /^status 3/ }).click();
   await page.getByRole('button', { name: /^500 20/ }).click();
@@ -477,10 +490,10 @@ test('a limit is set in a dialog, and the tenant comes first', () => visit(tenan
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: '1 tenant is near a limit.' }).waitFor();
   assert.match(await page.getByRole('row').nth(1).innerText(), /globex\s+\d+ of 250\s+\d\d %/);
-  assert.equal(await page.getByRole('dialog').count(), 0);
+  await gone(page.getByRole('dialog'));
   await page.getByRole('link', { name: /Metrics.*globex/ }).click();
   await page.getByRole('button', { name: 'http_requests_total' }).waitFor();
-  assert.equal(await page.getByLabel('Tenant').inputValue(), 'globex');
+  assert.equal(await page.getByLabel('Tenant', { exact: true }).inputValue(), 'globex');
 }));
 
 test('the ledger of a tenant shows what was rejected, as text', () => visit(tenants.base + 'ui/tenants', async page => {
@@ -524,7 +537,7 @@ test('a limit that the server refuses stays to be corrected', async () => {
   await page.keyboard.press('Enter');
   assert.match(await page.getByRole('alert').innerText(), /request_rate: "fast" is not a number/);
   assert.equal(await page.getByRole('textbox', { name: 'Another limit' }).inputValue(), 'request_rate=fast');
-  await page.close();
+  await close(page);
 });
 
 /** crowd are 1,000 tenants with names that try to break the page. */
@@ -538,13 +551,16 @@ const crowd = Array.from({ length: 1000 }, (_, i) => ({
 for (const width of [1280, 390]) {
   test(`1,000 tenants with any names, ${width} wide`, () => visit(full.base + 'ui/', async page => {
     await page.route('**/admin/tenants?detail=1', route => route.fulfill({ json: { status: 'success', data: crowd, warnings: ['node-3 does not answer'] } }));
-    await page.keyboard.press('g');
-    await page.keyboard.press('t');
+    await shortcut(page, 't');
     await page.getByRole('heading', { name: '1 tenant is over a limit, and 132 more are near one.' }).waitFor();
     await page.getByText('node-3 does not answer').waitFor();
     assert.equal(await page.locator('main img').count(), 0);
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'wider than the window');
+    await assertFits(page);
     if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `tenants-many-${width}.png`) });
+    if (!soak) { // axe-core is slow in a long table, and these rows have all kinds of names and limits
+      await page.getByLabel('Find tenants').fill('50');
+      await page.getByText('20 of 1000').waitFor();
+    }
     assert.deepEqual(await violations(page), []);
     await page.getByLabel('Find tenants').fill('TENANT-50');
     await page.getByText('3 of 1000').waitFor();
@@ -561,9 +577,10 @@ test('on a phone, a table is ordered by a choice above it', () => visit(full.bas
 }, { width: 390 }));
 
 test('the bar and the page fit any window, with a tenant', () => visit(tenants.base + 'ui/query?g0.expr=markup&tenant=acme', async page => {
+  await page.locator('.chart canvas').waitFor();
   for (const width of [640, 760, 765, 800, 821, 900, 1000, 1100]) {
     await page.setViewportSize({ width, height: 900 });
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `wider than ${width}`);
+    await assertFits(page);
     assert.equal(await page.locator('.bar').evaluate(element => element.clientHeight), 48, `the bar wraps at ${width}`);
   }
 }));
@@ -607,6 +624,7 @@ test('alerts are searched, and link to their runbooks', async t => {
   - {alert: Script, expr: vector(1), annotations: {runbook_url: "javascript:void(0)"}}
 `;
   assert.ok((await fetch(fresh.base + 'config/v1/rules/house.yml', { method: 'POST', body })).ok);
+  await until('the alerts', async () => (await dataOf(fresh.base + 'api/v1/alerts')).alerts.length === 3);
   for (const dark of [false, true]) {
     await visit(fresh.base + 'ui/alerts?show=all', async page => {
       const links = () => page.getByRole('link', { name: /^Runbook/ }).evaluateAll(all => all.map(link => link.pathname).sort());
@@ -616,6 +634,7 @@ test('alerts are searched, and link to their runbooks', async t => {
       if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `runbooks-${dark ? 'dark' : 'light'}.png`) });
       await page.keyboard.press('/');
       await page.keyboard.type('warm room=attic');
+      await page.waitForURL(/attic$/);
       await page.reload();
       await page.getByRole('button', { name: 'All 1' }).waitFor();
       assert.deepEqual(await links(), ['/attic']);
@@ -629,17 +648,18 @@ test('alerts are searched, and link to their runbooks', async t => {
 });
 
 test('a query that takes long is seen, and ended', () => visit(tenants.base + 'ui/queries', async page => {
-  const slow = 'vector(0)' + ' + sum_over_time(vector(1)[1h:1s])'.repeat(100); // a shorter text than would be cut
+  const slow = 'vector(0)' + ' + quantile_over_time(0.5, vector(1)[1h:1s])'.repeat(75); // a shorter text than would be cut
   const answer = fetch(tenants.base + 'api/v1/query_range', {
     method: 'POST', headers: { 'X-Scope-OrgID': 'acme', 'User-Agent': 'Grafana/12.0', 'X-Dashboard-Title': 'Shop' },
     body: new URLSearchParams({ query: slow, start: 0, end: 3600, step: 1 }),
   });
-  await page.reload(); // it may end before the page asks again
+  await until('the query to run', async () => (await dataOf(tenants.base + 'api/v1/admin/cluster/queries')).running.length > 0);
+  await page.reload();
   const row = page.getByRole('row', { name: 'Grafana, dashboard "Shop"' });
   await row.getByRole('button', { name: 'Cancel' }).click();
   assert.equal((await answer).status, 503);
   await row.getByRole('cell', { name: '1', exact: true }).first().waitFor();
-  assert.equal(await page.getByRole('button', { name: 'Cancel' }).count(), 0);
+  await gone(page.getByRole('button', { name: 'Cancel' }));
   await row.getByRole('link', { name: 'Open' }).waitFor();
 }));
 
@@ -652,7 +672,7 @@ test('the tenant is asked for once', () => visit(tenants.base + 'ui/query?g0.exp
   await page.getByRole('cell', { name: '60' }).waitFor();
   await page.goto(tenants.base + 'ui/metrics');
   await page.getByRole('button', { name: 'http_requests_total' }).waitFor();
-  assert.equal(await page.getByLabel('Tenant').inputValue(), 'acme');
+  assert.equal(await page.getByLabel('Tenant', { exact: true }).inputValue(), 'acme');
 }));
 
 test('a mistyped tenant in an address is named', () => visit(tenants.base + 'ui/query?g0.expr=markup&tenant=acmee', page => page.getByText('The tenant acmee is not in the list').waitFor()));
@@ -664,7 +684,7 @@ test('a link leads to no other tenant', () => visit(tenants.base + 'ui/metrics',
   await page.locator('#pages').getByRole('link', { name: 'Tenants' }).click();
   await page.getByRole('link', { name: /Metrics.*globex/ }).click();
   const shown = async () => {
-    assert.equal(await page.getByLabel('Tenant').inputValue(), 'globex');
+    assert.equal(await page.getByLabel('Tenant', { exact: true }).inputValue(), 'globex');
     assert.match(page.url(), /tenant=globex/);
   };
   await page.getByRole('button', { name: 'http_requests_total' }).click();
@@ -700,27 +720,30 @@ for (const [how, answer] of [['does not answer', route => route.abort()], ['hang
     await page.clock.install();
     await page.goto(full.base + 'ui/');
     await page.getByRole('heading', { name: verdict }).waitFor();
-    await page.route('**/api/**', answer);
+    await page.getByText('1 of 1 node answers.').waitFor();
+    // The server returns with the click. Any sooner, a poll could succeed and remove the button.
+    await page.evaluate(() => addEventListener('click', () => { window.clicked = true; }, { capture: true }));
+    await page.route('**/api/**', async route => (await page.evaluate('window.clicked') ? route.continue() : answer(route)));
     await page.clock.runFor(17_000);
     await page.getByRole('heading', { name: 'It is not known how the cluster is.' }).waitFor();
     await page.getByText('Nobody knows which nodes answer.').waitFor();
     await page.getByText(/^This is how it was at \d\d:\d\d:\d\d/).waitFor();
-    await page.unroute('**/api/**');
     await page.getByRole('button', { name: 'Try again' }).click();
     await page.getByRole('heading', { name: verdict }).waitFor();
-    await page.close();
+    await close(page);
   });
 }
 
 test('a page that could not ask who uses it asks again', async () => {
   const page = await newPage(browser);
   await page.clock.install();
-  await page.route('**/whoami', route => route.abort(), { times: 1 });
+  await page.route('**/whoami', route => route.abort());
   await page.goto(tenants.base + 'ui/metrics?tenant=acme');
   await page.getByRole('alert').getByText('The server does not answer.').waitFor();
+  await page.unroute('**/whoami');
   await page.clock.runFor(10_000);
   await page.getByRole('button', { name: 'http_requests_total' }).waitFor();
-  await page.close();
+  await close(page);
 });
 
 test('a dialog stays open when another set becomes more urgent', async () => {
@@ -738,7 +761,7 @@ test('a dialog stays open when another set becomes more urgent', async () => {
   await page.clock.runFor(10_000);
   await page.getByRole('heading', { name: '1 set has copies that differ.', includeHidden: true }).waitFor();
   assert.equal(await page.getByRole('dialog').getByRole('heading').innerText(), title);
-  await page.close();
+  await close(page);
 });
 
 test('a query that takes long is cancelled, and the old answer stays', async () => {
@@ -746,9 +769,9 @@ test('a query that takes long is cancelled, and the old answer stays', async () 
   await page.goto(full.base + many);
   await page.getByText('60 series').first().waitFor();
   await page.route('**/query_range?*', () => {}); // never answered
-  await page.getByRole('button', { name: 'Run' }).click();
+  await page.getByRole('button', { name: 'Run', exact: true }).click();
   await page.getByRole('button', { name: 'Cancel' }).click();
   await page.getByRole('img', { name: /^60 series/ }).waitFor();
-  assert.equal(await page.getByRole('button', { name: 'Cancel' }).count(), 0);
-  await page.close();
+  await gone(page.getByRole('button', { name: 'Cancel' }));
+  await close(page);
 });
