@@ -18,7 +18,7 @@ func buildNext(t *testing.T) string {
 		return path
 	}
 	path := filepath.Join(t.TempDir(), "quorate-next")
-	build(t, "..", "go", "build", "-tags", "nextformat", "-o", path, "./cmd/quorate")
+	build(t, "..", "go", "build", "-ldflags=-s", "-tags", "nextformat", "-o", path, "./cmd/quorate")
 	return path
 }
 

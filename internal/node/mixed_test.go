@@ -24,7 +24,7 @@ import (
 func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 	t.Parallel()
 	next := filepath.Join(t.TempDir(), "quorate-next")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-tags", "nextformat", "-o", next, "../../cmd/quorate").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s", "-tags", "nextformat", "-o", next, "../../cmd/quorate").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	peers := []string{testport.FreeAddress(t), testport.FreeAddress(t), testport.FreeAddress(t)}
