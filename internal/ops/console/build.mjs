@@ -49,7 +49,7 @@ async function test() {
     const tests = readdirSync(join(here, 'src'), { recursive: true }).filter(name => /\.test\.tsx?$/.test(name)).sort();
     await build({ ...common, entryPoints: tests.map(name => join('src', name)), outdir: out, platform: 'node', outExtension: { '.js': '.mjs' } });
     const files = readdirSync(out, { recursive: true }).filter(name => name.endsWith('.test.mjs')).map(name => join(out, name));
-    return spawnSync(process.execPath, ['--test', ...files], { stdio: 'inherit' }).status ?? 1;
+    return spawnSync(process.execPath, ['--test', '--test-reporter=dot', ...files], { stdio: 'inherit' }).status ?? 1;
   } finally {
     rmSync(out, { recursive: true, force: true });
   }
