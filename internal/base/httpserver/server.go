@@ -145,11 +145,14 @@ func (s *Server) Handle(mux *http.ServeMux) {
 func (s *Server) begin() { s.beginOnce.Do(func() { close(s.begun) }) }
 
 // awaitHandler returns nil if the start takes too long or is aborted.
-func (s *Server) awaitHandler(ctx context.Context) *http.Handler {
-	if handler := s.handler.Load(); handler != nil {
+//
+// A gRPC call does not wait. A starting node asks its last peer address whether another process of it runs
+// there, and waits while that address is silent. By now, the address may be that of this server.
+func (s *Server) awaitHandler(r *http.Request) *http.Handler {
+	if handler := s.handler.Load(); handler != nil || strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
 		return handler
 	}
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	ctx, cancel := context.WithTimeout(r.Context(), startPatience)
 	defer cancel()
 	select {
 	case <-s.begun:
@@ -225,7 +228,7 @@ func (s *Server) hostsSetting() string {
 // serveStarted passes a request to the handler. If the start takes too long, the request
 // is refused; only known senders get the reason.
 func (s *Server) serveStarted(w http.ResponseWriter, r *http.Request) {
-	if handler := s.awaitHandler(r.Context()); handler != nil {
+	if handler := s.awaitHandler(r); handler != nil {
 		(*handler).ServeHTTP(w, r)
 		return
 	}
