@@ -6,11 +6,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/tsdbshard"
 )
+
+// writeFirstURLs writes group 0 of urls as one batch. On a busy machine, an import is stored in parts, of
+// which the first would fill the set.
+func writeFirstURLs(t *testing.T, n *Node, at time.Time) {
+	t.Helper()
+	series := make([]prompb.TimeSeries, 500)
+	for i := range series {
+		series[i].Labels = []prompb.Label{{Name: "__name__", Value: "requests_total"}, {Name: "url", Value: fmt.Sprintf("0-%01000d", i)}}
+		series[i].Samples = []prompb.Sample{sampleAt(at)}
+	}
+	status, text := n.client().Send(t, "/api/v1/write", series)
+	require.Equal(t, http.StatusNoContent, status, text)
+}
 
 func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 	t.Parallel()
@@ -28,8 +42,9 @@ func TestProtocol38AFullSetRejectsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 			s.Buckets.Shards = 1
 			c.lower(&options.Capacity)
 			n, at := startNodeWith(t, s, options), testserver.Now().Add(-72*time.Hour).Truncate(time.Minute)
-			status, text := n.importText(t, urls(0, at))
-			for group := 1; status == http.StatusNoContent && group < 10; group++ {
+			writeFirstURLs(t, n, at)
+			status, text := n.importText(t, urls(1, at))
+			for group := 2; status == http.StatusNoContent && group < 10; group++ {
 				status, text = n.importText(t, urls(group, at))
 			}
 			require.Equal(t, http.StatusBadRequest, status)
@@ -79,8 +94,7 @@ func TestASetThatIsFullOfSamplesRejectsKnownSeries(t *testing.T) {
 			s.Buckets.Shards = 1
 			lower(&options.Capacity)
 			n, at := startNodeWith(t, s, options), testserver.Now().Add(-72*time.Hour).Truncate(time.Minute)
-			status, _ := n.importText(t, urls(0, at))
-			require.Equal(t, http.StatusNoContent, status)
+			writeFirstURLs(t, n, at)
 			rejects := func() {
 				status, text := n.importText(t, urls(0, at.Add(time.Second)))
 				require.Equal(t, http.StatusBadRequest, status)
