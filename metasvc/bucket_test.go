@@ -3,7 +3,6 @@ package metasvc
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
@@ -28,14 +28,6 @@ const (
 // evening is a time of day for a test to begin. A virtual day takes half a second of passes and
 // renewals, and most tests need only its end.
 const evening = 22 * time.Hour
-
-// inForm returns the size of a test: the long one with QUORATE_SOAK=1.
-func inForm[T any](short, long T) T {
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		return long
-	}
-	return short
-}
 
 // paperCluster is a cluster whose nodes exist on paper only: its controller
 // runs, and its nodes form their replicas after a delay, or never.
@@ -105,7 +97,7 @@ func (p *paperCluster) start(t *testing.T) {
 func (p *paperCluster) passQuickly(t *testing.T, d time.Duration) {
 	t.Helper()
 	const period = 6 * time.Hour
-	running := inForm(5*time.Minute, period)
+	running := testsize.Of(5*time.Minute, period)
 	for range d / period {
 		if running < period {
 			p.close(t)
@@ -251,7 +243,7 @@ func TestProtocol10BucketsExistAheadOverDays(t *testing.T) {
 		p := startPaperCluster(t, nil)
 		defer p.close(t)
 		pass(time.Minute)
-		days := inForm(2, 8)
+		days := testsize.Of(2, 8)
 		for range days * 24 * 2 {
 			p.checkAhead(t)
 			pass(30 * time.Minute)
@@ -428,6 +420,7 @@ func TestPauseAndDryRun(t *testing.T) {
 
 func TestControllerRefusesToActForAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		pass(evening) // at midnight, a further bucket is due
 		p := startPaperCluster(t, func(cfg *ControllerConfig) { cfg.Cluster = quorate.ClusterID{9} })
 		defer p.close(t)
 		pass(time.Second)
@@ -441,7 +434,7 @@ func TestControllerRefusesToActForAnotherCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := p.leader.Machine.AppliedIndex()
-		ctx, cancel := context.WithTimeout(t.Context(), 3*metatest.Day)
+		ctx, cancel := context.WithTimeout(t.Context(), testsize.Of(4*time.Hour, 3*metatest.Day))
 		defer cancel()
 		if err := c.Run(ctx); err != nil {
 			t.Fatal(err)

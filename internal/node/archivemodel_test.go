@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/faultstore"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -39,14 +40,16 @@ func TestProtocol40EveryKeptPointRestoresToAStateOfTheModel(t *testing.T) {
 	seeds := []uint64{1}
 	if seed, err := strconv.ParseUint(os.Getenv("QUORATE_ARCHIVE_SEED"), 10, 64); err == nil {
 		seeds = []uint64{seed}
-	} else if os.Getenv("QUORATE_SOAK") == "1" {
+	} else if testsize.Long() {
 		for seeds = nil; len(seeds) < 40; {
 			seeds = append(seeds, rand.Uint64N(1e9))
 		}
 	}
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
+			if len(seeds) > 1 { // a parallel subtest starts after all other tests, and this one is long
+				t.Parallel()
+			}
 			runArchiveModel(t, seed)
 		})
 	}
@@ -62,7 +65,7 @@ func runArchiveModel(t *testing.T, seed uint64) {
 	m.settings.Archive.Keep, m.settings.Archive.Every = day, time.Second
 	m.node = m.start(m.settings)[0]
 	steps := []func(){m.write, m.write, m.write, m.write, m.delete, m.flush, m.seal, m.kill, m.disturb, m.disturb, m.round, m.round, m.round, m.collect}
-	for range inForm(2, 3) {
+	for range testsize.Of(2, 3) {
 		for _, at := range m.random.Perm(len(steps)) {
 			steps[at]()
 		}

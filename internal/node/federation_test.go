@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // shownAs has the names of stored labels, and their names in a query over several tenants. They
@@ -151,7 +152,7 @@ func TestSeveralTenantsAreReadAsOneStoreWithTheirLabel(t *testing.T) {
 	if !strings.Contains(explained, `"plan":{"name":"sum"`) || strings.Contains(explained, "fallback") {
 		t.Errorf("the plan has not evaluated %s", explained)
 	}
-	for round := range inForm(18, 180) {
+	for round := range testsize.Of(18, 180) {
 		matchers, selector := f.selector()
 		_, second := f.selector()
 		if filter = ""; round%3 == 2 {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // owner is the text that only the data of one tenant have.
@@ -40,7 +41,7 @@ var questionsAbout = []string{
 func TestNoTenantSeesAnothersData(t *testing.T) {
 	t.Parallel()
 	const tenants, clients = 20, 8
-	requests := inForm(800, 1_000_000)
+	requests := testsize.Of(800, 1_000_000)
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Access.Required = true, true
 	n := startNode(t, s)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -21,7 +22,7 @@ import (
 func TestManyTenantsComeAndGoUnderLoad(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)
-	count := inForm(12, 1002)
+	count := testsize.Of(12, 1002)
 	settings := testserver.Founders(t, 3)
 	for i := range settings {
 		settings[i].MultiTenancy.Enabled = true

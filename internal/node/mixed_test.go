@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/suitestore"
 	"github.com/quorate/quorate/internal/testing/testport"
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // A cluster in the middle of an upgrade passes Prometheus' suite, of which the short form runs
@@ -59,7 +60,7 @@ func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 			return tenant.ID
 		},
 	})
-	if os.Getenv("QUORATE_SOAK") == "1" {
+	if testsize.Long() {
 		if cases := suitestore.RunSuite(t, open); cases < 2000 {
 			t.Errorf("the suite has %d cases, want it whole (over 2,000)", cases)
 		}

@@ -23,14 +23,6 @@ import (
 
 func TestMain(m *testing.M) { testserver.Main(m) }
 
-// inForm returns the size of a test: in the short form, or in the long one of QUORATE_SOAK=1.
-func inForm(short, long int) int {
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		return long
-	}
-	return short
-}
-
 // client speaks to the node over HTTP.
 func (n *Node) client() testserver.Server {
 	return testserver.Server{HTTP: n.HTTPAddr(), Admin: n.AdminAddr()}

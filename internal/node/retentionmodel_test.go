@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -92,14 +93,16 @@ func TestProtocol47RetentionsThatChangeGiveTheAnswersOfTheModel(t *testing.T) {
 	seeds := []string{"1"}
 	if given := os.Getenv("QUORATE_RETENTION_SEEDS"); given != "" {
 		seeds = strings.Split(given, ",")
-	} else if os.Getenv("QUORATE_SOAK") == "1" {
+	} else if testsize.Long() {
 		for seeds = nil; len(seeds) < 20; {
 			seeds = append(seeds, fmt.Sprint(rand.Uint32()))
 		}
 	}
 	for _, text := range seeds {
 		t.Run(text, func(t *testing.T) {
-			t.Parallel()
+			if len(seeds) > 1 { // a parallel subtest starts after all other tests, and this one is long
+				t.Parallel()
+			}
 			seed, err := strconv.ParseUint(text, 10, 64)
 			require.NoError(t, err)
 			runRetentionModel(t, seed)
@@ -121,7 +124,7 @@ func runRetentionModel(t *testing.T, seed uint64) {
 		"seal": m.seal, "deletion": m.delete, "some days": func() { m.pass(1 + m.random.IntN(9)) }, "purge": m.purge,
 		"restore": m.restore, "lost node": m.loseNode,
 	}
-	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), inForm(1, 2))
+	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), testsize.Of(1, 2))
 	m.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	// Nothing is removed for a week after a restore. So only an undo after a purge is sure to test the grace.
 	for _, name := range append(names, "purge", "late samples", "undo") {

@@ -61,70 +61,74 @@ func TestAFullDiskRefusesWritesUntilThereIsSpace(t *testing.T) {
 // The operator follows the advice of the status, within the metadata leader's first hour.
 func TestAShorterRetentionMakesRoomOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	for size, advice := range map[int]string{1: "restart the node with a shorter buckets.retention", 3: "in the files of all nodes"} {
-		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
-			t.Parallel()
-			settings := []config.Config{testserver.Settings(t.TempDir())}
-			if size > 1 {
-				testserver.Allow503(t)
-				settings = testserver.Founders(t, size)
-			}
-			var clock testserver.Clock
-			var large atomic.Uint64 // the set that fills all disks, also from the trash
-			has := func(s config.Config, pattern string) bool {
-				found, _ := filepath.Glob(filepath.Join(s.DataDir, fmt.Sprintf(pattern, large.Load())))
-				return len(found) > 0
-			}
-			var nodes []*Node
-			t.Cleanup(func() { closeAll(t, nodes) })
-			restart := func(retention time.Duration) {
-				closeAll(t, nodes)
-				nodes = testserver.StartAll(t, settings, func(ctx context.Context, s config.Config) (*Node, error) {
-					s.Buckets.Retention, s.Buckets.Shards, s.Storage.MinFreeBytes = retention, 1, 0
-					logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-					return Start(ctx, s, Options{Logger: logger, Registry: prometheus.NewRegistry(), Now: clock.Now, Free: func(string) (int64, error) {
-						if has(s, "sets/%d-*") || has(s, "trash/*-set-%d-*") {
-							return int64(s.Storage.ReserveSpaceBytes / 2), nil
-						}
-						return 1 << 40, nil
-					}})
-				})
-				for _, n := range nodes {
-					testwait.Until(t, "the node to be ready", n.ready)
-				}
-			}
-			awaitWrite := func(at time.Time, want int) {
-				testwait.For(t, fmt.Sprint("a write to get ", want), func() bool {
-					status, _ := nodes[0].client().Write(t, "", metricM, sampleAt(at))
-					return status == want
-				})
-			}
-			restart(40 * day) // the default would count as absent
-			nodes[0].awaitMetaVoters(t, size)
-			oldest := clock.Now().Add(-4 * day)
-			for age := range time.Duration(4) {
-				noon := oldest.Add(age * day)
-				awaitWrite(noon.Add(-11*time.Hour), http.StatusNoContent)
-				awaitWrite(noon.Add(11*time.Hour), http.StatusNoContent)
-				nodes[0].client().Seal(t, noon, new(any))
-			}
-			large.Store(uint64(nodes[0].meta.Client.Map().Bucket(1, oldest.UnixMilli()).Sets[0].ID))
-			awaitProblemWith(t, nodes[0], "space/"+nodes[0].meta.Client.Map().Nodes()[0].ID.String(), advice)
-			awaitWrite(clock.Now(), http.StatusServiceUnavailable)
-			if size > 1 {
-				nodes[0].client().Operate(t, http.MethodPost, "policies/alter?policy=default&retention=2d", new(any))
-				awaitProblemWith(t, nodes[0], "retention/longer/default", "set buckets.retention to 2d")
-			}
+	shortenRetentionOfFullNodes(t, 1, "restart the node with a shorter buckets.retention")
+}
 
-			closeAll(t, nodes)
-			clock.Move(day) // a cluster drops nothing on its first day
-			restart(2 * day)
-			for _, s := range settings {
-				testwait.For(t, "the oldest day to be dropped", func() bool { return !has(s, "sets/%d-*") })
-			}
-			restart(2 * day) // instead of waiting 30 s for the next sweep of the trash
-			awaitWrite(clock.Now(), http.StatusNoContent)
-			require.NotNil(t, nodes[0].meta.Client.Map().Bucket(1, oldest.Add(day).UnixMilli()), "only the clock says that this day has expired")
+func TestAShorterRetentionMakesRoomInAFullCluster(t *testing.T) {
+	t.Parallel()
+	shortenRetentionOfFullNodes(t, 3, "in the files of all nodes")
+}
+
+func shortenRetentionOfFullNodes(t *testing.T, size int, advice string) {
+	settings := []config.Config{testserver.Settings(t.TempDir())}
+	if size > 1 {
+		testserver.Allow503(t)
+		settings = testserver.Founders(t, size)
+	}
+	var clock testserver.Clock
+	var large atomic.Uint64 // the set that fills all disks, also from the trash
+	has := func(s config.Config, pattern string) bool {
+		found, _ := filepath.Glob(filepath.Join(s.DataDir, fmt.Sprintf(pattern, large.Load())))
+		return len(found) > 0
+	}
+	var nodes []*Node
+	t.Cleanup(func() { closeAll(t, nodes) })
+	restart := func(retention time.Duration) {
+		closeAll(t, nodes)
+		nodes = testserver.StartAll(t, settings, func(ctx context.Context, s config.Config) (*Node, error) {
+			s.Buckets.Retention, s.Buckets.Shards, s.Storage.MinFreeBytes = retention, 1, 0
+			logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+			return Start(ctx, s, Options{Logger: logger, Registry: prometheus.NewRegistry(), Now: clock.Now, Free: func(string) (int64, error) {
+				if has(s, "sets/%d-*") || has(s, "trash/*-set-%d-*") {
+					return int64(s.Storage.ReserveSpaceBytes / 2), nil
+				}
+				return 1 << 40, nil
+			}})
+		})
+		for _, n := range nodes {
+			testwait.Until(t, "the node to be ready", n.ready)
+		}
+	}
+	awaitWrite := func(at time.Time, want int) {
+		testwait.For(t, fmt.Sprint("a write to get ", want), func() bool {
+			status, _ := nodes[0].client().Write(t, "", metricM, sampleAt(at))
+			return status == want
 		})
 	}
+	restart(40 * day) // the default would count as absent
+	nodes[0].awaitMetaVoters(t, size)
+	oldest := clock.Now().Add(-4 * day)
+	for age := range time.Duration(4) {
+		noon := oldest.Add(age * day)
+		awaitWrite(noon.Add(-11*time.Hour), http.StatusNoContent)
+		awaitWrite(noon.Add(11*time.Hour), http.StatusNoContent)
+		nodes[0].client().Seal(t, noon, new(any))
+	}
+	large.Store(uint64(nodes[0].meta.Client.Map().Bucket(1, oldest.UnixMilli()).Sets[0].ID))
+	awaitProblemWith(t, nodes[0], "space/"+nodes[0].meta.Client.Map().Nodes()[0].ID.String(), advice)
+	awaitWrite(clock.Now(), http.StatusServiceUnavailable)
+	if size > 1 {
+		nodes[0].client().Operate(t, http.MethodPost, "policies/alter?policy=default&retention=2d", new(any))
+		awaitProblemWith(t, nodes[0], "retention/longer/default", "set buckets.retention to 2d")
+	}
+
+	closeAll(t, nodes)
+	clock.Move(day) // a cluster drops nothing on its first day
+	restart(2 * day)
+	for _, s := range settings {
+		testwait.For(t, "the oldest day to be dropped", func() bool { return !has(s, "sets/%d-*") })
+	}
+	restart(2 * day) // instead of waiting 30 s for the next sweep of the trash
+	awaitWrite(clock.Now(), http.StatusNoContent)
+	require.NotNil(t, nodes[0].meta.Client.Map().Bucket(1, oldest.Add(day).UnixMilli()), "only the clock says that this day has expired")
 }

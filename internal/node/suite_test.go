@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/suitestore"
 	"github.com/quorate/quorate/internal/testing/testserver"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // The suite's samples begin at the epoch: a node whose clock stands there,
@@ -33,8 +33,8 @@ func TestUpstreamPromQLSuiteThroughARealRaftGroup(t *testing.T) {
 		return tenant.ID
 	}
 	open := suitestore.Opener(suitestore.Config{Append: n.data.Writer.Append, Queryable: n.data.Reader, FreshTenant: fresh})
-	if os.Getenv("QUORATE_SOAK") != "1" { // package suitestore runs it whole, without Raft
-		suitestore.RunPart(t, open, []string{"at_modifier.test", "native_histograms.test", "range_queries.test", "selectors.test", "staleness.test"})
+	if !testsize.Long() { // package suitestore runs it whole, without Raft
+		suitestore.RunPart(t, open, suitestore.StorageFiles())
 	} else if cases := suitestore.RunSuite(t, open); cases < 2000 {
 		t.Errorf("the suite has %d cases, want it whole (over 2,000)", cases)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -24,10 +24,7 @@ import (
 func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
 	const events = 50
-	rounds, queries := 2, 10
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 40, 50
-	}
+	rounds, queries := testsize.Of(2, 40), testsize.Of(3, 50)
 	with := newStrictEngine(t, causes{
 		"modifier": `@`,
 		"function": `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testhistograms"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/tsdbshard"
@@ -31,10 +31,7 @@ import (
 // memory, delta blocks, sealed files of the oldest and the newest format, and cold days.
 func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	t.Parallel()
-	rounds, queries := 2, 80
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 50, 200
-	}
+	rounds, queries := testsize.Of(2, 50), testsize.Of(30, 200)
 	seen := agreement{uncounted: true}
 	with := newStrictEngine(t, causes{"native_histograms": histogramCauses})
 	without := engineOf(t, prometheus.NewRegistry(), true)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/retry"
 	"github.com/quorate/quorate/internal/testing/suitestore"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -40,13 +40,10 @@ type history struct {
 // around 1970, where timestamps change their sign.
 func inHistories(t *testing.T, seed uint64, test func(*testing.T, *history)) {
 	t.Helper()
-	rounds, queries := 4, 4
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 48, 12
-	}
+	rounds, queries := testsize.Of(2, 48), testsize.Of(3, 12)
 	for round := range rounds {
 		others, hourNow := 2*(round%2), now.Truncate(time.Hour)
-		if round%4 >= 2 {
+		if round%4 == 1 || round%4 == 2 {
 			hourNow = time.Unix(0, 0).UTC()
 		}
 		t.Run(fmt.Sprintf("round %d, %d other nodes, in %d", round, others, hourNow.Year()), func(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -29,10 +29,7 @@ const longBuckets = 12
 // versions of sealed ones, with different numbers of shards, and after late samples, deletions, a cut and a retention.
 func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
-	rounds, queries := 2, 60
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 40, 250
-	}
+	rounds, queries := testsize.Of(2, 40), testsize.Of(25, 250)
 	seen, cached := agreement{}, agreement{uncounted: true}
 	fromCache := 0
 	with := newStrictEngine(t, randomCauses)

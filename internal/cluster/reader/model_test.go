@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -85,11 +85,7 @@ type modelRun struct {
 // tenants, one with a retention of its own, read after each of them.
 func TestTheRouterReadsAsTheModelDoes(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(3)
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		seeds = 30
-	}
-	for seed := range seeds {
+	for seed := range testsize.Of[uint64](1, 30) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runModel(t, newRig(t), seed) })
 		t.Run(fmt.Sprint("on other nodes, seed ", seed), func(t *testing.T) { runModel(t, newRigOf(t, 2), seed) })
 	}

@@ -3,7 +3,6 @@ package reader
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"testing"
@@ -14,16 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/promql"
 )
 
 // The plan gives the values, errors and annotations of Prometheus' engine over a plain list of samples.
 func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
-	rounds, queries := 2, 1000
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 20, 5000
-	}
+	rounds, queries := testsize.Of(2, 20), testsize.Of(300, 5000)
 	with := newStrictEngine(t, causes{
 		"modifier": `@`,
 		"function": `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,

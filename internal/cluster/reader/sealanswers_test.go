@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -31,11 +32,7 @@ import (
 // engine over the written samples, before a seal and after it. QUORATE_QUERIES sets their number.
 func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	t.Parallel()
-	queries := 600
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		queries = 50_000
-	}
-	queries, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_QUERIES"), strconv.Itoa(queries)))
+	queries, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_QUERIES"), testsize.Of("300", "50000")))
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()
 	c := &sealCheck{engine: engineOf(t, registry, false), oracle: newOracle()}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"testing"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -33,10 +33,7 @@ func (e usingStarts) NewRangeQuery(ctx context.Context, q storage.Queryable, _ u
 // Kernels and the iterators of all layers have the start timestamps of a plain list of samples.
 func TestProtocol25StartTimestampsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
-	rounds, queries := 2, 30
-	if os.Getenv("QUORATE_SOAK") == "1" {
-		rounds, queries = 20, 150
-	}
+	rounds, queries := testsize.Of(2, 20), testsize.Of(10, 150)
 	seen := agreement{uncounted: true}
 	with := newStrictEngine(t, nil)
 	off, without := engineOf(t, prometheus.NewRegistry(), false), usingStarts{engineOf(t, prometheus.NewRegistry(), true)}

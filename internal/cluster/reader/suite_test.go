@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -27,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/testing/suitestore"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/metatest"
@@ -39,15 +39,15 @@ const upstreamCases = 2434
 
 // The suite on what a query pins of one shard, for each way in which a shard may
 // hold its samples, on this node and on another. The short form has each part of
-// a way once. Where compare is set, kernels evaluate each query, too, and Prometheus'
-// engine with the same options.
+// a way once, and asks another node only for suitestore.StorageFiles. Where compare is set,
+// kernels evaluate each query, too, and Prometheus' engine with the same options.
 func TestShardsPassTheUpstreamSuite(t *testing.T) {
 	t.Parallel()
 	ways := map[string]suiteWay{
 		"elsewhere, in two layers":                  {remote: true, late: true},
 		"in a merged file some of which is deleted": {late: true, merged: true, deleted: true, compare: true},
 	}
-	if os.Getenv("QUORATE_SOAK") == "1" {
+	if testsize.Long() {
 		maps.Copy(ways, map[string]suiteWay{
 			"in the file that an overlay was sealed to": {late: true, merged: true},
 			"in a sealed file some of which is deleted": {deleted: true, compare: true},
@@ -61,7 +61,9 @@ func TestShardsPassTheUpstreamSuite(t *testing.T) {
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
 			open, compare := suiteOf(t, way)
-			if cases := suitestore.RunSuite(t, open, compare); cases != upstreamCases {
+			if way.remote && !testsize.Long() {
+				suitestore.RunPart(t, open, suitestore.StorageFiles(), compare)
+			} else if cases := suitestore.RunSuite(t, open, compare); cases != upstreamCases {
 				t.Errorf("the suite has %d cases, want %d", cases, upstreamCases)
 			}
 		})

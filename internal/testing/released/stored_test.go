@@ -29,6 +29,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testwait.TempInMemory()
 	testwait.Hurry(8)
 	m.Run()
 }

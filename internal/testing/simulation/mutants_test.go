@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 const (
@@ -16,17 +18,21 @@ const (
 // TestMistakesAreFound makes mistakes on purpose. A simulation that does not
 // find them would not find them in the code either.
 func TestMistakesAreFound(t *testing.T) {
-	for name, tc := range map[string]struct {
+	type mistake struct {
 		mutant mutant
 		kinds  []ViolationKind
-	}{
+	}
+	mistakes := map[string]mistake{
 		"reads without a quorum's word":    {readsUnconfirmed, []ViolationKind{WentBack, Lost, Vanished}},
-		"promises that are not kept":       {promisesTooMuch, []ViolationKind{WentBack, Lost, Vanished}},
 		"reads at followers":               {readsFollowers, []ViolationKind{WentBack, Lost, Vanished}},
 		"acknowledgments before commit":    {acknowledgesEarly, []ViolationKind{WentBack, Lost}},
 		"disks that lose what was fsynced": {forgets, []ViolationKind{WentBack, Lost, Vanished}},
 		"sets without bounds":              {boundless, []ViolationKind{Misplaced}},
-	} {
+	}
+	if testsize.Long() { // it takes about an hour of faults to show, and the others a minute
+		mistakes["promises that are not kept"] = mistake{promisesTooMuch, []ViolationKind{WentBack, Lost, Vanished}}
+	}
+	for name, tc := range mistakes {
 		t.Run(name, func(t *testing.T) {
 			began := time.Now()
 			for seed := uint64(1); seed <= mutantSeeds; seed++ {

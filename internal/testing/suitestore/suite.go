@@ -39,6 +39,11 @@ func RunSuite(t *testing.T, open func(testing.TB) storage.Storage, see ...func(Q
 	return len(exprs)
 }
 
+// StorageFiles returns the files of the suite that depend most on how samples are stored and selected.
+func StorageFiles() []string {
+	return []string{"at_modifier.test", "native_histograms.test", "range_queries.test", "selectors.test", "staleness.test"}
+}
+
 // RunPart runs only some files of the suite, for storages that take minutes for all.
 func RunPart(t *testing.T, open func(testing.TB) storage.Storage, files []string, see ...func(Query)) {
 	t.Helper()
