@@ -2,9 +2,7 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,45 +10,6 @@ import (
 
 	"github.com/quorate/quorate/benchmarks"
 )
-
-func TestAShortDayIsSealedArchivedAndRestored(t *testing.T) {
-	t.Parallel()
-	var out strings.Builder
-	l := newServerLab(t, &out)
-	d := &dayInTheLife{
-		Series: 1000, Hours: 0.025, Night: 30 * time.Second, Nodes: 1, Protocol: "2.0", Interval: 250 * time.Millisecond,
-		Churn: 60, Histograms: 1, Hold: 2 * time.Second, Speed: 200_000, Restore: true, Out: filepath.Join(t.TempDir(), "day"),
-	}
-	result, err := d.measure(t.Context(), l)
-	require.NoError(t, err, out.String())
-
-	const dayRounds, leastRounds = 240, 240 + 120 + 8
-	rounds := result.found.Total() / 1000
-	require.GreaterOrEqual(t, rounds, int64(leastRounds))
-	require.Equal(t, benchmarks.Counts{Floats: 980 * rounds, Histograms: 20 * rounds}, result.found)
-	const maxResults = 60 // of one evaluation of all rules; a busy machine has time for more evaluations
-	ofRules := float64(result.sealed.Samples - 1000*dayRounds)
-	t.Logf("the sealed day has %v results of rules, which were evaluated %v times in all", ofRules, result.ruleResults)
-	require.GreaterOrEqual(t, ofRules, 0.0, "the sealed day has its rounds")
-	require.LessOrEqual(t, ofRules, maxResults*result.ruleResults, "and besides them only results of rules")
-	require.Positive(t, result.sealed.Bytes)
-	require.GreaterOrEqual(t, result.archivedBytes, result.sealed.Bytes)
-	require.Positive(t, result.ruleResults)
-	require.Equal(t, result.found, result.restored.found)
-	require.Contains(t, out.String(), "| missing | 0 floats, 0 histograms")
-
-	rows, err := readTimeline(filepath.Join(d.Out, dayTimelineFile))
-	require.NoError(t, err)
-	require.Subset(t, rows.phases, []dayPhase{phaseMidnight, phaseRest})
-	require.Positive(t, slices.Min(rows.columns["rss_bytes"]))
-	require.True(t, slices.ContainsFunc(rows.columns["fsync_max_ms"], func(ms float64) bool { return ms >= 0 }), "no row has an fsync")
-
-	d.Redraw = true
-	require.NoError(t, d.run(t.Context(), l))
-	picture, err := os.ReadFile(filepath.Join(d.Out, dayPictureFile))
-	require.NoError(t, err)
-	require.Contains(t, string(picture), ">midnight</text>")
-}
 
 func TestADayFailsUnlessAllIsWell(t *testing.T) {
 	all := benchmarks.Counts{Floats: 98, Histograms: 2}

@@ -1,3 +1,7 @@
+//go:build lab
+
+// These tests run small scenarios against a built server, partly in real time. Stage smoke of CI runs them.
+
 package main
 
 import (
@@ -5,12 +9,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/benchmarks"
 	"github.com/quorate/quorate/internal/testing/testport"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
@@ -54,4 +62,117 @@ func newServerLab(t *testing.T, out *strings.Builder) *lab {
 	}
 	t.Cleanup(l.close) // before another test can get the ports
 	return l
+}
+
+func TestComparisonMeasuresQuorateAndNamesWhatIsNotBuilt(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	var out strings.Builder
+	l := newServerLab(t, &out)
+	c := comparison{
+		Systems: []string{"quorate", "prometheus", "victoriametrics-3"}, Builds: builds{Peers: dir, Tools: dir}, Picture: filepath.Join(dir, "compare.svg"),
+		Queries: true, Series: 1000, Rounds: 4, DaySeries: 500, DayRounds: 720, Times: 1, FleetPods: 160, ChurnPods: 160, FleetHours: 1,
+		OTLPServices: 2, OTLPRounds: 1,
+	}
+	require.NoError(t, c.run(t.Context(), l))
+
+	cells := map[string]string{}
+	for line := range strings.Lines(out.String()) {
+		if row := strings.Split(line, "|"); len(row) > 1 {
+			require.Len(t, row, 4, "a name and one system: %s", line)
+			cells[strings.TrimSpace(row[1])] = strings.TrimSpace(row[2])
+		}
+	}
+	require.Equal(t, "Quorate", cells[""])
+	require.Equal(t, "yes", cells["fsync before the answer"])
+	for _, r := range c.rows() {
+		value, err := strconv.ParseFloat(strings.ReplaceAll(cells[r.name], ",", ""), 64)
+		require.NoError(t, err, r.name)
+		require.Equal(t, r.name != "acknowledged samples missing after it", value > 0, "%s is %v", r.name, value)
+	}
+	require.Regexp(t, `^[\d.,]+ / [\d.,]+$`, cells["`/series of {job=\"checkout\"}`"])
+	require.Contains(t, out.String(), "1,000 series × 4 rounds over 6 connections; 3,000 samples just before the kill; a day of 500 series every 2m0s.")
+	require.Contains(t, out.String(), "Prometheus is not built: "+filepath.Join(dir, "prometheus", "build.sh"))
+	require.Contains(t, out.String(), "VictoriaMetrics cluster ×3 is not built: ")
+	require.Contains(t, out.String(), "- Quorate: `quorate --config.file DIR/quorate.yaml --data.dir DIR/data ")
+	picture, err := os.ReadFile(c.Picture)
+	require.NoError(t, err)
+	require.Contains(t, string(picture), ">"+cells["samples per CPU-second"]+"</text>")
+
+	// A load that was never sent is missing.
+	d, err := deployQuorate(t.Context(), l, l.quorate)
+	require.NoError(t, err)
+	loads := c.loads(time.Now())
+	_, err = d.send(t.Context(), loads.steady, 1)
+	require.NoError(t, err)
+	missing, err := d.missing(t.Context(), loads.steady, loads.beforeKill)
+	require.NoError(t, err)
+	require.Equal(t, 3000, missing)
+}
+
+func TestAShortDayIsSealedArchivedAndRestored(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	l := newServerLab(t, &out)
+	d := &dayInTheLife{
+		Series: 1000, Hours: 0.025, Night: 30 * time.Second, Nodes: 1, Protocol: "2.0", Interval: 250 * time.Millisecond,
+		Churn: 60, Histograms: 1, Hold: 2 * time.Second, Speed: 200_000, Restore: true, Out: filepath.Join(t.TempDir(), "day"),
+	}
+	result, err := d.measure(t.Context(), l)
+	require.NoError(t, err, out.String())
+
+	const dayRounds, leastRounds = 240, 240 + 120 + 8
+	rounds := result.found.Total() / 1000
+	require.GreaterOrEqual(t, rounds, int64(leastRounds))
+	require.Equal(t, benchmarks.Counts{Floats: 980 * rounds, Histograms: 20 * rounds}, result.found)
+	const maxResults = 60 // of one evaluation of all rules; a busy machine has time for more evaluations
+	ofRules := float64(result.sealed.Samples - 1000*dayRounds)
+	t.Logf("the sealed day has %v results of rules, which were evaluated %v times in all", ofRules, result.ruleResults)
+	require.GreaterOrEqual(t, ofRules, 0.0, "the sealed day has its rounds")
+	require.LessOrEqual(t, ofRules, maxResults*result.ruleResults, "and besides them only results of rules")
+	require.Positive(t, result.sealed.Bytes)
+	require.GreaterOrEqual(t, result.archivedBytes, result.sealed.Bytes)
+	require.Positive(t, result.ruleResults)
+	require.Equal(t, result.found, result.restored.found)
+	require.Contains(t, out.String(), "| missing | 0 floats, 0 histograms")
+
+	rows, err := readTimeline(filepath.Join(d.Out, dayTimelineFile))
+	require.NoError(t, err)
+	require.Subset(t, rows.phases, []dayPhase{phaseMidnight, phaseRest})
+	require.Positive(t, slices.Min(rows.columns["rss_bytes"]))
+	require.True(t, slices.ContainsFunc(rows.columns["fsync_max_ms"], func(ms float64) bool { return ms >= 0 }), "no row has an fsync")
+
+	d.Redraw = true
+	require.NoError(t, d.run(t.Context(), l))
+	picture, err := os.ReadFile(filepath.Join(d.Out, dayPictureFile))
+	require.NoError(t, err)
+	require.Contains(t, string(picture), ">midnight</text>")
+}
+
+func TestTheFleetAnswersAllPanelsAndAnEmptyOneIsAnError(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	l := newServerLab(t, &out)
+	f := fleet{Systems: []string{"quorate"}, Pods: 160, Hours: 1, Ranges: []int{1}, MemoryBytes: "1GiB", Times: 1}
+	require.NoError(t, f.run(t.Context(), l))
+	panels, variables, err := f.queries()
+	require.NoError(t, err)
+	require.Len(t, panels, 16)
+	for _, q := range append(panels, variables...) {
+		require.Regexp(t, `\n\| `+q.name+` \| [\d.,]+ \|\n`, out.String())
+	}
+	require.Regexp(t, `\n\| Quorate \| [1-9][\d.,]+ \|\n$`, out.String(), "the peak memory")
+
+	// The second run has the data of the first.
+	f.Panels = filepath.Join(t.TempDir(), "panels.txt")
+	require.NoError(t, os.WriteFile(f.Panels, []byte("all pods | count(up) == 160\nwrites | last_over_time(ticks_total[2h] offset -1h)\nnothing | up == 2\n"), 0o600))
+	require.ErrorContains(t, f.run(t.Context(), l), `panel "nothing": Quorate has no series`)
+}
+
+func TestTheFleetAnswersThePanelsOfNativeHistograms(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	f := fleet{Systems: []string{"quorate"}, Native: true, Pods: 160, Hours: 1, Ranges: []int{1}, Times: 1}
+	require.NoError(t, f.run(t.Context(), newServerLab(t, &out)))
+	require.Contains(t, out.String(), "| heatmap of one namespace |")
 }
