@@ -88,9 +88,13 @@ func (c *container) mount(t *testing.T, api *controlPlane) {
 			api.read(t, inDefault+"configmaps/"+v.ConfigMap.Name, &source)
 			projectFiles(t, dir, source.Data, os.FileMode(*v.ConfigMap.DefaultMode), group)
 		case v.Secret != nil:
-			var source corev1.Secret
-			api.read(t, inDefault+"secrets/"+v.Secret.SecretName, &source)
-			for name, content := range source.Data {
+			var found corev1.SecretList
+			api.read(t, inDefault+"secrets?fieldSelector=metadata.name="+v.Secret.SecretName, &found)
+			if len(found.Items) == 0 { // a running container keeps its files
+				require.NotNil(t, c.process, "%s needs the Secret %s to start", c.pod.Name, v.Secret.SecretName)
+				continue
+			}
+			for name, content := range found.Items[0].Data {
 				files[name] = string(content)
 			}
 			projectFiles(t, dir, files, os.FileMode(*v.Secret.DefaultMode), group)
