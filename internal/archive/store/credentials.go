@@ -51,10 +51,7 @@ type lookup[T any] struct {
 
 // credentialsError says which sources have failed. It wraps none of their errors: a missing token
 // file must not look like a missing object.
-type credentialsError struct {
-	failures string
-	timeout  bool
-}
+type credentialsError struct{ failures string }
 
 // Error implements error.
 func (e *credentialsError) Error() string { return "no credentials from " + e.failures }
@@ -76,7 +73,7 @@ func (r *resolver[T]) get(ctx context.Context, sources ...source[T]) (none T, _ 
 	case l.found:
 		return l.value, nil
 	case l.ended.IsZero():
-		return none, &credentialsError{failures: fmt.Sprintf("%s: timeout after %v", l.source, r.wait), timeout: true}
+		return none, &credentialsError{failures: fmt.Sprintf("%s: timeout after %v", l.source, r.wait)}
 	}
 	return none, &credentialsError{failures: strings.Join(l.failures, "; nor from ")}
 }

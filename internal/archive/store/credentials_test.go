@@ -187,14 +187,20 @@ func TestAMissingTokenFileIsNoMissingObject(t *testing.T) {
 
 func TestABucketNeedsNoRole(t *testing.T) {
 	c := newMockCloud(t, httptest.NewServer, "")
-	close(c.released)
 	s, keys := c.openS3(t, false)
+	c.public.Store(true)
+	keys.wait = 0
+	err := put(t, s, "x", "")
+	close(c.released)
+	keys.forget()
+	require.NoError(t, err, "while the instance metadata hang")
+
+	keys.wait = time.Hour
 	putWith := func(profile string) error {
 		require.NoError(t, os.WriteFile(filepath.Join(c.dir, "token.keys"), []byte("[default]\n"+profile), 0o600))
 		defer keys.forget()
 		return put(t, s, "x", "")
 	}
-	c.public.Store(true)
 	require.NoError(t, putWith(""))
 	c.public.Store(false)
 	require.ErrorContains(t, putWith("credential_process = false x"), "credential_process: exit status 1")
@@ -211,7 +217,7 @@ func TestRequestsShareALookupAndKeepValidKeys(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var lookups, takes atomic.Int64
-		k := &s3Keys{resolver: resolver[credentials.Value]{wait: credentialsWait}, optional: true}
+		k := &s3Keys{resolver: resolver[credentials.Value]{wait: credentialsWait}}
 		k.add("the role", func(ctx context.Context) (credentials.Value, error) {
 			lookups.Add(1)
 			return credentials.Value{Expiration: time.Now().Add(time.Hour)}, waiting.For(ctx, time.Duration(takes.Load()))
@@ -232,6 +238,7 @@ func TestRequestsShareALookupAndKeepValidKeys(t *testing.T) {
 		require.NoError(t, after(time.Minute), "a late answer is used")
 		require.EqualValues(t, 1, lookups.Load())
 
+		k.optional = true // no matter, once there were keys
 		takes.Store(int64(24 * time.Hour))
 		require.NoError(t, errors.Join(after(50*time.Minute), after(time.Second)), "the keys outlast a renewal that hangs")
 		require.EqualValues(t, 2, lookups.Load())

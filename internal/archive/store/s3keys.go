@@ -78,7 +78,7 @@ func (k *s3Keys) await(ctx context.Context) (credentials.Value, error) {
 		return current.Value, nil
 	}
 	keys, err := k.get(ctx, k.sources...)
-	if failed, is := errors.AsType[*credentialsError](err); is && !failed.timeout && k.optional && current == nil {
+	if failed, is := errors.AsType[*credentialsError](err); is && k.optional && current == nil {
 		k.missing.Store(failed)
 		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 	}
