@@ -62,6 +62,10 @@ rejects tokens.secret=,tls.peerSecret=b,tls.httpSecret=c 'tokens.secret is empty
 rejects tokens.secret=a,tls.peerSecret=,tls.httpSecret=c 'tls.peerSecret is empty'
 rejects tokens.secret=a,tls.peerSecret=b,tls.httpSecret= 'tls.httpSecret is empty'
 helm template quorate "$chart" --set=config.access.required=false,config.peer.allow_insecure=true,config.http.allow_insecure=true >/dev/null
+secrets=--set=tokens.secret=a,tls.peerSecret=b,tls.httpSecret=c
+renders 'runAs.*|fsGroup' 'runAsNonRoot: true' $openshift $secrets # OpenShift has rejected the installed pods
+echo 'status: {replicas: 3}' >>"$chart/installed.yaml"
+renders 'runAs.*|fsGroup' 'runAsNonRoot: true runAsUser: 65532 runAsGroup: 65532 fsGroup: 65532' $openshift $secrets
 
 for dashboard in dashboards/*.json; do
 	[ -e "$chart/files/${dashboard##*/}" ] || fail "packaging/helm/quorate/files lacks a link to $dashboard"

@@ -55,12 +55,20 @@ spec:
       terminationGracePeriodSeconds: 380
       securityContext:
         runAsNonRoot: true
-        {{- /* OpenShift gives each namespace a range of IDs, and rejects pods that name others. */}}
+        {{- /* OpenShift gives each namespace a range of IDs, and rejects pods that name others.
+        IDs that it has accepted stay, because they own the files. */}}
+        {{- $installed := include "quorate.installed" . | fromJson }}
+        {{- $accepted := dig "spec" "template" "spec" "securityContext" dict $installed }}
+        {{- if and (dig "spec" "replicas" 0 $installed) (not (dig "status" "replicas" 0 $installed)) }}
+        {{- $accepted = dict }}
+        {{- end }}
         {{- range $id := list "runAsUser" "runAsGroup" "fsGroup" }}
         {{- if hasKey ($.Values.podSecurityContext | default dict) $id }}
         {{ $id }}: {{ get $.Values.podSecurityContext $id | int64 }}
         {{- else if not ($.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
         {{ $id }}: 65532
+        {{- else if hasKey $accepted $id }}
+        {{ $id }}: {{ get $accepted $id | int64 }}
         {{- end }}
         {{- end }}
         fsGroupChangePolicy: OnRootMismatch
