@@ -21,7 +21,7 @@ func (s *scanner) call(written string) kind {
 		s.note(own)
 		s.aggregationArguments()
 	case f != nil:
-		if written != name {
+		if written != name && (!s.inTime || firstItem(name).Typ == parser.IDENTIFIER) {
 			s.note(construct{"capitals in the name of a function", written + exampleArguments(f, "m[5m]"), name + exampleArguments(f, "m[5m]"), ""})
 		}
 		s.checkCall(f, s.arguments())
@@ -68,8 +68,7 @@ func (s *scanner) aggregationArguments() []kind {
 }
 
 func (s *scanner) checkAggregation(name string, args []kind) {
-	var item parser.Item
-	parser.Lex(name).NextItem(&item)
+	item := firstItem(name)
 	s.require(item.Typ.IsAggregator() && item.Val == name && len(args) > 0)
 	switch {
 	case item.Typ == parser.COUNT_VALUES:
@@ -84,6 +83,12 @@ func (s *scanner) checkAggregation(name string, args []kind) {
 			s.asVector(arg)
 		}
 	}
+}
+
+// firstItem returns how PromQL reads the beginning of a name.
+func firstItem(name string) (item parser.Item) {
+	parser.Lex(name).NextItem(&item)
+	return item
 }
 
 // checkCall compares arguments with the parameters of a PromQL function.

@@ -143,7 +143,7 @@ func FuzzExplain(f *testing.F) {
 		f.Add(c.example)
 		f.Add(c.form)
 	}
-	for _, query := range append(typos(), "1.5Ki + a offset 1.5h") {
+	for _, query := range append(typos(), "1.5Ki + a offset 1.5h", "a[(STEP())] @ END()") {
 		f.Add(query)
 	}
 	f.Fuzz(func(t *testing.T, query string) {

@@ -185,6 +185,8 @@ func (s *scanner) operand() kind {
 // modifiers reads what follows an operand.
 func (s *scanner) modifiers(k kind) kind {
 	s.keepNames()
+	defer func(outer bool) { s.inTime = outer }(s.inTime)
+	s.inTime = true
 	isSelector := k == selectorKind
 	if s.accept("[") {
 		s.window(s.asUnion(k))

@@ -13,6 +13,7 @@ import (
 type scanner struct {
 	token, rest string
 	inWindow    bool // between square brackets, where a colon is no part of a name
+	inTime      bool // in a duration or after @, where functions such as end are keywords of any case
 	depth       int
 	found       []construct
 	stopped     bool
