@@ -29,7 +29,7 @@ func (c construct) String() string {
 // Operators and modifiers.
 var (
 	withTemplates   = construct{"WITH templates", `WITH (x = rate(m[5m])) x / 2`, `rate(m[5m]) / 2`, "or record x with a rule"}
-	defaultNumber   = construct{"the operator default with a number", `sum(q) default 0`, `sum(q) or vector(0)`, "this does not fill the gaps of series with labels"}
+	defaultNumber   = construct{"the operator default with a number", `sum(q) default 0`, `sum(q) or vector(0)`, noLabels}
 	defaultOperator = construct{"the operator default", `a default b`, `a or b`, "this also returns the series that only b has"}
 	ifOperator      = construct{"the operator if", `a if b`, `a and b`, "add on () if b has no labels"}
 	ifnotOperator   = construct{"the operator ifnot", `a ifnot b`, `a unless b`, "add on () if b has no labels"}
@@ -61,7 +61,7 @@ var (
 var (
 	rangeAsInstant    = construct{"a range vector in place of an instant vector", `m[5m]`, `last_over_time(m[5m])`, ""}
 	scalarAsVector    = construct{"a scalar in place of an instant vector", `abs(time())`, `abs(vector(time()))`, ""}
-	scalarInSet       = construct{"a scalar beside `or`, `and` or `unless`", `q or 0`, `q or vector(0)`, ""}
+	scalarInSet       = construct{"a scalar beside `or`, `and` or `unless`", `q or 0`, `q or vector(0)`, noLabels}
 	vectorAsScalar    = construct{"an instant vector in place of a scalar", `clamp_max(a, avg(b))`, `clamp_max(a, scalar(avg(b)))`, ""}
 	scalarComparison  = construct{"a comparison of scalars without bool", `time() > 1`, `vector(time()) > 1`, ""}
 	subqueryNoColon   = construct{"a subquery without a colon", `max_over_time(sum(q)[1h])`, `max_over_time(sum(q)[1h:])`, ""}
