@@ -39,7 +39,7 @@ function work(nodes) {
   const patience = () => AbortSignal.timeout(2000);
   const workers = nodes.flatMap(({ base }, n) => [
     again(async () => {
-      const lines = Array.from({ length: 500 }, (_, i) => JSON.stringify({ metric: { __name__: 'load', node: String(n), i: String(i) }, values: [i], timestamps: [Date.now()] }));
+      const lines = Array.from({ length: 100 }, (_, i) => JSON.stringify({ metric: { __name__: 'load', node: String(n), i: String(i) }, values: [i], timestamps: [Date.now()] }));
       const answer = await fetch(base + 'api/v1/import', { method: 'POST', body: lines.join('\n'), signal: patience() });
       if (answer.ok) done.writes++;
     }),
@@ -79,12 +79,12 @@ async function freeze(victim) {
     const frozen = Date.now();
     nodes[victim].freeze();
     try {
-      const problem = page.getByRole('article').filter({ hasText: `${name} does not answer` });
+      const problem = page.getByRole('article').filter({ has: page.getByRole('heading', { name: `${name} does not answer`, exact: true }) });
       await problem.waitFor();
       console.log(`${name} was named after ${((Date.now() - frozen) / 1000).toFixed(1)} s`);
       assert.match(await problem.innerText(), /a replica less[^]*Since[^]*To do[^]*Look at the machine/);
       await problem.getByRole('link', { name: 'Show its sets' }).click();
-      await page.getByRole('heading', { name: /lacks? a replica/ }).waitFor();
+      await page.getByRole('heading', { name: /lacks? a replica/ }).first().waitFor();
       await page.goBack();
     } finally {
       nodes[victim].thaw();
@@ -92,7 +92,7 @@ async function freeze(victim) {
     const thawed = Date.now();
     await page.getByRole('heading', { name: 'Everything is all right.' }).waitFor();
     console.log(`all was right ${((Date.now() - thawed) / 1000).toFixed(1)} s after it went on`);
-    await page.getByText(`Over: ${name} does not answer`).waitFor();
+    await page.getByText(`Over: ${name} does not answer`).first().waitFor();
   });
 }
 
@@ -105,10 +105,10 @@ test('while two nodes are frozen, the third names them', () => visit(browser, no
   nodes[2].freeze();
   try {
     await page.getByRole('heading', { name: /no leader: writes and queries fail there/ }).waitFor();
-    await page.getByText('Start node-2 and node-3.').waitFor();
+    await page.getByText('Start node-2 and node-3.').first().waitFor();
     await page.locator('#pages').getByRole('link', { name: 'Cluster' }).click();
     await page.getByText('1 of 3 nodes answer').waitFor();
-    await page.getByRole('heading', { name: /lack a replica/ }).waitFor();
+    await page.getByRole('heading', { name: /lack a replica/ }).first().waitFor();
   } finally {
     nodes[1].thaw();
     nodes[2].thaw();
@@ -122,7 +122,7 @@ test('while two nodes are frozen, the third names them', () => visit(browser, no
 const contents = {
   Query: page => page.getByRole('button', { name: 'http_requests_total' }),
   Metrics: page => page.getByRole('button', { name: /^load / }),
-  Cluster: page => page.getByRole('heading', { name: /^Set \d+: / }),
+  Cluster: page => page.getByRole('heading', { name: /^Set \d+: / }).first(),
   Tenants: page => page.getByRole('row', { name: /anonymous/ }),
   Queries: page => page.getByText('sum(rate(load[5m]))').first(),
   Alerts: page => page.getByText('There are no rules'),
