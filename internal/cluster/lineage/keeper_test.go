@@ -202,6 +202,27 @@ func TestALateGreetingIsNoRewind(t *testing.T) {
 	})
 }
 
+// The witness has sent its verdict twice, and the admission has overtaken the second greeting.
+func TestALateVerdictOnAnAbandonedRunEndsNoProcess(t *testing.T) {
+	inWorld(t, func(w *world, a, b, c *process) {
+		dir, lostRun := a.snapshot(), token(a.lineage())
+		w.work()
+		a.kill()
+		a = w.start("a", dir, "a1")
+		w.wantTogether(a, b, c)
+
+		late, err := proto.Marshal(b.greeting(verdict{kind: nodeproto.Greeting_REWOUND, process: a.Process(), lostRun: lostRun}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := a.Greet(t.Context(), b.id, late); err != nil {
+			t.Fatal(err)
+		}
+		w.wantTogether(a, b, c)
+		w.wantHolds(a, 1)
+	})
+}
+
 func TestAnOlderDiskThatLacksNothingIsNotHeld(t *testing.T) {
 	inWorld(t, func(w *world, a, b, c *process) {
 		dir := a.snapshot()

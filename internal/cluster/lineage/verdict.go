@@ -115,6 +115,8 @@ func (k *Keeper) obey(id quorate.NodeID, p *peer, g *nodeproto.Greeting) error {
 	}
 	k.mu.RLock()
 	accepted := p.accepted
+	// A verdict on an earlier run that is abandoned already can arrive after the admission.
+	heeded := g.GetLostRun() != token(k.own) && slices.Contains(k.abandoned, g.GetLostRun())
 	k.mu.RUnlock()
 	var end error
 	switch g.GetVerdict() {
@@ -125,7 +127,7 @@ func (k *Keeper) obey(id quorate.NodeID, p *peer, g *nodeproto.Greeting) error {
 	case nodeproto.Greeting_REMOVED:
 		end = RemovedError(k.cfg.Self)
 	case nodeproto.Greeting_REWOUND:
-		if accepted {
+		if accepted && !heeded {
 			end = fmt.Errorf("%w, as node %s knows", ErrRewound, id.Name)
 		} else if err := k.abandon(g.GetLostRun(), id); err != nil {
 			return err
