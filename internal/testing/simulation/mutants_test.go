@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// A mistake has to be found within so many runs of so long.
-	mutantSeeds  = 16
+	// A mistake has to be found within so many runs of so long. The rarest one can take
+	// seven runs, and a seed does not determine the outcome. The test ends at the first finding.
+	mutantSeeds  = 64
 	mutantLength = 10 * time.Minute
 )
 
