@@ -23,9 +23,7 @@ func TestTheTutorialWorksAsPasted(t *testing.T) {
 	steps := readTutorial(t)
 	sh := startShell(t, map[string]string{"quorate": buildQuorate(t), "prometheus": prometheus, "promtool": promtool})
 	for _, step := range steps {
-		began := time.Now()
 		step.run(t, sh)
-		t.Logf("%s took %v", step.place, time.Since(began).Round(time.Second))
 	}
 	if left := sh.paste(t, "jobs -r; ls -A ~\n"); left != "" {
 		t.Errorf("the tutorial leaves behind:\n%s", left)
@@ -46,7 +44,8 @@ func (s tutorialStep) run(t *testing.T, sh *shell) {
 		if maskVarying(got) == maskVarying(s.output) {
 			return
 		}
-		if !s.repeat || waiting.For(ctx, time.Second) != nil {
+		again := s.repeat || strings.HasPrefix(s.commands, "quorate ctl ") && metadataElection.MatchString(got)
+		if !again || waiting.For(ctx, time.Second) != nil {
 			t.Fatalf("%s:\n%sprints:\n%sbut the page shows:\n%s", s.place, s.commands, got, s.output)
 		}
 	}
@@ -55,6 +54,8 @@ func (s tutorialStep) run(t *testing.T, sh *shell) {
 var (
 	// tutorialBlocks matches a paragraph, the commands after it, and their output if the page shows any.
 	tutorialBlocks = regexp.MustCompile("((?:.+\n)+)\n```sh\n([^`]+)```\n(?:\n```text\n([^`]+)```\n)?")
+	// metadataElection matches the errors of ctl while the metadata have no leader. The page says to try again then.
+	metadataElection = regexp.MustCompile(`metadata leader|deadline exceeded|leadership`)
 	// readOnly matches commands that may be repeated.
 	readOnly = regexp.MustCompile(`^((quorate ctl (ready|status|archive status)|promtool query [^;&|\n]+)\n)+$`)
 )
