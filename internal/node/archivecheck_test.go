@@ -150,7 +150,7 @@ func TestProtocol44ALostMarkerIsNoLockOutAndAnEmptiedArchiveHasAWayOut(t *testin
 	n = s.start(n.settings)[0]
 	awaitProblemWith(t, n, "archive/away", "Command:quorate ctl archive check ")
 	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/check", nil)
-	require.Contains(t, text, "1 cold sets", status)
+	require.Contains(t, text, "1 cold set (", status)
 	require.Contains(t, checkArchive(t, n, "accept_loss=true").Incomplete, "neither the archive nor a node")
 	recoverAsTold(t, n, "archive/lost")
 	awaitAllRight(t, n)
