@@ -120,11 +120,15 @@ func (f *finder) withoutMetadata() {
 	for _, m := range f.Map.Cluster.Meta {
 		members = append(members, m.Node.Name)
 	}
+	first := "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. "
+	if len(f.Unheard()) == 0 {
+		first = "All nodes answer, so do not run the command yet: overload or slow disks can delay an election. Wait a minute, and read the nodes' logs. "
+	}
 	f.add(Problem{
 		ID: WithoutMetadata, Level: Broken, What: "The metadata have no leader that answers", Since: since, Nodes: members,
 		Effect: "New tenants, new buckets and all changes have to wait. Writes stop when the planned buckets end.",
 		Self:   "A new leader is elected within seconds if a majority of " + and(members) + " runs.",
-		Todo: "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. " +
+		Todo: first +
 			"If a majority is lost for ever, stop " + newest.Name + ", run the command on its machine with --yes, and start it. " +
 			"Then run quorate ctl recover --lost=" + cmp.Or(strings.Join(slices.Compact(slices.Sorted(slices.Values(f.Unheard()))), ","), "NODES") + " (docs/recovery.md).",
 		Command: "quorate ctl meta restore --data.dir=" + shelltext.Word(cmp.Or(f.Reports[newest].DataDir, "DIR")) + " --cluster=" + f.Map.Cluster.ID.String(),

@@ -184,6 +184,7 @@ func TestAFullDiskOnTheFirstDayNeedsACut(t *testing.T) {
 	today := s.Map.Bucket(1, s.Now.UnixMilli())
 	today.Planned = today.Range.Start - 1
 	require.NotContains(t, advice(), "current bucket")
+	require.Contains(t, advice(), "wait before you lower the retention again")
 	today.Planned++
 	require.Contains(t, advice(), "quorate ctl buckets cut --policy=default")
 	today.Cut = true

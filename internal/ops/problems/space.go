@@ -30,6 +30,7 @@ func (f *finder) space(n *metasvc.Node) {
 	if level == metasvc.SpaceExhausted {
 		deleteDays += " That needs a quarter of storage.reserve_space_bytes free."
 	}
+	deleteDays += " Expired days can stay for an hour, so wait before you lower the retention again."
 	deleteDays += f.cutAdvice(level == metasvc.SpaceExhausted) + f.graceAdvice()
 	takers := f.takersFor(n)
 	moves := f.movesOf(func(m Move) bool { return m.From == n.ID.Name })

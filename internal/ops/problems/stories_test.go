@@ -237,3 +237,12 @@ func TestASingleCopyIsNamed(t *testing.T) {
 		t.Errorf("the problems are %+v", found)
 	}
 }
+
+func TestASlowElectionOfNodesThatAnswerIsNoReasonToRestore(t *testing.T) {
+	s := newStory(t)
+	s.Leader, s.Beats, s.LostSince = quorate.NodeID{}, nil, s.Now
+	found := s.says("broken: The metadata have no leader that answers")
+	if !strings.HasPrefix(found[0].Todo, "All nodes answer, so do not run the command yet") {
+		t.Errorf("the advice is %q", found[0].Todo)
+	}
+}
