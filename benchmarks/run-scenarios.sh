@@ -1,27 +1,21 @@
 #!/usr/bin/env bash
-# Builds the server and runs it through the scenarios of benchmarks/scenarios,
-# those named or all: restart rollover idle history beside-queries neighbour limits
-# cluster-write cluster-idle. "history" needs the real Prometheus, of tools/prometheus or as built before in
-# PROMETHEUS=FILE. "fleet", "raw-reads", "real-pace", "months" and "backfill", which build VictoriaMetrics, "wide", and "explosion", which needs root,
-# run only if they are named. So do "cold" and "archive-write", which install MinIO.
-# So does "day", which takes hours and leaves its results in ./day.
+# Builds the server, and runs the named scenarios of benchmarks/scenarios with their defaults:
+#
+#   benchmarks/run-scenarios.sh fleet months
+#
+# Without names, it runs four short ones. It builds VictoriaMetrics and installs
+# MinIO where a scenario needs them. "explosion" needs root. "day" takes hours, and writes to ./day.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 tmp=$(mktemp -d "${TMPDIR:-/tmp}/quorate-scenarios.XXXXXX")
 trap 'rm -rf "$tmp"' EXIT
 go build -o "$tmp/" ./cmd/quorate ./benchmarks/scenarios
-for name in "${@:-restart rollover idle history beside-queries neighbour limits cluster-write cluster-idle}"; do
+for name in "${@:-restart beside-queries cluster-write cluster-idle}"; do
 	for scenario in $name; do
 		printf '## %s\n\n' "$scenario"
 		more=()
-		if [ "$scenario" = history ]; then
-			if [ -z "${PROMETHEUS:-}" ]; then
-				tools/prometheus/build.sh "$tmp"
-				PROMETHEUS=$tmp/prometheus
-			fi
-			more=(--prometheus "$PROMETHEUS")
-		elif [ "$scenario" = months ] || [ "$scenario" = backfill ]; then
+		if [ "$scenario" = months ] || [ "$scenario" = backfill ]; then
 			tools/vmagent/build.sh "$tmp" victoria-metrics
 			more=(--victoriametrics "$tmp/victoria-metrics")
 		elif [ "$scenario" = cold ] || [ "$scenario" = archive-write ]; then

@@ -124,19 +124,6 @@ func (l *lab) startQuorate(ctx context.Context, settings ...string) (*server, ti
 	return l.start(ctx, &server{name: "quorate", http: "http://" + listen, admin: "http://" + admin}, line[0], line[1:]...)
 }
 
-// startPrometheus starts a real Prometheus over a directory of blocks, which it
-// leaves as they are.
-func (l *lab) startPrometheus(ctx context.Context, binary, blocks string) (*server, time.Duration, error) {
-	config := filepath.Join(l.dir, "prometheus.yaml")
-	if err := writeConfig(config, "global: {}"); err != nil {
-		return nil, 0, err
-	}
-	listen := l.address(0, 2)
-	return l.start(ctx, &server{name: "prometheus", http: "http://" + listen}, binary,
-		"--config.file", config, "--storage.tsdb.path", blocks, "--web.listen-address", listen,
-		"--storage.tsdb.retention.time=3650d", "--storage.tsdb.min-block-duration=2h", "--storage.tsdb.max-block-duration=2h", "--log.level=warn")
-}
-
 // start launches a server and returns when it is ready, with the time that took.
 func (l *lab) start(ctx context.Context, s *server, binary string, args ...string) (*server, time.Duration, error) {
 	began := time.Now()

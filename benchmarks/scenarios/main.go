@@ -1,8 +1,6 @@
-// Command scenarios runs a built server through the situations that decide
-// whether an engine is fit for use: a restart with much to replay, the border of
-// two buckets under load, hundreds of idle sets and tenants, a day of sealed
-// history beside a real Prometheus; a cluster of three nodes under load and idle.
-// Each prints one Markdown table; see benchmarks/README.md.
+// Command scenarios measures a built server, alone or beside its peers: writes, queries, restarts,
+// a whole day, the archive and clusters. Each scenario prints Markdown tables, and
+// benchmarks/README.md has its results.
 package main
 
 import (
@@ -25,9 +23,6 @@ type commandLine struct {
 	Port     int    `default:"19300" help:"HTTP port; the next few are used too."`
 
 	Restart  restart  `cmd:"" help:"Kill a server with a million series and start it again."`
-	Rollover rollover `cmd:"" help:"Latencies about the border of two buckets under load."`
-	Idle     idle     `cmd:"" help:"What sealed sets and tenants cost a server that does nothing."`
-	History  history  `cmd:"" help:"Range queries over a day of sealed buckets beside a real Prometheus."`
 	Months   months   `cmd:"" help:"Queries over a month and a year beside VictoriaMetrics."`
 	Backfill backfill `cmd:"" help:"A past year by remote write, beside VictoriaMetrics."`
 	Wide     wide     `cmd:"" help:"A year of many series in little memory and with few open files."`
@@ -45,10 +40,6 @@ type commandLine struct {
 	ArchiveWrite archiveWrite `cmd:"" help:"What an archive costs writes."`
 
 	BesideQueries besideQueries `cmd:"" help:"Latencies of writes beside broad queries."`
-
-	Neighbour neighbour `cmd:"" help:"What a tenant feels of another one that is far over its limits."`
-
-	Limits limitCosts `cmd:"" help:"What a tenant's limits cost a write."`
 
 	RealPace     realPace     `cmd:"" help:"What the writes of a real Prometheus cost, beside VictoriaMetrics."`
 	ClusterWrite clusterWrite `cmd:"" help:"W1 on a cluster of three nodes."`
