@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pmetric"
@@ -277,7 +278,10 @@ func nested() []byte {
 	return reversed
 }
 
-func TestBodiesThatCannotBeRead(t *testing.T) {
+// The test runs in virtual time, because a busy machine can need more than otlpStoreTimeout for the largest bodies.
+func TestBodiesThatCannotBeRead(t *testing.T) { synctest.Test(t, sendBodiesThatCannotBeRead) }
+
+func sendBodiesThatCannotBeRead(t *testing.T) {
 	const media = "application/x-protobuf"
 	m := pmetric.NewMetrics()
 	everyType(testmetrics.AddResource(m, "a"))
