@@ -201,3 +201,15 @@ func TestAFullDiskWithoutReplicasBreaksNothing(t *testing.T) {
 	require.Equal(t, []string{"attention: The disk of n1 is full"}, got)
 	require.NotContains(t, list[0].Todo, "add a node")
 }
+
+func TestTheFullDiskOfASingleNodeRejectsWrites(t *testing.T) {
+	p := pictureAt30(layout{"a", 1, "1", "1", "1"}.build(t))
+	beat := p.Beats[node("n1")]
+	for _, beat.Space = range []metasvc.Space{metasvc.SpaceLow, metasvc.SpaceFull} {
+		p.Beats[node("n1")] = beat
+		list, _ := told(p)
+		effect := byID(list)["space/"+node("n1").String()].Effect
+		require.Contains(t, effect, "Writes are rejected")
+		require.NotContains(t, effect, "another")
+	}
+}

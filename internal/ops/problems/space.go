@@ -12,19 +12,25 @@ import (
 // space adds a node whose disk is full or almost full.
 func (f *finder) space(n *metasvc.Node) {
 	p := Problem{ID: "space/" + n.ID.String(), Nodes: []string{n.ID.Name}, Command: f.describeNode(n)}
-	level := f.Beats[n.ID].Space
+	level, single := f.Beats[n.ID].Space, len(f.Map.Nodes()) == 1
 	switch {
 	case level >= metasvc.SpaceFull:
 		p.Level, p.What = Broken, "The disk of "+n.ID.Name+" is full"
 		p.Effect = "Its sets take writes only where another node can lead them."
+		if single {
+			p.Effect = "Writes are rejected with 503. Queries work."
+		}
 	case level == metasvc.SpaceLow:
 		p.Level, p.What = Attention, "The disk of "+n.ID.Name+" is almost full"
 		p.Effect = "Nobody notices it yet. The node gets no new replicas where another one can take them."
+		if single {
+			p.Effect = "Nobody notices it yet. Writes are rejected once the disk is full."
+		}
 	default:
 		return
 	}
 	deleteDays := "Or delete the oldest days: lower the retention in the files of all nodes, and with quorate ctl policies alter."
-	if len(f.Map.Nodes()) == 1 {
+	if single {
 		deleteDays = "Or delete the oldest days: restart the node with a shorter buckets.retention."
 	}
 	if level == metasvc.SpaceExhausted {
@@ -41,7 +47,7 @@ func (f *finder) space(n *metasvc.Node) {
 	case moves.proceed():
 		p.Self = "Its replicas move to nodes with free space, first those that take writes. " + moves.progress()
 		p.Todo, p.Command = "Wait for the moves. If something else fills the disk, free that space.", listMoves
-	case len(f.Map.Nodes()) == 1:
+	case single:
 		p.Todo = "Free space. " + deleteDays
 	case len(takers) == 0:
 		p.Self = "No other node can take its replicas."
