@@ -29,6 +29,9 @@ func withUsage(err error, parsed *kong.Context) error {
 	command := parsed.Selected()
 	if command == nil || isUnknownCommand(parsed) {
 		command = parsed.Model.Node
+		if ctl := commandOf(command, "ctl"); len(parsed.Args) > 0 && commandOf(ctl, parsed.Args[0]) != ctl {
+			err = fmt.Errorf("%w (try %s %s)", err, ctl.FullPath(), parsed.Args[0])
+		}
 	}
 	var names []string
 	for _, child := range command.Children {

@@ -22,7 +22,7 @@ func TestABareGroupPrintsItsHelp(t *testing.T) {
 
 func TestAWrongCommandLineShowsAValidOne(t *testing.T) {
 	for line, want := range map[string]string{
-		"status":                              "status\nCommands: serve, import,",
+		"status":                              "status (try quorate ctl status)\nCommands: serve, import,",
 		"help explode":                        "explode\nCommands: serve, import,",
 		"ctl explode":                         "explode\nCommands: status, ready,",
 		"ctl tokens explode":                  "explode\nCommands: list, create, revoke\nHelp: quorate ctl tokens --help",
