@@ -1,6 +1,6 @@
 // Takes the pictures of the manual, from a cluster with four tenants and 26 days of samples:
 //
-//   QUORATE=../../../bin/quorate node pictures.mjs ../../../docs/console
+//   QUORATE=../../../../bin/quorate node pictures.mjs ../../../../docs/console
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { launch } from './browser.mjs';
