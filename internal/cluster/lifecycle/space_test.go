@@ -114,7 +114,7 @@ func TestWhereAllDisksAreFullWritesAreRefusedAndReadsGoOn(t *testing.T) {
 			if !errors.As(err, &kinded) || kinded.Kind != quorate.Unavailable || kinded.RetryAfter <= 0 {
 				return fmt.Errorf("a write to a full disk got %w", err)
 			}
-			for _, want := range []string{leader.dir, "499 bytes free", "500", "storage.full_space_bytes"} {
+			for _, want := range []string{leader.dir, "499 bytes free", "resume at 562", "storage.full_space_bytes"} {
 				if !strings.Contains(err.Error(), want) {
 					return fmt.Errorf("the error does not say %q: %w", want, err)
 				}

@@ -137,5 +137,6 @@ func (s *Meter) Claim(bytes int64) (release func()) {
 
 // FullError says why a full node takes no writes.
 func (s *Meter) FullError() error {
-	return fmt.Errorf("the disk is full: the file system of %s has %d bytes free, and writes need %d (storage.full_space_bytes)", s.dir, s.Free(), s.limits.Full)
+	return fmt.Errorf("the disk is full: the file system of %s has %d bytes free, and writes resume at %d, an eighth above storage.full_space_bytes",
+		s.dir, s.Free(), WithMargin(s.limits.Full))
 }
