@@ -46,7 +46,7 @@ func (f *finder) weighSilence() {
 		}
 		switch sets := f.atRisk(node); {
 		case sets > 0:
-			f.list[at].Effect = setsHave(sets) + " too few other whole replicas that answer. Acknowledged samples may be lost if its disk is."
+			f.list[at].Effect = setsHave(sets) + " too few other complete replicas that answer. If this node's disk is lost, acknowledged samples may be lost with it."
 		case f.Beats == nil: // without heartbeats, broken replicas are unknown
 			f.list[at].Effect = strings.TrimPrefix(f.list[at].Effect, nothingLost)
 		default:
