@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // A node whose disk is full answers writes with 503, when to come back, and the
@@ -56,6 +58,61 @@ func TestAFullDiskRefusesWritesUntilThereIsSpace(t *testing.T) {
 		status, _ := n.client().Write(t, "", metricM, sampleAt(now.Add(time.Second)))
 		return status == http.StatusNoContent
 	})
+}
+
+// The other nodes seal a day without the full one, which takes the file when it has space.
+func TestProtocol14AFullNodeHoldsUpNoSeal(t *testing.T) {
+	t.Parallel()
+	reserve := int64(testserver.Settings(t.TempDir()).Storage.ReserveSpaceBytes)
+	for name, short := range map[string]int64{"full": reserve + 1, "exhausted": reserve / 2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			sealBesideFullNode(t, short)
+		})
+	}
+}
+
+func sealBesideFullNode(t *testing.T, short int64) {
+	testserver.Allow503(t)
+	settings := testserver.Founders(t, 3)
+	full := settings[2].DataDir
+	var filled atomic.Bool
+	nodes := testserver.StartAll(t, settings, func(ctx context.Context, s config.Config) (*Node, error) {
+		s.Buckets.Shards = 1
+		logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+		return Start(ctx, s, Options{Logger: logger, Registry: prometheus.NewRegistry(), Now: testserver.Now, Free: func(string) (int64, error) {
+			if s.DataDir == full && filled.Load() {
+				return short, nil
+			}
+			return 1 << 40, nil
+		}})
+	})
+	t.Cleanup(func() { closeAll(t, nodes) })
+	nodes[0].awaitMetaVoters(t, 3)
+	at := testserver.Now().Add(-2 * day)
+	write := func(job string) {
+		testwait.For(t, "a write", func() bool {
+			status, _ := nodes[0].client().Write(t, "", map[string]string{"__name__": "m", "job": job}, sampleAt(at))
+			return status == http.StatusNoContent
+		})
+	}
+	write("before")
+	set := func() *metasvc.ReplicaSet { return nodes[0].meta.Client.Map().Bucket(1, at.UnixMilli()).Sets[0] }
+	testwait.For(t, "all replicas to form", func() bool { return len(set().Formed) == 3 })
+	filled.Store(true)
+	testwait.For(t, "the node to be listed as full", func() bool {
+		var list []admin.Node
+		nodes[0].client().Operate(t, http.MethodGet, "nodes", &list)
+		return slices.ContainsFunc(list, func(n admin.Node) bool { return n.FreeBytes == uint64(short) })
+	})
+	write("after") // an exhausted node misses it
+
+	nodes[0].client().Seal(t, at, new(any))
+	for _, n := range nodes {
+		require.Len(t, n.client().Query(t, "", "m", at.UnixMilli()), 2)
+	}
+	filled.Store(false)
+	testwait.For(t, "the node to get the file", func() bool { return nodes[2].replicas.Settled(set().ID) })
 }
 
 // The operator follows the advice of the status, within the metadata leader's first hour.

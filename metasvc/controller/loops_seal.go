@@ -47,7 +47,8 @@ buckets:
 		known := false
 		for _, id := range slices.Concat(b.SetIDs, b.OverlayIDs) {
 			set := v.state.Sets[id]
-			if set == nil || !set.Writable() || set.Intent != nil || !early[id] && !v.ripe(b, set) || v.awaitsDeletions(set) || v.moves(b, set) || v.awaitsFiles(set) {
+			if set == nil || !set.Writable() || set.Intent != nil || !early[id] && !v.ripe(b, set) ||
+				v.awaitsDeletions(set) || v.moves(b, set) || v.awaitsFiles(set) || v.awaitsMembers(set) {
 				continue
 			}
 			if !known {
@@ -116,6 +117,26 @@ func quietWindow(late time.Duration, generation int) time.Duration {
 // yet. The seal must apply it.
 func (v view) awaitsDeletions(set *clusterstate.ReplicaSet) bool {
 	return set.Base != 0 && slices.ContainsFunc(v.state.DeletionsOf(set.Base), func(d *clusterstate.DeletionRecord) bool { return d.Pending })
+}
+
+// awaitsMembers reports whether too few members are known to be able to seal a set. Such a seal must
+// not begin: it cannot be cancelled, and would keep the replicas from moving to other nodes.
+//
+// An overlay waits for every full node. Its seal would take a readable day from that node, and a
+// purge would do so with all days.
+func (v view) awaitsMembers(set *clusterstate.ReplicaSet) bool {
+	able := 0
+	for _, m := range set.Members {
+		beat, heard := v.beatOf(m.Node)
+		if set.Base != 0 && beat.Space >= SpaceFull && !v.absent(m.Node) {
+			return true
+		}
+		// A new leader first hears how much space the nodes have, unless they need send no heartbeats.
+		if (heard || !v.nodesDeclare) && v.mayReport(set, m) {
+			able++
+		}
+	}
+	return able <= len(set.Members)/2
 }
 
 // moves reports whether a set still needs the bounds of its cut bucket, or is not
@@ -209,17 +230,29 @@ func agreed(s *clusterstate.ReplicaSet) bool {
 	})
 }
 
-// live returns the members of a set, in rising order, that may still report. Their
-// nodes sent a heartbeat within absentAfter, or this leader is too new to know
-// (PROTOCOL 17).
+// live returns the members of a set, in rising order, whose reports a verdict waits for. The others
+// fetch the sealed file later (PROTOCOL 14).
 func (v view) live(set *clusterstate.ReplicaSet) (list []quorate.ReplicaID) {
 	for _, m := range set.Members {
-		if !v.absent(m.Node) {
+		if v.mayReport(set, m) {
 			list = append(list, m.Replica)
 		}
 	}
 	slices.Sort(list)
 	return list
+}
+
+// mayReport reports whether a member may still report a seal. Its node sent a heartbeat within
+// absentAfter, or this leader is too new to know (PROTOCOL 17). Its disk is not full, and neither its
+// replica nor that of the set's base is broken.
+func (v view) mayReport(set *clusterstate.ReplicaSet, m clusterstate.Member) bool {
+	if base := v.state.Sets[set.Base]; base != nil {
+		if below, _ := base.MemberOn(m.Node); v.sick[below] != "" {
+			return false
+		}
+	}
+	beat, _ := v.beatOf(m.Node)
+	return !v.absent(m.Node) && beat.Space < SpaceFull && v.sick[m] == ""
 }
 
 // quietSets notes since when each set has made no progress, by this leader's clock,

@@ -71,7 +71,8 @@ func (v view) quietest() map[quorate.ReplicaSetID]bool {
 	var quiet []*clusterstate.ReplicaSet
 	v.state.EachOldSet(func(b *clusterstate.BucketRecord, set *clusterstate.ReplicaSet) {
 		since, known := v.quiet[set.ID]
-		if b.State == clusterstate.BucketOpen && set.Writable() && set.Intent == nil && known && v.now.Sub(since) >= v.pause(set) {
+		if b.State == clusterstate.BucketOpen && set.Writable() && set.Intent == nil && known && v.now.Sub(since) >= v.pause(set) &&
+			!v.awaitsFiles(set) && !v.awaitsMembers(set) {
 			quiet = append(quiet, set)
 		}
 	})

@@ -70,7 +70,7 @@ func TestSetsOfAnEarlierVersionAreWrittenAgainOneAtATime(t *testing.T) {
 		}
 		young := leader.Machine.Snapshot() // so that its clock counts for horizons
 		young.Cluster = &clusterstate.Cluster{Created: now.UnixMilli(), Format: young.Format()}
-		seals, err := planSeal(view{state: young, now: now}.index())
+		seals, err := planSeal(view{state: young, now: now, self: metatest.Node("n1", 1)}.index())
 		require.NoError(t, err)
 		require.Equal(t, metatest.SealOf(), seals[0].Command.(clusterstate.BeginIntent).Payload, "what a retention hides is kept")
 		seal(overlay)

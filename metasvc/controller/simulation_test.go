@@ -218,7 +218,7 @@ func (s *simulation) reportsOf(set *clusterstate.ReplicaSet, b *clusterstate.Buc
 			reports = append(reports, clusterstate.ReportFormed{Set: set.ID, Replica: m.Replica})
 		case set.State == clusterstate.ReplicaSetDropping && !slices.Contains(set.Dropped, m.Replica):
 			reports = append(reports, clusterstate.ReportDropped{Set: set.ID, Replica: m.Replica})
-		case set.Sealing() != nil && !set.Reported(m.Replica):
+		case set.Sealing() != nil && !set.Reported(m.Replica) && s.space[m.Node.Name] < SpaceFull:
 			file := &wire.SealedFile{Bytes: s.bytesOf(b), Series: 1, Samples: 1, MinTime: b.Range.Start, MaxTime: b.Range.Start}
 			reports = append(reports, clusterstate.ReportSeal{Set: set.ID, Report: clusterstate.SealReport{Replica: m.Replica, Intent: uint64(set.Intent.ID), Index: 5, File: file}})
 		}

@@ -76,7 +76,7 @@ func (c *cluster) start(t *testing.T, nodes ...*rig) {
 // live lists the members on nodes that run.
 func (c *cluster) live(set *metasvc.ReplicaSet) (ids []quorate.ReplicaID) {
 	for _, r := range c.nodes {
-		if m, ok := set.MemberOn(r.node); ok && r.host != nil {
+		if m, ok := set.MemberOn(r.node); ok && r.host != nil && (r.manager == nil || r.manager.space.Level() < metasvc.SpaceFull) {
 			ids = append(ids, m.Replica)
 		}
 	}

@@ -1,10 +1,14 @@
 package lifecycle
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/metasvc"
 )
 
 func TestASealClaimsTheSpaceOfItsFile(t *testing.T) {
@@ -28,5 +32,31 @@ func TestASealClaimsTheSpaceOfItsFile(t *testing.T) {
 		r.awaitSettled(t, set.ID)
 		require.True(t, claimed.Load())
 		require.True(t, r.manager.space.Spares(free))
+	})
+}
+
+func TestAFileThatDoesNotFitIsNeitherFetchedNorBuilt(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c, disks := newCrampedCluster(t)
+		set, full := c.set(), c.leading(t, c.set().ID)
+		c.write(t, early)
+		c.awaitApplied(t, set.ID, c.nodes...)
+		disks[full].bytes.Store(testLimits.Reserve + 1)
+		full.awaitSpace(t, metasvc.SpaceFull)
+		c.one().seal(t, set)
+		c.awaitSettled(t, set.ID, slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == full })...)
+
+		require.NoError(t, waiting.For(t.Context(), 2*brokenAfter))
+		require.ErrorContains(t, full.manager.Sets()[0].Broken, "do not fit")
+		require.True(t, full.tellsBroken(set.ID), "so that a node with space gets the replica")
+		member, _ := set.MemberOn(full.node)
+		logged, err := full.host.Exists(set.ID, member.Replica)
+		require.NoError(t, err)
+		require.True(t, logged)
+
+		disks[full].bytes.Store(1 << 40)
+		require.NoError(t, waiting.For(t.Context(), 2*mostPause))
+		c.awaitSettled(t, set.ID, full)
+		c.wantFile(t, full, set, wroteEarly)
 	})
 }

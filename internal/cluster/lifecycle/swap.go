@@ -34,8 +34,8 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	file, err := m.prepare(ctx, set, r)
 	if err != nil {
 		if errors.Is(err, errNoFile) {
-			// Its own samples are not the agreed ones. Serving none is better than
-			// serving those.
+			// Its own samples are not known to be the agreed ones. Serving none is better
+			// than serving those.
 			group := r.group
 			m.markBroken(r, err, !m.hasSources(set))
 			return errors.Join(err, group.Close())
@@ -167,6 +167,9 @@ func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if !sealed || info.Index != set.Sealed.Index {
 		return fmt.Errorf("set %v: %w, and this replica's log does not end with the seal at entry %d", r.set, errNoFile, set.Sealed.Index)
 	}
+	if err := m.checkSpace(set, r); err != nil {
+		return err
+	}
 	build := func(narrow bool) error {
 		m.table.mu.Lock()
 		r.seal.built, r.seal.narrow = nil, narrow // whatever was built is not here any more
@@ -196,12 +199,28 @@ func (m *Manager) rebuildFromLog(ctx context.Context, set *metasvc.ReplicaSet, r
 	if m.differs(set, r) {
 		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
 	}
+	if err := m.checkSpace(set, r); err != nil { // spares the replay
+		return err
+	}
 	shard, err := m.replayToSeal(ctx, set, r)
 	if err != nil {
 		return fmt.Errorf("replay the log of set %v: %w", r.set, err)
 	}
 	defer func() { err = errors.Join(err, shard.Close()) }()
 	return m.rebuild(ctx, set, r, shard)
+}
+
+// checkSpace returns an error that wraps errNoFile if a sealed set's file does not fit on the disk.
+// Only the replicas that have reported the seal may use up the reserve for it: they are the majority
+// that must keep the set readable.
+func (m *Manager) checkSpace(set *metasvc.ReplicaSet, r *replica) error {
+	if reportOf(set, r.id) != nil {
+		return nil
+	}
+	if err := m.space.Admits(int64(set.Sealed.File.Bytes)); err != nil {
+		return fmt.Errorf("set %v: %w: %w", set.ID, errNoFile, err)
+	}
+	return nil
 }
 
 func (m *Manager) openFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) (*tsdbshard.Sealed, error) {

@@ -75,6 +75,7 @@ type Move struct {
 const (
 	blockedByQuorum = "the set has lost too many replicas"
 	blockedByTarget = "no node can take the replica"
+	blockedBySeal   = "the set is being sealed, which needs free space on its full nodes"
 )
 
 func newMove(set *clusterstate.ReplicaSet, leaves clusterstate.Member, reason Reason, why string) Move {

@@ -248,10 +248,24 @@ func (c *Cluster) blocker(m Move) string {
 	switch {
 	case !c.in.Health(m.set).CanCopy():
 		return blockedByQuorum
+	case c.sealLacksSpace(m.set):
+		return blockedBySeal
 	case m.Reason == Overlay || c.in.State.CheckMovable(m.set) != nil || c.hasTarget(m):
 	case m.Reason == Replicas && len(m.set.Left) > 0: // a node is about to make room
 	case m.Reason != Repair || !c.rebuildable(m):
 		return blockedByTarget
 	}
 	return ""
+}
+
+// sealLacksSpace reports whether disks have filled during the seal of a set or of its overlay, so that
+// no majority is left to finish it.
+func (c *Cluster) sealLacksSpace(set *clusterstate.ReplicaSet) bool {
+	set = cmp.Or(c.in.State.Sets[c.in.State.Buckets[set.Bucket].OverlayIDs[set.Shard]], set)
+	if set.Sealing() == nil {
+		return false
+	}
+	present := filter(c.appendNodes(nil, set.Members), func(n *node) bool { return !n.Absent })
+	withSpace := count(present, func(n *node) bool { return n.Space < Full })
+	return withSpace < len(present) && withSpace <= len(set.Members)/2
 }

@@ -275,7 +275,7 @@ func (a *bucketAPI) awaitSealed(ctx context.Context, sets []quorate.ReplicaSetID
 		left = a.unsealed(sets)
 		return len(left) == 0
 	}); err != nil {
-		return quorate.Errorf(quorate.Unavailable, "the seal goes on: %s: %w", strings.Join(left, ", "), err)
+		return quorate.Errorf(quorate.Unavailable, "the seal goes on, or waits for a problem that quorate ctl status names: %s: %w", strings.Join(left, ", "), err)
 	}
 	return nil
 }

@@ -105,12 +105,17 @@ func (f *finder) damage(d damage) {
 		if len(sets) > 1 {
 			what = fmt.Sprintf("%d copies on %s cannot be used", len(sets), node.Name)
 		}
-		f.add(Problem{
+		p := Problem{
 			ID: "damage/" + node.String(), Level: Mending, What: what, Sets: sets, Nodes: []string{node.Name},
 			Effect: "Another node has a whole copy, and queries read that. A copy that has diverged is kept and reported.",
 			Self:   "A new copy is made from that one. " + f.reason(sets[0], node),
 			Todo:   "There is nothing to do. If it happens again on this node, check its disk.", Command: describe(sets),
-		})
+		}
+		if f.Beats[node].Space > metasvc.SpaceAmple {
+			p.Level, p.Self = Attention, "A new copy is made when a node has space for it. "+f.reason(sets[0], node)
+			p.Todo = "If no other node takes the copy, free space on " + node.Name + ", or add a node."
+		}
+		f.add(p)
 	}
 	if len(d.waiting) > 0 {
 		silent := f.silentOf(d.waiting)

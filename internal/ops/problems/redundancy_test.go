@@ -213,3 +213,13 @@ func TestTheFullDiskOfASingleNodeRejectsWrites(t *testing.T) {
 		require.NotContains(t, effect, "another")
 	}
 }
+
+func TestABrokenCopyOnAFullDiskDoesNotMendItself(t *testing.T) {
+	f := finder{Picture: newStory(t).Picture}
+	beat := f.Beats[node("n1")]
+	beat.Space = metasvc.SpaceLow
+	f.Beats[node("n1")] = beat
+	f.damage(damage{mending: map[quorate.NodeID][]quorate.ReplicaSetID{node("n1"): {1}}})
+	require.Equal(t, Attention, f.list[0].Level)
+	require.Contains(t, f.list[0].Todo, "free space on n1")
+}
