@@ -60,3 +60,8 @@ func (grantingPeers) Stream(_ context.Context, _ quorate.NodeID, _ string, _ []b
 		return proto.Marshal(&nodeproto.PinResponse{Position: views - 1, View: uint64(views)})
 	}, nil
 }
+
+// Call fails. A router that has waited long for its views, as on a busy machine, asks for other leaders.
+func (grantingPeers) Call(context.Context, quorate.NodeID, string, []byte) ([]byte, error) {
+	return nil, quorate.Errorf(quorate.Unavailable, "these nodes give only views")
+}
