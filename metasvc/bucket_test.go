@@ -434,7 +434,7 @@ func TestControllerRefusesToActForAnotherCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := p.leader.Machine.AppliedIndex()
-		ctx, cancel := context.WithTimeout(t.Context(), testsize.Of(4*time.Hour, 3*metatest.Day))
+		ctx, cancel := context.WithTimeout(t.Context(), 3*metatest.Day)
 		defer cancel()
 		if err := c.Run(ctx); err != nil {
 			t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
@@ -50,7 +49,6 @@ func states(sets []*ReplicaSet) string {
 // TestProtocol14BucketsAreSealedAfterTheLateWindow has the clock end a bucket.
 func TestProtocol14BucketsAreSealedAfterTheLateWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pass(testsize.Of(evening, 0))
 		p := startPaperCluster(t, nil)
 		defer p.close(t)
 		pass(time.Minute)

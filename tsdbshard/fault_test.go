@@ -18,7 +18,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/testing/faultfs"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -350,7 +349,7 @@ func TestNoDamageGivesAWrongValue(t *testing.T) {
 		}
 	}
 	rng := rand.New(rand.NewPCG(9, 9))
-	rounds := testsize.Of(60, 300)
+	const rounds = 300
 	refused, harmless := 0, 0
 	for _, name := range names {
 		for range rounds {

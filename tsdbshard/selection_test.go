@@ -17,7 +17,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/selection"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -234,7 +233,7 @@ func TestSelectionsAndListsUnderChurnEqualBruteForce(t *testing.T) {
 		}
 		if round != 5 { // then a flush merges loaded blocks that no query has read
 			now := c.view()
-			c.check(t, now.TenantIn, c.series, testsize.Of(20, 50))
+			c.check(t, now.TenantIn, c.series, 50)
 			now.Close()
 		}
 		c.check(t, pinned.TenantIn, then, min(len(then), 15))
@@ -242,7 +241,7 @@ func TestSelectionsAndListsUnderChurnEqualBruteForce(t *testing.T) {
 	}
 	c.seal(wire.Seal{Intent: 1})
 	for _, format := range []quorate.Format{quorate.OldestFormat, quorate.NewestFormat} {
-		c.check(t, c.sealedIn(t, format).TenantIn, c.series, testsize.Of(80, 200))
+		c.check(t, c.sealedIn(t, format).TenantIn, c.series, 200)
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/placement"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
@@ -288,7 +287,7 @@ func TestAPausedLoopBlocksItsMoves(t *testing.T) {
 // Whatever the zones, shards and replicas, growth ends with shared load, and then nothing moves.
 func TestRandomClustersComeToRest(t *testing.T) {
 	t.Parallel()
-	for seed := range testsize.Of[uint64](4, 12) {
+	for seed := range uint64(12) {
 		chance := rand.New(rand.NewPCG(seed, 0))
 		kinds := 1 + chance.IntN(4)
 		zones := func(n int) (letters string) {

@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -159,7 +158,7 @@ func TestDamageIsFoundAndNeverRead(t *testing.T) {
 			want, err := tc.digest(tc.data)
 			require.NoError(t, err)
 			chance := rand.New(rand.NewPCG(1, 2))
-			flips := testsize.Of(150, 700)
+			const flips = 700
 			for i := range flips {
 				data := bytes.Clone(tc.data)
 				at := i * len(data) / flips // spread over the file

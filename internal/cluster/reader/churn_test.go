@@ -24,7 +24,7 @@ import (
 func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
 	const events = 50
-	rounds, queries := testsize.Of(2, 40), testsize.Of(3, 50)
+	rounds, queries := testsize.Of(2, 40), testsize.Of(10, 50)
 	with := newStrictEngine(t, causes{
 		"modifier": `@`,
 		"function": `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,

@@ -31,7 +31,7 @@ import (
 // memory, delta blocks, sealed files of the oldest and the newest format, and cold days.
 func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	t.Parallel()
-	rounds, queries := testsize.Of(2, 50), testsize.Of(30, 200)
+	rounds, queries := testsize.Of(2, 50), testsize.Of(80, 200)
 	seen := agreement{uncounted: true}
 	with := newStrictEngine(t, causes{"native_histograms": histogramCauses})
 	without := engineOf(t, prometheus.NewRegistry(), true)

@@ -40,10 +40,10 @@ type history struct {
 // around 1970, where timestamps change their sign.
 func inHistories(t *testing.T, seed uint64, test func(*testing.T, *history)) {
 	t.Helper()
-	rounds, queries := testsize.Of(2, 48), testsize.Of(3, 12)
+	rounds, queries := testsize.Of(4, 48), testsize.Of(4, 12)
 	for round := range rounds {
 		others, hourNow := 2*(round%2), now.Truncate(time.Hour)
-		if round%4 == 1 || round%4 == 2 {
+		if round%4 >= 2 {
 			hourNow = time.Unix(0, 0).UTC()
 		}
 		t.Run(fmt.Sprintf("round %d, %d other nodes, in %d", round, others, hourNow.Year()), func(t *testing.T) {

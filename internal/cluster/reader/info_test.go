@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
-	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // writeTargets writes targets that lack a job, an instance or info series, or whose info series replace
@@ -58,7 +57,7 @@ func TestInfoEqualsPrometheusEngine(t *testing.T) {
 	for range 4 {
 		r := newRigOf(t, 2)
 		writeTargets(t, r, rng)
-		for range testsize.Of(50, 250) {
+		for range 250 {
 			of := pick(rng, "m_total", `m_total{job="shop"}`, `m_total{instance="a"} > 300`, "rate(m_total[2m])", "sum by (job) (m_total)", `{instance="b"}`,
 				"m_total offset 3m", "m_total - m_total offset 2m", "m_total offset 1m or vector(1)", "m_total @ start()", "max_over_time(m_total[3m:1m] offset 4m)",
 				`info(m_total offset 1m, {__name__="build_info"})`, `label_replace(m_total, "code", "", "", "")`, "nothing")

@@ -29,7 +29,7 @@ const longBuckets = 12
 // versions of sealed ones, with different numbers of shards, and after late samples, deletions, a cut and a retention.
 func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
-	rounds, queries := testsize.Of(2, 40), testsize.Of(25, 250)
+	rounds, queries := testsize.Of(2, 40), testsize.Of(60, 250)
 	seen, cached := agreement{}, agreement{uncounted: true}
 	fromCache := 0
 	with := newStrictEngine(t, randomCauses)

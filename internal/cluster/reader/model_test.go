@@ -85,7 +85,7 @@ type modelRun struct {
 // tenants, one with a retention of its own, read after each of them.
 func TestTheRouterReadsAsTheModelDoes(t *testing.T) {
 	t.Parallel()
-	for seed := range testsize.Of[uint64](1, 30) {
+	for seed := range testsize.Of[uint64](3, 30) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runModel(t, newRig(t), seed) })
 		t.Run(fmt.Sprint("on other nodes, seed ", seed), func(t *testing.T) { runModel(t, newRigOf(t, 2), seed) })
 	}

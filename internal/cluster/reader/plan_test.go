@@ -20,7 +20,7 @@ import (
 // The plan gives the values, errors and annotations of Prometheus' engine over a plain list of samples.
 func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
-	rounds, queries := testsize.Of(2, 20), testsize.Of(300, 5000)
+	rounds, queries := testsize.Of(2, 20), testsize.Of(1000, 5000)
 	with := newStrictEngine(t, causes{
 		"modifier": `@`,
 		"function": `(last|first)_over_time\(\(.*(__name__|histogram_|@)`,

@@ -32,7 +32,7 @@ import (
 // engine over the written samples, before a seal and after it. QUORATE_QUERIES sets their number.
 func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	t.Parallel()
-	queries, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_QUERIES"), testsize.Of("300", "50000")))
+	queries, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_QUERIES"), testsize.Of("600", "50000")))
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()
 	c := &sealCheck{engine: engineOf(t, registry, false), oracle: newOracle()}

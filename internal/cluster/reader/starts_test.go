@@ -33,7 +33,7 @@ func (e usingStarts) NewRangeQuery(ctx context.Context, q storage.Queryable, _ u
 // Kernels and the iterators of all layers have the start timestamps of a plain list of samples.
 func TestProtocol25StartTimestampsEqualPrometheusEngine(t *testing.T) {
 	t.Parallel()
-	rounds, queries := testsize.Of(2, 20), testsize.Of(10, 150)
+	rounds, queries := testsize.Of(2, 20), testsize.Of(30, 150)
 	seen := agreement{uncounted: true}
 	with := newStrictEngine(t, nil)
 	off, without := engineOf(t, prometheus.NewRegistry(), false), usingStarts{engineOf(t, prometheus.NewRegistry(), true)}

@@ -39,8 +39,8 @@ const upstreamCases = 2434
 
 // The suite on what a query pins of one shard, for each way in which a shard may
 // hold its samples, on this node and on another. The short form has each part of
-// a way once, and asks another node only for suitestore.StorageFiles. Where compare is set,
-// kernels evaluate each query, too, and Prometheus' engine with the same options.
+// a way once. Where compare is set, kernels evaluate each query, too, and Prometheus'
+// engine with the same options.
 func TestShardsPassTheUpstreamSuite(t *testing.T) {
 	t.Parallel()
 	ways := map[string]suiteWay{
@@ -61,9 +61,7 @@ func TestShardsPassTheUpstreamSuite(t *testing.T) {
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
 			open, compare := suiteOf(t, way)
-			if way.remote && !testsize.Long() {
-				suitestore.RunPart(t, open, suitestore.StorageFiles(), compare)
-			} else if cases := suitestore.RunSuite(t, open, compare); cases != upstreamCases {
+			if cases := suitestore.RunSuite(t, open, compare); cases != upstreamCases {
 				t.Errorf("the suite has %d cases, want %d", cases, upstreamCases)
 			}
 		})

@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/tsdbshard"
@@ -28,9 +27,7 @@ func TestAShardPassesTheUpstreamSuite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newDirectShard(t, flushEvery)
 			open := Opener(Config{Append: s.Append, Queryable: s, FreshTenant: freshTenants()})
-			if flushEvery == 0 && !testsize.Long() {
-				RunPart(t, open, StorageFiles())
-			} else if cases := RunSuite(t, open); cases != upstreamCases {
+			if cases := RunSuite(t, open); cases != upstreamCases {
 				t.Errorf("the suite has %d cases, want %d", cases, upstreamCases)
 			}
 		})
