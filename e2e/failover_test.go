@@ -22,16 +22,6 @@ func clusterLoad(c *cluster) *load {
 	return l
 }
 
-// lightLoad is clusterLoad for tests that mostly wait, as for an election. Its short form
-// sends a quarter of the requests, and leaves the processor to other tests.
-func lightLoad(c *cluster) *load {
-	l := clusterLoad(c)
-	for _, w := range l.writers {
-		w.every = inForm(4*clusterPace, clusterPace)
-	}
-	return l
-}
-
 // Each node of three is killed in turn, and then whichever leads the metadata, in
 // the middle of a write load: the two others go on, nothing acknowledged is lost,
 // nothing is invented, and when the node is back all replicas are equal.
@@ -112,7 +102,7 @@ func readSettings(settings string) map[string]string {
 func freezeEachNode(t *testing.T, settings string) {
 	t.Helper()
 	c := startCluster(t, 3, settings)
-	l := lightLoad(c)
+	l := clusterLoad(c)
 	var gaps []time.Duration
 	for round := range inForm(len(c.nodes), 12) {
 		victim := c.nodes[round%len(c.nodes)]

@@ -41,7 +41,7 @@ func TestALostNodeIsReplacedWithoutACommand(t *testing.T) {
 	settings := killSettings + "cluster: {replace_after: 5s}\n"
 	c := startCluster(t, 3, settings)
 	c.add(t, settings)
-	l := lightLoad(c)
+	l := clusterLoad(c)
 	l.during(t, func() { let(t, 2*time.Second) })
 	lost := c.nodes[2]
 	var had []replicaChecksum
@@ -104,7 +104,7 @@ func TestNewNodesTakeTheirShareFromACutOn(t *testing.T) {
 	}
 	settings := killSettings + fmt.Sprintf("buckets: {future_bound: %v, shards: %d}\n", bound, shards)
 	c := startCluster(t, 3, settings)
-	l, live := lightLoad(c), newLiveLoad(c.writeURLs(), clusterWriters, "fig").retrying()
+	l, live := clusterLoad(c), newLiveLoad(c.writeURLs(), clusterWriters, "fig").retrying()
 	day := midnight().AddDate(0, 0, -3)
 	past := newLoadOn(c.writeURLs(), 1, day, "quince").retrying()
 	past.during(t, func() { past.awaitRound(t) })

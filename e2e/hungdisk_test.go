@@ -107,7 +107,7 @@ func TestAHungDiskEndsItsNodeAndNothingElse(t *testing.T) {
 		s.start(t)
 		c.awaitReady(t, s)
 	}
-	l := lightLoad(c)
+	l := clusterLoad(c)
 	l.during(t, func() { l.awaitRound(t) })
 	victims := c.nodes[:1]
 	if soaking() {

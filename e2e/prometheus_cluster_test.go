@@ -14,7 +14,7 @@ func TestAPrometheusMissesNothingWhenNodesAreKilled(t *testing.T) {
 	c := startCluster(t, 3, "flush: {max_memcache_bytes: 256KiB, max_age: 5s}\nraft: {segment_bytes: 256KiB}\nlog: {level: warn}\n")
 	shop := startShop(t)
 	prometheus := startPrometheus(t, c.nodes[0].address, shop.address, remoteWrite2)
-	l := lightLoad(c)
+	l := clusterLoad(c)
 	for _, w := range l.writers {
 		w.tenant = "anonymous"
 	}
