@@ -6,9 +6,6 @@ import { createRequire } from 'node:module';
 import { chromium } from 'playwright-core';
 import { deadline } from './wait.mjs';
 
-/** soak selects the long form of the tests. */
-export const soak = process.env.QUORATE_SOAK === '1';
-
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const quiet = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'];
 
@@ -72,27 +69,26 @@ export async function visit(browser, address, steps, { width = 1280, dark = fals
   }
 }
 
-const allRules = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
-const colourRules = ['color-contrast', 'link-in-text-block'];
+const rules = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
 
 /** violations are what axe-core finds on a page. */
-export async function violations(page, rules = allRules) {
+export async function violations(page) {
   // By the debugger, since the policy refuses it as a script of the page.
   if (!await page.evaluate('!!window.axe')) await page.evaluate(`${axe}; 0`);
   const { passed, found } = await page.evaluate(async runOnly => {
     const result = await window.axe.run(document, { runOnly, resultTypes: ['violations'], selectors: false });
     return { passed: result.passes.length, found: result.violations.map(v => `${v.id}: ${v.nodes.map(n => n.html).slice(0, 3).join('  ')}`) };
   }, rules);
-  assert.ok(passed + found.length > (rules === allRules ? 10 : 0), 'axe-core has checked little');
+  assert.ok(passed + found.length > 10, 'axe-core has checked little');
   return found;
 }
 
-/** assertAccessible checks a page in both colour schemes, and ends in the light one. They differ only in colours. */
+/** assertAccessible checks a page in both colour schemes, and ends in the light one. */
 export async function assertAccessible(page, name, picture = {}) {
-  for (const [colorScheme, rules] of [['dark', soak ? allRules : colourRules], ['light', allRules]]) {
+  for (const colorScheme of ['dark', 'light']) {
     await page.emulateMedia({ colorScheme });
     await nextFrame(page);
     if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/${name}-${colorScheme}.png`, ...picture });
-    assert.deepEqual(await violations(page, rules), []);
+    assert.deepEqual(await violations(page), []);
   }
 }

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, test } from 'node:test';
-import { assertAccessible, assertFits, close, gone, launch, loaded, newPage, soak, violations, visit as visitWith } from './browser.mjs';
+import { assertAccessible, assertFits, close, gone, launch, loaded, newPage, violations, visit as visitWith } from './browser.mjs';
 import { odd, rule, start, write } from './server.mjs';
 import { daily, until } from './wait.mjs';
 
@@ -557,10 +557,6 @@ for (const width of [1280, 390]) {
     assert.equal(await page.locator('main img').count(), 0);
     await assertFits(page);
     if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `tenants-many-${width}.png`) });
-    if (!soak) { // axe-core is slow in a long table, and these rows have all kinds of names and limits
-      await page.getByLabel('Find tenants').fill('50');
-      await page.getByText('20 of 1000').waitFor();
-    }
     assert.deepEqual(await violations(page), []);
     await page.getByLabel('Find tenants').fill('TENANT-50');
     await page.getByText('3 of 1000').waitFor();
